@@ -4,9 +4,10 @@
 
 #include "format/text/json_path.h"
 #include "libcore/esdb.h"
+#include "libcore/os/memory_budget.h"
 
 void *es_pool_alloc(struct es_pool *p, size_t size) {
-    void *block = calloc(1, size ? size : 1);
+    void *block = es_calloc(1, size ? size : 1);
     if (block && es_buffer_add(&p->blocks, &block, sizeof block) < 0) {
         free(block);
         return NULL;

@@ -117,6 +117,23 @@ int es_sealed_places(esdb *db, uint64_t active, struct esdb_text stream, struct 
     return rc == 0 ? es_directory_places(d, stream, out, count, err) : rc;
 }
 
+int es_stream_places(esdb *db, uint64_t active, struct esdb_text stream, struct es_place **out, size_t *count,
+                     struct esdb_error *err) {
+    struct es_place *sealed = NULL;
+    size_t n = 0;
+    int rc = es_sealed_places(db, active, stream, &sealed, &n, err);
+    if (rc < 0 && rc != ESDB_ENOTFOUND)
+        return rc;
+    *out = realloc(sealed, (n + 1) * sizeof *sealed);
+    if (!*out) {
+        free(sealed);
+        return es_fail(err, -ENOMEM, "%s", db->path);
+    }
+    (*out)[n] = (struct es_place){.segment = active};
+    *count = n + 1;
+    return 0;
+}
+
 void es_directory_tidy(esdb *db, uint64_t active) {
     struct es_directory *d;
     size_t count;

@@ -99,6 +99,10 @@ int es_directory_active(esdb *db, uint64_t active, struct es_directory **out, st
 int es_sealed_places(esdb *db, uint64_t active, struct esdb_text stream, struct es_place **out, size_t *count,
                      struct esdb_error *err);
 
+/* The same, followed by a place for the segment `active`, which may not contain the stream. Never ESDB_ENOTFOUND. */
+int es_stream_places(esdb *db, uint64_t active, struct esdb_text stream, struct es_place **out, size_t *count,
+                     struct esdb_error *err);
+
 /* Closes the segments that are not needed, and lets the directory release their indexes; nothing if any may be borrowed. */
 void es_segments_rest(esdb *db, bool (*is_needed)(esdb *db, const struct es_segment *s));
 

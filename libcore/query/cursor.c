@@ -77,7 +77,7 @@ static int open_merge(struct esdb_cursor *c, const struct es_horizon *v, const s
     return rc == 0 && by_event ? open_tombstones(c, v, err) : rc;
 }
 
-static int open_keys(struct esdb_cursor *c, const struct es_horizon *v, const uint64_t *hashes, size_t count,
+static int open_keys(struct esdb_cursor *c, const struct es_horizon *v, uint64_t *hashes, size_t count,
                      struct esdb_error *err) {
     c->explain.path = "keys";
     enter(c, KEYS);
@@ -118,7 +118,8 @@ static int choose(struct esdb_cursor *c, const struct es_horizon *v, struct esdb
     if (hash_count > 0)
         c->explain.key = key;
     free(names);
-    free(hashes);
+    if (c->state != KEYS)
+        free(hashes);
     return rc;
 }
 
@@ -291,9 +292,6 @@ static int pass_gap(struct esdb_cursor *c, struct esdb_error *err) {
     enter(c, PLAN);
     release_plan(c);
     c->tombstones = c->present = NULL;
-    c->merge = (struct es_merge){0};
-    c->keys = (struct es_key_scan){0};
-    c->scan = (struct es_scan){0};
     c->from_position = c->seen;
     int rc = es_horizon(c->db, &v, &why);
     if (rc == 0)

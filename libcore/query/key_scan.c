@@ -19,24 +19,19 @@ static void choose_segments(struct es_key_scan *s) {
     }
 }
 
-int es_key_scan_init(struct es_key_scan *s, esdb *db, const uint64_t *hashes, size_t count, bool reverse,
+int es_key_scan_init(struct es_key_scan *s, esdb *db, uint64_t *hashes, size_t count, bool reverse,
                      uint64_t from_position, uint64_t to_position, const struct es_horizon *visible,
                      struct esdb_error *err) {
     *s = (struct es_key_scan){.db = db,
+                              .hashes = hashes,
                               .hash_count = count,
                               .reverse = reverse,
                               .from_position = from_position,
                               .to_position = to_position,
                               .visible = *visible};
-    s->hashes = malloc((count + 1) * sizeof *s->hashes);
-    if (!s->hashes)
-        return es_fail(err, -ENOMEM, "%s", db->path);
-    memcpy(s->hashes, hashes, count * sizeof *hashes);
     int rc = es_segment_list_until(db, visible->segment, &s->names, &s->count, err);
     if (rc == 0)
         choose_segments(s);
-    else
-        es_key_scan_release(s);
     return rc;
 }
 
@@ -78,7 +73,6 @@ static int find(struct es_key_scan *s, struct esdb_error *err) {
     if (s->hash_count == 1)
         rc = es_view_keys(&s->view, s->hashes[0], &s->ordinals, err);
     for (size_t i = 0; rc == 0 && s->hash_count > 1 && i < s->hash_count; i++) {
-        one.len = 0;
         rc = es_view_keys(&s->view, s->hashes[i], &one, err);
         if (rc == 0 && es_buffer_add(&s->ordinals, one.at, one.len) < 0)
             rc = es_fail(err, -ENOMEM, "%s", s->db->path);

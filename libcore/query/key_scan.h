@@ -26,8 +26,8 @@ struct es_key_scan {
     uint64_t rewritten;        /* how many of them compaction had rewritten */
 };
 
-/* hashes: copied. Positions are inclusive. */
-int es_key_scan_init(struct es_key_scan *s, esdb *db, const uint64_t *hashes, size_t count, bool reverse,
+/* Positions are inclusive. Takes ownership of hashes: release the scan also after a failure. */
+int es_key_scan_init(struct es_key_scan *s, esdb *db, uint64_t *hashes, size_t count, bool reverse,
                      uint64_t from_position, uint64_t to_position, const struct es_horizon *visible,
                      struct esdb_error *err);
 

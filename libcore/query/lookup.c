@@ -53,10 +53,6 @@ bool esdb_event_names(const struct esdb_event *e, struct esdb_text key, struct e
 
 /* ---- opening ---- */
 
-static struct es_kept *kept_at(const struct esdb_lookup *l, uint32_t number) {
-    return ((struct es_kept **)(void *)l->kept.at)[number];
-}
-
 static int list_segments(struct esdb_lookup *l, struct esdb_error *err) {
     int rc = es_segment_list_until(l->db, l->visible.segment, &l->names, &l->count, err);
     if (rc < 0)
@@ -96,8 +92,7 @@ void esdb_lookup_close(esdb_lookup *l) {
     es_tombstones_close(l->tombstones);
     es_window_release(&l->window);
     es_buffer_release(&l->room);
-    for (uint32_t i = 0; i < l->by_position.count; i++)
-        free(kept_at(l, i));
+    es_pool_release(&l->kept_texts);
     es_buffer_release(&l->kept);
     es_hash_index_release(&l->by_position);
     free(l->names);
@@ -114,11 +109,12 @@ bool esdb_lookup_is_whole(const esdb_lookup *l, struct esdb_error *err) {
 #define KEPT_SIZE_MAX (8u << 20)
 #define KEPT_EVENT_MAX (64u << 10)
 
-static const struct es_kept *find_kept(const struct esdb_lookup *l, uint64_t position) {
+static const struct esdb_event *find_kept(const struct esdb_lookup *l, uint64_t position) {
+    const struct esdb_event *kept = (const struct esdb_event *)(const void *)l->kept.at;
     uint32_t number, hash = (uint32_t)fmt_fold(0, position);
     for (uint32_t at = hash; es_hash_index_next(&l->by_position, hash, &at, &number);)
-        if (kept_at(l, number)->event.position == position)
-            return kept_at(l, number);
+        if (kept[number].position == position)
+            return &kept[number];
     return NULL;
 }
 
@@ -134,22 +130,21 @@ static void copy_text(struct esdb_text *t, char **to) {
 static void keep(struct esdb_lookup *l, const struct esdb_event *e) {
     size_t len = e->stream_id.len + e->event_type.len + e->event_id.len + e->data.len + e->metadata.len +
                  e->data_content_type.len + e->metadata_content_type.len;
-    size_t size = sizeof(struct es_kept) + len;
+    size_t size = sizeof *e + len;
     if (len > KEPT_EVENT_MAX || l->kept_size + size > KEPT_SIZE_MAX || find_kept(l, e->position) ||
-        es_hash_index_reserve(&l->by_position) < 0 || es_buffer_reserve(&l->kept, sizeof(struct es_kept *)) < 0)
+        es_hash_index_reserve(&l->by_position) < 0 || es_buffer_reserve(&l->kept, sizeof *e) < 0)
         return;
-    struct es_kept *k = es_malloc(size);
-    if (!k)
+    struct esdb_event k = *e;
+    char *to = es_pool_alloc(&l->kept_texts, len);
+    if (!to)
         return;
-    char *to = k->bytes;
-    k->event = *e;
-    copy_text(&k->event.stream_id, &to);
-    copy_text(&k->event.event_type, &to);
-    copy_text(&k->event.event_id, &to);
-    copy_text(&k->event.data, &to);
-    copy_text(&k->event.metadata, &to);
-    copy_text(&k->event.data_content_type, &to);
-    copy_text(&k->event.metadata_content_type, &to);
+    copy_text(&k.stream_id, &to);
+    copy_text(&k.event_type, &to);
+    copy_text(&k.event_id, &to);
+    copy_text(&k.data, &to);
+    copy_text(&k.metadata, &to);
+    copy_text(&k.data_content_type, &to);
+    copy_text(&k.metadata_content_type, &to);
     es_buffer_add(&l->kept, &k, sizeof k);
     es_hash_index_add(&l->by_position, (uint32_t)fmt_fold(0, e->position), l->by_position.count);
     l->kept_size += size;
@@ -159,13 +154,7 @@ static void keep(struct esdb_lookup *l, const struct esdb_event *e) {
 
 /* Records damage once; all other results are returned. */
 static int note(struct esdb_lookup *l, int rc, const struct esdb_error *wrong, struct esdb_error *err) {
-    if (rc == ESDB_ECORRUPT) {
-        if (l->damage.code == 0)
-            l->damage = *wrong;
-    } else if (err && err->code == 0) {
-        *err = *wrong;
-    }
-    return rc;
+    return es_pass_on(rc == ESDB_ECORRUPT ? &l->damage : err, rc, wrong);
 }
 
 /* Opens the view of a segment; ESDB_ECORRUPT: unreadable, which was recorded. */
@@ -206,9 +195,9 @@ static int read_event(struct esdb_lookup *l, struct es_view *v, uint32_t ordinal
 
 int esdb_lookup_get(esdb_lookup *l, uint64_t position, struct esdb_event *out, struct esdb_error *err) {
     struct es_view *v;
-    const struct es_kept *kept = find_kept(l, position);
+    const struct esdb_event *kept = find_kept(l, position);
     if (kept) {
-        *out = kept->event;
+        *out = *kept;
         return 0;
     }
     size_t i = position < l->visible.end_position ? es_segments_until(l->db, l->names, l->count, position) : 0;
@@ -288,6 +277,15 @@ int es_found_next(struct es_found *f, struct esdb_event *out, struct esdb_error 
             return 0;
         }
     }
+}
+
+int es_found_first(struct esdb_lookup *l, struct esdb_text id, bool reverse, uint64_t from, uint64_t to,
+                   struct esdb_event *out, struct esdb_error *err) {
+    struct es_found found;
+    es_found_open(&found, l, FMT_EVENT_KEY_ID, id, reverse, from, to);
+    int rc = es_found_next(&found, out, err);
+    es_found_close(&found);
+    return rc;
 }
 
 void es_found_close(struct es_found *f) {

@@ -5,6 +5,7 @@
 
 #include "format/event_keys.h"
 #include "libcore/base/hash_index.h"
+#include "libcore/base/pool.h"
 #include "libcore/index/point_read.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/copies.h"
@@ -12,12 +13,6 @@
 struct es_lookup_segment {
     bool is_open, is_bad; /* view can be used; it cannot, which is noted */
     struct es_view view;
-};
-
-/* An event that was found, for when it is asked for by its position: most are, to be printed. */
-struct es_kept {
-    struct esdb_event event; /* leads into bytes */
-    char bytes[];
 };
 
 struct esdb_lookup {
@@ -29,9 +24,10 @@ struct esdb_lookup {
     uint64_t *names;                   /* of the segments, ascending; owned */
     struct es_lookup_segment *segment; /* one for each; owned */
     size_t count;
-    struct es_window window;          /* where the last event lies */
-    struct es_buffer room;            /* text of the last cause, when it had escapes */
-    struct es_buffer kept;            /* struct es_kept *, owned */
+    struct es_window window; /* where the last event lies */
+    struct es_buffer room;   /* text of the last cause, when it had escapes */
+    struct es_buffer kept;   /* struct esdb_event: those found, for when they are asked for by position. Most are */
+    struct es_pool kept_texts;
     struct es_hash_index by_position; /* kept */
     size_t kept_size;
     struct esdb_error damage; /* the first damaged part that was met and left out; code 0: none */
@@ -58,6 +54,10 @@ void es_found_open(struct es_found *f, struct esdb_lookup *l, enum fmt_event_key
  * for with the same lookup. */
 int es_found_next(struct es_found *f, struct esdb_event *out, struct esdb_error *err);
 void es_found_close(struct es_found *f);
+
+/* All three for the first event with an id. */
+int es_found_first(struct esdb_lookup *l, struct esdb_text id, bool reverse, uint64_t from, uint64_t to,
+                   struct esdb_event *out, struct esdb_error *err);
 
 /* The id of the event's cause. 1: there is one, in *out, which is valid as long as the event, and until the next call. 0:
  * there is none. -ENOMEM. */

@@ -66,58 +66,46 @@ static int find_tombstones(struct es_stream_reader *r, struct esdb_text name, ui
     return es_pass_on(err, rc, &why);
 }
 
-/* Returns all segments before the active one as places: any of them may contain the stream. */
-static int all_places(const struct es_stream_reader *r, struct es_place **out, size_t *count, struct esdb_error *err) {
+/* Takes all segments as places: any of them may contain the stream. */
+static int all_places(struct es_stream_reader *r, struct esdb_error *err) {
     uint64_t *names;
-    int rc = es_segment_list_until(r->db, r->visible.segment - 1, &names, count, err);
+    size_t count;
+    int rc = es_segment_list_until(r->db, r->visible.segment - 1, &names, &count, err);
     if (rc < 0)
         return rc;
-    *out = es_calloc(*count + 1, sizeof **out);
-    for (size_t i = 0; *out && i < *count; i++)
-        (*out)[i].segment = names[i];
+    r->place_count = count + 1;
+    r->places = es_calloc(r->place_count, sizeof *r->places);
+    for (size_t i = 0; r->places && i <= count; i++)
+        r->places[i].segment = i < count ? names[i] : r->visible.segment;
     free(names);
-    return *out ? 0 : es_fail(err, -ENOMEM, "%s", r->db->path);
+    return r->places ? 0 : es_fail(err, -ENOMEM, "%s", r->db->path);
 }
 
-/* Finds the places before the active segment. If a damaged segment has no index, reading reports it, and the others are read. */
-static int find_places(const struct es_stream_reader *r, struct esdb_text name, struct es_place **out, size_t *count,
-                       struct esdb_error *err) {
+/* If a damaged segment has no index, reading reports it, and the others are read. */
+static int find_places(struct es_stream_reader *r, struct esdb_text name, struct esdb_error *err) {
     struct esdb_error why = {0};
-    int rc = es_sealed_places(r->db, r->visible.segment, name, out, count, &why);
-    if (rc == ESDB_ECORRUPT)
-        return all_places(r, out, count, err);
-    return rc == ESDB_ENOTFOUND ? 0 : es_pass_on(err, rc, &why);
+    int rc = es_stream_places(r->db, r->visible.segment, name, &r->places, &r->place_count, &why);
+    return rc == ESDB_ECORRUPT ? all_places(r, err) : es_pass_on(err, rc, &why);
 }
 
 static int reader_init(struct es_stream_reader *r, struct esdb_text name, struct esdb_error *damage,
                        struct esdb_error *err) {
     struct es_stream_tombstones tombstones, present = {0};
-    struct es_place *places = NULL;
-    size_t count = 0;
     r->name = strndup(name.at, name.len);
     r->name_len = name.len;
     r->piece = es_malloc(PIECE * sizeof *r->piece);
     if (!r->name || !r->piece)
         return es_fail(err, -ENOMEM, "%s", r->db->path);
-    int rc = find_places(r, name, &places, &count, err);
+    int rc = find_places(r, name, err);
     if (rc == 0 && is_past(r))
         rc = find_tombstones(r, name, r->visible.end_position, &present, damage, err);
     if (rc == 0)
         rc = find_tombstones(r, name, r->range.tombstones_end, &tombstones, damage, err);
-    if (rc < 0) {
-        free(places);
+    if (rc < 0)
         return rc;
-    }
     r->erased = tombstones.erased.len > 0 || present.erased.len > 0 || present.closed;
     if (tombstones.first_version > r->range.from_version)
         r->range.from_version = tombstones.first_version;
-    r->places = es_realloc(places, (count + 1) * sizeof *places);
-    if (!r->places) {
-        free(places);
-        return es_fail(err, -ENOMEM, "%s", r->db->path);
-    }
-    r->places[count] = (struct es_place){.segment = r->visible.segment};
-    r->place_count = count + 1;
     choose_places(r);
     return 0;
 }
@@ -357,15 +345,11 @@ int es_merge_init(struct es_merge *m, esdb *db, const struct esdb_text *names, s
     m->reader = es_calloc(count ? count : 1, sizeof *m->reader);
     if (!m->reader)
         return es_fail(err, -ENOMEM, "%s", db->path);
-    for (; m->room < count; m->room++) {
+    while (m->room < count) {
         struct es_stream_reader *r = &m->reader[m->room];
-        r->db = db;
-        r->range = *range;
-        r->visible = *visible;
-        r->segments = &m->segments;
-        int rc = reader_init(r, names[m->room], &m->damage, err);
+        *r = (struct es_stream_reader){.db = db, .range = *range, .visible = *visible, .segments = &m->segments};
+        int rc = reader_init(r, names[m->room++], &m->damage, err);
         if (rc < 0) {
-            m->room++;
             es_merge_release(m);
             return rc;
         }

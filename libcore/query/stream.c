@@ -24,19 +24,8 @@ struct whereabouts {
 };
 
 static int find_places(struct whereabouts *w, struct esdb_error *err) {
-    size_t count = 0;
     int rc = es_horizon(w->db, &w->visible, err);
-    if (rc == 0)
-        rc = es_sealed_places(w->db, w->visible.segment, w->stream, &w->place, &count, err);
-    if (rc < 0 && rc != ESDB_ENOTFOUND)
-        return rc;
-    struct es_place *place = realloc(w->place, (count + 1) * sizeof *place);
-    if (!place)
-        return es_fail(err, -ENOMEM, "%s", w->db->path);
-    w->place = place;
-    w->place[count] = (struct es_place){.segment = w->visible.segment};
-    w->count = count + 1;
-    return 0;
+    return rc < 0 ? rc : es_stream_places(w->db, w->visible.segment, w->stream, &w->place, &w->count, err);
 }
 
 static int open_place(struct whereabouts *w, size_t i, struct es_view *v, struct es_view_stream *s,

@@ -7,7 +7,7 @@
 #include "libcore/base/error.h"
 #include "libcore/observe/spans.h"
 
-#define CHUNK_SIZE (64u << 10)
+#define CHUNK_SIZE (4u << 10)
 
 /* ---- a set of positions ---- */
 
@@ -30,17 +30,15 @@ void es_trace_set_release(struct es_trace_set *s) {
 /* ---- texts ---- */
 
 static const char *keep(struct esdb_trace *t, struct esdb_text text) {
-    struct es_trace_chunk *c = t->arena;
-    if (!c || CHUNK_SIZE - c->used < text.len) {
-        c = malloc(sizeof *c + CHUNK_SIZE);
-        if (!c)
-            return NULL;
-        *c = (struct es_trace_chunk){.next = t->arena};
-        t->arena = c;
+    if (!t->spare || t->spare_len < text.len) {
+        t->spare = es_pool_alloc(&t->pool, CHUNK_SIZE);
+        t->spare_len = CHUNK_SIZE;
     }
-    char *at = c->at + c->used;
-    memcpy(at, text.at, text.len);
-    c->used += text.len;
+    if (!t->spare)
+        return NULL;
+    char *at = memcpy(t->spare, text.at, text.len);
+    t->spare += text.len;
+    t->spare_len -= text.len;
     return at;
 }
 
@@ -112,7 +110,7 @@ static int take(struct esdb_trace *t, const struct esdb_event *e, unsigned next,
         rc = queue(t, x.cause, ES_TRACE_QUEUED_UP);
     if (rc == 0 && next == ES_TRACE_QUEUED_DOWN)
         rc = queue(t, x.id, ES_TRACE_QUEUED_DOWN);
-    return rc < 0 ? es_fail(err, rc, "%s", esdb_path(t->lookup->db)) : 0;
+    return rc;
 }
 
 /* Adds all events with a key. */
@@ -180,13 +178,10 @@ static int gather_graph(struct esdb_trace *t, uint32_t id, struct esdb_error *er
 /* Returns whether an event with this id exists. */
 static int look_elsewhere(struct esdb_trace *t, uint32_t text, struct esdb_error *err) {
     struct es_trace_text *x = es_trace_text_at(t, text);
-    struct es_found found;
     struct esdb_event e;
     if (x->flags & ES_TRACE_ASKED)
         return 0;
-    es_found_open(&found, t->lookup, FMT_EVENT_KEY_ID, (struct esdb_text){x->at, x->len}, false, 0, UINT64_MAX);
-    int rc = es_found_next(&found, &e, err);
-    es_found_close(&found);
+    int rc = es_found_first(t->lookup, (struct esdb_text){x->at, x->len}, false, 0, UINT64_MAX, &e, err);
     x->flags |= ES_TRACE_ASKED | (rc == 0 ? ES_TRACE_IN_STORE : 0);
     return rc == ESDB_END ? 0 : rc;
 }
@@ -208,8 +203,6 @@ static int gather(struct esdb_trace *t, const struct esdb_trace_query *q, struct
     int rc = 0;
     if (q->id.len > 0 && q->what != ESDB_TRACE_CORRELATION && q->id.len <= ES_TRACE_TEXT_MAX)
         rc = intern(t, q->id, &id);
-    if (rc < 0)
-        return es_fail(err, rc, "%s", esdb_path(t->lookup->db));
     if (q->what == ESDB_TRACE_CORRELATION)
         rc = gather_correlation(t, q->id, err);
     else if (id != ES_TRACE_NONE && q->what == ESDB_TRACE_EVENTS)
@@ -220,11 +213,9 @@ static int gather(struct esdb_trace *t, const struct esdb_trace_query *q, struct
         rc = gather_effects(t, id, q->depth_max, err);
     else if (id != ES_TRACE_NONE)
         rc = gather_graph(t, id, err);
-    if (rc < 0)
-        return es_fail(err, rc, "%s", esdb_path(t->lookup->db));
-    if (es_trace_event_count(t) == 0 && t->lookup->damage.code == 0)
+    if (rc == 0 && es_trace_event_count(t) == 0 && t->lookup->damage.code == 0)
         return es_fail(err, ESDB_ENOTFOUND, "no event has this id");
-    return 0;
+    return rc;
 }
 
 int esdb_trace_open(esdb_lookup *l, const struct esdb_trace_query *q, esdb_trace **out, struct esdb_error *err) {
@@ -234,17 +225,14 @@ int esdb_trace_open(esdb_lookup *l, const struct esdb_trace_query *q, esdb_trace
     t->lookup = l;
     t->event_max = q->event_max;
     struct esdb_span span = {.op = "causation", .store = esdb_path(l->db)};
-    struct esdb_trace_info info = {0};
     esdb_span_start(&span);
     int rc = gather(t, q, err);
-    if (rc == 0 && (rc = es_trace_make(t)) < 0)
-        es_fail(err, rc, "%s", esdb_path(l->db));
     if (rc == 0)
-        esdb_trace_get_info(t, &info);
-    esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("events", info.events)));
+        rc = es_trace_make(t);
+    esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("events", rc == 0 ? t->info.events : 0)));
     if (rc < 0) {
         esdb_trace_close(t);
-        return rc;
+        return es_fail(err, rc, "%s", esdb_path(l->db));
     }
     *out = t;
     return 0;
@@ -253,21 +241,11 @@ int esdb_trace_open(esdb_lookup *l, const struct esdb_trace_query *q, esdb_trace
 void esdb_trace_close(esdb_trace *t) {
     if (!t)
         return;
-    for (struct es_trace_chunk *c = t->arena, *next; c; c = next) {
-        next = c->next;
-        free(c);
-    }
+    es_pool_release(&t->pool);
     es_buffer_release(&t->texts);
     es_buffer_release(&t->events);
     es_buffer_release(&t->queue);
     es_trace_set_release(&t->seen);
     es_hash_index_release(&t->by_text);
-    free(t->nodes);
-    free(t->gaps);
-    free(t->positions);
-    free(t->effects);
-    free(t->causes);
-    free(t->order);
-    free(t->path);
     free(t);
 }

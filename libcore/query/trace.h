@@ -25,7 +25,7 @@ enum es_trace_flag {
 };
 
 struct es_trace_text {
-    const char *at; /* in the arena */
+    const char *at; /* in the pool */
     uint32_t node;  /* ES_TRACE_NONE: no gathered event has this id. Known when the graph is made */
     uint8_t len;
     uint8_t flags; /* enum es_trace_flag */
@@ -45,36 +45,29 @@ struct es_trace_set {
 int es_trace_set_add(struct es_trace_set *s, uint64_t position);
 void es_trace_set_release(struct es_trace_set *s);
 
-struct es_trace_chunk {
-    struct es_trace_chunk *next;
-    size_t used;
-    char at[];
-};
-
 struct esdb_trace {
     struct esdb_lookup *lookup; /* borrowed */
     uint64_t event_max;
 
-    struct es_trace_chunk *arena;
+    struct es_pool pool; /* the bytes of texts, and the graph */
+    char *spare;         /* for more texts, in the pool */
+    size_t spare_len;
     struct es_buffer texts; /* struct es_trace_text */
     struct es_hash_index by_text;
     struct es_buffer events; /* struct es_trace_event */
     struct es_trace_set seen;
     struct es_buffer queue; /* uint32_t: texts to look at */
 
-    struct esdb_trace_node *nodes; /* owned, and all below */
+    struct esdb_trace_node *nodes; /* in the pool, and all below */
     struct esdb_trace_gap *gaps;
     uint64_t *positions;
-    uint32_t *effects, *causes, *order, *path;
+    uint32_t *order, *path;
     size_t order_count;
     struct esdb_trace_info info;
 };
 
 static inline struct es_trace_text *es_trace_text_at(const struct esdb_trace *t, uint32_t i) {
     return (struct es_trace_text *)t->texts.at + i;
-}
-static inline size_t es_trace_text_count(const struct esdb_trace *t) {
-    return t->texts.len / sizeof(struct es_trace_text);
 }
 static inline struct es_trace_event *es_trace_event_at(const struct esdb_trace *t, size_t i) {
     return (struct es_trace_event *)t->events.at + i;

@@ -5,33 +5,22 @@
 #include "libcore/observe/spans.h"
 #include "libcore/query/trace.h"
 
-/* Finds the first event with an id within a range, starting from one end. ESDB_END: none. */
-static int find_first(struct esdb_lookup *l, struct esdb_text id, bool reverse, uint64_t from, uint64_t to,
-                      struct esdb_event *out, struct esdb_error *err) {
-    struct es_found found;
-    es_found_open(&found, l, FMT_EVENT_KEY_ID, id, reverse, from, to);
-    int rc = es_found_next(&found, out, err);
-    es_found_close(&found);
-    return rc;
-}
-
 /* Finds the cause of an event at `position`, which is almost always older. */
 static int find_cause(struct esdb_lookup *l, struct esdb_text id, uint64_t position, struct esdb_event *out,
                       struct esdb_error *err) {
     int rc = ESDB_END;
     if (position > 0)
-        rc = find_first(l, id, true, 0, position - 1, out, err);
+        rc = es_found_first(l, id, true, 0, position - 1, out, err);
     if (rc == ESDB_END)
-        rc = find_first(l, id, false, position, UINT64_MAX, out, err);
+        rc = es_found_first(l, id, false, position, UINT64_MAX, out, err);
     return rc;
 }
 
 struct walk {
     struct esdb_lookup *lookup;
-    struct es_trace_set seen;
-    struct es_buffer positions; /* from the event to its root */
-    struct es_buffer id;        /* id of the next cause */
-    uint64_t repeated;          /* the position that occurred twice */
+    struct es_trace_set seen; /* its positions lead from the event to its root */
+    struct es_buffer id;      /* id of the next cause */
+    uint64_t repeated;        /* the position that occurred twice */
     bool is_cycle, is_broken;
     uint64_t event_max;
 };
@@ -48,8 +37,6 @@ static int step(struct walk *w, const struct esdb_event *e, struct esdb_error *e
     if (w->seen.index.count > w->event_max)
         return es_fail(err, ESDB_EUSAGE, "the chain has more than %llu events", (unsigned long long)w->event_max);
     if (rc > 0)
-        rc = es_buffer_add(&w->positions, &e->position, sizeof e->position);
-    if (rc == 0)
         rc = es_lookup_cause(w->lookup, e, &cause, err);
     w->id.len = 0; /* a copy, since the id must outlive its event */
     if (rc > 0 && es_buffer_add_text(&w->id, cause) < 0)
@@ -59,7 +46,7 @@ static int step(struct walk *w, const struct esdb_event *e, struct esdb_error *e
 
 static int climb(struct walk *w, struct esdb_text id, struct esdb_error *err) {
     struct esdb_event e;
-    int rc = find_first(w->lookup, id, false, 0, UINT64_MAX, &e, err);
+    int rc = es_found_first(w->lookup, id, false, 0, UINT64_MAX, &e, err);
     if (rc == ESDB_END)
         return w->lookup->damage.code ? 0 : es_fail(err, ESDB_ENOTFOUND, "no event has this id");
     while (rc == 0) {
@@ -74,24 +61,20 @@ static int climb(struct walk *w, struct esdb_text id, struct esdb_error *err) {
 }
 
 static int finish(struct walk *w, struct esdb_chain *out, struct esdb_error *err) {
-    size_t count = w->positions.len / sizeof(uint64_t);
+    size_t count = w->seen.positions.len / sizeof(uint64_t);
     struct esdb_chain c = {.count = count, .is_cycle = w->is_cycle};
-    const uint64_t *found = (const uint64_t *)w->positions.at;
+    const uint64_t *found = (const uint64_t *)w->seen.positions.at;
     c.positions = calloc(count ? count : 1, sizeof *c.positions);
-    char *broken = w->is_broken ? malloc(w->id.len) : NULL;
-    if (!c.positions || (w->is_broken && !broken)) {
-        free(c.positions);
-        free(broken);
+    if (!c.positions)
         return es_fail(err, -ENOMEM, "%s", esdb_path(w->lookup->db));
-    }
     for (size_t i = 0; i < count; i++) {
         c.positions[i] = found[count - 1 - i];
         if (w->is_cycle && c.positions[i] == w->repeated)
             c.cycle = i;
     }
-    if (broken) {
-        memcpy(broken, w->id.at, w->id.len);
-        c.broken = (struct esdb_text){broken, w->id.len};
+    if (w->is_broken) {
+        c.broken = es_buffer_text(&w->id);
+        w->id = (struct es_buffer){0}; /* the chain owns it now */
     }
     *out = c;
     return 0;
@@ -105,7 +88,6 @@ int esdb_chain(esdb_lookup *l, struct esdb_text event_id, uint64_t event_max, st
     int rc = climb(&w, event_id, err);
     if (rc == 0)
         rc = finish(&w, out, err);
-    es_buffer_release(&w.positions);
     es_buffer_release(&w.id);
     es_trace_set_release(&w.seen);
     return esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("events", rc == 0 ? out->count : 0)));

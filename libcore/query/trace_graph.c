@@ -36,8 +36,8 @@ static void *items(size_t n, size_t size) {
 /* Creates the nodes in order of their first events; the events are sorted by position. */
 static int make_nodes(struct esdb_trace *t) {
     size_t events = es_trace_event_count(t), at = 0;
-    t->nodes = items(events, sizeof *t->nodes);
-    t->positions = items(events, sizeof *t->positions);
+    t->nodes = es_pool_alloc(&t->pool, events * sizeof *t->nodes);
+    t->positions = es_pool_alloc(&t->pool, events * sizeof *t->positions);
     if (!t->nodes || !t->positions)
         return -ENOMEM;
     for (size_t i = 0; i < events; i++) {
@@ -79,33 +79,34 @@ static size_t tidy(struct edge *edges, size_t count) {
     return n;
 }
 
-/* Links nodes to their effects: edges are sorted by `from`. */
-static void point_effects(struct esdb_trace *t, const struct edge *edges) {
-    for (size_t i = 0; i < t->info.edges; i++) {
+/* Links nodes to their effects, as the edges are sorted; then to their causes, after reversing and sorting them. */
+static int link_nodes(struct esdb_trace *t, struct edge *edges, size_t count) {
+    uint32_t *effects = es_pool_alloc(&t->pool, 2 * count * sizeof *effects);
+    if (!effects)
+        return -ENOMEM;
+    uint32_t *causes = effects + count;
+    for (size_t i = 0; i < count; i++) {
         struct esdb_trace_node *n = &t->nodes[edges[i].from];
-        t->effects[i] = edges[i].to;
+        effects[i] = edges[i].to;
         if (n->effect_count++ == 0)
-            n->effects = t->effects + i;
-    }
-}
-
-/* Links nodes to their causes, after reversing and sorting the edges. */
-static void point_causes(struct esdb_trace *t, struct edge *edges) {
-    for (size_t i = 0; i < t->info.edges; i++)
+            n->effects = effects + i;
         edges[i] = (struct edge){edges[i].to, edges[i].from};
-    qsort(edges, t->info.edges, sizeof *edges, compare_edges);
-    for (size_t i = 0; i < t->info.edges; i++) {
-        struct esdb_trace_node *n = &t->nodes[edges[i].from];
-        t->causes[i] = edges[i].to;
-        if (n->cause_count++ == 0)
-            n->causes = t->causes + i;
     }
+    qsort(edges, count, sizeof *edges, compare_edges);
+    for (size_t i = 0; i < count; i++) {
+        struct esdb_trace_node *n = &t->nodes[edges[i].from];
+        causes[i] = edges[i].to;
+        if (n->cause_count++ == 0)
+            n->causes = causes + i;
+    }
+    t->info.edges = count;
+    return 0;
 }
 
 /* Gaps are edges from a text that is not a node, listed in the order of their effects. */
 static int make_gaps(struct esdb_trace *t, struct edge *gaps, size_t count) {
     count = tidy(gaps, count);
-    t->gaps = items(count, sizeof *t->gaps);
+    t->gaps = es_pool_alloc(&t->pool, count * sizeof *t->gaps);
     if (!t->gaps)
         return -ENOMEM;
     for (size_t i = 0; i < count; i++) {
@@ -135,16 +136,8 @@ static int make_edges(struct esdb_trace *t) {
     }
     if (rc == 0)
         rc = make_gaps(t, gaps, gap_count);
-    if (rc == 0) {
-        t->info.edges = tidy(edges, edge_count);
-        t->effects = items(t->info.edges, sizeof *t->effects);
-        t->causes = items(t->info.edges, sizeof *t->causes);
-        rc = t->effects && t->causes ? 0 : -ENOMEM;
-    }
-    if (rc == 0) {
-        point_effects(t, edges);
-        point_causes(t, edges);
-    }
+    if (rc == 0)
+        rc = link_nodes(t, edges, tidy(edges, edge_count));
     free(edges);
     free(gaps);
     return rc;
@@ -253,8 +246,8 @@ int es_trace_make(struct esdb_trace *t) {
         qsort(t->events.at, es_trace_event_count(t), sizeof(struct es_trace_event), compare_events);
     int rc = make_nodes(t);
     if (rc == 0) {
-        t->order = items(t->info.nodes, sizeof *t->order);
-        t->path = items(t->info.nodes, sizeof *t->path);
+        t->order = es_pool_alloc(&t->pool, t->info.nodes * sizeof *t->order);
+        t->path = es_pool_alloc(&t->pool, t->info.nodes * sizeof *t->path);
         rc = t->order && t->path ? 0 : -ENOMEM;
     }
     if (rc == 0)
