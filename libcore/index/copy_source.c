@@ -24,7 +24,5 @@ bool es_copy_source_is_gone(const struct es_tombstones *tombstones, const struct
     char closed[FMT_CLOSED_LEN];
     if (es_tombstones_first(tombstones, stream) == UINT64_MAX || es_tombstones_erased(tombstones, stream, o->version))
         return true;
-    size_t len = fmt_tombstone_closed_name(stream, closed);
-    return es_tombstones_knows(tombstones,
-                               (struct esdb_text){closed + FMT_LEN(FMT_META_PREFIX), len - FMT_LEN(FMT_META_PREFIX)});
+    return es_tombstones_knows(tombstones, es_tombstones_hashed(stream, closed));
 }

@@ -99,20 +99,14 @@ static int plan(struct es_directory *d, struct esdb_error *err) {
 
 int es_directory_open(int tables_dir, const uint64_t *sealed, size_t sealed_count, uint64_t end,
                       const struct es_directory_source *src, struct es_directory **out, struct esdb_error *err) {
-    struct es_directory *d = calloc(1, sizeof *d);
+    struct es_directory *d = malloc(sizeof *d + (sealed_count + 1) * sizeof *d->sealed);
     if (!d)
         return es_fail(err, -ENOMEM, "stream directory");
-    d->dir = tables_dir;
-    d->src = *src;
-    d->sealed_count = sealed_count;
-    d->sealed = malloc((sealed_count + 1) * sizeof *d->sealed);
-    int rc = d->sealed ? 0 : es_fail(err, -ENOMEM, "stream directory");
-    if (rc == 0) {
-        if (sealed_count)
-            memcpy(d->sealed, sealed, sealed_count * sizeof *sealed);
-        d->sealed[sealed_count] = end;
-        rc = plan(d, err);
-    }
+    *d = (struct es_directory){.dir = tables_dir, .src = *src, .sealed_count = sealed_count};
+    if (sealed_count)
+        memcpy(d->sealed, sealed, sealed_count * sizeof *sealed);
+    d->sealed[sealed_count] = end;
+    int rc = plan(d, err);
     if (rc < 0) {
         es_directory_close(d);
         return rc;
@@ -130,9 +124,7 @@ void es_directory_close(struct es_directory *d) {
         free(d->boxes);
         d->boxes = next;
     }
-    es_block_cache_close(d->block_cache);
     free(d->unit);
-    free(d->sealed);
     free(d);
 }
 
@@ -158,8 +150,7 @@ static bool belongs(const struct es_directory *d, const struct es_unit *u, const
         return true; /* checked by its source; a damaged segment may end early */
     if (h->last_index != next - 1)
         return false;
-    return !d->src.segment_prev_checksum || d->src.segment_prev_checksum(d->src.context, next, &checksum) < 0 ||
-           checksum == h->last_checksum;
+    return d->src.segment_prev_checksum(d->src.context, next, &checksum) < 0 || checksum == h->last_checksum;
 }
 
 static int open_table(struct es_directory *d, struct es_unit *u) {
@@ -168,7 +159,7 @@ static int open_table(struct es_directory *d, struct es_unit *u) {
     if (!box)
         return -ENOMEM;
     es_table_name(d, u, name);
-    int rc = es_table_open_cached(d->src.block_cache ? d->src.block_cache : &d->block_cache, d->dir, name, &box->table);
+    int rc = es_table_open_cached(d->src.block_cache, d->dir, name, &box->table);
     if (rc == 0 && !belongs(d, u, &box->table.table.header)) {
         es_table_close(&box->table);
         rc = ESDB_ECORRUPT;
@@ -193,7 +184,7 @@ int es_unit_open(struct es_directory *d, size_t i, struct esdb_error *err) {
         return rc < 0 ? es_unit_mend(d, i, rc, err) : 0;
     }
     const struct fmt_table *t;
-    int rc = d->src.segment_index(d->src.context, d->sealed[u->from], &t, err);
+    int rc = d->src.segment_index(d->src.context, d->sealed[u->from], false, &t, err);
     if (rc < 0)
         return rc;
     if (!belongs(d, u, &t->header))
@@ -233,9 +224,9 @@ int es_unit_mend(struct es_directory *d, size_t i, int code, struct esdb_error *
         return expand(d, i, err);
     }
     const struct fmt_table *t;
-    if (code != ESDB_ECORRUPT || u->again || !d->src.segment_index_again)
+    if (code != ESDB_ECORRUPT || u->again)
         return es_fail(err, code, "index of segment %016" PRIx64 " is damaged", d->sealed[u->from]);
-    int rc = d->src.segment_index_again(d->src.context, d->sealed[u->from], &t, err);
+    int rc = d->src.segment_index(d->src.context, d->sealed[u->from], true, &t, err);
     if (rc < 0)
         return rc;
     u->again = true;

@@ -32,22 +32,20 @@ struct es_block_cache;
 struct es_directory_source {
     void *context;
 
-    /* Gets the index of a sealed segment, which is built if its file is missing. *out is borrowed until the directory
-     * is closed. Returns 0 or a negative code, which ends the look-up. */
-    int (*segment_index)(void *context, uint64_t segment, const struct fmt_table **out, struct esdb_error *err);
-
-    /* The same after the index turned out to be damaged: rebuilds it from the log. The old one stays valid too. May be
-     * NULL: then the look-up ends with ESDB_ECORRUPT. */
-    int (*segment_index_again)(void *context, uint64_t segment, const struct fmt_table **out, struct esdb_error *err);
+    /* Gets the index of a sealed segment, which is built if its file is missing. again: the one before turned out to be
+     * damaged, so it is rebuilt from the log. Both are borrowed until the directory is closed. Returns 0 or a negative
+     * code, which ends the look-up. */
+    int (*segment_index)(void *context, uint64_t segment, bool again, const struct fmt_table **out,
+                         struct esdb_error *err);
 
     /* Gets prev_checksum from the header of a segment (sealed or active). Negative: unknown, then this link is not
-     * checked. May be NULL. */
+     * checked. */
     int (*segment_prev_checksum)(void *context, uint64_t segment, uint64_t *out);
 
     /* Called when the segments' indexes obtained so far are no longer used. May be NULL. */
     void (*rest)(void *context);
 
-    /* The cache for reading tables; closed after the directory. NULL: the directory has its own. */
+    /* The cache for reading tables; closed after the directory. */
     struct es_block_cache **block_cache;
 };
 
@@ -80,7 +78,6 @@ struct es_directory_walk;
 
 struct es_directory_stream {
     struct esdb_text stream_id;    /* valid until the next call on the walk */
-    struct es_place first, last;   /* equal if there is only one */
     uint64_t count;                /* events in all places */
     const struct es_place *places; /* all places, ascending; valid until the next call */
     size_t place_count;

@@ -14,12 +14,6 @@
 
 /* ---- removing useless files ---- */
 
-struct rubbish {
-    const struct es_directory *d;
-    struct es_buffer names; /* ES_TABLE_NAME_MAX + 32 bytes each */
-};
-enum { RUBBISH_NAME = ES_TABLE_NAME_MAX + 32 };
-
 /* Returns whether a table with this range is not in use, although all segments of the range are known here. */
 static bool useless(const struct es_directory *d, uint64_t first, uint64_t last) {
     if (last >= d->sealed[d->sealed_count])
@@ -32,26 +26,13 @@ static bool useless(const struct es_directory *d, uint64_t first, uint64_t last)
     return true;
 }
 
-static int note_rubbish(void *context, const char *name) {
-    struct rubbish *r = context;
-    char copy[RUBBISH_NAME] = "";
-    uint64_t first, last;
-    size_t len = strlen(name);
-    if (len >= sizeof copy ||
-        !(es_is_temporary_table(name) || (es_table_name_parse(name, &first, &last) && useless(r->d, first, last))))
-        return 0;
-    memcpy(copy, name, len);
-    return es_buffer_add(&r->names, copy, sizeof copy);
-}
-
 /* Files that cannot be removed now are removed another time. */
-static int remove_rubbish(const struct es_directory *d, struct esdb_error *err) {
-    struct rubbish r = {.d = d};
-    int rc = es_list_dir(d->dir, ".", note_rubbish, &r);
-    for (size_t at = 0; rc == 0 && at < r.names.len; at += RUBBISH_NAME)
-        es_unlinkat(d->dir, (const char *)r.names.at + at);
-    es_buffer_release(&r.names);
-    return rc < 0 ? es_fail(err, rc, "tables") : 0;
+static int remove_if_useless(void *context, const char *name) {
+    const struct es_directory *d = context;
+    uint64_t first, last;
+    if (es_is_temporary_table(name) || (es_table_name_parse(name, &first, &last) && useless(d, first, last)))
+        es_unlinkat(d->dir, name);
+    return 0;
 }
 
 /* ---- choosing what to merge ---- */
@@ -89,7 +70,7 @@ static int check_unit(struct es_directory *d, size_t i, bool *good, struct esdb_
     const struct es_unit *u = &d->unit[i];
     uint64_t next = d->sealed[u->to], checksum;
     *good = u->table->header.last_index == next - 1 && !fmt_table_find(u->table, FMT_SECTION_DAMAGE);
-    if (*good && d->src.segment_prev_checksum && d->src.segment_prev_checksum(d->src.context, next, &checksum) == 0)
+    if (*good && d->src.segment_prev_checksum(d->src.context, next, &checksum) == 0)
         *good = checksum == u->table->header.last_checksum;
     return 0;
 }
@@ -124,7 +105,7 @@ static int find_run(struct es_directory *d, unsigned class, size_t *out, bool *c
 
 struct merge {
     struct es_directory *d;
-    size_t from, to; /* segments */
+    struct es_unit whole; /* the new table */
     struct es_table_writer writer;
     struct fmt_table_builder builder;
     struct es_fences fences;
@@ -174,7 +155,7 @@ static int put_streams(struct merge *m, struct es_directory_walk *w, struct esdb
 static int pass(struct merge *m, int (*put)(struct merge *, struct es_directory_walk *, struct esdb_error *),
                 struct esdb_error *err) {
     struct es_directory_walk *w;
-    int rc = es_walk_open_range(m->d, m->from, m->to, (struct esdb_text){NULL, 0}, &w, err);
+    int rc = es_walk_open_range(m->d, m->whole.from, m->whole.to, (struct esdb_text){NULL, 0}, &w, err);
     if (rc < 0)
         return rc;
     rc = put(m, w, err);
@@ -202,30 +183,23 @@ static struct fmt_table_header header_of(const struct es_directory *d, size_t fi
     return h;
 }
 
-static int merge_run(struct es_directory *d, size_t first_unit, mode_t mode, struct esdb_error *err) {
-    struct merge *m = calloc(1, sizeof *m);
-    if (!m)
-        return es_fail(err, -ENOMEM, "stream directory");
-    struct es_unit whole = {.from = d->unit[first_unit].from, .to = d->unit[first_unit + FAN - 1].to};
+static int merge_run(struct es_directory *d, size_t first_unit, struct es_unit whole, mode_t mode,
+                     struct esdb_error *err) {
+    struct merge m = {.d = d, .whole = whole};
     struct fmt_table_header h = header_of(d, first_unit);
     char name[ES_TABLE_NAME_MAX];
     es_table_name(d, &whole, name);
-    m->d = d;
-    m->from = whole.from;
-    m->to = whole.to;
-    int rc = es_table_writer_open(&m->writer, d->dir, name, mode);
+    int rc = es_table_writer_open(&m.writer, d->dir, name, mode);
     if (rc < 0)
-        goto err_after_alloc;
-    fmt_table_begin(&m->builder, &h, es_table_writer_block, &m->writer);
-    rc = pass(m, put_places, err);
+        return es_fail(err, rc, "tables/%s", name);
+    fmt_table_begin(&m.builder, &h, es_table_writer_block, &m.writer);
+    rc = pass(&m, put_places, err);
     if (rc == 0)
-        rc = pass(m, put_streams, err);
+        rc = pass(&m, put_streams, err);
     if (rc == 0)
-        rc = fmt_table_end(&m->builder);
-    rc = es_table_writer_end(&m->writer, rc);
-    es_fences_release(&m->fences);
-err_after_alloc:
-    free(m);
+        rc = fmt_table_end(&m.builder);
+    rc = es_table_writer_end(&m.writer, rc);
+    es_fences_release(&m.fences);
     return rc < 0 && rc != -E2BIG ? es_fail(err, rc, "tables/%s", name) : rc;
 }
 
@@ -233,11 +207,10 @@ err_after_alloc:
 
 /* Merges FAN units and replaces them with the new table. */
 static int merge_units(struct es_directory *d, size_t first_unit, mode_t mode, struct esdb_error *err) {
-    struct es_unit covered[FAN], whole = {.is_table = true};
+    struct es_unit covered[FAN];
     memcpy(covered, d->unit + first_unit, sizeof covered);
-    whole.from = covered[0].from;
-    whole.to = covered[FAN - 1].to;
-    int rc = merge_run(d, first_unit, mode, err);
+    const struct es_unit whole = {.from = covered[0].from, .to = covered[FAN - 1].to, .is_table = true};
+    int rc = merge_run(d, first_unit, whole, mode, err);
     if (rc < 0)
         return rc;
     /* Damage may have replaced some of those eight units meanwhile: the range shows which ones to drop. */
@@ -284,8 +257,8 @@ int es_directory_merge(int tables_dir, const uint64_t *sealed, size_t sealed_cou
     if (rc < 0)
         return rc;
     rc = open_tables(d, err);
-    if (rc == 0)
-        rc = remove_rubbish(d, err);
+    if (rc == 0 && (rc = es_list_dir(d->dir, ".", remove_if_useless, d)) < 0)
+        es_fail(err, rc, "tables");
     while (rc == 0) {
         rc = merge_one(d, mode, err);
         es_directory_rest(d);

@@ -5,21 +5,11 @@
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
 
-static int segment_index(void *context, uint64_t segment, const struct fmt_table **out, struct esdb_error *err) {
+static int segment_index(void *db, uint64_t segment, bool again, const struct fmt_table **out, struct esdb_error *err) {
     struct es_segment *s;
-    int rc = es_segment_open(context, segment, &s, err);
+    int rc = es_segment_open(db, segment, &s, err);
     if (rc == 0)
-        rc = es_segment_index(context, s, UINT64_MAX, err);
-    if (rc == 0)
-        *out = &s->index.table;
-    return rc;
-}
-
-static int segment_index_again(void *context, uint64_t segment, const struct fmt_table **out, struct esdb_error *err) {
-    struct es_segment *s;
-    int rc = es_segment_open(context, segment, &s, err);
-    if (rc == 0)
-        rc = es_segment_reindex(context, s, UINT64_MAX, err);
+        rc = again ? es_segment_reindex(db, s, UINT64_MAX, err) : es_segment_index(db, s, UINT64_MAX, err);
     if (rc == 0)
         *out = &s->index.table;
     return rc;
@@ -48,8 +38,7 @@ static void rest(void *db) {
 }
 
 static struct es_directory_source source_of(esdb *db) {
-    return (struct es_directory_source){db,   segment_index,   segment_index_again, segment_prev_checksum,
-                                        rest, &db->block_cache};
+    return (struct es_directory_source){db, segment_index, segment_prev_checksum, rest, &db->block_cache};
 }
 
 int es_directory_active(esdb *db, uint64_t active, struct es_directory **out, struct esdb_error *err) {
@@ -67,7 +56,7 @@ int es_directory_active(esdb *db, uint64_t active, struct es_directory **out, st
 /* Returns the name of the segment after a closed one, according to its index. 0: unknown. */
 static uint64_t follower(esdb *db, uint64_t name) {
     const struct fmt_table *t;
-    return segment_index(db, name, &t, NULL) == 0 ? t->header.last_index + 1 : 0;
+    return segment_index(db, name, false, &t, NULL) == 0 ? t->header.last_index + 1 : 0;
 }
 
 /* Opens the directory for the same segments and those closed since, without listing all names. ESDB_ENOTFOUND: they do

@@ -25,15 +25,14 @@ struct es_table_box {
 
 struct es_directory {
     int dir;
-    uint64_t *sealed; /* names, and after the last one `end` */
-    size_t sealed_count;
     struct es_directory_source src;
     struct es_unit *unit; /* ascending, without gaps */
     size_t unit_count;
     struct es_table_box *boxes;
-    struct es_block_cache *block_cache; /* of the tables, unless src has one */
     size_t damaged;
     unsigned plans; /* how often the tables were listed again */
+    size_t sealed_count;
+    uint64_t sealed[]; /* names, and after the last one `end` */
 };
 
 /* Parses the inclusive frame range in a table file's name. Returns false for other names. */

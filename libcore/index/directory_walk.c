@@ -17,7 +17,7 @@ struct es_directory_walk {
     struct es_directory *d;
     size_t from, to; /* range of segments */
     struct source *source;
-    size_t source_count, source_room;
+    size_t source_count;
     size_t *heap; /* numbers of sources; same capacity as source */
     size_t heap_len;
     bool started;
@@ -47,28 +47,7 @@ static void sift_down(struct es_directory_walk *w, size_t at) {
     w->heap[at] = moving;
 }
 
-static void build_heap(struct es_directory_walk *w) {
-    for (size_t i = w->heap_len / 2; i > 0; i--)
-        sift_down(w, i - 1);
-}
-
 /* ---- starting ---- */
-
-static int make_room(struct es_directory_walk *w, struct esdb_error *err) {
-    size_t want = w->d->unit_count;
-    if (want <= w->source_room)
-        return 0;
-    struct source *source = realloc(w->source, want * sizeof *source);
-    if (source)
-        w->source = source;
-    size_t *heap = realloc(w->heap, want * sizeof *heap);
-    if (heap)
-        w->heap = heap;
-    if (!source || !heap)
-        return es_fail(err, -ENOMEM, "stream directory");
-    w->source_room = want;
-    return 0;
-}
 
 /* Opens unit i as a source at the bound. */
 static int add_source(struct es_directory_walk *w, size_t i, struct esdb_error *err) {
@@ -94,7 +73,11 @@ static int start(struct es_directory_walk *w, struct esdb_error *err) {
     int rc = ES_PLAN_CHANGED;
     while (rc == ES_PLAN_CHANGED) {
         w->source_count = w->heap_len = 0;
-        rc = make_room(w, err);
+        free(w->source);
+        free(w->heap);
+        w->source = calloc(w->d->unit_count + 1, sizeof *w->source);
+        w->heap = calloc(w->d->unit_count + 1, sizeof *w->heap);
+        rc = w->source && w->heap ? 0 : es_fail(err, -ENOMEM, "stream directory");
         for (size_t i = 0; rc == 0 && i < w->d->unit_count; i++) {
             const struct es_unit *u = &w->d->unit[i];
             if (u->to <= w->from || u->from >= w->to)
@@ -105,7 +88,8 @@ static int start(struct es_directory_walk *w, struct esdb_error *err) {
     }
     if (rc < 0)
         return rc;
-    build_heap(w);
+    for (size_t i = w->heap_len / 2; i > 0; i--)
+        sift_down(w, i - 1);
     w->started = true;
     return 0;
 }
@@ -198,11 +182,7 @@ int es_directory_walk_next(struct es_directory_walk *w, struct es_directory_stre
         return rc;
     const struct es_place *places = (const struct es_place *)w->places.at;
     size_t count = w->places.len / sizeof *places;
-    *out = (struct es_directory_stream){.stream_id = {w->key, w->key_len},
-                                        .first = places[0],
-                                        .last = places[count - 1],
-                                        .places = places,
-                                        .place_count = count};
+    *out = (struct es_directory_stream){.stream_id = {w->key, w->key_len}, .places = places, .place_count = count};
     for (size_t i = 0; i < count; i++)
         out->count += places[i].count;
     return 0;

@@ -14,10 +14,6 @@
 #define TORN_MAX 100              /* attempts to read a word that another process is just writing */
 #define BUCKETS_PAGED (32u << 20) /* bytes; more must fit in memory, or filling them at random would not end */
 
-static bool is_open(const struct es_live *l) {
-    return l->fd >= 0;
-}
-
 /* ---- bytes ---- */
 
 static bool map(struct es_live *l) {
@@ -36,7 +32,7 @@ static bool is_due(const struct es_live *l) {
 void es_live_map_for_reading(esdb *db) {
     struct es_live *l = &db->live;
     struct stat st;
-    if (!is_open(l))
+    if (l->fd < 0)
         return;
     if (es_fstat(l->fd, &st) < 0 || (size_t)st.st_size != l->size) /* truncated: the mapping would raise SIGBUS */
         es_live_close(db);
@@ -47,7 +43,7 @@ void es_live_map_for_reading(esdb *db) {
 void es_live_expect(esdb *db, uint64_t events) {
     struct es_live *l = &db->live;
     l->calls += events * CALLS_OF_EVENT;
-    if (is_open(l) && !l->map && is_due(l))
+    if (l->fd >= 0 && !l->map && is_due(l))
         map(l);
 }
 
@@ -187,8 +183,7 @@ bool es_live_take(esdb *db, uint64_t segment) {
 
 bool es_live_current(esdb *db, uint64_t segment) {
     struct es_live *l = &db->live;
-    return is_open(l) && l->segment == segment && db->head && l->generation == es_head_generation(db) &&
-           (l->ours || look(l));
+    return es_live_serves(db, segment) && db->head && l->generation == es_head_generation(db) && (l->ours || look(l));
 }
 
 bool es_live_open(esdb *db, uint64_t segment, uint64_t events) {

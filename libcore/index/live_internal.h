@@ -69,7 +69,4 @@ static inline struct es_live_found *es_live_found(struct es_live *l, uint64_t ha
 int es_live_find_stream(esdb *db, struct es_segment *seg, struct esdb_text stream, uint64_t hash,
                         struct es_live_place *out);
 
-/* Reads the event of an entry from a mapped segment. The log must be checked, because a hash alone proves nothing. */
-bool es_live_read(const struct es_segment *seg, const struct fmt_live_entry *e, struct fmt_event *out);
-
 #endif

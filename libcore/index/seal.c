@@ -79,21 +79,6 @@ static void release(struct collector *c) {
 
 /* ---- streams by name ---- */
 
-static int add_stream(struct collector *c, struct esdb_text name, uint32_t hash, uint64_t version) {
-    struct stream s = {.first_version = version, .name_at = (uint32_t)c->names.len, .name_len = (uint32_t)name.len};
-    int rc = es_hash_index_reserve(&c->by_name);
-    if (rc == 0)
-        rc = es_buffer_reserve(&c->streams, sizeof s);
-    if (rc == 0)
-        rc = es_buffer_reserve(&c->names, name.len + 1); /* + 1: never a NULL buffer, even for an empty name */
-    if (rc < 0)
-        return rc;
-    es_hash_index_add(&c->by_name, hash, stream_count(c));
-    es_buffer_add(&c->names, name.at, name.len);
-    es_buffer_add(&c->streams, &s, sizeof s);
-    return 0;
-}
-
 /* Finds the number of an event's stream, which is added if it is new, and counts the event there. */
 static int find_stream(struct collector *c, const struct fmt_event *e, uint32_t *out) {
     struct esdb_text name = e->stream_id;
@@ -105,11 +90,13 @@ static int find_stream(struct collector *c, const struct fmt_event *e, uint32_t 
             return 0;
         }
     }
+    struct stream fresh = {e->version, (uint32_t)c->names.len, (uint32_t)name.len, .count = 1};
     *out = stream_count(c);
-    int rc = add_stream(c, name, hash, e->version);
-    if (rc == 0)
-        stream_at(c, *out)->count = 1;
-    return rc;
+    if (es_buffer_reserve(&c->names, name.len + 1) < 0 || /* + 1: never a NULL buffer, even for an empty name */
+        es_hash_index_reserve(&c->by_name) < 0 || es_buffer_add(&c->streams, &fresh, sizeof fresh) < 0)
+        return -ENOMEM;
+    es_hash_index_add(&c->by_name, hash, *out);
+    return es_buffer_add_text(&c->names, name);
 }
 
 /* ---- collecting ---- */
@@ -182,31 +169,25 @@ static int take_events(struct collector *c, const struct fmt_frame *f, const str
     return rc;
 }
 
-/* Indexes the frame found by fmt_walk_peek. Returns 0 or an error; *bad: the frame cannot be used. */
-static int take_frame(struct collector *c, struct fmt_walk *w, const struct fmt_frame *f, bool *bad) {
+/* Indexes the frame found by fmt_walk_peek. ESDB_ECORRUPT: it cannot be used. */
+static int take_frame(struct collector *c, struct fmt_walk *w, const struct fmt_frame *f) {
     uint64_t end = f->first_position;
-    struct fmt_frame_events events;
+    struct fmt_frame_events events = {0};
     const unsigned char *frame = w->base + w->offset;
     c->base = w->base;
     if (f->kind == FMT_FRAME_HOLE) {
         struct fmt_hole h; /* the walk continues where the hole says, so it must be intact */
-        if (fmt_walk_check(w, f) != FMT_OK) {
-            *bad = true;
-            return 0;
-        }
+        if (fmt_walk_check(w, f) != FMT_OK)
+            return ESDB_ECORRUPT;
         fmt_hole_decode(frame + f->header_len, &h);
         end = h.end_position;
     } else if (fmt_frame_has_events(f)) {
-        if (fmt_frame_find_events(f, frame, &events)) {
-            *bad = true;
-            return 0;
-        }
+        if (fmt_frame_find_events(f, frame, &events))
+            return ESDB_ECORRUPT;
         end = events.end_position;
     }
-    if (end - c->first_position > EVENTS_MAX) {
-        *bad = true;
-        return 0;
-    }
+    if (end - c->first_position > EVENTS_MAX)
+        return ESDB_ECORRUPT;
     struct frame_entry entry = {(uint32_t)(w->offset / 8), (uint32_t)(f->first_position - c->first_position)};
     int rc = es_buffer_add(&c->frames, &entry, sizeof entry);
     if (rc == 0)
@@ -218,47 +199,33 @@ static int take_frame(struct collector *c, struct fmt_walk *w, const struct fmt_
     return rc;
 }
 
-/* Skips to the next readable frame after damage; *found is false if there is none. */
-static int skip_damage(struct collector *c, struct fmt_walk *w, size_t from, bool *found) {
+/* Skips to the next readable frame after damage. ESDB_END: there is none. */
+static int skip_damage(struct collector *c, struct fmt_walk *w, size_t from) {
     struct fmt_frame f;
-    size_t at = from;
-    *found = false;
-    while (!*found && (at = fmt_walk_resync(w, at, w->index, &f)) != 0) {
-        *found = f.first_position >= w->position && f.first_position - c->first_position <= EVENTS_MAX;
-        if (!*found)
-            at += 8;
-    }
-    int rc = note_damage(c, w->offset, w->position, *found ? f.first_position - w->position : 0);
-    if (rc == 0 && *found) {
+    for (size_t at = from; !w->rolled && (at = fmt_walk_resync(w, at, w->index, &f)) != 0; at += 8) {
+        if (f.first_position < w->position || f.first_position - c->first_position > EVENTS_MAX)
+            continue;
+        int rc = note_damage(c, w->offset, w->position, f.first_position - w->position);
         fmt_walk_resume(w, at, &f);
         w->last_epoch_us = f.last_epoch_us;
         w->term = f.term;
+        return rc;
     }
-    return rc;
+    return note_damage(c, w->offset, w->position, 0) < 0 ? -ENOMEM : ESDB_END;
 }
 
 static int collect(struct collector *c, struct fmt_walk *w) {
-    bool more = w->offset < w->size;
     int rc = 0;
-    while (rc == 0 && more) {
+    while (rc == 0 && w->offset < w->size) {
         struct fmt_frame f;
-        bool bad = false;
-        int found = fmt_walk_peek(w, &f);
-        if (found == FMT_OK)
-            rc = take_frame(c, w, &f, &bad);
-        if (rc == 0 && (found != FMT_OK || bad)) {
-            /* A frame that does not chain may still be readable; one that was rejected here is not. */
-            rc = w->rolled ? note_damage(c, w->offset, w->position, 0)
-                           : skip_damage(c, w, w->offset + (bad ? 8 : 0), &more);
-            if (w->rolled)
-                break;
-        } else if (rc == 0) {
+        bool chains = fmt_walk_peek(w, &f) == FMT_OK;
+        rc = chains ? take_frame(c, w, &f) : ESDB_ECORRUPT;
+        if (rc == 0)
             fmt_walk_pass(w, &f);
-        }
-        if (more)
-            more = w->offset < w->size;
+        else if (rc == ESDB_ECORRUPT) /* a frame that does not chain may still be readable; a rejected one is not */
+            rc = skip_damage(c, w, w->offset + (chains ? 8 : 0));
     }
-    return rc;
+    return rc == ESDB_END ? 0 : rc;
 }
 
 /* ---- sorting ---- */

@@ -205,7 +205,7 @@ int es_view_search(struct es_view *v, struct es_view_stream *s, uint64_t from, u
     return 0;
 }
 
-static int offset_once(const struct es_view *v, uint32_t ordinal, uint64_t *offset) {
+static int offset_once(struct es_view *v, uint32_t ordinal, uint64_t *offset) {
     if (!v->live)
         return es_index_offset(table(v), ordinal, offset);
     struct fmt_live_entry e;
@@ -213,16 +213,6 @@ static int offset_once(const struct es_view *v, uint32_t ordinal, uint64_t *offs
         return ESDB_ECORRUPT;
     *offset = (uint64_t)e.offset8 * 8;
     return 0;
-}
-
-int es_view_offset(struct es_view *v, uint32_t ordinal, uint64_t *offset, struct esdb_error *err) {
-    int rc = settle(v, err);
-    if (rc == 0)
-        rc = offset_once(v, ordinal, offset);
-    if (rc != ESDB_ECORRUPT)
-        return rc;
-    rc = fall_back(v, err);
-    return rc < 0 ? rc : final(v, offset_once(v, ordinal, offset), err);
 }
 
 static int frame_once(struct es_view *v, uint32_t ordinal, uint64_t *offset) {
@@ -239,14 +229,23 @@ static int frame_once(struct es_view *v, uint32_t ordinal, uint64_t *offset) {
     return 0;
 }
 
-int es_view_frame(struct es_view *v, uint32_t ordinal, uint64_t *offset, struct esdb_error *err) {
+static inline int find_offset(struct es_view *v, int (*once)(struct es_view *, uint32_t, uint64_t *), uint32_t ordinal,
+                              uint64_t *offset, struct esdb_error *err) {
     int rc = settle(v, err);
     if (rc == 0)
-        rc = frame_once(v, ordinal, offset);
+        rc = once(v, ordinal, offset);
     if (rc != ESDB_ECORRUPT)
         return rc;
     rc = fall_back(v, err);
-    return rc < 0 ? rc : final(v, frame_once(v, ordinal, offset), err);
+    return rc < 0 ? rc : final(v, once(v, ordinal, offset), err);
+}
+
+int es_view_offset(struct es_view *v, uint32_t ordinal, uint64_t *offset, struct esdb_error *err) {
+    return find_offset(v, offset_once, ordinal, offset, err);
+}
+
+int es_view_frame(struct es_view *v, uint32_t ordinal, uint64_t *offset, struct esdb_error *err) {
+    return find_offset(v, frame_once, ordinal, offset, err);
 }
 
 const char *es_view_check(const struct es_view *v, const unsigned char *at, uint64_t offset, size_t room,
@@ -322,11 +321,8 @@ static int names_in_live(struct es_view *v, struct esdb_text prefix, struct es_b
         struct fmt_event e;
         if (!es_live_entry(v->db, (uint32_t)i, &entry))
             return ESDB_ECORRUPT;
-        uint64_t offset = (uint64_t)entry.offset8 * 8;
-        if (entry.nth != 0 || offset >= v->seg->size ||
-            fmt_event_decode(v->seg->map + offset, (size_t)(v->seg->size - offset), &e))
-            continue;
-        rc = add_name(out, e.stream_id, prefix);
+        if (entry.nth == 0 && es_live_read(v->seg, &entry, &e))
+            rc = add_name(out, e.stream_id, prefix);
     }
     return rc;
 }

@@ -57,25 +57,21 @@ int es_stream_names(esdb *db, struct esdb_text prefix, struct esdb_text **names,
     struct es_buffer found = {0};
     size_t n = 0, kept = 0;
     int rc = gather(db, prefix, &found, err);
-    for (size_t at = 0; rc == 0 && at < found.len; at += 1u + found.at[at])
+    for (size_t at = 0; at < found.len; at += 1u + found.at[at])
         n++;
     struct esdb_text *list = rc == 0 ? es_malloc(n * sizeof *list + found.len + 1) : NULL;
-    if (rc == 0 && !list)
-        rc = es_fail(err, -ENOMEM, "listing streams");
-    if (rc == 0 && n > 0) {
-        char *bytes = (char *)(list + n);
-        size_t i = 0;
-        memcpy(bytes, found.at, found.len);
-        for (size_t at = 0; at < found.len; at += 1u + found.at[at])
+    if (list && n > 0) {
+        char *bytes = memcpy(list + n, found.at, found.len);
+        for (size_t at = 0, i = 0; at < found.len; at += 1u + found.at[at])
             list[i++] = (struct esdb_text){bytes + at + 1, found.at[at]};
         qsort(list, n, sizeof *list, fmt_text_order);
-        for (i = 0; i < n; i++)
+        for (size_t i = 0; i < n; i++)
             if (kept == 0 || !fmt_text_equal(list[kept - 1], list[i]))
                 list[kept++] = list[i];
     }
     es_buffer_release(&found);
-    if (rc < 0)
-        return rc;
+    if (!list)
+        return rc < 0 ? rc : es_fail(err, -ENOMEM, "listing streams");
     *names = list;
     *count = kept;
     return 0;

@@ -254,7 +254,10 @@ static struct es_tombstones_entry *entry_of(struct es_tombstones *l, struct esdb
     return e;
 }
 
-static int set(struct es_tombstones *l, struct es_tombstones_entry *e, const struct es_stream_tombstones *tombstones) {
+static int set(struct es_tombstones *l, struct esdb_text stream, const struct es_stream_tombstones *tombstones) {
+    struct es_tombstones_entry *e = entry_of(l, stream);
+    if (!e)
+        return -ENOMEM;
     struct esdb_text erased = tombstones->erased;
     struct es_version_range r;
     e->erased_at = (uint32_t)(l->erased.len / sizeof r);
@@ -274,17 +277,12 @@ int es_tombstones_take(struct es_tombstones *l, const struct fmt_event *e) {
     if (!fmt_is_meta(e->stream_id) || !fmt_tombstone_decode(e, &tombstones))
         return 0;
     struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
-    if (has_no_tombstones(stream))
-        return 0;
-    size_t count = l->count;
-    struct es_tombstones_entry *entry = entry_of(l, stream);
-    if (!entry)
-        return -ENOMEM;
-    if (l->count == count && e->version <= entry->meta_version)
+    const struct es_tombstones_entry *known = find(l, stream);
+    if (has_no_tombstones(stream) || (known->name_len && e->version <= known->meta_version))
         return 0;
     struct es_stream_tombstones now = {.meta_version = (int64_t)e->version};
     put(&now, &tombstones);
-    return set(l, entry, &now);
+    return set(l, stream, &now);
 }
 
 /* Stores the tombstones of one $meta: stream. After damage, the known ones stay. */
@@ -294,11 +292,7 @@ static int keep(struct es_tombstones *l, struct esdb_text meta, int found,
         return 0;
     if (found < 0)
         return es_pass_on(err, found, &l->damage);
-    struct esdb_text stream = fmt_name_after(meta, FMT_META_PREFIX);
-    struct es_tombstones_entry *e = entry_of(l, stream);
-    if (!e || set(l, e, tombstones) < 0)
-        return es_fail(err, -ENOMEM, "tombstones");
-    return 0;
+    return set(l, fmt_name_after(meta, FMT_META_PREFIX), tombstones) < 0 ? es_fail(err, -ENOMEM, "tombstones") : 0;
 }
 
 static bool is_known(const struct es_tombstones *l, struct esdb_text meta) {
@@ -393,8 +387,7 @@ int es_tombstones_open(esdb *db, uint64_t end_position, struct es_tombstones **o
     if (rc == 0)
         rc = gather(l, db, &vis, end, &why);
     if (rc == ESDB_ECORRUPT) { /* reading events finds this damage too */
-        if (l->damage.code == 0)
-            l->damage = why;
+        es_pass_on(&l->damage, rc, &why);
         why = (struct esdb_error){0};
         rc = gather_each(l, db, &vis, end, &why);
     }
@@ -415,12 +408,8 @@ static bool gather_some(struct es_tombstones *l, esdb *db, const struct esdb_tex
                         uint64_t end) {
     for (size_t i = 0; i < count; i++) {
         struct es_stream_tombstones tombstones;
-        if (es_tombstones_of(db, streams[i], end, &tombstones, NULL) < 0)
-            return false;
-        if (tombstones.meta_version < 0)
-            continue;
-        struct es_tombstones_entry *e = entry_of(l, streams[i]);
-        if (!e || set(l, e, &tombstones) < 0)
+        if (es_tombstones_of(db, streams[i], end, &tombstones, NULL) < 0 ||
+            (tombstones.meta_version >= 0 && set(l, streams[i], &tombstones) < 0))
             return false;
     }
     return true;

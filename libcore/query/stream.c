@@ -322,8 +322,9 @@ static int take(struct esdb_stream_list *l, struct esdb_stream_info *out, char n
     memcpy(name, chosen.at, chosen.len);
     *out = (struct esdb_stream_info){.stream_id = {name, chosen.len}};
     if (order <= 0) {
-        out->first_version = l->old.first.first_version;
-        out->last_version = l->old.last.first_version + l->old.last.count - 1;
+        const struct es_place *last = &l->old.places[l->old.place_count - 1];
+        out->first_version = l->old.places[0].first_version;
+        out->last_version = last->first_version + last->count - 1;
         out->count = l->old.count;
     }
     if (order >= 0) {

@@ -34,7 +34,7 @@ struct world {
     uint64_t sealed[SEGMENTS_MAX], end;
     uint64_t prev_checksum[SEGMENTS_MAX + 1]; /* of segment i; the last: of the active one */
     struct es_table index[SEGMENTS_MAX];
-    struct es_table spare[SEGMENTS_MAX]; /* what segment_index_again gives */
+    struct es_table spare[SEGMENTS_MAX]; /* what is given when an index is asked for again */
     bool no_again;
     bool no_postings; /* the tables are of the first form */
     size_t again_calls;
@@ -79,18 +79,14 @@ static int number_of(const struct world *w, uint64_t segment) {
     return -1;
 }
 
-static int give_index(void *context, uint64_t segment, const struct fmt_table **out, struct esdb_error *err) {
+static int give_index(void *context, uint64_t segment, bool again, const struct fmt_table **out,
+                      struct esdb_error *err) {
     struct world *w = context;
     (void)err;
-    *out = &w->index[number_of(w, segment)].table;
-    return 0;
-}
-
-static int give_again(void *context, uint64_t segment, const struct fmt_table **out, struct esdb_error *err) {
-    struct world *w = context;
-    (void)err;
-    w->again_calls++;
-    *out = &w->spare[number_of(w, segment)].table;
+    if (again && w->no_again)
+        return ESDB_ECORRUPT;
+    w->again_calls += again;
+    *out = &(again ? w->spare : w->index)[number_of(w, segment)].table;
     return 0;
 }
 
@@ -101,7 +97,8 @@ static int give_prev_checksum(void *context, uint64_t segment, uint64_t *out) {
 }
 
 static struct es_directory_source source_of(struct world *w) {
-    return (struct es_directory_source){w, give_index, w->no_again ? NULL : give_again, give_prev_checksum, NULL, NULL};
+    static struct es_block_cache *cache;
+    return (struct es_directory_source){w, give_index, give_prev_checksum, NULL, &cache};
 }
 
 static void add_segment(struct world *w, size_t events) {
@@ -251,7 +248,7 @@ static bool check_walk(const struct world *w, struct es_directory *d, const char
         right = at < n && s.stream_id.len == strlen(stream_name(order[at])) &&
                 memcmp(s.stream_id.at, stream_name(order[at]), s.stream_id.len) == 0 &&
                 places_right(w, s.places, s.place_count, order[at]) && s.count == w->next_version[order[at]] &&
-                s.first.first_version == 0 && s.last.segment == s.places[s.place_count - 1].segment;
+                s.places[0].first_version == 0;
         at++;
     }
     if (right)
