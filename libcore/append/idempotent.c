@@ -177,13 +177,21 @@ static int refuse_twins(const esdb_batch *b, bool anywhere, bool by_source, stru
     return twins ? es_fail(err, ESDB_ECONFLICT, "duplicate event_id in batch") : 0;
 }
 
-static int existing_receipt(const esdb *db, esdb_batch *b, struct esdb_receipt *out, struct esdb_error *err) {
+/* Completes the original receipt with the streams of `then` that have events. They, and after them their names, are kept in
+ * the batch's own memory. */
+static int existing_receipt(const esdb *db, esdb_batch *b, const esdb_batch *then, struct esdb_receipt *out,
+                            struct esdb_error *err) {
+    size_t names_at = es_batch_streams(then) * sizeof(struct esdb_receipt_stream);
     b->receipt.len = 0;
-    for (uint32_t i = 0; i < es_batch_streams(b); i++) {
-        const struct es_batch_stream *s = es_batch_stream_at(b, i);
-        struct esdb_receipt_stream r = {es_batch_name(b, s), (uint64_t)s->current, s->next};
-        if (s->events && es_buffer_add(&b->receipt, &r, sizeof r) < 0)
-            return es_fail(err, -ENOMEM, "%s: receipt", db->path);
+    if (es_buffer_reserve(&b->receipt, names_at + then->names.len + 1) < 0) /* both may be 0 */
+        return es_fail(err, -ENOMEM, "%s: receipt", db->path);
+    char *names = b->receipt.chars + names_at;
+    for (uint32_t i = 0; i < es_batch_streams(then); i++) {
+        const struct es_batch_stream *s = es_batch_stream_at(then, i);
+        struct esdb_receipt_stream r = {{names + s->name_at, s->name_len}, (uint64_t)s->current, s->next};
+        memcpy(names + s->name_at, then->names.at + s->name_at, s->name_len);
+        if (s->events)
+            es_buffer_add(&b->receipt, &r, sizeof r);
     }
     out->existed = true;
     out->count = esdb_batch_count(b);
@@ -247,7 +255,7 @@ int es_find_existing(esdb *db, esdb_batch *b, unsigned flags, const struct fmt_m
         return rc;
     if (found < count)
         return only_some(found, count, err);
-    return existing_receipt(db, b, out, err);
+    return existing_receipt(db, b, b, out, err);
 }
 
 /* ---- anywhere ---- */
@@ -322,26 +330,6 @@ static int search_sealed(struct search *s, uint64_t from, uint64_t to, struct es
     return rc;
 }
 
-/* Builds the original receipt, with the names after the streams in the batch's own memory. */
-static int receipt_of_then(struct search *s, esdb_batch *b, struct esdb_error *err) {
-    size_t count = es_batch_streams(s->then), names_at = count * sizeof(struct esdb_receipt_stream);
-    b->receipt.len = 0;
-    if (es_buffer_reserve(&b->receipt, names_at + s->then->names.len + 1) < 0) /* both may be 0 */
-        return es_fail(err, -ENOMEM, "%s: receipt", s->db->path);
-    const char *names = (const char *)b->receipt.at + names_at;
-    for (uint32_t i = 0; i < count; i++) {
-        const struct es_batch_stream *of = es_batch_stream_at(s->then, i);
-        struct esdb_receipt_stream r = {{names + of->name_at, of->name_len}, (uint64_t)of->current, of->next};
-        es_buffer_add(&b->receipt, &r, sizeof r);
-    }
-    es_buffer_add(&b->receipt, s->then->names.at, s->then->names.len);
-    s->out->existed = true;
-    s->out->count = s->count;
-    s->out->stream_count = count;
-    s->out->streams = (const struct esdb_receipt_stream *)(const void *)b->receipt.at;
-    return ES_NOTHING_NEW;
-}
-
 static int begin_search(struct search *s, struct esdb_error *err) {
     s->found = calloc(s->count, sizeof *s->found);
     if (!s->found || esdb_batch_open(&s->then) < 0)
@@ -367,7 +355,8 @@ int es_find_anywhere(esdb *db, esdb_batch *b, const struct fmt_mark *tail, struc
     if (rc == 0 && s.found_count < s.count)
         rc = search_sealed(&s, b->none_below, tail->segment, err);
     if (rc == 0 && s.found_count > 0)
-        rc = s.found_count < s.count ? only_some(s.found_count, s.count, err) : receipt_of_then(&s, b, err);
+        rc = s.found_count < s.count ? only_some(s.found_count, s.count, err)
+                                     : existing_receipt(db, b, s.then, out, err);
     end_search(&s);
     return rc;
 }
@@ -383,7 +372,7 @@ bool es_find_settled(esdb *db, esdb_batch *b, struct esdb_receipt *out) {
     if (rc == 0)
         rc = search_sealed(&s, 0, visible.segment, NULL);
     if (rc == 0 && s.found_count == s.count)
-        rc = receipt_of_then(&s, b, NULL);
+        rc = existing_receipt(db, b, s.then, out, NULL);
     else if (rc == 0 && s.found_count == 0)
         b->none_below = visible.segment;
     end_search(&s);

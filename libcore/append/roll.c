@@ -47,10 +47,7 @@ static int write_barrier(esdb *db, struct es_tail *tail, uint8_t flags, struct e
 }
 
 bool es_has_index(const esdb *db, uint64_t segment) {
-    char name[ES_NAME_SIZE];
-    struct stat st;
-    es_segment_name(segment, ES_NAME_INDEX, name);
-    return es_fstatat(db->log, name, &st) == 0;
+    return es_segment_stat(db, segment, ES_NAME_INDEX, NULL) == 0;
 }
 
 /* Returns whether an open segment must stay open: the active one, the one closed just before it, the one in which an

@@ -23,17 +23,14 @@ static void put_uuid(const char *text, size_t len, char out[37]) {
 
 /* The text leaves no doubt where the name ends: behind it are two colons and digits. */
 int esdb_source_id(struct esdb_text name, uint64_t position, uint64_t number, char out[37], struct esdb_error *err) {
-    char *text = NULL;
+    char text[255 + 2 * 21 + 1];
     if (name.len == 0)
         return es_fail(err, ESDB_EUSAGE, "the source has an empty name");
     if (name.len > 255)
         return es_fail(err, ESDB_EUSAGE, "the source's name is longer than 255 bytes");
-    int len = asprintf(&text, "%.*s:%llu:%llu", (int)name.len, name.at, (unsigned long long)position,
+    int len = snprintf(text, sizeof text, "%.*s:%llu:%llu", (int)name.len, name.at, (unsigned long long)position,
                        (unsigned long long)number);
-    if (len < 0)
-        return es_fail(err, -ENOMEM, "source");
     put_uuid(text, (size_t)len, out);
-    free(text);
     return 0;
 }
 

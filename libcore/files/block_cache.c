@@ -1,4 +1,6 @@
-#include "libcore/files/block_cache.h"
+/* block_cache.c: reads tables block by block. A look-up touches only a few blocks of a table with thousands; reading
+ * those costs a fraction of mapping the file and faulting in its pages. Many tables share a few blocks of memory. */
+#include "libcore/files/table_file.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -9,7 +9,7 @@
 
 #include "format/bytes.h"
 #include "format/text/hex.h"
-#include "libcore/files/block_cache.h"
+#include "libcore/files/table_file.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
 
@@ -103,6 +103,25 @@ int es_segment_list_some(const esdb *db, uint64_t **out, size_t *count, struct e
     int rc = es_segment_list(db, out, count, err);
     return rc == 0 && *count == 0 ? es_fail_at(err, ESDB_ECORRUPT, "log", 0, "%s/log: contains no segment", db->path)
                                   : rc;
+}
+
+int es_segment_of_frame(esdb *db, uint64_t index, struct es_segment **out, struct esdb_error *err) {
+    uint64_t *names = NULL;
+    size_t count = 0;
+    int rc = es_segment_list_some(db, &names, &count, err);
+    while (count > 1 && names[count - 1] > index)
+        count--;
+    if (rc == 0)
+        rc = es_segment_get_current(db, names[count - 1], out, err);
+    free(names);
+    return rc;
+}
+
+int es_segment_stat(const esdb *db, uint64_t name, enum es_name_kind kind, struct stat *out) {
+    char file[ES_NAME_SIZE];
+    struct stat unused;
+    es_segment_name(name, kind, file);
+    return es_fstatat(db->log, file, out ? out : &unused);
 }
 
 int es_segment_newest(const esdb *db, uint64_t *out, struct esdb_error *err) {

@@ -27,4 +27,13 @@ int es_settings_parse(const unsigned char *text, size_t len, const char *path, s
  * long. */
 size_t es_settings_print(const struct es_settings *s, char *out, size_t room);
 
+/* ---- a log without its store.yaml is a damaged store, not a free place for a new one ---- */
+
+/* Returns whether log/ in the store's directory contains frames: 1: yes; 0: no, or there is no log/; -errno. A first
+ * segment with only a header and zeros, left by a creator that died, does not count. */
+int es_log_holds_frames(int dir);
+
+/* Returns ESDB_ECORRUPT with instructions for the recovery. */
+int es_fail_lost_settings(const char *path, struct esdb_error *err);
+
 #endif

@@ -46,6 +46,17 @@ void es_table_no_readahead(const struct es_table *t);
 /* Returns the mapping that has replaced reading by blocks; NULL: none. b may be NULL. */
 const struct es_table *es_table_blocks_mapped(const struct es_table_blocks *b);
 
+/* ---- block_cache.c ---- */
+
+struct es_block_cache;
+
+/* Like es_table_open, but fetches blocks through the cache, which is created if *cache is NULL (owned by the caller,
+ * who closes it after its tables). A table with many reads is eventually mapped. If too many tables are open already,
+ * the table is opened as by es_table_open. */
+int es_table_open_cached(struct es_block_cache **cache, int dir, const char *name, struct es_table *out);
+
+void es_block_cache_close(struct es_block_cache *c); /* NULL is allowed */
+
 /* ---- writing ---- */
 
 #define ES_TABLE_NAME_MAX 64u /* size of a table file's name, including the final NUL */

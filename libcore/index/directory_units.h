@@ -3,7 +3,6 @@
 #ifndef ES_INDEX_DIRECTORY_UNITS_H
 #define ES_INDEX_DIRECTORY_UNITS_H
 
-#include "libcore/files/block_cache.h"
 #include "libcore/files/table_file.h"
 #include "libcore/index/directory.h"
 

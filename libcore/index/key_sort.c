@@ -1,4 +1,5 @@
-#include "libcore/index/key_sort.h"
+/* key_sort.c: sorts the keys of a segment's events by their hashes. */
+#include "libcore/index/seal.h"
 
 #include <stdbool.h>
 #include <string.h>

@@ -9,7 +9,6 @@
 #include "format/segment_format.h"
 #include "libcore/base/hash_index.h"
 #include "libcore/files/table_file.h"
-#include "libcore/index/key_sort.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
 

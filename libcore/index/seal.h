@@ -15,6 +15,10 @@
 int es_seal_walk(const struct fmt_segment *s, struct fmt_walk *w, fmt_block_sink sink, void *context,
                  struct esdb_error *err);
 
+/* Sorts *values by their high 32 bits. The low 32 bits must be ascending, and stay so among equal high bits. Both
+ * arrays have room for `count` < 2^32 values and may be swapped: the result is in *values. */
+void es_key_sort(uint64_t **values, uint64_t **spare, size_t count);
+
 /* ---- searching. All functions return 0, ESDB_ECORRUPT (t is not of kind SEGMENT, or one of its blocks is damaged, so
  * that it must be rebuilt), or the results named below. ---- */
 

@@ -6,8 +6,8 @@
 
 #include "format/bytes.h"
 #include "format/frame.h"
-#include "libcore/files/block_cache.h"
 #include "libcore/files/segment_reader.h"
+#include "libcore/files/table_file.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/seal.h"
 #include "libcore/os/calls.h"

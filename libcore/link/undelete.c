@@ -6,7 +6,7 @@
 
 #include "libcore/filter/stream_filter.h"
 #include "libcore/link/link.h"
-#include "libcore/query/unquoted.h"
+#include "libcore/query/one_event.h"
 #include "libcore/stream/delete.h"
 
 /* The events that are visible again. */

@@ -110,11 +110,8 @@ static int adopt_one(esdb *db, struct window *w, struct es_tail *t, bool *dirty,
 /* Moves the tail to the next segment if the last frame closed its segment and the next one exists already, because its
  * creator died or the head page is old. ESDB_END: it does not exist. */
 static int adopt_segment(esdb *db, struct es_tail *t, struct esdb_error *err) {
-    char name[ES_NAME_SIZE];
-    struct stat st;
     uint64_t next = t->mark.index + 1;
-    es_segment_name(next, ES_NAME_LOG, name);
-    if (!t->rolled || es_fstatat(db->log, name, &st) == -ENOENT)
+    if (!t->rolled || es_segment_stat(db, next, ES_NAME_LOG, NULL) == -ENOENT)
         return ESDB_END;
     int rc = es_active_open(db, next, err);
     if (rc < 0)

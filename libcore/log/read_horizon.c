@@ -28,16 +28,8 @@ static struct es_horizon up_to(const struct fmt_mark *m) {
 
 /* Finds the end of frame `index` without a mark, by a walk from the beginning of the segment that contains it. */
 static int walk_to(esdb *db, uint64_t index, struct es_horizon *out, struct esdb_error *err) {
-    uint64_t *names;
-    size_t count;
     struct es_segment *seg;
-    int rc = es_segment_list_some(db, &names, &count, err);
-    if (rc < 0)
-        return rc;
-    while (count > 1 && names[count - 1] > index)
-        count--;
-    rc = es_segment_get_current(db, names[count - 1], &seg, err);
-    free(names);
+    int rc = es_segment_of_frame(db, index, &seg, err);
     if (rc < 0)
         return rc;
     struct fmt_mark m = es_mark_after(seg, index);
@@ -223,30 +215,20 @@ int es_horizon_reaching(esdb *db, uint64_t end_position, struct es_horizon *out,
     return es_horizon(db, out, err);
 }
 
-/* Finds the newest frame in the log, visible or not. */
-static int newest_frame(esdb *db, uint64_t *index, struct esdb_error *err) {
-    uint64_t lost;
-    struct es_segment *seg;
-    struct es_tail_scan s;
-    int rc = last_readable(db, &seg, &lost, err);
-    if (rc < 0)
-        return rc;
-    rc = es_scan_tail_unlocked(db, seg, &s, err);
-    if (rc == 0)
-        *index = s.end.index;
-    return rc;
-}
-
 int es_horizon_all(esdb *db, struct es_horizon *out, struct esdb_error *err) {
-    uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms, newest;
+    uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms, lost;
     for (;;) {
         int rc = es_horizon(db, out, err);
         if (rc == 0)
             rc = es_horizon_is_whole(db, out, err);
         if (rc < 0 || es_head_valid(db) || db->settings.replicated)
             return rc;
-        rc = newest_frame(db, &newest, err);
-        if (rc < 0 || out->index >= newest)
+        struct es_segment *seg;
+        struct es_tail_scan s;
+        rc = last_readable(db, &seg, &lost, err);
+        if (rc == 0)
+            rc = es_scan_tail_unlocked(db, seg, &s, err);
+        if (rc < 0 || out->index >= s.end.index) /* the newest frame in the log is visible */
             return rc;
         rc = es_check_poison(db, err);
         if (rc < 0)

@@ -13,17 +13,6 @@
 #include "libcore/log/tail_scan.h"
 #include "libcore/os/calls.h"
 
-static int open_last_segment(esdb *db, struct es_segment **seg, struct esdb_error *err) {
-    uint64_t *names;
-    size_t count;
-    int rc = es_segment_list_some(db, &names, &count, err);
-    if (rc < 0)
-        return rc;
-    rc = es_segment_get_current(db, names[count - 1], seg, err);
-    free(names);
-    return rc;
-}
-
 int es_rewrite(esdb *db, const struct fmt_mark *from, uint64_t upto, struct esdb_error *err) {
     assert(db->holds_sync && es_may_recover(db));
     struct es_buffer b = {0};
@@ -187,7 +176,7 @@ int es_renew(esdb *db, const struct es_repair *repair, struct esdb_error *err) {
     assert(db->holds_append && db->holds_sync);
     struct es_segment *seg;
     struct es_tail_scan s;
-    int rc = open_last_segment(db, &seg, err);
+    int rc = es_segment_of_frame(db, UINT64_MAX, &seg, err);
     if (rc < 0)
         return rc;
     rc = es_scan_tail_unlocked(db, seg, &s, err);

@@ -10,10 +10,7 @@
 #include "libcore/os/calls.h"
 
 static bool is_missing(const esdb *db, uint64_t segment) {
-    char name[ES_NAME_SIZE];
-    struct stat st;
-    es_segment_name(segment, ES_NAME_LOG, name);
-    return es_fstatat(db->log, name, &st) == -ENOENT;
+    return es_segment_stat(db, segment, ES_NAME_LOG, NULL) == -ENOENT;
 }
 
 bool es_next_is_missing(const esdb *db, const struct es_tail_scan *s) {
@@ -28,12 +25,10 @@ bool es_next_is_missing(const esdb *db, const struct es_tail_scan *s) {
 
 /* Returns whether a segment looks as if it was never closed. Closing truncates the space allocated after its frames. */
 static bool looks_open(esdb *db, uint64_t name) {
-    char file[ES_NAME_SIZE];
     struct stat st;
     struct es_segment *seg;
     unsigned char last[8];
-    es_segment_name(name, ES_NAME_LOG, file);
-    if (es_fstatat(db->log, file, &st) < 0 ||
+    if (es_segment_stat(db, name, ES_NAME_LOG, &st) < 0 ||
         (st.st_size % ES_ALLOCATE_MIN != 0 && (uint64_t)st.st_size < db->settings.user.segment_size))
         return false;
     return es_segment_open(db, name, &seg, NULL) == 0 && !seg->is_compressed && seg->header.rewritten_us == 0 &&

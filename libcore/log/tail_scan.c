@@ -198,18 +198,6 @@ bool es_tail_damaged(const esdb *db, const struct es_tail_scan *s) {
     return es_tail_proof(db, s) >= next || es_next_is_missing(db, s) || (odd && es_limit_proof(db, next) == next);
 }
 
-int es_examine_tail(esdb *db, struct es_segment *seg, uint64_t *end_index, uint64_t *proof, struct esdb_error *err) {
-    struct es_tail_scan s;
-    int rc = es_scan_tail_unlocked(db, seg, &s, err);
-    if (rc < 0)
-        return rc;
-    *end_index = s.end.index;
-    *proof = es_tail_proof(db, &s);
-    if (*proof <= s.end.index && es_tail_damaged(db, &s))
-        *proof = s.last.index > s.end.index ? s.last.index : s.end.index + 1;
-    return 0;
-}
-
 int es_fail_newer(const esdb *db, uint64_t segment, uint64_t offset, const char *what, struct esdb_error *err) {
     return es_fail_offset(err, ESDB_EUSAGE, db, segment, offset, "%s", what);
 }

@@ -49,10 +49,6 @@ bool es_tail_damaged(const esdb *db, const struct es_tail_scan *s);
 /* Limits `proof` in a replicated store: nothing is proven about frames that a truncation has begun to remove. */
 uint64_t es_limit_proof(const esdb *db, uint64_t proof);
 
-/* Examines the end of the active segment: the last frame of the unbroken chain, and the newest frame that must have
- * existed. If the latter is larger, the log is damaged; otherwise the bytes after the end are an unfinished append. */
-int es_examine_tail(esdb *db, struct es_segment *seg, uint64_t *end_index, uint64_t *proof, struct esdb_error *err);
-
 /* Returns ESDB_EUSAGE for data that this version must understand but does not. Such data is never truncated. */
 int es_fail_newer(const esdb *db, uint64_t segment, uint64_t offset, const char *what, struct esdb_error *err);
 

@@ -154,7 +154,6 @@ int es_pwrite(int fd, const void *buf, size_t len, uint64_t at) {
     return 0;
 }
 
-/* An interrupted sync is simply asked again: EINTR is no report of an I/O error. */
 int es_copy_bytes(int from, int to, uint64_t size) {
     enum { STEP = 1 << 20 };
     unsigned char *block = malloc(STEP);
@@ -171,6 +170,7 @@ int es_copy_bytes(int from, int to, uint64_t size) {
     return rc;
 }
 
+/* An interrupted sync is simply asked again: EINTR is no report of an I/O error. */
 int es_fdatasync(int fd) {
     return result(TEMP_FAILURE_RETRY(es_os.fdatasync(fd)));
 }
@@ -244,16 +244,18 @@ int es_swapat(int dir, const char *a, const char *b) {
 }
 
 int es_lock_directory(int fd) {
-    int rc = result(flock(fd, LOCK_EX | LOCK_NB));
-    return rc == -EWOULDBLOCK ? -EAGAIN : rc;
+    return result(flock(fd, LOCK_EX | LOCK_NB)); /* EWOULDBLOCK is EAGAIN */
 }
 
-int es_mmap(int fd, size_t len, bool writable, void **out) {
-    void *at = es_os.mmap(len, writable ? PROT_READ | PROT_WRITE : PROT_READ, fd, 0);
+static int mapped(void *at, void **out) {
     if (at == MAP_FAILED)
         return -errno;
     *out = at;
     return 0;
+}
+
+int es_mmap(int fd, size_t len, bool writable, void **out) {
+    return mapped(es_os.mmap(len, writable ? PROT_READ | PROT_WRITE : PROT_READ, fd, 0), out);
 }
 
 int es_map_again(int fd, void *at, size_t len) {
@@ -261,11 +263,7 @@ int es_map_again(int fd, void *at, size_t len) {
 }
 
 int es_reserve_memory(size_t len, void **out) {
-    void *at = mmap(NULL, len, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    if (at == MAP_FAILED)
-        return -errno;
-    *out = at;
-    return 0;
+    return mapped(mmap(NULL, len, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0), out);
 }
 
 int es_make_writable(void *at, size_t len) {
@@ -273,13 +271,10 @@ int es_make_writable(void *at, size_t len) {
 }
 
 int es_map_memory(size_t len, bool large, void **out) {
-    void *at = mmap(NULL, len, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    if (at == MAP_FAILED)
-        return -errno;
-    if (large)
-        madvise(at, len, MADV_HUGEPAGE);
-    *out = at;
-    return 0;
+    int rc = mapped(mmap(NULL, len, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0), out);
+    if (rc == 0 && large)
+        madvise(*out, len, MADV_HUGEPAGE);
+    return rc;
 }
 
 int es_memory_file(const char *name) {

@@ -1,5 +1,8 @@
 #include "libcore/query/one_event.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "format/system_streams.h"
 #include "libcore/base/error.h"
 #include "libcore/query/hidden.h"
@@ -77,4 +80,13 @@ struct esdb_query es_erasures_query(uint64_t from_position) {
 int es_open_erasures(esdb *db, uint64_t from_position, esdb_cursor **out, struct esdb_error *err) {
     struct esdb_query q = es_erasures_query(from_position);
     return es_cursor_open(db, &q, NULL, out, err);
+}
+
+int es_cursor_next_unquoted(esdb_cursor *c, struct esdb_event *out, struct esdb_error *why) {
+    why->code = 0;
+    int rc = esdb_cursor_next(c, out, why);
+    if (rc == ESDB_ESELECT || rc == ESDB_EINVALID)
+        snprintf(why->text, sizeof why->text, "cannot %s the event at position %" PRIu64 "; reading it tells why",
+                 rc == ESDB_ESELECT ? "filter" : "upcast", why->offset);
+    return rc;
 }

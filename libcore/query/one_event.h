@@ -33,6 +33,10 @@ int es_stored_event(esdb *db, struct esdb_text stream, uint64_t version, esdb_cu
 struct esdb_query es_erasures_query(uint64_t from_position);
 int es_open_erasures(esdb *db, uint64_t from_position, esdb_cursor **out, struct esdb_error *err);
 
+/* As esdb_cursor_next(), for somebody who may not see the events, such as to count a subscription's lag: the text of
+ * ESDB_ESELECT and ESDB_EINVALID has only the position, for the messages of jq quote the event. *why is cleared first. */
+int es_cursor_next_unquoted(esdb_cursor *c, struct esdb_event *out, struct esdb_error *why);
+
 /* ---- stream.c ---- */
 
 /* Finds the version of the stream's newest event before a position, deleted or not; -1: there is none. */

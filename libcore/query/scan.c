@@ -154,12 +154,10 @@ int es_scan_init(struct es_scan *s, esdb *db, uint64_t position, const struct es
         }
         return rc;
     }
-    size_t at = 0;
     int rc = es_segment_list(db, &s->names, &s->count, err);
     if (rc < 0)
         return rc;
-    if (position > 0 && s->count > 1)
-        at = find_segment(db, s->names, s->count, position);
+    size_t at = position > 0 ? find_segment(db, s->names, s->count, position) : 0;
     uint64_t name = s->count ? s->names[at] : visible->segment;
     if (s->visible.lost_segment == 0 && !db->settings.replicated)
         s->visible.lost_segment = unconnected(db, visible, s->names, s->count);
@@ -185,14 +183,9 @@ static uint64_t listed_from(const struct es_scan *s, uint64_t index) {
 
 /* Finds the first segment whose name is >= index; 0: none. Lists the directory only if the known names are outdated. */
 static int segment_from(struct es_scan *s, uint64_t index, uint64_t *out, struct esdb_error *err) {
-    char file[ES_NAME_SIZE];
-    struct stat st;
     *out = listed_from(s, index);
-    if (*out != 0) {
-        es_segment_name(*out, ES_NAME_LOG, file);
-        if (es_fstatat(s->db->log, file, &st) == 0)
-            return 0;
-    }
+    if (*out != 0 && es_segment_stat(s->db, *out, ES_NAME_LOG, NULL) == 0)
+        return 0;
     free(s->names);
     s->names = NULL;
     s->count = 0;

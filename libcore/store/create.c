@@ -5,8 +5,8 @@
 
 #include "format/limits.h"
 #include "libcore/files/active_segment.h"
-#include "libcore/files/lost_settings.h"
 #include "libcore/files/raft_state.h"
+#include "libcore/files/settings.h"
 #include "libcore/log/lock.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/replace.h"

@@ -35,21 +35,6 @@ static int tally_table(void *context, const char *name) {
     return 0;
 }
 
-static int first_epoch(esdb *db, const struct es_horizon *v, uint64_t *out, struct esdb_error *err) {
-    uint64_t *names;
-    size_t count;
-    struct es_view view;
-    struct fmt_event e;
-    int rc = es_segment_list(db, &names, &count, err);
-    if (rc < 0)
-        return rc;
-    if (v->end_position > 0 && (rc = es_view_visible(db, v, names[0], &view, err)) == 0 &&
-        es_view_event(&view, 0, &e, NULL) == 0)
-        *out = e.epoch_us;
-    free(names);
-    return rc;
-}
-
 /* Counts a compressed segment. Segments that cannot be opened are reported by verification. */
 static void tally_compressed(esdb *db, uint64_t name, struct esdb_stat *out) {
     struct es_segment *seg;
@@ -65,25 +50,30 @@ static void tally_compressed(esdb *db, uint64_t name, struct esdb_stat *out) {
         es_segment_close(db, name);
 }
 
-/* Adds up the bytes of headers and frames: whole files before the active segment, and its visible part. */
-static int used(esdb *db, const struct es_horizon *v, struct esdb_stat *out, struct esdb_error *err) {
+/* Adds up the bytes of headers and frames: whole files before the active segment, and its visible part. Also finds the
+ * time of the first event. */
+static int tally_segments(esdb *db, const struct es_horizon *v, struct esdb_stat *out, struct esdb_error *err) {
     uint64_t *names;
     size_t count;
+    struct es_view view;
+    struct fmt_event e;
     int rc = es_segment_list(db, &names, &count, err);
-    for (size_t i = 0; rc == 0 && i < count; i++) {
-        char name[ES_NAME_SIZE];
+    if (rc < 0)
+        return rc;
+    for (size_t i = 0; i < count; i++) {
         struct stat st;
-        es_segment_name(names[i], ES_NAME_LOG, name);
         if (names[i] == v->segment) {
             out->log_used += v->end_offset;
             continue;
         }
-        if (es_fstatat(db->log, name, &st) == 0)
+        if (es_segment_stat(db, names[i], ES_NAME_LOG, &st) == 0)
             out->log_used += (uint64_t)st.st_size;
         tally_compressed(db, names[i], out);
     }
-    if (rc == 0)
-        free(names);
+    if (v->end_position > 0 && count > 0 && (rc = es_view_visible(db, v, names[0], &view, err)) == 0 &&
+        es_view_event(&view, 0, &e, NULL) == 0)
+        out->first_epoch_us = e.epoch_us;
+    free(names);
     return rc;
 }
 
@@ -115,9 +105,7 @@ int esdb_stat(esdb *db, struct esdb_stat *out, struct esdb_error *err) {
         rc = es_list_dir(db->dir, "tables", tally_table, &t);
     if (rc < 0)
         return es_fail(err, rc, "%s", db->path);
-    rc = used(db, &v, &s, err);
-    if (rc == 0)
-        rc = first_epoch(db, &v, &s.first_epoch_us, err);
+    rc = tally_segments(db, &v, &s, err);
     if (rc < 0)
         return rc;
     s.clock_behind_us = s.last_epoch_us ? (int64_t)(s.last_epoch_us - es_clock_us()) : 0;

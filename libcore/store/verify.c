@@ -43,7 +43,7 @@ struct check {
     struct es_reader bytes; /* of the current segment */
     struct es_segment *seg;
     uint64_t want_index, want_checksum; /* what the next segment must continue; 0: it is the first */
-    uint64_t end, proof;                /* of the active segment: es_examine_tail */
+    uint64_t end, proof;                /* of the active segment: examine_tail */
     bool active;                        /* the current segment is the active one */
     struct esdb_error *err;
     uint64_t incarnation; /* of the previous frame; 0: there is none */
@@ -355,6 +355,20 @@ static int check_blocks(struct check *c, const char *path) {
     return rc == 0 && wrong ? find(c, ESDB_FINDING_DAMAGE, path, s->table_offset, "%s", wrong) : rc;
 }
 
+/* Finds the last frame of the unbroken chain in the active segment, and the newest frame that must have existed. If the
+ * latter is larger, the log is damaged; otherwise the bytes after the end are an unfinished append. */
+static int examine_tail(struct check *c) {
+    struct es_tail_scan s;
+    int rc = es_scan_tail_unlocked(c->db, c->seg, &s, c->err);
+    if (rc < 0)
+        return rc;
+    c->end = s.end.index;
+    c->proof = es_tail_proof(c->db, &s);
+    if (c->proof <= c->end && es_tail_damaged(c->db, &s))
+        c->proof = s.last.index > c->end ? s.last.index : c->end + 1;
+    return 0;
+}
+
 static int check_segment(struct check *c, uint64_t name) {
     struct esdb_error err = {0};
     char path[ES_NAME_SIZE];
@@ -374,7 +388,7 @@ static int check_segment(struct check *c, uint64_t name) {
             c->seg->size = c->visible.end_offset;
         c->end = c->proof = c->visible.index;
     } else if (c->active)
-        rc = es_examine_tail(c->db, c->seg, &c->end, &c->proof, c->err);
+        rc = examine_tail(c);
     if (rc == 0)
         rc = check_join(c, path);
     if (rc == 0 && c->seg->is_compressed)

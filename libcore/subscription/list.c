@@ -5,7 +5,6 @@
 #include "format/system_streams.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/query/one_event.h"
-#include "libcore/query/unquoted.h"
 #include "libcore/subscription/subscription.h"
 
 static const struct esdb_text prefix = {FMT_SUB_PREFIX, FMT_LEN(FMT_SUB_PREFIX)};

@@ -8,7 +8,7 @@
 
 #include "format/head.h"
 #include "libcore/base/error.h"
-#include "libcore/files/lost_settings.h"
+#include "libcore/files/settings.h"
 #include "libcore/os/calls.h"
 #include "libcore/replica/replica.h"
 #include "libcore/store/store.h"

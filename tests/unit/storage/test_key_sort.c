@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "libcore/index/key_sort.h"
+#include "libcore/index/seal.h"
 
 static int compare(const void *left, const void *right) {
     uint64_t a = *(const uint64_t *)left, b = *(const uint64_t *)right;

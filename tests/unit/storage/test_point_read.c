@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "format/bytes.h"
-#include "libcore/files/block_cache.h"
 #include "libcore/files/segment_reader.h"
 #include "libcore/files/settings.h"
+#include "libcore/files/table_file.h"
 #include "tests/unit/fault_os.h"
 
 enum { ENTRIES = 1000 * 1000, EACH = FMT_BLOCK_PAYLOAD / 4, BLOCKS = ENTRIES / EACH };
