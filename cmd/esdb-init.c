@@ -64,7 +64,7 @@ static int print_store(const char *path, bool created) {
     esdb_get_settings(db, &s);
     esdb_close(db);
     struct es_buffer *b = cmd_record();
-    es_put_string(b, "path", path);
+    cmd_put_path(b, "path", path);
     es_put_uuid(b, "store_id", s.store_id);
     es_put_bool(b, "created", created);
     cmd_print_record(b);

@@ -342,6 +342,15 @@ struct es_buffer *cmd_record(void) {
     return &record;
 }
 
+void cmd_put_path(struct es_buffer *record, const char *key, const char *path) {
+    char *json = cmd_alloc(6 * strlen(path) + 2);
+    size_t len = fmt_json_escape(path, strlen(path), json + 1) + 2;
+
+    json[0] = json[len - 1] = '"';
+    es_put_json(record, key, (struct esdb_text){json, len});
+    free(json);
+}
+
 void cmd_print_record(struct es_buffer *record) {
     es_put_end(record);
     if (es_buffer_check(record) != 0)

@@ -41,6 +41,8 @@ void cmd_out_stored_json(struct cmd_out *out, struct esdb_text json);
  * closes it and prints it to stdout. There is one such buffer, which the next call reuses. Exits 1 without memory. */
 struct es_buffer *cmd_record(void);
 void cmd_print_record(struct es_buffer *record);
+/* Adds a string that keeps bytes which are not UTF-8, so that it still names the file. */
+void cmd_put_path(struct es_buffer *record, const char *key, const char *path);
 /* Prints text for people: at a terminal, control characters, including C1, and direction marks appear as \xNN. */
 void cmd_out_plain(struct cmd_out *out, struct esdb_text text);
 

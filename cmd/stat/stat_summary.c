@@ -187,7 +187,7 @@ static void put_subscriptions(struct es_buffer *b, const struct stat_sample *sam
 void cmd_stat_json(const struct stat_sample *sample) {
     const struct esdb_stat *s = &sample->stat;
     struct es_buffer *b = cmd_record();
-    es_put_string(b, "path", cmd_store_label(sample->db));
+    cmd_put_path(b, "path", cmd_store_label(sample->db));
     es_put_uuid(b, "store_id", s->store_id);
     es_put_formatted(b, "incarnation", "%016" PRIx64, s->incarnation); /* most JSON readers lack 64-bit numbers */
     es_put_string(b, "durability", durability_name(s));
