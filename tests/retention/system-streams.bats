@@ -131,7 +131,8 @@ bytes_of_log() {
     tail=$!
     for ((i = 0; i < 20; i++)); do
         events 5 a "$i" | esdb-append -q
-        checkpoints 1 1 | sed 's/mail/other/' | own
+        # Without a time, which the tail's next checkpoint could overtake.
+        checkpoints 1 1 | sed 's/mail/other/' | esdb-append -q --preserve --system
         esdb-scavenge -q --no-require-snapshot --ignore-subscriptions
         roll
     done
