@@ -102,7 +102,7 @@ else ifneq ($(COVERAGE),)
   CFLAGS_ALL += --coverage
 else
   CPPFLAGS_ALL += -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2
-  CFLAGS_ALL += -fstack-protector-strong -fno-semantic-interposition
+  CFLAGS_ALL += -fstack-protector-strong -fno-semantic-interposition -ffunction-sections -fdata-sections
   LDFLAGS_ALL += -Wl,-z,relro,-z,now,-z,noexecstack
 endif
 CFLAGS_ALL += $(CFLAGS)
@@ -110,6 +110,9 @@ CFLAGS_ALL += $(CFLAGS)
 # A static program starts in three quarters of the time (p50 of posix_spawn and wait: static-pie 444 µs, dynamic 589 µs;
 # without PIE 438 µs, which is not worth giving up address randomization). Sanitizers need the dynamic libc.
 LINK_TOOL := $(if $(SANITIZE)$(COVERAGE)$(filter 0,$(STATIC)),-pie,-static-pie)
+# Most of a start is page faults, so the code that it runs is kept together ("make start-order" finds it anew), and
+# small variables apart from large ones.
+START_ORDER := $(if $(findstring static,$(LINK_TOOL)),-T packaging/start.ld -Wl$(comma)--sort-section=alignment)
 
 # A line a step; V=1 shows the commands.
 Q := $(if $(V),,@)
@@ -219,10 +222,10 @@ $(addprefix $(BUILD)/bin/,$(DYNAMIC_TOOLS)): $(BUILD)/bin/%: $(COMPILED)/obj/cmd
 # All other tools are one program, and links to it.
 STATIC_TOOLS := $(filter-out $(DYNAMIC_TOOLS),$(notdir $(TOOLS)))
 TOOL_LIBS := $(LIBS_lib) $(sort $(foreach tool,$(STATIC_TOOLS),$(LIBS_$(tool))))
-$(BUILD)/bin/esdb: $(STATIC_TOOLS:%=$(COMPILED)/obj/cmd/%.o) $(CMD_LIB) $(STATIC_LIB) packaging/multicall.c
+$(BUILD)/bin/esdb: $(STATIC_TOOLS:%=$(COMPILED)/obj/cmd/%.o) $(CMD_LIB) $(STATIC_LIB) packaging/multicall.c packaging/start.ld
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
-	$(Q)packaging/link-multicall $@ '$(filter %.o,$^)' '$(CC)' $(CPPFLAGS_ALL) $(CFLAGS_ALL) $(LDFLAGS_ALL) $(LINK_TOOL) \
+	$(Q)packaging/link-multicall $@ '$(filter %.o,$^)' '$(CC)' $(CPPFLAGS_ALL) $(CFLAGS_ALL) $(LDFLAGS_ALL) $(LINK_TOOL) $(START_ORDER) \
 	    $(CMD_LIB) $(STATIC_LIB) $(call static_libs,$(TOOL_LIBS))
 $(addprefix $(BUILD)/bin/,$(filter-out esdb,$(STATIC_TOOLS))): $(BUILD)/bin/esdb
 	@ln -sf esdb $@
@@ -290,7 +293,7 @@ SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 
 DEPS := deps-build deps-test deps-interop deps-lint deps-bench deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-deb deps-packages deps-cross
 .PHONY: demo demo-cluster quick check interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-decisions bench-cluster torture fuzz fuzz-build coverage fresh-machine format
-.PHONY: deb dist image image-full check-packages check-cross install install-debug uninstall clean help $(DEPS)
+.PHONY: start-order deb dist image image-full check-packages check-cross install install-debug uninstall clean help $(DEPS)
 
 # Tests, benchmarks and demonstrations never read the configuration of the machine or of its user.
 ISOLATED := demo demo-cluster quick check interop lint torture coverage bench $(addprefix bench-,peers growth http ds links decisions cluster)
@@ -353,6 +356,9 @@ coverage: deps-build deps-test deps-coverage
 # Rewrites the C files in the project's format.
 format: deps-lint
 	@scripts/lint --fix-format
+
+start-order: all
+	@packaging/start-order >$(BUILD)/start.ld && mv $(BUILD)/start.ld packaging/start.ld
 
 # Packages go to $(OUT).
 OUT := $(BUILD)/packages
