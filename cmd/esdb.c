@@ -91,7 +91,7 @@ static int unknown(const char *name) {
     for (size_t i = 0; i < sizeof elsewhere / sizeof *elsewhere; i++)
         if (strcmp(name, elsewhere[i].word) == 0) {
             cmd_message("unknown tool '%s'; here that is: esdb %s", name, elsewhere[i].here);
-            return cmd_finish(2);
+            return cmd_finish(ES_EXIT_USAGE);
         }
     char near[200] = "";
 
@@ -107,7 +107,7 @@ static int unknown(const char *name) {
         cmd_message("did you mean: %s?", near);
     else
         cmd_message("'esdb help' lists the tools");
-    return cmd_finish(2);
+    return cmd_finish(ES_EXIT_USAGE);
 }
 
 /* Becomes esdb-NAME: from the directory of this program, else from $PATH. Returns only when there is none. */
@@ -134,7 +134,7 @@ static int run(const char *name, char **argv) {
     if (errno == ENOENT || errno == EACCES)
         return unknown(name);
     cmd_message("%s: %s", program, strerror(errno));
-    return cmd_finish(1);
+    return cmd_finish(ES_EXIT_SYSTEM);
 }
 
 static int list_tools(void) {
@@ -171,7 +171,7 @@ int main(int argc, char **argv) {
         cmd_usage_error("missing TOOL");
     if (args.count == 0) {
         cmd_message("missing TOOL; 'esdb help' lists them");
-        return cmd_finish(2);
+        return cmd_finish(ES_EXIT_USAGE);
     }
     return list_tools();
 }

@@ -16,7 +16,7 @@ static esdb_link *loaded;
 static char *text;
 
 static uint64_t start;
-static struct es_link_watch watch;
+static struct es_followed_link watch;
 static int stop_status;
 
 static void load(const char *name) {
@@ -47,7 +47,7 @@ void cmd_select_link(struct esdb_query *q, const char *name) {
         exit(cmd_finish(cmd_report(rc, &err)));
     esdb_link_query(loaded, &own);
     start = own.from_position;
-    watch = es_link_watch_of(name, loaded);
+    watch = es_followed_link_of(name, loaded);
 }
 
 bool cmd_link_selected(void) {
@@ -87,7 +87,7 @@ void cmd_link_watch(void) {
 
     if (stop_status != 0)
         return;
-    stop_status = cmd_report(es_link_watch_check(&watch, db, &err), &err);
+    stop_status = cmd_report(es_followed_link_check(&watch, db, &err), &err);
     if (stop_status != 0)
         cmd_stopped = SIGTERM;
 }

@@ -20,7 +20,7 @@ int cmd_link_admit(const char *reader, uint64_t read_us);
 /* The same for a subscription, if the link has a program. Another selection is refused when it is opened. */
 void cmd_link_check_subscription(const char *name);
 
-/* es_link_watch_check() for the selected link: reports that, and sets cmd_stopped. The second function then returns the exit status. */
+/* es_followed_link_check() for the selected link: reports that, and sets cmd_stopped. The second function then returns the exit status. */
 void cmd_link_watch(void);
 int cmd_link_stop_status(void);
 

@@ -76,11 +76,11 @@ int es_link_check_reader(const esdb_link *link, uint64_t read_us, struct esdb_er
     return err->code;
 }
 
-struct es_link_watch es_link_watch_of(const char *name, const esdb_link *link) {
-    return (struct es_link_watch){.name = name, .created_us = link ? es_link_created_us(link) : 0};
+struct es_followed_link es_followed_link_of(const char *name, const esdb_link *link) {
+    return (struct es_followed_link){.name = name, .created_us = link ? es_link_created_us(link) : 0};
 }
 
-int es_link_watch_check(struct es_link_watch *w, esdb *store, struct esdb_error *err) {
+int es_followed_link_check(struct es_followed_link *w, esdb *store, struct esdb_error *err) {
     struct esdb_error why = {0};
     esdb_link *now = NULL;
 

@@ -20,14 +20,14 @@ uint64_t es_link_created_us(const esdb_link *link); /* tells it from others of i
 int es_link_check_reader(const esdb_link *link, uint64_t read_us, struct esdb_error *err);
 
 /* Lets a follower notice that its link is gone. Zero: it has none. */
-struct es_link_watch {
+struct es_followed_link {
     const char *name; /* borrowed */
     uint64_t created_us, next_ms;
 };
 
-struct es_link_watch es_link_watch_of(const char *name, const esdb_link *link); /* both may be NULL */
+struct es_followed_link es_followed_link_of(const char *name, const esdb_link *link); /* both may be NULL */
 
 /* Looks at most once a second. ESDB_EINCOMPLETE: the link was deleted, and maybe created again. */
-int es_link_watch_check(struct es_link_watch *w, esdb *store, struct esdb_error *err);
+int es_followed_link_check(struct es_followed_link *w, esdb *store, struct esdb_error *err);
 
 #endif

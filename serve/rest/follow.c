@@ -17,7 +17,7 @@ struct follower {
     bool resumes, is_sse, until_end;
     struct esdb_bookmark at; /* while it has no cursor */
     uint64_t lines;          /* UINT64_MAX: not given */
-    struct es_link_watch link;
+    struct es_followed_link link;
     char id_suffix[24];    /* names the link; "": none */
     uint64_t heartbeat_ms; /* 0: none */
     uint64_t next_heartbeat_ms;
@@ -105,7 +105,7 @@ static void caught_up(struct http_request *r) {
     rc = f->until_end ? ESDB_ENOTFOUND : esdb_cursor_wait(r->cursor, 0, &err);
     sv_unpin(r);
     if (rc >= 0)
-        rc = es_link_watch_check(&f->link, r->db, &err);
+        rc = es_followed_link_check(&f->link, r->db, &err);
     if (rc == ESDB_ENOTFOUND || f->query.q.from_position > f->query.q.to_position) {
         if (f->heartbeat_ms > 0)
             put_heartbeat(r);
@@ -191,7 +191,7 @@ static bool take_link(struct http_request *r) {
 
     if (!sv_join_link(r, &f->query))
         return false;
-    f->link = es_link_watch_of(sv_parameter(r, "link"), f->query.link);
+    f->link = es_followed_link_of(sv_parameter(r, "link"), f->query.link);
     if (f->query.link)
         snprintf(f->id_suffix, sizeof f->id_suffix, ".%" PRIx64, f->link.created_us);
     rc = es_link_check_reader(f->query.link, f->resumed.link_us, &err);

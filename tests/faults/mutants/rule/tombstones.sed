@@ -1,5 +1,5 @@
 # what: head is not told that a frame hides events of a stream
 # file: libcore/append/append.c
-# row: kill-life
+# row: kill-tombstones
 /^ *es_head_set_tombstones\(db, tail->mark\.end_position/d
 s/^    if \(b->has_tombstones\) \/\*.*/    (void)es_head_set_tombstones;/
