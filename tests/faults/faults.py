@@ -1,4 +1,4 @@
-"""Helpers shared by the Python rows. A row creates a Row, records counts and failures, and calls finish; lib.bash is
+"""Helpers shared by the Python rows. A row creates a Row, records counts and failures, and calls finish; tests/lib/faults.bash is
 the shell equivalent.
 
 Environment: BUILD (build), BOUNDED (run only the CI subset), SCALE (100: size as a percentage of that), RUN_SEED

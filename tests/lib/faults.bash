@@ -1,11 +1,11 @@
-# lib.bash: helpers shared by the rows, which source it. A row is named after its script.
+# faults.bash: helpers shared by the rows of tests/faults, which source it. A row is named after its script.
 #
 # Environment: BUILD (build), BOUNDED=1 (run only the CI subset), SCALE (100: size as a percentage of a normal
 # bounded run), ONLY (a regular expression that selects parts of a row), RUN_SEED (seeds $RANDOM).
 # A row calls `finish` last, which prints its name and counts on one line.
 # shellcheck shell=bash disable=SC2034 # the rows use the variables
 set -u
-here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")/../faults" && pwd)
 repo=$(cd "$here/../.." && pwd)
 case ${BUILD:=build} in
 /*) build=$BUILD ;;
@@ -136,7 +136,7 @@ sample_points() {
 needs_dynamic() {
     dynamic=$repo/build-dyn
     [ -n "${COVERAGE_RUNS:-}" ] && { dynamic=$build; return; } # which is linked so
-    flock "$here/lib.bash" make -s -j2 -C "$repo" STATIC=0 all helpers >"$work/make" 2>&1 && return
+    flock "$here/run" make -s -j2 -C "$repo" STATIC=0 all helpers >"$work/make" 2>&1 && return
     echo "  $row: the dynamic build fails: $(tail -n 1 "$work/make")" >&2
     bad=1
     finish
