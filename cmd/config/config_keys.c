@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cmd/config/spelling.h"
+#include "libcore/request/common_options.h"
 #include "libcore/request/value.h"
 
 #define HOUR_MS 3600000
@@ -15,7 +16,7 @@ const struct cmd_key cmd_keys[] = {
     {"defaults.store", CMD_KEY_TEXT, .variable = "ESDB_STORE"},
     {"defaults.timeout", CMD_KEY_TIME, .most = HOUR_MS, .variable = "ESDB_TIMEOUT", .builtin = "5s",
      .tools = "esdb-append esdb-cluster esdb-read esdb-stream"},
-    {"defaults.output", CMD_KEY_CHOICE, .choices = "auto, json, data, table, cloudevents", .variable = "ESDB_OUTPUT",
+    {"defaults.output", CMD_KEY_CHOICE, .choices = "auto, " ES_OUTPUT_NAMES, .variable = "ESDB_OUTPUT",
      .builtin = "auto"},
     {"defaults.color", CMD_KEY_CHOICE, .choices = "auto, always, never", .variable = "ESDB_COLOR", .builtin = "auto"},
     {"defaults.retention.max_age", CMD_KEY_AGE, .tools = "esdb-init", .unless = "from-log store-id"},

@@ -35,8 +35,8 @@ static const char *const field_names[FIELDS] = {
     "data_base64", "time",
 };
 
-static enum { JSON, DATA_ALONE, TABLE, CLOUDEVENTS, PEOPLE } format = JSON;
-#define FORMATS "json, data, table, cloudevents"
+#define FOR_PEOPLE ES_OUTPUTS /* the default at a terminal, which has no name */
+static enum es_output format = ES_OUTPUT_JSON;
 static enum field fields[FIELDS];
 static int field_count; /* 0: no --fields */
 static char terminator = '\n';
@@ -65,7 +65,7 @@ bool cmd_output_is_raw(void) {
 }
 
 bool cmd_output_is_plain(void) {
-    return format == JSON && field_count == 0;
+    return format == ES_OUTPUT_JSON && field_count == 0;
 }
 
 void cmd_print_for_people(void) {
@@ -73,10 +73,10 @@ void cmd_print_for_people(void) {
         return;
 
     const char *configured = cmd_config_value("defaults.output");
-    int i = PEOPLE;
+    int i = FOR_PEOPLE;
 
     if (configured)
-        es_parse_choice(configured, FORMATS, &i, NULL); /* "auto" is none of them */
+        es_parse_choice(configured, ES_OUTPUT_NAMES, &i, NULL); /* "auto" is none of them */
     format = i;
     is_for_people = true;
 }
@@ -122,18 +122,18 @@ static void take_fields(const struct cmd_given *g) {
 }
 
 static void check_fields(void) {
-    if (field_count > 0 && (format == DATA_ALONE || format == CLOUDEVENTS))
+    if (field_count > 0 && (format == ES_OUTPUT_DATA || format == ES_OUTPUT_CLOUDEVENTS))
         cmd_usage_error("--fields requires --output json or table");
 }
 
 static void take_format(const struct cmd_given *g) {
     char choices[64];
 
-    snprintf(choices, sizeof choices, FORMATS "%s%s", own_format ? ", " : "", own_format ? own_format : "");
+    snprintf(choices, sizeof choices, ES_OUTPUT_NAMES "%s%s", own_format ? ", " : "", own_format ? own_format : "");
 
     int chosen = cmd_choice_of(g, choices);
 
-    is_own = chosen > CLOUDEVENTS;
+    is_own = chosen == ES_OUTPUTS;
     if (is_own)
         return;
     format = chosen;
@@ -150,7 +150,7 @@ void cmd_output_option(struct cmd_given *g) {
         return;
     case ES_OPT_JSON:
         is_own = false;
-        format = JSON;
+        format = ES_OUTPUT_JSON;
         break;
     case ES_OPT_OUTPUT:
         take_format(g);
@@ -440,13 +440,13 @@ void cmd_print_lines(struct cmd_out *out, struct esdb_text lines) {
 void cmd_print_event(struct cmd_out *out, const struct esdb_event *e) {
     if (cmd_transform_wanted())
         cmd_transform_event(out, e);
-    else if (format == DATA_ALONE)
+    else if (format == ES_OUTPUT_DATA)
         print_data(out, e);
-    else if (format == TABLE)
+    else if (format == ES_OUTPUT_TABLE)
         print_table(out, e);
-    else if (format == PEOPLE)
+    else if (format == FOR_PEOPLE)
         print_for_people(out, e);
-    else if (format == CLOUDEVENTS)
+    else if (format == ES_OUTPUT_CLOUDEVENTS)
         print_cloudevent(out, e);
     else if (field_count > 0 || out->terminal || out->color)
         print_fields(out, e);

@@ -17,6 +17,10 @@ enum {
     ES_OPT_RAW_OUTPUT
 };
 
+/* The values of --output, in the same order, for the tools and for the setting defaults.output. */
+enum es_output { ES_OUTPUT_JSON, ES_OUTPUT_DATA, ES_OUTPUT_TABLE, ES_OUTPUT_CLOUDEVENTS, ES_OUTPUTS };
+#define ES_OUTPUT_NAMES "json, data, table, cloudevents"
+
 extern const struct es_option es_store_options[], es_color_options[], es_output_options[], es_consistency_options[];
 
 #define ES_GROUP_STORE \
