@@ -76,11 +76,17 @@ static struct es_from parse_seek(const char *text) {
 int cmd_sub_move(esdb *db, const struct sub_request *r, char **operands, int count) {
     const char *name = operands[0], *where = operands[count - 1];
     bool acks = r->action == ACK;
-    uint64_t position = acks ? parse_position(where) : 0;
-    struct es_from from = acks ? (struct es_from){0} : parse_seek(where);
+    uint64_t position = 0;
+    struct es_from from = {0};
     struct esdb_subscription_info info;
     struct esdb_error err = {0};
     esdb_subscription *s = NULL;
+
+    if (acks)
+        position = parse_position(where);
+    else
+        from = parse_seek(where);
+
     int rc = esdb_subscription_open(db, fmt_text(name), 0, &s, &err);
 
     if (rc == 0 && acks)

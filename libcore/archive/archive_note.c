@@ -130,7 +130,7 @@ static void take_examined(struct es_archive_notes *n, struct esdb_text named, ui
 
 /* Returns 0 or -ENOMEM. */
 static int take_record(struct es_archive_notes *n, const struct esdb_event *e) {
-    const struct esdb_text data = e->binary ? (struct esdb_text){0} : e->data;
+    const struct esdb_text data = e->binary ? fmt_text(NULL) : e->data;
     struct es_archive_deletion d;
     struct esdb_text value;
     uint64_t before;

@@ -159,7 +159,7 @@ static struct item *items_of(const esdb_fold *f) {
 
 int es_fold_reduce_put(esdb_fold *f, uint32_t state, const struct esdb_event *e, struct esdb_error *err) {
     struct item item = {.state = state, .at = f->window_events.len, .position = e->position, .version = e->version};
-    struct esdb_text inexact = e->binary ? (struct esdb_text){0} : es_fold_inexact(e->data, false);
+    struct esdb_text inexact = e->binary ? fmt_text(NULL) : es_fold_inexact(e->data, false);
     char what[200];
     if (!inexact.at)
         inexact = es_fold_inexact(e->metadata, false);

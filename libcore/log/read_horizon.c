@@ -224,7 +224,7 @@ int es_horizon_all(esdb *db, struct es_horizon *out, struct esdb_error *err) {
         if (rc < 0 || es_head_valid(db) || db->settings.replicated)
             return rc;
         struct es_segment *seg;
-        struct es_tail_scan s;
+        struct es_tail_scan s = {0};
         rc = last_readable(db, &seg, &lost, err);
         if (rc == 0)
             rc = es_scan_tail_unlocked(db, seg, &s, err);

@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "libcore/base/error.h"
-#include "libcore/base/yaml_reader.h"
 #include "libcore/base/number.h"
+#include "libcore/base/yaml_reader.h"
 #include "libcore/files/settings.h"
 #include "libcore/os/calls.h"
 #include "libcore/request/value.h"

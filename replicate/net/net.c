@@ -221,6 +221,7 @@ static const char *take_message(struct connection *c) {
     const struct rd_message m = {c->peer, fmt_get16(bytes), fmt_get64(bytes + 8), bytes, c->in.message.len};
     if (m.type == RD_CALL)
         return answer_call(c) ? NULL : "sent an invalid message";
+    // cppcheck-suppress returnDanglingLifetime ; the result is a static text
     return c->net->events.message(c->net->events.context, &m);
 }
 

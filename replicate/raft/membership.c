@@ -67,7 +67,8 @@ size_t rep_voters(const struct rep_server *servers, size_t count) {
 
 bool rep_configuration_check(const unsigned char *bytes, size_t len) {
     struct rep_server servers[REP_SERVERS_MAX];
-    return rep_voters(servers, rep_configuration_decode(bytes, len, servers)) > 0;
+    size_t count = rep_configuration_decode(bytes, len, servers);
+    return rep_voters(servers, count) > 0;
 }
 
 size_t rep_servers_of(const struct raft_configuration *c, struct rep_server out[REP_SERVERS_MAX]) {

@@ -179,7 +179,7 @@ static void put_success(struct es_buffer *b, const struct http_route *route) {
 static void put_operation(struct es_buffer *b, const struct http_route *route) {
     char method[8] = "";
 
-    for (size_t i = 0; route->method[i] && i < sizeof method - 1; i++)
+    for (size_t i = 0; i < sizeof method - 1 && route->method[i]; i++)
         method[i] = (char)tolower(route->method[i]);
     es_put_object(b, method);
     es_put_string(b, "operationId", route->id);

@@ -93,7 +93,7 @@ static bool allow_batch(struct http_request *r, esdb_batch *b) {
 }
 
 static void decode(struct http_request *r) {
-    struct es_append_request request;
+    struct es_append_request request = {0};
     struct esdb_error *err = sv_error();
     int rc = esdb_batch_open(&r->batch);
 
