@@ -119,9 +119,10 @@ assert_demo() {
 
 @test "the demo's own text fits an 80-column terminal" {
     command -v script >/dev/null || skip 'needs script'
-    package_log >dpkg.log
     place=$(mktemp -d /tmp/demo.XXXXXX) # a short path
-    NO_COLOR=1 DEMO_DIR=$place run script -qec "stty cols 80; '$REPO/scripts/demo.sh'" /dev/null
+    package_log >"$place/dpkg.log"
+    mkdir "$place/d"
+    NO_COLOR=1 DEMO_LOG=$place/dpkg.log DEMO_DIR=$place/d run script -qec "stty cols 80; '$REPO/scripts/demo.sh'" /dev/null
     rm -rf "$place"
     assert_success
     # Longer lines are data: JSON, the store's page, and the path printed at the end.

@@ -76,7 +76,7 @@ value() {
 }
 
 @test "a table without --json" {
-    bench append --events 20
+    run_split timeout 60 esdb-bench append --events 20 # stderr has a warning if the directory is in memory
     assert_success
     assert_line --index 0 'append: 1 writer, 20 events of 250 bytes, 1 an append, 100 streams'
     assert_output --regexp 'events/s in '
