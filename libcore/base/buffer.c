@@ -14,7 +14,7 @@ static int fail(struct es_buffer *b) {
 }
 
 int es_buffer_grow(struct es_buffer *b, size_t more) {
-    size_t room = b->room ? b->room : 256; /* many never hold more: a page that is not touched costs nothing */
+    size_t room = b->room ? b->room : 120; /* many never hold more, and a server has several for each idle follower */
     while (room - b->len < more) {
         if (room > SIZE_MAX / 2)
             return fail(b);
