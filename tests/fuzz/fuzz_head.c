@@ -29,7 +29,7 @@ static void look_for_mark(const struct fmt_mark mark[2], uint64_t index) {
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     static struct fmt_head head;
-    esdb db = {.head = &head, .head_device = 7, .head_inode = 9, .boot_id = {1, 2, 3}, .lock = -1};
+    esdb db = {.head = &head, .head_device = 7, .head_inode = 9, .boot_id = {1, 2, 3}, .lock = -1, .holds_sync = true};
     db.settings.incarnation = 5;
     memset(&head, 0, sizeof head);
     memcpy(&head, data, size < sizeof head ? size : sizeof head);
