@@ -74,9 +74,10 @@ static const struct cmd_tool tool = {
     .notes = "Actions on:\n"
              "  streams        stream/read, stream/append, stream/delete, snapshot/read, snapshot/write\n"
              "  subscriptions  subscription/read, subscription/consume, subscription/manage\n"
-             "  'store'        store/read\n"
+             "  'store'        store/read, admin/schema, admin/link, admin/erase, admin/scavenge\n"
              "\n"
-             "An action or resource may end in '*'; '*=*' allows everything. No grant covers system streams.\n"
+             "An action or resource may end in '*'. '*=*' allows everything but the admin actions, each of which must\n"
+             "be named. No grant covers system streams.\n"
              "issue and delegate work without the store's directory: -S esdb://STORE-ID.\n"
              "Tokens are secrets: inspect and verify read them from FILE or standard input.\n"
              "trust without DID lists the trusted issuers. verify exits with status 7 if it refuses the token.",

@@ -22,7 +22,7 @@ _esdb_value() {
     --explain) echo 'text json' ;;
     --log) echo 'plain json' ;;
     --overflow) echo 'block drop-oldest drop-newest error' ;;
-    --action) echo stream/{read,append,delete} snapshot/{read,write} subscription/{read,consume,manage} store/read ;;
+    --action) echo stream/{read,append,delete} snapshot/{read,write} subscription/{read,consume,manage} store/read admin/{schema,link,erase,scavenge} ;;
     --name) _esdb_listed esdb-sub name "$cur" ;;
     --link) _esdb_listed esdb-link name "$cur" ;;
     --count-by) echo 'type stream category day hour month year' ;;

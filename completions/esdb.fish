@@ -91,7 +91,7 @@ if not set -q __esdb_completed
             case --overflow
                 echo block drop-oldest drop-newest error
             case --action
-                echo stream/{read,append,delete} snapshot/{read,write} subscription/{read,consume,manage} store/read
+                echo stream/{read,append,delete} snapshot/{read,write} subscription/{read,consume,manage} store/read admin/{schema,link,erase,scavenge}
             case --name
                 echo '(__esdb_listed esdb-sub name)'
             case --link

@@ -3,6 +3,7 @@
 
 #include "cmd/token/token.h"
 #include "format/text/json_path.h"
+#include "libcore/token/grant.h"
 
 /* ---- inspect ---- */
 
@@ -111,7 +112,7 @@ static bool is_allowed(const esdb_token *t, enum esdb_action action, const char 
         return false;
     if (!path)
         path = resource;
-    if (action == ESDB_STORE_READ)
+    if (es_is_on_store(action))
         name = strcmp(path, "store") == 0 || strcmp(resource, "*") == 0 ? "" : NULL;
     else if (path != resource || fmt_begins(path, "stream/") || fmt_begins(path, "subscription/"))
         name = after(path, on_subscription ? "subscription/" : "stream/");
@@ -143,7 +144,7 @@ int cmd_token_verify(const struct token_request *r) {
     struct token_store s;
     struct esdb_text text;
 
-    if (r->action ? find_action(r->action) != ESDB_STORE_READ && !r->resource : r->resource != NULL)
+    if (r->action ? !es_is_on_store(find_action(r->action)) && !r->resource : r->resource != NULL)
         cmd_usage_error("--action and --resource must be used together");
     int status = cmd_token_read(r->count > 0 ? r->operands[0] : NULL, &text);
 

@@ -32,6 +32,11 @@ enum esdb_action {
     ESDB_SUBSCRIPTION_MANAGE,  /* create, seek, remove */
     /* on the store, which has no name */
     ESDB_STORE_READ, /* statistics, metrics, the nodes of a cluster */
+    /* on the store, too. Only a grant with exactly that action covers one of these: no '*' does */
+    ESDB_ADMIN_SCHEMA,
+    ESDB_ADMIN_LINK, /* defining a link, or looking into one, also needs ESDB_STREAM_READ on its sources */
+    ESDB_ADMIN_ERASE,
+    ESDB_ADMIN_SCAVENGE, /* by the store's policies */
 };
 
 /* Returns the name of an action, such as "stream/read": a static string. NULL: there is no such action. */
@@ -94,7 +99,7 @@ ESDB_API int esdb_token_check(esdb_access *a, const esdb_token *t, uint64_t now,
 ESDB_API bool esdb_token_is(const esdb_token *t, struct esdb_text text);
 
 /* Returns whether a verified token allows an action on the stream or subscription with exactly this name, which is
- * ignored for ESDB_STORE_READ. Nothing is allowed on names that begin with '$'. */
+ * ignored for actions on the store. Nothing is allowed on names that begin with '$'. */
 ESDB_API bool esdb_token_allows(const esdb_token *t, enum esdb_action action, struct esdb_text name);
 
 /* Likewise for every name that a pattern can match (esdb_pattern_match), whether it exists or not. System streams do
@@ -174,8 +179,8 @@ ESDB_API int esdb_token_issue(const esdb_key *k, const struct esdb_token_request
                               uint64_t *expires, struct esdb_error *err);
 
 /* For clients: signs a token for a store that is valid from now for the default time. Reads the key file on each call
- * (NULL: $ESDB_KEY_FILE), so a renewed delegation takes effect. Without grants, the token allows all that the key may do.
- * Results as for esdb_key_open() and esdb_token_issue(). */
+ * (NULL: $ESDB_KEY_FILE), so a renewed delegation takes effect. Without grants, the token has those of the key's
+ * delegation, or else "*" on everything. Results as for esdb_key_open() and esdb_token_issue(). */
 ESDB_API int esdb_token_for_store(const char *key_file, const unsigned char store_id[16],
                                   const struct esdb_grant *grants, size_t grant_count, char **out, uint64_t *expires,
                                   struct esdb_error *err);

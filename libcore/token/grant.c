@@ -19,21 +19,30 @@
 static const struct {
     const char *name;
     const char *kind; /* of its resources: what precedes their names */
+    bool is_exact;    /* no '*' includes it, so a token that is older than the action cannot have it */
 } actions[] = {
-    [ESDB_STREAM_READ] = {"stream/read", STREAMS},
-    [ESDB_STREAM_APPEND] = {"stream/append", STREAMS},
-    [ESDB_STREAM_DELETE] = {"stream/delete", STREAMS},
-    [ESDB_SNAPSHOT_READ] = {"snapshot/read", STREAMS},
-    [ESDB_SNAPSHOT_WRITE] = {"snapshot/write", STREAMS},
-    [ESDB_SUBSCRIPTION_READ] = {"subscription/read", SUBSCRIPTIONS},
-    [ESDB_SUBSCRIPTION_CONSUME] = {"subscription/consume", SUBSCRIPTIONS},
-    [ESDB_SUBSCRIPTION_MANAGE] = {"subscription/manage", SUBSCRIPTIONS},
-    [ESDB_STORE_READ] = {"store/read", STORE},
+    [ESDB_STREAM_READ] = {"stream/read", STREAMS, false},
+    [ESDB_STREAM_APPEND] = {"stream/append", STREAMS, false},
+    [ESDB_STREAM_DELETE] = {"stream/delete", STREAMS, false},
+    [ESDB_SNAPSHOT_READ] = {"snapshot/read", STREAMS, false},
+    [ESDB_SNAPSHOT_WRITE] = {"snapshot/write", STREAMS, false},
+    [ESDB_SUBSCRIPTION_READ] = {"subscription/read", SUBSCRIPTIONS, false},
+    [ESDB_SUBSCRIPTION_CONSUME] = {"subscription/consume", SUBSCRIPTIONS, false},
+    [ESDB_SUBSCRIPTION_MANAGE] = {"subscription/manage", SUBSCRIPTIONS, false},
+    [ESDB_STORE_READ] = {"store/read", STORE, false},
+    [ESDB_ADMIN_SCHEMA] = {"admin/schema", STORE, true},
+    [ESDB_ADMIN_LINK] = {"admin/link", STORE, true},
+    [ESDB_ADMIN_ERASE] = {"admin/erase", STORE, true},
+    [ESDB_ADMIN_SCAVENGE] = {"admin/scavenge", STORE, true},
 };
 #define ACTIONS (sizeof actions / sizeof *actions)
 
 const char *esdb_action_name(enum esdb_action action) {
     return (size_t)action < ACTIONS ? actions[action].name : NULL;
+}
+
+bool es_is_on_store(enum esdb_action action) {
+    return strcmp(actions[action].kind, STORE) == 0;
 }
 
 /* ---- stores ---- */
@@ -101,9 +110,22 @@ static bool includes(const char *granted, const char *wanted) {
     return covers(granted, wanted, len - open, open);
 }
 
+static bool includes_action(const char *granted, size_t action) {
+    return actions[action].is_exact ? strcmp(granted, actions[action].name) == 0
+                                    : includes(granted, actions[action].name);
+}
+
+/* `wanted` may end in '*', or be unknown. */
+static bool may_pass_on(const char *granted, const char *wanted) {
+    for (size_t i = 0; i < ACTIONS; i++)
+        if (strcmp(wanted, actions[i].name) == 0)
+            return includes_action(granted, i);
+    return includes(granted, wanted);
+}
+
 bool es_link_covers(const struct esdb_token_link *link, const struct esdb_grant *g) {
     for (size_t i = 0; i < link->grant_count; i++)
-        if (includes(link->grants[i].action, g->action) && includes(link->grants[i].resource, g->resource))
+        if (may_pass_on(link->grants[i].action, g->action) && includes(link->grants[i].resource, g->resource))
             return true;
     return false;
 }
@@ -114,7 +136,7 @@ static bool allows(const esdb_token *t, enum esdb_action action, struct esdb_tex
     char resource[ES_RESOURCE_SIZE];
     if (!t->verified || (size_t)action >= ACTIONS)
         return false;
-    if (action == ESDB_STORE_READ) {
+    if (es_is_on_store(action)) {
         name.len = 0;
         open = false;
     }
@@ -131,7 +153,7 @@ static bool allows(const esdb_token *t, enum esdb_action action, struct esdb_tex
     if (name.len > 0)
         memcpy(resource + len, name.at, name.len);
     for (size_t i = 0; i < link->grant_count; i++)
-        if (includes(link->grants[i].action, actions[action].name) &&
+        if (includes_action(link->grants[i].action, action) &&
             covers(link->grants[i].resource, resource, len + name.len, open))
             return true;
     return false;
@@ -167,7 +189,7 @@ bool esdb_token_allows_query(const esdb_token *t, enum esdb_action action, const
 /* Returns the kind of resource of the first action that `action` includes; NULL: it includes none. */
 static const char *kind_of(const char *action) {
     for (size_t i = 0; i < ACTIONS; i++)
-        if (includes(action, actions[i].name))
+        if (includes_action(action, i))
             return actions[i].kind;
     return NULL;
 }
@@ -176,8 +198,8 @@ static const char *kind_of(const char *action) {
 static bool can_apply(const char *action, const char *path) {
     for (size_t i = 0; i < ACTIONS; i++) {
         const char *kind = actions[i].kind;
-        bool named = i != ESDB_STORE_READ;
-        if (includes(action, actions[i].name) &&
+        bool named = !es_is_on_store((enum esdb_action)i);
+        if (includes_action(action, i) &&
             (strcmp(path, "*") == 0 || (fmt_begins(path, kind) && named == (path[strlen(kind)] != 0))))
             return true;
     }
@@ -202,7 +224,7 @@ int es_grant_resolve(const struct esdb_grant *g, const char *store, char out[ES_
     if (!kind)
         return es_fail(err, ESDB_EUSAGE,
                        "unknown action '%.40s'; use stream/read|append|delete, snapshot/read|write, "
-                       "subscription/read|consume|manage, store/read or *",
+                       "subscription/read|consume|manage, store/read, admin/schema|link|erase|scavenge or *",
                        g->action);
     int len = print_resource(g, kind, store, out);
     const char *wrong = len < 0 || (size_t)len >= ES_RESOURCE_SIZE

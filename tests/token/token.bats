@@ -236,3 +236,26 @@ END
     grep -q 'ed25519' "$BUILD_DIR/bin/esdb-append"
     grep -q curl_easy "$BUILD_DIR/libexec/esdb/esdb-http"
 }
+
+@test "an admin action must be named: no star allows it or passes it on" {
+    guarded_store
+    issue --allow '*=*' --allow 'store/*=store' >all
+    issue --allow admin/erase=store --allow 'admin/link=*' >some
+    for action in schema link erase scavenge; do
+        run -7 esdb-token verify --action "admin/$action" all
+    done
+    esdb-token verify --action admin/erase some
+    esdb-token verify --action admin/link --resource store some
+    run -7 esdb-token verify --action admin/scavenge some
+    run -7 esdb-token verify --action store/read some
+    misused "unknown action 'admin/*'" issue --key admin.key --allow 'admin/*=store'
+    misused 'does not apply to this resource' issue --key admin.key --allow admin/erase=stream/a
+
+    service=$(esdb-token keygen service.key)
+    esdb-token delegate --key admin.key --to "$service" --allow '*=*' --allow admin/link=store >>service.key
+    run -7 esdb-token issue --key service.key --allow admin/erase=store
+    run -7 esdb-token delegate --key service.key --to "$admin" --allow admin/erase=store
+    esdb-token issue --key service.key >inherited
+    esdb-token verify --action admin/link inherited
+    run -7 esdb-token verify --action admin/erase inherited
+}
