@@ -20,6 +20,7 @@ certificate() {
         -addext subjectAltName=IP:127.0.0.1 -keyout "$1.key" -out "$1.pem" 2>/dev/null
 }
 
+# bats test_tags=connection
 @test "without a token, other users of the host are refused, by TCP and by a Unix socket" {
     needs_root
     start_server --listen 127.0.0.1:0 --listen "unix:$PWD/socket"
@@ -200,6 +201,7 @@ PYTHON
     assert_problem 7 'this server is read-only'
 }
 
+# bats test_tags=connection
 @test "TLS: SIGHUP replaces the certificate without ending connections, and keeps it if the new one is wrong" {
     certificate old
     certificate new

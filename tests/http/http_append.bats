@@ -142,6 +142,7 @@ A='{"event_type":"A"}'
     done
 }
 
+# bats test_tags=connection
 @test "with batch, events are durable while the body is still open" {
     start_server
     mkfifo pipe
@@ -156,6 +157,7 @@ A='{"event_type":"A"}'
     assert_equal "$(jq -r .last_version receipts | xargs)" '0 1'
 }
 
+# bats test_tags=connection
 @test "a body above 64 MiB is refused before it is sent" {
     start_server
     truncate -s 65M large
@@ -179,6 +181,7 @@ A='{"event_type":"A"}'
     assert_equal "$(esdb-read --all --system --select '.epoch_us > 5' --count)" 1
 }
 
+# bats test_tags=connection
 @test "requests that wait together share a sync, and one of those with the same expectation wins" {
     start_server
     curl -s --parallel --parallel-immediate --parallel-max 16 -d "$A" -H 'If-None-Match: *' -w '%{http_code}\n' \

@@ -213,6 +213,7 @@ released() {
     assert_json .data.n 7
 }
 
+# bats test_tags=connection
 @test "a request does not go on in a store that has replaced its own" {
     cp -a store other
     start_server

@@ -6,6 +6,7 @@ load ../lib/pages
 
 A='{"event_type":"A"}'
 
+# bats test_tags=connection
 @test "addresses that are invalid or in use are reported" {
     start_server
     run_split esdb-httpd --listen "${URL#http://}"
@@ -16,6 +17,7 @@ A='{"event_type":"A"}'
     assert_failure 2
 }
 
+# bats test_tags=connection
 @test "a Unix socket replaces that of a killed server, and is removed at the end" {
     start_server --listen unix:socket
     assert_equal "$URL" unix:socket
@@ -29,6 +31,7 @@ A='{"event_type":"A"}'
     assert_not_exists socket
 }
 
+# bats test_tags=connection
 @test "systemd passes the socket, and is told when the server is ready and when it stops" {
     /usr/bin/python3 "$REPO/tests/http/clients.py" systemd
 }
@@ -48,6 +51,7 @@ A='{"event_type":"A"}'
     expect 431 GET /events -H "X: $(printf %040000d 0)"
 }
 
+# bats test_tags=connection
 @test "half-sent, slow, pipelined and surplus connections are handled" {
     start_server --timeout 2s
     /usr/bin/python3 "$REPO/tests/http/clients.py" connections "${URL##*:}"
@@ -57,6 +61,7 @@ A='{"event_type":"A"}'
     /usr/bin/python3 "$REPO/tests/http/clients.py" surplus "${URL##*:}"
 }
 
+# bats test_tags=connection
 @test "SIGTERM lets a running append finish, and tells followers to come back" {
     start_server
     follow events /events
@@ -76,6 +81,7 @@ A='{"event_type":"A"}'
     SERVER=''
 }
 
+# bats test_tags=connection
 @test "readers that do not read cost a buffer each, and delay nobody" {
     skip_if_variant
     events 100000 s | esdb-append -q
@@ -174,6 +180,7 @@ A='{"event_type":"A"}'
     stop_server
 }
 
+# bats test_tags=connection
 @test "no byte follows the header of HEAD or of a 304" {
     events 3000 s | esdb-append -q
     start_server

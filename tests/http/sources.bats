@@ -204,6 +204,7 @@ in_background() {
     refute grep Later lines poll sse tool take
 }
 
+# bats test_tags=connection
 @test "the rest of a slow upload is not stored after a revocation" {
     mkfifo rows state
     exec 5<>rows 6<>state

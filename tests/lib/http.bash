@@ -2,6 +2,8 @@
 # http.bash: for tests of esdb-httpd. Load it after lib/load. Its setup makes a store, its teardown ends what was started.
 
 unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
+# shellcheck source=tests/lib/proxy.bash
+source "$REPO/tests/lib/proxy.bash"
 
 setup() {
     esdb_setup
@@ -15,9 +17,14 @@ teardown() {
 }
 
 # start_server [OPTION…]: serves on a free port. Sets SERVER to its process id and URL to its first address. Its messages are
-# in the file server.err.
+# in the file server.err. With THROUGH=nginx there are two behind a proxy: see proxy.bash.
 start_server() {
     [[ $* == *--listen* ]] || set -- --listen 127.0.0.1:0 "$@"
+    start_one_server "$@"
+    if is_proxied; then put_behind_proxy "$@"; fi
+}
+
+start_one_server() {
     rm -f server.out
     mkfifo server.out
     esdb-httpd "$@" >server.out 2>>server.err 3>&- &
@@ -31,13 +38,13 @@ stop_server() {
     [ -n "$pid" ] || return 0
     SERVER=''
     kill "$pid"
-    wait "$pid" || code=$?
+    for pid in "$pid" ${TWINS[pid]:-}; do wait "$pid" || code=$?; done
     [ "$code" -eq 0 ] || fail "esdb-httpd ended with status $code: $(cat server.err)"
 }
 
 kill_server() {
     kill -KILL "$SERVER"
-    wait "$SERVER" 2>/dev/null || true
+    wait "$SERVER" ${TWINS[SERVER]:+"${TWINS[SERVER]}"} 2>/dev/null || true
     SERVER=''
 }
 
@@ -97,5 +104,9 @@ has_events() {
 
 # metric NAME VALUE: succeeds if /metrics has this value.
 metric() {
-    curl -s "$URL/metrics" | grep -x "esdb_$1 $2" >/dev/null
+    if is_proxied; then
+        [ "$(metric_of_both "$1")" = "$2" ]
+    else
+        curl -s "$URL/metrics" | grep -x "esdb_$1 $2" >/dev/null
+    fi
 }

@@ -36,8 +36,8 @@ mapped() {
     done
     run awk '
         tagged && !/^@test / { print FILENAME ":" FNR ": no test follows the tag" }
-        /^@test / { quick = tagged }
-        { tagged = $0 == "# bats test_tags=quick" }
+        /^@test / { quick = tagged == "quick" }
+        { tagged = /^# bats test_tags=(quick|connection)$/ ? substr($3, 11) : "" }
         /^# *bats .*tags/ && !tagged { print FILENAME ":" FNR ": an unknown tag" }
         quick && /^ *needs_root$/ { print FILENAME ":" FNR ": a quick test needs root" }' tests/*/*.bats
     assert_output ''

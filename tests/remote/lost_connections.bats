@@ -184,6 +184,7 @@ is_caught_up() {
     assert_equal "$(esdb-read -S "$URL" s | { read -r; sleep 3; lines_of; })" 29999 # sleep: a slow reader is the input
 }
 
+# bats test_tags=connection
 @test "a proxy that refuses connections is named as a possible cause" {
     start_server
     stop_server

@@ -22,6 +22,7 @@ packets() {
     done
 }
 
+# bats test_tags=connection
 @test "over TLS, a delegated key signs its own tokens, and the certificate is checked" {
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2 -subj /CN=test \
         -addext subjectAltName=IP:127.0.0.1 -keyout tls.key -out tls.pem 2>/dev/null
