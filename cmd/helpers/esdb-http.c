@@ -17,6 +17,7 @@
 #include "libcore/base/remote_wire.h"
 
 #define BUFFER_SIZE (256L << 10)
+#define PROBE_MS 2000L
 
 struct request {
     char *part[ES_HTTP_SEND]; /* owned; each ends with a NUL. NULL: not given */
@@ -154,15 +155,74 @@ static CURLcode perform(CURLM *multi, CURL *curl) {
     return result;
 }
 
+static bool has_tls(const struct request *r) {
+    return strncmp(r->part[ES_HTTP_URL], "https:", 6) == 0;
+}
+
+/* ---- http:// for https://, and the reverse ---- */
+
+/* Returns whether the request's host and port understand a scheme. Neither the token nor any data is sent, and only the status is
+ * looked at, so the certificate does not matter. */
+static bool speaks(CURLM *multi, const struct request *r, const char *scheme) {
+    CURL *curl = curl_easy_init();
+    CURLU *url = curl_url();
+    char *port = NULL;
+    long status = 0;
+
+    if (curl && url && curl_url_set(url, CURLUPART_URL, r->part[ES_HTTP_URL], 0) == CURLUE_OK &&
+        curl_url_get(url, CURLUPART_PORT, &port, CURLU_DEFAULT_PORT) == CURLUE_OK) {
+        curl_url_set(url, CURLUPART_SCHEME, scheme, 0);
+        curl_url_set(url, CURLUPART_PORT, port, 0);
+        curl_url_set(url, CURLUPART_PATH, "/health", 0);
+        curl_url_set(url, CURLUPART_QUERY, NULL, 0);
+        curl_easy_setopt(curl, CURLOPT_CURLU, url);
+        curl_easy_setopt(curl, CURLOPT_NOBODY, 1L);
+        curl_easy_setopt(curl, CURLOPT_USERAGENT, "esdb");
+        curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
+        curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
+        curl_easy_setopt(curl, CURLOPT_FORBID_REUSE, 1L);
+        curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, PROBE_MS);
+        perform(multi, curl);
+        curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
+    }
+    curl_easy_cleanup(curl);
+    curl_url_cleanup(url);
+    curl_free(port);
+    return status != 0 && status != 400;
+}
+
+/* A server that expects TLS closes the connection, or sends an alert; nginx and Apache answer with a page of status 400. */
+static bool may_expect_tls(const struct request *r, CURLcode result) {
+    const char *type = NULL;
+    long status = 0;
+
+    curl_easy_getinfo(r->curl, CURLINFO_RESPONSE_CODE, &status);
+    curl_easy_getinfo(r->curl, CURLINFO_CONTENT_TYPE, &type);
+    if (status != 0)
+        return status == 400 && !(type && strstr(type, "problem+json"));
+    return result == CURLE_GOT_NOTHING || result == CURLE_RECV_ERROR || result == CURLE_SEND_ERROR ||
+           result == CURLE_UNSUPPORTED_PROTOCOL || result == CURLE_WEIRD_SERVER_REPLY;
+}
+
+/* A server that has just crashed looks the same, and may have carried out the request. So this asks the server. */
+static bool has_wrong_scheme(CURLM *multi, const struct request *r, CURLcode result) {
+    if (r->part[ES_HTTP_SOCKET])
+        return false;
+    if (has_tls(r))
+        return result == CURLE_SSL_CONNECT_ERROR && speaks(multi, r, "http");
+    return may_expect_tls(r, result) && !speaks(multi, r, "http") && speaks(multi, r, "https");
+}
+
+/* ---- the result ---- */
+
 /* Returns the name of the variable that may have led to a proxy, or NULL. Its value may contain a password. */
 static const char *proxy_variable(const struct request *r) {
     static const char *const names[] = {"http_proxy", "https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY"};
-    bool has_tls = strncmp(r->part[ES_HTTP_URL], "https:", 6) == 0;
 
     for (size_t i = 0; i < sizeof names / sizeof *names && !r->part[ES_HTTP_SOCKET]; i++) {
         const char *value = getenv(names[i]);
 
-        if (value && *value && (i > 2 || (i > 0) == has_tls))
+        if (value && *value && (i > 2 || (i > 0) == has_tls(r)))
             return names[i];
     }
     return NULL;
@@ -191,11 +251,17 @@ static const char *explain(const struct request *r, CURLcode result, const char 
     return room;
 }
 
-static void report(struct request *r, CURLcode result, const char *error) {
+static void report(CURLM *multi, struct request *r, CURLcode result, const char *error) {
     char room[2 * CURL_ERROR_SIZE];
     const char *why;
 
     put_status(r);
+    if (has_wrong_scheme(multi, r, result)) {
+        why = has_tls(r) ? "the server does not speak TLS; its address begins with http://"
+                         : "the server speaks TLS; its address begins with https://";
+        put(ES_HTTP_WRONG_SCHEME, why, strlen(why));
+        return;
+    }
     why = explain(r, result, *error ? error : curl_easy_strerror(result), room, sizeof room);
     if (result == CURLE_OK)
         put(ES_HTTP_COMPLETE, NULL, 0);
@@ -221,7 +287,7 @@ int main(void) {
 
         take_request(&r);
         headers = prepare(&r, error);
-        report(&r, perform(multi, curl), error);
+        report(multi, &r, perform(multi, curl), error);
         curl_slist_free_all(headers);
         for (int i = 0; i < ES_HTTP_SEND; i++)
             free(r.part[i]);

@@ -151,7 +151,8 @@ static int send_request(struct cmd_connection *c, const char *target, struct esd
     es_buffer_release(&url);
     c->body.bytes.len = c->body.taken = c->status = 0;
     c->is_running = true;
-    c->may_act = false;
+    c->may_act = c->is_too_large = false;
+    c->sent = body.len;
     c->silence_ms = silence_ms;
     c->heard_ms = es_monotonic_ms();
     return 0;
@@ -166,6 +167,45 @@ static int code_of_status(const struct cmd_connection *c) {
     if (c->status == 401 || c->status == 403)
         return ESDB_EDENIED;
     return c->status == 413 ? ESDB_EINVALID : ESDB_EUSAGE;
+}
+
+static const char *meaning_of(unsigned status) {
+    switch (status) {
+    case 401:
+    case 403:
+    case 407:
+        return "it refuses this client";
+    case 404:
+    case 405:
+        return "no store is served at this address";
+    case 414:
+    case 431:
+        return "the URL or the token is too long for it";
+    case 429:
+        return "it limits the rate of requests";
+    case 502:
+        return "it cannot reach esdb-httpd, or has lost the connection";
+    case 503:
+        return "it has no server available";
+    case 504:
+        return "esdb-httpd has not answered within its time-out";
+    default:
+        return status / 100 == 3 ? "redirections are not followed; use the final address, perhaps with https://" : NULL;
+    }
+}
+
+/* For an answer that is not a problem document. Its body is a page for browsers, and says no more than the status. */
+static int explain_status(struct cmd_connection *c, struct esdb_error *err) {
+    const char *meaning = meaning_of(c->status);
+
+    c->is_too_large = c->status == 413;
+    if (c->is_too_large)
+        return cmd_remote_fail(err, code_of_status(c),
+                               "a proxy refuses a request of %zu bytes (HTTP status 413); raise its limit "
+                               "(client_max_body_size in nginx)",
+                               c->sent);
+    return cmd_remote_fail(err, code_of_status(c), "HTTP status %u, from a proxy or another server than esdb-httpd%s%s",
+                           c->status, meaning ? ": " : "", meaning ? meaning : "");
 }
 
 static int take_packet(struct cmd_connection *c, const struct sv_packet *p, struct esdb_error *err) {
@@ -186,9 +226,11 @@ static int take_packet(struct cmd_connection *c, const struct sv_packet *p, stru
     c->is_running = false;
     if (c->status > 200 && cmd_remote_problem(sv_packets_rest(&c->body), err) != 0)
         return err->code;
+    if (p->type == ES_HTTP_WRONG_SCHEME) /* waiting does not help, but another address may */
+        return cmd_remote_fail(err, cmd_address_count() > 1 ? ESDB_EUNAVAILABLE : ESDB_EUSAGE, "%.*s", (int)p->text.len,
+                               p->text.at);
     if (c->status > 200)
-        return cmd_remote_fail(err, code_of_status(c), "HTTP status %u, from a proxy or another server than esdb-httpd",
-                               c->status);
+        return explain_status(c, err);
     if (p->type == ES_HTTP_COMPLETE)
         return ESDB_END;
     if (p->type == ES_HTTP_UNTRUSTED)

@@ -8,6 +8,9 @@
 #include "cmd/config/addresses.h"
 #include "serve/wire/packets.h"
 
+/* The size that requests keep to where they can. nginx refuses more than 1 MiB by default; the rest is for expectations and options. */
+#define CMD_BODY_BYTES 1000000u
+
 /* A helper process with its connection. All zero: not started yet. */
 struct cmd_connection {
     pid_t pid;
@@ -17,7 +20,9 @@ struct cmd_connection {
     /* Of the current request. */
     struct sv_packets body; /* of the response, as far as it has come */
     unsigned status;        /* 0: not known yet */
+    size_t sent;            /* the size of its body */
     bool is_running, may_act;
+    bool is_too_large;             /* for a proxy */
     uint64_t silence_ms, heard_ms; /* the longest wait for a sign of the server, and the time of the last one */
 };
 

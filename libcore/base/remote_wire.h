@@ -25,14 +25,15 @@ static inline size_t es_packet_len(const char head[ES_PACKET_HEAD]) {
 /* To the helper: the parts of a request, of which only the URL is required, and then ES_HTTP_SEND. */
 enum es_http_request { ES_HTTP_URL, ES_HTTP_SOCKET, ES_HTTP_TOKEN, ES_HTTP_CA_FILE, ES_HTTP_BODY, ES_HTTP_SEND };
 
-/* From the helper. Each request ends with one of the last three. */
+/* From the helper. Each request ends with one of the last four. */
 enum es_http_response {
-    ES_HTTP_SENDING = 'p',   /* before each piece of the body: from now on, the server may act on the request */
-    ES_HTTP_STATUS = 's',    /* three digits */
-    ES_HTTP_DATA = 'd',      /* a piece of the response */
-    ES_HTTP_COMPLETE = 'c',  /* empty */
-    ES_HTTP_FAILED = 'f',    /* why */
-    ES_HTTP_UNTRUSTED = 'u', /* why the server's certificate was refused */
+    ES_HTTP_SENDING = 'p',      /* before each piece of the body: from now on, the server may act on the request */
+    ES_HTTP_STATUS = 's',       /* three digits */
+    ES_HTTP_DATA = 'd',         /* a piece of the response */
+    ES_HTTP_COMPLETE = 'c',     /* empty */
+    ES_HTTP_FAILED = 'f',       /* why */
+    ES_HTTP_UNTRUSTED = 'u',    /* why the server's certificate was refused */
+    ES_HTTP_WRONG_SCHEME = 'w', /* which one the server speaks; it has not understood the request */
 };
 
 #define ES_HTTP_CONNECT_MS 4000

@@ -23,6 +23,10 @@ struct cmd_address *cmd_address(void) {
     return &address;
 }
 
+size_t cmd_address_count(void) {
+    return 1;
+}
+
 uint64_t constant_ms(void) {
     return 1;
 }
