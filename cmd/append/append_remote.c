@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #include "cmd/remote/remote_http.h"
+#include "format/text/json.h"
 #include "libcore/ops/importing.h"
 #include "serve/wire/run_protocol.h"
 
@@ -103,6 +104,16 @@ static void explain_unknown(struct esdb_error *why, bool may_repeat) {
              may_repeat ? "" : " (a retry with --idempotent is safe)");
 }
 
+static void explain_too_large(struct esdb_error *why, const esdb_batch *b) {
+    size_t len = strlen(why->text);
+
+    if (esdb_batch_count(b) == 1)
+        snprintf(why->text + len, sizeof why->text - len, "; an event cannot be sent in parts");
+    else
+        snprintf(why->text + len, sizeof why->text - len, ", or append fewer than these %" PRIu32 " events %s",
+                 esdb_batch_count(b), esdb_batch_size(b) > CMD_BODY_BYTES ? "atomically" : "at a time (--batch)");
+}
+
 /* Once an outcome is unknown, only the store itself can settle it: with a receipt, or with a conflict. */
 static int append(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
     struct esdb_span span = {.op = "append", .store = cmd_address()->text};
@@ -119,6 +130,8 @@ static int append(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struc
         if (rc == ESDB_EUNKNOWN)
             unknown = why;
     } while (may_pass(rc) && (rc != ESDB_EUNKNOWN || may_repeat) && cmd_try_again(&attempts));
+    if (rc != 0 && connection.is_too_large)
+        explain_too_large(&why, b);
     if (rc == 0 && out->count > 0)
         remember(out);
     if (rc == 0 && !by_id)
@@ -147,12 +160,20 @@ static void each_invalid(const esdb_batch *b, es_rejected_fn fn, void *context) 
 }
 
 int cmd_remote_import_open(const struct esdb_import_options *o, esdb_import **out, struct esdb_error *err) {
-    static const struct es_remote_store store = {append, each_invalid, cmd_remote_find};
+    static const struct es_remote_store store = {append, each_invalid, cmd_remote_find, CMD_BODY_BYTES};
 
     return es_import_open_remote(&store, o, out, err);
 }
 
 /* ---- looking up ---- */
+
+static bool is_metadata(struct esdb_text answer) {
+    struct fmt_json_error wrong;
+    struct fmt_json_value value;
+
+    return fmt_text_is(answer, "null") ||
+           (fmt_json_scan(answer.at, answer.len, &value, &wrong) == FMT_JSON_OK && answer.at[0] == '{');
+}
 
 int cmd_remote_find(struct esdb_text id, const char *key, struct esdb_text *metadata, struct esdb_error *err) {
     struct cmd_attempts attempts = {wait_ms, 0, 0};
@@ -166,7 +187,7 @@ int cmd_remote_find(struct esdb_text id, const char *key, struct esdb_text *meta
         cmd_target_add(&target, "id", id);
         rc = cmd_request(&connection, cmd_buffer_text(&target).at, fmt_text(NULL), wait_ms + GRACE_MS, &why);
         es_buffer_release(&target);
-        if (rc == 0 && connection.body.bytes.len == 0)
+        if (rc == 0 && !is_metadata(sv_packets_rest(&connection.body)))
             rc = cmd_remote_incomplete(&why);
     } while (may_pass(rc) && cmd_try_again(&attempts));
     *metadata = sv_packets_rest(&connection.body);

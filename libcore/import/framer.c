@@ -13,6 +13,8 @@
 #include "libcore/import/ingest_inside.h"
 #include "libcore/os/clock.h"
 
+#define EVENT_EXTRA (FMT_EVENT_HEADER_SIZE + 36 + 7) /* its header, a new UUID, and padding */
+
 static_assert(ES_FRAME_BYTES + FMT_EVENT_SIZE_MAX < FMT_FRAME_SIZE_MAX, "any event fits into a frame that is not full");
 
 int es_framer_expect(struct es_framer *f, struct esdb_text stream_id, int64_t expected) {
@@ -236,20 +238,45 @@ static bool is_full(const struct es_framer *f) {
     return !f->o->atomic && (esdb_batch_count(b) >= f->o->batch_events || esdb_batch_size(b) >= ES_FRAME_BYTES);
 }
 
+static bool has_room(const struct es_framer *f, const struct esdb_new_event *e) {
+    if (f->bytes_max == 0 || f->o->atomic || f->frame.event_lines.len == 0)
+        return true;
+    size_t size = EVENT_EXTRA + e->stream_id.len + e->event_type.len + e->event_id.len + e->data.len + e->metadata.len +
+                  e->data_content_type.len + e->metadata_content_type.len;
+
+    return esdb_batch_size(f->frame.batch) + size <= f->bytes_max;
+}
+
+static enum es_ingest_result next_event(struct es_framer *f, struct esdb_new_event *e, bool paused) {
+    if (f->holds) {
+        f->holds = false;
+        *e = f->held;
+        return ES_INGEST_EVENT;
+    }
+    enum es_ingest_result result = es_ingest_next(&f->ingest, e, paused);
+
+    if (result == ES_INGEST_MORE || result == ES_INGEST_END)
+        return result;
+    f->found++;
+    if (result == ES_INGEST_FAILED)
+        es_fail(&f->err, -ENOMEM, "an event");
+    return result == ES_INGEST_EVENT && f->admit ? f->admit(f->o->context, e) : result;
+}
+
 enum es_framer_state es_framer_fill(struct es_framer *f, bool paused) {
     assert(!f->has_stopped);
     for (;;) {
         struct esdb_new_event e;
-        enum es_ingest_result result = es_ingest_next(&f->ingest, &e, paused);
+        enum es_ingest_result result = next_event(f, &e, paused);
         int code = ESDB_EINVALID;
 
         if (result == ES_INGEST_MORE || result == ES_INGEST_END)
             return result == ES_INGEST_END ? ES_FRAMER_END : ES_FRAMER_MORE;
-        f->found++;
-        if (result == ES_INGEST_FAILED)
-            es_fail(&f->err, -ENOMEM, "an event");
-        if (result == ES_INGEST_EVENT && f->admit)
-            result = f->admit(f->o->context, &e);
+        if (result == ES_INGEST_EVENT && !has_room(f, &e)) {
+            f->held = e;
+            f->holds = true;
+            return ES_FRAMER_FULL;
+        }
         if (result == ES_INGEST_EVENT)
             result = add_event(f, &e, &code);
         if (result == ES_INGEST_FAILED)
@@ -269,7 +296,7 @@ enum es_framer_state es_framer_stop(struct es_framer *f, const char *why) {
 }
 
 struct es_reached es_framer_end_frame(struct es_framer *f) {
-    struct es_reached reached = es_ingest_reached(&f->ingest, f->has_stopped);
+    struct es_reached reached = es_ingest_reached(&f->ingest, f->has_stopped || f->holds);
 
     f->frame.lines = reached.lines;
     f->frame.flags = f->o->source.at ? ESDB_IDEMPOTENT_ANYWHERE : 0;

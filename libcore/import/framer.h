@@ -42,9 +42,12 @@ struct es_framer {
     struct esdb_error err;
     const struct esdb_import_expectation *unnamed; /* applies to the input's only stream; NULL: none */
     struct es_buffer only;                         /* that stream, once it is known */
+    struct esdb_new_event held;                    /* if `holds`: did not fit, and begins the next frame */
+    bool holds;
 
     /* The driver may set these after es_framer_init(). */
     bool skips_bad;
+    size_t bytes_max;       /* that only an atomic frame, or one of a single event, may exceed; 0: no such limit */
     bool warns;             /* through o->tell */
     uint64_t next_position; /* with the option `system`: of the next event; at first, the end of the store */
     uint64_t newest_us;     /* newest time in the store and in the events so far, as far as it is known */
@@ -72,7 +75,7 @@ void es_framer_require_cause(struct es_framer *f, bool is_gone);
 
 enum es_framer_state {
     ES_FRAMER_MORE,    /* more input is needed */
-    ES_FRAMER_FULL,    /* append the frame, and go on with an empty one */
+    ES_FRAMER_FULL,    /* append the frame, and go on with an empty one before adding input */
     ES_FRAMER_END,     /* of the input */
     ES_FRAMER_STOPPED, /* at an invalid event: see err. Unless the import is atomic, the frame is still to be appended */
     ES_FRAMER_FAILED,  /* nothing more is to be appended: see err, which is empty if `admit` has failed */

@@ -15,6 +15,7 @@ struct es_remote_store {
     void (*each_invalid)(const esdb_batch *b, es_rejected_fn fn, void *context);
     /* Gets an object with the member `key` of an event's metadata, valid until the next call. ESDB_END: no such event. */
     int (*find)(struct esdb_text id, const char *key, struct esdb_text *metadata, struct esdb_error *err);
+    size_t frame_bytes_max; /* unless the import is atomic, or one event is larger */
 };
 
 #endif

@@ -23,7 +23,11 @@ int es_import_open_remote(const struct es_remote_store *store, const struct esdb
                        "%s cannot be used with an address: a time from a client would bound those of all later "
                        "events; keep it in the data, or import on the store's host",
                        o->preserve ? "--preserve" : "--map epoch_us");
-    return es_import_open(NULL, store, o, out, err);
+    int rc = es_import_open(NULL, store, o, out, err);
+
+    if (rc == 0)
+        es_import_framer(*out)->bytes_max = store->frame_bytes_max;
+    return rc;
 }
 
 int es_remote_request(const esdb_batch *b, unsigned flags, uint32_t timeout_ms, struct es_buffer *out) {
