@@ -17,6 +17,8 @@
 #define SILENCE_MS 45000 /* the server shows every 15 seconds that it is alive */
 #define SEND_MS 15000
 #define PIECE_SIZE (64u << 10) /* of a pipe */
+#define SEND_TRIES 256         /* a load balancer that chooses among 20 servers at random all but never needs more */
+#define SEND_TRIES_404 8       /* servers of earlier releases give the same answer if the run has ended */
 #define NAP_MS 2
 #define SLICE_MS 1000
 
@@ -64,9 +66,12 @@ static void describe_client(struct es_buffer *b) {
 
 int cmd_run_begin(struct cmd_run *r, struct esdb_text request) {
     struct es_buffer body = {0};
-    char target[64];
+    char target[96];
 
-    snprintf(target, sizeof target, "/tools/%s", cmd_tool_name());
+    if (r->input_size > 0)
+        snprintf(target, sizeof target, "/tools/%s?input-size=%zu", cmd_tool_name(), r->input_size);
+    else
+        snprintf(target, sizeof target, "/tools/%s", cmd_tool_name());
     describe_client(&body);
     es_buffer_add(&body, request.at, request.len);
     r->id[0] = '\0';
@@ -83,20 +88,46 @@ void cmd_run_release(struct cmd_run *r) {
 
 /* ---- to the tool ---- */
 
+/* Repeats a request until a load balancer passes it to the server of the run; the others do nothing with it. ESDB_ENOTFOUND: the
+ * run has ended. */
+static int reach(struct cmd_run *r, const char *target, struct esdb_text body) {
+    uint64_t end_ms = es_monotonic_ms() + CMD_RETRY_MS;
+
+    for (unsigned tries = 1, not_found = 0;; tries++) {
+        int rc = cmd_request(&r->up, target, body, SEND_MS, &r->err);
+
+        if (rc == ESDB_ENOTFOUND && r->up.status == 404 && ++not_found < SEND_TRIES_404)
+            continue;
+        if (rc == 0)
+            r->misses = 0;
+        if (rc != ESDB_EUNAVAILABLE || r->up.status != RUN_STATUS_ELSEWHERE)
+            return rc;
+        if (tries >= SEND_TRIES || es_monotonic_ms() > end_ms) {
+            r->misses++;
+            return cmd_remote_fail(&r->err, ESDB_EUNKNOWN, RUN_ELSEWHERE);
+        }
+    }
+}
+
+/* The first miss may mean that the server has died, or was taken out of service. */
+bool cmd_run_is_out_of_reach(const struct cmd_run *r) {
+    return r->misses > 1;
+}
+
 /* Every request also renews the token of the run. Any failure means that the run is lost. */
-static int send_to(struct cmd_run *r, const char *to, struct esdb_text *bytes) {
-    struct esdb_text piece = {bytes->at ? bytes->at : "", bytes->len < PIECE_SIZE ? bytes->len : PIECE_SIZE}, answer;
+static int send_to(struct cmd_run *r, const char *to, size_t most, struct esdb_text *bytes) {
+    struct esdb_text piece = {bytes->at ? bytes->at : "", bytes->len < most ? bytes->len : most}, answer;
     char target[RUN_ID_SIZE + 64];
-    uint64_t taken = piece.len;
+    uint64_t taken = bytes->len;
     int rc;
 
     snprintf(target, sizeof target, "/tools/input?run=%s&to=%s", r->id, to);
     r->token = cmd_token_generation();
-    rc = cmd_request(&r->up, target, piece, SEND_MS, &r->err);
+    rc = reach(r, target, piece);
     if (rc != 0 && rc != ESDB_ENOTFOUND)
         return r->err.code = ESDB_EUNKNOWN;
     answer = sv_packets_rest(&r->up.body);
-    if (rc == 0 && answer.len == 0)
+    if (rc == 0 && !sv_packet_take(&(struct esdb_text){answer.at, answer.len}, &(struct sv_packet){0}))
         return cmd_remote_incomplete(&r->err);
     if (rc == 0 && (taken = sv_record_number(&answer)) > piece.len)
         taken = piece.len;
@@ -105,24 +136,40 @@ static int send_to(struct cmd_run *r, const char *to, struct esdb_text *bytes) {
     return 0;
 }
 
-int cmd_run_control(struct cmd_run *r, struct esdb_text bytes) {
+static int send_all(struct cmd_run *r, const char *to, size_t most, struct esdb_text *bytes) {
     size_t before;
     int rc;
 
     do {
-        before = bytes.len;
-        if ((rc = send_to(r, "control", &bytes)) == 0 && bytes.len > 0 && bytes.len == before)
+        before = bytes->len;
+        if ((rc = send_to(r, to, most, bytes)) == 0 && bytes->len > 0 && bytes->len == before)
             poll(NULL, 0, NAP_MS);
-    } while (rc == 0 && bytes.len > 0);
+    } while (rc == 0 && bytes->len > 0);
     return rc;
 }
 
+int cmd_run_control(struct cmd_run *r, struct esdb_text bytes) {
+    return send_all(r, "control", PIECE_SIZE, &bytes);
+}
+
 int cmd_run_input(struct cmd_run *r, struct esdb_text *bytes) {
-    return send_to(r, "input", bytes);
+    return send_to(r, "input", RUN_INPUT_PIECE, bytes);
 }
 
 int cmd_run_stop(struct cmd_run *r) {
-    return send_to(r, "stop", &(struct esdb_text){0});
+    return send_to(r, "stop", 0, &(struct esdb_text){0});
+}
+
+/* A run that cannot be reached goes on until its token expires. */
+static int renew_token(struct cmd_run *r) {
+    unsigned misses = r->misses;
+    int rc = cmd_run_control(r, fmt_text(""));
+
+    if (r->misses <= misses)
+        return rc;
+    r->misses = misses;
+    cmd_message("warning: the token cannot be renewed: %s", r->err.text);
+    return 0;
 }
 
 /* ---- from the tool ---- */
@@ -138,6 +185,8 @@ static int explain_end(struct cmd_run *r) {
         return r->err.code = ESDB_EUNKNOWN;
     if (rc != 0 || r->ended != ESDB_END)
         return rc != 0 ? rc : r->ended;
+    if (r->id[0]) /* a proxy that speaks HTTP/1.0 to the server takes any end for a proper one */
+        return cmd_remote_fail(&r->err, ESDB_EUNKNOWN, "the server closed the connection");
     return cmd_remote_incomplete(&r->err);
 }
 
@@ -168,7 +217,7 @@ int cmd_run_next(struct cmd_run *r, int wait_ms, struct sv_packet *out) {
     int rc = take_packet(r, out);
 
     if (rc == ESDB_PAUSED && r->ended == 0) {
-        if (r->id[0] && r->token != cmd_token_generation() && (rc = cmd_run_control(r, fmt_text(""))) != 0)
+        if (r->id[0] && r->token != cmd_token_generation() && (rc = renew_token(r)) != 0)
             return rc;
         r->ended = cmd_request_continue(&r->down, wait_ms, &r->err);
         rc = take_packet(r, out);
@@ -211,34 +260,64 @@ bool cmd_can_run_remotely(void) {
 }
 
 /* Only the state of a snapshot comes from standard input. Returns 0, or an exit status after a message. */
-static int add_input(struct es_buffer *request) {
+static int read_input(struct sv_packets *input) {
     const struct cmd_args *args = cmd_command_line()->args;
     bool saves =
         strcmp(cmd_tool_name(), "esdb-snapshot") == 0 && args->count > 0 && strcmp(args->operands[0], "save") == 0;
-    struct sv_packets input = {0};
     ssize_t n = saves;
 
     if (saves && isatty(STDIN_FILENO))
         cmd_message("reading the state from the terminal; press Ctrl-D to end");
-    while (n > 0 && input.bytes.len <= FMT_SNAPSHOT_STATE_MAX)
-        if ((n = sv_packets_read(&input, STDIN_FILENO)) < 0)
+    while (n > 0 && input->bytes.len <= FMT_SNAPSHOT_STATE_MAX)
+        if ((n = sv_packets_read(input, STDIN_FILENO)) < 0)
             cmd_message("standard input: %s", strerror(errno));
-    sv_packet_add(request, RUN_INPUT, sv_packets_rest(&input));
-    sv_packets_release(&input);
     return n < 0 ? ES_EXIT_SYSTEM : 0;
 }
 
-static int run_once(struct cmd_run *r, struct esdb_text request) {
+/* The tool does nothing until it has all of its input, so an earlier loss leaves no doubt. */
+static int send_input(struct cmd_run *r, struct esdb_text input) {
+    int rc = send_all(r, "input", RUN_INPUT_PIECE, &input);
+
+    if (rc != 0 && input.len > RUN_INPUT_PIECE)
+        return r->err.code = ESDB_EUNAVAILABLE;
+    return rc != 0 ? rc : cmd_run_input(r, &input);
+}
+
+static int run_once(struct cmd_run *r, struct esdb_text input) {
     struct esdb_span span = {.op = "request", .store = cmd_address()->text};
+    struct es_buffer request = {0};
+    bool owes_input = r->input_size > 0;
     struct sv_packet p;
     int rc;
 
+    if (!owes_input)
+        sv_packet_add(&request, RUN_INPUT, input);
+    cmd_record_write(&request, NULL);
     esdb_span_start(&span);
-    for (rc = cmd_run_begin(r, request); (rc == 0 || rc == ESDB_PAUSED) && !cmd_stopped;)
-        if ((rc = cmd_run_next(r, SLICE_MS, &p)) == 0)
+    rc = cmd_run_begin(r, cmd_buffer_text(&request));
+    es_buffer_release(&request);
+    while ((rc == 0 || rc == ESDB_PAUSED) && !cmd_stopped) {
+        if ((rc = cmd_run_next(r, SLICE_MS, &p)) == 0) {
             cmd_run_show(r, &p);
+        } else if (rc == ESDB_PAUSED && owes_input && r->id[0]) {
+            owes_input = false;
+            rc = send_input(r, input);
+        }
+    }
     esdb_span_end(&span, rc < 0 ? rc : 0, NULL);
     return rc;
+}
+
+/* A large input follows in pieces, unless the server is of an earlier release and refuses that, or they do not reach it. */
+static int run_with_input(struct cmd_run *r, struct esdb_text input) {
+    r->input_size = input.len > CMD_BODY_BYTES ? input.len : 0;
+    int rc = run_once(r, input);
+    bool is_refused = rc == ESDB_EUSAGE && r->down.status == 400, is_missed = rc == ESDB_EUNAVAILABLE && r->misses > 0;
+
+    if (r->input_size == 0 || !(is_refused || is_missed))
+        return rc;
+    r->input_size = 0;
+    return run_once(r, input);
 }
 
 static int report_loss(const struct cmd_run *r, int rc, bool changes) {
@@ -254,17 +333,16 @@ static int report_loss(const struct cmd_run *r, int rc, bool changes) {
 
 int cmd_run_remotely(bool changes) {
     struct cmd_attempts attempts = {CMD_RETRY_MS, 0, 0};
-    struct es_buffer request = {0};
+    struct sv_packets input = {0};
     struct cmd_run r = {0};
-    int rc = 0, status = add_input(&request);
+    int rc = 0, status = read_input(&input);
 
-    cmd_record_write(&request, NULL);
     for (bool again = status == 0; again; again = again && !r.has_output && cmd_try_again(&attempts)) {
-        rc = run_once(&r, cmd_buffer_text(&request));
+        rc = run_with_input(&r, sv_packets_rest(&input));
         again = rc == ESDB_END ? cmd_run_may_move(&r, &attempts)
                                : rc == ESDB_EUNAVAILABLE || (rc == ESDB_EUNKNOWN && !changes);
     }
-    es_buffer_release(&request);
+    sv_packets_release(&input);
     cmd_run_release(&r);
     if (rc == ESDB_END || cmd_stopped) /* only esdb-stat --watch catches signals */
         exit(cmd_finish(rc == ESDB_END ? r.status : 0));

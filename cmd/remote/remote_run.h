@@ -25,6 +25,8 @@ struct cmd_run {
     int ended;            /* the result of the response, once it is over */
     int status;           /* the tool's exit status, after ESDB_END */
     bool has_output;
+    size_t input_size; /* set by the caller if it is going to send so many bytes with cmd_run_input() */
+    unsigned misses;   /* runs in a row that were given up because requests reached only other servers */
     struct esdb_error err;
 };
 
@@ -46,6 +48,9 @@ int cmd_run_stop(struct cmd_run *r);
 
 /* Returns whether the tool's status says that this node is of no use, while another address has not been tried. */
 bool cmd_run_may_move(const struct cmd_run *r, const struct cmd_attempts *a);
+
+/* Returns whether a load balancer keeps requests from their runs, so that another run would not help. */
+bool cmd_run_is_out_of_reach(const struct cmd_run *r);
 
 void cmd_run_release(struct cmd_run *r);
 

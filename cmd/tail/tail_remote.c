@@ -152,6 +152,8 @@ static int follow_once(struct following *f) {
 static bool is_worth_another(const struct following *f, int rc) {
     if (!f->can_continue || (f->is_established && (f->t->acks_by_stdin || f->t->pull)))
         return false; /* what standard input says belongs to the run that is lost */
+    if (cmd_run_is_out_of_reach(&f->run))
+        return false;
     if (rc == ESDB_END)
         return cmd_run_may_move(&f->run, &f->attempts) ||
                (f->is_interrupted && f->run.status == ES_EXIT_UNAVAILABLE && !f->t->if_free);

@@ -1,8 +1,12 @@
 /* runs.c: runs a tool for the same tool on another host. See cmd/remote/README.md and wire/run_protocol.h.
  *
  * The response to POST /tools/TOOL lasts as long as the tool; if the client goes away, the tool is killed. HTTP/1.1 cannot
- * send and receive at once, so whatever the client has to say meanwhile comes with requests to /tools/input. */
+ * send and receive at once, so whatever the client has to say meanwhile comes with requests to /tools/input.
+ *
+ * A load balancer may pass those to another server. The id of a run begins with that of this process, so each server can tell
+ * whether the run has ended (410), or whether the client must send its request again (421). */
 #include <errno.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
 #include <sys/wait.h>
@@ -14,6 +18,8 @@
 #include "serve/http/server.h"
 #include "serve/runner/child.h"
 #include "serve/tools/run_request.h"
+
+#define SERVER_ID_SIZE 5 /* bytes */
 
 struct run {
     struct http_child child; /* while it is listed, `input` and `control` are under the mutex */
@@ -28,6 +34,7 @@ struct run {
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static LIST_HEAD(run_list, run) runs;
+static char server_id[2 * SERVER_ID_SIZE + 1]; /* "": there was no run yet */
 
 static void unlist(struct run *run) {
     pthread_mutex_lock(&mutex);
@@ -136,6 +143,9 @@ static void list(struct run *run) {
     arc4random_buf(random, sizeof random);
     fmt_hex_print(random, sizeof random, run->id);
     pthread_mutex_lock(&mutex);
+    if (!server_id[0])
+        memcpy(server_id, run->id, 2 * SERVER_ID_SIZE);
+    memcpy(run->id, server_id, 2 * SERVER_ID_SIZE);
     LIST_INSERT_HEAD(&runs, run, link);
     run->is_listed = true;
     pthread_mutex_unlock(&mutex);
@@ -159,15 +169,20 @@ static bool admit(struct http_request *r, struct run *run) {
 static void start(struct http_request *r) {
     static const struct http_relay packets = {pass_on, report_exit};
     struct run *run = sv_new_child(r, sizeof *run, &packets, release);
+    const char *input_size = sv_parameter(r, "input-size"); /* admit() replaces the parameters */
 
     run->r = r;
     run->child.tool = fmt_text(r->names[0]);
     begin_command(run);
+    if (input_size)
+        sv_add_variable(&run->child.variables, "INPUT_SIZE", input_size);
     if (!admit(r, run))
         return;
     sv_add_variable(&run->child.variables, "ADDRESS", HTTP_HIDDEN_PATH); /* unless the client has given one */
     if (!sv_start_child(r, run->request.input, true))
         return;
+    if (input_size) /* if this fails, the pieces only take more requests */
+        fcntl(run->child.input, F_SETPIPE_SZ, RUN_INPUT_PIECE);
     list(run);
     sv_on_loop(r, begin_relaying);
 }
@@ -194,6 +209,15 @@ static void write_input(struct http_request *r, struct http_child *c, const char
     sv_record_add_number(&r->out, (uint64_t)n);
 }
 
+static void refuse_input(struct http_request *r, const char *id) {
+    if (strlen(id) != RUN_ID_SIZE - 1)
+        sv_problem(r, 404, ES_EXIT_NOT_FOUND, "no such run");
+    else if (server_id[0] && fmt_begins(id, server_id))
+        sv_problem(r, RUN_STATUS_ENDED, ES_EXIT_NOT_FOUND, "the run has ended");
+    else
+        sv_problem(r, RUN_STATUS_ELSEWHERE, ES_EXIT_UNAVAILABLE, RUN_ELSEWHERE);
+}
+
 static void take_input(struct http_request *r) {
     struct run *run;
 
@@ -201,7 +225,7 @@ static void take_input(struct http_request *r) {
     for (run = LIST_FIRST(&runs); run && strcmp(run->id, sv_parameter(r, "run")) != 0;)
         run = LIST_NEXT(run, link);
     if (!run)
-        sv_problem(r, 404, ES_EXIT_NOT_FOUND, "no such run");
+        refuse_input(r, sv_parameter(r, "run"));
     else if (sv_take_over_token(run->r, r))
         write_input(r, &run->child, sv_parameter(r, "to"));
     pthread_mutex_unlock(&mutex);
@@ -225,10 +249,16 @@ static const struct es_option addressing[] = {
     {0},
 };
 
+static const struct es_option starting[] = {
+    {0, "input-size", "N", "of standard input, which follows in pieces; with less, the tool fails", .flags = ES_REST},
+    {0},
+};
+
 const struct http_route sv_run_routes[] = {
     {"POST", "/tools/input", NULL, "For the tools: send input to a tool that runs", "run", receive_input,
      .collects_body = true, .parameters = {HTTP_ALL(addressing)}, .takes = SV_PACKETS_TYPE, .gives = SV_PACKETS_TYPE},
     {"POST", "/tools/{tool}", NULL, "For the tools: run one; the action depends on its arguments", "run", start,
-     HTTP_WORKER, .collects_body = true, .takes = SV_PACKETS_TYPE, .gives = SV_PACKETS_TYPE},
+     HTTP_WORKER, .collects_body = true, .parameters = {HTTP_ALL(starting)}, .takes = SV_PACKETS_TYPE,
+     .gives = SV_PACKETS_TYPE},
     {0},
 };

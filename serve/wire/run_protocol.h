@@ -22,6 +22,7 @@ enum sv_run_request {
  *   SEEN         --seen was given
  *   CURSOR_FILE  the name of --cursor-file                         CURSOR   its content, or the last RUN_BOOKMARK
  *   COMMAND      "exec" or "exec-loop"
+ *   INPUT_SIZE   set by the server: the bytes of standard input. If fewer come, the server has died
  *   NO_SNAPSHOTS set by the server: a fold must not start from snapshots
  *   PARKED_END   set by the server: esdb-sub shows the events that were parked when the store ended at this position
  *   ROUTE        set by the server: the output is the answer of a route, unless the exit status is not 0
@@ -52,6 +53,14 @@ enum sv_run_response {
 
 #define RUN_ID_SIZE 33
 #define RUN_CONTROL_FD 3
+
+/* POST /tools/input. Earlier releases answer 404 instead of both statuses. */
+#define RUN_INPUT_PIECE (256u << 10) /* the most that a request has for standard input */
+#define RUN_STATUS_ENDED 410
+#define RUN_STATUS_ELSEWHERE 421
+#define RUN_ELSEWHERE                                                                                           \
+    "requests do not reach the server that runs this tool; a load balancer must keep a client with one server " \
+    "(ip_hash in nginx, balance source in HAProxy)"
 
 /* The response to POST /tools/esdb-append/batch. */
 enum sv_batch_response {
