@@ -61,7 +61,8 @@ static const struct cmd_tool tool = {
              "An invalid event, SIGINT or SIGTERM ends the input. Earlier events are written, unless --atomic\n"
              "is given, and a message says how many.\n"
              "\n"
-             "STORE may be the address of esdb-httpd, or several: https://a/shop,https://b/shop",
+             "STORE may be the address of esdb-httpd, or several: https://a/shop,https://b/shop\n"
+             "They are tried in this order; random: before the first spreads clients over them.",
     .groups = es_append_groups,
     .statuses = CMD_STATUS_APPEND | CMD_STATUS(4) | CMD_STATUS(9),
 };

@@ -53,7 +53,8 @@ static const struct cmd_tool tool = {
         "Events on which --select fails are counted on stderr, and the exit status is 8.\n"
         "Damaged parts of the log are reported and skipped, and the exit status is 5.\n"
         "\n"
-        "STORE may be the address of esdb-httpd, or several: https://a/shop,https://b/shop",
+        "STORE may be the address of esdb-httpd, or several: https://a/shop,https://b/shop\n"
+        "They are tried in this order; random: before the first spreads clients over them.",
     .groups = es_read_groups,
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(9),
 };

@@ -39,7 +39,8 @@ static const struct cmd_tool tool = {
              "{source}; the environment has the same as ESDB_POSITION and so on.\n"
              "Damaged parts of the log are reported and skipped, and the exit status is 5.\n"
              "\n"
-             "STORE may be the address of esdb-httpd, or several: https://a/shop,https://b/shop",
+             "STORE may be the address of esdb-httpd, or several: https://a/shop,https://b/shop\n"
+             "They are tried in this order; random: before the first spreads clients over them.",
     .groups = es_tail_groups,
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(3) | CMD_STATUS(9) | CMD_STATUS(10) | CMD_STATUS_DELIVERY,
 };

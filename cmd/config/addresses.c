@@ -3,6 +3,7 @@
 
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "cmd/process/notify.h"
 
@@ -42,7 +43,23 @@ static void parse_url(const struct cmd_address *a, struct es_buffer *url) {
                      len > 0 && !memchr(path + 1, '/', len - 1) ? "/stores" : "", (int)len, path);
 }
 
+/* All of the order is random, so that the clients of a server that fails are spread, too. */
+static void shuffle(void) {
+    for (size_t left = count; left > 1; left--) {
+        size_t chosen = arc4random_uniform((uint32_t)left);
+        struct cmd_address last = addresses[left - 1];
+
+        addresses[left - 1] = addresses[chosen];
+        addresses[chosen] = last;
+    }
+    has_changed = count > 1;
+}
+
 void cmd_addresses_parse(const char *list) {
+    bool is_random = fmt_begins(list, CMD_RANDOM_ORDER);
+
+    if (is_random)
+        list += strlen(CMD_RANDOM_ORDER);
     count = 0;
     for (const char *at = list, *end = NULL; !end || *end; at = end + 1) {
         struct cmd_address *a = &addresses[count];
@@ -52,7 +69,9 @@ void cmd_addresses_parse(const char *list) {
             cmd_usage_error("a store can have at most %d addresses", ADDRESSES_MAX);
         end = strchrnul(at, ',');
         a->text = copy(at, (size_t)(end - at));
-        if (!cmd_is_address(a->text))
+        if (fmt_begins(a->text, CMD_RANDOM_ORDER))
+            cmd_usage_error("%s: " CMD_RANDOM_ORDER " belongs before the first address only", a->text);
+        if (!cmd_has_scheme(a->text))
             cmd_usage_error("'%s' is not an address; it must begin with https://, http:// or unix:", a->text);
         if (fmt_begins(a->text, "unix:"))
             parse_unix(a, &url);
@@ -60,6 +79,8 @@ void cmd_addresses_parse(const char *list) {
             parse_url(a, &url);
         a->url = (char *)cmd_buffer_text(&url).at;
     }
+    if (is_random)
+        shuffle();
 }
 
 struct cmd_address *cmd_address(void) {

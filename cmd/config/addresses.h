@@ -13,8 +13,15 @@ struct cmd_address {
     bool is_identified; /* it has answered with the store's id since it last failed */
 };
 
-static inline bool cmd_is_address(const char *text) {
+#define CMD_RANDOM_ORDER "random:" /* before a list of addresses */
+
+static inline bool cmd_has_scheme(const char *text) {
     return fmt_begins(text, "http://") || fmt_begins(text, "https://") || fmt_begins(text, "unix:");
+}
+
+/* Returns whether the text is an address, or a list of them. */
+static inline bool cmd_is_address(const char *text) {
+    return cmd_has_scheme(fmt_begins(text, CMD_RANDOM_ORDER) ? text + strlen(CMD_RANDOM_ORDER) : text);
 }
 
 /* Takes a list of addresses, separated by commas. They are valid until the process ends. Exits 2 if one is invalid. */
@@ -22,6 +29,8 @@ void cmd_addresses_parse(const char *list);
 
 struct cmd_address *cmd_address(void); /* the one in use */
 size_t cmd_address_count(void);
+
+/* Returns whether this or an earlier process may have used another address, whose node was further ahead. */
 bool cmd_address_has_changed(void);
 
 /* Set retry_ms, and zero the rest. */
