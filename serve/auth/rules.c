@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "format/system_streams.h"
 #include "serve/auth/sources.h"
 #include "serve/http/server.h"
 
@@ -178,12 +179,21 @@ static void admit_on_worker(struct http_request *r) {
         sv_on_loop(r, sv_begin_route);
 }
 
+static bool names_link(const struct http_request *r) {
+    const char *name;
+
+    for (size_t at = 0; (name = sv_next_parameter(r, "stream", &at)) != NULL;)
+        if (fmt_is_link_stream(fmt_text(name)))
+            return true;
+    return sv_parameter(r, "link");
+}
+
 void sv_admit_to_route(struct http_request *r) {
     const struct rule *rule = rule_of(r->route);
 
     if (strcmp(r->route->method, "GET") != 0 && rule->resource != COMMAND && !may_change(r))
         return;
-    if (rule->resource == SELECTION || rule->resource == PARKED || sv_parameter(r, "link"))
+    if (rule->resource == SELECTION || rule->resource == PARKED || names_link(r))
         sv_work(r, admit_on_worker);
     else if (allow(r, rule, true))
         sv_begin_route(r);

@@ -1,9 +1,8 @@
-/* answer.c: response headers, lists of events, warnings and problem documents, whoever has read the store. See request.h. */
+/* answer.c: response headers, warnings and problem documents, whoever has read the store. See request.h. */
 #include <errno.h>
 #include <stdarg.h>
 
 #include "format/text/base64.h"
-#include "libcore/base/event_json.h"
 #include "serve/http/server.h"
 #include "serve/wire/run_protocol.h"
 
@@ -32,19 +31,6 @@ bool sv_set_tag(struct http_request *r, const char *tag) {
 
     sv_set_header(r, "ETag", tag);
     return known && sv_has_tag(known, tag);
-}
-
-void sv_list_event(struct http_request *r, const struct esdb_event *e) {
-    if (r->is_array)
-        es_buffer_add(&r->out, r->listed > 0 ? ",\n" : "[\n", 2);
-    if (es_event_json(e, &r->out) == 0 && r->is_array)
-        r->out.len--; /* the comma comes before the newline */
-    r->listed++;
-}
-
-void sv_end_list(struct http_request *r) {
-    if (r->is_array)
-        es_buffer_add_string(&r->out, r->listed > 0 ? "\n]\n" : "[]\n");
 }
 
 uint64_t sv_keep_alive(struct http_request *r, struct esdb_text filler, uint64_t interval_ms) {

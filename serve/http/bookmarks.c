@@ -36,7 +36,7 @@ static const char *parse_common(const char *text, struct http_bookmark *out) {
         return rest;
     }
     out->form = HTTP_BOOKMARK;
-    len = strcspn(text, ".\"");
+    len = strcspn(text, ".!\"");
     return esdb_bookmark_parse((struct esdb_text){text, len}, &out->bookmark, NULL) == 0 ? text + len : NULL;
 }
 
@@ -95,5 +95,5 @@ bool sv_parse_tag(const char *text, struct http_bookmark *out) {
         rest = parse_name_hash(rest, &out->stream);
     if (rest && *rest == '.' && out->form != HTTP_BARE_NUMBER)
         rest += 1 + strspn(rest + 1, "0123456789abcdef");
-    return rest && strcmp(rest, quote) == 0;
+    return rest && strcmp(rest + sv_coding_suffix(rest), quote) == 0;
 }

@@ -34,7 +34,7 @@ bool sv_parse_id(const char *text, struct http_bookmark *out);
 /* With its quotes. representation NULL: of an append. */
 void sv_print_tag(char out[HTTP_BOOKMARK_ROOM], const char *stream, uint64_t version, const struct esdb_bookmark *b,
                   const uint64_t *representation);
-/* The quotes are optional. Accepts weak tags, too: proxies that compress make them of strong ones. */
+/* The quotes are optional. Accepts what proxies that compress make of a tag, too. */
 bool sv_parse_tag(const char *text, struct http_bookmark *out);
 
 #endif

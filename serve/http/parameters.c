@@ -133,6 +133,8 @@ int sv_negotiate(struct http_request *r, const char *const *types) {
     unsigned best = 0;
     int chosen = -1;
 
+    if (types[1])
+        sv_set_header(r, "Vary", "Accept");
     if (!accept || *accept == '\0')
         return 0;
     for (int i = 0; types[i]; i++) {

@@ -84,7 +84,7 @@ struct http_route {
     const char *exposes; /* of the response, for CORS */
     const char *takes;   /* media type of the body; NULL: a body is refused */
     const char *gives;   /* default of r->type. Unless `negotiates` is set, the client must accept it */
-    bool negotiates;
+    bool negotiates;     /* without this, a route that gives HTTP_LINES begins with sv_offer_list() */
 };
 
 /* ---- requests ---- */
@@ -124,8 +124,8 @@ struct http_request {
     const char *type; /* static, or valid as long as the request; NULL: none */
     struct es_buffer out;
     struct es_buffer members; /* further members for a problem document, from es_put_...() */
-    bool is_array;            /* for sv_list_event() */
-    uint64_t listed;          /* the number of its events */
+    bool is_array;            /* the lines in `out` are sent as a JSON array */
+    uint64_t listed;          /* the number of events from sv_list_event() */
 
     uint64_t parked_end;  /* sv_allow_parked() has checked what was parked before this position */
     bool has_seen_system; /* a condition of its append selects a system stream; see sv_screen_appended() */
@@ -168,7 +168,7 @@ const char *sv_next_header(const struct http_request *r, size_t *at, const char 
 bool sv_check_headers(struct http_request *r, const char *names);
 
 /* Returns the index of the media type that the client prefers among `types`, which end with NULL. -1: it accepts none,
- * and the answer is a problem. */
+ * and the answer is a problem. Sets Vary if there is a choice. */
 int sv_negotiate(struct http_request *r, const char *const *types);
 
 /* ---- the next step ---- */
@@ -224,9 +224,12 @@ void sv_print_header(struct http_request *r, const char *name, const char *forma
 /* Sets the ETag, with its quotes. Returns whether the client has this answer already. */
 bool sv_set_tag(struct http_request *r, const char *tag);
 
-/* Answer with events: as lines, or with r->is_array as a JSON array. */
+/* For an answer that is a list, which the route writes as JSON lines: sets r->type and r->is_array as the client prefers.
+ * False: it accepts neither, and the answer is a problem. */
+bool sv_offer_list(struct http_request *r);
+
+/* Adds the line of an event. */
 void sv_list_event(struct http_request *r, const struct esdb_event *e);
-void sv_end_list(struct http_request *r);
 
 /* At the end of each step of a streamed answer: adds `filler` if nothing was sent for a while. Returns when that is due next. */
 uint64_t sv_keep_alive(struct http_request *r, struct esdb_text filler, uint64_t interval_ms);

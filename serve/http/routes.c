@@ -118,6 +118,24 @@ bool sv_refuse_without_store(struct http_request *r) {
     return sv_problem(r, 404, ES_EXIT_USAGE, "this server has several stores: the path must begin with /stores/NAME");
 }
 
+/* A change must not be carried out regardless of a condition, so a route gets only those that it names. If-Match takes the place
+ * of If-Unmodified-Since, and the other conditions are only for GET (RFC 9110, section 13.1). */
+static bool check_conditions(struct http_request *r) {
+    if (strcmp(r->route->method, "GET") == 0)
+        return true;
+    return sv_check_headers(r, "If-Match, If-None-Match, " HTTP_SEEN) &&
+           (sv_header(r, "If-Match") || sv_check_headers(r, "If-Unmodified-Since"));
+}
+
+static bool check_accept(struct http_request *r) {
+    r->type = r->route->gives;
+    if (!r->type || r->route->negotiates)
+        return true;
+    if (strcmp(r->type, HTTP_LINES) == 0)
+        return sv_offer_list(r);
+    return sv_negotiate(r, (const char *const[]){r->type, NULL}) == 0;
+}
+
 static bool check_request(struct http_request *r, const char *store) {
     const struct http_route *route = r->route;
     const char *encoding = sv_header(r, "Content-Encoding");
@@ -128,13 +146,7 @@ static bool check_request(struct http_request *r, const char *store) {
         return sv_refuse_without_store(r);
     if (encoding && strcmp(encoding, "identity") != 0)
         return sv_problem(r, 415, ES_EXIT_INVALID, "Content-Encoding is not supported");
-    /* A change must not be carried out regardless of these (RFC 9110, section 13.1). */
-    if (strcmp(route->method, "GET") != 0 && !sv_check_headers(r, "If-Match, If-None-Match, " HTTP_SEEN))
-        return false;
-    r->type = route->gives;
-    if (route->gives && !route->negotiates && sv_negotiate(r, (const char *const[]){route->gives, NULL}) < 0)
-        return false;
-    return sv_check_parameters(r);
+    return check_conditions(r) && check_accept(r) && sv_check_parameters(r);
 }
 
 bool sv_route(struct http_exchange *x) {

@@ -4,7 +4,8 @@
  *   connection.c  callbacks of libmicrohttpd                       daemons.c    its daemons, and TLS
  *   steps.c       carries out what a step has asked for            stores.c     the stores that are served
  *   workers.c     threads, their handles, the shared sync          routes.c     finds the route
- *   waiting.c     timers, and waiting for events                   answer.c     headers, lists, problems
+ *   waiting.c     timers, and waiting for events                   answer.c     headers, problems
+ *   lists.c       JSON lines as an array
  *
  * Unless noted otherwise, everything here is for the event loop only. */
 #ifndef SV_HTTP_SERVER_H
@@ -135,6 +136,9 @@ struct http_exchange {
     unsigned sent_status;
     bool is_suspended, is_past_headers, is_received, is_gone, is_watched, is_releasing, may_be_slow;
     struct es_buffer incoming, sending;
+    struct {
+        bool is_open, is_in_line;
+    } array;                /* how far sv_make_array() has come */
     size_t sent;            /* of `sending` */
     size_t counted;         /* bytes of the body that count against the limit for all bodies */
     uint64_t discarding_ms; /* since when the body has been dropped; 0: it is not */
@@ -193,6 +197,11 @@ bool sv_check_parameters(struct http_request *r);
 
 bool sv_is_own_origin(const struct http_request *r, const char *origin);
 bool sv_refuse_without_store(struct http_request *r); /* returns false */
+
+/* ---- lists.c ---- */
+
+/* Once after each step, with r->is_array: turns the lines that are about to be sent into the next part of the array. */
+void sv_make_array(struct http_exchange *x);
 
 /* ---- connection.c ---- */
 

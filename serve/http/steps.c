@@ -339,6 +339,8 @@ static bool is_incomplete(const struct http_exchange *x) {
 
 void sv_proceed(struct http_exchange *x) {
     assert(!sv_is_on_worker() && x->state != HTTP_WAITING && x->state != HTTP_ENDED);
+    if (x->r.is_array && x->state != HTTP_BLOCKED && !x->is_releasing)
+        sv_make_array(x);
     if (!x->is_gone && is_incomplete(x)) { /* no problem document, which would deny a change that was made */
         sv_options.message("out of memory; a connection is closed");
         x->is_gone = true;

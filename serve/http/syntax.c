@@ -123,13 +123,24 @@ unsigned sv_quality(const char *accept, const char *type) {
     return q > 0 ? 4 * q + best : 0;
 }
 
+size_t sv_coding_suffix(const char *text) {
+    static const char *const suffixes[] = {"-gzip", "--gzip", "-br", "-zstd", "-deflate"};
+
+    for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++)
+        if (fmt_begins(text, suffixes[i]) && text[strlen(suffixes[i])] == '"')
+            return strlen(suffixes[i]);
+    return 0;
+}
+
 bool sv_has_tag(const char *list, const char *tag) {
+    size_t open = strlen(tag) - 1; /* without its closing quote */
+
     if (strcmp(list, "*") == 0)
         return true;
     for (size_t len; *(list += strspn(list, " \t,")) != '\0'; list += len) {
         list += fmt_begins(list, "W/") ? 2 : 0;
         len = strcspn(list, " \t,");
-        if (len == strlen(tag) && memcmp(list, tag, len) == 0)
+        if (strncmp(list, tag, open) == 0 && len == open + sv_coding_suffix(list + open) + 1 && list[len - 1] == '"')
             return true;
     }
     return false;

@@ -35,7 +35,11 @@ const char *sv_parse_target(const char *raw, void *room, struct http_target *out
 /* Returns how much an Accept header wants a media type: 0: not at all. Of equal qualities, the more specific wins. */
 unsigned sv_quality(const char *accept, const char *type);
 
-/* Returns whether a list of entity tags, as in If-None-Match, has `tag` (with its quotes), weak or strong, or is "*". */
+/* A proxy that compresses an answer makes its entity tag weak, or adds the coding before the closing quote. Returns the length of
+ * such an addition at the beginning of `text`, or 0. */
+size_t sv_coding_suffix(const char *text);
+
+/* Returns whether a list of entity tags, as in If-None-Match, is "*", or has `tag` (with its quotes), even if changed like that. */
 bool sv_has_tag(const char *list, const char *tag);
 
 /* Returns whether a Host header names this machine in a way that DNS cannot change. */

@@ -3,7 +3,6 @@
 
 #include "serve/auth/access.h"
 #include "serve/http/server.h"
-#include "serve/rest/seen.h"
 
 /* What is for the tool stays out of the query, so that a regular expression is never run in this process. The expression of
  * `select` is only stored here, or run by the helper. */
@@ -72,14 +71,37 @@ const char *sv_tool_parameter(const struct http_request *r, const char *except) 
     return NULL;
 }
 
-void sv_print_by_tool(struct http_request *r) {
+/* Returns the media type of output that is not JSON, or NULL. */
+static const char *other_type(const struct http_request *r) {
     const char *output = sv_parameter(r, "output");
 
     if (sv_parameter(r, "null") || (output && strcmp(output, "data") == 0))
-        r->type = "application/octet-stream";
-    else if (sv_parameter(r, "raw-output") || (output && strcmp(output, "table") == 0))
-        r->type = HTTP_TEXT;
-    else
-        r->type = HTTP_LINES;
-    sv_see_and_run(r);
+        return "application/octet-stream";
+    return sv_parameter(r, "raw-output") || (output && strcmp(output, "table") == 0) ? HTTP_TEXT : NULL;
+}
+
+static bool accepts_lines(const struct http_request *r) {
+    const char *accept = sv_header(r, "Accept");
+
+    return !accept || *accept == '\0' || sv_quality(accept, HTTP_LINES) > 0;
+}
+
+bool sv_offer_events(struct http_request *r) {
+    const char *other = other_type(r);
+    const char *types[] = {HTTP_LINES, HTTP_JSON, NULL, NULL};
+    int chosen;
+
+    if (other) { /* generated clients ask for what the route gives by default, whatever the parameters */
+        r->type = other;
+        return accepts_lines(r) || sv_negotiate(r, (const char *const[]){other, NULL}) == 0;
+    }
+    if (sv_find_parameter(r->route, "follow")) {
+        types[1] = HTTP_EVENT_STREAM;
+        types[2] = sv_parameter(r, "follow") && accepts_lines(r) ? NULL : HTTP_JSON; /* an array might never end */
+    }
+    if ((chosen = sv_negotiate(r, types)) < 0)
+        return false;
+    r->type = types[chosen];
+    r->is_array = strcmp(r->type, HTTP_JSON) == 0 && !sv_parameter(r, "count");
+    return true;
 }

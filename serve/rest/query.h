@@ -34,7 +34,7 @@ bool sv_parse_from(struct http_request *r, struct es_from *out);
 /* Returns the first parameter that only the tool can handle, or NULL. */
 const char *sv_tool_parameter(const struct http_request *r, const char *except);
 
-/* Runs the tool of a route that prints events, with the media type that fits its output parameters. */
-void sv_print_by_tool(struct http_request *r);
+/* Like sv_offer_list(), for events: they may also be followed, counted, or printed as something other than JSON. */
+bool sv_offer_events(struct http_request *r);
 
 #endif

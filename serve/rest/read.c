@@ -150,8 +150,8 @@ static void finish(struct http_request *r, int rc, const struct esdb_error *err)
         sv_fail(r, rc, err);
     else if (g->damage.code != 0)
         sv_fail(r, g->damage.code, &g->damage);
-    else if (r->names[0] || (r->listed > 0 && q->stream_count == 1) || sv_check_streams(r, q))
-        sv_end_list(r);
+    else if (!r->names[0] && (r->listed == 0 || q->stream_count != 1))
+        sv_check_streams(r, q);
 }
 
 static void read_part(struct http_request *r) {
@@ -206,16 +206,9 @@ static void read_here(struct http_request *r) {
 }
 
 static void begin(struct http_request *r) {
-    enum { LINES, EVENT_STREAM, ARRAY };
-    static const char *const types[] = {HTTP_LINES, HTTP_EVENT_STREAM, HTTP_JSON, NULL};
-    bool by_tool = sv_tool_parameter(r, NULL), follows = sv_parameter(r, "follow");
-    int form = sv_negotiate(r, types);
-
-    if (form < 0)
+    if (!sv_offer_events(r))
         return;
-    sv_set_header(r, "Vary", "Accept");
-    r->type = types[follows && form == ARRAY ? LINES : form];
-    if (follows || form == EVENT_STREAM) {
+    if (sv_parameter(r, "follow") || strcmp(r->type, HTTP_EVENT_STREAM) == 0) {
         sv_follow(r);
         return;
     }
@@ -224,9 +217,8 @@ static void begin(struct http_request *r) {
             sv_invalid(r, "%s requires follow, or Accept: " HTTP_EVENT_STREAM, p->name);
             return;
         }
-    r->is_array = form == ARRAY;
-    if (by_tool)
-        sv_print_by_tool(r);
+    if (sv_tool_parameter(r, NULL))
+        sv_see_and_run(r);
     else
         read_here(r);
 }

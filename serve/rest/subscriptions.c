@@ -76,20 +76,16 @@ static void take(struct http_request *r) {
     else if (!warns && r->listed == 0 && now < t->deadline_ms && !r->stopping)
         sv_await(r, fmt_text(NULL), end, t->deadline_ms - now < LOOK_MS ? (int)(t->deadline_ms - now) : LOOK_MS,
                  go_to_holder);
-    else
-        sv_end_list(r);
 }
 
 static void begin_taking(struct http_request *r) {
-    static const char *const types[] = {HTTP_LINES, HTTP_JSON, NULL};
     struct taking *t = sv_new_state(r, sizeof *t, NULL);
     const char *client = sv_parameter(r, "client");
-    int form = sv_negotiate(r, types);
     uint64_t wait_ms = 0, random;
     char name[17];
 
     *t = (struct taking){.limit = TAKE_EVENTS, .lease_ms = LEASE_MS};
-    if (form < 0 || !sv_number(r, "limit", 1, ESDB_TAKEN_MAX, &t->limit) ||
+    if (!sv_offer_list(r) || !sv_number(r, "limit", 1, ESDB_TAKEN_MAX, &t->limit) ||
         !sv_milliseconds(r, "lease", LEASE_MAX_MS, &t->lease_ms) ||
         !sv_milliseconds(r, "wait", HTTP_WAIT_MAX_MS, &wait_ms))
         return;
@@ -102,8 +98,6 @@ static void begin_taking(struct http_request *r) {
         snprintf(name, sizeof name, "%016" PRIx64, random);
         sv_set_header(r, "Esdb-Client", client = name);
     }
-    r->type = types[form];
-    r->is_array = form == 1;
     t->client = client_number(r, client);
     t->deadline_ms = es_monotonic_ms() + wait_ms;
     go_to_holder(r);
@@ -311,8 +305,5 @@ const struct http_route sv_subscription_routes[] = {
      .gives = HTTP_LINES},
     {"POST", "/subscriptions/{name}/parked/drop", "dropParked", "Give up parked events", "esdb-sub parked drop --json",
      sv_run_tool, .parameters = {HTTP_ALL(parked), HTTP_ALL(es_sub_parked_options)}, .gives = HTTP_LINES},
-    {"POST", "/projections/{name}", "project", "Continue a projection and get its state",
-     "esdb-fold --name=", sv_run_tool,
-     .parameters = {HTTP_STREAMS, HTTP_FILTERS, HTTP_FOLD, HTTP_ALL(es_fold_named_options)}, .gives = HTTP_JSON},
     {0},
 };

@@ -31,6 +31,12 @@ static void delete_stream(struct http_request *r) {
     free(x.list);
 }
 
+static void list_streams(struct http_request *r) {
+    if (sv_parameter(r, "count"))
+        r->is_array = false;
+    sv_run_tool(r);
+}
+
 /* ---- states and snapshots ---- */
 
 #define FOLDING                                                                                                        \
@@ -39,9 +45,8 @@ static void delete_stream(struct http_request *r) {
 #define SAVING HTTP_SOME(es_fold_snapshot_options, "save-snapshot")
 
 static void fold(struct http_request *r) {
-    if (sv_parameter(r, "per-stream") && !r->names[0])
-        r->type = HTTP_LINES;
-    sv_see_and_run(r);
+    if (r->names[0] || !sv_parameter(r, "per-stream") || sv_offer_list(r))
+        sv_see_and_run(r);
 }
 
 static void load_snapshot(struct http_request *r) {
@@ -52,13 +57,18 @@ static void load_snapshot(struct http_request *r) {
 
 /* ---- traces ---- */
 
-#define TRACE_EVENTS(command, id, summary, names)                                                \
-    {                                                                                            \
-        "GET", "/traces/" command "/{id}", id, summary, "esdb-trace " command, sv_print_by_tool, \
-            .parameters = {HTTP_ALL(es_trace_list_options),                                      \
-                           HTTP_ALL(es_output_options),                                          \
-                           {es_trace_graph_options, names}},                                     \
-            .gives = HTTP_LINES                                                                  \
+static void trace_events(struct http_request *r) {
+    if (sv_offer_events(r))
+        sv_run_tool(r);
+}
+
+#define TRACE_EVENTS(command, id, summary, names)                                            \
+    {                                                                                        \
+        "GET", "/traces/" command "/{id}", id, summary, "esdb-trace " command, trace_events, \
+            .parameters = {HTTP_ALL(es_trace_list_options),                                  \
+                           HTTP_ALL(es_output_options),                                      \
+                           {es_trace_graph_options, names}},                                 \
+            .gives = HTTP_LINES, .negotiates = true                                          \
     }
 #define TRACE_GRAPH(command, options, id, summary, type)                                            \
     {                                                                                               \
@@ -67,7 +77,7 @@ static void load_snapshot(struct http_request *r) {
     }
 
 const struct http_route sv_tool_routes[] = {
-    {"GET", "/streams", "listStreams", "List streams", "esdb-stream list", sv_run_tool,
+    {"GET", "/streams", "listStreams", "List streams", "esdb-stream list", list_streams,
      .parameters = {HTTP_ALL(es_stream_operands), HTTP_ALL(es_stream_list_options), HTTP_ALL(es_consistency_options)},
      .gives = HTTP_LINES},
     {"GET", "/streams/{stream}/info", "describeStream", "Describe a stream", "esdb-stream info", sv_run_tool,
@@ -96,6 +106,9 @@ const struct http_route sv_tool_routes[] = {
      .exposes = HTTP_SEEN, .gives = HTTP_JSON, .negotiates = true},
     {"POST", "/state", "saveStates", "Fold several streams and save their states as snapshots", "esdb-fold", fold,
      .parameters = {SAVING, HTTP_STREAMS, FOLDING}, .gives = HTTP_JSON, .negotiates = true},
+    {"POST", "/projections/{name}", "project", "Continue a projection and get its state",
+     "esdb-fold --name=", sv_run_tool,
+     .parameters = {HTTP_STREAMS, HTTP_FILTERS, HTTP_FOLD, HTTP_ALL(es_fold_named_options)}, .gives = HTTP_JSON},
 
     {"GET", "/snapshots/{stream}", "loadSnapshot", "Load a snapshot of a stream", "esdb-snapshot load", load_snapshot,
      .parameters = {{es_snapshot_choice_options, "at upto json"}, HTTP_ALL(es_as_of_options)},
@@ -119,9 +132,9 @@ const struct http_route sv_tool_routes[] = {
     TRACE_EVENTS("roots", "traceRoots", "The events of a graph that have no cause", "by max"),
     TRACE_EVENTS("leaves", "traceLeaves", "The events of a graph that have no effect", "by max"),
     {"GET", "/traces/path/{id}/{to}", "tracePath", "The events from a cause to an effect", "esdb-trace path",
-     sv_print_by_tool,
+     trace_events,
      .parameters = {HTTP_ALL(es_trace_list_options), HTTP_ALL(es_output_options), {es_trace_graph_options, "max"}},
-     .gives = HTTP_LINES},
+     .gives = HTTP_LINES, .negotiates = true},
     TRACE_GRAPH("graph", "", "traceGraph", "The graph of an event or a correlation", HTTP_JSON),
     TRACE_GRAPH("stats", " --json", "traceStats", "The size and depth of a graph", HTTP_JSON),
     TRACE_GRAPH("dot", "", "traceDot", "A graph for Graphviz", "text/vnd.graphviz"),

@@ -26,6 +26,7 @@ enum sv_run_request {
  *   NO_SNAPSHOTS set by the server: a fold must not start from snapshots
  *   PARKED_END   set by the server: esdb-sub shows the events that were parked when the store ended at this position
  *   ROUTE        set by the server: the output is the answer of a route, unless the exit status is not 0
+ *   VERSION      set by the server: of the only stream, as in the ETag; later events are left out. -1: it did not exist
  *   SERVED       set by the server: standard output takes packets */
 #define RUN_VARIABLE_PREFIX "ESDB_CLIENT_"
 

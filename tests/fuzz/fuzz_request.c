@@ -32,7 +32,7 @@ static void try_headers(const char *text) {
     struct http_bookmark m, same;
 
     assert(sv_quality(text, "application/json") <= 4003);
-    assert(!sv_has_tag(text, "\"7\"") || strstr(text, "\"7\"") || *text == '*');
+    assert(!sv_has_tag(text, "\"7\"") || strstr(text, "\"7") || *text == '*');
     assert(!sv_is_local_host(text) || !strpbrk(text, "@/ "));
     if (sv_parse_id(text, &m)) {
         assert(sv_print_id(again, &m.bookmark) < sizeof again && sv_parse_id(again, &same));
