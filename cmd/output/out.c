@@ -301,8 +301,17 @@ void cmd_out_printf(struct cmd_out *out, const char *format, ...) {
     va_start(args, format);
     int n = vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    if (n > 0)
-        cmd_out_add(out, text, (size_t)n < sizeof text ? (size_t)n : sizeof text - 1);
+    if (n < (int)sizeof text) {
+        cmd_out_add(out, text, n > 0 ? (size_t)n : 0);
+        return;
+    }
+    char *whole = cmd_alloc((size_t)n + 1);
+
+    va_start(args, format);
+    vsnprintf(whole, (size_t)n + 1, format, args);
+    va_end(args);
+    cmd_out_add(out, whole, (size_t)n);
+    free(whole);
 }
 
 /* Prints the escape for something that must not reach a terminal: a byte, or a character of fmt_utf8_is_unseen. */

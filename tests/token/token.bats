@@ -259,3 +259,10 @@ END
     esdb-token verify --action admin/link inherited
     run -7 esdb-token verify --action admin/erase inherited
 }
+
+@test "a token near the limit of its size is printed whole" {
+    guarded_store
+    issue --allow 'stream/read=*' --facts "{\"a\":\"$(printf %05000d 0)\"}" >token
+    assert [ "$(wc -c <token)" -gt 7000 ]
+    esdb-token verify --action stream/read --resource s token
+}
