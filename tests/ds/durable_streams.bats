@@ -281,7 +281,8 @@ is_gone() {
     curl --no-progress-meter -Z --parallel-immediate --parallel-max 100 -o 'poll-#1' "$URL/ds/big?offset=$offset&live=long-poll&timeout=60&n=[1-100]" 3>&- &
     CLIENTS+=($!)
     wait_for 60 metric http_requests_waiting 101
-    assert_equal "$(find "/proc/$SERVER/task" -mindepth 1 -maxdepth 1 | wc -l)" "$threads"
+    # Behind a proxy, the first follower may have gone to the other server. One thread begins with it.
+    is_proxied || assert_equal "$(find "/proc/$SERVER/task" -mindepth 1 -maxdepth 1 | wc -l)" "$threads"
     esdb-append -q -t A --data-json 1 big
     wait "$!"
     assert_equal "$(cat poll-* | grep -o '\[1\]' | wc -l)" 100

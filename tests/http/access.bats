@@ -37,11 +37,16 @@ certificate() {
     start_server
     expect 403 POST /streams/s -d "$A" -H 'Origin: https://other.example'
     expect 403 POST /streams/s -d "$A" -H 'Origin: null'
-    expect 401 POST /streams/s -d "$A" -H 'Origin: http://other.example' -H 'Host: other.example'
-    expect 401 GET /events -H 'Host: 127.0.0.1.other.example'
     expect 401 GET /events -H 'X-Forwarded-For: 192.0.2.1'
     assert_equal "$(header WWW-Authenticate)" Bearer
     expect 401 GET /events -u me:secret
+    if is_proxied; then # nginx replaces the Host
+        expect 403 POST /streams/s -d "$A" -H "Origin: $URL"
+        assert_output --partial 'see --allow-origin'
+        return
+    fi
+    expect 401 POST /streams/s -d "$A" -H 'Origin: http://other.example' -H 'Host: other.example'
+    expect 401 GET /events -H 'Host: 127.0.0.1.other.example'
     expect 200 POST /streams/s -d "$A" -H "Origin: $URL"
     assert_json .first_version 0
 }

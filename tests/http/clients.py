@@ -91,6 +91,9 @@ def systemd():
 
 def with_requests(url):
     s = requests.Session()
+    if os.environ.get("THROUGH"):  # the server that does not hold a subscription answers 503
+        again = requests.adapters.Retry(total=1, allowed_methods=None, status_forcelist=[503])
+        s.mount(url + "/subscriptions/", requests.adapters.HTTPAdapter(max_retries=again))
     orders = url + "/streams/" + requests.utils.quote("order/1", safe="")
     first = s.post(orders, json=[{"event_type": "Placed", "data": {"é": 1}}], headers={"If-None-Match": "*"})
     with s.get(orders, params={"follow": True}, stream=True, timeout=60) as follower:

@@ -114,9 +114,15 @@ A='{"event_type":"A"}'
     assert_json '.output | split("\n")[:-1] | map(fromjson.count)' '[2,2,1]'
     expect 400 POST '/streams/s?batch=100&on-error=skip' --data-binary @input
     assert_json '.detail | split("\n")[1]' '7 events written, 1 bad event skipped'
-    events 60000 big >input
+    local count=60000
+    events $count big >input
+    if is_proxied; then # nginx takes 1 MiB
+        expect 413 POST '/events?batch=4096' -T - <input
+        count=15000
+        events $count big >input
+    fi
     expect 200 POST '/events?batch=4096' -T - <input
-    assert_equal "$(jq -s -c '[(map(.count) | add), .[-1].lines]' body)" '[60000,60000]'
+    assert_equal "$(jq -s -c '[(map(.count) | add), .[-1].lines]' body)" "[$count,$count]"
     esdb-read big --fields stream_id,event_type,data | cmp - input
 }
 

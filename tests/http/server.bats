@@ -47,6 +47,11 @@ A='{"event_type":"A"}'
     expect 400 POST /streams/s/truncate?before=1 -d x
     expect 415 POST /streams/s -d "$A" -H 'Content-Encoding: gzip'
     expect 414 GET "/streams/$(printf %09000d 0)"
+    if is_proxied; then
+        expect 400 GET /events -H "Authorization: Bearer $(printf %08192d 0)"
+        assert_output --partial 'Request Header Or Cookie Too Large'
+        return
+    fi
     expect 401 GET "/events?type=$(printf %04000d 0)" -H "Authorization: Bearer $(printf %08192d 0)"
     expect 431 GET /events -H "X: $(printf %040000d 0)"
 }

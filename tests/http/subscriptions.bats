@@ -117,7 +117,7 @@ takes() {
     wait_for 60 metric http_requests_waiting 1
     kill $!
     wait_for 60 metric http_connections 1
-    curl -s -X POST -H 'Accept: application/json' "$URL$S/take?wait=60s" >taken 3>&- &
+    curl -s ${THROUGH:+--retry 1} -X POST -H 'Accept: application/json' "$URL$S/take?wait=60s" -o taken 3>&- &
     wait_for 60 metric http_requests_waiting 1
     events 1 s | esdb-append -q
     wait $!
