@@ -104,6 +104,12 @@ static void explain_unknown(struct esdb_error *why, bool may_repeat) {
              may_repeat ? "" : " (a retry with --idempotent is safe)");
 }
 
+static void explain_refused_retry(struct esdb_error *why, const struct esdb_error *refusal) {
+    size_t len = strlen(why->text);
+
+    snprintf(why->text + len, sizeof why->text - len, "; the retry was refused: %.300s", refusal->text);
+}
+
 static void explain_too_large(struct esdb_error *why, const esdb_batch *b) {
     size_t len = strlen(why->text);
 
@@ -137,6 +143,8 @@ static int append(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struc
     if (rc == 0 && !by_id)
         out->existed = false; /* an earlier attempt has written it */
     if (rc != 0 && unknown.code != 0 && (rc != ESDB_ECONFLICT || !is_answered)) {
+        if (!may_pass(rc))
+            explain_refused_retry(&unknown, &why);
         rc = ESDB_EUNKNOWN;
         why = unknown;
     }

@@ -93,6 +93,7 @@ static const char *title_of(unsigned status) {
                   {413, "Content Too Large"},
                   {414, "URI Too Long"},
                   {415, "Unsupported Media Type"},
+                  {421, "Misdirected Request"},
                   {503, "Service Unavailable"},
                   {504, "Gateway Timeout"},
                   {507, "Insufficient Storage"}};

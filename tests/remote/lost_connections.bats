@@ -113,7 +113,7 @@ is_caught_up() {
 }
 
 @test "subscriptions and imports end when the next address has an older copy" {
-    local name pids=()
+    local name pids=() statuses=()
     events 2 s | esdb-append -q
     for name in printing running; do esdb-sub create $name s; done
     esdb-backup -q backup
@@ -142,8 +142,10 @@ is_caught_up() {
     for name in "${pids[@]}"; do
         status=0
         wait "$name" || status=$?
-        assert_equal "$status" 9
+        statuses+=("$status")
     done
+    # A proxy's 502 does not say whether the first server got the frame.
+    assert_equal "${statuses[*]}" "9 9 $(is_proxied && echo 10 || echo 9)"
     assert_equal "$(lines_of printing) $(lines_of running) $(esdb-read -S restored s --count)" '3 3 11'
     grep -q 'is missing; the store may have been restored' receipts.err
 }

@@ -306,6 +306,7 @@ start_server_with_delays() {
     esdb-read -S "$URL" s --explain
 }
 
+# bats test_tags=connection
 @test "one key gets half of the tools, even with further keys, and followers leave other tools their turns" {
     trust
     esdb-append -q -t A -d n=1 s
