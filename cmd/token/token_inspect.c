@@ -3,7 +3,6 @@
 
 #include "cmd/token/token.h"
 #include "format/text/json_path.h"
-#include "libcore/token/grant.h"
 
 /* ---- inspect ---- */
 
@@ -103,6 +102,10 @@ static const char *after(const char *text, const char *prefix) {
     return fmt_begins(text, prefix) ? text + strlen(prefix) : NULL;
 }
 
+static bool is_on_store(enum esdb_action action) {
+    return action == ESDB_STORE_READ || after(esdb_action_name(action), "admin/");
+}
+
 /* The resource is written as for --allow, but its name may be any pattern. */
 static bool is_allowed(const esdb_token *t, enum esdb_action action, const char *resource) {
     bool on_subscription = after(esdb_action_name(action), "subscription/");
@@ -112,7 +115,7 @@ static bool is_allowed(const esdb_token *t, enum esdb_action action, const char 
         return false;
     if (!path)
         path = resource;
-    if (es_is_on_store(action))
+    if (is_on_store(action))
         name = strcmp(path, "store") == 0 || strcmp(resource, "*") == 0 ? "" : NULL;
     else if (path != resource || fmt_begins(path, "stream/") || fmt_begins(path, "subscription/"))
         name = after(path, on_subscription ? "subscription/" : "stream/");
@@ -144,7 +147,7 @@ int cmd_token_verify(const struct token_request *r) {
     struct token_store s;
     struct esdb_text text;
 
-    if (r->action ? !es_is_on_store(find_action(r->action)) && !r->resource : r->resource != NULL)
+    if (r->action ? !is_on_store(find_action(r->action)) && !r->resource : r->resource != NULL)
         cmd_usage_error("--action and --resource must be used together");
     int status = cmd_token_read(r->count > 0 ? r->operands[0] : NULL, &text);
 

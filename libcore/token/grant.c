@@ -41,7 +41,7 @@ const char *esdb_action_name(enum esdb_action action) {
     return (size_t)action < ACTIONS ? actions[action].name : NULL;
 }
 
-bool es_is_on_store(enum esdb_action action) {
+static bool is_on_store(size_t action) {
     return strcmp(actions[action].kind, STORE) == 0;
 }
 
@@ -136,7 +136,7 @@ static bool allows(const esdb_token *t, enum esdb_action action, struct esdb_tex
     char resource[ES_RESOURCE_SIZE];
     if (!t->verified || (size_t)action >= ACTIONS)
         return false;
-    if (es_is_on_store(action)) {
+    if (is_on_store(action)) {
         name.len = 0;
         open = false;
     }
@@ -198,7 +198,7 @@ static const char *kind_of(const char *action) {
 static bool can_apply(const char *action, const char *path) {
     for (size_t i = 0; i < ACTIONS; i++) {
         const char *kind = actions[i].kind;
-        bool named = !es_is_on_store((enum esdb_action)i);
+        bool named = !is_on_store(i);
         if (includes_action(action, i) &&
             (strcmp(path, "*") == 0 || (fmt_begins(path, kind) && named == (path[strlen(kind)] != 0))))
             return true;

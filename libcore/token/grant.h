@@ -8,9 +8,6 @@
 #define ES_STORE_URI_LEN 43 /* "esdb://" and a UUID */
 #define ES_RESOURCE_SIZE (ES_STORE_URI_LEN + sizeof "/subscription/*" + FMT_STREAM_ID_MAX)
 
-/* Returns whether a known action applies to the store as a whole, and so to no name. */
-bool es_is_on_store(enum esdb_action action);
-
 void es_store_uri(const unsigned char store_id[16], char out[ES_STORE_URI_LEN + 1]);
 
 /* Returns whether text begins with the URI of a store, in lower case. */
