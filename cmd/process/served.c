@@ -75,6 +75,15 @@ bool cmd_served_message(struct esdb_text line) {
     return has_opened;
 }
 
+int cmd_served_check_input(size_t len) {
+    const char *announced = cmd_client_variable("INPUT_SIZE");
+
+    if (!announced || strtoull(announced, NULL, 10) == len)
+        return 0;
+    cmd_message("standard input ended after %zu of %s bytes; nothing was saved", len, announced);
+    return ES_EXIT_UNAVAILABLE;
+}
+
 /* ---- the client's surroundings ---- */
 
 /* A zone must not name a file. If this host does not know it, or knows it differently, the current offset has to do. */

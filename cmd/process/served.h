@@ -13,6 +13,10 @@ int cmd_served_opened(esdb *db);
 
 bool cmd_is_served(void);
 
+/* Call with the size of all of standard input: if the server dies, the pipe from it ends as it does after the last byte. Returns 0,
+ * or an exit status after a message. */
+int cmd_served_check_input(size_t len);
+
 /* Returns a variable of run_protocol.h, or NULL. */
 const char *cmd_client_variable(const char *name);
 

@@ -16,17 +16,6 @@
 
 /* ---- saving ---- */
 
-/* If the server of a client dies, the pipe from it ends as it does after a whole state. */
-static int check_size(size_t len) {
-    const char *announced = cmd_client_variable("INPUT_SIZE");
-    uint64_t size;
-
-    if (!announced || len > FMT_SNAPSHOT_STATE_MAX || (cmd_parse_number(announced, &size) && size == len))
-        return 0;
-    cmd_message("standard input ended after %zu of %s bytes; nothing was saved", len, announced);
-    return ES_EXIT_UNAVAILABLE;
-}
-
 /* Reads standard input until its end, or until it exceeds the limit. Returns an exit status. */
 static int read_state(struct es_buffer *input) {
     if (isatty(0))
@@ -41,7 +30,7 @@ static int read_state(struct es_buffer *input) {
         }
         input->len += n > 0 ? (size_t)n : 0;
     }
-    return check_size(input->len);
+    return input->len > FMT_SNAPSHOT_STATE_MAX ? 0 : cmd_served_check_input(input->len); /* the rest was not read */
 }
 
 static void place_of(const char *at, size_t offset, uint64_t *line, uint64_t *byte) {
