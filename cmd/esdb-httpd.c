@@ -27,7 +27,7 @@ static const struct es_option access_options[] = {
     {0, "allow-origin", "ORIGIN", .help = "let pages of this origin call the server (CORS); repeatable"},
     {0, "read-only", NULL, .help = "refuse everything that would change a store"},
     {0, "insecure-no-tls", NULL, .help = "serve other hosts without TLS, as behind a proxy"},
-    {0, "insecure-no-token", NULL, .help = "let anyone who can connect do everything"},
+    {0, "insecure-no-token", NULL, .help = "let anyone who can connect do everything but the admin actions"},
     {0},
 };
 static const struct es_option_group groups[] = {

@@ -6,39 +6,10 @@
 #include "cmd/common/cmd.h"
 #include "cmd/link/link_actions.h"
 #include "cmd/options/action.h"
+#include "libcore/request/tools.h"
 
 #define DAY_MS 86400000u
 
-static const struct es_option create_options[] = {
-    {0, "jq", "PROGRAM", "copy the event that this jq program makes of each selected event", .actions = "create"},
-    {0, "jq-file", "FILE", "the same, with the program in this file", .actions = "create"},
-    {0, "jq-timeout", "TIME", "processor time for a batch of events, as 500ms, 2s; default 1s", .actions = "create"},
-    {0, "from", "WHERE", "begin at start (the default), end, pos:N or a TIME", .actions = "create"},
-    {0},
-};
-static const struct es_option run_options[] = {
-    {0, "once", NULL, "process the events that exist now, then exit", .actions = "run"},
-    {0, "lease", "TIME", "in a cluster, how long other nodes wait for a silent runner; default 15s", .actions = "run"},
-    {0},
-};
-static const struct es_option show_options[] = {
-    {0, "json", NULL, "print JSON lines, at a terminal too", .actions = "list info"},
-    {0, "skipped", NULL, "info: list the skipped events with their reasons, as JSON lines", .actions = "info"},
-    {0},
-};
-static const struct es_option delete_options[] = {
-    {0, "with-stream", NULL, "delete the link's copies too", .actions = "delete"},
-    {0},
-};
-static const struct es_option_group groups[] = {{"Options of create", create_options},
-                                                ES_GROUP_SELECTION,
-                                                ES_GROUP_FILTER,
-                                                ES_GROUP_UPCAST,
-                                                {"Options of run", run_options},
-                                                {"Options of list and info", show_options},
-                                                {"Options of delete", delete_options},
-                                                ES_GROUP_STORE,
-                                                {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-link",
     .synopsis = "create [options] NAME STREAM...|--all\n"
@@ -62,8 +33,9 @@ static const struct cmd_tool tool = {
     .notes = "A runner copies each selected event exactly once, in order, to the stream $link:NAME. The program gives\n"
              "one event or none. An event on which it fails is skipped and counted; run --once then exits 8.\n"
              "A link without a program stores only its selection and copies nothing.\n"
-             "A new link is started. Its definition cannot be changed: create another link.",
-    .groups = groups,
+             "A new link is started. Its definition cannot be changed: create another link.\n"
+             "At an address, all actions need the grant admin/link, and run needs --once.",
+    .groups = es_link_groups,
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(3) | CMD_STATUS(9) | CMD_STATUS(10),
 };
 

@@ -6,50 +6,12 @@
 #include "cmd/common/cmd.h"
 #include "cmd/config/config.h"
 #include "cmd/options/memory_settings.h"
+#include "cmd/process/served.h"
 #include "cmd/scavenge/scavenge.h"
 #include "cmd/select/archive_option.h"
 #include "format/system_streams.h"
+#include "libcore/request/tools.h"
 
-enum { OPT_REQUIRE_SNAPSHOT = 256, OPT_NO_REQUIRE_SNAPSHOT };
-
-static const struct es_option rules[] = {
-    {0, "before", "TIME", .help = "events older than this: 2025-11-23, -90d, @SECONDS"},
-    {0, "before-version", "N", .help = "versions 0 to N - 1"},
-    {0, "keep", "N", .help = "all but the last N events of each stream"},
-    {0, "require-snapshot", NULL, "only events covered by a snapshot; the default, except for policies on logs",
-     .id = OPT_REQUIRE_SNAPSHOT},
-    {0, "no-require-snapshot", NULL, "include events that no snapshot covers", .id = OPT_NO_REQUIRE_SNAPSHOT},
-    {0, "ignore-subscriptions", NULL, .help = "include events that a subscription has not processed yet"},
-    {'a', "all", NULL, .help = "all streams except system streams"},
-    {0, "literal", NULL, .help = "take PATTERN literally: *, ? and \\ are ordinary characters"},
-    {0},
-};
-static const struct es_option erasing[] = {
-    {0, "erase", "EVENT_ID", .help = "erase the events with this id; repeatable"},
-    {0, "source", "URI", "with --erase: only CloudEvents of this source", .flags = ES_NEWER},
-    {0, "reason", "TEXT", .help = "with --erase: the reason to record"},
-    {0},
-};
-static const struct es_option steps[] = {
-    {'n', "dry-run", NULL, .help = "only show what would be removed; with --compress, what each codec would save"},
-    {0, "plan", NULL, .help = "only print a plan for --apply"},
-    {0, "apply", "FILE", .help = "apply a plan; - is standard input"},
-    {0, "archive", "[WHERE]",
-     .help = "archive events first: to a directory, exec:CMD or file:URL; default: STORE/archive"},
-    {0, "compress", "[CODEC]",
-     .help = "also compress sealed segments and new archives: zstd (default) or lz4, optionally with :LEVEL"},
-    {0, "decompress", NULL, .help = "also decompress compressed segments"},
-    {0, "no-compact", NULL, .help = "only hide the events; a later run reclaims the space"},
-    {'q', "quiet", NULL, .help = "print nothing"},
-    {0, "json", NULL, .help = "print JSON objects, one per line, even on a terminal"},
-    {0},
-};
-static const struct es_option_group groups[] = {{"Rules (an event is removed only if it matches all of them)", rules},
-                                                {"Single events", erasing},
-                                                {"Options", steps},
-                                                ES_GROUP_STORE,
-                                                ES_GROUP_COLOR,
-                                                {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-scavenge",
     .synopsis = "[options] [PATTERN...]\n"
@@ -81,8 +43,10 @@ static const struct cmd_tool tool = {
         "them, while readers and writers continue. Positions and versions never change.\n"
         "Events are kept until a snapshot covers them and all subscriptions have processed them. A policy needs no\n"
         "snapshot for a stream that never had one, such as a log. Exit 9: events were kept for either reason, or\n"
-        "erased events may remain in archives that were not examined. Exit 4: a named stream does not exist.",
-    .groups = groups,
+        "erased events may remain in archives that were not examined. Exit 4: a named stream does not exist.\n"
+        "At an address, only --erase (admin/erase) and the policies (admin/scavenge) can be used; the server's\n"
+        "configuration decides on archives and compression.",
+    .groups = es_scavenge_groups,
     .statuses = CMD_STATUS_READ | CMD_STATUS(3) | CMD_STATUS(8) | CMD_STATUS(9) | CMD_STATUS(10),
 };
 
@@ -98,8 +62,8 @@ static void take_rules(struct cmd_scavenge_request *q) {
     q->r.flags |= cmd_flag("literal", ESDB_LITERAL);
     q->all = cmd_has("all");
     for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next) /* the last of the two counts */
-        if (g->row->id == OPT_REQUIRE_SNAPSHOT || g->row->id == OPT_NO_REQUIRE_SNAPSHOT) {
-            q->r.require_snapshot = g->row->id == OPT_REQUIRE_SNAPSHOT;
+        if (g->row->id == ES_OPT_REQUIRE_SNAPSHOT || g->row->id == ES_OPT_NO_REQUIRE_SNAPSHOT) {
+            q->r.require_snapshot = g->row->id == ES_OPT_REQUIRE_SNAPSHOT;
             q->r.without_snapshot = !q->r.require_snapshot;
         }
 }
@@ -206,11 +170,12 @@ int main(int argc, char **argv) {
     struct cmd_scavenge_request q = {0};
     esdb *db;
 
+    if (cmd_client_variable("SERVED")) /* the host may want the events archived, whoever asks for their removal */
+        cmd_config_reveal();
     cmd_begin(&tool, &args, argc, argv);
     take_rules(&q);
     take_steps(&q);
     check(&q, args.operands, args.count);
-    archive_if_in_doubt(&q);
     struct esdb_text *names = cmd_alloc((size_t)(args.count + 1) * sizeof *names);
     for (int i = 0; i < args.count; i++)
         names[i] = fmt_text(args.operands[i]);
@@ -221,6 +186,7 @@ int main(int argc, char **argv) {
     cmd_watch_memory();
     int status = cmd_open_store(q.dry_run || q.plan ? ESDB_READ : ESDB_APPEND, &db);
     if (status == 0) {
+        archive_if_in_doubt(&q);
         status = check_arguments(db, &q);
         if (status == 0)
             status = q.id_count > 0 ? cmd_scavenge_erase(db, &q) : cmd_scavenge(db, &q);

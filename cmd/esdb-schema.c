@@ -3,40 +3,11 @@
 #include <string.h>
 
 #include "cmd/options/action.h"
+#include "cmd/process/served.h"
+#include "cmd/schema/schema_input.h"
 #include "cmd/schema/schema_options.h"
+#include "libcore/request/tools.h"
 
-static const struct es_option definition_options[] = {
-    {0, "version", "N", "the current version of the type", .flags = ES_ONCE, .actions = "register test"},
-    {0, "step", "FROM=FILE", "jq program that turns an event of version FROM into the next; one for each",
-     .actions = "register test"},
-    {0, "renamed-from", "TYPE", "an earlier name of the type; repeatable", .actions = "register test"},
-    {0, "check", "FILE", "jq program that yields true for a valid event of the current version", .flags = ES_ONCE,
-     .actions = "register test"},
-    {0, "check-with", "NAME", "check with the command esdb/checks/NAME in ~/.config or /etc", .flags = ES_ONCE,
-     .actions = "register test"},
-    {0, "example", "FILE", "events of any version that must pass the steps and the check; repeatable",
-     .actions = "register test"},
-    {0},
-};
-static const struct es_option other_options[] = {
-    {0, "replace", NULL, "with register: replace another definition of the same version", .actions = "register"},
-    {0, "program", "WHICH", "with get: print only a jq program: the number of a step, or check", .flags = ES_ONCE,
-     .actions = "get"},
-    {0, "off", NULL, "with enforce: remove the type or pattern from the enforced ones", .actions = "enforce"},
-    {0, "json", NULL, "with list: JSON even on a terminal", .actions = "list"},
-    {'t', "type", "TYPE", "with check and upcast: the type of events that have none", .flags = ES_ONCE,
-     .actions = "check upcast"},
-    {'q', "quiet", NULL, "with register, check and test: print only errors", .actions = "register check test"},
-    {0},
-};
-static const struct es_option_group groups[] = {
-    {"Definition (register, test)", definition_options},
-    {"Other options", other_options},
-    {"Time (actions that change nothing)", es_as_of_options},
-    ES_GROUP_STORE,
-    ES_GROUP_COLOR,
-    {0},
-};
 static const struct cmd_tool tool = {
     .name = "esdb-schema",
     .synopsis = "register TYPE --version N [--step FROM=FILE]... [options]\n"
@@ -65,8 +36,9 @@ static const struct cmd_tool tool = {
              "or a string that says what is wrong. Stored events never change.\n"
              "register needs the whole definition each time. Repeating it changes nothing; another definition needs a\n"
              "higher version, otherwise exit 3.\n"
-             "check and upcast read standard input by default, name each event that fails, continue, and exit 8.",
-    .groups = groups,
+             "check and upcast read standard input by default, name each event that fails, continue, and exit 8.\n"
+             "At an address, this needs the grant admin/schema; files are read here, and --check-with is refused.",
+    .groups = es_schema_groups,
     .statuses = CMD_STATUS_READ | CMD_STATUS(3) | CMD_STATUS(8) | CMD_STATUS(10),
 };
 
@@ -155,7 +127,7 @@ static const struct action *parse(struct cmd_schema_request *r, struct cmd_args 
         cmd_usage_error("--%s cannot be used with %s", foreign->row->name, a->name);
     r->operands = args->operands + 1;
     r->count = args->count - 1;
-    bool defines = cmd_first_of(definition_options) || a->change == register_schema;
+    bool defines = cmd_first_of(es_schema_definition_options) || a->change == register_schema;
     if (r->count == 0 && (a->least > 0 || defines || r->off))
         cmd_usage_error("%s: missing TYPE", a->name);
     if (r->count > (defines ? 1 : a->most))
@@ -200,8 +172,15 @@ int main(int argc, char **argv) {
         cmd_usage_error("--as-of cannot be used to change or define a schema");
     esdb_query_init(&q);
     cmd_select(&q, args.operands, 1); /* for --as-of; it wants the name of a stream */
+    if (cmd_is_served() && r.def.version > 0)
+        cmd_schema_receive(&r.def);
     if (tries) {
         status = cmd_schema_test(&r.def, r.quiet);
+    } else if (a->change == register_schema && cmd_store_is_remote()) {
+        status = cmd_schema_send(&r.def);
+    } else if ((a->read == cmd_schema_check || a->read == cmd_schema_upcast) && cmd_store_is_remote()) {
+        args.count = 1; /* the names of the files are not sent */
+        status = a->read(NULL, &r);
     } else if ((status = cmd_open_store(changes ? ESDB_APPEND : ESDB_READ, &db)) == 0) {
         status = changes ? a->change(db, &r) : read_schemas(db, a, &r, &q);
         cmd_leave_store(db);

@@ -8,6 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#define HIDDEN_FILE "ESDB_HIDDEN_CONFIG" /* what $ESDB_CONFIG was before it was hidden; empty: not set */
+
 static const char *variable(const char *name) {
     const char *value = getenv(name);
     return value && *value ? value : NULL;
@@ -91,7 +93,13 @@ const char *cmd_config_value(const char *name) {
 }
 
 void cmd_config_hide_from_children(void) {
-    cmd_config();
+    setenv(HIDDEN_FILE, cmd_config()->is_named ? variable("ESDB_CONFIG") : "", 1);
     setenv("ESDB_CONFIG", "/dev/null", 1);
     unsetenv("ESDB_TIMEOUT");
+}
+
+void cmd_config_reveal(void) {
+    const char *named = getenv(HIDDEN_FILE);
+    if (named)
+        setenv("ESDB_CONFIG", named, 1);
 }

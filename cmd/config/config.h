@@ -36,4 +36,7 @@ const char *cmd_config_value_in(const struct cmd_config_source *s, const char *n
 /* Makes the processes that this one starts from now on ignore the configuration. Call before any thread is started. */
 void cmd_config_hide_from_children(void);
 
+/* Undoes that in such a process. Call before cmd_config(). */
+void cmd_config_reveal(void);
+
 #endif

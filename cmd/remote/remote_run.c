@@ -230,6 +230,9 @@ void cmd_run_show(struct cmd_run *r, const struct sv_packet *p) {
 
     if (p->type == RUN_MESSAGE) {
         cmd_write_message(p->text.at, p->text.len);
+    } else if (p->type == RUN_RESULT && r->result) {
+        es_buffer_clear(r->result);
+        es_buffer_add_text(r->result, p->text);
     } else if (p->type == RUN_SEEN && cmd_seen_write(p->text) != 0) {
         exit(cmd_finish(ES_EXIT_SYSTEM));
     } else if (p->type == RUN_OUTPUT || p->type == RUN_OUTPUT_CONFIRMED) {
@@ -250,8 +253,8 @@ bool cmd_run_may_move(const struct cmd_run *r, const struct cmd_attempts *a) {
 /* ---- a tool that only prints ---- */
 
 bool cmd_can_run_remotely(void) {
-    static const char *const names[] = {"esdb-read", "esdb-stream", "esdb-snapshot", "esdb-sub",
-                                        "esdb-fold", "esdb-trace",  "esdb-stat"};
+    static const char *const names[] = {"esdb-read",  "esdb-stream", "esdb-snapshot", "esdb-sub",  "esdb-fold",
+                                        "esdb-trace", "esdb-stat",   "esdb-schema",   "esdb-link", "esdb-scavenge"};
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strcmp(cmd_tool_name(), names[i]) == 0)
@@ -331,20 +334,35 @@ static int report_loss(const struct cmd_run *r, int rc, bool changes) {
     return ES_EXIT_UNAVAILABLE;
 }
 
-int cmd_run_remotely(bool changes) {
+/* Releases the run. ESDB_END: the tool has exited. */
+static int run_to_end(struct cmd_run *r, struct esdb_text input, bool changes) {
     struct cmd_attempts attempts = {CMD_RETRY_MS, 0, 0};
-    struct sv_packets input = {0};
-    struct cmd_run r = {0};
-    int rc = 0, status = read_input(&input);
+    int rc = 0;
 
-    for (bool again = status == 0; again; again = again && !r.has_output && cmd_try_again(&attempts)) {
-        rc = run_with_input(&r, sv_packets_rest(&input));
-        again = rc == ESDB_END ? cmd_run_may_move(&r, &attempts)
+    for (bool again = true; again; again = again && !r->has_output && cmd_try_again(&attempts)) {
+        rc = run_with_input(r, input);
+        again = rc == ESDB_END ? cmd_run_may_move(r, &attempts)
                                : rc == ESDB_EUNAVAILABLE || (rc == ESDB_EUNKNOWN && !changes);
     }
+    cmd_run_release(r);
+    return rc;
+}
+
+int cmd_run_remotely(bool changes) {
+    struct sv_packets input = {0};
+    struct cmd_run r = {0};
+    int status = read_input(&input);
+    int rc = status == 0 ? run_to_end(&r, sv_packets_rest(&input), changes) : 0;
+
     sv_packets_release(&input);
-    cmd_run_release(&r);
     if (rc == ESDB_END || cmd_stopped) /* only esdb-stat --watch catches signals */
         exit(cmd_finish(rc == ESDB_END ? r.status : 0));
     return status != 0 ? status : report_loss(&r, rc, changes);
+}
+
+int cmd_run_with_input(bool changes, struct esdb_text input, struct es_buffer *result) {
+    struct cmd_run r = {.result = result};
+    int rc = run_to_end(&r, input, changes);
+
+    return rc == ESDB_END ? r.status : report_loss(&r, rc, changes);
 }

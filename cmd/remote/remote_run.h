@@ -9,7 +9,11 @@
  * server did not see it through. `changes`: it may change the store, and so is not repeated. */
 int cmd_run_remotely(bool changes);
 
-/* Returns whether that is possible for the tool. */
+/* For a tool that sends its files as standard input, and may do so in parts: has the server run it once, and returns the exit
+ * status. `result` may be NULL; it is replaced by the text of RUN_RESULT. */
+int cmd_run_with_input(bool changes, struct esdb_text input, struct es_buffer *result);
+
+/* Returns whether cmd_run_remotely() is possible for the tool. */
 bool cmd_can_run_remotely(void);
 
 /* NULL, or called before the first output. */
@@ -25,8 +29,9 @@ struct cmd_run {
     int ended;            /* the result of the response, once it is over */
     int status;           /* the tool's exit status, after ESDB_END */
     bool has_output;
-    size_t input_size; /* set by the caller if it is going to send so many bytes with cmd_run_input() */
-    unsigned misses;   /* runs in a row that were given up because requests reached only other servers */
+    struct es_buffer *result; /* NULL, or gets RUN_RESULT */
+    size_t input_size;        /* set by the caller if it is going to send so many bytes with cmd_run_input() */
+    unsigned misses;          /* runs in a row that were given up because requests reached only other servers */
     struct esdb_error err;
 };
 

@@ -9,6 +9,7 @@
 #include "cmd/scavenge/scavenge.h"
 #include "cmd/select/archive_option.h"
 #include "format/text/encoding.h"
+#include "serve/wire/run_protocol.h"
 
 /* Reads a whole file, or stdin. Exits 1 after a message if that fails. */
 static struct esdb_text read_file(const char *name) {
@@ -130,6 +131,15 @@ static char *copy_of(const char *text) {
     return memcpy(cmd_alloc(strlen(text) + 1), text, strlen(text));
 }
 
+/* A client knows the store by its address. */
+static char *name_of_location(const esdb *db, const esdb_archive *a) {
+    const char *where = esdb_archive_where(a), *label = cmd_store_label(db);
+    size_t room = strlen(where) + strlen(label) + 1;
+    char *name = memcpy(cmd_alloc(room), where, strlen(where));
+    sv_replace_path(name, room, esdb_path(db), label);
+    return name;
+}
+
 static void note_archive(void *context, struct esdb_text stream, const char *key) {
     struct cmd_written *w = context;
     (void)stream;
@@ -143,7 +153,7 @@ static int apply(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p, s
     esdb_archive *a = NULL;
     int rc = q->archive ? esdb_archive_open(db, q->where, ESDB_APPEND, &a, err) : 0;
     if (a) {
-        written->where = copy_of(esdb_archive_where(a));
+        written->where = name_of_location(db, a);
         esdb_archive_on_save(a, note_archive, written);
         rc = esdb_archive_set_codec(a, &q->codec, err);
     }

@@ -4,6 +4,8 @@
 
 #include "cmd/common/cmd.h"
 
+#define CMD_SCHEMA_EXAMPLES_MAX 10000u /* more do not fit into a schema; this ends an endless input */
+
 struct cmd_schema_request {
     char **operands; /* after the action */
     int count;
@@ -23,7 +25,7 @@ int cmd_schema_test_stored(esdb_schemas *s, const struct cmd_schema_request *r);
 int cmd_schema_test(const struct esdb_schema *def, bool quiet);
 struct es_buffer *cmd_schema_record(const struct esdb_schema *def); /* cmd_record(), with the type and version */
 
-/* schema_filter.c */
+/* schema_filter.c. s == NULL: the store is at an address. */
 int cmd_schema_check(esdb_schemas *s, const struct cmd_schema_request *r);
 int cmd_schema_upcast(esdb_schemas *s, const struct cmd_schema_request *r);
 

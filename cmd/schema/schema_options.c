@@ -8,8 +8,6 @@
 #include "cmd/common/cmd.h"
 #include "cmd/schema/event_file.h"
 
-#define EXAMPLES_MAX 10000u /* more do not fit into a schema; this ends an endless input */
-
 /* Owned, including the texts of steps and examples. */
 static struct esdb_text steps[ESDB_SCHEMA_VERSION_MAX], *former_types, *examples;
 static size_t example_count;
@@ -61,7 +59,7 @@ static int read_examples(struct cmd_event_file *f) {
     while (status == 0 && (rc = cmd_event_file_next(f, &found, &line, &what)) != FMT_JSON_EMPTY) {
         if (rc == FMT_JSON_MORE) {
             status = cmd_event_file_read(f);
-        } else if (rc == FMT_JSON_OK && example_count < EXAMPLES_MAX) {
+        } else if (rc == FMT_JSON_OK && example_count < CMD_SCHEMA_EXAMPLES_MAX) {
             add_example(found.whole);
         } else {
             cmd_message("%s: line %" PRIu64 ": %s", f->name, line, rc == FMT_JSON_OK ? "too many examples" : what);

@@ -8,7 +8,8 @@ const struct es_option_group *es_served_tool(const char *name) {
     } tools[] = {
         {"esdb-read", es_read_groups},     {"esdb-tail", es_tail_groups},         {"esdb-fold", es_fold_groups},
         {"esdb-stream", es_stream_groups}, {"esdb-snapshot", es_snapshot_groups}, {"esdb-sub", es_sub_groups},
-        {"esdb-trace", es_trace_groups},   {"esdb-stat", es_stat_groups},
+        {"esdb-trace", es_trace_groups},   {"esdb-stat", es_stat_groups},         {"esdb-schema", es_schema_groups},
+        {"esdb-link", es_link_groups},     {"esdb-scavenge", es_scavenge_groups},
     };
 
     for (size_t i = 0; i < sizeof tools / sizeof *tools; i++)

@@ -34,6 +34,14 @@ extern const struct es_option es_trace_graph_options[], es_trace_list_options[];
 
 extern const struct es_option_group es_stat_groups[];
 
+extern const struct es_option_group es_schema_groups[];
+extern const struct es_option es_schema_definition_options[];
+
+extern const struct es_option_group es_link_groups[];
+
+extern const struct es_option_group es_scavenge_groups[];
+enum { ES_OPT_REQUIRE_SNAPSHOT = 256, ES_OPT_NO_REQUIRE_SNAPSHOT };
+
 extern const struct es_option_group es_append_groups[];
 extern const struct es_option es_append_event_options[], es_append_input_options[], es_append_frame_options[];
 

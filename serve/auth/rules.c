@@ -19,9 +19,23 @@ enum resource {
     PARKED,    /* likewise, and the streams of its parked events */
     BODY,      /* the name; or the route calls sv_allow() for each stream in the body */
     COMMAND,   /* the route calls sv_allow_tool() */
+
+    /* The store, for an admin action, and what the operands need beyond that. */
+    ADMIN,    /* nothing: they name types or links */
+    INPUT,    /* there are none: they would name files */
+    NEW_LINK, /* the client must be able to read what the link is to select */
+    LINKS,    /* it must be able to read each link */
+    RUNNER,   /* it must be able to read all streams */
+    POLICIES, /* they are no system streams */
 };
 
-enum condition { ALWAYS, WITH_NAME /* --name */, WITHOUT_POLICY /* no pattern and no limit */ };
+enum condition {
+    ALWAYS = 0,
+    WITH_NAME = 1 << 0,      /* --name */
+    WITH_ERASE = 1 << 1,     /* --erase */
+    WITH_DRY_RUN = 1 << 2,   /* --dry-run */
+    WITHOUT_POLICY = 1 << 3, /* no pattern and no limit */
+};
 
 /* The first row that fits applies. */
 static const struct rule {
@@ -29,42 +43,56 @@ static const struct rule {
     enum esdb_action action;
     enum resource resource;
     enum condition condition;
+    enum { READS, CHANGES } effect; /* of a tool; for a route, the method tells */
 } rules[] = {
-    {{"esdb-append"}, ESDB_STREAM_APPEND, BODY, ALWAYS},
-    {{"esdb-read"}, ESDB_STREAM_READ, STREAMS, ALWAYS},
-    {{"esdb-tail"}, ESDB_SUBSCRIPTION_CONSUME, PARKED, WITH_NAME},
-    {{"esdb-fold"}, ESDB_SUBSCRIPTION_MANAGE, SELECTION, WITH_NAME},
-    {{"esdb-tail esdb-fold"}, ESDB_STREAM_READ, STREAMS, ALWAYS},
-    {{"esdb-trace"}, ESDB_STREAM_READ, ALL, ALWAYS}, /* causes and effects lead anywhere */
-    {{"esdb-stat"}, ESDB_STORE_READ, STORE, ALWAYS},
-    {{"esdb-cluster", "status"}, ESDB_STORE_READ, STORE, ALWAYS},
-    {{"esdb-stream", "list"}, ESDB_STREAM_READ, STREAMS, ALWAYS},
-    {{"esdb-stream", "info version exists"}, ESDB_STREAM_READ, NAMES, ALWAYS},
-    {{"esdb-stream", "delete undelete truncate"}, ESDB_STREAM_DELETE, NAMES, ALWAYS},
-    {{"esdb-stream", "set"}, ESDB_STREAM_READ, ALL, WITHOUT_POLICY},
-    {{"esdb-stream", "set"}, ESDB_STREAM_DELETE, PATTERN, ALWAYS},
-    {{"esdb-snapshot", "load list exists"}, ESDB_SNAPSHOT_READ, NAMES, ALWAYS},
-    {{"esdb-snapshot", "save delete prune"}, ESDB_SNAPSHOT_WRITE, NAMES, ALWAYS},
-    {{"esdb-sub", "list"}, ESDB_SUBSCRIPTION_READ, ALL, ALWAYS},
-    {{"esdb-sub", "info lag check exists"}, ESDB_SUBSCRIPTION_READ, NAMES, ALWAYS},
-    {{"esdb-sub", "create"}, ESDB_SUBSCRIPTION_MANAGE, SELECTION, ALWAYS},
-    {{"esdb-sub", "ack seek"}, ESDB_SUBSCRIPTION_MANAGE, NAME, ALWAYS},
-    {{"esdb-sub", "remove"}, ESDB_SUBSCRIPTION_MANAGE, NAMES, ALWAYS},
-    {{"esdb-sub", "parked", "list show"}, ESDB_SUBSCRIPTION_READ, PARKED, ALWAYS},
-    {{"esdb-sub", "parked", "retry drop"}, ESDB_SUBSCRIPTION_MANAGE, NAME, ALWAYS},
+    {{"esdb-append"}, ESDB_STREAM_APPEND, BODY, ALWAYS, CHANGES},
+    {{"esdb-read"}, ESDB_STREAM_READ, STREAMS, ALWAYS, READS},
+    {{"esdb-tail"}, ESDB_SUBSCRIPTION_CONSUME, PARKED, WITH_NAME, CHANGES},
+    {{"esdb-fold"}, ESDB_SUBSCRIPTION_MANAGE, SELECTION, WITH_NAME, CHANGES},
+    {{"esdb-tail esdb-fold"}, ESDB_STREAM_READ, STREAMS, ALWAYS, READS},
+    {{"esdb-trace"}, ESDB_STREAM_READ, ALL, ALWAYS, READS}, /* causes and effects lead anywhere */
+    {{"esdb-stat"}, ESDB_STORE_READ, STORE, ALWAYS, READS},
+    {{"esdb-cluster", "status"}, ESDB_STORE_READ, STORE, ALWAYS, READS},
+    {{"esdb-stream", "list"}, ESDB_STREAM_READ, STREAMS, ALWAYS, READS},
+    {{"esdb-stream", "info version exists"}, ESDB_STREAM_READ, NAMES, ALWAYS, READS},
+    {{"esdb-stream", "delete undelete truncate"}, ESDB_STREAM_DELETE, NAMES, ALWAYS, CHANGES},
+    {{"esdb-stream", "set"}, ESDB_STREAM_READ, ALL, WITHOUT_POLICY, READS},
+    {{"esdb-stream", "set"}, ESDB_STREAM_DELETE, PATTERN, ALWAYS, CHANGES},
+    {{"esdb-snapshot", "load list exists"}, ESDB_SNAPSHOT_READ, NAMES, ALWAYS, READS},
+    {{"esdb-snapshot", "save delete prune"}, ESDB_SNAPSHOT_WRITE, NAMES, ALWAYS, CHANGES},
+    {{"esdb-sub", "list"}, ESDB_SUBSCRIPTION_READ, ALL, ALWAYS, READS},
+    {{"esdb-sub", "info lag check exists"}, ESDB_SUBSCRIPTION_READ, NAMES, ALWAYS, READS},
+    {{"esdb-sub", "create"}, ESDB_SUBSCRIPTION_MANAGE, SELECTION, ALWAYS, CHANGES},
+    {{"esdb-sub", "ack seek"}, ESDB_SUBSCRIPTION_MANAGE, NAME, ALWAYS, CHANGES},
+    {{"esdb-sub", "remove"}, ESDB_SUBSCRIPTION_MANAGE, NAMES, ALWAYS, CHANGES},
+    {{"esdb-sub", "parked", "list show"}, ESDB_SUBSCRIPTION_READ, PARKED, ALWAYS, READS},
+    {{"esdb-sub", "parked", "retry drop"}, ESDB_SUBSCRIPTION_MANAGE, NAME, ALWAYS, CHANGES},
+
+    {{"esdb-schema", "list get version test"}, ESDB_ADMIN_SCHEMA, ADMIN, ALWAYS, READS},
+    {{"esdb-schema", "check upcast"}, ESDB_ADMIN_SCHEMA, INPUT, ALWAYS, READS},
+    {{"esdb-schema", "enforce"}, ESDB_ADMIN_SCHEMA, ADMIN, WITHOUT_POLICY, READS},
+    {{"esdb-schema", "register unregister enforce"}, ESDB_ADMIN_SCHEMA, ADMIN, ALWAYS, CHANGES},
+    {{"esdb-link", "list"}, ESDB_ADMIN_LINK, ADMIN, ALWAYS, READS},
+    {{"esdb-link", "info"}, ESDB_ADMIN_LINK, LINKS, ALWAYS, READS},
+    {{"esdb-link", "create"}, ESDB_ADMIN_LINK, NEW_LINK, ALWAYS, CHANGES},
+    {{"esdb-link", "start stop delete"}, ESDB_ADMIN_LINK, ADMIN, ALWAYS, CHANGES},
+    {{"esdb-link", "run"}, ESDB_ADMIN_LINK, RUNNER, ALWAYS, CHANGES},
+    {{"esdb-scavenge"}, ESDB_ADMIN_ERASE, POLICIES, WITH_ERASE, CHANGES},
+    {{"esdb-scavenge"}, ESDB_ADMIN_SCAVENGE, POLICIES, WITH_DRY_RUN, READS},
+    {{"esdb-scavenge"}, ESDB_ADMIN_SCAVENGE, POLICIES, ALWAYS, CHANGES},
 
     /* No tools. These routes check the streams themselves, as they come to them. */
-    {{"define"}, ESDB_SUBSCRIPTION_MANAGE, NAME, ALWAYS},
-    {{"consume"}, ESDB_SUBSCRIPTION_CONSUME, NAME, ALWAYS},
-    {{"look-up"}, ESDB_STREAM_READ, BODY, ALWAYS},
-    {{"run"}, ESDB_STREAM_READ, COMMAND, ALWAYS},
+    {{"define"}, ESDB_SUBSCRIPTION_MANAGE, NAME, ALWAYS, CHANGES},
+    {{"consume"}, ESDB_SUBSCRIPTION_CONSUME, NAME, ALWAYS, CHANGES},
+    {{"look-up"}, ESDB_STREAM_READ, BODY, ALWAYS, READS},
+    {{"run"}, ESDB_STREAM_READ, COMMAND, ALWAYS, READS},
 };
 
 /* ---- finding the rule ---- */
 
-static const struct rule *find_rule(const char *const words[3], bool has_name, bool has_policy) {
+static const struct rule *find_rule(const char *const words[3], unsigned conditions) {
     for (const struct rule *rule = rules; rule < rules + sizeof rules / sizeof *rules; rule++) {
-        bool fits = rule->condition == ALWAYS || (rule->condition == WITH_NAME ? has_name : !has_policy);
+        bool fits = (rule->condition & ~conditions) == 0;
 
         for (size_t i = 0; fits && i < 3 && rule->words[i]; i++)
             fits = words[i] && es_has_word(rule->words[i], words[i]);
@@ -81,7 +109,8 @@ static const struct rule *rule_of(const struct http_route *route) {
     memccpy(line, route->tool, '\0', sizeof line - 1);
     for (size_t i = 0; i < 3; i++)
         words[i] = strsep(&rest, " ");
-    const struct rule *rule = find_rule(words, strstr(route->tool, "--name="), strchr(route->path, '{'));
+    const struct rule *rule = find_rule(words, (strstr(route->tool, "--name=") ? WITH_NAME : 0) |
+                                                   (strchr(route->path, '{') ? 0 : WITHOUT_POLICY));
 
     assert(rule);
     return rule;
@@ -132,6 +161,44 @@ static bool allow_selection(struct http_request *r, const struct rule *rule, boo
     return rule->resource != PARKED || sv_allow_parked(r);
 }
 
+/* Servers were opened to everyone before they could do any of this, so --insecure-no-token does not extend to it. */
+static bool allow_admin(struct http_request *r, enum esdb_action action) {
+    if (sv_options.without_token && !sv_token(r))
+        return sv_deny(r, "%s needs a token that allows it, even with --insecure-no-token", esdb_action_name(action));
+    return sv_allow(r, action, FMT_TEXT(""));
+}
+
+/* The reason for skipping an event may quote it, and it may have been a copy of any stream. */
+static bool allow_skipped(struct http_request *r) {
+    return sv_allow_pattern(r, ESDB_STREAM_READ, FMT_TEXT("*"));
+}
+
+static bool allow_links(struct http_request *r) {
+    const char *name;
+
+    if (sv_parameter(r, "skipped"))
+        return allow_skipped(r);
+    for (size_t at = 0; (name = sv_next_parameter(r, "stream", &at)) != NULL;)
+        if (!sv_allow_link(r, name))
+            return false;
+    return true;
+}
+
+static bool allow_runner(struct http_request *r) {
+    if (!sv_parameter(r, "once"))
+        return sv_invalid(r, "run needs --once with an address: a runner that stays belongs on the store's host");
+    return allow_skipped(r); /* it reports them */
+}
+
+static bool allow_policies(struct http_request *r, enum esdb_action action) {
+    const char *pattern;
+
+    for (size_t at = 0; (pattern = sv_next_parameter(r, "stream", &at)) != NULL;)
+        if (!sv_allow_pattern(r, action, fmt_text(pattern)))
+            return false;
+    return true;
+}
+
 static bool allow_resource(struct http_request *r, const struct rule *rule, bool is_route) {
     const char *name = r->names[0];
 
@@ -157,6 +224,19 @@ static bool allow_resource(struct http_request *r, const struct rule *rule, bool
         return !name || sv_allow(r, rule->action, fmt_text(name));
     case COMMAND:
         return true;
+    case ADMIN:
+        return allow_admin(r, rule->action);
+    case INPUT:
+        return sv_parameter(r, "stream") ? sv_invalid(r, "a client cannot name a file; its events are the input")
+                                         : allow_admin(r, rule->action);
+    case NEW_LINK:
+        return allow_admin(r, rule->action) && sv_allow_named(r, ESDB_STREAM_READ);
+    case LINKS:
+        return allow_admin(r, rule->action) && allow_links(r);
+    case RUNNER:
+        return allow_admin(r, rule->action) && allow_runner(r);
+    case POLICIES:
+        return allow_admin(r, rule->action) && allow_policies(r, rule->action);
     }
     return false;
 }
@@ -214,16 +294,19 @@ static const char *shift(struct http_request *r) {
     return first;
 }
 
-static bool only_reads(enum esdb_action action) {
-    return action == ESDB_STREAM_READ || action == ESDB_SNAPSHOT_READ || action == ESDB_SUBSCRIPTION_READ ||
-           action == ESDB_STORE_READ;
+static unsigned conditions_of(const struct http_request *r, const char *const words[3]) {
+    bool has_policy = words[2] || sv_parameter(r, "max-age") || sv_parameter(r, "max-count") || sv_parameter(r, "link");
+
+    return (sv_parameter(r, "name") ? WITH_NAME : 0) | (sv_parameter(r, "erase") ? WITH_ERASE : 0) |
+           (sv_parameter(r, "dry-run") ? WITH_DRY_RUN : 0) | (has_policy ? 0 : WITHOUT_POLICY);
 }
 
 /* Returns what a route would have in its path. */
 static const char *take_name(struct http_request *r, const struct rule *rule) {
     if (rule->condition == WITH_NAME)
         return sv_parameter(r, "name");
-    if (rule->resource != NAME && rule->resource != PATTERN && rule->resource != SELECTION && rule->resource != PARKED)
+    if (rule->resource != NAME && rule->resource != PATTERN && rule->resource != SELECTION &&
+        rule->resource != PARKED && rule->resource != NEW_LINK)
         return NULL;
     const char *name = shift(r);
 
@@ -238,15 +321,14 @@ bool sv_allow_tool(struct http_request *r, const char *tool) {
 
     for (size_t i = 1; i < 3; i++)
         words[i] = sv_next_parameter(r, "stream", &at);
-    bool has_policy = words[2] || sv_parameter(r, "max-age") || sv_parameter(r, "max-count") || sv_parameter(r, "link");
-    const struct rule *rule = find_rule(words, sv_parameter(r, "name"), has_policy);
+    const struct rule *rule = find_rule(words, conditions_of(r, words));
 
     if (!rule || rule->resource == BODY || rule->resource == COMMAND)
         return sv_invalid(r, "'%.100s' cannot be used with an address: the server does not offer it", shift(r));
     for (size_t i = 1; i < 3 && rule->words[i]; i++)
         shift(r);
     r->names[0] = take_name(r, rule);
-    bool is_allowed = (only_reads(rule->action) || may_change(r)) && allow(r, rule, false);
+    bool is_allowed = (rule->effect == READS || may_change(r)) && allow(r, rule, false);
 
     if (rule->condition != WITH_NAME)
         r->names[0] = NULL;

@@ -234,6 +234,12 @@ bool sv_allow_query(struct http_request *r, enum esdb_action action, const struc
     return allow_streams(&w, q);
 }
 
+bool sv_allow_link(struct http_request *r, const char *name) {
+    struct walk w = begin_walk(r, ESDB_STREAM_READ);
+
+    return allow_link(&w, fmt_text(name));
+}
+
 bool sv_allow_named(struct http_request *r, enum esdb_action action) {
     struct esdb_text streams[NAMES_MAX];
     struct esdb_query q = {.streams = streams};

@@ -11,6 +11,9 @@
 
 /* All of these are for workers. False: the answer is a problem. */
 
+/* Checks that the client may read the link with this name. */
+bool sv_allow_link(struct http_request *r, const char *name);
+
 /* Checks that the client may read all that the subscription or projection r->names[0] selects. exists: NULL if it must. */
 bool sv_allow_selector(struct http_request *r, bool *exists);
 int sv_read_selector(esdb *db, const char *name, esdb_selector **out, struct esdb_error *err);

@@ -80,18 +80,22 @@ void sv_run_request_release(struct run_request *q) {
 
 static bool refuse_option(struct http_request *r, const char *name) {
     static const struct {
-        const char *name, *why;
+        const char *names, *why;
     } reasons[] = {
         {"system", "system streams contain data of all streams and commands of the server's host, so no grant covers "
                    "them; use esdb-sub, esdb-snapshot and esdb-stream, or the directory"},
         {"with-archive", "WHERE would name a file or a command of the server's host; omit it to read the store's own "
                          "archives, or use the directory"},
         {"prometheus", "it cannot name a file; redirect the output"},
+        {"check-with", "it names a command of the server's host; use --check, or the directory"},
+        {"before before-version keep require-snapshot no-require-snapshot ignore-subscriptions plan apply",
+         "only the store's policies decide what is removed; see esdb-stream set, or use the directory"},
+        {"archive compress decompress", "defaults.retention in the server's configuration decides that"},
     };
     const char *why = "the server does not offer it";
 
     for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++)
-        if (strcmp(name, reasons[i].name) == 0)
+        if (es_has_word(reasons[i].names, name))
             why = reasons[i].why;
     return sv_invalid(r, "--%.100s cannot be used with an address: %s", name, why);
 }

@@ -45,6 +45,7 @@ enum sv_run_response {
     RUN_LAST_BOOKMARK = 'l',    /* likewise, but nothing can continue */
     RUN_NOTIFY = 'n',           /* for the service manager */
     RUN_CALLS = 'g',            /* the tool answers calls from now on (tail_calls.h) */
+    RUN_RESULT = 'R',           /* a record for the client's tool, which defines it */
     RUN_EVENT = 'E',
     RUN_STATE = 'S',
     RUN_IDLE = '.',    /* shows that the server is alive */

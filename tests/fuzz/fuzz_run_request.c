@@ -33,7 +33,7 @@ static bool is_granted(struct esdb_text name) {
 
 bool sv_allow(struct http_request *r, enum esdb_action action, struct esdb_text name) {
     grants++;
-    return action == ESDB_STORE_READ || is_granted(name) || sv_problem(r, 403, 7, "denied");
+    return action >= ESDB_STORE_READ || is_granted(name) || sv_problem(r, 403, 7, "denied");
 }
 
 bool sv_allow_pattern(struct http_request *r, enum esdb_action action, struct esdb_text pattern) {
@@ -47,6 +47,15 @@ bool sv_allow_named(struct http_request *r, enum esdb_action action) {
     for (size_t at = 0; is_allowed && (name = sv_next_parameter(r, "stream", &at)) != NULL;)
         is_allowed = sv_allow(r, action, fmt_text(name));
     return is_allowed;
+}
+
+bool sv_allow_link(struct http_request *r, const char *name) {
+    return sv_allow(r, ESDB_STREAM_READ, fmt_text(name));
+}
+
+const esdb_token *sv_token(const struct http_request *r) {
+    (void)r;
+    return NULL;
 }
 
 bool sv_allow_selector(struct http_request *r, bool *exists) {
@@ -92,6 +101,7 @@ static void check_allowed(const char *tool, const struct run_request *q) {
     for (const struct http_pair *p = q->pairs; p < q->pairs + q->options; p++) {
         assert(*p->name && !p->name[strspn(p->name, "abcdefghijklmnopqrstuvwxyz-")]);
         assert(!strstr(p->name, "file") && !strstr(p->name, "exec") && !es_has_word("store seen system", p->name));
+        assert(!es_has_word("step check-with example apply archive", p->name));
         assert(!p->value || !es_has_word("with-archive prometheus", p->name));
     }
     for (size_t i = 0; takes_streams && i < q->operands; i++)
@@ -99,8 +109,9 @@ static void check_allowed(const char *tool, const struct run_request *q) {
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    static const char *const tools[] = {"esdb-read",     "esdb-tail", "esdb-fold",  "esdb-stream",
-                                        "esdb-snapshot", "esdb-sub",  "esdb-trace", "esdb-stat"};
+    static const char *const tools[] = {"esdb-read",     "esdb-tail", "esdb-fold",    "esdb-stream",
+                                        "esdb-snapshot", "esdb-sub",  "esdb-trace",   "esdb-stat",
+                                        "esdb-schema",   "esdb-link", "esdb-scavenge"};
     struct http_request r = {0};
     struct es_buffer words = {0}, variables = {0};
     struct run_request q = {.words = &words, .variables = &variables};

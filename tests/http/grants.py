@@ -15,7 +15,8 @@ STREAMS = ["a", "b", "p-*"]
 SUBSCRIPTIONS = ["sub", "wide", "moved", "total", "none", "new-*"]
 NAMES = {"stream/read": STREAMS, "stream/append": STREAMS, "stream/delete": STREAMS,
          "snapshot/read": STREAMS, "snapshot/write": STREAMS, "subscription/read": SUBSCRIPTIONS,
-         "subscription/consume": SUBSCRIPTIONS, "subscription/manage": SUBSCRIPTIONS, "store/read": []}
+         "subscription/consume": SUBSCRIPTIONS, "subscription/manage": SUBSCRIPTIONS, "store/read": [],
+         "admin/schema": [], "admin/link": [], "admin/erase": [], "admin/scavenge": []}
 Grants = Dict[str, List[str]]
 EVERYTHING: Grants = {action: ["*"] for action in NAMES}
 URL, READ_ONLY_URL = sys.argv[1:]

@@ -117,7 +117,7 @@ END
     expect 400 POST /tools/esdb-tail --data-binary @request
     packets a other >request
     expect 400 POST /tools/esdb-stat --data-binary @request
-    expect 404 POST /tools/esdb-scavenge --data-binary @request
+    expect 404 POST /tools/esdb-backup --data-binary @request
     packets v CURSOR_FILE=file o until-end a s >request
     expect 200 POST /tools/esdb-tail --data-binary @request 2>/dev/null
     [ ! -e file ]

@@ -231,6 +231,22 @@ static void a_delegation_cannot_be_widened(void **state) {
     }
 }
 
+static void no_star_passes_on_an_admin_action(void **state) {
+    (void)state;
+    static const char *const stars[] = {"*", "a*", "admin/*", "admin/erase*"};
+    const char *erase = "{'can':'admin/erase','with':'@S/store'}";
+    for (size_t i = 0; i < COUNT(stars); i++) {
+        const char *star = text("{'can':'%s','with':'@S/*'}", stars[i]);
+        esdb_token *t = verified_at(link_to(0, "@S", TIMES, star, NULL), NOW);
+        assert_false(esdb_token_allows(t, ESDB_ADMIN_ERASE, test_text(NULL)));
+        esdb_token_free(t);
+        refused(link_to(1, "@S", TIMES, erase, link_to(0, "@1", TIMES, star, NULL)),
+                "proof 1 does not cover the grants");
+    }
+    accepted(link_to(1, "@S", TIMES, text(ORDERS ",%s", erase),
+                     link_to(0, "@1", TIMES, text(EVERYTHING ",%s", erase), NULL)));
+}
+
 static void the_audience_is_compared(void **state) {
     (void)state;
     refused(link_to(0, ELSEWHERE, TIMES, ORDERS, NULL), "is for another store");
@@ -547,6 +563,7 @@ int main(void) {
         WITH_STORE(a_self_made_issuer_is_not_trusted),
         WITH_STORE(proofs_are_followed),
         WITH_STORE(a_delegation_cannot_be_widened),
+        WITH_STORE(no_star_passes_on_an_admin_action),
         WITH_STORE(the_audience_is_compared),
         WITH_STORE(revocations_are_consulted_for_every_link),
         WITH_STORE(a_respelled_token_does_not_escape_its_revocation),
