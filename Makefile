@@ -318,10 +318,11 @@ quick check: deps-build deps-test
 	+@$(SUBMAKE) all unit helpers
 	@TESTS='$(TESTS)' FILTER='$(FILTER)' QUICK=$(if $(filter quick,$@),1) scripts/check
 
-# Against other implementations, which come from the npm registry.
+# Against other implementations, which come from the npm registry, and through proxies.
 interop: deps-build deps-test deps-interop
-	+@$(SUBMAKE) all
+	+@$(SUBMAKE) all helpers
 	@for run in tests/*/npm/run; do "$$run" || exit; done
+	@THROUGH=nginx TESTS='tests/http/*.bats tests/http/proxies/*.bats tests/remote/*.bats tests/ds/*.bats' scripts/check
 
 lint: deps-build deps-test deps-lint
 	+@$(SUBMAKE) all unit

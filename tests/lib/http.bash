@@ -50,6 +50,12 @@ kill_server() {
 
 # http METHOD PATH [CURL-OPTION…]: makes a request, with $TOKEN if that is set. Sets CODE, and the body as $output.
 http() {
+    http_once "$@"
+    # Only one of two servers holds a subscription. The other says so, and a client then repeats its request.
+    if is_proxied && [[ $CODE == 503 && $output == *'held by process'* ]]; then http_once "$@"; fi
+}
+
+http_once() {
     local method=(-X "$1") path=$2
     [ "$1" != HEAD ] || method=(--head)
     shift 2
