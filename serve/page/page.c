@@ -2,6 +2,7 @@
  * store, so anyone may get them; the page then makes the same requests as any other client. */
 #include <ctype.h>
 
+#include "serve/http/embed.h"
 #include "serve/http/request.h"
 
 #define HTML "text/html; charset=utf-8"
@@ -26,12 +27,7 @@
     X(view_subscriptions, js, SCRIPT)       \
     X(view_store, js, SCRIPT)
 
-/* The assembler reads the file, relative to the top of the source tree, and a NUL is added. */
-#define INCLUDE(symbol, path)                                                                                     \
-    __asm__(".pushsection .rodata\n.globl " #symbol "\n.hidden " #symbol "\n" #symbol ":\n.incbin \"" path "\"\n" \
-            ".byte 0\n.popsection");                                                                              \
-    extern const char symbol[] __attribute__((visibility("hidden")));
-#define DEFINE(name, suffix, type) INCLUDE(sv_page_##name##_##suffix, "serve/page/" #name "." #suffix)
+#define DEFINE(name, suffix, type) HTTP_EMBED(sv_page_##name##_##suffix, "serve/page/" #name "." #suffix)
 #define ENTRY(name, suffix, type) {#name "." #suffix, type, sv_page_##name##_##suffix},
 
 FILES(DEFINE)
@@ -68,8 +64,8 @@ static void add_slash(struct http_request *r) {
 }
 
 const struct http_route sv_page_routes[] = {
-    {"GET", "/", .begin = send_file, .is_public = true, .ignores_unknown = true},
-    {"GET", "/page/{file}", .begin = send_file, .is_public = true},
-    {"GET", "/stores/{name}", .begin = add_slash, .is_public = true},
+    {"GET", "/", NULL, "Get the page for a browser", .begin = send_file, .is_public = true, .ignores_unknown = true},
+    {"GET", "/page/{file}", NULL, "Get a file of that page", .begin = send_file, .is_public = true},
+    {"GET", "/stores/{name}", NULL, "Redirect to the page of a store", .begin = add_slash, .is_public = true},
     {0},
 };
