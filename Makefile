@@ -43,6 +43,7 @@ LIBS_esdb-append := z
 LIBS_esdb-backup := xxhash
 LIBS_esdb-bench := m
 LIBS_esdb-http := curl
+LIBS_esdb-httpd := z
 LIBS_esdb-jq := jq
 LIBS_esdb-tar := archive
 # Peers that tests compare with: linked as they come.
@@ -173,8 +174,9 @@ $(COMPILED)/obj/libcore/base/helper.o: CPPFLAGS_ALL += -DESDB_LIBEXECDIR='"$(LIB
 # The inner loops of sanitized tests are in format/: it stays optimized even if CFLAGS has -O0, to compile the rest faster.
 $(call obj,$(FORMAT_SRC)): private CFLAGS_ALL += $(if $(SANITIZE),-O1)
 
-# The assembler includes the files of the browser page, so the compiler does not list them as dependencies.
+# The assembler includes these files, so the compiler does not list them as dependencies.
 $(call obj,serve/page/page.c): $(filter-out %.c,$(wildcard serve/page/*))
+$(call obj,serve/rest/openapi.c): $(wildcard serve/rest/openapi_*.json)
 
 $(STATIC_LIB): $(LIB_OBJ)
 	$(call say,AR,$@)
@@ -318,11 +320,15 @@ quick check: deps-build deps-test
 	+@$(SUBMAKE) all unit helpers
 	@TESTS='$(TESTS)' FILTER='$(FILTER)' QUICK=$(if $(filter quick,$@),1) scripts/check
 
-# Against other implementations, which come from the npm registry, and through proxies.
+# Against other implementations, which come from the npm registry, and through proxies. The answers that the tests
+# get are recorded, and tests/http/npm/run compares them with /openapi.json.
+interop: export RECORD_DIR = $(abspath $(BUILD)/answers)
 interop: deps-build deps-test deps-interop
 	+@$(SUBMAKE) all helpers
-	@for run in tests/*/npm/run; do "$$run" || exit; done
+	@rm -rf $(BUILD)/answers && mkdir $(BUILD)/answers
+	@bats --filter-tags connection tests/http/*.bats
 	@THROUGH=nginx TESTS='tests/http/*.bats tests/http/proxies/*.bats tests/remote/*.bats tests/ds/*.bats' scripts/check
+	@for run in tests/*/npm/run; do "$$run" || exit; done
 
 lint: deps-build deps-test deps-lint
 	+@$(SUBMAKE) all unit

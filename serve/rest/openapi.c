@@ -1,65 +1,158 @@
-/* openapi.c: see openapi.h. */
+/* openapi.c: see openapi.h.
+ *
+ * Parameters, statuses, headers and media types follow from a route's row, by the rules in this file. Two files have the rest:
+ *
+ *   openapi_components.json   the schemas, request bodies and headers, as OpenAPI writes them
+ *   openapi_operations.json   by operationId, which of them a route uses:
+ *       "json"       the schema of its answer
+ *       "line"       the schema of each line of its answer; without "json", also of each element of the array
+ *       "list_with"  with both: the parameter that makes the answer a list
+ *       "takes"      its request body, if that has more forms than the row says
+ *       "statuses"   further statuses of success, which have no body
+ *
+ * OpenAPI 3.0 cannot say two things, which extensions do: x-line is the schema of a line or of a server-sent event's data, and
+ * x-with-parameter has the schemas that take the place of another if a query parameter is given.
+ *
+ * tests/http/npm/answers.mjs compares the answers to all tests with the document. */
 #include "serve/rest/openapi.h"
 
 #include <assert.h>
 #include <ctype.h>
 
+#include "format/text/json.h"
+#include "format/text/json_path.h"
 #include "serve/auth/rules.h"
+#include "serve/http/embed.h"
 #include "serve/http/server.h"
+
+HTTP_EMBED(sv_openapi_components, "serve/rest/openapi_components.json")
+HTTP_EMBED(sv_openapi_operations, "serve/rest/openapi_operations.json")
+
+#define BYTES "application/octet-stream"
+#define INTRODUCTION                                                                                              \
+    "Lists are JSON lines unless the request has Accept: application/json. Every GET also serves HEAD. A method " \
+    "that a path does not have gets 405 with Allow. esdb-httpd(8) is the reference."
+
+struct operation {
+    const struct http_route *route;
+    struct esdb_text json, line, takes; /* names of components; absent: none */
+    struct esdb_text list_with;         /* a parameter, or absent */
+    struct esdb_text statuses;          /* an object */
+};
+
+/* ---- what a row implies ---- */
+
+static bool is_any(const struct http_route *route) {
+    (void)route;
+    return true;
+}
+
+static bool is_get(const struct http_route *route) {
+    return strcmp(route->method, "GET") == 0;
+}
+
+static bool is_change(const struct http_route *route) {
+    return !is_get(route);
+}
+
+static bool is_guarded(const struct http_route *route) {
+    return !route->is_public;
+}
+
+static bool has_body(const struct http_route *route) {
+    return route->takes;
+}
+
+static bool has_answer(const struct http_route *route) {
+    return route->gives;
+}
+
+static bool can_follow(const struct http_route *route) {
+    return sv_find_parameter(route, "follow");
+}
+
+static bool is_cacheable(const struct http_route *route) {
+    return is_get(route) && es_has_word(route->headers, "If-None-Match");
+}
+
+static bool has_condition(const struct http_route *route) {
+    return is_change(route) && (es_has_word(route->headers, "If-Match") || sv_find_parameter(route, "expect"));
+}
+
+static bool has_tag(const struct http_route *route) {
+    return is_cacheable(route) || (has_answer(route) && es_has_word(route->headers, "If-Match"));
+}
+
+static bool gives_list(const struct http_route *route) {
+    return route->gives && strcmp(route->gives, HTTP_LINES) == 0;
+}
+
+static const struct problem {
+    const char *status, *name;
+    bool (*applies)(const struct http_route *route);
+    const char *description;
+    const char *headers; /* besides those of every answer; may be NULL */
+} problems[] = {
+    {"400", "Invalid", is_any, "A parameter, a header or the body is invalid", NULL},
+    {"401", "Unauthorized", is_guarded, "A token is needed, or it is invalid", "WWW-Authenticate"},
+    {"403", "Forbidden", is_any, "The token, or the origin, is not allowed to do this", NULL},
+    {"404", "NotFound", is_any, "What the request names does not exist", NULL},
+    {"406", "NotAcceptable", has_answer, "Accept excludes every form of the answer", NULL},
+    {"409", "Conflict", is_guarded, "A conflict, another history, or an incomplete answer", NULL},
+    {"410", "Gone", can_follow, "Events were removed before the follower got them", NULL},
+    {"412", "PreconditionFailed", has_condition, "The stream is at another version, or what was read has changed",
+     NULL},
+    {"413", "TooLarge", has_body, "The body is too large", NULL},
+    {"414", "UrlTooLong", is_any, "The URL is too long", NULL},
+    {"415", "Unsupported", is_any, "The type or encoding of the body is not supported", "Accept-Encoding"},
+    {"500", "Failed", is_any, "An I/O error, or damage", NULL},
+    {"503", "Unavailable", is_any, "Nothing was done; try again", "Retry-After"},
+    {"504", "OutcomeUnknown", is_change, "The change may or may not have been made", NULL},
+    {"507", "DiskFull", is_change, "The disk is full", NULL},
+    {0},
+};
+
+#define COMMON_HEADERS                                                                         \
+    "Esdb-Message, Cache-Control, Vary, X-Content-Type-Options, Access-Control-Allow-Origin, " \
+    "Access-Control-Expose-Headers"
+
+/* A route may have set these before it fails. */
+#define EARLY_HEADERS "Esdb-Version, Esdb-Client, X-Accel-Buffering, " HTTP_SEEN
+
+/* Of a success, besides those of every answer and those that the row exposes. */
+static const struct {
+    const char *name;
+    bool (*applies)(const struct http_route *route);
+} header_rules[] = {{"ETag", has_tag}, {"Esdb-Version", is_cacheable}, {"X-Accel-Buffering", can_follow}};
 
 /* ---- schemas ---- */
 
-/* A type is that of JSON, the name of a schema below, or "" for any. */
-static void put_schema(struct es_buffer *b, const char *key, const char *type) {
+static void put_reference(struct es_buffer *b, const char *key, const char *kind, struct esdb_text name) {
     es_put_object(b, key);
-    if (isupper(type[0]))
-        es_put_formatted(b, "$ref", "#/components/schemas/%s", type);
-    else if (type[0])
-        es_put_string(b, "type", type);
-    if (strcmp(type, "integer") == 0)
+    es_put_formatted(b, "$ref", "#/components/%s/%.*s", kind, (int)name.len, name.at);
+    es_put_end(b);
+}
+
+/* A type is that of JSON, the name of a schema, or empty for any. */
+static void put_schema(struct es_buffer *b, const char *key, struct esdb_text type) {
+    if (type.len > 0 && isupper(type.at[0])) {
+        put_reference(b, key, "schemas", type);
+        return;
+    }
+    es_put_object(b, key);
+    if (type.len > 0)
+        es_put_text(b, "type", type);
+    if (fmt_text_is(type, "integer"))
         es_put_string(b, "format", "int64");
     es_put_end(b);
 }
 
-static void put_array_schema(struct es_buffer *b, const char *type) {
-    es_put_object(b, "schema");
+static void put_array_schema(struct es_buffer *b, const char *key, struct esdb_text type) {
+    es_put_object(b, key);
     es_put_string(b, "type", "array");
     put_schema(b, "items", type);
     es_put_end(b);
 }
-
-/* The parts of the document that never change. */
-#define INTEGER "{\"type\":\"integer\",\"format\":\"int64\"}"
-#define STRING "{\"type\":\"string\"}"
-#define REF(name) "{\"$ref\":\"#/components/schemas/" name "\"}"
-#define CONTENT                                                                                               \
-    "\"event_id\":" STRING ",\"stream_id\":" STRING ",\"event_type\":" STRING ",\"data\":{},\"metadata\":{}," \
-    "\"data_base64\":" STRING ",\"data_content_type\":" STRING ",\"metadata_content_type\":" STRING
-#define VERSIONS "\"stream_id\":" STRING ",\"first_version\":" INTEGER ",\"last_version\":" INTEGER
-
-static const char components[] =
-    "\"components\":{\"securitySchemes\":{\"token\":{\"type\":\"http\",\"scheme\":\"bearer\",\"bearerFormat\":\"JWT\"}}"
-    ","
-    "\"responses\":{\"Problem\":{\"description\":\"The request has failed\",\"content\":{\"application/problem+json\":{"
-    "\"schema\":" REF(
-        "Problem") "}}}},\"schemas\":{"
-                   "\"NewEvent\":{\"type\":\"object\",\"properties\":{" CONTENT "}},"
-                   "\"Event\":{\"type\":\"object\",\"required\":[\"position\",\"stream_id\",\"version\",\"event_id\","
-                   "\"event_type\","
-                   "\"epoch_us\"],\"properties\":{\"position\":" INTEGER ",\"version\":" INTEGER
-                   ",\"epoch_us\":" INTEGER "," CONTENT "}},"
-                   "\"Receipt\":{\"type\":\"object\",\"required\":[\"first_position\",\"last_position\",\"count\"],"
-                   "\"properties\":{"
-                   "\"frame\":" INTEGER ",\"first_position\":" INTEGER ",\"last_position\":" INTEGER
-                   ",\"count\":" INTEGER ",\"lines\":" INTEGER "," VERSIONS ",\"stream_count\":" INTEGER
-                   ",\"existed\":{\"type\":\"boolean\"},"
-                   "\"streams\":{\"type\":\"array\",\"items\":{\"type\":\"object\",\"properties\":{" VERSIONS "}}}}},"
-                   "\"Problem\":{\"type\":\"object\",\"required\":[\"title\",\"status\",\"exit_status\",\"detail\"],"
-                   "\"properties\":{"
-                   "\"title\":" STRING ",\"status\":" INTEGER ",\"exit_status\":" INTEGER ",\"detail\":" STRING
-                   ",\"output\":" STRING ",\"stream_id\":" STRING ",\"expected\":" INTEGER ",\"actual\":" INTEGER
-                   ",\"line\":" INTEGER ",\"byte\":" INTEGER ",\"events\":" INTEGER ",\"lines\":" INTEGER
-                   ",\"outcome\":" STRING "}}}}";
 
 /* ---- parameters ---- */
 
@@ -99,9 +192,22 @@ static void put_parameter(struct es_buffer *b, const struct es_option *o) {
     es_put_bool(b, "required", o->flags & ES_REQUIRED);
     es_put_string(b, "description", help_of(o));
     if (o->flags & ES_REPEATS)
-        put_array_schema(b, type);
+        put_array_schema(b, "schema", fmt_text(type));
     else
-        put_schema(b, "schema", type);
+        put_schema(b, "schema", fmt_text(type));
+    es_put_end(b);
+}
+
+/* Generators that follow OpenAPI ignore this parameter, and ask for the first media type of the answer. Others send no Accept, yet
+ * parse the answer as JSON, which lines are not. Only a required parameter makes their clients ask for the array. */
+static void put_accept(struct es_buffer *b) {
+    begin_parameter(b, FMT_TEXT("Accept"), "header");
+    es_put_bool(b, "required", true);
+    es_put_string(b, "description", HTTP_JSON " for an array; without it, the answer is JSON lines");
+    es_put_object(b, "schema");
+    es_put_string(b, "type", "string");
+    es_put_string(b, "default", HTTP_JSON);
+    es_put_end(b);
     es_put_end(b);
 }
 
@@ -113,71 +219,198 @@ static void put_parameters(struct es_buffer *b, const struct http_route *route) 
         name++;
         begin_parameter(b, (struct esdb_text){name, strcspn(name, "}")}, "path");
         es_put_bool(b, "required", true);
-        put_schema(b, "schema", "string");
+        put_schema(b, "schema", FMT_TEXT("string"));
         es_put_end(b);
     }
     list_parameters(b, route, put_parameter);
     for (const char *rest = route->headers; sv_take_word(&rest, header);) {
         begin_parameter(b, fmt_text(header), "header");
-        put_schema(b, "schema", "string");
+        put_schema(b, "schema", FMT_TEXT("string"));
         es_put_end(b);
     }
+    if (gives_list(route))
+        put_accept(b);
     es_put_array_end(b);
 }
 
-/* ---- operations ---- */
+/* ---- bodies ---- */
 
-/* A media type, or a header. */
-static void put_described(struct es_buffer *b, const char *name, const char *type) {
-    es_put_object(b, name);
+static void put_content(struct es_buffer *b, const char *media_type, struct esdb_text type) {
+    es_put_object(b, media_type);
     put_schema(b, "schema", type);
     es_put_end(b);
 }
 
-static void put_content(struct es_buffer *b, const char *media_type) {
-    put_described(b, media_type, strcmp(media_type, HTTP_JSON) == 0 ? "" : "string");
-}
-
-static void put_json_array(struct es_buffer *b, const char *type) {
-    es_put_object(b, HTTP_JSON);
-    put_array_schema(b, type);
+static void put_bytes(struct es_buffer *b) {
+    es_put_object(b, BYTES);
+    es_put_object(b, "schema");
+    es_put_string(b, "type", "string");
+    es_put_string(b, "format", "binary");
+    es_put_end(b);
     es_put_end(b);
 }
 
-static void put_request_body(struct es_buffer *b, const struct http_route *route) {
+static void put_lines(struct es_buffer *b, const char *media_type, const struct operation *o) {
+    es_put_object(b, media_type);
+    put_schema(b, "schema", FMT_TEXT("string"));
+    es_put_object(b, "x-line");
+    es_put_array(b, "anyOf");
+    put_schema(b, NULL, o->line);
+    if (can_follow(o->route))
+        put_schema(b, NULL, FMT_TEXT("Heartbeat"));
+    put_schema(b, NULL, FMT_TEXT("Problem")); /* ends an answer that fails after it has begun */
+    es_put_array_end(b);
+    es_put_end(b);
+    es_put_end(b);
+}
+
+static void put_json(struct es_buffer *b, const struct operation *o) {
+    bool can_count = gives_list(o->route) && sv_find_parameter(o->route, "count");
+
+    es_put_object(b, HTTP_JSON);
+    if (o->json.at)
+        put_schema(b, "schema", o->json);
+    else
+        put_array_schema(b, "schema", o->line);
+    if (can_count || o->list_with.at) {
+        es_put_object(b, "x-with-parameter");
+        es_put_key(b, can_count ? FMT_TEXT("count") : o->list_with);
+        if (can_count)
+            put_schema(b, NULL, FMT_TEXT("integer"));
+        else
+            put_array_schema(b, NULL, o->line);
+        es_put_end(b);
+    }
+    es_put_end(b);
+}
+
+/* JSON comes first, because generators take the first. */
+static void put_answers(struct es_buffer *b, const struct operation *o) {
+    const struct http_route *route = o->route;
+    bool has_output = sv_find_parameter(route, "output");
+
+    es_put_object(b, "content");
+    if (o->json.at || o->line.at)
+        put_json(b, o);
+    if (o->line.at)
+        put_lines(b, HTTP_LINES, o);
+    if (can_follow(route))
+        put_lines(b, HTTP_EVENT_STREAM, o);
+    if (has_output || fmt_begins(route->gives, "text/"))
+        put_content(b, has_output ? HTTP_TEXT : route->gives, FMT_TEXT("string"));
+    if (has_output || strcmp(route->gives, BYTES) == 0)
+        put_bytes(b);
+    es_put_end(b);
+}
+
+static void put_request_body(struct es_buffer *b, const struct operation *o) {
+    if (o->takes.at) {
+        put_reference(b, "requestBody", "requestBodies", o->takes);
+        return;
+    }
     es_put_object(b, "requestBody");
     es_put_bool(b, "required", true);
     es_put_object(b, "content");
-    if (sv_route_action(route) == ESDB_STREAM_APPEND)
-        put_json_array(b, "NewEvent");
-    put_content(b, route->takes);
+    put_content(b, o->route->takes, fmt_text(strcmp(o->route->takes, HTTP_JSON) == 0 ? "" : "string"));
     es_put_end(b);
     es_put_end(b);
 }
 
-static void put_success(struct es_buffer *b, const struct http_route *route) {
-    es_put_object(b, "200");
-    es_put_string(b, "description", "Success");
-    if (route->exposes && !strchr(route->exposes, ',')) {
+/* ---- responses ---- */
+
+static void put_headers(struct es_buffer *b, const char *names) {
+    char name[HTTP_WORD_ROOM];
+
+    while (sv_take_word(&names, name))
+        put_reference(b, name, "headers", fmt_text(name));
+}
+
+/* Leaves the response open. */
+static void begin_success(struct es_buffer *b, const struct http_route *route, struct esdb_text status,
+                          struct esdb_text description) {
+    es_put_key(b, status);
+    es_put_object(b, NULL);
+    es_put_text(b, "description", description);
+    es_put_object(b, "headers");
+    for (size_t i = 0; i < sizeof header_rules / sizeof *header_rules; i++)
+        if (header_rules[i].applies(route) && !es_has_word(route->exposes, header_rules[i].name))
+            put_headers(b, header_rules[i].name);
+    put_headers(b, route->exposes);
+    put_headers(b, COMMON_HEADERS);
+    es_put_end(b);
+}
+
+static void put_empty(struct es_buffer *b, const struct http_route *route, struct esdb_text status,
+                      struct esdb_text description) {
+    begin_success(b, route, status, description);
+    es_put_end(b);
+}
+
+static void put_responses(struct es_buffer *b, const struct operation *o) {
+    const struct http_route *route = o->route;
+    struct esdb_text status, description;
+    struct fmt_json_walk further;
+
+    es_put_object(b, "responses");
+    if (has_answer(route)) {
+        begin_success(b, route, FMT_TEXT("200"), FMT_TEXT("Success"));
+        put_answers(b, o);
+        es_put_end(b);
+    } else {
+        put_empty(b, route, FMT_TEXT("204"), FMT_TEXT("Done"));
+    }
+    fmt_json_walk_init(&further, o->statuses);
+    while (fmt_json_next_member(&further, &status, &description))
+        put_empty(b, route, fmt_json_body(status), fmt_json_body(description));
+    if (can_follow(route))
+        put_empty(b, route, FMT_TEXT("204"), FMT_TEXT("For an EventSource that reconnects: nothing more will come"));
+    if (is_cacheable(route))
+        put_empty(b, route, FMT_TEXT("304"), FMT_TEXT("The answer with this ETag is still current"));
+    for (const struct problem *p = problems; p->status; p++)
+        if (p->applies(route))
+            put_reference(b, p->status, "responses", fmt_text(p->name));
+    es_put_end(b);
+}
+
+static void put_problems(struct es_buffer *b) {
+    es_put_object(b, "responses");
+    for (const struct problem *p = problems; p->status; p++) {
+        es_put_object(b, p->name);
+        es_put_string(b, "description", p->description);
         es_put_object(b, "headers");
-        put_described(b, route->exposes, "string");
+        put_headers(b, p->headers);
+        put_headers(b, EARLY_HEADERS);
+        put_headers(b, COMMON_HEADERS);
+        es_put_end(b);
+        es_put_object(b, "content");
+        put_content(b, "application/problem+json", FMT_TEXT("Problem"));
+        es_put_end(b);
         es_put_end(b);
     }
-    es_put_object(b, "content");
-    if (route->negotiates && strcmp(route->gives, HTTP_LINES) == 0)
-        put_json_array(b, "Event");
-    if (sv_find_parameter(route, "follow"))
-        put_content(b, HTTP_EVENT_STREAM);
-    if (sv_route_action(route) == ESDB_STREAM_APPEND)
-        put_described(b, HTTP_JSON, "Receipt");
-    else
-        put_content(b, route->gives);
-    es_put_end(b);
     es_put_end(b);
 }
 
-static void put_operation(struct es_buffer *b, const struct http_route *route) {
+/* ---- the document ---- */
+
+static struct esdb_text name_in(struct esdb_text entry, const char *key) {
+    struct esdb_text value;
+
+    return fmt_json_find(entry, key, &value) ? fmt_json_body(value) : fmt_text(NULL);
+}
+
+static void put_operation(struct es_buffer *b, const struct http_route *route, struct esdb_text entries) {
+    struct esdb_text entry = FMT_TEXT("{}"), statuses = FMT_TEXT("{}");
     char method[8] = "";
+
+    fmt_json_find(entries, route->id, &entry);
+    fmt_json_find(entry, "statuses", &statuses);
+
+    struct operation o = {.route = route,
+                          .json = name_in(entry, "json"),
+                          .line = name_in(entry, "line"),
+                          .takes = name_in(entry, "takes"),
+                          .list_with = name_in(entry, "list_with"),
+                          .statuses = statuses};
 
     for (size_t i = 0; i < sizeof method - 1 && route->method[i]; i++)
         method[i] = (char)tolower(route->method[i]);
@@ -190,19 +423,13 @@ static void put_operation(struct es_buffer *b, const struct http_route *route) {
         es_put_formatted(b, "description", "A token must grant %s.", esdb_action_name(sv_route_action(route)));
     put_parameters(b, route);
     if (route->takes)
-        put_request_body(b, route);
-    es_put_object(b, "responses");
-    es_put_json(b, "default", FMT_TEXT("{\"$ref\":\"#/components/responses/Problem\"}"));
-    if (route->gives)
-        put_success(b, route);
-    else
-        es_put_json(b, "204", FMT_TEXT("{\"description\":\"Done\"}"));
-    es_put_end(b);
+        put_request_body(b, &o);
+    put_responses(b, &o);
     es_put_end(b);
 }
 
 /* Adds all operations of a path, if this route is the first that has it. */
-static void put_path(struct es_buffer *b, const struct http_route *first) {
+static void put_path(struct es_buffer *b, const struct http_route *first, struct esdb_text entries) {
     const struct http_route *route;
     bool is_open = false;
 
@@ -214,22 +441,49 @@ static void put_path(struct es_buffer *b, const struct http_route *first) {
         if (!is_open) /* each path has a line */
             es_buffer_printf(b, "%s\n\"%s\":{", fmt_text_ends(es_buffer_text(b), "{") ? "" : ",", route->path);
         is_open = true;
-        put_operation(b, route);
+        put_operation(b, route, entries);
     }
     es_put_end(b);
 }
 
-void sv_openapi(struct http_request *r) {
+/* Adds an embedded file without its white space. */
+static void add_file(struct es_buffer *b, const char *text) {
+    struct fmt_json_error wrong;
+    struct fmt_json_value value;
+    int rc = fmt_json_scan(text, strlen(text), &value, &wrong);
+
+    assert(rc == FMT_JSON_OK);
+    if (es_buffer_reserve(b, value.len) == 0)
+        b->len += fmt_json_strip(&value, b->chars + b->len);
+}
+
+static void put_document(struct es_buffer *b, struct esdb_text entries) {
     const struct http_route *route;
 
-    es_buffer_add_string(&r->out,
-                         "{\"openapi\":\"3.0.3\",\"info\":{\"title\":\"esdb\",\"version\":\"" ESDB_VERSION "\"},"
-                         "\"servers\":[{\"url\":\".\"}],\"security\":[{\"token\":[]},{}],\"paths\":{");
+    es_buffer_add_string(b, "{\"openapi\":\"3.0.3\",\"info\":{\"title\":\"esdb\",\"version\":\"" ESDB_VERSION "\","
+                            "\"description\":\"" INTRODUCTION "\"},"
+                            "\"servers\":[{\"url\":\".\"}],\"security\":[{\"token\":[]},{}],\"paths\":{");
     for (size_t at = 0; (route = sv_next_route(&at)) != NULL;)
         if (route->id)
-            put_path(&r->out, route);
-    es_buffer_printf(&r->out, "},\n%s}\n", components);
+            put_path(b, route, entries);
+    es_buffer_add_string(b, "},\n\"components\":");
+    add_file(b, sv_openapi_components);
+    if (!b->failed)
+        b->len--; /* opens the object again */
+    put_problems(b);
+    es_buffer_add_string(b, "}}\n");
 }
+
+void sv_openapi(struct http_request *r) {
+    struct es_buffer entries = {0};
+
+    add_file(&entries, sv_openapi_operations);
+    if (sv_check_buffer(r, &entries))
+        put_document(&r->out, es_buffer_text(&entries));
+    es_buffer_release(&entries);
+}
+
+/* ---- for --routes ---- */
 
 static void print_parameter(struct es_buffer *out, const struct es_option *o) {
     const char *argument = es_rest_argument(o);
