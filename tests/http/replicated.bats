@@ -50,6 +50,8 @@ is_unavailable() {
     cluster_start a b c
     start_server -S b
     wait_for 60 curl -sf "$URL/health/cluster"
+    expect 200 GET /cluster
+    assert_json '[.node, (.members | length)]' '["b",3]'
     kill_node c
     wait_for 60 is_unavailable /health/cluster
     wait_for 60 curl -sf "$URL/health"

@@ -24,10 +24,16 @@ start_server() {
     if is_proxied; then put_behind_proxy "$@"; fi
 }
 
+# With RECORD_DIR, the server's answers are kept there, for tests/http/npm/run.
 start_one_server() {
+    local preload=()
+    if [ -n "${RECORD_DIR:-}" ]; then # LD_PRELOAD cannot name a path with a space
+        [ -e "$BATS_TEST_TMPDIR/recordshim.so" ] || cp "$BUILD_DIR/faults/recordshim.so" "$BATS_TEST_TMPDIR"
+        preload=(env "LD_PRELOAD=$BATS_TEST_TMPDIR/recordshim.so ${LD_PRELOAD:-}")
+    fi
     rm -f server.out
     mkfifo server.out
-    esdb-httpd "$@" >server.out 2>>server.err 3>&- &
+    "${preload[@]}" esdb-httpd "$@" >server.out 2>>server.err 3>&- &
     SERVER=$!
     read -r -t 60 URL <server.out || fail "esdb-httpd did not start: $(cat server.err)"
 }
