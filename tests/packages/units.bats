@@ -52,3 +52,21 @@ finds() {
         assert_regex "$(passed $kind 'send\x2dmail' 'Command Line')" ' --name send-mail '
     done
 }
+
+@test "a unit whose tool ends its own children sends SIGTERM to the tool alone" {
+    for kind in tail tail-once link httpd; do
+        assert_equal "$kind: $(passed $kind x KillMode | head -n 1)" "$kind: mixed"
+    done
+}
+
+@test "a program that a unit runs is a tool, or its package depends on it" {
+    local unit program package
+    for unit in "$REPO"/packaging/systemd/*.service; do
+        package=$(grep -Eo 'esdb-(httpd|raftd)@' <<<"${unit##*/}" || echo esdb)
+        while read -r program; do
+            [[ $program != @PREFIX@/bin/* ]] || { [ -x "$BUILD_DIR/bin/${program##*/}" ] && continue; }
+            assert_equal "$program" /bin/kill
+            sed -n "/^Package: ${package%@}\$/,/^\$/p" "$REPO/packaging/debian/control" | grep -q '^Depends:.* procps'
+        done < <(sed -En 's/^Exec[A-Za-z]*="?([^ "]*).*/\1/p' "$unit")
+    done
+}
