@@ -48,9 +48,11 @@ static int open_lanes(esdb *db, const struct esdb_consume_options *o, uint32_t l
 int esdb_consumer_open(esdb *db, const struct esdb_consume_options *o, esdb_consumer **out, struct esdb_error *err) {
     int rc = open_lanes(db, o, ES_LANES, out, err);
 
-    if (rc == 0)
-        (*out)->c.is_served = true;
-    return rc;
+    if (rc != 0)
+        return rc;
+    (*out)->c.is_served = true;
+    (*out)->reads_past = !(*out)->c.group;
+    return 0;
 }
 
 int esdb_consumer_close(esdb_consumer *t, struct esdb_error *err) {
@@ -141,7 +143,7 @@ int esdb_consumer_answer(esdb_consumer *t, uint64_t client, uint64_t position, e
     if (!d)
         return es_fail(err, ESDB_ENOTFOUND, "%s: client %llu does not have position %llu", t->options.name,
                        (unsigned long long)client, (unsigned long long)position);
-    if (t->flight.waiting > 0 || es_pull_is_full(t))
+    if (t->flight.waiting > 0 || t->backlog.count > 0 || d->is_suspect || es_pull_is_full(t))
         set_timer(t, 0); /* other clients may get more now */
     return es_pull_result(t, es_pull_answer(t, d, said, &why), err);
 }

@@ -12,7 +12,6 @@
 #include "libcore/query/one_event.h"
 #include "libcore/subscription/subscription.h"
 
-#define SKIPS_MAX 10000 /* in one call */
 #define WARNINGS_SIZE 1024
 #define TRIES 5 /* of a record, while others write to the subscription */
 
@@ -21,6 +20,7 @@ struct es_answers {
     char stream[sizeof FMT_SUB_ACKS_PREFIX + FMT_STREAM_ID_MAX];
     uint64_t until;        /* of the record that was loaded; 0: none */
     struct es_buffer open; /* its positions, ascending */
+    uint64_t *lane_starts; /* its "lanes", ES_LANES of them, UINT64_MAX for the others; owned; NULL: it has none */
     uint64_t settled_end;  /* after the highest position that is settled */
     bool is_dirty;
     char warnings[WARNINGS_SIZE]; /* lines that were not collected yet */
@@ -32,9 +32,18 @@ static int order(const void *a, const void *b) {
     return (x > y) - (x < y);
 }
 
-static bool was_settled(const struct es_answers *a, uint64_t position) {
-    return position < a->until &&
-           (a->open.len == 0 || !bsearch(&position, a->open.at, a->open.len / sizeof position, sizeof position, order));
+static uint64_t recorded_lane_start(const struct es_answers *a, uint32_t lane) {
+    return a->until > 0 && a->lane_starts ? a->lane_starts[lane] : UINT64_MAX;
+}
+
+static enum es_recorded recall(void *context, uint64_t position, uint32_t lane) {
+    const struct es_answers *a = context;
+
+    if (position >= a->until || position >= recorded_lane_start(a, lane))
+        return ES_NOT_RECORDED;
+    if (a->open.len > 0 && bsearch(&position, a->open.at, a->open.len / sizeof position, sizeof position, order))
+        return ES_RECORDED_OPEN;
+    return ES_RECORDED_SETTLED;
 }
 
 /* ---- loading ---- */
@@ -67,16 +76,46 @@ static int check_since(const struct es_answers *a, uint64_t version, struct esdb
     return rc == 0 ? ESDB_END : rc;
 }
 
+static bool take_number(struct fmt_json_walk *walk, uint64_t *out) {
+    struct esdb_text element;
+
+    return fmt_json_element(walk, &element) && es_digits_parse(element, out);
+}
+
 /* ESDB_END: the record does not count. */
+static int take_lanes(struct es_answers *a, struct esdb_text data, struct esdb_error *err) {
+    struct esdb_text lanes, element;
+    struct fmt_json_walk walk, pair;
+    uint64_t lane;
+
+    if (!fmt_json_find(data, "lanes", &lanes))
+        return ESDB_END;
+    if (!(a->lane_starts = malloc(ES_LANES * sizeof *a->lane_starts)))
+        return es_fail(err, -ENOMEM, "%s", a->stream);
+    for (lane = 0; lane < ES_LANES; lane++)
+        a->lane_starts[lane] = UINT64_MAX;
+    for (fmt_json_walk_init(&walk, lanes); fmt_json_element(&walk, &element);) {
+        fmt_json_walk_init(&pair, element);
+        if (!take_number(&pair, &lane) || lane >= ES_LANES || !take_number(&pair, &a->lane_starts[lane]))
+            return ESDB_END;
+    }
+    return 0;
+}
+
+/* Likewise. */
 static int take_record(struct es_answers *a, struct esdb_text data, struct esdb_error *err) {
     uint64_t state, until, position = 0, step;
     struct esdb_text open, element;
     struct fmt_json_walk walk;
     int rc;
 
-    if (!es_json_number(data, "state", &state) || !es_json_number(data, "until", &until) ||
+    bool has_lanes = es_json_number(data, "before", &until);
+
+    if (!es_json_number(data, "state", &state) || (!has_lanes && !es_json_number(data, "until", &until)) ||
         !fmt_json_find(data, "open", &open) || until <= a->t->c.saved)
         return ESDB_END;
+    if (has_lanes && (rc = take_lanes(a, data, err)) != 0)
+        return rc;
     for (fmt_json_walk_init(&walk, open); fmt_json_element(&walk, &element);) {
         if (!es_digits_parse(element, &step) || __builtin_add_overflow(position, step, &position))
             return ESDB_END;
@@ -98,33 +137,87 @@ static int load(struct es_answers *a, struct esdb_error *err) {
     if ((rc = esdb_cursor_next(cursor, &e, err)) == 0)
         rc = take_record(a, e.data, err);
     esdb_cursor_close(cursor);
-    if (a->until == 0)
+    if (a->until > 0) {
+        a->t->recall = recall;
+        a->t->recall_context = a;
+    } else {
         a->open.len = 0;
+    }
     return rc == ESDB_END ? 0 : rc;
 }
 
 /* ---- saving ---- */
 
-/* Lists the events that are not settled: those in flight, then those of the loaded record that were not read yet. */
-static void encode(const struct es_answers *a, struct es_buffer *b) {
+/* Lists the events that are not settled: those in flight, and those of the loaded record that were not read yet. */
+static void put_open(const struct es_answers *a, struct es_buffer *b) {
     uint64_t read = es_consumer_position(&a->t->c), last = 0;
-    const uint64_t *open = (const void *)a->open.at;
+    const uint64_t *recorded = (const void *)a->open.at;
+    struct es_buffer list = {0};
 
+    for (const struct es_delivery *d = a->t->flight.oldest; d; d = d->newer)
+        if (!d->parked && d->position < a->settled_end)
+            es_buffer_add(&list, &d->position, sizeof d->position);
+    for (size_t i = 0; i < a->open.len / sizeof *recorded; i++)
+        if (recorded[i] >= read)
+            es_buffer_add(&list, &recorded[i], sizeof *recorded);
+
+    uint64_t *open = (void *)list.at;
+    size_t count = list.len / sizeof *open;
+
+    if (count > 0 && a->t->flight.is_unordered)
+        qsort(open, count, sizeof *open, order);
+    es_put_array(b, "open");
+    for (size_t i = 0; i < count; last = open[i++])
+        es_put_number(b, NULL, open[i] - last);
+    es_put_array_end(b);
+    b->failed |= list.failed;
+    es_buffer_release(&list);
+}
+
+/* Returns the position from which no event of a lane is in flight or settled, if that is not known from `settled_end`. */
+static uint64_t lane_start(const struct es_answers *a, uint32_t lane) {
+    uint64_t start = es_backlog_lane_start(&a->t->backlog, lane), recorded = recorded_lane_start(a, lane);
+
+    if (start != UINT64_MAX || recorded == UINT64_MAX)
+        return start;
+
+    uint64_t read = es_consumer_position(&a->t->c);
+
+    return recorded > read ? recorded : read;
+}
+
+/* Returns whether there are any. */
+static bool put_lanes(const struct es_answers *a, struct es_buffer *b) {
+    bool has_begun = false;
+
+    if (a->t->backlog.count == 0 && !a->lane_starts)
+        return false;
+    for (uint32_t lane = 0; lane < ES_LANES; lane++) {
+        uint64_t start = lane_start(a, lane);
+
+        if (start >= a->settled_end)
+            continue;
+        if (!has_begun)
+            es_put_array(b, "lanes");
+        has_begun = true;
+        es_put_array(b, NULL);
+        es_put_number(b, NULL, lane);
+        es_put_number(b, NULL, start);
+        es_put_array_end(b);
+    }
+    if (has_begun)
+        es_put_array_end(b);
+    return has_begun;
+}
+
+static void encode(const struct es_answers *a, struct es_buffer *b) {
     es_put_object(b, NULL);
     es_put_number(b, "state", (uint64_t)a->t->c.sub->state.version);
-    es_put_number(b, "until", a->settled_end);
-    es_put_array(b, "open");
-    for (const struct es_delivery *d = a->t->flight.oldest; d; d = d->newer)
-        if (!d->parked && d->position < a->settled_end && !was_settled(a, d->position)) {
-            es_put_number(b, NULL, d->position - last);
-            last = d->position;
-        }
-    for (size_t i = 0; i < a->open.len / sizeof *open; i++)
-        if (open[i] >= read) {
-            es_put_number(b, NULL, open[i] - last);
-            last = open[i];
-        }
-    es_put_array_end(b);
+
+    bool has_lanes = put_lanes(a, b);
+
+    es_put_number(b, has_lanes ? "before" : "until", a->settled_end);
+    put_open(a, b);
     es_put_end(b);
 }
 
@@ -194,6 +287,7 @@ int es_answers_open(esdb *db, const char *name, struct es_answers **out, struct 
     }
     esdb_consumer_close(a->t, NULL);
     es_buffer_release(&a->open);
+    free(a->lane_starts);
     free(a);
     return rc;
 }
@@ -210,6 +304,7 @@ int es_answers_close(struct es_answers *a, struct esdb_error *err) {
         rc = es_answers_save(a, err);
     closed = esdb_consumer_close(a->t, err);
     es_buffer_release(&a->open);
+    free(a->lane_starts);
     free(a);
     return rc != 0 ? rc : closed;
 }
@@ -220,33 +315,19 @@ esdb_consumer *es_answers_consumer(const struct es_answers *a) {
 
 uint64_t es_answers_pending(const struct es_answers *a, uint64_t *held) {
     *held = a->t->flight.count - a->t->flight.waiting;
-    return a->t->flight.count;
-}
-
-static int take(struct es_answers *a, uint64_t client, uint64_t lease_ms, struct esdb_event *out,
-                struct esdb_error *err) {
-    struct es_delivery *d;
-
-    for (int i = 0; i < SKIPS_MAX; i++) {
-        int rc = es_pull_take(a->t, client, lease_ms, NULL, &d, out);
-
-        if (rc == ESDB_END && es_pull_is_scanning(a->t))
-            break;
-        if (rc != 0 || d->parked || !was_settled(a, d->position) ||
-            (rc = es_pull_answer(a->t, d, ESDB_HANDLED, NULL)) != 0)
-            return es_pull_result(a->t, rc, err);
-    }
-    return ESDB_PAUSED;
+    return es_pull_unsettled(a->t);
 }
 
 int es_answers_take(struct es_answers *a, uint64_t client, uint64_t lease_ms, struct esdb_event *out,
                     struct esdb_error *err) {
+    struct es_delivery *d;
+
     a->t->options.tell = keep_warning; /* only here: a client knows what it has parked */
 
-    int rc = take(a, client, lease_ms, out, err);
+    int rc = es_pull_take(a->t, client, lease_ms, NULL, &d, out);
 
     a->t->options.tell = NULL;
-    return rc;
+    return rc == ESDB_END && es_pull_is_scanning(a->t) ? ESDB_PAUSED : es_pull_result(a->t, rc, err);
 }
 
 const char *es_answers_warnings(const struct es_answers *a) {
@@ -257,20 +338,37 @@ void es_answers_clear_warnings(struct es_answers *a) {
     a->warnings[0] = '\0';
 }
 
-static bool is_settled(const struct es_answers *a, uint64_t position) {
-    for (const struct es_delivery *d = a->t->flight.oldest; d; d = d->newer)
+/* For an event that the client does not hold. 0: it is settled, or no longer there. ESDB_END: it is not. */
+static int check_settled(struct es_answers *a, uint64_t position) {
+    struct esdb_consumer *t = a->t;
+    uint32_t lane = 0;
+
+    for (const struct es_delivery *d = t->flight.oldest; d; d = d->newer)
         if (d->position == position)
-            return !d->parked && was_settled(a, position);
-    return position < es_consumer_position(&a->t->c) || was_settled(a, position);
+            return ESDB_END;
+    if (position >= es_consumer_position(&t->c) && position >= a->until)
+        return ESDB_END;
+    if (t->backlog.count > 0 || a->lane_starts) {
+        struct esdb_event e;
+        int rc = es_consumer_read_again(&t->c, position, &t->again, &e);
+
+        if (rc != 0)
+            return rc == ESDB_END ? 0 : rc;
+        lane = es_in_flight_lane(&t->flight, e.stream_id);
+    }
+    if (position < es_consumer_position(&t->c))
+        return position < es_backlog_lane_start(&t->backlog, lane) ? 0 : ESDB_END;
+    return recall(a, position, lane) == ES_RECORDED_SETTLED ? 0 : ESDB_END;
 }
 
 int es_answers_give(struct es_answers *a, uint64_t client, uint64_t position, enum esdb_handled answer,
                     const char *reason, struct esdb_error *err) {
     const struct es_delivery *d = es_in_flight_find(&a->t->flight, client, position);
-    bool counts = d ? !d->redo : is_settled(a, position);
-    int rc = d ? esdb_consumer_answer(a->t, client, position, answer, reason, err) : 0;
+    bool is_ignored = d && d->redo;
+    int rc = d ? esdb_consumer_answer(a->t, client, position, answer, reason, err)
+               : es_pull_result(a->t, check_settled(a, position), err);
 
-    if (rc != 0 || !counts)
+    if (rc != 0 || is_ignored)
         return rc != 0 ? rc : ESDB_END;
     if (answer == ESDB_HANDLED || answer == ESDB_REFUSED) {
         a->settled_end = position >= a->settled_end ? position + 1 : a->settled_end;

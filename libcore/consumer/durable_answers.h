@@ -5,6 +5,10 @@
  *
  *   {"state":V,"until":P,"open":[A,B,...]}     all events before position P are settled, except those at A, A+B, ...
  *
+ * With a backlog, it has "before" in place of "until", which hides it from versions that would skip the backlog, and
+ *
+ *   "lanes":[[L,F],...]                        the events of lane L from position F on are not settled either
+ *
  * Only the newest one counts, and only while "$sub:NAME" has every version after V, and none of them has created, changed or
  * moved the subscription. Consumers that do not read it deliver those events again. */
 #ifndef ES_CONSUMER_DURABLE_ANSWERS_H

@@ -40,6 +40,10 @@ int es_in_flight_reserve(struct es_in_flight *f) {
 
 /* ---- adding and removing ---- */
 
+uint32_t es_in_flight_lane(const struct es_in_flight *f, struct esdb_text stream_id) {
+    return f->lanes > 1 ? esdb_partition(stream_id, f->lanes) - 1 : 0;
+}
+
 static struct esdb_text keep(char **at, struct esdb_text text) {
     struct esdb_text kept = {*at, text.len};
 
@@ -64,7 +68,7 @@ struct es_delivery *es_in_flight_add(struct es_in_flight *f, const struct esdb_e
                               .position = e->position,
                               .version = e->version,
                               .epoch_us = e->epoch_us,
-                              .lane = f->lanes > 1 ? esdb_partition(e->stream_id, f->lanes) - 1 : 0,
+                              .lane = es_in_flight_lane(f, e->stream_id),
                               .parked = parked};
     d->stream_id = keep(&at, e->stream_id);
     d->event_type = keep(&at, e->event_type);
@@ -84,11 +88,14 @@ void es_in_flight_remove(struct es_in_flight *f, struct es_delivery *d) {
         f->lane[d->lane].taken--;
     else
         f->waiting--;
+    if (d->client && d->is_suspect)
+        f->suspects--;
     if (f->first_waiting == d)
         f->first_waiting = d->newer;
     *(d->older ? &d->older->newer : &f->oldest) = d->newer;
     *(d->newer ? &d->newer->older : &f->newest) = d->older;
-    f->count--;
+    if (--f->count == 0)
+        f->is_unordered = false;
     free(d);
 }
 
@@ -118,6 +125,19 @@ struct es_delivery *es_in_flight_next(struct es_in_flight *f, uint64_t client, c
     return NULL;
 }
 
+bool es_in_flight_is_open(const struct es_in_flight *f, uint32_t lane, uint64_t client) {
+    const struct es_lane *l = &f->lane[lane];
+
+    return l->blocked != f->looks && (l->taken == 0 || l->client == client);
+}
+
+bool es_in_flight_holds_suspect(const struct es_in_flight *f, uint64_t client) {
+    for (const struct es_delivery *d = f->suspects > 0 ? f->oldest : NULL; d; d = d->newer)
+        if (d->is_suspect && d->client == client)
+            return true;
+    return false;
+}
+
 void es_in_flight_lease(struct es_in_flight *f, struct es_delivery *d, uint64_t lease_ms) {
     uint64_t now = lease_ms < UINT64_MAX ? es_monotonic_ms() : 0;
 
@@ -130,6 +150,7 @@ void es_in_flight_give(struct es_in_flight *f, struct es_delivery *d, uint64_t c
     assert(client != 0 && d->client == 0 && f->waiting > 0);
     d->client = f->lane[d->lane].client = client;
     d->attempts++;
+    f->suspects += d->is_suspect;
     f->lane[d->lane].taken++;
     f->waiting--;
     es_in_flight_lease(f, d, lease_ms);
@@ -139,6 +160,7 @@ void es_in_flight_return(struct es_in_flight *f, struct es_delivery *d, uint64_t
     assert(d->client != 0 && f->lane[d->lane].taken > 0 && f->waiting < f->count);
     f->lane[d->lane].taken--;
     f->waiting++;
+    f->suspects -= d->is_suspect;
     d->client = 0;
     d->redo = false;
     d->not_before_ms = not_before_ms;
@@ -177,9 +199,13 @@ struct es_delivery *es_in_flight_expired(struct es_in_flight *f, uint64_t now_ms
 }
 
 uint64_t es_in_flight_checkpoint(const struct es_in_flight *f, uint64_t position) {
-    const struct es_delivery *d = f->oldest;
-
-    while (d && d->parked)
-        d = d->newer;
-    return d && d->position < position ? d->position : position;
+    for (const struct es_delivery *d = f->oldest; d; d = d->newer) {
+        if (d->parked)
+            continue;
+        if (d->position < position)
+            position = d->position;
+        if (!f->is_unordered)
+            break;
+    }
+    return position;
 }

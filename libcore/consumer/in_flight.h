@@ -25,10 +25,12 @@ struct es_delivery {
     uint64_t not_before_ms; /* earliest time of the next attempt */
     uint64_t position, version, epoch_us;
     uint32_t lane, attempts;
-    uint64_t batch; /* events with the same number failed as a batch and are retried as one; 0: none */
-    bool alone;     /* its batch used up all retries: one last attempt on its own */
-    bool parked;    /* a parked event that is delivered again; the checkpoint has passed it */
-    bool redo;      /* an earlier event of its stream failed: ignore the answer, deliver it again */
+    uint64_t batch;    /* events with the same number failed as a batch and are retried as one; 0: none */
+    bool alone;        /* its batch used up all retries: one last attempt on its own */
+    bool parked;       /* a parked event that is delivered again; the checkpoint has passed it */
+    uint32_t expiries; /* of leases */
+    bool is_suspect;   /* it may be what kills its clients: whoever holds it gets nothing more */
+    bool redo;         /* an earlier event of its stream failed: ignore the answer, deliver it again */
     struct esdb_text stream_id, event_type, event_id; /* in `text` */
     char text[];
 };
@@ -38,6 +40,8 @@ struct es_in_flight {
     struct es_delivery *first_waiting; /* no earlier one is waiting */
     struct es_delivery *spare;         /* owned; reserved, so that running out of memory never loses an event */
     uint64_t count, waiting, sequences;
+    uint64_t suspects; /* that clients hold */
+    bool is_unordered; /* events that are not parked may follow ones with higher positions */
     uint64_t due_ms;   /* when the first delayed event is due; UINT64_MAX: none */
     uint64_t lease_ms; /* no lease expires before this */
     uint64_t looks;
@@ -48,6 +52,8 @@ struct es_in_flight {
 int es_in_flight_init(struct es_in_flight *f, uint32_t lanes); /* 0 or -ENOMEM */
 void es_in_flight_release(struct es_in_flight *f);
 
+uint32_t es_in_flight_lane(const struct es_in_flight *f, struct esdb_text stream_id);
+
 /* Call before reading an event: es_in_flight_add() cannot fail then. 0 or -ENOMEM. */
 int es_in_flight_reserve(struct es_in_flight *f);
 /* NULL: out of memory, and nothing was reserved. */
@@ -57,6 +63,9 @@ void es_in_flight_remove(struct es_in_flight *f, struct es_delivery *d);
 /* The first event that this client can get now, or NULL. with: the first event of the batch it is for, or NULL. */
 struct es_delivery *es_in_flight_next(struct es_in_flight *f, uint64_t client, const struct es_delivery *with,
                                       uint64_t now_ms);
+/* After es_in_flight_next() has found none: returns whether the client could get a further event of this lane. */
+bool es_in_flight_is_open(const struct es_in_flight *f, uint32_t lane, uint64_t client);
+bool es_in_flight_holds_suspect(const struct es_in_flight *f, uint64_t client);
 void es_in_flight_give(struct es_in_flight *f, struct es_delivery *d, uint64_t client, uint64_t lease_ms);
 /* Restarts the lease. UINT64_MAX: it never expires. */
 void es_in_flight_lease(struct es_in_flight *f, struct es_delivery *d, uint64_t lease_ms);

@@ -6,7 +6,11 @@
 #include "libcore/base/error.h"
 #include "libcore/os/calls.h"
 
-enum { AHEAD_MAX = 1000 /* events that wait because other clients hold events of their streams */ };
+enum { AHEAD_MAX = 1000 /* events in flight that wait because other clients hold events of their streams */ };
+
+/* An event that kills its worker takes along all that the worker holds, so these get their further attempts apart. Not at
+ * once, or a large take would be handed out one by one whenever a host is switched off. */
+enum { SUSPECT_EXPIRIES = 2 };
 
 int es_pull_open(struct esdb_consumer *t, uint32_t lanes) {
     uint64_t end = 0;
@@ -28,6 +32,7 @@ void es_pull_close(struct esdb_consumer *t) {
     esdb_subscription_close(t->lease.sub);
     es_consumer_close(&t->c);
     es_in_flight_release(&t->flight);
+    es_backlog_release(&t->backlog);
     es_held_release(&t->held);
     es_erasure_watch_release(&t->erasures);
 }
@@ -37,7 +42,14 @@ int es_pull_result(struct esdb_consumer *t, int rc, struct esdb_error *err) {
 }
 
 uint64_t es_pull_position(const struct esdb_consumer *t) {
-    return es_in_flight_checkpoint(&t->flight, es_consumer_position(&t->c));
+    uint64_t position = es_in_flight_checkpoint(&t->flight, es_consumer_position(&t->c));
+    uint64_t start = es_backlog_start(&t->backlog);
+
+    return start < position ? start : position;
+}
+
+uint64_t es_pull_unsettled(const struct esdb_consumer *t) {
+    return t->flight.count + t->backlog.count;
 }
 
 int es_pull_count_erasures(struct esdb_consumer *t, uint64_t *out) {
@@ -115,6 +127,7 @@ int es_pull_answer(struct esdb_consumer *t, struct es_delivery *d, enum esdb_han
     int rc = 0;
 
     assert(d->client != 0);
+    t->must_answer = false;
     if (said == ESDB_STOP || d->redo) {
         d->attempts--;
         if (!d->redo)
@@ -153,8 +166,10 @@ static int take_back_expired(struct esdb_consumer *t, uint64_t now) {
     struct es_delivery *d;
     int rc = 0;
 
-    while (rc == 0 && (d = es_in_flight_expired(&t->flight, now)))
+    while (rc == 0 && (d = es_in_flight_expired(&t->flight, now))) {
+        d->expiries++;
         rc = es_pull_answer(t, d, ESDB_FAILED, &why);
+    }
     return rc;
 }
 
@@ -201,13 +216,15 @@ int es_pull_maintain(struct esdb_consumer *t, int *timeout_ms) {
 /* ---- taking ---- */
 
 bool es_pull_is_full(const struct esdb_consumer *t) {
-    if (t->c.stuck.code == ESDB_EINVALID && t->flight.count > 0)
+    if (t->c.stuck.code == ESDB_EINVALID && es_pull_unsettled(t) > 0)
         return true;
-    return t->flight.count >= t->max || t->flight.waiting >= AHEAD_MAX;
+    if (t->flight.count >= t->max)
+        return true;
+    return t->reads_past ? es_backlog_is_full(&t->backlog) : t->flight.waiting >= AHEAD_MAX;
 }
 
 bool es_pull_is_scanning(const struct esdb_consumer *t) {
-    return !t->at_end && !es_pull_is_full(t);
+    return !t->at_end && !t->must_answer && !es_pull_is_full(t);
 }
 
 int es_pull_watch(struct esdb_consumer *t) {
@@ -244,26 +261,60 @@ static int look_at_parked(struct esdb_consumer *t) {
     return t->flight.count > before ? 0 : ESDB_END;
 }
 
-/* Parking takes time, so reading goes on only until the periodic work may be due. */
-static int pass_unselected(struct esdb_consumer *t, const struct esdb_event *e) {
-    if (t->holds_streams && t->c.sub && es_held_add(&t->held, e->stream_id, e->position) != 0)
-        return -ENOMEM;
+/* Returns ESDB_END once the periodic work may be due, so that passing events does not delay it. */
+static int go_on_briefly(const struct esdb_consumer *t) {
     return es_monotonic_ms() - t->maintained_ms < ES_CONSUMER_BUSY_MS ? 0 : ESDB_END;
 }
 
-/* Reads an event, which then waits: *fresh, *e. ESDB_END: none for now, or no room for it. */
-static int read_one(struct esdb_consumer *t, struct es_delivery **fresh, struct esdb_event *e) {
+static int pass_unselected(struct esdb_consumer *t, const struct esdb_event *e) {
+    if (t->holds_streams && t->c.sub && es_held_add(&t->held, e->stream_id, e->position) != 0)
+        return -ENOMEM;
+    return go_on_briefly(t);
+}
+
+static bool may_need_backlog(const struct esdb_consumer *t) {
+    return t->reads_past && (t->backlog.count > 0 || t->flight.waiting >= AHEAD_MAX);
+}
+
+/* Takes care of an event that was just read, if it is settled already or belongs in the backlog. One that is recorded as open
+ * stays out of the backlog, for later events of its lane may be settled. */
+static bool set_aside(struct esdb_consumer *t, uint64_t client, const struct esdb_event *e) {
+    if (!t->recall && !may_need_backlog(t))
+        return false;
+
+    uint32_t lane = es_in_flight_lane(&t->flight, e->stream_id);
+    enum es_recorded recorded = t->recall ? t->recall(t->recall_context, e->position, lane) : ES_NOT_RECORDED;
+
+    if (recorded == ES_RECORDED_SETTLED) {
+        es_consumer_counts(&t->c, e->stream_id)->delivered++;
+        es_consumer_settle(&t->c, e->stream_id, e->position);
+        return true;
+    }
+
+    bool begins_backlog = t->reads_past && recorded == ES_NOT_RECORDED && t->flight.waiting >= AHEAD_MAX &&
+                          !es_in_flight_is_open(&t->flight, lane, client);
+
+    if (!begins_backlog && es_backlog_lane_start(&t->backlog, lane) == UINT64_MAX)
+        return false;
+    es_backlog_add(&t->backlog, lane, e);
+    return true;
+}
+
+/* Reads an event, which then waits: *fresh, *e. ESDB_END: none for now, or no room for it. ESDB_PAUSED: it was set aside. */
+static int read_one(struct esdb_consumer *t, uint64_t client, struct es_delivery **fresh, struct esdb_event *e) {
     int rc;
 
-    *fresh = NULL; /* the previous one may be settled, and *e is reused */
     if (es_pull_is_full(t))
         return ESDB_END;
-    if ((rc = es_in_flight_reserve(&t->flight)) != 0)
+    if ((rc = es_in_flight_reserve(&t->flight)) != 0 ||
+        (may_need_backlog(t) && (rc = es_backlog_reserve(&t->backlog)) != 0))
         return rc;
     /* Later events of a held stream must follow those that are delivered again. */
     if ((t->at_end || (t->look && t->holds_streams)) && ((rc = look_at_parked(t)) != ESDB_END || t->at_end))
         return rc;
     rc = es_consumer_next(&t->c, e);
+    if (rc == 0 && set_aside(t, client, e))
+        return ESDB_PAUSED;
     if (rc == 0)
         *fresh = es_in_flight_add(&t->flight, e, false);
     if (rc == ES_UNSELECTED)
@@ -277,6 +328,55 @@ static int read_one(struct esdb_consumer *t, struct es_delivery **fresh, struct 
         return look_at_parked(t);
     }
     return rc == ESDB_PAUSED ? ESDB_END : rc;
+}
+
+/* Finds the lane with the oldest event of the backlog that this client can get. */
+static bool find_open_lane(const struct esdb_consumer *t, uint64_t client, uint32_t *out) {
+    uint64_t oldest = UINT64_MAX;
+
+    if (t->backlog.count == 0 || t->flight.count >= t->max)
+        return false;
+    for (uint32_t lane = 0; lane < ES_LANES; lane++) {
+        uint64_t start = es_backlog_lane_start(&t->backlog, lane);
+
+        if (start < oldest && es_in_flight_is_open(&t->flight, lane, client)) {
+            oldest = start;
+            *out = lane;
+        }
+    }
+    return oldest != UINT64_MAX;
+}
+
+/* Like read_one(), for the first event in the backlog of a lane. */
+static int read_from_backlog(struct esdb_consumer *t, uint32_t lane, struct es_delivery **fresh, struct esdb_event *e) {
+    struct es_backlog_event first = es_backlog_first(&t->backlog, lane);
+    int rc = es_in_flight_reserve(&t->flight);
+
+    if (rc == 0)
+        rc = es_consumer_read_again(&t->c, first.position, &t->again, e);
+    if (rc == 0) {
+        *fresh = es_in_flight_add(&t->flight, e, false);
+        t->flight.is_unordered = true;
+    } else if (rc == ESDB_END && (rc = es_consumer_miss(&t->c, first.stream_id, first.version)) == 0) {
+        es_consumer_settle(&t->c, first.stream_id, first.position);
+    }
+    if (rc == 0)
+        es_backlog_remove_first(&t->backlog, lane);
+    return rc;
+}
+
+/* Brings another event into flight, when none of those that are there is for this client. Returns as read_one(). */
+static int bring_one(struct esdb_consumer *t, uint64_t client, struct es_delivery **fresh, struct esdb_event *e) {
+    uint32_t lane = 0;
+    int rc;
+
+    *fresh = NULL; /* the previous one may be settled, and *e is reused */
+    if (find_open_lane(t, client, &lane))
+        return read_from_backlog(t, lane, fresh, e);
+    while ((rc = read_one(t, client, fresh, e)) == ESDB_PAUSED)
+        if ((rc = go_on_briefly(t)) != 0)
+            break;
+    return rc;
 }
 
 /* Settles an event without delivering it. reason: parks it for this reason; NULL: does not park it. */
@@ -336,9 +436,12 @@ int es_pull_take(struct esdb_consumer *t, uint64_t client, uint64_t lease_ms, co
         rc = es_pull_maintain(t, &timeout_ms);
     if (rc == 0 && t->at_end && !t->c.o->once && (rc = look_for_more(t, 0)) == ESDB_END)
         rc = 0;
+    t->must_answer = es_in_flight_holds_suspect(&t->flight, client);
+    if (rc == 0 && t->must_answer)
+        return ESDB_END;
     while (rc == 0) {
         if (!(d = es_in_flight_next(&t->flight, client, with, now))) {
-            rc = read_one(t, &fresh, e);
+            rc = bring_one(t, client, &fresh, e);
             continue;
         }
         if (es_held_before(&t->held, d->stream_id, d->position)) {
@@ -351,6 +454,7 @@ int es_pull_take(struct esdb_consumer *t, uint64_t client, uint64_t lease_ms, co
             continue;
         }
         if (rc == 0) {
+            d->is_suspect = d->expiries >= SUSPECT_EXPIRIES;
             es_in_flight_give(&t->flight, d, client, lease_ms);
             *out = d;
             return 0;
@@ -360,7 +464,7 @@ int es_pull_take(struct esdb_consumer *t, uint64_t client, uint64_t lease_ms, co
 }
 
 int es_pull_finished(struct esdb_consumer *t) {
-    return t->at_end && !t->look && t->flight.count == 0 ? es_consumer_finished(&t->c) : 0;
+    return t->at_end && !t->look && es_pull_unsettled(t) == 0 ? es_consumer_finished(&t->c) : 0;
 }
 
 int es_pull_wait(struct esdb_consumer *t, int timeout_ms) {
@@ -373,7 +477,7 @@ int es_pull_wait(struct esdb_consumer *t, int timeout_ms) {
         return rc;
     if ((rc = es_pull_finished(t)) != 0)
         return rc < 0 ? rc : ESDB_END;
-    if (es_pull_is_full(t) || (t->at_end && c->o->once)) {
+    if (es_pull_is_full(t) || (t->must_answer && !t->at_end) || (t->at_end && c->o->once)) {
         es_consumer_nap(timeout_ms);
         return 0;
     }

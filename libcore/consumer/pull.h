@@ -3,17 +3,22 @@
  *
  *   consumer.h    reads events and saves the checkpoint
  *   in_flight.h   tracks which client holds which event
+ *   backlog.h     remembers what was read past
  *   pull.h        combines them: leases, retries, parking
  *
  * Functions that return int: 0, or a code with the cause in `c.err`, which the caller clears. */
 #ifndef ES_CONSUMER_PULL_H
 #define ES_CONSUMER_PULL_H
 
+#include "libcore/consumer/backlog.h"
 #include "libcore/consumer/held_streams.h"
 #include "libcore/consumer/in_flight.h"
 #include "libcore/consumer/store_waker.h"
 #include "libcore/query/erasure_watch.h"
 #include "libcore/subscription/lease.h"
+
+/* What an earlier holder of the subscription has recorded about an event after the checkpoint. */
+enum es_recorded { ES_NOT_RECORDED, ES_RECORDED_OPEN, ES_RECORDED_SETTLED };
 
 struct esdb_consumer {
     struct es_consumer c; /* the caller sets the members that consumer.h names */
@@ -21,11 +26,16 @@ struct esdb_consumer {
     uint64_t backoff_max_ms;
     bool holds_streams; /* park later events of a stream that has a parked event */
     bool is_verbose;    /* report each failed attempt, and a loop that does not answer */
+    bool reads_past;    /* streams that have to wait; needs ES_LANES, and neither a group nor a queue */
+    enum es_recorded (*recall)(void *context, uint64_t position, uint32_t lane); /* may be NULL */
+    void *recall_context;
 
     struct es_in_flight flight;
+    struct es_backlog backlog;
     struct es_held_streams held;
     esdb_cursor *again; /* owned; the event that was read again last */
     bool at_end, look;  /* look: check for parked events to retry */
+    bool must_answer;   /* the last client that has asked gets nothing before it has answered a suspect */
     struct es_erasure_watch erasures;
     uint64_t maintained_ms; /* last es_pull_maintain() */
     struct es_lease lease;  /* for es_pull_keep_lease() */
@@ -72,6 +82,8 @@ int es_pull_wait(struct esdb_consumer *t, int timeout_ms);
 
 /* Does what is due: expired leases, retries, the checkpoint. Lowers *timeout_ms to the time until the next of them. */
 int es_pull_maintain(struct esdb_consumer *t, int *timeout_ms);
+/* The number of events that were read and are not settled. */
+uint64_t es_pull_unsettled(const struct esdb_consumer *t);
 /* True if events must be answered before more can be taken. */
 bool es_pull_is_full(const struct esdb_consumer *t);
 /* After ESDB_END: true if it is passing a part of the log without matching events, so that there is no reason to wait. */

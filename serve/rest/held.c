@@ -62,6 +62,17 @@ void sv_release_held(const struct http_request *r) {
         release(find(r));
 }
 
+/* Leases live in the memory of the holder, so a request cannot be served by any other server. */
+static bool open_answers(struct http_request *r, struct held *h) {
+    struct esdb_error err = {0};
+    int rc = es_answers_open(h->db, h->name, &h->answers, &err);
+
+    if (rc == ESDB_EUNAVAILABLE)
+        return sv_unavailable(r, "%s; behind a load balancer, all requests for a subscription must reach one server",
+                              err.text);
+    return rc == 0 || sv_fail(r, rc, &err);
+}
+
 /* The selector is read again once it is held, since it cannot change unnoticed from then on. */
 static bool take_hold(struct http_request *r, struct held **link) {
     struct held *h;
@@ -72,8 +83,7 @@ static bool take_hold(struct http_request *r, struct held **link) {
     memcpy(h->name, r->names[0], strlen(r->names[0]));
     h->store = r->store;
     h->view = sv_exchange(r)->view;
-    if (!sv_ok(r, esdb_open(r->store->path, ESDB_APPEND, &h->db, sv_error())) ||
-        !sv_ok(r, es_answers_open(h->db, h->name, &h->answers, sv_error())) ||
+    if (!sv_ok(r, esdb_open(r->store->path, ESDB_APPEND, &h->db, sv_error())) || !open_answers(r, h) ||
         !sv_ok(r, sv_read_selector(r->db, h->name, &h->selector, sv_error())) || !sv_check_place(r) ||
         !sv_list_parked(r, &h->parked)) {
         release(link);
