@@ -95,8 +95,10 @@ enum es_ingest_result es_ingest_next_raw(struct es_ingest *g, struct esdb_new_ev
     const char *at = in->at + in->begin;
     size_t len = in->end - in->begin;
 
-    if (len > FMT_EVENT_SIZE_MAX)
+    if (len > FMT_EVENT_SIZE_MAX) {
+        g->bad.final = true;
         return es_ingest_bad(g, at, "event larger than 16 MiB");
+    }
     if (!in->eof)
         return ES_INGEST_MORE;
     if (len == 0)

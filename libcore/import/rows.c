@@ -450,6 +450,8 @@ enum es_ingest_result es_ingest_next_row(struct es_ingest *g, struct esdb_new_ev
         return next_row(g, e);
     encoding = fmt_wide_encoding(at, g->in.end - g->in.begin);
     answer = encoding ? es_ingest_bad_encoding(g, at, encoding) : read_header(g);
+    if (answer == ES_INGEST_MORE && g->in.end - g->in.begin > EVENT_TEXT_MAX)
+        answer = es_ingest_bad(g, at, "header larger than 16 MiB");
     g->event_at = g->in.begin;
     g->bad.final = answer == ES_INGEST_BAD; /* without the header, no row can be parsed */
     return answer == ES_INGEST_EVENT ? next_row(g, e) : answer;
