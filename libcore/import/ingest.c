@@ -44,6 +44,8 @@ int es_ingest_init(struct es_ingest *g, const struct esdb_import_options *o, str
     *g = (struct es_ingest){.o = o, .needs_object = true, .is_mapped = o->map_count > 0 || is_rows};
     int rc = es_members_init(&g->members, o->metadata, err);
 
+    if (o->resume) /* its record does not say where in an array the input goes on */
+        g->array = ES_ARRAY_NONE;
     if (o->source_event_id.len > 0)
         es_members_set_rule(&g->members, ES_SOURCE_KEY, ES_MEMBER_REPLACES);
     return rc;
@@ -300,6 +302,8 @@ static enum es_ingest_result take_envelope(struct es_ingest *g, struct esdb_new_
     g->is_cloudevent = false;
     if (v->unknown && (answer = try_cloudevent(g, e)) != ES_INGEST_EVENT)
         return answer;
+    if (v->unknown && !g->is_cloudevent && g->expects_cloudevents)
+        return es_ingest_bad(g, v->whole.at, "CloudEvent: specversion is missing");
     if (v->unknown && !g->is_cloudevent && !g->o->ignore_unknown)
         return es_ingest_bad(
             g, v->unknown - 1,
@@ -354,6 +358,8 @@ static enum es_ingest_result next_json(struct es_ingest *g, struct esdb_new_even
         g->scanned = 0;
         in->begin += consumed;
         g->event_at = (size_t)(g->envelope.whole.at - in->at);
+        if (g->array != ES_ARRAY_NONE)
+            es_ingest_after_element(g);
         return take_envelope(g, e);
     case FMT_JSON_EMPTY:
         g->scanned = 0;
@@ -390,13 +396,15 @@ enum es_ingest_result es_ingest_next(struct es_ingest *g, struct esdb_new_event 
 
         in->begin = newline ? (size_t)(newline + 1 - in->at) : in->end;
         g->discarding = !newline;
-        if (!newline)
-            return in->eof ? ES_INGEST_END : ES_INGEST_MORE;
+        if (!newline && !in->eof)
+            return ES_INGEST_MORE;
     }
     switch (g->o->form) {
     case ESDB_IMPORT_JSON:
     case ESDB_IMPORT_EVENT:
-        answer = next_json(g, e, paused);
+        answer = g->array == ES_ARRAY_NONE ? ES_INGEST_EVENT : es_ingest_before_element(g);
+        if (answer == ES_INGEST_EVENT)
+            answer = next_json(g, e, paused);
         break;
     case ESDB_IMPORT_LINES:
         answer = es_ingest_next_line(g, e);
@@ -442,4 +450,6 @@ void es_ingest_skip(struct es_ingest *g) {
     g->in.begin = g->bad.at;
     g->scanned = 0;
     g->discarding = true;
+    if (g->array != ES_ARRAY_NONE)
+        g->array = ES_ARRAY_SKIPPED;
 }

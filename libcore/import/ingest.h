@@ -1,5 +1,5 @@
-/* ingest.h: parses events from bytes: JSON, CloudEvents, lines of text, rows, or the whole input as the data of one
- * event. */
+/* ingest.h: parses events from bytes: JSON or CloudEvents, one after another or in an array; lines of text; rows; or the whole
+ * input as the data of one event. */
 #ifndef ES_IMPORT_INGEST_H
 #define ES_IMPORT_INGEST_H
 
@@ -18,6 +18,17 @@ enum es_ingest_result {
     ES_INGEST_FAILED, /* out of memory */
 };
 
+/* Where the input stands, if it is a JSON array of events. */
+enum es_array_state {
+    ES_ARRAY_POSSIBLE, /* nothing but white space so far */
+    ES_ARRAY_NONE,
+    ES_ARRAY_OPENED,  /* after "[" */
+    ES_ARRAY_ELEMENT, /* after "," or within an element */
+    ES_ARRAY_AFTER,   /* an element */
+    ES_ARRAY_SKIPPED, /* after the rest of a line was skipped */
+    ES_ARRAY_CLOSED,
+};
+
 struct es_ingest {
     const struct esdb_import_options *o;
     struct es_members members; /* for the metadata of every event */
@@ -26,6 +37,8 @@ struct es_ingest {
     struct es_input in;
     bool discarding; /* skip input up to the next newline */
     size_t scanned;  /* bytes after in.begin that were found incomplete */
+    enum es_array_state array;
+    bool expects_cloudevents; /* the driver may set it: an object of an unknown shape is an invalid CloudEvent */
     struct fmt_envelope envelope;
     bool is_cloudevent; /* envelope was converted from a CloudEvent */
     bool is_mapped;     /* all are converted from objects of any shape, or from rows */

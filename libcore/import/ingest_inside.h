@@ -49,6 +49,12 @@ struct esdb_text es_ingest_take_json(struct es_ingest *g, const struct fmt_json_
 /* Makes an event from another JSON object without white space, according to the maps. */
 enum es_ingest_result es_ingest_take_mapped(struct es_ingest *g, struct esdb_text object, struct esdb_new_event *e);
 
+/* ---- ingest_array.c ---- */
+
+/* Consumes the brackets and commas before the next event. ES_INGEST_EVENT: one is to be scanned. */
+enum es_ingest_result es_ingest_before_element(struct es_ingest *g);
+void es_ingest_after_element(struct es_ingest *g);
+
 /* ---- the next event of each form ---- */
 
 enum es_ingest_result es_ingest_next_line(struct es_ingest *g, struct esdb_new_event *e); /* ingest_data.c */

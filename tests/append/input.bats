@@ -152,9 +152,17 @@ esdb-append: nothing was written'
     assert_success
 }
 
-@test "an array is refused with a hint" {
-    refused "line 1, byte 1: expected a sequence of events, found an array; jq -c '.[]' converts it" s \
-        <<<'[{"event_type":"A"}]'
+@test "the input may be one array, except with --resume" {
+    local a='{"event_type":"A"}'
+    refused "line 1, byte 1: expected a sequence of events, found an array; jq -c '.[]' converts it" --resume r s <<<"[$a]"
+    refused "line 1, byte 21: invalid JSON: expected ',' or ']' after an event" --atomic s <<<"[$a $a]"
+    refused "line 1, byte 21: invalid JSON: expected an array of objects" --atomic s <<<"[$a,]"
+    refused "line 2, byte 1: invalid JSON: the array does not end" --atomic s <<<"[$a"
+    refused "line 1, byte 21: invalid JSON: the input goes on after its array" --atomic s <<<"[$a]$a"
+    run esdb-append --batch 1 s <<<$'[\n'"$a,"$'\n'"$a]"
+    assert_equal "$(jq -c '[.count, .lines]' <<<"$output" | xargs)" '[1,2] [1,3]'
+    run -8 esdb-append --on-error skip s <<<$'[INFO] started\n'"$a"
+    assert_equal "$(esdb-read s --count)" 3
 }
 
 @test "--lines with --content-type" {

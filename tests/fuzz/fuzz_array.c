@@ -1,0 +1,52 @@
+/* Any bytes as the JSON input of an import: the result does not depend on where its pieces end, and an array that is accepted is
+ * valid JSON. */
+#include <assert.h>
+
+#include "format/text/encoding.h"
+#include "libcore/import/ingest.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+struct outcome {
+    size_t events;
+    bool is_valid, is_array;
+};
+
+static struct outcome parse(const char *at, size_t len, size_t piece) {
+    const struct esdb_import_options o = {.stream_id = {"s", 1}, .event_type = {"T", 1}, .ignore_unknown = true};
+    enum es_ingest_result result = ES_INGEST_MORE;
+    struct outcome out = {0};
+    struct es_ingest g;
+    int rc = es_ingest_init(&g, &o, NULL);
+
+    for (size_t done = 0; rc == 0 && result == ES_INGEST_MORE;) {
+        size_t part = len - done < piece ? len - done : piece;
+        struct esdb_new_event e;
+
+        assert(!g.in.eof);
+        rc = es_input_add(&g.in, at + done, part);
+        done += part;
+        while (rc == 0 && (result = es_ingest_next(&g, &e, true)) == ES_INGEST_EVENT)
+            out.events++;
+    }
+    assert(rc == 0);
+    out.is_valid = result == ES_INGEST_END;
+    out.is_array = g.array == ES_ARRAY_CLOSED;
+    es_ingest_release(&g);
+    return out;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    const char *text = (const char *)data;
+    struct fmt_json_error err;
+    struct fmt_json_value value;
+
+    if (size == 0)
+        return 0;
+    struct outcome whole = parse(text, size, size), bytes = parse(text, size, 1);
+
+    assert(whole.is_valid == bytes.is_valid && whole.events == bytes.events);
+    if (whole.is_valid && whole.is_array && size < FMT_JSON_DEPTH_MAX && !memmem(text, size, FMT_BOM, FMT_BOM_LEN))
+        assert(fmt_json_scan(text, size, &value, &err) == FMT_JSON_OK);
+    return 0;
+}
