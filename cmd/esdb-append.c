@@ -35,7 +35,7 @@ static const struct cmd_tool tool = {
                 "esdb-read --all --system | esdb-append -S copy --create --preserve --system\n"
                 "# A resumable import: if it is interrupted, run it again\n"
                 "esdb-append --resume orders <orders.jsonl",
-    .notes = "The input is a sequence of JSON objects, optionally compressed with gzip or zstd. An object with\n"
+    .notes = "The input is a sequence or an array of JSON objects, optionally compressed with gzip or zstd. One with\n"
              "specversion is a CloudEvent (see esdb-append(1)); other objects have these keys:\n"
              "  event_type             required, unless -t is given\n"
              "  stream_id              required, unless STREAM is given; if both are, they must match\n"
@@ -132,13 +132,6 @@ static void check_event(struct parsed *p) {
     p->append.event = es_buffer_text(&p->event.event);
 }
 
-static bool maps_id(const struct esdb_import_options *o) {
-    for (size_t i = 0; i < o->map_count; i++)
-        if (fmt_text_is(o->maps[i].key, "event_id"))
-            return true;
-    return false;
-}
-
 static void check(struct parsed *p) {
     struct esdb_import_options *o = &p->request.import;
     bool has_batch = p->request.has_batch || p->request.has_linger;
@@ -162,9 +155,8 @@ static void check(struct parsed *p) {
     if (has_batch && (o->atomic || o->source.at))
         cmd_usage_error("%s writes a single frame: --batch and --linger cannot be used with it",
                         o->source.at ? "--source" : "--atomic");
-    if (o->source.at && (p->event.event_id || maps_id(o)))
-        cmd_message("warning: --source generates the event ids, which replace those of %s",
-                    p->event.event_id ? "--event-id" : "--map");
+    if (o->source.at && p->event.event_id)
+        cmd_message("warning: --source generates the event ids, which replace those of --event-id");
 }
 
 static void parse(struct parsed *p, struct cmd_args *args) {

@@ -11,6 +11,7 @@
 #include "libcore/base/number.h"
 #include "libcore/batch/batch.h"
 #include "libcore/import/ingest_inside.h"
+#include "libcore/import/mapping.h"
 #include "libcore/os/clock.h"
 
 #define EVENT_EXTRA (FMT_EVENT_HEADER_SIZE + 36 + 7) /* its header, a new UUID, and padding */
@@ -37,6 +38,8 @@ int es_framer_init(struct es_framer *f, const struct esdb_import_options *o, str
     }
     if (rc == 0 && (f->expectations.failed || esdb_batch_open(&f->frame.batch) != 0))
         return es_fail(err, -ENOMEM, "import");
+    if (rc == 0 && o->tell && o->source.at && es_mapping_gives(o, FMT_KEY_EVENT_ID))
+        o->tell(o->context, "warning: --source generates the event ids, which replace those of --map");
     return rc;
 }
 
@@ -201,9 +204,9 @@ static enum es_ingest_result add_event(struct es_framer *f, const struct esdb_ne
     }
     f->last_us = e->epoch_us;
     f->has_cloudevents |= f->ingest.is_cloudevent;
-    if (f->warns && f->o->form == ESDB_IMPORT_LINES)
+    if (f->o->tell && f->o->form == ESDB_IMPORT_LINES)
         warn_line(f, e);
-    else if (f->warns && f->ingest.rows.warning[0])
+    else if (f->o->tell && f->ingest.rows.warning[0])
         warn_row(f);
     return ES_INGEST_EVENT;
 }
@@ -303,4 +306,17 @@ struct es_reached es_framer_end_frame(struct es_framer *f) {
     if (f->o->idempotent)
         f->frame.flags |= f->has_cloudevents ? ESDB_IDEMPOTENT | ESDB_BY_SOURCE : ESDB_IDEMPOTENT;
     return reached;
+}
+
+void es_framer_finish(const struct es_framer *f) {
+    for (size_t k = 0; f->o->tell && f->ingest.has_mapped && k < f->o->map_count; k++) {
+        const struct esdb_import_map *map = &f->o->maps[k];
+        char text[300];
+
+        if (f->ingest.used_maps >> k & 1)
+            continue;
+        snprintf(text, sizeof text, "warning: --map %.*s: no event of the input has %.*s", (int)map->key.len,
+                 map->key.at, (int)map->from.len, map->from.at);
+        f->o->tell(f->o->context, text);
+    }
 }

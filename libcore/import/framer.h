@@ -48,7 +48,6 @@ struct es_framer {
     /* The driver may set these after es_framer_init(). */
     bool skips_bad;
     size_t bytes_max;       /* that only an atomic frame, or one of a single event, may exceed; 0: no such limit */
-    bool warns;             /* through o->tell */
     uint64_t next_position; /* with the option `system`: of the next event; at first, the end of the store */
     uint64_t newest_us;     /* newest time in the store and in the events so far, as far as it is known */
     bool is_stores;         /* newest_us is from the store, not from this input */
@@ -60,7 +59,7 @@ struct es_framer {
     struct es_rejected rejected;
 };
 
-/* The options are borrowed. 0 or a code; release it either way. */
+/* The options are borrowed; their `tell` gets all warnings about the input. 0 or a code; release it either way. */
 int es_framer_init(struct es_framer *f, const struct esdb_import_options *o, struct esdb_error *err);
 void es_framer_release(struct es_framer *f);
 
@@ -84,11 +83,14 @@ enum es_framer_state {
 /* Adds the events of the input so far to the frame. `paused`: as for es_ingest_next(). */
 enum es_framer_state es_framer_fill(struct es_framer *f, bool paused);
 
-/* Stops as if invalid JSON followed the input. Returns ES_FRAMER_STOPPED. */
+/* Stops because the rest of the input cannot be had. Returns ES_FRAMER_STOPPED. */
 enum es_framer_state es_framer_stop(struct es_framer *f, const char *why);
 
 /* Completes the frame, and returns how much of the input it covers. An empty frame only checks the expectations. */
 struct es_reached es_framer_end_frame(struct es_framer *f);
+
+/* After the last frame, unless the import has failed: warns of what only the whole input shows. */
+void es_framer_finish(const struct es_framer *f);
 
 /* ---- appending ---- */
 

@@ -287,7 +287,6 @@ int es_import_open(esdb *db, const struct es_remote_store *remote, const struct 
     if (rc == 0)
         rc = es_framer_init(&i->framer, &i->o, err);
     i->framer.ingest.needs_object = o->metadata.at != NULL; /* not for the members of a source event alone */
-    i->framer.warns = o->tell != NULL;
     if (rc == 0)
         rc = look_at_store(i, db, err);
     if (rc == 0 && !(i->pipeline = es_pipeline_open(db, remote, &i->framer)))
@@ -306,20 +305,6 @@ int esdb_import_open(esdb *db, const struct esdb_import_options *o, esdb_import 
 
 struct es_framer *es_import_framer(esdb_import *i) {
     return &i->framer;
-}
-
-/* Warns of each map whose member no object had. */
-static void warn_unused_maps(const struct esdb_import *i) {
-    for (size_t k = 0; i->o.tell && i->framer.ingest.has_mapped && k < i->o.map_count; k++) {
-        const struct esdb_import_map *map = &i->o.maps[k];
-        char text[300];
-
-        if (i->framer.ingest.used_maps >> k & 1)
-            continue;
-        snprintf(text, sizeof text, "warning: --map %.*s: no event of the input has %.*s", (int)map->key.len,
-                 map->key.at, (int)map->from.len, map->from.at);
-        i->o.tell(i->o.context, text);
-    }
 }
 
 /* Returns whether the last frame is to be appended. An empty one checks the expectations, if no other frame has. */
@@ -341,7 +326,7 @@ int esdb_import_close(struct esdb_import *i, struct esdb_import_result *out, str
     if (rc == 0)
         rc = es_pass_on(err, i->rc, &i->err);
     if (rc == 0)
-        warn_unused_maps(i);
+        es_framer_finish(&i->framer);
     result.found = i->framer.found;
     result.skipped = i->framer.skipped + i->framer.rejected.skipped;
     if (out)
