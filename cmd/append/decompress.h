@@ -6,13 +6,15 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-struct cmd_decompressor;
+#include "serve/wire/compression.h"
 
 struct cmd_input {
     bool plain;  /* never decompress */
     size_t read; /* bytes of standard input so far */
     char wrong[160];
-    struct cmd_decompressor *d; /* owned; NULL: not compressed, or not known yet */
+    struct sv_decompressor *d; /* owned; NULL: not compressed, or not known yet */
+    char *compressed;          /* with d: what was last read; owned */
+    struct esdb_text rest;     /* of that */
 };
 
 /* Returns whether more can be read without waiting for standard input. */
