@@ -144,7 +144,7 @@ static bool check_request(struct http_request *r, const char *store) {
         return sv_problem(r, 404, ES_EXIT_USAGE, "%s: no such store", store);
     if (!r->store && !route->is_public)
         return sv_refuse_without_store(r);
-    if (encoding && strcmp(encoding, "identity") != 0)
+    if (encoding && strcmp(encoding, "identity") != 0 && !es_has_word(route->headers, "Content-Encoding"))
         return sv_problem(r, 415, ES_EXIT_INVALID, "Content-Encoding is not supported");
     return check_conditions(r) && check_accept(r) && sv_check_parameters(r);
 }

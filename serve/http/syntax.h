@@ -60,29 +60,4 @@ static inline uint64_t sv_hash(uint64_t hash, const void *bytes, size_t len) {
     return hash;
 }
 
-/* ---- a body that is a JSON array ---- */
-
-/* All zero at the beginning of the body. */
-struct http_array {
-    enum {
-        HTTP_ARRAY_START,
-        HTTP_ARRAY_NONE,
-        HTTP_ARRAY_OPEN,
-        HTTP_ARRAY_INSIDE,
-        HTTP_ARRAY_AFTER,
-        HTTP_ARRAY_COMMA,
-        HTTP_ARRAY_CLOSED
-    } state;
-    size_t depth;
-    bool in_string, escaped;
-};
-
-/* If the body is an array, replaces its brackets and the commas between its elements in the next piece by spaces. What is
- * left is one event after another, each at its original line and byte. Returns `len`, or the offset of the first byte that
- * cannot be there. The elements are not validated. */
-size_t sv_unwrap(struct http_array *a, char *piece, size_t len);
-
-/* Returns whether the body may end here. */
-bool sv_is_unwrapped(const struct http_array *a);
-
 #endif

@@ -3,37 +3,46 @@
  * The body is cut into frames by the library's framer, as for esdb-append. esdb_import_open() is not used, because it keeps a thread
  * and a handle until its frames are durable; here, batches of many requests wait for one writer.
  *
- *   begin -> receive -> parse -> [writer] -> appended       with batch=N, `parse` also goes back to `receive`, and
- *                                                           `appended` to `parse` */
+ *   begin -> receive -> add_input -> parse -> [writer] -> appended
+ *
+ * With batch=N, `parse` also goes back to `receive` or, while there is more to decompress, to `add_input`; and `appended` to
+ * `parse`. */
 #include <inttypes.h>
 
 #include "libcore/import/framer.h"
 #include "serve/auth/access.h"
+#include "serve/rest/append_body.h"
 #include "serve/rest/append_parameters.h"
 #include "serve/rest/binary_cloudevent.h"
+#include "serve/rest/media_type.h"
 #include "serve/rest/seen.h"
 
 #define SMALL_BODY (16u << 10)   /* is parsed on the event loop, which takes less time than passing it on */
 #define RECEIPTS_MAX (16u << 20) /* they cannot be sent before the body has ended */
-#define MESSAGES_MAX 4096
+#define MESSAGES_MAX 4096        /* in a problem document */
+#define WARNINGS_MAX 960         /* in a header */
 
 struct appending {
     struct http_append_options o;
     struct es_framer framer;
-    struct http_array array;
+    struct http_body body;
+    bool needs_store; /* to prepare */
     bool is_prepared;
-    bool is_paused;            /* the client has paused, so what has arrived is appended */
-    bool is_cut;               /* the array is invalid after the input that was added */
+    bool is_paused;     /* the client has paused, so what has arrived is appended */
+    bool has_line_feed; /* the input so far */
+    bool has_told_charset;
     bool is_last;              /* the batch is the last one */
     char id[37];               /* of the current event, from Idempotency-Key */
     uint64_t events, lines;    /* that are durable */
-    struct es_buffer messages; /* about skipped events */
+    struct es_buffer messages; /* lines: warnings, and about skipped events */
+    uint64_t omitted;          /* further ones */
 };
 
 static void release(struct http_request *r) {
     struct appending *a = r->state;
 
     es_framer_release(&a->framer);
+    sv_release_body(&a->body);
     sv_release_append(&a->o);
     es_buffer_release(&a->messages);
 }
@@ -92,11 +101,48 @@ static void note_progress(struct http_request *r) {
     es_put_number(&r->members, "lines", a->lines);
 }
 
-static void note_skipped(void *context, const char *text) {
+static void note_message(void *context, const char *text) {
     struct appending *a = ((struct http_request *)context)->state;
 
     if (a->messages.len < MESSAGES_MAX)
         es_buffer_printf(&a->messages, "%s\n", text);
+    else
+        a->omitted++;
+}
+
+/* Keeps the first lines that fit into `most` bytes, and says how many more there were. */
+static void limit_messages(struct appending *a, size_t most) {
+    struct es_buffer *b = &a->messages;
+
+    for (; b->len > most; a->omitted++) {
+        const char *newline = memrchr(b->chars, '\n', b->len - 1);
+
+        b->len = newline ? (size_t)(newline + 1 - b->chars) : 0;
+    }
+    if (a->omitted > 0)
+        es_buffer_printf(b, "%" PRIu64 " more message%s omitted\n", a->omitted, a->omitted == 1 ? " is" : "s are");
+}
+
+/* The events are stored by now, so not even a lack of memory makes the answer a problem. */
+static void send_warnings(struct http_request *r) {
+    struct appending *a = r->state;
+
+    limit_messages(a, WARNINGS_MAX);
+    if (a->messages.failed) {
+        sv_warn(r, "out of memory: warnings are lost");
+    } else if (a->messages.len > 0) {
+        a->messages.chars[a->messages.len - 1] = '\0';
+        sv_warn(r, a->messages.chars);
+    }
+}
+
+static void note_no_events(struct http_request *r) {
+    const struct appending *a = r->state;
+    bool may_be_joined = a->framer.ingest.rows.count > 0 && !a->has_line_feed;
+
+    note_message(r, may_be_joined ? "no events in the body: it has a header and no line feed; curl -d removes line "
+                                    "feeds, --data-binary keeps them"
+                                  : "no events in the body");
 }
 
 static void report_invalid(struct http_request *r, uint64_t skipped) {
@@ -104,7 +150,10 @@ static void report_invalid(struct http_request *r, uint64_t skipped) {
     const struct es_framer *f = &a->framer;
     const char *s = a->events == 1 ? "" : "s";
 
-    if (f->rejected.line > 0) {
+    limit_messages(a, SIZE_MAX);
+    if (a->o.is_binary_cloudevent) { /* lines and bytes would be those of its translation */
+        es_buffer_printf(&a->messages, "%s\n", f->has_stopped ? f->err.text : f->rejected.err.text);
+    } else if (f->rejected.line > 0) {
         es_buffer_printf(&a->messages, "%s\n", f->rejected.err.text);
         es_put_number(&r->members, "line", f->rejected.line);
     } else if (f->has_stopped) {
@@ -129,11 +178,19 @@ static void report_invalid(struct http_request *r, uint64_t skipped) {
 static void finish(struct http_request *r) {
     const struct es_framer *f = &((const struct appending *)r->state)->framer;
     uint64_t skipped = f->skipped + f->rejected.skipped;
+    bool is_complete = !f->has_stopped && f->rejected.line == 0;
 
-    if (f->has_stopped || skipped > 0 || f->rejected.line > 0)
+    if (is_complete)
+        es_framer_finish(f);
+    if (!is_complete || skipped > 0) {
         report_invalid(r, skipped);
-    else if (r->out.len == 0)
+        return;
+    }
+    if (r->out.len == 0) {
         r->status = 204;
+        note_no_events(r);
+    }
+    send_warnings(r);
 }
 
 /* ---- frames ---- */
@@ -238,6 +295,7 @@ static enum es_ingest_result admit(void *context, struct esdb_new_event *e) {
 }
 
 static void receive(struct http_request *r);
+static void add_input(struct http_request *r);
 
 static void parse(struct http_request *r) {
     struct appending *a = r->state;
@@ -245,11 +303,13 @@ static void parse(struct http_request *r) {
     enum es_framer_state state = es_framer_fill(f, true);
     bool has_events = esdb_batch_count(f->frame.batch) > 0;
 
-    if (a->is_cut && (state == ES_FRAMER_MORE || state == ES_FRAMER_END))
-        state = es_framer_stop(f, "invalid JSON: expected an array of objects");
+    if (state == ES_FRAMER_MORE && a->body.state == HTTP_BODY_DAMAGED)
+        state = es_framer_stop(f, a->body.damage);
     switch (state) {
     case ES_FRAMER_MORE:
-        if (has_events && a->is_paused)
+        if (a->body.state == HTTP_BODY_PENDING)
+            sv_work(r, add_input);
+        else if (has_events && a->is_paused)
             submit(r, false);
         else
             sv_read_part(r, (int)a->o.request.import.linger_ms, receive);
@@ -274,54 +334,77 @@ static void parse(struct http_request *r) {
 
 /* ---- the body ---- */
 
-static bool needs_store(const struct http_request *r) {
-    const struct appending *a = r->state;
-
-    return !a->is_prepared &&
-           (a->o.expected.match.form != HTTP_BARE_NUMBER || sv_parameter(r, "caused-by") || sv_header(r, HTTP_SEEN));
-}
-
 static bool prepare(struct http_request *r) {
     struct appending *a = r->state;
 
-    if (needs_store(r) && (!sv_check_match(r, &a->o.expected.match) || !sv_find_cause(r, &a->o)))
+    if (a->needs_store && (!sv_check_match(r, &a->o.expected.match) || !sv_find_cause(r, &a->o)))
         return false;
     a->is_prepared = true;
     if (!sv_ok(r, es_framer_init(&a->framer, &a->o.request.import, sv_error())))
         return false;
     a->framer.admit = admit;
+    a->framer.ingest.expects_cloudevents = a->o.is_binary_cloudevent || sv_is_cloudevents_type(a->o.media_type);
     if (sv_parameter(r, "caused-by"))
         es_framer_require_cause(&a->framer, a->o.lacks_cause);
     return sv_expect_seen(r, a->framer.frame.batch);
 }
 
+/* Many clients name a character set by default, and send ASCII or UTF-8 all the same. */
+static void check_charset(struct http_request *r, struct esdb_text piece) {
+    struct appending *a = r->state;
+    struct esdb_text charset = sv_foreign_charset(a->o.media_type, piece);
+    char text[100];
+
+    if (!charset.at)
+        return;
+    a->has_told_charset = true;
+    snprintf(text, sizeof text, "warning: the body is read as UTF-8, not as %.*s",
+             charset.len < 40 ? (int)charset.len : 40, charset.at);
+    note_message(r, text);
+}
+
+static bool is_data(const struct appending *a) {
+    return a->o.is_binary_cloudevent || a->o.request.import.form == ESDB_IMPORT_RAW;
+}
+
+/* False: the answer is a problem. */
+static bool add_piece(struct http_request *r, struct es_buffer *piece) {
+    struct appending *a = r->state;
+    struct es_input *in = &a->framer.ingest.in;
+    size_t room;
+    int rc = in->at || es_input_room(in, &room) ? 0 : -ENOMEM; /* the parser needs a buffer, even for nothing */
+
+    if (a->o.is_binary_cloudevent && a->body.state == HTTP_BODY_DAMAGED)
+        return sv_problem(r, 400, ES_EXIT_INVALID, "%s", a->body.damage);
+    if (a->o.is_binary_cloudevent && !sv_structure_cloudevent(r, piece))
+        return false;
+    if (!is_data(a) && !a->has_told_charset)
+        check_charset(r, es_buffer_text(piece));
+    if (rc == 0 && piece->len > 0) {
+        a->has_line_feed = a->has_line_feed || memchr(piece->at, '\n', piece->len);
+        rc = es_input_add(in, piece->chars, piece->len);
+    }
+    if (rc == 0 && a->body.state == HTTP_BODY_ENDED)
+        rc = es_input_add(in, NULL, 0);
+    return rc == 0 || sv_unavailable(r, "out of memory");
+}
+
 static void add_input(struct http_request *r) {
     struct appending *a = r->state;
-    size_t len;
-    int rc = 0;
+    struct es_buffer piece = {0};
+    bool is_added = (a->is_prepared || prepare(r)) && sv_next_piece(r, &a->body, a->framer.ingest.in.size, &piece) &&
+                    add_piece(r, &piece);
 
-    if (!a->is_prepared && !prepare(r))
-        return;
-    if (a->o.is_binary_cloudevent && !sv_structure_cloudevent(r))
-        return;
-    len = r->body.len;
-    if (a->o.request.import.form == ESDB_IMPORT_JSON)
-        len = sv_unwrap(&a->array, r->body.chars, len);
-    a->is_cut = len < r->body.len || (r->body_ended && !sv_is_unwrapped(&a->array));
-    a->is_paused = len < ES_FRAME_BYTES;
-    if (len > 0)
-        rc = es_input_add(&a->framer.ingest.in, r->body.chars, len);
-    if (rc == 0 && (r->body_ended || a->is_cut))
-        rc = es_input_add(&a->framer.ingest.in, NULL, 0);
-    es_buffer_release(&r->body);
-    if (rc != 0)
-        sv_unavailable(r, "out of memory");
-    else
+    es_buffer_release(&piece);
+    if (is_added)
         parse(r);
 }
 
 static void receive(struct http_request *r) {
-    if (r->body.len > SMALL_BODY || needs_store(r) || !((struct appending *)r->state)->o.request.import.atomic)
+    struct appending *a = r->state;
+
+    a->is_paused = r->body.len < ES_FRAME_BYTES;
+    if (r->body.len > SMALL_BODY || a->needs_store || !a->o.request.import.atomic || sv_is_compressed(r, &a->body))
         sv_work(r, add_input);
     else
         add_input(r);
@@ -330,9 +413,11 @@ static void receive(struct http_request *r) {
 static void begin(struct http_request *r) {
     struct appending *a = sv_new_state(r, sizeof *a, release);
 
-    if (!sv_parse_append(r, &a->o))
+    if (!sv_parse_append(r, &a->o) || !sv_begin_body(r, &a->body, a->o.request.import.atomic, is_data(a)))
         return;
-    a->o.request.import.tell = note_skipped;
+    a->needs_store =
+        a->o.expected.match.form != HTTP_BARE_NUMBER || sv_parameter(r, "caused-by") || sv_header(r, HTTP_SEEN);
+    a->o.request.import.tell = note_message;
     a->o.request.import.context = r;
     a->o.request.import.expectations = a->o.expected.list;
     a->o.request.import.expectation_count = a->o.expected.count;
@@ -340,7 +425,8 @@ static void begin(struct http_request *r) {
         sv_read_body(r, receive);
         return;
     }
-    r->type = HTTP_LINES;
+    if (!sv_offer_list(r))
+        return;
     note_progress(r);
     sv_read_part(r, (int)a->o.request.import.linger_ms, receive);
 }
@@ -348,10 +434,11 @@ static void begin(struct http_request *r) {
 const struct http_route sv_append_routes[] = {
     {"POST", "/streams/{stream}", "appendToStream", "Append events to a stream", "esdb-append", begin,
      .parameters = {HTTP_APPENDING},
-     .headers = "If-Match, If-None-Match, Idempotency-Key, " HTTP_SEEN ", " HTTP_CLOUDEVENT_HEADERS,
+     .headers = "If-Match, If-None-Match, Idempotency-Key, Content-Encoding, " HTTP_SEEN ", " HTTP_CLOUDEVENT_HEADERS,
      .takes = HTTP_LINES, .gives = HTTP_JSON, .negotiates = true},
     {"POST", "/events", "appendEvents", "Append events that name their streams", "esdb-append", begin,
-     .parameters = {HTTP_APPENDING}, .headers = "Idempotency-Key, " HTTP_SEEN ", " HTTP_CLOUDEVENT_HEADERS,
-     .takes = HTTP_LINES, .gives = HTTP_JSON, .negotiates = true},
+     .parameters = {HTTP_APPENDING},
+     .headers = "Idempotency-Key, Content-Encoding, " HTTP_SEEN ", " HTTP_CLOUDEVENT_HEADERS, .takes = HTTP_LINES,
+     .gives = HTTP_JSON, .negotiates = true},
     {0},
 };

@@ -4,6 +4,7 @@
 #include "serve/auth/access.h"
 #include "serve/http/server.h"
 #include "serve/rest/binary_cloudevent.h"
+#include "serve/rest/media_type.h"
 #include "serve/rest/seen.h"
 
 #define KEY_MAX 255
@@ -69,14 +70,35 @@ static bool take(struct http_request *r, const struct http_pair *p, struct es_ap
 static bool take_binary_cloudevent(struct http_request *r, struct http_append_options *o) {
     struct esdb_import_options *i = &o->request.import;
 
-    o->is_binary_cloudevent = sv_is_binary_cloudevent(r);
+    o->is_binary_cloudevent = sv_has_cloudevent_headers(r) && !sv_is_cloudevents_type(o->media_type);
     if (!o->is_binary_cloudevent)
         return true;
     if ((i->form != ESDB_IMPORT_JSON && i->form != ESDB_IMPORT_RAW) || i->map_count > 0 || !i->atomic)
-        return sv_invalid(r, "with ce-specversion, the body is the data of one CloudEvent: lines, csv, tsv, map and "
+        return sv_invalid(r, "with ce- headers, the body is the data of one CloudEvent: lines, csv, tsv, map and "
                              "batch cannot be used");
-    i->form = ESDB_IMPORT_JSON;
+    i->form = ESDB_IMPORT_EVENT;
     i->content_type = fmt_text(NULL);
+    return true;
+}
+
+/* Clients send all kinds of types by default, so a type decides only if it is specific, and no parameter does. */
+static bool take_media_type(struct http_request *r, struct http_append_options *o) {
+    struct esdb_import_options *i = &o->request.import;
+    const char *type = o->media_type;
+
+    if (o->is_binary_cloudevent || i->form == ESDB_IMPORT_RAW)
+        return true;
+    if (sv_type_begins(type, "multipart/"))
+        return sv_problem(r, 415, ES_EXIT_INVALID,
+                          "multipart bodies are not supported; send the file itself, as curl --data-binary @FILE does");
+    if (i->form != ESDB_IMPORT_JSON)
+        return true;
+    if (sv_is_cloudevents_type(type) && !sv_is_json_type(type) && !sv_is_type(type, HTTP_CLOUDEVENTS))
+        return sv_problem(r, 415, ES_EXIT_INVALID, "of the formats of CloudEvents, only JSON is supported");
+    if (sv_is_type(type, "text/csv"))
+        i->form = ESDB_IMPORT_CSV;
+    else if (sv_is_type(type, "text/tab-separated-values"))
+        i->form = ESDB_IMPORT_TSV;
     return true;
 }
 
@@ -118,11 +140,12 @@ bool sv_parse_append(struct http_request *r, struct http_append_options *o) {
     esdb_import_options_init(&a->import);
     a->import.stream_id = fmt_text(r->names[0]);
     a->timeout_ms = HTTP_LOCK_MS;
+    o->media_type = sv_header(r, "Content-Type");
     for (size_t i = 0; i < r->target.pair_count; i++)
         if (!take(r, &r->target.pairs[i], a))
             return false;
     if (!sv_ok(r, es_append_finish(a, sv_error())) || !take_key(r, o) || !choose_frames(r, o) ||
-        !take_binary_cloudevent(r, o) || !sv_parse_expected(r, &o->expected))
+        !take_binary_cloudevent(r, o) || !take_media_type(r, o) || !sv_parse_expected(r, &o->expected))
         return false;
     struct esdb_error *err = sv_error();
 

@@ -14,7 +14,8 @@
 struct http_append_options {
     struct es_append_request request; /* its `import` is `atomic` unless the body is streamed */
     struct http_expected expected;
-    const char *key; /* Idempotency-Key; NULL: none */
+    const char *key;        /* Idempotency-Key; NULL: none */
+    const char *media_type; /* Content-Type; NULL: none */
     bool is_binary_cloudevent;
     bool lacks_cause; /* the event of caused-by is gone, so only a repeat can succeed */
 };

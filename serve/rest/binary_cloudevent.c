@@ -4,20 +4,31 @@
 #include <ctype.h>
 #include <strings.h>
 
+#include "format/limits.h"
+#include "format/text/encoding.h"
 #include "format/text/hex.h"
 #include "format/text/json.h"
 #include "format/text/utf8.h"
+#include "serve/rest/media_type.h"
 
 #define PREFIX "ce-"
-#define STRUCTURED "application/cloudevents"
 
-bool sv_is_binary_cloudevent(const struct http_request *r) {
-    const char *type;
+/* Returns the attribute that a header stands for, or NULL. */
+static const char *attribute_of(const char *header) {
+    bool has_prefix = (header[0] | 0x20) == 'c' && (header[1] | 0x20) == 'e' && header[2] == '-';
 
-    if (!sv_header(r, PREFIX "specversion"))
-        return false;
-    type = sv_header(r, "Content-Type");
-    return !type || strncasecmp(type, STRUCTURED, strlen(STRUCTURED)) != 0;
+    return has_prefix ? header + strlen(PREFIX) : NULL;
+}
+
+bool sv_has_cloudevent_headers(const struct http_request *r) {
+    static const char *const required[] = {"specversion", "id", "source", "type"};
+    const char *header, *value;
+
+    for (size_t at = 0; (header = sv_next_header(r, &at, &value)) != NULL;)
+        for (size_t i = 0; attribute_of(header) && i < sizeof required / sizeof *required; i++)
+            if (strcasecmp(attribute_of(header), required[i]) == 0)
+                return true;
+    return false;
 }
 
 /* ---- attributes ---- */
@@ -59,14 +70,14 @@ static bool put_attributes(struct http_request *r, struct es_buffer *event) {
     bool is_valid = true;
 
     for (size_t at = 0; is_valid && (name = sv_next_header(r, &at, &value)) != NULL;) {
-        if (strncasecmp(name, PREFIX, strlen(PREFIX)) != 0)
+        if (!attribute_of(name))
             continue;
         text.len = 0;
         decode(value, &text);
         if (!sv_check_buffer(r, &text))
             is_valid = false;
         else if (text.len == 0 || fmt_utf8_valid(text.chars, text.len, NULL))
-            put_attribute(event, name + strlen(PREFIX), es_buffer_text(&text));
+            put_attribute(event, attribute_of(name), es_buffer_text(&text));
         else
             is_valid = sv_problem(r, 400, ES_EXIT_INVALID, "CloudEvent: %.60s is not UTF-8", name);
     }
@@ -76,37 +87,43 @@ static bool put_attributes(struct http_request *r, struct es_buffer *event) {
 
 /* ---- data ---- */
 
-static bool is_json_type(const char *type) {
-    size_t len = strcspn(type, "; \t"), suffix = strlen("/json");
-
-    return len > suffix && (strncasecmp(type + len - suffix, "/json", suffix) == 0 ||
-                            strncasecmp(type + len - suffix, "+json", suffix) == 0);
+/* Text in another character set stays as it was sent, with the type that says so. */
+static bool is_text(const char *type, struct esdb_text data) {
+    return sv_type_begins(type, "text/") && !sv_foreign_charset(type, data).at &&
+           fmt_utf8_valid(data.at, data.len, NULL);
 }
 
 /* Without a type, the data is JSON if it can be. */
-static bool put_data(struct http_request *r, const char *type, struct es_buffer *event) {
-    const struct es_buffer *body = &r->body;
+static bool put_data(struct http_request *r, const char *type, struct esdb_text data, struct es_buffer *event) {
+    size_t bom = fmt_bom(data.at, data.len);
     struct fmt_json_error wrong;
     struct fmt_json_value value;
 
-    if (body->len == 0)
+    if (data.len == 0)
         return true;
-    if ((!type || is_json_type(type)) && fmt_json_scan(body->chars, body->len, &value, &wrong) == FMT_JSON_OK) {
+    if ((!type || sv_is_json_type(type)) &&
+        fmt_json_scan(data.at + bom, data.len - bom, &value, &wrong) == FMT_JSON_OK) {
         es_put_key(event, FMT_TEXT("data"));
         if (es_buffer_reserve(event, value.len) == 0)
             event->len += fmt_json_strip(&value, event->chars + event->len);
         return true;
     }
-    if (type && is_json_type(type))
+    if (sv_is_json_type(type))
         return sv_problem(r, 400, ES_EXIT_INVALID,
-                          "CloudEvent: the data is not JSON, although its type says so: byte %zu: %s", wrong.offset + 1,
-                          wrong.what);
-    es_put_key(event, FMT_TEXT("data_base64"));
-    sv_add_base64(event, es_buffer_text(body), "\"");
+                          "CloudEvent: the data is not JSON, although its type says so: byte %zu: %s",
+                          bom + wrong.offset + 1, wrong.what);
+    if (data.len > FMT_EVENT_SIZE_MAX)
+        return sv_problem(r, 400, ES_EXIT_INVALID, "event larger than 16 MiB");
+    if (is_text(type, data)) {
+        es_put_text(event, "data", data);
+    } else {
+        es_put_key(event, FMT_TEXT("data_base64"));
+        sv_add_base64(event, data, "\"");
+    }
     return true;
 }
 
-bool sv_structure_cloudevent(struct http_request *r) {
+bool sv_structure_cloudevent(struct http_request *r, struct es_buffer *body) {
     const char *attribute = sv_header(r, PREFIX "datacontenttype"), *type = sv_parameter(r, "content-type");
     struct es_buffer event = {0};
 
@@ -117,9 +134,9 @@ bool sv_structure_cloudevent(struct http_request *r) {
         type = sv_header(r, "Content-Type");
     if (type)
         put_attribute(&event, "datacontenttype", fmt_text(type));
-    is_valid = is_valid && put_data(r, type ? type : attribute, &event);
+    is_valid = is_valid && put_data(r, type ? type : attribute, es_buffer_text(body), &event);
     es_put_end(&event);
-    es_buffer_release(&r->body);
-    r->body = event;
+    es_buffer_release(body);
+    *body = event;
     return is_valid && sv_check_buffer(r, &event);
 }

@@ -6,11 +6,12 @@
 #include "serve/http/request.h"
 
 /* For the table of a route. */
-#define HTTP_CLOUDEVENT_HEADERS "ce-specversion, ce-id, ce-source, ce-type, ce-subject, ce-time"
+#define HTTP_CLOUDEVENT_HEADERS "ce-specversion, ce-id, ce-source, ce-type, ce-subject, ce-time, ce-dataschema"
 
-bool sv_is_binary_cloudevent(const struct http_request *r);
+/* Returns whether any of the required attributes is a header. */
+bool sv_has_cloudevent_headers(const struct http_request *r);
 
-/* Replaces r->body, which is complete, by the event in JSON. False: the answer is a problem. */
-bool sv_structure_cloudevent(struct http_request *r);
+/* Replaces the body, which is complete, by the event in JSON. False: the answer is a problem. */
+bool sv_structure_cloudevent(struct http_request *r, struct es_buffer *body);
 
 #endif

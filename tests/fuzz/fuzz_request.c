@@ -1,9 +1,7 @@
-/* Any bytes as the parts of a request that esdb-httpd parses itself: target, headers, a body that is an array,
- * and the values of Durable Streams. */
+/* Any bytes as the parts of a request that esdb-httpd parses itself: target, headers, and the values of Durable Streams. */
 #include <assert.h>
 #include <stdlib.h>
 
-#include "format/text/json.h"
 #include "serve/ds/syntax.c" /* fuzz targets are not linked with the tools' code */
 #include "serve/http/bookmarks.c"
 #include "serve/http/released_bookmarks.c"
@@ -42,30 +40,6 @@ static void try_headers(const char *text) {
         sv_print_tag(again, "s", m.number, &m.bookmark, NULL);
         assert(sv_parse_tag(again, &same) && same.number == m.number && same.stream == sv_name_hash("s"));
     }
-}
-
-/* The result does not depend on where pieces end, and an array that is unwrapped into valid events was valid JSON. */
-static void try_array(const char *body, size_t size) {
-    char *whole = malloc(size + 1), *pieces = malloc(size + 1);
-    struct http_array a = {0}, b = {0};
-    struct fmt_json_error err;
-    struct fmt_json_value value;
-    struct fmt_envelope envelope;
-    size_t len, at = 0, consumed;
-    int rc;
-
-    assert(whole && pieces);
-    len = sv_unwrap(&a, memcpy(whole, body, size), size);
-    memcpy(pieces, body, size);
-    while (at < size && sv_unwrap(&b, pieces + at, 1) == 1)
-        at++;
-    assert(at == len && a.state == b.state && memcmp(whole, pieces, size) == 0);
-    for (at = 0; (rc = fmt_envelope_scan(whole + at, len - at, true, &consumed, &envelope, &err)) == FMT_JSON_OK;)
-        at += consumed;
-    if (rc == FMT_JSON_EMPTY && len == size && a.state == HTTP_ARRAY_CLOSED && size < FMT_JSON_DEPTH_MAX)
-        assert(fmt_json_scan(body, size, &value, &err) == FMT_JSON_OK);
-    free(whole);
-    free(pieces);
 }
 
 /* A number has one spelling, and a content type can go into a header. */
@@ -115,7 +89,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         return 0;
     try_target(text);
     try_headers(text);
-    try_array((const char *)data, size);
     try_ds_values(text);
     try_ds_lines((struct esdb_text){(const char *)data, size});
     free(text);
