@@ -120,10 +120,12 @@ class Description {
     const operation = this.paths.find(([pattern, item]) => pattern.test(path) && item[method])?.[1][method];
     const response = this.resolve(operation?.responses[answer.status]);
 
-    if (!operation)
-      return [operation, answer.status >= 400 || method === 'options' || NOT_DESCRIBED.test(path) ? [] : [`${path} is not declared`]];
-    if (isFromLibrary(answer))
+    if (isFromLibrary(answer) || method === 'options' || NOT_DESCRIBED.test(path))
       return [operation, []];
+    if (!operation && answer.status >= 400) // no such path or method
+      return [operation, [...this.checkBody(this.document.components.responses.NotFound, answer, new URLSearchParams())]];
+    if (!operation)
+      return [operation, [`${path} is not declared`]];
     if (!response)
       return [operation, ['status is not declared']];
     return [operation, [...this.checkHeaders(response, answer.headers), ...this.checkBody(response, answer, new URLSearchParams(query))]];
