@@ -58,10 +58,13 @@ def send(url: str, request: str, bearer: str) -> int:
         method, path = words[:2]
         headers.update(word.split(":", 1) for word in words[2:] if not word.startswith("{"))
         body = "".join(word for word in words[2:] if word.startswith("{")).encode()
-    connection = http.client.HTTPConnection(url.removeprefix("http://"), timeout=60)
-    connection.request(method, path, body, headers)
-    status = connection.getresponse().status
-    connection.close()
+    for _ in range(2 if os.environ.get("THROUGH") else 1):  # the server that does not hold a subscription answers 503
+        connection = http.client.HTTPConnection(url.removeprefix("http://"), timeout=60)
+        connection.request(method, path, body, headers)
+        status = connection.getresponse().status
+        connection.close()
+        if status != 503:
+            break
     return status
 
 
