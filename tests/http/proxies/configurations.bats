@@ -119,7 +119,7 @@ in_background() {
     for proxy in $PROXIES; do
         serve_behind "$proxy"
         run curl -sS -H "Authorization: Bearer $TOKEN" -o body "$URL/streams/s"
-        assert_regex "$status" '^(18|56|92)$' # the last two: in TLS, and in HTTP/2
+        assert_regex "$status" '^(18|56)$' # the latter if TLS is cut off, too
         assert_equal "$(head -n 1 body | jq .version)" 0
         run -5 esdb-read -S "$URL" s
     done
@@ -168,7 +168,7 @@ in_background() {
     position=$(post '/subscriptions/m/take?client=c' | jq -e .position)
     http_once POST "/subscriptions/m/ack?client=c&position=$position"
     assert_equal "$CODE $(header Retry-After)" '503 1'
-    assert_output --partial 'm: held by process'
+    assert_output --partial 'all requests for a subscription must reach one server'
     post "/subscriptions/m/ack?client=c&position=$position"
     assert_equal "$(esdb-sub lag m | jq .lag)" 0
 }
