@@ -116,7 +116,7 @@ const char *sv_header(const struct http_request *r, const char *name) {
     const char *key, *value;
 
     for (size_t at = 0; (key = sv_next_header(r, &at, &value)) != NULL;)
-        if (strcasecmp(key, name) == 0)
+        if ((*key | 0x20) == (*name | 0x20) && strcasecmp(key, name) == 0) /* most differ in their first letter */
             return value;
     return NULL;
 }
