@@ -14,13 +14,13 @@ plainly() {
 
 # same EXIT-STATUS EVENTS PARAMETERS: appends standard input with the tool and over HTTP, and compares the outcomes.
 same() {
-    local code=0 options said
+    local exited=0 options said
     IFS='&' read -ra options <<<"$3"
     [[ $3 == *batch=* ]] || options+=(atomic)
     SAMPLE=$((SAMPLE + 1))
     cat >sample
-    esdb-append -q "${options[@]/#/--}" "tool-$SAMPLE" <sample 2>tool.err || code=$?
-    assert_equal "sample $SAMPLE: $code" "sample $SAMPLE: $1"
+    esdb-append -q "${options[@]/#/--}" "tool-$SAMPLE" <sample 2>tool.err || exited=$?
+    assert_equal "sample $SAMPLE: $exited" "sample $SAMPLE: $1"
     http POST "/streams/http-$SAMPLE?$3" --data-binary @sample
     case $1/$2/$CODE in
     0/0/204 | 0/[1-9]*/200) said=$(header Esdb-Message) && said=${said:+$(jq -r . <<<"$said")} ;;
