@@ -156,12 +156,43 @@ static int check_arguments(esdb *db, const struct cmd_scavenge_request *q) {
     return ES_EXIT_USAGE;
 }
 
-/* A configuration file that cannot be read may ask for an archive. Refusing to run would break scripts for esdb 0.1, which
- * ignored such a file, so the events go to the store's own archive. */
-static void archive_if_in_doubt(struct cmd_scavenge_request *q) {
-    if (q->archive || q->plan || q->dry_run || q->id_count > 0 || !cmd_config_is_unknown("defaults.retention.archive"))
+static int stop_at_place(void *context, const char *where) {
+    (void)where;
+    *(bool *)context = true;
+    return -1;
+}
+
+static int stop_at_key(void *context, const char *key, struct esdb_text stream_id, uint64_t from, uint64_t to) {
+    (void)stream_id, (void)from, (void)to;
+    return stop_at_place(context, key);
+}
+
+static bool has_archives(esdb *db) {
+    bool has_any = false;
+    esdb_archive *own;
+
+    esdb_archive_places(db, NULL, stop_at_place, &has_any, NULL);
+    if (!has_any && esdb_archive_open(db, NULL, ESDB_READ, &own, NULL) == 0) {
+        esdb_archive_list(own, NULL, stop_at_key, &has_any, NULL);
+        esdb_archive_close(own);
+    }
+    return has_any;
+}
+
+/* The events go to the store's own archive if somebody may have asked for one: a configuration file that cannot be read
+ * (refusing to run would break scripts for esdb 0.1, which ignored it), or the host's own runs, which a client cannot see. */
+static void archive_if_in_doubt(esdb *db, struct cmd_scavenge_request *q) {
+    const char *key = "defaults.retention.archive";
+
+    if (q->archive || q->plan || q->dry_run || q->id_count > 0)
         return;
-    cmd_message("warning: archiving removed events in the store, in case that file asks for an archive");
+    if (cmd_config_is_unknown(key))
+        cmd_message("warning: archiving removed events in the store, in case that file asks for an archive");
+    else if (cmd_client_variable("SERVED") && !cmd_config_source_of(cmd_key_find(key)) && has_archives(db))
+        cmd_message("warning: archiving removed events in the store: it has archives, and the server does not set %s",
+                    key);
+    else
+        return;
     q->archive = true;
 }
 
@@ -186,7 +217,7 @@ int main(int argc, char **argv) {
     cmd_watch_memory();
     int status = cmd_open_store(q.dry_run || q.plan ? ESDB_READ : ESDB_APPEND, &db);
     if (status == 0) {
-        archive_if_in_doubt(&q);
+        archive_if_in_doubt(db, &q);
         status = check_arguments(db, &q);
         if (status == 0)
             status = q.id_count > 0 ? cmd_scavenge_erase(db, &q) : cmd_scavenge(db, &q);

@@ -99,6 +99,21 @@ END
     assert_equal "$(esdb-read log --with-archive=servers | jq -r .event_id | xargs)" 'l2 l3'
 }
 
+@test "a store whose host archives by an option loses no events to a client" {
+    for where in '' "=$PWD/elsewhere"; do
+        rm -rf "$ESDB_STORE"
+        esdb-init "$ESDB_STORE" >/dev/null
+        fill
+        esdb-scavenge -q "--archive$where"
+        esdb-append -q -t T --no-data log
+        start_server
+        run -0 esdb-scavenge -q -S "$URL"
+        assert_output --partial 'archiving removed events in the store: it has archives'
+        assert_equal "$(esdb-read log --with-archive | jq .version | tail -n 2 | xargs)" '2 3'
+        stop_server
+    done
+}
+
 @test "rules, locations and commands from a client are refused, and nothing changes" {
     fill
     start_server
