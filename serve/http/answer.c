@@ -60,15 +60,15 @@ static void hide_directory(const struct http_request *r, char *text, size_t room
         sv_replace_path(text, room, r->store->path, HTTP_HIDDEN_PATH);
 }
 
+/* response_head.c joins and encodes them. */
 void sv_warn(struct http_request *r, const char *messages) {
-    struct es_buffer *headers = &sv_exchange(r)->response_headers;
     char text[WARNINGS_MAX + 1];
 
-    snprintf(text, sizeof text, "%s", messages);
+    if (snprintf(text, sizeof text, "%s", messages) > WARNINGS_MAX)
+        memset(text + WARNINGS_MAX - 3, '.', 3);
     hide_directory(r, text, sizeof text);
-    es_buffer_add(headers, "Esdb-Message", sizeof "Esdb-Message");
-    es_put_string(headers, NULL, text);
-    es_buffer_add(headers, "", 1);
+    if (text[0] != '\0')
+        sv_set_header(r, HTTP_WARNINGS, text);
 }
 
 unsigned sv_status_of(int exit_status) {
@@ -94,6 +94,7 @@ static const char *title_of(unsigned status) {
                   {414, "URI Too Long"},
                   {415, "Unsupported Media Type"},
                   {421, "Misdirected Request"},
+                  {431, "Request Header Fields Too Large"},
                   {503, "Service Unavailable"},
                   {504, "Gateway Timeout"},
                   {507, "Insufficient Storage"}};

@@ -4,20 +4,23 @@
  * for each piece of the body, and at its end; an answer can only be queued in the first or the last of these calls.
  * Whenever there is nothing to give it, the connection is suspended. */
 #include <assert.h>
+#include <dlfcn.h>
 #include <inttypes.h>
 #include <microhttpd.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <strings.h>
 #include <sys/socket.h>
+#include <time.h>
 
 #include "serve/http/server.h"
 
-/* For the headers, with 8 KB of token, and later for each chunk. All of it is resident, even for an idle follower. */
-#define CONNECTION_MEMORY (16u << 10)
 #define INCOMING_MAX (1u << 20) /* of a body, while a step is running */
 #define DRAIN_MAX (1u << 20)    /* a refused body up to this size is read, to keep the connection */
 #define DISCARD_MS 5000         /* how long the rest of a body is read after a failure */
+#define FLUSH_MS 5000           /* how long a reset waits for a client to take the problem document */
+#define BLOCK_SIZE (16u << 10)  /* of a long answer in HTTP/1.0 */
+#define HEAD_ONLY (1 << 4)      /* MHD_RF_HEAD_ONLY_RESPONSE, which the library may have though its header has not */
 
 LIST_HEAD(http_peers, http_peer);
 static struct http_peers peers;
@@ -49,6 +52,15 @@ void sv_allow_slow_client(struct http_exchange *x, bool must_answer) {
     setsockopt(x->peer->fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit_ms, sizeof limit_ms); /* fails on a Unix socket */
 }
 
+/* A reset drops what the kernel has not sent, and with it the cause. sv_close_idle() lets the connection try again. */
+static bool delays_reset(struct http_exchange *x) {
+    if (!x->peer->resets || !sv_has_unsent(x->peer))
+        return false;
+    if (x->flushing_ms == 0)
+        x->flushing_ms = es_monotonic_ms();
+    return es_monotonic_ms() - x->flushing_ms < FLUSH_MS;
+}
+
 static ssize_t on_send(void *context, uint64_t offset, char *out, size_t room) {
     struct http_exchange *x = context;
     size_t len = x->is_gone ? 0 : sv_send(x, out, room);
@@ -58,8 +70,10 @@ static ssize_t on_send(void *context, uint64_t offset, char *out, size_t room) {
         return (ssize_t)len;
     if (x->is_gone)
         return MHD_CONTENT_READER_END_WITH_ERROR;
-    if (x->state == HTTP_ENDED)
-        return x->is_broken ? MHD_CONTENT_READER_END_WITH_ERROR : MHD_CONTENT_READER_END_OF_STREAM;
+    if (x->state == HTTP_ENDED && !x->is_broken)
+        return MHD_CONTENT_READER_END_OF_STREAM;
+    if (x->state == HTTP_ENDED && !delays_reset(x))
+        return MHD_CONTENT_READER_END_WITH_ERROR;
     suspend(x);
     return 0;
 }
@@ -86,11 +100,33 @@ static void add_headers(const struct http_exchange *x) {
         MHD_add_response_header(x->response, "Connection", "close");
 }
 
-/* Before 1.0, libmicrohttpd sends the last chunk even after the header of HEAD or of a 304, where it would begin the next
- * answer. Its only other way to leave the length open is to close the connection. */
-static void avoid_last_chunk(const struct http_exchange *x) {
-    if ((strcmp(x->method, "HEAD") == 0 || x->sent_status == 304) && MHD_get_version()[0] == '0')
-        MHD_set_response_options(x->response, MHD_RF_HTTP_1_0_COMPATIBLE_STRICT, MHD_RO_END);
+/* For HEAD or a 304, where a Content-Length would have to be that of the body which was not made (RFC 9110, section 8.6).
+ * Before 1.0, libmicrohttpd can only leave it out by announcing chunks, the last of which it then sends all the same, or by
+ * announcing that it closes the connection. */
+static struct MHD_Response *new_head_without_length(struct http_exchange *x) {
+    bool is_old = MHD_get_version()[0] == '0';
+    struct MHD_Response *response = is_old ? MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 1, on_send, x, NULL)
+                                           : MHD_create_response_from_buffer(0, NULL, MHD_RESPMEM_PERSISTENT);
+
+    if (response)
+        MHD_set_response_options(response, is_old ? MHD_RF_HTTP_1_0_COMPATIBLE_STRICT : HEAD_ONLY, MHD_RO_END);
+    return response;
+}
+
+static struct MHD_Response *new_response(struct http_exchange *x) {
+    const struct http_request *r = &x->r;
+
+    if (r->status == 204)
+        return MHD_create_response_from_buffer(0, NULL, MHD_RESPMEM_PERSISTENT);
+    /* After a 304 with a length, even the true one, Node's fetch waits for that many bytes. */
+    if (r->status == 304 || (r->is_head && (x->streams || r->out.len == 0)))
+        return new_head_without_length(x);
+    if (!x->streams) /* the exchange outlives the response */
+        return MHD_create_response_from_buffer(r->out.len, r->out.at, MHD_RESPMEM_PERSISTENT);
+    /* Chunks are made in the memory of the connection. Without them it takes a block, which an idle follower keeps. */
+    size_t block_size = !x->is_http_1_0 ? 1 : r->out.len < BLOCK_SIZE ? 1024 : BLOCK_SIZE;
+
+    return MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, block_size, on_send, x, NULL);
 }
 
 void sv_respond(struct http_exchange *x) {
@@ -100,12 +136,8 @@ void sv_respond(struct http_exchange *x) {
     if (r->status == 0)
         r->status = !x->streams && r->out.len == 0 && !r->type ? 204 : 200;
     x->sent_status = r->status;
-    if (x->streams)
-        x->response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 1024, on_send, x, NULL);
-    else /* the exchange outlives the response */
-        x->response = MHD_create_response_from_buffer(r->out.len, r->out.at, MHD_RESPMEM_PERSISTENT);
-    if (x->response && x->streams)
-        avoid_last_chunk(x);
+    x->response_head_size = sv_response_head_size(x);
+    x->response = new_response(x);
     if (x->response)
         add_headers(x);
     else
@@ -114,7 +146,64 @@ void sv_respond(struct http_exchange *x) {
     sv_resume(x);
 }
 
+static enum MHD_Result print_header(void *text, enum MHD_ValueKind kind, const char *name, const char *value) {
+    (void)kind;
+    es_buffer_printf(text, "%s: %s\r\n", name, value);
+    return MHD_YES;
+}
+
+/* As much as the socket takes at once. GnuTLS is there whenever libmicrohttpd has a session of it. */
+static void send_bytes(const struct http_exchange *x, struct esdb_text rest) {
+    ssize_t (*send_record)(void *session, const void *bytes, size_t len), len;
+
+    if (!x->peer->is_tls) {
+        send(x->peer->fd, rest.at, rest.len, MSG_DONTWAIT | MSG_NOSIGNAL);
+        return;
+    }
+    void *session = MHD_get_connection_info(x->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION)->tls_session;
+
+    *(void **)&send_record = dlsym(RTLD_DEFAULT, "gnutls_record_send");
+    while (send_record && rest.len > 0 && (len = send_record(session, rest.at, rest.len)) > 0)
+        rest = (struct esdb_text){rest.at + len, rest.len - (size_t)len};
+}
+
+/* Where libmicrohttpd would close the connection without a word, this writes the answer first. */
+static enum MHD_Result answer_and_close(struct http_exchange *x) {
+    struct es_buffer text = {0};
+    time_t now = time(NULL);
+    char date[32];
+    struct tm tm;
+
+    if (x->streams)
+        return MHD_NO;
+    if (strftime(date, sizeof date, "%a, %d %b %Y %H:%M:%S GMT", gmtime_r(&now, &tm)) > 0)
+        MHD_add_response_header(x->response, "Date", date);
+    MHD_add_response_header(x->response, "Connection", "close");
+    es_buffer_printf(&text, "HTTP/1.1 %u %s\r\n", x->sent_status, MHD_get_reason_phrase_for(x->sent_status));
+    MHD_get_response_headers(x->response, print_header, &text);
+    if (sv_has_body(x))
+        es_buffer_printf(&text, "Content-Length: %zu\r\n", x->r.out.len);
+    es_buffer_add_string(&text, "\r\n");
+    es_buffer_add(&text, x->r.out.at, sv_has_body(x) ? x->r.out.len : 0);
+    if (!text.failed)
+        send_bytes(x, es_buffer_text(&text));
+    es_buffer_release(&text);
+    return MHD_NO;
+}
+
+/* libmicrohttpd makes the head of the answer in what the request has left of the connection's memory. For a read, sv_fit_head()
+ * has seen to that, unless the next requests were sent ahead; and a read can be repeated. */
+static bool may_lack_room(const struct http_exchange *x) {
+    if (x->head_size > HTTP_HEAD_MAX)
+        return true;
+    return x->response_head_size > x->certain_room && !x->streams && strcmp(x->method, "GET") != 0;
+}
+
 static enum MHD_Result queue_response(struct http_exchange *x) {
+    if (may_lack_room(x))
+        return answer_and_close(x);
+    if (x->is_http_1_0 && x->streams && sv_has_body(x))
+        sv_reset_on_close(x->peer, true);
     enum MHD_Result result = MHD_queue_response(x->connection, x->sent_status, x->response);
 
     if (x->may_be_slow) /* not earlier: libmicrohttpd 1.0 ignores this while the connection is suspended */
@@ -133,7 +222,7 @@ static void *on_target(void *context, const char *target, struct MHD_Connection 
 
     (void)context;
     /* libmicrohttpd goes on to parse the query in this buffer. It takes a list entry for each parameter out of
-     * CONNECTION_MEMORY, and does not answer when that runs out. The exchange has its own copy, so it is left nothing to parse. */
+     * the connection's memory, and does not answer when that runs out. The exchange has its own copy, so it is left nothing to parse. */
     if (query)
         query[1] = '\0';
     x->connection = connection;
@@ -142,63 +231,22 @@ static void *on_target(void *context, const char *target, struct MHD_Connection 
     return x;
 }
 
-static enum MHD_Result copy_header(void *context, enum MHD_ValueKind kind, const char *name, const char *value) {
-    struct http_exchange *x = context;
-    struct es_buffer *b = &x->request_headers;
-    size_t len = value ? strlen(value) : 0, at;
-
-    (void)kind;
-    while (len > 0 && (value[len - 1] == ' ' || value[len - 1] == '\t'))
-        len--;
-    if (es_buffer_reserve(b, strlen(name) + len + 2) != 0)
-        return MHD_NO;
-    const char *earlier = sv_header(&x->r, name);
-
-    if (!earlier) {
-        es_buffer_add(b, name, strlen(name) + 1);
-        es_buffer_add(b, value, len);
-        es_buffer_add(b, "", 1);
-        return MHD_YES;
-    }
-    at = (size_t)(earlier - b->chars) + strlen(earlier);
-    memmove(b->chars + at + 1 + len, b->chars + at, b->len - at);
-    b->chars[at] = ',';
-    memcpy(b->chars + at + 1, len ? value : "", len);
-    b->len += len + 1;
-    return MHD_YES;
+static void admit_without_body(struct http_request *r) {
+    if (r->body.len > 0 || !r->body_ended)
+        sv_invalid(r, "%s %s takes no body; parameters belong in the URL", sv_exchange(r)->method, r->route->path);
+    else
+        sv_guard->admit(r);
 }
 
-/* False: a proxy might see the end of the body elsewhere than this server does (RFC 9112, section 6.3). */
-static bool take_body_size(struct http_exchange *x) {
-    const char *length = sv_header(&x->r, "Content-Length"), *coding = sv_header(&x->r, "Transfer-Encoding");
-
-    x->body_size = length || coding ? UINT64_MAX : 0;
-    if (coding)
-        return strcasecmp(coding, "chunked") == 0 && !length;
-    return !length || (es_digits_parse(fmt_text(length), &x->body_size) && x->body_size != UINT64_MAX);
-}
-
-static const char *static_method(const char *method) {
-    static const char *const methods[] = {"POST", "GET", "HEAD", "PUT", "DELETE", "OPTIONS"};
-
-    for (size_t i = 0; i < sizeof methods / sizeof *methods; i++)
-        if (strcmp(method, methods[i]) == 0)
-            return methods[i];
-    return "OTHER";
-}
-
-static void begin(struct http_exchange *x, const char *method) {
+static void begin(struct http_exchange *x, const char *method, const char *version) {
     x->peer->idle_ms = 0;
-    x->method = static_method(method);
-    MHD_get_connection_values(x->connection, MHD_HEADER_KIND, copy_header, x);
-    if (!take_body_size(x)) {
-        sv_set_header(&x->r, "Connection", "close");
-        sv_invalid(&x->r, "a body needs either one Content-Length, or Transfer-Encoding: chunked");
-    } else if (sv_check_buffer(&x->r, &x->request_headers) && sv_route(x)) {
-        if (!x->r.route->takes && x->body_size > 0)
-            sv_invalid(&x->r, "%s %s takes no body; parameters belong in the URL", method, x->r.route->path);
-        else
+    if (sv_take_head(x, method, version) && sv_route(x)) {
+        if (x->r.route->takes || x->body_size == 0)
             sv_guard->admit(&x->r);
+        else if (x->body_size == UINT64_MAX) /* some clients and proxies send chunks even if there are none */
+            sv_read_part(&x->r, 0, admit_without_body);
+        else
+            admit_without_body(&x->r);
     }
     sv_proceed(x);
 }
@@ -208,7 +256,7 @@ static enum MHD_Result after_headers(struct http_exchange *x) {
     if (x->state != HTTP_READING && x->body_size > 0) {
         if (!x->response)
             return suspend(x);
-        if (x->body_size > DRAIN_MAX || sv_header(&x->r, "Expect"))
+        if (x->body_size > DRAIN_MAX || sv_header(&x->r, "Expect") || x->head_size > HTTP_HEAD_MAX)
             return queue_response(x);
     }
     x->is_past_headers = true;
@@ -221,7 +269,7 @@ static enum MHD_Result on_piece(struct http_exchange *x, const char *bytes, size
     else if (x->discarding_ms == 0)
         x->discarding_ms = es_monotonic_ms();
     else if (es_monotonic_ms() - x->discarding_ms > DISCARD_MS)
-        return MHD_NO;
+        return answer_and_close(x);
     *len = 0;
     return !x->response && x->state != HTTP_READING && x->incoming.len >= INCOMING_MAX ? suspend(x) : MHD_YES;
 }
@@ -231,15 +279,17 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
                                   void **exchange) {
     struct http_exchange *x = *exchange;
 
-    (void)context, (void)connection, (void)path, (void)version;
+    (void)context, (void)connection, (void)path;
     if (x->state == HTTP_NEW)
-        begin(x, method);
+        begin(x, method, version);
     if (x->is_gone)
         return MHD_NO;
     if (!x->is_past_headers)
         return after_headers(x);
     if (*len > 0)
         return on_piece(x, bytes, len);
+    if (!x->is_received && x->body_size == UINT64_MAX)
+        sv_measure_head(x); /* with the trailers */
     if (!x->is_received)
         sv_receive(x, NULL, 0);
     return x->response ? queue_response(x) : suspend(x);
@@ -248,6 +298,10 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
 static void complete(struct http_exchange *x, bool is_whole) {
     uint64_t now = es_monotonic_ms();
 
+    if (is_whole)
+        sv_reset_on_close(x->peer, false);
+    sv_reset_if_due(x->peer);
+    x->peer->has_finished = is_whole && x->is_http_1_0 && x->is_received;
     x->peer->exchange = NULL;
     if (x->response)
         MHD_destroy_response(x->response);
@@ -285,6 +339,8 @@ static void on_connection(void *is_tls, struct MHD_Connection *connection, void 
     } else if (peer) {
         if (peer->exchange) /* libmicrohttpd 0.9.75 does not report the end of a request whose target it cannot parse */
             complete(peer->exchange, false);
+        if (!peer->has_finished)
+            sv_linger(peer);
         LIST_REMOVE(peer, link);
         sv_guard->drop_grants(peer->grants);
         free(peer);
@@ -296,9 +352,12 @@ static void on_connection(void *is_tls, struct MHD_Connection *connection, void 
 void sv_close_idle(uint64_t now_ms) {
     struct http_peer *peer;
 
-    LIST_FOREACH(peer, &peers, link)
-    if (peer->idle_ms != 0 && now_ms > peer->idle_ms + sv_options.timeout_ms)
-        shutdown(peer->fd, SHUT_RDWR);
+    LIST_FOREACH(peer, &peers, link) {
+        if (peer->idle_ms != 0 && now_ms > peer->idle_ms + sv_options.timeout_ms)
+            shutdown(peer->fd, SHUT_RDWR);
+        else if (peer->resets && peer->exchange && peer->exchange->flushing_ms != 0)
+            sv_resume(peer->exchange);
+    }
 }
 
 struct MHD_Daemon *sv_new_daemon(int fd, const char *cert, const char *key) {
@@ -313,7 +372,7 @@ struct MHD_Daemon *sv_new_daemon(int fd, const char *cert, const char *key) {
                             on_request, NULL, MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_URI_LOG_CALLBACK, on_target,
                             NULL, MHD_OPTION_NOTIFY_COMPLETED, on_completed, NULL, MHD_OPTION_NOTIFY_CONNECTION,
                             on_connection, cert, MHD_OPTION_CONNECTION_LIMIT, sv_options.connections_max,
-                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_MEMORY,
+                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HTTP_CONNECTION_MEMORY,
                             MHD_OPTION_CONNECTION_TIMEOUT, (sv_options.timeout_ms + 999) / 1000, MHD_OPTION_ARRAY,
                             cert ? tls : tls + 3, MHD_OPTION_END);
 }

@@ -15,7 +15,7 @@
 #define OWN_DESCRIPTORS 512u /* for stores and tools */
 
 /* What a descriptor in the epoll set stands for, in the low bits of the pointer to its exchange. */
-enum { AWAITED, CLIENT, SIGNALS, WAKE, KIND_MASK = 3 };
+enum { AWAITED, CLIENT, SIGNALS, WAKE, LINGERING, KIND_MASK = 7 };
 
 struct http_options sv_options;
 const struct http_guard *sv_guard;
@@ -45,6 +45,10 @@ void sv_watch_client(struct http_exchange *x) {
     if (!x->is_watched)
         watch(x->peer->fd, EPOLLRDHUP | EPOLLONESHOT, x, CLIENT);
     x->is_watched = true;
+}
+
+void sv_watch_lingering(int fd) {
+    watch(fd, EPOLLIN, NULL, LINGERING);
 }
 
 void sv_unwatch(int fd) {
@@ -89,6 +93,7 @@ static void take_signal(void) {
 static void wait_for_something(int timeout_ms) {
     struct epoll_event events[EVENTS_MAX];
     int count = epoll_wait(epoll, events, EVENTS_MAX, timeout_ms);
+    bool must_drain = false;
 
     for (int i = 0; i < count; i++) {
         struct http_exchange *x = (struct http_exchange *)(uintptr_t)(events[i].data.u64 & ~(uint64_t)KIND_MASK);
@@ -98,9 +103,13 @@ static void wait_for_something(int timeout_ms) {
             take_signal();
         else if (kind == CLIENT)
             sv_abandon(x);
+        else if (kind == LINGERING)
+            must_drain = true;
         else if (x && x->state == HTTP_WAITING)
             sv_wake(x, false);
     }
+    if (must_drain)
+        sv_drain_lingering();
 }
 
 static void run(void) {
@@ -112,6 +121,7 @@ static void run(void) {
 
         if (now >= tick_ms) {
             sv_close_idle(now);
+            sv_drain_lingering();
             sv_check_stores();
             esdb_memory_level(NULL); /* notices a change while there are no requests */
             tick_ms = now + TICK_MS;

@@ -5,6 +5,7 @@
 #include "serve/http/server.h"
 
 #define ROUTES_MAX 255
+#define ASKED_HEADERS_MAX 2048 /* bytes of a preflight request that are repeated in its answer */
 
 static const struct http_route *routes[ROUTES_MAX + 1];
 static size_t route_count;
@@ -47,9 +48,10 @@ static bool fits(const char *path, char **segments, size_t count, struct http_re
 /* Answers OPTIONS, including preflight requests of browsers, and methods that the path does not have. */
 static bool list_methods(struct http_exchange *x, char **segments, size_t count) {
     struct es_buffer methods = {0}, headers = {0};
+    const char *asked = sv_header(&x->r, "Access-Control-Request-Headers");
     const struct http_route *route;
 
-    es_buffer_printf(&headers, "Authorization, Content-Type");
+    es_buffer_printf(&headers, "Authorization, Content-Type, Cache-Control");
     for (size_t at = 0; (route = sv_next_route(&at)) != NULL;) {
         if (!fits(route->path, segments, count, NULL))
             continue;
@@ -57,6 +59,9 @@ static bool list_methods(struct http_exchange *x, char **segments, size_t count)
         if (route->headers)
             es_buffer_printf(&headers, ", %s", route->headers);
     }
+    /* The origin is trusted, and libraries add headers of their own, which a browser would refuse to send. */
+    if (asked && *asked && strlen(asked) <= ASKED_HEADERS_MAX)
+        es_buffer_printf(&headers, ", %s", asked);
     if (methods.failed || headers.failed) {
         x->r.out.failed = true;
     } else if (methods.len == 0) {
@@ -146,6 +151,9 @@ static bool check_request(struct http_request *r, const char *store) {
         return sv_refuse_without_store(r);
     if (encoding && strcmp(encoding, "identity") != 0 && !es_has_word(route->headers, "Content-Encoding"))
         return sv_problem(r, 415, ES_EXIT_INVALID, "Content-Encoding is not supported");
+    /* A part would replace the whole (RFC 9110, section 14.5). */
+    if (strcmp(route->method, "PUT") == 0 && !sv_check_headers(r, "Content-Range"))
+        return false;
     return check_conditions(r) && check_accept(r) && sv_check_parameters(r);
 }
 
@@ -155,8 +163,10 @@ bool sv_route(struct http_exchange *x) {
     char **segments;
     size_t count;
 
-    if (strlen(x->raw_target) > HTTP_TARGET_MAX)
-        return sv_problem(r, 414, ES_EXIT_USAGE, "the URL is longer than %u bytes", HTTP_TARGET_MAX);
+    if (strcmp(x->raw_target, "*") == 0 && strcmp(x->method, "OPTIONS") == 0) { /* RFC 9112, section 3.2.4 */
+        sv_set_header(r, "Allow", "GET, HEAD, POST, PUT, DELETE, OPTIONS");
+        return false;
+    }
     x->target_room = sv_grow(NULL, sv_target_room(x->raw_target));
     if ((wrong = sv_parse_target(x->raw_target, x->target_room, &r->target)) != NULL)
         return sv_invalid(r, "invalid URL: %s", wrong);
@@ -168,7 +178,6 @@ bool sv_route(struct http_exchange *x) {
         count -= 2;
     }
     r->store = (const struct http_store *)sv_find_store(store);
-    r->is_head = strcmp(x->method, "HEAD") == 0;
     if (!(r->route = find(x->method, segments, count)) && r->is_head)
         r->route = find("GET", segments, count);
     if (!check_origin(r))

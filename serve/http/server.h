@@ -5,7 +5,8 @@
  *   steps.c       carries out what a step has asked for            stores.c     the stores that are served
  *   workers.c     threads, their handles, the shared sync          routes.c     finds the route
  *   waiting.c     timers, and waiting for events                   answer.c     headers, problems
- *   lists.c       JSON lines as an array
+ *   lists.c       JSON lines as an array                           closing.c    resets, and lingering after a close
+ *   request_head.c, response_head.c   what HTTP, its limits and proxies demand of every route
  *
  * Unless noted otherwise, everything here is for the event loop only. */
 #ifndef SV_HTTP_SERVER_H
@@ -18,6 +19,13 @@
 #include "serve/http/request.h"
 
 #define HTTP_STORES_MAX 1024
+
+/* libmicrohttpd keeps the heads of a request and of its answer in one piece of memory, and later each chunk. Most of it is
+ * resident, even for an idle follower. */
+#define HTTP_HEAD_MAX (16u << 10) /* of a request, with 8 KiB of token */
+#define HTTP_CONNECTION_MEMORY (HTTP_HEAD_MAX + (4u << 10))
+
+#define HTTP_WARNINGS "Esdb-Message"
 
 struct http_grants;
 
@@ -74,6 +82,8 @@ int sv_ask_daemon(esdb *db, const char *question, int timeout_ms);
 struct http_peer {
     int fd;
     bool is_tls, is_unix;
+    bool resets;       /* see sv_reset_on_close() */
+    bool has_finished; /* it is not expected to send anything more */
     enum { HTTP_PEER_UNKNOWN, HTTP_PEER_OWNER, HTTP_PEER_LOCAL, HTTP_PEER_REMOTE } kind;
     struct http_grants *grants;     /* of the last token on this connection; NULL: none */
     struct http_exchange *exchange; /* its current request; NULL: none */
@@ -99,6 +109,8 @@ struct http_exchange {
     char *raw_target;
     void *target_room;
     const char *method;
+    bool is_http_1_0;
+    size_t head_size;                 /* as it counts against HTTP_HEAD_MAX */
     struct es_buffer request_headers; /* name, NUL, value, NUL, ... */
     uint64_t body_size;               /* as announced; UINT64_MAX: unknown */
     uint64_t began_ms;
@@ -135,6 +147,10 @@ struct http_exchange {
     struct http_peer *peer;
     unsigned sent_status;
     bool is_suspended, is_past_headers, is_received, is_gone, is_watched, is_releasing, may_be_slow;
+    bool has_appended;
+    size_t certain_room;       /* for the head of the answer, even if libmicrohttpd has read ahead */
+    size_t response_head_size; /* at most */
+    uint64_t flushing_ms;      /* since when a reset has been put off; 0: it is not */
     struct es_buffer incoming, sending;
     struct {
         bool is_open, is_in_line;
@@ -214,6 +230,29 @@ void sv_resume(struct http_exchange *x);
 /* Lets the client take any time to read the answer. `must_answer`: unless its host does not even acknowledge packets. */
 void sv_allow_slow_client(struct http_exchange *x, bool must_answer);
 
+/* ---- request_head.c, response_head.c ---- */
+
+/* Sets method, headers and the size of the body. False: the answer is a problem. */
+bool sv_take_head(struct http_exchange *x, const char *method, const char *version);
+size_t sv_measure_head(struct http_exchange *x); /* also sets certain_room */
+
+/* After each step until the answer has begun. It may replace the answer by a problem, but never that of a change. */
+void sv_fit_head(struct http_exchange *x);
+size_t sv_response_head_size(const struct http_exchange *x);
+bool sv_has_body(const struct http_exchange *x); /* the answer */
+void sv_remove_header(struct es_buffer *headers, const char *name);
+
+/* ---- closing.c ---- */
+
+/* While this is set, the end of the connection is a reset, even if the server is killed. Call the second before a shutdown(). */
+void sv_reset_on_close(struct http_peer *peer, bool resets);
+void sv_reset_if_due(const struct http_peer *peer);
+bool sv_has_unsent(const struct http_peer *peer);
+
+/* Before a socket is closed: keeps a duplicate for a while, from which the second drops what arrives. */
+void sv_linger(const struct http_peer *peer);
+void sv_drain_lingering(void);
+
 /* ---- daemons.c; functions that return a status have printed a message ---- */
 
 int sv_start_daemon(int fd, bool is_tls); /* takes a listening socket */
@@ -236,6 +275,7 @@ void sv_identify(struct http_peer *peer);
  * its connection. With x NULL, it only makes another round. */
 void sv_watch_fd(int fd, struct http_exchange *x);
 void sv_watch_client(struct http_exchange *x);
+void sv_watch_lingering(int fd); /* or sv_drain_lingering() */
 void sv_unwatch(int fd);
 void sv_wake_loop(void); /* for all threads */
 

@@ -152,6 +152,7 @@ static void submit(struct http_exchange *x) {
         x->grants = x->renewed;
         x->renewed = NULL;
     }
+    x->has_appended |= x->next.kind == HTTP_APPEND;
     x->state = HTTP_AWAY;
     x->r.stopping = sv_is_stopping;
     sv_submit(x);
@@ -189,6 +190,7 @@ static void stop_waiting(struct http_exchange *x) {
 void sv_abandon(struct http_exchange *x) {
     x->is_gone = true;
     if (x->connection) {
+        sv_reset_if_due(x->peer);
         shutdown(x->peer->fd, SHUT_RDWR); /* makes libmicrohttpd notice */
         sv_resume(x);
     }
@@ -341,6 +343,8 @@ void sv_proceed(struct http_exchange *x) {
     assert(!sv_is_on_worker() && x->state != HTTP_WAITING && x->state != HTTP_ENDED);
     if (x->r.is_array && x->state != HTTP_BLOCKED && !x->is_releasing)
         sv_make_array(x);
+    if (!x->has_begun && !x->is_gone && !is_incomplete(x))
+        sv_fit_head(x);
     if (!x->is_gone && is_incomplete(x)) { /* no problem document, which would deny a change that was made */
         sv_options.message("out of memory; a connection is closed");
         x->is_gone = true;
