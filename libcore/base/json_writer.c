@@ -8,6 +8,8 @@
 #include "format/text/utf8.h"
 #include "libcore/base/number.h"
 
+#define SHORT_MAX 32 /* bytes; longer texts are checked faster in blocks */
+
 static void add(struct es_buffer *b, char c) {
     es_buffer_add(b, &c, 1);
 }
@@ -20,7 +22,27 @@ static void separate(struct es_buffer *b) {
         add(b, ',');
 }
 
+/* Keys and most names are short ASCII that needs no escape. False: this text is not, and nothing was added. */
+static bool add_plain(struct es_buffer *b, struct esdb_text text) {
+    static const bool is_plain[256] = {[' ' ... '!'] = true, ['#' ... '['] = true, [']' ... '~'] = true};
+
+    if (text.len > SHORT_MAX || b->room - b->len < text.len + 2)
+        return false;
+    char *out = b->chars + b->len;
+    for (size_t i = 0; i < text.len; i++) {
+        unsigned char c = (unsigned char)text.at[i];
+        if (!is_plain[c])
+            return false;
+        out[i + 1] = (char)c;
+    }
+    out[0] = out[text.len + 1] = '"';
+    b->len += text.len + 2;
+    return true;
+}
+
 static void add_quoted(struct es_buffer *b, struct esdb_text text) {
+    if (add_plain(b, text))
+        return;
     add(b, '"');
     while (text.len > 0) {
         size_t good = text.len;
