@@ -30,8 +30,13 @@ static const struct es_option access_options[] = {
     {0, "insecure-no-token", NULL, .help = "let anyone who can connect do everything but the admin actions"},
     {0},
 };
+static const struct es_option audit_options[] = {
+    {0, "access-log", "FILE", .help = "append a JSON line for each request to FILE; - is standard output"},
+    {0, "stamp", NULL, .help = "set metadata.authid of appended events to the key that has sent them"},
+    {0},
+};
 static const struct es_option_group groups[] = {
-    {"Options", listen_options}, {"Access", access_options}, ES_GROUP_STORE, {0}};
+    {"Options", listen_options}, {"Access", access_options}, {"Auditing", audit_options}, ES_GROUP_STORE, {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-httpd",
     .synopsis = "[options]",
@@ -47,7 +52,8 @@ static const struct cmd_tool tool = {
         "\n"
         "Without a token, only the server's own user on this host is served.\n"
         "Each address is printed on standard output once it accepts connections.\n"
-        "SIGHUP reloads the certificate and the stores. After SIGTERM or SIGINT, running requests have 10 s to end.",
+        "SIGHUP reloads the certificate and the stores, and reopens the access log.\n"
+        "After SIGTERM or SIGINT, running requests have 10 s to end.",
     .groups = groups,
     .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(6) | CMD_STATUS(7),
 };
@@ -71,6 +77,8 @@ static void take_options(struct http_options *o) {
     o->without_tls = cmd_has("insecure-no-tls");
     o->without_token = cmd_has("insecure-no-token");
     o->verbose = cmd_has("verbose");
+    o->access_log = cmd_text("access-log");
+    o->stamps = cmd_has("stamp");
     o->list_stores = cmd_has("stores") ? cmd_config_stores : NULL;
     o->tls_cert = cmd_text("tls-cert");
     o->tls_key = cmd_text("tls-key");
@@ -125,6 +133,8 @@ int main(int argc, char **argv) {
     take_options(&o);
     if (args.count > 0)
         cmd_usage_error("unexpected argument '%s'; name the store with -S", args.operands[0]);
+    if (o.access_log && o.access_log[0] == '\0')
+        cmd_usage_error("--access-log: the argument is empty");
     if (!o.tls_cert != !o.tls_key)
         cmd_usage_error("--tls-cert and --tls-key must be given together");
     if ((!o.list_stores || cmd_store_given()) && (status = cmd_store_path(&o.store)) != 0)

@@ -36,6 +36,8 @@ const struct cmd_key cmd_keys[] = {
     {"httpd.timeout", CMD_KEY_TIME, .least = 1000, .most = INT32_MAX, .builtin = "60s", .tools = "esdb-httpd"},
     {"httpd.allow_origin", CMD_KEY_LIST, .tools = "esdb-httpd"},
     {"httpd.read_only", CMD_KEY_BOOLEAN, .builtin = "false", .tools = "esdb-httpd"},
+    {"httpd.access_log", CMD_KEY_PATH, .tools = "esdb-httpd"},
+    {"httpd.stamp", CMD_KEY_BOOLEAN, .builtin = "false", .tools = "esdb-httpd"},
     {"httpd.verbose", CMD_KEY_BOOLEAN, .builtin = "false", .tools = "esdb-httpd"},
 
     {"raftd.config", CMD_KEY_PATH, .tools = "esdb-raftd", .unless = "keygen"},

@@ -33,6 +33,8 @@
 #  timeout: 60s
 #  allow_origin: [https://shop.example]
 #  read_only: false
+#  access_log: /dev/stdout  # under systemd: the journal
+#  stamp: true
 #  verbose: false
 
 ## Options of esdb-raftd(8). Each node has a file of its own.

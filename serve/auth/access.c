@@ -8,8 +8,10 @@
 #include <strings.h>
 
 #include "format/system_streams.h"
+#include "libcore/request/tools.h"
 #include "serve/auth/rules.h"
 #include "serve/auth/sources.h"
+#include "serve/http/audit.h"
 #include "serve/http/server.h"
 
 /* A verified token, shared by a connection and its requests. */
@@ -66,7 +68,11 @@ bool sv_may(const struct http_request *r, enum esdb_action action, struct esdb_t
 }
 
 bool sv_allow(struct http_request *r, enum esdb_action action, struct esdb_text name) {
-    if (sv_may(r, action, name))
+    bool is_allowed = sv_may(r, action, name);
+
+    if (!is_allowed || action != ESDB_STREAM_APPEND) /* that is asked for each event; its batch has each stream once */
+        sv_log_name(r, action, name);
+    if (is_allowed)
         return true;
     if (is_system(name, false))
         return sv_refuse_system(r, name);
@@ -75,6 +81,7 @@ bool sv_allow(struct http_request *r, enum esdb_action action, struct esdb_text 
 }
 
 bool sv_allow_pattern(struct http_request *r, enum esdb_action action, struct esdb_text pattern) {
+    sv_log_name(r, action, pattern);
     if (is_system(pattern, true))
         return sv_refuse_system(r, pattern);
     return !sv_token(r) || esdb_token_allows_pattern(sv_token(r), action, pattern) ||
@@ -173,8 +180,12 @@ static void verify(struct http_request *r) {
     uint64_t now_s = es_clock_us() / 1000000;
     esdb_token *token;
 
-    if (!access || !check_verdict(r, esdb_token_verify(access, fmt_text(bearer_of(r)), now_s, &token, err), err))
+    if (!access)
         return;
+    if (!check_verdict(r, esdb_token_verify(access, fmt_text(bearer_of(r)), now_s, &token, err), err)) {
+        sv_log_refused_token(r, bearer_of(r));
+        return;
+    }
     x->grants = sv_alloc(sizeof *x->grants);
     *x->grants = (struct http_grants){token, r->store, 1};
     sv_on_loop(r, admit_with_token);
@@ -218,8 +229,30 @@ static void admit(struct http_request *r) {
     } else if ((why = why_token(x)) != NULL) {
         sv_problem(r, 401, ES_EXIT_DENIED, "a token is required %s; see esdb-token(1)", why);
     } else {
+        sv_log_admitted(r);
         sv_admit_to_route(r);
     }
 }
 
-const struct http_guard sv_token_guard = {admit, is_still_admitted, sv_check_sources, drop_grants};
+/* ---- the access log ---- */
+
+/* Adds what the route and its path say, which is all there is if the request was refused early. Other variables of a path, such
+ * as the id of an actor, are data. */
+static void log_route(const struct http_request *r) {
+    const struct http_route *route = r->route;
+    const char *variable = strchr(route->path, '{');
+
+    if (strcmp(route->tool, "run") == 0) {
+        const char *tool = r->target.segments[r->target.segment_count - 1];
+
+        sv_log_action(r, es_served_tool(tool) ? tool : route->tool, NULL);
+        return;
+    }
+    enum esdb_action action = sv_route_action(route);
+
+    sv_log_action(r, route->tool, esdb_action_name(action));
+    if (variable && !fmt_begins(variable, "{id}"))
+        sv_log_name(r, action, fmt_text(r->names[0]));
+}
+
+const struct http_guard sv_token_guard = {admit, is_still_admitted, sv_check_sources, drop_grants, sv_token, log_route};

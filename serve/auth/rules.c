@@ -5,6 +5,7 @@
 
 #include "format/system_streams.h"
 #include "serve/auth/sources.h"
+#include "serve/http/audit.h"
 #include "serve/http/server.h"
 
 /* What the action is needed on. The name is the variable in the path of a route. A tool has operands instead. */
@@ -315,6 +316,25 @@ static const char *take_name(struct http_request *r, const struct rule *rule) {
     return name;
 }
 
+static void log_action(const struct http_request *r, const struct rule *rule, const char *const words[3]) {
+    char command[64];
+
+    snprintf(command, sizeof command, "%s%s%s%s%s", words[0], rule->words[1] ? " " : "", rule->words[1] ? words[1] : "",
+             rule->words[2] ? " " : "", rule->words[2] ? words[2] : "");
+    sv_log_action(r, command, esdb_action_name(rule->action));
+}
+
+/* The grant for an admin action names nothing, so checking it does not tell the access log what it is about. */
+static void log_admin_names(const struct http_request *r, const struct rule *rule) {
+    const char *name;
+
+    if (rule->resource == NEW_LINK)
+        sv_log_name(r, rule->action, fmt_text(r->names[0]));
+    else if (rule->resource >= ADMIN && rule->resource != INPUT)
+        for (size_t at = 0; (name = sv_next_parameter(r, "stream", &at)) != NULL;)
+            sv_log_name(r, rule->action, fmt_text(name));
+}
+
 bool sv_allow_tool(struct http_request *r, const char *tool) {
     const char *words[3] = {tool};
     size_t at = 0;
@@ -328,6 +348,8 @@ bool sv_allow_tool(struct http_request *r, const char *tool) {
     for (size_t i = 1; i < 3 && rule->words[i]; i++)
         shift(r);
     r->names[0] = take_name(r, rule);
+    log_action(r, rule, words);
+    log_admin_names(r, rule);
     bool is_allowed = (rule->effect == READS || may_change(r)) && allow(r, rule, false);
 
     if (rule->condition != WITH_NAME)

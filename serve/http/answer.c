@@ -3,6 +3,7 @@
 #include <stdarg.h>
 
 #include "format/text/base64.h"
+#include "serve/http/audit.h"
 #include "serve/http/server.h"
 #include "serve/wire/run_protocol.h"
 
@@ -159,6 +160,7 @@ bool sv_problem(struct http_request *r, unsigned status, int exit_status, const 
     if (status >= 500 && status != 503 && r->route)
         sv_options.message("%s %s: %s", r->route->method, r->route->path, detail);
     hide_directory(r, detail, sizeof detail);
+    sv_log_exit(r, exit_status);
     if (x->has_begun)
         break_off(x, status, exit_status, detail);
     else

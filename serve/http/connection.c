@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 #include <time.h>
 
+#include "serve/http/audit.h"
 #include "serve/http/server.h"
 
 #define INCOMING_MAX (1u << 20) /* of a body, while a step is running */
@@ -215,6 +216,12 @@ static enum MHD_Result queue_response(struct http_exchange *x) {
 
 /* ---- requests ---- */
 
+static const struct sockaddr *client_of(struct MHD_Connection *connection) {
+    const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
+
+    return info ? info->client_addr : NULL;
+}
+
 /* The only place where the target is still as the client sent it. */
 static void *on_target(void *context, const char *target, struct MHD_Connection *connection) {
     struct http_exchange *x = sv_new(target ? target : "");
@@ -228,6 +235,8 @@ static void *on_target(void *context, const char *target, struct MHD_Connection 
     x->connection = connection;
     x->peer = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
     x->peer->exchange = x;
+    if (sv_options.access_log)
+        sv_log_begin(x, client_of(connection));
     return x;
 }
 
@@ -312,14 +321,20 @@ static void complete(struct http_exchange *x, bool is_whole) {
     if (sv_options.verbose && x->method) /* without the query, which may contain data */
         sv_options.message("%s %.*s %u %" PRIu64 " ms%s", x->method, (int)strcspn(x->raw_target, "?"), x->raw_target,
                            x->sent_status, now - x->began_ms, is_whole ? "" : " (incomplete)");
+    sv_log_sent(x, is_whole);
     sv_closed(x);
 }
 
 static void on_completed(void *context, struct MHD_Connection *connection, void **exchange,
                          enum MHD_RequestTerminationCode why) {
-    (void)context, (void)connection;
-    if (*exchange)
-        complete(*exchange, why == MHD_REQUEST_TERMINATED_COMPLETED_OK);
+    const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_HTTP_STATUS);
+    struct http_exchange *x = *exchange;
+
+    (void)context;
+    if (x && x->sent_status == 0 && info) /* libmicrohttpd has refused the request itself */
+        x->sent_status = info->http_status;
+    if (x)
+        complete(x, why == MHD_REQUEST_TERMINATED_COMPLETED_OK);
     *exchange = NULL;
 }
 

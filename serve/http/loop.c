@@ -7,6 +7,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "serve/http/log_file.h"
 #include "serve/http/server.h"
 
 #define GRACE_MS 10000 /* for running requests, after a signal to end */
@@ -65,6 +66,7 @@ static void reload(void) {
     int status = sv_reload_tls();
 
     status |= sv_load_stores();
+    sv_reopen_log();
     sv_options.message(status == 0 ? "reloaded" : "reloaded with errors; what could not be loaded is unchanged");
 }
 
@@ -183,7 +185,7 @@ int sv_run(const struct http_options *options, const struct http_guard *guard) {
     fit_descriptors();
     sv_options.notify("STATUS=starting"); /* takes its socket out of the environment before there are threads */
     if ((status = open_loop()) == 0 && (status = sv_load_stores()) == 0 && (status = sv_start_workers()) == 0 &&
-        (status = sv_listen()) == 0) {
+        (status = sv_open_log()) == 0 && (status = sv_listen()) == 0) {
         sv_options.notify("READY=1\nSTATUS=serving");
         run();
     }
@@ -191,5 +193,6 @@ int sv_run(const struct http_options *options, const struct http_guard *guard) {
     sv_remove_sockets();
     sv_stop_workers();
     sv_close_stores();
+    sv_close_log();
     return status;
 }

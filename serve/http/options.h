@@ -14,7 +14,8 @@ struct http_options {
     size_t listen_count, origin_count;
     const char *store; /* path of the store at /; NULL: none */
     const char *tls_cert, *tls_key;
-    bool without_tls, without_token, read_only, verbose;
+    const char *access_log; /* a path, or "-"; NULL: none */
+    bool without_tls, without_token, read_only, verbose, stamps;
     unsigned connections_max, timeout_ms;
 
     /* Called on any thread. The second does not return. */

@@ -6,6 +6,7 @@
  *   workers.c     threads, their handles, the shared sync          routes.c     finds the route
  *   waiting.c     timers, and waiting for events                   answer.c     headers, problems
  *   lists.c       JSON lines as an array                           closing.c    resets, and lingering after a close
+ *   access_log.c, log_file.c, stamp.c   who did what: see audit.h
  *   request_head.c, response_head.c   what HTTP, its limits and proxies demand of every route
  *
  * Unless noted otherwise, everything here is for the event loop only. */
@@ -35,6 +36,8 @@ struct http_guard {
     bool (*is_still_admitted)(struct http_request *r); /* on a worker: before each step, and before its output leaves */
     bool (*check_sources)(struct http_request *r); /* on a worker: before the output leaves, if there are `sources` */
     void (*drop_grants)(struct http_grants *g);    /* takes NULL */
+    const esdb_token *(*token)(const struct http_request *r); /* NULL: none was accepted */
+    void (*log_route)(const struct http_request *r);          /* notes its action and names; see audit.h */
 };
 
 /* Constant once the server runs; for all threads. */
@@ -82,6 +85,7 @@ int sv_ask_daemon(esdb *db, const char *question, int timeout_ms);
 struct http_peer {
     int fd;
     bool is_tls, is_unix;
+    char address[46];  /* as in the access log; "": not needed yet */
     bool resets;       /* see sv_reset_on_close() */
     bool has_finished; /* it is not expected to send anything more */
     enum { HTTP_PEER_UNKNOWN, HTTP_PEER_OWNER, HTTP_PEER_LOCAL, HTTP_PEER_REMOTE } kind;
@@ -127,7 +131,8 @@ struct http_exchange {
         int timeout_ms;
         struct http_worker *worker; /* NULL: any */
     } next;
-    http_step *release; /* of r.state; NULL: none */
+    http_step *release;         /* of r.state; NULL: none */
+    struct http_record *record; /* owned; for the access log; NULL: there is none */
     struct es_buffer response_headers;
     bool streams, has_begun, is_broken; /* has_begun: the headers are sent; is_broken: withhold the last chunk */
     struct http_handle *handle, *pinned;

@@ -9,6 +9,7 @@
 #include <assert.h>
 #include <sys/socket.h>
 
+#include "serve/http/audit.h"
 #include "serve/http/server.h"
 
 #define BODY_PART_SIZE (1u << 20)
@@ -45,6 +46,8 @@ void sv_work(struct http_request *r, http_step *then) {
 }
 
 void sv_append(struct http_request *r, esdb_batch *b, unsigned flags, int timeout_ms, http_step *then) {
+    if (!sv_attribute(r, b))
+        return;
     struct http_exchange *x = set_next(r, HTTP_APPEND, then);
 
     x->next.batch = b;
@@ -130,6 +133,7 @@ static void destroy(struct http_exchange *x) {
                                    &x->response_headers, &x->incoming, &x->sending};
 
     assert(x->state == HTTP_ENDED && !x->connection && !x->pinned && x->timer == 0 && !x->is_listed);
+    sv_log_end(x);
     release_state(&x->r);
     free(x->sources);
     free(x->r.state);

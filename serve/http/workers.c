@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "format/system_streams.h"
+#include "serve/http/audit.h"
 #include "serve/http/server.h"
 
 #define READERS 8 /* more than processors, since they also wait for the disk, for jq and for a cluster's leader */
@@ -272,6 +273,8 @@ static void commit_batch(struct http_exchange *x) {
 
     if (r->appended->rc == 0)
         r->appended->rc = esdb_commit(r->db, &r->appended->receipt, &r->appended->err);
+    if (r->appended->rc == 0)
+        sv_log_appended(r, &r->appended->receipt);
     if (r->appended->rc == 0 && r->appended->receipt.frame_index != 0) {
         sv_counts.appends++;
         sv_counts.events += r->appended->receipt.count;

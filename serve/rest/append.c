@@ -11,6 +11,7 @@
 
 #include "libcore/import/framer.h"
 #include "serve/auth/access.h"
+#include "serve/http/audit.h"
 #include "serve/rest/append_body.h"
 #include "serve/rest/append_parameters.h"
 #include "serve/rest/binary_cloudevent.h"
@@ -282,6 +283,10 @@ static enum es_ingest_result admit(void *context, struct esdb_new_event *e) {
 
     if (!r->names[0] && !sv_allow(r, ESDB_STREAM_APPEND, e->stream_id))
         return ES_INGEST_FAILED;
+    if (sv_why_no_stamp(e->metadata)) {
+        es_ingest_refuse(&a->framer.ingest, sv_why_no_stamp(e->metadata));
+        return ES_INGEST_BAD;
+    }
     if (a->o.key && e->event_id.len > 0) {
         es_ingest_refuse(&a->framer.ingest,
                          "Idempotency-Key makes the event ids; for ids of your own, use ?idempotent instead");

@@ -6,6 +6,7 @@
 #include "libcore/append/append_wire.h"
 #include "libcore/import/framer.h"
 #include "serve/auth/access.h"
+#include "serve/http/audit.h"
 #include "serve/http/bookmarks.h"
 #include "serve/rest/seen.h"
 #include "serve/wire/run_protocol.h"
@@ -35,6 +36,7 @@ static void answer(struct http_request *r) {
 
     if (!sv_screen_appended(r))
         return;
+    sv_log_exit(r, esdb_exit_status(a->rc));
     if (a->rc == 0 && a->receipt.count > 0)
         add_bookmark(r, a->receipt.last_position + 1);
     if (a->rc == ESDB_EINVALID)

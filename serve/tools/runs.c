@@ -15,6 +15,7 @@
 #include "format/text/hex.h"
 #include "libcore/base/remote_wire.h"
 #include "serve/auth/sources.h"
+#include "serve/http/audit.h"
 #include "serve/http/server.h"
 #include "serve/runner/child.h"
 #include "serve/tools/run_request.h"
@@ -72,6 +73,7 @@ static void report_exit(struct http_request *r, int how, struct esdb_text messag
     /* A follower whose store was replaced has only lost its connection. Its next run finds out whether the history is the same. */
     if (WEXITSTATUS(how) == ES_EXIT_UNAVAILABLE && runs_tool(run, "esdb-tail") && !sv_check_place(r))
         return;
+    sv_log_exit(r, WEXITSTATUS(how));
     sv_record_add_number(&record, (uint64_t)WEXITSTATUS(how));
     sv_packet_add_record(&r->out, RUN_EXIT, &record);
 }

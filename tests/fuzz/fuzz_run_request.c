@@ -27,6 +27,15 @@ bool sv_problem(struct http_request *r, unsigned status, int exit_status, const 
     return false;
 }
 
+void sv_log_action(const struct http_request *r, const char *command, const char *grant) {
+    (void)r;
+    assert(fmt_begins(command, "esdb-") && grant);
+}
+
+void sv_log_name(const struct http_request *r, enum esdb_action action, struct esdb_text name) {
+    (void)r, (void)action, (void)name;
+}
+
 static bool is_granted(struct esdb_text name) {
     return name.len >= 2 && memcmp(name.at, "ok", 2) == 0;
 }
