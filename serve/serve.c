@@ -15,6 +15,7 @@
     X(sv_ds_routes)           \
     X(sv_run_routes)          \
     X(sv_batch_routes)        \
+    X(sv_metrics_routes)      \
     X(sv_service_routes)
 
 #define DECLARE(table) extern const struct http_route table[];

@@ -1,5 +1,4 @@
-/* stat_prometheus.c: a sample as metrics for Prometheus. Metrics that esdb-httpd has too have the same names.
- * See stat_sample.h. */
+/* stat_prometheus.c: a sample as metrics for Prometheus. See stat_sample.h. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -8,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cmd/process/served.h"
 #include "cmd/stat/stat_sample.h"
 #include "libcore/base/prometheus.h"
 #include "libcore/os/replace.h"
@@ -52,19 +52,6 @@ static int deliver(struct es_buffer *text, const char *path) {
 
 /* ---- the metrics ---- */
 
-static void put_store(struct es_metrics *m, const struct stat_sample *s) {
-    es_metrics_put(m, "end_position", "The position of the next event.", s->stat.end_position);
-    es_metrics_put(m, "last_event_timestamp_seconds", "The time of the newest event.", s->stat.last_epoch_us);
-    es_metrics_put(m, "log_bytes", "Disk space of the log.", s->stat.log_size);
-    es_metrics_put(m, "log_used_bytes", "The part of it that holds frames.", s->stat.log_used);
-    es_metrics_put(m, "index_bytes", "Disk space of indexes and tables.", s->stat.index_size + s->stat.table_size);
-    es_metrics_put(m, "segments", "Files of the log.", s->stat.segments);
-    es_metrics_put(m, "poisoned", "1 if appends are refused after an I/O error.", s->stat.poisoned);
-    es_metrics_put(m, "quarantine_files", "Files with bytes that recovery has set aside.", s->quarantine_files);
-    if (s->replication != STAT_STANDALONE)
-        es_metrics_put(m, "daemon_up", "1 if esdb-raftd answers.", s->replication == STAT_DAEMON_ANSWERS);
-}
-
 static void put_subscriptions(struct es_metrics *m, const struct stat_sample *s) {
     static const char *const kinds[][2] = {
         {"subscription_lag_events", "Matching events that were not handled yet."},
@@ -97,7 +84,10 @@ int cmd_stat_prometheus(const char *path, const struct stat_sample *s) {
     struct es_buffer text = {0};
     struct es_metrics m = labelled(&text, "store", is_own && realpath(label, absolute) ? absolute : label);
 
-    put_store(&m, s);
+    if (cmd_client_variable("ROUTE")) /* /metrics has the store's figures already, and needs no label */
+        m.common.name = NULL;
+    else
+        es_metrics_put_store(&m, &s->figures);
     put_subscriptions(&m, s);
     return deliver(&text, path);
 }
@@ -106,10 +96,6 @@ int cmd_stat_memory_prometheus(const char *path, const struct esdb_memory *memor
     struct es_buffer text = {0};
     struct es_metrics m = labelled(&text, "cgroup", cgroup ? cgroup : "self");
 
-    es_metrics_put(&m, "memory_pressure_level", "Memory pressure: 0 normal, 1 elevated, 2 critical.", memory->level);
-    es_metrics_put(&m, "memory_used_bytes", "Memory in use, without inactive page cache.", memory->used);
-    es_metrics_put(&m, "memory_limit_bytes", "Its limit; 0 if unknown.", memory->limit);
-    es_metrics_put(&m, "memory_stall_ratio", "Share of the last 10 s in which tasks waited for memory.",
-                   (uint64_t)memory->stall_some * 100);
+    es_metrics_put_memory(&m, memory);
     return deliver(&text, path);
 }

@@ -3,27 +3,6 @@
 
 #include <stdlib.h>
 
-#define DAEMON_TIMEOUT_MS 1000
-
-static int add_quarantined(void *context, const struct esdb_quarantined *q) {
-    struct stat_sample *s = context;
-
-    s->quarantine_files++;
-    s->quarantine_events += q->events;
-    return 0;
-}
-
-static void find_replication(struct stat_sample *s) {
-    char *answer = NULL;
-    int rc;
-
-    esdb_set_lock_timeout(s->db, DAEMON_TIMEOUT_MS);
-    rc = esdb_cluster_ask(s->db, "leader", &answer, NULL);
-    free(answer);
-    if (rc != ESDB_EUSAGE)
-        s->replication = rc == 0 ? STAT_DAEMON_ANSWERS : STAT_DAEMON_SILENT;
-}
-
 static int open_subscriptions(struct stat_sample *s, struct esdb_error *err) {
     struct esdb_text *names;
     size_t count;
@@ -85,13 +64,9 @@ int cmd_stat_take(struct stat_sample *s, bool with_subscriptions) {
         .epoch_us = es_clock_us(), .monotonic_ms = es_monotonic_ms(), .has_subscriptions = with_subscriptions};
     if ((rc = cmd_open_store(ESDB_READ, &s->db)) != 0)
         return rc;
-    rc = esdb_stat(s->db, &s->stat, &err);
-    if (rc == 0)
-        rc = esdb_quarantine_list(s->db, add_quarantined, s, &err);
+    rc = es_store_figures_take(s->db, &s->figures, &err);
     if (rc == 0 && with_subscriptions)
         rc = measure_subscriptions(s, &err);
-    if (rc == 0)
-        find_replication(s);
     return cmd_report(rc, &err);
 }
 

@@ -3,6 +3,7 @@
 #define CMD_STAT_SAMPLE_H
 
 #include "cmd/common/cmd.h"
+#include "libcore/ops/store_figures.h"
 
 struct stat_subscription {
     esdb_subscription *handle; /* owned */
@@ -16,9 +17,7 @@ struct stat_subscription {
 struct stat_sample {
     esdb *db; /* owned */
     uint64_t epoch_us, monotonic_ms;
-    struct esdb_stat stat;
-    uint64_t quarantine_files, quarantine_events;
-    enum { STAT_STANDALONE, STAT_DAEMON_ANSWERS, STAT_DAEMON_SILENT } replication;
+    struct es_store_figures figures;
     bool has_subscriptions;                  /* they were requested */
     struct stat_subscription *subscriptions; /* owned */
     size_t subscription_count;

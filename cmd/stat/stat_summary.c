@@ -89,7 +89,7 @@ __attribute__((format(printf, 4, 5))) static void put_line(struct cmd_out *out, 
 }
 
 static void put_compressed(struct cmd_out *out, const struct stat_sample *sample) {
-    const struct esdb_stat *s = &sample->stat;
+    const struct esdb_stat *s = &sample->figures.stat;
     struct esdb_compression c;
     put_label(out, "compressed");
     cmd_out_printf(out, "%s, %s in %s", count_of(s->compressed, "segment").text, size_of(s->compressed_content).text,
@@ -101,13 +101,13 @@ static void put_compressed(struct cmd_out *out, const struct stat_sample *sample
 }
 
 static void put_warnings(struct cmd_out *out, const struct stat_sample *sample) {
-    const struct esdb_stat *s = &sample->stat;
-    if (sample->replication == STAT_DAEMON_SILENT)
+    const struct esdb_stat *s = &sample->figures.stat;
+    if (sample->figures.replication == ES_DAEMON_SILENT)
         put_line(out, "replicated", CMD_WARN, "yes, but esdb-raftd cannot be reached: reads may be out of date");
-    if (sample->quarantine_files > 0)
+    if (sample->figures.quarantine_files > 0)
         put_line(out, "quarantine", CMD_WARN, "%s with %s: esdb-verify lists them",
-                 count_of(sample->quarantine_files, "file").text,
-                 count_of(sample->quarantine_events, "whole event").text);
+                 count_of(sample->figures.quarantine_files, "file").text,
+                 count_of(sample->figures.quarantine_events, "whole event").text);
     if (s->settings.durability == ESDB_NOT_DURABLE)
         put_line(out, "warning", CMD_WARN, "durability is none: a system crash can lose events");
     if (s->clock_behind_us > 0)
@@ -120,7 +120,7 @@ static void put_warnings(struct cmd_out *out, const struct stat_sample *sample) 
 }
 
 void cmd_stat_page(struct cmd_out *out, const struct stat_sample *sample) {
-    const struct esdb_stat *s = &sample->stat;
+    const struct esdb_stat *s = &sample->figures.stat;
     char id[37];
     es_uuid_print(s->store_id, id);
     put_line(out, "store", CMD_PLAIN, "%s", cmd_store_label(sample->db));
@@ -144,7 +144,7 @@ void cmd_stat_page(struct cmd_out *out, const struct stat_sample *sample) {
     put_line(out, "indexes", CMD_PLAIN, "%s", size_of(s->index_size).text);
     put_line(out, "tables", CMD_PLAIN, "%s in %s", size_of(s->table_size).text, count_of(s->tables, "file").text);
     put_line(out, "head", CMD_PLAIN, "%s", head_name(s->head));
-    if (sample->replication == STAT_DAEMON_ANSWERS)
+    if (sample->figures.replication == ES_DAEMON_ANSWERS)
         put_line(out, "replicated", CMD_PLAIN, "yes; see esdb-cluster status");
     put_warnings(out, sample);
 }
@@ -154,7 +154,7 @@ void cmd_stat_page(struct cmd_out *out, const struct stat_sample *sample) {
 static void put_codecs(struct es_buffer *b, const struct stat_sample *sample) {
     struct esdb_compression c;
     es_put_array(b, "codecs");
-    for (enum esdb_codec_kind kind = ESDB_ZSTD; sample->stat.compressed > 0 && esdb_codec_name(kind); kind++) {
+    for (enum esdb_codec_kind kind = ESDB_ZSTD; sample->figures.stat.compressed > 0 && esdb_codec_name(kind); kind++) {
         if (!find_usage(sample->db, kind, &c))
             continue;
         es_put_object(b, NULL);
@@ -185,7 +185,7 @@ static void put_subscriptions(struct es_buffer *b, const struct stat_sample *sam
 }
 
 void cmd_stat_json(const struct stat_sample *sample) {
-    const struct esdb_stat *s = &sample->stat;
+    const struct esdb_stat *s = &sample->figures.stat;
     struct es_buffer *b = cmd_record();
     cmd_put_path(b, "path", cmd_store_label(sample->db));
     es_put_uuid(b, "store_id", s->store_id);
@@ -209,15 +209,15 @@ void cmd_stat_json(const struct stat_sample *sample) {
     es_put_number(b, "compressed_content", s->compressed_content);
     es_put_number(b, "index_size", s->index_size);
     es_put_number(b, "table_size", s->table_size);
-    es_put_number(b, "quarantine_files", sample->quarantine_files);
-    es_put_number(b, "quarantine_events", sample->quarantine_events);
+    es_put_number(b, "quarantine_files", sample->figures.quarantine_files);
+    es_put_number(b, "quarantine_events", sample->figures.quarantine_events);
     put_codecs(b, sample);
     es_put_string(b, "head", head_name(s->head));
     es_put_signed(b, "clock_behind_us", s->clock_behind_us);
     es_put_bool(b, "poisoned", s->poisoned);
     es_put_string(b, "poison", s->poisoned ? s->poison : NULL);
-    es_put_bool(b, "replicated", sample->replication != STAT_STANDALONE);
-    es_put_bool(b, "daemon", sample->replication == STAT_DAEMON_ANSWERS);
+    es_put_bool(b, "replicated", sample->figures.replication != ES_STANDALONE);
+    es_put_bool(b, "daemon", sample->figures.replication == ES_DAEMON_ANSWERS);
     if (sample->has_subscriptions)
         put_subscriptions(b, sample);
     cmd_print_record(b);
@@ -247,12 +247,12 @@ static double mebibytes(uint64_t bytes) {
 
 static void put_rate(struct cmd_out *out, const struct stat_sample *s) {
     static uint64_t position, ms;
-    if (ms == 0 || s->monotonic_ms <= ms || s->stat.end_position < position)
+    if (ms == 0 || s->monotonic_ms <= ms || s->figures.stat.end_position < position)
         cmd_out_printf(out, " %9s", "-");
     else
         cmd_out_printf(out, " %9.1f",
-                       (double)(s->stat.end_position - position) * 1000 / (double)(s->monotonic_ms - ms));
-    position = s->stat.end_position;
+                       (double)(s->figures.stat.end_position - position) * 1000 / (double)(s->monotonic_ms - ms));
+    position = s->figures.stat.end_position;
     ms = s->monotonic_ms;
 }
 
@@ -265,14 +265,14 @@ void cmd_stat_row(struct cmd_out *out, const struct stat_sample *s) {
             slowest = &s->subscriptions[i];
     }
     begin_row(out, "      events  events/s   log_MiB parked       lag   lag_s  subscription", s->epoch_us);
-    cmd_out_printf(out, " %12" PRIu64, s->stat.end_position);
+    cmd_out_printf(out, " %12" PRIu64, s->figures.stat.end_position);
     put_rate(out, s);
-    cmd_out_printf(out, " %9.1f %6zu %9" PRIu64 " %7" PRIu64 "  ", mebibytes(s->stat.log_used), parked,
+    cmd_out_printf(out, " %9.1f %6zu %9" PRIu64 " %7" PRIu64 "  ", mebibytes(s->figures.stat.log_used), parked,
                    slowest->lag.events, slowest->lag_us / 1000000);
     cmd_out_plain(out, slowest == &none ? fmt_text("-") : slowest->info.name);
     cmd_out_color(out, CMD_BAD);
-    cmd_out_text(out, s->stat.poisoned ? "  (poisoned)" : "");
-    cmd_out_text(out, s->replication == STAT_DAEMON_SILENT ? "  (esdb-raftd cannot be reached)" : "");
+    cmd_out_text(out, s->figures.stat.poisoned ? "  (poisoned)" : "");
+    cmd_out_text(out, s->figures.replication == ES_DAEMON_SILENT ? "  (esdb-raftd cannot be reached)" : "");
     cmd_out_color(out, CMD_PLAIN);
     cmd_out_text(out, "\n");
 }
