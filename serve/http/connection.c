@@ -103,13 +103,13 @@ static void add_headers(const struct http_exchange *x) {
 
 /* For HEAD or a 304, where a Content-Length would have to be that of the body which was not made (RFC 9110, section 8.6).
  * Before 1.0, libmicrohttpd can only leave it out by announcing chunks, the last of which it then sends all the same, or by
- * announcing that it closes the connection. */
+ * announcing that it closes the connection. Since then, HEAD announces chunks, or else Node would not use the connection again. */
 static struct MHD_Response *new_head_without_length(struct http_exchange *x) {
-    bool is_old = MHD_get_version()[0] == '0';
-    struct MHD_Response *response = is_old ? MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 1, on_send, x, NULL)
-                                           : MHD_create_response_from_buffer(0, NULL, MHD_RESPMEM_PERSISTENT);
+    bool is_old = MHD_get_version()[0] == '0', is_bare = !is_old && x->r.status == 304;
+    struct MHD_Response *response = is_bare ? MHD_create_response_from_buffer(0, NULL, MHD_RESPMEM_PERSISTENT)
+                                            : MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 1, on_send, x, NULL);
 
-    if (response)
+    if (response && (is_old || is_bare))
         MHD_set_response_options(response, is_old ? MHD_RF_HTTP_1_0_COMPATIBLE_STRICT : HEAD_ONLY, MHD_RO_END);
     return response;
 }
