@@ -146,13 +146,18 @@ static void invite_back(struct http_exchange *x) {
     es_buffer_add_string(&r->out, "\n");
     es_buffer_release(&problem);
     sv_remove_header(&x->response_headers, "ETag");
-    sv_set_header(r, "X-Accel-Buffering", "no");
     r->status = 200;
     r->type = HTTP_EVENT_STREAM;
     x->streams = x->is_broken = true;
 }
 
 /* ---- after each step ---- */
+
+/* When an answer breaks off, nginx may drop what it has buffered last, which is the problem document. */
+static void forbid_buffering(struct http_exchange *x) {
+    sv_remove_header(&x->response_headers, "X-Accel-Buffering");
+    sv_set_header(&x->r, "X-Accel-Buffering", "no");
+}
 
 bool sv_has_body(const struct http_exchange *x) {
     return !x->r.is_head && x->r.status != 204 && x->r.status != 304;
@@ -168,5 +173,7 @@ void sv_fit_head(struct http_exchange *x) {
         return;
     if ((x->r.status == 503 || x->r.status == 429 || x->r.status == 504) && is_event_source(x))
         invite_back(x);
+    if (x->streams && (x->is_http_1_0 || x->is_broken))
+        forbid_buffering(x);
     join_warnings(x);
 }
