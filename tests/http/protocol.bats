@@ -31,7 +31,7 @@ try() {
         -addext subjectAltName=DNS:localhost 2>/dev/null
     start_server --tls-cert cert.pem --tls-key key.pem
     expect 431 GET /health -k -H "X: $(printf %020100d 0)"
-    assert_regex "$output" 'the limit is 16384|too big'
+    assert_output --partial 'the limit is 16384'
 }
 
 # bats test_tags=connection
@@ -53,11 +53,12 @@ try() {
 }
 
 # bats test_tags=connection
-@test "a header that a proxy would not take is refused with the cause in HTTP/1.0, before anything is saved" {
+@test "a header that a proxy would not take is cut, or refused with the cause in HTTP/1.0 before anything is saved" {
     start_server
     before=$(esdb-read --all --system --count)
     try large-heads
     assert_equal "$(esdb-read --all --system --count)" "$before"
+    try long-warnings
 }
 
 # bats test_tags=connection

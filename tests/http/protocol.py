@@ -27,7 +27,7 @@ class Connection:
         """Returns the status, and leaves the body unread."""
         lines = [f"{line} HTTP/{version}", *([f"Host: {host}"] if host else []), *headers]
         if body and not any(h.startswith("Transfer-Encoding") for h in headers):
-            lines.append(f"Content-Length: {len(body)}")
+            lines.append(f"Content-Length: {len(body.encode())}")
         self.socket.sendall(("\r\n".join(lines) + "\r\n\r\n" + body).encode())
         first = self.input.readline()
         assert first.startswith(b"HTTP/1.1 "), f"{line[:60]}: {first}"
@@ -139,6 +139,16 @@ def large_heads():
     assert ask(f"GET /events?seen{types}", "X: " + "x" * 11600) == 431
 
 
+def long_warnings():
+    """A control character takes six bytes in the header."""
+    maps = "".join(f"&map=metadata.k{i}=.%22%7F%C3%A9{'%01' * 235}%22" for i in range(4))
+    c = Connection()
+    assert c.ask(f"POST /streams/s?type=A{maps}", body='{"n":1}', version="1.0") == 200, c.json()
+    warnings = json.loads(c.headers["esdb-message"])
+    assert len(c.head) <= 4096 and b"\x7f" not in c.head
+    assert "no event of the input has" in warnings and warnings.endswith("..."), warnings
+
+
 def syntax():
     assert ask("GET /health", host=None) == 400
     assert ask("GET /health", host=None, version="1.0") == 200
@@ -159,4 +169,4 @@ def syntax():
 
 
 {"heads": heads, "limits": limits, "refused-bodies": refused_bodies, "cuts": cuts, "unix": unix,
- "large-heads": large_heads, "syntax": syntax}[CASE](*ARGUMENTS)
+ "large-heads": large_heads, "long-warnings": long_warnings, "syntax": syntax}[CASE](*ARGUMENTS)
