@@ -222,7 +222,7 @@ static void answer_chunk(struct http_request *r) {
     if (d->from == FROM_NOW || r->status == 204)
         sv_set_header(r, "Cache-Control", "no-store");
     else if (set_tag(r, from, count))
-        r->status = 304; /* the body only gives its length */
+        r->status = 304;
 }
 
 /* ---- server-sent events ---- */
