@@ -153,19 +153,18 @@ static enum MHD_Result print_header(void *text, enum MHD_ValueKind kind, const c
     return MHD_YES;
 }
 
-/* As much as the socket takes at once. GnuTLS is there whenever libmicrohttpd has a session of it. */
-static void send_bytes(const struct http_exchange *x, struct esdb_text rest) {
+/* False: the socket does not take it all at once. GnuTLS is there whenever libmicrohttpd has a session of it. */
+static bool send_bytes(const struct http_exchange *x, struct esdb_text rest) {
     ssize_t (*send_record)(void *session, const void *bytes, size_t len), len;
 
-    if (!x->peer->is_tls) {
-        send(x->peer->fd, rest.at, rest.len, MSG_DONTWAIT | MSG_NOSIGNAL);
-        return;
-    }
+    if (!x->peer->is_tls)
+        return send(x->peer->fd, rest.at, rest.len, MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)rest.len;
     void *session = MHD_get_connection_info(x->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION)->tls_session;
 
     *(void **)&send_record = dlsym(RTLD_DEFAULT, "gnutls_record_send");
     while (send_record && rest.len > 0 && (len = send_record(session, rest.at, rest.len)) > 0)
         rest = (struct esdb_text){rest.at + len, rest.len - (size_t)len};
+    return rest.len == 0;
 }
 
 /* Where libmicrohttpd would close the connection without a word, this writes the answer first. */
@@ -186,8 +185,7 @@ static enum MHD_Result answer_and_close(struct http_exchange *x) {
         es_buffer_printf(&text, "Content-Length: %zu\r\n", x->r.out.len);
     es_buffer_add_string(&text, "\r\n");
     es_buffer_add(&text, x->r.out.at, sv_has_body(x) ? x->r.out.len : 0);
-    if (!text.failed)
-        send_bytes(x, es_buffer_text(&text));
+    x->is_sent_directly = !text.failed && send_bytes(x, es_buffer_text(&text));
     es_buffer_release(&text);
     return MHD_NO;
 }

@@ -152,10 +152,10 @@ struct http_exchange {
     struct http_peer *peer;
     unsigned sent_status;
     bool is_suspended, is_past_headers, is_received, is_gone, is_watched, is_releasing, may_be_slow;
-    bool has_appended;
-    size_t certain_room;       /* for the head of the answer, even if libmicrohttpd has read ahead */
-    size_t response_head_size; /* at most */
-    uint64_t flushing_ms;      /* since when a reset has been put off; 0: it is not */
+    bool has_appended, is_sent_directly; /* the second: the whole answer, past libmicrohttpd */
+    size_t certain_room;                 /* for the head of the answer, even if libmicrohttpd has read ahead */
+    size_t response_head_size;           /* at most */
+    uint64_t flushing_ms;                /* since when a reset has been put off; 0: it is not */
     struct es_buffer incoming, sending;
     struct {
         bool is_open, is_in_line;
