@@ -332,7 +332,7 @@ static void on_completed(void *context, struct MHD_Connection *connection, void 
     if (x && x->sent_status == 0 && info) /* libmicrohttpd has refused the request itself */
         x->sent_status = info->http_status;
     if (x)
-        complete(x, why == MHD_REQUEST_TERMINATED_COMPLETED_OK);
+        complete(x, why == MHD_REQUEST_TERMINATED_COMPLETED_OK || x->is_sent_directly);
     *exchange = NULL;
 }
 
