@@ -97,6 +97,8 @@ static bool is_absent(esdb *db, const struct esdb_query *q, struct esdb_text str
     bool is_pattern =
         !(q->flags & ESDB_LITERAL) && (memchr(stream.at, '*', stream.len) || memchr(stream.at, '?', stream.len));
 
+    if (cmd_stream_was_absent())
+        return true;
     return !is_pattern && !(q->flags & ESDB_REGEX) && esdb_stream_info(db, stream, &info, NULL) == ESDB_ENOTFOUND;
 }
 

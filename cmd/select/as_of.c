@@ -6,17 +6,36 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/process/served.h"
 #include "cmd/select/query_options.h"
 #include "libcore/base/pattern.h"
 #include "libcore/ops/reader_checks.h"
 
 static uint64_t as_of_end = UINT64_MAX; /* --as-of: the position after the newest event at that time */
 
+bool cmd_stream_was_absent(void) {
+    const char *version = cmd_client_variable("VERSION");
+
+    return version && strcmp(version, "-1") == 0;
+}
+
+/* The answer of a route must fit the ETag that the server has made before it started the tool. */
+static void keep_to_tagged_version(struct esdb_query *q) {
+    const char *text = cmd_client_variable("VERSION");
+    uint64_t version;
+
+    if (cmd_stream_was_absent())
+        q->limit = 0;
+    else if (text && cmd_parse_number(text, &version) && version < q->to_version)
+        q->to_version = version;
+}
+
 int cmd_select_as_of(esdb *db, struct esdb_query *q) {
     struct esdb_error err = {0};
     uint64_t us;
     int rc;
 
+    keep_to_tagged_version(q);
     if (!cmd_as_of_time(&us)) {
         as_of_end = q->as_of < UINT64_MAX ? q->as_of + 1 : UINT64_MAX;
         return 0;
@@ -75,8 +94,13 @@ static int find_stream(esdb *db, struct esdb_text name, struct esdb_error *err) 
     int64_t version;
     int rc;
 
-    if (as_of_end == UINT64_MAX)
-        return esdb_stream_info(db, name, &info, err);
+    if (as_of_end == UINT64_MAX) {
+        rc = esdb_stream_info(db, name, &info, err);
+        if (rc != 0 || !cmd_stream_was_absent())
+            return rc;
+        snprintf(err->text, sizeof err->text, "%.*s: no such stream", (int)name.len, name.at);
+        return ESDB_ENOTFOUND;
+    }
     rc = esdb_stream_version_at(db, name, as_of_end, &version, err);
     if (rc == 0 && version < 0 && (as_of_end == 0 || (rc = esdb_past_is_whole(db, &then, err)) == 0)) {
         snprintf(err->text, sizeof err->text, "%.*s: no such stream then", (int)name.len, name.at);

@@ -4,8 +4,12 @@
 
 #include "cmd/process/process.h"
 
-/* Call when the store is open: completes `q` with --as-of TIME. Returns 0, or an exit status after a message. */
+/* Call when the store is open: completes `q` with --as-of TIME, and with the version that a route has found. Returns 0, or an
+ * exit status after a message. */
 int cmd_select_as_of(esdb *db, struct esdb_query *q);
+
+/* Returns whether a route has found its only stream missing. Then it counts as missing, even if it was created since. */
+bool cmd_stream_was_absent(void);
 
 /* Call after the last event, with --as-of: returns 0, or 9 after a message if retention has removed events of that
  * time. Those in the archives `a`, which may be NULL, do not count as removed. */

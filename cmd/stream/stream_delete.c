@@ -1,5 +1,15 @@
 /* stream_delete.c: esdb-stream delete, undelete and truncate. */
+#include <stdlib.h>
+
+#include "cmd/process/served.h"
 #include "cmd/stream/stream_actions.h"
+#include "libcore/ops/undeleting.h"
+
+/* From the preconditions of a route. */
+static int64_t expected_by_route(void) {
+    const char *text = cmd_client_variable("EXPECT");
+    return text ? strtoll(text, NULL, 10) : ESDB_ANY;
+}
 
 int cmd_stream_change(esdb *db, const struct cmd_stream_request *r, const char *stream) {
     struct esdb_text name = fmt_text(stream);
@@ -8,7 +18,7 @@ int cmd_stream_change(esdb *db, const struct cmd_stream_request *r, const char *
     if (r->action == DELETE)
         rc = esdb_stream_delete(db, name, r->expected, r->hard, NULL, &err);
     else if (r->action == UNDELETE)
-        rc = esdb_stream_undelete(db, name, NULL, &err);
+        rc = es_undelete_expecting(db, name, expected_by_route(), &err);
     else
         rc = esdb_stream_truncate(db, name, r->before, NULL, &err);
     return rc != 0 ? cmd_report(rc, &err) : 0;

@@ -1,6 +1,8 @@
 /* undelete.c: esdb_stream_undelete(), which names the subscriptions and links that are past the events that come back.
  * A checkpoint does not say whether they were passed before the deletion or while they were hidden, so nothing is
  * delivered again. A reader that is running may be anywhere after its checkpoint. */
+#include "libcore/link/undelete.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -130,16 +132,21 @@ static void check_each(const struct returned *r, const char *kind, list_names *l
     free(names);
 }
 
-int esdb_stream_undelete(esdb *db, struct esdb_text stream_id, struct esdb_receipt *out, struct esdb_error *err) {
+int es_stream_undelete_if(esdb *db, struct esdb_text stream_id, int64_t expected, struct esdb_receipt *out,
+                          struct esdb_error *err) {
     struct returned r = {db, stream_id, UINT64_MAX};
     struct es_stream_tombstones tombstones;
     bool is_name = stream_id.len > 0 && stream_id.len <= FMT_STREAM_ID_MAX;
     if (is_name && es_tombstones_of(db, stream_id, UINT64_MAX, &tombstones, NULL) == 0 && tombstones.deleted_before > 0)
         r.last_version = tombstones.deleted_before - 1;
-    int rc = es_stream_undelete(db, stream_id, out, err);
+    int rc = es_stream_undelete(db, stream_id, expected, out, err);
     if (rc != 0)
         return rc;
     check_each(&r, "subscription", esdb_subscription_names, check_subscription);
     check_each(&r, "link", esdb_link_names, check_link);
     return 0;
+}
+
+int esdb_stream_undelete(esdb *db, struct esdb_text stream_id, struct esdb_receipt *out, struct esdb_error *err) {
+    return es_stream_undelete_if(db, stream_id, ESDB_ANY, out, err);
 }

@@ -36,13 +36,11 @@ const struct es_option es_store_options[] = {
 };
 
 const struct es_option es_consistency_options[] = {
-    {0, "consistent", NULL, "include everything committed on any node; requires a majority",
-     .flags = ES_REMOTE | ES_BY_TOOL,
+    {0, "consistent", NULL, "include everything committed on any node; requires a majority", .flags = ES_REMOTE,
      .rest_help = "in a cluster: with everything that was committed anywhere before now"},
-    {0, "wait-for", "pos:N", "wait until this node has position N, as given in a receipt",
-     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "wait until the event at this position is here",
-     .rest_argument = "POSITION"},
+    {0, "wait-for", "pos:N", "wait until this node has position N, as given in a receipt", .flags = ES_REMOTE,
+     .rest_help = "wait until the event at this position is here", .rest_argument = "POSITION"},
     {0, "timeout", "TIME", "how long --consistent and --wait-for wait before exit status 6; default 5s",
-     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "how long to wait for these; default 5s"},
+     .flags = ES_REMOTE, .rest_help = "how long to wait for these; default 5s"},
     {0},
 };

@@ -26,7 +26,7 @@ struct change {
     esdb *db;
     struct esdb_text stream;
     enum fmt_tombstone_kind kind;
-    int64_t expected;        /* of a deletion */
+    int64_t expected;        /* as for esdb_batch_expect() */
     uint64_t before;         /* of a truncation; of an erasure, the version */
     struct esdb_text reason; /* of an erasure; len 0: none */
     uint64_t epoch_us;       /* likewise: of the event, in case the log has no trace of it */
@@ -235,6 +235,16 @@ static int carry_out(const struct change *c, esdb_batch *b, struct esdb_receipt 
     return rc;
 }
 
+/* An expectation counts even if there is nothing to write. Returns 1 if it holds. */
+static int check_expected(const struct change *c, esdb_batch *b, struct esdb_error *err) {
+    struct esdb_receipt none;
+    esdb_batch_clear(b);
+    int rc = esdb_batch_expect(b, c->stream, c->expected, err);
+    if (rc == 0)
+        rc = esdb_append(c->db, b, ESDB_USE_RESERVE, &none, err);
+    return rc < 0 ? rc : 1;
+}
+
 static int change(const struct change *c, struct esdb_receipt *out, struct esdb_error *err) {
     struct esdb_receipt r = {0};
     esdb_batch *b;
@@ -248,6 +258,8 @@ static int change(const struct change *c, struct esdb_receipt *out, struct esdb_
     if (rc < 0)
         return es_fail(err, rc, "%s", c->db->path);
     rc = carry_out(c, b, &r, err);
+    if (rc == 1 && c->expected != ESDB_ANY)
+        rc = check_expected(c, b, err);
     if (rc == 0 && c->db->settings.replicated) /* the next compaction must know of it */
         rc = es_await_visible(c->db, r.frame_index, err);
     esdb_batch_close(b);
@@ -264,17 +276,22 @@ int esdb_stream_delete(esdb *db, struct esdb_text stream_id, int64_t expected, b
     return change(&(struct change){.db = db, .stream = stream_id, .kind = kind, .expected = expected}, out, err);
 }
 
-int es_stream_undelete(esdb *db, struct esdb_text stream_id, struct esdb_receipt *out, struct esdb_error *err) {
-    return change(
-        &(struct change){.db = db, .stream = stream_id, .kind = FMT_TOMBSTONE_UNDELETED, .expected = ESDB_ANY}, out,
-        err);
+int es_stream_undelete(esdb *db, struct esdb_text stream_id, int64_t expected, struct esdb_receipt *out,
+                       struct esdb_error *err) {
+    const struct change c = {.db = db, .stream = stream_id, .kind = FMT_TOMBSTONE_UNDELETED, .expected = expected};
+    return change(&c, out, err);
+}
+
+int es_stream_truncate_if(esdb *db, struct esdb_text stream_id, uint64_t before, int64_t expected,
+                          struct esdb_receipt *out, struct esdb_error *err) {
+    const struct change c = {
+        .db = db, .stream = stream_id, .kind = FMT_TOMBSTONE_TRUNCATED, .expected = expected, .before = before};
+    return change(&c, out, err);
 }
 
 int esdb_stream_truncate(esdb *db, struct esdb_text stream_id, uint64_t before, struct esdb_receipt *out,
                          struct esdb_error *err) {
-    const struct change c = {
-        .db = db, .stream = stream_id, .kind = FMT_TOMBSTONE_TRUNCATED, .expected = ESDB_ANY, .before = before};
-    return change(&c, out, err);
+    return es_stream_truncate_if(db, stream_id, before, ESDB_ANY, out, err);
 }
 
 /* ---- many at once ---- */

@@ -5,8 +5,13 @@
 #include "libcore/esdb.h"
 #include "libcore/index/tombstones.h"
 
-/* esdb_stream_undelete() without its notices. */
-int es_stream_undelete(esdb *db, struct esdb_text stream_id, struct esdb_receipt *out, struct esdb_error *err);
+/* es_stream_undelete_if() without its notices. */
+int es_stream_undelete(esdb *db, struct esdb_text stream_id, int64_t expected, struct esdb_receipt *out,
+                       struct esdb_error *err);
+
+/* esdb_stream_truncate(), if the stream is as expected: see esdb_batch_expect(). */
+int es_stream_truncate_if(esdb *db, struct esdb_text stream_id, uint64_t before, int64_t expected,
+                          struct esdb_receipt *out, struct esdb_error *err);
 
 struct es_truncation {
     struct esdb_text stream;

@@ -55,3 +55,14 @@ bool sv_check_match(struct http_request *r, const struct http_bookmark *m) {
                           r->names[0]);
     return sv_ok(r, rc);
 }
+
+bool sv_expected_version(struct http_request *r, int64_t *out) {
+    struct http_expected x = {0};
+    bool is_valid = sv_parse_expected(r, &x);
+
+    if (is_valid && (x.count > 1 || (x.count == 1 && x.list->stream_id.at != r->names[0])))
+        is_valid = sv_invalid(r, "--expect: only the version of the stream itself can be expected");
+    *out = x.count > 0 ? x.list->expected : ESDB_ANY;
+    free(x.list);
+    return is_valid && sv_check_match(r, &x.match);
+}

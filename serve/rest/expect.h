@@ -19,4 +19,8 @@ bool sv_parse_expected(struct http_request *r, struct http_expected *out);
  * expectation of an append. False: the answer is a problem. */
 bool sv_check_match(struct http_request *r, const struct http_bookmark *m);
 
+/* On a worker: both of these, for a route that changes only the stream r->names[0]. It must hand *out to the library with the
+ * change. ESDB_ANY: nothing is expected. */
+bool sv_expected_version(struct http_request *r, int64_t *out);
+
 #endif

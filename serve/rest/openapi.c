@@ -79,8 +79,13 @@ static bool has_condition(const struct http_route *route) {
     return is_change(route) && (es_has_word(route->headers, "If-Match") || sv_find_parameter(route, "expect"));
 }
 
+static bool has_version(const struct http_route *route) {
+    return is_get(route) && is_guarded(route) &&
+           es_has_word(route->tool, "--literal"); /* it reads or folds one stream */
+}
+
 static bool has_tag(const struct http_route *route) {
-    return is_cacheable(route) || (has_answer(route) && es_has_word(route->headers, "If-Match"));
+    return has_version(route) || (has_answer(route) && es_has_word(route->headers, "If-Match"));
 }
 
 static bool gives_list(const struct http_route *route) {
@@ -123,7 +128,7 @@ static const struct problem {
 static const struct {
     const char *name;
     bool (*applies)(const struct http_route *route);
-} header_rules[] = {{"ETag", has_tag}, {"Esdb-Version", is_cacheable}, {"X-Accel-Buffering", can_follow}};
+} header_rules[] = {{"ETag", has_tag}, {"Esdb-Version", has_version}, {"X-Accel-Buffering", can_follow}};
 
 /* ---- schemas ---- */
 

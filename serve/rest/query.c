@@ -91,7 +91,7 @@ bool sv_offer_events(struct http_request *r) {
     const char *types[] = {HTTP_LINES, HTTP_JSON, NULL, NULL};
     int chosen;
 
-    if (other) { /* generated clients ask for what the route gives by default, whatever the parameters */
+    if (other) { /* also for a client that always asks for lines */
         r->type = other;
         return accepts_lines(r) || sv_negotiate(r, (const char *const[]){other, NULL}) == 0;
     }

@@ -2,13 +2,12 @@
  * esdb-read, it runs that. */
 #include "serve/rest/read.h"
 
-#include "format/system_streams.h"
 #include "libcore/base/pattern.h"
 #include "libcore/ops/reader_checks.h"
 #include "libcore/request/value.h"
-#include "serve/http/bookmarks.h"
-#include "serve/http/server.h"
+#include "serve/rest/consistency.h"
 #include "serve/rest/seen.h"
+#include "serve/rest/stream_tag.h"
 
 #define FIRST_ROOM (32u << 10) /* for a typical stream, without growing */
 
@@ -90,31 +89,11 @@ bool sv_check_streams(struct http_request *r, const struct esdb_query *q) {
     return status == 0;
 }
 
-/* ---- entity tags ---- */
-
-/* Sets the ETag. Besides the stream's newest event, the answer depends on its deletions and erasures, the query and the media
- * type. Returns whether the client has this answer already. */
-static bool set_tag(struct http_request *r, const struct esdb_stream_info *info) {
-    const char *known = sv_header(r, "If-None-Match"), *query = strchrnul(sv_exchange(r)->raw_target, '?');
-    const uint64_t numbers[] = {info->first_version, info->count};
-    uint64_t hash = sv_hash(HTTP_HASH_START, numbers, sizeof numbers), changed;
-    char name[FMT_NAME_ROOM], tag[HTTP_BOOKMARK_ROOM];
-    struct esdb_stream_info meta = {0};
-    struct esdb_bookmark after;
-
-    esdb_stream_info(r->db, fmt_name_join(name, FMT_META_PREFIX, fmt_text(r->names[0])), &meta, NULL);
-    changed = meta.last_position > info->last_position ? meta.last_position : info->last_position;
-    sv_make_bookmark(r->db, changed + 1, &after);
-    hash = sv_hash(hash, query, strlen(query));
-    hash = sv_hash(hash, r->type, strlen(r->type));
-    sv_print_tag(tag, r->names[0], info->last_version, &after, &hash);
-    return sv_set_tag(r, tag) || (known && sv_has_released_tag(r->db, known, info, &meta, query, r->type));
-}
+/* ---- reading ---- */
 
 /* Sets the headers that describe the stream, and limits the query to that version. False: the answer is complete. */
 static bool describe(struct http_request *r, struct reading *g) {
     struct esdb_query *q = &g->query.q;
-    char version[24];
     struct esdb_stream_info info;
     int rc = esdb_stream_info(r->db, q->streams[0], &info, sv_error());
 
@@ -123,19 +102,11 @@ static bool describe(struct http_request *r, struct reading *g) {
     if (q->to_version > info.last_version)
         q->to_version = info.last_version;
     g->end_version = q->flags & ESDB_REVERSE ? 0 : q->to_version + 1;
-    *es_number_print(version, info.last_version) = '\0';
-    sv_set_header(r, "Esdb-Version", version);
-    if (q->since_us > 0 || q->until_us < UINT64_MAX ||
-        q->flags & ESDB_UPCAST) /* may depend on the time, or on schemas */
-        return true;
-    if (set_tag(r, &info))
-        r->status = 304;
+    sv_tag_stream(r, &info);
     if (r->status == 304 || r->is_head)
         sv_stream(r); /* the length is not 0, but unknown */
     return r->status != 304 && !r->is_head;
 }
-
-/* ---- reading ---- */
 
 void sv_release_reader(struct http_request *r) {
     sv_release_query(r->state);
@@ -183,6 +154,8 @@ static void read_part(struct http_request *r) {
 static void open_cursor(struct http_request *r) {
     struct reading *g = r->state;
 
+    if (!sv_catch_up(r, open_cursor))
+        return;
     if (!sv_join_link(r, &g->query) || !sv_put_seen(r, &g->query.q) || (r->names[0] && !describe(r, g)))
         return;
     if (!sv_warn_of_removals(r, &g->query.q) || !sv_open_cursor(r, &g->query.q, NULL, 0))
@@ -218,7 +191,7 @@ static void begin(struct http_request *r) {
             return;
         }
     if (sv_tool_parameter(r, NULL))
-        sv_see_and_run(r);
+        sv_read_by_tool(r);
     else
         read_here(r);
 }

@@ -10,7 +10,6 @@
 #include "format/text/json_path.h"
 #include "serve/auth/access.h"
 #include "serve/rest/query.h"
-#include "serve/runner/tool.h"
 
 #define SEEN_MAX 6144 /* bytes of a header, which shares a buffer of 16 KiB with the request */
 
@@ -49,19 +48,13 @@ bool sv_put_seen(struct http_request *r, const struct esdb_query *q) {
     return true;
 }
 
-static void see(struct http_request *r) {
+bool sv_see(struct http_request *r) {
     struct http_query query = {0};
+    bool is_done = !sv_parameter(r, "seen") ||
+                   (sv_parse_query(r, r->names[0], &query) && sv_join_link(r, &query) && sv_put_seen(r, &query.q));
 
-    if (sv_parse_query(r, r->names[0], &query) && sv_join_link(r, &query) && sv_put_seen(r, &query.q))
-        sv_run_tool(r);
     sv_release_query(&query);
-}
-
-void sv_see_and_run(struct http_request *r) {
-    if (sv_parameter(r, "seen"))
-        sv_work(r, see);
-    else
-        sv_run_tool(r);
+    return is_done;
 }
 
 /* ---- appending ---- */

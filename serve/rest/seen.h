@@ -11,8 +11,8 @@ extern const struct es_option sv_seen_parameters[];
 /* Before reading: sets the header if the request has the parameter `seen`. */
 bool sv_put_seen(struct http_request *r, const struct esdb_query *q);
 
-/* Likewise for the request's own query, and then runs the route's tool. May be used as `begin`. */
-void sv_see_and_run(struct http_request *r);
+/* Likewise for the query that its parameters make. */
+bool sv_see(struct http_request *r);
 
 /* Adds the conditions in the request's header to a batch. */
 bool sv_expect_seen(struct http_request *r, esdb_batch *b);

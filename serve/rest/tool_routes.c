@@ -1,34 +1,52 @@
 /* tool_routes.c: the routes of esdb-stream, esdb-fold, esdb-snapshot and esdb-trace. */
+#include "libcore/stream/delete.h"
+#include "serve/auth/access.h"
+#include "serve/auth/sources.h"
 #include "serve/rest/expect.h"
 #include "serve/rest/query.h"
 #include "serve/rest/seen.h"
+#include "serve/rest/stream_tag.h"
 #include "serve/runner/tool.h"
 
 /* ---- streams ---- */
 
-static bool check_deletion(struct http_request *r, const struct http_expected *x) {
+#define PRECONDITIONS "If-Match, If-None-Match"
+
+static bool check_confirmation(struct http_request *r) {
     const char *confirm = sv_parameter(r, "confirm"), *stream = r->names[0];
     bool hard = sv_parameter(r, "hard");
 
-    if (x->count > 1 || (x->count == 1 && x->list->stream_id.at != stream))
-        return sv_invalid(r, "--expect: only the version of the stream itself can be expected");
     if (hard && !confirm)
         return sv_invalid(r, "--hard is permanent and requires --confirm=%s", stream);
     if (confirm && !hard)
         return sv_invalid(r, "--confirm requires --hard");
     if (confirm && strcmp(confirm, stream) != 0)
         return sv_invalid(r, "--confirm=%s does not match STREAM %s: nothing was deleted", confirm, stream);
-    return sv_check_match(r, &x->match);
+    return true;
 }
 
-/* Not by the tool, which could neither check an ETag nor report both versions of a conflict. */
+/* These two are not left to the tool, which could not report both versions of a conflict. */
 static void delete_stream(struct http_request *r) {
-    struct http_expected x = {0};
+    int64_t expected;
 
-    if (sv_parse_expected(r, &x) && check_deletion(r, &x))
-        sv_ok(r, esdb_stream_delete(r->db, fmt_text(r->names[0]), x.count > 0 ? x.list->expected : ESDB_ANY,
-                                    sv_parameter(r, "hard"), NULL, sv_error()));
-    free(x.list);
+    if (check_confirmation(r) && sv_expected_version(r, &expected))
+        sv_ok(r, esdb_stream_delete(r->db, fmt_text(r->names[0]), expected, sv_parameter(r, "hard"), NULL, sv_error()));
+}
+
+static void truncate_stream(struct http_request *r) {
+    uint64_t before = 0;
+    int64_t expected;
+
+    if (sv_number(r, "before", 0, UINT64_MAX, &before) && sv_expected_version(r, &expected))
+        sv_ok(r, es_stream_truncate_if(r->db, fmt_text(r->names[0]), before, expected, NULL, sv_error()));
+}
+
+/* By the tool, because it runs the selectors of all subscriptions to find those that are past the events. */
+static void undelete_stream(struct http_request *r) {
+    int64_t expected;
+
+    if (sv_expected_version(r, &expected))
+        sv_run_tool_with(r, &(struct http_tool_extras){.has_expected = expected != ESDB_ANY, .expected = expected});
 }
 
 static void list_streams(struct http_request *r) {
@@ -45,8 +63,33 @@ static void list_streams(struct http_request *r) {
 #define SAVING HTTP_SOME(es_fold_snapshot_options, "save-snapshot")
 
 static void fold(struct http_request *r) {
-    if (r->names[0] || !sv_parameter(r, "per-stream") || sv_offer_list(r))
-        sv_see_and_run(r);
+    if (!r->names[0] && sv_parameter(r, "per-stream") && !sv_offer_list(r))
+        return;
+    if (strcmp(r->route->method, "GET") == 0)
+        sv_read_by_tool(r);
+    else
+        sv_run_tool(r);
+}
+
+static bool has_filter(const struct http_request *r) {
+    for (size_t i = 0; i < r->target.pair_count; i++)
+        if (es_option_find(es_filter_options, r->target.pairs[i].name))
+            return true;
+    return sv_parameter(r, "upcast");
+}
+
+/* Without a selection, a projection keeps the one that it has. Otherwise the default is all streams, as on other routes. */
+static void project(struct http_request *r) {
+    struct http_tool_extras extras = {0};
+    bool exists;
+
+    if (!sv_parameter(r, "stream") && !sv_parameter(r, "link") && !sv_parameter(r, "all")) {
+        if (!sv_allow_selector(r, &exists))
+            return;
+        extras.selects_all = !exists || has_filter(r);
+    }
+    if (!extras.selects_all || sv_allow_named(r, ESDB_STREAM_READ))
+        sv_run_tool_with(r, &extras);
 }
 
 static void load_snapshot(struct http_request *r) {
@@ -86,11 +129,12 @@ const struct http_route sv_tool_routes[] = {
      sv_run_tool, .parameters = {HTTP_ALL(es_stream_version_options), HTTP_ALL(es_consistency_options)},
      .gives = HTTP_JSON},
     {"DELETE", "/streams/{stream}", "deleteStream", "Delete a stream", "esdb-stream delete", delete_stream, HTTP_WORKER,
-     .parameters = {HTTP_ALL(es_stream_delete_options)}, .headers = "If-Match, If-None-Match"},
+     .parameters = {HTTP_ALL(es_stream_delete_options)}, .headers = PRECONDITIONS},
     {"POST", "/streams/{stream}/undelete", "undeleteStream", "Undo the deletion of a stream", "esdb-stream undelete",
-     .begin = sv_run_tool},
+     undelete_stream, HTTP_WORKER, .headers = PRECONDITIONS},
     {"POST", "/streams/{stream}/truncate", "truncateStream", "Hide the older events of a stream permanently",
-     "esdb-stream truncate", sv_run_tool, .parameters = {HTTP_ALL(es_stream_truncate_options)}},
+     "esdb-stream truncate", truncate_stream, HTTP_WORKER, .parameters = {HTTP_ALL(es_stream_truncate_options)},
+     .headers = PRECONDITIONS},
     {"GET", "/policies", "listPolicies", "List retention policies", "esdb-stream set", sv_run_tool,
      .gives = HTTP_LINES},
     {"PUT", "/policies/{pattern}", "setPolicy", "Set the retention policy of streams", "esdb-stream set", sv_run_tool,
@@ -106,9 +150,9 @@ const struct http_route sv_tool_routes[] = {
      .exposes = HTTP_SEEN, .gives = HTTP_JSON, .negotiates = true},
     {"POST", "/state", "saveStates", "Fold several streams and save their states as snapshots", "esdb-fold", fold,
      .parameters = {SAVING, HTTP_STREAMS, FOLDING}, .gives = HTTP_JSON, .negotiates = true},
-    {"POST", "/projections/{name}", "project", "Continue a projection and get its state",
-     "esdb-fold --name=", sv_run_tool,
-     .parameters = {HTTP_STREAMS, HTTP_FILTERS, HTTP_FOLD, HTTP_ALL(es_fold_named_options)}, .gives = HTTP_JSON},
+    {"POST", "/projections/{name}", "project", "Continue a projection and get its state", "esdb-fold --name=", project,
+     HTTP_WORKER, .parameters = {HTTP_STREAMS, HTTP_FILTERS, HTTP_FOLD, HTTP_ALL(es_fold_named_options)},
+     .gives = HTTP_JSON},
 
     {"GET", "/snapshots/{stream}", "loadSnapshot", "Load a snapshot of a stream", "esdb-snapshot load", load_snapshot,
      .parameters = {{es_snapshot_choice_options, "at upto json"}, HTTP_ALL(es_as_of_options)},

@@ -1,6 +1,7 @@
 /* tool.c: see tool.h. Only listed parameters become options, each as one word --NAME=VALUE, and operands follow "--". */
 #include "serve/runner/tool.h"
 
+#include <inttypes.h>
 #include <sys/wait.h>
 
 #include "serve/http/server.h"
@@ -10,6 +11,15 @@
 #define TURN_TIMEOUT_MS 5000
 #define MESSAGES_MAX 4096
 #define PREFIX "esdb-"
+
+struct tool_run {
+    struct http_child child;
+    struct http_tool_extras extras;
+};
+
+static const struct http_tool_extras *extras_of(const struct http_request *r) {
+    return &((const struct tool_run *)r->state)->extras;
+}
 
 /* ---- the command line ---- */
 
@@ -32,6 +42,13 @@ static void add_parameters(const struct http_request *r, bool operands, struct e
     }
 }
 
+static bool selects_all(const struct http_request *r) {
+    if (r->names[0])
+        return extras_of(r)->selects_all;
+    return sv_find_parameter(r->route, "literal") && sv_find_parameter(r->route, "all") && !sv_parameter(r, "stream") &&
+           !sv_parameter(r, "link");
+}
+
 /* A word of the route that ends in '=' takes the first name. */
 static void make_words(const struct http_request *r, struct es_buffer *words) {
     char word[HTTP_WORD_ROOM];
@@ -40,8 +57,7 @@ static void make_words(const struct http_request *r, struct es_buffer *words) {
     for (const char *rest = r->route->tool; sv_take_word(&rest, word);)
         add_word(words, word, fmt_text_ends(fmt_text(word), "=") ? r->names[name++] : "", NULL);
     add_word(words, "--", "store", r->store->path);
-    if (!r->names[0] && sv_find_parameter(r->route, "literal") && sv_find_parameter(r->route, "all") &&
-        !sv_parameter(r, "stream") && !sv_parameter(r, "link"))
+    if (selects_all(r))
         add_word(words, "--", "all", NULL);
     add_parameters(r, false, words);
     add_word(words, "--", "", NULL);
@@ -94,6 +110,8 @@ static void report_exit(struct http_request *r, int how, struct esdb_text messag
     clean_messages(messages, text);
     if (WIFSIGNALED(how))
         sv_problem(r, 500, ES_EXIT_SYSTEM, "%.*s was ended by signal %d", (int)c->tool.len, c->tool.at, WTERMSIG(how));
+    else if (WEXITSTATUS(how) == ES_EXIT_CONFLICT && extras_of(r)->has_expected)
+        sv_problem(r, 412, ES_EXIT_CONFLICT, "%s", text);
     else if (WEXITSTATUS(how) != 0)
         sv_problem(r, sv_status_of(WEXITSTATUS(how)), WEXITSTATUS(how), "%s", text);
     else if (text[0] != '\0')
@@ -101,6 +119,13 @@ static void report_exit(struct http_request *r, int how, struct esdb_text messag
 }
 
 /* ---- starting ---- */
+
+static void add_number(struct es_buffer *variables, const char *name, int64_t number) {
+    char text[24];
+
+    snprintf(text, sizeof text, "%" PRId64, number);
+    sv_add_variable(variables, name, text);
+}
 
 static void start(struct http_request *r) {
     struct http_child *c = r->state;
@@ -117,17 +142,27 @@ static void start(struct http_request *r) {
     c->stream = strstr(r->route->tool, "--name=") ? NULL : r->names[0];
     make_words(r, &c->words);
     sv_add_variable(&c->variables, "ROUTE", "1");
+    if (extras_of(r)->has_version)
+        add_number(&c->variables, "VERSION", extras_of(r)->version);
+    if (extras_of(r)->has_expected)
+        add_number(&c->variables, "EXPECT", extras_of(r)->expected);
     if (!sv_is_owner(r))
         sv_add_variable(&c->variables, "ADDRESS", HTTP_HIDDEN_PATH);
     if (sv_start_child(r, r->body.at ? es_buffer_text(&r->body) : FMT_TEXT(""), false))
         sv_await_child(r);
 }
 
-void sv_run_tool(struct http_request *r) {
+void sv_run_tool_with(struct http_request *r, const struct http_tool_extras *extras) {
     static const struct http_relay plain = {pass_on, report_exit};
+    struct tool_run *run;
 
     if (!sv_allow_demands(r))
         return;
-    sv_new_child(r, sizeof(struct http_child), &plain, sv_end_child);
+    run = sv_new_child(r, sizeof *run, &plain, sv_end_child);
+    run->extras = *extras;
     sv_work(r, start);
+}
+
+void sv_run_tool(struct http_request *r) {
+    sv_run_tool_with(r, &(struct http_tool_extras){0});
 }

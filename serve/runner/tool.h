@@ -8,4 +8,14 @@
  * May be used as `begin`. */
 void sv_run_tool(struct http_request *r);
 
+/* What a route has found out for its tool. */
+struct http_tool_extras {
+    bool selects_all; /* as with the parameter `all` */
+    bool has_version;
+    int64_t version; /* of its only stream: the variable VERSION of wire/run_protocol.h */
+    bool has_expected;
+    int64_t expected; /* likewise, EXPECT. A conflict then has status 412 */
+};
+void sv_run_tool_with(struct http_request *r, const struct http_tool_extras *extras);
+
 #endif

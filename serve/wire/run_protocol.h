@@ -27,6 +27,7 @@ enum sv_run_request {
  *   PARKED_END   set by the server: esdb-sub shows the events that were parked when the store ended at this position
  *   ROUTE        set by the server: the output is the answer of a route, unless the exit status is not 0
  *   VERSION      set by the server: of the only stream, as in the ETag; later events are left out. -1: it did not exist
+ *   EXPECT       set by the server: for esdb-stream undelete, a number as for esdb_batch_expect()
  *   SERVED       set by the server: standard output takes packets */
 #define RUN_VARIABLE_PREFIX "ESDB_CLIENT_"
 

@@ -67,3 +67,16 @@ both_forms() {
     assert_failure
     assert_equal "$(head -n 1 body) $(tail -n 1 body | jq .exit_status)" '[ 8'
 }
+
+@test "a new projection is of all streams by default, and a link can be read by the name of its stream" {
+    { events 2 s; events 1 t; } | esdb-append -q
+    esdb-link create l s --jq .
+    esdb-link run --once l
+    start_server
+    for query in 'all?count=true=3' 'all?count=true=3' 'odd?type=Odd&count=true=1' 'odd?type=Odd&count=true=1' 'odd?count=true=1'; do
+        expect 200 POST "/projections/${query%=*}"
+        assert_output "${query##*=}"
+    done
+    expect 200 GET '/events?stream=$link:l'
+    assert_equal "$(lines_of body)" 2
+}

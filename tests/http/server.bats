@@ -211,11 +211,13 @@ A='{"event_type":"A"}'
     start_server
     expect 200 GET '/streams/x?seen'
     seen=$(header Esdb-Seen)
+    esdb-stream delete x
     esdb-append -q -t A --no-data x
     before=$(esdb-read --all --system --count)
-    esdb-httpd --routes | awk '$1 ~ /^(POST|PUT|DELETE)$/ { gsub(/\{[a-z.]+\}/, "x", $2); print $1, $2 }' >routes
+    esdb-httpd --routes | awk '$1 ~ /^(POST|PUT|DELETE)$/ { gsub(/\{[a-z.]+\}/, "x", $2); print $1, $2 }' |
+        sed 's/truncate$/&?before=6/' >routes
     assert [ "$(lines_of routes)" -gt 25 ]
-    for condition in 'If-Match: "1"' 'If-None-Match: *' "Esdb-Seen: $seen"; do
+    for condition in 'If-Match: "1"' 'If-None-Match: *' 'If-Unmodified-Since: Sat, 01 Jan 2000 00:00:00 GMT' "Esdb-Seen: $seen"; do
         while read -r method path; do
             http "$method" "$path" -H "$condition"
             [ "$CODE" = 412 ] || assert_output --partial "${condition%%:*} is not supported with $method"

@@ -1,0 +1,11 @@
+/* undelete.h: brings back a deleted stream, and names the readers that are past its events. */
+#ifndef ES_LINK_UNDELETE_H
+#define ES_LINK_UNDELETE_H
+
+#include "libcore/esdb.h"
+
+/* esdb_stream_undelete(), if the stream is as expected: see esdb_batch_expect(). */
+int es_stream_undelete_if(esdb *db, struct esdb_text stream_id, int64_t expected, struct esdb_receipt *out,
+                          struct esdb_error *err);
+
+#endif
