@@ -16,6 +16,10 @@
 #define CURSOR_INTERVAL_S 20
 #define CURSOR_JITTER 180 /* intervals */
 
+/* An EventSource knows nothing of the protocol: it repeats its URL with the last id whenever an answer ends, until it gets status
+ * 204. So each control event has its offset as its id, and the final one this. The protocol's own clients ignore ids. */
+#define FINAL_ID "closed"
+
 struct reader {
     enum { CATCH_UP, LONG_POLL, SSE } mode;
     enum { FROM_START, FROM_NOW, FROM_OFFSET } from; /* as requested */
@@ -250,10 +254,18 @@ static void put_control(struct es_buffer *b, const struct reader *d, bool is_las
         es_put_formatted(b, "streamCursor", "%" PRIu64, next_cursor(d));
     if (is_at_tail(d))
         es_put_bool(b, "upToDate", true);
-    es_buffer_add_string(b, "}\n\n");
+    es_buffer_add_string(b, "}\nid:");
+    es_buffer_add_string(b, is_last ? FINAL_ID : offset);
+    es_buffer_add_string(b, "\n\n");
 }
 
 static void begin_events(struct http_request *r, const struct ds_stream *s) {
+    const struct reader *d = r->state;
+
+    if (d->from == FROM_NOW && s->settings.is_closed) {
+        sv_ds_set_offset(r, s, &d->offset);
+        sv_set_header(r, "Stream-Up-To-Date", "true");
+    }
     r->type = HTTP_EVENT_STREAM;
     sv_set_header(r, "X-Accel-Buffering", "no");
     if (sv_ds_kind(s->settings.type) == DS_BYTES)
@@ -347,6 +359,20 @@ static bool parse(struct http_request *r, struct reader *d) {
     return true;
 }
 
+/* False: the answer is complete. */
+static bool take_last_id(struct http_request *r, struct reader *d) {
+    const char *id = d->mode == SSE ? sv_header(r, "Last-Event-ID") : NULL;
+
+    if (!id || *id == '\0')
+        return true;
+    if (strcmp(id, FINAL_ID) == 0) {
+        r->status = 204;
+        return false;
+    }
+    d->from = FROM_OFFSET;
+    return sv_ds_parse_offset(id, &d->offset) || sv_invalid(r, "Last-Event-ID: not the id of an event of this server");
+}
+
 void sv_ds_begin_read(struct http_request *r) {
     struct reader *d = sv_new_state(r, sizeof *d, NULL);
 
@@ -355,6 +381,6 @@ void sv_ds_begin_read(struct http_request *r) {
         return;
     if (r->is_head)
         sv_work(r, describe);
-    else if (parse(r, d) && (d->mode == CATCH_UP || sv_admit_follower(r)))
+    else if (parse(r, d) && take_last_id(r, d) && (d->mode == CATCH_UP || sv_admit_follower(r)))
         sv_work(r, d->mode == SSE ? send_events : answer_chunk);
 }

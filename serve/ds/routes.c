@@ -18,7 +18,7 @@ static const struct es_option read_parameters[] = {
  * parameters. */
 const struct http_route sv_ds_routes[] = {
     {"GET", PATH, NULL, "Durable Streams: read or follow a stream", "esdb-read", sv_ds_begin_read,
-     .parameters = {HTTP_ALL(read_parameters)}, .ignores_unknown = true, .headers = "If-None-Match",
+     .parameters = {HTTP_ALL(read_parameters)}, .ignores_unknown = true, .headers = "If-None-Match, Last-Event-ID",
      .exposes = EXPOSED},
     {"PUT", PATH, NULL, "Durable Streams: create a stream", "esdb-append", sv_ds_begin_create, .ignores_unknown = true,
      .headers = "Stream-TTL, Stream-Expires-At, Stream-Closed", .exposes = EXPOSED, .takes = "*/*"},

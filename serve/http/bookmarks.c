@@ -60,6 +60,8 @@ bool sv_parse_id(const char *text, struct http_bookmark *out) {
         out->bookmark.position = out->number;
     else if (rest && *rest == '.')
         rest = sv_parse_digits(rest + 1, 16, &out->link_us);
+    if (rest && *rest == '!')
+        rest = sv_parse_digits(rest + 1, 16, &out->finished);
     return rest && *rest == '\0' && out->bookmark.position == out->number;
 }
 

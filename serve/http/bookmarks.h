@@ -1,9 +1,9 @@
 /* bookmarks.h: bookmarks (esdb/bookmarks.h) as clients get them. Offsets of /ds are in ds/syntax.h.
  *
- *   id of a server-sent event   POSITION-BOOKMARK[.LINK]     after the event
+ *   id of a server-sent event   POSITION-BOOKMARK[.LINK]     after the event; "!REQUEST" is added once its limit is reached
  *   entity tag                  "VERSION-BOOKMARK.STREAM"    after the stream's last change; a read adds ".REPRESENTATION"
  *
- * STREAM is a hash of its name; LINK tells a link from others of its name (libcore/ops/reader_checks.h).
+ * STREAM and REQUEST are hashes of its name and of the URL; LINK tells a link from others of its name (libcore/ops/reader_checks.h).
  * Clients may also send the leading number alone, or a form in released_bookmarks.h. */
 #ifndef SV_HTTP_BOOKMARKS_H
 #define SV_HTTP_BOOKMARKS_H
@@ -17,7 +17,8 @@ struct http_bookmark {
     uint64_t number;
     struct esdb_bookmark bookmark; /* of an id in another form: only the position */
     uint32_t stream;
-    uint64_t link_us; /* 0: none */
+    uint64_t link_us;  /* 0: none */
+    uint64_t finished; /* REQUEST; 0: none */
     struct http_released released;
 };
 

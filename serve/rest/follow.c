@@ -1,11 +1,16 @@
 /* follow.c: following events, as server-sent events or as JSON lines.
  *
  * A follower has a cursor only while it has events to send. In between it is a bookmark, which waits in the event loop.
- * The id of a server-sent event is the bookmark after it (bookmarks.h). */
+ * The id of a server-sent event is the bookmark after it (bookmarks.h).
+ *
+ * An EventSource repeats its request with the last id whenever an answer ends. Only status 204 stops it (HTML, section 9.2.3), so
+ * that is the answer if nothing is left of the range. A limit would count anew, so the last id says that it was reached. */
 #include <inttypes.h>
 
 #include "libcore/ops/reader_checks.h"
 #include "serve/http/bookmarks.h"
+#include "serve/http/server.h"
+#include "serve/rest/consistency.h"
 #include "serve/rest/read.h"
 
 #define HEARTBEAT_S 10
@@ -25,6 +30,7 @@ struct follower {
 
 /* ---- sending ---- */
 
+/* Without the end of its line. */
 static void put_id(struct http_request *r) {
     const struct follower *f = r->state;
     struct esdb_bookmark b;
@@ -35,7 +41,25 @@ static void put_id(struct http_request *r) {
         r->out.len += sv_print_id(r->out.chars + r->out.len, &b);
     if (f->id_suffix[0])
         es_buffer_add_string(&r->out, f->id_suffix);
-    es_buffer_add_string(&r->out, "\n");
+}
+
+static uint64_t request_hash(const struct http_request *r) {
+    const char *target = sv_exchange(r)->raw_target;
+
+    return (uint32_t)sv_hash(HTTP_HASH_START, target, strlen(target)) | 1;
+}
+
+/* Leaves an EventSource with an id for which the next answer is 204. */
+static void put_last_id(struct http_request *r) {
+    const struct follower *f = r->state;
+
+    if (f->query.q.limit == 0 && (sv_parameter(r, "limit") || sv_parameter(r, "first"))) {
+        put_id(r);
+        es_buffer_printf(&r->out, "!%" PRIx64 "\n\n", request_hash(r));
+    } else if (r->listed == 0 && sv_exchange(r)->has_begun) { /* so that the search is not repeated */
+        put_id(r);
+        es_buffer_add_string(&r->out, "\n\n");
+    }
 }
 
 static void put_heartbeat(struct http_request *r) {
@@ -90,6 +114,22 @@ static void wait_for_more(struct http_request *r) {
     sv_await(r, only_stream(q), q->from_position, (int)(due_ms - now), send_events);
 }
 
+/* At the end of the range, or at the limit. */
+static void finish(struct http_request *r) {
+    const struct follower *f = r->state;
+
+    if (f->is_sse && f->resumes && r->listed == 0 && !sv_exchange(r)->has_begun) {
+        r->status = 204;
+        es_buffer_clear(&r->out);
+        return;
+    }
+    sv_stream(r);
+    if (f->heartbeat_ms > 0)
+        put_heartbeat(r);
+    if (f->is_sse)
+        put_last_id(r);
+}
+
 /* At the current end of the log. */
 static void caught_up(struct http_request *r) {
     struct follower *f = r->state;
@@ -103,17 +143,17 @@ static void caught_up(struct http_request *r) {
     if (b.history[0]) /* a position after the end of the store has none yet, so the earlier bookmark remains in force */
         f->at = b;
     rc = f->until_end ? ESDB_ENOTFOUND : esdb_cursor_wait(r->cursor, 0, &err);
-    sv_unpin(r);
     if (rc >= 0)
         rc = es_followed_link_check(&f->link, r->db, &err);
     if (rc == ESDB_ENOTFOUND || f->query.q.from_position > f->query.q.to_position) {
-        if (f->heartbeat_ms > 0)
-            put_heartbeat(r);
+        finish(r);
     } else if (rc < 0) {
         fail(r, rc, &err);
     } else {
+        sv_stream(r);
         wait_for_more(r);
     }
+    sv_unpin(r);
 }
 
 /* Every report ends the answer: clients reconnect by themselves, and must not get an id that lies beyond it. One that can do
@@ -143,7 +183,7 @@ static void send_events(struct http_request *r) {
     while (!r->stopping && r->out.len < HTTP_PART_SIZE && (rc = esdb_cursor_next(r->cursor, &e, &err)) == 0) {
         if (f->is_sse) {
             put_id(r);
-            es_buffer_add_string(&r->out, "data: ");
+            es_buffer_add_string(&r->out, "\ndata: ");
         }
         sv_list_event(r, &e);
         if (f->is_sse)
@@ -155,7 +195,6 @@ static void send_events(struct http_request *r) {
     } else if (r->stopping) {
         sv_unavailable(r, "the server is shutting down");
     } else if (rc == ESDB_END) {
-        sv_stream(r);
         caught_up(r);
     } else {
         sv_stream(r);
@@ -211,7 +250,7 @@ static void start_sending(struct http_request *r) {
         return;
     if (f->is_sse) {
         put_id(r);
-        es_buffer_add_string(&r->out, "\n");
+        es_buffer_add_string(&r->out, "\n\n");
     }
     sv_set_header(r, "X-Accel-Buffering", "no");
     r->has_bookmark = true;
@@ -254,6 +293,8 @@ static void find_start(struct http_request *r) {
     struct esdb_query *q = &f->query.q;
     uint64_t end;
 
+    if (!sv_catch_up(r, find_start))
+        return;
     if (!sv_find_end(r, &end, NULL, NULL) || !take_link(r) || (f->resumes && !check_last_id(r, end)) ||
         (f->until_end && !sv_check_streams(r, q)))
         return;
@@ -302,6 +343,10 @@ void sv_follow(struct http_request *r) {
     struct follower *f = sv_new_state(r, sizeof *f, sv_release_reader);
 
     f->is_sse = strcmp(r->type, HTTP_EVENT_STREAM) == 0;
-    if (parse(r, f) && sv_admit_follower(r))
+    if (!parse(r, f))
+        return;
+    if (f->is_sse && f->resumed.finished == request_hash(r))
+        r->status = 204;
+    else if (sv_admit_follower(r))
         sv_work(r, find_start);
 }

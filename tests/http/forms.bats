@@ -35,7 +35,7 @@ both_forms() {
     esdb-sub create x x
     start_server
     expect 200 GET /openapi.json
-    jq -r '.paths | to_entries[] | select(.value.get.responses["200"].content["application/x-ndjson"]) | .key |
+    jq -r '.paths | to_entries[] | select(any(.value.get.parameters[]?; .name == "Accept")) | .key |
         gsub("{[a-z]+}"; "x")' body >paths
     assert [ "$(lines_of paths)" -gt 15 ]
     while read -r path; do

@@ -96,7 +96,7 @@ released() {
     keep 1 junk --compress=lz4
     stop_server
     start_server
-    expect 200 GET '/streams/s?until-end' "${SSE[@]}" -H "Last-Event-ID: $id"
+    expect 204 GET '/streams/s?until-end' "${SSE[@]}" -H "Last-Event-ID: $id"
     marks s
     assert_equal "$tag $offset" "$before"
     expect 412 POST /streams/t -d "$A" -H "If-Match: $tag"
@@ -272,6 +272,6 @@ released() {
     assert_equal "$(data_of body | jq -r .stream_id)" b
     esdb-link delete l
     esdb-link create l b --jq .
-    expect 200 GET '/events?link=l&until-end' -H 'Accept: text/event-stream' -H "Last-Event-ID: $first"
+    expect 204 GET '/events?link=l&until-end' -H 'Accept: text/event-stream' -H "Last-Event-ID: $first"
     assert_regex "$(header Esdb-Message)" 'has read an earlier link'
 }
