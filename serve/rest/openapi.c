@@ -79,9 +79,9 @@ static bool has_condition(const struct http_route *route) {
     return is_change(route) && (es_has_word(route->headers, "If-Match") || sv_find_parameter(route, "expect"));
 }
 
+/* It reads or folds one stream. */
 static bool has_version(const struct http_route *route) {
-    return is_get(route) && is_guarded(route) &&
-           es_has_word(route->tool, "--literal"); /* it reads or folds one stream */
+    return is_get(route) && is_guarded(route) && es_has_word(route->tool, "--literal");
 }
 
 static bool has_tag(const struct http_route *route) {
@@ -110,6 +110,7 @@ static const struct problem {
     {"413", "TooLarge", has_body, "The body is too large", NULL},
     {"414", "UrlTooLong", is_any, "The URL is too long", NULL},
     {"415", "Unsupported", is_any, "The type or encoding of the body is not supported", "Accept-Encoding"},
+    {"431", "HeadersTooLarge", is_any, "The headers of the request, or of its answer, are too large", NULL},
     {"500", "Failed", is_any, "An I/O error, or damage", NULL},
     {"503", "Unavailable", is_any, "Nothing was done; try again", "Retry-After"},
     {"504", "OutcomeUnknown", is_change, "The change may or may not have been made", NULL},
@@ -117,18 +118,18 @@ static const struct problem {
     {0},
 };
 
-#define COMMON_HEADERS                                                                         \
-    "Esdb-Message, Cache-Control, Vary, X-Content-Type-Options, Access-Control-Allow-Origin, " \
+#define COMMON_HEADERS                                                                                            \
+    "Esdb-Message, Cache-Control, Vary, X-Accel-Buffering, X-Content-Type-Options, Access-Control-Allow-Origin, " \
     "Access-Control-Expose-Headers"
 
 /* A route may have set these before it fails. */
-#define EARLY_HEADERS "Esdb-Version, Esdb-Client, X-Accel-Buffering, " HTTP_SEEN
+#define EARLY_HEADERS "Esdb-Version, Esdb-Client, " HTTP_SEEN
 
 /* Of a success, besides those of every answer and those that the row exposes. */
 static const struct {
     const char *name;
     bool (*applies)(const struct http_route *route);
-} header_rules[] = {{"ETag", has_tag}, {"Esdb-Version", has_version}, {"X-Accel-Buffering", can_follow}};
+} header_rules[] = {{"ETag", has_tag}, {"Esdb-Version", has_version}, {"Retry-After", can_follow}};
 
 /* ---- schemas ---- */
 
