@@ -49,11 +49,18 @@ static uint64_t request_hash(const struct http_request *r) {
     return (uint32_t)sv_hash(HTTP_HASH_START, target, strlen(target)) | 1;
 }
 
+/* Tells it from a script that repeats its request in order to get the next page (Fetch, HTTP-network-or-cache fetch, no-store). */
+static bool is_event_source(const struct http_request *r) {
+    const char *caching = sv_header(r, "Cache-Control");
+
+    return caching && strcasestr(caching, "no-cache");
+}
+
 /* Leaves an EventSource with an id for which the next answer is 204. */
 static void put_last_id(struct http_request *r) {
     const struct follower *f = r->state;
 
-    if (f->query.q.limit == 0 && (sv_parameter(r, "limit") || sv_parameter(r, "first"))) {
+    if (f->query.q.limit == 0 && (sv_parameter(r, "limit") || sv_parameter(r, "first")) && is_event_source(r)) {
         put_id(r);
         es_buffer_printf(&r->out, "!%" PRIx64 "\n\n", request_hash(r));
     } else if (r->listed == 0 && sv_exchange(r)->has_begun) { /* so that the search is not repeated */

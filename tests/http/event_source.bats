@@ -7,7 +7,7 @@ load ../lib/http
 listen() {
     : >heard
     for _ in 1 2 3; do
-        http GET "$1" -H 'Accept: text/event-stream' -H "Last-Event-ID: $(sed -n 's/^id: *//p' heard | tail -n 1)"
+        http GET "$1" -H 'Accept: text/event-stream' -H 'Cache-Control: no-cache' -H "Last-Event-ID: $(sed -n 's/^id: *//p' heard | tail -n 1)"
         [ "$CODE" = 200 ] || break
         cat body >>heard
     done
@@ -22,6 +22,15 @@ listen() {
         listen "/streams/s?${case#*:}"
         assert_equal "$case $(data_of heard | wc -l)" "$case ${case%%:*}"
     done
+}
+
+@test "a script that is no EventSource pages by the last id" {
+    events 3 s | esdb-append -q
+    start_server
+    expect 200 GET '/streams/s?limit=2&until-end' -H 'Accept: text/event-stream'
+    last=$(sed -n 's/^id: //p' body | tail -n 1)
+    expect 200 GET '/streams/s?limit=2&until-end' -H 'Accept: text/event-stream' -H "Last-Event-ID: $last"
+    assert_equal "$(data_of body | jq .version)" 2
 }
 
 @test "the id of an event leads to the next ones, whatever the limit" {
