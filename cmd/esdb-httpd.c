@@ -27,7 +27,7 @@ static const struct es_option access_options[] = {
     {0, "allow-origin", "ORIGIN", .help = "let pages of this origin call the server (CORS); repeatable"},
     {0, "read-only", NULL, .help = "refuse everything that would change a store"},
     {0, "insecure-no-tls", NULL, .help = "serve other hosts without TLS, as behind a proxy"},
-    {0, "insecure-no-token", NULL, .help = "let anyone who can connect do everything but the admin actions"},
+    {0, "insecure-no-token", NULL, .help = "let anyone who can connect do everything"},
     {0},
 };
 static const struct es_option audit_options[] = {
@@ -50,7 +50,8 @@ static const struct cmd_tool tool = {
         "A path names what a tool's argument names, parameters have the names of the tool's options, and bodies are\n"
         "the lines that the tools read and print. --routes and /openapi.json list them.\n"
         "\n"
-        "Without a token, only the server's own user on this host is served.\n"
+        "Without a token, only the server's own user on this host is served. --insecure-no-token does not extend to the\n"
+        "admin actions (schemas, links, erasing, scavenging).\n"
         "Each address is printed on standard output once it accepts connections.\n"
         "SIGHUP reloads the certificate and the stores, and reopens the access log.\n"
         "After SIGTERM or SIGINT, running requests have 10 s to end.",
