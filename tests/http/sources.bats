@@ -160,6 +160,7 @@ in_background() {
     assert_equal "$(data_of direct | tail -n 1 | jq .status)" 403
 }
 
+# bats test_tags=connection
 @test "a follower that is behind gets nothing of a link that has come and gone" {
     for _ in $(seq 400); do printf '%30000s\n' x; done | esdb-append -q --lines -t A pub-2 # more than sockets hold
     link feed 'pub-*' --jq .

@@ -58,7 +58,7 @@ kill_server() {
 http() {
     http_once "$@"
     # Only one of two servers holds a subscription. The other says so, and a client then repeats its request.
-    if is_proxied && [[ $CODE == 503 && $output == *'must reach one server'* ]]; then http_once "$@"; fi
+    if is_proxied && [[ $CODE == 503 && $output == *'held by process'* ]]; then http_once "$@"; fi
 }
 
 http_once() {
