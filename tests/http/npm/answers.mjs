@@ -115,7 +115,7 @@ class Description {
 
   // Returns the operation, which may be undefined, and the differences.
   compare(answer) {
-    const [, path, query] = answer.target.match(/^(?:https?:\/\/[^/]*)?(?:\/stores\/[^/?]+(?=\/))?([^?]*)(.*)$/s);
+    const [, path, query] = answer.target.match(/^(?:https?:\/\/[^/]*)?(?:\/stores\/[^/?]+(?=\/))?([^?]*)(.*)$/is);
     const method = answer.method === 'HEAD' ? 'get' : answer.method.toLowerCase();
     const operation = this.paths.find(([pattern, item]) => pattern.test(path) && item[method])?.[1][method];
     const response = this.resolve(operation?.responses[answer.status]);
