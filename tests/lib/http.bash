@@ -24,10 +24,11 @@ start_server() {
     if is_proxied; then put_behind_proxy "$@"; fi
 }
 
-# With RECORD_DIR, the server's answers are kept there, for tests/http/npm/run.
+# With RECORD_DIR, the answers to tests/http are kept there, for tests/http/npm/run. /openapi.json describes neither /ds nor /tools.
 start_one_server() {
     local preload=()
-    if [ -n "${RECORD_DIR:-}" ]; then # LD_PRELOAD cannot name a path with a space
+    if [[ -n ${RECORD_DIR:-} && $BATS_TEST_DIRNAME == "$REPO"/tests/http* ]]; then
+        # LD_PRELOAD cannot name a path with a space.
         [ -e "$BATS_TEST_TMPDIR/recordshim.so" ] || cp "$BUILD_DIR/faults/recordshim.so" "$BATS_TEST_TMPDIR"
         preload=(env "LD_PRELOAD=$BATS_TEST_TMPDIR/recordshim.so ${LD_PRELOAD:-}")
     fi
