@@ -120,7 +120,7 @@ class Description {
     const operation = this.paths.find(([pattern, item]) => pattern.test(path) && item[method])?.[1][method];
     const response = this.resolve(operation?.responses[answer.status]);
 
-    if (isFromLibrary(answer) || method === 'options' || NOT_DESCRIBED.test(path))
+    if (isFromLibrary(answer) || method === 'options' || NOT_DESCRIBED.test(path || '/'))
       return [operation, []];
     if (!operation && answer.status >= 400) // no such path or method
       return [operation, [...this.checkBody(this.document.components.responses.NotFound, answer, new URLSearchParams())]];
