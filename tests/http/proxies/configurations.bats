@@ -161,6 +161,23 @@ in_background() {
     done
 }
 
+@test "nginx finds a server while one after the other is restarted" {
+    local pids urls front turn name
+    serve_behind nginx
+    pids=("$SERVER" "${TWINS[SERVER]}") front=$URL
+    read -r -a urls <<<"${SERVER_URLS[SERVER]}"
+    TWINS=()
+    for turn in 0 1; do
+        SERVER=${pids[turn]}
+        stop_server
+        for name in {a..p}; do # these are spread over both
+            assert_equal "$(curl -s -o body -w '%{http_code}' "$front/subscriptions/$name")" 401
+        done
+        start_one_server --listen "${urls[turn]#http://}"
+        CLIENTS+=("$SERVER")
+    done
+}
+
 @test "with the default settings of nginx, the server that does not hold a subscription says so, and nothing is lost" {
     events 1 s | esdb-append -q
     start_server
