@@ -181,8 +181,8 @@ static void prepare(struct run *r) {
         r->progress.off = true; /* what is typed appears on the same screen */
 }
 
-/* Reports what an import has written that was not completed. */
-static void say_written(const struct esdb_import_options *o, const struct esdb_import_result *result) {
+/* Reports what an import has written that was not completed. After some errors, the next frame may be stored too. */
+static void say_written(const struct esdb_import_options *o, const struct esdb_import_result *result, int rc) {
     unsigned long long events = result->events, lines = result->lines, skipped = result->skipped;
     const char *s = events == 1 ? "" : "s";
 
@@ -195,6 +195,10 @@ static void say_written(const struct esdb_import_options *o, const struct esdb_i
                     o->resume);
     else if (lines == 0)
         cmd_message("%llu event%s written", events, s);
+    else if (rc == ESDB_EUNKNOWN || rc == ESDB_EPOISONED)
+        cmd_message(
+            "%llu event%s written, up to line %llu, and perhaps more: see what the store has before you continue",
+            events, s, lines);
     else
         cmd_message("%llu event%s written, up to line %llu; continue with line %llu", events, s, lines, lines + 1);
 }
@@ -247,7 +251,7 @@ static int conclude(const struct run *r, int rc, const struct esdb_import_result
                     ", from line %" PRIu64 " of the input",
                     result->events, result->events == 1 ? " is" : "s are", result->last_position, result->lines);
     if (result->skipped > 0 || (is_input && result->found > 0) || (rc != 0 && result->events > 0))
-        say_written(o, result);
+        say_written(o, result, rc);
     return status;
 }
 

@@ -47,6 +47,14 @@ is_caught_up() {
     assert_message 6 'esdb-append: unix:absent: No such file or directory'
 }
 
+@test "after an unknown outcome, no line is named to continue with" {
+    start_server
+    proxy pass lose
+    run_split esdb-append -S "$PROXY" --timeout 60s -q --batch 1 s < <(printf '{"event_type":"A","event_id":"%s"}\n' a b)
+    assert_equal "$status $(esdb-read s --count)" '10 2'
+    assert_equal "${stderr##*$'\n'}" 'esdb-append: 1 event written, up to line 1, and perhaps more: see what the store has before you continue'
+}
+
 @test "ids from the input are only sent again with --idempotent, and other changes never" {
     start_server
     proxy lose lose pass lose pass
