@@ -113,12 +113,21 @@ static void check_own(const struct cmd_scavenge_request *q, const char *pattern)
                         pattern);
 }
 
+static void check_erasing(int patterns) {
+    static const char *const others[] = {"all", "before", "before-version", "keep", "plan", "dry-run", "apply"};
+
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+        cmd_refuse_both("erase", others[i]);
+    if (patterns > 0)
+        cmd_usage_error("--erase and a PATTERN are mutually exclusive");
+}
+
 static void check(const struct cmd_scavenge_request *q, char *const *operands, int patterns) {
     if (q->apply && (patterns > 0 || q->all || q->has_rule || q->plan || q->r.without_snapshot ||
                      q->r.ignore_subscriptions || q->r.flags))
         cmd_usage_error("--apply cannot be combined with rules or patterns");
-    if (q->id_count > 0 && (patterns > 0 || q->all || q->has_rule || q->plan || q->dry_run || q->apply))
-        cmd_usage_error("--erase cannot be combined with other rules");
+    if (q->id_count > 0)
+        check_erasing(patterns);
     cmd_require("reason", "erase");
     cmd_require("source", "erase");
     if (patterns > 0 && q->all)

@@ -35,6 +35,7 @@ int cmd_show_cuts(const struct cmd_scavenge_request *q, const esdb_plan *p, cons
 /* Prints what each codec would save. Returns 0, or an exit status after a message. */
 int cmd_show_estimates(esdb *db, const struct cmd_scavenge_request *q);
 
+void cmd_show_erased(const struct cmd_scavenge_request *q, struct esdb_text id, uint64_t count);
 void cmd_show_compaction(const struct cmd_scavenge_request *q, const struct esdb_compaction *c);
 
 #endif

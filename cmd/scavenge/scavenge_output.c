@@ -98,6 +98,13 @@ int cmd_show_cuts(const struct cmd_scavenge_request *q, const esdb_plan *p, cons
     return held + snapshot + passed > 0 ? ES_EXIT_INCOMPLETE : 0;
 }
 
+void cmd_show_erased(const struct cmd_scavenge_request *q, struct esdb_text id, uint64_t count) {
+    if (q->quiet || q->json)
+        return;
+    cmd_out_plain(cmd_stdout(), id);
+    cmd_out_printf(cmd_stdout(), ": %" PRIu64 " event%s erased\n", count, count == 1 ? "" : "s");
+}
+
 void cmd_show_compaction(const struct cmd_scavenge_request *q, const struct esdb_compaction *c) {
     struct cmd_out *out = cmd_stdout();
     uint64_t freed = c->bytes_before > c->bytes ? c->bytes_before - c->bytes : 0;
@@ -114,8 +121,12 @@ void cmd_show_compaction(const struct cmd_scavenge_request *q, const struct esdb
         cmd_print_record(b);
         return;
     }
-    cmd_out_printf(out, "%" PRIu64 " events removed from %" PRIu64 " segments, %" PRIu64 " bytes reclaimed\n",
-                   c->events, c->segments, freed);
+    if (q->id_count > 0) /* c->events includes those hidden earlier, and would be taken for the number erased */
+        cmd_out_printf(out, "%" PRIu64 " segment%s rewritten, %" PRIu64 " bytes reclaimed\n", c->segments,
+                       c->segments == 1 ? "" : "s", freed);
+    else
+        cmd_out_printf(out, "%" PRIu64 " events removed from %" PRIu64 " segments, %" PRIu64 " bytes reclaimed\n",
+                       c->events, c->segments, freed);
     if (q->compress)
         cmd_out_printf(out, "%" PRIu64 " segments compressed\n", c->compressed);
     if (q->decompress)

@@ -105,6 +105,8 @@ static int erase(esdb *db, const struct cmd_scavenge_request *q, bool *compacts)
         if (searched && counts[i] == 0) {
             cmd_message("%s: no such event", q->ids[i]);
             missing = ES_EXIT_NOT_FOUND;
+        } else if (searched) {
+            cmd_show_erased(q, ids[i], counts[i]);
         }
     }
     free(ids);

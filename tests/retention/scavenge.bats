@@ -640,3 +640,17 @@ PYTHON
     assert_not_exist "$half"
     esdb-read a | cmp - before
 }
+
+@test "--erase says at a terminal what it has erased, and names an option that it cannot be used with" {
+    events 5 hidden | esdb-append -q
+    esdb-stream truncate hidden --before 4
+    esdb-append -q -t A --no-data --event-id wrong other
+    for option in --dry-run --plan --all --keep=1; do
+        run -2 esdb-scavenge --erase wrong "$option"
+        assert_output --partial "--erase and ${option%=*} are mutually exclusive"
+    done
+    run -2 esdb-scavenge --erase wrong other
+    assert_output --partial '--erase and a PATTERN are mutually exclusive'
+    run -0 script -qec 'esdb-scavenge --erase wrong' /dev/null
+    assert_output --regexp $'^wrong: 1 event erased\r\n[0-9]+ segments? rewritten, [0-9]+ bytes reclaimed\r$'
+}
