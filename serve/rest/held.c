@@ -68,8 +68,7 @@ static bool open_answers(struct http_request *r, struct held *h) {
     int rc = es_answers_open(h->db, h->name, &h->answers, &err);
 
     if (rc == ESDB_EUNAVAILABLE)
-        return sv_unavailable(r, "%s; behind a load balancer, all requests for a subscription must reach one server",
-                              err.text);
+        return sv_unavailable(r, "%s; " HTTP_HOLDER_ADVICE, err.text);
     return rc == 0 || sv_fail(r, rc, &err);
 }
 

@@ -8,6 +8,9 @@
 #include "libcore/consumer/durable_answers.h"
 #include "serve/http/request.h"
 
+/* Follows the message that a subscription is unavailable. */
+#define HTTP_HOLDER_ADVICE "behind a load balancer, all requests for a subscription must reach one server"
+
 /* Returns the subscription r->names[0], if the client may read its events. NULL: the answer is a problem. */
 struct es_answers *sv_hold(struct http_request *r);
 

@@ -209,6 +209,8 @@ static void define(struct http_request *r, const struct esdb_query *q, const str
     esdb_subscription_close(s);
     if (rc == ESDB_END)
         sv_problem(r, 409, ES_EXIT_USAGE, "%s: exists with a different selector; --change replaces it", r->names[0]);
+    else if (rc == ESDB_EUNAVAILABLE && exists)
+        sv_unavailable(r, "%s; " HTTP_HOLDER_ADVICE, err.text);
     else if (rc != 0)
         sv_fail(r, rc, &err);
     else if (es_names_absent_link_stream(r->db, q, warning))
@@ -233,7 +235,7 @@ static void create(struct http_request *r) {
 
 static void change_by_tool(struct http_request *r) {
     sv_release_held(r);
-    sv_run_tool(r);
+    sv_run_tool_with(r, &(struct http_tool_extras){.if_unavailable = HTTP_HOLDER_ADVICE});
 }
 
 static const struct es_option taking[] = {

@@ -112,6 +112,8 @@ static void report_exit(struct http_request *r, int how, struct esdb_text messag
         sv_problem(r, 500, ES_EXIT_SYSTEM, "%.*s was ended by signal %d", (int)c->tool.len, c->tool.at, WTERMSIG(how));
     else if (WEXITSTATUS(how) == ES_EXIT_CONFLICT && extras_of(r)->has_expected)
         sv_problem(r, 412, ES_EXIT_CONFLICT, "%s", text);
+    else if (WEXITSTATUS(how) == ES_EXIT_UNAVAILABLE && extras_of(r)->if_unavailable)
+        sv_unavailable(r, "%s; %s", text, extras_of(r)->if_unavailable);
     else if (WEXITSTATUS(how) != 0)
         sv_problem(r, sv_status_of(WEXITSTATUS(how)), WEXITSTATUS(how), "%s", text);
     else if (text[0] != '\0')

@@ -14,7 +14,8 @@ struct http_tool_extras {
     bool has_version;
     int64_t version; /* of its only stream: the variable VERSION of wire/run_protocol.h */
     bool has_expected;
-    int64_t expected; /* likewise, EXPECT. A conflict then has status 412 */
+    int64_t expected;           /* likewise, EXPECT. A conflict then has status 412 */
+    const char *if_unavailable; /* advice to follow the tool's message then; static; NULL: none */
 };
 void sv_run_tool_with(struct http_request *r, const struct http_tool_extras *extras);
 

@@ -137,6 +137,10 @@ takes() {
     expect 403 PUT '/subscriptions/x?stream=$*'
     expect 503 POST "$S/take"
     assert_equal "$(header Retry-After)" 1
+    for request in "POST $S/seek?to=start" "DELETE $S" "PUT $S?change&stream=other"; do
+        expect 503 "${request% *}" "${request#* }"
+        assert_output --regexp 'held by process .*; behind a load balancer, all requests for a subscription must reach one server'
+    done
 }
 
 @test "a projection goes on where it was" {
