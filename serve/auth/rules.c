@@ -322,12 +322,15 @@ static void log_action(const struct http_request *r, const struct rule *rule, co
     snprintf(command, sizeof command, "%s%s%s%s%s", words[0], rule->words[1] ? " " : "", rule->words[1] ? words[1] : "",
              rule->words[2] ? " " : "", rule->words[2] ? words[2] : "");
     sv_log_action(r, command, esdb_action_name(rule->action));
+    sv_log_options(r);
 }
 
 /* The grant for an admin action names nothing, so checking it does not tell the access log what it is about. */
 static void log_admin_names(const struct http_request *r, const struct rule *rule) {
     const char *name;
 
+    for (size_t at = 0; (name = sv_next_parameter(r, "erase", &at)) != NULL;)
+        sv_log_event_id(r, name);
     if (rule->resource == NEW_LINK)
         sv_log_name(r, rule->action, fmt_text(r->names[0]));
     else if (rule->resource >= ADMIN && rule->resource != INPUT)

@@ -12,7 +12,9 @@
 #define RANGES_MAX 256
 #define HEADER_MAX 256
 
-enum name_kind { STREAM = 'S', SUBSCRIPTION = 'U', TYPE = 'T', LINK = 'L' };
+enum name_kind { OPTION, STREAM, SUBSCRIPTION, TYPE, LINK, EVENT_ID };
+
+static const char *const name_keys[] = {"options", "streams", "subscriptions", "types", "links", "event_ids"};
 
 struct range {
     uint64_t first, last;
@@ -23,6 +25,7 @@ struct http_record {
     char client[sizeof((struct http_peer *)0)->address];
     char action[48];
     const char *grant;
+    unsigned kinds;           /* a bit for each kind among the names */
     struct es_buffer names;   /* for each: a newline, its kind, a JSON string. So memmem() finds only whole ones */
     struct es_buffer ranges;  /* of the positions that were written */
     struct es_buffer refused; /* members about a token that was not accepted */
@@ -63,7 +66,7 @@ void sv_log_begin(struct http_exchange *x, const struct sockaddr *client) {
 
 void sv_log_sent(struct http_exchange *x, bool is_whole) {
     if (x->record)
-        x->record->is_whole = is_whole;
+        x->record->is_whole |= is_whole;
 }
 
 void sv_log_action(const struct http_request *r, const char *command, const char *grant) {
@@ -78,7 +81,7 @@ void sv_log_action(const struct http_request *r, const char *command, const char
     record->grant = grant;
 }
 
-static char kind_of(enum esdb_action action) {
+static enum name_kind kind_of(enum esdb_action action) {
     switch (action) {
     case ESDB_SUBSCRIPTION_READ:
     case ESDB_SUBSCRIPTION_CONSUME:
@@ -93,13 +96,11 @@ static char kind_of(enum esdb_action action) {
     }
 }
 
-void sv_log_name(const struct http_request *r, enum esdb_action action, struct esdb_text name) {
-    struct http_record *record = record_of(r);
-
+static void add_name(struct http_record *record, enum name_kind kind, struct esdb_text name) {
     if (!record || name.len == 0 || record->lacks_names)
         return;
     struct es_buffer *names = &record->names;
-    const char before[] = {'\n', kind_of(action)};
+    const char before[] = {'\n', (char)kind};
     size_t at = names->len;
 
     es_buffer_add(names, before, sizeof before);
@@ -108,6 +109,22 @@ void sv_log_name(const struct http_request *r, enum esdb_action action, struct e
         record->lacks_names = true;
     if (record->lacks_names || memmem(names->at, at, names->at + at, names->len - at))
         names->len = at;
+    else
+        record->kinds |= 1u << kind;
+}
+
+void sv_log_name(const struct http_request *r, enum esdb_action action, struct esdb_text name) {
+    add_name(record_of(r), kind_of(action), name);
+}
+
+void sv_log_options(const struct http_request *r) {
+    for (size_t i = 0; record_of(r) && i < r->target.pair_count; i++)
+        if (strcmp(r->target.pairs[i].name, "stream") != 0)
+            add_name(record_of(r), OPTION, fmt_text(r->target.pairs[i].name));
+}
+
+void sv_log_event_id(const struct http_request *r, const char *id) {
+    add_name(record_of(r), EVENT_ID, fmt_text(id));
 }
 
 void sv_log_admitted(const struct http_request *r) {
@@ -204,22 +221,16 @@ static void put_identity(struct es_buffer *line, const struct http_request *r) {
     es_put_array_end(line);
 }
 
-static void put_names(struct es_buffer *line, const char *key, const struct es_buffer *names, char kind) {
-    bool has_begun = false;
-
+static void put_names(struct es_buffer *line, const struct es_buffer *names, enum name_kind kind) {
+    es_put_array(line, name_keys[kind]);
     for (size_t at = 0, end; at < names->len; at = end) {
         const char *next = memchr(names->chars + at + 1, '\n', names->len - at - 1);
 
         end = next ? (size_t)(next - names->chars) : names->len;
-        if (names->chars[at + 1] != kind)
-            continue;
-        if (!has_begun)
-            es_put_array(line, key);
-        has_begun = true;
-        es_put_json(line, NULL, (struct esdb_text){names->chars + at + 2, end - at - 2});
+        if (names->chars[at + 1] == (char)kind)
+            es_put_json(line, NULL, (struct esdb_text){names->chars + at + 2, end - at - 2});
     }
-    if (has_begun)
-        es_put_array_end(line);
+    es_put_array_end(line);
 }
 
 static void put_request(struct es_buffer *line, const struct http_exchange *x) {
@@ -233,10 +244,9 @@ static void put_request(struct es_buffer *line, const struct http_exchange *x) {
         es_put_string(line, "action", record->action);
     if (record->grant)
         es_put_string(line, "grant", record->grant);
-    put_names(line, "streams", &record->names, STREAM);
-    put_names(line, "subscriptions", &record->names, SUBSCRIPTION);
-    put_names(line, "types", &record->names, TYPE);
-    put_names(line, "links", &record->names, LINK);
+    for (enum name_kind kind = 0; record->kinds >> kind != 0; kind++)
+        if (record->kinds & 1u << kind)
+            put_names(line, &record->names, kind);
 }
 
 static void put_positions(struct es_buffer *line, const struct es_buffer *ranges) {

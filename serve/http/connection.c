@@ -71,8 +71,11 @@ static ssize_t on_send(void *context, uint64_t offset, char *out, size_t room) {
         return (ssize_t)len;
     if (x->is_gone)
         return MHD_CONTENT_READER_END_WITH_ERROR;
-    if (x->state == HTTP_ENDED && !x->is_broken)
+    if (x->state == HTTP_ENDED && !x->is_broken) {
+        /* The socket has all of the body. A client that recognizes its end may leave before the last chunk. */
+        sv_log_sent(x, true);
         return MHD_CONTENT_READER_END_OF_STREAM;
+    }
     if (x->state == HTTP_ENDED && !delays_reset(x))
         return MHD_CONTENT_READER_END_WITH_ERROR;
     suspend(x);

@@ -36,6 +36,14 @@ void sv_log_name(const struct http_request *r, enum esdb_action action, struct e
     (void)r, (void)action, (void)name;
 }
 
+void sv_log_options(const struct http_request *r) {
+    (void)r;
+}
+
+void sv_log_event_id(const struct http_request *r, const char *id) {
+    (void)r, (void)id;
+}
+
 static bool is_granted(struct esdb_text name) {
     return name.len >= 2 && memcmp(name.at, "ok", 2) == 0;
 }

@@ -54,6 +54,43 @@ has_lines() {
     assert_regex "$(stat -c %a access.log)" '^6[04]0$'
 }
 
+@test "the access log has the names of options and the ids to be erased, but no other value" {
+    esdb-append -q -t A --no-data --event-id e1 s
+    esdb-append -q -t A --no-data t
+    start_server --access-log access.log
+    expect 204 DELETE '/streams/t?hard=false'
+    expect 204 DELETE '/streams/t?hard&confirm=t'
+    expect 200 GET '/events?stream=s&type=secret&type=secret2'
+    expect 400 GET '/events?secret'
+    esdb-scavenge -S "$URL" --dry-run
+    run -4 esdb-scavenge -S "$URL" --erase e1 --erase 'e"2' --reason secret
+    esdb-append -S "$URL" -q -t A --no-data s
+    stop_server
+    assert_log 'select(.action) | [.action, .options, .event_ids]' \
+        '["esdb-stream delete",null,null]' \
+        '["esdb-stream delete",["hard","confirm"],null]' \
+        '["esdb-read",["type"],null]' \
+        '["esdb-read",null,null]' \
+        '["esdb-scavenge",["dry-run"],null]' \
+        '["esdb-scavenge",["erase","reason"],["e1","e\"2"]]' \
+        '["esdb-append",null,null]'
+    refute grep secret access.log
+}
+
+# bats test_tags=connection
+@test "a run is not incomplete because its client leaves as soon as it has the exit status" {
+    events 5 s | esdb-append -q
+    mkfifo pipe
+    # The server pauses after each send, so that the client is gone before the last chunk.
+    ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 strace -D -qq -o trace -e trace=sendto -e inject=sendto:delay_exit=30000 \
+        esdb-httpd --listen 127.0.0.1:0 --access-log access.log >pipe 2>server.err 3>&- &
+    SERVER=$!
+    read -r -t 60 URL <pipe
+    for version in {1..5}; do esdb-stream -S "$URL" truncate s --before "$version"; done
+    stop_server
+    assert_equal "$(jq -c '[.exit_status, .incomplete]' access.log | uniq -c | xargs)" '5 [0,null]'
+}
+
 # bats test_tags=connection
 @test "refusals are logged, as valid JSON whatever the client sends" {
     delegate
