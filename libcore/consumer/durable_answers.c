@@ -350,7 +350,7 @@ static int check_settled(struct es_answers *a, uint64_t position) {
         return ESDB_END;
     if (t->backlog.count > 0 || a->lane_starts) {
         struct esdb_event e;
-        int rc = es_consumer_read_again(&t->c, position, &t->again, &e);
+        int rc = es_reread(&t->again, &t->c, position, &e);
 
         if (rc != 0)
             return rc == ESDB_END ? 0 : rc;

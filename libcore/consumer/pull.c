@@ -28,7 +28,7 @@ int es_pull_open(struct esdb_consumer *t, uint32_t lanes) {
 
 void es_pull_close(struct esdb_consumer *t) {
     es_waker_stop(t->waker);
-    esdb_cursor_close(t->again);
+    es_rereader_release(&t->again);
     esdb_subscription_close(t->lease.sub);
     es_consumer_close(&t->c);
     es_in_flight_release(&t->flight);
@@ -353,7 +353,7 @@ static int read_from_backlog(struct esdb_consumer *t, uint32_t lane, struct es_d
     int rc = es_in_flight_reserve(&t->flight);
 
     if (rc == 0)
-        rc = es_consumer_read_again(&t->c, first.position, &t->again, e);
+        rc = es_reread(&t->again, &t->c, first.position, e);
     if (rc == 0) {
         *fresh = es_in_flight_add(&t->flight, e, false);
         t->flight.is_unordered = true;
@@ -448,7 +448,7 @@ int es_pull_take(struct esdb_consumer *t, uint64_t client, uint64_t lease_ms, co
             rc = pass_held(t, d);
             continue;
         }
-        rc = d == fresh ? 0 : es_consumer_read_again(&t->c, d->position, &t->again, e);
+        rc = d == fresh ? 0 : es_reread(&t->again, &t->c, d->position, e);
         if (rc == ESDB_END) {
             rc = pass_missing(t, d);
             continue;

@@ -13,6 +13,7 @@
 #include "libcore/consumer/backlog.h"
 #include "libcore/consumer/held_streams.h"
 #include "libcore/consumer/in_flight.h"
+#include "libcore/consumer/rereader.h"
 #include "libcore/consumer/store_waker.h"
 #include "libcore/query/erasure_watch.h"
 #include "libcore/subscription/lease.h"
@@ -33,9 +34,9 @@ struct esdb_consumer {
     struct es_in_flight flight;
     struct es_backlog backlog;
     struct es_held_streams held;
-    esdb_cursor *again; /* owned; the event that was read again last */
-    bool at_end, look;  /* look: check for parked events to retry */
-    bool must_answer;   /* the last client that has asked gets nothing before it has answered a suspect */
+    struct es_rereader again;
+    bool at_end, look; /* look: check for parked events to retry */
+    bool must_answer;  /* the last client that has asked gets nothing before it has answered a suspect */
     struct es_erasure_watch erasures;
     uint64_t maintained_ms; /* last es_pull_maintain() */
     struct es_lease lease;  /* for es_pull_keep_lease() */

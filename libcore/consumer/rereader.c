@@ -1,0 +1,74 @@
+#include "libcore/consumer/rereader.h"
+
+#include "libcore/os/clock.h"
+#include "libcore/query/hidden.h"
+
+enum {
+    SPAN = 4096, /* positions for one cursor */
+    FRESH_MS =
+        2 /* while others append, it serves this long. A running cursor notices erasures at once, deletions not */
+};
+
+/* Leaves the first event at or after the position in r->found. */
+static int advance(struct es_rereader *r, uint64_t position) {
+    int rc;
+
+    do
+        rc = esdb_cursor_next(r->cursor, &r->found, NULL);
+    while (rc == 0 && r->found.position < position);
+    if (rc == ESDB_END)
+        r->found.position = r->limit;
+    return rc == ESDB_END ? 0 : rc;
+}
+
+static int open_at(struct es_rereader *r, struct es_consumer *c, uint64_t position, uint64_t end) {
+    struct esdb_query q;
+
+    esdb_query_init(&q);
+    q.flags = es_cursor_flags_again(c->cursor);
+    q.from_position = position;
+    q.to_position = position + SPAN - 1;
+    es_rereader_release(r);
+
+    int rc = esdb_cursor_resume(c->db, &q, NULL, 0, &r->cursor, NULL);
+
+    r->end = end;
+    r->limit = position + SPAN < end ? position + SPAN : end;
+    if (rc == 0)
+        rc = advance(r, position);
+    r->opened_ms = es_monotonic_ms();
+    return rc;
+}
+
+static bool can_go_on(const struct es_rereader *r, uint64_t position, uint64_t end) {
+    if (position <= r->asked || position >= r->limit)
+        return false;
+    /* What was found earlier has not been checked for erasures since. */
+    return end == r->end || (r->found.position != position && es_monotonic_ms() - r->opened_ms < FRESH_MS);
+}
+
+int es_reread(struct es_rereader *r, struct es_consumer *c, uint64_t position, struct esdb_event *e) {
+    uint64_t end;
+    int rc = esdb_end_position(c->db, &end, &c->err);
+
+    if (rc != 0)
+        return rc;
+    if (!can_go_on(r, position, end))
+        rc = open_at(r, c, position, end);
+    else if (r->found.position < position)
+        rc = advance(r, position);
+    if (rc != 0) { /* perhaps because of another event */
+        es_rereader_release(r);
+        return es_consumer_read_again(c, position, &r->cursor, e);
+    }
+    r->asked = position;
+    if (r->found.position != position || position >= r->limit)
+        return ESDB_END;
+    *e = r->found;
+    return 0;
+}
+
+void es_rereader_release(struct es_rereader *r) {
+    esdb_cursor_close(r->cursor);
+    *r = (struct es_rereader){0};
+}

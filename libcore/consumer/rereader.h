@@ -1,0 +1,22 @@
+/* rereader.h: reads events again that have waited, so that only what is still visible is delivered.
+ *
+ * A new cursor checks the whole frame of its first event. Events that follow each other closely therefore share one, as long as it
+ * shows the log as it is now. */
+#ifndef ES_CONSUMER_REREADER_H
+#define ES_CONSUMER_REREADER_H
+
+#include "libcore/consumer/consumer.h"
+
+/* All zero: new. */
+struct es_rereader {
+    esdb_cursor *cursor;     /* owned; may be NULL */
+    uint64_t end, opened_ms; /* of the log, and the time, when it was opened */
+    uint64_t asked, limit;   /* it can give the events after the first position and before the second */
+    struct esdb_event found; /* the first at or after `asked`; position `limit`: there is none */
+};
+
+/* As es_consumer_read_again(). *e is valid until the next call. */
+int es_reread(struct es_rereader *r, struct es_consumer *c, uint64_t position, struct esdb_event *e);
+void es_rereader_release(struct es_rereader *r);
+
+#endif
