@@ -9,6 +9,7 @@
  * `parse`. */
 #include <inttypes.h>
 
+#include "format/system_streams.h"
 #include "libcore/import/framer.h"
 #include "serve/auth/access.h"
 #include "serve/http/audit.h"
@@ -219,6 +220,10 @@ static bool check_appended(struct http_request *r) {
 
     if (a->o.lacks_cause && (result->rc == ESDB_ECONFLICT || a->framer.found == 0))
         return sv_refuse_missing_cause(r);
+    if (result->rc == ESDB_ECONFLICT && a->o.expected.match.form != HTTP_BARE_NUMBER &&
+        fmt_is_meta(fmt_text(result->err.stream_id)))
+        return sv_problem(r, 412, ES_EXIT_CONFLICT, "%s: was deleted or changed after the ETag in If-Match was made",
+                          r->names[0]);
     if (!sv_screen_appended(r))
         return false;
     if (result->rc == ESDB_ECONFLICT && strcmp(result->err.stream_id, ESDB_SEEN_STREAM) == 0)
@@ -351,7 +356,8 @@ static bool prepare(struct http_request *r) {
     a->framer.ingest.expects_cloudevents = a->o.is_binary_cloudevent || sv_is_cloudevents_type(a->o.media_type);
     if (sv_parameter(r, "caused-by"))
         es_framer_require_cause(&a->framer, a->o.lacks_cause);
-    return sv_expect_seen(r, a->framer.frame.batch);
+    return sv_expect_undeleted(r, &a->o.expected.match, a->framer.frame.batch) &&
+           sv_expect_seen(r, a->framer.frame.batch);
 }
 
 /* Many clients name a character set by default, and send ASCII or UTF-8 all the same. */

@@ -19,7 +19,13 @@ bool sv_parse_expected(struct http_request *r, struct http_expected *out);
  * expectation of an append. False: the answer is a problem. */
 bool sv_check_match(struct http_request *r, const struct http_bookmark *m);
 
-/* On a worker: both of these, for a route that changes only the stream r->names[0]. It must hand *out to the library with the
+/* Likewise: makes the batch fail, with a conflict in "$meta:STREAM", if the stream of an ETag is deleted. */
+bool sv_expect_undeleted(struct http_request *r, const struct http_bookmark *m, esdb_batch *b);
+
+/* On a worker: evaluates If-Match for a read of r->names[0] at this version; -1: no stream. False: the answer is a problem. */
+bool sv_check_read_match(struct http_request *r, int64_t version);
+
+/* On a worker: sv_parse_expected() and sv_check_match(), for a route that changes only the stream r->names[0]. It must hand *out to the library with the
  * change. ESDB_ANY: nothing is expected. */
 bool sv_expected_version(struct http_request *r, int64_t *out);
 

@@ -330,6 +330,8 @@ static bool parse(struct http_request *r, struct follower *f) {
 
     if (sv_parameter(r, "reverse"))
         refused = "reverse";
+    if (sv_header(r, "If-Match"))
+        refused = "If-Match";
     if (refused)
         return sv_invalid(r, "%s cannot be used when following", refused);
     if (sv_parameter(r, "lines") && sv_parameter(r, "from"))

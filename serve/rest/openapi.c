@@ -76,7 +76,7 @@ static bool is_cacheable(const struct http_route *route) {
 }
 
 static bool has_condition(const struct http_route *route) {
-    return is_change(route) && (es_has_word(route->headers, "If-Match") || sv_find_parameter(route, "expect"));
+    return es_has_word(route->headers, "If-Match") || (is_change(route) && sv_find_parameter(route, "expect"));
 }
 
 /* It reads or folds one stream. */

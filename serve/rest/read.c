@@ -102,7 +102,8 @@ static bool describe(struct http_request *r, struct reading *g) {
     if (q->to_version > info.last_version)
         q->to_version = info.last_version;
     g->end_version = q->flags & ESDB_REVERSE ? 0 : q->to_version + 1;
-    sv_tag_stream(r, &info);
+    if (!sv_tag_stream(r, &info))
+        return false;
     if (r->status == 304 || r->is_head)
         sv_stream(r); /* the length is not 0, but unknown */
     return r->status != 304 && !r->is_head;
@@ -198,8 +199,8 @@ static void begin(struct http_request *r) {
 
 const struct http_route sv_read_routes[] = {
     {"GET", "/streams/{stream}", "readStream", "Read or follow a stream", "esdb-read --literal", begin,
-     .parameters = {READING}, .exposes = HTTP_SEEN, .headers = "If-None-Match, Last-Event-ID", .gives = HTTP_LINES,
-     .negotiates = true},
+     .parameters = {READING}, .exposes = HTTP_SEEN, .headers = "If-Match, If-None-Match, Last-Event-ID",
+     .gives = HTTP_LINES, .negotiates = true},
     {"GET", "/events", "readEvents", "Read or follow several streams, or all", "esdb-read", begin,
      .parameters = {HTTP_STREAMS, READING}, .exposes = HTTP_SEEN, .headers = "Last-Event-ID", .gives = HTTP_LINES,
      .negotiates = true},

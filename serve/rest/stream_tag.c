@@ -6,6 +6,7 @@
 #include "serve/http/bookmarks.h"
 #include "serve/http/server.h"
 #include "serve/rest/consistency.h"
+#include "serve/rest/expect.h"
 #include "serve/rest/seen.h"
 #include "serve/runner/tool.h"
 
@@ -49,7 +50,7 @@ static void forbid_caching(struct http_request *r) {
     sv_set_header(r, "Cache-Control", "no-store");
 }
 
-void sv_tag_stream(struct http_request *r, const struct esdb_stream_info *info) {
+bool sv_tag_stream(struct http_request *r, const struct esdb_stream_info *info) {
     const char *known = sv_header(r, "If-None-Match");
     const uint64_t numbers[] = {info->first_version, info->count};
     struct esdb_stream_info meta = {0};
@@ -57,6 +58,8 @@ void sv_tag_stream(struct http_request *r, const struct esdb_stream_info *info) 
     uint64_t changed;
     bool is_known;
 
+    if (!sv_check_read_match(r, (int64_t)info->last_version))
+        return false;
     esdb_stream_info(r->db, fmt_name_join(name, FMT_META_PREFIX, fmt_text(r->names[0])), &meta, NULL);
     changed = meta.last_position > info->last_position ? meta.last_position : info->last_position;
     is_known = set_headers(r, info->last_version, changed + 1, sv_hash(HTTP_HASH_START, numbers, sizeof numbers));
@@ -64,6 +67,7 @@ void sv_tag_stream(struct http_request *r, const struct esdb_stream_info *info) 
         forbid_caching(r);
     else if (is_known || (known && sv_has_released_tag(r->db, known, info, &meta, query_of(r), r->type)))
         r->status = 304;
+    return true;
 }
 
 /* ---- reads by a tool ---- */
@@ -82,11 +86,20 @@ static uint64_t find_past_end(struct http_request *r) {
     return esdb_end_position(r->db, &end, NULL) == 0 && past < end ? past : UINT64_MAX;
 }
 
+/* Without `absent`, the answer is 404, which takes precedence (RFC 9110, section 13.2.1). False: the answer is a problem. */
+static bool check_missing(struct http_request *r) {
+    return !sv_parameter(r, "absent") || sv_check_read_match(r, -1);
+}
+
 /* The past gets no new events, so the tool needs no limit. */
 static void read_past(struct http_request *r, uint64_t end) {
     int64_t version;
 
-    if (esdb_stream_version_at(r->db, fmt_text(r->names[0]), end, &version, NULL) == 0 && version >= 0)
+    if (esdb_stream_version_at(r->db, fmt_text(r->names[0]), end, &version, NULL) != 0)
+        version = -1;
+    if (version >= 0 ? !sv_check_read_match(r, version) : !check_missing(r))
+        return;
+    if (version >= 0)
         set_headers(r, (uint64_t)version, end, HTTP_HASH_START);
     forbid_caching(r);
     sv_run_tool(r);
@@ -102,8 +115,9 @@ static void read_present(struct http_request *r) {
         sv_ok(r, rc);
         return;
     }
+    if (rc == 0 ? !sv_tag_stream(r, &info) : rc == ESDB_ENOTFOUND && !check_missing(r))
+        return;
     if (rc == 0) {
-        sv_tag_stream(r, &info);
         /* A fold that is limited gives no state for a stream without events. */
         extras.has_version = info.count > 0 || fmt_begins(r->route->tool, "esdb-read");
         extras.version = (int64_t)info.last_version;

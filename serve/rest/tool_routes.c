@@ -142,7 +142,7 @@ const struct http_route sv_tool_routes[] = {
 
     {"GET", "/state/{stream}", "foldStream", "Fold a stream into its state", "esdb-fold --literal", fold,
      .parameters = {FOLDING, HTTP_FILTERS, HTTP_TIMES, HTTP_ALL(sv_seen_parameters)}, .exposes = HTTP_SEEN,
-     .gives = HTTP_JSON},
+     .headers = "If-Match", .gives = HTTP_JSON},
     {"POST", "/state/{stream}", "saveState", "Fold a stream and save its state as a snapshot", "esdb-fold --literal",
      fold, .parameters = {SAVING, FOLDING}, .gives = HTTP_JSON},
     {"GET", "/state", "foldStreams", "Fold several streams, or all", "esdb-fold", fold,

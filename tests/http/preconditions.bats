@@ -78,3 +78,37 @@ A='{"event_type":"A"}'
     expect 204 POST /streams/s/undelete -H 'If-Match: "4"'
     assert_equal "$(esdb-read s --count)" 3
 }
+
+@test "an ETag does not revive a deleted stream, but a version does" {
+    events 2 s | esdb-append -q
+    esdb-stream truncate s --before 1
+    start_server
+    expect 200 GET /streams/s
+    first=$(header ETag)
+    expect 200 POST /streams/s -d "$A" -H "If-Match: $first" -H 'Idempotency-Key: k'
+    tag=$(header ETag)
+    expect 412 POST /streams/t -d "$A" -H "If-Match: $tag"
+    assert_output --partial 'another stream'
+    expect 204 DELETE /streams/s
+    expect 412 POST /streams/s -d "$A" -H "If-Match: $tag"
+    assert_output --partial 's: was deleted'
+    expect 412 POST /streams/s -d "$A" -H 'If-Match: *'
+    assert_json .expected -4
+    expect 404 GET /streams/s
+    expect 200 POST /streams/s -d "$A" -H 'If-Match: "2"'
+    expect 200 POST /streams/s -d "$A" -H "If-Match: $(header ETag)"
+}
+
+@test "a read evaluates If-Match, or refuses it" {
+    events 2 s | esdb-append -q
+    start_server
+    for path in streams/s streams/s?count streams/s?as-of=pos:1 state/s; do
+        expect 200 GET "/$path" -H 'If-Match: *'
+        expect 200 GET "/$path" -H "If-Match: $(header ETag)"
+        expect 412 GET "/$path" -H 'If-Match: "0"'
+    done
+    expect 404 GET /streams/none -H 'If-Match: *'
+    expect 412 GET '/state/none?absent=1' -H 'If-Match: *'
+    expect 400 GET '/streams/s?follow&until-end' -H 'If-Match: "0"'
+    expect 400 GET /events -H 'If-Match: "0"'
+}
