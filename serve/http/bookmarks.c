@@ -53,6 +53,16 @@ size_t sv_print_id(char out[HTTP_BOOKMARK_ROOM], const struct esdb_bookmark *b) 
     return digits + 1 + len;
 }
 
+/* Returns what follows, or NULL. */
+static const char *parse_bounds(const char *text, struct http_bookmark *out) {
+    text = sv_parse_digits(text, 16, &out->request);
+    out->left = text && *text == 't' ? UINT64_MAX : 0;
+    out->last = UINT64_MAX;
+    if (text && *text == 'n')
+        text = sv_parse_digits(text + 1, 16, &out->left);
+    return text && *text == 't' ? sv_parse_digits(text + 1, 16, &out->last) : text;
+}
+
 bool sv_parse_id(const char *text, struct http_bookmark *out) {
     const char *rest = parse_common(text, out);
 
@@ -61,7 +71,7 @@ bool sv_parse_id(const char *text, struct http_bookmark *out) {
     else if (rest && *rest == '.')
         rest = sv_parse_digits(rest + 1, 16, &out->link_us);
     if (rest && *rest == '!')
-        rest = sv_parse_digits(rest + 1, 16, &out->finished);
+        rest = parse_bounds(rest + 1, out);
     return rest && *rest == '\0' && out->bookmark.position == out->number;
 }
 

@@ -1,9 +1,10 @@
 /* bookmarks.h: bookmarks (esdb/bookmarks.h) as clients get them. Offsets of /ds are in ds/syntax.h.
  *
- *   id of a server-sent event   POSITION-BOOKMARK[.LINK]     after the event; "!REQUEST" is added once its limit is reached
+ *   id of a server-sent event   POSITION-BOOKMARK[.LINK]     after the event; an EventSource with bounds also gets "!REQUEST[nLEFT][tLAST]"
  *   entity tag                  "VERSION-BOOKMARK.STREAM"    after the stream's last change; a read adds ".REPRESENTATION"
  *
  * STREAM and REQUEST are hashes of its name and of the URL; LINK tells a link from others of its name (libcore/ops/reader_checks.h).
+ * LEFT is what remains of the limit, and LAST the last position to send; with neither, nothing is left.
  * Clients may also send the leading number alone, or a form in released_bookmarks.h. */
 #ifndef SV_HTTP_BOOKMARKS_H
 #define SV_HTTP_BOOKMARKS_H
@@ -17,8 +18,9 @@ struct http_bookmark {
     uint64_t number;
     struct esdb_bookmark bookmark; /* of an id in another form: only the position */
     uint32_t stream;
-    uint64_t link_us;  /* 0: none */
-    uint64_t finished; /* REQUEST; 0: none */
+    uint64_t link_us;    /* 0: none */
+    uint64_t request;    /* 0: none */
+    uint64_t left, last; /* with `request`; UINT64_MAX: no bound */
     struct http_released released;
 };
 

@@ -4,7 +4,8 @@
  * The id of a server-sent event is the bookmark after it (bookmarks.h).
  *
  * An EventSource repeats its request with the last id whenever an answer ends. Only status 204 stops it (HTML, section 9.2.3), so
- * that is the answer if nothing is left of the range. A limit would count anew, so the last id says that it was reached. */
+ * that is the answer if nothing is left of the range. A limit would count anew and until-end would find a later end, so
+ * its ids say what is left of both. */
 #include <inttypes.h>
 
 #include "libcore/ops/reader_checks.h"
@@ -24,6 +25,7 @@ struct follower {
     uint64_t lines;          /* UINT64_MAX: not given */
     struct es_followed_link link;
     char id_suffix[24];    /* names the link; "": none */
+    uint64_t request;      /* its hash, if ids carry its bounds; otherwise 0 */
     uint64_t heartbeat_ms; /* 0: none */
     uint64_t next_heartbeat_ms;
 };
@@ -41,6 +43,13 @@ static void put_id(struct http_request *r) {
         r->out.len += sv_print_id(r->out.chars + r->out.len, &b);
     if (f->id_suffix[0])
         es_buffer_add_string(&r->out, f->id_suffix);
+    if (f->request == 0)
+        return;
+    es_buffer_printf(&r->out, "!%" PRIx64, f->request);
+    if (f->query.q.limit != UINT64_MAX)
+        es_buffer_printf(&r->out, "n%" PRIx64, f->query.q.limit);
+    if (f->until_end)
+        es_buffer_printf(&r->out, "t%" PRIx64, f->query.q.to_position);
 }
 
 static uint64_t request_hash(const struct http_request *r) {
@@ -54,19 +63,6 @@ static bool is_event_source(const struct http_request *r) {
     const char *caching = sv_header(r, "Cache-Control");
 
     return caching && strcasestr(caching, "no-cache");
-}
-
-/* Leaves an EventSource with an id for which the next answer is 204. */
-static void put_last_id(struct http_request *r) {
-    const struct follower *f = r->state;
-
-    if (f->query.q.limit == 0 && (sv_parameter(r, "limit") || sv_parameter(r, "first")) && is_event_source(r)) {
-        put_id(r);
-        es_buffer_printf(&r->out, "!%" PRIx64 "\n\n", request_hash(r));
-    } else if (r->listed == 0 && sv_exchange(r)->has_begun) { /* so that the search is not repeated */
-        put_id(r);
-        es_buffer_add_string(&r->out, "\n\n");
-    }
 }
 
 static void put_heartbeat(struct http_request *r) {
@@ -133,8 +129,10 @@ static void finish(struct http_request *r) {
     sv_stream(r);
     if (f->heartbeat_ms > 0)
         put_heartbeat(r);
-    if (f->is_sse)
-        put_last_id(r);
+    if (f->is_sse && r->listed == 0 && sv_exchange(r)->has_begun) { /* so that the search is not repeated */
+        put_id(r);
+        es_buffer_add_string(&r->out, "\n\n");
+    }
 }
 
 /* At the current end of the log. */
@@ -188,6 +186,7 @@ static void send_events(struct http_request *r) {
     if (!r->cursor && !sv_open_cursor(r, q, &f->at, 0))
         return;
     while (!r->stopping && r->out.len < HTTP_PART_SIZE && (rc = esdb_cursor_next(r->cursor, &e, &err)) == 0) {
+        q->limit -= q->limit != UINT64_MAX;
         if (f->is_sse) {
             put_id(r);
             es_buffer_add_string(&r->out, "\ndata: ");
@@ -195,7 +194,6 @@ static void send_events(struct http_request *r) {
         sv_list_event(r, &e);
         if (f->is_sse)
             es_buffer_add_string(&r->out, "\n");
-        q->limit -= q->limit != UINT64_MAX;
     }
     if (rc < 0) {
         report(r, rc, &err);
@@ -350,11 +348,20 @@ static bool parse(struct http_request *r, struct follower *f) {
 
 void sv_follow(struct http_request *r) {
     struct follower *f = sv_new_state(r, sizeof *f, sv_release_reader);
+    struct esdb_query *q = &f->query.q;
 
     f->is_sse = strcmp(r->type, HTTP_EVENT_STREAM) == 0;
     if (!parse(r, f))
         return;
-    if (f->is_sse && f->resumed.finished == request_hash(r))
+    bool repeats = f->is_sse && f->resumed.request == request_hash(r);
+
+    if (repeats && f->resumed.left < q->limit)
+        q->limit = f->resumed.left;
+    if (repeats && f->resumed.last < q->to_position)
+        q->to_position = f->resumed.last;
+    if (f->is_sse && is_event_source(r) && (f->until_end || q->limit != UINT64_MAX))
+        f->request = request_hash(r);
+    if (repeats && q->limit == 0)
         r->status = 204;
     else if (sv_admit_follower(r))
         sv_work(r, find_start);

@@ -24,6 +24,25 @@ listen() {
     done
 }
 
+@test "an EventSource keeps its bounds, wherever its connection breaks" {
+    local source=(-H 'Accept: text/event-stream' -H 'Cache-Control: no-cache')
+    events 3 s | esdb-append -q
+    start_server
+    for query in until-end limit=3 'until-end&limit=4'; do
+        expect 200 GET "/streams/s?$query" "${source[@]}"
+        cp body "$query"
+    done
+    events 3 s | esdb-append -q
+    for query in until-end limit=3 'until-end&limit=4'; do
+        mapfile -t ids < <(sed -n 's/^id: //p' "$query")
+        for got in 0 1 2; do
+            expect 200 GET "/streams/s?$query" "${source[@]}" -H "Last-Event-ID: ${ids[got]}"
+            assert_equal "$query $(data_of body | jq .version)" "$query $(seq "$got" 2)"
+        done
+        expect 204 GET "/streams/s?$query" "${source[@]}" -H "Last-Event-ID: ${ids[3]}"
+    done
+}
+
 @test "a script that is no EventSource pages by the last id" {
     events 3 s | esdb-append -q
     start_server
