@@ -102,6 +102,25 @@ static bool take_media_type(struct http_request *r, struct http_append_options *
     return true;
 }
 
+static bool check_header_row(struct http_request *r, const struct http_append_options *o) {
+    bool is_rows = o->request.import.form == ESDB_IMPORT_CSV || o->request.import.form == ESDB_IMPORT_TSV;
+
+    return !is_rows || !sv_lacks_header_row(o->media_type) ||
+           sv_problem(r, 415, ES_EXIT_INVALID, "header=absent is not supported: the first row must name the columns");
+}
+
+/* The library names the options of the tool, and -t is not the name of a parameter. */
+static bool check_options(struct http_request *r, const struct esdb_import_options *i) {
+    struct esdb_error *err = sv_error();
+
+    if (esdb_import_options_check(i, err) == 0)
+        return true;
+    if (strstr(err->text, "-t TYPE"))
+        return sv_invalid(r, "missing event type; use the parameter type=TYPE%s",
+                          strstr(err->text, "--map") ? ", or map one, as in map=event_type=.kind" : "");
+    return sv_invalid(r, "%s", err->text);
+}
+
 static bool take_key(struct http_request *r, struct http_append_options *o) {
     o->key = sv_header(r, "Idempotency-Key");
     if (!o->key)
@@ -147,7 +166,5 @@ bool sv_parse_append(struct http_request *r, struct http_append_options *o) {
     if (!sv_ok(r, es_append_finish(a, sv_error())) || !take_key(r, o) || !choose_frames(r, o) ||
         !take_binary_cloudevent(r, o) || !take_media_type(r, o) || !sv_parse_expected(r, &o->expected))
         return false;
-    struct esdb_error *err = sv_error();
-
-    return esdb_import_options_check(&a->import, err) == 0 || sv_invalid(r, "%s", err->text);
+    return check_header_row(r, o) && check_options(r, &a->import);
 }

@@ -35,11 +35,12 @@ bool sv_is_cloudevents_type(const char *type) {
     return sv_type_begins(type, HTTP_CLOUDEVENTS);
 }
 
-static struct esdb_text charset_of(const char *type) {
+/* `prefix` is a name and "=". */
+static struct esdb_text parameter_of(const char *type, const char *prefix) {
     while (type && (type = strchr(type, ';')) != NULL) {
         type += 1 + strspn(type + 1, " \t");
-        if (sv_type_begins(type, "charset=")) {
-            type += strlen("charset=");
+        if (sv_type_begins(type, prefix)) {
+            type += strlen(prefix);
             type += *type == '"';
             return (struct esdb_text){type, strcspn(type, "\"; \t")};
         }
@@ -47,8 +48,12 @@ static struct esdb_text charset_of(const char *type) {
     return (struct esdb_text){NULL, 0};
 }
 
-static bool is_named(struct esdb_text charset, const char *name) {
-    return charset.len == strlen(name) && sv_type_begins(charset.at, name);
+static bool is_named(struct esdb_text value, const char *name) {
+    return value.len == strlen(name) && sv_type_begins(value.at, name);
+}
+
+bool sv_lacks_header_row(const char *type) {
+    return is_named(parameter_of(type, "header="), "absent");
 }
 
 static bool is_ascii_text(struct esdb_text text) {
@@ -59,7 +64,7 @@ static bool is_ascii_text(struct esdb_text text) {
 }
 
 struct esdb_text sv_foreign_charset(const char *type, struct esdb_text text) {
-    struct esdb_text charset = charset_of(type);
+    struct esdb_text charset = parameter_of(type, "charset=");
 
     if (charset.len == 0 || is_named(charset, "utf-8") || is_named(charset, "utf8") || is_named(charset, "us-ascii") ||
         is_ascii_text(text))

@@ -14,6 +14,7 @@ bool sv_type_begins(const char *type, const char *prefix);
 
 bool sv_is_json_type(const char *type);        /* .../json or ...+json */
 bool sv_is_cloudevents_type(const char *type); /* structured or batched mode, in any format */
+bool sv_lacks_header_row(const char *type);    /* header=absent (RFC 4180) */
 
 /* Returns the character set that the type names, if the text may mean something else in it than in UTF-8; otherwise at == NULL. */
 struct esdb_text sv_foreign_charset(const char *type, struct esdb_text text);

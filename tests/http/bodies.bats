@@ -182,3 +182,13 @@ END
     assert_problem 8 $'CloudEvent: specversion is missing\nnothing was written'
     expect 400 POST '/streams/s?type=T&ignore-unknown' -H 'Content-Type: application/cloudevents+json' -d '{"id":"1"}'
 }
+
+@test "CSV without a header row or a type is refused in terms of HTTP" {
+    start_server
+    expect 415 POST '/streams/ab?type=R' -H 'Content-Type: text/csv; header=absent' --data-binary $'1,2\n3,4\n'
+    assert_output --partial 'the first row must name the columns'
+    expect 400 POST /streams/ab -H 'Content-Type: text/csv' --data-binary $'a,b\n3,4\n'
+    assert_output --partial 'type=TYPE, or map one, as in map=event_type=.kind'
+    expect 200 POST '/streams/ab?map=event_type=.kind' -H 'Content-Type: text/csv; header=present' --data-binary $'kind,b\nR,4\n'
+    assert_json .last_version 0
+}
