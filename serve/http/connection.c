@@ -229,11 +229,12 @@ static void *on_target(void *context, const char *target, struct MHD_Connection 
     char *query = target ? strchr(target, '?') : NULL;
 
     (void)context;
+    x->connection = connection;
+    sv_hide_cookies(x, target);
     /* libmicrohttpd goes on to parse the query in this buffer. It takes a list entry for each parameter out of
      * the connection's memory, and does not answer when that runs out. The exchange has its own copy, so it is left nothing to parse. */
     if (query)
         query[1] = '\0';
-    x->connection = connection;
     x->peer = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
     x->peer->exchange = x;
     if (sv_options.access_log)
@@ -388,7 +389,7 @@ struct MHD_Daemon *sv_new_daemon(int fd, const char *cert, const char *key) {
                             on_request, NULL, MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_URI_LOG_CALLBACK, on_target,
                             NULL, MHD_OPTION_NOTIFY_COMPLETED, on_completed, NULL, MHD_OPTION_NOTIFY_CONNECTION,
                             on_connection, cert, MHD_OPTION_CONNECTION_LIMIT, sv_options.connections_max,
-                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HTTP_CONNECTION_MEMORY,
-                            MHD_OPTION_CONNECTION_TIMEOUT, (sv_options.timeout_ms + 999) / 1000, MHD_OPTION_ARRAY,
-                            cert ? tls : tls + 3, MHD_OPTION_END);
+                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HTTP_POOL_SIZE, MHD_OPTION_CONNECTION_TIMEOUT,
+                            (sv_options.timeout_ms + 999) / 1000, MHD_OPTION_ARRAY, cert ? tls : tls + 3,
+                            MHD_OPTION_END);
 }

@@ -6,18 +6,32 @@
 #include "serve/http/server.h"
 
 /* How libmicrohttpd uses the memory of a connection, besides for the text of the head. */
-#define ENTRY_SIZE 64                                /* for each header, cookie and trailer */
-#define FIRST_READ (HTTP_CONNECTION_MEMORY * 9 / 16) /* it reads this much at once, whatever the size of the head */
-#define READ_AHEAD 1536                              /* and this much beyond a larger one */
+#define ENTRY_SIZE 64                        /* for each header and trailer */
+#define FIRST_READ (HTTP_POOL_SIZE * 9 / 16) /* it reads this much at once, whatever the size of the head */
+#define READ_AHEAD 1536                      /* and this much beyond a larger one */
+
+/* ---- cookies ---- */
+
+static const char no_cookies[] = "Cookie"; /* known by its address */
+
+/* The library splits a copy of the first Cookie header, for which a large one leaves no room; so an empty one comes first. Since
+ * 1.0, it reuses its buffer from the end of the last header's value. In case no other follows, this one is therefore the end of the
+ * request line: after the target, a NUL and the version. */
+void sv_hide_cookies(struct http_exchange *x, const char *target) {
+    const char *empty = MHD_get_version()[0] == '0' ? "" : strchr(strchr(target, '\0') + 1, '\0');
+
+    MHD_set_connection_value(x->connection, MHD_HEADER_KIND, no_cookies, empty);
+}
 
 /* ---- the size ---- */
 
 static enum MHD_Result count_entry(void *context, enum MHD_ValueKind kind, const char *name, const char *value) {
     size_t *size = context;
 
-    *size += ENTRY_SIZE;
-    if (value && (kind == MHD_FOOTER_KIND || (kind == MHD_HEADER_KIND && strcasecmp(name, "Cookie") == 0)))
-        *size += strlen(name) + strlen(value) + 4; /* it splits a copy of the cookies */
+    if (name != no_cookies)
+        *size += ENTRY_SIZE;
+    if (value && kind == MHD_FOOTER_KIND)
+        *size += strlen(name) + strlen(value) + 4;
     return MHD_YES;
 }
 
@@ -29,8 +43,7 @@ size_t sv_measure_head(struct http_exchange *x) {
     size_t text = MHD_get_connection_info(x->connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
     size_t entries = 0;
 
-    MHD_get_connection_values(x->connection, MHD_HEADER_KIND | MHD_COOKIE_KIND | MHD_FOOTER_KIND, count_entry,
-                              &entries);
+    MHD_get_connection_values(x->connection, MHD_HEADER_KIND | MHD_FOOTER_KIND, count_entry, &entries);
     x->certain_room = room_after(entries + (text + READ_AHEAD > FIRST_READ ? text + READ_AHEAD : FIRST_READ));
     return text + entries;
 }
@@ -75,6 +88,8 @@ static enum MHD_Result copy_header(void *context, enum MHD_ValueKind kind, const
     struct copy *copy = context;
 
     (void)kind;
+    if (name == no_cookies)
+        return MHD_YES;
     while (text.len > 0 && (text.at[text.len - 1] == ' ' || text.at[text.len - 1] == '\t'))
         text.len--;
     copy->is_malformed |= *name == '\0' || !consists_of(name, "-!#$%&'*+.^_`|~") || strchr(text.at, '\r');

@@ -25,6 +25,7 @@
  * resident, even for an idle follower. */
 #define HTTP_HEAD_MAX (16u << 10) /* of a request, with 8 KiB of token */
 #define HTTP_CONNECTION_MEMORY (HTTP_HEAD_MAX + (4u << 10))
+#define HTTP_POOL_SIZE (HTTP_CONNECTION_MEMORY + 256) /* with room for sv_hide_cookies() */
 
 #define HTTP_WARNINGS "Esdb-Message"
 
@@ -240,6 +241,9 @@ void sv_allow_slow_client(struct http_exchange *x, bool must_answer);
 /* Sets method, headers and the size of the body. False: the answer is a problem. */
 bool sv_take_head(struct http_exchange *x, const char *method, const char *version);
 size_t sv_measure_head(struct http_exchange *x); /* also sets certain_room */
+
+/* Before the headers arrive: keeps libmicrohttpd from parsing cookies. `target` is its own, and still unchanged. */
+void sv_hide_cookies(struct http_exchange *x, const char *target);
 
 /* After each step until the answer has begun. It may replace the answer by a problem, but never that of a change. */
 void sv_fit_head(struct http_exchange *x);

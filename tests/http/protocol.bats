@@ -35,6 +35,16 @@ try() {
 }
 
 # bats test_tags=connection
+@test "cookies count like any other header" {
+    start_server
+    expect 200 GET /streams/short -H "Cookie: a=$(printf %015000d 0)"
+    expect 200 GET /streams/short -H "Cookie: $(printf 'c%d=y; ' {1..1000})"
+    expect 431 GET /streams/short -H "Cookie: a=$(printf %017000d 0)"
+    assert_json .status 431
+    try no-headers
+}
+
+# bats test_tags=connection
 @test "a client that sends a refused request to its end gets the answer, not a reset" {
     start_server
     try refused-bodies

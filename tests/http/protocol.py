@@ -97,6 +97,13 @@ def limits(step):
     assert count("s") == answered
 
 
+def no_headers():
+    """At some of these sizes, libmicrohttpd 1.0 moves its buffer to the end of the last header."""
+    assert ask("GET /health", version="1.0", host=None) == 200
+    for size in range(8200, 19000, 300):
+        assert ask("GET /health?" + "x" * size, version="1.0", host=None) == 414, size
+
+
 def refused_bodies():
     """Most clients only read once they have sent everything."""
     assert ask("POST /streams/s", body=EVENT + " " * (64 << 20)) == 413
@@ -169,4 +176,4 @@ def syntax():
 
 
 {"heads": heads, "limits": limits, "refused-bodies": refused_bodies, "cuts": cuts, "unix": unix,
- "large-heads": large_heads, "long-warnings": long_warnings, "syntax": syntax}[CASE](*ARGUMENTS)
+ "no-headers": no_headers, "large-heads": large_heads, "long-warnings": long_warnings, "syntax": syntax}[CASE](*ARGUMENTS)
