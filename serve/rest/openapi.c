@@ -168,17 +168,18 @@ static const char *help_of(const struct es_option *o) {
 
 /* Calls fn for each query parameter of a route, in the order in which the route names them. */
 static void list_parameters(struct es_buffer *b, const struct http_route *route,
-                            void (*fn)(struct es_buffer *b, const struct es_option *o)) {
+                            void (*fn)(struct es_buffer *b, const struct http_route *route,
+                                       const struct es_option *o)) {
     char name[HTTP_WORD_ROOM];
 
     assert(!route->parameters[HTTP_TABLES_MAX - 1].table);
     for (const struct http_parameters *list = route->parameters; list->table; list++) {
         for (const struct es_option *o = list->table; !list->names && o->help; o++)
             if (o->flags & ES_REST)
-                fn(b, o);
+                fn(b, route, o);
         for (const char *rest = list->names; sv_take_word(&rest, name);) {
             assert(sv_find_parameter(route, name));
-            fn(b, sv_find_parameter(route, name));
+            fn(b, route, sv_find_parameter(route, name));
         }
     }
 }
@@ -189,14 +190,26 @@ static void begin_parameter(struct es_buffer *b, struct esdb_text name, const ch
     es_put_string(b, "in", place);
 }
 
-static void put_parameter(struct es_buffer *b, const struct es_option *o) {
+/* An operation has one schema for each media type, so generated types are wrong with these. */
+static const char *shape_warning(const struct http_route *route, const char *name) {
+    if (gives_list(route) && strcmp(name, "count") == 0)
+        return ". Changes the type of the answer: it is a number, not the declared array";
+    if (gives_list(route) && es_has_word("count-by fields jq output", name))
+        return ". Changes the type of the answer: the declared schema does not apply";
+    if (route->negotiates && es_has_word("batch per-stream", name))
+        return ". Changes the type of the answer: it is a list, in JSON lines unless the request has "
+               "Accept: " HTTP_JSON;
+    return "";
+}
+
+static void put_parameter(struct es_buffer *b, const struct http_route *route, const struct es_option *o) {
     const char *argument = es_rest_argument(o), *type = "boolean";
 
     if (argument)
-        type = es_has_word("N [SECONDS]", argument) ? "integer" : "string";
+        type = es_has_word("N [SECONDS]", argument) || strcmp(o->name, "position") == 0 ? "integer" : "string";
     begin_parameter(b, fmt_text(o->name), "query");
     es_put_bool(b, "required", o->flags & ES_REQUIRED);
-    es_put_string(b, "description", help_of(o));
+    es_put_formatted(b, "description", "%s%s", help_of(o), shape_warning(route, o->name));
     if (o->flags & ES_REPEATS)
         put_array_schema(b, "schema", fmt_text(type));
     else
@@ -491,10 +504,11 @@ void sv_openapi(struct http_request *r) {
 
 /* ---- for --routes ---- */
 
-static void print_parameter(struct es_buffer *out, const struct es_option *o) {
+static void print_parameter(struct es_buffer *out, const struct http_route *route, const struct es_option *o) {
     const char *argument = es_rest_argument(o);
     char left[64];
 
+    (void)route;
     snprintf(left, sizeof left, "%s%s%s", o->name, argument ? "=" : "", argument ? argument : "");
     es_buffer_printf(out, "    %-22s %s\n", left, help_of(o));
 }

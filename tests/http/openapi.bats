@@ -22,6 +22,14 @@ load ../lib/http
     assert_json "$stream"'.post.responses | [(.["200"].headers | has("ETag")), has("412")]' '[true,true]'
 }
 
+@test "/openapi.json takes positions as events have them, and warns of parameters that change the type of an answer" {
+    start_server
+    expect 200 GET /openapi.json
+    assert_json '.paths["/subscriptions/{name}/ack"].post.parameters[] | select(.name == "position").schema.items.type' integer
+    assert_json '[.paths["/events"][].parameters[] | select(.description // "" | test("Changes the type.*(array|apply|json)$")).name] | sort' \
+        '["batch","count","count-by","fields","jq","output"]'
+}
+
 # So that their schemas are compared, too.
 @test "answers that no other test asks for" {
     esdb-append -q a <<'END'
