@@ -142,10 +142,11 @@ static void give_all(struct http_request *r, struct es_answers *a, const uint64_
     if (rc < 0 || (rc = es_answers_save(a, &err)) != 0)
         fail(r, rc, &err);
     else if (lost > 0)
-        sv_conflict(r,
-                    "%s: %zu of the events will be delivered again: the lease has expired, or an earlier event of the "
-                    "stream has failed",
-                    r->names[0], lost);
+        sv_conflict(
+            r,
+            "%s: %zu of the positions could not be settled: the client has not taken such an event, or it will be "
+            "delivered again because the lease has expired or an earlier event of the stream has failed",
+            r->names[0], lost);
 }
 
 static void answer(struct http_request *r) {
@@ -248,7 +249,9 @@ static const struct es_option taking[] = {
 static const struct es_option holder[] = {
     {0, "client", "NAME", "who has taken the events", .flags = ES_REST | ES_REQUIRED}, {0}};
 static const struct es_option answered[] = {
-    {0, "position", "POSITION", "of an event, or several with commas", .flags = ES_REST | ES_REQUIRED | ES_REPEATS},
+    {0, "position", "POSITION",
+     "of an event, or several with commas; send hundreds in parts, since a URL has at most 8 KiB",
+     .flags = ES_REST | ES_REQUIRED | ES_REPEATS},
     {0},
 };
 static const struct es_option why[] = {{0, "reason", "TEXT", "recorded when the event is parked", .flags = ES_REST},

@@ -188,3 +188,11 @@ takes() {
     http POST /streams/a/undelete
     assert_regex "$(header Esdb-Message)" 'subscription mailer may have passed'
 }
+
+@test "acknowledging a position that does not exist promises no delivery" {
+    events 1 s | esdb-append -q
+    start_server
+    expect 201 PUT /subscriptions/m
+    expect 409 POST '/subscriptions/m/ack?client=c&position=999'
+    assert_output --partial 'has not taken such an event'
+}
