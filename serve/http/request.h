@@ -80,7 +80,7 @@ struct http_route {
     struct http_parameters parameters[HTTP_TABLES_MAX]; /* all others are refused ... */
     bool ignores_unknown;                               /* ... unless this is set */
     /* Names of headers, separated by commas; may be NULL. */
-    const char *headers; /* of the request, which it evaluates. Unless it is a GET, other conditions are refused */
+    const char *headers; /* of the request, which it evaluates. Other conditions are refused; for GET, only If-Match */
     const char *exposes; /* of the response, for CORS */
     const char *takes;   /* media type of the body; NULL: a body is refused */
     const char *gives;   /* default of r->type. Unless `negotiates` is set, the client must accept it */

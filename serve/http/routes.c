@@ -125,10 +125,11 @@ bool sv_refuse_without_store(struct http_request *r) {
 }
 
 /* A change must not be carried out regardless of a condition, so a route gets only those that it names. If-Match takes the place
- * of If-Unmodified-Since, and the other conditions are only for GET (RFC 9110, section 13.1). */
+ * of If-Unmodified-Since, and the other conditions are only for GET (RFC 9110, section 13.1). That may ignore those which
+ * only save a transfer. */
 static bool check_conditions(struct http_request *r) {
     if (strcmp(r->route->method, "GET") == 0)
-        return true;
+        return sv_check_headers(r, "If-Match");
     return sv_check_headers(r, "If-Match, If-None-Match, " HTTP_SEEN) &&
            (sv_header(r, "If-Match") || sv_check_headers(r, "If-Unmodified-Since"));
 }
