@@ -39,8 +39,16 @@ async function* piecesOf(chunks) {
     for (const piece of chunks) yield Buffer.from(piece);
 }
 
+// By default fetch closes a connection that was idle for four seconds, as one of its pool is while a slow server answers on another.
+async function keepConnections() {
+    await fetch('data:,');
+    const key = Symbol.for('undici.globalDispatcher.1');
+    return new globalThis[key].constructor({keepAliveTimeout: TIMEOUT_MS});
+}
+const dispatcher = client === 'fetch' ? await keepConnections() : undefined;
+
 async function withFetch({method, target, headers, body, chunks}) {
-    const response = await fetch(url + target, {method, headers, body: chunks ? piecesOf(chunks) : body, duplex: 'half'});
+    const response = await fetch(url + target, {method, headers, body: chunks ? piecesOf(chunks) : body, duplex: 'half', dispatcher});
     return {status: response.status, headers: Object.fromEntries(response.headers), body: await response.text()};
 }
 
