@@ -10,8 +10,10 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <strings.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "serve/http/audit.h"
 #include "serve/http/server.h"
@@ -62,6 +64,14 @@ static bool delays_reset(struct http_exchange *x) {
     return es_monotonic_ms() - x->flushing_ms < FLUSH_MS;
 }
 
+/* The room for a chunk is most of a connection's memory, and an idle follower needs only its beginning. */
+static void give_back_pages(char *room, size_t size) {
+    size_t page = (size_t)getpagesize(), before = -(uintptr_t)room % page;
+
+    if (size >= before + page)
+        madvise(room + before, (size - before) / page * page, MADV_DONTNEED);
+}
+
 static ssize_t on_send(void *context, uint64_t offset, char *out, size_t room) {
     struct http_exchange *x = context;
     size_t len = x->is_gone ? 0 : sv_send(x, out, room);
@@ -78,6 +88,10 @@ static ssize_t on_send(void *context, uint64_t offset, char *out, size_t room) {
     }
     if (x->state == HTTP_ENDED && !delays_reset(x))
         return MHD_CONTENT_READER_END_WITH_ERROR;
+    if (x->state == HTTP_WAITING && !x->has_idled) {
+        x->has_idled = true;
+        give_back_pages(out, room);
+    }
     suspend(x);
     return 0;
 }

@@ -21,8 +21,7 @@
 
 #define HTTP_STORES_MAX 1024
 
-/* libmicrohttpd keeps the heads of a request and of its answer in one piece of memory, and later each chunk. Most of it is
- * resident, even for an idle follower. */
+/* libmicrohttpd keeps the heads of a request and of its answer in one piece of memory, and later each chunk. */
 #define HTTP_HEAD_MAX (16u << 10) /* of a request, with 8 KiB of token */
 #define HTTP_CONNECTION_MEMORY (HTTP_HEAD_MAX + (4u << 10))
 #define HTTP_POOL_SIZE (HTTP_CONNECTION_MEMORY + 256) /* with room for sv_hide_cookies() */
@@ -152,7 +151,7 @@ struct http_exchange {
     struct MHD_Response *response;     /* owned; made, but not queued yet */
     struct http_peer *peer;
     unsigned sent_status;
-    bool is_suspended, is_past_headers, is_received, is_gone, is_watched, is_releasing, may_be_slow;
+    bool is_suspended, is_past_headers, is_received, is_gone, is_watched, is_releasing, may_be_slow, has_idled;
     bool has_appended, is_sent_directly; /* the second: the whole answer, past libmicrohttpd */
     size_t certain_room;                 /* for the head of the answer, even if libmicrohttpd has read ahead */
     size_t response_head_size;           /* at most */
