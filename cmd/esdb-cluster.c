@@ -12,7 +12,8 @@ static const struct es_option options[] = {
      .actions = "status, members, health, check and watch"},
     {0, "healthy", NULL, "wait: until every configured node is a voter and up to date", .actions = "wait"},
     {0, "deep", NULL, "check: find the first frame in which logs differ", .flags = ES_NEWER, .actions = "check"},
-    {0, "watch", NULL, "check: repeat it, and print each change", .flags = ES_NEWER, .actions = "check"},
+    {0, "watch", "[TIME]", "check: repeat it at this interval, and print each change; default 2s", .flags = ES_NEWER,
+     .actions = "check"},
     {0, "nodes", NULL, "watch: also print changes in the state of each node", .flags = ES_NEWER, .actions = "watch"},
     {0, "exec", NULL, "watch, check --watch: run the COMMAND after -- for each change, with JSON on stdin",
      .flags = ES_NEWER, .actions = "check and watch"},
@@ -28,8 +29,8 @@ static const struct cmd_tool tool = {
     .name = "esdb-cluster",
     .synopsis = "status [--json]\n"
                 "members [--json]\n"
-                "health [--json]\n"
-                "check [--deep] [--json] [--watch [--exec -- COMMAND...]]\n"
+                "health [NODE] [--json]\n"
+                "check [--deep] [--json] [--watch[=TIME] [--exec -- COMMAND...]]\n"
                 "watch [--nodes] [--json] [--exec -- COMMAND...]\n"
                 "wait --healthy [--timeout TIME]\n"
                 "transfer NODE\n"
@@ -56,7 +57,7 @@ static const struct cmd_tool tool = {
     .notes = "Queries the store's esdb-raftd on this host. Only the leader knows the progress of the other nodes.\n"
              "status exits with 0 even if the cluster is unhealthy; for a health check, use check.\n"
              "check prints healthy (status 0), degraded (9), split_brain (5), no_quorum or unknown (6), and why.\n"
-             "health prints the results of the daemon's periodic probes, and exits with 9 unless all are healthy.\n"
+             "health prints the results of the periodic probes, and exits with 9 unless all, or NODE, are healthy.\n"
              "remove removes a node from the membership; add re-adds it, as a standby until it has caught up.\n"
              "watch prints a line whenever the term or leader changes, until it is interrupted.",
     .groups = groups,
@@ -70,31 +71,34 @@ static const struct action {
     const char *name;
     cmd_cluster_action *run;
     int mode;             /* in which the store is opened for it */
-    int count;            /* of operands after it */
+    int least, most;      /* operands after it */
     const char *operands; /* their names */
 } actions[] = {
-    {"status", cmd_cluster_status, ESDB_READ, 0, NULL},
-    {"members", cmd_cluster_members, ESDB_READ, 0, NULL},
-    {"health", cmd_cluster_health, ESDB_READ, 0, NULL},
-    {"check", cmd_cluster_check, OPENS_STORE_ITSELF, 0, NULL},
-    {"watch", cmd_cluster_watch, OPENS_STORE_ITSELF, 0, NULL},
-    {"wait", cmd_cluster_wait, OPENS_STORE_ITSELF, 0, NULL},
-    {"transfer", cmd_cluster_transfer, ESDB_READ, 1, "NODE"},
-    {"add", cmd_cluster_add, ESDB_APPEND, 1, "NODE"},
-    {"remove", cmd_cluster_remove, ESDB_APPEND, 1, "NODE"},
-    {"invite", cmd_cluster_invite, ESDB_APPEND, 1, "NODE"},
-    {"replace", cmd_cluster_replace, ESDB_APPEND, 2, "OLD and NEW"},
-    {"revoke", cmd_cluster_revoke, ESDB_APPEND, 1, "NODE"},
-    {"finalize", cmd_cluster_finalize, ESDB_APPEND, 0, NULL},
+    {"status", cmd_cluster_status, ESDB_READ, 0, 0, NULL},
+    {"members", cmd_cluster_members, ESDB_READ, 0, 0, NULL},
+    {"health", cmd_cluster_health, ESDB_READ, 0, 1, "NODE"},
+    {"check", cmd_cluster_check, OPENS_STORE_ITSELF, 0, 0, NULL},
+    {"watch", cmd_cluster_watch, OPENS_STORE_ITSELF, 0, 0, NULL},
+    {"wait", cmd_cluster_wait, OPENS_STORE_ITSELF, 0, 0, NULL},
+    {"transfer", cmd_cluster_transfer, ESDB_READ, 1, 1, "NODE"},
+    {"add", cmd_cluster_add, ESDB_APPEND, 1, 1, "NODE"},
+    {"remove", cmd_cluster_remove, ESDB_APPEND, 1, 1, "NODE"},
+    {"invite", cmd_cluster_invite, ESDB_APPEND, 1, 1, "NODE"},
+    {"replace", cmd_cluster_replace, ESDB_APPEND, 2, 2, "OLD and NEW"},
+    {"revoke", cmd_cluster_revoke, ESDB_APPEND, 1, 1, "NODE"},
+    {"finalize", cmd_cluster_finalize, ESDB_APPEND, 0, 0, NULL},
 };
 
 static void check_usage(const struct action *a, const struct cmd_args *args) {
     const struct cmd_given *foreign = cmd_foreign_option(a->name);
 
-    if (args->count - 1 < a->count)
+    for (const struct cmd_given *g = cmd_first("watch"); g; g = cmd_next(g))
+        if (g->operand_after && a->run == cmd_cluster_check && args->count > 1)
+            cmd_usage_error("check takes no operands; an interval is written as --watch=TIME");
+    if (args->count - 1 < a->least)
         cmd_usage_error("%s: missing %s", a->name, a->operands);
-    if (args->count - 1 > a->count)
-        cmd_usage_error(a->count ? "%s: too many operands" : "%s takes no operands", a->name);
+    if (args->count - 1 > a->most)
+        cmd_usage_error(a->most ? "%s: too many operands" : "%s takes no operands", a->name);
     if (foreign)
         cmd_usage_error("%s can only be used with %s", foreign->option, foreign->row->actions);
     if (a->run == cmd_cluster_wait && !cmd_has("healthy"))
@@ -115,19 +119,21 @@ static const struct action *parse(struct cluster_request *r, struct cmd_args *ar
     r->wait = cmd_has("wait");
     r->replica = cmd_has("replica");
     r->deep = cmd_has("deep");
-    r->watch = cmd_has("watch");
     r->nodes = cmd_has("nodes");
     r->expires_ms = cmd_milliseconds_in("expires", 1, EXPIRES_MAX_MS, 3600000, "must be between 1ms and 30d");
     r->timeout_ms = cmd_milliseconds_in("timeout", 0, 3600000, 5000, "must not exceed 1h");
+    if (cmd_has("watch"))
+        r->interval_ms = cmd_milliseconds_in("watch", 100, 24 * 3600000, 2000, "must be between 100ms and 1d");
     if (cmd_has("exec"))
         take_command(r, args);
     const struct action *a = &actions[cmd_find_action(args, actions, sizeof actions / sizeof *actions, sizeof *actions,
                                                       " (to create a cluster, see esdb-raftd(8))")];
 
     check_usage(a, args);
-    if (r->command && a->run == cmd_cluster_check && !r->watch)
+    if (r->command && a->run == cmd_cluster_check && !r->interval_ms)
         cmd_usage_error("check: --exec requires --watch");
     r->operands = args->operands + 1;
+    r->operand_count = args->count - 1;
     return a;
 }
 

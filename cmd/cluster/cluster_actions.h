@@ -7,9 +7,11 @@
 /* The parsed command line. */
 struct cluster_request {
     char **operands; /* after the action; as many as the action takes */
+    int operand_count;
     uint64_t timeout_ms;
-    uint64_t expires_ms; /* lifetime of an invitation */
-    bool json, wait, replica, deep, watch, nodes;
+    uint64_t interval_ms; /* of check --watch; 0: no --watch */
+    uint64_t expires_ms;  /* lifetime of an invitation */
+    bool json, wait, replica, deep, nodes;
     char **command; /* of --exec, terminated by NULL; NULL: none */
 };
 

@@ -8,10 +8,10 @@
 
 #include "cmd/cluster/cluster_alert.h"
 #include "cmd/cluster/cluster_examine.h"
+#include "libcore/observe/spans.h"
 
 #define SETTLE_MS 1000u /* an election, a reconnection or a lag that is over by then is not reported */
 #define AGAIN_MS 100
-#define WATCH_MS 2000
 
 static const struct {
     const char *word;
@@ -62,6 +62,10 @@ static void get_advice(const struct cluster_finding *f, char out[CLUSTER_TEXT_SI
     const char *rest = "see esdb-cluster status and the log of esdb-raftd", *mark;
     size_t len = 0;
 
+    if (f->advice) {
+        snprintf(out, CLUSTER_TEXT_SIZE, "%s", f->advice);
+        return;
+    }
     for (size_t i = 0; i < sizeof remedies / sizeof *remedies; i++)
         if (strcmp(remedies[i].kind, f->kind) == 0)
             rest = remedies[i].advice;
@@ -77,13 +81,15 @@ static void put_text(struct cmd_out *out, const struct cluster_examination *e) {
     cmd_out_text(out, verdicts[e->verdict].word);
     cmd_out_color(out, CMD_PLAIN);
     cmd_out_text(out, "\n");
-    if (e->count == 0)
+    if (e->verdict == CLUSTER_HEALTHY)
         cmd_out_printf(out, "%s leads in term %" PRIu64 "; every node has the same log up to frame %" PRIu64 "\n",
                        e->view.leader, e->view.term, e->committed);
     for (const struct cluster_finding *f = e->findings; f < e->findings + e->count; f++) {
         get_advice(f, advice);
         cmd_out_plain(out, fmt_text(f->problem));
-        cmd_out_printf(out, "\n    %s\n", advice);
+        cmd_out_text(out, "\n    ");
+        cmd_out_plain(out, fmt_text(advice));
+        cmd_out_text(out, "\n");
     }
 }
 
@@ -114,6 +120,7 @@ static void put_json(struct cmd_out *out, const struct cluster_examination *e) {
     es_put_string(record, "leader", e->view.leader);
     es_put_number(record, "term", e->view.term);
     es_put_number(record, "commit", e->committed);
+    es_put_number(record, "failure_tolerance", e->failure_tolerance);
     es_put_array(record, "findings");
     for (size_t i = 0; i < e->count; i++)
         put_finding(record, &e->findings[i]);
@@ -170,7 +177,16 @@ static int examine(const char *path, bool existed, struct cluster_examination *e
     return 0;
 }
 
-static int print(const struct cluster_request *r, const struct cluster_examination *e, const char *previous) {
+static void trace(const char *path, const struct cluster_examination *e) {
+    const struct esdb_span about = {.op = "verdict", .store = path, .name = fmt_text(e->view.node)};
+
+    esdb_telemetry_note(&about, ESDB_FIELDS(ES_WORD("state", verdicts[e->verdict].word),
+                                            ES_WORD("kind", e->count > 0 ? e->findings[0].kind : "ok")));
+}
+
+static int print(const char *path, const struct cluster_request *r, const struct cluster_examination *e,
+                 const char *previous) {
+    trace(path, e);
     struct cmd_out *out = cmd_cluster_alert_begin(r);
 
     if (r->json)
@@ -181,11 +197,10 @@ static int print(const struct cluster_request *r, const struct cluster_examinati
 }
 
 /* Describes what is wrong where, without the numbers that keep changing. */
-#define SUMMARY_SIZE (CLUSTER_FINDINGS_MAX * (CLUSTER_NAME_SIZE + 32))
+#define SUMMARY_SIZE ((1 + CLUSTER_FINDINGS_MAX) * (CLUSTER_NAME_SIZE + 32))
 static void summarize(const struct cluster_examination *e, char out[SUMMARY_SIZE]) {
-    size_t len = 0;
+    size_t len = (size_t)snprintf(out, SUMMARY_SIZE, "%d %zu,", (int)e->verdict, e->failure_tolerance);
 
-    out[0] = '\0';
     for (const struct cluster_finding *f = e->findings; f < e->findings + e->count; f++)
         len += (size_t)snprintf(out + len, SUMMARY_SIZE - len, "%s %s,", f->kind, f->node ? f->node : "");
 }
@@ -199,11 +214,11 @@ static int watch(const char *path, const struct cluster_request *r, struct clust
     cmd_watch_stdout();
     while ((status = examine(path, previous[0], e)) == 0 && !cmd_stopped) {
         summarize(e, now);
-        if ((!previous[0] || strcmp(now, last) != 0) && (status = print(r, e, previous)) != 0)
+        if ((!previous[0] || strcmp(now, last) != 0) && (status = print(path, r, e, previous)) != 0)
             break;
         previous = verdicts[e->verdict].word;
         memcpy(last, now, strlen(now) + 1);
-        poll(NULL, 0, cmd_stopped ? 0 : WATCH_MS);
+        poll(NULL, 0, cmd_stopped ? 0 : (int)r->interval_ms);
         if (cmd_stopped)
             break;
     }
@@ -218,11 +233,11 @@ int cmd_cluster_check(esdb *db, const struct cluster_request *r) {
     (void)db;
     e.scope = r->deep ? CLUSTER_DEEP : CLUSTER_ALL;
     e.timeout_ms = r->timeout_ms;
-    if (status == 0 && r->watch)
+    if (status == 0 && r->interval_ms)
         return watch(path, r, &e);
     if (status == 0)
         status = examine(path, false, &e);
     if (status == 0)
-        status = print(r, &e, "");
+        status = print(path, r, &e, "");
     return status ? status : verdicts[e.verdict].status;
 }

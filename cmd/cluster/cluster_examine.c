@@ -190,7 +190,24 @@ static bool knows_members(const struct cluster_examination *e) {
     return self && !cmd_cluster_is(self, "catching_up");
 }
 
-static void judge_node(struct cluster_examination *e, const struct cluster_node *n, bool has_quorum) {
+/* Returns whether they leave the node able to serve. */
+static bool add_own_findings(struct cluster_examination *e, const struct cluster_node *n) {
+    bool serves = true;
+
+    for (const struct cluster_own_finding *f = n->findings; f < n->findings + n->finding_count; f++) {
+        enum cluster_verdict verdict = strcmp(f->severity, "notice") == 0 ? CLUSTER_HEALTHY : CLUSTER_DEGRADED;
+
+        if (strcmp(f->severity, "split_brain") == 0)
+            verdict = CLUSTER_SPLIT_BRAIN;
+        if (counts(e, n) || verdict == CLUSTER_SPLIT_BRAIN)
+            add(e, verdict, f->kind, n->name, "%s %s", n->name, f->problem)->advice = f->advice;
+        serves = serves && strcmp(f->severity, "cannot_serve") != 0;
+    }
+    return serves;
+}
+
+/* Returns whether the node is up to date, and nothing is wrong with it besides its own findings. */
+static bool judge_node(struct cluster_examination *e, const struct cluster_node *n, bool has_quorum) {
     uint64_t has;
 
     if (cmd_cluster_is(n, "other_incarnation")) {
@@ -198,17 +215,31 @@ static void judge_node(struct cluster_examination *e, const struct cluster_node 
             "%s and %s have different incarnations of the store: they were bootstrapped or restored separately",
             n->name, e->view.node)
             ->other = e->view.node;
-        return;
+        return false;
     }
-    if (!counts(e, n) || (!has_quorum && (cmd_cluster_is(n, "no_leader") || cmd_cluster_is(n, "ok"))))
-        return;
-    if (!cmd_cluster_is(n, "ok"))
+    if (!counts(e, n) || (!has_quorum && (cmd_cluster_is(n, "no_leader") || cmd_cluster_runs_well(n))))
+        return false;
+    if (!cmd_cluster_runs_well(n))
         add(e, CLUSTER_DEGRADED, n->condition, n->name, "%s %s", n->name, n->problem);
     else if ((is(n, "none") || is(n, "standby")) && knows_members(e))
         add(e, CLUSTER_DEGRADED, "joining", n->name, "%s is not a voter yet", n->name);
     else if (e->verdict != CLUSTER_SPLIT_BRAIN && (has = catch_up(e, n)) < e->committed)
         add(e, CLUSTER_DEGRADED, "catching_up", n->name, "%s lags behind: it has %" PRIu64 " of %" PRIu64 " frames",
             n->name, has, e->committed);
+    else
+        return true;
+    return false;
+}
+
+static void judge_nodes(struct cluster_examination *e, bool has_quorum) {
+    size_t able = 0, quorum = e->view.voters / 2 + 1;
+
+    for (const struct cluster_node *n = e->view.nodes; n < e->view.nodes + e->view.count; n++) {
+        bool serves = add_own_findings(e, n);
+
+        able += judge_node(e, n, has_quorum) && serves && is(n, "voter");
+    }
+    e->failure_tolerance = able > quorum ? able - quorum : 0;
 }
 
 /* ---- the verdict ---- */
@@ -217,6 +248,7 @@ static void begin(struct cluster_examination *e) {
     e->verdict = CLUSTER_HEALTHY;
     e->count = 0;
     e->committed = 0;
+    e->failure_tolerance = 0;
 }
 
 int cmd_cluster_examine(esdb *db, struct cluster_examination *e, struct esdb_error *err) {
@@ -240,11 +272,8 @@ int cmd_cluster_examine(esdb *db, struct cluster_examination *e, struct esdb_err
         add(e, CLUSTER_UNKNOWN, "removed", v->node, "this node, %s, was removed and cannot judge the cluster", v->node);
         return 0;
     }
-    bool has_quorum = judge_quorum(e);
-
-    for (size_t i = 0; i < v->count; i++)
-        judge_node(e, &v->nodes[i], has_quorum);
-    if (e->count == 0 && v->trouble[0])
+    judge_nodes(e, judge_quorum(e));
+    if (e->verdict == CLUSTER_HEALTHY && v->trouble[0])
         add(e, CLUSTER_DEGRADED, "trouble", v->node, "%s", v->trouble);
     return 0;
 }

@@ -10,7 +10,8 @@ enum cluster_verdict { CLUSTER_HEALTHY, CLUSTER_DEGRADED, CLUSTER_NO_QUORUM, CLU
 struct cluster_finding {
     enum cluster_verdict verdict;
     const char *kind;         /* a node's condition, or two_leaders, diverged, no_quorum, ... */
-    const char *node, *other; /* concerned; NULL: none. These three point into the examination or are static */
+    const char *node, *other; /* concerned; NULL: none. The strings point into the examination or are static */
+    const char *advice;       /* of the node that reported it; NULL: it follows from the kind */
     uint64_t frame;           /* diverged: one that differs */
     char problem[CLUSTER_TEXT_SIZE + 2 * CLUSTER_NAME_SIZE];
 };
@@ -21,7 +22,8 @@ enum cluster_scope {
     CLUSTER_DEEP,   /* also where logs begin to differ */
 };
 
-#define CLUSTER_FINDINGS_MAX (3 * CLUSTER_NODES_MAX + 2) /* per node: its condition, its log, and its leadership */
+/* Per node: its condition, its log, its leadership, and what it reports itself. */
+#define CLUSTER_FINDINGS_MAX ((3 + CLUSTER_OWN_FINDINGS_MAX) * CLUSTER_NODES_MAX + 2)
 
 struct cluster_examination {
     /* set by the caller */
@@ -31,8 +33,9 @@ struct cluster_examination {
     /* the result */
     enum cluster_verdict verdict;
     struct cluster_view view;
-    uint64_t committed; /* the most that any member had committed when it was asked */
-    struct cluster_finding findings[CLUSTER_FINDINGS_MAX]; /* the gravest first */
+    uint64_t committed;       /* the most that any member had committed when it was asked */
+    size_t failure_tolerance; /* voters that can still be lost without losing the quorum */
+    struct cluster_finding findings[CLUSTER_FINDINGS_MAX]; /* the gravest first; notices leave the verdict healthy */
     size_t count;
     /* internal */
     esdb *db;

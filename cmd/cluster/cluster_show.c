@@ -5,6 +5,7 @@
 
 #include "cmd/cluster/cluster_actions.h"
 #include "cmd/cluster/cluster_view.h"
+#include "libcore/base/error.h"
 
 /* Prints the answer. Returns an exit status, after a message. */
 static int ask(esdb *db, const char *question) {
@@ -44,6 +45,13 @@ static void put_health(struct cmd_out *out, const struct cluster_node *n) {
     if (n->failures > 0)
         cmd_out_printf(out, " (%" PRIu64 " failed probe%s)", n->failures, n->failures == 1 ? "" : "s");
     cmd_out_text(out, "\n");
+    for (const struct cluster_own_finding *f = n->findings; f < n->findings + n->finding_count; f++) {
+        if (cmd_cluster_is(n, f->kind))
+            continue;
+        cmd_out_printf(out, "%-16s %-8s ", "", "");
+        cmd_out_plain(out, fmt_text(f->problem));
+        cmd_out_text(out, "\n");
+    }
 }
 
 static void put_json(const struct cluster_node *n) {
@@ -56,11 +64,17 @@ static void put_json(const struct cluster_node *n) {
 int cmd_cluster_health(esdb *db, const struct cluster_request *r) {
     struct esdb_error err = {0};
     struct cluster_view v;
+    const char *only = r->operand_count > 0 ? r->operands[0] : NULL;
     int rc = cmd_cluster_view(db, &v, &err), status = 0;
 
     if (rc < 0)
         return cmd_report(rc, &err);
+    if (only && !cmd_cluster_node(&v, only))
+        return cmd_report(es_fail(&err, ESDB_EUSAGE, "%s is not a node of this store (see esdb-cluster members)", only),
+                          &err);
     for (const struct cluster_node *n = v.nodes; n < v.nodes + v.count; n++) {
+        if (only && strcmp(n->name, only) != 0)
+            continue;
         if (strcmp(n->state, "healthy") != 0)
             status = ES_EXIT_INCOMPLETE;
         if (r->json)

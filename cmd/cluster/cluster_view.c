@@ -8,6 +8,7 @@
 #include "libcore/base/error.h"
 
 #define GRACE_MS 1000 /* for the daemon to say that its time is up */
+#define QUESTION_SIZE (64 + CLUSTER_NAME_SIZE)
 
 /* Copies the rest of a line after a space. */
 static void take_rest(const char *at, char out[CLUSTER_TEXT_SIZE]) {
@@ -25,8 +26,29 @@ static bool parse_node(const char *line, struct cluster_node *n) {
         return false;
     n->leads = leads;
     n->older = older;
+    n->finding_count = 0;
     take_rest(line + used, n->problem);
     return true;
+}
+
+/* Copies the field after a tab, and moves past it. */
+static void take_field(const char **at, char *out, size_t size) {
+    *at += **at == '\t';
+    size_t len = strcspn(*at, "\t\n");
+
+    snprintf(out, size, "%.*s", (int)len, *at);
+    *at += len;
+}
+
+static void parse_finding(const char *line, struct cluster_node *n) {
+    if (n->finding_count == CLUSTER_OWN_FINDINGS_MAX)
+        return;
+    struct cluster_own_finding *f = &n->findings[n->finding_count++];
+
+    take_field(&line, f->severity, sizeof f->severity);
+    take_field(&line, f->kind, sizeof f->kind);
+    take_field(&line, f->problem, sizeof f->problem);
+    take_field(&line, f->advice, sizeof f->advice);
 }
 
 static bool parse(const char *text, struct cluster_view *v) {
@@ -38,9 +60,12 @@ static bool parse(const char *text, struct cluster_view *v) {
     if (strcmp(v->leader, "-") == 0)
         v->leader[0] = '\0';
     take_rest(text + used, v->trouble);
-    while ((text = strchr(text, '\n')) != NULL && *++text)
-        if (v->count == CLUSTER_NODES_MAX || !parse_node(text, &v->nodes[v->count++]))
+    while ((text = strchr(text, '\n')) != NULL && *++text) {
+        if (*text == '\t' && v->count > 0)
+            parse_finding(text, &v->nodes[v->count - 1]);
+        else if (v->count == CLUSTER_NODES_MAX || !parse_node(text, &v->nodes[v->count++]))
             return false;
+    }
     return v->count > 0;
 }
 
@@ -53,10 +78,16 @@ int cmd_cluster_try(esdb *db, const char *question, struct esdb_error *err) {
 }
 
 static int ask(esdb *db, const char *question, struct cluster_view *out, struct esdb_error *err) {
-    char *answer;
+    char *answer, detailed[16 + QUESTION_SIZE];
     struct esdb_error why = {0};
-    int rc = esdb_cluster_ask(db, question, &answer, &why);
 
+    snprintf(detailed, sizeof detailed, "detailed %s", question);
+    int rc = esdb_cluster_ask(db, detailed, &answer, &why);
+
+    if (rc == ESDB_EUSAGE) { /* a daemon of version 0.2 knows no findings */
+        why = (struct esdb_error){0};
+        rc = esdb_cluster_ask(db, question, &answer, &why);
+    }
     if (rc == ESDB_EUSAGE && cmd_cluster_try(db, "leader", NULL) == 0)
         return es_fail(err, rc, "the running esdb-raftd is too old to probe; upgrade it, or ask on another node");
     if (rc < 0)
@@ -82,7 +113,7 @@ int cmd_cluster_survey(esdb *db, uint64_t timeout_ms, struct cluster_view *out, 
 int cmd_cluster_probe(esdb *db, uint64_t timeout_ms, const char *name, uint64_t index, struct cluster_node *out,
                       struct esdb_error *err) {
     struct cluster_view v;
-    char question[64 + CLUSTER_NAME_SIZE];
+    char question[QUESTION_SIZE];
 
     snprintf(question, sizeof question, "probe %" PRIu64 " %" PRIu64 " %s", timeout_ms, index, name);
     esdb_set_lock_timeout(db, (int)timeout_ms + GRACE_MS);
@@ -93,6 +124,19 @@ int cmd_cluster_probe(esdb *db, uint64_t timeout_ms, const char *name, uint64_t 
     return rc;
 }
 
+static void put_findings(struct es_buffer *out, const struct cluster_node *n) {
+    es_put_array(out, "findings");
+    for (const struct cluster_own_finding *f = n->findings; f < n->findings + n->finding_count; f++) {
+        es_put_object(out, NULL);
+        es_put_string(out, "kind", f->kind);
+        es_put_string(out, "severity", f->severity);
+        es_put_string(out, "problem", f->problem);
+        es_put_string(out, "advice", f->advice);
+        es_put_end(out);
+    }
+    es_put_array_end(out);
+}
+
 void cmd_cluster_put_node(struct es_buffer *out, const struct cluster_node *n) {
     es_put_string(out, "node", n->name);
     es_put_string(out, "state", n->state);
@@ -100,6 +144,7 @@ void cmd_cluster_put_node(struct es_buffer *out, const struct cluster_node *n) {
     es_put_string(out, "problem", cmd_cluster_is(n, "ok") ? "" : n->problem);
     es_put_number(out, "failures", n->failures);
     es_put_string(out, "membership", n->membership);
+    put_findings(out, n);
     if (!cmd_cluster_answers(n))
         return;
     es_put_bool(out, "leads", n->leads);

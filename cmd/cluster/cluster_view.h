@@ -9,6 +9,14 @@
 #define CLUSTER_NODES_MAX 16
 #define CLUSTER_NAME_SIZE 64
 #define CLUSTER_TEXT_SIZE 320
+#define CLUSTER_OWN_FINDINGS_MAX 8
+
+/* What a node reports about itself: see replicate/host/findings.h. */
+struct cluster_own_finding {
+    char severity[16]; /* notice, degraded, cannot_serve, split_brain */
+    char kind[24];
+    char problem[CLUSTER_TEXT_SIZE], advice[CLUSTER_TEXT_SIZE];
+};
 
 /* The words are those of replicate/health/survey.c. */
 struct cluster_node {
@@ -21,7 +29,9 @@ struct cluster_node {
     bool leads;
     bool older; /* version 0.1: no term, and `committed` is a lower bound */
     uint64_t incarnation, term, committed;
-    uint64_t index, checksum; /* of a committed frame; index 0: none */
+    uint64_t index, checksum;                                      /* of a committed frame; index 0: none */
+    struct cluster_own_finding findings[CLUSTER_OWN_FINDINGS_MAX]; /* the gravest first */
+    size_t finding_count;
 };
 
 struct cluster_view {
@@ -57,6 +67,11 @@ static inline const struct cluster_node *cmd_cluster_node(const struct cluster_v
 
 static inline bool cmd_cluster_is(const struct cluster_node *n, const char *condition) {
     return strcmp(n->condition, condition) == 0;
+}
+
+/* Returns whether nothing is wrong with the node besides its own findings, the gravest of which is then its condition. */
+static inline bool cmd_cluster_runs_well(const struct cluster_node *n) {
+    return cmd_cluster_is(n, "ok") || (n->finding_count > 0 && cmd_cluster_is(n, n->findings[0].kind));
 }
 
 /* Returns whether the node has a store of this incarnation, and has answered. */

@@ -47,8 +47,8 @@ static int ask_health(const char *path, uint64_t left_ms, struct esdb_error *err
     if (rc == ESDB_EUSAGE) {
         *err = (struct esdb_error){0};
         rc = ask_older(db, err);
-    } else if (rc == 0 && e.count > 0) {
-        bool diagnosed = e.view.trouble[0] && e.verdict != CLUSTER_SPLIT_BRAIN;
+    } else if (rc == 0 && e.verdict != CLUSTER_HEALTHY) {
+        bool diagnosed = e.view.trouble[0] && !e.findings[0].advice && e.verdict != CLUSTER_SPLIT_BRAIN;
 
         rc = es_fail(err, ESDB_EUNAVAILABLE, "%s", diagnosed ? e.view.trouble : e.findings[0].problem);
     }

@@ -2,7 +2,8 @@
  *
  *   unknown   no probe has succeeded yet, and fewer than health.failures have failed
  *   healthy   the latest probe succeeded, and the node reports no problem
- *   suspect   the latest probe failed; or it succeeded, but the node lags, has no leader, has a full disk, or runs twice
+ *   suspect   the latest probe failed; or it succeeded, but the node lags, has no leader, has a full disk, runs twice,
+ *             or has a finding that is more than a notice
  *   failed    health.failures probes in a row have failed
  *
  * States are only reported. Neither elections nor the membership depend on them. */
@@ -46,8 +47,9 @@ static void track_progress(struct rd_health *h) {
 /* ---- states ---- */
 
 static enum rd_state next_state(const struct rd_node_health *n, uint64_t failures_max) {
+    bool is_well = n->report.condition == RD_OK && !rd_findings_gravest(&n->report.findings, RD_DEGRADED);
     if (n->failures == 0)
-        return n->report.condition == RD_OK ? RD_HEALTHY : RD_SUSPECT;
+        return is_well ? RD_HEALTHY : RD_SUSPECT;
     if (n->failures >= failures_max)
         return RD_FAILED;
     return n->state == RD_UNKNOWN ? RD_UNKNOWN : RD_SUSPECT;
@@ -66,11 +68,14 @@ void rd_health_note(struct rd_health *h, size_t peer, const struct rd_report *r)
         h->goal = r->committed;
         h->goal_at = es_monotonic_ms();
     }
-    if (n->state == RD_FAILED && !n->has_failed)
-        rd_say(h->host, "%s has failed: it %s; see esdb-cluster check", n->name, rd_condition_text(r->condition));
-    else if (n->state == RD_HEALTHY && n->has_failed)
-        rd_say(h->host, "%s has recovered", n->name);
-    n->has_failed = n->state == RD_FAILED || (n->has_failed && n->state != RD_HEALTHY);
+    if (n->state == (n->has_failed ? RD_HEALTHY : RD_FAILED)) {
+        n->has_failed = !n->has_failed;
+        rd_observe_node(h, n);
+    }
+}
+
+const struct rd_findings *rd_findings_of(const struct rd_health *h, size_t peer) {
+    return peer == h->members->book.self ? &h->host->findings : &h->nodes[peer].report.findings;
 }
 
 static void probed(struct rd_probe *p) {
@@ -119,8 +124,11 @@ bool rd_health_is_ready(const struct rd_health *h, const char **why) {
         c = rd_health_is_behind(h) ? RD_CATCHING_UP : RD_OK;
     if (c == RD_OK && self->state == RD_FAILED)
         c = self->report.condition;
-    *why = h->host->leaving ? "is shutting down" : rd_condition_text(c);
-    return c == RD_OK && !h->host->leaving;
+    const struct rd_finding *obstacle = rd_findings_obstacle(&h->host->findings);
+    *why = obstacle ? obstacle->problem : rd_condition_text(c);
+    if (h->host->leaving)
+        *why = "is shutting down";
+    return c == RD_OK && !obstacle && !h->host->leaving;
 }
 
 /* ---- the whole cluster, as far as this node knows ---- */
@@ -151,6 +159,14 @@ static bool is_behind(const struct rd_health *h, const struct rep_server *s, str
     return false;
 }
 
+static bool has_finding(const struct rd_health *h, size_t peer, struct rd_diagnosis *out) {
+    const char *name = h->members->book.nodes[peer].name;
+    const struct rd_finding *f = rd_findings_gravest(rd_findings_of(h, peer), RD_DEGRADED);
+    if (!f || (peer != h->members->book.self && rd_is_replica(h->members, name)))
+        return false;
+    return rd_diagnose(out, "%s reports %s; see esdb-cluster check", name, f->word);
+}
+
 bool rd_is_unhealthy(const struct rd_health *h, struct rd_diagnosis *out) {
     const struct rd_members *m = h->members;
     const struct rep_server *s;
@@ -178,5 +194,26 @@ bool rd_is_unhealthy(const struct rd_health *h, struct rd_diagnosis *out) {
     for (size_t i = 0; i < count; i++)
         if (!rd_is_replica(m, s[i].address) && is_behind(h, &s[i], out))
             return true;
+    for (size_t i = 0; i < m->book.count; i++)
+        if (has_finding(h, i, out))
+            return true;
     return false;
+}
+
+/* Returns whether a voter could confirm the next write. esdb-cluster check applies the same rule to its own probes. */
+static bool can_confirm(const struct rd_health *h, size_t peer) {
+    const struct rd_members *m = h->members;
+    if (peer == m->book.count || rd_has_lost_vote(m, peer) || runs_twice(m, peer))
+        return false;
+    if (peer != m->book.self && !rd_net_is_up(m->net, peer))
+        return false;
+    return h->nodes[peer].report.condition == RD_OK && !rd_findings_obstacle(rd_findings_of(h, peer));
+}
+
+size_t rd_failure_tolerance(const struct rd_health *h) {
+    const struct rep_server *s;
+    size_t count = rep_members(h->host->driver, &s), quorum = rep_voters(s, count) / 2 + 1, able = 0;
+    for (size_t i = 0; i < count; i++)
+        able += s[i].role == REP_VOTER && can_confirm(h, rd_book_find(&h->members->book, s[i].address));
+    return h->host->leader != 0 && able > quorum ? able - quorum : 0;
 }

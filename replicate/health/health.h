@@ -1,6 +1,7 @@
 /* health.h: how nodes probe each other, and what they conclude.
  *
- *   prober.c       sends a probe and collects its answers; has the layout of the messages
+ *   prober.c       sends a probe and collects its answers
+ *   report.c       the layout of an answer, which includes the node's findings (host/findings.h)
  *   node_report.c  answers probes: first from the event loop, then again after a thread has read the store
  *   health.c       probes every node periodically, and keeps its state
  *   survey.c       probes on behalf of esdb-cluster, which compares the reports
@@ -9,6 +10,7 @@
 #ifndef RD_HEALTH_H
 #define RD_HEALTH_H
 
+#include "replicate/health/report.h"
 #include "replicate/host/clients.h"
 #include "replicate/membership/members.h"
 
@@ -35,6 +37,10 @@ bool rd_health_is_behind(const struct rd_health *h);
 
 /* False: appends are possible and every configured node takes part, as far as this node knows. */
 bool rd_is_unhealthy(const struct rd_health *h, struct rd_diagnosis *out);
+/* Returns how many more voters can be lost without losing the quorum, according to the latest probes. */
+size_t rd_failure_tolerance(const struct rd_health *h);
+/* Returns the findings of a node: this one's at present, another's as of the latest probe. */
+const struct rd_findings *rd_findings_of(const struct rd_health *h, size_t peer);
 /* Adds the answer, as text, to out. Returns 0, or a code with the reason in the text. */
 int rd_status_answer(struct rd_health *h, const char *question, struct es_buffer *out);
 
@@ -43,43 +49,12 @@ void rd_observe_tick(struct rd_health *h);        /* reports changes of its heal
 
 /* ---- reports ---- */
 
-/* What a probe found. The numbers up to RD_STALLED are sent in reports, and never change. */
-enum rd_condition {
-    RD_OK = 0,
-    /* it answers, and can read its store */
-    RD_DISK_FULL = 1,
-    RD_CATCHING_UP = 2,
-    RD_NO_LEADER = 3,
-    RD_REMOVED = 4,
-    /* its event loop answers */
-    RD_NO_STORE = 5,
-    RD_UNREADABLE = 6,
-    RD_STALLED = 7, /* the read of its store has not finished */
-    /* it does not answer */
-    RD_SILENT, /* although it is connected */
-    RD_UNREACHABLE,
-    RD_OTHER_INCARNATION,
-};
-
-#define RD_PROBE_SIZE 24u
-#define RD_REPORT_HEAD 64u
-#define RD_REPORT_ERROR_SIZE 192u
-
-struct rd_report {
-    enum rd_condition condition;
-    bool leads;
-    bool older; /* it speaks protocol 1: the term is unknown, and `committed` is only a lower bound */
-    uint64_t incarnation, term, committed;
-    /* A committed frame, whose checksum covers all frames before it: the one that was asked for or, if that was
-     * scavenged, the next one that has kept its checksum. Index 0: none. */
-    uint64_t index, checksum;
-    char error[RD_REPORT_ERROR_SIZE]; /* RD_UNREADABLE */
-};
-
 const char *rd_condition_word(enum rd_condition c); /* "no_store"; esdb-cluster knows these words */
 const char *rd_condition_text(enum rd_condition c); /* "has no store yet" */
 
 /* ---- prober.c ---- */
+
+#define RD_PROBE_SIZE 24u
 
 struct rd_probe {
     /* set by the owner */
@@ -156,6 +131,9 @@ struct rd_health {
     bool knows_health, was_healthy;  /* as last reported to telemetry */
     uint64_t memory_ms;              /* when the caches were last checked */
 };
+
+/* Reports that a node has failed, or else recovered. */
+void rd_observe_node(struct rd_health *h, const struct rd_node_health *n);
 
 /* Updates the state of a node with the result of a probe. */
 void rd_health_note(struct rd_health *h, size_t peer, const struct rd_report *r);

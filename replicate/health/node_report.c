@@ -50,7 +50,8 @@ static struct rd_report describe(const struct rd_host *host, enum rd_condition c
                               .leads = rep_leader(host->driver) == host->raft_id,
                               .incarnation = about.incarnation,
                               .term = rep_term(host->driver),
-                              .committed = rep_committed(host->driver)};
+                              .committed = rep_committed(host->driver),
+                              .findings = host->findings};
 }
 
 /* ---- in the thread ---- */
@@ -154,8 +155,9 @@ static void read_next(struct rd_health *h) {
 
 void rd_report_request(struct rd_health *h, size_t peer, uint64_t number, uint64_t index) {
     struct rd_reporter *r = &h->reporter;
-    const struct rd_report first =
-        h->host->driver ? describe(h->host, RD_STALLED) : (struct rd_report){.condition = RD_NO_STORE};
+    const struct rd_report first = h->host->driver
+                                       ? describe(h->host, RD_STALLED)
+                                       : (struct rd_report){.condition = RD_NO_STORE, .findings = h->host->findings};
     rd_probe_answer(h, peer, number, &first);
     if (!h->host->driver || r->count == RD_REPORTS_MAX)
         return;

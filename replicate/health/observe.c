@@ -14,6 +14,18 @@ void rd_observe_role(const struct rd_members *m) {
                                                ES_WORD("leader", rd_leader_name(m, ""))));
 }
 
+void rd_observe_node(struct rd_health *h, const struct rd_node_health *n) {
+    struct esdb_span probe = about(h->host, "probe");
+    if (n->has_failed)
+        rd_say(h->host, "%s has failed: it %s; see esdb-cluster check", n->name,
+               rd_condition_text(n->report.condition));
+    else
+        rd_say(h->host, "%s has recovered", n->name);
+    esdb_telemetry_note(&probe,
+                        ESDB_FIELDS(ES_WORD("peer", n->name), ES_WORD("state", n->has_failed ? "failed" : "recovered"),
+                                    ES_WORD("kind", rd_condition_word(n->report.condition))));
+}
+
 static void observe_health(struct rd_health *h) {
     struct esdb_span health = about(h->host, "health");
     struct rd_diagnosis why;

@@ -1,10 +1,8 @@
 /* prober.c: probes a node at three depths: the connection, its event loop, and a read of its store.
  *
- * RD_PROBE is answered by two reports: RD_STALLED at once, and the node's real condition after the read.
+ * RD_PROBE is answered by two reports (report.c): RD_STALLED at once, and the node's real condition after the read.
  *
  *   RD_PROBE    8 u64 number   16 u64 index of the frame to report; 0: the newest committed one
- *   RD_REPORT   8 u64 number   16 u32 condition   20 u32 flags; bit 0: it leads   24 u64 incarnation   32 u64 term
- *              40 u64 committed index   48 u64 index and 56 u64 checksum of the frame   64 text of an error
  *
  * A node that speaks protocol 1 knows neither. Its event loop answers RD_ASK_COMMITTED instead. Then it is asked for
  * the manifest of a single frame, which it sends only if it finds that frame committed, with the same checksum, on its
@@ -13,8 +11,6 @@
 
 #include "replicate/fetch/segment_protocol.h"
 #include "replicate/health/health.h"
-
-#define LEADS 1u
 
 #define OURS (UINT64_C(1) << 63) /* set in the numbers of probes, unlike in those of reads and fetches */
 #define RESEND_MS 250u           /* an answer is dropped if the connection in its direction is not up yet */
@@ -171,53 +167,35 @@ static const char *take_older(struct rd_health *h, const struct rd_message *in) 
 /* ---- messages ---- */
 
 void rd_probe_answer(struct rd_health *h, size_t peer, uint64_t number, const struct rd_report *r) {
-    unsigned char m[RD_REPORT_HEAD] = {0};
-    const struct rep_bytes parts[] = {{m, sizeof m}, {(const unsigned char *)r->error, strlen(r->error)}};
+    unsigned char out[RD_REPORT_SIZE_MAX];
     if (peer == h->members->book.self) {
         take_report(h, peer, number, r);
         return;
     }
-    if (rd_net_version(h->members->net, peer) < RD_VERSION_MEMBERS) /* it may have been downgraded since it asked */
+    unsigned version = rd_net_version(h->members->net, peer);
+    if (version < RD_VERSION_MEMBERS) /* it may have been downgraded since it asked */
         return;
-    rd_put_head(m, RD_REPORT, parts[0].len + parts[1].len, number);
-    fmt_put32(m + 16, r->condition);
-    fmt_put32(m + 20, r->leads ? LEADS : 0);
-    fmt_put64(m + 24, r->incarnation);
-    fmt_put64(m + 32, r->term);
-    fmt_put64(m + 40, r->committed);
-    fmt_put64(m + 48, r->index);
-    fmt_put64(m + 56, r->checksum);
-    rd_net_send(h->members->net, peer, parts, 2);
+    size_t len = rd_report_encode(r, number, version >= RD_VERSION_UPKEEP, out);
+    rd_net_send_bytes(h->members->net, peer, out, len);
 }
 
-static bool decode_report(const unsigned char *at, size_t len, struct rd_report *out) {
-    if (len < RD_REPORT_HEAD || len - RD_REPORT_HEAD >= sizeof out->error || fmt_get32(at + 16) > RD_STALLED ||
-        fmt_get32(at + 20) > LEADS)
-        return false;
-    *out = (struct rd_report){.condition = (enum rd_condition)fmt_get32(at + 16),
-                              .leads = fmt_get32(at + 20) == LEADS,
-                              .incarnation = fmt_get64(at + 24),
-                              .term = fmt_get64(at + 32),
-                              .committed = fmt_get64(at + 40),
-                              .index = fmt_get64(at + 48),
-                              .checksum = fmt_get64(at + 56)};
-    memcpy(out->error, at + RD_REPORT_HEAD, len - RD_REPORT_HEAD);
-    return true;
+static bool is_report(const struct rd_message *in) {
+    return in->type == RD_REPORT || in->type == RD_REPORT_FINDINGS;
 }
 
 bool rd_health_is_message(const struct rd_message *in) {
     if (in->type == RD_COMMITTED || in->type == RD_MANIFEST)
         return in->number & OURS;
-    return in->type == RD_PROBE || in->type == RD_REPORT;
+    return in->type == RD_PROBE || is_report(in);
 }
 
 const char *rd_health_take(struct rd_health *h, const struct rd_message *in) {
     struct rd_report r;
-    if (in->type != RD_PROBE && in->type != RD_REPORT)
+    if (in->type != RD_PROBE && !is_report(in))
         return take_older(h, in);
     if (in->type == RD_PROBE && in->len == RD_PROBE_SIZE)
         rd_report_request(h, in->peer, in->number, fmt_get64(in->bytes + 16));
-    else if (in->type == RD_REPORT && decode_report(in->bytes, in->len, &r))
+    else if (is_report(in) && rd_report_decode(in->bytes, in->len, &r))
         take_report(h, in->peer, in->number, &r);
     else
         return "sent an invalid probe or report";

@@ -8,6 +8,7 @@
 
 #include "libcore/os/clock.h"
 #include "replicate/common/node_config.h"
+#include "replicate/host/findings.h"
 #include "replicate/storage/node_log.h"
 #include "replicate/storage/node_store.h"
 
@@ -51,6 +52,8 @@ struct rd_host {
     bool full;           /* the disk, when last checked */
     size_t lacks;        /* bytes that there was no space for */
     uint64_t refused_at; /* when the latest append of a client could not be indexed for lack of space; 0: it could */
+
+    struct rd_findings findings; /* of this node */
 
     bool leaving; /* it leads, and waits for a successor before it stops */
     bool stopping;

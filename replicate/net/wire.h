@@ -18,7 +18,8 @@ enum rd_message_type {
     RD_TRANSFER = 37,      /* header only: the raft id to which the leader should transfer leadership */
     RD_BOOK = 38,          /* 16 the sender's roster, with the addresses that it knows: roster.h */
     RD_PROBE = 40,         /* prober.c */
-    RD_REPORT = 41,
+    RD_REPORT = 41,        /* report.c */
+    RD_REPORT_FINDINGS = 46,
     RD_CALL = 52,         /* 16 the request, as text */
     RD_REPLY = 53,        /* 16 i32 code; 20 text */
     RD_FOUNDING = 54,     /* founding.h */

@@ -20,6 +20,7 @@ static size_t size_max(void *context, unsigned type) {
         [RD_BOOK] = REP_MESSAGE_HEAD + RD_ROSTER_TEXT_MAX,
         [RD_PROBE] = RD_PROBE_SIZE,
         [RD_REPORT] = RD_REPORT_HEAD + RD_REPORT_ERROR_SIZE - 1,
+        [RD_REPORT_FINDINGS] = RD_REPORT_SIZE_MAX,
         [RD_FOUNDING] = RD_FOUNDING_HEAD + RD_FOUNDERS_TEXT_SIZE,
     };
     (void)context;

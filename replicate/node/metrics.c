@@ -95,6 +95,19 @@ static void put_states(const struct rd_health *h, struct es_metrics *m) {
             es_metrics_sample(m, "peer", fmt_text(n->name), n->failures);
 }
 
+static void put_findings(const struct rd_health *h, struct es_metrics *m) {
+    const struct rd_book *book = &h->members->book;
+    es_metrics_begin(m, "raft_finding",
+                     "What a node reports about itself: 1 a notice, 2 degraded, 3 cannot serve, 4 split brain.");
+    for (size_t i = 0; i < book->count; i++) {
+        const struct rd_findings *all = rd_findings_of(h, i);
+        struct es_metrics of_node = *m;
+        of_node.common = (struct es_label){"peer", fmt_text(book->nodes[i].name)};
+        for (const struct rd_finding *f = all->at; f < all->at + all->count; f++)
+            es_metrics_sample(&of_node, "kind", fmt_text(f->word), f->severity + 1u);
+    }
+}
+
 static void put_discovery(const struct rd_discovery *y, struct es_metrics *m) {
     const struct rd_discovery_counts counts = rd_discovery_counts(y);
     es_metrics_put(m, "discovery_announcements_total", "Announcements accepted.", counts.accepted);
@@ -120,6 +133,7 @@ static void put_metrics(const struct rd_daemon *d, struct es_buffer *out) {
     es_metrics_put(&m, "raft_ready", "Whether /health/ready succeeds.", rd_health_is_ready(&d->health, &why));
     if (d->discovery)
         put_discovery(d->discovery, &m);
+    put_findings(&d->health, &m);
     if (!d->host.driver)
         return;
     put_role(&d->host, out);
@@ -141,6 +155,8 @@ static void put_metrics(const struct rd_daemon *d, struct es_buffer *out) {
     es_metrics_put(&m, "memory_pressure_changes_total", "Changes of that level.", memory.changes);
     put_peers(&d->members, &m);
     put_states(&d->health, &m);
+    es_metrics_put(&m, "raft_failure_tolerance", "Voters that can still be lost without losing the quorum.",
+                   rd_failure_tolerance(&d->health));
 }
 
 /* ---- HTTP ---- */
