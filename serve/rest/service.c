@@ -1,4 +1,8 @@
 /* service.c: the routes about the server and its stores: /health, /stat, /cluster, /openapi.json. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "serve/http/server.h"
 #include "serve/rest/openapi.h"
 #include "serve/runner/tool.h"
@@ -8,18 +12,51 @@
 
 /* ---- health ---- */
 
+/* Returns whether a daemon of version 0.2 is ready, given the results of its probes (replicate/health/survey.c). As at
+ * its /health/ready, a read of the store counts against it only after it has failed repeatedly. */
+static bool shows_ready(const char *nodes) {
+    char self[64], leader[64], name[64], state[16], condition[24];
+
+    if (sscanf(nodes, "%63s %63s", self, leader) != 2 || strcmp(leader, "-") == 0)
+        return false;
+    while ((nodes = strchr(nodes, '\n')) != NULL &&
+           sscanf(++nodes, "%63s %*s %15s %*s %23s", name, state, condition) == 3)
+        if (strcmp(name, self) == 0)
+            return es_has_word("healthy suspect", state) && es_has_word("ok disk_full stalled unreadable", condition);
+    return false;
+}
+
+/* These return 0 if all is well, and ESDB_EUSAGE if the store is not replicated. */
+
+static int ask_about_cluster(esdb *db) {
+    return sv_ask_daemon(db, "health", HEALTH_MS);
+}
+
+static int ask_about_node(esdb *db) {
+    char *nodes = NULL;
+    int rc = sv_ask_daemon(db, "ready", HEALTH_MS);
+
+    if (rc != ESDB_EUSAGE)
+        return rc;
+    esdb_set_lock_timeout(db, HEALTH_MS);
+    rc = esdb_cluster_ask(db, "nodes", &nodes, NULL);
+    esdb_set_lock_timeout(db, HTTP_LOCK_MS);
+    if (rc == 0 && !shows_ready(nodes))
+        rc = ESDB_EUNAVAILABLE;
+    free(nodes);
+    return rc == ESDB_EUSAGE ? ask_about_cluster(db) : rc; /* version 0.1 has no other opinion */
+}
+
 /* Anyone may ask, so the answer does not say more than what is wrong. */
-static void check_store(struct http_request *r, const char *question, const char *problem) {
+static void check_store(struct http_request *r, int (*ask)(esdb *db), const char *problem) {
     struct esdb_stat stat;
-    int rc;
 
     if (esdb_stat(r->db, &stat, NULL) != 0 || stat.poisoned) {
         sv_unavailable(r, "the store cannot be used; esdb-stat says why");
         return;
     }
-    rc = sv_ask_daemon(r->db, question, HEALTH_MS);
-    if (rc == ESDB_EUSAGE) /* every version of the daemon answers this one */
-        rc = sv_ask_daemon(r->db, "health", HEALTH_MS);
+    int rc = ask(r->db);
+
     if (rc != 0 && rc != ESDB_EUSAGE)
         sv_unavailable(r, "%s; esdb-cluster status says why", problem);
     else
@@ -27,11 +64,11 @@ static void check_store(struct http_request *r, const char *question, const char
 }
 
 static void check_node(struct http_request *r) {
-    check_store(r, "ready", "this node is not ready");
+    check_store(r, ask_about_node, "this node is not ready");
 }
 
 static void check_cluster(struct http_request *r) {
-    check_store(r, "health", "the cluster is not healthy");
+    check_store(r, ask_about_cluster, "the cluster is not healthy");
 }
 
 static void health(struct http_request *r) {
