@@ -93,9 +93,11 @@ schema_check 8 invalid input"
     grep '"dropped".*}$' dropped.jsonl >some.jsonl
 
     fake_cgroup 75
-    cluster_configure a b
+    extra='health: {interval: 50ms, timeout: 200ms}' cluster_configure a b
     ESDB_TRACE=$PWD/node.jsonl start_node a --bootstrap
     wait_for 60 traced node.jsonl '.op == "health" and .state == "unhealthy"'
+    wait_for 60 traced node.jsonl '.op == "probe" and .state == "failed"'
+    ESDB_TRACE=$PWD/node.jsonl run ! esdb-cluster check --timeout 100ms -S a
     start_node b
     wait_for 60 traced node.jsonl '.op == "health" and .state == "healthy"'
     traced node.jsonl '.op == "election" and .role == "leader" and .leader == "a"'

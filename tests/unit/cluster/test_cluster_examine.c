@@ -150,12 +150,40 @@ static void test_quorum_and_replicas(void **state) {
     assert_int_equal(e.count, 4);
 }
 
+static void report_finding(size_t i, const char *severity) {
+    struct cluster_node *n = &nodes[i].report;
+    n->findings[0] = (struct cluster_own_finding){.kind = "wet"};
+    snprintf(n->findings[0].severity, sizeof n->findings[0].severity, "%s", severity);
+    n->finding_count = 1;
+    snprintf(n->condition, sizeof n->condition, strcmp(severity, "notice") == 0 ? "ok" : "wet");
+}
+
+static void test_findings_and_the_failure_tolerance(void **state) {
+    (void)state;
+    make_cluster(0);
+    report_finding(1, "notice");
+    assert_int_equal(examine(CLUSTER_ALL), CLUSTER_HEALTHY);
+    report_finding(1, "degraded");
+    assert_int_equal(examine(CLUSTER_ALL), CLUSTER_DEGRADED);
+    assert_int_equal(e.count, 1);
+    assert_int_equal(e.failure_tolerance, 2);
+    nodes[1].report.committed--; /* its finding does not hide that */
+    examine(CLUSTER_ALL);
+    assert_int_equal(e.failure_tolerance, 1);
+    report_finding(2, "cannot_serve");
+    assert_int_equal(examine(CLUSTER_ALL), CLUSTER_DEGRADED);
+    assert_int_equal(e.failure_tolerance, 0);
+    report_finding(3, "split_brain");
+    assert_int_equal(examine(CLUSTER_ALL), CLUSTER_SPLIT_BRAIN);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_lag_and_scavenging_are_no_split_brain),
         cmocka_unit_test(test_deep_finds_the_first_difference_that_is_left),
         cmocka_unit_test(test_two_leaders_only_in_one_term),
         cmocka_unit_test(test_quorum_and_replicas),
+        cmocka_unit_test(test_findings_and_the_failure_tolerance),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

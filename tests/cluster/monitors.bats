@@ -1,0 +1,140 @@
+#!/usr/bin/env bats
+# What monitors see: the failure tolerance, a single node, the findings of nodes, and the lines of ESDB_TRACE.
+# shellcheck disable=SC2034,SC2154 # the variables of cluster.bash
+load ../lib/load
+load ../lib/cluster
+load ../lib/http
+load ../lib/observe
+
+election_timeout=10s
+extra='health: {interval: 50ms, timeout: 1s, failures: 2}'
+
+setup() {
+    esdb_setup
+}
+
+teardown() {
+    [ -z "${SERVER:-}" ] || kill_server
+    stop_background
+    cluster_stop
+}
+
+has_metric() {
+    curl -s "http://127.0.0.1:$port/metrics" | grep -x "$1"
+}
+
+checks() {
+    { esdb-cluster check --json --timeout 300ms -S a || true; } | jq -e "$1"
+}
+
+answers() {
+    [ "$(curl -s -o /dev/null -w '%{http_code}' "$URL/health")" = "$1" ]
+}
+
+# Leaves the store of a with a stand-in for its daemon.
+fake_daemon() {
+    cluster_start a
+    kill_node a TERM
+    mkdir answers
+    background python3 "$BATS_TEST_DIRNAME/fake_daemon.py" a
+    echo 'term 2 leader a' >answers/leader
+    wait_for 30 test -S a/esdb.sock
+}
+
+# node_line NAME STATE CONDITION [PROBLEM]: in the answer to a question about the nodes.
+node_line() {
+    echo "$1 voter $2 0 $3 0 0 7 2 5 5 abc ${4:-is healthy}"
+}
+
+@test "check, the metrics and the trace follow a voter that fails and recovers" {
+    cluster_configure a b c
+    free_port port
+    echo "metrics: 127.0.0.1:$port" >>a.yaml
+    ESDB_TRACE=$PWD/a.jsonl start_node a --bootstrap
+    start_node b
+    start_node c
+    wait_for 30 voters a 3
+    wait_for 30 checks '.verdict == "healthy" and .failure_tolerance == 1'
+    wait_for 30 has_metric 'esdb_raft_failure_tolerance 1'
+    ESDB_TRACE=$PWD/check.jsonl background esdb-cluster check --watch=100ms --json --timeout 300ms -S a >watched
+    wait_for 30 traced check.jsonl '.op == "verdict" and .name == "a" and .state == "healthy"'
+
+    kill_node c
+    wait_for 30 grep -q '"verdict":"degraded".*"failure_tolerance":0' watched
+    wait_for 30 has_metric 'esdb_raft_failure_tolerance 0'
+    wait_for 30 traced check.jsonl '.op == "verdict" and .state == "degraded" and .kind == "unreachable"'
+    wait_for 30 traced a.jsonl '.op == "probe" and .peer == "c" and .state == "failed" and .kind == "unreachable"'
+    run -9 esdb-cluster health c -S a
+    assert_output --regexp $'^c +failed +cannot be reached[^\n]*$'
+    wait_for 30 esdb-cluster health b -S a
+    assert_equal "$(esdb-cluster health b --json -S a | jq -r .node)" b
+    run -2 esdb-cluster health x -S a
+    assert_output --partial 'x is not a node of this store'
+
+    start_node c
+    wait_for 30 has_metric 'esdb_raft_failure_tolerance 1'
+    wait_for 30 traced a.jsonl '.op == "probe" and .peer == "c" and .state == "recovered"'
+}
+
+@test "wrong intervals and operands" {
+    run -2 esdb-cluster check --watch=1ms -S a
+    assert_output --partial 'must be between 100ms and 1d'
+    run -2 esdb-cluster check --watch 5s -S a
+    assert_output --partial -- '--watch=TIME'
+    run -2 esdb-cluster health a b -S a
+    assert_output --partial 'too many operands'
+}
+
+@test "check, health and wait show findings of a kind that they do not know" {
+    fake_daemon
+    {
+        echo 'a a 2 3'
+        node_line a healthy ok
+        printf '\tnotice\tdusty\tis dusty\tclean a\n'
+        node_line b healthy ok
+        node_line c healthy ok
+    } | tee 'answers/detailed nodes' >'answers/detailed survey'
+    run -0 esdb-cluster check -S a
+    assert_output --regexp $'^healthy\n.*\na is dusty\n    clean a$'
+    esdb-cluster wait --healthy -S a
+    checks '.failure_tolerance == 1'
+
+    {
+        echo 'a a 2 3'
+        node_line a healthy ok
+        node_line b healthy ok
+        node_line c suspect wet 'is wet'
+        printf '\tcannot_serve\twet\tis wet\tdry c\n\tnotice\tdusty\tis dusty\tclean c\n'
+    } | tee 'answers/detailed nodes' >'answers/detailed survey'
+    run -9 esdb-cluster check --timeout 100ms -S a
+    assert_output $'degraded\nc is wet\n    dry c\nc is dusty\n    clean c'
+    checks '.failure_tolerance == 0 and (.findings | map(.kind)) == ["wet", "dusty"]'
+    run -9 esdb-cluster health c -S a
+    assert_output --regexp $'^c +suspect +is wet\n +is dusty$'
+    run -9 esdb-cluster health c --json -S a
+    jq -e '.findings[0] == {kind: "wet", severity: "cannot_serve", problem: "is wet", advice: "dry c"}' <<<"$output"
+    run -6 esdb-cluster wait --healthy --timeout 100ms -S a
+    assert_output --partial 'c is wet'
+}
+
+@test "beside a daemon of version 0.2, /health answers for the node, and check has the failure tolerance" {
+    fake_daemon
+    start_server -S a
+    while read -r code leader state condition; do
+        {
+            echo "a $leader 2 3 a node cannot be reached: c"
+            node_line c failed unreachable
+            node_line a "$state" "$condition"
+        } >answers/nodes
+        wait_for 30 answers "$code"
+    done <<'END'
+200 a healthy ok
+503 - healthy ok
+200 b suspect disk_full
+503 b suspect catching_up
+200 b suspect stalled
+503 b failed stalled
+END
+    { echo 'a a 2 3' && for n in a b c; do node_line $n healthy ok; done; } >answers/survey
+    checks '.verdict == "healthy" and .failure_tolerance == 1'
+}
