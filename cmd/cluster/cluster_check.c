@@ -8,7 +8,6 @@
 
 #include "cmd/cluster/cluster_alert.h"
 #include "cmd/cluster/cluster_examine.h"
-#include "libcore/observe/spans.h"
 
 #define SETTLE_MS 1000u /* an election, a reconnection or a lag that is over by then is not reported */
 #define AGAIN_MS 100
@@ -180,8 +179,8 @@ static int examine(const char *path, bool existed, struct cluster_examination *e
 static void trace(const char *path, const struct cluster_examination *e) {
     const struct esdb_span about = {.op = "verdict", .store = path, .name = fmt_text(e->view.node)};
 
-    esdb_telemetry_note(&about, ESDB_FIELDS(ES_WORD("state", verdicts[e->verdict].word),
-                                            ES_WORD("kind", e->count > 0 ? e->findings[0].kind : "ok")));
+    esdb_telemetry_note(&about, ESDB_FIELDS({"state", .text = verdicts[e->verdict].word},
+                                            {"kind", .text = e->count > 0 ? e->findings[0].kind : "ok"}));
 }
 
 static int print(const char *path, const struct cluster_request *r, const struct cluster_examination *e,
