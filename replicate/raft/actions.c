@@ -57,5 +57,7 @@ void rep_actions_release(struct rep_actions *a) {
 
 const struct rep_action *rep_next(struct rep_driver *d) {
     struct rep_actions *a = &d->actions;
+    while (d->unsaved && a->taken < a->count && a->at[a->taken].type == REP_ACT_SEND)
+        a->taken++; /* no peer may rely on a term or vote that a crash would undo */
     return a->taken < a->count ? &a->at[a->taken++] : NULL;
 }

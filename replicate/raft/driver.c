@@ -218,6 +218,7 @@ static void complete_snapshot(struct rep_driver *d) {
 
 static void check(const struct rep_driver *d) {
     assert(d->stored <= d->synced && d->synced <= d->last && d->committed <= d->synced);
+    assert(d->stalled || !d->unsaved);
     assert(d->pending_count <= REP_PENDING_MAX && d->probe_count <= REP_PROBES_MAX);
 }
 

@@ -21,7 +21,7 @@
  *   membership.c    membership changes
  *   install.c       catching up by segments, which libraft sees as installing a snapshot
  *   probe.c         confirmation of leadership for linearizable reads
- *   full_disk.c     receiving frames when space is short
+ *   full_disk.c     a disk that is full, or stalled
  *   message.c       the encoding of messages */
 #ifndef REP_RAFT_DRIVER_H
 #define REP_RAFT_DRIVER_H
@@ -185,6 +185,12 @@ bool rep_may_lead(const struct rep_driver *d, const struct rep_disk *disk);
 /* Like rep_receive, but accepts only as many frames as there is space for. REP_ESTOPPED also if act returned false. */
 int rep_receive_to(struct rep_driver *d, uint64_t now, uint64_t peer, const struct rep_message *m,
                    const struct rep_disk *disk);
+
+/* Whether the disk is stalled: a sync has been outstanding for so long that the host must not wait for another one. In
+ * the meantime, rep_may_lead is false for a follower, and rep_receive_to accepts only frames that continue the log.
+ * A new term or vote stays in memory, so the node can step down and knows its leader. From then on it sends and writes
+ * nothing: to its peers it is a node that died before it saved them. REP_ACT_SAVE follows when the stall ends. */
+int rep_stall(struct rep_driver *d, uint64_t now, bool stalled);
 
 /* All frames up to `index` are durable. epoch: of the newest REP_ACT_APPEND when the sync *started*, so that reports
  * from before a truncation are ignored. Late, repeated and lower reports are harmless. */

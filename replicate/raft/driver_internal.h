@@ -3,7 +3,8 @@
  * Invariants, asserted after each event (check in driver.c):
  *   D1  stored <= synced, stored <= last, committed <= synced <= last
  *   D2  committed never decreases, and nothing at or below it is ever cut
- *   D3  at most one persisted report per step, strictly increasing, never while installing */
+ *   D3  at most one persisted report per step, strictly increasing, never while installing
+ *   D4  term and vote are unsaved only while the disk is stalled */
 #ifndef REP_RAFT_DRIVER_INTERNAL_H
 #define REP_RAFT_DRIVER_INTERNAL_H
 
@@ -44,6 +45,7 @@ struct rep_driver {
     uint64_t now, heard; /* last contact with the leader of the current term */
     struct rep_actions actions;
     bool started, stopped;
+    bool stalled, unsaved; /* rep_stall; term or vote has changed since it began */
     char error[256];
 
     uint64_t last;              /* index of the newest frame written by REP_ACT_APPEND */
@@ -112,6 +114,9 @@ int rep_step_append_result(struct rep_driver *d, uint64_t peer, const struct rep
 int rep_step_vote(struct rep_driver *d, uint64_t peer, const struct rep_message *m);
 int rep_step_vote_result(struct rep_driver *d, uint64_t peer, const struct rep_message *m);
 int rep_step_timeout_now(struct rep_driver *d, uint64_t peer, const struct rep_message *m);
+
+/* Has term and vote saved: now, or when the stall ends. */
+void rep_save(struct rep_driver *d);
 
 /* Stops the node. */
 __attribute__((format(printf, 3, 4))) int rep_stop(struct rep_driver *d, int code, const char *format, ...);

@@ -1,5 +1,5 @@
-/* full_disk.c: receives messages from peers while the disk may be full. Frames that do not fit are ignored, and the
- * leader sends them again. A node without space for a new leader's barrier does not become leader. */
+/* full_disk.c: receives messages from peers while the disk may be full or stalled. Frames that cannot be written are
+ * ignored, and the leader sends them again. A node that cannot write a new leader's barrier does not become leader. */
 #include "format/frame.h"
 #include "replicate/raft/driver_internal.h"
 
@@ -19,11 +19,18 @@ static struct rep_frames first_part(const struct rep_frames *all, struct fmt_fra
     return *all;
 }
 
+/* Returns whether term and vote must be saved, or the log may have to be truncated, before these frames are written. */
+static bool needs_sync_first(const struct rep_driver *d, const struct rep_message *m) {
+    return d->unsaved || m->term > rep_term(d) || m->append.prev_index < d->last;
+}
+
 /* One part at a time: frames after the end of a segment need space in another file. */
 static int receive_append(struct rep_driver *d, uint64_t now, uint64_t peer, const struct rep_message *m,
                           const struct rep_disk *disk) {
     struct rep_frames all = m->append.frames;
     struct rep_message part = *m;
+    if (d->stalled && needs_sync_first(d, m))
+        all = (struct rep_frames){0};
     for (;;) {
         struct fmt_frame last = {0};
         struct rep_frames *p = &part.append.frames;
@@ -44,7 +51,18 @@ static int receive_append(struct rep_driver *d, uint64_t now, uint64_t peer, con
 }
 
 bool rep_may_lead(const struct rep_driver *d, const struct rep_disk *disk) {
+    if (d->stalled && !leads(d))
+        return false;
     return rep_leader(d) == d->options.id || disk->room(disk->context, 0);
+}
+
+int rep_stall(struct rep_driver *d, uint64_t now, bool stalled) {
+    if (!rep_begin(d, now))
+        return REP_ESTOPPED;
+    d->stalled = stalled;
+    if (d->unsaved)
+        rep_save(d);
+    return rep_settle(d);
 }
 
 int rep_receive_to(struct rep_driver *d, uint64_t now, uint64_t peer, const struct rep_message *m,
@@ -52,6 +70,8 @@ int rep_receive_to(struct rep_driver *d, uint64_t now, uint64_t peer, const stru
     if (m->type == REP_APPEND)
         return receive_append(d, now, peer, m, disk);
     if ((m->type == REP_VOTE_RESULT || m->type == REP_TIMEOUT_NOW) && !rep_may_lead(d, disk))
+        return 0;
+    if (m->type == REP_INSTALL && d->stalled) /* the leader repeats it */
         return 0;
     /* This result may complete a promotion, which writes a membership. If the leader has just ended a segment, even the
      * reserve for that is missing. The host promotes the standby again once there is space. */

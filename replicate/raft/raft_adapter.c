@@ -63,6 +63,7 @@ static void handle_entries(struct rep_driver *d, const struct raft_update *u, co
                  (unsigned long long)first, (unsigned long long)d->committed, (unsigned long long)d->last);
         return;
     }
+    assert(!d->unsaved);
     if (!entries)
         return;
     for (unsigned i = 0; i < u->entries.n; i++) {
@@ -172,13 +173,19 @@ static void handle_messages(struct rep_driver *d, const struct raft_update *u, c
     }
 }
 
+void rep_save(struct rep_driver *d) {
+    d->unsaved = d->stalled;
+    if (d->unsaved)
+        return;
+    struct rep_action *a = rep_act(d, REP_ACT_SAVE);
+    a->term = raft_current_term(&d->raft);
+    a->vote = raft_voted_for(&d->raft);
+}
+
 /* The order matters: term and vote, the log, messages. Commits follow in rep_settle. */
 static void handle(struct rep_driver *d, const struct raft_update *u, const struct source *src) {
-    if (u->flags & (RAFT_UPDATE_CURRENT_TERM | RAFT_UPDATE_VOTED_FOR)) {
-        struct rep_action *a = rep_act(d, REP_ACT_SAVE);
-        a->term = raft_current_term(&d->raft);
-        a->vote = raft_voted_for(&d->raft);
-    }
+    if (u->flags & (RAFT_UPDATE_CURRENT_TERM | RAFT_UPDATE_VOTED_FOR))
+        rep_save(d);
     if (u->flags & RAFT_UPDATE_ENTRIES) {
         handle_entries(d, u, src);
         if (u->entries.batch == &d->raft.barrier) {
@@ -470,6 +477,10 @@ int rep_step_append_result(struct rep_driver *d, uint64_t peer, const struct rep
     if (m->append_result.rejected > 0 && m->term == d->raft.current_term && d->raft.state == RAFT_LEADER &&
         raft_match_index(&d->raft, peer, &match) == 0 && m->append_result.rejected <= match)
         return 0; /* an old, reordered message: while probing, libraft would fall back behind what it knows to match */
+    /* libraft tells the transferee to start its election only once, as soon as it confirms anything. It ignores that
+     * while it has more frames to sync, so it must be told again when it has confirmed them. */
+    if (leads(d) && raft_transferee(&d->raft) == peer)
+        d->raft.leader_state.transferring = false;
     struct raft_message message = {.type = RAFT_APPEND_ENTRIES_RESULT};
     message.append_entries_result = (struct raft_append_entries_result){.version = RESULT_VERSION,
                                                                         .term = m->term,
