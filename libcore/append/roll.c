@@ -57,6 +57,18 @@ static bool is_needed(esdb *db, const struct es_segment *s) {
            (s->has_index && s->index.image.at && !es_has_index(db, s->name));
 }
 
+/* What a node has reserved for raft's own frames lies after the end of the closed segment. On a full disk, the next
+ * segment is made from that space. */
+static int create_next(esdb *db, const struct fmt_mark *end, const struct fmt_segment *next, struct esdb_error *err) {
+    int rc = es_segment_create(db, next, err);
+    if ((rc != -ENOSPC && rc != -EDQUOT) || !db->settings.replicated || es_active_open(db, end->segment, NULL) < 0 ||
+        db->active.allocated <= end->end_offset || es_ftruncate(db->active.fd, end->end_offset) < 0)
+        return rc;
+    db->active.allocated = end->end_offset;
+    *err = (struct esdb_error){0};
+    return es_segment_create(db, next, err);
+}
+
 int es_next_segment(esdb *db, struct es_tail *tail, struct esdb_error *err) {
     assert(db->holds_append && db->holds_sync);
     assert(tail->rolled);
@@ -76,7 +88,7 @@ int es_next_segment(esdb *db, struct es_tail *tail, struct esdb_error *err) {
                                .created_us = es_clock_us()};
     memcpy(next.store_id, db->settings.user.store_id, sizeof next.store_id);
     struct esdb_error why = {0};
-    rc = es_segment_create(db, &next, &why);
+    rc = create_next(db, m, &next, &why);
     if (rc < 0 && rc > ESDB_EUSAGE) /* a system call failed */
         return es_write_failed(db, "creating a segment", rc, err);
     es_pass_on(err, rc, &why);
