@@ -49,6 +49,7 @@ struct rd_config {
     char join_secret_file[RD_PATH_SIZE]; /* "": none */
     /* milliseconds */
     uint64_t election_timeout_ms, heartbeat_ms, handshake_timeout_ms;
+    uint64_t disk_timeout_ms; /* after which an outstanding sync counts as hanging */
     /* probes of the other nodes */
     uint64_t health_interval_ms, health_timeout_ms, health_failures;
     /* limits */

@@ -1,5 +1,5 @@
-/* disk_space.c: handling a full disk. Nothing is accepted without space for it: a leader rejects clients, and a
- * follower ignores frames (full_disk.c). Space is reserved for what raft itself writes when a node becomes leader; a
+/* disk_space.c: handling a full disk. Nothing is accepted without space for it: a leader hands over or rejects
+ * clients, and a follower ignores frames (full_disk.c). Space is reserved for what raft itself writes when a node becomes leader; a
  * node without even that does not stand for election. Any other error stops the node. */
 #include <errno.h>
 
@@ -25,14 +25,23 @@ static void note(struct rd_host *host, bool full, size_t len) {
     host->full = full;
 }
 
+void rd_look_for_space(struct rd_host *host) {
+    if (!rd_is_syncing(host) || !rd_log_ends_segment(host->log))
+        note(host, false, 0);
+}
+
 bool rd_has_space(struct rd_host *host, size_t len) {
     struct esdb_error err = {0};
+    bool is_syncing = rd_is_syncing(host); /* the next segment cannot be created before that has ended */
+    if ((host->disk.hangs && !host->leads) || (host->disk.stalled && rd_log_ends_segment(host->log)))
+        return false;
     int rc = rd_log_reserve(host->log, len + RESERVED, &err);
     if (rc == 0 || rd_is_full(rc)) {
         note(host, rc != 0, len + RESERVED);
         return rc == 0;
     }
-    rd_stop_with(host, rc, &err);
+    if (rc != ESDB_EUNAVAILABLE || !is_syncing)
+        rd_stop_with(host, rc, &err);
     return false;
 }
 
@@ -42,8 +51,12 @@ void rd_note_refusal(struct rd_host *host, bool refused) {
     host->refused_at = refused ? es_monotonic_ms() : 0;
 }
 
+bool rd_has_just_refused(const struct rd_host *host) {
+    return host->refused_at != 0 && es_monotonic_ms() - host->refused_at < REFUSED_MS;
+}
+
 bool rd_disk_is_full(const struct rd_host *host) {
-    return host->full || (host->leads && host->refused_at != 0 && es_monotonic_ms() - host->refused_at < REFUSED_MS);
+    return host->full || rd_is_full(host->disk.code) || rd_has_just_refused(host);
 }
 
 bool rd_has_space_for_client(struct rd_host *host, size_t len, unsigned flags) {

@@ -9,6 +9,7 @@
 #include "libcore/os/clock.h"
 #include "replicate/common/node_config.h"
 #include "replicate/host/findings.h"
+#include "replicate/storage/disk_probe.h"
 #include "replicate/storage/node_log.h"
 #include "replicate/storage/node_store.h"
 
@@ -33,6 +34,21 @@ struct rd_daemon_options {
     void (*alive)(void);
 };
 
+struct rd_disk_watch {
+    /* When a sync of the log and a probe were asked for. The thread resets them to 0, so that a busy event loop does
+     * not make the disk seem slow. */
+    _Atomic uint64_t sync_since, probe_since;
+    bool stalled, hangs;
+    int code;      /* of the latest probe */
+    bool has_room; /* according to it */
+    struct {
+        uv_work_t work;
+        bool running;
+        uint64_t began, available;
+        int code;
+    } probe;
+};
+
 struct rd_host {
     const struct rd_daemon_options *options;
     const struct rd_config *config; /* SIGHUP changes what it refers to */
@@ -54,6 +70,8 @@ struct rd_host {
     uint64_t refused_at; /* when the latest append of a client could not be indexed for lack of space; 0: it could */
 
     struct rd_findings findings; /* of this node */
+
+    struct rd_disk_watch disk;
 
     bool leaving; /* it leads, and waits for a successor before it stops */
     bool stopping;
@@ -94,10 +112,13 @@ void rd_say_notices(const struct rd_daemon_options *o);
 /* Returns whether this error code means that the disk or the user's quota is full. */
 bool rd_is_full(int code);
 /* Returns whether there is space for `len` bytes of frames and for everything that raft must be able to write. False:
- * the disk is full, or an error has stopped the daemon. */
+ * the disk is full or stalled, or an error has stopped the daemon. */
 bool rd_has_space(struct rd_host *host, size_t len);
 /* Records whether a leader had space for more than the frame of an append. */
 void rd_note_refusal(struct rd_host *host, bool refused);
+bool rd_has_just_refused(const struct rd_host *host);
+/* Notices if a full disk has space again, although nothing is being written. */
+void rd_look_for_space(struct rd_host *host);
 /* Returns whether the disk is known to be full. */
 bool rd_disk_is_full(const struct rd_host *host);
 /* rd_has_space for a client's frame, with the flags of its append. */
@@ -106,5 +127,16 @@ bool rd_has_space_for_client(struct rd_host *host, size_t len, unsigned flags);
 bool rd_has_space_to_spare(struct rd_host *host, size_t len);
 /* The callbacks with which the driver checks for space. */
 struct rep_disk rd_disk(struct rd_host *host);
+
+/* ---- disk_watch.c ---- */
+
+void rd_disk_watch_tick(struct rd_host *host);
+/* Tells the driver if a stall has begun or ended. Call it before any event that may change the term. */
+void rd_note_stall(struct rd_host *host);
+bool rd_is_syncing(const struct rd_host *host); /* the log */
+/* Returns why the disk makes this node unfit to lead: "this node's disk hangs". NULL: it does not. */
+const char *rd_disk_trouble(const struct rd_host *host);
+/* Returns whether the disk has room and has recently confirmed a write, as that of a successor must. */
+bool rd_disk_can_write(const struct rd_host *host);
 
 #endif

@@ -182,6 +182,10 @@ void rd_contacts_full_roster(const struct rd_members *m, struct rd_roster *out) 
 void rd_contacts_save(struct rd_members *m) {
     struct esdb_error err = {0};
     struct rd_roster roster;
+    if (m->host->disk.hangs) { /* and the event loop would, too */
+        m->save_book_at = es_monotonic_ms() + SAVE_AGAIN_MS;
+        return;
+    }
     rd_contacts_roster(m, &roster);
     int rc = m->roster.finalized ? rd_roster_save(m->host->store, RD_BOOK_FILE, &roster, &err) : 0;
     if (rc == 0)

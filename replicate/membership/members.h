@@ -18,6 +18,7 @@ struct rd_peer {
     uint64_t clock, clock_heard; /* the clock it last reported, and when that arrived; 0: none yet */
     uint64_t heard;              /* arrival time of its latest message */
     uint64_t match, advanced_at; /* on the leader: the last frame that it has confirmed, and when it last kept up */
+    uint64_t can_write_until;    /* on the leader: how long its word that its disk can write is relied on */
     bool reports_removal;        /* it says that this node was removed */
     unsigned version;            /* of the protocol, when it introduced itself */
     bool told_removed;           /* the last introduction sent to it said that it was removed */
@@ -36,6 +37,12 @@ struct rd_cluster_events {
     uint64_t writing_until;      /* an event is being written */
 };
 
+struct rd_hand_over {
+    uint64_t tried, tried_term, again_at; /* on the leader: the latest successor, and when the next may be tried */
+    uint64_t told_term, told_at;          /* on a follower: the latest message about its disk */
+    bool told_can_write;
+};
+
 struct rd_members {
     struct rd_host *host;
     const struct rd_config *config; /* the host's */
@@ -44,6 +51,7 @@ struct rd_members {
     struct rd_book book;
     struct rd_peer peers[REP_SERVERS_MAX]; /* in the order of the book */
     struct rd_cluster_events cluster;
+    struct rd_hand_over hand_over;
     uint64_t save_book_at; /* when to try again; 0: it is saved */
     uint64_t left_in;      /* the version of the roster with which a peer said that this node has left; 0: none */
     bool change_postponed; /* and that was logged */
@@ -142,6 +150,18 @@ size_t rd_members_wanted(const struct rd_members *m);
 /* Returns whether other nodes must wait to catch up or to be added: memory pressure is critical, and the cluster commits
  * without them. */
 bool rd_others_must_wait(const struct rd_members *m);
+
+/* ---- hand_over.c ---- */
+
+typedef bool rd_suits_fn(const void *context, size_t peer);
+/* Returns the raft id of a voter that has caught up, can write, and suits the caller (NULL: any does); 0: none. */
+uint64_t rd_successor(const struct rd_members *m, rd_suits_fn *suits, const void *context);
+/* To be called periodically while this node is unfit to lead, but not from an action of the driver. `reason` completes
+ * "handing over to b, because". Returns whether a transfer has begun. */
+bool rd_hand_over(struct rd_members *m, const char *reason, rd_suits_fn *suits, const void *context);
+bool rd_hand_over_for_disk(struct rd_members *m); /* if there is an rd_disk_trouble */
+void rd_hand_over_tick(struct rd_members *m);
+const char *rd_hand_over_take(struct rd_members *m, const struct rd_message *in);
 
 /* ---- member_changes.c ---- */
 

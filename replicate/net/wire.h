@@ -20,6 +20,7 @@ enum rd_message_type {
     RD_PROBE = 40,         /* prober.c */
     RD_REPORT = 41,        /* report.c */
     RD_REPORT_FINDINGS = 46,
+    RD_DISK = 42,         /* header only: 1 if the sender's disk can write, otherwise 0 */
     RD_CALL = 52,         /* 16 the request, as text */
     RD_REPLY = 53,        /* 16 i32 code; 20 text */
     RD_FOUNDING = 54,     /* founding.h */

@@ -43,6 +43,7 @@ static void close_handles(void *daemon) {
 static void sync_work(uv_work_t *work) {
     struct rd_daemon *d = work->data;
     d->sync_code = rd_log_sync(d->host.log, &d->synced_upto, &d->sync_error);
+    d->host.disk.sync_since = 0;
 }
 
 static void sync_done(uv_work_t *work, int status) {
@@ -57,6 +58,7 @@ static void sync_done(uv_work_t *work, int status) {
         return;
     }
     rd_act(&d->host, rep_persisted(d->host.driver, es_monotonic_ms(), d->synced_upto, d->sync_epoch));
+    rd_note_stall(&d->host);
 }
 
 static void begin_sync(struct rd_daemon *d) {
@@ -64,6 +66,7 @@ static void begin_sync(struct rd_daemon *d) {
         return;
     d->dirty = false;
     d->syncing = true;
+    d->host.disk.sync_since = es_monotonic_ms();
     d->sync_epoch = d->epoch;
     d->sync.data = d;
     d->sync_error = (struct esdb_error){0};
@@ -191,7 +194,8 @@ static void act_on_all(void *daemon, int rc) {
 static void ticked(uv_timer_t *timer) {
     struct rd_daemon *d = timer->data;
     const struct rep_disk disk = rd_disk(&d->host);
-    if (!rep_may_lead(d->host.driver, &disk)) {
+    rd_note_stall(&d->host);
+    if (d->host.stopping || !rep_may_lead(d->host.driver, &disk)) {
         if (!d->host.stopping)
             uv_timer_start(&d->tick, ticked, HOUSEKEEPING_MS, 0);
         return;
@@ -295,6 +299,11 @@ static void housekeeping(uv_timer_t *timer) {
         rd_fetch_tick(d->fetch);
     if (d->host.stopping)
         return;
+    rd_disk_watch_tick(&d->host);
+    if (!d->host.stopping)
+        rd_hand_over_tick(&d->members);
+    if (d->host.stopping)
+        return;
     close_replaced(&d->members);
     rd_requests_tick(&d->requests);
     rd_reads_tick(&d->reads);
@@ -331,7 +340,7 @@ static void got_signal(uv_signal_t *handle, int number) {
     }
     d->host.leaving = true;
     d->leave_deadline = es_monotonic_ms() + LEAVE_MS;
-    if (rd_transfer(&d->members, 0) != 0)
+    if (rd_transfer(&d->members, rd_successor(&d->members, NULL, NULL)) != 0)
         d->leave_deadline = 0; /* no node can take over */
 }
 

@@ -17,6 +17,7 @@ static size_t size_max(void *context, unsigned type) {
         [RD_ASK_COMMITTED] = REP_MESSAGE_HEAD,
         [RD_COMMITTED] = RD_COMMITTED_SIZE,
         [RD_TRANSFER] = REP_MESSAGE_HEAD,
+        [RD_DISK] = REP_MESSAGE_HEAD,
         [RD_BOOK] = REP_MESSAGE_HEAD + RD_ROSTER_TEXT_MAX,
         [RD_PROBE] = RD_PROBE_SIZE,
         [RD_REPORT] = RD_REPORT_HEAD + RD_REPORT_ERROR_SIZE - 1,
@@ -43,6 +44,9 @@ static const char *take_consensus(struct rd_daemon *d, const struct rd_message *
     const char *why = rep_message_decode(in->bytes, in->len, &m);
     if (why)
         return why;
+    rd_note_stall(&d->host);
+    if (d->host.stopping)
+        return NULL;
     int rc = rep_receive_to(d->host.driver, es_monotonic_ms(), d->members.peers[in->peer].raft_id, &m, &disk);
     if (d->host.stopping)
         return NULL;
@@ -58,6 +62,8 @@ static const char *take_from_member(struct rd_daemon *d, const struct rd_message
     case RD_TRANSFER:
         rd_transfer(&d->members, in->number);
         return NULL;
+    case RD_DISK:
+        return rd_hand_over_take(&d->members, in);
     case RD_FORWARD:
         return rd_requests_take(&d->requests, in);
     case ES_WIRE_ANSWER:

@@ -345,7 +345,7 @@ const char *rd_requests_take(struct rd_requests *r, const struct rd_message *in)
 static void answer_when_published(struct request *q, const struct esdb_receipt *receipt) {
     struct rd_host *host = q->all->host;
     uint64_t index = receipt->frame_index, latest = es_monotonic_ms() + PUBLISH_MS;
-    bool behind = host->full || rep_committed(host->driver) < q->all->overdue;
+    bool behind = host->full || host->disk.hangs || rep_committed(host->driver) < q->all->overdue;
     if (behind || rep_committed(host->driver) >= index || !rd_request_keep_answer(q, 0, receipt, NULL, index)) {
         rd_request_answer(q, 0, receipt, NULL);
         return;
@@ -376,11 +376,24 @@ void rd_requests_take_answer(struct rd_requests *r, const struct rd_message *in)
         rd_request_answer(q, code, NULL, &err);
 }
 
+/* A former leader whose disk hangs cannot learn from its log what became of its submissions, so it asks its successor. */
+static void repeat_submitted(struct rd_requests *r) {
+    for (struct request *q = r->first; q; q = q->next) {
+        if (q->state != SUBMITTED || !q->local || !q->client)
+            continue;
+        again(q);
+        q->number = ++r->number; /* the driver's answer to the old token does not apply to a new submission */
+    }
+}
+
 void rd_requests_tick(struct rd_requests *r) {
     uint64_t now = es_monotonic_ms();
     rd_clock_broadcast(r);
+    if (r->host->disk.hangs && r->host->leader != 0 && !r->host->leads)
+        repeat_submitted(r);
     for (struct request *q = walk(r); q; q = q->next)
-        if (q->state != GONE && (q->deadline <= now || (q->state == PUBLISHING && r->host->full)))
+        if (q->state != GONE &&
+            (q->deadline <= now || (q->state == PUBLISHING && (r->host->full || r->host->disk.hangs))))
             time_is_up(q);
     walked(r);
 }

@@ -14,8 +14,9 @@ static void wait_for(struct request *q, int code, const struct esdb_receipt *rec
         rd_request_enter(q, WAITING);
 }
 
+/* False: it stays queued, for a successor or for the end of a sync. */
 static bool refuse_for_space(struct request *q) {
-    if (q->all->host->stopping)
+    if (q->all->host->stopping || !q->all->host->full || rd_hand_over_for_disk(q->all->members))
         return false;
     rd_request_refuse(q, -ENOSPC,
                       "%s: cannot allocate space for the log on the leader, %s; the frame was not written: %s",
@@ -40,6 +41,8 @@ static bool put_barrier(struct rd_host *host, uint8_t flags) {
  * longer than followers wait for a heartbeat, so it must not happen in the event loop. The leader begins the next segment
  * with a barrier, whose commit starts the sealing thread, and appends wait for that. */
 static bool begin_segment(struct rd_host *host, unsigned flags) {
+    if (rd_is_syncing(host) && rd_log_ends_segment(host->log)) /* the event loop must not wait for that sync */
+        return false;
     if (!rd_log_ends_large_segment(host->log))
         return !rd_log_lacks_large_index(host->log, host->sealing);
     if (!rd_has_space_for_client(host, FMT_FRAME_HEADER_SIZE, flags)) /* the append will be refused */
@@ -52,6 +55,8 @@ static bool begin_segment(struct rd_host *host, unsigned flags) {
 static bool end_segment(struct request *q) {
     struct rd_host *host = q->all->host;
     struct esdb_receipt receipt = {0};
+    if (rd_is_syncing(host)) /* as in begin_segment */
+        return false;
     if (!rd_has_space_for_client(host, 2 * FMT_FRAME_HEADER_SIZE, q->flags))
         return refuse_for_space(q);
     if (!put_barrier(host, FMT_FRAME_ROLLS) || !put_barrier(host, 0))
@@ -134,6 +139,8 @@ static bool submit_alone(struct request *q) {
     }
     if (rc == 0 || rd_is_full(rc))
         rd_note_refusal(host, rc != 0);
+    if (rd_is_full(rc) && rd_hand_over_for_disk(q->all->members))
+        return false;
     if (is_own_damage(rc)) {
         rd_stop_with(host, rc, &err);
         return false;

@@ -9,9 +9,11 @@
 #include "libcore/append/roll.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
+#include "libcore/log/lock.h"
 #include "libcore/os/calls.h"
 #include "libcore/replica/replica.h"
 #include "libcore/replica/segment_check.h"
+#include "libcore/retention/retention.h"
 #include "libcore/store/store.h"
 #include "replicate/storage/node_store.h"
 
@@ -430,13 +432,41 @@ int rd_log_cut(struct rd_log *l, uint64_t index, struct esdb_error *err) {
     return es_replica_cut(l->replica, index, err);
 }
 
+/* A sole voter writes a barrier as it starts, and without that nothing can be scavenged. On a full disk it therefore
+ * does what esdb-scavenge would do: it deletes indexes of closed segments, which are rebuilt. */
+static void make_room(struct rd_log *l, size_t len) {
+    esdb *db = es_replica_db(l->replica);
+    uint64_t *names;
+    size_t count;
+    if (es_lock_compaction(db, NULL) < 0)
+        return;
+    if (es_segment_list(db, &names, &count, NULL) == 0) {
+        for (size_t i = 0; i + 1 < count; i++)
+            if (es_index_delete(db, names[i]) && rd_log_reserve(l, len, NULL) == 0)
+                break;
+        free(names);
+    }
+    es_unlock_compaction(db);
+}
+
+static int append_made(struct rd_log *l, const struct rep_entry *e, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    size_t len = FMT_FRAME_HEADER_SIZE + e->payload_len;
+    int rc = rd_log_reserve(l, len, &why);
+    if (rc == -ENOSPC || rc == -EDQUOT)
+        make_room(l, len);
+    else if (rc < 0)
+        return es_pass_on(err, rc, &why);
+    return es_replica_append_made(l->replica, e->kind, e->flags, e->term, e->payload, e->payload_len, err);
+}
+
 int rd_log_append(struct rd_log *l, const struct rep_entry *entries, size_t count, struct esdb_error *err) {
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < count; i++) {
         const struct rep_entry *e = &entries[i];
         rc = e->frame
                  ? es_replica_append(l->replica, e->frame, e->frame_len, err) /* the driver has verified its payload */
-                 : es_replica_append_made(l->replica, e->kind, e->flags, e->term, e->payload, e->payload_len, err);
+                 : append_made(l, e, err);
         if (rc == 0 && e->kind == FMT_FRAME_CONFIGURATION)
             rc = add_pending(l, e->index, e->payload, e->payload_len);
     }
@@ -474,6 +504,12 @@ bool rd_log_must_seal(struct rd_log *l) {
 void rd_log_seal(struct rd_log *l) {
     if (l->sealer || esdb_open(es_replica_db(l->replica)->path, ESDB_APPEND, &l->sealer, NULL) == 0)
         esdb_seal(l->sealer, NULL);
+}
+
+bool rd_log_ends_segment(struct rd_log *l) {
+    struct es_replica_frame f;
+    return es_replica_look(l->replica, es_replica_last(l->replica), &f) && f.rolls &&
+           es_replica_db(l->replica)->active.name <= f.mark.segment;
 }
 
 bool rd_log_ends_large_segment(struct rd_log *l) {

@@ -86,6 +86,9 @@ int rd_log_index(struct rd_log *l, struct esdb_error *err);
 bool rd_log_must_seal(struct rd_log *l);
 void rd_log_seal(struct rd_log *l);
 
+/* Returns whether the next frame needs a segment that has yet to be created, which takes the sync lock. */
+bool rd_log_ends_segment(struct rd_log *l);
+
 /* Return whether the newest frame ends a segment that takes long to index, and whether the segment before that frame's
  * is such a one and rd_log_seal is about to index it. sealing: rd_log_seal may be running. */
 bool rd_log_ends_large_segment(struct rd_log *l);

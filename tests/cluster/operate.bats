@@ -53,14 +53,13 @@ fill_disk() {
     assert_success
 }
 
-@test "a leader whose disk is full refuses, keeps its lead and goes on when there is space" {
+@test "a leader whose disk is full refuses and keeps its lead if no majority has space, and goes on when there is some" {
     needs_root
-    cluster_configure a b c
+    cluster_configure a b
     small_disk a
     start_node a --bootstrap
     start_node b
-    start_node c
-    wait_for 30 voters a 3
+    wait_for 30 voters a 2
     fill_disk
     events 20000 big >big
     run esdb-append -S b --timeout 30s --batch 200 -q <big
@@ -70,7 +69,7 @@ fill_disk() {
     run esdb-cluster status -S a --json
     jq -e '.role == "leader" and (.trouble | endswith("disk is full"))' <<<"$output"
     rm disk/filler
-    run append c 1
+    run append b 1
     assert_success
     wait_for 30 caught_up
 }

@@ -1,0 +1,114 @@
+/* disk_watch.c: finds out whether the disk confirms writes. Syncs of the log are timed, and so is a probe: a thread
+ * rewrites and syncs raft/probe twice per disk_timeout. A sync that is outstanding is waited for, and never repeated.
+ *
+ *   stalled   one has been outstanding for STALL_MS: the event loop avoids whatever would make it wait, too
+ *   hangs     one has been outstanding for disk_timeout: the node is not healthy, takes no frames, and hands over
+ *
+ * Both end when it returns. If the event loop is the first to meet a disk that hangs, the node falls silent, and the
+ * others elect a leader as if it had died. */
+#include <errno.h>
+
+#include "replicate/host/host.h"
+
+#define STALL_MS 400u       /* less than the event loop waits for the sync lock */
+#define ROOM_MIN (1u << 20) /* free space without which a successor would be full at once */
+#define ADVICE "check the disk of NODE"
+
+/* ---- the probe ---- */
+
+static void probe_work(uv_work_t *work) {
+    struct rd_host *host = work->data;
+    struct rd_disk_watch *w = &host->disk;
+    w->probe.code = rd_disk_probe(rd_log_db(host->log), &w->probe.available);
+    w->probe_since = 0;
+}
+
+static void probe_done(uv_work_t *work, int status) {
+    struct rd_host *host = work->data;
+    struct rd_disk_watch *w = &host->disk;
+    int code = w->probe.code;
+    (void)status;
+    w->probe.running = false;
+    if (code == -EMFILE || code == -ENFILE || code == -ENOMEM) /* that says nothing about the disk */
+        return;
+    w->code = code;
+    w->has_room = code == 0 && w->probe.available >= ROOM_MIN;
+}
+
+static void begin_probe(struct rd_host *host) {
+    struct rd_disk_watch *w = &host->disk;
+    w->probe.began = w->probe_since = es_monotonic_ms();
+    w->probe.work.data = host;
+    w->probe.running = uv_queue_work(&host->loop, &w->probe.work, probe_work, probe_done) == 0;
+    if (!w->probe.running)
+        w->probe_since = 0;
+}
+
+/* ---- conclusions ---- */
+
+static uint64_t age_ms(uint64_t since) {
+    return since ? es_monotonic_ms() - since : 0;
+}
+
+static uint64_t waited_ms(const struct rd_disk_watch *w) {
+    uint64_t sync = age_ms(w->sync_since), probe = age_ms(w->probe_since);
+    return sync > probe ? sync : probe;
+}
+
+void rd_note_stall(struct rd_host *host) {
+    struct rd_disk_watch *w = &host->disk;
+    uint64_t waited = waited_ms(w);
+    w->hangs = waited >= host->config->disk_timeout_ms;
+    bool stalled = w->hangs || waited >= STALL_MS;
+    if (stalled == w->stalled || host->stopping)
+        return;
+    w->stalled = stalled;
+    rd_act(host, rep_stall(host->driver, es_monotonic_ms(), stalled));
+}
+
+static bool fails(const struct rd_disk_watch *w) {
+    return w->code < 0 && !rd_is_full(w->code);
+}
+
+static void report(struct rd_host *host) {
+    const struct rd_disk_watch *w = &host->disk;
+    if (w->hangs)
+        rd_finding_set(host, "disk_hangs", RD_CANNOT_SERVE, ADVICE,
+                       "has a disk that has not confirmed a write for %.1f s", (double)waited_ms(w) / 1000);
+    else
+        rd_finding_clear(host, "disk_hangs");
+    if (fails(w))
+        rd_finding_set(host, "disk_fails", RD_CANNOT_SERVE, ADVICE, "cannot write %s/raft/probe: %s", host->store,
+                       esdb_strerror(w->code));
+    else
+        rd_finding_clear(host, "disk_fails");
+}
+
+void rd_disk_watch_tick(struct rd_host *host) {
+    const struct rd_disk_watch *w = &host->disk;
+    rd_note_stall(host);
+    if (host->stopping)
+        return;
+    report(host);
+    if (w->probe.running || w->stalled ||
+        (w->probe.began != 0 && age_ms(w->probe.began) < host->config->disk_timeout_ms / 2))
+        return;
+    rd_look_for_space(host);
+    begin_probe(host);
+}
+
+const char *rd_disk_trouble(const struct rd_host *host) {
+    if (host->disk.hangs)
+        return "this node's disk hangs";
+    if (fails(&host->disk))
+        return "this node's disk fails";
+    return rd_disk_is_full(host) ? "this node's disk is full" : NULL;
+}
+
+bool rd_disk_can_write(const struct rd_host *host) {
+    return host->disk.has_room && !host->disk.stalled && !host->full && !rd_has_just_refused(host);
+}
+
+bool rd_is_syncing(const struct rd_host *host) {
+    return host->disk.sync_since != 0;
+}
