@@ -97,6 +97,15 @@ static void remember(const struct esdb_receipt *receipt) {
             snprintf(bookmark, sizeof bookmark, "%.*s", (int)p.text.len, p.text.at);
 }
 
+static void pass_on_warning(void) {
+    static bool has_warned;
+    struct sv_packet p;
+
+    for (struct esdb_text rest = sv_packets_rest(&connection.body); !has_warned && sv_packet_take(&rest, &p);)
+        if ((has_warned = p.type == BATCH_WARNING))
+            cmd_message("%.*s (%s)", (int)p.text.len, p.text.at, cmd_address()->text);
+}
+
 static void explain_unknown(struct esdb_error *why, bool may_repeat) {
     size_t len = strlen(why->text);
 
@@ -138,8 +147,10 @@ static int append(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struc
     } while (may_pass(rc) && (rc != ESDB_EUNKNOWN || may_repeat) && cmd_try_again(&attempts));
     if (rc != 0 && connection.is_too_large)
         explain_too_large(&why, b);
-    if (rc == 0 && out->count > 0)
+    if (rc == 0 && out->count > 0) {
         remember(out);
+        pass_on_warning();
+    }
     if (rc == 0 && !by_id)
         out->existed = false; /* an earlier attempt has written it */
     if (rc != 0 && unknown.code != 0 && (rc != ESDB_ECONFLICT || !is_answered)) {

@@ -10,6 +10,7 @@
 #include "libcore/append/idempotent.h"
 #include "libcore/append/remote.h"
 #include "libcore/append/roll.h"
+#include "libcore/append/store_clock.h"
 #include "libcore/batch/batch.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/index/live.h"
@@ -270,7 +271,7 @@ static int check_early(esdb *db, esdb_batch *b, unsigned flags, struct esdb_erro
     return es_pass_on(err, rc, &why);
 }
 
-int es_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
+static int append_and_wait(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
     struct es_tail tail = {0};
     struct esdb_receipt r = {0};
     if (!(db->flags & ESDB_APPEND))
@@ -304,6 +305,13 @@ int es_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out,
         es_seal_rolled(db, tail.mark.segment);
     if (rc == 0)
         *out = r;
+    return rc;
+}
+
+int es_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
+    int rc = append_and_wait(db, b, flags, out, err);
+    if (rc == 0 && out->count > 0)
+        es_store_time_check(db, out->epoch_us);
     return rc;
 }
 

@@ -127,8 +127,9 @@ struct http_request {
     bool is_array;            /* the lines in `out` are sent as a JSON array */
     uint64_t listed;          /* the number of events from sv_list_event() */
 
-    uint64_t parked_end;  /* sv_allow_parked() has checked what was parked before this position */
-    bool has_seen_system; /* a condition of its append selects a system stream; see sv_screen_appended() */
+    uint64_t parked_end;     /* sv_allow_parked() has checked what was parked before this position */
+    bool has_warned_of_time; /* that of the store is far ahead */
+    bool has_seen_system;    /* a condition of its append selects a system stream; see sv_screen_appended() */
 
     /* The route's own. */
     bool has_bookmark; /* all further steps resume from one, and so notice another history themselves */

@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "format/system_streams.h"
+#include "libcore/append/store_clock.h"
 #include "serve/http/audit.h"
 #include "serve/http/server.h"
 
@@ -267,14 +268,25 @@ static bool write_batch(struct http_exchange *x) {
     return write_batch(x);
 }
 
+static void warn_of_time(struct http_request *r, const struct esdb_receipt *receipt) {
+    char warning[ES_CLOCK_TEXT_SIZE];
+
+    if (r->has_warned_of_time || receipt->count == 0 || !es_store_time_is_ahead(receipt->epoch_us, warning))
+        return;
+    r->has_warned_of_time = true;
+    sv_warn(r, warning);
+}
+
 /* The first commit syncs for all; the others find their frames durable. */
 static void commit_batch(struct http_exchange *x) {
     struct http_request *r = &x->r;
 
     if (r->appended->rc == 0)
         r->appended->rc = esdb_commit(r->db, &r->appended->receipt, &r->appended->err);
-    if (r->appended->rc == 0)
+    if (r->appended->rc == 0) {
         sv_log_appended(r, &r->appended->receipt);
+        warn_of_time(r, &r->appended->receipt);
+    }
     if (r->appended->rc == 0 && r->appended->receipt.frame_index != 0) {
         sv_counts.appends++;
         sv_counts.events += r->appended->receipt.count;

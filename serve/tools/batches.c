@@ -4,6 +4,7 @@
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "libcore/append/append_wire.h"
+#include "libcore/append/store_clock.h"
 #include "libcore/import/framer.h"
 #include "serve/auth/access.h"
 #include "serve/http/audit.h"
@@ -33,12 +34,15 @@ static void add_bookmark(struct http_request *r, uint64_t position) {
 static void answer(struct http_request *r) {
     struct http_appended *a = r->appended;
     struct es_buffer wire = {0};
+    char warning[ES_CLOCK_TEXT_SIZE];
 
     if (!sv_screen_appended(r))
         return;
     sv_log_exit(r, esdb_exit_status(a->rc));
     if (a->rc == 0 && a->receipt.count > 0)
         add_bookmark(r, a->receipt.last_position + 1);
+    if (r->has_warned_of_time && es_store_time_is_ahead(a->receipt.epoch_us, warning))
+        sv_packet_add(&r->out, BATCH_WARNING, fmt_text(warning));
     if (a->rc == ESDB_EINVALID)
         es_rejected_each(r->db, r->batch, add_invalid, &r->out);
     sv_replace_path(a->err.text, sizeof a->err.text, r->store->path, sv_parameter(r, "address"));

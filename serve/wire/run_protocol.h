@@ -69,6 +69,7 @@ enum sv_run_response {
 enum sv_batch_response {
     BATCH_INVALID = 'i',  /* a record for each event that fails its schema: index, reason */
     BATCH_BOOKMARK = 'b', /* after the batch, as text; earlier releases send none */
+    BATCH_WARNING = 'w',  /* the store's time is far ahead of the server's clock, as text; likewise */
     BATCH_ANSWER = 'a',   /* as in append_wire.h */
 };
 
