@@ -19,6 +19,8 @@ enum rd_message_type {
     RD_BOOK = 38,          /* 16 the sender's roster, with the addresses that it knows: roster.h */
     RD_PROBE = 40,         /* prober.c */
     RD_REPORT = 41,        /* report.c */
+    RD_ASK_TIME = 44,      /* wall_clocks.c */
+    RD_TIME = 45,
     RD_REPORT_FINDINGS = 46,
     RD_DISK = 42,         /* header only: 1 if the sender's disk can write, otherwise 0 */
     RD_CALL = 52,         /* 16 the request, as text */

@@ -305,6 +305,9 @@ static void housekeeping(uv_timer_t *timer) {
     if (d->host.stopping)
         return;
     close_replaced(&d->members);
+    rd_wall_clocks_tick(&d->requests.clocks);
+    if (d->host.stopping)
+        return;
     rd_requests_tick(&d->requests);
     rd_reads_tick(&d->reads);
     rd_health_tick(&d->health);

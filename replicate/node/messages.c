@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "libcore/append/append_wire.h"
+#include "libcore/append/store_clock.h"
 #include "replicate/node/daemon.h"
 
 #define CONFIRM_MAX_MS 3600000u
@@ -22,6 +23,8 @@ static size_t size_max(void *context, unsigned type) {
         [RD_PROBE] = RD_PROBE_SIZE,
         [RD_REPORT] = RD_REPORT_HEAD + RD_REPORT_ERROR_SIZE - 1,
         [RD_REPORT_FINDINGS] = RD_REPORT_SIZE_MAX,
+        [RD_ASK_TIME] = REP_MESSAGE_HEAD,
+        [RD_TIME] = RD_TIME_SIZE,
         [RD_FOUNDING] = RD_FOUNDING_HEAD + RD_FOUNDERS_TEXT_SIZE,
     };
     (void)context;
@@ -59,6 +62,9 @@ static const char *take_from_member(struct rd_daemon *d, const struct rd_message
     switch (in->type) {
     case RD_CLOCK:
         return rd_clock_take(&d->members, in);
+    case RD_ASK_TIME:
+    case RD_TIME:
+        return rd_wall_clocks_take(&d->requests.clocks, in);
     case RD_TRANSFER:
         rd_transfer(&d->members, in->number);
         return NULL;
@@ -155,6 +161,8 @@ static void take_question(void *context, struct rd_client *client, const char *q
     if (fmt_begins(question, "confirm ")) {
         uint64_t ms = strtoull(question + 8, NULL, 10);
         rd_reads_add(&d->reads, client, ms < CONFIRM_MAX_MS ? ms : CONFIRM_MAX_MS);
+    } else if (strcmp(question, ES_CLOCK_QUESTION) == 0) {
+        rd_wall_clocks_answer(&d->requests.clocks, client);
     } else if (rd_survey_is_question(question)) {
         rd_survey_add(&d->health, client, question);
     } else {

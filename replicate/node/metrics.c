@@ -81,6 +81,15 @@ static void put_peers(const struct rd_members *m, struct es_metrics *out) {
             es_metrics_sample(out, "peer", fmt_text(m->book.nodes[i].name), rd_net_queued(m->net, i));
 }
 
+static void put_clocks(const struct rd_wall_clocks *c, struct es_buffer *out) {
+    struct es_metrics m = {.out = out, .in_millionths = true};
+    uint64_t skew_us;
+    es_metrics_begin(&m, "raft_clock_skew_seconds", "Difference between the peer's clock and this node's.");
+    for (size_t i = 0; i < c->members->book.count; i++)
+        if (rd_wall_clocks_skew(c, i, &skew_us))
+            es_metrics_sample(&m, "peer", fmt_text(c->members->book.nodes[i].name), skew_us);
+}
+
 static void put_states(const struct rd_health *h, struct es_metrics *m) {
     es_metrics_begin(m, "raft_node_state", "State of each node, according to this node's probes.");
     for (const struct rd_node_health *n = h->nodes; n < h->nodes + REP_SERVERS_MAX; n++) {
@@ -155,6 +164,7 @@ static void put_metrics(const struct rd_daemon *d, struct es_buffer *out) {
     es_metrics_put(&m, "memory_pressure_changes_total", "Changes of that level.", memory.changes);
     put_peers(&d->members, &m);
     put_states(&d->health, &m);
+    put_clocks(&d->requests.clocks, out);
     es_metrics_put(&m, "raft_failure_tolerance", "Voters that can still be lost without losing the quorum.",
                    rd_failure_tolerance(&d->health));
 }

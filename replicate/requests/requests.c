@@ -39,6 +39,7 @@
 int rd_requests_init(struct rd_requests *r, struct rd_members *m) {
     r->host = m->host;
     r->members = m;
+    r->clocks = (struct rd_wall_clocks){.host = m->host, .members = m};
     r->last = &r->first;
     return esdb_batch_open(&r->together);
 }
@@ -414,7 +415,7 @@ void rd_requests_pump(struct rd_requests *r) {
         if (q->local && !q->client && !q->own)
             drop(q);
         else if (r->host->ready)
-            go_on = !may_write(q) || rd_request_submit(q);
+            go_on = !may_write(q) || (rd_wall_clocks_may_stamp(&r->clocks) && rd_request_submit(q));
         else if (!q->local)
             rd_request_refuse(q, RD_ENOTLEADER, "not the leader");
         else if (r->host->leader != 0 && !r->host->leads && !rd_was_removed(r->members))

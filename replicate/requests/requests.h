@@ -5,6 +5,7 @@
 
 #include "replicate/host/clients.h"
 #include "replicate/membership/members.h"
+#include "replicate/requests/wall_clocks.h"
 
 /* ---- appends ---- */
 
@@ -28,6 +29,7 @@ struct rd_requests {
     bool any_gone;
     uint64_t clock_sent;
     uint64_t appends, events, refusals; /* answered since startup */
+    struct rd_wall_clocks clocks;
     struct rd_dedup dedup;
 };
 
