@@ -10,6 +10,8 @@
 #include "cmd/scavenge/scavenge.h"
 #include "cmd/select/archive_option.h"
 #include "format/system_streams.h"
+#include "libcore/append/store_clock.h"
+#include "libcore/os/clock.h"
 #include "libcore/request/tools.h"
 
 static const struct cmd_tool tool = {
@@ -66,6 +68,22 @@ static void take_rules(struct cmd_scavenge_request *q) {
             q->r.require_snapshot = g->row->id == ES_OPT_REQUIRE_SNAPSHOT;
             q->r.without_snapshot = !q->r.require_snapshot;
         }
+}
+
+/* A relative time counts from the leader's clock, which gives the events their times. */
+static void take_time_from_leader(esdb *db, struct cmd_scavenge_request *q) {
+    const uint64_t week_us = FMT_WEEK_US, now_us = es_clock_us();
+    uint64_t as_of_now, as_of_later;
+
+    if (!cmd_has("before"))
+        return;
+    struct esdb_text time = fmt_text(cmd_text("before"));
+
+    if (esdb_time_parse(time, now_us, &as_of_now, NULL) == 0 &&
+        esdb_time_parse(time, now_us + week_us, &as_of_later, NULL) == 0 && as_of_now == as_of_later)
+        return;
+    if (esdb_time_parse(time, es_store_now_for_ages(db), &q->r.before_us, NULL) != 0 || q->r.before_us == 0)
+        q->r.before_us = 1;
 }
 
 static void take_steps(struct cmd_scavenge_request *q) {
@@ -226,6 +244,7 @@ int main(int argc, char **argv) {
     cmd_watch_memory();
     int status = cmd_open_store(q.dry_run || q.plan ? ESDB_READ : ESDB_APPEND, &db);
     if (status == 0) {
+        take_time_from_leader(db, &q);
         archive_if_in_doubt(db, &q);
         status = check_arguments(db, &q);
         if (status == 0)

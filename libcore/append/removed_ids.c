@@ -32,8 +32,8 @@ bool es_id_is_derived(struct esdb_text id) {
     return true;
 }
 
-bool es_removed_id_is_needed(const struct fmt_event *e, uint64_t clock_us) {
-    return es_id_is_derived(e->event_id) && !fmt_is_system(e->stream_id) && clock_us + FMT_WEEK_US > es_clock_us();
+bool es_removed_id_is_needed(const struct fmt_event *e) {
+    return es_id_is_derived(e->event_id) && !fmt_is_system(e->stream_id);
 }
 
 /* Returns the digits of the fingerprint, which tells a repeat from the result of another event at the same position. */

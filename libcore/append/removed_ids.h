@@ -18,10 +18,10 @@ struct es_removed_id {
 /* Returns whether the id has the form of those that esdb_source_id() derives: a UUID of version 8. */
 bool es_id_is_derived(struct esdb_text id);
 
-/* Returns whether an event that was appended at clock_us needs a record if it is removed now. */
-bool es_removed_id_is_needed(const struct fmt_event *e, uint64_t clock_us);
+/* Returns whether an event needs a record if it is removed within FMT_WEEK_US of its append. */
+bool es_removed_id_is_needed(const struct fmt_event *e);
 
-/* Adds the record of such an event to the batch; and what must follow the last one. Errors as for esdb_batch_add. */
+/* Adds the record of such an event, appended at clock_us, to the batch; and what must follow the last one. Errors as for esdb_batch_add. */
 int es_removed_id_add(esdb_batch *b, const struct fmt_event *e, uint64_t position, uint64_t clock_us,
                       struct esdb_error *err);
 int es_removed_ids_end(esdb_batch *b, struct esdb_error *err);

@@ -1,6 +1,7 @@
 /* compact_ids.c: see compact_ids.h. */
 #include "libcore/retention/compact_ids.h"
 
+#include "format/system_streams.h"
 #include "libcore/append/idempotent.h"
 #include "libcore/append/removed_ids.h"
 #include "libcore/base/error.h"
@@ -21,7 +22,10 @@ static int begin(struct es_leaving_ids *l, struct esdb_error *err) {
 int es_leaving_ids_add(struct es_leaving_ids *l, const struct fmt_event *e, uint64_t position, uint64_t clock_us) {
     struct esdb_error *err = &l->failure;
     bool remembered = false;
-    if (!es_removed_id_is_needed(e, clock_us))
+    if (!es_removed_id_is_needed(e))
+        return 0;
+    es_store_clock_read(&l->clock, l->db, true);
+    if (clock_us + FMT_WEEK_US <= es_store_clock_reached(&l->clock))
         return 0;
     int rc = l->batch ? 0 : begin(l, err);
     if (rc == 0) /* by another node, or by a compaction that was interrupted */

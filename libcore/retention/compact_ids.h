@@ -5,13 +5,15 @@
 #define ES_RETENTION_COMPACT_IDS_H
 
 #include "format/event.h"
+#include "libcore/append/store_clock.h"
 #include "libcore/files/handle.h"
 
 /* Zero-initialized, except for db. */
 struct es_leaving_ids {
     esdb *db;
-    esdb_batch *batch;         /* records that were not appended yet; owned */
-    struct fmt_mark visible;   /* the end of the log when the batch was opened */
+    esdb_batch *batch;       /* records that were not appended yet; owned */
+    struct fmt_mark visible; /* the end of the log when the batch was opened */
+    struct es_store_clock clock;
     struct esdb_error failure; /* why records could not be appended */
 };
 

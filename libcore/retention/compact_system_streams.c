@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "format/system_streams.h"
+#include "libcore/append/store_clock.h"
 #include "libcore/link/link.h"
-#include "libcore/os/clock.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
 #include "libcore/snapshot/snapshot.h"
@@ -104,6 +104,11 @@ static int by_policy(struct es_superseded *s, esdb *db, struct esdb_text stream,
     int rc = p ? es_stream_version_before(db, stream, end_position, &last, err) : 0;
     if (rc < 0 || last < 0)
         return rc;
+    if (p->max_age_us && s->now_us == 0) {
+        struct es_store_clock clock = {0};
+        es_store_clock_read(&clock, db, true);
+        s->now_us = es_store_clock_reached(&clock);
+    }
     rc = es_policy_cut(db, p, stream, (uint64_t)last + 1, s->now_us, before, err);
     if (*before > (uint64_t)last)
         *before = (uint64_t)last;
@@ -158,10 +163,8 @@ static int find(struct es_superseded *s, esdb *db, struct esdb_text stream, uint
         return without_owner(s, db, row, stream, end_position, before, err);
     if (fmt_is_kept_by_newest(row))
         return by_newest(s, db, stream, row->keeps, end_position, before, err);
-    if (!s->policies) {
+    if (!s->policies)
         rc = esdb_policies(db, &s->policies, &s->policy_count, err);
-        s->now_us = es_clock_us();
-    }
     if (rc == 0)
         rc = by_policy(s, db, stream, end_position, before, err);
     if (rc == 0 && row->keeps == FMT_KEEPS_BY_POLICY_AND_LATEST && *before > 0)

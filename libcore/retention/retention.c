@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "format/system_streams.h"
+#include "libcore/append/store_clock.h"
 #include "libcore/archive/archive.h"
 #include "libcore/files/segment.h"
 #include "libcore/index/sealed_index.h"
@@ -56,7 +57,7 @@ struct maker {
     struct es_buffer for_logs; /* see es_policies */
     bool by_policy;
     uint64_t before_position; /* events before it are older than before_us */
-    uint64_t now_us;
+    uint64_t now_us;          /* by the leader's clock; 0: not needed yet */
 };
 
 static uint64_t at_most(uint64_t a, uint64_t b) {
@@ -90,6 +91,8 @@ static int by_rules(struct maker *m, const struct esdb_stream_info *s, uint64_t 
 static int by_policy(struct maker *m, const struct esdb_stream_info *s, uint64_t *before, struct esdb_error *err) {
     const struct esdb_policy *p = es_policy_of(m->policies, m->policy_count, s->stream_id);
     *before = 0;
+    if (p && p->max_age_us && m->now_us == 0)
+        m->now_us = es_store_now_for_ages(m->db);
     return p ? es_policy_cut(m->db, p, s->stream_id, s->last_version + 1, m->now_us, before, err) : 0;
 }
 
@@ -262,7 +265,7 @@ esdb_plan *es_plan_new(esdb *db) {
 
 int esdb_plan_make(esdb *db, const struct esdb_retention *r, esdb_plan **out, struct esdb_error *err) {
     esdb_plan *p = es_plan_new(db);
-    struct maker m = {.db = db, .r = r, .plan = p, .now_us = es_clock_us()};
+    struct maker m = {.db = db, .r = r, .plan = p};
     if (!p)
         return es_fail(err, -ENOMEM, "%s", db->path);
     p->r = *r;

@@ -103,7 +103,12 @@ static uint64_t expiry_us(const struct ds_stream *s) {
 }
 
 static bool is_expired(const struct ds_stream *s) {
-    return s->exists && es_clock_us() >= expiry_us(s);
+    return s->exists && es_store_clock_reached(&s->clock) >= expiry_us(s);
+}
+
+/* True also if only the leader could tell. */
+static bool seems_expired(const struct ds_stream *s) {
+    return s->exists && es_store_clock_guess(&s->clock) >= expiry_us(s);
 }
 
 /* An undelete after the record counts like an append by another tool. */
@@ -157,6 +162,8 @@ static int load(esdb *db, const char *name, struct ds_stream *s, struct esdb_err
     if (rc != 0 || (rc = read_back(db, fmt_name_join(system, FMT_DS_PREFIX, fmt_text(s->name)), s->end_position,
                                    take_record, s, err)) != 0)
         return rc;
+    if (s->exists && expiry_us(s) != ES_DS_NEVER)
+        es_store_clock_read(&s->clock, db, false);
     s->start = s->tail.version = s->deleted_before;
     if (next <= s->deleted_before)
         return 0;
@@ -314,7 +321,7 @@ static int expire(esdb *db, const struct ds_stream *s, struct esdb_error *err) {
 
 void sv_ds_prolong(esdb *db, const struct ds_stream *s) {
     if (s->settings.ttl_s == ES_DS_NEVER || sv_options.read_only ||
-        es_clock_us() < s->used_us + SLACK_US(s->settings.ttl_s))
+        es_store_clock_guess(&s->clock) < s->used_us + SLACK_US(s->settings.ttl_s))
         return;
     esdb_set_lock_timeout(db, PROLONG_TIMEOUT_MS);
     save(db, s, NULL); /* after a conflict, somebody else has prolonged it */
@@ -322,7 +329,7 @@ void sv_ds_prolong(esdb *db, const struct ds_stream *s) {
 }
 
 int sv_ds_wait_ms(const struct ds_stream *s, int max_ms) {
-    uint64_t now = es_clock_us(), expires_us = s->settings.expires_us;
+    uint64_t now = es_store_clock_reached(&s->clock), expires_us = s->settings.expires_us;
     uint64_t us = expires_us > now ? expires_us - now : 0;
 
     if (s->settings.ttl_s != ES_DS_NEVER)
@@ -356,7 +363,7 @@ bool sv_ds_load(struct http_request *r, struct ds_stream *out) {
     struct esdb_error err = {0};
     int rc = load(r->db, r->names[0], out, &err);
 
-    if (rc == 0 && is_expired(out)) { /* in a cluster, it may have been prolonged through another node */
+    if (rc == 0 && seems_expired(out)) { /* in a cluster, it may have been prolonged through another node */
         if (!sv_confirm(r))
             return false;
         rc = load(r->db, r->names[0], out, &err);

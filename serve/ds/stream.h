@@ -8,6 +8,7 @@
 #ifndef SV_DS_STREAM_H
 #define SV_DS_STREAM_H
 
+#include "libcore/append/store_clock.h"
 #include "libcore/stream/ds_record.h"
 #include "serve/ds/syntax.h"
 #include "serve/http/request.h"
@@ -29,8 +30,9 @@ struct ds_stream {
     uint64_t deleted_before;
     uint64_t start; /* the first version that is neither deleted nor truncated */
     struct ds_tail tail;
-    uint64_t used_us; /* the time of its newest event or record */
-    int64_t record;   /* the version of $ds:NAME; -1: none */
+    uint64_t used_us;            /* the time of its newest event or record */
+    struct es_store_clock clock; /* on which its lifetime is measured; only read if it has one */
+    int64_t record;              /* the version of $ds:NAME; -1: none */
     uint64_t record_position;
     uint64_t end_position; /* all this is as of that end of the log */
 };
