@@ -10,8 +10,7 @@
 #include "cmd/scavenge/scavenge.h"
 #include "cmd/select/archive_option.h"
 #include "format/system_streams.h"
-#include "libcore/append/store_clock.h"
-#include "libcore/os/clock.h"
+#include "libcore/ops/leader_time.h"
 #include "libcore/request/tools.h"
 
 static const struct cmd_tool tool = {
@@ -41,6 +40,7 @@ static const struct cmd_tool tool = {
                 "esdb-scavenge --erase 17 --source https://shop.example/web",
     .notes =
         "Without a rule, the retention policies of the streams apply, and events hidden earlier are removed.\n"
+        "In a cluster, ages and relative times count from the leader's clock.\n"
         "An event in $meta:STREAM first hides the events from readers. Then sealed segments are rewritten without\n"
         "them, while readers and writers continue. Positions and versions never change.\n"
         "Events are kept until a snapshot covers them and all subscriptions have processed them. A policy needs no\n"
@@ -70,20 +70,12 @@ static void take_rules(struct cmd_scavenge_request *q) {
         }
 }
 
-/* A relative time counts from the leader's clock, which gives the events their times. */
+/* Parses --before again, now that the store is known. */
 static void take_time_from_leader(esdb *db, struct cmd_scavenge_request *q) {
-    const uint64_t week_us = FMT_WEEK_US, now_us = es_clock_us();
-    uint64_t as_of_now, as_of_later;
-
     if (!cmd_has("before"))
         return;
-    struct esdb_text time = fmt_text(cmd_text("before"));
-
-    if (esdb_time_parse(time, now_us, &as_of_now, NULL) == 0 &&
-        esdb_time_parse(time, now_us + week_us, &as_of_later, NULL) == 0 && as_of_now == as_of_later)
-        return;
-    if (esdb_time_parse(time, es_store_now_for_ages(db), &q->r.before_us, NULL) != 0 || q->r.before_us == 0)
-        q->r.before_us = 1;
+    if (es_leader_time_parse(db, cmd_text("before"), &q->r.before_us, NULL) < 0 || q->r.before_us == 0)
+        q->r.before_us = 1; /* by the leader's clock, it is before 1970 */
 }
 
 static void take_steps(struct cmd_scavenge_request *q) {
