@@ -95,6 +95,11 @@ void es_replica_close_replaced(struct es_replica *r, unsigned turn, uint64_t nee
 /* The same for all files of another handle of the store, on which nothing may be borrowed. Returns whether it closed any. */
 bool es_close_replaced(esdb *db, unsigned turn);
 
+/* Like these two, for a full disk: close the segments before the active one and their indexes in advance, so that
+ * deleting or replacing one frees its space at once. */
+void es_replica_close_sealed(struct es_replica *r, uint64_t needed);
+bool es_close_sealed(esdb *db, uint64_t active);
+
 /* ---- syncing, from any thread ---- */
 
 struct es_replica_syncer;

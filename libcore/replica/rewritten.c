@@ -83,6 +83,21 @@ bool es_close_replaced(esdb *db, unsigned turn) {
     return close_before(db, turn, UINT64_MAX);
 }
 
+/* An index that is only in memory would take too long to build again. */
+bool es_close_sealed(esdb *db, uint64_t active) {
+    bool any = false;
+    for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
+        for (struct es_segment *seg = db->segments[i], *next; seg; seg = next) {
+            next = seg->next;
+            if (seg->name >= active || (seg->has_index && seg->index.image.at && !is_replaced(db, seg)))
+                continue;
+            es_version_cache_release(db);
+            es_segment_drop(db, seg->name);
+            any = true;
+        }
+    return any;
+}
+
 /* Returns the name of the last open segment that begins at or before the frame; 0: none. */
 static uint64_t last_open(const esdb *db, uint64_t index) {
     uint64_t name = 0;
@@ -93,7 +108,17 @@ static uint64_t last_open(const esdb *db, uint64_t index) {
     return name;
 }
 
+/* Returns the name of the first segment that must stay open for frame `needed`. */
+static uint64_t first_needed(const struct es_replica *r, uint64_t needed) {
+    return needed >= r->tail.mark.segment ? r->tail.mark.segment : last_open(r->db, needed);
+}
+
 void es_replica_close_replaced(struct es_replica *r, unsigned turn, uint64_t needed) {
-    if (close_before(r->db, turn, needed >= r->tail.mark.segment ? UINT64_MAX : last_open(r->db, needed)))
+    if (close_before(r->db, turn, first_needed(r, needed)))
+        r->reading.segment = NULL;
+}
+
+void es_replica_close_sealed(struct es_replica *r, uint64_t needed) {
+    if (es_close_sealed(r->db, first_needed(r, needed)))
         r->reading.segment = NULL;
 }

@@ -246,9 +246,10 @@ static void keep_trail(struct rd_host *host) {
         rd_act(host, rep_sealed(host->driver, es_monotonic_ms(), index, keep));
 }
 
-/* Frees the space of segments that esdb-scavenge has replaced. A leader first lets connected followers catch up from
- * them, because a follower cannot complete a segment from its compacted form; but not one that makes no progress. */
-static void close_replaced(struct rd_members *m) {
+/* Returns the first frame whose segment must stay open although esdb-scavenge replaces it. A leader lets connected
+ * followers catch up from it, because they cannot complete a segment from its compacted form; but not one that makes no
+ * progress. */
+static uint64_t first_needed(struct rd_members *m) {
     uint64_t needed = UINT64_MAX, match;
     for (size_t i = 0; i < m->book.count; i++) {
         struct rd_peer *p = &m->peers[i];
@@ -261,7 +262,7 @@ static void close_replaced(struct rd_members *m) {
         if (match + 1 < needed && es_monotonic_ms() - p->advanced_at < STUCK_MS)
             needed = match + 1;
     }
-    rd_log_close_replaced(m->host->log, needed, m->cluster.db, m->host->sealing);
+    return needed;
 }
 
 /* Work that speeds up reading. */
@@ -304,7 +305,7 @@ static void housekeeping(uv_timer_t *timer) {
         rd_hand_over_tick(&d->members);
     if (d->host.stopping)
         return;
-    close_replaced(&d->members);
+    rd_log_close_replaced(d->host.log, first_needed(&d->members), d->members.cluster.db, d->host.sealing);
     rd_wall_clocks_tick(&d->requests.clocks);
     if (d->host.stopping)
         return;
@@ -330,6 +331,8 @@ static void pump(uv_prepare_t *prepare) {
     int rc = d->host.stopping ? 0 : rd_outgoing_flush(d);
     if (rc < 0)
         rd_stop(&d->host, d->host.err->code ? d->host.err->code : rc);
+    if (!d->host.stopping && (!d->host.disk.has_room || rd_disk_is_full(&d->host)))
+        rd_log_close_sealed(d->host.log, first_needed(&d->members), d->members.cluster.db, d->host.sealing);
     begin_sync(d);
 }
 

@@ -367,6 +367,17 @@ void rd_log_close_replaced(struct rd_log *l, uint64_t needed, esdb *reader, bool
         es_close_replaced(l->sealer, l->turn);
 }
 
+void rd_log_close_sealed(struct rd_log *l, uint64_t needed, esdb *reader, bool sealing) {
+    struct es_replica_frame committed;
+    es_replica_close_sealed(l->replica, needed);
+    if (!es_replica_look(l->replica, es_replica_committed(l->replica), &committed))
+        return;
+    if (reader)
+        es_close_sealed(reader, committed.mark.segment);
+    if (!sealing && l->sealer)
+        es_close_sealed(l->sealer, committed.mark.segment);
+}
+
 /* ---- missing and damaged parts ---- */
 
 void rd_log_lacks(struct rd_log *l, uint64_t *segment, struct es_part_begin *out) {

@@ -53,6 +53,8 @@ uint64_t rd_log_compacted(const struct rd_log *l);
 /* Called periodically: closes the files that esdb-scavenge has replaced, those of the log only if they precede frame
  * `needed`. reader: another handle of this thread, or NULL. sealing: rd_log_seal may be running. */
 void rd_log_close_replaced(struct rd_log *l, uint64_t needed, esdb *reader, bool sealing);
+/* On a full disk: closes all that esdb-scavenge may delete, since it needs the space of one file to rewrite the next. */
+void rd_log_close_sealed(struct rd_log *l, uint64_t needed, esdb *reader, bool sealing);
 
 bool rd_log_look(void *log, uint64_t index, struct rep_frame *out); /* for struct rep_log */
 
