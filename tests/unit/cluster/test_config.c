@@ -53,7 +53,7 @@ static void test_everything(void **state) {
     (void)state;
     const char *wrong = parse(HEAD "  - {name: a, address: '[::1]:1', public_key: " KEY_A "}\n"
                                    "store: /srv/orders\nelection_timeout: 1s\nheartbeat: 100ms\nhandshake_timeout: 2s\n"
-                                   "limits:\n  connections: 20\n  clients: 7\n  send_buffer: 16M\n"
+                                   "disk_timeout: 9s\nlimits:\n  connections: 20\n  clients: 7\n  send_buffer: 16M\n"
                                    "  trail: 8M\n  fetch_rate: 2M\n");
     assert_string_equal(wrong ? wrong : "", "");
     assert_int_equal(c.self, 1);
@@ -62,6 +62,7 @@ static void test_everything(void **state) {
     assert_int_equal(c.election_timeout_ms, 1000);
     assert_int_equal(c.heartbeat_ms, 100);
     assert_int_equal(c.handshake_timeout_ms, 2000);
+    assert_int_equal(c.disk_timeout_ms, 9000);
     assert_int_equal(c.connections_max, 20);
     assert_int_equal(c.clients_max, 7);
     assert_int_equal(c.send_buffer_bytes, 16 << 20);

@@ -1,0 +1,165 @@
+#!/usr/bin/env bats
+# Disks that hang, fail or are full: the leader hands over if that helps, and the node says what is wrong with it.
+load ../lib/load
+load ../lib/cluster
+
+# Long enough that only a hand-over changes the leader.
+election_timeout=60s
+
+teardown() {
+    [ -z "${holder:-}" ] || release_syncs
+    cluster_stop
+    ! mountpoint -q "$PWD/disk" || umount -l disk
+}
+
+append() {
+    esdb-append -S "$1" -q --timeout 30s -t T --no-data "$2"
+}
+
+traced() {
+    ! grep -q 'TracerPid:.0$' /proc/"${node_pid[$1]}"/task/*/status
+}
+
+traced_or_refused() {
+    traced "$1" || ! kill -0 "$holder"
+}
+
+# No sync of node $1 returns before release_syncs.
+hold_syncs() {
+    strace -qq -f -o syncs -e trace=fdatasync,fsync -e inject=fdatasync,fsync:delay_enter=600s -p "${node_pid[$1]}" 3>&- 4>&- &
+    holder=$!
+    wait_for 30 traced_or_refused "$1"
+    traced "$1" || skip 'strace cannot attach'
+}
+
+release_syncs() {
+    kill -KILL "$holder" 2>/dev/null || true
+    wait "$holder" 2>/dev/null || true
+    holder=
+}
+
+# The log of node $1 cannot grow, which it takes for a full disk.
+limit_files() {
+    prlimit --pid "${node_pid[$1]}" --fsize="$2":
+}
+
+# found NODE KIND WHERE: esdb-cluster check on NODE has that finding.
+found() {
+    jq -e --arg kind "$2" --arg node "$3" 'any(.findings[]; .kind == $kind and .nodes == [$node])' \
+        <<<"$(esdb-cluster check -S "$1" --json --timeout 500ms)" >/dev/null
+}
+
+three_nodes() {
+    cluster_start a b c
+    wait_for 30 healthy b
+    wait_for 30 healthy c
+}
+
+@test "a leader whose disk hangs hands over, forwards what was waiting, and catches up when the disk returns" {
+    extra='disk_timeout: 1s'
+    ESDB_TRACE=$PWD/trace three_nodes
+    hold_syncs a
+    append a local 3>&- &
+    local=$!
+    append b forwarded
+    wait "$local"
+    append a later
+    refute [ "$(leader)" = a ]
+    for stream in local forwarded later; do
+        assert_equal "$(esdb-read -S c --consistent --count "$stream")" 1
+    done
+    grep -q "handing over to [bc], because this node's disk hangs" a.log
+    jq -es 'any(.op == "handover" and .name == "a")' trace
+    wait_for 30 found b disk_hangs a
+    run esdb-cluster status -S a --json
+    jq -e '.role == "follower" and (.healthy | not)' <<<"$output"
+    # At most the sync of the log and one probe: nothing is retried, and the term is not saved.
+    assert [ "$(grep -c 'sync(' syncs)" -le 2 ]
+    release_syncs
+    wait_for 30 healthy a
+    wait_for 30 caught_up
+    esdb-verify -q -S a
+}
+
+@test "an idle node finds out that its disk hangs, and is not chosen as a successor" {
+    extra='disk_timeout: 1s'
+    three_nodes
+    hold_syncs b
+    wait_for 30 found a disk_hangs b
+    append b stream
+    kill_node a TERM
+    wait_for 30 status_has c '^node c: leader'
+}
+
+@test "a node whose probe cannot be written is not healthy, and hands over" {
+    extra='disk_timeout: 1s'
+    three_nodes
+    rm a/raft/probe
+    mkdir a/raft/probe
+    wait_for 30 grep -q "handing over to [bc], because this node's disk fails" a.log
+    wait_for 30 found b disk_fails a
+    rmdir a/raft/probe
+    wait_for 30 healthy a
+}
+
+@test "a leader whose disk is full hands over without refusing an append, but not if no majority would have space" {
+    three_nodes
+    limit_files a 200000
+    events 3000 big >big
+    esdb-append -S a --timeout 30s --batch 200 -q <big
+    second=$(leader)
+    refute [ "$second" = a ]
+    assert_equal "$(esdb-read -S "$second" --count big)" 3000
+
+    limit_files "$second" 200000
+    events 20000 big >big
+    run esdb-append -S "$second" --timeout 2s --batch 20000 -q <big
+    assert_failure 1
+    assert_output --partial 'No space left on device'
+    assert_equal "$(leader)" "$second"
+    assert_equal "$(cat ./*.log | grep -c 'handing over')" 1
+}
+
+# The log of the only voter ends with a closed segment, and the disk is full. $1: what to do before it is filled.
+restart_on_full_disk() {
+    needs_root
+    mkdir disk
+    mount -t tmpfs -o size=4m none disk 2>/dev/null || skip 'cannot mount'
+    mkdir disk/store
+    ln -s disk/store a
+    esdb-init a --segment-size 64K
+    cluster_id=$(esdb-stat -S a --json | jq -r .store_id)
+    cluster_start a
+    events 500 old >old
+    for _ in 1 2 3 4 5 6; do esdb-append -S a -q --batch 500 <old; done
+    kill_node a TERM
+    "$1"
+    indexes=$(ls a/log/*.idx)
+    head -c 8M /dev/zero >disk/filler 2>/dev/null || true
+    start_node a
+    wait_for 30 status_has a '^node a: leader'
+}
+
+can_scavenge() {
+    esdb-scavenge -q -S a --keep 1 --no-require-snapshot old
+    assert_equal "$(esdb-read -S a --count old)" 1
+    esdb-verify -q -S a
+}
+
+remove_reserve() {
+    local newest
+    newest=$(printf '%s\n' a/log/*.log | tail -n 1)
+    truncate -s "$(od -An -v -tx8 -w8 "$newest" | awk '$1 != "0000000000000000" { n = NR } END { print n * 8 + 512 }')" "$newest"
+}
+
+@test "a sole voter starts and scavenges on a full disk, in the space that it had reserved" {
+    restart_on_full_disk true
+    # shellcheck disable=SC2086 # a list
+    ls $indexes
+    can_scavenge
+}
+
+@test "a sole voter starts and scavenges on a full disk, in the space of its indexes" {
+    restart_on_full_disk remove_reserve
+    can_scavenge
+}
