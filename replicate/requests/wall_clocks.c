@@ -196,17 +196,24 @@ static bool awaits_voter(const struct rd_wall_clocks *c, const struct voters *v)
 
 /* ---- handing over ---- */
 
-static bool suits(const void *voters, size_t peer) {
-    const struct voters *v = voters;
+static bool has_time_of_majority(const struct voters *v, size_t peer) {
     for (size_t i = 0; i < v->count; i++)
         if (v->known[i].peer == peer)
             return majority_agrees_with(v, v->known[i].ahead_us);
     return false;
 }
 
+/* An older reading proves nothing: that clock may have been set together with this one. */
+static bool suits(const void *clocks, size_t peer) {
+    const struct rd_wall_clocks *c = clocks;
+    struct voters v;
+    poll_voters(c, &v);
+    return has_time_of_majority(&v, peer) && c->readings[peer].asked_us >= c->doubt_since_us;
+}
+
 static bool awaits_successor(const struct rd_wall_clocks *c, const struct voters *v) {
     for (size_t i = 0; c->is_outvoted && doubts_within(c, AWAIT_SUCCESSOR_US) && i < v->count; i++)
-        if (suits(v, v->known[i].peer) && rd_peer_responds(c->members, v->known[i].peer))
+        if (has_time_of_majority(v, v->known[i].peer) && rd_peer_responds(c->members, v->known[i].peer))
             return true;
     return false;
 }
@@ -247,7 +254,7 @@ static void hand_over(const struct rd_wall_clocks *c, const struct voters *v) {
     const struct clock reference = median(v);
     snprintf(reason, sizeof reason, "its clock is %s %s that of the majority",
              es_clock_difference_text(distance(reference.ahead_us, 0), difference), direction(&reference));
-    rd_hand_over(c->members, reason, suits, v);
+    rd_hand_over(c->members, reason, suits, c);
 }
 
 void rd_wall_clocks_tick(struct rd_wall_clocks *c) {

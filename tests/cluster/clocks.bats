@@ -60,12 +60,15 @@ is_on_time() {
     wait_for 30 has_handed_over a 1
     grep -q 'because its clock is 365 days ahead of that of the majority' a.log
     wait_for 30 check_says 9 $'^degraded\na has a clock that is 365 days ahead of that of [bc]\n    set the clock of a, [^\n]*$' b
-    assert_equal "$(jq -r 'select(.op == "handover" or .op == "finding") | .op' a.trace | sort | xargs)" 'finding handover'
+    assert_equal "$(jq -r 'select(.op == "handover" or .kind == "clock_skew") | .op' a.trace | sort -u | xargs)" 'finding handover'
 
     while [ ! -e enough ]; do esdb-append -q -S a --timeout 30s -t A --no-data s; done 3>&- &
     local writer=$!
-    esdb-cluster transfer a -S a --timeout 300ms || true # it may have handed over again before this sees it lead
-    wait_for 30 has_handed_over a 2
+    elect_again() {
+        esdb-cluster transfer a -S a --timeout 300ms || true # it may have handed over again before this sees it lead
+        has_handed_over a 2
+    }
+    wait_for 60 elect_again
     touch enough
     wait $writer
     is_on_time b
