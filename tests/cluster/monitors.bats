@@ -76,6 +76,29 @@ node_line() {
     wait_for 30 traced a.jsonl '.op == "probe" and .peer == "c" and .state == "recovered"'
 }
 
+@test "a node that cannot serve is not ready, and the others count it as lost" {
+    cluster_configure a b c
+    free_port port
+    echo "metrics: 127.0.0.1:$port" >>a.yaml
+    echo 'disk_timeout: 1s' >>c.yaml
+    start_node a --bootstrap
+    start_node b
+    start_node c
+    wait_for 30 voters a 3
+    start_server -S c
+    wait_for 30 answers 200
+    until mkdir c/raft/probe; do rm -f c/raft/probe; done
+    wait_for 30 has_metric 'esdb_raft_finding{peer="c",kind="disk_fails"} 3'
+    has_metric 'esdb_raft_failure_tolerance 0'
+    checks '.verdict == "degraded" and .failure_tolerance == 0'
+    answers 503
+    status_has a '^not healthy'
+    rmdir c/raft/probe
+    wait_for 30 answers 200
+    wait_for 30 has_metric 'esdb_raft_failure_tolerance 1'
+    refute has_metric 'esdb_raft_finding.*'
+}
+
 @test "wrong intervals and operands" {
     run -2 esdb-cluster check --watch=1ms -S a
     assert_output --partial 'must be between 100ms and 1d'

@@ -63,6 +63,28 @@ do_everything() {
     esdb-append -q --check -t Checked -d secret=secret order-1 || true
 }
 
+# The node a, whose clock can be set, writes to node.jsonl.
+trouble_a_cluster() {
+    local trace=$PWD/node.jsonl
+    election_timeout=10s extra='health: {interval: 50ms, timeout: 200ms}' cluster_configure a b c
+    cp "$BUILD_DIR/faults/clockshim.so" shim.so # LD_PRELOAD cannot name a path with a space
+    ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0 LD_PRELOAD=$PWD/shim.so CLOCK_OFFSET_FILE=$PWD/clock \
+        ESDB_TRACE=$trace start_node a --bootstrap
+    wait_for 60 traced node.jsonl '.op == "health" and .state == "unhealthy"'
+    wait_for 60 traced node.jsonl '.op == "probe" and .state == "failed"'
+    ESDB_TRACE=$trace run ! esdb-cluster check --timeout 100ms -S a
+    start_node b
+    start_node c
+    wait_for 60 traced node.jsonl '.op == "health" and .state == "healthy"'
+    traced node.jsonl '.op == "election" and .role == "leader" and .leader == "a"'
+    echo 86400 >clock
+    wait_for 60 traced node.jsonl '.op == "handover"'
+    wait_for 60 traced node.jsonl '.op == "finding" and .kind == "clock_skew" and .state == "begin"'
+    echo 0 >clock
+    wait_for 60 traced node.jsonl '.op == "finding" and .kind == "clock_skew" and .state == "end"'
+    kill_node a TERM
+}
+
 @test "docs/observing.md runs and prints what it shows" { run_page docs/observing.md; }
 
 @test "the lines are those that the tables describe, without data; every span ends, within its parent" {
@@ -93,15 +115,7 @@ schema_check 8 invalid input"
     grep '"dropped".*}$' dropped.jsonl >some.jsonl
 
     fake_cgroup 75
-    extra='health: {interval: 50ms, timeout: 200ms}' cluster_configure a b
-    ESDB_TRACE=$PWD/node.jsonl start_node a --bootstrap
-    wait_for 60 traced node.jsonl '.op == "health" and .state == "unhealthy"'
-    wait_for 60 traced node.jsonl '.op == "probe" and .state == "failed"'
-    ESDB_TRACE=$PWD/node.jsonl run ! esdb-cluster check --timeout 100ms -S a
-    start_node b
-    wait_for 60 traced node.jsonl '.op == "health" and .state == "healthy"'
-    traced node.jsonl '.op == "election" and .role == "leader" and .leader == "a"'
-    kill_node a TERM
+    trouble_a_cluster
     python3 "$BATS_TEST_DIRNAME/compare_lines.py" "$REPO/docs/observing.md" store.jsonl some.jsonl node.jsonl
 }
 
