@@ -212,6 +212,17 @@ int es_replica_sync_all(struct es_replica *r, struct esdb_error *err) {
     return rc;
 }
 
+/* Returns the newest frame that readers are shown already; 0: none, or it is not one of this log. The frames and raft/state lag
+ * behind that, so without it, events would vanish until a leader commits them again. */
+static uint64_t find_published(struct es_replica *r) {
+    const esdb *db = r->db;
+    struct es_replica_frame f;
+    struct fmt_mark m;
+    if (!es_head_valid(db) || !es_mark_find(db->head->committed_mark, es_head_committed(db), &m))
+        return 0;
+    return es_replica_look(r, m.index, &f) && f.mark.checksum == m.checksum ? m.index : 0;
+}
+
 static int load(struct es_replica *r, struct esdb_error *err) {
     esdb *db = r->db;
     int rc = es_tail_load(db, &r->tail, err);
@@ -230,6 +241,9 @@ static int load(struct es_replica *r, struct esdb_error *err) {
     if (rc < 0)
         return rc;
     r->ring_first = last > 0 ? first : 0;
+    uint64_t published = find_published(r);
+    if (published > r->committed)
+        r->committed = published;
     if (r->committed > last)
         return es_fail(err, ESDB_ECORRUPT, "%s: frames up to %llu were committed, but the log ends at frame %llu",
                        db->path, (unsigned long long)r->committed, (unsigned long long)last);
