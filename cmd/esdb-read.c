@@ -12,7 +12,6 @@
 #include "cmd/read/pager.h"
 #include "cmd/remote/remote_run.h"
 #include "cmd/select/archive_option.h"
-#include "cmd/select/consistency.h"
 #include "cmd/select/link_option.h"
 #include "cmd/select/seen_option.h"
 #include "libcore/request/tools.h"
@@ -103,7 +102,6 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
     a->begin_us = a->explains ? es_monotonic_us() : 0;
     if (reverse && strcmp(reverse->option, "-r") == 0 && cmd_transform_wanted() && isatty(STDERR_FILENO))
         cmd_message("-r is --reverse, newest first; jq's -r is -R here: strings without quotes");
-    cmd_consistency_options();
     cmd_take_ranges(q);
     if (first && has_limit)
         cmd_usage_error("--first and -n are mutually exclusive");
@@ -288,8 +286,8 @@ int main(int argc, char **argv) {
     cmd_print_begin();
     if (cmd_output_is_for_people() && !a.no_pager && !is_silent(&a))
         cmd_before_remote_output = cmd_pager_begin;
-    if ((status = cmd_open_store(ESDB_READ, &db)) != 0 || (status = cmd_consistency_wait(db)) != 0 ||
-        (status = cmd_select_as_of(db, &q)) != 0 || (status = cmd_seen_begin(db, &q)) != 0)
+    if ((status = cmd_open_store(ESDB_READ, &db)) != 0 || (status = cmd_select_as_of(db, &q)) != 0 ||
+        (status = cmd_seen_begin(db, &q)) != 0)
         return cmd_finish(status);
     status = read_events(db, &q, &a);
     cmd_out_flush(cmd_stdout());

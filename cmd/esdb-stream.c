@@ -3,7 +3,6 @@
 
 #include "cmd/common/cmd.h"
 #include "cmd/options/action.h"
-#include "cmd/select/consistency.h"
 #include "cmd/select/link_option.h"
 #include "cmd/stream/stream_actions.h"
 #include "libcore/request/tools.h"
@@ -118,7 +117,6 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
     for (const struct cmd_given *g = cmd_first("expect"); g; g = cmd_next(g))
         cmd_check_argument(g, es_parse_expected(g->value, &r->expected, &err), &err);
     r->action = (enum cmd_stream_action)CMD_FIND_ACTION(args, actions);
-    cmd_consistency_options();
     cmd_check_action_options(actions[r->action].name);
     cmd_refuse_both("regex", "literal");
     if (r->flags & ESDB_REGEX && args->count == 1)
@@ -152,8 +150,6 @@ int main(int argc, char **argv) {
     bool changes =
         r.has_max_age || r.has_max_count || r.action == DELETE || r.action == UNDELETE || r.action == TRUNCATE;
     int status = cmd_open_store(changes ? ESDB_APPEND : ESDB_READ, &db);
-    if (status == 0)
-        status = cmd_consistency_wait(db);
     if (status != 0)
         return cmd_finish(status);
     r.json = r.json || !cmd_stdout()->terminal;

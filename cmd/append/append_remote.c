@@ -5,7 +5,10 @@
  * input: without --idempotent, such a batch is not repeated.
  *
  * Each request has the bookmark of the last batch that was acknowledged, so that an import does not continue in a store that has
- * lost it. Servers of earlier releases take the position and time of its last event instead. */
+ * lost it. Servers of earlier releases take the position and time of its last event instead.
+ *
+ * With several addresses, a node without its daemon or its leader refuses a batch at once. If it loses them later, the server stops
+ * waiting, but only for a batch that can be repeated, and only once: a large frame can make any daemon seem silent. */
 #include "cmd/append/append_remote.h"
 
 #include <errno.h>
@@ -24,6 +27,7 @@ static uint64_t wait_ms;
 static bool checks;
 static uint64_t last_position, last_epoch_us; /* of the last receipt; epoch 0: none */
 static char bookmark[ESDB_BOOKMARK_SIZE];     /* likewise; "": the server gave none, or takes none */
+static bool is_earlier_release;               /* the server in use refuses the parameters at-once and abandon */
 static bool is_answered; /* the result of the last batch is that of the store, not of the way there */
 
 void cmd_remote_store_open(uint64_t timeout_ms, bool checks_all) {
@@ -49,7 +53,12 @@ static int pass_error(int rc, const struct esdb_error *why, struct esdb_error *e
 
 /* ---- appending ---- */
 
-static int request_batch(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
+static bool is_impatient(void) {
+    return cmd_address_count() > 1 && !is_earlier_release;
+}
+
+static int request_batch(esdb_batch *b, unsigned flags, bool may_abandon, struct esdb_receipt *out,
+                         struct esdb_error *err) {
     struct es_buffer target = {0};
     struct es_buffer wire = {0};
     struct sv_packet p;
@@ -57,6 +66,8 @@ static int request_batch(esdb_batch *b, unsigned flags, struct esdb_receipt *out
 
     is_answered = false;
     es_buffer_printf(&target, "/tools/esdb-append/batch?check=%d&by-source=%d", checks, (flags & ESDB_BY_SOURCE) != 0);
+    if (is_impatient())
+        es_buffer_printf(&target, "&at-once=1&abandon=%d", may_abandon);
     if (bookmark[0])
         cmd_target_add(&target, "bookmark", fmt_text(bookmark));
     else if (last_epoch_us != 0)
@@ -77,18 +88,27 @@ static int request_batch(esdb_batch *b, unsigned flags, struct esdb_receipt *out
     return cmd_remote_incomplete(err);
 }
 
-static int send_batch(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
-    int rc = request_batch(b, flags, out, err);
+/* An earlier release refuses the parameters that it does not know. */
+static int send_batch(esdb_batch *b, unsigned flags, bool may_abandon, struct esdb_receipt *out,
+                      struct esdb_error *err) {
+    for (;;) {
+        int rc = request_batch(b, flags, may_abandon, out, err);
 
-    if (rc != ESDB_EUSAGE || is_answered || !bookmark[0])
-        return rc;
-    bookmark[0] = '\0'; /* an earlier release has taken over, and refuses the parameter */
-    return request_batch(b, flags, out, err);
+        if (may_pass(rc))
+            is_earlier_release = false; /* the next server may be another */
+        if (rc != ESDB_EUSAGE || is_answered || !(is_impatient() || bookmark[0]))
+            return rc;
+        if (is_impatient())
+            is_earlier_release = true;
+        else
+            bookmark[0] = '\0';
+    }
 }
 
 static void remember(const struct esdb_receipt *receipt) {
     struct sv_packet p;
 
+    cmd_address_note_use();
     last_position = receipt->last_position;
     last_epoch_us = receipt->epoch_us;
     bookmark[0] = '\0';
@@ -133,13 +153,14 @@ static void explain_too_large(struct esdb_error *why, const esdb_batch *b) {
 static int append(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
     struct esdb_span span = {.op = "append", .store = cmd_address()->text};
     bool by_id = flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE), may_repeat = by_id || es_remote_may_repeat(b);
-    struct cmd_attempts attempts = {wait_ms, 0, 0};
+    struct cmd_attempts attempts = {.retry_ms = wait_ms};
     struct esdb_error why, unknown = {0};
     int rc;
 
     esdb_span_start(&span);
     do {
-        rc = send_batch(b, flags | (may_repeat && !by_id ? ESDB_IDEMPOTENT : 0), out, &why);
+        rc = send_batch(b, flags | (may_repeat && !by_id ? ESDB_IDEMPOTENT : 0), may_repeat && unknown.code == 0, out,
+                        &why);
         if (rc == ESDB_EUNKNOWN && !is_answered)
             explain_unknown(&why, may_repeat);
         if (rc == ESDB_EUNKNOWN)
@@ -195,7 +216,7 @@ static bool is_metadata(struct esdb_text answer) {
 }
 
 int cmd_remote_find(struct esdb_text id, const char *key, struct esdb_text *metadata, struct esdb_error *err) {
-    struct cmd_attempts attempts = {wait_ms, 0, 0};
+    struct cmd_attempts attempts = {.retry_ms = wait_ms};
     struct esdb_error why;
     int rc;
 
@@ -221,7 +242,7 @@ bool cmd_remote_lacks(struct esdb_text stream) {
     struct esdb_error err;
     esdb_batch *b = NULL;
     bool lacks = esdb_batch_open(&b) == 0 && esdb_batch_expect(b, stream, ESDB_NO_STREAM, NULL) == 0 &&
-                 send_batch(b, 0, &receipt, &err) == 0;
+                 send_batch(b, 0, false, &receipt, &err) == 0;
 
     esdb_batch_close(b);
     return lacks;

@@ -6,6 +6,7 @@
 #include "cmd/process/served.h"
 #include "cmd/process/unit_instance.h"
 #include "cmd/remote/remote_run.h"
+#include "cmd/select/consistency.h"
 
 void cmd_prepare(const struct cmd_tool *tool) {
     cmd_process_begin(tool->name);
@@ -41,10 +42,15 @@ void cmd_begin(const struct cmd_tool *tool, struct cmd_args *args, int argc, cha
     cmd_prepare(tool);
     cmd_parse(tool, args, argc, argv);
     cmd_add_configured_options();
+    cmd_consistency_options();
 }
 
 int cmd_open_store(unsigned flags, esdb **out) {
     if (cmd_store_is_remote() && cmd_can_run_remotely())
         return cmd_run_remotely(flags & ESDB_APPEND);
-    return cmd_open_directory(flags, out);
+    int status = cmd_open_directory(flags, out);
+
+    if (status == 0 && (status = cmd_consistency_wait(*out, flags & ESDB_APPEND)) != 0)
+        cmd_leave_store(*out);
+    return status;
 }

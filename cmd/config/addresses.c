@@ -10,10 +10,11 @@
 #define ADDRESSES_MAX 32
 #define PAUSE_FIRST_MS 50
 #define PAUSE_DOUBLINGS 5
+#define LAST_ROUND_MS 1000 /* after the time is up: a leader may have been elected during the last pause */
 
 static struct cmd_address addresses[ADDRESSES_MAX];
 static size_t count, current;
-static bool has_changed;
+static bool has_changed; /* another address than the first was used, or another process may have */
 
 static char *copy(const char *text, size_t len) {
     return memcpy(cmd_alloc(len + 1), text, len);
@@ -92,7 +93,21 @@ size_t cmd_address_count(void) {
 }
 
 bool cmd_address_has_changed(void) {
-    return has_changed;
+    return has_changed || current > 0;
+}
+
+void cmd_address_note_use(void) {
+    has_changed |= current > 0;
+}
+
+bool cmd_prefers_next_address(const struct cmd_attempts *a, bool needs_leader) {
+    return count > 1 && (needs_leader || cmd_address_has_changed() || a->failures < count);
+}
+
+static bool is_time_up(const struct cmd_attempts *a, uint64_t spent_ms) {
+    if (a->failures < count || spent_ms < a->retry_ms)
+        return false;
+    return a->failures % count == 0 || spent_ms - a->retry_ms >= LAST_ROUND_MS;
 }
 
 bool cmd_try_again(struct cmd_attempts *a) {
@@ -101,7 +116,7 @@ bool cmd_try_again(struct cmd_attempts *a) {
     if (a->failures == 1)
         a->first_ms = now;
     addresses[current].is_identified = false;
-    if (cmd_stopped || (rounds > 0 && now - a->first_ms >= a->retry_ms))
+    if (cmd_stopped || is_time_up(a, now - a->first_ms))
         return false;
     if (a->failures % count == 0) {
         uint64_t left = a->retry_ms - (now - a->first_ms);
@@ -111,6 +126,5 @@ bool cmd_try_again(struct cmd_attempts *a) {
         poll(NULL, 0, left < (uint64_t)pause_ms ? (int)left : pause_ms);
     }
     current = (current + 1) % count;
-    has_changed |= count > 1;
     return !cmd_stopped;
 }

@@ -32,13 +32,19 @@ size_t cmd_address_count(void);
 
 /* Returns whether this or an earlier process may have used another address, whose node was further ahead. */
 bool cmd_address_has_changed(void);
+void cmd_address_note_use(void); /* the one in use has shown or changed something */
 
 /* Set retry_ms, and zero the rest. */
 struct cmd_attempts {
     uint64_t retry_ms; /* from the first failure on; UINT64_MAX: unlimited */
     uint64_t first_ms;
     unsigned failures;
+    unsigned declines; /* counted by the caller: those failures for which a node did not even try */
 };
+
+/* Returns whether a node without its daemon or its leader should refuse the next attempt at once. Once all have, what can do
+ * without a leader is served by the first address, from what its node has. */
+bool cmd_prefers_next_address(const struct cmd_attempts *a, bool needs_leader);
 
 /* Call after a failure. Moves to the next address, and pauses once all have failed. False: each was tried and time is up,
  * or a signal has come. */

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "libcore/base/remote_wire.h"
+#include "libcore/ops/own_node.h"
 
 #define CONFIRM_MS 5000
 #define ZONE_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_+-.,:/<>"
@@ -113,12 +114,45 @@ void cmd_served_begin(void) {
     setenv("LC_ALL", cmd_client_variable("UTF8") ? "C.UTF-8" : "C", 1);
 }
 
+/* ---- the store ---- */
+
+void cmd_served_decline(const char *why) {
+    cmd_served_send(RUN_DECLINED, fmt_text(why));
+    _exit(ES_EXIT_UNAVAILABLE);
+}
+
+static bool may_decline(void) {
+    return is_served && cmd_client_variable("AT_ONCE");
+}
+
+static void decline_if_cut_off(esdb *db) {
+    struct esdb_error why = {0};
+
+    if (es_own_node_check(db, true, &why) != 0)
+        cmd_served_decline(why.text);
+}
+
+int cmd_confirm(esdb *db, int timeout_ms, struct esdb_error *err) {
+    uint64_t end_ms = es_monotonic_ms() + (uint64_t)timeout_ms;
+
+    if (!may_decline())
+        return esdb_confirm(db, timeout_ms, err);
+    int rc = es_confirm_at_once(db, timeout_ms, err);
+
+    if (rc == ESDB_EUNAVAILABLE && es_monotonic_ms() < end_ms)
+        cmd_served_decline("the node has lost its daemon or its leader");
+    return rc;
+}
+
 int cmd_served_opened(esdb *db) {
     struct esdb_error err = {0};
 
+    es_append_for_token(db, cmd_client_variable("TOKEN"));
     if (!is_served)
         return 0;
     /* The client has parsed the same command line, and has printed the same warnings. */
     has_opened = ftruncate(STDERR_FILENO, 0) == 0 && lseek(STDERR_FILENO, 0, SEEK_SET) == 0;
-    return cmd_client_variable("CONFIRM") ? cmd_report(esdb_confirm(db, CONFIRM_MS, &err), &err) : 0;
+    if (may_decline())
+        decline_if_cut_off(db);
+    return cmd_client_variable("CONFIRM") ? cmd_report(cmd_confirm(db, CONFIRM_MS, &err), &err) : 0;
 }

@@ -13,6 +13,12 @@ int cmd_served_opened(esdb *db);
 
 bool cmd_is_served(void);
 
+/* As esdb_confirm(), but declines instead of waiting for a daemon or a leader, if the client has asked for that. */
+int cmd_confirm(esdb *db, int timeout_ms, struct esdb_error *err);
+
+/* Sends the client to its next address, and ends the process. */
+_Noreturn void cmd_served_decline(const char *why);
+
 /* Call with the size of all of standard input: if the server dies, the pipe from it ends as it does after the last byte. Returns 0,
  * or an exit status after a message. */
 int cmd_served_check_input(size_t len);

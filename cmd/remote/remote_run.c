@@ -11,6 +11,7 @@
 #include "cmd/config/config.h"
 #include "cmd/options/parser.h"
 #include "cmd/output/events.h"
+#include "cmd/select/consistency.h"
 #include "cmd/select/seen_option.h"
 #include "format/limits.h"
 
@@ -44,6 +45,7 @@ static void describe_client(struct es_buffer *b) {
     const char *format = cmd_config_value("defaults.output"), *timeout = cmd_config_value("defaults.timeout");
     char zone[PATH_MAX], offset[24], width[24];
     time_t now = (time_t)(es_clock_us() / 1000000);
+    bool waits = cmd_find_option("wait-for") && (cmd_was_given("consistent") || cmd_was_given("wait-for"));
     struct tm tm = {0};
 
     localtime_r(&now, &tm);
@@ -51,7 +53,7 @@ static void describe_client(struct es_buffer *b) {
     snprintf(width, sizeof width, "%u", out->width);
     if (cmd_output_is_for_people() && format && strcmp(format, "auto") != 0)
         cmd_add_option(b, "output", format);
-    if (timeout && !cmd_was_given("timeout") && (cmd_was_given("consistent") || cmd_was_given("wait-for")))
+    if (timeout && waits && !cmd_was_given("timeout"))
         cmd_add_option(b, "timeout", timeout);
     cmd_add_variable(b, "ADDRESS", cmd_address()->text);
     cmd_add_variable(b, "WIDTH", out->terminal ? width : NULL);
@@ -73,8 +75,10 @@ int cmd_run_begin(struct cmd_run *r, struct esdb_text request) {
     else
         snprintf(target, sizeof target, "/tools/%s", cmd_tool_name());
     describe_client(&body);
+    cmd_add_variable(&body, "AT_ONCE", r->at_once ? "1" : NULL);
     es_buffer_add(&body, request.at, request.len);
     r->id[0] = '\0';
+    r->was_declined = false;
     r->ended = cmd_request_begin(&r->down, target, cmd_buffer_text(&body), SILENCE_MS, &r->err);
     r->token = r->ended == 0 ? cmd_token_generation() : 0;
     es_buffer_release(&body);
@@ -205,6 +209,10 @@ static int take_packet(struct cmd_run *r, struct sv_packet *out) {
             snprintf(r->id, sizeof r->id, "%.*s", RUN_ID_SIZE - 1, out->text.at);
         if (!r->id[0] || out->type == RUN_STARTED || out->type == RUN_IDLE)
             continue;
+        r->was_declined = out->type == RUN_DECLINED;
+        if (r->was_declined)
+            return cmd_remote_fail(&r->err, ESDB_EUNAVAILABLE, "%.*s", (int)out->text.len, out->text.at);
+        cmd_address_note_use();
         if (out->type != RUN_EXIT)
             return 0;
         r->status = (int)(sv_record_number(&out->text) & 255);
@@ -247,7 +255,7 @@ void cmd_run_show(struct cmd_run *r, const struct sv_packet *p) {
 }
 
 bool cmd_run_may_move(const struct cmd_run *r, const struct cmd_attempts *a) {
-    return r->status == ES_EXIT_UNAVAILABLE && a->failures + 1 < cmd_address_count();
+    return r->status == ES_EXIT_UNAVAILABLE && a->failures - a->declines + 1 < cmd_address_count();
 }
 
 /* ---- a tool that only prints ---- */
@@ -336,11 +344,16 @@ static int report_loss(const struct cmd_run *r, int rc, bool changes) {
 
 /* Releases the run. ESDB_END: the tool has exited. */
 static int run_to_end(struct cmd_run *r, struct esdb_text input, bool changes) {
-    struct cmd_attempts attempts = {CMD_RETRY_MS, 0, 0};
+    struct cmd_attempts attempts = {.retry_ms = CMD_RETRY_MS};
+    bool needs_leader = changes || cmd_wants_consistency();
     int rc = 0;
 
     for (bool again = true; again; again = again && !r->has_output && cmd_try_again(&attempts)) {
+        r->at_once = cmd_prefers_next_address(&attempts, needs_leader);
         rc = run_with_input(r, input);
+        attempts.declines += r->was_declined;
+        if (r->was_declined && needs_leader) /* as long as the node would have waited */
+            attempts.retry_ms = cmd_consistency_timeout_ms();
         again = rc == ESDB_END ? cmd_run_may_move(r, &attempts)
                                : rc == ESDB_EUNAVAILABLE || (rc == ESDB_EUNKNOWN && !changes);
     }

@@ -29,6 +29,8 @@ struct cmd_run {
     int ended;            /* the result of the response, once it is over */
     int status;           /* the tool's exit status, after ESDB_END */
     bool has_output;
+    bool at_once;             /* set by the caller: cmd_prefers_next_address() */
+    bool was_declined;        /* because of that, or of MAY_MOVE */
     struct es_buffer *result; /* NULL, or gets RUN_RESULT */
     size_t input_size;        /* set by the caller if it is going to send so many bytes with cmd_run_input() */
     unsigned misses;          /* runs in a row that were given up because requests reached only other servers */

@@ -1,5 +1,8 @@
 #include "cmd/select/consistency.h"
 
+#include "cmd/process/served.h"
+#include "libcore/ops/own_node.h"
+
 #define TIMEOUT_MS 5000
 #define TIMEOUT_MAX_MS 3600000
 
@@ -9,7 +12,10 @@ static struct {
 } fresh;
 
 void cmd_consistency_options(void) {
-    fresh.consistent = cmd_has("consistent");
+    fresh.timeout_ms = TIMEOUT_MS;
+    fresh.consistent = cmd_find_option("consistent") && cmd_has("consistent");
+    if (!cmd_find_option("wait-for")) /* then --timeout means something else */
+        return;
     for (const struct cmd_given *g = cmd_first("wait-for"); g; g = cmd_next(g)) {
         if (!cmd_parse_position(g->value, &fresh.position))
             cmd_usage_error("%s: '%s' is not pos:N, N a position", g->option, g->value);
@@ -20,12 +26,22 @@ void cmd_consistency_options(void) {
         cmd_usage_error("--timeout requires --consistent or --wait-for");
 }
 
-int cmd_consistency_wait(esdb *db) {
+bool cmd_wants_consistency(void) {
+    return fresh.consistent;
+}
+
+uint64_t cmd_consistency_timeout_ms(void) {
+    return fresh.timeout_ms;
+}
+
+int cmd_consistency_wait(esdb *db, bool appends) {
+    if ((appends || fresh.consistent) && !cmd_client_variable("ROUTE")) /* a route has messages only at the end */
+        es_explain_waiting(db);
     if (!fresh.consistent && !fresh.has_position)
         return 0;
     uint64_t end = es_monotonic_ms() + fresh.timeout_ms;
     struct esdb_error err = {0};
-    int rc = fresh.consistent ? esdb_confirm(db, (int)fresh.timeout_ms, &err) : 0;
+    int rc = fresh.consistent ? cmd_confirm(db, (int)fresh.timeout_ms, &err) : 0;
 
     if (rc == 0 && fresh.has_position) {
         uint64_t now = es_monotonic_ms();

@@ -4,10 +4,13 @@
 
 #include "cmd/options/arguments.h"
 
-/* Takes these options. Exits 2 if they are invalid. */
+/* For cmd_begin(): takes those of the options that the tool has. Exits 2 if they are invalid. */
 void cmd_consistency_options(void);
 
-/* Call when the store is open: waits as requested. Returns 0, or an exit status after a message. */
-int cmd_consistency_wait(esdb *db);
+/* For cmd_open_store(): waits as requested. Returns 0, or an exit status after a message. */
+int cmd_consistency_wait(esdb *db, bool appends);
+
+bool cmd_wants_consistency(void); /* --consistent was given */
+uint64_t cmd_consistency_timeout_ms(void);
 
 #endif

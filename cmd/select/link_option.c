@@ -7,6 +7,8 @@
 
 #include "cmd/options/store.h"
 #include "cmd/output/out.h"
+#include "cmd/process/served.h"
+#include "cmd/select/consistency.h"
 #include "libcore/ops/reader_checks.h"
 #include "libcore/request/selection.h"
 
@@ -27,6 +29,7 @@ static void load(const char *name) {
     if (status != 0)
         exit(cmd_finish(status));
     if ((rc = esdb_open(path, ESDB_READ, &db, &err)) != 0 ||
+        (cmd_wants_consistency() && (rc = cmd_confirm(db, (int)cmd_consistency_timeout_ms(), &err)) != 0) ||
         (rc = esdb_link_open(db, fmt_text(name), &loaded, &err)) != 0)
         exit(cmd_finish(cmd_report(rc, &err)));
 }

@@ -84,6 +84,12 @@ int cmd_tail_run_commands(const struct tail *t, struct es_follower *f);
 /* Follows the subscription with --ack stdin or --pull. Returns whether standard input has ended. */
 bool cmd_tail_read_answers(const struct tail *t, struct es_follower *f);
 
+/* ---- the node, in a replicated store (tail_node.c) ---- */
+
+/* Call before waiting; it may lower the time-out. If the node lacks its daemon or its leader, this says so; or, with `may_leave` and
+ * a client that has another address, it ends the process. */
+void cmd_tail_watch_node(esdb *db, bool may_leave, int *timeout_ms);
+
 /* ---- the lease, in a replicated store (tail_lease.c) ---- */
 
 /* For es_consumer_hooks.keep_lease, with a struct tail. */

@@ -131,6 +131,7 @@ static bool wait_for_more(struct tail *t, esdb *db, esdb_cursor *cursor, uint64_
     send_bookmark(t, db, cursor);
     do {
         uint64_t now = es_monotonic_ms();
+        int timeout_ms = ES_CONSUMER_SLICE_MS;
 
         if (t->heartbeat && now >= *next_heartbeat) {
             print_heartbeat(cursor);
@@ -144,7 +145,8 @@ static bool wait_for_more(struct tail *t, esdb *db, esdb_cursor *cursor, uint64_
         cmd_link_watch();
         if (cmd_stopped)
             return false;
-        rc = esdb_cursor_wait(cursor, ES_CONSUMER_SLICE_MS, err);
+        cmd_tail_watch_node(db, true, &timeout_ms);
+        rc = esdb_cursor_wait(cursor, timeout_ms, err);
         wait_for_memory(db, cursor);
     } while (rc == ESDB_END);
     return rc == 0 || (rc != ESDB_ENOTFOUND && go_on(t, db, cursor, rc, err));
@@ -194,9 +196,12 @@ static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
     keep_cursor(t, db, cursor);
 }
 
-static void check_link(void *context, int *timeout_ms) {
-    (void)context, (void)timeout_ms;
+static void watch(void *context, int *timeout_ms) {
+    const struct tail *t = context;
+
     cmd_link_watch();
+    if (!t->until_end)
+        cmd_tail_watch_node(t->db, true, timeout_ms);
 }
 
 /* Passes the events to the command. Progress is not saved, and failures are reported. Returns an exit status. */
@@ -204,7 +209,8 @@ static int execute(struct tail *t, esdb *db, esdb_cursor *cursor) {
     t->o.cursor = cursor;
     t->o.consume.once = t->until_end;
     t->o.consume.save_events = UINT64_MAX;
-    t->o.hooks.alive = check_link;
+    t->o.hooks.context = t;
+    t->o.hooks.alive = watch;
 
     struct es_follower *f = es_follower_open(db, &t->o);
 

@@ -8,6 +8,7 @@
 #include "cmd/select/as_of.h"
 #include "cmd/select/link_option.h"
 #include "cmd/tail/tail.h"
+#include "libcore/ops/own_node.h"
 
 static int report(int rc, const struct esdb_error *err) {
     return rc == ES_NOT_WRITTEN ? ES_EXIT_SYSTEM : cmd_report(rc, err);
@@ -15,14 +16,25 @@ static int report(int rc, const struct esdb_error *err) {
 
 /* ---- the service manager ---- */
 
-static void alive(void *context, int *timeout_ms) {
-    struct tail *t = context;
-
+static void notify_alive(struct tail *t, int *timeout_ms) {
     if (cmd_stopped && !t->is_stopping) {
         cmd_notify("STOPPING=1");
         t->is_stopping = true;
     }
     cmd_notify_alive(timeout_ms);
+}
+
+/* A holder stays with its node as long as its lease lasts: no other node could take over sooner. */
+static void alive(void *context, int *timeout_ms) {
+    struct tail *t = context;
+
+    notify_alive(t, timeout_ms);
+    cmd_tail_watch_node(t->db, false, timeout_ms);
+}
+
+/* The server checks the token before any event leaves, and a client may replace that token, and revoke the first. */
+static void outlive_token(const struct tail *t) {
+    es_append_for_token(t->db, NULL);
 }
 
 /* Reports READY while waiting for another holder, because that is what the user requested. */
@@ -32,7 +44,9 @@ static void stand_by(void *context, int *timeout_ms) {
     if (!t->stands_by)
         cmd_notify(TAIL_STANDING_BY);
     t->stands_by = true;
-    alive(t, timeout_ms);
+    outlive_token(t);
+    notify_alive(t, timeout_ms);
+    cmd_tail_watch_node(t->db, true, timeout_ms);
 }
 
 /* ---- printing ---- */
@@ -112,6 +126,7 @@ static int follow(struct tail *t, struct es_follower *f) {
         cmd_warn_of_absent_link_stream(t->db, esdb_selector_query(selector));
         esdb_selector_close(selector);
     }
+    outlive_token(t);
     cmd_notify(TAIL_FOLLOWING);
     cmd_tail_send_history(t->db, 0);
 

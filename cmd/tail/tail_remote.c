@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cmd/process/notify.h"
+#include "cmd/select/consistency.h"
 #include "cmd/tail/tail_calls.h"
 
 #define FULL_MS 20    /* while the tool does not read its input */
@@ -46,12 +47,17 @@ static void release_held(struct following *f) {
     f->held.len = 0;
 }
 
+static void renew_attempts(struct following *f) {
+    f->attempts =
+        (struct cmd_attempts){.retry_ms = f->t->o.consume.once || f->t->until_end ? CMD_RETRY_MS : UINT64_MAX};
+}
+
 static void establish(struct following *f) {
     if (f->is_interrupted)
         cmd_message("continuing at %s", cmd_address()->text);
     f->is_interrupted = false;
     f->is_established = true;
-    f->attempts = (struct cmd_attempts){f->t->o.consume.once || f->t->until_end ? CMD_RETRY_MS : UINT64_MAX, 0, 0};
+    renew_attempts(f);
 }
 
 static void take_packet(void *context, const struct sv_packet *p) {
@@ -67,6 +73,7 @@ static void take_packet(void *context, const struct sv_packet *p) {
         establish(f);
         cmd_notify(TAIL_FOLLOWING);
     } else if (p->type == RUN_NOTIFY && fmt_text_begins(p->text, TAIL_STANDING_BY)) {
+        renew_attempts(f);
         cmd_notify(TAIL_STANDING_BY);
     } else if (!f->t->name && !f->t->executes) {
         sv_packet_add(&f->held, p->type, p->text);
@@ -90,6 +97,8 @@ static int begin(struct following *f) {
     cmd_add_variable(&request, "CURSOR", f->has_cursor ? f->cursor : NULL);
     if (t->executes)
         cmd_add_variable(&request, "COMMAND", t->o.command.mode == ES_COMMAND_LOOP ? "exec-loop" : "exec");
+    cmd_add_variable(&request, "MAY_MOVE", cmd_address_count() > 1 ? "1" : NULL);
+    f->run.at_once = cmd_prefers_next_address(&f->attempts, t->name || f->is_established || cmd_wants_consistency());
     rc = cmd_run_begin(&f->run, cmd_buffer_text(&request));
     es_buffer_release(&request);
     f->held.len = 0;
@@ -171,8 +180,10 @@ static int conclude(struct following *f, int rc) {
 }
 
 int cmd_tail_remote(struct tail *t) {
-    struct following f = {
-        .t = t, .attempts = {CMD_RETRY_MS, 0, 0}, .can_continue = true, .passes_input = t->acks_by_stdin || t->pull};
+    struct following f = {.t = t,
+                          .attempts = {.retry_ms = CMD_RETRY_MS},
+                          .can_continue = true,
+                          .passes_input = t->acks_by_stdin || t->pull};
     int rc, status = t->executes ? es_follower_check_command(&t->o) : 0;
 
     if (status != 0 ||
@@ -182,6 +193,7 @@ int cmd_tail_remote(struct tail *t) {
         if (f.is_established && !f.is_interrupted && rc != ESDB_END)
             cmd_message("%s; reconnecting", f.run.err.text);
         f.is_interrupted = f.is_established;
+        f.attempts.declines += f.run.was_declined;
         if (!cmd_try_again(&f.attempts))
             break;
     }

@@ -28,6 +28,7 @@
 #define ES_WIRE_QUESTION 50u
 #define ES_WIRE_TEXT 51u
 #define ES_WIRE_QUESTION_MAX 256u
+#define ES_WIRE_IN_TOUCH "in touch" /* a question, answered at once: does this node lead, or hear from its leader? */
 /* Code of an answer: the daemon has too many clients, and did nothing. Ask again, through another connection. */
 #define ES_WIRE_BUSY (-20101)
 #define ES_WIRE_HEAD 16u

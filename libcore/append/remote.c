@@ -16,18 +16,50 @@
 #define BUSY_MS 320       /* longest pause before a daemon with too many clients is asked again */
 #define ANSWER_FIRST 512u /* enough for the usual receipt with one call */
 #define GRACE_MS 2000     /* the daemon's own time-out comes first, and reports the reason */
+#define GIVE_UP_MS 250    /* without an answer, until the node is checked; also between checks */
+#define SAY_MS 500        /* likewise: most elections are over by then */
+
+/* One append or question, with all its attempts. */
+struct call {
+    uint64_t deadline;
+    bool asks; /* a question */
+    enum es_patience patience;
+    uint64_t check_at;         /* when to check the node, unless it just waits */
+    struct esdb_error trouble; /* why it has given up; code 0: it has not */
+};
+
+static void schedule_check(struct call *c) {
+    c->check_at = es_monotonic_ms() + (c->patience == ES_GIVES_UP ? GIVE_UP_MS : SAY_MS);
+}
+
+static void begin_call(struct call *c, int timeout_ms, bool asks, enum es_patience patience) {
+    c->deadline = es_monotonic_ms() + (uint64_t)timeout_ms;
+    c->asks = asks;
+    c->patience = patience;
+    c->trouble.code = 0;
+    schedule_check(c);
+}
+
+static void say_why(const esdb *db, struct call *c, const char *why) {
+    es_notice("%s: %s; waiting", db->path, why);
+    c->patience = ES_WAITS;
+}
+
+/* ---- the connection ---- */
+
+#define NOT_RUNNING "esdb-raftd is not running here"
 
 /* Reports that the daemon is unavailable. Questions never write anything, so the text does not mention it for them. */
 static int unavailable(esdb *db, int code, bool asks, struct esdb_error *err) {
     const char *nothing = asks ? "" : "; nothing was written";
     if (code == -EAGAIN) /* the socket's queue of clients is full */
         return es_fail(err, ESDB_EUNAVAILABLE, "%s: esdb-raftd has too many clients%s", db->path, nothing);
-    return es_fail(err, ESDB_EUNAVAILABLE, "%s/" ES_SOCKET ": %s: esdb-raftd is not running here%s", db->path,
-                   esdb_strerror(code), nothing);
+    return es_fail(err, ESDB_EUNAVAILABLE, "%s/" ES_SOCKET ": %s: " NOT_RUNNING "%s", db->path, esdb_strerror(code),
+                   nothing);
 }
 
 /* Connects to the daemon; waits for one that is just being started. */
-static int connect_daemon(esdb *db, uint64_t deadline, bool asks, struct esdb_error *err) {
+static int connect_daemon(esdb *db, struct call *c, struct esdb_error *err) {
     while (db->daemon < 0) {
         int fd = es_connect_local(db->dir, ES_SOCKET);
         if (fd >= 0) {
@@ -36,8 +68,11 @@ static int connect_daemon(esdb *db, uint64_t deadline, bool asks, struct esdb_er
         }
         if (fd == -EACCES || fd == -EPERM)
             return es_fail(err, ESDB_EDENIED, "%s/" ES_SOCKET ": %s", db->path, esdb_strerror(fd));
-        if (es_monotonic_ms() >= deadline || (fd != -ECONNREFUSED && fd != -ENOENT && fd != -EAGAIN))
-            return unavailable(db, fd, asks, err);
+        bool may_pass = fd == -ECONNREFUSED || fd == -ENOENT || fd == -EAGAIN;
+        if (!may_pass || c->patience == ES_GIVES_UP || es_monotonic_ms() >= c->deadline)
+            return unavailable(db, fd, c->asks, err);
+        if (c->patience == ES_WAITS_AND_SAYS && fd != -EAGAIN && es_monotonic_ms() >= c->check_at)
+            say_why(db, c, NOT_RUNNING);
         int rc = es_check_directory(db, err); /* no daemon returns to one that --rejoin has set aside */
         if (rc < 0)
             return rc;
@@ -47,37 +82,58 @@ static int connect_daemon(esdb *db, uint64_t deadline, bool asks, struct esdb_er
 }
 
 /* Sends a request. The daemon ignores incomplete requests, so after a failure here nothing was written. */
-static int send_request(esdb *db, const struct es_buffer *request, uint64_t deadline, bool asks,
-                        struct esdb_error *err) {
+static int send_request(esdb *db, const struct es_buffer *request, struct call *c, struct esdb_error *err) {
     for (;;) {
         bool kept = db->daemon >= 0;
-        int rc = connect_daemon(db, deadline, asks, err);
+        int rc = connect_daemon(db, c, err);
         if (rc < 0)
             return rc;
-        rc = es_send_all(db->daemon, request->at, request->len, deadline);
+        rc = es_send_all(db->daemon, request->at, request->len, c->deadline);
         if (rc == 0)
             return 0;
         es_close(&db->daemon);
         bool gone = rc == -EPIPE || rc == -ECONNRESET; /* the daemon has gone; another one may follow it */
-        if (!gone || es_monotonic_ms() >= deadline)
-            return unavailable(db, rc, asks, err);
+        if (!gone || es_monotonic_ms() >= c->deadline)
+            return unavailable(db, rc, c->asks, err);
         if (!kept)
             es_sleep_ms(RETRY_MS);
     }
 }
 
-static int lost(esdb *db, int code, struct esdb_error *err) {
+/* Waits for the beginning of the answer, until `latest`, and checks the node meanwhile. As es_receive_some(). */
+static ssize_t receive_first(esdb *db, struct call *c, void *at, size_t room, uint64_t latest) {
+    while (c->patience != ES_WAITS && c->check_at < c->deadline) {
+        ssize_t n = es_receive_some(db->daemon, at, room, c->check_at);
+        if (n != -ETIMEDOUT)
+            return n;
+        struct esdb_error why = {0};
+        int rc = es_check_node(db, c->patience == ES_GIVES_UP ? ES_NODE_SILENCE_MS : ES_NODE_LONG_SILENCE_MS, &why);
+        if (rc < 0 && c->patience == ES_GIVES_UP) {
+            c->trouble = why;
+            return -ETIMEDOUT;
+        }
+        if (rc < 0)
+            say_why(db, c, why.text);
+        schedule_check(c);
+    }
+    return es_receive_some(db->daemon, at, room, latest);
+}
+
+/* ---- appends ---- */
+
+static int lost(esdb *db, const struct call *c, int code, struct esdb_error *err) {
+    const char *why = code == -EPIPE ? "it closed the connection" : esdb_strerror(code);
     es_close(&db->daemon);
     return es_fail(err, ESDB_EUNKNOWN,
                    "%s: the daemon did not answer (%s): whether the event was stored is unknown (a retry with the same "
                    "event_id and --idempotent is safe)",
-                   db->path, code == 0 ? "it closed the connection" : esdb_strerror(code));
+                   db->path, c->trouble.code != 0 ? c->trouble.text : why);
 }
 
-static int receive_answer(esdb *db, uint64_t number, struct es_buffer *answer, uint64_t deadline,
-                          struct esdb_error *err) {
+static int receive_answer(esdb *db, uint64_t number, struct es_buffer *answer, struct call *c, struct esdb_error *err) {
     unsigned char first[ANSWER_FIRST];
-    ssize_t n = es_receive_some(db->daemon, first, sizeof first, deadline);
+    uint64_t deadline = c->deadline + GRACE_MS;
+    ssize_t n = receive_first(db, c, first, sizeof first, deadline);
     size_t got = n > 0 ? (size_t)n : 0;
     int rc = n < 0 ? (int)n : 0;
     if (rc == 0 && got < ES_WIRE_HEAD) {
@@ -85,18 +141,18 @@ static int receive_answer(esdb *db, uint64_t number, struct es_buffer *answer, u
         got = ES_WIRE_HEAD;
     }
     if (rc < 0)
-        return lost(db, rc == -EPIPE ? 0 : rc, err);
+        return lost(db, c, rc, err);
     size_t size = es_wire_size(first, ES_WIRE_ANSWER);
     if (size < got || fmt_get64(first + 8) != number || es_buffer_reserve(answer, size) < 0)
-        return lost(db, -EPROTO, err);
+        return lost(db, c, -EPROTO, err);
     es_buffer_add(answer, first, got);
     rc = es_receive_all(db->daemon, answer->at + got, size - got, deadline);
     answer->len = size;
-    return rc < 0 ? lost(db, rc == -EPIPE ? 0 : rc, err) : 0;
+    return rc < 0 ? lost(db, c, rc, err) : 0;
 }
 
 /* Tries once. *lost: the daemon may have the request, but does not answer. */
-static int try_once(esdb *db, struct es_append_request *r, esdb_batch *b, uint64_t deadline, bool *lost,
+static int try_once(esdb *db, struct es_append_request *r, esdb_batch *b, struct call *c, bool *lost,
                     struct esdb_receipt *out, struct esdb_error *err) {
     struct es_buffer request = {0}, answer = {0};
     r->number = ++db->daemon_requests;
@@ -104,9 +160,9 @@ static int try_once(esdb *db, struct es_append_request *r, esdb_batch *b, uint64
     if (rc < 0)
         es_fail(err, rc, "%s", db->path);
     if (rc == 0)
-        rc = send_request(db, &request, deadline, false, err);
+        rc = send_request(db, &request, c, err);
     if (rc == 0) {
-        rc = receive_answer(db, r->number, &answer, deadline + GRACE_MS, err);
+        rc = receive_answer(db, r->number, &answer, c, err);
         *lost = rc < 0;
     }
     if (rc == 0)
@@ -141,21 +197,23 @@ static int refuse_unchecked(const esdb *db, int rc, struct esdb_error *why) {
 int es_append_remote(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
     const unsigned by_id = ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE;
     struct es_append_request r = {.flags = flags & (by_id | ESDB_USE_RESERVE), .ends_segment = flags & ES_ENDS_SEGMENT};
-    uint64_t now = es_monotonic_ms(), deadline = now + (uint64_t)db->lock_timeout_ms;
+    struct call c;
+    begin_call(&c, db->lock_timeout_ms, false, db->patience);
+    uint64_t deadline = c.deadline, now = deadline - (uint64_t)db->lock_timeout_ms;
     struct esdb_error unknown = {0};
     unsigned pause_ms = RETRY_MS;
     for (;;) {
         struct esdb_error why = {0};
         bool gone = false, repeated = unknown.code != 0;
         r.timeout_ms = (uint32_t)(deadline > now ? deadline - now : 0);
-        int rc = refuse_unchecked(db, try_once(db, &r, b, deadline, &gone, out, &why), &why);
+        int rc = refuse_unchecked(db, try_once(db, &r, b, &c, &gone, out, &why), &why);
         bool again = rc == ES_WIRE_BUSY && busy_again(db, deadline, &pause_ms);
         now = es_monotonic_ms();
         if (again)
             continue;
         if (rc == ES_WIRE_BUSY)
             rc = why.code = ESDB_EUNAVAILABLE;
-        if (gone && now < deadline) {
+        if (gone && now < deadline && c.patience != ES_GIVES_UP) {
             if (!repeated)
                 unknown = why;
             r.flags |= flags & by_id ? 0 : ESDB_IDEMPOTENT;
@@ -172,7 +230,9 @@ int es_append_remote(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receip
     }
 }
 
-static int ask_once(esdb *db, const char *question, uint64_t deadline, uint64_t grace, char **answer,
+/* ---- questions ---- */
+
+static int ask_once(esdb *db, const char *question, struct call *c, uint64_t grace, char **answer,
                     struct esdb_error *err) {
     unsigned char head[ES_WIRE_HEAD] = {0}, code[4];
     size_t len = strlen(question);
@@ -181,12 +241,13 @@ static int ask_once(esdb *db, const char *question, uint64_t deadline, uint64_t 
     fmt_put32(head + 4, (uint32_t)(sizeof head + len));
     es_buffer_add(&request, head, sizeof head);
     es_buffer_add(&request, question, len);
-    int rc = request.failed ? -ENOMEM : send_request(db, &request, deadline, true, err);
+    int rc = request.failed ? -ENOMEM : send_request(db, &request, c, err);
     es_buffer_release(&request);
     if (rc < 0)
         return rc;
-    deadline += grace;
-    rc = es_receive_all(db->daemon, head, sizeof head, deadline);
+    uint64_t deadline = c->deadline + grace;
+    ssize_t got = receive_first(db, c, head, sizeof head, deadline);
+    rc = got < 0 ? (int)got : es_receive_all(db->daemon, head + got, sizeof head - (size_t)got, deadline);
     size_t size = rc == 0 ? es_wire_size(head, ES_WIRE_TEXT) : 0;
     char *text = size >= sizeof head + 4 ? malloc(size - sizeof head - 4 + 1) : NULL;
     if (text)
@@ -196,6 +257,8 @@ static int ask_once(esdb *db, const char *question, uint64_t deadline, uint64_t 
     if (!text || rc < 0) {
         free(text);
         es_close(&db->daemon);
+        if (c->trouble.code != 0)
+            return es_fail(err, ESDB_EUNAVAILABLE, "%s: %s", db->path, c->trouble.text);
         return es_fail(err, ESDB_EUNAVAILABLE, "%s/" ES_SOCKET ": the daemon did not answer", db->path);
     }
     text[size - sizeof head - 4] = '\0';
@@ -210,8 +273,7 @@ static int ask_once(esdb *db, const char *question, uint64_t deadline, uint64_t 
 }
 
 /* grace: how much longer to wait than the time-out that the daemon itself was given. */
-static int ask(esdb *db, const char *question, uint64_t grace, char **answer, struct esdb_error *err) {
-    uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms;
+static int ask(esdb *db, const char *question, struct call *c, uint64_t grace, char **answer, struct esdb_error *err) {
     unsigned pause_ms = RETRY_MS;
     struct esdb_error why;
     int rc;
@@ -221,27 +283,70 @@ static int ask(esdb *db, const char *question, uint64_t grace, char **answer, st
         return es_fail(err, ESDB_EUSAGE, "the request is too long");
     do {
         why = (struct esdb_error){0};
-        rc = ask_once(db, question, deadline, grace, answer, &why);
-    } while (rc == ES_WIRE_BUSY && busy_again(db, deadline, &pause_ms));
+        rc = ask_once(db, question, c, grace, answer, &why);
+    } while (rc == ES_WIRE_BUSY && busy_again(db, c->deadline, &pause_ms));
     if (rc == ES_WIRE_BUSY)
         rc = why.code = ESDB_EUNAVAILABLE;
     return es_pass_on(err, rc, &why);
 }
 
 int esdb_cluster_ask(esdb *db, const char *question, char **answer, struct esdb_error *err) {
-    return ask(db, question, 0, answer, err);
+    struct call c;
+    begin_call(&c, db->lock_timeout_ms, true, ES_WAITS);
+    return ask(db, question, &c, 0, answer, err);
 }
 
 int esdb_confirm(esdb *db, int timeout_ms, struct esdb_error *err) {
     char question[40], *answer;
-    int usual_ms = db->lock_timeout_ms;
+    struct call c;
     if (!db->settings.replicated)
         return es_check_stands_alone(db, err);
     snprintf(question, sizeof question, "confirm %d", timeout_ms);
-    db->lock_timeout_ms = timeout_ms;
-    int rc = ask(db, question, GRACE_MS, &answer, err);
-    db->lock_timeout_ms = usual_ms;
+    begin_call(&c, timeout_ms, true, db->patience);
+    int rc = ask(db, question, &c, GRACE_MS, &answer, err);
     if (rc == 0)
         free(answer);
+    return rc;
+}
+
+/* ---- a node without its daemon or its leader ---- */
+
+enum es_patience es_set_patience(esdb *db, enum es_patience patience) {
+    enum es_patience before = db->patience;
+    db->patience = patience;
+    return before;
+}
+
+/* Only what shows that the node is of no use is an error: not a daemon with too many clients, nor a socket that is denied. */
+static int ask_for_leader(esdb *db, struct call *c, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    char *answer = NULL;
+    int rc = connect_daemon(db, c, NULL);
+    if (rc < 0)
+        return rc == ESDB_EUNAVAILABLE ? es_fail(err, rc, NOT_RUNNING) : 0;
+    rc = ask_once(db, ES_WIRE_IN_TOUCH, c, 0, &answer, &why);
+    if (rc == ESDB_EUSAGE) /* an earlier version */
+        rc = ask_once(db, "leader json", c, 0, &answer, NULL);
+    bool has_none = rc == 0 && strstr(answer, "\"leader\":\"\"");
+    free(answer);
+    if (has_none)
+        return es_fail(err, ESDB_EUNAVAILABLE, "there is no leader");
+    if (rc != ESDB_EUNAVAILABLE)
+        return 0;
+    return es_fail(err, rc, "%s", db->daemon < 0 ? "esdb-raftd does not answer" : why.text);
+}
+
+/* Through a connection of its own: the handle's may be waiting for an answer, and followers must not use up the daemon's. */
+int es_check_node(esdb *db, int silence_ms, struct esdb_error *err) {
+    struct call c;
+    int kept = db->daemon;
+    if (!db->settings.replicated)
+        return 0;
+    begin_call(&c, silence_ms, true, ES_GIVES_UP);
+    c.check_at = UINT64_MAX;
+    db->daemon = -1;
+    int rc = ask_for_leader(db, &c, err);
+    es_close(&db->daemon);
+    db->daemon = kept;
     return rc;
 }

@@ -88,6 +88,9 @@ struct es_lock_path {
 
 #define ES_SEGMENT_CHAINS 256u /* open segments are hashed by name: there may be thousands */
 
+/* What appends and esdb_confirm() do while this node of a cluster lacks its daemon or its leader: append/remote.h. */
+enum es_patience { ES_WAITS, ES_WAITS_AND_SAYS, ES_GIVES_UP };
+
 struct esdb {
     char *path; /* as given */
     unsigned flags;
@@ -134,7 +137,9 @@ struct esdb {
     uint64_t noticed_index;   /* newest frame that es_notice_hidden_frames has reported */
     int daemon;               /* of a replicated store: connection to its daemon; -1: none yet */
     uint64_t daemon_requests;
-    esdb_schemas *schemas; /* owned; for checking appends. NULL: not needed yet */
+    enum es_patience patience;
+    struct es_guard *guard; /* borrowed; store/guard.h. NULL: none */
+    esdb_schemas *schemas;  /* owned; for checking appends. NULL: not needed yet */
     void (*close_schemas)(esdb_schemas *s);
     bool checks_all;               /* esdb_set_checking() */
     struct esdb_archive *archives; /* the locations that are open for writing, as a list; borrowed */

@@ -1,4 +1,4 @@
-/* store_append.c: esdb_append(), which enforces schemas.
+/* store_append.c: esdb_append(), which enforces schemas and revocations (guard.h).
  *
  * While anything is enforced, the append lock's holder, or the leader of a cluster, answers a batch of user events with a
  * conflict on "$schemas" unless the batch expects the version of that stream. So the batch is checked here, outside the
@@ -9,7 +9,10 @@
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 #include "libcore/schema/schema.h"
+#include "libcore/store/guard.h"
 #include "libcore/store/store.h"
+
+#define SYNC_MS 2 /* a pause for a frame that another process is about to publish */
 
 void esdb_set_checking(esdb *db, bool all) {
     db->checks_all = all;
@@ -85,8 +88,52 @@ static int append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *
     return append_enforced(db, b, flags, out, err);
 }
 
+/* ---- on behalf of a token ---- */
+
+void es_set_guard(esdb *db, struct es_guard *g) {
+    db->guard = g;
+}
+
+int es_tokens_version(esdb *db, int64_t *out, struct esdb_error *err) {
+    uint64_t end;
+    int rc = esdb_end_position(db, &end, err);
+    return rc < 0 ? rc : esdb_stream_version_at(db, FMT_TEXT(FMT_TOKENS_STREAM), end, out, err);
+}
+
+/* The version is read before the check, which therefore knows at least that much. */
+static int check_again(esdb *db, struct es_guard *g, struct esdb_error *err) {
+    int64_t version;
+    int rc = esdb_confirm(db, db->lock_timeout_ms, err);
+    if (rc == 0)
+        rc = es_tokens_version(db, &version, err);
+    if (rc == 0)
+        rc = g->check(g, db, err);
+    if (rc < 0)
+        return rc;
+    if (version == g->version)
+        es_sleep_ms(SYNC_MS);
+    g->version = version;
+    return 0;
+}
+
+static int append_guarded(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
+    uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms;
+    for (bool is_first = true;; is_first = false) {
+        struct esdb_error why = {0};
+        int rc = esdb_batch_expect(b, FMT_TEXT(FMT_TOKENS_STREAM), db->guard->version, &why);
+        if (rc == 0)
+            rc = append(db, b, flags, out, &why);
+        if (rc != ESDB_ECONFLICT || strcmp(why.stream_id, FMT_TOKENS_STREAM) != 0)
+            return es_pass_on(err, rc, &why);
+        if (!is_first && es_monotonic_ms() > deadline)
+            return es_fail(err, ESDB_EUNAVAILABLE, "trust and revocations are being changed; nothing was written");
+        if ((rc = check_again(db, db->guard, err)) < 0)
+            return rc;
+    }
+}
+
 int esdb_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
-    return es_append_in_span(append, db, b, flags, out, err);
+    return es_append_in_span(db->guard ? append_guarded : append, db, b, flags, out, err);
 }
 
 int es_append_one(esdb *db, const struct esdb_new_event *e, unsigned flags, struct esdb_error *err) {

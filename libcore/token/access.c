@@ -16,10 +16,8 @@
 #include "libcore/subscription/system_events.h"
 #include "libcore/token/grant.h"
 #include "libcore/token/jwt.h"
+#include "libcore/token/withdrawn.h"
 
-#define TRUSTED "$issuer-trusted"
-#define DISTRUSTED "$issuer-distrusted"
-#define REVOKED "$revoked"
 #define REASON_MAX 256
 #define CONFIRM_TIMEOUT_MS 5000
 
@@ -105,11 +103,12 @@ static uint64_t read_seconds(const struct esdb_event *e, const char *key) {
 
 static int apply(esdb_access *a, const struct esdb_event *e) {
     char id[ESDB_TOKEN_ID_SIZE] = "", store[sizeof a->store], reason[REASON_MAX + 1];
-    bool revokes = fmt_text_is(e->event_type, REVOKED), trusts = fmt_text_is(e->event_type, TRUSTED);
+    bool revokes = fmt_text_is(e->event_type, ES_REVOKED), trusts = fmt_text_is(e->event_type, ES_ISSUER_TRUSTED);
     read_string(e, "id", id, sizeof id);
     read_string(e, "store", store, sizeof store);
     /* A copy of another store's events brings its revocations along, but not its trust. */
-    if (!id[0] || !(revokes || ((trusts || fmt_text_is(e->event_type, DISTRUSTED)) && strcmp(store, a->store) == 0)))
+    if (!id[0] ||
+        !(revokes || ((trusts || fmt_text_is(e->event_type, ES_ISSUER_DISTRUSTED)) && strcmp(store, a->store) == 0)))
         return 0;
     struct subject *s = find_or_add(a, id);
     if (!s || s->entry.revoked)
@@ -269,7 +268,7 @@ int esdb_access_trust(esdb_access *a, const char *did, uint64_t max_ttl, struct 
         return rc;
     if (s && s->entry.revoked)
         return es_fail(err, ESDB_ECONFLICT, "key %s was revoked and cannot be trusted again", did);
-    return append_record(a, TRUSTED, did, &details, err);
+    return append_record(a, ES_ISSUER_TRUSTED, did, &details, err);
 }
 
 int esdb_access_distrust(esdb_access *a, const char *did, struct esdb_error *err) {
@@ -277,7 +276,7 @@ int esdb_access_distrust(esdb_access *a, const char *did, struct esdb_error *err
     int rc = find_issuer(a, did, &s, err);
     if (rc == 0 && (!s || !s->trusted))
         rc = es_fail(err, ESDB_ENOTFOUND, "issuer %s is not trusted", did);
-    return rc < 0 ? rc : append_record(a, DISTRUSTED, did, &(struct esdb_access_entry){0}, err);
+    return rc < 0 ? rc : append_record(a, ES_ISSUER_DISTRUSTED, did, &(struct esdb_access_entry){0}, err);
 }
 
 static int revoke_id(esdb_access *a, const char *id, uint64_t expires, const char *reason, struct esdb_error *err) {
@@ -287,7 +286,7 @@ static int revoke_id(esdb_access *a, const char *id, uint64_t expires, const cha
         return es_fail(err, ESDB_EUSAGE, "a reason must be UTF-8 of at most %d bytes", REASON_MAX);
     if (refresh(a, NULL) == 0 && is_revoked(a, id)) /* unreadable records must not prevent a revocation */
         return 0;
-    return append_record(a, REVOKED, id, &(struct esdb_access_entry){.expires = expires, .reason = reason}, err);
+    return append_record(a, ES_REVOKED, id, &(struct esdb_access_entry){.expires = expires, .reason = reason}, err);
 }
 
 int esdb_access_revoke(esdb_access *a, const char *id, const char *reason, struct esdb_error *err) {
@@ -310,12 +309,12 @@ static int take(esdb_access *to, const struct subject *later, struct esdb_error 
     const struct esdb_access_entry *e = &later->entry;
     const struct subject *s = find(to, e->id);
     if (e->revoked)
-        return s && s->entry.revoked ? 0 : append_record(to, REVOKED, e->id, e, err);
+        return s && s->entry.revoked ? 0 : append_record(to, ES_REVOKED, e->id, e, err);
     if (!s || !s->trusted)
         return 0;
     if (!later->trusted)
-        return append_record(to, DISTRUSTED, e->id, &(struct esdb_access_entry){0}, err);
-    return e->max_ttl < s->entry.max_ttl ? append_record(to, TRUSTED, e->id, e, err) : 0;
+        return append_record(to, ES_ISSUER_DISTRUSTED, e->id, &(struct esdb_access_entry){0}, err);
+    return e->max_ttl < s->entry.max_ttl ? append_record(to, ES_ISSUER_TRUSTED, e->id, e, err) : 0;
 }
 
 int es_revocations_take(esdb *from, esdb *to, struct esdb_error *err) {

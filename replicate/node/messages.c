@@ -163,6 +163,8 @@ static void take_question(void *context, struct rd_client *client, const char *q
         rd_reads_add(&d->reads, client, ms < CONFIRM_MAX_MS ? ms : CONFIRM_MAX_MS);
     } else if (strcmp(question, ES_CLOCK_QUESTION) == 0) {
         rd_wall_clocks_answer(&d->requests.clocks, client);
+    } else if (strcmp(question, ES_WIRE_IN_TOUCH) == 0) {
+        rd_answer_in_touch(&d->members, client);
     } else if (rd_survey_is_question(question)) {
         rd_survey_add(&d->health, client, question);
     } else {

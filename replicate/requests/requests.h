@@ -72,4 +72,9 @@ void rd_reads_down(struct rd_reads *r, size_t peer);
 void rd_reads_tick(struct rd_reads *r);
 void rd_reads_pump(struct rd_reads *r);
 
+/* ---- in_touch.c ---- */
+
+/* Answers ES_WIRE_IN_TOUCH: whether requests could reach a leader now. */
+void rd_answer_in_touch(const struct rd_members *m, struct rd_client *client);
+
 #endif

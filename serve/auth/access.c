@@ -1,10 +1,12 @@
 /* access.c: see access.h.
  *
  * A token is verified on a worker when a connection first presents it. Its expiry, revocations and trust are checked again
- * before every step on a worker, when a step has something for the client, and when a batch is written (http/workers.c). */
+ * before every step on a worker, when a step has something for the client, and when anything is appended for it, by the server
+ * (http/workers.c) or by a tool (libcore/store/guard.h). */
 #include "serve/auth/access.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <strings.h>
 
 #include "format/system_streams.h"
@@ -127,13 +129,30 @@ static bool check_verdict(struct http_request *r, int rc, const struct esdb_erro
     return rc == ESDB_EDENIED ? sv_problem(r, 401, ES_EXIT_DENIED, "%s", err->text) : rc == 0 || sv_fail(r, rc, err);
 }
 
+static int check_token(struct http_request *r, struct esdb_error *err) {
+    return esdb_token_check(sv_exchange(r)->handle->access, sv_token(r), es_clock_us() / 1000000, err);
+}
+
 static bool is_still_admitted(struct http_request *r) {
     if (!sv_token(r))
         return true;
-    esdb_access *access = access_of(r);
+    if (!access_of(r))
+        return false;
     struct esdb_error *err = sv_error();
 
-    return access && check_verdict(r, esdb_token_check(access, sv_token(r), es_clock_us() / 1000000, err), err);
+    return check_verdict(r, check_token(r, err), err);
+}
+
+bool sv_describe_token(struct http_request *r, struct es_buffer *out) {
+    const struct esdb_token_link *link;
+    int64_t version;
+
+    if (!sv_ok(r, es_tokens_version(r->db, &version, sv_error())) || !is_still_admitted(r))
+        return false;
+    es_buffer_printf(out, "%" PRId64, version);
+    for (size_t i = 0; (link = esdb_token_link(sv_token(r), i)) != NULL; i++)
+        es_buffer_printf(out, " %s %s", link->id, link->issuer);
+    return true;
 }
 
 static bool have_same_grants(const esdb_token *a, const esdb_token *b) {
@@ -255,4 +274,5 @@ static void log_route(const struct http_request *r) {
         sv_log_name(r, action, fmt_text(r->names[0]));
 }
 
-const struct http_guard sv_token_guard = {admit, is_still_admitted, sv_check_sources, drop_grants, sv_token, log_route};
+const struct http_guard sv_token_guard = {admit,       is_still_admitted, check_token, sv_check_sources,
+                                          drop_grants, sv_token,          log_route};

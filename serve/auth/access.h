@@ -35,6 +35,9 @@ const char *sv_client(const struct http_request *r);
  * cannot change this by delegating to further keys. Free the result; NULL: no memory. */
 char *sv_authority(const struct http_request *r);
 
+/* On a worker, with a token: adds the value of the variable TOKEN (wire/run_protocol.h). False: the answer is a problem. */
+bool sv_describe_token(struct http_request *r, struct es_buffer *out);
+
 bool sv_refuse_system(struct http_request *r, struct esdb_text name); /* returns false */
 
 /* On the event loop: checks that r is from the same client as a request that is running, with the same grants, and gives that

@@ -62,7 +62,7 @@ struct http_parameters {
 #define HTTP_SOME(table, names) \
     { table, names }
 #define HTTP_ALL(table) HTTP_SOME(table, NULL)
-#define HTTP_TABLES_MAX 14 /* including the end */
+#define HTTP_TABLES_MAX 15 /* including the end */
 
 struct http_route {
     const char *method; /* GET also serves HEAD. NULL ends the table */
@@ -194,6 +194,7 @@ bool sv_open_cursor(struct http_request *r, const struct esdb_query *q, const st
  * share one sync. `then` delays other appends: it should only write the answer, or name another step. */
 #define HTTP_LOCK_MS 5000
 #define HTTP_CHECK_ALL (1u << 31) /* a further flag: as with esdb_set_checking() */
+#define HTTP_ABANDON (1u << 30)   /* another: stop waiting if this node loses its daemon or its leader */
 void sv_append(struct http_request *r, esdb_batch *b, unsigned flags, int timeout_ms, http_step *then);
 
 /* Waits until there is an event at or after `position` in a stream (at == NULL: in any), or in one of its system
@@ -208,6 +209,10 @@ bool sv_check_place(struct http_request *r);
 
 /* On a worker: in a cluster, waits until this node has all that was committed before. False: the answer is a problem. */
 bool sv_confirm(struct http_request *r);
+
+/* On a worker, for a client that has other addresses: checks that this node has its daemon and a leader. False: the answer is a
+ * problem. */
+bool sv_check_node(struct http_request *r);
 
 /* On a worker: finds the end of the log and, unless `stream` is NULL, its version there. False: the answer is a problem. */
 bool sv_find_end(struct http_request *r, uint64_t *end, const char *stream, int64_t *version);

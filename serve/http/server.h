@@ -16,6 +16,7 @@
 #include <stdatomic.h>
 #include <sys/queue.h>
 
+#include "libcore/store/guard.h"
 #include "serve/http/options.h"
 #include "serve/http/request.h"
 
@@ -34,6 +35,8 @@ struct http_grants;
 struct http_guard {
     http_step *admit;                                  /* the first step: refuses, or leads to sv_begin_route() */
     bool (*is_still_admitted)(struct http_request *r); /* on a worker: before each step, and before its output leaves */
+    int (*check_token)(struct http_request *r,
+                       struct esdb_error *err);    /* the same without an answer, during an append */
     bool (*check_sources)(struct http_request *r); /* on a worker: before the output leaves, if there are `sources` */
     void (*drop_grants)(struct http_grants *g);    /* takes NULL */
     const esdb_token *(*token)(const struct http_request *r); /* NULL: none was accepted */
@@ -100,7 +103,8 @@ struct http_handle {
     esdb *db;
     struct http_worker *worker;
     unsigned generation, view, users;
-    int64_t tokens_version; /* of FMT_TOKENS_STREAM, as far as its appends have noticed */
+    struct es_guard guard;    /* for the appends of requests with a token */
+    uint64_t node_checked_ms; /* when sv_check_node() last found all well */
     /* The guard's, and owned; NULL: not needed yet. */
     esdb_access *access;
     struct http_scans *scans;

@@ -7,7 +7,7 @@
 #include <pthread.h>
 #include <time.h>
 
-#include "format/system_streams.h"
+#include "libcore/append/remote.h"
 #include "libcore/append/store_clock.h"
 #include "serve/http/audit.h"
 #include "serve/http/server.h"
@@ -15,7 +15,8 @@
 #define READERS 8 /* more than processors, since they also wait for the disk, for jq and for a cluster's leader */
 #define HOLDERS 4 /* of subscriptions */
 #define TASK_MS 250
-#define IMPORT_EVENTS 64 /* the library defers indexing from this size of a frame on */
+#define NODE_CHECK_MS 100 /* a busy client does not cost the daemon a question for each request */
+#define IMPORT_EVENTS 64  /* the library defers indexing from this size of a frame on */
 
 struct queue {
     struct http_exchange *first, *last;
@@ -80,10 +81,21 @@ static bool refuse_replaced(struct http_exchange *x) {
     return sv_unavailable(&x->r, "%s: the store was replaced during the request", s->store.path);
 }
 
+static int check_token(const struct es_guard *g, esdb *db, struct esdb_error *err) {
+    (void)db;
+    return sv_guard->check_token(g->context, err);
+}
+
+/* Whatever is appended to the handle until its guard is removed depends on the request's token, which must have been checked. */
+static void guard_appends(struct http_exchange *x) {
+    x->handle->guard.context = &x->r;
+    es_set_guard(x->handle->db, x->grants ? &x->handle->guard : NULL);
+}
+
 /* Replaces this worker's handle of the request's store. False: the answer is a problem. */
 static bool reopen(struct http_exchange *x) {
     struct http_served *s = sv_served(x);
-    struct http_handle h = {.worker = self, .users = 1, .tokens_version = ESDB_NO_STREAM};
+    struct http_handle h = {.worker = self, .users = 1, .guard = {.version = ESDB_NO_STREAM, .check = check_token}};
     struct esdb_error err = {0};
     int rc;
 
@@ -130,6 +142,18 @@ bool sv_check_place(struct http_request *r) {
 
 bool sv_confirm(struct http_request *r) {
     return sv_ok(r, esdb_confirm(r->db, HTTP_LOCK_MS, sv_error()));
+}
+
+bool sv_check_node(struct http_request *r) {
+    struct http_handle *h = sv_exchange(r)->handle;
+    struct esdb_error *err = sv_error();
+
+    if (es_monotonic_ms() - h->node_checked_ms < NODE_CHECK_MS)
+        return true;
+    if (es_check_node(r->db, ES_NODE_SILENCE_MS, err) != 0)
+        return sv_unavailable(r, "%s; nothing was written", err->text);
+    h->node_checked_ms = es_monotonic_ms();
+    return true;
 }
 
 bool sv_find_end(struct http_request *r, uint64_t *end, const char *stream, int64_t *version) {
@@ -196,7 +220,9 @@ static void run_admitted(struct http_exchange *x) {
     struct http_handle *h = x->handle;
 
     h->users++; /* the step may unpin it */
+    guard_appends(x);
     x->next.step(&x->r);
+    es_set_guard(h->db, NULL);
     if ((x->grants || x->sources) && has_output(x))
         check_output(x, headers, members);
     drop_handle(h);
@@ -217,48 +243,24 @@ static void run_step(struct http_exchange *x) {
     x->r.timed_out = false;
 }
 
-/* A batch expects the trust and revocations that its token was checked against. So none can come between the check and the
- * frame, not even one that this node of a cluster has yet to receive. */
-static int expect_tokens(struct http_exchange *x) {
-    if (!x->grants)
-        return 0;
-    return esdb_batch_expect(x->next.batch, fmt_text(FMT_TOKENS_STREAM), x->handle->tokens_version,
-                             &x->r.appended->err);
-}
-
-static bool have_tokens_changed(const struct http_appended *a) {
-    return a->rc == ESDB_ECONFLICT && strcmp(a->err.stream_id, FMT_TOKENS_STREAM) == 0;
-}
-
-/* False: the answer is a problem. */
-static bool catch_up_with_tokens(struct http_exchange *x) {
-    int64_t before = x->handle->tokens_version;
-    uint64_t end;
-
-    if (!sv_confirm(&x->r) || !sv_find_end(&x->r, &end, FMT_TOKENS_STREAM, &x->handle->tokens_version))
-        return false;
-    return x->handle->tokens_version != before ||
-           sv_unavailable(&x->r, "trust and revocations are being changed; nothing was written");
-}
-
 /* Appends without waiting for the disk. False: it was not attempted, and the answer is a problem. */
 static bool write_batch(struct http_exchange *x) {
     struct http_request *r = &x->r;
+    unsigned flags = (x->next.flags & ~(HTTP_CHECK_ALL | HTTP_ABANDON)) | ESDB_NO_WAIT;
     uint64_t now = es_monotonic_ms();
 
     if (!open_handle(x) || !sv_guard->is_still_admitted(&x->r))
         return false;
     esdb_set_lock_timeout(r->db, x->due_ms > now ? (int)(x->due_ms - now) : 0);
     esdb_set_checking(r->db, x->next.flags & HTTP_CHECK_ALL);
-    r->appended->rc = expect_tokens(x);
-    if (r->appended->rc == 0)
-        r->appended->rc = esdb_append(r->db, x->next.batch, (x->next.flags & ~HTTP_CHECK_ALL) | ESDB_NO_WAIT,
-                                      &r->appended->receipt, &r->appended->err);
+    es_set_patience(r->db, x->next.flags & HTTP_ABANDON ? ES_GIVES_UP : ES_WAITS);
+    guard_appends(x);
+    r->appended->rc = esdb_append(r->db, x->next.batch, flags, &r->appended->receipt, &r->appended->err);
+    es_set_guard(r->db, NULL);
+    es_set_patience(r->db, ES_WAITS);
     esdb_set_lock_timeout(r->db, HTTP_LOCK_MS);
-    if (have_tokens_changed(r->appended)) {
-        *r->appended = (struct http_appended){0};
-        return catch_up_with_tokens(x) && write_batch(x);
-    }
+    if (r->appended->rc == ESDB_EDENIED && !sv_guard->is_still_admitted(r))
+        return false;
     if (r->appended->rc != ESDB_EUNAVAILABLE || x->pinned)
         return true;
     sv_notice_changes(sv_served(x)); /* the event loop may not have yet */

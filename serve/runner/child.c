@@ -59,10 +59,19 @@ void sv_add_variable(struct es_buffer *variables, const char *name, const char *
 }
 
 /* Keeps a tool from showing more than was checked: a fold from snapshots that the client may not read, and esdb-sub from events
- * that were parked since. These variables come first, because of two with the same name the tool sees the first. */
-static void restrict_tool(const struct http_request *r, struct http_child *c) {
+ * that were parked since; and from appending after a revocation. These variables come first, because of two with the same name the
+ * tool sees the first. False: the answer is a problem. */
+static bool restrict_tool(struct http_request *r, struct http_child *c) {
     struct es_buffer all = {.failed = c->variables.failed};
 
+    if (sv_token(r)) {
+        es_buffer_add_string(&all, RUN_VARIABLE_PREFIX "TOKEN=");
+        if (!sv_describe_token(r, &all)) {
+            es_buffer_release(&all);
+            return false;
+        }
+        es_buffer_add(&all, "", 1);
+    }
     if (fmt_text_is(c->tool, "esdb-fold") &&
         !(c->stream ? sv_may(r, ESDB_SNAPSHOT_READ, fmt_text(c->stream)) : sv_may_named(r, ESDB_SNAPSHOT_READ)))
         sv_add_variable(&all, "NO_SNAPSHOTS", "1");
@@ -73,6 +82,7 @@ static void restrict_tool(const struct http_request *r, struct http_child *c) {
     es_buffer_add_text(&all, es_buffer_text(&c->variables));
     es_buffer_release(&c->variables);
     c->variables = all;
+    return true;
 }
 
 /* Returns pointers to the words, and a NULL. */
@@ -132,7 +142,8 @@ bool sv_start_child(struct http_request *r, struct esdb_text input, bool has_con
     int in = -1, out = -1, control = -1;
 
     assert(c->turn && c->pid == 0);
-    restrict_tool(r, c);
+    if (!restrict_tool(r, c))
+        return false;
     for (char **variable = environ; *variable; variable++)
         es_buffer_add(&c->variables, *variable, strlen(*variable) + 1);
     if (!sv_check_buffer(r, &c->words) || !sv_check_buffer(r, &c->variables))

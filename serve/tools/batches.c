@@ -106,11 +106,12 @@ static void decode(struct http_request *r) {
     if (rc == 0)
         rc = es_append_decode(r->body.at, r->body.len, &request, r->batch, err);
     es_buffer_release(&r->body);
-    if (sv_ok(r, rc) && allow_batch(r, r->batch) && check_history(r))
+    if (sv_ok(r, rc) && allow_batch(r, r->batch) && (!sv_parameter(r, "at-once") || sv_check_node(r)) &&
+        check_history(r))
         sv_append(r, r->batch,
                   (request.flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE)) |
                       (sv_parameter(r, "by-source") ? ESDB_BY_SOURCE : 0) |
-                      (sv_parameter(r, "check") ? HTTP_CHECK_ALL : 0),
+                      (sv_parameter(r, "check") ? HTTP_CHECK_ALL : 0) | (sv_parameter(r, "abandon") ? HTTP_ABANDON : 0),
                   request.timeout_ms < HTTP_WAIT_MAX_MS ? (int)request.timeout_ms : HTTP_WAIT_MAX_MS, answer);
 }
 
@@ -126,7 +127,7 @@ static void find(struct http_request *r) {
     struct esdb_event e;
     struct esdb_query q;
 
-    if (sv_parameter(r, "consistent") && !sv_confirm(r))
+    if (sv_parameter(r, "consistent") && !(sv_check_node(r) && sv_confirm(r)))
         return;
     esdb_query_init(&q);
     q.flags = is_own ? ESDB_ALL | ESDB_WITH_SYSTEM : ESDB_ALL;
@@ -154,6 +155,8 @@ static const struct es_option appending[] = {
     {0, "address", "TEXT", "stands for the store in messages", .flags = ES_REST | ES_REQUIRED},
     {0, "check", NULL, "check events against their schemas, even if these are not enforced", .flags = ES_REST},
     {0, "by-source", NULL, "identify CloudEvents by id and source", .flags = ES_REST},
+    {0, "at-once", NULL, "503 if this node lacks its daemon or its leader", .flags = ES_REST},
+    {0, "abandon", NULL, "if it loses them later, report an unknown outcome without waiting", .flags = ES_REST},
     {0, "bookmark", "BOOKMARK",
      "after the last batch that was acknowledged to the client; 409 if the store has lost it", .flags = ES_REST},
     {0, "after", "POSITION", "instead, from earlier releases: of that batch's last event", .flags = ES_REST},

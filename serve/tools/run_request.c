@@ -32,6 +32,7 @@ static void take_words(struct run_request *q, struct esdb_text rest, char type) 
         }
         if ((equals = strchr(copy, '=')) != NULL)
             *equals++ = '\0';
+        q->confirms |= strcmp(copy, "consistent") == 0;
         q->pairs[q->options++] = (struct http_pair){copy, equals};
     }
 }
@@ -46,6 +47,7 @@ static bool take_variable(struct run_request *q, struct esdb_text text) {
         return false;
     add_word(q->variables, RUN_VARIABLE_PREFIX, text);
     q->confirms |= fmt_text_begins(text, "CONFIRM=");
+    q->at_once |= fmt_text_begins(text, "AT_ONCE=");
     return true;
 }
 

@@ -10,7 +10,8 @@ struct run_request {
     struct es_buffer *words;     /* gets --OPTION..., "--", OPERAND... */
     struct es_buffer *variables; /* gets those for the tool's environment */
     struct esdb_text input;      /* points into the body. at == NULL: it is sent later */
-    bool confirms;               /* it has the variable CONFIRM */
+    bool confirms;               /* it has the variable CONFIRM, or --consistent */
+    bool at_once;                /* it has the variable AT_ONCE */
 
     /* The words again, for the checks: the options, then the operands as values of "stream". */
     struct http_pair *pairs;

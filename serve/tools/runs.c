@@ -162,7 +162,7 @@ static bool admit(struct http_request *r, struct run *run) {
     if (wrong)
         return sv_invalid(r, "%s", wrong);
     /* esdb-sub lists the parked events as of the checks, so these must not be made on a node that is behind. */
-    if (q->confirms && runs_tool(run, "esdb-sub") && !sv_confirm(r))
+    if (q->confirms && runs_tool(run, "esdb-sub") && !((!q->at_once || sv_check_node(r)) && sv_confirm(r)))
         return false;
     return sv_allow_run(r, run->child.tool.at, q) && sv_allow_demands(r) && sv_check_place(r) &&
            sv_take_turn(r, HTTP_FOR_ADDRESS, true);

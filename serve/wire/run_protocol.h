@@ -19,6 +19,8 @@ enum sv_run_request {
  *   WATCHED      standard error is a terminal                      UTF8     the locale has that encoding
  *   ZONE, OFFSET the time zone as in $TZ, and its seconds east of UTC
  *   CONFIRM      the client has changed its address, so the node must prove that it is up to date
+ *   AT_ONCE      the client would rather try another address than wait for this node's daemon or leader: RUN_DECLINED
+ *   MAY_MOVE     likewise for esdb-tail, once it follows
  *   SEEN         --seen was given
  *   CURSOR_FILE  the name of --cursor-file                         CURSOR   its content, or the last RUN_BOOKMARK
  *   COMMAND      "exec" or "exec-loop"
@@ -28,6 +30,7 @@ enum sv_run_request {
  *   ROUTE        set by the server: the output is the answer of a route, unless the exit status is not 0
  *   VERSION      set by the server: of the only stream, as in the ETag; later events are left out. -1: it did not exist
  *   EXPECT       set by the server: for esdb-stream undelete, a number as for esdb_batch_expect()
+ *   TOKEN        set by the server: a version of "$tokens" at which the token was valid, and its ids (token/withdrawn.h)
  *   SERVED       set by the server: standard output takes packets */
 #define RUN_VARIABLE_PREFIX "ESDB_CLIENT_"
 
@@ -49,9 +52,10 @@ enum sv_run_response {
     RUN_RESULT = 'R',           /* a record for the client's tool, which defines it */
     RUN_EVENT = 'E',
     RUN_STATE = 'S',
-    RUN_IDLE = '.',    /* shows that the server is alive */
-    RUN_EXIT = 'x',    /* a record: the exit status */
-    RUN_BROKEN = '\n', /* not a packet: a problem document follows */
+    RUN_DECLINED = 'd', /* why this node is of no use now. The tool has changed nothing, and ends */
+    RUN_IDLE = '.',     /* shows that the server is alive */
+    RUN_EXIT = 'x',     /* a record: the exit status */
+    RUN_BROKEN = '\n',  /* not a packet: a problem document follows */
 };
 
 #define RUN_ID_SIZE 33

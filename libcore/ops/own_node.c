@@ -1,0 +1,43 @@
+/* own_node.c: see own_node.h. */
+#include "libcore/ops/own_node.h"
+
+#include <stdlib.h>
+
+#include "libcore/append/remote.h"
+#include "libcore/store/guard.h"
+#include "libcore/token/withdrawn.h"
+
+bool es_is_node(const esdb *db) {
+    return db->settings.replicated;
+}
+
+int es_own_node_check(esdb *db, bool has_others, struct esdb_error *err) {
+    return es_check_node(db, has_others ? ES_NODE_SILENCE_MS : ES_NODE_LONG_SILENCE_MS, err);
+}
+
+void es_explain_waiting(esdb *db) {
+    es_set_patience(db, ES_WAITS_AND_SAYS);
+}
+
+int es_confirm_at_once(esdb *db, int timeout_ms, struct esdb_error *err) {
+    enum es_patience usual = es_set_patience(db, ES_GIVES_UP);
+    int rc = esdb_confirm(db, timeout_ms, err);
+
+    es_set_patience(db, usual);
+    return rc;
+}
+
+static int check_token(const struct es_guard *g, esdb *db, struct esdb_error *err) {
+    return es_check_withdrawn(db, g->version, g->context, err);
+}
+
+void es_append_for_token(esdb *db, const char *token) {
+    static struct es_guard guard = {.check = check_token};
+    char *ids;
+
+    if (token) {
+        guard.version = strtoll(token, &ids, 10);
+        guard.context = ids;
+    }
+    es_set_guard(db, token ? &guard : NULL);
+}

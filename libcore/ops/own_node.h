@@ -1,0 +1,23 @@
+/* own_node.h: for tools on a node of a cluster, which may lack its daemon or its leader, or be behind. */
+#ifndef ES_OPS_OWN_NODE_H
+#define ES_OPS_OWN_NODE_H
+
+#include "libcore/esdb.h"
+
+bool es_is_node(const esdb *db); /* otherwise the store is a standalone one */
+
+/* ESDB_EUNAVAILABLE: the node lacks its daemon or its leader; the text says which, without the store's path. `has_others`: the
+ * client could use another node, so a silent daemon is given less time. */
+int es_own_node_check(esdb *db, bool has_others, struct esdb_error *err);
+
+/* From now on, appends and esdb_confirm() give a notice if they wait for that reason. */
+void es_explain_waiting(esdb *db);
+
+/* As esdb_confirm(), but does not wait for that reason. */
+int es_confirm_at_once(esdb *db, int timeout_ms, struct esdb_error *err);
+
+/* Makes appends fail with ESDB_EDENIED rather than follow the revocation of a token. `token`: a version of "$tokens" at which it
+ * was valid, and its ids (token/withdrawn.h); it is borrowed. NULL ends that. For one token in a process. */
+void es_append_for_token(esdb *db, const char *token);
+
+#endif
