@@ -42,6 +42,7 @@ static const struct cmd_tool tool = {
         "esdb-snapshot, has saved; not with filters, --right, --since and --until. --init cannot be combined with\n"
         "a snapshot; --no-snapshot ignores it.",
     .groups = es_fold_groups,
+    .newer_groups = 1 << 8, /* replicated stores */
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(9) | CMD_STATUS(3) | CMD_STATUS(10),
 };
 
@@ -125,7 +126,7 @@ static void check_input(const struct cmd_fold_request *r, int operands) {
 
     cmd_refuse_both("merge", "finalize-only");
     if (operands > 0 || r->query.flags || r->name || r->absent.at || r->has_upto || r->save_every || r->has_kind ||
-        r->exit_status || r->with_archive || r->records_seen ||
+        r->exit_status || r->with_archive || r->records_seen || cmd_has("consistent") || cmd_has("wait-for") ||
         r->options.flags & ~(unsigned)(ESDB_FOLD_DEEP | ESDB_FOLD_KEEP_TAGS))
         cmd_usage_error("%s reads states from standard input, and can only be combined with --deep%s", name,
                         r->merge ? ", --init and --no-finalize" : "");

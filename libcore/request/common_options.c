@@ -35,9 +35,16 @@ const struct es_option es_store_options[] = {
     {0},
 };
 
+#define CONSISTENT                                                                                                  \
+    {                                                                                                               \
+        0, "consistent", NULL, "include everything committed on any node; requires a majority",                     \
+            .flags = ES_REMOTE, .rest_help = "in a cluster: with everything that was committed anywhere before now" \
+    }
+
+const struct es_option es_consistent_option[] = {CONSISTENT, {0}};
+
 const struct es_option es_consistency_options[] = {
-    {0, "consistent", NULL, "include everything committed on any node; requires a majority", .flags = ES_REMOTE,
-     .rest_help = "in a cluster: with everything that was committed anywhere before now"},
+    CONSISTENT,
     {0, "wait-for", "pos:N", "wait until this node has position N, as given in a receipt", .flags = ES_REMOTE,
      .rest_help = "wait until the event at this position is here", .rest_argument = "POSITION"},
     {0, "timeout", "TIME", "how long --consistent and --wait-for wait before exit status 6; default 5s",

@@ -22,6 +22,7 @@ enum es_output { ES_OUTPUT_JSON, ES_OUTPUT_DATA, ES_OUTPUT_TABLE, ES_OUTPUT_CLOU
 #define ES_OUTPUT_NAMES "json, data, table, cloudevents"
 
 extern const struct es_option es_store_options[], es_color_options[], es_output_options[], es_consistency_options[];
+extern const struct es_option es_consistent_option[]; /* only the first of those */
 
 #define ES_GROUP_STORE \
     { "Store", es_store_options }
@@ -31,5 +32,7 @@ extern const struct es_option es_store_options[], es_color_options[], es_output_
     { "Output", es_output_options }
 #define ES_GROUP_FRESH \
     { "Replicated stores", es_consistency_options }
+#define ES_GROUP_CONSISTENT \
+    { "Replicated stores", es_consistent_option }
 
 #endif

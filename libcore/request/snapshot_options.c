@@ -31,6 +31,7 @@ const struct es_option_group es_snapshot_groups[] = {
     {"Options for save", es_snapshot_save_options},
     {"Options for other actions", es_snapshot_choice_options},
     {"Time (load, list, exists)", es_as_of_options},
+    ES_GROUP_FRESH,
     ES_GROUP_STORE,
     ES_GROUP_COLOR,
     {0},

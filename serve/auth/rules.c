@@ -255,7 +255,10 @@ static bool allow(struct http_request *r, const struct rule *rule, bool is_route
 
 /* ---- routes ---- */
 
+/* Parked events are listed as of the checks, so these must not be made on a node that is behind. */
 static void admit_on_worker(struct http_request *r) {
+    if (rule_of(r->route)->resource == PARKED && sv_parameter(r, "consistent") && !sv_confirm(r))
+        return;
     if (allow(r, rule_of(r->route), true))
         sv_on_loop(r, sv_begin_route);
 }

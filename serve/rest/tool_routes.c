@@ -8,6 +8,8 @@
 #include "serve/rest/stream_tag.h"
 #include "serve/runner/tool.h"
 
+#define FRESH HTTP_ALL(es_consistency_options)
+
 /* ---- streams ---- */
 
 #define PRECONDITIONS "If-Match, If-None-Match"
@@ -59,7 +61,7 @@ static void list_streams(struct http_request *r) {
 
 #define FOLDING                                                                                                        \
     HTTP_FOLD, HTTP_SOME(es_fold_instead_options, "stats"), HTTP_SOME(es_fold_how_options, "right per-stream absent"), \
-        HTTP_SOME(es_fold_snapshot_options, "upto no-snapshot")
+        HTTP_SOME(es_fold_snapshot_options, "upto no-snapshot"), FRESH
 #define SAVING HTTP_SOME(es_fold_snapshot_options, "save-snapshot")
 
 static void fold(struct http_request *r) {
@@ -110,24 +112,23 @@ static void trace_events(struct http_request *r) {
         "GET", "/traces/" command "/{id}", id, summary, "esdb-trace " command, trace_events, \
             .parameters = {HTTP_ALL(es_trace_list_options),                                  \
                            HTTP_ALL(es_output_options),                                      \
-                           {es_trace_graph_options, names}},                                 \
+                           {es_trace_graph_options, names},                                  \
+                           FRESH},                                                           \
             .gives = HTTP_LINES, .negotiates = true                                          \
     }
 #define TRACE_GRAPH(command, options, id, summary, type)                                            \
     {                                                                                               \
         "GET", "/traces/" command "/{id}", id, summary, "esdb-trace " command options, sv_run_tool, \
-            .parameters = {{es_trace_graph_options, "by max"}}, .gives = type                       \
+            .parameters = {{es_trace_graph_options, "by max"}, FRESH}, .gives = type                \
     }
 
 const struct http_route sv_tool_routes[] = {
     {"GET", "/streams", "listStreams", "List streams", "esdb-stream list", list_streams,
-     .parameters = {HTTP_ALL(es_stream_operands), HTTP_ALL(es_stream_list_options), HTTP_ALL(es_consistency_options)},
-     .gives = HTTP_LINES},
+     .parameters = {HTTP_ALL(es_stream_operands), HTTP_ALL(es_stream_list_options), FRESH}, .gives = HTTP_LINES},
     {"GET", "/streams/{stream}/info", "describeStream", "Describe a stream", "esdb-stream info", sv_run_tool,
-     .parameters = {HTTP_ALL(es_consistency_options)}, .gives = HTTP_JSON},
+     .parameters = {FRESH}, .gives = HTTP_JSON},
     {"GET", "/streams/{stream}/version", "getVersion", "Get the version of a stream", "esdb-stream version",
-     sv_run_tool, .parameters = {HTTP_ALL(es_stream_version_options), HTTP_ALL(es_consistency_options)},
-     .gives = HTTP_JSON},
+     sv_run_tool, .parameters = {HTTP_ALL(es_stream_version_options), FRESH}, .gives = HTTP_JSON},
     {"DELETE", "/streams/{stream}", "deleteStream", "Delete a stream", "esdb-stream delete", delete_stream, HTTP_WORKER,
      .parameters = {HTTP_ALL(es_stream_delete_options)}, .headers = PRECONDITIONS},
     {"POST", "/streams/{stream}/undelete", "undeleteStream", "Undo the deletion of a stream", "esdb-stream undelete",
@@ -136,7 +137,7 @@ const struct http_route sv_tool_routes[] = {
      "esdb-stream truncate", truncate_stream, HTTP_WORKER, .parameters = {HTTP_ALL(es_stream_truncate_options)},
      .headers = PRECONDITIONS},
     {"GET", "/policies", "listPolicies", "List retention policies", "esdb-stream set", sv_run_tool,
-     .gives = HTTP_LINES},
+     .parameters = {FRESH}, .gives = HTTP_LINES},
     {"PUT", "/policies/{pattern}", "setPolicy", "Set the retention policy of streams", "esdb-stream set", sv_run_tool,
      .parameters = {HTTP_ALL(es_stream_set_options)}},
 
@@ -151,18 +152,18 @@ const struct http_route sv_tool_routes[] = {
     {"POST", "/state", "saveStates", "Fold several streams and save their states as snapshots", "esdb-fold", fold,
      .parameters = {SAVING, HTTP_STREAMS, FOLDING}, .gives = HTTP_JSON, .negotiates = true},
     {"POST", "/projections/{name}", "project", "Continue a projection and get its state", "esdb-fold --name=", project,
-     HTTP_WORKER, .parameters = {HTTP_STREAMS, HTTP_FILTERS, HTTP_FOLD, HTTP_ALL(es_fold_named_options)},
+     HTTP_WORKER, .parameters = {HTTP_STREAMS, HTTP_FILTERS, HTTP_FOLD, HTTP_ALL(es_fold_named_options), FRESH},
      .gives = HTTP_JSON},
 
     {"GET", "/snapshots/{stream}", "loadSnapshot", "Load a snapshot of a stream", "esdb-snapshot load", load_snapshot,
-     .parameters = {{es_snapshot_choice_options, "at upto json"}, HTTP_ALL(es_as_of_options)},
+     .parameters = {{es_snapshot_choice_options, "at upto json"}, HTTP_ALL(es_as_of_options), FRESH},
      .gives = "application/octet-stream", .negotiates = true},
     {"PUT", "/snapshots/{stream}", "saveSnapshot", "Save a snapshot of a stream", "esdb-snapshot save", sv_run_tool,
      .parameters = {HTTP_ALL(es_snapshot_save_options)}, .collects_body = true, .takes = HTTP_JSON, .gives = HTTP_JSON},
     {"DELETE", "/snapshots/{stream}", "deleteSnapshots", "Delete snapshots of a stream", "esdb-snapshot delete",
      sv_run_tool, .parameters = {{es_snapshot_choice_options, "at"}}, .gives = HTTP_JSON},
     {"GET", "/snapshots/{stream}/list", "listSnapshots", "List the snapshots of a stream", "esdb-snapshot list",
-     sv_run_tool, .parameters = {HTTP_ALL(es_as_of_options)}, .gives = HTTP_LINES},
+     sv_run_tool, .parameters = {HTTP_ALL(es_as_of_options), FRESH}, .gives = HTTP_LINES},
     {"POST", "/snapshots/{stream}/prune", "pruneSnapshots", "Delete all but the newest snapshots of a stream",
      "esdb-snapshot prune", sv_run_tool, .parameters = {{es_snapshot_choice_options, "keep"}}, .gives = HTTP_JSON},
 
@@ -177,7 +178,8 @@ const struct http_route sv_tool_routes[] = {
     TRACE_EVENTS("leaves", "traceLeaves", "The events of a graph that have no effect", "by max"),
     {"GET", "/traces/path/{id}/{to}", "tracePath", "The events from a cause to an effect", "esdb-trace path",
      trace_events,
-     .parameters = {HTTP_ALL(es_trace_list_options), HTTP_ALL(es_output_options), {es_trace_graph_options, "max"}},
+     .parameters =
+         {HTTP_ALL(es_trace_list_options), HTTP_ALL(es_output_options), {es_trace_graph_options, "max"}, FRESH},
      .gives = HTTP_LINES, .negotiates = true},
     TRACE_GRAPH("graph", "", "traceGraph", "The graph of an event or a correlation", HTTP_JSON),
     TRACE_GRAPH("stats", " --json", "traceStats", "The size and depth of a graph", HTTP_JSON),
