@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "format/event.h"
+#include "libcore/append/condition.h"
 #include "libcore/base/error.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/os/calls.h"
@@ -41,7 +42,8 @@ static char directory[256];
 
 static void told(struct disk *d, const char *what, const struct esdb_error *err) {
     struct sim_node *n = &d->sim->node[d->node];
-    n->damaged = n->damaged || (n->spoiled && err->code == ESDB_ECORRUPT);
+    bool is_damage = err->code == ESDB_ECORRUPT || (err->code == -EIO && !sim_os_dead(d->node));
+    n->damaged = n->damaged || (n->spoiled && is_damage);
     if (n->damaged || sim_os_dead(d->node))
         return;
     sim_violation(d->sim, "node %u: %s: %s", d->node + 1, what, err->text);
@@ -295,6 +297,79 @@ static void read_frames(void *store, uint64_t first, uint32_t count, struct rep_
     *out = (struct rep_frames){.at = d->frames.at, .len = d->frames.len, .count = got};
 }
 
+/* False: that frame has no event. */
+static bool event_at(struct disk *d, uint64_t index, struct sim_event *out) {
+    struct esdb_error err = {0};
+    uint32_t got = 0;
+    struct fmt_frame f;
+    struct fmt_event e;
+    char text[32];
+    d->frames.len = 0;
+    if (es_replica_read(d->replica, index, 1, SIZE_MAX, &d->frames, &got, &err) != 0 || got != 1 ||
+        fmt_frame_decode(d->frames.at, d->frames.len, &f) != NULL) {
+        told(d, "walking", &err);
+        return false;
+    }
+    if (f.kind != FMT_FRAME_EVENTS)
+        return false;
+    if (fmt_event_decode(d->frames.at + f.header_len, d->frames.len - f.header_len, &e) != NULL) {
+        sim_violation(d->sim, "an event of frame %llu is not whole", (unsigned long long)index);
+        return false;
+    }
+    *out = (struct sim_event){.index = f.index,
+                              .term = f.term,
+                              .version = (int64_t)e.version,
+                              .position = f.first_position,
+                              .epoch_us = e.epoch_us};
+    snprintf(text, sizeof text, "%.*s", (int)e.event_id.len, (const char *)e.event_id.at);
+    out->op = (uint32_t)strtoul(text + 3, NULL, 10);
+    snprintf(text, sizeof text, "%.*s", (int)e.stream_id.len, (const char *)e.stream_id.at);
+    out->stream = (uint32_t)strtoul(text + 1, NULL, 10);
+    return true;
+}
+
+/* ---- expected versions and conditions ---- */
+
+/* False: the stream has no event. */
+static bool newest_event(struct disk *d, uint32_t stream, struct sim_event *out) {
+    for (uint64_t index = es_replica_last(d->replica); index > 0; index--)
+        if (event_at(d, index, out) && out->stream == stream)
+            return true;
+    return false;
+}
+
+/* A refusal must follow from the leader's log. Only one that was deposed can lack what a client has seen. */
+static void check_refusal(struct disk *d, const struct sim_op *op, const struct esdb_error *err) {
+    struct sim_event e;
+    struct rep_frame own;
+    bool has_cause;
+    if (d->sim->node[d->node].spoiled)
+        return;
+    if (err->code == ESDB_EHISTORY)
+        has_cause = !look(d, op->seen->last.index, &own) || own.checksum != op->seen->last.checksum;
+    else if (strcmp(err->stream_id, ESDB_SEEN_STREAM) == 0)
+        has_cause = newest_event(d, op->seen->stream, &e) && e.position >= op->seen->end_position;
+    else
+        has_cause = (newest_event(d, op->stream, &e) ? e.version : -1) != op->expected;
+    if (!has_cause)
+        sim_violation(d->sim, "node %u refuses operation %u without cause: %s", d->node + 1, op->number, err->text);
+}
+
+/* The client searches what is committed on its own node, so that the leader only examines the rest. */
+static int add_condition(struct disk *d, const struct sim_seen *seen, struct esdb_error *err) {
+    const struct sim_node *origin = &d->sim->node[sim_below(d->sim, d->sim->nodes)];
+    int rc = esdb_batch_expect_seen(d->batch, (struct esdb_text){seen->text, strlen(seen->text)}, err);
+    if (rc != 0)
+        return rc;
+    if (!origin->up || origin->spoiled)
+        origin = &d->sim->node[d->node];
+    struct esdb_error found = {0};
+    rc = es_conditions_search(((struct disk *)origin->store)->reader, d->batch, &found);
+    if (rc != 0 && rc != ESDB_ECONFLICT)
+        told(origin->store, "searching", &found);
+    return 0;
+}
+
 static int prepare(void *store, struct sim_op *op, uint64_t index, uint64_t term, const unsigned char **frame,
                    size_t *len) {
     struct disk *d = store;
@@ -315,10 +390,14 @@ static int prepare(void *store, struct sim_op *op, uint64_t index, uint64_t term
     int rc = esdb_batch_add(d->batch, &e, &err);
     if (rc == 0 && op->expected != -2)
         rc = esdb_batch_expect(d->batch, e.stream_id, op->expected, &err);
+    if (rc == 0 && op->seen)
+        rc = add_condition(d, op->seen, &err);
     if (rc == 0)
         rc = es_replica_prepare(d->replica, d->batch, ESDB_IDEMPOTENT, term, frame, len, &receipt, &err);
-    if (rc == ESDB_ECONFLICT)
+    if (rc == ESDB_ECONFLICT || (rc == ESDB_EHISTORY && op->seen)) {
+        check_refusal(d, op, &err);
         return 1;
+    }
     if (rc == ES_MUST_ROLL)
         return 2;
     if (rc == ES_NOTHING_NEW)
@@ -353,31 +432,28 @@ static uint64_t shown(void *store) {
 
 static void walk(void *store, uint64_t upto, void (*fn)(void *context, const struct sim_event *e), void *context) {
     struct disk *d = store;
+    struct sim_event e;
+    for (uint64_t index = 1; index <= upto && !d->sim->failed; index++)
+        if (event_at(d, index, &e))
+            fn(context, &e);
+}
+
+static bool see(void *store, struct sim_seen *out) {
+    struct disk *d = store;
     struct esdb_error err = {0};
-    for (uint64_t index = 1; index <= upto; index++) {
-        uint32_t got = 0;
-        struct fmt_frame f;
-        struct fmt_event e;
-        char text[32];
-        d->frames.len = 0;
-        if (es_replica_read(d->replica, index, 1, SIZE_MAX, &d->frames, &got, &err) != 0 || got != 1 ||
-            fmt_frame_decode(d->frames.at, d->frames.len, &f) != NULL) {
-            told(d, "walking", &err);
-            return;
-        }
-        if (f.kind != FMT_FRAME_EVENTS)
-            continue;
-        if (fmt_event_decode(d->frames.at + f.header_len, d->frames.len - f.header_len, &e) != NULL) {
-            sim_violation(d->sim, "an event of frame %llu is not whole", (unsigned long long)index);
-            return;
-        }
-        snprintf(text, sizeof text, "%.*s", (int)e.event_id.len, (const char *)e.event_id.at);
-        struct sim_event found = {.index = f.index, .term = f.term, .version = (int64_t)e.version};
-        found.op = (uint32_t)strtoul(text + 3, NULL, 10);
-        snprintf(text, sizeof text, "%.*s", (int)e.stream_id.len, (const char *)e.stream_id.at);
-        found.stream = (uint32_t)strtoul(text + 1, NULL, 10);
-        fn(context, &found);
+    struct esdb_query q;
+    char name[16], *text;
+    const struct esdb_text stream = {name, (size_t)snprintf(name, sizeof name, "s%u", out->stream)};
+    esdb_query_init(&q);
+    q.streams = &stream;
+    q.stream_count = 1;
+    if (esdb_end_position(d->reader, &out->end_position, &err) != 0 || esdb_seen(d->reader, &q, &text, &err) != 0) {
+        told(d, "seeing", &err);
+        return false;
     }
+    snprintf(out->text, sizeof out->text, "%s", text);
+    free(text);
+    return look(d, shown(d), &out->last);
 }
 
 /* ---- catching up by segments ---- */
@@ -506,6 +582,24 @@ static bool room(void *store, size_t len) {
     return rc == 0;
 }
 
+/* The last whole sector before the end of a frame is zeroed, garbled or unreadable. */
+static bool spoil_sector(struct disk *d, const struct fmt_mark *frame) {
+    static const char *const ways[] = {"zeroed", "garbled", "unreadable"};
+    unsigned char bytes[SIM_SECTOR] = {0};
+    char path[ES_NAME_SIZE];
+    uint64_t how = sim_below(d->sim, 3);
+    if (frame->end_offset < SIM_SECTOR)
+        return false;
+    uint64_t offset = (frame->end_offset / SIM_SECTOR - 1) * SIM_SECTOR;
+    for (size_t i = 0; how > 0 && i < sizeof bytes; i++)
+        bytes[i] = (unsigned char)sim_random(d->sim);
+    es_segment_path(frame->segment, ES_NAME_LOG, path);
+    sim_trace(d->sim, "node %u: the sector at %llu of %s is %s", d->node + 1, (unsigned long long)offset, path,
+              ways[how]);
+    sim_os_spoil(d->node, path, offset, bytes, how == 2);
+    return true;
+}
+
 /* In a frame that a later on-disk frame proves durable, so it cannot be mistaken for a torn write. */
 static bool spoil(void *store) {
     struct disk *d = store;
@@ -521,6 +615,8 @@ static bool spoil(void *store) {
     uint64_t index = f.synced_index - sim_below(d->sim, among);
     if (!es_replica_look(d->replica, index, &at))
         return false;
+    if (d->sim->worn)
+        return spoil_sector(d, &at.mark);
     uint64_t offset = at.mark.frame_offset + sim_below(d->sim, at.mark.end_offset - at.mark.frame_offset - LOCAL_SIZE);
     offset += offset - at.mark.frame_offset >= LOCAL_OFFSET ? LOCAL_SIZE : 0;
     sim_trace(d->sim, "node %u: byte %llu of frame %llu, in segment %llu, becomes another one", d->node + 1,
@@ -534,4 +630,4 @@ static bool spoil(void *store) {
 
 const struct sim_store_ops sim_disk_ops = {create,   destroy, start,       crash,   look,    save,  cut,  append,
                                            sync_all, publish, read_frames, prepare, durable, shown, walk, fetch,
-                                           adopt,    die,     dead,        fill,    room,    spoil};
+                                           adopt,    die,     dead,        fill,    room,    spoil, see};

@@ -232,7 +232,7 @@ static bool decode(const struct frame *f, struct sim_event *out) {
     const unsigned char *p = f->bytes + FMT_FRAME_HEADER_SIZE;
     if (f->f.kind != KIND_OP)
         return false;
-    *out = (struct sim_event){f->f.index, f->f.term, fmt_get32(p), fmt_get32(p + 4), (int64_t)fmt_get64(p + 8)};
+    *out = (struct sim_event){f->f.index, f->f.term, fmt_get32(p), fmt_get32(p + 4), (int64_t)fmt_get64(p + 8), 0, 0};
     return true;
 }
 
@@ -291,4 +291,4 @@ static enum sim_death dead(void *store) {
 
 const struct sim_store_ops sim_memory_ops = {create,   destroy, start,       crash,   look,    save,  cut,  append,
                                              sync_all, publish, read_frames, prepare, durable, shown, walk, NULL,
-                                             NULL,     die,     dead,        NULL,    NULL,    NULL};
+                                             NULL,     die,     dead,        NULL,    NULL,    NULL,  NULL};

@@ -182,8 +182,18 @@ void oracle_shown(struct sim_node *n) {
 struct walk {
     struct sim *s;
     int64_t version[SIM_STREAMS];
+    uint64_t end_position[SIM_STREAMS]; /* after the stream's newest event */
+    uint64_t epoch_us;
     unsigned char *seen;
 };
+
+static void check_condition(struct walk *w, const struct sim_event *e, const struct sim_seen *seen) {
+    if (seen && (e->position < seen->end_position || w->end_position[seen->stream] > seen->end_position))
+        sim_violation(w->s, "operation %u at position %llu has seen all before %llu, but stream %u ends at %llu", e->op,
+                      (unsigned long long)e->position, (unsigned long long)seen->end_position, seen->stream,
+                      (unsigned long long)w->end_position[seen->stream]);
+    w->end_position[e->stream] = e->position + 1;
+}
 
 static void pass(void *context, const struct sim_event *e) {
     struct walk *w = context;
@@ -202,6 +212,10 @@ static void pass(void *context, const struct sim_event *e) {
         sim_violation(s, "frame %llu: version %lld of stream %u after %lld", (unsigned long long)e->index,
                       (long long)e->version, e->stream, (long long)w->version[e->stream]);
     w->version[e->stream] = e->version;
+    check_condition(w, e, op->seen);
+    if (e->epoch_us < w->epoch_us)
+        sim_violation(s, "frame %llu: the time goes back", (unsigned long long)e->index);
+    w->epoch_us = e->epoch_us;
     if (op->outcome == SIM_WRITTEN && (op->index != e->index || op->version != e->version))
         sim_violation(s, "operation %u was acknowledged at %llu, it is at %llu", e->op, (unsigned long long)op->index,
                       (unsigned long long)e->index);

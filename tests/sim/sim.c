@@ -20,6 +20,7 @@
 #define FAULTY_MS 4000u  /* simulated time with faults */
 #define HEALED_MS 15000u /* and the fault-free time in which all nodes must converge */
 #define CLIENT_MS 15u    /* mean time between operations */
+#define WATCH_MS 50u     /* between two looks of the hosts at their disks */
 #define OPS_MAX 400u
 #define KEPT (8u << 10) /* what a leader may have to write by itself finds room, as in the daemon (disk_space.c) */
 #define KEPT_CLIENTS (64u << 10) /* what clients leave free */
@@ -182,7 +183,7 @@ struct rep_disk sim_disk(struct sim_node *n) {
     return (struct rep_disk){n, has_room, act_between};
 }
 
-static void fill(struct sim_node *n, bool full) {
+void sim_fill(struct sim_node *n, bool full) {
     struct sim *s = n->sim;
     if (n->full == full)
         return;
@@ -246,7 +247,9 @@ static void start(struct sim_node *n) {
     char address[32];
     snprintf(address, sizeof address, "n%llu", (unsigned long long)n->id);
     options.address = address;
-    n->dirty = n->syncing = n->fetching = false;
+    n->dirty = n->syncing = n->fetching = n->stalled = false;
+    n->hangs_until = 0;
+    sim_use_wall_clock(n);
     n->epoch = 0;
     n->tick_at = 0;
     if (!s->ops->start(n->store, &from)) {
@@ -410,7 +413,8 @@ static int adopt(struct sim_node *n, uint64_t last) {
 /* ---- what the driver asks for ---- */
 
 /* One of several copies may be written; all are known to be lost only when each has been reported lost. */
-static void answer(struct sim *s, const struct rep_action *a) {
+static void answer(struct sim_node *n, const struct rep_action *a) {
+    struct sim *s = n->sim;
     uint64_t token = (uintptr_t)a->token;
     struct sim_op *op = &s->op[(token & UINT32_MAX) - 1];
     bool written = a->answer == REP_WRITTEN, open = op->outcome == SIM_PENDING || op->outcome == SIM_UNKNOWN;
@@ -422,6 +426,7 @@ static void answer(struct sim *s, const struct rep_action *a) {
     if (written) {
         op->index = a->index;
         op->version = op->copy_version[token >> 32];
+        sim_acknowledged(n, op);
     }
     sim_trace(s, "operation %u %s at %llu", op->number, written ? "written" : "lost", (unsigned long long)a->index);
 }
@@ -442,6 +447,9 @@ static bool act(struct sim_node *n, const struct rep_action *a) {
     struct sim *s = n->sim;
     int rc = 0;
     s->steps++;
+    sim_use_wall_clock(n);
+    if (n->stalled && (a->type == REP_ACT_SAVE || a->type == REP_ACT_CUT || a->type == REP_ACT_ADOPT))
+        sim_violation(s, "node %u waits for a disk that hangs", n->number + 1);
     switch (a->type) {
     case REP_ACT_SAVE:
         sim_trace(s, "node %u saves term %llu vote %llu", n->number + 1, (unsigned long long)a->term,
@@ -477,7 +485,7 @@ static bool act(struct sim_node *n, const struct rep_action *a) {
             oracle_shown(n);
         break;
     case REP_ACT_ANSWER:
-        answer(s, a);
+        answer(n, a);
         break;
     case REP_ACT_ROLE:
         if (a->leads)
@@ -541,6 +549,10 @@ void sim_after_event(struct sim_node *n) {
 static void sync_end(struct sim_node *n, uint64_t epoch) {
     struct sim *s = n->sim;
     uint64_t upto = 0;
+    if (sim_hangs(n)) {
+        sim_schedule(s, s->now + WATCH_MS, SIM_SYNC_END, n->number, n->boot, epoch, NULL);
+        return;
+    }
     if (s->ops->sync(n->store, &upto) != 0) {
         if (s->ops->dead(n->store)) {
             crash(n);
@@ -591,6 +603,7 @@ static int submit_once(struct sim_node *n, struct sim_op *op) {
     struct rep_entry e = {.index = index, .term = term};
     struct sim_op copy = *op;
     void *token = (void *)((uintptr_t)op->number | (uintptr_t)op->copies << 32);
+    sim_use_wall_clock(n);
     int rc = s->ops->prepare(n->store, &copy, index, term, &e.frame, &e.frame_len);
     if (s->ops->dead(n->store)) {
         not_written(op, SIM_REFUSED);
@@ -670,6 +683,17 @@ static void ask_deposed(struct sim *s) {
             ask(&s->node[i]);
 }
 
+/* Returns the condition of a read on any node, or the last one a second time. NULL: none. */
+static const struct sim_seen *some_condition(struct sim *s) {
+    const struct sim_node *n = &s->node[sim_below(s, s->nodes)];
+    if (s->seen_count > 0 && sim_chance(s, 2500))
+        return &s->seen[s->seen_count - 1];
+    if (s->seen_count == SIM_SEEN_MAX || !n->up || n->spoiled)
+        return NULL;
+    s->seen[s->seen_count].stream = (uint32_t)sim_below(s, SIM_STREAMS);
+    return s->ops->see(n->store, &s->seen[s->seen_count]) ? &s->seen[s->seen_count++] : NULL;
+}
+
 static void client(struct sim *s) {
     sim_schedule(s, s->now + 1 + sim_below(s, 2 * CLIENT_MS), SIM_CLIENT, 0, 0, 0, NULL);
     ask_deposed(s);
@@ -685,7 +709,7 @@ static void client(struct sim *s) {
         retry(n);
         n = some_leader(s);
     }
-    if (!n || s->op_count >= OPS_MAX)
+    if (!n || (s->op_count >= OPS_MAX && !s->outage.victim))
         return;
     if (s->op_count == s->op_room) {
         s->op_room = s->op_room ? s->op_room * 2 : 64;
@@ -696,6 +720,8 @@ static void client(struct sim *s) {
     struct sim_op *op = &s->op[s->op_count];
     *op =
         (struct sim_op){.number = (uint32_t)++s->op_count, .stream = stream, .expected = expected, .asked_at = s->now};
+    if (s->worn && s->ops->see && sim_chance(s, 3000))
+        op->seen = some_condition(s);
     if (!s->retries || !sim_chance(s, 1000)) /* else it is on its way */
         submit(n, op);
 }
@@ -771,12 +797,13 @@ static void spoil(struct sim_node *n) {
 
 /* ---- faults ---- */
 
-enum fault { CRASH, PARTITION, PAUSE, JUMP, TRANSFER, WIPE, ERROR, FULL, SPOIL, FAULT_KINDS };
+enum fault { CRASH, PARTITION, PAUSE, JUMP, TRANSFER, WIPE, ERROR, FULL, SPOIL, HANG, SKEW, FAULT_KINDS };
 
 static uint32_t mean(const struct sim *s, enum fault f) {
     const struct sim_faults *x = &s->faults;
-    const uint32_t all[FAULT_KINDS] = {x->crash_ms, x->partition_ms, x->pause_ms, x->jump_ms, x->transfer_ms,
-                                       x->wipe_ms,  x->error_ms,     x->full_ms,  x->spoil_ms};
+    const uint32_t all[FAULT_KINDS] = {x->crash_ms,    x->partition_ms, x->pause_ms, x->jump_ms,
+                                       x->transfer_ms, x->wipe_ms,      x->error_ms, x->full_ms,
+                                       x->spoil_ms,    x->hang_ms,      x->skew_ms};
     return all[f];
 }
 
@@ -828,8 +855,12 @@ static void fault(struct sim *s, enum fault f) {
         s->ops->die(n->store, 1 + (unsigned)sim_below(s, 30), sim_chance(s, 5000) ? EIO : ENOSPC);
     else if (f == SPOIL)
         spoil(n);
+    else if (f == HANG)
+        sim_hang(n, 1 + sim_below(s, 2000));
+    else if (f == SKEW)
+        sim_skew(n);
     else if (f == FULL) {
-        fill(n, true);
+        sim_fill(n, true);
         sim_schedule(s, s->now + 50 + sim_below(s, 1500), SIM_SPACE, n->number, 0, 0, NULL);
     } else if (f == TRANSFER) {
         rep_transfer(n->driver, sim_clock(n), 0);
@@ -845,7 +876,11 @@ static void choose_faults(struct sim *s) {
         s->node[i].sync_ms = 1 + (uint32_t)sim_below(s, sim_chance(s, 3000) ? 120 : 15);
         s->node[i].clock_offset = (int64_t)sim_below(s, 1000000);
     }
-    if (calm)
+    if (s->outage.planned) {
+        f->drop = (unsigned)sim_below(s, 300);
+        f->repeat = (unsigned)sim_below(s, 1500);
+    }
+    if (calm || s->outage.planned)
         return;
     f->drop = (unsigned)sim_below(s, sim_chance(s, 5000) ? 300 : 2000);
     f->repeat = (unsigned)sim_below(s, 1500);
@@ -862,6 +897,19 @@ static void choose_faults(struct sim *s) {
     f->error_ms = sim_chance(s, 4000) ? 200 + (uint32_t)sim_below(s, 1500) : 0;
     f->full_ms = sim_chance(s, 2500) ? 200 + (uint32_t)sim_below(s, 1000) : 0;
     f->spoil_ms = sim_chance(s, 2500) ? 300 + (uint32_t)sim_below(s, 1500) : 0;
+    f->hang_ms = s->worn && sim_chance(s, 7000) ? 200 + (uint32_t)sim_below(s, 1000) : 0;
+    f->skew_ms = s->worn && sim_chance(s, 5000) ? 200 + (uint32_t)sim_below(s, 1000) : 0;
+}
+
+static void watch(struct sim *s) {
+    sim_schedule(s, s->now + WATCH_MS, SIM_WATCH, 0, 0, 0, NULL);
+    sim_watch_disks(s);
+    struct sim_node *leader = some_leader(s);
+    const struct rep_server *members;
+    size_t count = leader ? rep_members(leader->driver, &members) : 0;
+    if (s->outage.planned && !s->outage.victim && !s->healing && count > 0 && rep_voters(members, count) == s->nodes &&
+        sim_chance(s, 1000))
+        sim_begin_outage(leader);
 }
 
 /* ---- one seed ---- */
@@ -870,7 +918,8 @@ static void heal(struct sim *s) {
     s->healing = true;
     for (unsigned i = 0; i < s->nodes; i++) {
         s->ops->die(s->node[i].store, 0, 0);
-        fill(&s->node[i], false);
+        sim_fill(&s->node[i], false);
+        s->node[i].hangs_until = 0;
         if (s->node[i].spoiled && s->node[i].up) /* at its next start, at the latest, it finds out */
             crash(&s->node[i]);
     }
@@ -945,7 +994,7 @@ static void happen(struct sim *s, struct sim_queue_entry *e) {
         }
         break;
     case SIM_SPACE:
-        fill(n, false);
+        sim_fill(n, false);
         break;
     case SIM_INSTALLED:
         if (n->up && e->a == n->boot) {
@@ -956,6 +1005,9 @@ static void happen(struct sim *s, struct sim_queue_entry *e) {
     case SIM_CLIENT:
         if (!s->healing)
             client(s);
+        break;
+    case SIM_WATCH:
+        watch(s);
         break;
     case SIM_OPERATOR:
         operate(s);
@@ -982,6 +1034,8 @@ static void set_up(struct sim *s) {
     s->grows = sim_chance(s, 2500);
     s->before = s->grows ? (unsigned)(s->seed % 3 * 20) : 0;
     s->retries = s->seed % 4 == 3;
+    s->worn = s->seed % 5 < 2;
+    s->outage.planned = s->seed % 35 < 2;
     size_t len = rep_configuration_encode(servers, s->grows ? 1 : s->nodes, configuration);
     choose_faults(s);
     for (unsigned i = 0; i < s->nodes && !s->failed; i++) {
@@ -1008,13 +1062,15 @@ static bool run_seed(struct sim *s) {
         start(&s->node[i]);
     sim_schedule(s, 1, SIM_CLIENT, 0, 0, 0, NULL);
     sim_schedule(s, 1, SIM_OPERATOR, 0, 0, 0, NULL);
+    if (s->worn)
+        sim_schedule(s, 1, SIM_WATCH, 0, 0, 0, NULL);
     for (enum fault f = CRASH; f < FAULT_KINDS; f++)
         plan(s, f);
     uint64_t looked = 0;
     while (!s->failed && s->queued) {
         struct sim_queue_entry e = take(s);
         s->now = e.at;
-        if (!s->healing && s->now > FAULTY_MS)
+        if (!s->healing && s->now > FAULTY_MS && !s->outage.victim)
             heal(s);
         happen(s, &e);
         if (s->healing && s->now > looked + 50) {
@@ -1053,7 +1109,7 @@ static void tear_down(struct sim *s) {
 
 struct totals {
     uint64_t seeds, failed, steps, messages, commits, elections, crashes, cuts, wipes, installs, full, spoiled, written,
-        confirmed;
+        confirmed, hangs, skews, outages, decided;
 };
 
 struct settings {
@@ -1090,8 +1146,13 @@ static struct totals run_seeds(const struct settings *o, uint64_t first, uint64_
         t.full += s->full;
         t.spoiled += s->spoiled;
         t.confirmed += s->confirmed;
-        for (size_t i = 0; i < s->op_count; i++)
+        t.hangs += s->hangs;
+        t.skews += s->skews;
+        t.outages += s->outages;
+        for (size_t i = 0; i < s->op_count; i++) {
             t.written += s->op[i].outcome == SIM_WRITTEN;
+            t.decided += s->op[i].outcome == SIM_WRITTEN && s->op[i].seen;
+        }
         tear_down(s);
         free(s);
         if (t.failed >= o->stop)
@@ -1163,14 +1224,17 @@ int main(int argc, char **argv) {
     struct totals t = o.jobs > 1 ? run_jobs(&o) : run_seeds(&o, o.first, 1, o.first + o.count);
     clock_gettime(CLOCK_MONOTONIC, &b);
     double seconds = (double)(b.tv_sec - a.tv_sec) + (double)(b.tv_nsec - a.tv_nsec) / 1e9;
-    printf("%llu seeds, %llu violations; %llu elections, %llu crashes, %llu cuts, %llu disks lost, %llu full, %llu "
-           "damaged, "
-           "%llu installations, "
-           "%llu messages, %llu commits, %llu operations, %llu reads confirmed; %.1f s, %.1f seeds/s\n",
-           (unsigned long long)t.seeds, (unsigned long long)t.failed, (unsigned long long)t.elections,
-           (unsigned long long)t.crashes, (unsigned long long)t.cuts, (unsigned long long)t.wipes,
-           (unsigned long long)t.full, (unsigned long long)t.spoiled, (unsigned long long)t.installs,
-           (unsigned long long)t.messages, (unsigned long long)t.commits, (unsigned long long)t.written,
-           (unsigned long long)t.confirmed, seconds, (double)t.seeds / seconds);
+    const struct {
+        uint64_t count;
+        const char *what;
+    } counts[] = {{t.elections, "elections"},    {t.crashes, "crashes"},           {t.cuts, "cuts"},
+                  {t.wipes, "rejoins"},          {t.full, "full disks"},           {t.hangs, "hanging"},
+                  {t.spoiled, "damaged"},        {t.outages, "leaders outlasted"}, {t.skews, "wrong clocks"},
+                  {t.installs, "installations"}, {t.messages, "messages"},         {t.commits, "commits"},
+                  {t.written, "operations"},     {t.decided, "with conditions"},   {t.confirmed, "reads confirmed"}};
+    printf("%llu seeds, %llu violations", (unsigned long long)t.seeds, (unsigned long long)t.failed);
+    for (size_t i = 0; i < sizeof counts / sizeof *counts; i++)
+        printf("%s %llu %s", i ? "," : ";", (unsigned long long)counts[i].count, counts[i].what);
+    printf("; %.1f s, %.1f seeds/s\n", seconds, (double)t.seeds / seconds);
     return t.failed ? 1 : 0;
 }

@@ -3,6 +3,7 @@
  *
  *   sim.c       time, nodes, what the driver asks for, faults
  *   sim_net.c   messages: delayed, lost, duplicated, reordered, partitioned
+ *   machine.c   wall clocks, hanging disks, and leaders that hand over
  *   oracle.c    invariants, checked at every step
  *   memory.c    a store in memory: frames, and how many of them are durable
  *   disk.c      the real libcore log on a disk that loses unsynced writes */
@@ -18,6 +19,7 @@
 
 #define SIM_NODES_MAX 7
 #define SIM_STREAMS 4
+#define SIM_SEEN_MAX 256
 #define SIM_COPIES 4u /* of one request that leaders take at most */
 
 struct sim;
@@ -33,6 +35,14 @@ bool sim_chance(struct sim *s, unsigned per_ten_thousand);
 
 enum sim_outcome { SIM_PENDING, SIM_WRITTEN, SIM_LOST, SIM_CONFLICT, SIM_REFUSED, SIM_UNKNOWN };
 
+/* What a client has read of a stream on some node: the condition that nothing was appended to it since. */
+struct sim_seen {
+    char text[256]; /* of esdb_seen(); empty: no condition */
+    uint32_t stream;
+    uint64_t end_position;
+    struct rep_frame last; /* that the node showed */
+};
+
 struct sim_op {
     uint32_t number;       /* from 1 */
     uint32_t stream;       /* 0 .. SIM_STREAMS - 1 */
@@ -43,6 +53,7 @@ struct sim_op {
     int64_t copy_version[SIM_COPIES];
     enum sim_outcome outcome;
     uint64_t asked_at;
+    const struct sim_seen *seen; /* NULL: none; several operations may share one */
 };
 
 /* One event as a walk through a log finds it. */
@@ -50,6 +61,7 @@ struct sim_event {
     uint64_t index, term;
     uint32_t op, stream;
     int64_t version;
+    uint64_t position, epoch_us; /* 0 in a store without them */
 };
 
 /* ---- a node's store ---- */
@@ -97,9 +109,11 @@ struct sim_store_ops {
      * count. */
     void (*fill)(void *store, bool full);
     bool (*room)(void *store, size_t len);
-    /* Corrupts a byte of a frame so that it must be detected whatever else is lost. Returns false if no frame
+    /* Corrupts a byte of a frame, or a sector, so that it must be detected whatever else is lost. Returns false if no frame
      * qualifies. NULL: unsupported. */
     bool (*spoil)(void *store);
+    /* Makes the condition of a read of out->stream. Returns false if it cannot. NULL: unsupported. */
+    bool (*see)(void *store, struct sim_seen *out);
 };
 extern const struct sim_store_ops sim_memory_ops, sim_disk_ops;
 
@@ -125,6 +139,9 @@ struct sim_node {
     bool fetching;
     uint64_t tick_at, paused_until;
     int64_t clock_offset;
+    int64_t skew_ms;                              /* of its wall clock */
+    uint64_t hangs_since, hangs_until, stalls_at; /* no sync ends; the driver is told */
+    bool stalled;
     uint32_t sync_ms; /* usual duration of a sync */
     bool full;
     bool starting; /* carrying out the actions of rep_start() */
@@ -141,8 +158,8 @@ struct sim_faults {
     unsigned drop, repeat, overtake; /* per ten thousand messages */
     uint32_t delay_ms;               /* at most, usually */
     unsigned crash_action;           /* per ten thousand actions: dies just before it */
-    uint32_t crash_ms, partition_ms, pause_ms, jump_ms, transfer_ms, wipe_ms, error_ms, full_ms,
-        spoil_ms;   /* mean time between; 0: never */
+    uint32_t crash_ms, partition_ms, pause_ms, jump_ms, transfer_ms, wipe_ms, error_ms, full_ms, spoil_ms, hang_ms,
+        skew_ms;    /* mean time between; 0: never */
     unsigned power; /* per cent of the crashes */
     bool slow_disk;
     uint32_t trailing; /* frames that a log keeps for slow peers; 0: all */
@@ -160,6 +177,14 @@ struct sim {
     bool healing, grows; /* grows: it begins with one voter */
     unsigned before;     /* frames that the first node had as a standalone store; none is a membership frame */
     bool retries;        /* clients retry, and requests stay in flight for a long time */
+    bool worn;           /* disks also hang and get bad sectors, clocks are wrong, and clients have conditions */
+    struct {
+        bool planned;            /* the only fault of the nodes is a leader's disk that fails until appends go on */
+        struct sim_node *victim; /* NULL: not now */
+        uint64_t since;
+    } outage;
+    struct sim_seen seen[SIM_SEEN_MAX];
+    size_t seen_count;
     bool cut_off[SIM_NODES_MAX][SIM_NODES_MAX]; /* from, to */
     struct sim_queue_entry *queue;
     size_t queued, queue_room;
@@ -170,7 +195,7 @@ struct sim {
     struct oracle *oracle;
     bool failed, trace;
     char violation[512];
-    uint64_t steps, messages, commits, elections, crashes, cuts, wipes, installs, full, spoiled;
+    uint64_t steps, messages, commits, elections, crashes, cuts, wipes, installs, full, spoiled, hangs, skews, outages;
     const char *directory; /* of disk stores */
 };
 
@@ -197,6 +222,7 @@ enum sim_what {
     SIM_CLIENT,
     SIM_RESTART,
     SIM_FAULT,
+    SIM_WATCH,
     SIM_OPERATOR
 };
 void sim_schedule(struct sim *s, uint64_t at, enum sim_what what, unsigned node, uint64_t a, uint64_t b, void *packet);
@@ -205,6 +231,17 @@ struct sim_node *sim_node_of(struct sim *s, uint64_t id); /* NULL: it has that i
 uint64_t sim_clock(const struct sim_node *n);
 void sim_after_event(struct sim_node *n); /* carries out the driver's requests */
 struct rep_disk sim_disk(struct sim_node *n);
+void sim_fill(struct sim_node *n, bool full);
+
+/* ---- machine.c ---- */
+
+void sim_use_wall_clock(const struct sim_node *n); /* for the following calls of libcore */
+void sim_skew(struct sim_node *n);
+void sim_hang(struct sim_node *n, uint64_t ms);
+bool sim_hangs(const struct sim_node *n);
+void sim_watch_disks(struct sim *s); /* what each host does regularly */
+void sim_begin_outage(struct sim_node *leader);
+void sim_acknowledged(struct sim_node *by, const struct sim_op *op);
 
 /* ---- oracle.c ---- */
 

@@ -12,8 +12,6 @@
 #include "format/head.h"
 #include "libcore/os/calls.h"
 
-#define SECTOR \
-    512u /* the unit of atomic writes; recovery uses it to distinguish a torn append from damage (FORMAT.md section 11) */
 #define FDS 4096
 #define NAME 64
 
@@ -28,6 +26,7 @@ struct file {
     struct range *dirty;
     size_t dirty_count, dirty_room;
     bool resized;
+    struct range unreadable;
     unsigned names; /* in both lists below, and open descriptors */
 };
 
@@ -261,6 +260,15 @@ static ssize_t sim_pwrite(int fd, const void *buf, size_t len, off_t at) {
     return n;
 }
 
+static ssize_t sim_pread(int fd, void *buf, size_t len, off_t at) {
+    const struct file *f = file_of(fd);
+    if (f && (uint64_t)at < f->unreadable.to && (uint64_t)at + len > f->unreadable.from) {
+        errno = EIO;
+        return -1;
+    }
+    return real.pread(fd, buf, len, at);
+}
+
 static int sim_ftruncate(int fd, off_t size) {
     struct file *f = file_of(fd);
     if (f && dies(open_file[fd].node - 1))
@@ -423,6 +431,7 @@ void sim_os_install(const char *directory) {
     real = es_os;
     es_os.openat = sim_openat;
     es_os.close = sim_close;
+    es_os.pread = sim_pread;
     es_os.pwrite = sim_pwrite;
     es_os.ftruncate = sim_ftruncate;
     es_os.fallocate = sim_fallocate;
@@ -448,22 +457,38 @@ void sim_os_fill(unsigned node, size_t space) {
     nodes[node].space = space;
 }
 
-void sim_os_flip(unsigned node, const char *path, uint64_t offset, unsigned char bits) {
+/* Replaces each byte by (byte & keep) ^ bits[i]. Returns the file. */
+static struct file *alter(unsigned node, const char *path, uint64_t offset, unsigned char keep,
+                          const unsigned char *bits, size_t len) {
     struct name *there = find(nodes[node].now, nodes[node].now_count, path);
     char full[512];
-    unsigned char byte;
+    unsigned char bytes[SIM_SECTOR];
     struct stat st;
     snprintf(full, sizeof full, "%s/n%u/%s", base, node, path);
     int fd = stat(full, &st) == 0 && chmod(full, 0600) == 0 ? open(full, O_RDWR | O_CLOEXEC) : -1; /* closed segments */
-    if (!there || fd < 0 || real.pread(fd, &byte, 1, (off_t)offset) != 1)
+    if (!there || fd < 0 || real.pread(fd, bytes, len, (off_t)offset) != (ssize_t)len)
         abort();
-    byte ^= bits;
-    if (real.pwrite(fd, &byte, 1, (off_t)offset) != 1)
+    for (size_t i = 0; i < len; i++) {
+        bytes[i] = (bytes[i] & keep) ^ bits[i];
+        if (offset + i < there->file->size)
+            there->file->image[offset + i] = (there->file->image[offset + i] & keep) ^ bits[i];
+    }
+    if (real.pwrite(fd, bytes, len, (off_t)offset) != (ssize_t)len)
         abort();
     fchmod(fd, st.st_mode & 0777);
     real.close(fd);
-    if (offset < there->file->size)
-        there->file->image[offset] ^= bits;
+    return there->file;
+}
+
+void sim_os_flip(unsigned node, const char *path, uint64_t offset, unsigned char bits) {
+    alter(node, path, offset, 0xff, &bits, 1);
+}
+
+void sim_os_spoil(unsigned node, const char *path, uint64_t offset, const unsigned char bytes[SIM_SECTOR],
+                  bool unreadable) {
+    struct file *f = alter(node, path, offset, 0, bytes, SIM_SECTOR);
+    if (unreadable)
+        f->unreadable = (struct range){offset, offset + SIM_SECTOR};
 }
 
 /* ---- power ---- */
@@ -486,8 +511,9 @@ static void survive(struct sim *s, unsigned node, const struct name *now, struct
         f->size = size;
     }
     for (size_t i = 0; i < f->dirty_count; i++)
-        for (uint64_t at = f->dirty[i].from / SECTOR * SECTOR; at < f->dirty[i].to && at < size; at += SECTOR) {
-            size_t len = size - at < SECTOR ? (size_t)(size - at) : SECTOR;
+        for (uint64_t at = f->dirty[i].from / SIM_SECTOR * SIM_SECTOR; at < f->dirty[i].to && at < size;
+             at += SIM_SECTOR) {
+            size_t len = size - at < SIM_SECTOR ? (size_t)(size - at) : SIM_SECTOR;
             if (sim_below(s, 100) >= luck)
                 continue;
             ssize_t n = real.pread(fd, f->image + at, len, (off_t)at);

@@ -7,6 +7,9 @@
 
 #include "tests/sim/sim.h"
 
+/* The unit of atomic writes; recovery uses it to distinguish a torn append from damage (FORMAT.md section 11). */
+#define SIM_SECTOR 512u
+
 /* Call once per process, before opening anything under `base`, which holds a directory n0, n1, ... for each node. */
 void sim_os_install(const char *base);
 
@@ -26,5 +29,9 @@ void sim_os_fill(unsigned node, size_t space);
 
 /* Flips some bits of one byte of a file (path relative to the node's directory), both on disk and in the cache. */
 void sim_os_flip(unsigned node, const char *path, uint64_t offset, unsigned char bits);
+
+/* Overwrites a sector of a file in the same way. unreadable: reading it fails from now on, except through a mapping. */
+void sim_os_spoil(unsigned node, const char *path, uint64_t offset, const unsigned char bytes[SIM_SECTOR],
+                  bool unreadable);
 
 #endif
