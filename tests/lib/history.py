@@ -10,9 +10,10 @@ event with position, stream, version and event id. Times are nanoseconds of one 
      "versions":[V,...],"position":P,"existed":B,"stream":STREAM,"actual":V}
         O ok: versions, position (of the first event) and existed are those of the receipt. O conflict: stream and actual are
         what the conflict named (-1: no event). O failed: nothing was written. O unknown: also without t1, for a client that died.
-        Without existed, position is where a frame of its own stands.
+        Without existed, position is where a frame of its own stands. "seen":[STREAM,END] is a condition: the stream has no
+        event from that position on. A conflict with it names the stream $seen. "status" is the exit status of a failure.
     {"op":"read","node":N,"t0":T,"t1":T,"stream":STREAM,"from":V,"ids":[ID,...],"consistent":B}
-        all events of the stream from version V on, as a node showed them
+        all events of the stream from version V on, as a node showed them; with "end":END, after making a condition
 
 The log is the order of everything: each append has its position as its point. What a conflict or a read has seen holds for a
 range of positions. The history is linearizable when each operation has a point in its range, at least as late as the points
@@ -27,6 +28,7 @@ import os
 import sys
 
 NEVER = float('inf')
+OTHER_HISTORY = 9  # an exit status
 
 
 class Log:
@@ -58,6 +60,14 @@ class Log:
             return None
         first = positions[count - 1] if count else -1
         return first, positions[count] - 1 if count < len(positions) else NEVER
+
+    def count_before(self, stream, position):
+        return bisect.bisect_left(self.streams.get(stream, []), position)
+
+    def first_change(self, stream, end):
+        """The position of the first event that a condition has not seen."""
+        count, positions = self.count_before(stream, end), self.streams.get(stream, [])
+        return positions[count] if count < len(positions) else NEVER
 
 
 class Checker:
@@ -130,7 +140,9 @@ class Checker:
             self.wrong('half', f'of one append {len(present)} events of {len(ids)} are there ({ids[0]})')
             return
         if o['outcome'] == 'conflict':
-            self.check_conflict(o)
+            (self.check_changed if o['stream'] == '$seen' else self.check_conflict)(o)
+        if o.get('status') == OTHER_HISTORY:
+            self.wrong('seen', f'{describe(o)} was told of another history, but there is only one')
         if o['outcome'] not in ('ok', 'unknown') or not present:
             return
         for (stream, event_id), (position, at, _) in zip(o['events'], there):
@@ -145,6 +157,7 @@ class Checker:
                 self.wrong('place', f'{ids[0]}: the receipt says position {o["position"]}, versions {o["versions"]}; '
                            f'it stands at {positions[0]}, {versions}')
         self.check_expected(o, there)
+        self.check_seen(o, positions[0])
         if o['outcome'] == 'unknown':  # an earlier one with the same ids may be the one that wrote them
             self.spans.append((min(self.asked[i] for i in ids), NEVER, positions[0], positions[0], True, o))
         elif o.get('existed'):
@@ -155,10 +168,27 @@ class Checker:
     def check_expected(self, o, there):
         for stream, expected in o.get('expect', []):
             firsts = [w[2] for w in there if w[1] == stream]
-            count = bisect.bisect_left(self.log.streams.get(stream, []), there[0][0])
+            count = self.log.count_before(stream, there[0][0])
             had = firsts[0] - 1 if firsts else count - 1
             if had != expected and not o.get('existed'):
                 self.wrong('expected', f'{o["events"][0][1]} expected {stream} at {expected}, it was at {had}')
+
+    def check_seen(self, o, position):
+        if 'seen' not in o:
+            return
+        stream, end = o['seen']
+        if position < end:
+            self.wrong('seen', f'{describe(o)} stands at {position}, but had seen all before {end}')
+        elif (changed := self.log.first_change(stream, end)) < position:
+            self.wrong('seen', f'{describe(o)} stands at {position}, but had not seen {stream} at {changed}')
+
+    def check_changed(self, o):
+        """A conflict with a condition needs an event that it has not seen, and that was there in time."""
+        changed = self.log.first_change(*o['seen']) if 'seen' in o else NEVER
+        if changed is NEVER:
+            self.wrong('seen', f'{describe(o)}: nothing that it had read has changed')
+        else:
+            self.spans.append((o['t0'], o['t1'], changed, NEVER, False, o))
 
     def check_conflict(self, o):
         expected = dict(map(tuple, o.get('expect', []))).get(o['stream'])
@@ -176,6 +206,8 @@ class Checker:
         if ids[o['from']:count] != o['ids']:
             self.wrong('shown', f'{o["node"]} showed in {o["stream"]} from {o["from"]} on what is not there at the end')
             return
+        if count < self.log.count_before(o['stream'], o.get('end', 0)):
+            self.wrong('seen', f'{describe(o)} lacks events before position {o["end"]}, which its condition has seen')
         for event_id in o['ids']:
             if self.asked.get(event_id, 0) > o['t1']:
                 self.wrong('future', f'{o["node"]} showed {event_id} before its append began')
@@ -212,6 +244,16 @@ class Checker:
                     self.wrong(kind, f'{describe(o)} belongs before position {last + 1 if last is not NEVER else last}; '
                                f'{describe(whose)}, which ended before it began, at {latest} or after')
                 points[i] = last if last is not NEVER else first
+
+
+def has_written(o):
+    return o.get('outcome') == 'ok' and not o.get('existed')
+
+
+def longest_pause(operations, begin, end):
+    """The longest time between these two in which no append was written."""
+    times = [begin, *sorted(o['t1'] for o in operations if has_written(o) and begin < o['t1'] < end), end]
+    return max(b - a for a, b in zip(times, times[1:]))
 
 
 def describe(o):

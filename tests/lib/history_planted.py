@@ -22,8 +22,8 @@ def record(seed=1, count=400):
         now = at
         t1 = at + draw.randrange(1, 60)
         node, stream = draw.choice('abc'), f's{draw.randrange(4)}'
-        kind = draw.choices(['append', 'expect', 'both', 'conflict', 'unknown', 'failed', 'again', 'read', 'consistent'],
-                            [40, 10, 5, 8, 8, 8, 3, 12, 6])[0]
+        kind = draw.choices(['append', 'expect', 'both', 'conflict', 'unknown', 'failed', 'again', 'read', 'consistent',
+                             'decide'], [40, 10, 5, 8, 8, 8, 3, 12, 6, 12])[0]
         version = len(streams.setdefault(stream, []))
         o = {'op': 'append', 'client': node, 'node': node, 'number': number, 't0': t0, 't1': t1}
         if kind in ('read', 'consistent'):
@@ -31,7 +31,7 @@ def record(seed=1, count=400):
             shown[node] = max(shown[node], end)
             ids = [row[3] for row in log[:end] if row[1] == stream]
             start = draw.randrange(len(ids) + 1)
-            o.update(op='read', stream=stream, ids=ids[start:], consistent=kind == 'consistent')
+            o.update(op='read', stream=stream, ids=ids[start:], consistent=kind == 'consistent', end=end)
             o['from'] = start
             # What a node shows it shows when it is asked: reads of one node do not overlap here.
             o['t0'], o['t1'] = at - 1, at
@@ -46,7 +46,11 @@ def record(seed=1, count=400):
             o['events'] = [[name, f'e{number}-{i}'] for i, name in enumerate(names)]
             if kind == 'expect':
                 o['expect'] = [[stream, version - 1]]
-            if kind == 'conflict':
+            if kind == 'decide':
+                o['seen'] = watched, end = f's{draw.randrange(4)}', max(0, len(log) - draw.randrange(6))
+            if kind == 'decide' and any(row[1] == watched for row in log[end:]):
+                o.update(outcome='conflict', stream='$seen')
+            elif kind == 'conflict':
                 o.update(outcome='conflict', expect=[[stream, version + 3]], stream=stream, actual=version - 1)
             elif kind == 'failed':
                 o['outcome'] = 'failed'
@@ -131,7 +135,7 @@ def expected_not_honoured(h):
 
 
 def conflict_without_reason(h):
-    o = h.pick(outcome='conflict')
+    o = h.pick(outcome='conflict', seen=None)
     o['expect'] = [[o['stream'], o['actual']]]
 
 
@@ -143,7 +147,7 @@ def order_in_real_time(h):
 
 
 def stale_conflict(h):
-    o = [o for o in h.operations if o.get('outcome') == 'conflict' and o['actual'] >= 2][-1]
+    o = [o for o in h.operations if o.get('outcome') == 'conflict' and o.get('actual', 0) >= 2][-1]
     o['actual'] -= 2
 
 
@@ -198,12 +202,51 @@ def existed_elsewhere(h):
     o['position'] += 1
 
 
+def decisions(h, outcome):
+    return [o for o in h.operations if o.get('outcome') == outcome and 'seen' in o]
+
+
+def two_win_on_one_version(h):
+    first, *others = [o for o in h.operations if o.get('outcome') == 'ok' and o.get('expect')]
+    next(o for o in others if o['expect'][0][0] == first['expect'][0][0])['expect'] = first['expect']
+
+
+def two_win_on_one_condition(h):
+    first, second = decisions(h, 'ok')[:2]
+    first['seen'] = second['seen'] = first['events'][0][0], first['position']
+
+
+def seen_the_future(h):
+    o = decisions(h, 'ok')[0]
+    o['seen'] = o['seen'][0], o['position'] + 1
+
+
+def nothing_has_changed(h):
+    o = decisions(h, 'conflict')[0]
+    o['seen'] = o['seen'][0], len(h.logs['a'])
+
+
+def changed_only_later(h):
+    o = decisions(h, 'conflict')[0]
+    o['seen'] = o['seen'][0], len(h.logs['a']) // 2
+
+
+def read_less_than_seen(h):
+    [o for o in h.operations if o['op'] == 'read' and o['ids']][-1]['ids'].pop()
+
+
+def condition_of_another_history(h):
+    h.pick(outcome='failed')['status'] = history.OTHER_HISTORY
+
+
 PLANTED = [(acknowledged_lost, 'lost'), (failed_is_there, 'failed'), (conflict_is_there, 'failed'), (duplicate, 'duplicate'),
            (phantom, 'phantom'), (hole_in_versions, 'versions'), (other_version_told, 'place'), (half_a_frame, 'half'),
            (expected_not_honoured, 'expected'), (conflict_without_reason, 'expected'), (order_in_real_time, 'real-time'),
            (stale_conflict, 'real-time'), (stale_consistent_read, 'stale'), (uncommitted_shown, 'shown'),
            (more_than_there_is, 'shown'), (went_back, 'back'), (shown_before_asked, 'future'), (nodes_differ, 'nodes'),
-           (node_lacks_the_end, 'nodes'), (existed_elsewhere, 'place')]
+           (node_lacks_the_end, 'nodes'), (existed_elsewhere, 'place'), (two_win_on_one_version, 'expected'),
+           (two_win_on_one_condition, 'seen'), (seen_the_future, 'seen'), (nothing_has_changed, 'seen'),
+           (changed_only_later, 'real-time'), (read_less_than_seen, 'seen'), (condition_of_another_history, 'seen')]
 
 
 def main():
