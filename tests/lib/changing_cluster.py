@@ -1,44 +1,24 @@
 """A cluster on loopback whose nodes come and go, with writers that check what becomes of their appends."""
 
 import atexit
-import fcntl
 import itertools
 import json
 import os
 import random
 import shutil
 import signal
-import socket
 import subprocess
-import tempfile
 import threading
 import time
 
-from cluster_nodes import STORE_ID, wait_for
+from cluster_nodes import STORE_ID, free_port, wait_for
+from machine import Machine
 
 PATIENCE = 60  # seconds, for anything that must happen
 
 
 class Stuck(Exception):
     """The cluster does not reach the state that the next step needs."""
-
-
-def free_port(locks):
-    """Reserves a port like free_port in cluster.bash, for as long as `locks` keeps its file."""
-    directory = f'{tempfile.gettempdir()}/esdb-test-ports.{os.getuid()}'
-    os.makedirs(directory, exist_ok=True)
-    while True:
-        port = random.SystemRandom().randrange(16000, 32000)
-        lock = open(f'{directory}/{port}', 'w', encoding='utf-8')
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            with socket.socket() as s:
-                s.bind(('127.0.0.1', port))
-        except OSError:
-            lock.close()
-            continue
-        locks.append(lock)
-        return port
 
 
 class Node:
@@ -49,11 +29,14 @@ class Node:
         self.address = f'127.0.0.1:{free_port(cluster.locks)}'
         self.options = []  # for every start
         self.process = None
+        self.machine = Machine(f'{self.work}/{name}.machine')
+        self.shim = cluster.shim
 
     def start(self, *options):
+        environment = dict(os.environ, LD_PRELOAD=self.shim, MACHINE_SWITCHES=self.machine.path) if self.shim else None
         with open(f'{self.work}/{self.name}.log', 'ab') as log:
             self.process = subprocess.Popen([f'{self.programs}/esdb-raftd', '-c', f'{self.name}.yaml', *self.options, *options],
-                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.work)
+                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.work, env=environment)
 
     def stop(self, number=signal.SIGKILL):
         process, self.process = self.process, None
@@ -84,9 +67,10 @@ class Node:
 
 
 class Cluster:
-    def __init__(self, work, draw):
+    def __init__(self, work, draw, shim=None):
         self.work = work
         self.draw = draw
+        self.shim = shim  # machineshim.so, if the machines of the nodes are to fail
         self.locks = []
         self.everyone = []  # all that ever ran
         self.members = []  # those that writers use

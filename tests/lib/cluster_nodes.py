@@ -4,14 +4,19 @@ A Cluster makes keys, configurations, namespaces (tests/faults/programs/netswitc
 node. Where this machine lets nobody make namespaces, the nodes listen on loopback: then nothing happens to the network."""
 
 import atexit
+import fcntl
 import glob
 import hashlib
 import json
 import os
+import random
 import signal
 import socket
 import subprocess
+import tempfile
 import time
+
+from machine import Machine, shrink_segments
 
 STORE_ID = '0190d3a8-6e4b-7c1f-9a3e-0123456789ab'
 
@@ -30,6 +35,24 @@ def wait_for(seconds, what):
         time.sleep(0.02)  # sleep: between two looks
 
 
+def free_port(locks):
+    """Reserves a port like free_port in cluster.bash, for as long as `locks` keeps its file."""
+    directory = f'{tempfile.gettempdir()}/esdb-test-ports.{os.getuid()}'
+    os.makedirs(directory, exist_ok=True)
+    while True:
+        port = random.SystemRandom().randrange(16000, 32000)
+        lock = open(f'{directory}/{port}', 'w', encoding='utf-8')
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            with socket.socket() as s:
+                s.bind(('127.0.0.1', port))
+        except OSError:
+            lock.close()
+            continue
+        locks.append(lock)
+        return port
+
+
 class Node:
     def __init__(self, cluster, number):
         self.cluster = cluster
@@ -40,13 +63,16 @@ class Node:
         self.config = f'{cluster.work}/{self.name}.yaml'
         self.log = f'{cluster.work}/{self.name}.log'
         self.switch = f'{cluster.work}/{self.name}.eio'
+        self.machine = Machine(f'{cluster.work}/{self.name}.machine')
+        self.has_small_segments = False
         self.namespace = f'{cluster.prefix}{self.name}'
         self.address = None
         self.process = None
         self.ends = []  # statuses with which it ended by itself
 
     def start(self, *options):
-        environment = dict(os.environ, EIO_SWITCH=self.switch)
+        self.has_small_segments = self.cluster.small_segments and not options and shrink_segments(self.store)
+        environment = dict(os.environ, EIO_SWITCH=self.switch, MACHINE_SWITCHES=self.machine.path)
         if self.cluster.shim:
             environment['LD_PRELOAD'] = self.cluster.shim
         command = [f'{self.cluster.bin}/esdb-raftd', '-c', self.config, *options]
@@ -68,6 +94,13 @@ class Node:
             self.signal(signal.SIGKILL)
             self.process.wait()
             self.process = None
+
+    def restart(self):
+        self.kill()
+        self.start()
+
+    def run(self, tool, *arguments):
+        return subprocess.run([f'{self.cluster.bin}/esdb-{tool}', *arguments, '-S', self.store], capture_output=True, text=True)
 
     def revive(self):
         """Starts it again when it has ended. Returns why it did, as it said it: None when it was killed or had not."""
@@ -94,17 +127,18 @@ class Node:
             return {}
 
     def read(self):
-        """The whole log as events: (rows for the checker, a digest of all that esdb-read prints)."""
-        rows, digest = [], hashlib.sha256()
+        """The whole log as events: (rows for the checker, a digest of all that esdb-read prints, times)."""
+        rows, times, digest = [], [], hashlib.sha256()
         reader = subprocess.Popen([f'{self.cluster.bin}/esdb-read', '-S', self.store, '--all', '--system'],
                                   stdout=subprocess.PIPE)
         for line in reader.stdout:
             digest.update(line)
             e = json.loads(line)
             rows.append((e['position'], e['stream_id'], e['version'], e['event_id']))
+            times.append(e['epoch_us'])
         if reader.wait() != 0:
-            return None, None
-        return rows, digest.hexdigest()
+            return None, None, None
+        return rows, digest.hexdigest(), times
 
     def frames(self):
         """index -> (term, kind, position, count, checksum) of each frame. A checksum covers all frames before it."""
@@ -119,17 +153,21 @@ class Node:
 
 
 class Cluster:
-    def __init__(self, work, build, count, disk_mib=256):
+    def __init__(self, work, build, count, disk_mib=256, namespaces=True):
         self.work = work
         self.bin = f'{build}/bin'
         self.faults = f'{build}/faults'
         self.prefix = f'esdb{os.getpid()}'
-        self.shim = f'{self.faults}/eioshim.so' if os.path.basename(build) == 'build' else None
+        self.shim = None
+        if os.path.basename(build) == 'build':
+            self.shim = f'{self.faults}/eioshim.so {self.faults}/machineshim.so'
+        self.small_segments = False  # set in each store when its node starts
+        self.locks = []
         self.network = self.switch = None
         self.disks = []
         self.nodes = [Node(self, i + 1) for i in range(count)]
         atexit.register(self.close)
-        self.make_network()
+        self.make_network(namespaces)
         for node in self.nodes:
             os.makedirs(node.disk)
             if quiet('mount', '-t', 'tmpfs', '-o', f'size={disk_mib}m', 'tmpfs', node.disk):
@@ -138,9 +176,9 @@ class Cluster:
 
     # ---- the network ----
 
-    def make_network(self):
-        made = all(quiet('ip', 'netns', 'add', n.namespace) and quiet('ip', '-n', n.namespace, 'link', 'set', 'lo', 'up')
-                   for n in self.nodes)
+    def make_network(self, namespaces):
+        made = namespaces and all(quiet('ip', 'netns', 'add', n.namespace) and
+                                  quiet('ip', '-n', n.namespace, 'link', 'set', 'lo', 'up') for n in self.nodes)
         self.network = made
         if made:
             self.switch = subprocess.Popen([f'{self.faults}/netswitch', *(n.namespace for n in self.nodes)],
@@ -150,9 +188,7 @@ class Cluster:
             if self.network:
                 node.address = f'10.77.0.{node.number}:7117'
             else:
-                with socket.socket() as s:
-                    s.bind(('127.0.0.1', 0))
-                    node.address = f'127.0.0.1:{s.getsockname()[1]}'
+                node.address = f'127.0.0.1:{free_port(self.locks)}'
 
     def order(self, *words):
         self.switch.stdin.write(' '.join(str(w) for w in words) + '\n')
@@ -192,6 +228,13 @@ class Cluster:
         for n in self.nodes[1:]:
             n.start()
         return wait_for(20, self.healthy)
+
+    def shrink_segments(self):
+        """Restarts all with small segments, so that most are sealed and a full disk is soon felt. True when all are back."""
+        self.small_segments = True
+        for n in self.nodes:
+            n.restart()
+        return wait_for(60, self.healthy)
 
     def healthy(self):
         return any(s.get('role') == 'leader' and s.get('healthy') for s in (n.status() for n in self.nodes))
@@ -236,10 +279,12 @@ class Cluster:
         """What the logs differ in, as events and as frames; [] when they are the same. Leaves final-NODE.tsv."""
         out, digests, frames = [], {}, {}
         for n in self.nodes:
-            rows, digests[n.name] = n.read()
+            rows, digests[n.name], times = n.read()
             if rows is None:
                 out.append(f'{n.name} cannot be read')
                 continue
+            if times != sorted(times):
+                out.append(f'the times of events decrease on {n.name}')
             with open(f'{self.work}/final-{n.name}.tsv', 'w', encoding='utf-8') as file:
                 for row in rows:
                     print(*row, sep='\t', file=file)

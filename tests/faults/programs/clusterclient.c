@@ -1,6 +1,6 @@
 /* A cluster client for tests/lib/history.py. Sends random operations to any node: plain, expected-version,
- * multi-stream and retried appends, and reads, some of which must not be stale. Prints the times and outcome of
- * each.
+ * multi-stream and retried appends, decisions on what was read, and reads, some of which must not be stale. Prints the
+ * times and outcome of each.
  *
  *     clusterclient [-r] [-p MS] NAME SEED OPERATIONS STREAMS NODE=STORE...
  *
@@ -31,6 +31,13 @@ struct node {
     ino_t store;
 };
 
+/* The condition of a read. */
+struct seen {
+    char *text; /* NULL: none */
+    int stream;
+    uint64_t end_position;
+};
+
 /* One append; a retry is identical except for its number. */
 struct append {
     int count; /* events */
@@ -38,6 +45,7 @@ struct append {
     char id[2][48];
     bool expects;
     int64_t expected;
+    struct seen seen; /* borrowed */
 };
 
 static struct node nodes[NODES_MAX];
@@ -94,22 +102,32 @@ static void begin_append(const struct append *a, const struct node *n, uint64_t 
     add("]");
     if (a->expects)
         add(",\"expect\":[[\"s%d\",%" PRId64 "]]", a->stream[0], a->expected);
+    if (a->seen.text)
+        add(",\"seen\":[\"s%d\",%" PRIu64 "]", a->seen.stream, a->seen.end_position);
 }
 
 /* ---- operations ---- */
 
+/* Changes when the node gets another store. 0: it has none. */
+static ino_t store_of(const struct node *n) {
+    char path[4096];
+    struct stat st;
+    snprintf(path, sizeof path, "%s/store.yaml", n->path);
+    return stat(path, &st) == 0 ? st.st_ino : 0;
+}
+
 static esdb *open_node(struct node *n) {
-    struct stat st, after;
-    if (stat(n->path, &st) < 0)
+    ino_t store = store_of(n);
+    if (store == 0)
         return NULL;
-    if (n->db && n->store != st.st_ino) {
+    if (n->db && n->store != store) {
         esdb_close(n->db);
         n->db = NULL;
     }
     if (!n->db) {
         if (esdb_open(n->path, ESDB_APPEND, &n->db, NULL) < 0)
             return NULL;
-        n->store = stat(n->path, &after) == 0 && after.st_ino == st.st_ino ? st.st_ino : 0; /* 0: once more next time */
+        n->store = store_of(n) == store ? store : 0; /* 0: once more next time */
         snprintf(n->shown, sizeof n->shown, "%s~%ju", n->name, (uintmax_t)n->store);
         if (n->store == 0)
             return NULL;
@@ -136,6 +154,8 @@ static void fill(esdb_batch *b, const struct append *a) {
     }
     if (a->expects && esdb_batch_expect(b, text(stream[0]), a->expected, NULL) < 0)
         errx(1, "an expected version");
+    if (a->seen.text && esdb_batch_expect_seen(b, text(a->seen.text), NULL) < 0)
+        errx(1, "a condition");
 }
 
 static void tell_written(const struct append *a, const struct esdb_receipt *r) {
@@ -183,8 +203,10 @@ static int send_append(struct node *n, const struct append *a, bool again) {
     if (rc == 0)
         tell_written(a, &receipt);
     else
-        add(",\"code\":%d", rc);
-    if (rc == ESDB_ECONFLICT) {
+        add(",\"code\":%d,\"status\":%d", rc, esdb_exit_status(rc));
+    if (rc == ESDB_ECONFLICT && strcmp(error.stream_id, ESDB_SEEN_STREAM) == 0) {
+        add(",\"stream\":\"%s\"", ESDB_SEEN_STREAM);
+    } else if (rc == ESDB_ECONFLICT) {
         int stream = (int)strtol(error.stream_id + 1, NULL, 10);
         add(",\"stream\":\"%s\",\"actual\":%" PRId64, error.stream_id, error.actual);
         known[stream] = error.actual;
@@ -193,8 +215,18 @@ static int send_append(struct node *n, const struct append *a, bool again) {
     return rc;
 }
 
-/* Records a read as one operation: the whole stream, starting shortly before the last known version. */
-static void read_stream(struct node *n, int stream, bool consistent) {
+static bool make_seen(esdb *db, const struct esdb_query *q, int stream, struct seen *seen) {
+    char *made;
+    if (esdb_seen(db, q, &made, NULL) < 0)
+        return false;
+    free(seen->text);
+    *seen = (struct seen){made, stream, strtoull(strchr(strstr(made, "end_position"), ':') + 1, NULL, 10)};
+    return true;
+}
+
+/* Records a read as one operation: the whole stream, starting shortly before the last known version. Replaces *seen,
+ * unless that is NULL, with the read's condition. */
+static void read_stream(struct node *n, int stream, bool consistent, struct seen *seen) {
     char id[16];
     struct esdb_query q = {0};
     struct esdb_event e;
@@ -213,7 +245,7 @@ static void read_stream(struct node *n, int stream, bool consistent) {
     uint64_t t0 = now_ns(), count = 0;
     if (consistent && esdb_confirm(db, TIMEOUT_MS, NULL) < 0)
         return; /* no answer */
-    if (esdb_cursor_open(db, &q, &cursor, NULL) < 0)
+    if ((seen && !make_seen(db, &q, stream, seen)) || esdb_cursor_open(db, &q, &cursor, NULL) < 0)
         return;
     add("{\"op\":\"read\",\"client\":\"%s\",\"node\":\"%s\",\"stream\":\"%s\",\"from\":%" PRIu64 ",\"t0\":%" PRIu64
         ",\"ids\":[",
@@ -225,7 +257,9 @@ static void read_stream(struct node *n, int stream, bool consistent) {
     }
     esdb_cursor_close(cursor);
     add("],\"consistent\":%s,\"t1\":%" PRIu64, consistent ? "true" : "false", now_ns());
-    if (rc == ESDB_END && count < q.limit)
+    if (seen)
+        add(",\"end\":%" PRIu64, seen->end_position);
+    if (rc == ESDB_END && count < q.limit && store_of(n) == n->store)
         end_line();
     else if (rc < 0)
         warnx("a read on %s: %s", n->name, esdb_strerror(rc));
@@ -247,6 +281,23 @@ static void make_append(struct append *a) {
 
 static struct node *choose(void) {
     return &nodes[random() % 8 ? 0 : random() % node_count];
+}
+
+/* Makes the append depend on a read of its own stream or another one, perhaps on another node; or on the same read as
+ * the last decision. */
+static void decide(struct append *a) {
+    static struct seen seen;
+    int stream = random() % 2 ? a->stream[0] : (int)((unsigned long)random() % streams);
+    if (random() % 4)
+        read_stream(choose(), stream, random() % 5 == 0, &seen);
+    a->seen = seen;
+}
+
+static void send_random(struct append *a) {
+    if (random() % 100 < 20)
+        decide(a);
+    if (send_append(choose(), a, false) < 0 && random() % 2)
+        send_append(choose(), a, true);
 }
 
 static void retry(struct append *a) {
@@ -301,9 +352,9 @@ int main(int argc, char **argv) {
         if (retries)
             retry(&a);
         else if (random() % 100 < 15)
-            read_stream(choose(), a.stream[0], random() % 2);
-        else if (send_append(choose(), &a, false) < 0 && random() % 2)
-            send_append(choose(), &a, true);
+            read_stream(choose(), a.stream[0], random() % 2, NULL);
+        else
+            send_random(&a);
     }
     for (int i = 0; i < node_count; i++)
         esdb_close(nodes[i].db);
