@@ -109,16 +109,14 @@ static bool check_header_row(struct http_request *r, const struct http_append_op
            sv_problem(r, 415, ES_EXIT_INVALID, "header=absent is not supported: the first row must name the columns");
 }
 
-/* The library names the options of the tool, and -t is not the name of a parameter. */
+/* For a missing type, the library would name -t, which is no parameter. */
 static bool check_options(struct http_request *r, const struct esdb_import_options *i) {
+    bool is_json = i->form == ESDB_IMPORT_JSON || i->form == ESDB_IMPORT_EVENT;
     struct esdb_error *err = sv_error();
 
-    if (esdb_import_options_check(i, err) == 0)
-        return true;
-    if (strstr(err->text, "-t TYPE"))
-        return sv_invalid(r, "missing event type; use the parameter type=TYPE%s",
-                          strstr(err->text, "--map") ? ", or map one, as in map=event_type=.kind" : "");
-    return sv_invalid(r, "%s", err->text);
+    if (!is_json && !i->event_type.at && i->map_count == 0)
+        return sv_invalid(r, "missing event type; use the parameter type=TYPE");
+    return esdb_import_options_check(i, err) == 0 || sv_invalid(r, "%s", err->text);
 }
 
 static bool take_key(struct http_request *r, struct http_append_options *o) {
