@@ -326,7 +326,7 @@ interop: export RECORD_DIR = $(abspath $(BUILD)/answers)
 interop: deps-build deps-test deps-interop
 	+@$(SUBMAKE) all helpers
 	@rm -rf $(BUILD)/answers && mkdir $(BUILD)/answers
-	@bats --filter-tags connection tests/http/*.bats
+	@ls tests/http/*.bats | scripts/shard | xargs bats --filter-tags connection
 	@THROUGH=nginx TESTS='tests/http/*.bats tests/http/proxies/*.bats tests/remote/*.bats tests/ds/*.bats' scripts/check
 	@for run in tests/*/npm/run; do "$$run" || exit; done
 

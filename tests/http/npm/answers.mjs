@@ -138,10 +138,13 @@ const named = (what, wrong) => wrong ? [`${what} ${wrong}`] : [];
 // libmicrohttpd refuses what is not HTTP by itself, before there is a route.
 const isFromLibrary = answer => answer.status >= 400 && !answer.headers.has('x-content-type-options');
 
+// One shard of the tests does not reach every operation.
+const isWholeSuite = (process.env.SHARD || '1/1') === '1/1';
+
 // Returns each kind of difference once, with a request that shows it.
 function differences(document, answers) {
   const description = new Description(document), found = new Map();
-  const untried = new Set(Object.values(document.paths).flatMap(Object.values));
+  const untried = new Set(isWholeSuite ? Object.values(document.paths).flatMap(Object.values) : []);
 
   for (const answer of answers) {
     const [operation, wrong] = description.compare(answer);
@@ -182,5 +185,7 @@ if (found.length > 0) {
   console.error(`${found.length} differences between ${answers.length} answers and openapi.json; see serve/rest/openapi.c`);
   process.exit(1);
 }
-checkRemovals(document, answers);
+assert(answers.length > 0, 'no answers were recorded');
+if (isWholeSuite)
+  checkRemovals(document, answers);
 console.log(`${answers.length} answers agree with openapi.json`);
