@@ -112,10 +112,12 @@ static bool check_header_row(struct http_request *r, const struct http_append_op
 /* For a missing type, the library would name -t, which is no parameter. */
 static bool check_options(struct http_request *r, const struct esdb_import_options *i) {
     bool is_json = i->form == ESDB_IMPORT_JSON || i->form == ESDB_IMPORT_EVENT;
+    bool is_rows = i->form == ESDB_IMPORT_CSV || i->form == ESDB_IMPORT_TSV;
     struct esdb_error *err = sv_error();
 
     if (!is_json && !i->event_type.at && i->map_count == 0)
-        return sv_invalid(r, "missing event type; use the parameter type=TYPE");
+        return sv_invalid(r, "missing event type; use the parameter type=TYPE%s",
+                          is_rows ? ", or map one, as in map=event_type=.kind" : "");
     return esdb_import_options_check(i, err) == 0 || sv_invalid(r, "%s", err->text);
 }
 
