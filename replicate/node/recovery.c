@@ -19,6 +19,7 @@
 struct log_end {
     uint64_t incarnation; /* 0: it has no store */
     uint64_t term, index;
+    uint64_t raft_id; /* 0: an earlier version, which does not say */
     bool has_leader;
     bool needs_caller; /* no majority of its voters would have a store without the node that asks */
 };
@@ -40,6 +41,7 @@ int rd_recovery_describe_log(const struct rd_members *m, size_t caller, struct e
     es_put_number(reply, "incarnation", end.incarnation);
     es_put_number(reply, "term", end.term);
     es_put_number(reply, "index", end.index);
+    es_put_number(reply, "raft_id", m->host->raft_id);
     es_put_bool(reply, "has_leader", has_leader);
     es_put_bool(reply, "needs_caller", needs_caller);
     es_put_end(reply);
@@ -129,6 +131,8 @@ static bool parse_end(const char *reply, struct log_end *out) {
     const struct esdb_text object = rd_json_object(fmt_text(reply), room);
     out->has_leader = rd_json_is_true(object, "has_leader");
     out->needs_caller = rd_json_is_true(object, "needs_caller");
+    if (!es_json_number(object, "raft_id", &out->raft_id))
+        out->raft_id = 0;
     return es_json_number(object, "incarnation", &out->incarnation) && es_json_number(object, "term", &out->term) &&
            es_json_number(object, "index", &out->index);
 }
@@ -160,12 +164,23 @@ static int check_survivor(struct rd_members *m, const struct rd_node *node) {
     return 0;
 }
 
+/* As rd_has_lost_vote, on which the advice to recover rests. A voter that does not answer may have its store. */
+static bool came_back_empty(const struct rd_members *m, const struct rep_server *s) {
+    size_t peer = rd_book_find(&m->book, s->address);
+    struct log_end end;
+    struct rd_reply reply;
+    if (peer == m->book.count || peer == m->book.self || ask(m, &m->book.nodes[peer], &reply) < 0 ||
+        !parse_end(reply.text, &end))
+        return false;
+    return end.index == 0 || (end.raft_id != 0 && end.raft_id != s->id);
+}
+
 /* A node that was asked to leave votes and receives frames until raft's membership changes. */
 static int check_majority_is_lost(struct rd_members *m, const struct rep_server *s, size_t count) {
     size_t voters = 0, left = 0;
     for (size_t i = 0; i < count; i++) {
         voters += s[i].role == REP_VOTER;
-        left += s[i].role == REP_VOTER && !is_lost(m, s[i].address);
+        left += s[i].role == REP_VOTER && !is_lost(m, s[i].address) && !came_back_empty(m, &s[i]);
     }
     if (left <= voters / 2)
         return 0;
@@ -328,7 +343,8 @@ int rd_recover(struct rd_members *m) {
     else if (!superseded)
         rc = es_fail(m->host->err, ESDB_EUSAGE,
                      "%s: no replicated store to recover. If --rejoin has renamed it to end in .damaged-TIME, move the "
-                     "empty directory away and rename the store back. Otherwise run this on a node that has one, or "
+                     "empty directory away and rename the store back; if it is in .damaged-TIME inside, move raft "
+                     "away and that directory's contents back. Otherwise run this on a node that has one, or "
                      "restore a backup and use --bootstrap",
                      m->host->store);
     rd_cluster_events_close(m);
