@@ -147,8 +147,10 @@ int main(int argc, char **argv) {
 
     if (a->mode == OPENS_STORE_ITSELF)
         return cmd_finish(a->run(NULL, &r));
-    int status = cmd_open_store(a->mode, &db);
+    int status = a->run == cmd_cluster_status ? cmd_cluster_show_waiting(&r) : 0;
 
+    if (status == 0)
+        status = cmd_open_store(a->mode, &db);
     if (status != 0)
         return cmd_finish(status);
     esdb_set_lock_timeout(db, (int)r.timeout_ms);

@@ -20,6 +20,8 @@ typedef int cmd_cluster_action(esdb *db, const struct cluster_request *r);
 
 /* cluster_show.c */
 cmd_cluster_action cmd_cluster_status, cmd_cluster_members, cmd_cluster_health;
+/* Prints the status of a daemon that waits for its store, if there is one. */
+int cmd_cluster_show_waiting(const struct cluster_request *r);
 
 /* cluster_check.c, cluster_wait.c, cluster_watch.c */
 cmd_cluster_action cmd_cluster_check, cmd_cluster_wait, cmd_cluster_watch;

@@ -1,4 +1,5 @@
 /* cluster_check.c: esdb-cluster check. */
+#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <poll.h>
@@ -8,6 +9,8 @@
 
 #include "cmd/cluster/cluster_alert.h"
 #include "cmd/cluster/cluster_examine.h"
+#include "libcore/base/node_files.h"
+#include "libcore/os/calls.h"
 
 #define SETTLE_MS 1000u /* an election, a reconnection or a lag that is over by then is not reported */
 #define AGAIN_MS 100
@@ -141,6 +144,17 @@ static bool is_awaited(const char *path) {
     return snprintf(raft, sizeof raft, "%s/raft", path) < PATH_MAX && access(raft, F_OK) == 0;
 }
 
+/* Returns whether the daemon has stopped at a split brain, and its message. */
+static bool has_diverged(const char *path, char out[CLUSTER_TEXT_SIZE]) {
+    int dir = es_open_directory(path), fd = dir < 0 ? dir : es_openat(dir, ES_DIVERGED_NOTE, O_RDONLY, 0);
+    ssize_t n = fd < 0 ? fd : es_pread(fd, out, CLUSTER_TEXT_SIZE - 1, 0);
+
+    es_close(&fd);
+    es_close(&dir);
+    out[n > 0 ? n : 0] = '\0';
+    return n > 0;
+}
+
 static int examine_until_settled(esdb *db, struct cluster_examination *e, struct esdb_error *err) {
     int rc;
 
@@ -155,7 +169,13 @@ static int examine_until_settled(esdb *db, struct cluster_examination *e, struct
  * may be replaced while it is watched. */
 static int examine(const char *path, bool existed, struct cluster_examination *e) {
     struct esdb_error err = {0};
+    char message[CLUSTER_TEXT_SIZE];
     esdb *db;
+
+    if (has_diverged(path, message)) {
+        cmd_cluster_examine_failed(e, "diverged", message);
+        return 0;
+    }
     int rc = esdb_open(path, ESDB_READ, &db, &err);
 
     if (rc == ESDB_EUSAGE && (existed || is_awaited(path))) {

@@ -281,5 +281,5 @@ int cmd_cluster_examine(esdb *db, struct cluster_examination *e, struct esdb_err
 void cmd_cluster_examine_failed(struct cluster_examination *e, const char *kind, const char *problem) {
     begin(e);
     e->view = (struct cluster_view){0};
-    add(e, CLUSTER_UNKNOWN, kind, NULL, "%s", problem);
+    add(e, strcmp(kind, "diverged") == 0 ? CLUSTER_SPLIT_BRAIN : CLUSTER_UNKNOWN, kind, NULL, "%s", problem);
 }

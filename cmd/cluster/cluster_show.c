@@ -6,6 +6,10 @@
 #include "cmd/cluster/cluster_actions.h"
 #include "cmd/cluster/cluster_view.h"
 #include "libcore/base/error.h"
+#include "libcore/base/node_files.h"
+#include "libcore/os/calls.h"
+
+#define WAITING_SIZE (32u << 10) /* 16 nodes with the longest names and addresses, twice */
 
 /* Prints the answer. Returns an exit status, after a message. */
 static int ask(esdb *db, const char *question) {
@@ -17,6 +21,31 @@ static int ask(esdb *db, const char *question) {
         return cmd_report(rc, &err);
     cmd_out_text(cmd_stdout(), answer);
     free(answer);
+    return 0;
+}
+
+int cmd_cluster_show_waiting(const struct cluster_request *r) {
+    char text[WAITING_SIZE];
+    const char *path;
+    size_t len = 0;
+    int status = cmd_store_path(&path);
+
+    if (status != 0)
+        return status;
+    int dir = es_open_directory(path), fd = dir < 0 ? dir : es_connect_local(dir, ES_WAITING_SOCKET);
+    uint64_t deadline = es_monotonic_ms() + r->timeout_ms;
+
+    for (ssize_t n; fd >= 0 && (n = es_receive_some(fd, text + len, sizeof text - 1 - len, deadline)) > 0;)
+        len += (size_t)n;
+    es_close(&fd);
+    es_close(&dir);
+    text[len] = '\0';
+    char *for_people = strchr(text, '\n');
+
+    if (for_people && r->json)
+        for_people[1] = '\0';
+    if (for_people)
+        cmd_out_text(cmd_stdout(), r->json ? text : for_people + 1);
     return 0;
 }
 

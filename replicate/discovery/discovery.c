@@ -140,8 +140,12 @@ static void join_group(struct rd_discovery *y) {
 /* A backup may have been restored together with the configuration of the cluster that it came from. The node on which
  * that happened is the oldest member. It addresses only its own members, and answers nodes that announce themselves. */
 static bool only_answers(const struct rd_members *m) {
-    const struct rep_server *s;
-    return m->host->driver && rd_is_restored(m) && rep_members(m->host->driver, &s) > 0 && s[0].id == m->host->raft_id;
+    return rd_is_founder(m) && rd_is_restored(m);
+}
+
+/* The same holds for a store that is about to be bootstrapped. */
+static bool is_paused(const struct rd_members *m) {
+    return m->other.bootstrap_at != 0 && m->other.has_store;
 }
 
 /* Adds the names that must be looked up to the query. */
@@ -206,7 +210,7 @@ static void take_search(struct rd_discovery *y) {
 }
 
 void rd_discovery_tick(struct rd_discovery *y) {
-    if (!y)
+    if (!y || is_paused(y->members))
         return;
     take_search(y);
     if (es_monotonic_ms() >= y->next_round)
@@ -236,10 +240,9 @@ static void answer(struct rd_discovery *y, size_t peer, const struct rd_announce
         announce_at(y, &sender);
 }
 
-/* A node from before a recovery is called, so that it stops. */
+/* A known node is called all the same: it stops if it is from before a recovery, and otherwise both report the split. */
 static bool is_of_another_cluster(const struct rd_members *m, const struct rd_announcement *a, bool known) {
-    return m->host->log && a->incarnation != 0 && a->incarnation != m->roster.incarnation &&
-           !(known && a->incarnation == m->roster.supersedes);
+    return m->host->log && a->incarnation != 0 && a->incarnation != m->roster.incarnation && !known;
 }
 
 /* A key from the configuration or from an invitation is never replaced, nor that of a node that is running. */
@@ -303,7 +306,7 @@ static void received(uv_udp_t *socket, ssize_t n, const uv_buf_t *buf, const str
     struct rd_announcement a;
     (void)buf;
     (void)flags;
-    if (n < 0 || !from)
+    if (n < 0 || !from || is_paused(y->members))
         return;
     const struct rd_address sender = rd_host_of(from);
     if (!rd_announcement_decode(y->in, (size_t)n, &y->secret, &a)) {

@@ -79,6 +79,9 @@ static void keep_asking(struct rd_members *m, struct rd_probe *p) {
         p->report.condition = RD_OTHER_INCARNATION;
     else
         p->report.condition = rd_net_is_up(m->net, p->peer) ? RD_SILENT : RD_UNREACHABLE;
+    p->report.findings.count = p->report.condition == RD_UNREACHABLE && m->peers[p->peer].last_words.word[0] ? 1 : 0;
+    if (p->report.findings.count > 0)
+        p->report.findings.at[0] = m->peers[p->peer].last_words;
     if (p->report.condition == RD_SILENT && es_monotonic_ms() >= p->send_at && send_probe(m, p))
         p->send_at = es_monotonic_ms() + RESEND_MS;
 }

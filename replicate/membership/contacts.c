@@ -197,6 +197,7 @@ void rd_contacts_save(struct rd_members *m) {
 }
 
 void rd_contacts_tick(struct rd_members *m) {
+    rd_other_history_tick(m);
     if (m->save_book_at != 0 && es_monotonic_ms() >= m->save_book_at)
         rd_contacts_save(m);
 }
@@ -301,6 +302,7 @@ const char *rd_contacts_take(struct rd_members *m, const struct rd_message *in) 
         rd_stop(m->host, rd_fail_superseded(m, &theirs));
         return NULL;
     }
+    rd_other_history_note(m, m->book.nodes[in->peer].public_key, rd_net_caller(m->net, in->peer).host, &theirs);
     if (is_newer(m, &theirs)) {
         m->roster = theirs;
         rd_cluster_events_rewind(m);

@@ -34,7 +34,7 @@ bool rd_is_isolated(const struct rd_members *m, struct rd_diagnosis *out) {
         return rd_diagnose(out, "this node, %s, was removed; to re-add it, run esdb-cluster add %s on another node",
                            m->config->node, m->config->node);
     if (m->host->leader != 0)
-        return false;
+        return rd_other_history_forbids(m, out);
     if (rd_votes_are_lost(m, out))
         return true;
     if (rd_members_list(m, rd_is_unreachable, ", ", names))

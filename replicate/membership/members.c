@@ -46,12 +46,22 @@ const char *rd_leader_name(const struct rd_members *m, const char *none) {
  *    40  u64  the term of that leader; otherwise 0, or YOU_WERE_REMOVED, which version 0.1 ignores */
 #define YOU_WERE_REMOVED UINT64_MAX
 
+void rd_own_introduction(const struct rd_members *m, unsigned char out[RD_INTRODUCTION_SIZE]) {
+    memset(out, 0, RD_INTRODUCTION_SIZE);
+    rd_put_head(out, RD_INTRODUCTION, RD_INTRODUCTION_SIZE, m->host->raft_id);
+    fmt_put64(out + 16, rd_log_about(m->host->log).incarnation);
+}
+
+bool rd_introduces_cluster(const struct rd_message *in) {
+    return in->type == RD_INTRODUCTION && in->len == RD_INTRODUCTION_SIZE && fmt_get64(in->bytes + 16) != 0 &&
+           fmt_get64(in->bytes + 40) != YOU_WERE_REMOVED;
+}
+
 void rd_members_introduce(struct rd_members *m, size_t peer) {
-    unsigned char out[RD_INTRODUCTION_SIZE] = {0};
+    unsigned char out[RD_INTRODUCTION_SIZE];
     if (!rd_net_is_up(m->net, peer))
         return;
-    rd_put_head(out, RD_INTRODUCTION, sizeof out, m->host->raft_id);
-    fmt_put64(out + 16, rd_log_about(m->host->log).incarnation);
+    rd_own_introduction(m, out);
     uint64_t match = 0;
     m->peers[peer].told_removed = rd_is_removed(m, m->book.nodes[peer].name);
     if (m->peers[peer].told_removed)
@@ -70,6 +80,7 @@ static bool has_lost(struct rd_members *m, size_t peer, const unsigned char *int
     if (!m->host->log || id != m->host->raft_id || confirmed <= last ||
         fmt_get64(introduction + 40) < rep_term(m->host->driver))
         return false;
+    m->stop_cause = RD_STOP_ROLLED_BACK;
     rd_stop(m->host,
             es_fail(m->host->err, ESDB_ECORRUPT,
                     "%s: this node confirmed frames up to %llu to %s, but has only those up to %llu: this is "

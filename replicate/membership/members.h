@@ -15,14 +15,39 @@
 struct rd_peer {
     uint64_t raft_id; /* 0: it has not introduced itself since this node started */
     uint64_t incarnation;
-    uint64_t clock, clock_heard; /* the clock it last reported, and when that arrived; 0: none yet */
-    uint64_t heard;              /* arrival time of its latest message */
-    uint64_t match, advanced_at; /* on the leader: the last frame that it has confirmed, and when it last kept up */
-    uint64_t can_write_until;    /* on the leader: how long its word that its disk can write is relied on */
-    bool reports_removal;        /* it says that this node was removed */
-    unsigned version;            /* of the protocol, when it introduced itself */
-    bool told_removed;           /* the last introduction sent to it said that it was removed */
+    uint64_t clock, clock_heard;  /* the clock it last reported, and when that arrived; 0: none yet */
+    uint64_t heard;               /* arrival time of its latest message */
+    uint64_t match, advanced_at;  /* on the leader: the last frame that it has confirmed, and when it last kept up */
+    uint64_t can_write_until;     /* on the leader: how long its word that its disk can write is relied on */
+    bool reports_removal;         /* it says that this node was removed */
+    unsigned version;             /* of the protocol, when it introduced itself */
+    bool told_removed;            /* the last introduction sent to it said that it was removed */
+    struct rd_finding last_words; /* why it has stopped, if it has said so; otherwise the word is "" */
 };
+
+/* A caller that is no member of this node's cluster. */
+struct rd_outsider {
+    unsigned char key[RD_KEY_SIZE];
+    char name[RD_NAME_MAX + 1]; /* in another history that has this node as a member; "": it is of no interest */
+    struct rd_address address;
+    uint64_t until; /* it is forgotten then */
+    bool must_be_told;
+};
+
+struct rd_other_history {
+    uint64_t bootstrap_at; /* --bootstrap listens for an earlier cluster until then; 0: it does not */
+    bool has_store;        /* meanwhile: a standalone one */
+    struct rd_outsider callers[REP_SERVERS_MAX];
+    bool any; /* one of them may be a member of another history */
+    /* of the thread that introduces this node to one of them */
+    uv_work_t work;
+    bool telling;
+    size_t turn;
+    struct rd_outsider told;
+    unsigned char introduction[RD_INTRODUCTION_SIZE];
+};
+
+enum rd_stop_cause { RD_STOP_OTHER, RD_STOP_ROLLED_BACK, RD_STOP_DIVERGED };
 
 struct rd_cluster_events {
     esdb *db;
@@ -52,6 +77,8 @@ struct rd_members {
     struct rd_peer peers[REP_SERVERS_MAX]; /* in the order of the book */
     struct rd_cluster_events cluster;
     struct rd_hand_over hand_over;
+    struct rd_other_history other;
+    enum rd_stop_cause stop_cause;
     uint64_t save_book_at; /* when to try again; 0: it is saved */
     uint64_t left_in;      /* the version of the roster with which a peer said that this node has left; 0: none */
     bool change_postponed; /* and that was logged */
@@ -68,7 +95,7 @@ struct rd_diagnosis {
 /* Sets the text, and returns true. */
 __attribute__((format(printf, 2, 3))) bool rd_diagnose(struct rd_diagnosis *out, const char *format, ...);
 bool rd_is_unreachable(const struct rd_members *m, size_t peer); /* and it should be a voter */
-/* Returns whether this node was removed or has no leader, and says so. */
+/* Returns whether this node was removed, has no leader or must not write, and says so. */
 bool rd_is_isolated(const struct rd_members *m, struct rd_diagnosis *out);
 /* Returns whether so many voters have lost their stores that no leader can be elected, and names them. */
 bool rd_votes_are_lost(const struct rd_members *m, struct rd_diagnosis *out);
@@ -106,12 +133,31 @@ int rd_fail_superseded(struct rd_members *m, const struct rd_roster *newer);
 int rd_discovered_save(const struct rd_members *m, struct esdb_error *err);
 void rd_discovered_load(struct rd_members *m); /* into the book, after the configuration and the roster */
 
+/* ---- other_history.c ---- */
+
+bool rd_is_founder(const struct rd_members *m); /* the oldest member of a history that was not recovered */
+/* For the net's `hears` and `stranger`. Before the bootstrap, peers are treated as strangers too. */
+bool rd_other_history_hears(struct rd_members *m, const unsigned char key[RD_KEY_SIZE]);
+bool rd_other_history_take(struct rd_members *m, const unsigned char key[RD_KEY_SIZE], const char *host,
+                           const struct rd_message *in);
+/* Looks at the roster that the holder of `key` has sent from `host`. */
+void rd_other_history_note(struct rd_members *m, const unsigned char key[RD_KEY_SIZE], const char *host,
+                           const struct rd_roster *theirs);
+void rd_other_history_tick(struct rd_members *m);
+/* Returns whether this node must write nothing, and says why. */
+bool rd_other_history_forbids(const struct rd_members *m, struct rd_diagnosis *out);
+/* Sets the error for --bootstrap beside a cluster that runs on that node or host. Returns its code. */
+int rd_refuse_bootstrap(struct rd_members *m, const char *member);
+
 /* ---- members.c ---- */
 
 /* Returns the peer with that raft id, or book.count. */
 size_t rd_member_peer(const struct rd_members *m, uint64_t raft_id);
 const char *rd_member_name(const struct rd_members *m, uint64_t raft_id); /* "?" if unknown */
 const char *rd_leader_name(const struct rd_members *m, const char *none);
+void rd_own_introduction(const struct rd_members *m, unsigned char out[RD_INTRODUCTION_SIZE]); /* to anyone */
+/* Returns whether this is the introduction of a node that has a store, and has not removed this one. */
+bool rd_introduces_cluster(const struct rd_message *in);
 void rd_members_introduce(struct rd_members *m, size_t peer);
 const char *rd_members_introduced(struct rd_members *m, const struct rd_message *in);
 bool rd_is_removed(const struct rd_members *m, const char *name);

@@ -1,5 +1,6 @@
 #include "replicate/net/call.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -41,13 +42,19 @@ static int shake_hands(struct call *c) {
     return rc;
 }
 
+static int send_message(struct call *c, struct rep_bytes message) {
+    unsigned char record[REP_MESSAGE_HEAD + RD_CALL_MAX + RD_RECORD_HEADER + RD_RECORD_OVERHEAD];
+    assert(message.len <= REP_MESSAGE_HEAD + RD_CALL_MAX);
+    size_t len = rd_channel_seal(&c->handshake.channel, message.at, message.len, true, record);
+    return es_send_all(c->fd, record, len, c->deadline);
+}
+
 static int send_request(struct call *c, const char *request) {
     unsigned char plain[REP_MESSAGE_HEAD + RD_CALL_MAX] = {0};
-    unsigned char record[sizeof plain + RD_RECORD_HEADER + RD_RECORD_OVERHEAD];
     size_t len = REP_MESSAGE_HEAD + strnlen(request, RD_CALL_MAX);
     rd_put_head(plain, RD_CALL, len, 0);
     memcpy(plain + REP_MESSAGE_HEAD, request, len - REP_MESSAGE_HEAD);
-    return es_send_all(c->fd, record, rd_channel_seal(&c->handshake.channel, plain, len, true, record), c->deadline);
+    return send_message(c, (struct rep_bytes){plain, len});
 }
 
 static size_t size_max(void *context, unsigned type) {
@@ -84,13 +91,18 @@ static const char *converse(struct call *c, const char *request, int *code, stru
     out->accepted = true;
     int rc = shake_hands(c);
     if (rc < 0)
-        return rc == -ETIMEDOUT ? "no answer" : "it does not accept the key";
+        return rc == -ETIMEDOUT ? "no answer" : RD_KEY_REFUSED;
     out->reached = true;
     if (c->handshake.version < RD_VERSION_MEMBERS)
         return "it runs an earlier version";
     rc = send_request(c, request);
     if (rc == 0)
         rc = receive_reply(c, code, out);
+    if (rc == 0 && *code == RD_ESTRANGER) {
+        *code = ESDB_EUNAVAILABLE;
+        out->reached = false;
+        return RD_KEY_REFUSED;
+    }
     return rc < 0 ? "no answer" : NULL;
 }
 
@@ -113,4 +125,19 @@ int rd_call(const struct rd_identity *self, const unsigned char store_id[16], co
     if (why)
         snprintf(out->text, sizeof out->text, "%s", why);
     return code;
+}
+
+void rd_send_once(const struct rd_identity *self, const unsigned char store_id[16],
+                  const unsigned char key[RD_KEY_SIZE], const struct rd_address *address, struct rep_bytes message,
+                  uint64_t timeout_ms) {
+    struct addrinfo *found;
+    struct call c = {.deadline = es_monotonic_ms() + timeout_ms};
+    if (rd_resolve(address, SOCK_STREAM, 0, &found) != 0)
+        return;
+    rd_handshake_start(&c.handshake, self, store_id, key);
+    if (connect_to(&c, found, (int)timeout_ms) == 0 && shake_hands(&c) == 0)
+        send_message(&c, message);
+    rd_handshake_release(&c.handshake);
+    es_close(&c.fd);
+    freeaddrinfo(found);
 }

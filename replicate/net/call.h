@@ -8,6 +8,8 @@
 
 #define RD_CALL_MAX 1024u
 #define RD_REPLY_HEAD 20u
+#define RD_ESTRANGER (-20101) /* the reply of a node that has listened to a key that it does not know */
+#define RD_KEY_REFUSED "it does not accept the key"
 
 struct rd_reply {
     bool accepted; /* something at the address has accepted the connection */
@@ -19,5 +21,10 @@ struct rd_reply {
  * timeout_ms for each of the host's addresses; the text then says why. */
 int rd_call(const struct rd_identity *self, const unsigned char store_id[16], const unsigned char key[RD_KEY_SIZE],
             const struct rd_address *address, const char *request, uint64_t timeout_ms, struct rd_reply *out);
+
+/* Likewise connects, sends a message of at most RD_CALL_MAX bytes that has no reply, and hangs up. It may get lost. */
+void rd_send_once(const struct rd_identity *self, const unsigned char store_id[16],
+                  const unsigned char key[RD_KEY_SIZE], const struct rd_address *address, struct rep_bytes message,
+                  uint64_t timeout_ms);
 
 #endif

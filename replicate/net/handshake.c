@@ -142,13 +142,16 @@ static int take_hello(struct rd_handshake *h, struct esdb_error *err) {
     const unsigned char *m = h->in;
     if (memcmp(m, magic, sizeof magic) != 0)
         return es_fail(err, ESDB_EDENIED, "does not speak esdb's protocol");
-    if (!is_known(h, m + 16) || memcmp(m + 16, h->self->public_key, RD_KEY_SIZE) == 0)
-        return es_fail(err, ESDB_EDENIED, "has a key that is not configured here");
+    bool known = is_known(h, m + 16);
+    if (!(known || (h->hears && h->hears(h->context, m + 16))) || memcmp(m + 16, h->self->public_key, RD_KEY_SIZE) == 0)
+        return es_fail(err, ESDB_EDENIED, RD_UNKNOWN_KEY);
+    h->stranger = !known;
     memcpy(h->peer, m + 16, RD_KEY_SIZE);
     absorb(h, hello_context, m, 80);
     if (!signed_by_peer(h, hello_context, m + 80))
-        return es_fail(err, ESDB_EDENIED,
-                       "has a different store_id, is calling another node, or sent an invalid signature");
+        return es_fail(err, ESDB_EDENIED, "%s",
+                       known ? "has a different store_id, is calling another node, or sent an invalid signature"
+                             : RD_UNKNOWN_KEY);
     absorb(h, hello_context, m + 80, crypto_sign_BYTES);
     uint16_t min = fmt_get16(m + 8), max = fmt_get16(m + 10);
     if (min > max || min > h->version_max || max < h->version_min)

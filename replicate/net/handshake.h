@@ -38,6 +38,8 @@
 #define RD_RECORD_HEADER 4u
 #define RD_RECORD_DATA_MAX (64u << 10) /* bounds the memory of a connection before it is authenticated */
 
+#define RD_UNKNOWN_KEY "has a key that is not configured here" /* why a caller is rejected */
+
 /* Both directions of an authenticated connection. */
 struct rd_channel {
     crypto_secretstream_xchacha20poly1305_state to, from;
@@ -61,6 +63,10 @@ struct rd_handshake {
     uint16_t version;                  /* negotiated version, set from DONE on */
     const unsigned char *known;        /* public keys that may connect, concatenated; borrowed */
     size_t known_count;
+    /* May be set after rd_handshake_accept: returns whether a key that is not known may connect all the same. */
+    bool (*hears)(void *context, const unsigned char key[RD_KEY_SIZE]);
+    void *context;
+    bool stranger; /* the peer has such a key */
     unsigned char
         peer[RD_KEY_SIZE]; /* initiator: the intended peer; responder: the authenticated peer, from WAIT_PROOF on */
     /* output to send; the caller takes it after each call */

@@ -191,11 +191,18 @@ bool rd_net_send_number(struct rd_net *net, size_t peer, enum rd_message_type ty
 
 /* ---- input ---- */
 
+/* Its key may have arrived during the handshake. */
+static bool is_stranger(const struct connection *c) {
+    return c->handshake.stranger && c->peer == SIZE_MAX;
+}
+
 static size_t size_max(void *context, unsigned type) {
     const struct connection *c = context;
     if (type == RD_CALL)
         return REP_MESSAGE_HEAD + RD_CALL_MAX;
-    return c->peer == SIZE_MAX ? 0 : c->net->events.size_max(c->net->events.context, type);
+    if (c->peer == SIZE_MAX && !(is_stranger(c) && (type == RD_BOOK || type == RD_INTRODUCTION)))
+        return 0;
+    return c->net->events.size_max(c->net->events.context, type);
 }
 
 /* A connection has one call, which is answered on it. */
@@ -207,7 +214,11 @@ static bool answer_call(struct connection *c) {
         return false;
     c->called = true;
     memcpy(request, c->in.message.at + REP_MESSAGE_HEAD, c->in.message.len - REP_MESSAGE_HEAD);
-    int code = c->net->events.call(c->net->events.context, c->handshake.peer, c->from.host, request, &reply);
+    int code = RD_ESTRANGER;
+    if (is_stranger(c))
+        es_buffer_add_string(&reply, RD_KEY_REFUSED);
+    else
+        code = c->net->events.call(c->net->events.context, c->handshake.peer, c->from.host, request, &reply);
     rd_put_head(head, RD_REPLY, sizeof head + reply.len, 0);
     fmt_put32(head + REP_MESSAGE_HEAD, (uint32_t)code);
     const struct rep_bytes parts[] = {{head, sizeof head}, {reply.at, reply.len}};
@@ -216,11 +227,24 @@ static bool answer_call(struct connection *c) {
     return answered;
 }
 
+/* The introduction is the last that is read. */
+static void take_from_stranger(struct connection *c, const struct rd_message *m) {
+    bool of_interest = c->net->events.stranger(c->net->events.context, c->handshake.peer, c->from.host, m);
+    if (m->type != RD_BOOK && !of_interest)
+        log_rejection(c, RD_UNKNOWN_KEY);
+    if (m->type == RD_INTRODUCTION)
+        rd_connection_close(c);
+}
+
 static const char *take_message(struct connection *c) {
     const unsigned char *bytes = c->in.message.at;
     const struct rd_message m = {c->peer, fmt_get16(bytes), fmt_get64(bytes + 8), bytes, c->in.message.len};
+    if (is_stranger(c))
+        take_from_stranger(c, &m);
     if (m.type == RD_CALL)
         return answer_call(c) ? NULL : "sent an invalid message";
+    if (is_stranger(c))
+        return NULL;
     // cppcheck-suppress returnDanglingLifetime ; the result is a static text
     return c->net->events.message(c->net->events.context, &m);
 }
@@ -239,7 +263,9 @@ static bool take_messages(struct connection *c, const unsigned char *at, size_t 
         if (c->closing)
             return true;
     }
-    if (rc < 0 && err.text[0])
+    if (rc < 0 && is_stranger(c))
+        log_rejection(c, RD_UNKNOWN_KEY);
+    else if (rc < 0 && err.text[0])
         rd_net_log(net, "%s: closed the connection: it %s", peer_name(c), err.text);
     return rc == 0;
 }
@@ -400,6 +426,8 @@ static void accept_one(uv_stream_t *listener, int status) {
     }
     tune(c);
     rd_handshake_accept(&c->handshake, net->self, net->config->store_id, net->known[0], net->known_count);
+    c->handshake.hears = net->events.hears;
+    c->handshake.context = net->events.context;
     if (uv_read_start((uv_stream_t *)&c->tcp, allocate, got_bytes) < 0)
         rd_connection_close(c);
 }

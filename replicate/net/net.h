@@ -31,6 +31,11 @@ struct rd_net_events {
     /* Answers a call (call.h) that the holder of `key`, a node or a guest, has made from `host`. Returns its code. */
     int (*call)(void *context, const unsigned char key[RD_KEY_SIZE], const char *host, const char *request,
                 struct es_buffer *reply);
+    /* Returns whether to listen to a key that is not in the book, if its holder knows the store's id and this node's
+     * key. May be NULL. Such a stranger is sent nothing, and only its address book and introduction are passed on;
+     * `stranger` returns whether they were of interest. */
+    bool (*hears)(void *context, const unsigned char key[RD_KEY_SIZE]);
+    bool (*stranger)(void *context, const unsigned char key[RD_KEY_SIZE], const char *host, const struct rd_message *m);
 };
 
 /* Listens on config->listen and starts connecting to the peers. Config, book and identity are borrowed until the net

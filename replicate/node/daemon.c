@@ -24,6 +24,7 @@ static void close_handles(void *daemon) {
     struct rd_daemon *d = daemon;
     d->host.options->notify("STOPPING=1");
     rd_clients_close(d->clients);
+    rd_waiting_close(d);
     rd_metrics_close(d->metrics);
     rd_discovery_close(d->discovery);
     rd_segment_server_close(d->segment_server);
@@ -168,12 +169,15 @@ static void arm(struct rd_daemon *d);
 static void act_on_all(void *daemon, int rc) {
     struct rd_daemon *d = daemon;
     const struct rep_action *a;
-    if (rc < 0)
+    bool stopped = rc < 0;
+    if (rep_has_diverged(d->host.driver))
+        rd_fail_diverged(&d->members);
+    while ((a = rep_next(d->host.driver)) != NULL)
+        if (rc == 0 || (stopped && a->type == REP_ACT_STOP)) /* which has the cause */
+            rc = act(d, a);
+    if (stopped)
         es_fail(d->host.err, rc == -ENOMEM ? -ENOMEM : ESDB_EUNAVAILABLE, "%s: consensus stopped: %s", d->host.store,
                 rep_error(d->host.driver));
-    while ((a = rep_next(d->host.driver)) != NULL)
-        if (rc == 0)
-            rc = act(d, a);
     if (rc < 0) {
         rd_stop(&d->host, d->host.err->code ? d->host.err->code : rc);
         return;
@@ -285,7 +289,7 @@ static void housekeeping(uv_timer_t *timer) {
     rd_contacts_tick(&d->members);
     rd_discovery_tick(d->discovery);
     bool founded = rd_founding_tick(d->founding, rd_discovery_member(d->discovery));
-    int rc = founded ? rd_startup_open_log(d) : 0;
+    int rc = founded ? rd_startup_open_log(d) : rd_startup_tick(d);
     if (rc < 0)
         rd_stop(&d->host, rc);
     if (!d->host.log || d->host.stopping)
@@ -397,7 +401,8 @@ static int begin(struct rd_daemon *d) {
     uv_prepare_start(&d->before_sleep, pump);
     uv_timer_start(&d->housekeeping, housekeeping, HOUSEKEEPING_MS, HOUSEKEEPING_MS);
     /* last: a stop or reload may follow at once */
-    d->host.options->notify(d->host.log ? "READY=1" : "READY=1\nSTATUS=waiting for a peer that has the store");
+    if (d->members.other.bootstrap_at == 0)
+        d->host.options->notify(d->host.log ? "READY=1" : "READY=1\nSTATUS=waiting for a peer that has the store");
     return 0;
 }
 
@@ -433,10 +438,7 @@ int rd_daemon_run(const struct rd_daemon_options *o, struct esdb_error *err) {
     rc = d->host.code;
     if (d->scrubs)
         uv_thread_join(&d->scrub);
-    if (rc == ESDB_ECORRUPT)
-        rd_say(&d->host,
-               "this node's store is damaged, so it no longer participates. To rebuild its store from the other "
-               "nodes, run esdb-raftd --rejoin with the same configuration");
+    rd_last_words_say(&d->members, rc);
     rd_fetch_free(d->fetch);
     rd_segment_server_free(d->segment_server);
     free(d->clients);

@@ -7,6 +7,7 @@
 #include "replicate/fetch/fetch.h"
 #include "replicate/health/health.h"
 #include "replicate/requests/requests.h"
+#include "replicate/storage/set_aside.h"
 
 /* Runs until a signal (SIGTERM, SIGINT) or an error. */
 int rd_daemon_run(const struct rd_daemon_options *o, struct esdb_error *err);
@@ -35,7 +36,8 @@ struct rd_daemon {
     struct rd_outgoing outgoing[REP_SERVERS_MAX];
 
     struct rd_config settings;         /* what host.config refers to */
-    char old_store[RD_PATH_SIZE + 32]; /* where --rejoin has moved the store; "": nowhere */
+    char old_store[RD_OLD_STORE_SIZE]; /* where --rejoin has moved the store; "": nowhere */
+    uv_pipe_t waiting;                 /* open if it has data */
     uv_timer_t tick, housekeeping;
     uv_signal_t terminate, interrupt, hangup;
     uv_prepare_t before_sleep;
@@ -68,6 +70,7 @@ void rd_daemon_scrub(struct rd_daemon *d);
 int rd_startup_prepare(struct rd_daemon *d, enum rd_store_state *state);
 int rd_startup_open_log(struct rd_daemon *d);
 int rd_startup_wait(struct rd_daemon *d); /* for rd_daemon_join */
+int rd_startup_tick(struct rd_daemon *d); /* bootstraps the store, once no earlier cluster has called in time */
 /* This node has no store yet, and a peer has sent its incarnation: creates the store and joins. */
 void rd_daemon_join(struct rd_daemon *d, uint64_t incarnation);
 
@@ -79,6 +82,19 @@ bool rd_recovery_is_unfinished(const struct rd_members *m); /* after rd_log_star
 int rd_recovery_describe_log(const struct rd_members *m, size_t caller, struct es_buffer *reply); /* the call "log" */
 /* Fails if a peer says that no majority would remain without this node's store. */
 int rd_recovery_check_rejoin(struct rd_members *m);
+
+/* ---- waiting.c ---- */
+
+void rd_waiting_open(struct rd_daemon *d);
+void rd_waiting_close(struct rd_daemon *d); /* harmless if it is not open */
+
+/* ---- last_words.c ---- */
+
+int rd_fail_diverged(struct rd_members *m); /* sets the error if rep_has_diverged, and returns its code */
+/* After the event loop has ended with that code. Blocks. */
+void rd_last_words_say(struct rd_members *m, int code);
+void rd_last_words_forget(const char *store);
+int rd_last_words_take(struct rd_members *m, size_t peer, const char *word); /* the call "stopping" */
 
 /* ---- reload.c, messages.c ---- */
 

@@ -88,10 +88,26 @@ static const char *take_from_member(struct rd_daemon *d, const struct rd_message
     return take_consensus(d, in);
 }
 
+static bool hears(void *context, const unsigned char key[RD_KEY_SIZE]) {
+    struct rd_daemon *d = context;
+    return rd_other_history_hears(&d->members, key);
+}
+
+static bool take_from_stranger(void *context, const unsigned char key[RD_KEY_SIZE], const char *host,
+                               const struct rd_message *in) {
+    struct rd_daemon *d = context;
+    return rd_other_history_take(&d->members, key, host, in);
+}
+
 static const char *take_message(void *context, const struct rd_message *in) {
     struct rd_daemon *d = context;
     if (d->host.stopping)
         return NULL;
+    if (d->members.other.bootstrap_at != 0 && (in->type == RD_BOOK || (in->type == RD_INTRODUCTION && in->number))) {
+        take_from_stranger(d, d->members.book.nodes[in->peer].public_key, rd_net_caller(d->members.net, in->peer).host,
+                           in);
+        return NULL; /* a node that is to be bootstrapped joins no cluster */
+    }
     if (in->type == RD_INTRODUCTION)
         return take_introduction(d, in);
     if (rd_health_is_message(in)) /* even of a removed node, which may lead a cluster of its own */
@@ -138,6 +154,8 @@ static int take_call(void *context, const unsigned char key[RD_KEY_SIZE], const 
     size_t caller = rd_book_find_key(&d->members.book, key);
     if (strcmp(request, "log") == 0 && caller < d->members.book.count)
         return rd_recovery_describe_log(&d->members, caller, reply);
+    if (fmt_begins(request, "stopping ") && caller < d->members.book.count)
+        return rd_last_words_take(&d->members, caller, request + FMT_LEN("stopping "));
     if (strcmp(request, "roster") == 0 && caller < d->members.book.count &&
         !rd_is_removed(&d->members, d->members.book.nodes[caller].name))
         return rd_invitations_welcome(&d->members, reply);
@@ -146,7 +164,8 @@ static int take_call(void *context, const unsigned char key[RD_KEY_SIZE], const 
 }
 
 struct rd_net_events rd_net_events(struct rd_daemon *d) {
-    return (struct rd_net_events){d, size_max, take_message, peer_up, peer_down, net_says, take_call};
+    return (struct rd_net_events){d,        size_max,  take_message, peer_up,           peer_down,
+                                  net_says, take_call, hears,        take_from_stranger};
 }
 
 /* ---- local clients ---- */

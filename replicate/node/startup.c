@@ -5,6 +5,8 @@
 #include "replicate/membership/invitation.h"
 #include "replicate/node/daemon.h"
 
+#define LISTEN_MS 1300u /* a member calls a node that is down at least once a second, at each of its addresses */
+
 static int begin_driver(struct rd_members *m) {
     struct rep_start start;
     const struct rd_log_about about = rd_log_about(m->host->log);
@@ -34,12 +36,27 @@ static int begin_driver(struct rd_members *m) {
     return m->host->stopping ? m->host->code : rd_members_check_self(m);
 }
 
+/* Frames can be fetched again, but archives may exist only on this node. */
+static void take_over(struct rd_daemon *d) {
+    struct esdb_error err = {0};
+    int rc = rd_store_take_over(d->old_store, d->host.store, &err);
+    if (rc > 0)
+        rd_say(&d->host, "moved the archives from %s to the new store", d->old_store);
+    else if (rc < 0)
+        rd_say(&d->host, "%s; move it by hand", err.text);
+}
+
 int rd_startup_open_log(struct rd_daemon *d) {
     assert(!d->host.log && !d->host.driver);
     const struct rd_client_events events = rd_client_events(d);
+    rd_waiting_close(d);
     int rc = rd_log_open(d->host.store, d->host.config->store_id, &d->host.log, d->host.err);
-    if (rc == 0)
-        rc = begin_driver(&d->members);
+    if (rc < 0)
+        return rc;
+    rd_last_words_forget(d->host.store);
+    if (d->old_store[0])
+        take_over(d);
+    rc = begin_driver(&d->members);
     if (rc == 0)
         rc = rd_clients_open(&d->host, &events, &d->clients);
     if (rc == 0)
@@ -47,22 +64,10 @@ int rd_startup_open_log(struct rd_daemon *d) {
     return rc;
 }
 
-/* Frames can be fetched again, but archives and quarantined data exist only on this node. */
-static void keep_local_files(struct rd_daemon *d) {
-    int rc = rd_store_has(d->old_store, "archive") ? rd_store_move_archives(d->old_store, d->host.store) : 1;
-    if (rc == 0)
-        rd_say(&d->host, "moved the archives from %s to the new store", d->old_store);
-    else if (rc < 0)
-        rd_say(&d->host, "cannot move %s/archive to %s: %s; move it by hand", d->old_store, d->host.store,
-               esdb_strerror(rc));
-}
-
 void rd_daemon_join(struct rd_daemon *d, uint64_t incarnation) {
     if (d->members.roster.incarnation != incarnation)
         d->members.roster = (struct rd_roster){.incarnation = incarnation};
     int rc = rd_store_create(d->host.store, d->host.config->store_id, incarnation, d->host.err);
-    if (rc == 0 && d->old_store[0])
-        keep_local_files(d);
     if (rc == 0)
         rc = rd_startup_open_log(d);
     if (rc < 0)
@@ -71,10 +76,11 @@ void rd_daemon_join(struct rd_daemon *d, uint64_t incarnation) {
 
 /* Keeps the untrusted store under another name, for inspection. */
 static int set_aside(struct rd_daemon *d) {
-    char *old = d->old_store;
-    int rc = rd_store_set_aside(d->host.store, d->host.config->store_id, old, sizeof d->old_store, d->host.err);
+    char old[RD_OLD_STORE_SIZE];
+    int rc = rd_store_set_aside(d->host.store, d->host.config->store_id, old, d->host.err);
     if (rc < 0 || !old[0])
         return rc;
+    memcpy(d->old_store, old, sizeof old);
     rd_say(&d->host,
            "the old store was renamed to %s; this node starts over with a new raft id. That store may have events that "
            "no other node has, so keep it at least until this node has caught up. Erasures do not apply to it: delete "
@@ -82,9 +88,7 @@ static int set_aside(struct rd_daemon *d) {
            old);
     if (rd_store_has(old, "archive"))
         rd_say(&d->host,
-               "%s/archive exists on no other node; it will be moved to the new store once a peer is reached. If you "
-               "stop the daemon before that, move it yourself after the node has joined",
-               old);
+               "%s/archive may exist on no other node; it will be moved to the new store once a peer is reached", old);
     if (rd_store_has(old, "quarantine"))
         rd_say(&d->host, "%s/quarantine exists on no other node; inspect it before you delete the old store", old);
     return 0;
@@ -92,6 +96,10 @@ static int set_aside(struct rd_daemon *d) {
 
 int rd_startup_wait(struct rd_daemon *d) {
     char command[RD_COMMAND_SIZE];
+    if (d->members.other.bootstrap_at != 0) { /* counted from now, when peers can connect */
+        d->members.other.bootstrap_at = es_monotonic_ms() + LISTEN_MS;
+        return 0;
+    }
     if (d->founding)
         rd_say(&d->host, "no store yet");
     else if (d->members.roster.finalized && (d->members.book.count > 1 || d->discovery))
@@ -100,6 +108,11 @@ int rd_startup_wait(struct rd_daemon *d) {
         rd_say(&d->host,
                "no store yet; looking for a member that has one. To create a new cluster, start its nodes with "
                "--expect and their names");
+    else if (d->members.book.count == 1 && rd_store_is_inside(d->old_store, d->host.store))
+        rd_say(&d->host,
+               "no store yet, and no peers to fetch it from. If this was the only node, %s has the only copy of the "
+               "events: stop this daemon, move %s/raft away, and the contents of the old store back",
+               d->old_store, d->host.store);
     else if (d->members.book.count == 1 && d->old_store[0])
         rd_say(&d->host,
                "no store yet, and no peers to fetch it from. If this was the only node, %s has the only copy of the "
@@ -114,13 +127,20 @@ int rd_startup_wait(struct rd_daemon *d) {
         rd_say(&d->host,
                "no store yet; waiting for a peer that has one. To create a new cluster, start exactly one node with "
                "--bootstrap");
-    return rd_store_prepare(d->host.store, d->host.err);
+    int rc = rd_store_prepare(d->host.store, d->host.err);
+    if (rc == 0)
+        rd_waiting_open(d);
+    return rc;
 }
 
 /* The book is a cache of what the log and the peers know. */
-static int load_roster(struct rd_members *m) {
+static int load_roster(struct rd_members *m, const char *old_store) {
     struct esdb_error err = {0};
     int rc = rd_roster_load(m->host->store, RD_BOOK_FILE, &m->roster, &err);
+    if (rc == ESDB_ENOTFOUND && old_store[0]) { /* --rejoin was interrupted */
+        err = (struct esdb_error){0};
+        rc = rd_roster_load(old_store, RD_BOOK_FILE, &m->roster, &err);
+    }
     if (rc < 0)
         m->roster = (struct rd_roster){0};
     if (rc == ESDB_EINVALID)
@@ -176,28 +196,90 @@ static int join(struct rd_members *m, uint64_t incarnation) {
     return rc;
 }
 
+/* ---- --bootstrap ---- */
+
+static int bootstrap_now(struct rd_host *host) {
+    return rd_log_bootstrap(host->store, host->config->store_id, host->config->node, 0, host->err);
+}
+
+static const char *other_member(const struct rd_members *m) {
+    for (const struct rd_record *r = m->roster.records; r < m->roster.records + m->roster.count; r++)
+        if (rd_record_is_member(r) && strcmp(r->name, m->config->node) != 0)
+            return r->name;
+    return NULL;
+}
+
+/* Appends wait for configured peers, which would reveal an earlier cluster. A node without any first listens for one. */
+static int bootstrap(struct rd_members *m) {
+    const struct rd_config *c = m->config;
+    enum rd_store_state state;
+    uint64_t incarnation;
+    int rc = rd_store_look_at(m->host->store, &state, &incarnation, m->host->err);
+    if (rc < 0)
+        return rc;
+    if (state == RD_STORE_NONE && other_member(m))
+        return es_fail(m->host->err, ESDB_EUSAGE,
+                       "%s: waits for the store of its cluster, which %s belongs to; start it without --bootstrap. If "
+                       "that cluster is gone for good, move %s/raft away",
+                       m->host->store, other_member(m), m->host->store);
+    /* its log need not show that yet, if it is being fetched */
+    if (state == RD_STORE_REPLICATED && incarnation == m->roster.incarnation)
+        return es_fail(m->host->err, ESDB_EUSAGE, "%s: already bootstrapped (start it without --bootstrap)",
+                       m->host->store);
+    if (state == RD_STORE_REPLICATED || c->peer_count > (c->self < c->peer_count ? 1u : 0u))
+        return bootstrap_now(m->host);
+    m->roster = (struct rd_roster){0};
+    m->other.bootstrap_at = UINT64_MAX; /* until rd_startup_wait */
+    m->other.has_store = state == RD_STORE_STANDALONE;
+    return 0;
+}
+
+int rd_startup_tick(struct rd_daemon *d) {
+    struct rd_members *m = &d->members;
+    enum rd_store_state state;
+    if (m->other.bootstrap_at == 0)
+        return 0;
+    if (rd_discovery_member(d->discovery))
+        return rd_refuse_bootstrap(m, rd_discovery_member(d->discovery));
+    if (es_monotonic_ms() < m->other.bootstrap_at)
+        return 0;
+    m->other.bootstrap_at = 0;
+    int rc = bootstrap_now(&d->host);
+    if (rc == 0)
+        rc = rd_store_look_at(d->host.store, &state, &m->roster.incarnation, d->host.err);
+    if (rc == 0)
+        rc = rd_startup_open_log(d);
+    if (rc == 0)
+        d->host.options->notify("READY=1");
+    return rc;
+}
+
+/* ---- all options ---- */
+
 int rd_startup_prepare(struct rd_daemon *d, enum rd_store_state *state) {
     const struct rd_daemon_options *o = d->host.options;
     uint64_t incarnation = 0;
-    int rc = load_roster(&d->members);
+    int rc = rd_store_find_old(o->store, d->old_store, d->host.err);
+    if (rc == 0)
+        rc = load_roster(&d->members, d->old_store);
     if (rc == 0 && o->rejoin && (rc = rd_recovery_check_rejoin(&d->members)) == 0)
         rc = set_aside(d);
     if (rc == 0 && o->bootstrap)
-        rc = rd_log_bootstrap(o->store, d->host.config->store_id, d->host.config->node, 0, d->host.err);
+        rc = bootstrap(&d->members);
     if (rc == 0 && o->without)
         rc = rd_recover(&d->members);
     if (rc == 0)
         rc = rd_store_look_at(o->store, state, &incarnation, d->host.err);
     if (rc == 0)
         rc = match_roster(&d->members, incarnation);
-    if (rc == 0 && *state == RD_STORE_STANDALONE)
+    if (rc == 0 && *state == RD_STORE_STANDALONE && !o->bootstrap)
         rc = es_fail(d->host.err, ESDB_EUSAGE,
                      "%s: not a replicated store (to start a new cluster with its events, use --bootstrap on this node "
                      "only; to join an existing cluster, move the directory away)",
                      o->store);
     if (rc == 0 && o->invitation)
         rc = join(&d->members, incarnation);
-    if (rc == 0 && d->members.roster.finalized && (o->invitation || o->rejoin) &&
+    if (rc == 0 && d->members.roster.finalized && (o->invitation || o->rejoin || d->old_store[0]) &&
         (rc = rd_store_prepare(o->store, d->host.err)) == 0)
         rc = rd_roster_save(o->store, RD_BOOK_FILE, &d->members.roster, d->host.err);
     if (rc == 0)

@@ -24,11 +24,17 @@ int rep_refuse(struct rep_driver *d, const char *format, ...) {
 }
 
 int rep_stop_diverged(struct rep_driver *d, uint64_t index, uint64_t term) {
+    d->diverged = true;
     return rep_stop(d, ESDB_ECORRUPT, "frame %" PRIu64 " of term %" PRIu64 " differs from the leader's", index, term);
 }
 
 int rep_stop_two_leaders(struct rep_driver *d, uint64_t peer, uint64_t term) {
+    d->diverged = true;
     return rep_stop(d, ESDB_ECORRUPT, "server %" PRIu64 " also claims to lead term %" PRIu64, peer, term);
+}
+
+bool rep_has_diverged(const struct rep_driver *d) {
+    return d->diverged;
 }
 
 const char *rep_error(const struct rep_driver *d) {
@@ -416,6 +422,17 @@ int rep_transfer(struct rep_driver *d, uint64_t now, uint64_t id) {
 
 /* ---- messages ---- */
 
+/* Returns whether a frame of the leader rules out this node's. Frames of one index and term are equal, and a leader that
+ * is not outdated has all that are committed. */
+static bool contradicts(const struct rep_driver *d, const struct rep_message *m, uint64_t index, uint64_t term,
+                        uint64_t checksum, struct rep_frame *own) {
+    if (!rep_look(d, index, own))
+        return false;
+    if (own->term == term)
+        return own->checksum != checksum;
+    return index <= d->committed && m->term >= rep_term(d) && own->kind != FMT_FRAME_HOLE;
+}
+
 /* Decodes the frames of an append and verifies them against each other and the log. */
 static int decode_frames(struct rep_driver *d, const struct rep_message *m, struct rep_entry **out) {
     const struct rep_append *a = &m->append;
@@ -443,8 +460,8 @@ static int decode_frames(struct rep_driver *d, const struct rep_message *m, stru
             wrong = "is not a valid membership";
         if (wrong)
             return rep_refuse(d, "frame %llu of an append: %s", (unsigned long long)(a->prev_index + 1 + i), wrong);
-        if (rep_look(d, f.index, &own) && own.term == f.term && own.checksum != f.checksum)
-            return rep_stop_diverged(d, f.index, f.term);
+        if (contradicts(d, m, f.index, f.term, f.checksum, &own))
+            return rep_stop_diverged(d, f.index, own.term);
         entries[i] = (struct rep_entry){.index = f.index,
                                         .term = f.term,
                                         .kind = f.kind,
@@ -478,8 +495,8 @@ static int receive_append(struct rep_driver *d, uint64_t peer, const struct rep_
         return rep_refuse(d, "invalid append");
     if (leads(d) && m->term == rep_term(d))
         return rep_stop_two_leaders(d, peer, m->term);
-    if (rep_look(d, a->prev_index, &own) && own.term == a->prev_term && own.checksum != a->prev_checksum)
-        return rep_stop_diverged(d, a->prev_index, a->prev_term);
+    if (contradicts(d, m, a->prev_index, a->prev_term, a->prev_checksum, &own))
+        return rep_stop_diverged(d, a->prev_index, own.term);
     int rc = decode_frames(d, m, &entries);
     if (rc != 0 || d->stopped || !entries)
         return rc;

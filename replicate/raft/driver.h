@@ -158,6 +158,8 @@ enum {
 int rep_driver_open(const struct rep_options *options, const struct rep_log *log, struct rep_driver **out);
 void rep_driver_close(struct rep_driver *d);
 const char *rep_error(const struct rep_driver *d); /* Returns why the last event was rejected. */
+/* Returns whether it has stopped at what Raft rules out, unless a node has forgotten what it confirmed or voted. */
+bool rep_has_diverged(const struct rep_driver *d);
 
 /* The first event. */
 int rep_start(struct rep_driver *d, uint64_t now, const struct rep_start *start);

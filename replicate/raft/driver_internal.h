@@ -45,6 +45,7 @@ struct rep_driver {
     uint64_t now, heard; /* last contact with the leader of the current term */
     struct rep_actions actions;
     bool started, stopped;
+    bool diverged;         /* that is why it has stopped */
     bool stalled, unsaved; /* rep_stall; term or vote has changed since it began */
     char error[256];
 

@@ -205,6 +205,7 @@ static int step(struct rep_driver *d, struct raft_event *e, const struct source 
     if (d->stopped)
         return 0;
     int rc = raft_step(&d->raft, e, u);
+    d->diverged = d->diverged || rc == RAFT_SHUTDOWN;
     if (rc == RAFT_NOMEM)
         rep_stop(d, -ENOMEM, "raft: out of memory");
     else if (rc == RAFT_SHUTDOWN)

@@ -155,7 +155,7 @@ static void time_is_up(struct request *q) {
         return;
     }
     rd_explain(m, &why);
-    if (host->ready && !rd_is_formed(m) && rd_members_missing(m, names))
+    if (host->ready && !rd_other_history_forbids(m, &why) && !rd_is_formed(m) && rd_members_missing(m, names))
         rd_diagnose(&why,
                     "appends are waiting for configured nodes that have not joined yet: %s (start them, or run "
                     "esdb-cluster remove NODE)",
@@ -402,6 +402,9 @@ void rd_requests_tick(struct rd_requests *r) {
 /* Before all configured nodes have joined, only changes to the set of nodes are accepted. */
 static bool may_write(const struct request *q) {
     const esdb_batch *b = q->batch;
+    struct rd_diagnosis why;
+    if (rd_other_history_forbids(q->all->members, &why))
+        return false;
     if (rd_members_joined(q->all->members))
         return true;
     return es_batch_streams(b) == 1 && fmt_text_is(es_batch_name(b, es_batch_stream_at(b, 0)), FMT_CLUSTER_STREAM);

@@ -44,27 +44,7 @@ static int draw(uint64_t max, uint64_t *out, struct esdb_error *err) {
     return rc < 0 ? es_fail(err, rc, "random numbers") : 0;
 }
 
-/* Checks that it is the configured store and not in use. It may be damaged otherwise. */
-static int check_aside(int dir, const char *path, const unsigned char store_id[16], struct esdb_error *err) {
-    struct es_settings s;
-    struct stat st;
-    bool identified = es_fstatat(dir, "store.yaml", &st) != -ENOENT;
-    int rc = identified ? es_settings_load(dir, path, &s, err) : 0;
-    if (rc == 0 && identified && (memcmp(s.user.store_id, store_id, 16) != 0 || !s.replicated))
-        return es_fail(
-            err, ESDB_EUSAGE,
-            "%s: not the replicated store named in the configuration; move it away to join with an empty directory",
-            path);
-    int lock = rc == 0 ? es_openat(dir, "lock", O_RDWR, 0) : -ENOENT;
-    bool taken = lock >= 0 && es_is_locked(lock, ES_LOCK_APPEND);
-    es_close(&lock);
-    return rc == 0 && taken
-               ? es_fail(err, ESDB_EUNAVAILABLE, "%s: another process is writing to it; stop it first", path)
-               : rc;
-}
-
-/* Creates an empty directory in place of one with this owner and mode, so that access to the next store is the same. */
-static int make_place(const char *path, const struct stat *was) {
+int rd_make_directory_like(const char *path, const struct stat *was) {
     int rc = es_mkdir(path, 0700), dir = rc < 0 ? rc : es_open_directory(path);
     rc = dir;
     if (dir >= 0)
@@ -73,42 +53,6 @@ static int make_place(const char *path, const struct stat *was) {
         rc = es_set_mode(dir, was->st_mode & 07777);
     es_close(&dir);
     return rc;
-}
-
-int rd_store_set_aside(const char *path, const unsigned char store_id[16], char *out, size_t room,
-                       struct esdb_error *err) {
-    struct stat st, was;
-    char parent[4096], own[4096];
-    int dir = es_open_directory(path), up = -1;
-    out[0] = '\0';
-    if (dir == -ENOENT)
-        return 0;
-    if (dir < 0)
-        return es_fail(err, dir, "%s", path);
-    bool nothing = es_fstatat(dir, "store.yaml", &st) == -ENOENT && es_log_holds_frames(dir) != 1;
-    int rc = nothing ? 1 : check_aside(dir, path, store_id, err);
-    if (rc == 0 && (rc = es_fstat(dir, &was)) < 0)
-        es_fail(err, rc, "%s", path);
-    es_close(&dir);
-    if (rc != 0)
-        return rc < 0 ? rc : 0;
-    size_t len = strlen(path);
-    while (len > 1 && path[len - 1] == '/')
-        len--;
-    int n = snprintf(own, sizeof own, "%.*s", (int)len, path);
-    int m = snprintf(out, room, "%s.damaged-%llu", own, (unsigned long long)(es_clock_us() / 1000000));
-    if (n < 0 || (size_t)n >= sizeof own || m < 0 || (size_t)m >= room)
-        return es_fail(err, -ENAMETOOLONG, "%s", path);
-    const char *slash = strrchr(own, '/');
-    snprintf(parent, sizeof parent, "%.*s", slash ? (int)(slash - own) + 1 : 1, slash ? own : ".");
-    rc = es_renameat(AT_FDCWD, own, out);
-    if (rc == 0)
-        rc = make_place(own, &was);
-    up = rc == 0 ? es_open_directory(parent) : -1;
-    if (up >= 0)
-        rc = es_fsync(up);
-    es_close(&up);
-    return rc < 0 ? es_fail(err, rc, "%s: renaming it to %s", own, out) : 0;
 }
 
 int rd_store_new_incarnation(uint64_t *out, struct esdb_error *err) {
@@ -139,28 +83,6 @@ int rd_store_prepare(const char *path, struct esdb_error *err) {
     rc = dir < 0 ? dir : es_fstat(dir, &st);
     es_close(&dir);
     if (rc == 0)
-        rc = make_place(raft, &st);
+        rc = rd_make_directory_like(raft, &st);
     return rc < 0 && rc != -EEXIST ? es_fail(err, rc, "%s", path) : 0;
-}
-
-static int any_entry(void *context, const char *name) {
-    (void)context;
-    (void)name;
-    return 1;
-}
-
-bool rd_store_has(const char *old, const char *name) {
-    int dir = es_open_directory(old), rc = dir < 0 ? dir : es_list_dir(dir, name, any_entry, NULL);
-    es_close(&dir);
-    return rc == 1;
-}
-
-int rd_store_move_archives(const char *old, const char *path) {
-    char from[4096 + 64], to[4096 + 64];
-    snprintf(from, sizeof from, "%s/archive", old);
-    snprintf(to, sizeof to, "%s/archive", path);
-    int rc = es_renameat(AT_FDCWD, from, to), dir = rc < 0 ? rc : es_open_directory(path);
-    rc = dir < 0 ? dir : es_fsync(dir);
-    es_close(&dir);
-    return rc;
 }

@@ -1,6 +1,8 @@
-/* node_store.h: the store's directory before it is opened: identifying, creating, converting and replacing it. */
+/* node_store.h: the store's directory before it is opened: identifying, creating and converting it. */
 #ifndef RD_STORAGE_NODE_STORE_H
 #define RD_STORAGE_NODE_STORE_H
+
+#include <sys/stat.h>
 
 #include "libcore/esdb.h"
 
@@ -23,15 +25,7 @@ int rd_store_new_incarnation(uint64_t *out, struct esdb_error *err);
 /* Makes a standalone store a replicated one, with a new raft id and this incarnation (0: a random one). */
 int rd_store_convert(const char *path, uint64_t incarnation, struct esdb_error *err);
 
-/* Renames an untrusted store to PATH.damaged-TIME, returned in out ("" if there was no store). It must not be open for
- * appending. ESDB_EUSAGE: it is another store, or not replicated. */
-int rd_store_set_aside(const char *path, const unsigned char store_id[16], char *out, size_t room,
-                       struct esdb_error *err);
-
-/* Returns whether a store that was set aside has a directory `name` that is not empty. */
-bool rd_store_has(const char *old, const char *name);
-
-/* Moves archive/ from a store that was set aside to its replacement: other nodes have no copy. Returns 0 or -errno. */
-int rd_store_move_archives(const char *old, const char *path);
+/* Creates an empty directory with the owner and mode of another, so that access to it is the same. Returns 0 or -errno. */
+int rd_make_directory_like(const char *path, const struct stat *was);
 
 #endif

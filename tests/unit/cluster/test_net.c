@@ -122,7 +122,7 @@ static uint16_t free_port(void) {
 static void open_node(int i) {
     struct node *n = &node[i];
     struct esdb_error err = {0};
-    const struct rd_net_events events = {n, size_max, message, up, down, note, NULL};
+    const struct rd_net_events events = {n, size_max, message, up, down, note, NULL, NULL, NULL};
     assert_int_equal(rd_net_open(&loop, &n->config, &n->book, &n->identity, &events, &n->net, &err), 0);
 }
 

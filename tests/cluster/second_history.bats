@@ -1,0 +1,244 @@
+#!/usr/bin/env bats
+# No second history by accident: --bootstrap after a lost disk, nodes that were rolled back, and --rejoin in place.
+# shellcheck disable=SC2034,SC2154 # variables of cluster.bash
+load ../lib/load
+load ../lib/cluster
+load ../lib/membership
+load ../lib/advice
+
+teardown() {
+    cluster_stop
+    [ -z "${follower:-}" ] || kill "$follower" 2>/dev/null || true
+    [ -z "${mounted:-}" ] || umount -l "$mounted"
+}
+
+# invited NODE...: a cluster whose first node knows the others only from its store.
+invited() {
+    cluster_start "$@"
+    sed -i '/^peers:/,$d' "$1.yaml"
+    put "$1" 1
+    wait_for 30 caught_up
+}
+
+lose_disk() {
+    kill_node "$1"
+    rm -r "$1" "$1.log"
+}
+
+@test "--bootstrap on a node that lost its disk is refused while its peers call, and its advice works" {
+    invited a b c
+    lose_disk a
+    start_node a --bootstrap
+    ends a 2
+    assert_output --regexp 'not bootstrapped, because its cluster is still running on [bc]\.'
+    assert [ ! -e a ]
+    follow b 'invite a' >a.invitation
+    follow_start a 'esdb-raftd -c a.yaml --join FILE'
+    wait_for 30 healthy a
+    assert_equal "$(numbers a)" 1
+    kill_node a
+    start_node a --bootstrap # left in a unit
+    ends a 2
+    assert_output --partial 'already bootstrapped (start it without --bootstrap)'
+    start_node a
+    put a 2
+}
+
+@test "a node that was bootstrapped while its peers were down stops writing when they call, and both sides say so" {
+    invited a b c
+    kill_node b
+    kill_node c
+    lose_disk a
+    start_node a --bootstrap
+    wait_for 30 healthy a
+    start_node b
+    start_node c
+    wait_for 30 reports b split_brain other_incarnation
+    wait_for 30 reports a split_brain other_history
+    run esdb-append -S a --timeout 100ms -t Number --data-json 2 numbers
+    assert_failure 6
+    assert_output --partial 'its earlier cluster is still running'
+    kill_node a
+    follow b 'invite a' >a.invitation
+    follow_start a '--rejoin --join FILE'
+    wait_for 30 healthy a
+    assert_equal "$(numbers a)" 1
+}
+
+@test "removing the configured peers does not make a second --bootstrap writable" {
+    cluster_start a b c
+    lose_disk c
+    start_node c --bootstrap
+    wait_for 30 reports c split_brain other_history
+    run esdb-cluster remove a -S c --timeout 100ms
+    assert_failure 6
+    run esdb-append -S c --timeout 100ms -t T --no-data s
+    assert_failure 6
+    refute_output --partial 'esdb-cluster remove'
+    put a 1
+    kill_node c
+    follow_start c '--rejoin'
+    wait_for 30 healthy c
+    assert_equal "$(numbers c)" 1
+}
+
+@test "status lists whom a waiting node has discovered; once founded, --bootstrap is refused even with a new key" {
+    local n
+    (umask 077 && echo 'sixteen bytes or more' >secret)
+    cluster_configure a b c
+    for n in a b c; do
+        sed -i '/^peers:/,$d' $n.yaml
+        printf '%s\n' 'join_secret_file: secret' \
+            "discovery: {static: [127.0.0.1:${node_port[a]}, 127.0.0.1:${node_port[b]}, 127.0.0.1:${node_port[c]}]}" >>$n.yaml
+    done
+    start_node a --expect a,b,c
+    start_node b --expect a,b,c
+    wait_for 30 status_has a "^b +discovered +connected +at 127.0.0.1:${node_port[b]}\$"
+    wait_for 30 status_has a '^founding: waiting for c \(not found yet\)$'
+    run_split esdb-cluster status --json -S a
+    assert_failure 2
+    assert_equal "$(jq -c '[.role, (.found[] | .name, .connected)]' <<<"$output")" '["waiting","b",true]'
+    start_node c --expect a,b,c
+    wait_for 30 formed c
+    assert [ ! -e a/raft/sock ]
+    put c 1
+    lose_disk c
+    rm c.key
+    start_node c --bootstrap
+    ends c 2
+    assert_output --partial 'its cluster is still running'
+    follow_start c 'esdb-raftd -c c.yaml'
+    wait_for 30 healthy c
+    assert_equal "$(numbers c)" 1
+}
+
+@test "a node that has events which a rolled-back majority forgot stops, and both sides say split_brain" {
+    election_timeout=10s cluster_start a b c
+    kill_node c
+    kill -STOP "${node_pid[b]}"
+    cp -a b snapshot
+    kill -CONT "${node_pid[b]}"
+    put a 1
+    put a 2
+    put a 3
+    cluster_stop
+    rm -r b a.log
+    mv snapshot b
+    sed -i '/^election_timeout:/d' b.yaml c.yaml
+    start_node b
+    start_node c
+    wait_for 30 leader
+    start_node a
+    ends a 5
+    assert_output --partial 'b or c was rolled back'
+    advice=$output
+    wait_for 30 reports b split_brain diverged
+    reports a split_brain diverged
+    $(advised 'esdb-backup -S a') kept -q
+    run esdb-diff kept b
+    assert_failure
+    [ "$(numbers kept)" = '1 2 3' ] || advised 'only esdb-dump --events shows them'
+    assert_regex "$(numbers kept)" '^1 2'
+    assert_equal "$(esdb-dump --events --json -S a | grep -c '"numbers"')" 3
+    follow_start a 'esdb-raftd -c a.yaml --rejoin'
+    wait_for 30 esdb-cluster check -S b
+    wait_for 30 esdb-cluster check -S a
+}
+
+@test "the others name a node that was rolled back" {
+    election_timeout=10s cluster_start a b c
+    kill_node b
+    cp -a b snapshot
+    start_node b
+    put b 1
+    wait_for 30 healthy a
+    kill_node b
+    rm -r b
+    mv snapshot b
+    start_node b
+    ends b 5
+    assert_output --partial 'was rolled back'
+    wait_for 30 reports a degraded rolled_back
+    assert_output --partial 'b has stopped because it was rolled back'
+    follow_start b '--rejoin'
+    wait_for 30 esdb-cluster check -S a
+}
+
+@test "the recovery that --rejoin recommends does not count a voter that came back empty" {
+    election_timeout=10s cluster_start a b c
+    put a 1
+    cluster_stop
+    rm -r b
+    start_node a
+    start_node b
+    wait_for 30 reports a no_quorum lost_vote
+    run esdb-raftd -c c.yaml --rejoin
+    assert_failure 6
+    kill_node a
+    follow_start a '--recover --without c'
+    ends b 2
+    follow_start b 'esdb-raftd -c b.yaml --rejoin'
+    wait_for 30 has_roles a 'a=voter b=voter'
+    put b 2
+    assert_equal "$(numbers b)" '1 2'
+}
+
+# ---- --rejoin in place ----
+
+# move_to DIRECTORY: a cluster whose node b is stopped, and has its store and an archive there, behind a symbolic link.
+move_to() {
+    election_timeout=10s cluster_start a b c
+    put b 1
+    kill_node b
+    mkdir b/archive
+    echo kept >b/archive/one
+    cp -a b/. "$1"
+    rm -r b
+    ln -s "$1" b
+}
+
+rejoined_in() {
+    wait_for 30 healthy b
+    assert_equal "$(numbers "$1")" 1
+    assert_equal "$(<"$1/archive/one")" kept
+    esdb-verify -q -S "$1"/.damaged-*
+    grep -rq numbers "$1"/.damaged-*/log
+    assert_equal "$(readlink b) $(echo ./*.damaged-*)" "$1 ./*.damaged-*"
+}
+
+@test "--rejoin works behind a symbolic link, and a follower of the old store is told" {
+    move_to disk
+    esdb-tail -S b numbers >/dev/null 2>followed 3>&- 4>&- &
+    follower=$!
+    wait_for 30 is_idle "$follower"
+    start_node b --rejoin
+    rejoined_in disk
+    wait_for 30 grep -q 'moved away or replaced' followed
+}
+
+@test "--rejoin works on a mount point" {
+    needs_root
+    mkdir disk
+    mount -t tmpfs none disk || skip 'cannot mount'
+    mounted=$PWD/disk
+    mkdir disk/lost+found
+    move_to disk
+    start_node b --rejoin -S disk
+    rejoined_in disk
+    assert [ -d disk/lost+found ]
+}
+
+@test "a --rejoin in place that is killed again and again is completed by the next start" {
+    strace -o /dev/null true || skip 'needs strace'
+    local option=(--rejoin)
+    move_to disk
+    sed -i '/^peers:/,$d' b.yaml # it has only the address book of the old store
+    until compgen -G 'disk/.damaged-*'; do # each run gets one entry further
+        run env ASAN_OPTIONS=detect_leaks=0 timeout 30 strace -o /dev/null -e trace=/^rename \
+            -e "inject=/^rename:signal=KILL:when=$((2 + ${#option[@]}))" esdb-raftd -c b.yaml "${option[@]}"
+        assert_failure 137
+        option=()
+    done
+    start_node b
+    rejoined_in disk
+}
