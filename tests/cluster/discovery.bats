@@ -207,8 +207,10 @@ discovery: {static: [127.0.0.1:${node_port[b]}]}" | tee -a a.copy >>b.yaml
     found_together a b
     seeds=127.0.0.1:${node_port[a]} share_secret c
     start_node c
-    says a "ignoring c at 127.0.0.1:${node_port[c]}, whose key is unknown here"
+    says a "ignoring c at 127.0.0.1:${node_port[c]}, whose key is unknown here; to add it, run esdb-cluster invite c"
     assert_not_exists c/store.yaml
+    kill_node c
+    grow a c
 }
 
 @test "strangers and replays are counted, and only a fresh announcement is accepted" {
