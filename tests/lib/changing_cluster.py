@@ -169,11 +169,15 @@ class Writers:
                     break
                 if result.returncode == 10:
                     again = ['--idempotent']
-                elif result.returncode != 6:
+                elif result.returncode != 6 and not self.met_full_disk(result):
                     self.errors.append(f'{event_id} on {node.name}: status {result.returncode}: {result.stderr}')
                     return
             else:
                 return
+
+    def met_full_disk(self, result):
+        """A leader does not hand over to an earlier version, which says nothing about its disk. It refuses instead."""
+        return self.cluster.shim and 'was not written: No space left on device' in result.stderr
 
     def wait_progress(self, appends=8):
         wanted = len(self.acknowledged) + appends
