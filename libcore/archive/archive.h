@@ -15,7 +15,10 @@
  *   archive_read.c       reads their events with a cursor, alone or together with those of the store
  *   archive_check.c      finds archives that are missing
  *   archive_fold.c       feeds archived events to a fold
- *   archive_restore.c    appends archived events to a log again */
+ *   archive_restore.c    appends archived events to a log again
+ *   archive_delete.c     deletes an archive on purpose
+ *
+ * archive_cluster.h has what a replicated store needs besides. */
 #ifndef ES_ARCHIVE_H
 #define ES_ARCHIVE_H
 
@@ -25,6 +28,7 @@
 #include "libcore/base/json_writer.h"
 #include "libcore/files/handle.h"
 
+#define ES_ARCHIVE_FOLDER "archive" /* in the store */
 #define ES_ARCHIVE_EVENTS "events.jsonl"
 #define ES_ARCHIVE_MANIFEST "manifest.json"
 #define ES_ARCHIVE_SIZE (256u << 20)    /* size of lines at which an archive is finished and another one begins */
@@ -39,9 +43,10 @@ struct esdb_archive {
     int dir;       /* -1: does not exist yet, or a command is used */
     bool own;      /* the store's own folder, in which other users may create links */
     bool writable;
-    esdb_archive *next;                                                        /* in db->archives */
-    struct es_buffer verdicts;                                                 /* archive_owner.c */
-    struct esdb_codec codec;                                                   /* of new archives */
+    esdb_archive *next;        /* in db->archives */
+    struct es_buffer verdicts; /* archive_owner.c */
+    struct es_buffer written;  /* keys that the latest plan has saved, each followed by a newline */
+    struct esdb_codec codec;   /* of new archives */
     void (*saved)(void *context, struct esdb_text stream_id, const char *key); /* may be NULL */
     void *context;
 };
@@ -81,6 +86,8 @@ int es_archive_remove(esdb_archive *a, const char *key, struct esdb_error *err);
 int es_archive_reach_own(esdb *db, esdb_archive **opened, struct esdb_error *err);
 /* Creates the folder if it does not exist. */
 int es_archive_make(esdb_archive *a, struct esdb_error *err);
+/* Lets other processes change the folder. It cannot be used until es_archive_make() has locked it again. */
+void es_archive_unlock(esdb_archive *a);
 /* Calls fn for every name, in no particular order. Not all of them need be keys. */
 int es_archive_keys(esdb_archive *a, int (*fn)(void *context, const char *key), void *context, struct esdb_error *err);
 
@@ -131,6 +138,10 @@ typedef int (*es_archive_take)(void *context, const struct esdb_event *e, struct
 int es_archive_load(esdb_archive *a, const char *key, es_archive_take fn, void *context, struct es_archive_manifest *m,
                     struct esdb_error *err);
 
+/* The same for an open file that claims to have that key. */
+int es_archive_load_file(int fd, const char *key, es_archive_take fn, void *context, struct es_archive_manifest *m,
+                         struct esdb_error *err);
+
 /* Parses a line, which must be exactly as esdb_event_json writes it. Returns NULL, or what is wrong: static text. The
  * event's texts point into the line and `room`, which is cleared first. */
 const char *es_archive_line(struct esdb_text line, struct es_buffer *room, struct esdb_event *out);
@@ -141,6 +152,8 @@ enum es_archive_owner { ES_ARCHIVE_OWN, ES_ARCHIVE_OF_OTHER_HISTORY, ES_ARCHIVE_
 
 /* Returns whether the manifest names this store, in whatever history. */
 bool es_archive_is_of(const esdb *db, const struct es_archive_manifest *m);
+
+enum es_archive_owner es_archive_owner_by(esdb *db, const struct es_archive_manifest *m);
 
 /* Like es_archive_load(), but fn receives no event of another store. fn NULL: reads only as much as *owner needs. */
 int es_archive_load_own(esdb_archive *a, const char *key, es_archive_take fn, void *context,
@@ -176,6 +189,19 @@ bool es_archive_is_noted(const esdb_archive *a);
 struct es_archive_deletion {
     uint64_t stream; /* from es_origin_name() */
     uint64_t from, to;
+    bool has_copies;    /* on other nodes, which delete them, too */
+    uint64_t copies_to; /* the last version in its key; `to` is the last one that had left the log */
+};
+
+#define ES_ARCHIVE_SAMPLES_MAX 16 /* one for each node */
+
+/* What a node of a cluster found in a place: archive_reach.c. */
+struct es_archive_reach {
+    uint64_t place; /* checksum of its `where` */
+    char node[64];
+    bool complete;                            /* with its own folder, it had every archive of the store */
+    uint64_t samples[ES_ARCHIVE_SAMPLES_MAX]; /* checksums of keys */
+    size_t sample_count;
 };
 
 struct es_archive_place {
@@ -187,6 +213,8 @@ struct es_archive_place {
 struct es_archive_notes {
     struct es_buffer places;    /* struct es_archive_place */
     struct es_buffer deletions; /* struct es_archive_deletion */
+    struct es_buffer reaches;   /* struct es_archive_reach: the latest of each node and place */
+    uint64_t count;             /* of records */
     uint64_t outdated;          /* erasures before this position must reach the places */
 };
 
@@ -196,6 +224,12 @@ void es_archive_notes_release(struct es_archive_notes *n);
 
 /* Returns NULL after the last one. */
 struct es_archive_place *es_archive_place_at(const struct es_archive_notes *n, size_t nth);
+
+struct es_archive_reach *es_archive_reach_at(const struct es_archive_notes *n, size_t nth);
+struct es_archive_reach *es_archive_reach_find(const struct es_archive_notes *n, uint64_t place, const char *node);
+
+int es_archive_append_reach(esdb *db, const struct es_archive_reach *r, struct esdb_error *err);
+int es_archive_append_deletion(esdb *db, const struct es_archive_deletion *d, struct esdb_error *err);
 
 /* Records a position: as `examined` of that place, or as `outdated` if where is NULL. */
 int es_archive_note_position(esdb *db, const char *where, uint64_t before, struct esdb_error *err);
@@ -227,6 +261,15 @@ struct es_archive_entry {
 };
 /* ESDB_EINVALID: not a key. */
 int es_archive_entry_parse(const char *key, struct es_archive_entry *out, struct esdb_error *err);
+
+/* ---- recorded erasures (archive_erase.c) ---- */
+
+bool es_archive_is_closed(const struct es_tombstones *l, struct esdb_text stream); /* permanently deleted */
+/* Returns whether an archived event is among the erasures of its stream, as es_erased_events() lists them. */
+bool es_archive_is_erased(const esdb *db, const struct es_buffer *erasures, const struct esdb_event *e);
+/* Applies erasures and permanent deletions to one archive. *gone: its stream was deleted, and so was it. */
+int es_archive_forget_one(esdb_archive *a, const struct es_tombstones *tombstones, const struct es_archive_entry *entry,
+                          bool *gone, struct esdb_error *err);
 
 struct es_stream_filter;
 

@@ -23,11 +23,12 @@ static int save(esdb_archive *a, struct es_archive_draft *d, struct esdb_error *
     m->has_incarnation = true;
     if (rc == 0)
         rc = es_draft_save(d, a, NULL, err);
-    if (rc == 0 && a->saved) {
-        fmt_archive_key(ES_ARCHIVE_STREAM(m), m->from, m->to, key);
+    if (rc < 0)
+        return rc;
+    fmt_archive_key(ES_ARCHIVE_STREAM(m), m->from, m->to, key);
+    if (a->saved)
         a->saved(a->context, ES_ARCHIVE_STREAM(m), key);
-    }
-    return rc;
+    return es_buffer_printf(&a->written, "%s\n", key) < 0 ? es_fail(err, -ENOMEM, "an archive") : 0;
 }
 
 /* Writes the events of the cursor to as many archives as their size requires. */

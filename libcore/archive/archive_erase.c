@@ -40,12 +40,20 @@ static int by_id(const void *a, const void *b) {
     return fmt_text_compare(((const struct wanted *)a)->id, ((const struct wanted *)b)->id);
 }
 
+/* Version 0.1 recorded no time. In a cluster that was never restored, the version alone identifies the event. */
+bool es_archive_is_erased(const esdb *db, const struct es_buffer *erasures, const struct esdb_event *e) {
+    const struct es_erased_event *r = (const struct es_erased_event *)(const void *)erasures->at;
+    const bool by_version = db->settings.replicated && !db->settings.restored;
+    for (size_t i = 0; i < erasures->len / sizeof *r; i++)
+        if (r[i].version == e->version && (r[i].epoch_us == e->epoch_us || (by_version && r[i].epoch_us == 0)))
+            return true;
+    return false;
+}
+
 static const struct wanted *wanted(const struct erasing *x, const struct esdb_event *e) {
     const struct wanted key = {.id = e->event_id};
-    const struct es_erased_event *r = (const struct es_erased_event *)(const void *)x->recorded.at;
-    for (size_t i = 0; i < x->recorded.len / sizeof *r; i++)
-        if (r[i].version == e->version && r[i].epoch_us == e->epoch_us)
-            return x->ids;
+    if (es_archive_is_erased(x->a->db, &x->recorded, e))
+        return x->ids;
     if (x->source.at && !esdb_event_names(e, FMT_TEXT("source"), x->source))
         return NULL;
     return bsearch(&key, x->ids, x->id_count, sizeof key, by_id);
@@ -200,7 +208,7 @@ int esdb_archive_erase(esdb_archive *a, struct esdb_text event_id, struct esdb_t
 
 /* ---- recorded erasures and permanent deletions ---- */
 
-static bool is_closed(const struct es_tombstones *l, struct esdb_text stream) {
+bool es_archive_is_closed(const struct es_tombstones *l, struct esdb_text stream) {
     struct es_stream_tombstones tombstones;
     char name[FMT_CLOSED_LEN];
     es_tombstones_find(l, stream, &tombstones);
@@ -236,6 +244,13 @@ static int erase_recorded(esdb_archive *a, const struct es_tombstones *tombstone
     return rc;
 }
 
+int es_archive_forget_one(esdb_archive *a, const struct es_tombstones *tombstones, const struct es_archive_entry *entry,
+                          bool *gone, struct esdb_error *err) {
+    if (es_archive_is_closed(tombstones, ES_ARCHIVE_STREAM(entry)))
+        return forget_one(a, entry->key, gone, err);
+    return erase_recorded(a, tombstones, entry, err);
+}
+
 int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err) {
     struct es_tombstones *tombstones = NULL;
     struct es_archive_entry *list = NULL;
@@ -250,8 +265,7 @@ int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err
     for (size_t i = 0; rc == 0 && i < n; i++) { /* an unreadable archive does not prevent deleting the others */
         struct esdb_error why = {0};
         bool gone = false;
-        int one = is_closed(tombstones, ES_ARCHIVE_STREAM(&list[i])) ? forget_one(a, list[i].key, &gone, &why)
-                                                                     : erase_recorded(a, tombstones, &list[i], &why);
+        int one = es_archive_forget_one(a, tombstones, &list[i], &gone, &why);
         *count += gone && one == 0;
         if (first == 0)
             first = es_pass_on(err, one, &why);

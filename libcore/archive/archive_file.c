@@ -429,17 +429,32 @@ static int unpack(struct unpacking *u, struct esdb_error *err) {
     return rc;
 }
 
+/* Begins a manifest with what the key says. */
+static int take_key(const char *key, struct es_archive_manifest *m, struct esdb_error *err) {
+    *m = (struct es_archive_manifest){0};
+    if (!fmt_archive_key_parse(fmt_text(key), m->stream, &m->stream_len, &m->from, &m->to))
+        return es_fail(err, ESDB_EINVALID, "%.300s: invalid archive key", key);
+    return 0;
+}
+
+int es_archive_load_file(int fd, const char *key, es_archive_take fn, void *context, struct es_archive_manifest *m,
+                         struct esdb_error *err) {
+    struct unpacking u = {.name = key, .take = fn, .context = context, .m = m, .fd = fd};
+    int rc = take_key(key, m, err);
+    return rc == 0 ? unpack(&u, err) : rc;
+}
+
 int es_archive_load(esdb_archive *a, const char *key, es_archive_take fn, void *context, struct es_archive_manifest *m,
                     struct esdb_error *err) {
     struct unpacking u = {.take = fn, .context = context, .m = m, .fd = -1};
     char *name;
-    *m = (struct es_archive_manifest){0};
-    if (!fmt_archive_key_parse(fmt_text(key), m->stream, &m->stream_len, &m->from, &m->to))
-        return es_fail(err, ESDB_EINVALID, "%.300s: invalid archive key", key);
+    int rc = take_key(key, m, err);
+    if (rc < 0)
+        return rc;
     if (asprintf(&name, "%s/%s", a->where, key) < 0)
         return es_fail(err, -ENOMEM, "%s", key);
     u.name = name;
-    int rc = es_archive_get(a, key, &u.fd, err);
+    rc = es_archive_get(a, key, &u.fd, err);
     if (rc == 0) {
         rc = unpack(&u, err);
         es_close(&u.fd);

@@ -14,14 +14,13 @@
 #include "libcore/append/roll.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/number.h"
-#include "libcore/index/tombstones.h"
 #include "libcore/query/one_event.h"
-#include "libcore/stream/origin.h"
 
 #define PLACE "$archive-place"
 #define DELETED "$archive-deleted"
 #define OUTDATED "$archives-outdated"
 #define EXAMINED "$archive-examined"
+#define REACHED "$archive-reached"
 #define HASH_ROOM 17
 
 char *es_archive_canonical(const char *where) {
@@ -75,18 +74,45 @@ static int append_place(esdb *db, const char *place, struct esdb_error *err) {
     return append(db, PLACE, id, &data, &receipt, err);
 }
 
+/* Also waits until this node shows the record: the next check must see it. */
+static int append_visibly(esdb *db, const char *type, struct es_buffer *data, struct esdb_error *err) {
+    struct esdb_receipt receipt = {0};
+    int rc = append(db, type, NULL, data, &receipt, err);
+    return rc == 0 && db->settings.replicated ? es_await_visible(db, receipt.frame_index, err) : rc;
+}
+
 int es_archive_note_position(esdb *db, const char *where, uint64_t before, struct esdb_error *err) {
     struct es_buffer data = {0};
-    struct esdb_receipt receipt = {0};
     char hash[HASH_ROOM];
     es_put_object(&data, NULL);
     if (where)
         es_put_string(&data, "place", hash_of(where, hash));
     es_put_number(&data, "before", before);
-    int rc = append(db, where ? EXAMINED : OUTDATED, NULL, &data, &receipt, err);
-    if (rc == 0 && db->settings.replicated) /* the next check must see it */
-        rc = es_await_visible(db, receipt.frame_index, err);
-    return rc;
+    return append_visibly(db, where ? EXAMINED : OUTDATED, &data, err);
+}
+
+int es_archive_append_reach(esdb *db, const struct es_archive_reach *r, struct esdb_error *err) {
+    struct es_buffer data = {0};
+    es_put_object(&data, NULL);
+    es_put_formatted(&data, "place", "%016" PRIx64, r->place);
+    es_put_string(&data, "node", r->node);
+    es_put_bool(&data, "complete", r->complete);
+    es_put_array(&data, "samples");
+    for (size_t i = 0; i < r->sample_count; i++)
+        es_put_formatted(&data, NULL, "%016" PRIx64, r->samples[i]);
+    es_put_array_end(&data);
+    return append_visibly(db, REACHED, &data, err);
+}
+
+int es_archive_append_deletion(esdb *db, const struct es_archive_deletion *d, struct esdb_error *err) {
+    struct es_buffer data = {0};
+    es_put_object(&data, NULL);
+    es_put_formatted(&data, "stream", "%016" PRIx64, d->stream);
+    es_put_number(&data, "from", d->from);
+    es_put_number(&data, "to", d->to);
+    if (d->has_copies)
+        es_put_number(&data, "copies_to", d->copies_to);
+    return append_visibly(db, DELETED, &data, err);
 }
 
 int es_archive_note(esdb_archive *a, struct esdb_error *err) {
@@ -128,19 +154,61 @@ static void take_examined(struct es_archive_notes *n, struct esdb_text named, ui
             p->examined = before;
 }
 
+struct es_archive_reach *es_archive_reach_at(const struct es_archive_notes *n, size_t nth) {
+    struct es_archive_reach *reaches = (struct es_archive_reach *)(void *)n->reaches.at;
+    return nth < n->reaches.len / sizeof *reaches ? &reaches[nth] : NULL;
+}
+
+struct es_archive_reach *es_archive_reach_find(const struct es_archive_notes *n, uint64_t place, const char *node) {
+    struct es_archive_reach *r;
+    for (size_t i = 0; (r = es_archive_reach_at(n, i)); i++)
+        if (r->place == place && strcmp(r->node, node) == 0)
+            break;
+    return r;
+}
+
+static bool parse_hash(struct esdb_text value, uint64_t *out) {
+    if (value.len != HASH_ROOM + 1 || value.at[0] != '"')
+        return false;
+    *out = strtoull(value.at + 1, NULL, 16);
+    return true;
+}
+
+static int take_reach(struct es_archive_notes *n, struct esdb_text data) {
+    const struct esdb_text node = fmt_json_get(data, "node"), samples = fmt_json_get(data, "samples");
+    struct es_archive_reach r = {.complete = fmt_text_is(fmt_json_get(data, "complete"), "true")};
+    struct fmt_json_walk walk;
+    struct esdb_text sample;
+    if (!parse_hash(fmt_json_get(data, "place"), &r.place) || node.len < 2 || node.at[0] != '"' || samples.len < 2 ||
+        samples.at[0] != '[')
+        return 0;
+    fmt_json_decode(node, r.node, sizeof r.node - 1);
+    fmt_json_walk_init(&walk, samples);
+    while (r.sample_count < ES_ARCHIVE_SAMPLES_MAX && fmt_json_element(&walk, &sample))
+        r.sample_count += parse_hash(sample, &r.samples[r.sample_count]);
+    struct es_archive_reach *older = es_archive_reach_find(n, r.place, r.node);
+    if (!older)
+        return es_buffer_add(&n->reaches, &r, sizeof r);
+    *older = r;
+    return 0;
+}
+
 /* Returns 0 or -ENOMEM. */
 static int take_record(struct es_archive_notes *n, const struct esdb_event *e) {
     const struct esdb_text data = e->binary ? fmt_text(NULL) : e->data;
     struct es_archive_deletion d;
     struct esdb_text value;
     uint64_t before;
+    n->count++;
     if (fmt_json_find(data, "where", &value))
         return take_place(n, value, e->position);
     if (es_json_number(data, "from", &d.from) && es_json_number(data, "to", &d.to) &&
-        fmt_json_find(data, "stream", &value) && value.len == 18 && value.at[0] == '"') {
-        d.stream = strtoull(value.at + 1, NULL, 16);
+        parse_hash(fmt_json_get(data, "stream"), &d.stream)) {
+        d.has_copies = es_json_number(data, "copies_to", &d.copies_to);
         return es_buffer_add(&n->deletions, &d, sizeof d);
     }
+    if (fmt_text_is(e->event_type, REACHED))
+        return take_reach(n, data);
     (void)es_json_number(data, "before", &before);
     if (fmt_text_is(e->event_type, EXAMINED))
         take_examined(n, fmt_json_get(data, "place"), before);
@@ -168,6 +236,7 @@ void es_archive_notes_release(struct es_archive_notes *n) {
         free(es_archive_place_at(n, i)->where);
     es_buffer_release(&n->places);
     es_buffer_release(&n->deletions);
+    es_buffer_release(&n->reaches);
 }
 
 int esdb_archive_places(esdb *db, const char *except, int (*fn)(void *context, const char *where), void *context,
@@ -195,48 +264,4 @@ bool es_archive_is_noted(const esdb_archive *a) {
     bool noted = place && esdb_archive_places(a->db, NULL, match_place, place, NULL) == -EEXIST;
     free(place);
     return noted;
-}
-
-/* ---- deleted archives ---- */
-
-static void append_deletion(esdb *db, const struct es_archive_entry *e) {
-    struct es_buffer data = {0};
-    struct esdb_receipt receipt;
-    es_put_object(&data, NULL);
-    es_put_formatted(&data, "stream", "%016" PRIx64, es_origin_name(db->settings.user.store_id, ES_ARCHIVE_STREAM(e)));
-    es_put_number(&data, "from", e->from);
-    es_put_number(&data, "to", e->to);
-    (void)append(db, DELETED, NULL, &data, &receipt, NULL);
-}
-
-/* A damaged archive may be deleted, unless it is known to be another store's. */
-static int check_owner(esdb_archive *a, const char *key, struct esdb_error *err) {
-    enum es_archive_owner owner;
-    struct esdb_error why = {0};
-    int rc = es_archive_find(a, key, &why);
-    if (rc == 0)
-        rc = es_archive_owner_of(a, key, &owner, &why);
-    if (rc == 0)
-        return es_archive_may_change(a, key, owner, err);
-    return rc == ESDB_ECORRUPT ? 0 : es_pass_on(err, rc, &why);
-}
-
-/* Deleting needs no write access to the store. Without it, readers later report the archive as missing. */
-int esdb_archive_delete(esdb_archive *a, const char *key, struct esdb_error *err) {
-    struct es_archive_entry e;
-    struct es_stream_tombstones tombstones;
-    esdb *db = a->db;
-    int rc = check_owner(a, key, err);
-    if (rc == 0)
-        rc = es_archive_remove(a, key, err);
-    if (rc < 0 || es_archive_entry_parse(key, &e, NULL) < 0 ||
-        es_tombstones_of(db, ES_ARCHIVE_STREAM(&e), UINT64_MAX, &tombstones, NULL) < 0 || tombstones.closed ||
-        tombstones.truncated_before <= e.from)
-        return rc;
-    if (db->flags & ESDB_APPEND || esdb_open(a->db->path, ESDB_APPEND, &db, NULL) == 0) {
-        append_deletion(db, &e);
-        if (db != a->db)
-            esdb_close(db);
-    }
-    return 0;
 }

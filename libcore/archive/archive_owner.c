@@ -33,6 +33,12 @@ static bool diverges(esdb *db, const struct es_archive_manifest *m) {
     return at.frame.incarnation != m->incarnation;
 }
 
+enum es_archive_owner es_archive_owner_by(esdb *db, const struct es_archive_manifest *m) {
+    if (!es_archive_is_of(db, m))
+        return ES_ARCHIVE_OF_OTHER_STORE;
+    return diverges(db, m) ? ES_ARCHIVE_OF_OTHER_HISTORY : ES_ARCHIVE_OWN;
+}
+
 /* Returns whether the store certainly never had the stream. */
 static bool never_had(esdb *db, struct esdb_text stream) {
     struct es_stream_tombstones tombstones;
@@ -97,10 +103,8 @@ int es_archive_load_own(esdb_archive *a, const char *key, es_archive_take fn, vo
         *owner = ES_ARCHIVE_OF_OTHER_STORE;
     else if (rc < 0 && (fn || rc != -ECANCELED))
         return es_pass_on(err, rc, &why);
-    else if (!es_archive_is_of(a->db, m))
-        *owner = ES_ARCHIVE_OF_OTHER_STORE;
     else
-        *owner = diverges(a->db, m) ? ES_ARCHIVE_OF_OTHER_HISTORY : ES_ARCHIVE_OWN;
+        *owner = es_archive_owner_by(a->db, m);
     remember(a, key, *owner == ES_ARCHIVE_OF_OTHER_STORE);
     return 0;
 }

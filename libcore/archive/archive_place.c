@@ -15,7 +15,6 @@
 
 #define LIST_MAX (256u << 20) /* maximum size of a command's list */
 #define EXEC "exec:"
-#define OWN_FOLDER "archive" /* in the store */
 #define HALF ".new"
 #define POLL_MS 20 /* interval for retrying the lock */
 
@@ -69,10 +68,10 @@ static int make_named(const esdb_archive *a) {
 
 /* Opens the folder; `make`: creates it if it does not exist. -ENOENT: it does not exist. */
 static int open_folder(const esdb_archive *a, bool make) {
-    int fd = a->own ? es_open_trusted(a->db->dir, OWN_FOLDER) : es_open_directory(a->where);
+    int fd = a->own ? es_open_trusted(a->db->dir, ES_ARCHIVE_FOLDER) : es_open_directory(a->where);
     if (fd != -ENOENT || !make)
         return fd;
-    return a->own ? make_folder(a->db, a->db->dir, OWN_FOLDER) : make_named(a);
+    return a->own ? make_folder(a->db, a->db->dir, ES_ARCHIVE_FOLDER) : make_named(a);
 }
 
 /* Locks the folder, because only one process may change archives at a time. */
@@ -108,8 +107,10 @@ static int open_place(esdb_archive *a, bool make, struct esdb_error *err) {
     if (a->dir >= 0 && is_of_a_store(a))
         return es_fail(err, ESDB_EUSAGE, "%s: is a directory of a store and cannot hold archives", a->where);
     int rc = a->dir >= 0 && a->writable ? lock_place(a) : a->dir;
-    if (rc == -EAGAIN)
+    if (rc == -EAGAIN) {
+        es_close(&a->dir);
         return es_fail(err, ESDB_EUNAVAILABLE, "%s: another process is changing these archives", a->where);
+    }
     return rc < 0 ? es_fail(err, rc, "%s", a->where) : 0;
 }
 
@@ -157,7 +158,7 @@ int es_archive_reach_own(esdb *db, esdb_archive **opened, struct esdb_error *err
 bool es_archive_is_in_store(const esdb_archive *a) {
     if (a->own || a->dir < 0)
         return a->own;
-    int own = es_open_trusted(a->db->dir, OWN_FOLDER);
+    int own = es_open_trusted(a->db->dir, ES_ARCHIVE_FOLDER);
     bool same = own >= 0 && is_same(own, a->dir);
     if (own >= 0)
         es_close(&own);
@@ -166,6 +167,10 @@ bool es_archive_is_in_store(const esdb_archive *a) {
 
 int es_archive_make(esdb_archive *a, struct esdb_error *err) {
     return a->command || a->dir >= 0 ? 0 : open_place(a, true, err);
+}
+
+void es_archive_unlock(esdb_archive *a) {
+    es_close(&a->dir);
 }
 
 static void leave_list(const esdb_archive *a) {
@@ -183,6 +188,7 @@ void esdb_archive_close(esdb_archive *a) {
         leave_list(a);
     es_close(&a->dir);
     es_buffer_release(&a->verdicts);
+    es_buffer_release(&a->written);
     free(a->where);
     free(a);
 }

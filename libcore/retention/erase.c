@@ -1,7 +1,8 @@
 /* erase.c: erases events by their ids, from the log and from archives.
  *
  * The library reaches the store's own folder of archives and the locations that the caller has opened for writing. It
- * reports any other location that the store knows of. */
+ * reports any other location that the store knows of. In a cluster, this node first gets the archives of the others,
+ * which apply the recorded erasure to their copies. */
 #include "libcore/retention/erase.h"
 
 #include <errno.h>
@@ -10,7 +11,7 @@
 
 #include "format/system_streams.h"
 #include "format/text/utf8.h"
-#include "libcore/archive/archive.h"
+#include "libcore/archive/archive_cluster.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/erase_related.h"
@@ -173,6 +174,7 @@ static int erase(struct erasure *x, struct esdb_error *err) {
 int esdb_event_erase_all(esdb *db, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
                          struct esdb_text reason, uint64_t *counts, struct esdb_error *err) {
     struct erasure x = {.db = db, .source = source, .reason = reason, .count = id_count, .logged = counts};
+    struct esdb_error elsewhere = {0};
     esdb_archive *own;
     if (id_count == 0)
         return 0;
@@ -181,6 +183,9 @@ int esdb_event_erase_all(esdb *db, const struct esdb_text *event_ids, size_t id_
         return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
     if (!fmt_utf8_valid(reason.at, reason.len, NULL))
         return es_fail(err, ESDB_EINVALID, "the reason is not valid UTF-8");
+    for (esdb_archive *a = db->archives; a; a = a->next)
+        (void)es_archive_note_reach(a, NULL);
+    const int gathered = es_archives_gather(db, &elsewhere);
     int rc = es_archive_reach_own(db, &own, err);
     if (rc == 0)
         rc = prepare(&x, event_ids, err);
@@ -188,7 +193,9 @@ int esdb_event_erase_all(esdb *db, const struct esdb_text *event_ids, size_t id_
         rc = erase(&x, err);
     release(&x);
     esdb_archive_close(own);
-    return rc;
+    if (rc == ESDB_EINCOMPLETE && gathered < 0)
+        es_notice("%s", elsewhere.text);
+    return rc == 0 ? es_pass_on(err, gathered, &elsewhere) : rc;
 }
 
 int esdb_event_erase_from(esdb *db, struct esdb_text event_id, struct esdb_text source, struct esdb_text reason,

@@ -6,7 +6,7 @@
 
 #include "format/system_streams.h"
 #include "libcore/append/store_clock.h"
-#include "libcore/archive/archive.h"
+#include "libcore/archive/archive_cluster.h"
 #include "libcore/files/segment.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
@@ -344,11 +344,14 @@ void esdb_plan_set_archive(esdb_plan *p, esdb_archive *a) {
     p->archive = a;
 }
 
-/* Archives the events before they are truncated. */
+/* Archives the events before they are truncated, so that they outlive this node, too. */
 static int archive_all(esdb_plan *p, struct esdb_error *err) {
     bool noted = false;
     int rc = 0;
-    for (size_t i = 0; p->archive && rc == 0 && i < count_of(p); i++) {
+    if (!p->archive)
+        return 0;
+    es_buffer_clear(&p->archive->written);
+    for (size_t i = 0; rc == 0 && i < count_of(p); i++) {
         const struct esdb_cut *cut = &cuts_of(p)[i];
         if (cut->before == cut->from)
             continue;
@@ -358,7 +361,7 @@ static int archive_all(esdb_plan *p, struct esdb_error *err) {
         if (rc == 0)
             rc = es_archive_cut(p->archive, cut->stream_id, cut->from, cut->before, err);
     }
-    return rc;
+    return rc == 0 ? es_archives_spread(p->archive, err) : rc;
 }
 
 /* On a full disk: deletes the indexes of closed segments, which compaction rebuilds. Returns true if any was
@@ -418,6 +421,8 @@ int esdb_plan_apply(esdb *db, esdb_plan *p, struct esdb_error *err) {
         rc = hold_for_snapshot(&m, &cuts_of(p)[i], err);
     if (rc == 0)
         rc = truncate_all(db, p, t, &events, err);
+    if (rc == 0 && p->archive) /* without this record, the cluster errs on the side of caution */
+        (void)es_archive_note_reach(p->archive, NULL);
     free(t);
     es_holds_release(&p->holds);
     p->holds = m.holds;

@@ -1,0 +1,275 @@
+/* archive_coverage.c: sets of archived versions, and which of them must still be kept. */
+#include <stdlib.h>
+
+#include "libcore/archive/archive_cluster.h"
+#include "libcore/index/tombstones.h"
+#include "libcore/query/removals.h"
+#include "libcore/stream/origin.h"
+
+#define VERSION_MAX (UINT64_MAX - 1) /* so that every version has a next one, whatever a key says */
+
+struct range {
+    uint64_t stream, from, to;
+};
+
+static uint64_t name_of(const esdb *db, const struct es_archive_entry *e) {
+    return es_origin_name(db->settings.user.store_id, ES_ARCHIVE_STREAM(e));
+}
+
+static uint64_t at_most(uint64_t a, uint64_t b) {
+    return a < b ? a : b;
+}
+
+/* ---- key lists ---- */
+
+bool es_key_list_next(struct esdb_text *list, struct es_archive_entry *out) {
+    const char *end;
+    while (list->len > 0 && (end = memchr(list->at, '\n', list->len))) {
+        const struct esdb_text key = {list->at, (size_t)(end - list->at)};
+        *list = (struct esdb_text){end + 1, list->len - key.len - 1};
+        if (key.len < sizeof out->key &&
+            fmt_archive_key_parse(key, out->stream, &out->stream_len, &out->from, &out->to)) {
+            memcpy(out->key, key.at, key.len);
+            out->key[key.len] = '\0';
+            return true;
+        }
+    }
+    return false;
+}
+
+static int add_key(void *list, const char *key) {
+    struct es_archive_entry e;
+    return es_archive_entry_parse(key, &e, NULL) == 0 ? es_buffer_printf(list, "%s\n", key) : 0;
+}
+
+int es_key_list_of(esdb_archive *a, struct es_buffer *out, struct esdb_error *err) {
+    return es_archive_keys(a, add_key, out, err);
+}
+
+int es_key_list_of_store(esdb *db, struct es_buffer *out, struct esdb_error *err) {
+    esdb_archive *own;
+    int rc = esdb_archive_open(db, NULL, ESDB_READ, &own, err);
+    if (rc < 0)
+        return rc;
+    rc = es_key_list_of(own, out, err);
+    esdb_archive_close(own);
+    return rc;
+}
+
+/* ---- sets ---- */
+
+static struct range *ranges_of(const struct es_coverage *c, size_t *count) {
+    *count = c->ranges.len / sizeof(struct range);
+    return (struct range *)(void *)c->ranges.at;
+}
+
+static int by_stream_and_version(const void *a, const void *b) {
+    const struct range *x = a, *y = b;
+    if (x->stream != y->stream)
+        return x->stream > y->stream ? 1 : -1;
+    return (x->from > y->from) - (x->from < y->from);
+}
+
+static void add_range(struct es_coverage *c, uint64_t stream, uint64_t from, uint64_t to) {
+    const struct range r = {stream, from, at_most(to, VERSION_MAX)};
+    es_buffer_add(&c->ranges, &r, sizeof r);
+}
+
+/* Sorts the ranges, and joins those that overlap. */
+static int join_ranges(struct es_coverage *c, struct esdb_error *err) {
+    size_t count, last = 0;
+    struct range *r = ranges_of(c, &count);
+    if (es_buffer_check(&c->ranges) < 0)
+        return es_fail(err, -ENOMEM, "archives");
+    if (count == 0)
+        return 0;
+    qsort(r, count, sizeof *r, by_stream_and_version);
+    for (size_t i = 1; i < count; i++) {
+        if (r[i].stream != r[last].stream || r[i].from > r[last].to + 1)
+            r[++last] = r[i];
+        else if (r[i].to > r[last].to)
+            r[last].to = r[i].to;
+    }
+    c->ranges.len = (last + 1) * sizeof *r;
+    return 0;
+}
+
+int es_coverage_add(struct es_coverage *c, const esdb *db, struct esdb_text key_list, struct esdb_error *err) {
+    struct es_archive_entry e;
+    while (es_key_list_next(&key_list, &e))
+        add_range(c, name_of(db, &e), e.from, e.to);
+    return join_ranges(c, err);
+}
+
+void es_coverage_release(struct es_coverage *c) {
+    es_buffer_release(&c->ranges);
+}
+
+/* Returns the first version from this one on that is not in the set. */
+static uint64_t skip_covered(const struct es_coverage *c, uint64_t stream, uint64_t version) {
+    const struct range wanted = {.stream = stream, .from = version};
+    size_t low = 0, high;
+    const struct range *r = ranges_of(c, &high);
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (by_stream_and_version(&r[middle], &wanted) <= 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low > 0 && r[low - 1].stream == stream && r[low - 1].to >= version ? r[low - 1].to + 1 : version;
+}
+
+/* ---- what the log says ---- */
+
+static const struct es_archive_deletion *deletions_of(const struct es_archive_rules *r, size_t *count) {
+    *count = r->notes.deletions.len / sizeof(struct es_archive_deletion);
+    return (const struct es_archive_deletion *)(const void *)r->notes.deletions.at;
+}
+
+int es_archive_rules_load(esdb *db, struct es_archive_rules *out, struct esdb_error *err) {
+    size_t count;
+    *out = (struct es_archive_rules){.db = db};
+    int rc = es_tombstones_open(db, UINT64_MAX, &out->tombstones, err);
+    if (rc == 0 && out->tombstones->damage.code != 0) /* an erasure may be unknown */
+        rc = es_pass_on(err, out->tombstones->damage.code, &out->tombstones->damage);
+    if (rc == 0)
+        rc = es_archive_notes_load(db, &out->notes, err);
+    if (rc < 0)
+        return rc;
+    for (const struct es_archive_deletion *d = deletions_of(out, &count); count-- > 0; d++)
+        add_range(&out->deleted, d->stream, d->from, d->to);
+    return join_ranges(&out->deleted, err);
+}
+
+void es_archive_rules_release(struct es_archive_rules *r) {
+    es_tombstones_close(r->tombstones);
+    es_archive_notes_release(&r->notes);
+    es_coverage_release(&r->deleted);
+    r->tombstones = NULL;
+}
+
+static uint64_t count_erased(const struct es_archive_rules *r, struct esdb_text stream, uint64_t from, uint64_t to) {
+    uint64_t sum = 0;
+    size_t count;
+    for (const struct es_version_range *x = es_tombstones_ranges(r->tombstones, stream, &count); count-- > 0; x++)
+        if (x->from <= to && x->to >= from)
+            sum += at_most(x->to, to) - (x->from > from ? x->from : from) + 1;
+    return sum;
+}
+
+uint64_t es_archive_count_erased(const struct es_archive_rules *r, const struct es_archive_entry *e) {
+    return count_erased(r, ES_ARCHIVE_STREAM(e), e->from, e->to);
+}
+
+bool es_archive_is_in_use(const struct es_archive_rules *r, const struct es_archive_entry *e) {
+    struct es_stream_tombstones tombstones;
+    es_tombstones_find(r->tombstones, ES_ARCHIVE_STREAM(e), &tombstones);
+    return e->from < tombstones.truncated_before;
+}
+
+/* The key of a copy differs if its first or last events were erased since. Another archive within those versions is no
+ * copy: it may be the reason why this one could be deleted. */
+bool es_archive_is_deleted(const struct es_archive_rules *r, const struct es_archive_entry *e) {
+    const uint64_t name = name_of(r->db, e);
+    size_t count;
+    for (const struct es_archive_deletion *d = deletions_of(r, &count); count-- > 0; d++) {
+        if (!d->has_copies || d->stream != name || e->from < d->from || e->from > d->to || e->to > d->copies_to)
+            continue;
+        const uint64_t erased_outside =
+            count_erased(r, ES_ARCHIVE_STREAM(e), d->from, d->copies_to) - es_archive_count_erased(r, e);
+        if (erased_outside == (e->from - d->from) + (d->copies_to - e->to))
+            return true;
+    }
+    return false;
+}
+
+/* ---- what is lacking ---- */
+
+bool es_coverage_lacks(const struct es_coverage *have, const struct es_archive_rules *r,
+                       const struct es_archive_entry *e) {
+    const uint64_t name = name_of(r->db, e);
+    for (uint64_t version = e->from, next; version <= at_most(e->to, VERSION_MAX); version = next) {
+        next = skip_covered(&r->deleted, name, skip_covered(have, name, version));
+        if (next > version)
+            continue;
+        if (!es_tombstones_erased(r->tombstones, ES_ARCHIVE_STREAM(e), version))
+            return !es_archive_is_closed(r->tombstones, ES_ARCHIVE_STREAM(e));
+        next++;
+    }
+    return false;
+}
+
+size_t es_coverage_count_lacking(const struct es_coverage *have, const struct es_archive_rules *r,
+                                 struct esdb_text key_list, bool removed, struct es_archive_entry *first) {
+    struct es_archive_entry e;
+    size_t count = 0;
+    while (es_key_list_next(&key_list, &e)) {
+        if ((removed && !es_archive_is_in_use(r, &e)) || !es_coverage_lacks(have, r, &e) ||
+            es_archive_is_deleted(r, &e))
+            continue;
+        if (count++ == 0 && first)
+            *first = e;
+    }
+    return count;
+}
+
+/* Returns what fn returns: ESDB_END stops. */
+static int each_removal(esdb *db, int (*fn)(void *, const struct es_removal *, struct esdb_error *), void *context,
+                        struct esdb_error *err) {
+    struct es_stream_filter streams;
+    struct esdb_query all;
+    esdb_query_init(&all);
+    all.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
+    int rc = es_stream_filter_init(&streams, &all, err);
+    if (rc < 0)
+        return rc;
+    rc = es_removals_each(db, &streams, &all, 0, UINT64_MAX, fn, context, err);
+    es_stream_filter_release(&streams);
+    return rc;
+}
+
+struct search {
+    const struct es_coverage *have;
+    const struct es_archive_rules *rules;
+    struct es_archive_entry *found;
+};
+
+static int stop_if_missing(void *context, const struct es_removal *removal, struct esdb_error *err) {
+    const struct search *s = context;
+    struct es_archive_entry *e = s->found;
+    struct es_stream_tombstones tombstones;
+    if (!removal->archived || removal->stream.len > sizeof e->stream)
+        return 0;
+    memcpy(e->stream, removal->stream.at, removal->stream.len);
+    e->stream_len = removal->stream.len;
+    e->from = removal->first_version;
+    e->to = removal->last_version;
+    if (!es_coverage_lacks(s->have, s->rules, e))
+        return 0;
+    int rc = es_tombstones_of(s->rules->db, ES_ARCHIVE_STREAM(e), UINT64_MAX, &tombstones, err);
+    if (rc < 0)
+        return rc;
+    if (tombstones.archived_from > e->from) /* esdb-stream truncate has given these up */
+        e->from = tombstones.archived_from;
+    if (!es_coverage_lacks(s->have, s->rules, e))
+        return 0;
+    fmt_archive_key(ES_ARCHIVE_STREAM(e), e->from, e->to, e->key);
+    return ESDB_END;
+}
+
+int es_coverage_find_missing(const struct es_coverage *have, const struct es_archive_rules *r,
+                             struct es_archive_entry *first, struct esdb_error *err) {
+    return each_removal(r->db, stop_if_missing, &(struct search){have, r, first}, err);
+}
+
+static int stop_if_archived(void *context, const struct es_removal *removal, struct esdb_error *err) {
+    (void)context, (void)err;
+    return removal->archived ? ESDB_END : 0;
+}
+
+int es_archives_exist(esdb *db, bool *out, struct esdb_error *err) {
+    int rc = each_removal(db, stop_if_archived, NULL, err);
+    *out = rc == ESDB_END;
+    return rc < 0 ? rc : 0;
+}

@@ -1,0 +1,102 @@
+/* archive_delete.c: deletes an archive on purpose, and records that, so that it does not count as missing. In a cluster,
+ * the record also makes the other nodes delete their copies, and keeps them from sending one back. */
+#include "libcore/archive/archive_cluster.h"
+#include "libcore/index/tombstones.h"
+#include "libcore/stream/origin.h"
+
+#define LISTS_MS 2000u
+
+/* A damaged archive may be deleted, unless it is known to be another store's. */
+static int check_owner(esdb_archive *a, const char *key, struct esdb_error *err) {
+    enum es_archive_owner owner;
+    struct esdb_error why = {0};
+    int rc = es_archive_find(a, key, &why);
+    if (rc == 0)
+        rc = es_archive_owner_of(a, key, &owner, &why);
+    if (rc == 0)
+        return es_archive_may_change(a, key, owner, err);
+    return rc == ESDB_ECORRUPT ? 0 : es_pass_on(err, rc, &why);
+}
+
+/* Records the deletion, unless the events are still in the log or can never be read again. */
+static int record(esdb *db, const struct es_archive_entry *e, bool has_copies, struct esdb_error *err) {
+    struct es_archive_deletion d = {es_origin_name(db->settings.user.store_id, ES_ARCHIVE_STREAM(e)), e->from, e->to,
+                                    has_copies, e->to};
+    struct es_stream_tombstones tombstones;
+    esdb *writer = db;
+    int rc = es_tombstones_of(db, ES_ARCHIVE_STREAM(e), UINT64_MAX, &tombstones, err);
+    if (rc < 0 || tombstones.closed || tombstones.truncated_before <= e->from)
+        return rc;
+    if (db->settings.replicated && d.to >= tombstones.truncated_before) /* the rest may be archived again */
+        d.to = tombstones.truncated_before - 1;
+    if (!(db->flags & ESDB_APPEND) && (rc = esdb_open(db->path, ESDB_APPEND, &writer, err)) < 0)
+        return rc;
+    rc = es_archive_append_deletion(writer, &d, err);
+    if (writer != db)
+        esdb_close(writer);
+    return rc;
+}
+
+/* Adds the archives that stay in the store's own folder. */
+static int cover_remaining(esdb_archive *a, const char *key, struct es_coverage *out, struct esdb_error *err) {
+    struct es_buffer all = {0}, kept = {0};
+    struct es_archive_entry e;
+    const bool is_there = es_archive_is_in_store(a);
+    int rc = es_key_list_of_store(a->db, &all, err);
+    for (struct esdb_text keys = es_buffer_text(&all); rc == 0 && es_key_list_next(&keys, &e);)
+        if ((!is_there || strcmp(e.key, key) != 0) && es_buffer_printf(&kept, "%s\n", e.key) < 0)
+            rc = es_fail(err, -ENOMEM, "archives");
+    if (rc == 0)
+        rc = es_coverage_add(out, a->db, es_buffer_text(&kept), err);
+    es_buffer_release(&all);
+    es_buffer_release(&kept);
+    return rc;
+}
+
+static int cover_other_nodes(esdb *db, struct es_coverage *out, struct esdb_error *err) {
+    struct es_census c = {0};
+    int rc = es_census_take(db, LISTS_MS, &c, NULL) == 0 ? es_census_cover(&c, db, c.self, out, err) : 0;
+    es_census_release(&c);
+    return rc;
+}
+
+/* The cluster loses nothing with a duplicate, or with a damaged copy that another node can replace. A file that is not
+ * an intact archive of the cluster never takes other copies with it. */
+static int record_in_cluster(esdb_archive *a, const struct es_archive_entry *e, struct esdb_error *err) {
+    struct es_coverage remaining = {0};
+    struct es_archive_rules rules;
+    struct es_archive_manifest m = {0};
+    const bool is_copied = es_archive_is_in_store(a);
+    const bool is_intact = is_copied && es_archive_load(a, e->key, NULL, NULL, &m, NULL) == 0 &&
+                           es_archive_owner_by(a->db, &m) == ES_ARCHIVE_OWN;
+    es_archive_manifest_release(&m);
+    int rc = es_archive_rules_load(a->db, &rules, err);
+    if (rc == 0)
+        rc = cover_remaining(a, e->key, &remaining, err);
+    if (rc == 0 && is_copied && !is_intact)
+        rc = cover_other_nodes(a->db, &remaining, err);
+    if (rc == 0 && es_coverage_lacks(&remaining, &rules, e))
+        rc = record(a->db, e, is_intact, err);
+    es_archive_rules_release(&rules);
+    es_coverage_release(&remaining);
+    return rc;
+}
+
+/* Deleting needs no write access to the store; without it, readers later report the archive as missing. But an archive
+ * that other nodes copy would come back. */
+int esdb_archive_delete(esdb_archive *a, const char *key, struct esdb_error *err) {
+    const bool replicated = a->db->settings.replicated, is_copied = replicated && es_archive_is_in_store(a);
+    struct es_archive_entry e;
+    int rc = check_owner(a, key, err);
+    if (rc == 0)
+        rc = es_archive_entry_parse(key, &e, err);
+    if (rc == 0 && is_copied)
+        rc = record_in_cluster(a, &e, err);
+    if (rc == 0)
+        rc = es_archive_remove(a, key, err);
+    if (rc == 0 && is_copied)
+        es_census_request(a->db);
+    if (rc == 0 && !is_copied)
+        (void)(replicated ? record_in_cluster(a, &e, NULL) : record(a->db, &e, false, NULL));
+    return rc;
+}
