@@ -21,6 +21,8 @@ static const struct es_option options[] = {
     {0, "replica", NULL, "invite: the node gets all events, but never votes", .flags = ES_NEWER, .actions = "invite"},
     {0, "expires", "TIME", "invite, replace: how long the invitation is valid; default 1h", .flags = ES_NEWER,
      .actions = "invite and replace"},
+    {0, "force", NULL, "remove, replace: even if the node may have the only copy of an archive", .flags = ES_NEWER,
+     .actions = "remove and replace"},
     {0, "timeout", "TIME", .help = "how long to wait for the operation, or for the daemon; default 5s"},
     {0},
 };
@@ -35,11 +37,11 @@ static const struct cmd_tool tool = {
                 "wait --healthy [--timeout TIME]\n"
                 "transfer NODE\n"
                 "invite NODE [--replica] [--expires TIME]\n"
-                "replace OLD NEW [--expires TIME]\n"
+                "replace OLD NEW [--expires TIME] [--force]\n"
                 "revoke NODE\n"
                 "finalize\n"
                 "add NODE [--wait]\n"
-                "remove NODE [--wait]",
+                "remove NODE [--wait] [--force]",
     .summary = "show and change the nodes of a replicated store",
     .examples = "esdb-cluster status -S orders\n"
                 "# Is anything wrong, and what should be done about it?\n"
@@ -118,6 +120,7 @@ static const struct action *parse(struct cluster_request *r, struct cmd_args *ar
     r->json = cmd_has("json");
     r->wait = cmd_has("wait");
     r->replica = cmd_has("replica");
+    r->force = cmd_has("force");
     r->deep = cmd_has("deep");
     r->nodes = cmd_has("nodes");
     r->expires_ms = cmd_milliseconds_in("expires", 1, EXPIRES_MAX_MS, 3600000, "must be between 1ms and 30d");

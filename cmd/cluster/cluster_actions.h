@@ -12,6 +12,7 @@ struct cluster_request {
     uint64_t interval_ms; /* of check --watch; 0: no --watch */
     uint64_t expires_ms;  /* lifetime of an invitation */
     bool json, wait, replica, deep, nodes;
+    bool force;     /* even if archives may be lost */
     char **command; /* of --exec, terminated by NULL; NULL: none */
 };
 
@@ -25,6 +26,10 @@ int cmd_cluster_show_waiting(const struct cluster_request *r);
 
 /* cluster_check.c, cluster_wait.c, cluster_watch.c */
 cmd_cluster_action cmd_cluster_check, cmd_cluster_wait, cmd_cluster_watch;
+
+/* cluster_archives.c: returns 0 unless the node in the first operand may have the only copy of an archive. One that
+ * `is_replaced` may have, if it is able to hand it over: the leader waits for that. */
+int cmd_cluster_check_archives(esdb *db, const struct cluster_request *r, bool is_replaced);
 
 /* cluster_change.c */
 cmd_cluster_action cmd_cluster_transfer, cmd_cluster_add, cmd_cluster_remove;

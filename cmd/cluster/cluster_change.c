@@ -127,6 +127,10 @@ static int change(esdb *db, bool add, const struct cluster_request *r) {
     if (rc < 0)
         return cmd_report(rc, &err);
     free(answer);
+    int status = add ? 0 : cmd_cluster_check_archives(db, r, false);
+
+    if (status != 0)
+        return status;
     struct es_buffer *data = cmd_record();
 
     es_put_string(data, "name", node);
@@ -218,8 +222,12 @@ int cmd_cluster_invite(esdb *db, const struct cluster_request *r) {
 }
 
 int cmd_cluster_replace(esdb *db, const struct cluster_request *r) {
-    return propose(db, r->timeout_ms, "propose replace %s %s %llu", name(r->operands[0]), name(r->operands[1]),
-                   (unsigned long long)r->expires_ms);
+    const char *old = name(r->operands[0]), *new = name(r->operands[1]);
+    int status = cmd_cluster_check_archives(db, r, true);
+
+    if (status != 0)
+        return status;
+    return propose(db, r->timeout_ms, "propose replace %s %s %llu", old, new, (unsigned long long)r->expires_ms);
 }
 
 int cmd_cluster_revoke(esdb *db, const struct cluster_request *r) {
