@@ -5,7 +5,8 @@
  *   a replica        stays a standby
  *   a removed node   is removed; a leader first transfers leadership
  *   a replacement    catches up. If the old node responds: promote, then remove. Otherwise: remove, then promote.
- *                    Either way, a failure of one more node stops the cluster no sooner than before
+ *                    Either way, a failure of one more node stops the cluster no sooner than before.
+ *                    An old node that responds stays until its archives have been copied
  *
  * A step is only taken while a majority of the voters, before and after it, is responding. */
 #include <stdio.h>
@@ -119,7 +120,8 @@ static bool replace(struct rd_members *m, const struct rep_server *s, const char
         return true;
     if (s->role != REP_VOTER && !rd_is_replica(m, s->address) && old && rd_member_responds(m, old))
         return false;
-    if (rd_quorum_holds(m, old_name, &q))
+    size_t peer = rd_book_find(&m->book, old_name);
+    if (rd_quorum_holds(m, old_name, &q) && (peer == m->book.count || !m->has_only_archive[peer]))
         rd_cluster_events_record_name(m, "NodeRemoved", old_name);
     return true;
 }

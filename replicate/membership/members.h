@@ -74,7 +74,8 @@ struct rd_members {
     struct rd_net *net;             /* NULL before it is opened, and after it is closed */
     struct rd_roster roster;
     struct rd_book book;
-    struct rd_peer peers[REP_SERVERS_MAX]; /* in the order of the book */
+    struct rd_peer peers[REP_SERVERS_MAX];  /* in the order of the book */
+    bool has_only_archive[REP_SERVERS_MAX]; /* it responds, and the others may have yet to copy one of its archives */
     struct rd_cluster_events cluster;
     struct rd_hand_over hand_over;
     struct rd_other_history other;

@@ -30,6 +30,9 @@ enum rd_message_type {
     RD_MANIFEST = 65,
     RD_ASK_CHUNK = 66,
     RD_CHUNK = 67,
+    RD_ARCHIVE_STATUS = 72, /* archive_protocol.h */
+    RD_ASK_ARCHIVE = 73,
+    RD_ARCHIVE_CHUNK = 74,
 };
 #define RD_INTRODUCTION_SIZE 48u
 #define RD_FORWARD_HEAD 40u

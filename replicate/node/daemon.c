@@ -26,6 +26,7 @@ static void close_handles(void *daemon) {
     rd_clients_close(d->clients);
     rd_waiting_close(d);
     rd_metrics_close(d->metrics);
+    rd_archives_close(d->archives);
     rd_discovery_close(d->discovery);
     rd_segment_server_close(d->segment_server);
     d->scrub_stop = true;
@@ -316,6 +317,7 @@ static void housekeeping(uv_timer_t *timer) {
     rd_requests_tick(&d->requests);
     rd_reads_tick(&d->reads);
     rd_health_tick(&d->health);
+    rd_archives_tick(d->archives, rd_health_is_behind(&d->health));
     rd_note_progress(&d->host);
     rd_observe_tick(&d->health);
     if (!d->host.leaving)
@@ -381,6 +383,8 @@ static int begin(struct rd_daemon *d) {
     if (rc == 0)
         rc = rd_segment_server_open(&d->members, &d->segment_server);
     if (rc == 0)
+        rc = rd_archives_open(&d->members, &d->archives);
+    if (rc == 0)
         rc = rd_startup_prepare(d, &state);
     if (rc == 0)
         rc = rd_founding_open(&d->members, state, &d->founding);
@@ -441,6 +445,7 @@ int rd_daemon_run(const struct rd_daemon_options *o, struct esdb_error *err) {
     rd_last_words_say(&d->members, rc);
     rd_fetch_free(d->fetch);
     rd_segment_server_free(d->segment_server);
+    rd_archives_free(d->archives);
     free(d->clients);
     free(d->metrics);
     free(d->discovery);

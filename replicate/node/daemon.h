@@ -3,6 +3,7 @@
 #ifndef RD_NODE_DAEMON_H
 #define RD_NODE_DAEMON_H
 
+#include "replicate/archives/archives.h"
 #include "replicate/discovery/discovery.h"
 #include "replicate/fetch/fetch.h"
 #include "replicate/health/health.h"
@@ -29,6 +30,7 @@ struct rd_daemon {
     struct rd_health health;
     struct rd_fetch *fetch;
     struct rd_segment_server *segment_server;
+    struct rd_archives *archives;
     struct rd_clients *clients; /* may be NULL, like the next three */
     struct rd_metrics *metrics;
     struct rd_discovery *discovery;

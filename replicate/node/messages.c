@@ -30,6 +30,8 @@ static size_t size_max(void *context, unsigned type) {
     (void)context;
     if (type < sizeof sizes / sizeof *sizes && sizes[type])
         return sizes[type];
+    if (rd_archive_message_size_max(type) > 0)
+        return rd_archive_message_size_max(type);
     return type >= RD_ASK_MANIFEST ? rd_segment_message_size_max(type) : rep_message_size_max(type);
 }
 
@@ -70,6 +72,10 @@ static const char *take_from_member(struct rd_daemon *d, const struct rd_message
         return NULL;
     case RD_DISK:
         return rd_hand_over_take(&d->members, in);
+    case RD_ARCHIVE_STATUS:
+    case RD_ASK_ARCHIVE:
+    case RD_ARCHIVE_CHUNK:
+        return rd_archives_take(d->archives, in);
     case RD_FORWARD:
         return rd_requests_take(&d->requests, in);
     case ES_WIRE_ANSWER:
@@ -188,7 +194,8 @@ static void take_question(void *context, struct rd_client *client, const char *q
         rd_survey_add(&d->health, client, question);
     } else {
         struct es_buffer answer = {0};
-        int code = rd_status_answer(&d->health, question, &answer);
+        int code = rd_archives_is_question(question) ? rd_archives_answer(d->archives, question, &answer)
+                                                     : rd_status_answer(&d->health, question, &answer);
         rd_client_reply(client, code, &answer);
     }
 }

@@ -563,7 +563,7 @@ sealed() {
     assert_equal "$(esdb-read -S b --system '$cluster' --type HistoryRestored --count)" 1
 }
 
-@test "--rejoin keeps the archives, which no other node has" {
+@test "--rejoin keeps the archives" {
     cluster_start a b c
     events 10 s | esdb-append -S c --timeout 30s -q
     esdb-scavenge -S c -q --archive --keep 1 --no-require-snapshot s

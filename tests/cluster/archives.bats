@@ -1,0 +1,182 @@
+#!/usr/bin/env bats
+# Archives belong to the cluster: they are copied, erased and deleted everywhere, and no only copy is removed.
+load ../lib/load
+load ../lib/cluster
+load ../lib/membership
+
+election_timeout=10s
+extra='health: {interval: 200ms}'
+key=s/0-8.archive
+
+teardown() {
+    cluster_stop
+}
+
+# archived NODE [OPTION]: the events e0 to e9, all but the last in an archive.
+archived() {
+    seq 0 9 | sed 's/.*/{"stream_id":"s","event_id":"e&","event_type":"T","data":"secret&"}/' | esdb-append -S "$1" -q --timeout 30s
+    scavenge "$@"
+}
+
+scavenge() {
+    esdb-scavenge -S "$1" -q "${2:---archive}" --keep 1 --no-require-snapshot s
+}
+
+# has NODE KEYS: the files in its folder.
+has() {
+    [ "$(find "$1/archive" -type f -printf '%P\n' 2>/dev/null | sort | xargs)" = "$2" ]
+}
+
+# holds NODE NUMBERS: the events in those files, read without esdb.
+holds() {
+    [ "$(for f in "$1"/archive/*/*; do tar -xOf "$f" events.jsonl; done 2>/dev/null | jq -r '.data[6:]' | xargs)" = "$2" ]
+}
+
+# finds NODE KINDS: what check says there.
+finds() {
+    [ "$(esdb-cluster check -S "$1" --json | jq -r '.findings[] | .kind + ":" + .nodes[0]' | sort | xargs)" = "$2" ]
+}
+
+# Leaves the archive on c alone, as earlier versions did, and c stopped.
+only_on_stopped_c() {
+    local n
+    for n in a b c; do wait_for 30 has $n $key; done
+    kill_node b
+    kill_node c
+    rm -r a/archive b/archive
+    start_node b
+    wait_for 30 esdb-read -S b --consistent s --count
+}
+
+@test "a node that dies right after its scavenge loses no archive, and one that was down gets it and every erasure" {
+    cluster_start a b c
+    kill_node b
+    archived c
+    kill_node c
+    rm -r c
+    assert_equal "$(esdb-read -S a s --with-archive --count)" 10
+
+    start_node b
+    wait_for 30 has b $key
+    grep -q 'archives copied from other nodes: 1' b.log
+    replace a c d
+    wait_for 30 has d $key
+
+    kill_node d
+    esdb-scavenge -S b -q --erase e0
+    esdb-scavenge -S b -q --erase e4
+    wait_for 30 holds a '1 2 3 5 6 7 8'
+    rm -r b/archive
+    start_node d
+    for n in a b d; do wait_for 30 holds $n '1 2 3 5 6 7 8'; done
+
+    esdb-stream delete -S a --hard --confirm=s s
+    for n in a b d; do wait_for 30 has $n ''; done
+}
+
+@test "remove, replace and --erase say when only a stopped node has an archive, and work once it runs" {
+    cluster_start a b c
+    archived a
+    only_on_stopped_c
+    for change in 'remove c' 'replace c d'; do
+        # shellcheck disable=SC2086
+        run esdb-cluster $change -S a
+        assert_failure 9
+        assert_output --partial "nothing was changed, because c does not answer, and may have the only copy of the archive $key"
+        assert_output --partial 'start this version of esdb-raftd on c'
+    done
+    run esdb-scavenge -S a -q --erase e9 # this also compacts the log
+    assert_failure 9
+    run esdb-scavenge -S a -q --erase e3
+    assert_failure 4
+    assert_output --partial 'not examined: c does not answer'
+
+    start_node c
+    wait_for 30 esdb-read -S c --consistent s --count
+    wait_for 30 esdb-scavenge -S a -q --erase e3
+    for n in a b c; do wait_for 30 holds $n '0 1 2 4 5 6 7 8'; done
+
+    only_on_stopped_c
+    cp -r c/archive b/
+    esdb-cluster remove c --wait --timeout 30s -S b
+    wait_for 30 has a $key
+}
+
+@test "a node that is replaced stays until its archives are copied, and no events leave the log without a copy" {
+    found a
+    grow a b --replica
+    mkdir b/archive
+    touch b/archive/s # in the way of the stream's folder
+    archived a
+    run esdb-cluster replace a b -S a
+    assert_success
+    assert_output --partial "a has the only copy of the archive $key; keep it running"
+    wait_for 30 has_roles a 'a=voter b=voter'
+    esdb-append -S a -q -t T --no-data s
+    scavenge a 2>said 3>&- &
+    local scavenger=$! ended=0
+    wait_for 30 finds a 'archives_stuck:b only_archive:a'
+    run esdb-cluster remove a -S a --timeout 1s
+    assert_failure 9
+    wait $scavenger || ended=$?
+    assert_equal $ended 6
+    grep -q 'no events were removed, because no majority of the voters has their archives: b: cannot copy' said
+    assert_equal "$(esdb-read -S a s --count)" 2
+    has_roles a 'a=voter b=voter'
+
+    rm b/archive/s
+    scavenge a
+    wait_for 30 has_roles b 'b=voter'
+    assert_equal "$(esdb-read -S b s --with-archive --count)" 11
+}
+
+@test "a damaged copy is replaced, and a deleted archive does not come back" {
+    cluster_start a b c
+    archived a
+    for n in b c; do wait_for 30 has $n $key; done
+    truncate -s -20 b/archive/$key
+    wait_for 30 cmp -s {a,b}/archive/$key
+    flip c/archive/$key 60
+    esdb-archive -S c delete $key
+    wait_for 30 cmp -s {a,c}/archive/$key
+
+    kill_node c
+    esdb-archive -S a delete $key
+    wait_for 30 has b ''
+    start_node c
+    wait_for 30 has c ''
+    esdb-cluster remove c --timeout 30s -S a
+    has a ''
+    assert_equal "$(esdb-read -S b s --with-archive --count)" 1
+}
+
+@test "a location outside the store counts for the nodes that have found it, and no daemon touches it" {
+    cluster_start a b c
+    archived c --archive=cold
+    wait_for 30 finds a 'only_archive:c'
+    run esdb-cluster replace c d -S a
+    assert_failure 9
+    assert_output --partial "c is the only node that is known to reach its archives in $(realpath cold)"
+
+    mv cold of-c # the same path is another directory on a's host
+    mkdir cold
+    scavenge a --archive=cold
+    run esdb-cluster remove c -S a
+    assert_failure 9
+    run esdb-scavenge -S a -q --archive=cold --erase e3
+    assert_output --partial 'not examined: the archives that c has in'
+    rm -rf cold
+    mv of-c cold
+    has a ''
+
+    scavenge a --archive=cold
+    wait_for 30 finds a ''
+    esdb-cluster remove c --wait --timeout 30s -S a
+    run esdb-cluster remove a -S a
+    assert_failure 9
+    esdb-cluster replace a e --force -S a >e.invitation
+
+    mv cold a/archive
+    wait_for 30 has b $key
+    wait_for 30 finds a ''
+}
