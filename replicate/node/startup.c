@@ -43,7 +43,7 @@ static void take_over(struct rd_daemon *d) {
     if (rc > 0)
         rd_say(&d->host, "moved the archives from %s to the new store", d->old_store);
     else if (rc < 0)
-        rd_say(&d->host, "%s; move it by hand", err.text);
+        rd_say(&d->host, "%s; move its contents into the folder of that name by hand", err.text);
 }
 
 int rd_startup_open_log(struct rd_daemon *d) {
