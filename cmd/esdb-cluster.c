@@ -12,7 +12,8 @@ static const struct es_option options[] = {
      .actions = "status, members, health, check and watch"},
     {0, "healthy", NULL, "wait: until every configured node is a voter and up to date", .actions = "wait"},
     {0, "deep", NULL, "check: find the first frame in which logs differ", .flags = ES_NEWER, .actions = "check"},
-    {0, "watch", "[TIME]", "check: repeat it at this interval, and print each change; default 2s", .flags = ES_NEWER,
+    {0, "watch", NULL, "check: repeat it, and print each change", .flags = ES_NEWER, .actions = "check"},
+    {0, "interval", "TIME", "check --watch: the pause between checks; default 2s", .flags = ES_NEWER,
      .actions = "check"},
     {0, "nodes", NULL, "watch: also print changes in the state of each node", .flags = ES_NEWER, .actions = "watch"},
     {0, "exec", NULL, "watch, check --watch: run the COMMAND after -- for each change, with JSON on stdin",
@@ -32,7 +33,7 @@ static const struct cmd_tool tool = {
     .synopsis = "status [--json]\n"
                 "members [--json]\n"
                 "health [NODE] [--json]\n"
-                "check [--deep] [--json] [--watch[=TIME] [--exec -- COMMAND...]]\n"
+                "check [--deep] [--json] [--watch [--interval TIME] [--exec -- COMMAND...]]\n"
                 "watch [--nodes] [--json] [--exec -- COMMAND...]\n"
                 "wait --healthy [--timeout TIME]\n"
                 "transfer NODE\n"
@@ -94,9 +95,6 @@ static const struct action {
 static void check_usage(const struct action *a, const struct cmd_args *args) {
     const struct cmd_given *foreign = cmd_foreign_option(a->name);
 
-    for (const struct cmd_given *g = cmd_first("watch"); g; g = cmd_next(g))
-        if (g->operand_after && a->run == cmd_cluster_check && args->count > 1)
-            cmd_usage_error("check takes no operands; an interval is written as --watch=TIME");
     if (args->count - 1 < a->least)
         cmd_usage_error("%s: missing %s", a->name, a->operands);
     if (args->count - 1 > a->most)
@@ -126,7 +124,7 @@ static const struct action *parse(struct cluster_request *r, struct cmd_args *ar
     r->expires_ms = cmd_milliseconds_in("expires", 1, EXPIRES_MAX_MS, 3600000, "must be between 1ms and 30d");
     r->timeout_ms = cmd_milliseconds_in("timeout", 0, 3600000, 5000, "must not exceed 1h");
     if (cmd_has("watch"))
-        r->interval_ms = cmd_milliseconds_in("watch", 100, 24 * 3600000, 2000, "must be between 100ms and 1d");
+        r->interval_ms = cmd_milliseconds_in("interval", 100, 24 * 3600000, 2000, "must be between 100ms and 1d");
     if (cmd_has("exec"))
         take_command(r, args);
     const struct action *a = &actions[cmd_find_action(args, actions, sizeof actions / sizeof *actions, sizeof *actions,
@@ -135,6 +133,8 @@ static const struct action *parse(struct cluster_request *r, struct cmd_args *ar
     check_usage(a, args);
     if (r->command && a->run == cmd_cluster_check && !r->interval_ms)
         cmd_usage_error("check: --exec requires --watch");
+    if (cmd_has("interval") && !r->interval_ms)
+        cmd_usage_error("check: --interval requires --watch");
     r->operands = args->operands + 1;
     r->operand_count = args->count - 1;
     return a;

@@ -56,7 +56,7 @@ node_line() {
     wait_for 30 voters a 3
     wait_for 30 checks '.verdict == "healthy" and .failure_tolerance == 1'
     wait_for 30 has_metric 'esdb_raft_failure_tolerance 1'
-    ESDB_TRACE=$PWD/check.jsonl background esdb-cluster check --watch=100ms --json --timeout 300ms -S a >watched
+    ESDB_TRACE=$PWD/check.jsonl background esdb-cluster check --watch --interval 100ms --json --timeout 300ms -S a >watched
     wait_for 30 traced check.jsonl '.op == "verdict" and .name == "a" and .state == "healthy"'
 
     kill_node c
@@ -100,10 +100,10 @@ node_line() {
 }
 
 @test "wrong intervals and operands" {
-    run -2 esdb-cluster check --watch=1ms -S a
+    run -2 esdb-cluster check --watch --interval 1ms -S a
     assert_output --partial 'must be between 100ms and 1d'
-    run -2 esdb-cluster check --watch 5s -S a
-    assert_output --partial -- '--watch=TIME'
+    run -2 esdb-cluster check --interval 5s -S a
+    assert_output --partial 'requires --watch'
     run -2 esdb-cluster health a b -S a
     assert_output --partial 'too many operands'
 }
