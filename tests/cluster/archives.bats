@@ -125,9 +125,9 @@ only_on_stopped_c() {
     has_roles a 'a=voter b=voter'
 
     rm b/archive/s
-    scavenge a
+    esdb-scavenge -S b -q --erase e3 # first gets the archive
     wait_for 30 has_roles b 'b=voter'
-    assert_equal "$(esdb-read -S b s --with-archive --count)" 11
+    assert_equal "$(esdb-read -S b s --with-archive --count)" 10
 }
 
 @test "a damaged copy is replaced, and a deleted archive does not come back" {
