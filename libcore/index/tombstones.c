@@ -165,7 +165,13 @@ static const struct es_tombstones_entry *find(const struct es_tombstones *l, str
     static const struct es_tombstones_entry none;
     if (l->count == 0 || has_no_tombstones(stream))
         return &none;
-    return probe(l, fmt_checksum(stream.at, stream.len), stream);
+    const struct es_tombstones_entry *e = probe(l, fmt_checksum(stream.at, stream.len), stream);
+    if (e->name_len || !l->any_forgotten)
+        return e;
+    /* a segment from a peer may lack the stream's own tombstone, while others still have its events */
+    char room[FMT_CLOSED_LEN];
+    struct esdb_text hashed = es_tombstones_hashed(stream, room);
+    return probe(l, fmt_checksum(hashed.at, hashed.len), hashed);
 }
 
 bool es_tombstones_knows(const struct es_tombstones *l, struct esdb_text name) {
@@ -265,6 +271,7 @@ static int set(struct es_tombstones *l, struct esdb_text stream, const struct es
     for (; erased.len > 0 && fmt_tombstone_next_erased(&erased, &r.from, &r.to); e->erased++)
         if (es_buffer_add(&l->erased, &r, sizeof r) < 0)
             return -ENOMEM;
+    l->any_forgotten |= tombstones->closed && fmt_is_system(stream);
     e->first_version = tombstones->first_version;
     e->deleted_before = tombstones->deleted_before;
     e->truncated_before = tombstones->truncated_before;
@@ -409,7 +416,7 @@ static bool gather_some(struct es_tombstones *l, esdb *db, const struct esdb_tex
     for (size_t i = 0; i < count; i++) {
         struct es_stream_tombstones tombstones;
         if (es_tombstones_of(db, streams[i], end, &tombstones, NULL) < 0 ||
-            (tombstones.meta_version >= 0 && set(l, streams[i], &tombstones) < 0))
+            ((tombstones.meta_version >= 0 || tombstones.closed) && set(l, streams[i], &tombstones) < 0))
             return false;
     }
     return true;

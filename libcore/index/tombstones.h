@@ -68,6 +68,7 @@ struct es_tombstones {
     struct es_buffer names;
     struct es_buffer erased;  /* struct es_version_range */
     bool any;                 /* there is an event in a "$meta:" stream, whatever its contents */
+    bool any_forgotten;       /* a permanently deleted stream is known by the hash of its name */
     struct esdb_error damage; /* the first damaged event or index found: hidden events may be visible */
 };
 
