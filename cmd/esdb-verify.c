@@ -30,6 +30,7 @@ static const struct cmd_tool tool = {
              "Only --repair, --rebuild and --restore-quarantined modify the store; verification follows.\n"
              "--repair never removes events known to have been acknowledged: if one of these is damaged, it exits\n"
              "with status 5. Any other damaged append at the end of the log is moved to quarantine/.\n"
+             "On a running node of a cluster, --repair heals damaged sealed segments from its peers.\n"
              "--restore-quarantined keeps event ids and skips events that already exist in their stream.",
     .groups = groups,
     .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(6) | CMD_STATUS(7),

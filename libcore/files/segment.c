@@ -9,6 +9,7 @@
 
 #include "format/bytes.h"
 #include "format/text/hex.h"
+#include "libcore/files/damage_report.h"
 #include "libcore/files/table_file.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
@@ -38,6 +39,8 @@ bool es_index_parse(const char *digits, uint64_t *out) {
 static void describe(struct esdb_error *err, int code, const esdb *db, uint64_t name, uint64_t offset, bool with_offset,
                      const char *format, va_list args) {
     char path[ES_NAME_SIZE], what[sizeof err->text];
+    if (code == ESDB_ECORRUPT || code == -EIO)
+        es_report_damage(db, name);
     es_segment_path(name, ES_NAME_LOG, path);
     vsnprintf(what, sizeof what, format, args);
     if (with_offset)
@@ -477,7 +480,8 @@ int es_segment_grow(esdb *db, struct es_segment *s, struct esdb_error *err) {
         return 0;
     if (rc < 0)
         return es_fail(err, rc, "%s: checking the size of a segment", db->path);
-    if (st.st_nlink == 0 && s->fd >= 0 && has_no_frame(s))
+    bool is_sealed = s->has_index && !s->partial; /* then it lacks frames by damage, and may be borrowed */
+    if (st.st_nlink == 0 && s->fd >= 0 && !is_sealed && has_no_frame(s))
         return exchange_empty(db, s, err);
     s->size = (uint64_t)st.st_size < s->map_len ? (uint64_t)st.st_size : s->map_len;
     return db->copies_up && s->map ? map_copy(db, s, err) : 0;

@@ -6,6 +6,7 @@
 
 #include "format/system_streams.h"
 #include "libcore/index/copy_source.h"
+#include "libcore/index/healed_segments.h"
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/cursor.h"
@@ -198,6 +199,8 @@ int es_cursor_open(esdb *db, const struct esdb_query *q, const struct es_upcasti
                               .left = q->limit,
                               .step_max = q->step_max ? q->step_max : UINT64_MAX,
                               .explain = {.path = "", .key = "", .select = ""}};
+    if (db->borrowers == 0)
+        es_close_healed(db);
     db->borrowers++;
     start_span(c, q);
     int rc = q->flags & ESDB_UPCAST ? open_upcasting(c, q, err) : open_stored(c, q, err);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "libcore/files/damage_report.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/log/tail_scan.h"
 #include "libcore/os/calls.h"
@@ -194,6 +195,19 @@ static int segment_from(struct es_scan *s, uint64_t index, uint64_t *out, struct
     return rc;
 }
 
+/* Returns the lowest name that the next segment may have. A node replaces a segment without frames when it installs a
+ * fetched one, which is then entered again; but not one that damage has left without frames. */
+static uint64_t least_next(struct es_scan *s) {
+    struct fmt_frame f;
+    if (!s->seg)
+        return s->walk.index;
+    if (!s->db->settings.replicated)
+        return s->seg->name + 1;
+    bool goes_on = s->walk.index > s->seg->name || (es_segment_grow(s->db, s->seg, NULL) == 0 &&
+                                                    es_segment_frame(s->db, s->seg, s->seg->header.header_len, &f));
+    return goes_on ? s->walk.index : s->seg->name + 1;
+}
+
 /* At the end of a segment: continues in the next one, which must continue the chain. */
 static int next_segment(struct es_scan *s, struct esdb_error *err) {
     uint64_t want = s->walk.index, name = want, checksum = s->walk.prev_checksum;
@@ -201,9 +215,11 @@ static int next_segment(struct es_scan *s, struct esdb_error *err) {
     char path[ES_NAME_SIZE] = "log";
     if (s->seg)
         es_segment_path(s->seg->name, ES_NAME_LOG, path);
-    int rc = segment_from(s, s->seg && !s->db->settings.replicated ? s->seg->name + 1 : want, &name, err);
+    int rc = segment_from(s, least_next(s), &name, err);
     if (rc < 0)
         return rc;
+    if (name != want && s->visible.index >= want)
+        es_report_damage(s->db, want);
     if (name != 0 && name < want) { /* the next call continues after both */
         s->seg = NULL;
         return es_fail_unconnected(s->db, name, want - 1, err);

@@ -114,75 +114,74 @@ bool es_replica_look(struct es_replica *r, uint64_t index, struct es_replica_fra
     struct es_replica_frame f;
     if (index == 0 || index > r->tail.mark.index)
         return false;
+    int rc = 0;
     if (es_replica_in_ring(r, index))
         f = r->ring[index % ES_REPLICA_RING];
-    else if (es_replica_search(r, index, &seg, &f, NULL) != 0)
-        return false;
+    else
+        rc = es_replica_search(r, index, &seg, &f, NULL);
+    if (rc != 0) {
+        es_replica_pass_damage(r, index, rc == ESDB_ENOTFOUND ? ESDB_ECORRUPT : rc);
+        return es_replica_look_behind(r, index, out);
+    }
     if (f.mark.index == index) /* otherwise it is inside a hole */
         *out = f;
     return f.mark.index == index;
 }
 
-int es_replica_walk(struct es_replica *r, uint64_t first, es_replica_walk_fn *fn, void *context,
-                    struct esdb_error *err) {
-    struct es_segment *seg;
-    struct fmt_walk w;
-    for (uint64_t index = first; index <= r->tail.mark.index;) {
-        struct es_replica_frame found;
-        struct fmt_frame f;
-        int rc = walk_to(r, index, &seg, &w, err);
-        while (rc == 0 && index <= r->tail.mark.index && (rc = take(r, seg, &w, &found, &f)) == 0) {
-            const unsigned char *payload = seg->map + found.mark.frame_offset + f.header_len;
-            bool membership = f.kind == FMT_FRAME_CONFIGURATION;
-            rc = fn(context, &f, membership ? payload : NULL, membership ? f.frame_len - f.header_len : 0);
-            index = w.index; /* after a hole, by more than one */
-            if (w.rolled)
-                break;
-        }
-        if (rc == 0)
-            es_segment_forget(seg, 0, (size_t)seg->size); /* a long walk would fill memory */
-        if (rc != 0)
-            return rc == ESDB_ENOTFOUND ? es_fail(err, ESDB_ECORRUPT, "%s: frame %llu is missing, or damaged",
-                                                  r->db->path, (unsigned long long)index)
-                                        : rc;
-    }
-    return 0;
-}
-
-/* ---- checking ---- */
-
-/* Checks a frame before it is used. Damage on this disk must not reach other nodes: a node that finds such a frame
- * stops. */
+/* Checks a frame before it is used. Damage on this disk must not reach other nodes. */
 static int check_frame(const struct es_replica *r, struct es_segment *seg, const struct fmt_mark *m, size_t len,
                        struct esdb_error *err) {
     const unsigned char *at = seg->map + m->frame_offset;
     es_segment_need(seg, m->frame_offset, len);
-    char path[ES_NAME_SIZE];
     struct fmt_frame f;
     size_t bad = 0;
     const char *wrong = fmt_frame_decode(at, len, &f);
     if (!wrong)
         wrong = fmt_frame_check(&f, at, &bad);
-    es_segment_path(m->segment, ES_NAME_LOG, path);
-    return wrong ? es_fail_at(err, ESDB_ECORRUPT, path, m->frame_offset + bad, "%s/%s, offset %llu: %s", r->db->path,
-                              path, (unsigned long long)(m->frame_offset + bad), wrong)
-                 : 0;
+    return wrong ? es_fail_offset(err, ESDB_ECORRUPT, r->db, m->segment, m->frame_offset + bad, "%s", wrong) : 0;
 }
 
-struct checking {
-    const struct es_replica *r;
-    struct esdb_error *err;
-};
+int es_replica_walk_on(struct es_replica *r, uint64_t *index, es_replica_walk_fn *fn, void *context,
+                       struct esdb_error *err) {
+    struct es_segment *seg;
+    struct fmt_walk w;
+    while (*index <= r->tail.mark.index) {
+        struct es_replica_frame found;
+        struct fmt_frame f;
+        int rc = walk_to(r, *index, &seg, &w, err);
+        while (rc == 0 && *index <= r->tail.mark.index && (rc = take(r, seg, &w, &found, &f)) == 0) {
+            const unsigned char *payload = seg->map + found.mark.frame_offset + f.header_len;
+            bool membership = f.kind == FMT_FRAME_CONFIGURATION;
+            if (membership || !fn)
+                rc = check_frame(r, seg, &found.mark, f.frame_len, err);
+            if (rc == 0 && fn)
+                rc = fn(context, &f, membership ? payload : NULL, membership ? f.frame_len - f.header_len : 0);
+            if (rc == 0)
+                *index = w.index; /* after a hole, by more than one */
+            if (w.rolled)
+                break;
+        }
+        if (rc == ESDB_ENOTFOUND)
+            return es_fail_offset(err, ESDB_ECORRUPT, r->db, seg->name, w.offset, "frame %llu is missing, or damaged",
+                                  (unsigned long long)*index);
+        if (rc != 0)
+            return rc;
+        es_segment_forget(seg, 0, (size_t)seg->size); /* a long walk would fill memory */
+    }
+    return 0;
+}
 
-static int check_next(void *context, const struct fmt_frame *f, const unsigned char *payload, size_t len) {
-    const struct checking *c = context;
-    (void)payload;
-    (void)len;
-    return check_frame(c->r, c->r->reading.segment, &c->r->reading.frame.mark, f->frame_len, c->err);
+int es_replica_walk(struct es_replica *r, uint64_t first, es_replica_walk_fn *fn, void *context,
+                    struct esdb_error *err) {
+    return es_replica_walk_on(r, &first, fn, context, err);
 }
 
 int es_replica_check(struct es_replica *r, uint64_t first, struct esdb_error *err) {
-    return es_replica_walk(r, first, check_next, &(struct checking){r, err}, err);
+    return es_replica_walk(r, first, NULL, NULL, err);
+}
+
+int es_replica_check_trail(struct es_replica *r, uint64_t *first, struct esdb_error *err) {
+    return es_replica_walk_past_damage(r, first, NULL, NULL, err);
 }
 
 /* ---- opening ---- */
@@ -237,10 +236,10 @@ static int load(struct es_replica *r, struct esdb_error *err) {
     uint64_t last = r->tail.mark.index, first = last > ES_REPLICA_RING ? last - ES_REPLICA_RING + 1 : 1;
     r->committed = r->state.committed;
     if (last > 0)
-        rc = es_replica_walk(r, first, fill_ring, r, err);
+        rc = es_replica_walk_past_damage(r, &first, fill_ring, r, err);
     if (rc < 0)
         return rc;
-    r->ring_first = last > 0 ? first : 0;
+    r->ring_first = first <= last ? first : 0;
     uint64_t published = find_published(r);
     if (published > r->committed)
         r->committed = published;
@@ -567,19 +566,23 @@ int es_replica_read(struct es_replica *r, uint64_t first, uint32_t count, size_t
                     uint32_t *got, struct esdb_error *err) {
     uint32_t n = 0;
     size_t begin = out->len;
+    struct esdb_error why = {0};
     for (uint64_t index = first; n < count && index <= r->tail.mark.index; index++, n++) {
         struct es_replica_frame f;
         struct es_segment *seg;
-        int rc = es_replica_locate(r, index, &seg, &f, err);
+        int rc = es_replica_locate(r, index, &seg, &f, &why);
         size_t len = rc == 0 ? (size_t)(f.mark.end_offset - f.mark.frame_offset) : 0;
         if (rc == ESDB_END || (rc == 0 && n > 0 && out->len - begin + len > bytes_max))
             break;
         if (rc == 0)
-            rc = check_frame(r, seg, &f.mark, len, err);
+            rc = check_frame(r, seg, &f.mark, len, &why);
         if (rc == 0)
             rc = es_buffer_add(out, seg->map + f.mark.frame_offset, len);
+        if (rc < 0 && es_replica_pass_damage(r, index, rc))
+            break;
         if (rc < 0)
-            return es_fail(err, rc, "%s: reading frame %llu", r->db->path, (unsigned long long)index);
+            return es_fail(err, es_pass_on(err, rc, &why), "%s: reading frame %llu", r->db->path,
+                           (unsigned long long)index);
     }
     *got = n;
     return 0;

@@ -82,8 +82,8 @@ int es_replica_read(struct es_replica *r, uint64_t first, uint32_t count, size_t
 
 /* ---- segments that another process has rewritten ---- */
 
-/* Returns the newest frame that was found to be unavailable to es_replica_read: it was replaced by a hole, or begins a
- * rewritten segment. A node that lacks it must fetch segments. 0: none. */
+/* Returns the newest frame that was found to be unavailable to es_replica_read: it was replaced by a hole, begins a
+ * rewritten segment, or is in a damaged one. A node that lacks it must fetch segments. 0: none. */
 uint64_t es_replica_compacted(const struct es_replica *r);
 
 /* Closes the files that compaction or compression has replaced and that precede frame `needed`. Until then they occupy
@@ -109,11 +109,17 @@ void es_replica_syncer_close(struct es_replica_syncer *s);
 /* Makes everything durable that was appended before the call; *upto is its newest frame. */
 int es_replica_sync(struct es_replica_syncer *s, uint64_t *upto, struct esdb_error *err);
 
-/* ---- checking for damage, from any thread ---- */
+/* ---- damage in sealed segments ---- */
 
-/* Reads all closed segments, `rate` bytes per second, with a handle of its own, until *stop is set. ESDB_ECORRUPT: the
- * text has the location. */
-int es_scrub(const char *path, uint64_t rate, const _Atomic bool *stop, struct esdb_error *err);
+/* es_replica_check for a node that starts. Passes over damaged segments that are sealed and committed: *first becomes
+ * the frame after the last of them. */
+int es_replica_check_trail(struct es_replica *r, uint64_t *first, struct esdb_error *err);
+
+/* Returns whether an error is damage in a sealed segment, which healing may remove. The node need not stop then. */
+bool es_replica_may_heal(const struct es_replica *r, const struct esdb_error *why);
+
+/* Closes the files that healing has replaced. */
+void es_replica_close_healed(struct es_replica *r);
 
 /* ---- converting a store ---- */
 

@@ -36,6 +36,21 @@ int es_replica_search(struct es_replica *r, uint64_t index, struct es_segment **
 int es_replica_locate(struct es_replica *r, uint64_t index, struct es_segment **seg, struct es_replica_frame *out,
                       struct esdb_error *err);
 
+/* es_replica_walk; without fn, es_replica_check. After an error, *index is the frame at which it happened. */
+int es_replica_walk_on(struct es_replica *r, uint64_t *index, es_replica_walk_fn *fn, void *context,
+                       struct esdb_error *err);
+
+/* The same, but continues after each damaged segment that is sealed, and sets *first to the frame after it. Fails if
+ * one of them is not committed by the end of the walk. */
+int es_replica_walk_past_damage(struct es_replica *r, uint64_t *first, es_replica_walk_fn *fn, void *context,
+                                struct esdb_error *err);
+
+/* Called when reading a frame has failed with that code. True: its segment now counts as compacted. */
+bool es_replica_pass_damage(struct es_replica *r, uint64_t index, int code);
+
+/* Describes a committed frame that ends a segment by the next one's header: its mark is that segment's beginning. */
+bool es_replica_look_behind(struct es_replica *r, uint64_t index, struct es_replica_frame *out);
+
 /* Adds the frame at the tail, which is of that kind, to the ring. */
 void es_replica_remember(struct es_replica *r, uint8_t kind);
 

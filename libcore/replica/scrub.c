@@ -1,78 +1,142 @@
-/* scrub.c: checks whether the disk still has what was written, by a slow walk over all closed segments in the
- * background. */
-#include <stdlib.h>
+#include "libcore/replica/scrub.h"
+
+#include <errno.h>
+#include <fcntl.h>
 
 #include "libcore/files/segment.h"
-#include "libcore/log/shared_head.h"
-#include "libcore/observe/pressure_level.h"
 #include "libcore/os/calls.h"
-#include "libcore/replica/replica.h"
 
-#define STEP (1u << 20) /* bytes between checks of the clock */
-
-/* Sleeps if more was read than `rate` bytes per second allow. */
-static void slow_down(uint64_t began_ms, uint64_t bytes, uint64_t rate) {
-    uint64_t due = bytes * 1000 / rate, now = es_monotonic_ms() - began_ms;
-    if (due > now)
-        es_sleep_ms((int)(due - now < 200 ? due - now : 200));
-}
+#define STEP (1u << 20) /* bytes between calls of the pace */
 
 struct scrub {
-    uint64_t began_ms, bytes, rate;
-    const _Atomic bool *stop;
+    const esdb *db;
+    uint64_t name;
+    const struct es_pace *pace;
+    struct es_scrubbed found;
+    struct fmt_walk walk;
+    struct es_segment_file *compressed; /* NULL: it is plain */
+    struct esdb_error *err;
 };
 
-/* Returns what is wrong, at w->fault_offset; NULL: nothing, or the scrub was stopped. */
-static const char *scrub_segment(struct es_segment *seg, struct scrub *s, struct fmt_walk *w) {
-    struct fmt_frame f;
-    size_t forgotten = 0, looked = 0;
-    int rc;
-    es_segment_walk(seg, w);
-    while ((rc = fmt_walk_peek(w, &f)) == FMT_OK && (rc = fmt_walk_check(w, &f)) == FMT_OK) {
-        fmt_walk_pass(w, &f);
-        if (w->offset - looked < STEP)
-            continue;
-        s->bytes += w->offset - looked;
-        looked = w->offset;
-        forgotten = es_segment_forget(seg, forgotten, w->offset);
-        slow_down(s->began_ms, s->bytes, s->rate);
-        while (!*s->stop && esdb_memory_defers()) {
-            es_sleep_ms(ES_PRESSURE_NAP_MS);
-            s->began_ms += ES_PRESSURE_NAP_MS;
-        }
-        if (*s->stop)
-            return NULL;
-    }
-    if (rc == FMT_BAD)
-        return w->fault;
-    w->fault_offset = w->offset;
-    return w->rolled ? NULL : "the segment ends too early";
+static int damaged(const struct scrub *s, uint64_t offset, const char *what) {
+    return es_fail_offset(s->err, ESDB_ECORRUPT, s->db, s->name, offset, "%s", what);
 }
 
-int es_scrub(const char *path, uint64_t rate, const _Atomic bool *stop, struct esdb_error *err) {
-    struct scrub s = {es_monotonic_ms(), 0, rate, stop};
-    uint64_t *names;
-    size_t count;
-    esdb *db;
-    int rc = esdb_open(path, ESDB_READ, &db, err);
-    if (rc < 0)
+/* File systems with checksums of their own report damage as EIO, EBADMSG or EUCLEAN. */
+static int as_damage(int rc, struct esdb_error *err) {
+    if (rc != -EIO && rc != -EBADMSG && rc != -EUCLEAN)
         return rc;
-    rc = es_segment_list(db, &names, &count, err);
-    uint64_t committed = db->head && es_head_valid(db) ? es_head_committed(db) : 0; /* the rest may be truncated */
-    for (size_t i = 0; rc == 0 && i + 1 < count && names[i + 1] <= committed + 1 && !*stop; i++) {
-        struct es_segment *seg;
-        struct fmt_walk w;
-        rc = es_segment_get(db, names[i], &seg, err);
-        const char *wrong = rc == 0 ? scrub_segment(seg, &s, &w) : NULL;
-        char file[ES_NAME_SIZE];
-        es_segment_path(names[i], ES_NAME_LOG, file);
-        if (wrong)
-            rc = es_fail_at(err, ESDB_ECORRUPT, file, w.fault_offset, "%s/%s, offset %llu: %s", path, file,
-                            (unsigned long long)w.fault_offset, wrong);
-        es_segments_close(db);
+    if (err && err->code == rc)
+        err->code = ESDB_ECORRUPT;
+    return ESDB_ECORRUPT;
+}
+
+static void note_decision(struct scrub *s, const struct fmt_frame *f) {
+    struct fmt_hole hole;
+    if (!fmt_frame_is_hole(f))
+        return;
+    fmt_hole_decode(s->walk.base + s->walk.offset + f->header_len, &hole);
+    if (hole.decision_index > s->found.decision)
+        s->found.decision = hole.decision_index;
+}
+
+static int scrub_frames(struct scrub *s) {
+    struct fmt_walk *w = &s->walk;
+    struct fmt_frame f;
+    size_t forgotten = 0, paced = 0;
+    int step;
+    while ((step = fmt_walk_peek(w, &f)) == FMT_OK && (step = fmt_walk_check(w, &f)) == FMT_OK) {
+        if (!f.synced_intact)
+            return damaged(s, w->offset + 96, "checksum of synced_index is wrong");
+        note_decision(s, &f);
+        fmt_walk_pass(w, &f);
+        if (w->offset - paced < STEP && !w->rolled)
+            continue;
+        if (s->compressed)
+            es_segment_file_passed(s->compressed, &forgotten, w->offset);
+        if (!s->pace->go_on(s->pace->context, w->offset - paced))
+            return -ECANCELED;
+        paced = w->offset;
     }
-    if (count)
-        free(names);
-    esdb_close(db);
+    if (step == FMT_BAD && w->newer)
+        return es_fail_offset(s->err, ESDB_EUSAGE, s->db, s->name, w->fault_offset, "%s", w->fault);
+    if (step == FMT_BAD)
+        return damaged(s, w->fault_offset, w->fault);
+    if (!w->rolled)
+        return damaged(s, w->offset, "the segment ends too early");
+    if (!fmt_walk_rest_is_zero(w))
+        return damaged(s, w->offset, "bytes after the last frame");
+    s->found.next = w->index;
+    s->found.end_position = w->position;
+    s->found.checksum = w->prev_checksum;
+    return 0;
+}
+
+static int scrub_plain(struct scrub *s, int fd, size_t size) {
+    struct es_reader reader = {0};
+    int rc = es_reader_set(&reader, s->name, fd, size);
+    if (rc < 0)
+        return es_fail_segment(s->err, rc, s->db, s->name, 0, "reading it");
+    fmt_walk_init(&s->walk, &s->found.header, NULL, size);
+    s->walk.need = es_reader_need;
+    s->walk.context = &reader;
+    rc = s->found.header.header_len < size ? scrub_frames(s) : damaged(s, size, "the segment ends too early");
+    rc = es_reader_result(&reader, rc, s->err);
+    es_reader_close(&reader);
     return rc;
+}
+
+static int scrub_compressed(struct scrub *s, int fd, size_t size) {
+    struct es_segment_file file;
+    const char *wrong = NULL;
+    int rc = es_segment_file_open(fd, size, &file, &wrong);
+    if (rc < 0)
+        return es_fail_segment(s->err, rc, s->db, s->name, 0, "%s", wrong ? wrong : "reading it");
+    s->compressed = &file;
+    es_segment_file_walk(&file, &s->walk);
+    wrong = fmt_compressed_table_check(&s->found.header, file.map, file.map_len);
+    rc = wrong ? damaged(s, s->found.header.table_offset, wrong) : scrub_frames(s);
+    s->compressed = NULL;
+    es_segment_file_close(&file);
+    return rc;
+}
+
+int es_scrub_file(const esdb *db, int fd, uint64_t name, const struct es_pace *pace, struct es_scrubbed *out,
+                  struct esdb_error *err) {
+    struct scrub s = {.db = db, .name = name, .pace = pace, .err = err};
+    struct stat st;
+    int rc = es_fstat(fd, &st);
+    if (rc < 0)
+        es_fail_segment(err, rc, db, name, 0, "reading it");
+    if (rc == 0)
+        rc = es_segment_read_header(db, fd, name, &s.found.header, err);
+    if (rc == 0)
+        rc = (fmt_is_compressed(&s.found.header) ? scrub_compressed : scrub_plain)(&s, fd, (size_t)st.st_size);
+    if (rc == 0)
+        *out = s.found;
+    return as_damage(rc, err);
+}
+
+int es_scrub_segment(const esdb *db, uint64_t name, const struct es_pace *pace, struct es_scrubbed *out,
+                     struct esdb_error *err) {
+    struct stat st;
+    int fd = -1, rc = es_segment_open_file(db, name, O_RDONLY, &fd, &st, err);
+    if (rc == 0)
+        rc = es_scrub_file(db, fd, name, pace, out, err);
+    es_close(&fd);
+    return as_damage(rc, err);
+}
+
+int es_scrub_header(const esdb *db, uint64_t name, struct fmt_segment *out, struct esdb_error *err) {
+    struct stat st;
+    int fd = -1, rc = es_segment_open_file(db, name, O_RDONLY, &fd, &st, err);
+    if (rc == 0)
+        rc = es_segment_read_header(db, fd, name, out, err);
+    es_close(&fd);
+    return as_damage(rc, err);
+}
+
+bool es_continues(const struct fmt_segment *header, const struct es_scrubbed *s) {
+    return header->first_index == s->next && header->first_position == s->end_position &&
+           header->prev_checksum == s->checksum;
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcore/files/damage_report.h"
 #include "libcore/log/tail_scan.h"
 #include "libcore/os/calls.h"
 
@@ -26,6 +27,8 @@ static int measure(esdb *db, uint64_t name, uint64_t upto, uint64_t checksum, ui
     if (rc < 0)
         return rc;
     struct fmt_mark m = es_mark_after(seg, upto);
+    if (m.index < upto)
+        es_report_damage(db, name);
     if (m.index != upto || m.checksum != checksum)
         return es_fail(err, ESDB_ENOTFOUND, "%s: has no frame %llu with that checksum", db->path,
                        (unsigned long long)upto);
@@ -65,13 +68,20 @@ int es_outline(esdb *db, uint64_t first, uint64_t upto, uint64_t checksum, struc
         rc = es_fail(err, ESDB_ENOTFOUND, "%s: has no frame %llu", db->path, (unsigned long long)first);
     if (rc == 0 && !(list = calloc(all - from, sizeof *list)))
         rc = es_fail(err, -ENOMEM, "%s", db->path);
-    for (size_t i = from; rc == 0 && i < all; i++)
-        rc = outline_one(db, names[i], &list[i - from], err);
-    size_t n = all - from;
-    if (rc == 0 && n > 1 && names[all - 1] == upto + 1 && list[n - 1].prev_checksum == checksum)
+    size_t n = 0;
+    for (size_t i = from; rc == 0 && i < all; i++) {
+        struct esdb_error why = {0};
+        rc = outline_one(db, names[i], &list[n], &why);
+        n += rc == 0;
+        rc = rc == ESDB_ECORRUPT ? 0 : es_pass_on(err, rc, &why); /* the others are still of use */
+    }
+    if (rc == 0 && (n == 0 || list[0].first_index > upto))
+        rc =
+            es_fail(err, ESDB_ENOTFOUND, "%s: frame %llu is in a damaged segment", db->path, (unsigned long long)first);
+    if (rc == 0 && list[n - 1].first_index == upto + 1 && list[n - 1].prev_checksum == checksum)
         n--; /* frame upto closes a segment */
     else if (rc == 0)
-        rc = measure(db, names[all - 1], upto, checksum, &list[n - 1].size, err);
+        rc = measure(db, list[n - 1].first_index, upto, checksum, &list[n - 1].size, err);
     free(names);
     es_segments_close(db);
     if (rc < 0) {
@@ -148,8 +158,8 @@ static void note(struct es_part *p, const struct fmt_walk *w, const struct fmt_f
 static int bad_part(const esdb *db, uint64_t segment, uint64_t offset, const char *what, struct esdb_error *err) {
     char name[ES_NAME_SIZE];
     part_name(segment, name);
-    return es_fail(err, ESDB_ECORRUPT, "%s/" FOLDER "/%s, offset %llu: %s", db->path, name, (unsigned long long)offset,
-                   what);
+    return es_fail_at(err, ESDB_ECORRUPT, "", offset, "%s/" FOLDER "/%s, offset %llu: %s", db->path, name,
+                      (unsigned long long)offset, what);
 }
 
 /* Positions a walk at the beginning of the part. Returns NULL or a description of the error. */

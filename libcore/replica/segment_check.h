@@ -24,7 +24,8 @@ struct es_outline {
 };
 
 /* Lists the segments that contain frames first .. upto, where frame upto has that checksum; the last one ends with it.
- * db is a handle for reading, of any thread. The caller frees *out. ESDB_ENOTFOUND: this log does not have them (any
+ * One that is missing or has a damaged header is left out. db is a handle for reading, of any thread.
+ * The caller frees *out. ESDB_ENOTFOUND: this log does not have them (any
  * more). */
 int es_outline(esdb *db, uint64_t first, uint64_t upto, uint64_t checksum, struct es_outline **out, size_t *count,
                struct esdb_error *err);

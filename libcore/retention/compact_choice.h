@@ -22,6 +22,8 @@ struct es_compaction {
     enum es_rewrite_form form;
     const struct esdb_codec *codec; /* for ES_COMPRESSED; NULL: that of the segment, or else zstd */
     bool forgets;                   /* final pass: also remove the $meta: streams of permanently deleted streams */
+    /* Decides instead of es_compaction_fate, and then no ids are recorded. clock_us: of the frame. May be NULL. */
+    int (*fate)(struct es_compaction *c, const struct fmt_event *e, uint64_t clock_us);
     struct es_superseded superseded;
     struct es_copies copies;
     struct es_window window;

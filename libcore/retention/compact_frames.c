@@ -152,7 +152,7 @@ static int ask(struct es_frame_compactor *t, const struct fmt_frame *f, const st
     for (uint32_t i = 0; rc >= 0 && i < f->count; i++) {
         struct fmt_event e;
         (void)fmt_event_decode(frame + at, f->frame_len - at, &e);
-        rc = es_compaction_fate(t->c, &e);
+        rc = t->c->fate ? t->c->fate(t->c, &e, f->clock_us) : es_compaction_fate(t->c, &e);
         if (rc < 0)
             return rc;
         assert(rc == ES_KEEP || rc == ES_BLANK || rc == ES_REMOVE);
@@ -163,7 +163,7 @@ static int ask(struct es_frame_compactor *t, const struct fmt_frame *f, const st
         *whole = *whole && rc == ES_KEEP;
         t->events += rc != ES_KEEP;
         at += e.event_len;
-        if (rc != ES_KEEP)
+        if (rc != ES_KEEP && !t->c->fate)
             rc = es_leaving_ids_add(&t->ids, &e, f->first_position + fmt_frame_ordinal(events, i), f->clock_us);
     }
     return rc < 0 ? rc : 0;

@@ -16,6 +16,7 @@ struct rewriting {
     bool nothing_new;
     bool kept; /* the segment is left unchanged */
     struct es_frame_compactor thinner;
+    int source; /* -1: the segment's own file */
     struct es_segment_file old;
     int fd; /* the new file */
     bool compresses;
@@ -110,10 +111,10 @@ static int fill(void *context, int fd) {
 static int open_old(struct rewriting *x, const char *file) {
     struct stat st;
     const char *wrong = NULL;
-    int fd = es_openat_stat(x->c->db->log, file, O_RDONLY, 0, &st);
-    if (fd < 0)
-        return fd;
-    int rc = es_segment_file_open(fd, (uint64_t)st.st_size, &x->old, &wrong);
+    int fd = x->source >= 0 ? es_dup(x->source) : es_openat(x->c->db->log, file, O_RDONLY, 0);
+    int rc = fd < 0 ? fd : es_fstat(fd, &st);
+    if (rc == 0)
+        rc = es_segment_file_open(fd, (uint64_t)st.st_size, &x->old, &wrong);
     es_close(&fd);
     return wrong ? es_fail(x->err, ESDB_ECORRUPT, "offset 0: %s", wrong) : rc;
 }
@@ -148,10 +149,10 @@ static int run(struct rewriting *x, const char *file) {
     return x->kept ? 0 : rc;
 }
 
-int es_rewrite_segment(struct es_compaction *c, uint64_t name, uint64_t next, bool nothing_new,
-                       struct esdb_error *err) {
+static int rewrite(struct es_compaction *c, int source, uint64_t name, uint64_t next, bool nothing_new,
+                   struct esdb_error *err) {
     struct esdb_error why = {0};
-    struct rewriting x = {.c = c, .nothing_new = nothing_new, .fd = -1, .next = next, .err = &why};
+    struct rewriting x = {.c = c, .nothing_new = nothing_new, .source = source, .fd = -1, .next = next, .err = &why};
     char file[ES_NAME_SIZE], path[ES_NAME_SIZE];
     es_segment_name(name, ES_NAME_LOG, file);
     es_segment_path(name, ES_NAME_LOG, path);
@@ -164,4 +165,13 @@ int es_rewrite_segment(struct es_compaction *c, uint64_t name, uint64_t next, bo
     if (rc < 0 && why.code != 0)
         return es_fail_at(err, rc, path, why.offset, "%s/%s, %s", c->db->path, path, why.text);
     return rc < 0 ? es_fail_segment(err, rc, c->db, name, 0, "compacting it") : 0;
+}
+
+int es_rewrite_segment(struct es_compaction *c, uint64_t name, uint64_t next, bool nothing_new,
+                       struct esdb_error *err) {
+    return rewrite(c, -1, name, next, nothing_new, err);
+}
+
+int es_rewrite_segment_from(struct es_compaction *c, int fd, uint64_t name, uint64_t next, struct esdb_error *err) {
+    return rewrite(c, fd, name, next, false, err);
 }

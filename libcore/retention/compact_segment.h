@@ -14,4 +14,7 @@ static inline bool es_is_worth_compressing(uint64_t content, uint64_t compressed
  * saves too little. ESDB_ECORRUPT: the segment is damaged. It is left unchanged then, as after -errno. */
 int es_rewrite_segment(struct es_compaction *c, uint64_t name, uint64_t next, bool nothing_new, struct esdb_error *err);
 
+/* The same from another copy of the segment, which is open as fd. The segment's own file may be missing. */
+int es_rewrite_segment_from(struct es_compaction *c, int fd, uint64_t name, uint64_t next, struct esdb_error *err);
+
 #endif

@@ -7,8 +7,10 @@
 
 #include "format/limits.h"
 #include "libcore/append/flat_combining.h"
+#include "libcore/append/remote_healing.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/files/compressed_segment.h"
+#include "libcore/files/damage_report.h"
 #include "libcore/files/table_file.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/version_cache.h"
@@ -159,6 +161,8 @@ int esdb_open(const char *path, unsigned flags, esdb **out, struct esdb_error *e
     int rc = es_open_store_directory(db, err);
     if (rc == 0)
         rc = load_settings(db, err);
+    if (rc == 0 && db->settings.replicated)
+        es_send_damage_to(es_tell_daemon_of_damage);
     if (rc == 0)
         rc = es_learn_owner(db, err);
     if (rc == 0)

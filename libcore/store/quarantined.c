@@ -13,6 +13,7 @@
 #include "libcore/index/segment_view.h"
 #include "libcore/log/quarantine.h"
 #include "libcore/os/calls.h"
+#include "libcore/store/set_aside.h"
 #include "libcore/store/store.h"
 
 #define RESTORED_KEY "\nrestored_us: "
@@ -24,6 +25,7 @@ struct kept {
     int fd;
     const unsigned char *at; /* size of the whole file; NULL: not mapped */
     size_t size;
+    bool is_healed; /* it is a whole segment, which a peer's copy has replaced */
 };
 
 /* ---- files ---- */
@@ -38,6 +40,7 @@ static int open_kept(esdb *db, int dir, const char *name, int flags, struct kept
     if (rc == 0 && st.st_size > (off_t)ES_QUARANTINE_HEADER)
         rc = es_mmap(k->fd, (size_t)st.st_size, false, &map);
     k->at = map;
+    k->is_healed = map && memmem(map, ES_QUARANTINE_HEADER, ES_HEALED_KEY, strlen(ES_HEALED_KEY));
     k->size = map ? ((size_t)st.st_size + 7) & ~(size_t)7 : 0; /* trailing zeros of an event were not copied */
     return rc;
 }
@@ -113,7 +116,7 @@ typedef int (*frame_fn)(void *context, const struct kept *k, const struct kept_f
 static size_t find_frame(const struct kept *k, size_t at, struct fmt_frame *f) {
     for (; at + FMT_FRAME_HEADER_SIZE <= k->size; at += 8)
         if (fmt_get32(k->at + at) == FMT_FRAME_MAGIC && !fmt_frame_decode(k->at + at, k->size - at, f) &&
-            f->incarnation == k->db->settings.incarnation)
+            (k->is_healed || f->incarnation == k->db->settings.incarnation))
             return at;
     return k->size;
 }
@@ -304,6 +307,12 @@ struct erasing {
     size_t blank_from; /* while overwriting: everything up to here is done */
 };
 
+/* The log has all that a healed segment should have. So whatever might be erased, or a copy of it, can go: its system
+ * events, and all that is unreadable. */
+static bool must_go(const struct erasing *x, const struct kept *k, const struct fmt_event *e) {
+    return x->goes(x->context, e) || (k->is_healed && fmt_is_system(e->stream_id));
+}
+
 static int count_going(void *context, const struct kept *k, size_t offset, const struct fmt_event *e, bool whole) {
     struct erasing *x = context;
     (void)k, (void)offset, (void)whole;
@@ -327,7 +336,7 @@ static int blank(const struct kept *k, size_t from, size_t to) {
 /* Keeps complete events unless they must be removed. */
 static int blank_before(void *context, const struct kept *k, size_t offset, const struct fmt_event *e, bool whole) {
     struct erasing *x = context;
-    if (!whole || x->goes(x->context, e) || offset < x->blank_from)
+    if (!whole || must_go(x, k, e) || offset < x->blank_from)
         return 0;
     int rc = blank(k, x->blank_from, offset);
     x->blank_from = offset + e->event_len;
@@ -340,12 +349,12 @@ static int erase_in(void *context, struct kept *k) {
     x->blank_from = ES_QUARANTINE_HEADER;
     each_event_of(k, count_going, x);
     bool named = x->text.len && memmem(k->at + x->blank_from, k->size - x->blank_from, x->text.at, x->text.len);
-    if (x->in_file == 0 && !named)
+    if (x->in_file == 0 && !named && !k->is_healed)
         return 0;
     int rc = each_event_of(k, blank_before, x);
     if (rc == 0)
         rc = blank(k, x->blank_from, k->size);
-    x->count += x->in_file;
+    x->count += k->is_healed ? 0 : x->in_file; /* those are counted in the log */
     return rc == 0 ? es_fdatasync(k->fd) : rc;
 }
 

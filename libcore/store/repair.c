@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "libcore/append/remote_healing.h"
 #include "libcore/append/roll.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/files/file_names.h"
@@ -123,8 +124,8 @@ int esdb_repair(const char *path, struct esdb_error *err) {
     int rc = esdb_open(path, ESDB_APPEND, &db, err);
     if (rc < 0)
         return rc;
-    rc = es_lock_append(db, err);
-    if (rc == 0) {
+    rc = es_ask_daemon_to_heal(db, err);
+    if (rc == ESDB_END && (rc = es_lock_append(db, err)) == 0) {
         rc = es_lock_sync(db, err);
         if (rc == 0) {
             rc = repair_locked(db, err);

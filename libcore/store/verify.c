@@ -11,6 +11,7 @@
 #include "format/text/json.h"
 #include "format/tombstone_record.h"
 #include "libcore/files/backup_end.h"
+#include "libcore/files/damage_report.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
@@ -325,6 +326,8 @@ static int check_join(struct check *c, const char *path) {
     if (want == 0)
         return find(c, ESDB_FINDING_DAMAGE, path, 0, "frames 1 to %llu are missing", first - 1);
     if (first != want)
+        es_report_damage(c->db, want);
+    if (first != want)
         return find(c, ESDB_FINDING_DAMAGE, path, 0, "frames %llu to %llu are missing", want, first - 1);
     if (s->prev_checksum != c->want_checksum)
         return find(c, ESDB_FINDING_DAMAGE, path, 48, "does not continue the previous segment");
@@ -493,7 +496,10 @@ static int check_head(struct check *c) {
 /* Closes each segment after its check, because there may be any number of them. */
 static int check_one(struct check *c, uint64_t name, int (*check)(struct check *, uint64_t)) {
     bool was_open = es_segment_is_open(c->db, name);
+    uint64_t damaged = c->r.damaged;
     int rc = check(c, name);
+    if (c->r.damaged > damaged || rc == -EIO)
+        es_report_damage(c->db, name);
     if (!was_open && !c->active)
         es_segment_close(c->db, name);
     return rc;

@@ -32,6 +32,7 @@ struct rd_fetch {
     struct rep_install want; /* the latest request of the leader; only numbers and checksum */
     uint64_t upto, checksum; /* target of the current fetch */
     size_t peer, tried;      /* the current peer, and the number of failed attempts */
+    unsigned misfits;        /* a bit for each peer whose bytes did not continue the local ones */
     bool change;             /* switch to another peer when the threads have finished */
     uint64_t number, heard, told, rest_until, wait_until;
     struct es_outline *outline; /* of the manifest */
@@ -107,7 +108,11 @@ static bool choose(struct rd_fetch *f) {
         order[usables++] = leader;
     if (usables == 0 || (usables == 1 && order[0] == leader && n > 2 && es_monotonic_ms() < f->wait_until))
         return false;
-    f->peer = order[f->tried % usables];
+    size_t next = 0;
+    for (size_t i = 0; f->tried > 0 && i < usables; i++) /* in turn, since each may have damage elsewhere */
+        if (order[i] == f->peer)
+            next = (i + 1) % usables;
+    f->peer = order[next];
     return true;
 }
 
@@ -269,14 +274,15 @@ static bool fits(struct rd_fetch *f) {
     return false;
 }
 
-/* The rest of the segment at the end of the log is invalid on every node: they have compacted that segment, so their
- * bytes do not continue the local ones. */
+/* The rest of the segment at the end of the log is invalid from its first byte on, on every node: they have compacted
+ * that segment, so their bytes do not continue the local ones. A fault further on is damage, which they will heal. */
 static bool was_compacted(struct rd_fetch *f) {
-    size_t usables = 0;
-    for (size_t i = 0; i < f->members->book.count; i++)
-        usables += usable(f->members, i);
-    if (f->checked_code != ESDB_ECORRUPT || f->begin.base == 0 || f->tried + 1 < usables)
+    if (f->checked_code != ESDB_ECORRUPT || f->begin.base == 0 || f->checked_err.offset > f->begin.base)
         return false;
+    f->misfits |= 1u << f->peer;
+    for (size_t i = 0; i < f->members->book.count; i++)
+        if (usable(f->members, i) && !(f->misfits >> i & 1))
+            return false;
     rd_stop(f->host, es_fail(f->host->err, ESDB_EUNAVAILABLE,
                              "%s: the missing part of segment %016llx was compacted on the other nodes (esdb-raftd "
                              "--rejoin fetches everything)",
@@ -518,7 +524,7 @@ void rd_fetch_want(struct rd_fetch *f, const struct rep_install *install) {
     f->want = *install;
     f->want.configuration = NULL;
     if (f->state == IDLE || (f->state == DONE && new)) {
-        f->tried = 0;
+        f->tried = f->misfits = 0;
         f->wait_until = es_monotonic_ms() + WAIT_MS; /* prefer a follower: load on the leader delays appends */
         f->bytes = f->state == IDLE ? 0 : f->bytes;
         f->state = ASKING;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "replicate/fetch/fetch.h"
+#include "replicate/fetch/healer.h"
 
 #define ASKED_MAX 64u      /* queued requests of all peers */
 #define ASKED_PEER_MAX 20u /* of one peer, which has RD_WINDOW requests in flight */
@@ -94,6 +95,14 @@ static void send_chunk(struct rd_segment_server *g) {
 
 /* ---- in the thread ---- */
 
+/* Chunks are sent unchecked. After the last one, the segment is examined while it is still in the page cache. */
+static bool is_last_chunk(const struct rd_segment_server *g) {
+    const struct rd_ask_chunk *a = &g->now.ask_chunk;
+    struct es_segment *seg;
+    return g->got < (ssize_t)a->len || es_segment_open(g->db, a->segment, &seg, NULL) < 0 ||
+           a->offset + a->len >= seg->size;
+}
+
 static void read_work(uv_work_t *work) {
     struct rd_segment_server *g = work->data;
     const struct question *q = &g->now;
@@ -105,6 +114,8 @@ static void read_work(uv_work_t *work) {
     g->got = rc;
     if (rc == 0 && !q->manifest)
         g->got = es_outline_read(g->db, q->ask_chunk.segment, q->ask_chunk.offset, g->bytes, q->ask_chunk.len, &g->err);
+    if (rc == 0 && !q->manifest && is_last_chunk(g))
+        rd_healer_examine(q->ask_chunk.segment);
 }
 
 static void read_done(uv_work_t *work, int status) {

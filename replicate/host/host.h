@@ -73,6 +73,11 @@ struct rd_host {
 
     struct rd_disk_watch disk;
 
+    struct {
+        uint64_t blocked_at; /* when an append last needed a damaged segment; 0: never */
+        bool is_hopeful;     /* there is damage, and no attempt to heal it has failed */
+    } healing;
+
     bool leaving; /* it leads, and waits for a successor before it stops */
     bool stopping;
     int code;               /* why it is stopping */

@@ -6,12 +6,10 @@
 #include <stdlib.h>
 
 #include "libcore/base/error.h"
-#include "libcore/replica/replica.h"
 
 #define HOUSEKEEPING_MS 50
-#define SCRUB_RATE (64u << 20) /* bytes per second: barely noticeable, and 1 TB in less than five hours */
-#define LEAVE_MS 2000          /* how long a leader that shuts down waits for a successor */
-#define STUCK_MS 10000         /* how long replaced segments stay open for a follower that makes no progress */
+#define LEAVE_MS 2000  /* how long a leader that shuts down waits for a successor */
+#define STUCK_MS 10000 /* how long replaced segments stay open for a follower that makes no progress */
 
 /* ---- shutdown ---- */
 
@@ -29,7 +27,7 @@ static void close_handles(void *daemon) {
     rd_archives_close(d->archives);
     rd_discovery_close(d->discovery);
     rd_segment_server_close(d->segment_server);
-    d->scrub_stop = true;
+    rd_healer_close(d->healer);
     if (d->members.net)
         rd_net_close(d->members.net, net_closed);
     uv_close((uv_handle_t *)&d->tick, NULL);
@@ -225,25 +223,6 @@ static void seal_done(uv_work_t *work, int status) {
     ((struct rd_daemon *)work->data)->host.sealing = false;
 }
 
-static void scrub_work(void *context) {
-    struct rd_daemon *d = context;
-    d->scrub_code = es_scrub(d->host.store, SCRUB_RATE, &d->scrub_stop, &d->scrub_error);
-    d->scrub_done = true;
-}
-
-void rd_daemon_scrub(struct rd_daemon *d) {
-    d->scrubs = uv_thread_create(&d->scrub, scrub_work, d) == 0;
-}
-
-static void keep_scrubbing(struct rd_daemon *d) {
-    if (!d->scrubs || !d->scrub_done)
-        return;
-    uv_thread_join(&d->scrub);
-    d->scrubs = false;
-    if (d->scrub_code == ESDB_ECORRUPT)
-        rd_stop_with(&d->host, d->scrub_code, &d->scrub_error);
-}
-
 /* Tells raft about closed segments, which it would otherwise remember forever. */
 static void keep_trail(struct rd_host *host) {
     uint64_t index, keep;
@@ -298,7 +277,7 @@ static void housekeeping(uv_timer_t *timer) {
     keep_indexes(d);
     if (d->host.stopping)
         return;
-    keep_scrubbing(d);
+    rd_healer_tick(d->healer);
     if (!d->host.stopping)
         keep_trail(&d->host);
     if (!d->host.stopping)
@@ -379,6 +358,8 @@ static int begin(struct rd_daemon *d) {
     enum rd_store_state state = RD_STORE_NONE;
     int rc = rd_requests_init(&d->requests, &d->members);
     if (rc == 0)
+        rc = rd_healer_open(&d->members, &d->healer);
+    if (rc == 0)
         rc = rd_fetch_open(&d->members, &d->fetch);
     if (rc == 0)
         rc = rd_segment_server_open(&d->members, &d->segment_server);
@@ -440,8 +421,7 @@ int rd_daemon_run(const struct rd_daemon_options *o, struct esdb_error *err) {
         rd_stop(&d->host, rc);
     uv_run(&d->host.loop, UV_RUN_DEFAULT);
     rc = d->host.code;
-    if (d->scrubs)
-        uv_thread_join(&d->scrub);
+    rd_healer_free(d->healer);
     rd_last_words_say(&d->members, rc);
     rd_fetch_free(d->fetch);
     rd_segment_server_free(d->segment_server);

@@ -6,6 +6,7 @@
 #include "replicate/archives/archives.h"
 #include "replicate/discovery/discovery.h"
 #include "replicate/fetch/fetch.h"
+#include "replicate/fetch/healer.h"
 #include "replicate/health/health.h"
 #include "replicate/requests/requests.h"
 #include "replicate/storage/set_aside.h"
@@ -31,6 +32,7 @@ struct rd_daemon {
     struct rd_fetch *fetch;
     struct rd_segment_server *segment_server;
     struct rd_archives *archives;
+    struct rd_healer *healer;
     struct rd_clients *clients; /* may be NULL, like the next three */
     struct rd_metrics *metrics;
     struct rd_discovery *discovery;
@@ -56,15 +58,7 @@ struct rd_daemon {
     uint64_t epoch, sync_epoch, synced_upto;
     int sync_code;
     struct esdb_error sync_error;
-    uv_thread_t scrub;
-    bool scrubs;
-    _Atomic bool scrub_stop, scrub_done;
-    int scrub_code;
-    struct esdb_error scrub_error;
 };
-
-/* Starts verifying the whole log in the background. */
-void rd_daemon_scrub(struct rd_daemon *d);
 
 /* ---- startup.c ---- */
 

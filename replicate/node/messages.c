@@ -89,7 +89,7 @@ static const char *take_from_member(struct rd_daemon *d, const struct rd_message
         return rd_segment_server_take(d->segment_server, in);
     case RD_MANIFEST:
     case RD_CHUNK:
-        return rd_fetch_take(d->fetch, in);
+        return rd_healer_is_message(in) ? rd_healer_take(d->healer, in) : rd_fetch_take(d->fetch, in);
     }
     return take_consensus(d, in);
 }
@@ -190,6 +190,8 @@ static void take_question(void *context, struct rd_client *client, const char *q
         rd_wall_clocks_answer(&d->requests.clocks, client);
     } else if (strcmp(question, ES_WIRE_IN_TOUCH) == 0) {
         rd_answer_in_touch(&d->members, client);
+    } else if (rd_healer_is_question(question)) {
+        rd_healer_ask(d->healer, client, question);
     } else if (rd_survey_is_question(question)) {
         rd_survey_add(&d->health, client, question);
     } else {
@@ -205,6 +207,7 @@ static void forget_client(void *context, struct rd_client *client) {
     rd_requests_forget(&d->requests, client);
     rd_reads_forget(&d->reads, client);
     rd_survey_forget(&d->health, client);
+    rd_healer_forget(d->healer, client);
 }
 
 struct rd_client_events rd_client_events(struct rd_daemon *d) {

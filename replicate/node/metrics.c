@@ -146,6 +146,7 @@ static void put_metrics(const struct rd_daemon *d, struct es_buffer *out) {
     if (!d->host.driver)
         return;
     put_role(&d->host, out);
+    rd_healer_put_metrics(d->healer, &m);
     es_metrics_put(&m, "raft_term", "Current term.", rep_term(d->host.driver));
     es_metrics_put(&m, "raft_committed_index", "Newest frame that is committed and durable on this node.",
                    rep_committed(d->host.driver));

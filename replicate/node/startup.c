@@ -50,6 +50,7 @@ int rd_startup_open_log(struct rd_daemon *d) {
     assert(!d->host.log && !d->host.driver);
     const struct rd_client_events events = rd_client_events(d);
     rd_waiting_close(d);
+    rd_survive_bad_pages(d->host.store);
     int rc = rd_log_open(d->host.store, d->host.config->store_id, &d->host.log, d->host.err);
     if (rc < 0)
         return rc;
@@ -60,7 +61,7 @@ int rd_startup_open_log(struct rd_daemon *d) {
     if (rc == 0)
         rc = rd_clients_open(&d->host, &events, &d->clients);
     if (rc == 0)
-        rd_daemon_scrub(d);
+        rc = rd_healer_start(d->healer);
     return rc;
 }
 

@@ -5,6 +5,8 @@
 #include "libcore/batch/batch.h"
 #include "replicate/requests/request.h"
 
+#define HEALING_MS 3000u /* for which an append waits although an attempt to heal has failed */
+
 /* The answer is decided, but must wait until the frames it depends on are committed. */
 static void wait_for(struct request *q, int code, const struct esdb_receipt *receipt, const struct esdb_error *err,
                      uint64_t rests) {
@@ -75,6 +77,16 @@ static bool is_own_damage(int code) {
     return code == ESDB_EPOISONED || code == ESDB_ECORRUPT || code == -EIO;
 }
 
+/* An append that needs a damaged segment waits for healing, or for another leader, while later ones go ahead. If
+ * neither helps, it fails as in a standalone store. */
+static void wait_for_healing(struct request *q, const struct esdb_error *why) {
+    struct rd_host *host = q->all->host;
+    host->healing.blocked_at = es_monotonic_ms();
+    if (!host->healing.is_hopeful && host->healing.blocked_at > q->began + HEALING_MS)
+        rd_request_refuse(q, ESDB_ECORRUPT, "%s (on the leader, %s); nothing was written", why->text,
+                          host->config->node);
+}
+
 /* Submits the frame of the requests from `first` up to `end`. */
 static bool submit_frame(struct request *first, const struct request *end, const struct rep_entry *entry) {
     for (struct request *q = first; q != end; q = q->next) {
@@ -141,6 +153,10 @@ static bool submit_alone(struct request *q) {
         rd_note_refusal(host, rc != 0);
     if (rd_is_full(rc) && rd_hand_over_for_disk(q->all->members))
         return false;
+    if (rc < 0 && rd_log_may_heal(host->log, &err)) {
+        wait_for_healing(q, &err);
+        return true;
+    }
     if (is_own_damage(rc)) {
         rd_stop_with(host, rc, &err);
         return false;

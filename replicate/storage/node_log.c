@@ -40,6 +40,7 @@ struct rd_log {
     uint64_t sealed_name; /* earlier segments have indexes */
     uint64_t usable_name; /* the segment before it has an index, is small, or could not be indexed */
     uint64_t told_name;   /* earlier segments were reported by rd_log_sealed */
+    uint64_t saved_name;  /* raft/state calls earlier segments committed */
     uint64_t past_first;  /* index of past[0] */
     unsigned turn;        /* of rd_log_close_replaced */
     esdb *sealer;         /* the handle of rd_log_seal; NULL: not open yet */
@@ -309,7 +310,7 @@ int rd_log_start(struct rd_log *l, uint64_t trail, struct rep_start *out, struct
     struct es_raft_state *s = es_replica_state(l->replica);
     uint64_t committed = es_replica_committed(l->replica), first = trail_first(l, committed, trail);
     struct es_replica_frame f = {0};
-    int rc = es_replica_check(l->replica, first, err);
+    int rc = es_replica_check_trail(l->replica, &first, err);
     if (rc == 0)
         rc = walk_past(l, first, err);
     if (rc < 0)
@@ -379,6 +380,20 @@ void rd_log_close_sealed(struct rd_log *l, uint64_t needed, esdb *reader, bool s
 }
 
 /* ---- missing and damaged parts ---- */
+
+bool rd_log_may_heal(const struct rd_log *l, const struct esdb_error *why) {
+    return es_replica_may_heal(l->replica, why);
+}
+
+bool rd_log_close_healed(struct rd_log *l, bool sealing) {
+    es_replica_close_healed(l->replica);
+    if (sealing)
+        return false;
+    esdb_close(l->sealer);
+    l->sealer = NULL;
+    l->sealed_name = 0; /* damage, or the healer's lock, may have kept segments from being indexed */
+    return true;
+}
 
 void rd_log_lacks(struct rd_log *l, uint64_t *segment, struct es_part_begin *out) {
     es_replica_lacks(l->replica, segment, out);
@@ -484,11 +499,22 @@ int rd_log_append(struct rd_log *l, const struct rep_entry *entries, size_t coun
     return rc;
 }
 
+/* At startup, memberships are searched in the frames that raft/state does not call committed. So a segment can be passed
+ * over for its damage only if raft/state was saved after it. */
+static bool has_left_segment(struct rd_log *l, uint64_t committed) {
+    struct es_replica_frame f;
+    if (!es_replica_look(l->replica, committed, &f) || f.mark.segment == l->saved_name)
+        return false;
+    l->saved_name = f.mark.segment;
+    return f.mark.segment > 1;
+}
+
 int rd_log_publish(struct rd_log *l, uint64_t committed, struct esdb_error *err) {
     int rc = es_replica_publish(l->replica, committed, err);
-    if (rc == 0 && settle(l, committed))
-        rc = es_replica_save(l->replica, err);
-    return rc;
+    if (rc < 0)
+        return rc;
+    bool has_membership = settle(l, committed);
+    return has_left_segment(l, committed) || has_membership ? es_replica_save(l->replica, err) : 0;
 }
 
 int rd_log_sync(struct rd_log *l, uint64_t *upto, struct esdb_error *err) {

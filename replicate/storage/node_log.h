@@ -37,7 +37,8 @@ bool rd_log_fork(const struct rd_log *l, uint64_t *position);
 int rd_log_set_fork(struct rd_log *l, uint64_t position, struct esdb_error *err);
 
 /* Returns the driver's initial state, owned by the log and valid until the next call. trail: approximate number of
- * bytes at the end of the log to be remembered by the driver. Their frames are fully verified: ESDB_ECORRUPT. */
+ * bytes at the end of the log to be remembered by the driver. Their frames are fully verified. The trail
+ * begins after any damaged segment that is sealed and committed; other damage is ESDB_ECORRUPT. */
 int rd_log_start(struct rd_log *l, uint64_t trail, struct rep_start *out, struct esdb_error *err);
 
 /* Returns the size of the newest membership in the log, committed or not, after rd_log_start. The names are borrowed
@@ -55,6 +56,11 @@ uint64_t rd_log_compacted(const struct rd_log *l);
 void rd_log_close_replaced(struct rd_log *l, uint64_t needed, esdb *reader, bool sealing);
 /* On a full disk: closes all that esdb-scavenge may delete, since it needs the space of one file to rewrite the next. */
 void rd_log_close_sealed(struct rd_log *l, uint64_t needed, esdb *reader, bool sealing);
+
+/* Returns whether an error is damage in a sealed segment, which healing may remove. */
+bool rd_log_may_heal(const struct rd_log *l, const struct esdb_error *why);
+/* Closes the files that healing has replaced. False: call it again, once rd_log_seal is not running. */
+bool rd_log_close_healed(struct rd_log *l, bool sealing);
 
 bool rd_log_look(void *log, uint64_t index, struct rep_frame *out); /* for struct rep_log */
 

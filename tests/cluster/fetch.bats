@@ -276,36 +276,28 @@ parts_of() {
     [ "${#parts[@]}" -ge "$2" ]
 }
 
-@test "bytes that are not what was written: the node stops with status 5, says where, and takes no part" {
+@test "damage in the active segment: the node stops with status 5, says where, and takes no part" {
     big_cluster 6 a b c
     join_b_and_c
     wait_for 30 caught_up
-    for place in trail old; do
-        kill_node b TERM
-        if [ $place = trail ]; then
-            victim=$(find b/log -name '*.log' | sort | tail -n 1)
-            offset=400
-        else
-            victim=$(find b/log -name '*.log' | sort | head -n 2 | tail -n 1)
-            offset=30000
-        fi
-        cp "$victim" before
-        chmod u+w "$victim"
-        printf '\377\377\377' | dd of="$victim" bs=1 seek=$offset conv=notrunc status=none
-        start_node b
-        wait_for 30 ended b
-        node_status=0
-        wait "${node_pid[b]}" || node_status=$?
-        unset 'node_pid[b]'
-        assert_equal "$node_status" 5
-        run tail -n 3 b.log
-        assert_output --partial "log/$(basename "$victim"), offset"
-        assert_output --partial 'no longer participates'
-        cp before "$victim"
-        start_node b
-        wait_for 30 append b 1
-        wait_for 30 caught_up
-    done
+    kill_node b TERM
+    victim=$(find b/log -name '*.log' | sort | tail -n 1)
+    cp "$victim" before
+    chmod u+w "$victim"
+    printf '\377\377\377' | dd of="$victim" bs=1 seek=400 conv=notrunc status=none
+    start_node b
+    wait_for 30 ended b
+    node_status=0
+    wait "${node_pid[b]}" || node_status=$?
+    unset 'node_pid[b]'
+    assert_equal "$node_status" 5
+    run tail -n 3 b.log
+    assert_output --partial "log/$(basename "$victim"), offset"
+    assert_output --partial 'no longer participates'
+    cp before "$victim"
+    start_node b
+    wait_for 30 append b 1
+    wait_for 30 caught_up
     run esdb-cluster members -S a
     assert_output --regexp 'b +voter'
 }
@@ -432,6 +424,7 @@ id_of() {
     start_node b
     wait_for 30 voters a 2
     victim=$(find b/log -name '*.log' | sort | sed -n 3p)
+    touch b/quarantine # it cannot heal
     flip "$victim" 30000
     start_node c # asks b, which does not lead
     wait_for 30 grep -q 'installed fetched frames' c.log

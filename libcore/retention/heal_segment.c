@@ -1,0 +1,358 @@
+/* heal_segment.c: the steps, with the compaction lock held. The process may stop after any of them.
+ *
+ *   1  check the copy: intact, joins the chain at both ends, and lacks only what committed decisions have removed
+ *   2  create log/NAME.healed, durably: from now on, step 6 is owed
+ *   3  remove the index and the tables that were made from the old file
+ *   4  copy the old file to quarantine/
+ *   5  rewrite the copy without the events that are known to be erased, and rename it over the old file
+ *   6  es_heal_finish: once all tombstones can be read, apply them to the segment and to quarantine/; remove NAME.healed
+ *
+ * Only erasures are applied. What else the peer has kept is hidden, and goes with the next compaction. */
+#include "libcore/retention/heal_segment.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "libcore/append/idempotent.h"
+#include "libcore/append/removed_ids.h"
+#include "libcore/append/roll.h"
+#include "libcore/files/compress.h"
+#include "libcore/index/copy_source.h"
+#include "libcore/index/directory_units.h"
+#include "libcore/index/sealed_index.h"
+#include "libcore/log/lock.h"
+#include "libcore/os/calls.h"
+#include "libcore/retention/compact_segment.h"
+#include "libcore/store/set_aside.h"
+#include "libcore/store/store.h"
+
+#define COPY ".heal.tmp"
+#define MARKER ".healed"
+
+int es_heal_open_copy(const esdb *db, struct esdb_error *err) {
+    es_unlinkat(db->dir, COPY);
+    int fd = es_openat(db->dir, COPY, O_RDWR | O_CREAT | O_EXCL, 0600);
+    es_unlinkat(db->dir, COPY);
+    return fd < 0 ? es_fail(err, fd, "%s/" COPY, db->path) : fd;
+}
+
+/* ---- this node's erasures ---- */
+
+/* A look-up that fails leaves the event in place, and c->problem set. */
+static int erasure_of(struct es_compaction *c, const struct fmt_event *e) {
+    char hashed[FMT_CLOSED_LEN];
+    bool is_stale = false;
+    if (es_tombstones_first(c->tombstones, e->stream_id) == UINT64_MAX ||
+        es_is_about_closed(c->tombstones, false, e->stream_id))
+        return ES_REMOVE;
+    if (fmt_is_meta(e->stream_id)) { /* the name of a closed stream, if this node has forgotten it */
+        struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
+        return es_tombstones_knows(c->tombstones, es_tombstones_hashed(stream, hashed)) ? ES_REMOVE : ES_KEEP;
+    }
+    if (es_tombstones_erased(c->tombstones, e->stream_id, e->version))
+        return ES_BLANK;
+    if (fmt_is_system(e->stream_id) && es_copy_is_stale(&c->copies, e, &is_stale, &c->problem) < 0)
+        return ES_KEEP;
+    return is_stale ? ES_BLANK : ES_KEEP;
+}
+
+/* Healing appends nothing, since appends may be waiting for it. If the id of an event has yet to be recorded, no node
+ * has removed that event so far, and it is left to compaction. */
+static int fate(struct es_compaction *c, const struct fmt_event *e, uint64_t clock_us) {
+    const struct fmt_mark end = {.segment = c->visible.segment, .end_position = c->visible.end_position};
+    bool is_recorded = false;
+    int erasure = e->flags & FMT_EVENT_ERASED ? ES_KEEP : erasure_of(c, e);
+    if (erasure == ES_KEEP || !es_removed_id_is_needed(e) || clock_us + FMT_WEEK_US <= es_clock_us())
+        return erasure;
+    (void)es_find_remembered(c->db, &end, e, &is_recorded, &c->problem);
+    return is_recorded ? erasure : ES_KEEP;
+}
+
+static bool is_gone(void *context, const struct fmt_event *e) {
+    const struct es_tombstones *tombstones = context;
+    return es_tombstones_first(tombstones, e->stream_id) == UINT64_MAX ||
+           es_tombstones_erased(tombstones, e->stream_id, e->version) || es_tombstones_hides_copy(tombstones, e);
+}
+
+static int erase_set_aside(struct es_compaction *c, struct esdb_error *err) {
+    uint64_t count = 0;
+    if (!es_tombstones_have_erasures(c->tombstones))
+        return 0;
+    return es_quarantine_erase(c->db, is_gone, c->tombstones, (struct esdb_text){0}, &count, err);
+}
+
+/* Reads the tombstones, as far as damage allows; if it does not allow all, c->problem is set. Call `end` in any case. */
+static int begin(struct es_compaction *c, struct esdb_error *err) {
+    c->db->borrowers++;
+    c->fate = fate;
+    int rc = es_lock_compaction(c->db, err);
+    if (rc == 0)
+        rc = es_horizon(c->db, &c->visible, err);
+    if (rc < 0)
+        return rc;
+    rc = es_tombstones_open(c->db, c->visible.end_position, &c->tombstones, &c->problem);
+    if (rc == -EIO || rc == ESDB_ECORRUPT) {
+        c->tombstones = calloc(1, sizeof *c->tombstones);
+        rc = c->tombstones ? 0 : -ENOMEM;
+    }
+    if (rc < 0)
+        return es_pass_on(err, rc, &c->problem);
+    es_pass_on(&c->problem, c->tombstones->damage.code, &c->tombstones->damage);
+    c->copies = (struct es_copies){.db = c->db, .tombstones = c->tombstones};
+    return 0;
+}
+
+static void end(struct es_compaction *c) {
+    es_copies_release(&c->copies);
+    es_tombstones_close(c->tombstones);
+    es_window_release(&c->window);
+    c->db->borrowers--;
+    if (c->db->holds_compaction)
+        es_unlock_compaction(c->db);
+}
+
+/* ---- derived files ---- */
+
+struct covering {
+    const esdb *db;
+    uint64_t name;
+};
+
+static int remove_if_covering(void *context, const char *table) {
+    const struct covering *c = context;
+    uint64_t first, last;
+    if (!es_table_name_parse(table, &first, &last) || c->name < first || c->name > last)
+        return 0;
+    int rc = es_unlinkat(c->db->tables, table);
+    return rc == -ENOENT ? 0 : rc;
+}
+
+/* Durably, because the new file may have events that they do not list. */
+static int remove_derived(const esdb *db, uint64_t name, struct esdb_error *err) {
+    char index[ES_NAME_SIZE];
+    es_segment_name(name, ES_NAME_INDEX, index);
+    es_unlinkat(db->log, index); /* otherwise rewritten_us shows that it is outdated */
+    int rc = es_list_dir(db->tables, ".", remove_if_covering, &(struct covering){db, name});
+    if (rc == 0)
+        rc = es_fsync(db->tables);
+    return rc < 0 ? es_fail(err, rc, "%s/tables", db->path) : 0;
+}
+
+/* ---- replacing ---- */
+
+static void marker_name(uint64_t name, char out[ES_NAME_SIZE]) {
+    snprintf(out, ES_NAME_SIZE, "%016llx" MARKER, (unsigned long long)name);
+}
+
+static int create_marker(const esdb *db, uint64_t name, struct esdb_error *err) {
+    char marker[ES_NAME_SIZE];
+    marker_name(name, marker);
+    int rc = es_create_file(db, db->log, marker, "", 0);
+    return rc < 0 ? es_fail(err, rc, "%s/log/%s", db->path, marker) : 0;
+}
+
+/* If neither the old header nor the previous segment can be read, the latter is damaged, too. It is then healed only
+ * by a copy that leads to this one. */
+static bool joins_previous(const esdb *db, const struct es_healing *h, const struct fmt_segment *header) {
+    struct es_scrubbed previous;
+    struct fmt_segment old;
+    uint64_t *names;
+    size_t count;
+    if (h->name == 1)
+        return header->prev_checksum == 0 && header->first_position == 0;
+    bool has_header = es_scrub_header(db, h->name, &old, NULL) == 0;
+    if (has_header && old.prev_checksum == header->prev_checksum && old.first_position == header->first_position)
+        return true;
+    if (es_segment_list_until(db, h->name - 1, &names, &count, NULL) < 0)
+        return false;
+    int rc = count > 0 ? es_scrub_segment(db, names[count - 1], h->pace, &previous, NULL) : ESDB_ECORRUPT;
+    free(names);
+    if (rc == 0 && previous.next >= h->name)
+        return es_continues(header, &previous);
+    return !has_header && (rc == 0 || rc == ESDB_ECORRUPT);
+}
+
+static int check_copy(const esdb *db, const struct es_healing *h, struct es_scrubbed *copy, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    struct fmt_segment next;
+    int rc = es_scrub_file(db, h->fd, h->name, h->pace, copy, &why);
+    if (rc == ESDB_ECORRUPT)
+        return es_fail(err, ESDB_EINVALID, "has a damaged copy, too");
+    if (rc < 0)
+        return es_pass_on(err, rc, &why);
+    if (es_scrub_header(db, copy->next, &next, NULL) < 0 || !es_continues(&next, copy) ||
+        !joins_previous(db, h, &copy->header))
+        return es_fail(err, ESDB_EINVALID, "has a copy that does not fit into this log");
+    return 0;
+}
+
+static int check_decisions(const struct es_compaction *c, const struct es_healing *h, const struct es_scrubbed *copy,
+                           struct esdb_error *err) {
+    struct fmt_segment old;
+    if (copy->next > c->visible.segment)
+        return es_fail(err, ESDB_EUNAVAILABLE, "it is not committed yet");
+    if (copy->decision > c->visible.index)
+        return es_fail(err, ESDB_EINVALID, "has compacted its copy as of frame %llu, which is not committed here yet",
+                       (unsigned long long)copy->decision);
+    bool never_compacted = es_scrub_header(c->db, h->name, &old, NULL) == 0 && old.rewritten_us == 0;
+    if (c->problem.code != 0 && !h->is_newest && !never_compacted) /* the copy could bring erased events back */
+        return es_fail(err, ESDB_EUNAVAILABLE, "a later segment, which may record erasures, must be healed first");
+    return 0;
+}
+
+static bool is_in_place(const esdb *db, uint64_t name, const struct stat *old) {
+    struct stat now;
+    return es_segment_stat(db, name, ES_NAME_LOG, &now) == 0 && now.st_ino == old->st_ino;
+}
+
+static int replace(struct es_compaction *c, struct es_healing *h, uint64_t next, struct esdb_error *err) {
+    struct fmt_segment header;
+    struct esdb_codec codec;
+    struct stat old = {0};
+    if (es_scrub_header(c->db, h->name, &header, NULL) == 0 && fmt_is_compressed(&header)) {
+        codec = es_codec_of(&header);
+        c->codec = &codec;
+        c->form = ES_COMPRESSED;
+    }
+    (void)es_segment_stat(c->db, h->name, ES_NAME_LOG, &old);
+    int rc = es_set_segment_aside(c->db, h->name, h->aside, err);
+    if (rc == 0)
+        rc = es_rewrite_segment_from(c, h->fd, h->name, next, err);
+    if (rc < 0 && h->aside[0] && is_in_place(c->db, h->name, &old)) /* each attempt would add one */
+        es_unlinkat(c->db->dir, h->aside);
+    c->codec = NULL;
+    return rc;
+}
+
+int es_heal_segment(esdb *db, struct es_healing *h, struct esdb_error *err) {
+    struct esdb_compaction counts = {0};
+    struct es_compaction c = {.db = db, .form = ES_PLAIN, .out = &counts};
+    struct es_scrubbed copy;
+    int rc = check_copy(db, h, &copy, err);
+    if (rc < 0)
+        return rc;
+    rc = begin(&c, err);
+    if (rc == 0)
+        rc = check_decisions(&c, h, &copy, err);
+    if (rc == 0)
+        rc = create_marker(db, h->name, err);
+    if (rc == 0)
+        rc = remove_derived(db, h->name, err);
+    if (rc == 0)
+        rc = replace(&c, h, copy.next, err);
+    end(&c);
+    return rc;
+}
+
+/* ---- finishing ---- */
+
+static bool has_erased(struct es_compaction *c, const unsigned char *frame, const struct fmt_frame *f) {
+    struct fmt_frame_events events;
+    struct fmt_event e;
+    if (!fmt_frame_has_events(f) || fmt_frame_find_events(f, frame, &events))
+        return false;
+    for (size_t at = events.at; at < f->frame_len && !fmt_event_decode(frame + at, f->frame_len - at, &e);
+         at += e.event_len)
+        if (fate(c, &e, f->clock_us) != ES_KEEP)
+            return true;
+    return false;
+}
+
+/* Sets *out if the segment has events that were erased. Look-ups evict decompressed blocks of the handle, so the file is
+ * opened apart from it. */
+static int holds_erased(struct es_compaction *c, uint64_t name, bool *out, struct esdb_error *err) {
+    struct es_segment_file file;
+    struct fmt_walk w;
+    struct fmt_frame f;
+    struct stat st;
+    const char *wrong = NULL;
+    size_t forgotten = 0;
+    int fd = -1, rc = es_segment_open_file(c->db, name, O_RDONLY, &fd, &st, err);
+    if (rc == 0)
+        rc = es_segment_file_open(fd, (uint64_t)st.st_size, &file, &wrong);
+    es_close(&fd);
+    if (rc < 0)
+        return es_fail_segment(err, rc, c->db, name, 0, "%s", wrong ? wrong : "reading it");
+    es_segment_file_walk(&file, &w);
+    while (!*out && fmt_walk_peek(&w, &f) == FMT_OK && fmt_walk_check(&w, &f) == FMT_OK) {
+        *out = has_erased(c, w.base + w.offset, &f);
+        fmt_walk_pass(&w, &f);
+        es_segment_file_passed(&file, &forgotten, w.offset);
+    }
+    es_segment_file_close(&file);
+    if (!*out && !w.rolled)
+        return es_fail_offset(err, ESDB_ECORRUPT, c->db, name, w.offset, "frames are missing or unreadable");
+    return 0;
+}
+
+static int erase_in(struct es_compaction *c, uint64_t name, struct esdb_error *err) {
+    struct es_segment *seg;
+    bool changes = false;
+    int rc = es_tombstones_have_erasures(c->tombstones) ? holds_erased(c, name, &changes, err) : 0;
+    if (rc < 0 || !changes)
+        return rc;
+    rc = es_segment_open(c->db, name, &seg, err);
+    if (rc == 0)
+        rc = es_segment_index(c->db, seg, UINT64_MAX, err);
+    if (rc < 0)
+        return rc;
+    uint64_t next = seg->index.table.header.last_index + 1;
+    rc = remove_derived(c->db, name, err);
+    if (rc == 0)
+        rc = es_rewrite_segment(c, name, next, false, err);
+    es_segment_drop(c->db, name);
+    return rc;
+}
+
+static int add_marked(void *names, const char *file) {
+    uint64_t name;
+    bool is_marker = es_index_parse(file, &name) && strcmp(file + 16, MARKER) == 0;
+    return is_marker ? es_buffer_add(names, &name, sizeof name) : 0;
+}
+
+/* Indexes come first, since tombstones are found through them. Readers can do without them. */
+static void index_all(esdb *db, const uint64_t *names, size_t count) {
+    for (size_t i = 0; i < count; i++)
+        if (!es_has_index(db, names[i]))
+            (void)es_seal(db, names[i], NULL);
+}
+
+/* A failure in one segment does not keep the others from being done. */
+static int finish(struct es_compaction *c, const uint64_t *names, size_t count, struct esdb_error *err) {
+    char marker[ES_NAME_SIZE];
+    int rc = es_lock_compaction(c->db, err);
+    if (rc < 0)
+        return rc;
+    index_all(c->db, names, count);
+    es_unlock_compaction(c->db);
+    rc = begin(c, err);
+    if (rc == 0) {
+        (void)erase_set_aside(c, &c->problem);
+        for (size_t i = 0; i < count; i++)
+            (void)erase_in(c, names[i], &c->problem);
+        index_all(c->db, names, count);
+        es_directory_tidy(c->db, c->visible.segment);
+        rc = es_pass_on(err, c->problem.code, &c->problem);
+    }
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        marker_name(names[i], marker);
+        es_unlinkat(c->db->log, marker);
+    }
+    end(c);
+    return rc;
+}
+
+int es_heal_finish(esdb *db, struct esdb_error *err) {
+    struct esdb_compaction counts = {0};
+    struct es_compaction c = {.db = db, .form = ES_AS_IT_WAS, .out = &counts};
+    struct es_buffer names = {0};
+    int rc = es_list_dir(db->dir, "log", add_marked, &names);
+    if (rc < 0)
+        es_fail(err, rc, "%s/log", db->path);
+    if (rc == 0 && names.len > 0)
+        rc = finish(&c, (const uint64_t *)(const void *)names.at, names.len / sizeof(uint64_t), err);
+    es_buffer_release(&names);
+    return rc;
+}

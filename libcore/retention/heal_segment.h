@@ -1,0 +1,28 @@
+/* heal_segment.h: replaces a damaged sealed segment of a replicated store with a peer's copy. FORMAT.md section 10. */
+#ifndef ES_RETENTION_HEAL_SEGMENT_H
+#define ES_RETENTION_HEAL_SEGMENT_H
+
+#include "libcore/replica/scrub.h"
+
+struct es_healing {
+    uint64_t name;
+    int fd;                     /* the peer's copy, which is not trusted */
+    bool is_newest;             /* no later segment is known to be damaged */
+    const struct es_pace *pace; /* for reading whole segments */
+    char aside[ES_NAME_SIZE];   /* result: where the old bytes are kept; "": the file was missing */
+};
+
+/* Returns the descriptor of an empty file for a peer's copy. It has no name, because the copy may hold what was erased
+ * here. */
+int es_heal_open_copy(const esdb *db, struct esdb_error *err);
+
+/* db is open for appending, and is not used for anything else afterwards. After an error the segment is as it was.
+ * ESDB_EINVALID: this copy will not do, and the text says why, as in "has a damaged copy, too". ESDB_EUNAVAILABLE: not
+ * now. */
+int es_heal_segment(esdb *db, struct es_healing *h, struct esdb_error *err);
+
+/* Finishes what es_heal_segment has begun, also in an earlier process: applies the erasures that damage had hidden,
+ * and builds indexes. Call it again later after ESDB_ECORRUPT, when other damage is in the way, or any other error. */
+int es_heal_finish(esdb *db, struct esdb_error *err);
+
+#endif
