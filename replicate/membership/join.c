@@ -166,7 +166,8 @@ int rd_invitation_redeem(const struct rd_invitation *invitation, const struct rd
                    ? 0
                    : es_fail(err, ESDB_EDENIED,
                              "the cluster had no majority when it issued this invitation, so only the original key of "
-                             "%s can use it; start the other members, then run esdb-cluster invite %s again",
+                             "%s can use it; start the other members, and once they have a leader, run esdb-cluster "
+                             "invite %s again",
                              invitation->node, invitation->node);
     }
     rd_key_print(self->public_key, key);

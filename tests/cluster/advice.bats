@@ -172,6 +172,7 @@ logged() {
     run timeout 30 esdb-raftd --join c.invitation --listen "127.0.0.1:${node_port[c]}"
     assert_failure 7
     start_node b
+    wait_for 30 status_has a ' leader [ab],'
     follow a 'invite c' >c.invitation
     join_node c
     wait_for 30 healthy c
