@@ -66,7 +66,10 @@ do_everything() {
 # The node a, whose clock can be set, writes to node.jsonl.
 trouble_a_cluster() {
     local trace=$PWD/node.jsonl
-    election_timeout=10s extra='health: {interval: 50ms, timeout: 200ms}' cluster_configure a b c
+    esdb-init --segment-size 64K a >/dev/null
+    events 1000 old | esdb-append -q --batch 10 -S a
+    cluster_id=$(esdb-stat --json -S a | jq -r .store_id) election_timeout=10s \
+        extra='health: {interval: 50ms, timeout: 200ms}' cluster_configure a b c
     cp "$BUILD_DIR/faults/clockshim.so" shim.so # LD_PRELOAD cannot name a path with a space
     ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0 LD_PRELOAD=$PWD/shim.so CLOCK_OFFSET_FILE=$PWD/clock \
         ESDB_TRACE=$trace start_node a --bootstrap
@@ -77,6 +80,12 @@ trouble_a_cluster() {
     start_node c
     wait_for 60 traced node.jsonl '.op == "health" and .state == "healthy"'
     traced node.jsonl '.op == "election" and .role == "leader" and .leader == "a"'
+    flip "$(find a/log -name '*.log' | sort | head -n 1)" 5000
+    esdb-verify -q --repair -S a
+    wait_for 60 traced node.jsonl '.op == "heal" and .state == "healed"'
+    wait_for 60 healthy b
+    esdb-scavenge -q -S b --archive --keep 1 --no-require-snapshot old
+    wait_for 60 traced node.jsonl '.op == "archives" and .copied > 0'
     echo 86400 >clock
     wait_for 60 traced node.jsonl '.op == "handover"'
     wait_for 60 traced node.jsonl '.op == "finding" and .kind == "clock_skew" and .state == "begin"'
