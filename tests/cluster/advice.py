@@ -21,6 +21,7 @@ def messages():
 
 def rows():
     """Yields (file, part of the name of a test, part of a message); the file is None for one that recommends nothing."""
+    file = test = None
     for line in open('tests/cluster/advice.txt', encoding='utf-8').read().splitlines():
         if line.startswith('    '):
             yield file, test, line.strip()
