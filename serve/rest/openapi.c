@@ -168,18 +168,17 @@ static const char *help_of(const struct es_option *o) {
 
 /* Calls fn for each query parameter of a route, in the order in which the route names them. */
 static void list_parameters(struct es_buffer *b, const struct http_route *route,
-                            void (*fn)(struct es_buffer *b, const struct http_route *route,
-                                       const struct es_option *o)) {
+                            void (*fn)(struct es_buffer *b, const struct es_option *o)) {
     char name[HTTP_WORD_ROOM];
 
     assert(!route->parameters[HTTP_TABLES_MAX - 1].table);
     for (const struct http_parameters *list = route->parameters; list->table; list++) {
         for (const struct es_option *o = list->table; !list->names && o->help; o++)
             if (o->flags & ES_REST)
-                fn(b, route, o);
+                fn(b, o);
         for (const char *rest = list->names; sv_take_word(&rest, name);) {
             assert(sv_find_parameter(route, name));
-            fn(b, route, sv_find_parameter(route, name));
+            fn(b, sv_find_parameter(route, name));
         }
     }
 }
@@ -190,26 +189,14 @@ static void begin_parameter(struct es_buffer *b, struct esdb_text name, const ch
     es_put_string(b, "in", place);
 }
 
-/* An operation has one schema for each media type, so generated types are wrong with these. */
-static const char *shape_warning(const struct http_route *route, const char *name) {
-    if (gives_list(route) && strcmp(name, "count") == 0)
-        return ". Changes the type of the answer: it is a number, not the declared array";
-    if (gives_list(route) && es_has_word("count-by fields jq output", name))
-        return ". Changes the type of the answer: the declared schema does not apply";
-    if (route->negotiates && es_has_word("batch per-stream", name))
-        return ". Changes the type of the answer: it is a list, in JSON lines unless the request has "
-               "Accept: " HTTP_JSON;
-    return "";
-}
-
-static void put_parameter(struct es_buffer *b, const struct http_route *route, const struct es_option *o) {
+static void put_parameter(struct es_buffer *b, const struct es_option *o) {
     const char *argument = es_rest_argument(o), *type = "boolean";
 
     if (argument)
-        type = es_has_word("N [SECONDS]", argument) || strcmp(o->name, "position") == 0 ? "integer" : "string";
+        type = es_has_word("N [SECONDS]", argument) ? "integer" : "string";
     begin_parameter(b, fmt_text(o->name), "query");
     es_put_bool(b, "required", o->flags & ES_REQUIRED);
-    es_put_formatted(b, "description", "%s%s", help_of(o), shape_warning(route, o->name));
+    es_put_string(b, "description", help_of(o));
     if (o->flags & ES_REPEATS)
         put_array_schema(b, "schema", fmt_text(type));
     else
@@ -417,6 +404,20 @@ static struct esdb_text name_in(struct esdb_text entry, const char *key) {
     return fmt_json_find(entry, key, &value) ? fmt_json_body(value) : fmt_text(NULL);
 }
 
+/* An operation has one schema for each media type, so generated types are wrong with some parameters. */
+static void put_description(struct es_buffer *b, const struct http_route *route) {
+    const char *names = route->negotiates ? "batch per-stream" : "";
+    char name[HTTP_WORD_ROOM], found[64] = "";
+
+    if (gives_list(route))
+        names = "count count-by fields jq output";
+    while (sv_take_word(&names, name))
+        if (sv_find_parameter(route, name))
+            snprintf(found + strlen(found), sizeof found - strlen(found), " %s", name);
+    es_put_formatted(b, "description", "A token must grant %s.%s%s", esdb_action_name(sv_route_action(route)),
+                     found[0] ? " With these parameters, the answer is not of the declared type:" : "", found);
+}
+
 static void put_operation(struct es_buffer *b, const struct http_route *route, struct esdb_text entries) {
     struct esdb_text entry = FMT_TEXT("{}"), statuses = FMT_TEXT("{}");
     char method[8] = "";
@@ -439,7 +440,7 @@ static void put_operation(struct es_buffer *b, const struct http_route *route, s
     if (route->is_public)
         es_put_json(b, "security", FMT_TEXT("[]"));
     else
-        es_put_formatted(b, "description", "A token must grant %s.", esdb_action_name(sv_route_action(route)));
+        put_description(b, route);
     put_parameters(b, route);
     if (route->takes)
         put_request_body(b, &o);
@@ -504,11 +505,10 @@ void sv_openapi(struct http_request *r) {
 
 /* ---- for --routes ---- */
 
-static void print_parameter(struct es_buffer *out, const struct http_route *route, const struct es_option *o) {
+static void print_parameter(struct es_buffer *out, const struct es_option *o) {
     const char *argument = es_rest_argument(o);
     char left[64];
 
-    (void)route;
     snprintf(left, sizeof left, "%s%s%s", o->name, argument ? "=" : "", argument ? argument : "");
     es_buffer_printf(out, "    %-22s %s\n", left, help_of(o));
 }

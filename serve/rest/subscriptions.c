@@ -249,9 +249,7 @@ static const struct es_option taking[] = {
 static const struct es_option holder[] = {
     {0, "client", "NAME", "who has taken the events", .flags = ES_REST | ES_REQUIRED}, {0}};
 static const struct es_option answered[] = {
-    {0, "position", "POSITION",
-     "of an event, or several with commas; send hundreds in parts, since a URL has at most 8 KiB",
-     .flags = ES_REST | ES_REQUIRED | ES_REPEATS},
+    {0, "position", "POSITION", "of an event, or several with commas", .flags = ES_REST | ES_REQUIRED | ES_REPEATS},
     {0},
 };
 static const struct es_option why[] = {{0, "reason", "TEXT", "recorded when the event is parked", .flags = ES_REST},

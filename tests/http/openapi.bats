@@ -22,14 +22,6 @@ load ../lib/http
     assert_json "$stream"'.post.responses | [(.["200"].headers | has("ETag")), has("412")]' '[true,true]'
 }
 
-@test "/openapi.json takes positions as events have them, and warns of parameters that change the type of an answer" {
-    start_server
-    expect 200 GET /openapi.json
-    assert_json '.paths["/subscriptions/{name}/ack"].post.parameters[] | select(.name == "position").schema.items.type' integer
-    assert_json '[.paths["/events"][].parameters[] | select(.description // "" | test("Changes the type.*(array|apply|json)$")).name] | sort' \
-        '["batch","count","count-by","fields","jq","output"]'
-}
-
 # So that their schemas are compared, too.
 @test "answers that no other test asks for" {
     esdb-append -q a <<'END'
@@ -50,4 +42,10 @@ END
     expect 200 PUT '/snapshots/a?version=1&raw' -d bytes
     expect 200 GET '/snapshots/a?json'
     assert_json .state_base64 Ynl0ZXM=
+}
+
+@test "/openapi.json names the parameters that change the type of an answer" {
+    start_server
+    expect 200 GET /openapi.json
+    assert_json '.paths["/events"] | [.get, .post | .description | sub(".*: "; "")]' '["count count-by fields jq output","batch"]'
 }

@@ -16,6 +16,6 @@ assert.deepEqual((await esdb.foldStream('order/1')).data, {total: 12});
 
 await esdb.createSubscription('mailer', {stream: ['order*']});
 const taken = await esdb.takeEvents('mailer', 'application/json', {client: 'me'});
-assert.equal((await esdb.acknowledgeEvents('mailer', 'me', taken.data.map(e => e.position))).status, 204);
+assert.equal((await esdb.acknowledgeEvents('mailer', 'me', taken.data.map(e => `${e.position}`))).status, 204);
 assert.equal((await esdb.getLag('mailer')).data.lag, 0);
 console.log('openapi.json is valid, and the generated client works');
