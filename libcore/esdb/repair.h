@@ -13,7 +13,7 @@ ESDB_API int esdb_rebuild(esdb *db, struct esdb_error *err);
 /* Repairs a store after an I/O error: reads the log back from disk, truncates what never became durable, syncs the
  * rest, and allows appends again. Also restores damaged segment headers. ESDB_ECORRUPT: durable data at the end of the
  * log is damaged; no frame was modified. path as for esdb_open(); the calling process must not have the store open for
- * appending. */
+ * appending. On a node whose esdb-raftd is running, it heals sealed segments from peers instead. */
 ESDB_API int esdb_repair(const char *path, struct esdb_error *err);
 
 /* Bytes that recovery removed from the end of the log as an incomplete append. They are kept in the store's directory

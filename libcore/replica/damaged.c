@@ -75,6 +75,14 @@ bool es_replica_look_behind(struct es_replica *r, uint64_t index, struct es_repl
     return true;
 }
 
+bool es_replica_must_save(struct es_replica *r) {
+    struct es_replica_frame f;
+    if (!es_replica_look(r, r->committed, &f) || f.mark.segment == r->saved_name)
+        return false;
+    r->saved_name = f.mark.segment;
+    return f.mark.segment > 1;
+}
+
 bool es_replica_may_heal(const struct es_replica *r, const struct esdb_error *why) {
     uint64_t segment = es_segment_of_error(why);
     if (!is_damage(why->code) || segment == 0)

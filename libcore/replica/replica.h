@@ -115,6 +115,10 @@ int es_replica_sync(struct es_replica_syncer *s, uint64_t *upto, struct esdb_err
  * the frame after the last of them. */
 int es_replica_check_trail(struct es_replica *r, uint64_t *first, struct esdb_error *err);
 
+/* Returns true once for each segment in which frames are committed. At startup, memberships are searched in the frames
+ * that raft/state does not call committed, so a damaged segment can be passed over only if that was saved after it. */
+bool es_replica_must_save(struct es_replica *r);
+
 /* Returns whether an error is damage in a sealed segment, which healing may remove. The node need not stop then. */
 bool es_replica_may_heal(const struct es_replica *r, const struct esdb_error *why);
 

@@ -40,7 +40,6 @@ struct rd_log {
     uint64_t sealed_name; /* earlier segments have indexes */
     uint64_t usable_name; /* the segment before it has an index, is small, or could not be indexed */
     uint64_t told_name;   /* earlier segments were reported by rd_log_sealed */
-    uint64_t saved_name;  /* raft/state calls earlier segments committed */
     uint64_t past_first;  /* index of past[0] */
     unsigned turn;        /* of rd_log_close_replaced */
     esdb *sealer;         /* the handle of rd_log_seal; NULL: not open yet */
@@ -499,22 +498,12 @@ int rd_log_append(struct rd_log *l, const struct rep_entry *entries, size_t coun
     return rc;
 }
 
-/* At startup, memberships are searched in the frames that raft/state does not call committed. So a segment can be passed
- * over for its damage only if raft/state was saved after it. */
-static bool has_left_segment(struct rd_log *l, uint64_t committed) {
-    struct es_replica_frame f;
-    if (!es_replica_look(l->replica, committed, &f) || f.mark.segment == l->saved_name)
-        return false;
-    l->saved_name = f.mark.segment;
-    return f.mark.segment > 1;
-}
-
 int rd_log_publish(struct rd_log *l, uint64_t committed, struct esdb_error *err) {
     int rc = es_replica_publish(l->replica, committed, err);
     if (rc < 0)
         return rc;
     bool has_membership = settle(l, committed);
-    return has_left_segment(l, committed) || has_membership ? es_replica_save(l->replica, err) : 0;
+    return es_replica_must_save(l->replica) || has_membership ? es_replica_save(l->replica, err) : 0;
 }
 
 int rd_log_sync(struct rd_log *l, uint64_t *upto, struct esdb_error *err) {
