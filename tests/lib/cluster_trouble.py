@@ -294,7 +294,7 @@ class Trouble:
     NODES = ('kill', 'kill', 'kill_all', 'stop', 'transfer', 'wipe', 'damage')
     SHIMMED = ('io_error', 'full', 'hang', 'skew')
     # What a cluster must get over while the fault lasts.
-    SURVIVED = ('leader_hangs', 'leader_full', 'leader_skewed', 'rejoin')
+    SURVIVED = ('leader_hangs', 'leader_full', 'leader_skewed', 'bad_sector', 'rejoin')
 
     ALL = NETWORK + NODES + SHIMMED + SURVIVED
 
