@@ -123,10 +123,23 @@ static int hold(struct es_consumer *c) {
     return esdb_subscription_claim(c->sub, &c->err);
 }
 
+/* A node of a cluster may be behind, most of all after it has rejoined. It must catch up before it calls a
+ * subscription unknown. */
+static int open_existing(struct es_consumer *c) {
+    int rc = esdb_subscription_open(c->db, es_consumer_name(c), 0, &c->sub, &c->err);
+
+    if (rc != ESDB_ENOTFOUND || !c->db->settings.replicated || c->o->query) /* creating it asks the leader */
+        return rc;
+    c->err = (struct esdb_error){0};
+    if ((rc = esdb_confirm(c->db, c->db->lock_timeout_ms, &c->err)) != 0)
+        return rc;
+    return esdb_subscription_open(c->db, es_consumer_name(c), 0, &c->sub, &c->err);
+}
+
 static int begin(struct es_consumer *c) {
     struct esdb_subscription_info info;
     bool differ = false, divided;
-    int rc = esdb_subscription_open(c->db, es_consumer_name(c), 0, &c->sub, &c->err);
+    int rc = open_existing(c);
 
     if (rc == ESDB_ENOTFOUND) {
         c->err = (struct esdb_error){0};

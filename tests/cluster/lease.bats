@@ -43,6 +43,15 @@ held() {
     [ "$(esdb-sub info work -S "$1" --json | jq .held)" = true ]
 }
 
+@test "a node that is behind does not call a subscription unknown" {
+    cluster_start a b c
+    kill_node b
+    run -0 esdb-tail -S a stream --name late --once
+    run -6 esdb-tail -S b --name late --once
+    run esdb-tail -S c --name never --once
+    assert_output --partial 'no such subscription'
+}
+
 @test "a named tail may begin on a node that does not lead" {
     cluster_start a b c
     append b 1
