@@ -4,6 +4,7 @@ import atexit
 import glob
 import json
 import os
+import signal
 import socket
 import subprocess
 import sys
@@ -97,7 +98,7 @@ class Clients:
                 process.wait(60)
             except subprocess.TimeoutExpired:
                 self.complain(f'client {name} does not end')
-            if process.returncode:
+            if process.returncode not in (None, 0, -signal.SIGTERM):  # it may not have begun yet
                 with open(f'{self.cluster.work}/{name}.err', encoding='utf-8', errors='replace') as err:
                     self.complain(f'client {name} ended with {process.returncode}: {err.read()[-500:]}')
         self.kill()
