@@ -76,7 +76,7 @@ static bool open_answers(struct http_request *r, struct held *h) {
 static bool take_hold(struct http_request *r, struct held **link) {
     struct held *h;
 
-    if (!sv_allow_selector(r, NULL))
+    if (!sv_confirm(r) || !sv_allow_selector(r, NULL)) /* a node that is behind may not know it yet */
         return false;
     *link = h = sv_alloc(sizeof *h + strlen(r->names[0]) + 1);
     memcpy(h->name, r->names[0], strlen(r->names[0]));
