@@ -613,8 +613,8 @@ static bool spoil(void *store) {
     uint64_t among =
         sim_chance(d->sim, 5000) && f.synced_index > 16 ? 16 : f.synced_index; /* some peer may want those */
     uint64_t index = f.synced_index - sim_below(d->sim, among);
-    if (!es_replica_look(d->replica, index, &at))
-        return false;
+    if (!es_replica_look(d->replica, index, &at) || !oracle_is_committed(d->sim, index, at.mark.checksum))
+        return false; /* a new leader might have it cut, and the damage with it */
     if (d->sim->worn)
         return spoil_sector(d, &at.mark);
     uint64_t offset = at.mark.frame_offset + sim_below(d->sim, at.mark.end_offset - at.mark.frame_offset - LOCAL_SIZE);
@@ -625,6 +625,10 @@ static bool spoil(void *store) {
     char path[ES_NAME_SIZE];
     es_segment_path(at.mark.segment, ES_NAME_LOG, path);
     sim_os_flip(d->node, path, offset, (unsigned char)(1u << sim_below(d->sim, 8)));
+    if (d->sim->seed % 2 == 0 && es_replica_read(d->replica, index, 1, SIZE_MAX, &d->frames, &got, NULL) == 0 &&
+        got > 0)
+        sim_violation(d->sim, "node %u would send frame %llu, which is damaged", d->node + 1,
+                      (unsigned long long)index);
     return true;
 }
 

@@ -47,6 +47,10 @@ void oracle_begin(struct sim *s, const struct rep_frame *f) {
         o->published[i] = s->grows && i > 0 ? 0 : f->index;
 }
 
+bool oracle_is_committed(const struct sim *s, uint64_t index, uint64_t checksum) {
+    return index <= s->oracle->max && s->oracle->checksum[index] == checksum;
+}
+
 uint64_t oracle_max(const struct sim *s) {
     return s->oracle->max;
 }

@@ -254,6 +254,7 @@ void oracle_wiped(struct sim_node *n);
 void oracle_started(struct sim_node *n);
 void oracle_shown(struct sim_node *n);
 void oracle_end(struct sim *s); /* all nodes have converged */
+bool oracle_is_committed(const struct sim *s, uint64_t index, uint64_t checksum);
 uint64_t oracle_max(const struct sim *s);
 uint64_t oracle_published(const struct sim_node *n); /* over all lives of the node */
 
