@@ -220,7 +220,9 @@ static void note_failure(struct rd_round_peer *p, int rc, const struct esdb_erro
     p->retry_at = es_monotonic_ms() + p->retry_ms;
     if (rc == ESDB_ENOTFOUND && p->retry_ms == RETRY_MIN_MS) /* its list was out of date */
         return;
-    snprintf(p->trouble, sizeof p->trouble, "cannot copy an archive from %s: %.160s", p->node.name, why->text);
+    char name[sizeof p->node.name];
+    memcpy(name, p->node.name, sizeof name);
+    snprintf(p->trouble, sizeof p->trouble, "cannot copy an archive from %s: %.160s", name, why->text);
 }
 
 static bool is_wanted(const struct work *w, const struct rd_round_peer *p, const struct es_coverage *have,

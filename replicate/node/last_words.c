@@ -103,7 +103,7 @@ void rd_last_words_say(struct rd_members *m, int code) {
 /* ---- the others ---- */
 
 int rd_last_words_take(struct rd_members *m, size_t peer, const char *word) {
-    struct rd_finding *f = &m->peers[peer].last_words;
+    struct rd_finding found = m->peers[peer].last_words, *f = &found;
     const char *name = m->book.nodes[peer].name;
     bool diverged = strcmp(word, causes[RD_STOP_DIVERGED].word) == 0;
     if (!diverged && strcmp(word, causes[RD_STOP_ROLLED_BACK].word) != 0)
@@ -116,6 +116,7 @@ int rd_last_words_take(struct rd_members *m, size_t peer, const char *word) {
                       : "has stopped because it was rolled back to an older copy of its store");
     snprintf(f->advice, sizeof f->advice, "%sstart %s with --rejoin",
              diverged ? "stop the writers and back up both stores; to keep the history that is running, " : "", name);
+    m->peers[peer].last_words = found;
     rd_say(m->host, "%s %s", name, f->problem);
     return 0;
 }
