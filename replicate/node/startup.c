@@ -260,7 +260,9 @@ int rd_startup_tick(struct rd_daemon *d) {
 int rd_startup_prepare(struct rd_daemon *d, enum rd_store_state *state) {
     const struct rd_daemon_options *o = d->host.options;
     uint64_t incarnation = 0;
-    int rc = rd_store_find_old(o->store, d->old_store, d->host.err);
+    int rc = rd_store_check_place(o->store, d->host.err);
+    if (rc == 0)
+        rc = rd_store_find_old(o->store, d->old_store, d->host.err);
     if (rc == 0)
         rc = load_roster(&d->members, d->old_store);
     if (rc == 0 && o->rejoin && (rc = rd_recovery_check_rejoin(&d->members)) == 0)

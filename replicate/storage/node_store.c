@@ -2,9 +2,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "format/head.h"
 #include "libcore/base/error.h"
@@ -12,6 +14,34 @@
 #include "libcore/os/calls.h"
 #include "libcore/replica/replica.h"
 #include "libcore/store/store.h"
+
+/* For a path that does not exist: fails if its last existing component is a symbolic link that leads nowhere. */
+static int check_links(const char *path, struct esdb_error *err) {
+    char link[PATH_MAX], target[PATH_MAX];
+    snprintf(link, sizeof link, "%s", path);
+    while (access(link, F_OK) < 0 && errno == ENOENT) {
+        ssize_t n = readlink(link, target, sizeof target);
+        if (n > 0)
+            return es_fail(err, -ENOENT, "%s: the target of this symbolic link is missing (is its disk mounted?): %.*s",
+                           link, (int)n, target);
+        char *slash = strrchr(link, '/');
+        if (!slash)
+            break;
+        *slash = '\0';
+    }
+    return 0;
+}
+
+int rd_store_check_place(const char *path, struct esdb_error *err) {
+    struct stat st;
+    int dir = es_open_directory(path), rc = dir < 0 ? dir : es_fstat(dir, &st);
+    es_close(&dir);
+    if (rc == -ENOENT)
+        return check_links(path, err);
+    if (rc < 0)
+        return es_fail(err, rc, "%s", path);
+    return st.st_mode & S_IWOTH ? es_fail(err, ESDB_EDENIED, "%s: is world-writable: refused (chmod o-w)", path) : 0;
+}
 
 int rd_store_look_at(const char *path, enum rd_store_state *out, uint64_t *incarnation, struct esdb_error *err) {
     struct es_settings s = {0};
@@ -79,7 +109,7 @@ int rd_store_prepare(const char *path, struct esdb_error *err) {
     char raft[4096];
     struct stat st;
     snprintf(raft, sizeof raft, "%s/raft", path);
-    int rc = es_mkdir(path, 0777), dir = rc < 0 && rc != -EEXIST ? rc : es_open_directory(path);
+    int rc = es_mkdir(path, 0775), dir = rc < 0 && rc != -EEXIST ? rc : es_open_directory(path);
     rc = dir < 0 ? dir : es_fstat(dir, &st);
     es_close(&dir);
     if (rc == 0)

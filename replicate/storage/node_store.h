@@ -17,6 +17,9 @@ int rd_store_look_at(const char *path, enum rd_store_state *out, uint64_t *incar
 /* Creates the directory with an empty raft/ in it, by which other tools recognize a node that is waiting to join. */
 int rd_store_prepare(const char *path, struct esdb_error *err);
 
+/* Fails if no store can be at this path: it is world-writable, or behind a dangling symbolic link. Changes nothing. */
+int rd_store_check_place(const char *path, struct esdb_error *err);
+
 /* Creates an empty store that joins the history `incarnation` under a new raft id. */
 int rd_store_create(const char *path, const unsigned char store_id[16], uint64_t incarnation, struct esdb_error *err);
 
