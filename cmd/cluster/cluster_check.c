@@ -36,13 +36,19 @@ static const struct {
 } remedies[] = {
     {"two_leaders", KEEP_ONE},
     {"diverged", KEEP_ONE},
-    {"other_incarnation", KEEP_ONE},
+    {"other_incarnation",
+     "stop the writers and back up both stores; stop all nodes of the side whose events you give up. For each, run "
+     "esdb-cluster invite NAME on the other side, and esdb-raftd --rejoin --join FILE with its configuration. If both "
+     "sides list each other as peers, --rejoin alone does it"},
     {"no_quorum",
      "start the missing voters or repair the network; only if they are lost for good, see --recover in esdb-raftd(8)"},
     {"no_election", "see the log of esdb-raftd on each node; a node whose disk is full cannot lead"},
     {"no_daemon", "start esdb-raftd on this host, or check on another node"},
     {"damaged", "check on another node; esdb-raftd --rejoin replaces this node's store"},
-    {"waiting", "start the other nodes; the log of esdb-raftd says what this one is waiting for"},
+    {"rolled_back", "start this node with --rejoin, which sets its store aside and fetches everything"},
+    {"waiting",
+     "the log of esdb-raftd says what it is waiting for. Start the other nodes; if their cluster is running and this "
+     "node still waits, stop it, run esdb-cluster invite NAME on a member, and start it with --join FILE"},
     {"unreachable", "check that esdb-raftd is running on NODE, and that its address can be reached from here"},
     {"silent", "see this node's log; otherwise esdb-raftd on NODE is suspended or overloaded, or packets are dropped"},
     {"duplicate", "stop the copy of NODE; this node's log has the addresses of both"},
@@ -144,9 +150,9 @@ static bool is_awaited(const char *path) {
     return snprintf(raft, sizeof raft, "%s/raft", path) < PATH_MAX && access(raft, F_OK) == 0;
 }
 
-/* Returns whether the daemon has stopped at a split brain, and its message. */
-static bool has_diverged(const char *path, char out[CLUSTER_TEXT_SIZE]) {
-    int dir = es_open_directory(path), fd = dir < 0 ? dir : es_openat(dir, ES_DIVERGED_NOTE, O_RDONLY, 0);
+/* Returns whether the daemon has left this note on why it stopped, and its message. */
+static bool read_note(const char *path, const char *note, char out[CLUSTER_TEXT_SIZE]) {
+    int dir = es_open_directory(path), fd = dir < 0 ? dir : es_openat(dir, note, O_RDONLY, 0);
     ssize_t n = fd < 0 ? fd : es_pread(fd, out, CLUSTER_TEXT_SIZE - 1, 0);
 
     es_close(&fd);
@@ -172,7 +178,7 @@ static int examine(const char *path, bool existed, struct cluster_examination *e
     char message[CLUSTER_TEXT_SIZE];
     esdb *db;
 
-    if (has_diverged(path, message)) {
+    if (read_note(path, ES_DIVERGED_NOTE, message)) {
         cmd_cluster_examine_failed(e, "diverged", message);
         return 0;
     }
@@ -192,7 +198,10 @@ static int examine(const char *path, bool existed, struct cluster_examination *e
     }
     if (rc != ESDB_EUNAVAILABLE)
         return cmd_report(rc, &err);
-    cmd_cluster_examine_failed(e, "no_daemon", err.text);
+    if (read_note(path, ES_ROLLED_BACK_NOTE, message))
+        cmd_cluster_examine_failed(e, "rolled_back", message);
+    else
+        cmd_cluster_examine_failed(e, "no_daemon", err.text);
     return 0;
 }
 

@@ -1,8 +1,8 @@
 /* last_words.c: a node that stops because of its store says what to do, and why it stops.
  *
  * If its log contradicts what the cluster relies on, the others cannot find that out: to them it is merely unreachable.
- * So it tells them with the call "stopping WORD", and they report that until it introduces itself again. A split brain
- * is also left in raft/diverged until the next start, for esdb-cluster check on this host. */
+ * So it tells them with the call "stopping WORD", and they report that until it introduces itself again. The reason is
+ * also left in a file in raft/ until the next start, for esdb-cluster check on this host. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
@@ -20,9 +20,10 @@
 static const struct {
     const char *word;
     enum rd_severity severity;
+    const char *note;
 } causes[] = {
-    [RD_STOP_ROLLED_BACK] = {"rolled_back", RD_DEGRADED},
-    [RD_STOP_DIVERGED] = {"diverged", RD_SPLIT_BRAIN},
+    [RD_STOP_ROLLED_BACK] = {"rolled_back", RD_DEGRADED, ES_ROLLED_BACK_NOTE},
+    [RD_STOP_DIVERGED] = {"diverged", RD_SPLIT_BRAIN, ES_DIVERGED_NOTE},
 };
 
 /* ---- the node that stops ---- */
@@ -44,14 +45,15 @@ int rd_fail_diverged(struct rd_members *m) {
                    m->host->store, rep_error(m->host->driver), named ? names : "a node");
 }
 
-static const char *note_path(const char *store, char out[PATH_SIZE]) {
-    snprintf(out, PATH_SIZE, "%s/" ES_DIVERGED_NOTE, store);
+static const char *note_path(const char *store, const char *note, char out[PATH_SIZE]) {
+    snprintf(out, PATH_SIZE, "%s/%s", store, note);
     return out;
 }
 
 void rd_last_words_forget(const char *store) {
     char path[PATH_SIZE];
-    es_unlinkat(AT_FDCWD, note_path(store, path));
+    es_unlinkat(AT_FDCWD, note_path(store, ES_DIVERGED_NOTE, path));
+    es_unlinkat(AT_FDCWD, note_path(store, ES_ROLLED_BACK_NOTE, path));
 }
 
 static void tell_peers(const struct rd_members *m) {
@@ -75,7 +77,6 @@ void rd_last_words_say(struct rd_members *m, int code) {
         return;
     rd_own_command(host, command);
     if (m->stop_cause == RD_STOP_DIVERGED) {
-        rd_create_file(note_path(host->store, path), host->err->text, strlen(host->err->text), 0644);
         if (log.last > log.committed)
             rd_say(
                 host,
@@ -96,6 +97,8 @@ void rd_last_words_say(struct rd_members *m, int code) {
     }
     if (m->stop_cause == RD_STOP_OTHER)
         return;
+    note_path(host->store, causes[m->stop_cause].note, path);
+    rd_create_file(path, host->err->text, strlen(host->err->text), 0644);
     esdb_telemetry_note(&about, ESDB_FIELDS(ES_WORD("kind", causes[m->stop_cause].word), ES_WORD("state", "begin")));
     tell_peers(m);
 }

@@ -95,6 +95,25 @@ static int set_aside(struct rd_daemon *d) {
     return 0;
 }
 
+/* A store that was bootstrapped by mistake knows no more peers than that of a cluster of one. */
+static void say_rejoined_alone(struct rd_daemon *d) {
+    char command[RD_COMMAND_SIZE];
+    rd_say(&d->host,
+           "no store yet, and no peers to fetch it from. To join a cluster that is running, stop this daemon, run "
+           "esdb-cluster invite %s on a member and %s --join FILE here",
+           d->host.config->node, rd_own_command(&d->host, command));
+    if (rd_store_is_inside(d->old_store, d->host.store))
+        rd_say(&d->host,
+               "if this was the only node, %s has the only copy of the events: stop this daemon, move %s/raft away, "
+               "and the contents of the old store back",
+               d->old_store, d->host.store);
+    else
+        rd_say(&d->host,
+               "if this was the only node, %s has the only copy of the events: stop this daemon, move the empty %s "
+               "away, and rename the old store back",
+               d->old_store, d->host.store);
+}
+
 int rd_startup_wait(struct rd_daemon *d) {
     char command[RD_COMMAND_SIZE];
     if (d->members.other.bootstrap_at != 0) { /* counted from now, when peers can connect */
@@ -109,16 +128,8 @@ int rd_startup_wait(struct rd_daemon *d) {
         rd_say(&d->host,
                "no store yet; looking for a member that has one. To create a new cluster, start its nodes with "
                "--expect and their names");
-    else if (d->members.book.count == 1 && rd_store_is_inside(d->old_store, d->host.store))
-        rd_say(&d->host,
-               "no store yet, and no peers to fetch it from. If this was the only node, %s has the only copy of the "
-               "events: stop this daemon, move %s/raft away, and the contents of the old store back",
-               d->old_store, d->host.store);
     else if (d->members.book.count == 1 && d->old_store[0])
-        rd_say(&d->host,
-               "no store yet, and no peers to fetch it from. If this was the only node, %s has the only copy of the "
-               "events: stop this daemon, move the empty %s away, and rename the old store back",
-               d->old_store, d->host.store);
+        say_rejoined_alone(d);
     else if (d->members.book.count == 1)
         rd_say(&d->host,
                "no store yet, and no peers. If the cluster exists, stop this daemon, run esdb-cluster invite %s on a "

@@ -54,6 +54,7 @@ lose_disk() {
     start_node b
     start_node c
     wait_for 30 reports b split_brain other_incarnation
+    assert_output --regexp 'esdb-cluster invite NAME on the other side, and esdb-raftd --rejoin --join FILE'
     wait_for 30 reports a split_brain other_history
     run esdb-append -S a --timeout 100ms -t Number --data-json 2 numbers
     assert_failure 6
@@ -160,6 +161,9 @@ lose_disk() {
     assert_output --partial 'was rolled back'
     wait_for 30 reports a degraded rolled_back
     assert_output --partial 'b has stopped because it was rolled back'
+    advised 'start b with --rejoin'
+    reports b unknown rolled_back
+    assert_output --partial 'older copy of its store'
     follow_start b '--rejoin'
     wait_for 30 esdb-cluster check -S a
 }

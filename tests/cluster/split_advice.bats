@@ -1,0 +1,90 @@
+#!/usr/bin/env bats
+# The way back from a second --bootstrap in a cluster that was formed by invitations, and from a store in a bad place.
+# shellcheck disable=SC2034,SC2154 # variables of cluster.bash
+load ../lib/load
+load ../lib/cluster
+load ../lib/membership
+load ../lib/advice
+
+teardown() {
+    cluster_stop
+}
+
+# split: b and c have the number 1, and a, which was bootstrapped anew, has 2. $advice is that of check on b.
+split() {
+    found a
+    grow a b
+    grow a c
+    put a 1
+    wait_for 30 esdb-cluster check -S a
+    cluster_stop
+    rm -r a a.log
+    start_node a --bootstrap
+    wait_for 30 healthy a
+    put a 2
+    start_node b
+    start_node c
+    wait_for 30 reports b split_brain other_incarnation
+    advice=$output
+}
+
+# invite MEMBER NODE: as $advice says.
+invite() {
+    advice=${advice/invite NAME/invite $2} follow "$1" "invite $2" >"$2.invitation"
+}
+
+@test "either side of a split can be given up, also after a --rejoin that finds no peers" {
+    local n of_check
+    split
+    of_check=$advice
+    run esdb-diff a b
+    assert_output --partial 'first at position'
+    kill_node a
+    start_node a --rejoin
+    wait_for 30 grep -q 'if this was the only node' a.log
+    reports a unknown waiting
+    assert_output --regexp 'esdb-cluster invite NAME on a member, and start it with --join FILE$'
+    advice=$(grep 'no peers to fetch it from' a.log)
+    kill_node a
+    invite b a
+    follow_start a 'esdb-raftd -c a.yaml --join FILE'
+    wait_for 30 esdb-cluster check -S a
+    assert_equal "$(numbers a)" 1
+
+    cluster_stop # now keep the other side
+    rm -r a
+    mv a.damaged-* a
+    start_node a
+    wait_for 30 healthy a
+    advice=$of_check
+    for n in b c; do
+        invite a $n
+        follow_start $n '--rejoin --join FILE'
+        wait_for 30 healthy $n
+    done
+    wait_for 30 has_roles a 'a=voter b=voter c=voter'
+    assert_equal "$(numbers b) $(numbers c)" '2 2'
+}
+
+@test "a dangling link or a world-writable directory is refused before the store or the invitation is touched" {
+    local options
+    found a
+    esdb-cluster invite b -S a >b.invitation
+    ln -s disk b
+    for options in "--join b.invitation --listen $(spare_address)" '' --rejoin --bootstrap '-S b/' '-S b/orders'; do
+        # shellcheck disable=SC2086 # words
+        run timeout 30 esdb-raftd -c b.yaml $options
+        assert_failure 1
+        assert_output --regexp '^esdb-raftd: b: the target of this symbolic link is missing [^:]*: disk: [A-Za-z ]*$'
+    done
+    assert [ ! -e disk ]
+    mkdir -m 1777 disk
+    run timeout 30 esdb-raftd --join b.invitation
+    assert_failure 7
+    assert_output 'esdb-raftd: b: is world-writable: refused (chmod o-w)'
+    assert_equal "$(ls -A disk)" ''
+    $(advised 'chmod o-w') b
+    join_node b
+    wait_for 30 healthy b
+    assert_equal "$(find disk -type d -perm -o+w)" ''
+}
