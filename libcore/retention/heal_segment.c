@@ -246,6 +246,17 @@ int es_heal_segment(esdb *db, struct es_healing *h, struct esdb_error *err) {
     return rc;
 }
 
+int es_heal_adopt(esdb *db, uint64_t name, struct esdb_error *err) {
+    int rc = es_lock_compaction(db, err);
+    if (rc < 0)
+        return rc;
+    rc = create_marker(db, name, err);
+    if (rc == 0)
+        rc = remove_derived(db, name, err);
+    es_unlock_compaction(db);
+    return rc;
+}
+
 /* ---- finishing ---- */
 
 static bool has_erased(struct es_compaction *c, const unsigned char *frame, const struct fmt_frame *f) {

@@ -174,6 +174,30 @@ static uint64_t listed_after(const struct work *w, uint64_t name) {
     return next;
 }
 
+static int open_store(const struct work *w, esdb **out, struct esdb_error *err) {
+    int rc = esdb_open(w->db->path, ESDB_APPEND, out, err);
+    if (rc == 0)
+        esdb_set_lock_timeout(*out, LOCK_MS);
+    return rc;
+}
+
+/* A segment that was damaged may now be a file from a backup. After an error, it still counts as damaged. */
+static int adopt(struct work *w, uint64_t name) {
+    esdb *db = NULL;
+    int rc = open_store(w, &db, NULL);
+    if (rc == 0)
+        rc = es_heal_adopt(db, name, NULL);
+    esdb_close(db);
+    w->must_finish = true;
+    if (rc < 0)
+        return rc;
+    remove_damage(w, name);
+    w->finish = (struct retry){0};
+    w->repair_until = es_monotonic_ms() + PATIENCE_MS;
+    tell(w, RD_HEAL_INTACT, name, "is intact again");
+    return 0;
+}
+
 /* Examines a segment and the header of the next one, and updates the list. Sets *next if it is intact. */
 static int examine(struct work *w, uint64_t name, const struct es_pace *pace, uint64_t *next) {
     struct esdb_error why = {0}, why_next = {0};
@@ -189,12 +213,8 @@ static int examine(struct work *w, uint64_t name, const struct es_pace *pace, ui
         return rc;
     if (next_rc == ESDB_ECORRUPT && s.next < w->limit)
         add_damage(w, s.next, &why_next);
-    if (find(w, name)) {
-        remove_damage(w, name);
-        tell(w, RD_HEAL_INTACT, name, "is intact again");
-    }
     *next = s.next;
-    return 0;
+    return find(w, name) ? adopt(w, name) : 0;
 }
 
 /* A suspect may be any frame. Segments that are missing are found from the end of the one before them. */
@@ -234,13 +254,6 @@ static void scrub_next(struct work *w) {
 }
 
 /* ---- healing ---- */
-
-static int open_store(const struct work *w, esdb **out, struct esdb_error *err) {
-    int rc = esdb_open(w->db->path, ESDB_APPEND, out, err);
-    if (rc == 0)
-        esdb_set_lock_timeout(*out, LOCK_MS);
-    return rc;
-}
 
 /* Finds the first intact header after a segment. */
 static int find_anchor(const struct work *w, uint64_t name, struct fmt_segment *out, struct esdb_error *err) {

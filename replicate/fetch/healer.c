@@ -98,7 +98,8 @@ static void report_state(struct rd_healer *h, const struct rd_heal_shared *s) {
     if (es_buffer_check(&text) == 0)
         rd_finding_set(h->host, FINDING, RD_DEGRADED,
                        "keep NODE running, and start any node that is down. If no node has the segment intact, copy "
-                       "that file from a backup. Then run esdb-verify --repair on NODE",
+                       "that file from a backup while the daemon runs. Then run esdb-verify --repair on NODE, which "
+                       "erases again what was erased since",
                        "has %.*s", (int)text.len, text.chars);
     es_buffer_release(&text);
 }

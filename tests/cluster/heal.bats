@@ -113,9 +113,13 @@ is_sound() {
 @test "damage that no peer can heal is reported, appends go on, and a file from a backup ends it" {
     free_port metrics
     with_segments a b
+    cp "$(segment b 2)" saved
+    erased=$(grep -ao 'secret-[0-9]*-' saved | sed -n 3p)
+    for n in a b; do esdb-read -S $n --all --count --consistent; done
+    esdb-scavenge -S b -q --erase "e${erased//[^0-9]/}"
+    esdb-scavenge -S a -q
     kill_node b
     echo "metrics: 127.0.0.1:$metrics" >>b.yaml
-    cp "$(segment b 2)" saved
     flip "$(segment a 2)" 5000
     flip "$(segment b 2)" 6000
     start_node b
@@ -132,6 +136,10 @@ is_sound() {
     cp saved "$(segment b 2)"
     esdb-verify -q -S b --repair
     esdb-verify -q -S a --repair
+    run grep -rl "$erased" a b
+    assert_failure 1
+    is_sound a
+    is_sound b
     wait_for 30 healthy a
 }
 
