@@ -30,6 +30,9 @@ cmd_cluster_action cmd_cluster_check, cmd_cluster_wait, cmd_cluster_watch;
 /* cluster_archives.c: returns 0 unless the node in the first operand may have the only copy of an archive. One that
  * `is_replaced` may have, if it is able to hand it over: the leader waits for that. */
 int cmd_cluster_check_archives(esdb *db, const struct cluster_request *r, bool is_replaced);
+/* Waits about wait_ms until the voters and this node have the archives that any node has. Returns 0, or a code and no
+ * message; ESDB_EUNAVAILABLE: one does not. answer_ms: for the daemon to list them, which may take long. */
+int cmd_cluster_await_archives(esdb *db, uint64_t wait_ms, uint64_t answer_ms, struct esdb_error *err);
 
 /* cluster_change.c */
 cmd_cluster_action cmd_cluster_transfer, cmd_cluster_add, cmd_cluster_remove;

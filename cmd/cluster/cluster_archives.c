@@ -1,5 +1,5 @@
-/* cluster_archives.c: keeps remove and replace from losing the only copy of an archive. The daemon judges:
- * replicate/archives/archives.c. */
+/* cluster_archives.c: keeps remove and replace from losing the only copy of an archive, and waits for copies.
+ * The daemon judges: replicate/archives/archives.c. */
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
@@ -8,6 +8,7 @@
 
 #include "cmd/cluster/cluster_actions.h"
 #include "cmd/cluster/cluster_view.h"
+#include "libcore/base/error.h"
 
 #define LISTS_MS 2000u /* for nodes that respond to list their archives; one whose disk hangs never does */
 #define AGAIN_MS 20
@@ -92,4 +93,29 @@ int cmd_cluster_check_archives(esdb *db, const struct cluster_request *r, bool i
         if (!says(&v, "copying") || is_late)
             return refuse(node, &v);
     }
+}
+
+int cmd_cluster_await_archives(esdb *db, uint64_t wait_ms, uint64_t answer_ms, struct esdb_error *err) {
+    const uint64_t began = es_monotonic_ms();
+    struct esdb_error why = {0};
+    char question[64], *answer;
+    uint64_t request = 0;
+    int rc = request_lists(db, &request, &why);
+
+    snprintf(question, sizeof question, "archives complete %" PRIu64, request);
+    for (bool asks = rc == 0; asks;) {
+        why = (struct esdb_error){0};
+        rc = esdb_cluster_ask(db, question, &answer, &why);
+        const uint64_t patience = rc == 0 ? wait_ms : answer_ms > LISTS_MS ? answer_ms : LISTS_MS;
+
+        if (rc == 0) {
+            if (strcmp(answer, "yes") != 0)
+                rc = es_fail(&why, ESDB_EUNAVAILABLE, "%s", answer);
+            free(answer);
+        }
+        asks = rc == ESDB_EUNAVAILABLE && es_monotonic_ms() - began < patience;
+        if (asks)
+            poll(NULL, 0, AGAIN_MS);
+    }
+    return rc == ESDB_EUSAGE ? 0 : es_pass_on(err, rc, &why); /* an earlier daemon copies no archives */
 }

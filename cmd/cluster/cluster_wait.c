@@ -51,6 +51,8 @@ static int ask_health(const char *path, uint64_t left_ms, struct esdb_error *err
         bool diagnosed = e.view.trouble[0] && !e.findings[0].advice && e.verdict != CLUSTER_SPLIT_BRAIN;
 
         rc = es_fail(err, ESDB_EUNAVAILABLE, "%s", diagnosed ? e.view.trouble : e.findings[0].problem);
+    } else if (rc == 0) { /* not part of the verdict, which would then change with every scavenge */
+        rc = cmd_cluster_await_archives(db, left_ms < ROUND_MS ? left_ms : ROUND_MS, left_ms, err);
     }
     esdb_close(db);
     return rc;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "format/bytes.h"
+#include "format/checksum.h"
 #include "libcore/append/append_wire.h"
 #include "libcore/append/remote.h"
 #include "libcore/os/calls.h"
@@ -25,18 +26,28 @@ static bool is_repeat(const esdb *db, uint64_t segment) {
     return false;
 }
 
-void es_tell_daemon_of_damage(const esdb *db, uint64_t segment) {
-    unsigned char message[ES_WIRE_HEAD + sizeof ES_ASK_EXAMINE + 16] = {0};
-    size_t size = sizeof message - 1;
-    int fd = is_repeat(db, segment) ? -1 : es_connect_local(db->dir, ES_SOCKET);
+static bool tell(const esdb *db, const char *question, uint64_t number) {
+    unsigned char message[ES_WIRE_HEAD + sizeof ES_ASK_EXAMINE_ARCHIVE + 16] = {0};
+    int fd = es_connect_local(db->dir, ES_SOCKET);
     if (fd < 0)
-        return;
+        return false;
+    size_t size = ES_WIRE_HEAD + (size_t)snprintf((char *)message + ES_WIRE_HEAD, sizeof message - ES_WIRE_HEAD,
+                                                  "%s%016llx", question, (unsigned long long)number);
+    assert(size < sizeof message);
     fmt_put16(message, ES_WIRE_QUESTION);
     fmt_put32(message + 4, (uint32_t)size);
-    snprintf((char *)message + ES_WIRE_HEAD, sizeof message - ES_WIRE_HEAD, ES_ASK_EXAMINE "%016llx",
-             (unsigned long long)segment);
-    (void)es_send_all(fd, message, size, 0);
+    bool sent = es_send_all(fd, message, size, 0) >= 0;
     es_close(&fd);
+    return sent;
+}
+
+void es_tell_daemon_of_damage(const esdb *db, uint64_t segment) {
+    if (!is_repeat(db, segment))
+        (void)tell(db, ES_ASK_EXAMINE, segment);
+}
+
+bool es_tell_daemon_of_damaged_archive(const esdb *db, const char *key) {
+    return tell(db, ES_ASK_EXAMINE_ARCHIVE, fmt_checksum(key, strlen(key)));
 }
 
 int es_ask_daemon_to_heal(esdb *db, struct esdb_error *err) {

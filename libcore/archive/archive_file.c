@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "format/text/hex.h"
+#include "libcore/append/remote_healing.h"
 #include "libcore/archive/archive.h"
 #include "libcore/archive/archive_child.h"
 #include "libcore/base/event_json.h"
@@ -444,6 +445,16 @@ int es_archive_load_file(int fd, const char *key, es_archive_take fn, void *cont
     return rc == 0 ? unpack(&u, err) : rc;
 }
 
+/* Tells the daemon, and adds the remedy to the error. */
+static void report_damage(const esdb *db, const char *key, struct esdb_error *err) {
+    const bool told = es_tell_daemon_of_damaged_archive(db, key);
+    if (!err)
+        return;
+    const size_t len = strlen(err->text);
+    snprintf(err->text + len, sizeof err->text - len, "; esdb-raftd replaces it if another node has a copy: %s",
+             told ? "try again, or see esdb-cluster check" : "start or restart it");
+}
+
 int es_archive_load(esdb_archive *a, const char *key, es_archive_take fn, void *context, struct es_archive_manifest *m,
                     struct esdb_error *err) {
     struct unpacking u = {.take = fn, .context = context, .m = m, .fd = -1};
@@ -459,6 +470,8 @@ int es_archive_load(esdb_archive *a, const char *key, es_archive_take fn, void *
         rc = unpack(&u, err);
         es_close(&u.fd);
     }
+    if (rc == ESDB_ECORRUPT && a->db->settings.replicated && es_archive_is_in_store(a))
+        report_damage(a->db, key, err);
     free(name);
     return rc;
 }

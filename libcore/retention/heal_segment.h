@@ -25,7 +25,7 @@ int es_heal_segment(esdb *db, struct es_healing *h, struct esdb_error *err);
  * erased since, and does not match the indexes. es_heal_finish is owed afterwards. db is open for appending. */
 int es_heal_adopt(esdb *db, uint64_t name, struct esdb_error *err);
 
-/* Finishes what these two have begun, also in an earlier process: applies the erasures that damage had hidden,
+/* Finishes what either has begun, also in an earlier process: applies the erasures that damage had hidden,
  * and builds indexes. Call it again later after ESDB_ECORRUPT, when other damage is in the way, or any other error. */
 int es_heal_finish(esdb *db, struct esdb_error *err);
 

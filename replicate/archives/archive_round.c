@@ -6,6 +6,7 @@
  *   4. judge whether something would be lost with this node, or with one that a tool has asked about
  *
  * A round ends after about a second of copying, so that peers and tools see the progress. */
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -20,6 +21,8 @@
 #define RETRY_MIN_MS 500u                     /* after a failed copy; doubled up to DOUBTFUL_MS */
 #define LOCK_MS 1000                          /* to wait for the folder's lock */
 #define SPARE_BYTES (16u << 20)               /* that a copy leaves free for the log */
+#define SPARE_SHARE 32u                       /* on a small file system, only one part in so many */
+#define NO_ROOM_MS 2000u                      /* the longest pause after a copy that did not fit */
 #define LIST_MAX (256u << 20)                 /* as for the list of a command */
 #define FILE_MAX (2ull * ES_ARCHIVE_SIZE_MAX) /* compression may add a little */
 
@@ -30,6 +33,7 @@ struct file {
     uint64_t erased;      /* versions of it that were erased when it was verified */
     uint64_t verified_at; /* 0: never */
     int code;             /* 0, ESDB_ECORRUPT or ESDB_EHISTORY */
+    bool is_suspect;      /* a tool has reported damage since */
 };
 
 struct work {
@@ -55,9 +59,22 @@ static int by_key(const void *a, const void *b) {
     return (x->key > y->key) - (x->key < y->key);
 }
 
-static struct file *find_file(const struct rd_round *r, const char *key) {
-    const struct file wanted = {.key = fmt_checksum(key, strlen(key))};
+static struct file *find_hash(const struct rd_round *r, uint64_t hash) {
+    const struct file wanted = {.key = hash};
     return r->files.len ? bsearch(&wanted, r->files.at, r->files.len / sizeof wanted, sizeof wanted, by_key) : NULL;
+}
+
+static struct file *find_file(const struct rd_round *r, const char *key) {
+    return find_hash(r, fmt_checksum(key, strlen(key)));
+}
+
+/* Known damage is ignored, since this thread reports what it finds, too. */
+static void mark_suspects(struct rd_round *r) {
+    for (size_t i = 0; i < r->suspects.count; i++) {
+        struct file *f = find_hash(r, r->suspects.hashes[i]);
+        if (f && f->code == 0)
+            f->is_suspect = true;
+    }
 }
 
 /* False: it is gone, or is no regular file. */
@@ -78,7 +95,7 @@ static void tend(struct work *w, const struct es_archive_entry *e, struct file *
     const uint64_t erased = es_archive_count_erased(&w->rules, e), now = es_monotonic_ms();
     const bool must_go =
         es_archive_is_closed(w->rules.tombstones, ES_ARCHIVE_STREAM(e)) || es_archive_is_deleted(&w->rules, e);
-    const bool is_urgent = erased != f->erased || (must_go && (f->code == 0 || f->verified_at == 0));
+    const bool is_urgent = f->is_suspect || erased != f->erased || (must_go && (f->code == 0 || f->verified_at == 0));
     const bool is_due = f->verified_at == 0 || now - f->verified_at > (f->code == 0 ? INTACT_MS : DOUBTFUL_MS);
     bool changed;
     if ((!is_urgent && !is_due) || w->is_locked)
@@ -92,6 +109,7 @@ static void tend(struct work *w, const struct es_archive_entry *e, struct file *
     w->is_locked = rc == ESDB_EUNAVAILABLE && changed;
     if (rc == 0 || rc == ESDB_ECORRUPT || rc == ESDB_EHISTORY) {
         f->code = rc;
+        f->is_suspect = false;
         f->erased = erased;
         f->verified_at = now;
     } else if (rc != ESDB_ENOTFOUND && !w->is_locked && r->untended.code == 0) {
@@ -176,21 +194,29 @@ struct copy {
     struct es_scratch file;
 };
 
-static bool has_room(const esdb *db, uint64_t size) {
+static int check_room(const esdb *db, uint64_t size, struct esdb_error *err) {
     struct statfs fs;
     int folder = es_open_trusted(db->dir, ES_ARCHIVE_FOLDER);
     bool is_known = es_os.fstatfs(folder < 0 ? db->dir : folder, &fs) == 0 && fs.f_blocks > 0;
     es_close(&folder);
-    return !is_known || (uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize >= size + SPARE_BYTES;
+    if (!is_known)
+        return 0;
+    const uint64_t share = (uint64_t)fs.f_blocks * (uint64_t)fs.f_bsize / SPARE_SHARE;
+    const uint64_t needed = size + (share < SPARE_BYTES ? share : SPARE_BYTES);
+    const uint64_t available = (uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize;
+    if (available >= needed)
+        return 0;
+    return es_fail(err, -ENOSPC,
+                   "it needs %" PRIu64 " KiB, with a reserve for the log, but %" PRIu64 " KiB are free in %s",
+                   (needed + 1023) / 1024, available / 1024, db->path);
 }
 
 static int add_to_copy(void *context, struct esdb_text bytes, uint64_t size, struct esdb_error *err) {
     struct copy *c = context;
     if (size > FILE_MAX)
         return es_fail(err, ESDB_ECORRUPT, "an archive is too large");
-    if (c->file.len == 0 && !has_room(c->db, size))
-        return es_fail(err, -ENOSPC, "%s", c->db->path);
-    return es_scratch_add(&c->file, bytes.at, bytes.len, err);
+    int rc = c->file.len == 0 ? check_room(c->db, size, err) : 0;
+    return rc < 0 ? rc : es_scratch_add(&c->file, bytes.at, bytes.len, err);
 }
 
 static int copy(struct work *w, size_t peer, const struct es_archive_entry *e, struct esdb_error *err) {
@@ -217,6 +243,8 @@ static bool is_locked(struct work *w) {
 
 static void note_failure(struct rd_round_peer *p, int rc, const struct esdb_error *why) {
     p->retry_ms = p->retry_ms == 0 ? RETRY_MIN_MS : p->retry_ms < DOUBTFUL_MS ? 2 * p->retry_ms : p->retry_ms;
+    if (rc == -ENOSPC && p->retry_ms > NO_ROOM_MS)
+        p->retry_ms = NO_ROOM_MS;
     p->retry_at = es_monotonic_ms() + p->retry_ms;
     if (rc == ESDB_ENOTFOUND && p->retry_ms == RETRY_MIN_MS) /* its list was out of date */
         return;
@@ -354,6 +382,47 @@ static void judge_on_request(struct work *w, struct rd_round_peer *p) {
     (void)es_archive_risk_of(&census, &w->rules, p->node.name, &v->risk, &v->failure);
 }
 
+/* ---- whether all nodes have all archives ---- */
+
+static int check_node(const struct work *w, const struct es_census *census, const struct es_census_node *n,
+                      struct esdb_error *err) {
+    struct es_coverage has = {0};
+    struct es_archive_entry first;
+    if (n->state == ES_CENSUS_AWAITED)
+        return es_fail(err, ESDB_EUNAVAILABLE, "%s has not listed its archives yet", n->name);
+    int rc = es_coverage_add(&has, w->db, n->keys, err);
+    for (size_t i = 0; rc == 0 && i < census->count; i++)
+        if (es_coverage_count_lacking(&has, &w->rules, census->nodes[i].keys, true, &first) > 0)
+            rc = es_fail(err, ESDB_EUNAVAILABLE, "%s lacks archives that other nodes have, such as %.100s", n->name,
+                         first.key);
+    es_coverage_release(&has);
+    return rc;
+}
+
+/* Nodes of an earlier version get no copies, and so are not expected to have any. */
+static void check_completeness(struct work *w) {
+    struct rd_round *r = w->round;
+    struct rd_completeness *c = &r->completeness;
+    struct es_census census = {0};
+    bool exist = false;
+    *c = (struct rd_completeness){.request = r->request, .node = REP_SERVERS_MAX};
+    if (w->db && (es_archives_exist(w->db, &exist, &c->why) < 0 || !exist))
+        return;
+    if (r->failure.code != 0 || load_rules(w) < 0) {
+        c->why = r->failure;
+        return;
+    }
+    make_census(w, &census);
+    const struct es_census_node *n = census.nodes;
+    for (size_t i = 0; i < r->count && c->why.code == 0; i++) {
+        if (!r->peers[i].is_member)
+            continue;
+        if (n->state != ES_CENSUS_OLDER && (n->votes || i == r->self) && check_node(w, &census, n, &c->why) < 0)
+            c->node = i;
+        n++;
+    }
+}
+
 /* ---- all of it ---- */
 
 static void maintain(struct work *w) {
@@ -375,6 +444,7 @@ void rd_round_run(struct rd_round *r) {
     r->failure = r->untended = (struct esdb_error){0};
     r->copied = r->changed = 0;
     r->has_archives = r->has_more = false;
+    mark_suspects(r);
     for (size_t i = 0; i < r->count; i++)
         fetch_list(r, i);
     if (esdb_open(r->store, ESDB_READ, &w.db, &r->failure) == 0)
@@ -382,6 +452,8 @@ void rd_round_run(struct rd_round *r) {
     for (size_t i = 0; i < r->count; i++)
         if (r->peers[i].is_asked_about)
             judge_on_request(&w, &r->peers[i]);
+    if (r->checks_completeness)
+        check_completeness(&w);
     es_archive_rules_release(&w.rules);
     esdb_close(w.db);
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "libcore/append/remote_healing.h"
 #include "libcore/observe/spans.h"
 #include "replicate/archives/archives_internal.h"
 
@@ -13,6 +14,7 @@
 #define REST_FACTOR 10u /* a long round is followed by a longer rest */
 #define STATUS_MS 1000u /* an unchanged status is repeated, since messages may get lost */
 #define OFFER_MS 2000u  /* after the latest question of a scavenge that waits */
+#define COMPLETE_QUESTION "archives complete "
 #define RISK_QUESTION "archives risk "
 
 _Static_assert(ES_CENSUS_NODES_MAX == REP_SERVERS_MAX && ES_CENSUS_NAME_ROOM == RD_NAME_MAX + 1, "the same nodes");
@@ -35,6 +37,9 @@ struct rd_archives {
     struct rd_download download;
     struct rd_archive_server server;
     struct rd_round round;
+    struct rd_suspects suspects; /* for the next round */
+    bool checks_completeness;    /* likewise */
+    struct rd_completeness completeness;
     uv_thread_t thread;
     bool running, behind;
     bool hurries;               /* the next round begins at once */
@@ -193,6 +198,8 @@ static void end_round(struct rd_archives *a) {
         if (r->peers[i].is_asked_about)
             a->peers[i].verdict = r->peers[i].verdict;
     }
+    if (r->checks_completeness)
+        a->completeness = r->completeness;
     status->digest = own(a)->list.digest;
     status->answered = own(a)->answered;
     status->flags = r->failure.code != 0 ? RD_ARCHIVES_FAILING : RD_ARCHIVES_LISTED;
@@ -214,6 +221,10 @@ static void begin_round(struct rd_archives *a) {
     struct rd_round *r = &a->round;
     r->count = m->book.count;
     r->self = m->book.self;
+    r->suspects = a->suspects;
+    a->suspects.count = 0;
+    r->checks_completeness = a->checks_completeness;
+    a->checks_completeness = false;
     r->may_copy = !a->behind && !rd_was_removed(m) && !rd_others_must_wait(m);
     for (size_t i = 0; i < r->count; i++) {
         struct peer *p = &a->peers[i];
@@ -297,12 +308,16 @@ const char *rd_archives_take(struct rd_archives *a, const struct rd_message *in)
  *   archives                    which node has which archives: libcore/archive/archive_cluster.h
  *   archives refresh            the same; all nodes list theirs anew, and the answer has the number of that request
  *   archives offer              the same; for a moment, peers also copy archives whose events are still in the log
+ *   archives complete REQUEST   "yes" if the voters and this node have all archives, or else a line that says why not.
+ *                               ESDB_EUNAVAILABLE: ask again
+ *   archives examine HASH       the archive whose key has that hash may be damaged; the answer is empty
  *   archives risk REQUEST NODE  a line "VERDICT FRESH", and unless that is "safe" the problem and the advice, a line each.
  *                               "copying": it ends by itself; "unsafe". ESDB_EUNAVAILABLE: ask again */
 
 bool rd_archives_is_question(const char *question) {
     return strcmp(question, "archives") == 0 || strcmp(question, "archives refresh") == 0 ||
-           strcmp(question, "archives offer") == 0 || fmt_begins(question, RISK_QUESTION);
+           strcmp(question, "archives offer") == 0 || fmt_begins(question, RISK_QUESTION) ||
+           fmt_begins(question, COMPLETE_QUESTION) || fmt_begins(question, ES_ASK_EXAMINE_ARCHIVE);
 }
 
 static int answer_lists(struct rd_archives *a, struct es_buffer *out) {
@@ -352,7 +367,34 @@ static int answer_risk(struct rd_archives *a, const char *arguments, struct es_b
     return es_buffer_check(out);
 }
 
+static int answer_complete(struct rd_archives *a, uint64_t request, struct es_buffer *out) {
+    const struct rd_completeness *c = &a->completeness;
+    const bool is_known = c->request != 0 && c->request >= request;
+    if (is_known && c->why.code == 0)
+        return es_buffer_add_string(out, "yes");
+    a->checks_completeness = a->hurries = true;
+    if (is_known) {
+        const char *trouble = c->node < REP_SERVERS_MAX ? a->peers[c->node].status.trouble : "";
+        es_buffer_printf(out, "%s%s%s", c->why.text, trouble[0] ? "; it " : "", trouble);
+    } else {
+        es_buffer_add_string(out, "this node has not listed its archives yet");
+    }
+    go_on(a);
+    return is_known ? es_buffer_check(out) : ESDB_EUNAVAILABLE;
+}
+
+static int add_suspect(struct rd_archives *a, const char *hash) {
+    if (a->suspects.count < RD_SUSPECTS_MAX)
+        a->suspects.hashes[a->suspects.count++] = strtoull(hash, NULL, 16);
+    a->hurries = true; /* the next tick begins a round */
+    return 0;
+}
+
 int rd_archives_answer(struct rd_archives *a, const char *question, struct es_buffer *out) {
+    if (fmt_begins(question, COMPLETE_QUESTION))
+        return answer_complete(a, strtoull(question + FMT_LEN(COMPLETE_QUESTION), NULL, 10), out);
+    if (fmt_begins(question, ES_ASK_EXAMINE_ARCHIVE))
+        return add_suspect(a, question + FMT_LEN(ES_ASK_EXAMINE_ARCHIVE));
     if (fmt_begins(question, RISK_QUESTION))
         return answer_risk(a, question + FMT_LEN(RISK_QUESTION), out);
     if (strcmp(question, "archives refresh") == 0) {

@@ -71,6 +71,13 @@ struct rd_verdict {
     bool is_fresh;             /* all lists reflect that */
 };
 
+/* Whether the voters and this node have all archives. */
+struct rd_completeness {
+    uint64_t request;      /* as in a verdict */
+    struct esdb_error why; /* not; code 0: they have */
+    size_t node;           /* that lacks some; REP_SERVERS_MAX: none is known to */
+};
+
 struct rd_round_peer {
     /* set before each round */
     struct es_census_node node; /* without its texts */
@@ -86,6 +93,13 @@ struct rd_round_peer {
     struct rd_verdict verdict; /* the result, if it was asked about */
 };
 
+/* Archives that tools have found damaged. Further reports are dropped, and come again with the next read. */
+#define RD_SUSPECTS_MAX 256u
+struct rd_suspects {
+    uint64_t hashes[RD_SUSPECTS_MAX]; /* of their keys */
+    size_t count;
+};
+
 /* Belongs to the thread while a round runs, and to the event loop otherwise. */
 struct rd_round {
     const char *store;
@@ -93,6 +107,8 @@ struct rd_round {
     struct rd_round_peer peers[REP_SERVERS_MAX]; /* in the order of the book; of this node, `list` is its own */
     size_t count, self;
     bool may_copy;
+    bool checks_completeness; /* a tool has asked */
+    struct rd_suspects suspects;
     uint64_t request; /* this node's latest one for fresh lists */
     /* kept from round to round */
     struct es_buffer files; /* what is known about each of this node's archives */
@@ -102,6 +118,7 @@ struct rd_round {
     struct esdb_error untended; /* why one could not be verified, or erased from */
     struct esdb_error damage;   /* of one archive */
     struct es_archive_risk risk;
+    struct rd_completeness completeness;
     uint64_t copied, changed; /* archives */
     bool has_archives, has_more;
 };

@@ -10,6 +10,7 @@ key=s/0-8.archive
 
 teardown() {
     cluster_stop
+    if mountpoint -q c/archive; then umount c/archive; fi
 }
 
 # archived NODE [OPTION]: the events e0 to e9, all but the last in an archive.
@@ -179,4 +180,51 @@ only_on_stopped_c() {
     mv cold a/archive
     wait_for 30 has b $key
     wait_for 30 finds a ''
+}
+
+@test "a tool that finds an archive damaged has the daemon replace it" {
+    cluster_start a b
+    archived a
+    esdb-cluster wait --healthy -S b
+    esdb-cluster wait --healthy -S b # after another round, in which the copy was verified
+    for tool in 'esdb-read s --with-archive' 'esdb-archive verify'; do
+        flip b/archive/$key 60
+        run $tool -S b
+        assert_failure 5
+        assert_output --partial 'esdb-raftd replaces it if another node has a copy: try again'
+        wait_for 30 cmp -s {a,b}/archive/$key
+        esdb-cluster wait --healthy -S b
+        $tool -S b
+    done
+}
+
+@test "wait --healthy waits for a node that lacks an archive, and a read there says what is missing" {
+    cluster_start a b c
+    mkdir c/archive
+    touch c/archive/s # in the way of the stream's folder
+    archived a
+    wait_for 30 finds a 'archives_stuck:c'
+    for n in a c; do
+        run esdb-cluster wait --healthy --timeout 300ms -S $n
+        assert_failure 6
+    done
+    assert_output --partial "c lacks archives that other nodes have, such as $key; it cannot copy"
+    run esdb-read -S c s --with-archive --consistent
+    assert_failure 9
+    assert_output --partial 'versions 0..8 were archived, but are not in'
+    rm c/archive/s
+    esdb-cluster wait --healthy -S c
+    has c $key
+}
+
+@test "a small disk takes archives, and a full one says how much space it needs" {
+    needs_root
+    cluster_start a b c
+    mkdir c/archive
+    mount -t tmpfs -o size=4m none c/archive 2>/dev/null || skip 'cannot mount'
+    head -c 4032K /dev/zero >c/archive/.filler
+    archived a
+    wait_for 30 grep -q 'it needs 129 KiB, with a reserve for the log, but 64 KiB are free' c.log
+    rm c/archive/.filler
+    wait_for 30 has c $key
 }
