@@ -32,7 +32,7 @@ assert_as_released() {
     local unit
     cut -d ' ' -f 1 "$released" | uniq | while read -r unit; do
         sed -n "/^Description=/d; s|/usr/local|@PREFIX@|; s/ \$ESDB_CHECK$//; s/^[A-Z]/$unit &/p" "$units/$unit"
-    done | grep -v -e ' ExecReload=' -e ' LimitCORE=0$' -e ' ReadWritePaths=-/var/lib/esdb$' >directives
+    done | grep -v -e ' ExecReload=' -e ' KillMode=mixed$' -e ' LimitCORE=0$' -e ' ReadWritePaths=-/var/lib/esdb$' >directives
     run diff "$released" directives
     assert_success
     assert_file_contains "$units/esdb-httpd@.service" '^User=esdb$'
