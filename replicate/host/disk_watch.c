@@ -37,7 +37,8 @@ static void probe_done(uv_work_t *work, int status) {
 
 static void begin_probe(struct rd_host *host) {
     struct rd_disk_watch *w = &host->disk;
-    w->probe.began = w->probe_since = es_monotonic_ms();
+    w->probe.began = es_monotonic_ms();
+    w->probe_since = w->probe.began;
     w->probe.work.data = host;
     w->probe.running = uv_queue_work(&host->loop, &w->probe.work, probe_work, probe_done) == 0;
     if (!w->probe.running)

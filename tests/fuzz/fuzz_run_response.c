@@ -23,6 +23,9 @@ struct cmd_address *cmd_address(void) {
     return &address;
 }
 
+void cmd_address_note_use(void) {
+}
+
 size_t cmd_address_count(void) {
     return 1;
 }
