@@ -40,8 +40,14 @@ static int begin_driver(struct rd_members *m) {
 static void take_over(struct rd_daemon *d) {
     struct esdb_error err = {0};
     int rc = rd_store_take_over(d->old_store, d->host.store, &err);
-    if (rc > 0)
+    if (rc == RD_ARCHIVES_MOVED)
         rd_say(&d->host, "moved the archives from %s to the new store", d->old_store);
+    else if (rc == RD_ARCHIVES_LEFT)
+        rd_say(
+            &d->host,
+            "the archives stay in %s, whose history the cluster has not continued. Keep that store if one from before "
+            "the histories parted is missing here; later ones must never be copied into the cluster",
+            d->old_store);
     else if (rc < 0)
         rd_say(&d->host, "%s; move its contents into the folder of that name by hand", err.text);
 }
@@ -89,7 +95,9 @@ static int set_aside(struct rd_daemon *d) {
            old);
     if (rd_store_has(old, "archive"))
         rd_say(&d->host,
-               "%s/archive may exist on no other node; it will be moved to the new store once a peer is reached", old);
+               "%s/archive may exist on no other node; it will be moved to the new store once a peer of the same "
+               "history is reached",
+               old);
     if (rd_store_has(old, "quarantine"))
         rd_say(&d->host, "%s/quarantine exists on no other node; inspect it before you delete the old store", old);
     return 0;

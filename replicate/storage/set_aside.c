@@ -17,6 +17,7 @@
 #include "format/head.h"
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
+#include "libcore/base/node_files.h"
 #include "libcore/files/settings.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/replace.h"
@@ -28,8 +29,6 @@
 #define SUFFIX_SIZE 32u
 #define JOINED_SIZE (RD_OLD_STORE_SIZE + 32u)
 #define IN_PLACE 1 /* a result: the directory itself cannot be renamed */
-
-static const char *const kept[] = {"archive"}; /* other nodes may have no copy */
 
 static bool exists(int dir, const char *name) {
     struct stat st;
@@ -233,21 +232,31 @@ bool rd_store_has(const char *old, const char *name) {
     return rc == 1;
 }
 
+/* A store whose settings are lost was damaged, and nothing says that it has parted from the others. */
+static bool has_other_history(const char *old, const char *path) {
+    char note[JOINED_SIZE];
+    enum rd_store_state state;
+    uint64_t theirs, ours;
+    if (exists(AT_FDCWD, with_suffix(old, "/" ES_DIVERGED_NOTE, note)))
+        return true;
+    if (rd_store_look_at(old, &state, &theirs, NULL) < 0 || state == RD_STORE_NONE)
+        return false;
+    return rd_store_look_at(path, &state, &ours, NULL) < 0 || theirs != ours;
+}
+
 int rd_store_take_over(const char *old, const char *path, struct esdb_error *err) {
     char from[JOINED_SIZE], to[JOINED_SIZE];
-    int moved = 0;
-    for (size_t i = 0; i < sizeof kept / sizeof *kept; i++) {
-        snprintf(from, sizeof from, "%s/%s", old, kept[i]);
-        snprintf(to, sizeof to, "%s/%s", path, kept[i]);
-        if (!exists(AT_FDCWD, from))
-            continue;
-        int rc = es_renameat(AT_FDCWD, from, to);
+    int result = RD_NO_ARCHIVES;
+    with_suffix(old, "/archive", from);
+    if (exists(AT_FDCWD, from))
+        result = has_other_history(old, path) ? RD_ARCHIVES_LEFT : RD_ARCHIVES_MOVED;
+    if (result == RD_ARCHIVES_MOVED) {
+        int rc = es_renameat(AT_FDCWD, from, with_suffix(path, "/archive", to));
         if (rc == 0)
             rc = es_sync_parent(to);
         if (rc < 0)
             return es_fail(err, rc, "cannot move %s to %s", from, path);
-        moved++;
     }
     es_unlinkat(AT_FDCWD, with_suffix(path, "/" NOTE, to));
-    return moved;
+    return result;
 }

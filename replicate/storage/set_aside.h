@@ -20,7 +20,9 @@ bool rd_store_is_inside(const char *old, const char *path); /* it was set aside 
 /* Returns whether a store that was set aside has a directory `name` that is not empty. */
 bool rd_store_has(const char *old, const char *name);
 
-/* Moves what is not fetched again from the old store to its replacement. Returns how much that was, or a code. */
+/* Moves the archives from the old store to its replacement, since no other node may have them. Those of another history are left:
+ * they have the same keys as the cluster's, and nothing in them tells them apart. Returns one of these, or a code. */
+enum { RD_NO_ARCHIVES, RD_ARCHIVES_MOVED, RD_ARCHIVES_LEFT };
 int rd_store_take_over(const char *old, const char *path, struct esdb_error *err);
 
 #endif

@@ -66,6 +66,27 @@ invite() {
     assert_equal "$(numbers b) $(numbers c)" '2 2'
 }
 
+@test "the archives of the side that is given up stay in its old store" {
+    split
+    cluster_stop
+    start_node a
+    put a 3
+    esdb-scavenge -S a -q --archive --keep 1 --no-require-snapshot --all
+    kill_node a
+    start_node b
+    start_node c
+    wait_for 30 put b 4
+    esdb-cluster invite a -S b >a.invitation
+    start_node a --rejoin --join a.invitation
+    wait_for 30 healthy a
+    esdb-scavenge -S b -q --archive --keep 1 --no-require-snapshot --all
+    esdb-cluster wait --healthy -S a --timeout 60s
+    assert_equal "$(esdb-read -S a --all --consistent --with-archive --output data)" "$(esdb-read -S b --all --with-archive --output data)"
+    refute_regex "$(esdb-read -S a --all --with-archive --output data)" 2
+    assert_file_contains a.log 'the archives stay in'
+    assert [ -n "$(find a.damaged-*/archive -name '*.archive')" ]
+}
+
 @test "a dangling link or a world-writable directory is refused before the store or the invitation is touched" {
     local options
     found a
