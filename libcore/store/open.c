@@ -85,6 +85,10 @@ int es_open_store_directory(esdb *db, struct esdb_error *err) {
         db->dir = rc;
         return 0;
     }
+    if (rc == -ENOENT && es_fstatat(AT_FDCWD, db->path, &(struct stat){0}) == 0)
+        return es_fail(err, ESDB_EUSAGE,
+                       "%s: no such store: the target of this symbolic link is missing (is its disk mounted?)",
+                       db->path);
     if (rc == -ENOENT)
         return es_fail(err, ESDB_EUSAGE, "%s: no such store (create it with esdb-init)", db->path);
     if (rc == -ENOTDIR)

@@ -98,6 +98,10 @@ invite() {
         assert_failure 1
         assert_output --regexp '^esdb-raftd: b: the target of this symbolic link is missing [^:]*: disk: [A-Za-z ]*$'
     done
+    run -2 esdb-read -S b --all
+    assert_output --partial 'is its disk mounted?'
+    run esdb-cluster check -S b
+    assert_output --partial 'is its disk mounted?'
     assert [ ! -e disk ]
     mkdir -m 1777 disk
     run timeout 30 esdb-raftd --join b.invitation
