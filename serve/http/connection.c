@@ -381,9 +381,7 @@ static void on_connection(void *is_tls, struct MHD_Connection *connection, void 
 
 /* The time-out of libmicrohttpd restarts with every byte, so it does not stop a client that sends its headers slowly. */
 void sv_close_idle(uint64_t now_ms) {
-    struct http_peer *peer;
-
-    LIST_FOREACH(peer, &peers, link) {
+    for (struct http_peer *peer = LIST_FIRST(&peers); peer; peer = LIST_NEXT(peer, link)) {
         if (peer->idle_ms != 0 && now_ms > peer->idle_ms + sv_options.timeout_ms)
             shutdown(peer->fd, SHUT_RDWR);
         else if (peer->resets && peer->exchange && peer->exchange->flushing_ms != 0)
