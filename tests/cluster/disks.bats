@@ -94,8 +94,7 @@ three_nodes() {
 @test "a node whose probe cannot be written is not healthy, and hands over" {
     extra='disk_timeout: 1s'
     three_nodes
-    rm a/raft/probe
-    mkdir a/raft/probe
+    wait_for 30 sh -c 'rm -f a/raft/probe && mkdir a/raft/probe' # the node may create the file again in between
     wait_for 30 grep -q "handing over to [bc], because this node's disk fails" a.log
     wait_for 30 found b disk_fails a
     rmdir a/raft/probe
