@@ -293,7 +293,7 @@ SUBJOBS := -j$(shell nproc 2>/dev/null || echo 2)
 # A run of make inside make that may use all cores even when the outer one does not.
 SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 
-DEPS := deps-build deps-test deps-interop deps-lint deps-bench deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-deb deps-packages deps-cross
+DEPS := deps-build deps-test deps-interop deps-lint deps-bench deps-bench-peers deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-deb deps-packages deps-cross
 .PHONY: demo demo-cluster quick check interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-decisions bench-cluster torture fuzz fuzz-build coverage fresh-machine format
 .PHONY: start-order deb dist image image-full check-packages check-cross install install-debug uninstall clean help $(DEPS)
 
@@ -335,6 +335,7 @@ lint: deps-build deps-test deps-lint
 	@scripts/lint
 
 bench-ds: deps-interop
+bench-peers: deps-bench-peers
 bench bench-peers bench-growth bench-http bench-ds bench-links bench-decisions: deps-build deps-bench
 	+@$(SUBMAKE) all helpers
 	@tests/bench/$(if $(filter bench,$@),run,$(@:bench-%=%))

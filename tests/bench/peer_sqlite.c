@@ -3,12 +3,15 @@
  *
  *   peer_sqlite check                       exits 0 if the library is installed
  *   peer_sqlite bulk DB FILE                loads FILE (from `gen_events -f tsv`) into a new DB in one transaction
- *   peer_sqlite writers DB PROCESSES EVENTS one transaction per event; prints the total events per second
+ *   peer_sqlite writers DB PROCESSES EVENTS BATCH
+ *                                           each appends to its own stream, BATCH events in a transaction; prints the
+ *                                           total events per second
  *
  * The library is loaded at run time, so the benchmarks build without it.
  */
 #include <dlfcn.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -16,6 +19,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -78,13 +82,17 @@ static _Noreturn void fail(struct sqlite3 *db, const char *what) {
     exit(1);
 }
 
+static void execute(struct sqlite3 *db, const char *text) {
+    if (sql.exec(db, text, NULL, NULL, NULL) != SQLITE_OK)
+        fail(db, text);
+}
+
 static struct sqlite3 *open_db(const char *path) {
     struct sqlite3 *db = NULL;
     if (sql.open(path, &db) != SQLITE_OK)
         fail(db, path);
     sql.busy_timeout(db, BUSY_MS);
-    if (sql.exec(db, create, NULL, NULL, NULL) != SQLITE_OK)
-        fail(db, "create");
+    execute(db, create);
     return db;
 }
 
@@ -132,12 +140,11 @@ static void bulk(const char *path, const char *input) {
     FILE *f = fopen(input, "re");
     if (f == NULL)
         fail(NULL, input);
-    if (sql.exec(db, "BEGIN IMMEDIATE", NULL, NULL, NULL) != SQLITE_OK)
-        fail(db, "begin");
+    execute(db, "PRAGMA cache_size=-524288"); /* KiB, as much as PostgreSQL is given */
+    execute(db, "BEGIN IMMEDIATE");
     while ((len = getline(&line, &room, f)) > 0)
         put_line(db, s, line, (size_t)len);
-    if (sql.exec(db, "COMMIT", NULL, NULL, NULL) != SQLITE_OK)
-        fail(db, "commit");
+    execute(db, "COMMIT");
     free(line);
     fclose(f);
     sql.finalize(s);
@@ -152,27 +159,35 @@ static double now(void) {
     return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
 }
 
-static void write_events(const char *path, uint64_t number, uint64_t processes, uint64_t events, int go) {
+static void write_events(const char *path, uint64_t number, uint64_t transactions, uint64_t batch, int go) {
     static const char data[] = "{\"order_id\":1,\"customer\":\"customer-7\",\"total\":12.25,\"currency\":\"EUR\","
                                "\"note\":\"deliver after seven ring the bell\"}";
     static const char metadata[] = "{\"correlation_id\":\"c-1\",\"actor_id\":\"user-7\"}";
     struct sqlite3 *db = open_db(path);
     struct statement *s = prepare(db, append);
-    char byte;
+    char byte, stream[40];
+    int len = snprintf(stream, sizeof stream, "order-%" PRIu64, number);
+    /* The writers queue for a lock, because SQLite's own busy handler sleeps while the disk is idle. */
+    int turn = open(path, O_RDONLY | O_CLOEXEC);
     while (read(go, &byte, 1) < 0 && errno == EINTR)
         ; /* until all are ready: the end of the pipe */
-    for (uint64_t i = number; i < events; i += processes) {
-        char stream[40];
-        int len = snprintf(stream, sizeof stream, "order-%" PRIu64, i * 7919 % 10000);
-        put(db, s, (const char *const[]){stream, "0", "OrderPlaced", data, metadata},
-            (const size_t[]){(size_t)len, 1, 11, sizeof data - 1, sizeof metadata - 1});
+    for (uint64_t i = 0; i < transactions; i++) {
+        if (flock(turn, LOCK_EX) != 0)
+            fail(NULL, "flock");
+        execute(db, "BEGIN IMMEDIATE");
+        for (uint64_t n = 0; n < batch; n++)
+            put(db, s, (const char *const[]){stream, "0", "OrderPlaced", data, metadata},
+                (const size_t[]){(size_t)len, 1, 11, sizeof data - 1, sizeof metadata - 1});
+        execute(db, "COMMIT");
+        flock(turn, LOCK_UN);
     }
     sql.finalize(s);
     sql.close(db);
     exit(0);
 }
 
-static int writers(const char *path, uint64_t processes, uint64_t events) {
+static int writers(const char *path, uint64_t processes, uint64_t events, uint64_t batch) {
+    uint64_t transactions = events / processes / batch;
     int ends[2], status, failed = 0;
     pid_t parent = getpid();
     sql.close(open_db(path));
@@ -187,7 +202,7 @@ static int writers(const char *path, uint64_t processes, uint64_t events) {
             if (getppid() != parent)
                 _exit(1);
             close(ends[1]);
-            write_events(path, i, processes, events, ends[0]);
+            write_events(path, i, transactions, batch, ends[0]);
         }
     }
     close(ends[0]);
@@ -198,7 +213,7 @@ static int writers(const char *path, uint64_t processes, uint64_t events) {
         failed |= status;
     if (failed)
         return 1;
-    printf("%.1f\n", (double)events / (now() - begin));
+    printf("%.1f\n", (double)(processes * transactions * batch) / (now() - begin));
     return 0;
 }
 
@@ -214,10 +229,11 @@ int main(int argc, char **argv) {
         bulk(argv[2], argv[3]);
         return 0;
     }
-    uint64_t processes = argc == 5 ? strtoull(argv[3], NULL, 10) : 0,
-             events = argc == 5 ? strtoull(argv[4], NULL, 10) : 0;
-    if (argc == 5 && strcmp(argv[1], "writers") == 0 && processes >= 1 && processes <= PROCESSES_MAX && events >= 1)
-        return writers(argv[2], processes, events);
-    fprintf(stderr, "usage: peer_sqlite check | bulk DB FILE | writers DB PROCESSES EVENTS\n");
+    if (argc == 6 && strcmp(argv[1], "writers") == 0) {
+        uint64_t processes = strtoull(argv[3], NULL, 10), batch = strtoull(argv[5], NULL, 10);
+        if (processes >= 1 && processes <= PROCESSES_MAX && batch >= 1)
+            return writers(argv[2], processes, strtoull(argv[4], NULL, 10), batch);
+    }
+    fprintf(stderr, "usage: peer_sqlite check | bulk DB FILE | writers DB PROCESSES EVENTS BATCH\n");
     return 2;
 }

@@ -153,17 +153,18 @@ README.md: no link to docs/d.md'
 # a name match anything.
 bars_of() {
     sed -n 's/^ *\(if .* then \)*\(samples=1 \)*\(judge\|compare\) "*\([a-z0-9:$-]*\)"* [A-Za-z/]* \(m[inax]*\) \([0-9.]*\)\( .*\|$\)/\4 \5 \6/p
-        s/^ *select_row \([a-z-]*\) \([0-9.]*\) .*/\1 min \2/p
+        s/^ *\(select\|scan\|search\)_row \([a-z-]*\) \([0-9.]*\) .*/\2 min \3/p
         s/^ *spawn_all \([a-z-]*\) \([0-9.]*\)$/\1 max \2/p
         /^ *spawned /{s/^ *spawned //; s/ --.*//; s/ /\n/g; s/=/ max /g; p}' "$REPO/tests/bench/$1" |
         awk 'NF == 3 && $1 !~ /^\$/ && $3 > 0 { gsub(/\$[a-z]*/, "[a-z0-9-]*", $1); print $1, $2, $3 + 0 }'
 }
 
 @test "docs/performance.md has the rows of the benchmarks, with their bars" {
-    local script section row
+    local script section row borrowed='^\(expect-64:etcd\|http-stream\) '
     for script in run:bench peers:bench-peers cluster:bench-cluster http:bench-http; do
         section=${script#*:} script=${script%:*}
-        bars_of "$script" >bars
+        bars_of "$script" | grep -v "$borrowed" >bars
+        [ "$script" != peers ] || { bars_of cluster && bars_of http; } | grep "$borrowed" >>bars
         awk -v section="## \`make $section\`" -F ' *[|] *' '
             /^## / { inside = $0 == section }
             inside && /^[|] `[a-z0-9:-]*` [|]/ && $5 != "" {
@@ -192,7 +193,7 @@ bars_of() {
 END
     run diff "$REPO/docs/performance.md" page.md
     assert_line '> Measured on 4 cores of Some CPU, Linux 6.1.0, xfs, on 2026-01-02.'
-    assert_line '> | `bulk` | 1,000,000 events from a file | the same | ≥ 10 | 1,230,000 ev/s | 98,800 ev/s (sqlite) | 12.5 | 200,000 ev/s (nats, not durable), 54,300 ev/s (redis) |'
+    assert_line '> | `bulk` | 1,000,000 events from a file | best peer | ≥ 10 | 1,230,000 ev/s | 98,800 ev/s (sqlite) | 12.5 | 200,000 ev/s (nats, not durable), 54,300 ev/s (redis) |'
     assert_equal "$(grep -c '^> .' <<<"$output")" 2
 }
 
