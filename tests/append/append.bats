@@ -102,7 +102,7 @@ esdb-append: 5000 events written, up to line 5000; continue with line 5001"
     run esdb-read s --count
     assert_output 1
     one B C >&7
-    wait_for 60 eval 'tail -1 receipts | jq -e ".lines == 3" >/dev/null'
+    wait_for 60 eval 'tail -1 receipts | jq_true ".lines == 3" >/dev/null'
     exec 7>&-
     wait "$pid"
     run esdb-read s --count
@@ -116,9 +116,9 @@ esdb-append: 5000 events written, up to line 5000; continue with line 5001"
     exec 7>pipe
     events 100000 s >&7
     one X | sed 's/{/{"stream_id":"s",/' >&7
-    wait_for 60 eval 'tail -1 receipts | jq -e ".lines == 100001" >/dev/null'
+    wait_for 60 eval 'tail -1 receipts | jq_true ".lines == 100001" >/dev/null'
     one Y | sed 's/{/{"stream_id":"s",/' >&7
-    wait_for 60 eval 'tail -1 receipts | jq -e ".lines == 100002" >/dev/null'
+    wait_for 60 eval 'tail -1 receipts | jq_true ".lines == 100002" >/dev/null'
     exec 7>&-
     wait "$pid"
 }

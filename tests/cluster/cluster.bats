@@ -43,7 +43,7 @@ append() {
     wait_for 30 is_voter b a
     wait_for 30 status_has b '^not healthy: not every configured node is a voter: d$'
     status_has a "^d +- +not joined +at 127.0.0.1:${node_port[d]}\$"
-    esdb-cluster status -S a --json | jq -e '.not_joined == ["d"] and (.members | length) == 3'
+    esdb-cluster status -S a --json | jq_true '.not_joined == ["d"] and (.members | length) == 3'
     for n in a b; do # the leader and a follower
         run append "$n" 1 --timeout 1s
         assert_failure 6
@@ -166,7 +166,7 @@ is_voter() {
     run esdb-stat b
     assert_line --regexp '^replicated +yes, but esdb-raftd cannot be reached'
     assert_equal "$(esdb-stat --json b | jq -c '[.replicated, .daemon]')" '[true,false]'
-    wait_for 10 eval "esdb-stat --json a | jq -e '.replicated and .daemon'"
+    wait_for 10 eval "esdb-stat --json a | jq_true '.replicated and .daemon'"
 }
 
 @test "a node whose disk was lost comes back as another one, and fetches everything" {
@@ -388,8 +388,8 @@ sealed() {
     assert_success
     run esdb-cluster status -S a --json
     assert_success
-    jq -e '.role == "leader" and .leader == "a" and .healthy and (.members | length) == 3' <<<"$output"
-    jq -e '[.members[] | select(.self | not) | .connected and .lag == 0] == [true, true]' <<<"$output"
+    jq_true '.role == "leader" and .leader == "a" and .healthy and (.members | length) == 3' <<<"$output"
+    jq_true '[.members[] | select(.self | not) | .connected and .lag == 0] == [true, true]' <<<"$output"
     run esdb-cluster status -S b
     assert_output --partial 'node b: follower, leader a'
     run esdb-cluster members -S b

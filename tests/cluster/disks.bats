@@ -72,7 +72,7 @@ three_nodes() {
     jq -es 'any(.op == "handover" and .name == "a")' trace
     wait_for 30 found b disk_hangs a
     run esdb-cluster status -S a --json
-    jq -e '.role == "follower" and (.healthy | not)' <<<"$output"
+    jq_true '.role == "follower" and (.healthy | not)' <<<"$output"
     # At most the sync of the log and one probe: nothing is retried, and the term is not saved.
     assert [ "$(grep -c 'sync(' syncs)" -le 2 ]
     release_syncs

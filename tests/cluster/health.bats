@@ -43,7 +43,7 @@ answers() {
     wait_for 30 says 9 'c +failed +is connected but not responding \([0-9]+ failed probes\)' health -S b
     kill_node c
     wait_for 30 says 9 '"node":"c","state":"failed","condition":"unreachable"' health --json -S b
-    jq -es 'map(.node) == ["a", "b", "c"] and .[2].failures >= 3 and (.[2] | has("commit") | not)' <<<"$output"
+    jq_true -s 'map(.node) == ["a", "b", "c"] and .[2].failures >= 3 and (.[2] | has("commit") | not)' <<<"$output"
     start_node c
     wait_for 30 says 0 'c +healthy' health -S b
     assert_regex "$(grep -o 'c has [fr].*' b.log | tail -n 2)" $'^c has failed: it .*; see esdb-cluster check\nc has recovered$'
@@ -71,8 +71,8 @@ answers() {
     assert_line --index 0 unknown
     kill_node b
     wait_for 30 says 6 '"verdict":"no_quorum"' check --json --timeout 300ms -S a
-    jq -e '.findings[0].problem == "a reaches 1 of 3 voters, but a quorum is 2"' <<<"$output"
-    jq -e '[.findings[].nodes[]] | contains(["b", "c"])' <<<"$output"
+    jq_true '.findings[0].problem == "a reaches 1 of 3 voters, but a quorum is 2"' <<<"$output"
+    jq_true '[.findings[].nodes[]] | contains(["b", "c"])' <<<"$output"
 }
 
 @test "check reports a node that was bootstrapped separately, until it has rejoined" {

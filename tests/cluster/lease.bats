@@ -70,7 +70,7 @@ held() {
     run esdb-tail -S b stream --name work --lease 2s
     assert_failure 6
     assert_output --partial "process $tail on"
-    esdb-sub info work -S b --json | jq -e '.lease_ms == 2000 and .lease_left_ms > 0 and (.node | length) == 16'
+    esdb-sub info work -S b --json | jq_true '.lease_ms == 2000 and .lease_left_ms > 0 and (.node | length) == 16'
     run esdb-sub info work -S c
     assert_output --partial 'lease'
     run esdb-sub seek work pos:0 -S c
@@ -85,7 +85,7 @@ held() {
     kill -TERM "$first"
     wait "$first"
     run esdb-sub info work -S a --json
-    jq -e --argjson old "$first" '(.held | not) or .holder.pid != $old' <<<"$output" # released, not left to expire
+    jq_true --argjson old "$first" '(.held | not) or .holder.pid != $old' <<<"$output" # released, not left to expire
     append c 3
     wait_for 30 has_ids on_b 3 3
     run grep -c e2 on_b

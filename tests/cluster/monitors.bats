@@ -24,7 +24,7 @@ has_metric() {
 }
 
 checks() {
-    { esdb-cluster check --json --timeout 300ms -S a || true; } | jq -e "$1"
+    { esdb-cluster check --json --timeout 300ms -S a || true; } | jq_true "$1"
 }
 
 answers() {
@@ -135,7 +135,7 @@ node_line() {
     run -9 esdb-cluster health c -S a
     assert_output --regexp $'^c +suspect +is wet\n +is dusty$'
     run -9 esdb-cluster health c --json -S a
-    jq -e '.findings[0] == {kind: "wet", severity: "cannot_serve", problem: "is wet", advice: "dry c"}' <<<"$output"
+    jq_true '.findings[0] == {kind: "wet", severity: "cannot_serve", problem: "is wet", advice: "dry c"}' <<<"$output"
     run -6 esdb-cluster wait --healthy --timeout 100ms -S a
     assert_output --partial 'c is wet'
 }

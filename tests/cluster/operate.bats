@@ -67,7 +67,7 @@ fill_disk() {
     assert_output --partial 'the frame was not written: No space left on device'
     kill -0 "${node_pid[a]}"
     run esdb-cluster status -S a --json
-    jq -e '.role == "leader" and (.trouble | endswith("disk is full"))' <<<"$output"
+    jq_true '.role == "leader" and (.trouble | endswith("disk is full"))' <<<"$output"
     rm disk/filler
     run append b 1
     assert_success

@@ -242,7 +242,7 @@ END
 @test "--partition: one holder of each part" {
     put 1 10
     esdb-tail --name p --all --partition 1/2 >out.1 3>&- &
-    wait_for 5 eval 'esdb-sub info p | jq -e .held >/dev/null'
+    wait_for 5 eval 'esdb-sub info p | jq_true .held >/dev/null'
     run esdb-tail --name p --partition 1/2 --once
     assert_failure 6
     esdb-tail --name p --partition 2/2 --once

@@ -38,7 +38,7 @@ count_of() { grep -c "$1" heard || true; }
     WATCHDOG_USEC=300000 esdb-tail --name a s >out 3>&- &
     local tail=$! count
     wait_for 20 hears READY=1
-    esdb-sub info a | jq -e .held
+    esdb-sub info a | jq_true .held
     wait_for 20 alive 10
     count=$(count_of WATCHDOG=1)
     [ $((${EPOCHREALTIME/./} - begin_us)) -ge $(((count - 2) * 90000)) ] # at most one each 100 ms
@@ -120,7 +120,7 @@ count_of() { grep -c "$1" heard || true; }
 @test "a process that waits (--wait) is ready, and alive" {
     esdb-tail --name a s >out 3>&- &
     local holder=$!
-    wait_for 20 sh -c 'esdb-sub info a | jq -e .held'
+    wait_for 20 eval 'esdb-sub info a | jq_true .held'
     listen "$PWD/notify"
     WATCHDOG_USEC=300000 esdb-tail --name a --wait >out2 3>&- &
     wait_for 20 hears 'READY=1 STATUS=standing by'

@@ -23,7 +23,7 @@ slow() {
     wait_for 60 is_idle "$tail" # it holds the subscription before it notes which events are old, and never dropped
 }
 lines_are() { [ "$(lines_of "$1")" -ge "$2" ]; }
-is_held() { esdb-sub info a | jq -e .held >/dev/null; }
+is_held() { esdb-sub info a | jq_true .held >/dev/null; }
 
 info() { esdb-sub info a | jq "$1"; }
 is() { test "$(info "$1")" "-$2" "$3"; }

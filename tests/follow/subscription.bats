@@ -329,13 +329,13 @@ esdb-tail: given:    {"streams":["s"],"types":["Odd"]}'
     # by time: never before it is over, however long a busy machine takes to say so
     local i
     follow --name c s --from end --ack-every 1min
-    wait_for 20 eval 'esdb-sub info c | jq -e .held >/dev/null'
+    wait_for 20 eval 'esdb-sub info c | jq_true .held >/dev/null'
     for i in 1 2 3 4 5; do events 1 s "$i" | esdb-append -q; done
     wait_for 20 has_lines 5
     assert_equal "$(record c | grep -c checkpoint)" 0
     stop
     follow --name d s --from end --ack-every 300ms
-    wait_for 20 eval 'esdb-sub info d | jq -e .held >/dev/null'
+    wait_for 20 eval 'esdb-sub info d | jq_true .held >/dev/null'
     for i in 1 2 3 4 5; do events 1 s "$i" | esdb-append -q; done
     wait_for 20 has_lines 10
     wait_for 20 eval '[ "$(record d | grep -c checkpoint)" -ge 1 ]'

@@ -108,7 +108,7 @@ same_as() {
     same_as /streams/s esdb-read s
     same_as '/events?fields=data,event_id' esdb-read --all --fields data,event_id
     curl -sS --http1.0 "$URL/events" | cmp - <(esdb-read --all)
-    curl -sS -H 'Accept: application/json' "$URL/events" | jq -e 'length == 30000'
+    curl -sS -H 'Accept: application/json' "$URL/events" | jq_true 'length == 30000'
     curl -s "$URL/events?fields=event_id" | head -n 1
     wait_for 60 metric http_tools_running 0
 }

@@ -35,6 +35,6 @@ ends() {
 
 # reports NODE VERDICT KIND: check there has such a finding. $output is its problem and its advice.
 reports() {
-    output=$({ esdb-cluster check --json --timeout 300ms -S "$1" || true; } | jq -er --arg verdict "$2" --arg kind "$3" \
+    output=$({ esdb-cluster check --json --timeout 300ms -S "$1" || true; } | jq_true -r --arg verdict "$2" --arg kind "$3" \
         'select(.verdict == $verdict) | first(.findings[] | select(.kind == $kind)) | .problem + ": " + .advice')
 }

@@ -103,6 +103,12 @@ assert_message() {
     assert_equal "$stderr" "$2"
 }
 
+# jq_true [OPTION…] FILTER: jq -e, which in jq 1.6 also succeeds if there is no input, as when the command before it failed.
+jq_true() {
+    local result
+    result=$(jq -e "$@") && [ -n "$result" ] && printf '%s\n' "$result"
+}
+
 # wait_for SECONDS COMMAND…: waits until COMMAND succeeds.
 wait_for() {
     local _end=$((SECONDS + $1)) _ms=5

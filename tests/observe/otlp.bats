@@ -33,7 +33,7 @@ shape() {
     event t b a | esdb-append -q
     assert_equal "$(shape correlated r)" $'a own - -\nb own a -'
     assert_equal "$(spans correlated r | jq -r '.[1] | .startTimeUnixNano, .endTimeUnixNano')" "$(esdb-read --all | jq -r '"\(.epoch_us)000"')"
-    spans correlated r | jq -e '.[0].traceId == .[1].traceId and all((.traceId | test("^[0-9a-f]{32}$")) and (.spanId | test("^[0-9a-f]{16}$")))'
+    spans correlated r | jq_true '.[0].traceId == .[1].traceId and all((.traceId | test("^[0-9a-f]{32}$")) and (.spanId | test("^[0-9a-f]{16}$")))'
     assert_equal "$(spans correlated r | jq -c '.[1].attributes | map(.key + "=" + .value[])')" \
         '["esdb.stream_id=t","esdb.event_id=b","esdb.correlation_id=r","esdb.version=0","esdb.position=1"]'
     assert_equal "$(spans chain b -r)" "$(spans correlated r)"
@@ -72,7 +72,7 @@ short own - -'
     assert_equal "$(shape correlated r)" $'a own - b\nb own a -\nself own - -\norphan own - -\na own - -'
     assert_equal "$(spans correlated r | jq 'map(.spanId) | unique | length')" 5
     run -9 --separate-stderr esdb-trace chain orphan --output otlp
-    jq -e '.resourceSpans[0].scopeSpans[0].spans | length == 1' <<<"$output"
+    jq_true '.resourceSpans[0].scopeSpans[0].spans | length == 1' <<<"$output"
 }
 
 @test "errors print no spans" {

@@ -50,7 +50,7 @@ is_critical() {
     printf 'some avg10=20.00 avg60=0.00 avg300=0.00 total=1\nfull avg10=19.99 avg60=0.00 avg300=0.00 total=1\n' >group/memory.pressure
     assert_equal "$(level)" elevated
     assert_equal "$(ESDB_MEMORY_STALL=0 level)" normal
-    ESDB_MEMORY_CGROUP='' esdb-stat --memory --json | jq -e '.limit > 0'
+    ESDB_MEMORY_CGROUP='' esdb-stat --memory --json | jq_true '.limit > 0'
 }
 
 @test "invalid settings are usage errors that name the setting" {

@@ -224,7 +224,7 @@ subprocess.run(["esdb-append", "-q", "--batch", "1"], stderr=w, check=True)' <li
         stop_background
         exec 8>&-
         rm input
-        head -n -1 "$kind.jsonl" | jq -e .op >/dev/null
+        head -n -1 "$kind.jsonl" | jq_true .op >/dev/null
         total=$(esdb-read --all --count)
     done
 }

@@ -24,7 +24,7 @@ teardown() {
     assert_line --index 2 --regexp '^..:..:.. +[0-9]+ +0.0 +0.0 +1 +3 '
     assert_equal "$(esdb-stat --watch -n 1 --json | jq -c '.subscriptions | map([.name, .lag, .parked, .held])')" \
         '[["current",0,0,false],["say \"hi\"",3,1,false]]'
-    esdb-stat --json | jq -e 'has("subscriptions") | not'
+    esdb-stat --json | jq_true 'has("subscriptions") | not'
 }
 
 @test "--watch sees new events, and ends with status 0 on SIGTERM" {

@@ -31,7 +31,7 @@ compressed() {
     run esdb-dump "$FIRST"
     assert_success
     assert_output --partial 'checksum=ok stored=lz4'
-    esdb-stat --json | jq -e '.codecs == [.codecs[0] + {codec: "lz4", segments: .compressed}] and .codecs[0].ratio > 1.5'
+    esdb-stat --json | jq_true '.codecs == [.codecs[0] + {codec: "lz4", segments: .compressed}] and .codecs[0].ratio > 1.5'
 }
 
 @test "a codec or level converts segments once; other runs keep them" {
@@ -62,7 +62,7 @@ compressed() {
         jq -se --arg codec $codec --argjson real "$(esdb-scavenge -S $codec --compress=$codec)" \
             '.[] | select(.codec == $codec) | .segments == $real.compressed and (.saved / $real.bytes - 1 | fabs) < 0.02' estimates
     done
-    esdb-scavenge -S zstd -n --compress=lz4:3 | jq -se '.[0].saved == 0 and .[1].codec == "lz4:3" and .[1].saved < 0'
+    esdb-scavenge -S zstd -n --compress=lz4:3 | jq_true -s '.[0].saved == 0 and .[1].codec == "lz4:3" and .[1].saved < 0'
 }
 
 @test "a damaged lz4 block is reported and not served" {

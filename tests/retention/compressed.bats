@@ -344,7 +344,7 @@ PY
     run esdb-dump "$file"
     assert_success
     assert_output --regexp 'block +block=0 content=128..32767 checksum=ok stored=zstd'
-    esdb-dump --json "$file" | jq -e 'select(.what == "end") | .events > 0' >/dev/null
+    esdb-dump --json "$file" | jq_true 'select(.what == "end") | .events > 0' >/dev/null
     esdb-dump --json --events "$file" | jq -c 'select(.what == "event") | .position' >positions
     cmp positions <(seq 0 "$(($(lines_of positions) - 1))")
     esdb-dump --bytes .. "$file" | grep -E '^[0-9a-f]{8}' | cut -d' ' -f1 >offsets

@@ -246,12 +246,12 @@ no_trace() {
     esdb-scavenge -q --no-compact --erase leak-1
     esdb-stream delete --hard --confirm walrus walrus
     esdb-backup -q between # decided, not removed everywhere
-    esdb-backup restore --json --to "pos:$at" between past | jq -e '.erased==2'
+    esdb-backup restore --json --to "pos:$at" between past | jq_true '.erased==2'
     esdb-scavenge -q
     no_trace store
     esdb-backup restore -q old plain
     esdb-read -S plain --id leak-1 | grep -q squid # nobody told it
-    esdb-backup restore --json --erasures store old again | jq -e '.erased==2'
+    esdb-backup restore --json --erasures store old again | jq_true '.erased==2'
     for restored in past again; do
         no_trace "$restored"
         esdb-read -S "$restored" --all | cmp - want
@@ -278,7 +278,7 @@ no_trace() {
     esdb-backup -q -S other newer
     # of the same time even, and also when its place is gone
     for _ in 1 2; do
-        esdb-backup restore --json --erasures store newer again | jq -e '.erased==0'
+        esdb-backup restore --json --erasures store newer again | jq_true '.erased==0'
         esdb-diff -q newer again || [ $? = 9 ]
         assert_equal "$(esdb-read -S again c --count)" 5
         rm -r again
@@ -324,7 +324,7 @@ no_trace() {
     esdb-stream delete --hard --confirm d d
     esdb-stream delete --hard --confirm c c
     for _ in 1 2; do
-        esdb-backup restore --json --erasures store other again | jq -e '.erased==1'
+        esdb-backup restore --json --erasures store other again | jq_true '.erased==1'
         assert_equal "$(esdb-read -S again d --count)" 2
         run -4 esdb-stream exists -S again c
         rm -r again
@@ -342,7 +342,7 @@ no_trace() {
     esdb-stream delete -S other --hard --confirm c c
     esdb-stream delete -S other --hard --confirm d d
     esdb-scavenge -q -S other # one hole stands for frames of two histories
-    esdb-backup restore --json --erasures other newer again | jq -e '.erased==2'
+    esdb-backup restore --json --erasures other newer again | jq_true '.erased==2'
     assert_equal "$(esdb-read -S again 'd*' --count)" 0
     assert_equal "$(esdb-read -S again e --count)" 2
 }
@@ -357,9 +357,9 @@ no_trace() {
     esdb-archive restore -q -S other --archive away c/0-5.archive
     esdb-backup -q -S other others
     esdb-scavenge -q -S other --erase "$(esdb-read -S other c --versions 4 | jq -r .event_id)"
-    esdb-backup restore --json --erasures other newer again | jq -e '.erased==1'
+    esdb-backup restore --json --erasures other newer again | jq_true '.erased==1'
     assert_equal "$(esdb-read -S again c | jq .version | paste -sd ' ')" '0 1 2 3 5'
     esdb-scavenge -q -S again --erase "$(esdb-read -S again c --versions 5 | jq -r .event_id)"
-    esdb-backup restore --json --erasures again others third | jq -e '.erased==2'
+    esdb-backup restore --json --erasures again others third | jq_true '.erased==2'
     assert_equal "$(esdb-read -S third c | jq .version | paste -sd ' ')" '0 1 2 3'
 }

@@ -132,7 +132,7 @@ in_background() {
         serve_behind "$proxy"
         expect 201 PUT "/subscriptions/$proxy"
         for host in 1 2 3 4 5 6; do
-            position=$(post "/subscriptions/$proxy/take?client=$host&limit=1" --interface "127.0.0.$host" | jq -e .position)
+            position=$(post "/subscriptions/$proxy/take?client=$host&limit=1" --interface "127.0.0.$host" | jq_true .position)
             post "/subscriptions/$proxy/ack?client=$host&position=$position" --interface "127.0.0.$host"
         done
         assert_equal "$(esdb-sub lag "$proxy" | jq .lag)" 0
@@ -182,7 +182,7 @@ in_background() {
     events 1 s | esdb-append -q
     start_server
     expect 201 PUT /subscriptions/m
-    position=$(post '/subscriptions/m/take?client=c' | jq -e .position)
+    position=$(post '/subscriptions/m/take?client=c' | jq_true .position)
     http_once POST "/subscriptions/m/ack?client=c&position=$position"
     assert_equal "$CODE $(header Retry-After)" '503 1'
     assert_output --partial 'all requests for a subscription must reach one server'
