@@ -163,14 +163,12 @@ static int write_first(struct rd_log *l, const char *name, struct esdb_error *er
 int rd_log_bootstrap(const char *path, const unsigned char store_id[16], const char *name, uint64_t incarnation,
                      struct esdb_error *err) {
     enum rd_store_state state;
-    struct esdb_settings settings = {0};
     struct rd_log *l = NULL;
     uint64_t current;
-    memcpy(settings.store_id, store_id, sizeof settings.store_id);
     int rc = rd_store_look_at(path, &state, &current, err);
-    if (rc == 0 && state == RD_STORE_NONE)
-        rc = esdb_create(path, &settings, err);
-    if (rc == 0 && state != RD_STORE_REPLICATED) {
+    if (rc == 0 && state == RD_STORE_NONE) /* never standalone, even briefly: that would acknowledge appends */
+        rc = rd_store_create(path, store_id, incarnation, err);
+    if (rc == 0 && state == RD_STORE_STANDALONE) {
         esdb *db = NULL; /* leave another store untouched */
         rc = esdb_open(path, ESDB_APPEND, &db, err);
         if (rc == 0 && memcmp(db->settings.user.store_id, store_id, 16) != 0)

@@ -102,6 +102,8 @@ int rd_store_create(const char *path, const unsigned char store_id[16], uint64_t
     struct es_raft_state state = {0};
     memcpy(s.store_id, store_id, sizeof s.store_id);
     int rc = draw(INT64_MAX, &state.node, err);
+    if (rc == 0 && incarnation == 0)
+        rc = rd_store_new_incarnation(&incarnation, err);
     return rc == 0 ? es_create(path, &s, incarnation, &state, err) : rc;
 }
 
