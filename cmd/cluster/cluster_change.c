@@ -10,6 +10,7 @@
 #include "cmd/cluster/cluster_view.h"
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
+#include "libcore/base/node_advice.h"
 
 #define TRANSFER_AGAIN_MS 1000u
 #define AGAIN_MS 50
@@ -169,6 +170,11 @@ static int carry_out(esdb *db, char *proposal, struct esdb_error *err) {
 
     if (rc < 0 || !output || !output[0])
         return rc;
+    if (!event) /* there was no leader to record it */
+        cmd_message(
+            "warning: the cluster has no majority, and this invitation only says where the members are. A node "
+            "that has lost its store gets no vote from it: start the other voters, or if they are lost for good, "
+            "use esdb-raftd --recover first and invite the node afterwards. " ES_RECOVER_LOSS);
     make_output_private();
     cmd_out_text(cmd_stdout(), output);
     return 0;

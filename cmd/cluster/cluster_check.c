@@ -9,11 +9,13 @@
 
 #include "cmd/cluster/cluster_alert.h"
 #include "cmd/cluster/cluster_examine.h"
+#include "libcore/base/node_advice.h"
 #include "libcore/base/node_files.h"
 #include "libcore/os/calls.h"
 
 #define SETTLE_MS 1000u /* an election, a reconnection or a lag that is over by then is not reported */
 #define AGAIN_MS 100
+#define ADVICE_SIZE 640u
 
 static const struct {
     const char *word;
@@ -27,8 +29,9 @@ static const struct {
     [CLUSTER_SPLIT_BRAIN] = {"split_brain", ES_EXIT_DAMAGED, CMD_BAD},
 };
 
-#define KEEP_ONE \
-    "stop the writers and back up both stores; then run esdb-raftd --rejoin on the side whose events you give up"
+#define KEEP_ONE                                                                                                \
+    "stop the writers and back up both stores; then run esdb-raftd --rejoin on the side whose events you give " \
+    "up. " ES_REJOIN_LOSS
 
 /* What to do about each kind of finding. NODE stands for the node concerned. */
 static const struct {
@@ -39,24 +42,26 @@ static const struct {
     {"other_incarnation",
      "stop the writers and back up both stores; stop all nodes of the side whose events you give up. For each, run "
      "esdb-cluster invite NAME on the other side, and esdb-raftd --rejoin --join FILE with its configuration. If both "
-     "sides list each other as peers, --rejoin alone does it"},
+     "sides list each other as peers, --rejoin alone does it. " ES_REJOIN_LOSS},
     {"no_quorum",
-     "start the missing voters or repair the network; only if they are lost for good, see --recover in esdb-raftd(8)"},
+     "start the missing voters or repair the network; only if they are lost for good, see --recover. " ES_RECOVER_LOSS},
     {"no_election", "see the log of esdb-raftd on each node; a node whose disk is full cannot lead"},
-    {"no_daemon", "start esdb-raftd on this host, or check on another node"},
-    {"damaged", "check on another node; esdb-raftd --rejoin replaces this node's store"},
-    {"rolled_back", "start this node with --rejoin, which sets its store aside and fetches everything"},
+    {"no_daemon",
+     "see the log of esdb-raftd on this host for why it has stopped, and then start it; or check on another node"},
+    {"damaged", "check on another node; esdb-raftd --rejoin replaces this node's store. " ES_REJOIN_CONDITION},
+    {"rolled_back",
+     "start this node with --rejoin, which sets its store aside and fetches everything. " ES_REJOIN_CONDITION},
     {"waiting",
      "the log of esdb-raftd says what it is waiting for. Start the other nodes; if their cluster is running and this "
-     "node still waits, stop it, run esdb-cluster invite NAME on a member, and start it with --join FILE"},
+     "node still waits, stop it, run esdb-cluster invite NAME on a member, and start it with --join "
+     "FILE. " ES_INVITE_CONDITION},
     {"unreachable", "check that esdb-raftd is running on NODE, and that its address can be reached from here"},
     {"silent", "see this node's log; otherwise esdb-raftd on NODE is suspended or overloaded, or packets are dropped"},
     {"duplicate", "stop the copy of NODE; this node's log has the addresses of both"},
-    {"lost_vote",
-     "start the other voters, or put the old store of NODE back; failing that, stop NODE and see --recover "
-     "in esdb-raftd(8)"},
+    {"lost_vote", "start the other voters, or put the old store of NODE back if it is intact; failing that, stop NODE "
+                  "and see --recover. " ES_RECOVER_LOSS},
     {"stalled", "check the disk of NODE"},
-    {"unreadable", "run esdb-verify on NODE; esdb-raftd --rejoin there replaces a damaged store"},
+    {"unreadable", "run esdb-verify on NODE; esdb-raftd --rejoin there replaces a damaged store. " ES_REJOIN_CONDITION},
     {"no_store", "see the log of esdb-raftd on NODE"},
     {"disk_full", "free some space on NODE"},
     {"no_leader", "check the network between NODE and the leader"},
@@ -66,24 +71,24 @@ static const struct {
     {"not_compared", "check again, with a longer --timeout"},
 };
 
-static void get_advice(const struct cluster_finding *f, char out[CLUSTER_TEXT_SIZE]) {
+static void get_advice(const struct cluster_finding *f, char out[ADVICE_SIZE]) {
     const char *rest = "see esdb-cluster status and the log of esdb-raftd", *mark;
     size_t len = 0;
 
     if (f->advice) {
-        snprintf(out, CLUSTER_TEXT_SIZE, "%s", f->advice);
+        snprintf(out, ADVICE_SIZE, "%s", f->advice);
         return;
     }
     for (size_t i = 0; i < sizeof remedies / sizeof *remedies; i++)
         if (strcmp(remedies[i].kind, f->kind) == 0)
             rest = remedies[i].advice;
     for (; (mark = strstr(rest, "NODE")) != NULL; rest = mark + 4)
-        len += (size_t)snprintf(out + len, CLUSTER_TEXT_SIZE - len, "%.*s%s", (int)(mark - rest), rest, f->node);
-    snprintf(out + len, CLUSTER_TEXT_SIZE - len, "%s", rest);
+        len += (size_t)snprintf(out + len, ADVICE_SIZE - len, "%.*s%s", (int)(mark - rest), rest, f->node);
+    snprintf(out + len, ADVICE_SIZE - len, "%s", rest);
 }
 
 static void put_text(struct cmd_out *out, const struct cluster_examination *e) {
-    char advice[CLUSTER_TEXT_SIZE];
+    char advice[ADVICE_SIZE];
 
     cmd_out_color(out, verdicts[e->verdict].color);
     cmd_out_text(out, verdicts[e->verdict].word);
@@ -102,7 +107,7 @@ static void put_text(struct cmd_out *out, const struct cluster_examination *e) {
 }
 
 static void put_finding(struct es_buffer *out, const struct cluster_finding *f) {
-    char advice[CLUSTER_TEXT_SIZE];
+    char advice[ADVICE_SIZE];
 
     get_advice(f, advice);
     es_put_object(out, NULL);

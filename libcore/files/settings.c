@@ -1,5 +1,6 @@
 #include "libcore/files/settings.h"
 #include "format/bytes.h"
+#include "libcore/base/node_advice.h"
 #include "libcore/base/number.h"
 
 #include <errno.h>
@@ -218,10 +219,11 @@ static int fail_missing(int dir, const char *path, struct esdb_error *err) {
     struct stat st;
     bool node = es_fstatat(dir, "raft", &st) == 0, frames = es_log_holds_frames(dir) == 1;
     if (node && frames)
-        return es_fail_at(err, ESDB_ECORRUPT, STORE_YAML, 0,
-                          "%s: damaged node: " STORE_YAML
-                          " is missing or empty; copy it from another node, or run esdb-raftd --rejoin",
-                          path);
+        return es_fail_at(
+            err, ESDB_ECORRUPT, STORE_YAML, 0,
+            "%s: damaged node: " STORE_YAML
+            " is missing or empty; copy it from another node, or run esdb-raftd --rejoin. " ES_REJOIN_CONDITION,
+            path);
     if (node)
         return es_fail(err, ESDB_EUSAGE,
                        "%s: this node has not joined its cluster yet; see the log of esdb-raftd (a new cluster needs "

@@ -45,7 +45,8 @@ static int leads_to(const char *path, dev_t device, ino_t inode) {
 
 static int moved(const esdb *db, struct esdb_error *err) {
     return es_fail(err, ESDB_EUNAVAILABLE,
-                   "%s: the store was moved away or replaced since this process opened it; restart the process",
+                   "%s: the store was moved away or replaced since this process opened it; check that its disk is "
+                   "mounted, and restart the process",
                    db->path);
 }
 

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "format/bytes.h"
+#include "libcore/base/node_advice.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/log/live_handle.h"
@@ -76,7 +77,7 @@ static int adopt_frames(struct es_replica *r, const struct es_part *p, unsigned 
     if (p->holes)
         return es_fail(err, ESDB_EUNAVAILABLE,
                        "%s: the missing part of segment %016llx was compacted on the other node (esdb-raftd --rejoin "
-                       "fetches everything)",
+                       "fetches everything). " ES_REJOIN_CONDITION,
                        r->db->path, (unsigned long long)p->segment);
     while (rc == 0 && at < p->size) {
         struct fmt_frame f;

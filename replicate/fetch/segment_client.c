@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "libcore/base/error.h"
+#include "libcore/base/node_advice.h"
 #include "libcore/os/calls.h"
 #include "replicate/fetch/fetch.h"
 
@@ -285,7 +286,7 @@ static bool was_compacted(struct rd_fetch *f) {
             return false;
     rd_stop(f->host, es_fail(f->host->err, ESDB_EUNAVAILABLE,
                              "%s: the missing part of segment %016llx was compacted on the other nodes (esdb-raftd "
-                             "--rejoin fetches everything)",
+                             "--rejoin fetches everything). " ES_REJOIN_CONDITION,
                              f->host->store, (unsigned long long)f->outline[f->at - 1].first_index));
     return true;
 }

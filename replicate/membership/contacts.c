@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "libcore/base/error.h"
+#include "libcore/base/node_advice.h"
 #include "libcore/os/calls.h"
 #include "replicate/membership/members.h"
 #include "replicate/net/resolve.h"
@@ -265,12 +266,13 @@ int rd_fail_superseded(struct rd_members *m, const struct rd_roster *newer) {
         return es_fail(m->host->err, ESDB_EUSAGE, "%s: its recovery was interrupted; run esdb-raftd --recover again",
                        m->host->store);
     if (rd_record_is_member(self))
-        return es_fail(m->host->err, ESDB_EUSAGE,
-                       "%s: the cluster was recovered on %s, which ended this store's history; run %s --rejoin",
-                       m->host->store, newer->recovered_by, rd_own_command(m->host, command));
+        return es_fail(
+            m->host->err, ESDB_EUSAGE,
+            "%s: the cluster was recovered on %s, which ended this store's history; run %s --rejoin. " ES_REJOIN_LOSS,
+            m->host->store, newer->recovered_by, rd_own_command(m->host, command));
     return es_fail(m->host->err, ESDB_EUSAGE,
                    "%s: the cluster was recovered on %s without this node, so this store must not run again. To use "
-                   "this host, run esdb-cluster invite %s on %s, and %s --rejoin --join FILE here",
+                   "this host, run esdb-cluster invite %s on %s, and %s --rejoin --join FILE here. " ES_REJOIN_LOSS,
                    m->host->store, newer->recovered_by, m->config->node, newer->recovered_by,
                    rd_own_command(m->host, command));
 }

@@ -2,6 +2,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "libcore/base/node_advice.h"
 #include "replicate/membership/members.h"
 
 bool rd_diagnose(struct rd_diagnosis *out, const char *format, ...) {
@@ -23,8 +24,9 @@ bool rd_votes_are_lost(const struct rd_members *m, struct rd_diagnosis *out) {
         !rd_members_list(m, rd_has_lost_vote, ",", names))
         return false;
     return rd_diagnose(out,
-                       "no leader can be elected, because %s came back with an empty store; put the old store back, or "
-                       "stop %s and restart a node that has its store with --recover --without %s",
+                       "no leader can be elected, because %s came back with an empty store; put the old store back if "
+                       "it is intact, or "
+                       "stop %s and restart a node that has its store with --recover --without %s. " ES_RECOVER_LOSS,
                        names, names, names);
 }
 
@@ -40,7 +42,7 @@ bool rd_is_isolated(const struct rd_members *m, struct rd_diagnosis *out) {
     if (rd_members_list(m, rd_is_unreachable, ", ", names))
         return rd_diagnose(out,
                            "there is no leader: cannot reach %s; check that esdb-raftd is running there (if a majority "
-                           "is lost for good, see esdb-raftd --recover)",
+                           "is lost for good, esdb-cluster check says what to do)",
                            names);
     return rd_diagnose(out, "there is no leader yet; if this persists, see the log of esdb-raftd on each node");
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "libcore/base/error.h"
+#include "libcore/base/node_advice.h"
 #include "replicate/common/name_list.h"
 #include "replicate/membership/members.h"
 
@@ -110,7 +111,8 @@ const char *rd_members_introduced(struct rd_members *m, const struct rd_message 
     if (trusted && has_lost(m, peer, in->bytes, own.last))
         return NULL;
     if (id != 0 && is_id_of_another(m, peer, id))
-        return "has the raft id of another node, because its store is a copy (replace it with esdb-raftd --rejoin)";
+        return "has the raft id of another node, because its store is a copy (replace it with esdb-raftd "
+               "--rejoin). " ES_REJOIN_CONDITION;
     if (m->roster.finalized && version < RD_VERSION_MEMBERS)
         return "runs an earlier version, but the upgrade was finalized (install this version of esdb-raftd there)";
     *p = (struct rd_peer){
@@ -118,7 +120,7 @@ const char *rd_members_introduced(struct rd_members *m, const struct rd_message 
     if (incarnation != 0 && (m->host->log ? incarnation != own.incarnation : incarnation == m->roster.supersedes))
         return "has a different incarnation of this store, because it was bootstrapped, restored or recovered "
                "separately (run esdb-raftd --rejoin on the nodes whose data you want to discard; unless both sides "
-               "list each other as peers, add --join with an invitation)";
+               "list each other as peers, add --join with an invitation). " ES_REJOIN_LOSS;
     p->raft_id = id;
     p->reports_removal = trusted && fmt_get64(in->bytes + 40) == YOU_WERE_REMOVED;
     if (is_new)
@@ -221,7 +223,7 @@ int rd_members_check_self(struct rd_members *m) {
         return 0;
     return es_fail(m->host->err, ESDB_EUSAGE,
                    "%s: this is the store of node %s, or a copy of it, but this node is %s; put %s's own store here, "
-                   "or fetch a new one with esdb-raftd --rejoin",
+                   "or fetch a new one with esdb-raftd --rejoin. " ES_REJOIN_CONDITION,
                    m->host->store, m->book.nodes[owner].name, m->config->node, m->config->node);
 }
 

@@ -91,7 +91,7 @@ struct rd_members {
 /* ---- diagnosis.c ---- */
 
 struct rd_diagnosis {
-    char text[300];
+    char text[448];
 };
 /* Sets the text, and returns true. */
 __attribute__((format(printf, 2, 3))) bool rd_diagnose(struct rd_diagnosis *out, const char *format, ...);

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "libcore/base/error.h"
+#include "libcore/base/node_advice.h"
 #include "replicate/membership/members.h"
 #include "replicate/net/call.h"
 
@@ -121,10 +122,12 @@ bool rd_other_history_take(struct rd_members *m, const unsigned char key[RD_KEY_
 static void advise(const struct rd_members *m, const struct rd_outsider *c, struct rd_diagnosis *out) {
     const char *self = m->config->node;
     if (rd_book_find_key(&m->book, c->key) < m->book.count || m->config->join_secret_file[0])
-        rd_diagnose(out, "stop %s, and start it with --rejoin", self);
+        rd_diagnose(out, "stop %s, and start it with --rejoin (" ES_REJOIN_LOSS ")", self);
     else
-        rd_diagnose(out, "stop %s, run esdb-cluster invite %s on %s, and start it with --rejoin --join FILE", self,
-                    self, c->name);
+        rd_diagnose(out,
+                    "stop %s, run esdb-cluster invite %s on %s, and start it with --rejoin --join FILE (" ES_REJOIN_LOSS
+                    ")",
+                    self, self, c->name);
 }
 
 bool rd_other_history_forbids(const struct rd_members *m, struct rd_diagnosis *out) {

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "libcore/base/error.h"
+#include "libcore/base/node_advice.h"
 #include "libcore/base/node_files.h"
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
@@ -86,14 +87,18 @@ void rd_last_words_say(struct rd_members *m, int code) {
         rd_say(host,
                "this node may have acknowledged events that no other node has, so it no longer participates. Keep "
                "them with esdb-backup -S %s DIRECTORY, and find them with esdb-diff; then run %s "
-               "--rejoin, and append "
-               "them again",
+               "--rejoin. " ES_REJOIN_LOSS,
                host->store, command);
     } else {
         rd_say(host,
                "this node's store %s, so it no longer participates. To rebuild its store from the other nodes, run "
-               "esdb-raftd --rejoin with the same configuration",
+               "esdb-raftd --rejoin with the same configuration, but first run esdb-cluster check on another "
+               "node: " ES_REJOIN_CONDITION,
                m->stop_cause == RD_STOP_ROLLED_BACK ? "was rolled back" : "is damaged");
+        rd_say(host,
+               "if the others cannot elect a leader although all that can run are running, leave this store as it is, "
+               "and restart an intact node with --recover, which says how to append the missing events again. If none "
+               "is intact, salvage a store and start a new cluster from it. " ES_RECOVER_LOSS);
     }
     if (m->stop_cause == RD_STOP_OTHER)
         return;
@@ -117,8 +122,11 @@ int rd_last_words_take(struct rd_members *m, size_t peer, const char *word) {
              diverged ? "has stopped with committed events that the leader lacks: another node was rolled back to an "
                         "older copy of its store"
                       : "has stopped because it was rolled back to an older copy of its store");
-    snprintf(f->advice, sizeof f->advice, "%sstart %s with --rejoin",
-             diverged ? "stop the writers and back up both stores; to keep the history that is running, " : "", name);
+    snprintf(f->advice, sizeof f->advice,
+             diverged ? "stop the writers and back up both stores; to keep the history that is running, start %s with "
+                        "--rejoin. " ES_REJOIN_LOSS
+                      : "start %s with --rejoin. " ES_REJOIN_CONDITION,
+             name);
     m->peers[peer].last_words = found;
     rd_say(m->host, "%s %s", name, f->problem);
     return 0;

@@ -9,6 +9,7 @@
 
 #include "format/system_streams.h"
 #include "libcore/base/error.h"
+#include "libcore/base/node_advice.h"
 #include "libcore/base/number.h"
 #include "replicate/common/name_list.h"
 #include "replicate/discovery/sightings.h"
@@ -148,7 +149,8 @@ static int check_survivor(struct rd_members *m, const struct rd_node *node) {
                        node->name, reply.text);
     if (end.incarnation != 0 && end.incarnation != own.incarnation)
         return es_fail(m->host->err, ESDB_EUSAGE,
-                       "%s already has another incarnation of this store; to follow it, run esdb-raftd --rejoin here",
+                       "%s already has another incarnation of this store; to follow it, run esdb-raftd --rejoin "
+                       "here. " ES_REJOIN_LOSS,
                        node->name);
     if (end.has_leader)
         return es_fail(m->host->err, ESDB_EUSAGE,
@@ -247,7 +249,7 @@ int rd_recovery_check_rejoin(struct rd_members *m) {
         rc = es_fail(m->host->err, ESDB_EUNAVAILABLE,
                      "--rejoin would leave %s without a majority for good, since it needs this node's vote. Start this "
                      "node without --rejoin. If its store is unusable, restart %s with --recover --without %s; to "
-                     "discard both stores, stop %s first",
+                     "discard both stores, stop %s first. " ES_RECOVER_LOSS,
                      node->name, node->name, m->config->node, node->name);
     }
     m->book = (struct rd_book){0};
@@ -298,7 +300,16 @@ static void explain(struct rd_members *m) {
            m->host->options->without, (unsigned long long)about.last,
            (unsigned long long)(about.last - about.committed));
     rd_say(m->host, "next, start this node without --recover from now on, and run esdb-raftd --rejoin on each other "
-                    "survivor. Never start the lost nodes with their old stores");
+                    "survivor. Never start the lost nodes with their old stores. " ES_REJOIN_LOSS);
+}
+
+/* Earlier events may have been erased here since. Later ones may exist, and one frame cannot mix them with new ones. */
+static void explain_salvage(struct rd_members *m, uint64_t shared) {
+    rd_say(m->host,
+           "before writers resume, get back what is intact in each store of a lost node, even if it is damaged or was "
+           "set aside as STORE.damaged-TIME: esdb-backup restore --salvage OLD RESCUED; esdb-read -S RESCUED --all "
+           "--from %llu | esdb-append -S %s -q --idempotent --batch 1",
+           (unsigned long long)shared, m->host->store);
 }
 
 bool rd_recovery_is_unfinished(const struct rd_members *m) {
@@ -312,6 +323,7 @@ bool rd_recovery_is_unfinished(const struct rd_members *m) {
 /* Leaves the store standalone, or with the new incarnation but not its membership. */
 static int leave_old_cluster(struct rd_members *m, uint64_t incarnation) {
     struct rep_start start;
+    uint64_t shared;
     int rc = rd_log_open(m->host->store, m->config->store_id, &m->host->log, m->host->err);
     if (rc == 0)
         rc = rd_log_start(m->host->log, m->config->trail_bytes, &start, m->host->err);
@@ -325,7 +337,9 @@ static int leave_old_cluster(struct rd_members *m, uint64_t incarnation) {
     if (rc < 0)
         return rc;
     explain(m);
-    return rd_log_detach(m->host->log, m->host->err);
+    rc = rd_log_detach(m->host->log, &shared, m->host->err);
+    explain_salvage(m, shared);
+    return rc;
 }
 
 int rd_recover(struct rd_members *m) {

@@ -1,7 +1,11 @@
 /* startup.c: brings the store into the state that the options ask for, and starts consensus on it. */
+#include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "libcore/base/error.h"
+#include "libcore/base/node_advice.h"
+#include "libcore/os/calls.h"
 #include "replicate/membership/invitation.h"
 #include "replicate/node/daemon.h"
 
@@ -81,18 +85,32 @@ void rd_daemon_join(struct rd_daemon *d, uint64_t incarnation) {
         rd_stop(&d->host, rc);
 }
 
+/* Without space for the address book and for the note on where the old store is, a node would forget its peers. */
+static int check_space(struct rd_host *host) {
+    static const char filler[64u << 10];
+    char path[RD_OLD_STORE_SIZE];
+    snprintf(path, sizeof path, "%s/.space", host->store);
+    int rc = rd_create_file(path, filler, sizeof filler, 0600);
+    es_unlinkat(AT_FDCWD, path);
+    return rd_is_full(rc) ? es_fail(host->err, rc, "%s: not set aside", host->store) : 0;
+}
+
 /* Keeps the untrusted store under another name, for inspection. */
 static int set_aside(struct rd_daemon *d) {
     char old[RD_OLD_STORE_SIZE];
-    int rc = rd_store_set_aside(d->host.store, d->host.config->store_id, old, d->host.err);
+    int rc = check_space(&d->host);
+    if (rc == 0)
+        rc = rd_store_set_aside(d->host.store, d->host.config->store_id, old, d->host.err);
     if (rc < 0 || !old[0])
         return rc;
     memcpy(d->old_store, old, sizeof old);
-    rd_say(&d->host,
-           "the old store was renamed to %s; this node starts over with a new raft id. That store may have events that "
-           "no other node has, so keep it at least until this node has caught up. Erasures do not apply to it: delete "
-           "it when you no longer need it",
-           old);
+    rd_say(
+        &d->host,
+        "the old store was renamed to %s; this node starts over with a new raft id. That store may have events that "
+        "no other node has, so keep it until the cluster has a leader and is known to lack none of them. After a "
+        "recovery or a split brain it may lack some: esdb-backup restore --salvage gets them out of that store, even "
+        "if it is damaged. Erasures do not apply to it, so delete it once that is settled",
+        old);
     if (rd_store_has(old, "archive"))
         rd_say(&d->host,
                "%s/archive may exist on no other node; it will be moved to the new store once a peer of the same "
@@ -108,7 +126,7 @@ static void say_rejoined_alone(struct rd_daemon *d) {
     char command[RD_COMMAND_SIZE];
     rd_say(&d->host,
            "no store yet, and no peers to fetch it from. To join a cluster that is running, stop this daemon, run "
-           "esdb-cluster invite %s on a member and %s --join FILE here",
+           "esdb-cluster invite %s on a member and %s --join FILE here. " ES_INVITE_CONDITION,
            d->host.config->node, rd_own_command(&d->host, command));
     if (rd_store_is_inside(d->old_store, d->host.store))
         rd_say(&d->host,
@@ -141,7 +159,8 @@ int rd_startup_wait(struct rd_daemon *d) {
     else if (d->members.book.count == 1)
         rd_say(&d->host,
                "no store yet, and no peers. If the cluster exists, stop this daemon, run esdb-cluster invite %s on a "
-               "member and %s --join FILE here. Only if it does not, start exactly one node with --bootstrap",
+               "member and %s --join FILE here. Only if it does not, start exactly one node with "
+               "--bootstrap. " ES_INVITE_CONDITION,
                d->host.config->node, rd_own_command(&d->host, command));
     else
         rd_say(&d->host,
@@ -187,7 +206,7 @@ static int check_own_key(struct rd_members *m) {
         return 0;
     return es_fail(m->host->err, ESDB_EUSAGE,
                    "%s: the cluster knows %s by another key; restore that key, or run esdb-cluster invite %s on a "
-                   "member and %s --join FILE here",
+                   "member and %s --join FILE here. " ES_INVITE_CONDITION,
                    m->config->key_file, m->config->node, m->config->node, rd_own_command(m->host, command));
 }
 
@@ -196,10 +215,10 @@ static int join(struct rd_members *m, uint64_t incarnation) {
     const struct rd_invitation *invitation = m->host->options->invitation;
     struct rd_address address;
     if (incarnation != 0 && incarnation != invitation->roster.incarnation)
-        return es_fail(
-            m->host->err, ESDB_EUSAGE,
-            "%s: has another history than the cluster that sent the invitation; add --rejoin to set it aside",
-            m->host->store);
+        return es_fail(m->host->err, ESDB_EUSAGE,
+                       "%s: has another history than the cluster that sent the invitation; add --rejoin to set it "
+                       "aside. " ES_REJOIN_LOSS,
+                       m->host->store);
     if (m->roster.incarnation == invitation->roster.incarnation && m->roster.version > invitation->roster.version &&
         rd_invitation_was_used_by(invitation, &m->roster, m->host->options->self->public_key))
         return 0;
@@ -308,5 +327,10 @@ int rd_startup_prepare(struct rd_daemon *d, enum rd_store_state *state) {
         rc = check_own_key(&d->members);
     if (rc == 0)
         rd_contacts_open(&d->members);
+    if (rd_is_full(rc))
+        rd_say(&d->host,
+               "the disk of %s is full; enlarge it, or free space without deleting a store or any part of one, and "
+               "run the same command again",
+               o->store);
     return rc;
 }

@@ -74,7 +74,7 @@ static void tell_peer(struct rd_members *m, const struct read *q, int code, uint
 static void tell_client(struct rd_members *m, const struct read *q, int code) {
     assert(q->client && (code != 0 || q->state == WAITING));
     struct rd_diagnosis why;
-    char text[400];
+    char text[sizeof why.text + 128];
     rd_explain(m, &why);
     if (code == 0)
         snprintf(text, sizeof text, "%llu\n", (unsigned long long)q->index);

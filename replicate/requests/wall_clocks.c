@@ -241,7 +241,8 @@ static void report(const struct rd_wall_clocks *c, const struct voters *v) {
     }
     bool is_blamed = majority_agrees(v) && v->count > 2;
     rd_finding_set(c->host, FINDING, c->state == RD_CLOCK_FAR_OFF ? RD_DEGRADED : RD_NOTICE,
-                   is_blamed ? "set the clock of NODE, and keep it synchronized, for example with NTP"
+                   is_blamed ? "compare each node's clock with the true time, since the majority may be wrong rather "
+                               "than NODE; set those that are off, and keep them synchronized, for example with NTP"
                              : "check the clocks of all nodes, and keep them synchronized, for example with NTP",
                    "has a clock that is %s %s that of %s%s",
                    es_clock_difference_text(distance(reference.ahead_us, 0), difference), direction(&reference),

@@ -192,10 +192,12 @@ int rd_log_bootstrap(const char *path, const unsigned char store_id[16], const c
     return rc;
 }
 
-int rd_log_detach(struct rd_log *l, struct esdb_error *err) {
+int rd_log_detach(struct rd_log *l, uint64_t *shared, struct esdb_error *err) {
     esdb *db = es_replica_db(l->replica);
-    struct es_replica_frame last = {0};
+    struct es_replica_frame committed = {0}, last = {0};
+    es_replica_look(l->replica, es_replica_committed(l->replica), &committed);
     es_replica_look(l->replica, es_replica_last(l->replica), &last);
+    *shared = committed.mark.end_position;
     int rc = es_replica_publish(l->replica, es_replica_last(l->replica), err);
     if (!db->settings.restored)
         db->settings.restored_position = last.mark.end_position;

@@ -23,7 +23,7 @@ int rd_log_bootstrap(const char *path, const unsigned char store_id[16], const c
 
 /* Ends the store's membership in its cluster: commits the whole log, records that history forks after it, and makes the
  * store a standalone one. The log must be closed next. */
-int rd_log_detach(struct rd_log *l, struct esdb_error *err);
+int rd_log_detach(struct rd_log *l, uint64_t *shared /* where the committed events ended */, struct esdb_error *err);
 
 /* Opens a replicated store for exclusive writing by this process. ESDB_EUSAGE: it is another store; ESDB_EUNAVAILABLE:
  * another daemon has it open. */

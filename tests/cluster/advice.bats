@@ -167,7 +167,8 @@ logged() {
     cluster_stop
     start_node a
     wait_for 30 status_has a 'leader none'
-    esdb-cluster invite c -S a >c.invitation
+    esdb-cluster invite c -S a >c.invitation 2>warning
+    assert_file_contains warning 'the cluster has no majority.*--recover first'
     rm -r c c.key c.yaml
     run timeout 30 esdb-raftd --join c.invitation --listen "127.0.0.1:${node_port[c]}"
     assert_failure 7
@@ -176,6 +177,84 @@ logged() {
     follow a 'invite c' >c.invitation
     join_node c
     wait_for 30 healthy c
+}
+
+# spoil NODE TEXT: changes a byte of the event with this text.
+spoil() {
+    local log=$1/log/0000000000000001.log
+    printf X | dd of="$log" bs=1 seek="$(grep -abo "$2" "$log" | cut -d: -f1)" conv=notrunc status=none
+}
+
+@test "advice about a damaged majority keeps every acknowledged event" {
+    cluster_start a b c
+    for n in one two three; do put a "\"event-$n\""; done
+    wait_for 30 caught_up
+    kill_node c
+    for n in four five six; do put a "\"event-$n\""; done
+    wait_for 30 caught_up
+    kill_node a
+    kill_node b
+    spoil a event-two
+    spoil b event-five
+    for n in a b; do
+        start_node $n
+        ends $n 5
+        assert_output --partial '--rejoin is safe only if the cluster has a leader without that node'
+        assert_output --partial 'restart an intact node with --recover'
+    done
+    start_node a --rejoin # in spite of that
+    logged a 'esdb-backup restore --salvage gets them out'
+    kill_node a
+    start_node c --recover --without a,b
+    logged c 'get back what is intact'
+    local commands
+    commands=$(advised 'esdb-backup restore.*')
+    wait_for 30 healthy c
+    for old in a.damaged-* b; do
+        rm -rf RESCUED
+        bash -c "${commands/OLD/$old}"
+    done
+    assert_equal "$(numbers c)" 'event-one event-two event-three event-four event-five event-six'
+}
+
+@test "advice about damage on every node works" {
+    found a
+    for n in one two three; do put a "\"event-$n\""; done
+    kill_node a
+    spoil a event-two
+    start_node a
+    ends a 5
+    assert_output --partial 'salvage a store and start a new cluster from it'
+    mv a old
+    run -9 esdb-backup restore --salvage old a
+    start_node a --bootstrap
+    wait_for 30 healthy a
+    assert_equal "$(numbers a | grep -o 'event-[a-z]*' | xargs)" 'event-one event-three'
+}
+
+@test "--rejoin on a full disk leaves the store in place, and says what to do" {
+    found a
+    kill_node a
+    run env ASAN_OPTIONS=detect_leaks=0 timeout 30 strace -o /dev/null -e inject=pwrite64:error=ENOSPC \
+        esdb-raftd -c a.yaml --rejoin
+    assert_failure 1
+    assert_output --partial 'free space without deleting a store'
+    assert_equal "$(echo a.damaged-* a/.space*)" 'a.damaged-* a/.space*'
+}
+
+@test "--bootstrap never makes a standalone store, which would acknowledge appends" {
+    cluster_configure a b
+    for when in 1 2 3; do
+        run -137 env ASAN_OPTIONS=detect_leaks=0 timeout 30 strace -o /dev/null -e 'trace=/^rename' \
+            -e "inject=/^rename:signal=KILL:when=$when" esdb-raftd -c a.yaml --bootstrap
+        assert_file_not_exists a/store.yaml
+    done
+    run -137 env ASAN_OPTIONS=detect_leaks=0 timeout 30 strace -o /dev/null -P "$(pwd -P)/a/raft/state" \
+        -e 'inject=/^pwrite:signal=KILL' esdb-raftd -c a.yaml --bootstrap
+    assert_file_contains a/store.yaml '^replicated: yes'
+    start_node a --bootstrap
+    start_node b
+    wait_for 30 voters a 2
 }
 
 @test "advice about a --rejoin in place that has no peer, or is followed by --bootstrap, works" {

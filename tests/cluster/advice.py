@@ -8,13 +8,16 @@ os.chdir(os.path.dirname(os.path.abspath(__file__)) + '/../..')
 COMMAND = re.compile(r'--(rejoin|recover|bootstrap|join|expect)\b|esdb-raftd --keygen|esdb-(backup|diff|archive|scavenge|verify --)'
                      r'|esdb-cluster (invite|replace|revoke|remove|add|finalize|transfer|%s)')
 STRING = r'"(?:[^"\\\n]|\\.)*"'
-TOKEN = re.compile(rf"/\*.*?\*/|'(?:[^'\\]|\\.)'|((?:{STRING}\s*)+)", re.S)
+CAVEAT = r'ES_(?:REJOIN|RECOVER|INVITE)_(?:CONDITION|LOSS)'  # libcore/base/node_advice.h
+TOKEN = re.compile(rf"/\*.*?\*/|'(?:[^'\\]|\\.)'|((?:(?:{STRING}|{CAVEAT})[\s\\]*)+)", re.S)
+# Uses of these options that recommend nothing new.
+MENTION = re.compile(r'without --re(join|cover)|--rejoin (would|has)|--recover again')
 
 
 def messages():
     for path in sorted(glob.glob('replicate/*/*.c') + glob.glob('cmd/cluster/*.c')):
         for token in TOKEN.finditer(open(path, encoding='utf-8').read()):
-            text = ''.join(part[1:-1] for part in re.findall(STRING, token[1] or ''))
+            text = ''.join(part.strip('"') for part in re.findall(f'{STRING}|{CAVEAT}', token[1] or ''))
             if COMMAND.search(text):
                 yield path, text
 
@@ -34,6 +37,9 @@ found, table = list(messages()), list(rows())
 for path, text in found:
     if not any(part in text for _, _, part in table):
         print(f'{path}: no test is listed for: {text}')
+    for option in re.findall(r'--(rejoin|recover)\b', MENTION.sub('', text)):
+        if f'ES_{option.upper()}_' not in text:
+            print(f'{path}: does not say when --{option} is safe, or what it loses: {text}')
 for file, test, part in table:
     if not any(part in text for _, text in found):
         print(f'advice.txt: no such message: {part}')

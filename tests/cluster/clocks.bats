@@ -59,7 +59,7 @@ is_on_time() {
     is_on_time a
     wait_for 30 has_handed_over a 1
     grep -q 'because its clock is 365 days ahead of that of the majority' a.log
-    wait_for 30 check_says 9 $'^degraded\na has a clock that is 365 days ahead of that of [bc]\n    set the clock of a, [^\n]*$' b
+    wait_for 30 check_says 9 $'^degraded\na has a clock that is 365 days ahead of that of [bc]\n    compare each [^\n]* true time, since the majority may be wrong rather than a; [^\n]*$' b
     assert_equal "$(jq -r 'select(.op == "handover" or .kind == "clock_skew") | .op' a.trace | sort -u | xargs)" 'finding handover'
 
     while [ ! -e enough ]; do esdb-append -q -S a --timeout 30s -t A --no-data s; done 3>&- &

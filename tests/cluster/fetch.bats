@@ -291,7 +291,7 @@ parts_of() {
     wait "${node_pid[b]}" || node_status=$?
     unset 'node_pid[b]'
     assert_equal "$node_status" 5
-    run tail -n 3 b.log
+    run tail -n 4 b.log
     assert_output --partial "log/$(basename "$victim"), offset"
     assert_output --partial 'no longer participates'
     cp before "$victim"
@@ -319,7 +319,7 @@ parts_of() {
     wait "${node_pid[a]}" || node_status=$?
     unset 'node_pid[a]'
     assert_equal "$node_status" 5
-    run tail -n 2 a.log
+    run tail -n 3 a.log
     assert_output --partial 'no longer participates'
     assert_output --partial 'event checksum is wrong'
 }

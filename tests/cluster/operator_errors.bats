@@ -70,7 +70,7 @@ finds() {
     kill_node b
     kill_node a
     start_node a --rejoin
-    wait_for 30 grep -q 'keep it at least until this node has caught up' a.log
+    wait_for 30 grep -q 'keep it until the cluster has a leader and is known to lack none' a.log
     kill_node a
     run timeout 30 esdb-raftd -c a.yaml --recover --without b
     assert_failure 2

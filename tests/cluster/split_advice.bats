@@ -43,7 +43,7 @@ invite() {
     start_node a --rejoin
     wait_for 30 grep -q 'if this was the only node' a.log
     reports a unknown waiting
-    assert_output --regexp 'esdb-cluster invite NAME on a member, and start it with --join FILE$'
+    assert_output --regexp 'esdb-cluster invite NAME on a member, and start it with --join FILE\. An invitation helps only while'
     advice=$(grep 'no peers to fetch it from' a.log)
     kill_node a
     invite b a

@@ -1,0 +1,26 @@
+/* node_advice.h: when a command that gives up a node's store is safe, and what it may lose. Each message that
+ * recommends such a command includes one of these, which tests/cluster/advice.py checks. They are short because a
+ * finding has 320 bytes. */
+#ifndef ES_BASE_NODE_ADVICE_H
+#define ES_BASE_NODE_ADVICE_H
+
+/* For a store of the cluster's own history. A leader that was elected without it has every acknowledged event. */
+#define ES_REJOIN_CONDITION                                                                                            \
+    "--rejoin is safe only if the cluster has a leader without that node; otherwise its store may have the only copy " \
+    "of acknowledged events: see \"After a failure\" in esdb-raftd(8)"
+
+/* For a store of another history. */
+#define ES_REJOIN_LOSS                                                                                              \
+    "--rejoin drops the events that only that side has: keep the store that it sets aside until they are appended " \
+    "again"
+
+#define ES_RECOVER_LOSS                                                                                             \
+    "--recover loses acknowledged events that only the lost nodes have: keep their stores, even if damaged or set " \
+    "aside, for esdb-backup restore --salvage (\"After a failure\" in esdb-raftd(8))"
+
+/* For a node that has lost its store or its key. */
+#define ES_INVITE_CONDITION                                                                                    \
+    "An invitation helps only while the cluster has a leader: esdb-cluster check on a member says what to do " \
+    "otherwise"
+
+#endif
