@@ -67,16 +67,22 @@ size_t esdb_batch_size(const esdb_batch *b) {
 
 enum { CHANCE_FIRST = 256 };
 
-static int take_chance(esdb_batch *b, void *out, size_t len) {
-    if (b->chance_left < len) {
-        size_t n = b->drew ? sizeof b->chance : CHANCE_FIRST; /* enough for a process that appends one event */
-        int rc = es_random(b->chance + sizeof b->chance - n, n);
-        if (rc < 0)
-            return rc;
-        b->chance_left = n;
-        b->drew = true;
-        b->clock_ms = es_clock_us() / 1000;
-    }
+static int draw_chance(esdb_batch *b) {
+    size_t n = b->drew ? sizeof b->chance : CHANCE_FIRST; /* enough for a process that appends one event */
+    int rc = es_random(b->chance + sizeof b->chance - n, n);
+    if (rc < 0)
+        return rc;
+    b->chance_left = n;
+    b->drew = true;
+    b->clock_ms = es_clock_us() / 1000;
+    return 0;
+}
+
+/* Inline, because a length that the compiler does not know is copied byte by byte. */
+__attribute__((always_inline)) static inline int take_chance(esdb_batch *b, void *out, size_t len) {
+    int rc = b->chance_left < len ? draw_chance(b) : 0;
+    if (rc < 0)
+        return rc;
     unsigned char *at = b->chance + sizeof b->chance - b->chance_left;
     memcpy(out, at, len);
     memset(at, 0, len); /* a salt must not remain anywhere but in its event */

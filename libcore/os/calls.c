@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "format/text/hex.h"
+#include "libcore/os/chacha20.h"
 
 /* ---- the table ---- */
 
@@ -467,7 +468,9 @@ bool es_is_locked(int fd, uint64_t byte) {
 
 /* ---- chance, identity ---- */
 
-int es_random(void *buf, size_t len) {
+#define EXPANDED_MIN 1024u /* for fewer bytes, the system call itself takes most of the time */
+
+static int ask_kernel(void *buf, size_t len) {
     size_t done = 0;
     while (done < len) {
         ssize_t n = TEMP_FAILURE_RETRY(getrandom((char *)buf + done, len - done, 0));
@@ -476,6 +479,17 @@ int es_random(void *buf, size_t len) {
         done += (size_t)n;
     }
     return 0;
+}
+
+/* Each call has a key of its own, so there is no state that a forked child could share. */
+int es_random(void *buf, size_t len) {
+    unsigned char key[ES_CHACHA20_KEY_SIZE];
+    if (len < EXPANDED_MIN || len % ES_CHACHA20_STEP != 0)
+        return ask_kernel(buf, len);
+    int rc = ask_kernel(key, sizeof key);
+    if (rc == 0)
+        es_chacha20_expand(key, buf, len);
+    return rc;
 }
 
 int es_boot_id(unsigned char out[16]) {
