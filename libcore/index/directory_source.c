@@ -5,6 +5,8 @@
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
 
+#define LARGE_SEGMENT (8 << 20)
+
 static int segment_index(void *db, uint64_t segment, bool again, const struct fmt_table **out, struct esdb_error *err) {
     struct es_segment *s;
     int rc = es_segment_open(db, segment, &s, err);
@@ -53,9 +55,19 @@ int es_directory_active(esdb *db, uint64_t active, struct es_directory **out, st
     return rc;
 }
 
+/* Returns whether a segment is large and has no index file. Listing all names is then much cheaper than building the index
+ * in memory, and sealing writes it without that copy. */
+static bool lacks_large_index(const esdb *db, uint64_t name) {
+    struct stat st;
+    return es_segment_stat(db, name, ES_NAME_INDEX, NULL) != 0 && es_segment_stat(db, name, ES_NAME_LOG, &st) == 0 &&
+           st.st_size >= LARGE_SEGMENT;
+}
+
 /* Returns the name of the segment after a closed one, according to its index. 0: unknown. */
 static uint64_t follower(esdb *db, uint64_t name) {
     const struct fmt_table *t;
+    if (lacks_large_index(db, name))
+        return 0;
     return segment_index(db, name, false, &t, NULL) == 0 ? t->header.last_index + 1 : 0;
 }
 

@@ -410,6 +410,33 @@ static void a_reader_that_indexes_does_not_look_behind_the_end(void **state) {
     test_store_close(&s);
 }
 
+static void a_large_index_is_written_without_a_copy_in_memory(void **state) {
+    struct test_store s;
+    struct esdb_error err = {0};
+    struct es_segment *first;
+    uint64_t name[SEGMENTS_MAX];
+    (void)state;
+    test_store_open(&s, 9u << 20);
+    esdb *sealer = test_open(s.path, ESDB_APPEND);
+    assert_done(esdb_seal(sealer, &err), &err); /* it knows the segments from now on */
+    for (int i = 0; i < 2; i++) {
+        struct esdb_receipt r;
+        esdb_batch_clear(s.batch);
+        for (int n = 0; n < 170; n++)
+            test_add(s.batch, "a", "T", NULL, test_data(50000));
+        assert_done(esdb_append(s.db, s.batch, ESDB_NO_SEAL, &r, &err), &err);
+    }
+    assert_int_equal(test_segments(&s, name, SEGMENTS_MAX), 2);
+    assert_done(es_segment_open(sealer, name[0], &first, &err), &err);
+    sealer->borrowers++; /* so that it stays open */
+    assert_done(esdb_seal(sealer, &err), &err);
+    assert_null(first->index.image.at);
+    sealer->borrowers--;
+    check_closed_segments(&s);
+    esdb_close(sealer);
+    test_store_close(&s);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(segments_end_near_their_size),
@@ -424,6 +451,7 @@ int main(void) {
         cmocka_unit_test(a_full_disk_refuses_and_works_again),
         cmocka_unit_test(an_index_that_missed_frames_catches_up),
         cmocka_unit_test(a_reader_that_indexes_does_not_look_behind_the_end),
+        cmocka_unit_test(a_large_index_is_written_without_a_copy_in_memory),
     };
     test_seed();
     return cmocka_run_group_tests(tests, NULL, NULL);
