@@ -14,8 +14,8 @@
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
 
-#define QUEUE_FRAMES 8
-#define QUEUE_BYTES (4u << 20)     /* more takes memory, and is no faster */
+#define QUEUE_FRAMES 12
+#define QUEUE_BYTES (10u << 20)    /* what is parsed during a sync */
 #define KEEP_BYTES (4u << 20)      /* larger batches are not reused */
 #define THREAD_BYTES (1u << 20)    /* appended bytes that are not durable yet, from which on a thread is worthwhile */
 #define THREADS_MEMORY (96u << 20) /* for the queue, the versions of streams and the sealer at once */
@@ -220,6 +220,8 @@ static esdb_batch *empty_batch(struct es_pipeline *p) {
     if (p->spare_count > 0)
         b = p->spare[--p->spare_count];
     pthread_mutex_unlock(&p->mutex);
+    if (b)
+        esdb_batch_clear(b); /* here, so that its table of streams is in the cache of the processor that fills it */
     return b || esdb_batch_open(&b) == 0 ? b : NULL;
 }
 
@@ -227,7 +229,6 @@ static void give_back(struct es_pipeline *p, struct queued *f) {
     bool kept;
 
     es_buffer_release(&f->frame.event_lines);
-    esdb_batch_clear(f->frame.batch);
     pthread_mutex_lock(&p->mutex);
     kept = f->size <= KEEP_BYTES && p->spare_count < sizeof p->spare / sizeof *p->spare;
     if (kept)
