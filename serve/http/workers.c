@@ -37,6 +37,7 @@ struct http_worker {
 struct http_pool {
     pthread_mutex_t mutex;
     struct queue shared;
+    struct http_worker *called; /* was woken for the shared queue, and has not looked at it yet */
     bool is_closing;
     unsigned jobs_at_once, count;
     struct http_worker workers[];
@@ -358,10 +359,24 @@ void sv_set_periodic(bool (*task)(bool is_last)) {
     self->task = task;
 }
 
+/* Returns a worker to wake for the shared queue, or NULL. Only one at a time is on its way, and it calls the next if it leaves
+ * jobs behind: while the processors are busy, those that run take the jobs, without a switch of threads for each. */
+static struct http_worker *call_worker(struct http_pool *p) {
+    if (p->called || !p->shared.first)
+        return NULL;
+    for (unsigned i = 0; i < p->count; i++) /* the first that is idle, whose caches are warm */
+        if (p->workers[i].is_idle) {
+            p->workers[i].is_idle = false;
+            return p->called = &p->workers[i];
+        }
+    return NULL;
+}
+
 /* Waits for jobs, or for the time of the periodic task. Returns their number; -1: the pool is closing. */
 static int take(struct http_worker *w, struct queue *jobs) {
     struct timespec until = {(time_t)(w->task_ms / 1000), (long)(w->task_ms % 1000) * 1000000};
     struct http_pool *p = w->pool;
+    struct http_worker *next;
     struct http_exchange *x;
     int count = 0, rc = 0;
 
@@ -369,6 +384,8 @@ static int take(struct http_worker *w, struct queue *jobs) {
     while (!w->own.first && !p->shared.first && !p->is_closing && rc == 0) {
         w->is_idle = true;
         rc = w->task ? pthread_cond_timedwait(&w->work, &p->mutex, &until) : pthread_cond_wait(&w->work, &p->mutex);
+        if (p->called == w)
+            p->called = NULL;
     }
     w->is_idle = false;
     /* From both queues, so that neither starves the other. */
@@ -382,7 +399,10 @@ static int take(struct http_worker *w, struct queue *jobs) {
     }
     if (count == 0 && p->is_closing)
         count = -1;
+    next = call_worker(p);
     pthread_mutex_unlock(&p->mutex);
+    if (next)
+        pthread_cond_signal(&next->work);
     return count;
 }
 
@@ -441,10 +461,9 @@ void sv_submit(struct http_exchange *x) {
     }
     pthread_mutex_lock(&p->mutex);
     push(w ? &w->own : &p->shared, x);
-    for (unsigned i = 0; !w && i < p->count; i++) /* the first that is idle, whose caches are warm */
-        if (p->workers[i].is_idle)
-            w = &p->workers[i];
-    if (w && w->is_idle)
+    if (!w)
+        w = call_worker(p);
+    else if (w->is_idle)
         w->is_idle = false;
     else
         w = NULL;
