@@ -156,6 +156,14 @@ static void fit_descriptors(void) {
         sv_options.connections_max = (unsigned)room;
 }
 
+/* Otherwise glibc gives the memory of most answers back to the kernel, and the next one takes page faults for it. Freeing a
+ * mapped block raises its thresholds to that size (mallopt(3)), and unlike mallopt() leaves them free to adapt. */
+static void keep_memory_of_answers(void) {
+    void *volatile block = malloc(4 * HTTP_PART_SIZE);
+
+    free(block);
+}
+
 static int open_loop(void) {
     sigset_t set;
 
@@ -183,6 +191,7 @@ int sv_run(const struct http_options *options, const struct http_guard *guard) {
     sv_options = *options;
     sv_guard = guard;
     fit_descriptors();
+    keep_memory_of_answers();
     sv_options.notify("STATUS=starting"); /* takes its socket out of the environment before there are threads */
     if ((status = open_loop()) == 0 && (status = sv_load_stores()) == 0 && (status = sv_start_workers()) == 0 &&
         (status = sv_open_log()) == 0 && (status = sv_listen()) == 0) {
