@@ -49,6 +49,7 @@ LIBS_esdb-tar := archive
 # Peers that tests compare with: linked as they come.
 LIBS_fuzz_json := jq
 LIBS_test_predicate_jq := jq
+LIBS_test_predicate_output := jq
 # libuv's archive has two names, by its version.
 LIBS_replicate := raft $(if $(findstring /,$(shell $(if $(CROSS),$(CROSS)-gcc,$(CC)) -print-file-name=libuv_a.a 2>/dev/null)),uv_a,uv)
 DYNAMIC_TOOLS := esdb-raftd esdb-httpd

@@ -31,6 +31,7 @@ struct bytes {
 /* The current batch, and the reply under construction. */
 static struct es_jq_start start;
 static jq_state *jq;
+static bool is_identity; /* the program "." is not compiled: libjq takes up to 30 ms for any */
 static jv_parser *parser;
 static struct bytes output;
 static unsigned char *verdicts;
@@ -209,26 +210,33 @@ static unsigned char select_one(jv value) {
     return failed(v) ? 2 : 0;
 }
 
+/* Consumes a value. */
+static void add_output(jv v, uint32_t *count) {
+    jv line = jv_dump_string(v, 0);
+    size_t len = (size_t)jv_string_length_bytes(jv_copy(line));
+
+    if (len + 1 > ES_JQ_OUTPUT_MAX - output.len) {
+        text_len = 0;
+        refuse(ES_JQ_TOO_LARGE);
+    }
+    char *at = reserve(&output, len + 1);
+    memcpy(at, jv_string_value(line), len);
+    at[len] = '\n';
+    output.len += len + 1;
+    (*count)++;
+    jv_free(line);
+}
+
 static unsigned char transform_one(jv value, uint32_t *count) {
     jv v;
 
-    *count = 0;
-    jq_start(jq, value, 0);
-    while (jv_is_valid(v = jq_next(jq))) {
-        jv line = jv_dump_string(v, 0);
-        size_t len = (size_t)jv_string_length_bytes(jv_copy(line));
-
-        if (len + 1 > ES_JQ_OUTPUT_MAX - output.len) {
-            text_len = 0;
-            refuse(ES_JQ_TOO_LARGE);
-        }
-        char *at = reserve(&output, len + 1);
-        memcpy(at, jv_string_value(line), len);
-        at[len] = '\n';
-        output.len += len + 1;
-        (*count)++;
-        jv_free(line);
+    if (is_identity) {
+        add_output(value, count);
+        return 1;
     }
+    jq_start(jq, value, 0);
+    while (jv_is_valid(v = jq_next(jq)))
+        add_output(v, count);
     return failed(v) ? 2 : 1;
 }
 
@@ -326,7 +334,8 @@ static void compile(const char *program, const char *arguments) {
         set_string("the program holds a NUL character");
         refuse(ES_JQ_REFUSED);
     }
-    if (!jq_compile_args(jq, program, named)) {
+    is_identity = start.mode == ES_JQ_TRANSFORM && strcmp(program, ".") == 0;
+    if (!is_identity && !jq_compile_args(jq, program, named)) {
         if (text_len == 0)
             set_string("it does not compile");
         refuse(ES_JQ_REFUSED);

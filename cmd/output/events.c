@@ -287,14 +287,15 @@ static void print_fields(struct cmd_out *out, const struct esdb_event *e) {
 /* Prints the text of a JSON string. */
 static void print_string(struct cmd_out *out, struct esdb_text json) {
     struct fmt_json_value v = {json.at, json.len, '"', false};
-    char *text = cmd_grow(NULL, json.len);
+    char small[1024], *text = json.len <= sizeof small ? small : cmd_grow(NULL, json.len);
     size_t len;
 
     if (fmt_json_unescape(&v, text, &len) == 0)
         cmd_out_plain(out, (struct esdb_text){text, len});
     else
         cmd_out_stored_json(out, json); /* a lone surrogate is not valid text */
-    free(text);
+    if (text != small)
+        free(text);
 }
 
 static void print_data(struct cmd_out *out, const struct esdb_event *e) {

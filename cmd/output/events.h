@@ -27,6 +27,11 @@ bool cmd_output_is_for_people(void);
 bool cmd_output_given(void);
 bool cmd_transform_wanted(void); /* --jq was given */
 
+/* If the program of --jq is native, any thread may print its output for an event. False: nothing was printed, and the
+ * event needs cmd_print_event(). */
+bool cmd_transform_is_native(void);
+bool cmd_transform_at_once(struct cmd_out *out, const struct esdb_event *e);
+
 /* Call after the options: starts the program of --jq. Exits if that fails. */
 void cmd_print_begin(void);
 

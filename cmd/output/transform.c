@@ -4,6 +4,7 @@
 
 #include "cmd/options/parser.h"
 #include "cmd/output/transform.h"
+#include "libcore/ops/jq_transform.h"
 #include "libcore/request/common_options.h"
 
 static const char *program;
@@ -92,11 +93,24 @@ void cmd_print_on_nothing(void (*fn)(void *context, uint64_t position), void *co
     on_nothing_context = context;
 }
 
+bool cmd_transform_is_native(void) {
+    return jq && es_jq_is_native(jq) && !on_nothing;
+}
+
+bool cmd_transform_at_once(struct cmd_out *out, const struct esdb_event *e) {
+    char room[ES_JQ_ROOM];
+    struct esdb_text lines = es_jq_at_once(jq, e, room, sizeof room);
+
+    if (lines.at)
+        cmd_print_lines(out, lines);
+    return lines.at != NULL;
+}
+
 void cmd_transform_event(struct cmd_out *out, const struct esdb_event *e) {
     struct esdb_error err = {0};
     int rc;
 
-    if (!jq)
+    if (!jq || (cmd_transform_is_native() && es_jq_is_idle(jq) && cmd_transform_at_once(out, e)))
         return;
     rc = esdb_jq_put(jq, e, &err);
     if (rc != 0)

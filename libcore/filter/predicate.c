@@ -5,13 +5,13 @@
 #include <string.h>
 
 #include "libcore/filter/path.h"
-#include "libcore/filter/predicate_node.h"
+#include "libcore/filter/predicate_eval.h"
 
 #define UNSURE 3 /* in addition to ES_PREDICATE_NO and _YES */
 #define EMPTY 4
+#define ROOM (16u << 10) /* for the values that a filter makes */
 
-static int truth(const struct es_node *n, const struct es_value *input);
-static void eval(const struct es_node *n, const struct es_value *input, struct es_value *out);
+static int truth(struct es_run *r, const struct es_node *n, const struct es_value *input);
 
 /* ---- paths ---- */
 
@@ -20,7 +20,18 @@ static void fail_step(const struct es_node *n, struct es_value *out) {
     out->kind = n->optional ? ES_EMPTY : ES_UNSURE;
 }
 
-static void step_member(const struct es_node *n, struct es_value *v) {
+/* Finds a member of the event's data. The last of duplicates wins. */
+static void step_known(const struct es_members *data, struct esdb_text key, struct es_value *v) {
+    v->kind = ES_NULL;
+    for (size_t i = data->count; i-- > 0;)
+        if (fmt_text_equal(data->member[i].key, key)) {
+            es_value_of_json(data->member[i].value, v);
+            v->printed = data->printed;
+            return;
+        }
+}
+
+static void step_member(const struct es_run *r, const struct es_node *n, struct es_value *v) {
     struct esdb_text found;
 
     if (v->kind == ES_OBJECT && v->event) {
@@ -31,6 +42,8 @@ static void step_member(const struct es_node *n, struct es_value *v) {
         v->kind = ES_NULL;
         if (field != ES_FIELDS)
             es_value_of_field(e, field, v);
+    } else if (v->kind == ES_OBJECT && v->text.at == r->data.object) {
+        step_known(&r->data, n->value.text, v);
     } else if (v->kind == ES_OBJECT) {
         if (fmt_json_member(v->text, n->value.text, &found))
             es_value_of_json(found, v);
@@ -112,31 +125,7 @@ static void set_type(struct es_value *out) {
         return;
     out->text = fmt_text(names[out->kind]);
     out->kind = ES_STRING;
-    out->stored = false;
-}
-
-/* Returns the number of members of an object, counting duplicates once. -1: too many to determine. */
-static int64_t count_members(const struct es_value *v) {
-    struct esdb_text seen[32], value;
-    struct fmt_json_walk w;
-    int64_t n = 0;
-
-    if (v->event) {
-        struct es_value ignored;
-
-        for (int f = 0; f < ES_FIELDS; f++)
-            n += es_value_of_field(v->event, (enum es_field)f, &ignored);
-        return n;
-    }
-    fmt_json_walk_init(&w, v->text);
-    while (n < 32 && fmt_json_next_member(&w, &seen[n], &value)) {
-        bool is_new = true;
-
-        for (int64_t i = 0; i < n && is_new; i++)
-            is_new = fmt_json_string_order(seen[i], seen[n]) != 0;
-        n += is_new;
-    }
-    return n < 32 ? n : -1;
+    out->stored = out->printed = false;
 }
 
 /* Returns jq's length of a value. -1: it has none, or jq must tell. */
@@ -159,7 +148,7 @@ static int64_t length_of(const struct es_value *v) {
     case ES_ARRAY:
         return (int64_t)fmt_json_count(v->text);
     case ES_OBJECT:
-        return count_members(v);
+        return es_value_member_count(v);
     default:
         return -1;
     }
@@ -186,7 +175,7 @@ static inline bool cannot_fail(unsigned fails, const struct esdb_event *e) {
 }
 
 /* `and`: the first operand that is not `go_on` decides. `or` is the same with the opposite truth value. */
-static int chain(const struct es_node *n, const struct es_value *input, int go_on) {
+static int chain(struct es_run *r, const struct es_node *n, const struct es_value *input, int go_on) {
     uint64_t passed = 0, bit = 1;
 
     if (n->value.small && input->event) {
@@ -194,7 +183,7 @@ static int chain(const struct es_node *n, const struct es_value *input, int go_o
             if (!part->early || !cannot_fail(part->fails_before, input->event))
                 continue;
 
-            int t = truth(part, input);
+            int t = truth(r, part, input);
 
             if (t == !go_on)
                 return t;
@@ -204,7 +193,7 @@ static int chain(const struct es_node *n, const struct es_value *input, int go_o
         bit = 1;
     }
     for (const struct es_node *part = n->child; part; part = part->next, bit <<= 1) {
-        int t = passed & bit ? go_on : truth(part, input);
+        int t = passed & bit ? go_on : truth(r, part, input);
 
         if (t != go_on)
             return t;
@@ -222,16 +211,16 @@ static bool is_surely_not_equal(const struct es_node *n, const struct esdb_event
     return !fmt_json_may_hold(json, n->searched);
 }
 
-static int compare(const struct es_node *n, const struct es_value *input) {
+static int compare(struct es_run *r, const struct es_node *n, const struct es_value *input) {
     struct es_value a, b;
     const struct es_value *right = &n->child->next->value;
     enum es_order o;
 
     if (n->searched.len > 0 && is_surely_not_equal(n, input->event))
         return n->compare == ES_COMPARE_NE;
-    eval(n->child, input, &a);
+    es_eval(r, n->child, input, &a);
     if (n->child->next->kind != ES_NODE_LITERAL) {
-        eval(n->child->next, input, &b);
+        es_eval(r, n->child->next, input, &b);
         right = &b;
     }
     if (a.kind == ES_UNSURE || right->kind == ES_UNSURE)
@@ -242,6 +231,18 @@ static int compare(const struct es_node *n, const struct es_value *input) {
     return o == ES_ORDER_UNSURE ? UNSURE : (n->compare >> o) & 1;
 }
 
+void es_eval_step(const struct es_run *r, const struct es_node *n, struct es_value *v, const struct es_value *right) {
+    if (n->kind == ES_NODE_MEMBER) {
+        step_member(r, n, v);
+    } else if (n->kind == ES_NODE_INDEX) {
+        step_index(n, v);
+    } else {
+        enum es_order o = es_value_order(v, right);
+
+        v->kind = o == ES_ORDER_UNSURE ? ES_UNSURE : (n->compare >> o) & 1 ? ES_TRUE : ES_FALSE;
+    }
+}
+
 static int truth_of(const struct es_value *v) {
     if (v->kind == ES_UNSURE)
         return UNSURE;
@@ -250,26 +251,26 @@ static int truth_of(const struct es_value *v) {
     return v->kind > ES_FALSE;
 }
 
-static int pipe_truth(const struct es_node *n, const struct es_value *input) {
+static int pipe_truth(struct es_run *r, const struct es_node *n, const struct es_value *input) {
     struct es_value v;
 
-    eval(n->child, input, &v);
+    es_eval(r, n->child, input, &v);
     if (v.kind == ES_UNSURE)
         return UNSURE;
-    return v.kind == ES_EMPTY ? EMPTY : truth(n->child->next, &v);
+    return v.kind == ES_EMPTY ? EMPTY : truth(r, n->child->next, &v);
 }
 
 /* Returns whether the result of n for `input` is neither false nor null. */
-static int truth(const struct es_node *n, const struct es_value *input) {
+static int truth(struct es_run *r, const struct es_node *n, const struct es_value *input) {
     struct es_value v;
 
-    switch (n->kind) {
+    switch (n->many ? ES_NODE_COMMA : n->kind) {
     case ES_NODE_AND:
-        return chain(n, input, ES_PREDICATE_YES);
+        return chain(r, n, input, ES_PREDICATE_YES);
     case ES_NODE_OR:
-        return chain(n, input, ES_PREDICATE_NO);
+        return chain(r, n, input, ES_PREDICATE_NO);
     case ES_NODE_COMPARE:
-        return compare(n, input);
+        return compare(r, n, input);
     case ES_NODE_NOT:
         return !truth_of(input);
     case ES_NODE_STARTSWITH:
@@ -282,19 +283,22 @@ static int truth(const struct es_node *n, const struct es_value *input) {
     case ES_NODE_IN:
         return is_in(n, input);
     case ES_NODE_PIPE:
-        return pipe_truth(n, input);
+        return pipe_truth(r, n, input);
     default:
-        eval(n, input, &v);
+        es_eval(r, n, input, &v);
         return truth_of(&v);
     }
 }
 
-/* Evaluates n for `input`, which is a value. */
-static void eval(const struct es_node *n, const struct es_value *input, struct es_value *out) {
+void es_eval(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_value *out) {
     static const enum es_kind of_truth[] = {
         [ES_PREDICATE_NO] = ES_FALSE, [ES_PREDICATE_YES] = ES_TRUE, [UNSURE] = ES_UNSURE, [EMPTY] = ES_EMPTY};
     int t;
 
+    if (n->many || n->kind >= ES_NODE_COMMA) {
+        es_eval_build(r, n, input, out);
+        return;
+    }
     switch (n->kind) {
     case ES_NODE_LITERAL:
         *out = n->value;
@@ -304,19 +308,21 @@ static void eval(const struct es_node *n, const struct es_value *input, struct e
         break;
     case ES_NODE_FIELD:
         es_value_of_field(input->event, n->field, out);
+        if (n->field == ES_FIELD_DATA && r->data.object)
+            out->printed = r->data.printed;
         break;
     case ES_NODE_MEMBER:
-        eval(n->child, input, out);
-        step_member(n, out);
+        es_eval(r, n->child, input, out);
+        step_member(r, n, out);
         break;
     case ES_NODE_INDEX:
-        eval(n->child, input, out);
+        es_eval(r, n->child, input, out);
         step_index(n, out);
         break;
     case ES_NODE_ALTERNATIVE:
-        eval(n->child, input, out);
+        es_eval(r, n->child, input, out);
         if (out->kind < ES_TRUE || out->kind == ES_EMPTY)
-            eval(n->child->next, input, out);
+            es_eval(r, n->child->next, input, out);
         break;
     case ES_NODE_LENGTH:
         *out = *input;
@@ -327,7 +333,7 @@ static void eval(const struct es_node *n, const struct es_value *input, struct e
         set_type(out);
         break;
     case ES_NODE_SELECT:
-        t = truth(n->child, input);
+        t = truth(r, n->child, input);
         *out = *input;
         if (t != ES_PREDICATE_YES)
             out->kind = t == UNSURE ? ES_UNSURE : ES_EMPTY;
@@ -338,15 +344,15 @@ static void eval(const struct es_node *n, const struct es_value *input, struct e
     case ES_NODE_PIPE: {
         struct es_value v;
 
-        eval(n->child, input, &v);
+        es_eval(r, n->child, input, &v);
         if (v.kind < ES_EMPTY)
-            eval(n->child->next, &v, out);
+            es_eval(r, n->child->next, &v, out);
         else
             *out = v;
         break;
     }
     default:
-        out->kind = of_truth[truth(n, input)];
+        out->kind = of_truth[truth(r, n, input)];
     }
 }
 
@@ -356,8 +362,15 @@ int es_predicate_eval(const struct es_predicate *p, const struct esdb_event *e) 
     if (p->match)
         return es_match_eval(p->match, e) ? ES_PREDICATE_YES : ES_PREDICATE_NO;
 
-    struct es_value event = {.kind = ES_OBJECT, .event = e};
-    int t = truth(p->root, &event);
+    char room[ROOM];
+    enum es_numbers numbers = ES_NUMBERS_OTHER;
+    struct es_run r;
+    struct es_value event = es_run_init(&r, p, e, (struct es_printer){room, room + sizeof room, &numbers});
+
+    if (p->root->many)
+        return es_eval_any(&r, p->root, &event);
+
+    int t = truth(&r, p->root, &event);
 
     return t == UNSURE ? ES_PREDICATE_ASK : t == ES_PREDICATE_YES;
 }

@@ -1,4 +1,4 @@
-/* predicate.h: --select and --match evaluated natively on stored events. */
+/* predicate.h: --select, --match and --jq evaluated natively on stored events. Threads can share a compiled one. */
 #ifndef ES_FILTER_PREDICATE_H
 #define ES_FILTER_PREDICATE_H
 
@@ -29,6 +29,20 @@ enum {
 
 /* Evaluates an event, without allocating memory. Never returns ES_PREDICATE_ASK after es_match_compile. */
 int es_predicate_eval(const struct es_predicate *p, const struct esdb_event *e);
+
+/* How the installed libjq prints a number that a program has not changed. */
+enum es_numbers {
+    ES_NUMBERS_UNKNOWN,
+    ES_NUMBERS_WANTED,  /* unknown, and an output depends on it */
+    ES_NUMBERS_ROUNDED, /* 12.50 as 12.5 */
+    ES_NUMBERS_KEPT,
+    ES_NUMBERS_OTHER,
+};
+
+/* Returns the outputs of a jq expression for an event, as lines of JSON at the beginning of `room`. Absent: libjq must
+ * make them, also if they do not fit. May change *numbers from ES_NUMBERS_UNKNOWN to ES_NUMBERS_WANTED. */
+struct esdb_text es_predicate_print(const struct es_predicate *p, const struct esdb_event *e, enum es_numbers *numbers,
+                                    char *room, size_t size);
 
 void es_predicate_close(struct es_predicate *p); /* NULL is allowed */
 

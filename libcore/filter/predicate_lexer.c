@@ -73,14 +73,14 @@ static bool is_json_escape(const char *p, const char *end, size_t *len) {
     return end - p >= 6 && fmt_hex_parse(p + 2, 2, (char[2]){0});
 }
 
-/* l->at is an opening quote. Interpolation, control characters and lone surrogates are left to jq. */
+/* l->at is an opening quote. Control characters and lone surrogates are left to jq. */
 static void take_string(struct es_lexer *l, struct es_token *out) {
     const char *p = l->at + 1;
     struct esdb_text whole;
     size_t len;
 
     out->kind = ES_TOKEN_OTHER;
-    while (p < l->end && *p != '"') {
+    while (p < l->end && *p != '"' && !fmt_text_begins((struct esdb_text){p, (size_t)(l->end - p)}, "\\(")) {
         len = 1;
         if ((unsigned char)*p < 0x20 || (*p == '\\' && !is_json_escape(p, l->end, &len)))
             return;
@@ -93,10 +93,15 @@ static void take_string(struct es_lexer *l, struct es_token *out) {
     whole = (struct esdb_text){l->at, (size_t)(p + 1 - l->at)};
     if (fmt_json_has_lone_surrogate(whole))
         return;
-    out->kind = ES_TOKEN_STRING;
+    out->kind = *p == '"' ? ES_TOKEN_STRING : ES_TOKEN_PIECE;
     out->text = (struct esdb_text){l->room, fmt_json_decode(whole, l->room, whole.len)};
     l->room += out->text.len;
-    l->at = p + 1;
+    l->at = p + (*p == '"' ? 1 : 2);
+}
+
+void es_lexer_resume_string(struct es_lexer *l, struct es_token *out) {
+    *(char *)--l->at = '"'; /* in the parser's copy */
+    take_string(l, out);
 }
 
 static enum es_token_kind take(struct es_lexer *l, size_t len, enum es_token_kind kind) {
@@ -123,8 +128,12 @@ static enum es_token_kind take_sign(struct es_lexer *l) {
     for (size_t i = 0; i < sizeof signs / sizeof *signs; i++)
         if (fmt_text_begins(rest, signs[i].text))
             return take(l, strlen(signs[i].text), signs[i].kind);
-    if (memchr("=+*/%", *l->at, 5))
-        return take(l, peek(l, 1) == '=' ? 2 : 1, ES_TOKEN_OPERATOR);
+    if (*l->at == '=')
+        return take(l, 1, ES_TOKEN_OPERATOR);
+    if (memchr("+*/%", *l->at, 4) && peek(l, 1) == '=')
+        return take(l, 2, ES_TOKEN_OPERATOR);
+    if (memchr("+*/%", *l->at, 4))
+        return take(l, 1, *l->at == '+' ? ES_TOKEN_PLUS : ES_TOKEN_PRODUCT);
     return memchr("!&'`~^", *l->at, 6) ? ES_TOKEN_NO_CHARACTER : ES_TOKEN_OTHER;
 }
 
@@ -148,6 +157,9 @@ void es_lexer_next(struct es_lexer *l, struct es_token *out) {
     } else if (is_name_start(c)) {
         out->kind = ES_TOKEN_NAME;
         take_name(l, 0, out);
+    } else if (c == '@') {
+        out->kind = ES_TOKEN_FORMAT;
+        take_name(l, 1, out);
     } else if (fmt_is_digit(c)) {
         take_number(l, out);
     } else if (c == '"') {

@@ -28,6 +28,18 @@ enum es_node_kind {
     ES_NODE_IN,     /* children: literals */
     ES_NODE_SELECT, /* child */
     ES_NODE_EMPTY,
+    ES_NODE_COMMA,      /* children; predicate_build.c from here on */
+    ES_NODE_ITERATE,    /* child[] */
+    ES_NODE_ARITHMETIC, /* child, child->next */
+    ES_NODE_ANY,        /* any(child; child->next) */
+    ES_NODE_ALL,
+    ES_NODE_DOWNCASE,
+    ES_NODE_UPCASE,
+    ES_NODE_ARRAY,  /* [child] */
+    ES_NODE_OBJECT, /* children, each with a key */
+    ES_NODE_STRING, /* children: its literal and interpolated pieces */
+    ES_NODE_CSV,    /* of `.`, or of [child] if there is one */
+    ES_NODE_TSV,
 };
 
 /* The orders for which a comparison is true: bits 1 << enum es_order. */
@@ -55,6 +67,9 @@ struct es_node {
     unsigned char cost;         /* 0: only uses fields of the event that need no parsing */
     bool optional;              /* a path with `?`: no output instead of a failure */
     bool early;                 /* a child of AND, OR: worth evaluating before earlier ones */
+    bool many;                  /* it may have several outputs */
+    char sign;                  /* ES_NODE_ARITHMETIC: one of + - * / % */
+    struct esdb_text key;       /* a child of ES_NODE_OBJECT; it needs no escapes */
     enum es_field field;        /* ES_NODE_FIELD */
     struct esdb_text searched;  /* ES_NODE_COMPARE: a string, if it should first be searched for in data */
     struct es_node *child, *next;
@@ -67,6 +82,7 @@ struct es_predicate {
     struct es_pool memory;  /* of all that follows */
     struct es_match *match; /* the root of --match; NULL: --select */
     struct es_node *root;   /* --select */
+    size_t node_count;
 };
 
 /* Parses an expression into an empty predicate. Returns as es_predicate_compile; release partial results with

@@ -1,12 +1,17 @@
 /* predicate_parse.c: parses the common forms of jq expressions according to jq's grammar, in order of precedence:
  *
- *   pipe         = alternative ["|" pipe]
+ *   pipe         = comma ["|" pipe]
+ *   comma        = alternative {"," alternative}
  *   alternative  = or ["//" alternative]
  *   or           = and {"or" and}
  *   and          = comparison {"and" comparison}
- *   comparison   = operand [("==" | "!=" | "<" | "<=" | ">" | ">=") operand]
+ *   comparison   = sum [("==" | "!=" | "<" | "<=" | ">" | ">=") sum]
+ *   sum          = product {("+" | "-") product}
+ *   product      = operand {("*" | "/" | "%") operand}
  *   operand      = "-" number | term
- *   term         = ("." | .name | literal | "(" pipe ")" | function) {.name | . "name" | "[" literal "]"} ["?" after a path]
+ *   term         = primary {(.name | . "name" | "[" [literal] "]") ["?"]}
+ *   primary      = "." | .name | literal | string | @name | function | "(" pipe ")" | "[" pipe "]" | "{" members "}"
+ *   members      = key [":" operand {"|" operand}] ["," members]
  *
  * Everything else is left to jq (ESDB_END). A syntax error is reported only if jq is certain to report one, too:
  * everything before it was understood, and no such token is possible there. */
@@ -18,7 +23,7 @@
 #include "libcore/filter/predicate_parser.h"
 
 #define EXPRESSION_MAX (64u << 10) /* longer expressions are not common */
-#define LEVELS_MAX 64              /* of parentheses and pipes; bounds the use of the stack */
+#define LEVELS_MAX 64              /* of parentheses, pipes and arithmetic; bounds the use of the stack */
 
 /* Definitely a syntax error. */
 struct es_node *es_parser_fail(struct es_parser *s, const char *at, const char *what) {
@@ -47,7 +52,7 @@ bool es_parser_take(struct es_parser *s, enum es_token_kind kind) {
 
 struct es_node *es_parser_new_node(struct es_parser *s, enum es_node_kind kind, struct es_node *child) {
     struct es_node *n = s->free_node++;
-    assert(n < s->nodes_end); /* each node stands for a character of its own */
+    assert(n < s->nodes_end); /* no character stands for more than two nodes */
     *n = (struct es_node){.kind = kind, .child = child};
     return n;
 }
@@ -82,6 +87,8 @@ struct es_node *es_parser_operand_is_missing(struct es_parser *s) {
     case ES_TOKEN_COMMA:
     case ES_TOKEN_ALTERNATIVE:
     case ES_TOKEN_OPERATOR:
+    case ES_TOKEN_PLUS:
+    case ES_TOKEN_PRODUCT:
     case ES_TOKEN_SEMICOLON:
     case ES_TOKEN_COLON:
         return es_parser_fail(s, s->token.at, "missing value");
@@ -94,10 +101,10 @@ bool es_parser_is_name(const struct es_parser *s, const char *name) {
     return s->token.kind == ES_TOKEN_NAME && fmt_text_is(s->token.text, name);
 }
 
-static bool is_keyword(const struct es_parser *s) {
-    static const char *const keywords[] = {"and",   "or",     "as",      "if",      "then",   "elif",
-                                           "else",  "end",    "reduce",  "foreach", "try",    "catch",
-                                           "label", "import", "include", "def",     "module", "__loc__"};
+bool es_parser_is_keyword(const struct es_parser *s) {
+    static const char *const keywords[] = {"and",     "or",     "as",      "if",      "then",  "elif",  "else",
+                                           "end",     "reduce", "foreach", "try",     "catch", "label", "import",
+                                           "include", "def",    "module",  "__loc__", "break"};
 
     for (size_t i = 0; i < sizeof keywords / sizeof *keywords; i++)
         if (es_parser_is_name(s, keywords[i]))
@@ -115,7 +122,7 @@ struct es_node *es_parser_operator_is_missing(struct es_parser *s, enum es_token
     case ES_TOKEN_BRACE_CLOSE:
         return es_parser_fail(s, s->token.at, "unmatched closing bracket");
     case ES_TOKEN_NAME:
-        if (is_keyword(s))
+        if (es_parser_is_keyword(s))
             return es_parser_leave_to_jq(s);
         /* fall through */
     case ES_TOKEN_NUMBER:
@@ -130,39 +137,75 @@ struct es_node *es_parser_operator_is_missing(struct es_parser *s, enum es_token
 
 /* ---- operators ---- */
 
-static struct es_node *parse_operand(struct es_parser *s) {
+struct es_node *es_parse_operand(struct es_parser *s) {
     struct es_node *n;
 
     if (s->token.kind == ES_TOKEN_MINUS) {
         n = es_parse_scalar(s);
-        /* A minus applies to all steps that follow, and its operand must not be a string: left to jq. */
+        /* A minus applies to all steps and factors that follow, and its operand must not be a string: left to jq. */
         if (s->token.kind == ES_TOKEN_FIELD || s->token.kind == ES_TOKEN_DOT || s->token.kind == ES_TOKEN_BRACKET ||
-            s->token.kind == ES_TOKEN_QUESTION)
+            s->token.kind == ES_TOKEN_QUESTION || s->token.kind == ES_TOKEN_PRODUCT)
             return es_parser_leave_to_jq(s);
     } else {
         n = es_parse_term(s);
     }
     if (s->rc == 0 &&
-        (s->token.kind == ES_TOKEN_OPERATOR || s->token.kind == ES_TOKEN_MINUS || s->token.kind == ES_TOKEN_OTHER))
+        (s->token.kind == ES_TOKEN_OPERATOR || s->token.kind == ES_TOKEN_PIECE || s->token.kind == ES_TOKEN_OTHER))
         return es_parser_leave_to_jq(s);
     return n;
 }
 
-static struct es_node *pair(struct es_parser *s, enum es_node_kind kind, struct es_node *left, struct es_node *right) {
+struct es_node *es_parser_pair(struct es_parser *s, enum es_node_kind kind, struct es_node *left,
+                               struct es_node *right) {
     if (s->rc != 0)
         return NULL;
     left->next = right;
     return es_parser_new_node(s, kind, left);
 }
 
+static bool reads_input(const struct es_node *n) {
+    if (n->kind == ES_NODE_ARITHMETIC || n->kind == ES_NODE_PIPE)
+        return reads_input(n->child) || reads_input(n->child->next);
+    return n->kind == ES_NODE_MEMBER || n->kind == ES_NODE_INDEX || n->kind == ES_NODE_ITERATE ||
+           n->kind == ES_NODE_LENGTH;
+}
+
+static bool is_arithmetic(const struct es_parser *s, bool is_sum) {
+    return is_sum ? s->token.kind == ES_TOKEN_PLUS || s->token.kind == ES_TOKEN_MINUS
+                  : s->token.kind == ES_TOKEN_PRODUCT;
+}
+
+/* A sum or a product. */
+static struct es_node *parse_arithmetic(struct es_parser *s, bool is_sum) {
+    struct es_node *n = is_sum ? parse_arithmetic(s, false) : es_parse_operand(s);
+    int levels = s->levels;
+
+    while (s->rc == 0 && is_arithmetic(s, is_sum)) {
+        char sign = *s->token.at;
+
+        if (++s->levels > LEVELS_MAX)
+            return es_parser_leave_to_jq(s);
+        es_parser_next(s);
+        n = es_parser_pair(s, ES_NODE_ARITHMETIC, n, is_sum ? parse_arithmetic(s, false) : es_parse_operand(s));
+        if (!n)
+            return NULL;
+        n->sign = sign;
+        /* jq 1.6 divides constants when it compiles, and refuses the program if the result is infinite. */
+        if (sign == '/' && !reads_input(n))
+            return es_parser_leave_to_jq(s);
+    }
+    s->levels = levels;
+    return n;
+}
+
 struct es_node *es_parse_comparison(struct es_parser *s) {
-    struct es_node *left = parse_operand(s), *n;
+    struct es_node *left = parse_arithmetic(s, true), *n;
     unsigned char compare = s->rc == 0 ? comparison(s) : 0;
 
     if (compare == 0)
         return left;
     es_parser_next(s);
-    n = pair(s, ES_NODE_COMPARE, left, parse_operand(s));
+    n = es_parser_pair(s, ES_NODE_COMPARE, left, parse_arithmetic(s, true));
     if (n)
         n->compare = compare;
     return n;
@@ -206,32 +249,51 @@ static struct es_node *parse_operands(struct es_parser *s, enum es_node_kind kin
     return s->rc == 0 ? n : NULL;
 }
 
-static struct es_node *parse_pipe_level(struct es_parser *s, bool alternatives_only) {
+static struct es_node *parse_alternative(struct es_parser *s) {
+    struct es_node *left = parse_operands(s, ES_NODE_OR);
+    if (s->rc != 0 || !es_parser_take(s, ES_TOKEN_ALTERNATIVE))
+        return left;
+    return es_parser_pair(s, ES_NODE_ALTERNATIVE, left, es_parse_nested(s, parse_alternative));
+}
+
+static struct es_node *parse_comma(struct es_parser *s) {
+    struct es_node *first = parse_alternative(s), *last = first;
+    while (s->rc == 0 && es_parser_take(s, ES_TOKEN_COMMA)) {
+        last->next = parse_alternative(s);
+        last = last->next;
+    }
+    return s->rc != 0 || last == first ? last : es_parser_new_node(s, ES_NODE_COMMA, first);
+}
+
+static struct es_node *parse_pipe(struct es_parser *s) {
+    struct es_node *left = parse_comma(s);
+    if (s->rc != 0 || !es_parser_take(s, ES_TOKEN_PIPE))
+        return left;
+    return es_parser_pair(s, ES_NODE_PIPE, left, es_parse_pipe(s));
+}
+
+struct es_node *es_parse_nested(struct es_parser *s, struct es_node *(*rule)(struct es_parser *s)) {
     if (++s->levels > LEVELS_MAX)
         return es_parser_leave_to_jq(s);
-    struct es_node *left = parse_operands(s, ES_NODE_OR);
-    if (s->rc == 0 && es_parser_take(s, ES_TOKEN_ALTERNATIVE))
-        left = pair(s, ES_NODE_ALTERNATIVE, left, parse_pipe_level(s, true));
-    if (s->rc == 0 && !alternatives_only && es_parser_take(s, ES_TOKEN_PIPE))
-        left = pair(s, ES_NODE_PIPE, left, parse_pipe_level(s, false));
+    struct es_node *n = rule(s);
     s->levels--;
-    return left;
+    return s->rc == 0 ? n : NULL;
 }
 
 struct es_node *es_parse_pipe(struct es_parser *s) {
-    return parse_pipe_level(s, false);
+    return es_parse_nested(s, parse_pipe);
 }
 
 int es_parser_init(struct es_parser *s, struct es_predicate *p, struct esdb_text expr, struct esdb_error *err) {
     if (expr.len == 0 || expr.len > EXPRESSION_MAX || !fmt_utf8_valid(expr.at, expr.len, NULL))
         return ESDB_END;
     char *copy = es_pool_alloc(&p->memory, 2 * expr.len); /* and room for decoded strings */
-    struct es_node *nodes = es_pool_alloc(&p->memory, (expr.len + 1) * sizeof *nodes);
+    struct es_node *nodes = es_pool_alloc(&p->memory, (2 * expr.len + 1) * sizeof *nodes);
     if (!copy || !nodes)
         return -ENOMEM;
     char *end = mempcpy(copy, expr.at, expr.len);
     *s = (struct es_parser){
-        .lexer = {copy, copy, end, end}, .free_node = nodes, .nodes_end = nodes + expr.len + 1, .err = err};
+        .lexer = {copy, copy, end, end}, .free_node = nodes, .nodes_end = nodes + 2 * expr.len + 1, .err = err};
     es_parser_next(s);
     return 0;
 }

@@ -29,8 +29,13 @@ void es_parser_next(struct es_parser *s);
 bool es_parser_take(struct es_parser *s, enum es_token_kind kind); /* the same, if the next token is of this kind */
 struct es_node *es_parser_new_node(struct es_parser *s, enum es_node_kind kind, struct es_node *child); /* never NULL */
 
-/* Returns whether the next token is this word. */
+/* A node with two children; NULL if parsing has ended. */
+struct es_node *es_parser_pair(struct es_parser *s, enum es_node_kind kind, struct es_node *left,
+                               struct es_node *right);
+
+/* Return whether the next token is this word, and whether it is one of jq's own. */
 bool es_parser_is_name(const struct es_parser *s, const char *name);
+bool es_parser_is_keyword(const struct es_parser *s);
 
 /* The next token can neither start an operand nor follow a complete expression; `closer`: the token expected here. */
 struct es_node *es_parser_operand_is_missing(struct es_parser *s);
@@ -39,8 +44,12 @@ struct es_node *es_parser_operator_is_missing(struct es_parser *s, enum es_token
 /* The rules of the grammar; scalars and terms are in predicate_term.c. */
 struct es_node *es_parse_pipe(struct es_parser *s);
 struct es_node *es_parse_comparison(struct es_parser *s);
+struct es_node *es_parse_operand(struct es_parser *s);
 struct es_node *es_parse_scalar(struct es_parser *s);
 struct es_node *es_parse_term(struct es_parser *s);
+
+/* Applies a rule one level deeper. */
+struct es_node *es_parse_nested(struct es_parser *s, struct es_node *(*rule)(struct es_parser *s));
 
 /* Parses the operands of an ES_NODE_AND or ES_NODE_OR after the first. If one fails, returns those before it, and *rest is
  * where it begins; otherwise that is NULL. */

@@ -12,6 +12,7 @@ enum input { IS_EVENT, IS_STRING, IS_ANY };
 
 struct planner {
     unsigned walks; /* number of nodes that access data or metadata */
+    size_t nodes;
 };
 
 static void plan(struct planner *s, struct es_node *n, enum input input);
@@ -99,7 +100,49 @@ static void plan_chain(struct planner *s, struct es_node *n, enum input input) {
     }
 }
 
+/* The nodes of predicate_build.c. */
+static void plan_build(struct planner *s, struct es_node *n, enum input input) {
+    bool has_condition = n->kind == ES_NODE_ANY || n->kind == ES_NODE_ALL;
+
+    for (struct es_node *part = n->child; part; part = part->next)
+        plan_part(s, n, part, has_condition && part != n->child ? IS_ANY : input);
+    n->cost += n->cost < 255;
+    n->fails |= ES_FAILS;
+    s->walks++;
+}
+
+/* `[a, b] | @csv` needs no array. */
+static void join_row(struct es_node *n) {
+    const struct es_node *array = n->child, *format = array->next;
+
+    if (array->kind == ES_NODE_ARRAY && (format->kind == ES_NODE_CSV || format->kind == ES_NODE_TSV)) {
+        n->kind = format->kind;
+        n->child = array->child;
+    }
+}
+
+/* Where a node gets several outputs otherwise, jq does the event. */
+static bool has_many_outputs(const struct es_node *n) {
+    switch (n->kind) {
+    case ES_NODE_COMMA:
+    case ES_NODE_ITERATE:
+        return true;
+    case ES_NODE_PIPE:
+        return n->child->many || n->child->next->many;
+    case ES_NODE_MEMBER:
+    case ES_NODE_INDEX:
+    case ES_NODE_COMPARE:
+    case ES_NODE_ARITHMETIC:
+    case ES_NODE_SELECT:
+        return n->child->many;
+    default:
+        return false;
+    }
+}
+
 static void plan(struct planner *s, struct es_node *n, enum input input) {
+    if (n->kind == ES_NODE_PIPE)
+        join_row(n);
     switch (n->kind) {
     case ES_NODE_LITERAL:
     case ES_NODE_DOT:
@@ -142,17 +185,26 @@ static void plan(struct planner *s, struct es_node *n, enum input input) {
     case ES_NODE_EMPTY:
         n->fails |= ES_FAILS;
         break;
-    default: /* has(), and functions of strings */
+    default:
+        if (n->kind >= ES_NODE_COMMA) {
+            plan_build(s, n, input);
+            break;
+        }
+        /* has(), and functions of strings */
         if (input != (n->kind == ES_NODE_HAS ? IS_EVENT : IS_STRING))
             n->fails |= ES_FAILS;
         s->walks++;
         break;
     }
+    n->many = has_many_outputs(n);
+    s->walks += n->many; /* also bounds the use of the stack */
+    s->nodes++;
 }
 
 int es_predicate_plan(struct es_predicate *p) {
     struct planner s = {0};
 
     plan(&s, p->root, IS_EVENT);
+    p->node_count = s.nodes;
     return s.walks <= WALKS_MAX ? 0 : ESDB_END;
 }

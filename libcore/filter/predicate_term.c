@@ -1,11 +1,12 @@
-/* predicate_term.c: parses the terms of jq expressions: literals, functions and paths. See predicate_parse.c for the
+/* predicate_term.c: parses the terms of jq expressions: literals, functions, paths and constructions. See predicate_parse.c for the
  * grammar. */
 #include <string.h>
 
 #include "libcore/base/number.h"
 #include "libcore/filter/predicate_parser.h"
 
-#define STEPS_MAX 256 /* of a path: no value is nested deeper; also bounds the use of the stack */
+#define STEPS_MAX 256   /* of a path: no value is nested deeper; also bounds the use of the stack */
+#define MEMBERS_MAX 256 /* of an object, whose keys are compared with each other */
 
 /* ---- literals ---- */
 
@@ -28,15 +29,9 @@ static struct es_node *number(struct es_parser *s, bool negative) {
         *at = '-';
         n->value.text = (struct esdb_text){at, n->value.text.len + 1};
         n->value.integer = -n->value.integer;
+        n->value.negated = true;
     }
     return n;
-}
-
-/* An empty array or object, after its opening token. */
-static struct es_node *empty_container(struct es_parser *s, enum es_kind kind, enum es_token_kind closer) {
-    if (s->token.kind != closer)
-        return es_parser_leave_to_jq(s);
-    return literal(s, kind, fmt_text(kind == ES_ARRAY ? "[]" : "{}"));
 }
 
 /* ---- functions ---- */
@@ -121,13 +116,53 @@ static const struct {
     {"contains", ES_NODE_CONTAINS, true},
     {"test", ES_NODE_TEST, true},
     {"has", ES_NODE_HAS, true},
+    {"ascii_downcase", ES_NODE_DOWNCASE, false},
+    {"ascii_upcase", ES_NODE_UPCASE, false},
+    {"any", ES_NODE_ANY, false},
+    {"any", ES_NODE_ANY, true},
+    {"all", ES_NODE_ALL, false},
+    {"all", ES_NODE_ALL, true},
+    {"map", ES_NODE_ARRAY, true},
 };
 
-/* After the name of a function and '('. */
-static struct es_node *parse_call(struct es_parser *s, enum es_node_kind kind) {
+static struct es_node *dot(struct es_parser *s) {
+    return es_parser_new_node(s, ES_NODE_DOT, NULL);
+}
+
+/* .[] */
+static struct es_node *elements(struct es_parser *s) {
+    return es_parser_new_node(s, ES_NODE_ITERATE, dot(s));
+}
+
+/* The arguments of any and all: a condition, perhaps after a generator. */
+static struct es_node *parse_quantifier(struct es_parser *s, enum es_node_kind kind) {
+    struct es_node *first = es_parse_pipe(s);
+    if (s->rc == 0 && es_parser_take(s, ES_TOKEN_SEMICOLON))
+        return es_parser_pair(s, kind, first, parse_enclosed(s));
+    if (s->rc != 0 || !es_parser_take(s, ES_TOKEN_CLOSE))
+        return es_parser_leave_to_jq(s);
+    return es_parser_pair(s, kind, elements(s), first);
+}
+
+/* After the name of a function, and after '(' if it has an argument. */
+static struct es_node *parse_call(struct es_parser *s, enum es_node_kind kind, bool has_argument) {
+    if (kind == ES_NODE_ANY || kind == ES_NODE_ALL)
+        return has_argument ? parse_quantifier(s, kind) : es_parser_pair(s, kind, elements(s), dot(s));
+    if (!has_argument)
+        return es_parser_new_node(s, kind, NULL);
     if (kind == ES_NODE_SELECT)
         return es_parser_new_node(s, kind, parse_enclosed(s));
+    if (kind == ES_NODE_ARRAY)
+        return es_parser_new_node(s, kind, es_parser_pair(s, ES_NODE_PIPE, elements(s), parse_enclosed(s)));
     return kind == ES_NODE_IN ? parse_in(s) : with_string(s, kind);
+}
+
+static struct es_node *parse_format(struct es_parser *s) {
+    bool is_csv = fmt_text_is(s->token.text, "csv"), is_tsv = fmt_text_is(s->token.text, "tsv");
+    es_parser_next(s);
+    if ((!is_csv && !is_tsv) || s->token.kind == ES_TOKEN_STRING) /* a format may apply to a string that follows */
+        return es_parser_leave_to_jq(s);
+    return es_parser_new_node(s, is_csv ? ES_NODE_CSV : ES_NODE_TSV, NULL);
 }
 
 static struct es_node *parse_name(struct es_parser *s) {
@@ -140,7 +175,7 @@ static struct es_node *parse_name(struct es_parser *s) {
     bool has_argument = es_parser_take(s, ES_TOKEN_OPEN);
     for (size_t i = 0; i < sizeof functions / sizeof *functions; i++)
         if (fmt_text_is(name, functions[i].name) && functions[i].has_argument == has_argument)
-            return has_argument ? parse_call(s, functions[i].kind) : es_parser_new_node(s, functions[i].kind, NULL);
+            return parse_call(s, functions[i].kind, has_argument);
     return es_parser_leave_to_jq(s);
 }
 
@@ -160,7 +195,9 @@ static struct es_node *parse_bracket(struct es_parser *s, struct es_node *of) {
     struct es_node *n;
     int64_t index;
 
-    if (s->token.kind == ES_TOKEN_STRING && !is_negative) {
+    if (s->token.kind == ES_TOKEN_BRACKET_CLOSE && !is_negative) {
+        n = es_parser_new_node(s, ES_NODE_ITERATE, of);
+    } else if (s->token.kind == ES_TOKEN_STRING && !is_negative) {
         n = member(s, of);
     } else if (s->token.kind == ES_TOKEN_NUMBER && es_number_small(s->token.text, &index) && index < INT32_MAX) {
         n = es_parser_new_node(s, ES_NODE_INDEX, of);
@@ -174,7 +211,7 @@ static struct es_node *parse_bracket(struct es_parser *s, struct es_node *of) {
     return es_parser_take(s, ES_TOKEN_BRACKET_CLOSE) ? n : es_parser_leave_to_jq(s);
 }
 
-/* Parses the steps after a term: .name, ."name", ["name"], [1]. */
+/* Parses the steps after a term: .name, ."name", ["name"], [1], []. */
 static struct es_node *parse_steps(struct es_parser *s, struct es_node *n) {
     for (unsigned steps = 0; s->rc == 0; steps++) {
         if (steps == STEPS_MAX)
@@ -195,7 +232,7 @@ static struct es_node *parse_steps(struct es_parser *s, struct es_node *n) {
 
 /* After '.'. */
 static struct es_node *parse_dot(struct es_parser *s) {
-    struct es_node *n = es_parser_new_node(s, ES_NODE_DOT, NULL);
+    struct es_node *n = dot(s);
     if (s->token.kind == ES_TOKEN_STRING) {
         n = member(s, n);
         n->optional = es_parser_take(s, ES_TOKEN_QUESTION);
@@ -203,22 +240,100 @@ static struct es_node *parse_dot(struct es_parser *s) {
     return n;
 }
 
+/* ---- constructions ---- */
+
+/* After '['. */
+static struct es_node *parse_array(struct es_parser *s) {
+    if (s->token.kind == ES_TOKEN_BRACKET_CLOSE)
+        return literal(s, ES_ARRAY, fmt_text("[]"));
+    struct es_node *n = es_parser_new_node(s, ES_NODE_ARRAY, es_parse_pipe(s));
+    return s->rc == 0 && es_parser_take(s, ES_TOKEN_BRACKET_CLOSE) ? n : es_parser_leave_to_jq(s);
+}
+
+/* Other operators need parentheses there. */
+static struct es_node *parse_member_value(struct es_parser *s) {
+    struct es_node *left = es_parse_operand(s);
+    if (s->rc != 0 || !es_parser_take(s, ES_TOKEN_PIPE))
+        return left;
+    return es_parser_pair(s, ES_NODE_PIPE, left, es_parse_nested(s, parse_member_value));
+}
+
+/* Returns whether the next token is a key that needs no escapes, and that the object does not have yet. */
+static bool is_new_key(const struct es_parser *s, const struct es_node *object) {
+    struct esdb_text key = s->token.text;
+    size_t count = 0;
+    if ((s->token.kind != ES_TOKEN_NAME && s->token.kind != ES_TOKEN_STRING) || es_parser_is_name(s, "__loc__"))
+        return false;
+    for (size_t i = 0; i < key.len; i++)
+        if ((unsigned char)key.at[i] < 0x20 || strchr("\"\\\x7f", key.at[i]))
+            return false;
+    for (const struct es_node *part = object->child; part; part = part->next)
+        if (fmt_text_equal(part->key, key) || ++count == MEMBERS_MAX)
+            return false;
+    return true;
+}
+
+/* After '{'. */
+static struct es_node *parse_object(struct es_parser *s) {
+    if (s->token.kind == ES_TOKEN_BRACE_CLOSE)
+        return literal(s, ES_OBJECT, fmt_text("{}"));
+    struct es_node *object = es_parser_new_node(s, ES_NODE_OBJECT, NULL), **last = &object->child;
+    do {
+        if (!is_new_key(s, object))
+            return es_parser_leave_to_jq(s);
+        bool needs_value = es_parser_is_keyword(s);
+        struct es_node *same_name = member(s, dot(s));
+        if (es_parser_take(s, ES_TOKEN_COLON))
+            *last = es_parse_nested(s, parse_member_value);
+        else
+            *last = needs_value ? es_parser_leave_to_jq(s) : same_name;
+        if (s->rc != 0)
+            return NULL;
+        (*last)->key = same_name->value.text;
+        last = &(*last)->next;
+    } while (es_parser_take(s, ES_TOKEN_COMMA));
+    return es_parser_take(s, ES_TOKEN_BRACE_CLOSE) ? object : es_parser_leave_to_jq(s);
+}
+
+/* A string with interpolations. */
+static struct es_node *parse_string(struct es_parser *s) {
+    struct es_node *string = es_parser_new_node(s, ES_NODE_STRING, NULL), **last = &string->child;
+    while (s->token.kind == ES_TOKEN_PIECE) {
+        struct es_node *piece = *last = literal(s, ES_STRING, s->token.text);
+        piece->next = es_parse_pipe(s);
+        if (s->rc != 0 || s->token.kind != ES_TOKEN_CLOSE)
+            return es_parser_leave_to_jq(s);
+        last = &piece->next->next;
+        es_lexer_resume_string(&s->lexer, &s->token);
+    }
+    if (s->token.kind != ES_TOKEN_STRING)
+        return es_parser_leave_to_jq(s);
+    *last = literal(s, ES_STRING, s->token.text);
+    return string;
+}
+
+/* ---- terms ---- */
+
 /* The part of a term before its steps. */
 static struct es_node *parse_primary(struct es_parser *s) {
     if (s->token.kind == ES_TOKEN_FIELD)
-        return es_parser_new_node(s, ES_NODE_DOT, NULL); /* the step follows */
+        return dot(s); /* the step follows */
     if (s->token.kind == ES_TOKEN_NUMBER || s->token.kind == ES_TOKEN_STRING)
         return es_parse_scalar(s);
     if (s->token.kind == ES_TOKEN_NAME)
         return parse_name(s);
+    if (s->token.kind == ES_TOKEN_PIECE)
+        return parse_string(s);
+    if (s->token.kind == ES_TOKEN_FORMAT)
+        return parse_format(s);
     if (es_parser_take(s, ES_TOKEN_DOT))
         return parse_dot(s);
     if (es_parser_take(s, ES_TOKEN_OPEN))
         return parse_enclosed(s);
     if (es_parser_take(s, ES_TOKEN_BRACKET))
-        return empty_container(s, ES_ARRAY, ES_TOKEN_BRACKET_CLOSE);
+        return parse_array(s);
     if (es_parser_take(s, ES_TOKEN_BRACE))
-        return empty_container(s, ES_OBJECT, ES_TOKEN_BRACE_CLOSE);
+        return parse_object(s);
     return es_parser_operand_is_missing(s);
 }
 

@@ -27,15 +27,20 @@ enum es_field es_field_by_name(struct esdb_text name) {
     return ES_FIELDS;
 }
 
+struct esdb_text es_field_name(enum es_field f) {
+    return fmt_text(field_names[f]);
+}
+
 static bool set_string(struct esdb_text text, struct es_value *out) {
     out->kind = ES_STRING;
-    out->stored = false;
+    out->stored = out->printed = false;
     out->text = (struct esdb_text){text.at ? text.at : "", text.len};
     return true;
 }
 
 static bool set_number(uint64_t n, struct es_value *out) {
     out->kind = ES_NUMBER;
+    out->printed = out->negated = false;
     out->small = n <= (uint64_t)ES_NUMBER_SMALL;
     out->integer = (int64_t)n; /* beyond 2^63: handled by es_value_order */
     out->text = (struct esdb_text){NULL, 0};
@@ -88,6 +93,7 @@ bool es_value_of_field(const struct esdb_event *e, enum es_field f, struct es_va
 
 void es_value_of_json(struct esdb_text json, struct es_value *out) {
     out->event = NULL;
+    out->printed = out->negated = false;
     out->text = json;
     switch (json.len > 0 ? json.at[0] : '\0') {
     case 'n':
@@ -116,6 +122,29 @@ void es_value_of_json(struct esdb_text json, struct es_value *out) {
         out->kind = ES_NUMBER;
         out->small = es_number_small(json, &out->integer);
     }
+}
+
+int64_t es_value_member_count(const struct es_value *v) {
+    struct esdb_text seen[32], value;
+    struct fmt_json_walk w;
+    int64_t n = 0;
+
+    if (v->event) {
+        struct es_value ignored;
+
+        for (int f = 0; f < ES_FIELDS; f++)
+            n += es_value_of_field(v->event, (enum es_field)f, &ignored);
+        return n;
+    }
+    fmt_json_walk_init(&w, v->text);
+    while (n < 32 && fmt_json_next_member(&w, &seen[n], &value)) {
+        bool is_new = true;
+
+        for (int64_t i = 0; i < n && is_new; i++)
+            is_new = fmt_json_string_order(seen[i], seen[n]) != 0;
+        n += is_new;
+    }
+    return n < 32 ? n : -1;
 }
 
 /* ---- order ---- */

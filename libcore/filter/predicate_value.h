@@ -20,8 +20,10 @@ enum es_kind {
 
 struct es_value {
     enum es_kind kind;
-    bool stored; /* a string: `text` is JSON with quotes and escapes; otherwise it is the decoded text */
-    bool small;  /* a number: `integer` is its value, with a magnitude of at most 2^53 */
+    bool stored;  /* a string: `text` is JSON with quotes and escapes; otherwise it is the decoded text */
+    bool small;   /* a number: `integer` is its value, with a magnitude of at most 2^53 */
+    bool printed; /* `text` is JSON as jq prints it */
+    bool negated; /* a number: a negative literal, which some versions of jq compute */
     const struct esdb_event *event; /* an object that is the whole event */
     /* at == NULL: a number with the value `integer`, or a string that is not available (base64) */
     struct esdb_text text;
@@ -46,12 +48,16 @@ enum es_field {
 
 /* Returns the field with this name, or ES_FIELDS. */
 enum es_field es_field_by_name(struct esdb_text name);
+struct esdb_text es_field_name(enum es_field f);
 
 /* Sets *out to the field's value, or to ES_NULL, returning false, if the event does not have it. */
 bool es_value_of_field(const struct esdb_event *e, enum es_field f, struct es_value *out);
 
 /* Sets *out to the value of a piece of stored JSON. */
 void es_value_of_json(struct esdb_text json, struct es_value *out);
+
+/* Returns the number of members of an object, counting duplicates once. -1: too many to determine. */
+int64_t es_value_member_count(const struct es_value *v);
 
 enum es_order { ES_LESS, ES_EQUAL, ES_GREATER, ES_ORDER_UNSURE };
 

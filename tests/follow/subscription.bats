@@ -375,7 +375,7 @@ held_back() {
     local jq
     : >out
     events 1 "$1" | esdb-append -q
-    esdb-tail "$@" --from start --jq .data.n >>out 2>>errors 3>&- &
+    esdb-tail "$@" --from start --jq '.data.n | floor' >>out 2>>errors 3>&- &
     tail=$!
     wait_for 20 has_lines 1
     jq=$(pgrep -x esdb-jq -P "$tail")

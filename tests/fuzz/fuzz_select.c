@@ -1,10 +1,11 @@
-/* Fuzzes --select and, where the expression is valid for it, --match. The first newline separates the expression
+/* Fuzzes --select and --jq and, where the expression is valid for it, --match. The first newline separates the expression
  * from the event, which need not be JSON. Checks only for crashes, out-of-bounds reads and hangs; results are
- * compared in tests/unit/features/test_predicate_jq.c. */
+ * compared in tests/unit/features/test_predicate_jq.c and test_predicate_output.c. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/text/json.h"
 #include "libcore/esdb.h"
 #include "libcore/filter/predicate.h"
 
@@ -18,6 +19,20 @@ static struct esdb_text copy(const uint8_t *bytes, size_t len) {
     if (len > 0)
         memcpy(at, bytes, len);
     return (struct esdb_text){at, len};
+}
+
+/* Each line is valid JSON. The room is small, so that its end is reached. */
+static void print(const struct es_predicate *p, const struct esdb_event *e, enum es_numbers numbers) {
+    char room[1024];
+    struct esdb_text lines = es_predicate_print(p, e, &numbers, room, sizeof room);
+
+    for (size_t at = 0, len; at < lines.len; at += len + 1) {
+        struct fmt_json_error wrong;
+        struct fmt_json_value v;
+
+        len = (size_t)((const char *)memchr(lines.at + at, '\n', lines.len - at) - (lines.at + at));
+        assert(fmt_json_scan(lines.at + at, len, &v, &wrong) == FMT_JSON_OK);
+    }
 }
 
 static void ask(const struct es_predicate *p, struct esdb_text bytes, bool is_match) {
@@ -35,6 +50,10 @@ static void ask(const struct es_predicate *p, struct esdb_text bytes, bool is_ma
 
     assert(answer == ES_PREDICATE_NO || answer == ES_PREDICATE_YES || (answer == ES_PREDICATE_ASK && !is_match));
     assert(es_predicate_eval(p, &e) == answer);
+    if (!is_match) {
+        print(p, &e, ES_NUMBERS_ROUNDED);
+        print(p, &e, ES_NUMBERS_KEPT);
+    }
     e.binary = true;
     e.metadata = (struct esdb_text){NULL, 0};
     es_predicate_eval(p, &e);

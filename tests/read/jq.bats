@@ -33,6 +33,30 @@ shop() {
     esdb-read s --jq .data.n >got
     seq 0 19999 >expected
     assert_files_equal got expected
+    esdb-read s --jq '.data.n | floor' >got
+    assert_files_equal got expected
+}
+
+@test "--jq: common programs need no helper" {
+    shop
+    export ESDB_LIBEXEC=/nonexistent
+    assert_equal "$(esdb-read order-1 -R --jq '[.version, .data.total] | @csv')" $'0,5\n1,"many"\n2,7'
+    assert_equal "$(esdb-read order-1 -n 1 --jq '{data}, "\(.event_type)!"')" $'{"data":{"total":5}}\n"Placed!"'
+    assert_equal "$(esdb-read order-1 --count --select '.version * 2 > 1 and (.event_type | ascii_downcase) == "paid"')" 1
+    run_split esdb-read order-1 --jq '.data.total + 1'
+    assert_failure 2
+    assert_regex "$stderr" 'need the helper esdb-jq'
+}
+
+@test "--jq: events that need libjq keep their places among the others, and numbers are printed as it prints them" {
+    new_store
+    awk 'BEGIN { for (i = 0; i < 70000; i++)
+        printf "{\"event_type\":\"T\",\"data\":{\"n\":%d,\"x\":%s}}\n", i, i % 9001 < 2 ? "1e3" : i % 7 ? "12.50" : "null" }' |
+        esdb-append -q s
+    local program='.data | select(.x) | [.n, .x]'
+    esdb-read s --output data | jq -c "{data: .} | $program" >expected
+    esdb-read --all --jq "$program" >got
+    assert_files_equal got expected
 }
 
 @test "--jq: events on which the program fails are reported; exit status 8" {
@@ -166,7 +190,7 @@ esdb-read: try 'esdb-read --help'"
     printf '%s\n' '{"event_type":"T","data":{"s":"\ud800","n":1}}' '{"event_type":"T","data":{"n":1}}' | esdb-append -q s
     assert_equal "$(esdb-read s --select '.data.n == 1' --fields position)" $'{"position":0}\n{"position":1}'
     case $(jq --version) in jq-1.6*) ;; *) return 0 ;; esac
-    run_split esdb-read s --select '.data.n + 0 == 1' --fields position
+    run_split esdb-read s --select '(.data.n | floor) == 1' --fields position
     assert_equal "$status:$output" '8:{"position":1}'
     assert_regex "$stderr" 'failed on 1 event \(first at position 0: '
     run_split esdb-read s --jq .data.n

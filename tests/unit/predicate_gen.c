@@ -478,7 +478,82 @@ void gen_expression(struct gen_text *out) {
     add_pipe(out, 0);
 }
 
-void gen_broken_expression(struct gen_text *out) {
+/* ---- programs ---- */
+
+/* In a form, P stands for a path, L for a literal, F for a function, T for a term and E for an expression. */
+static void add_form(struct gen_text *t, const char *form, int depth) {
+    static const char *const simple[] = {"P", "P", "P", "P", "L", ".", ".data", ".version", ".event_type", ".data[]?"};
+    static const char *const terms[] = {"P[]",
+                                        "P[]?",
+                                        "(E)",
+                                        "[E]",
+                                        "[E][]",
+                                        "[T, T][1]",
+                                        "{a: T}",
+                                        "{a: T, \"b c\": T | T, data}",
+                                        "{if: T, a}.a",
+                                        "{a: T, b: T}[]",
+                                        "\"\\(E)\"",
+                                        "\"a\\t\\(E)\\\"\\(E))\"",
+                                        "([E] | @csv)",
+                                        "([T, T, T] | @tsv)",
+                                        "(T | @csv)",
+                                        "(T | ascii_downcase)",
+                                        "(\"\\(T)\" | ascii_upcase)",
+                                        "([E] | any)",
+                                        "(T | all)",
+                                        "(T | any(E))",
+                                        "all(E; E)",
+                                        "any(.data[]?; E)",
+                                        "([E] | map(E))",
+                                        "select(E)",
+                                        "(T | F)",
+                                        "empty"};
+    static const char *const expressions[] = {"T",
+                                              "T",
+                                              "T",
+                                              "T",
+                                              "T, E",
+                                              "T, E",
+                                              "T | E",
+                                              "T + T",
+                                              "T + T",
+                                              "T == T",
+                                              "T < T",
+                                              "T and E",
+                                              "T or E",
+                                              "T // E",
+                                              "N - N",
+                                              "N * N",
+                                              "N / N",
+                                              "N % N",
+                                              "N + N * N - N / N"};
+    static const char *const operands[] = {".version", ".position", "2", "1.5", "0.10", "-3", "(T | length)", "T"};
+
+    for (; *form; form++) {
+        if (*form == 'P')
+            add_path(t, 0);
+        else if (*form == 'L')
+            add_literal(t);
+        else if (*form == 'F')
+            add_function(t);
+        else if (*form == 'N')
+            add_form(t, PICK(operands), depth);
+        else if (*form == 'T')
+            add_form(t, t->len > 300 || test_below(6) <= (uint32_t)depth ? PICK(simple) : PICK(terms), depth + 1);
+        else if (*form == 'E')
+            add_form(t, PICK(expressions), depth + (depth > 0));
+        else
+            gen_add(t, (char[]){*form, '\0'});
+    }
+}
+
+void gen_program(struct gen_text *out) {
+    out->len = 0;
+    add_form(out, "E", 0);
+}
+
+void gen_broken(void (*generate)(struct gen_text *out), struct gen_text *out) {
     static const char *const pieces[] = {"(", ")",  "==", "and ", "or ", ".",    ".a",     "\"a\"", "\"",
                                          "1", "|",  ",",  "//",   "?",   "-",    "[",      "]",     "[]",
                                          "{", "}",  "'",  "&&",   "!",   "=",    "<",      "||",    ";",
@@ -486,7 +561,7 @@ void gen_broken_expression(struct gen_text *out) {
     struct gen_text whole;
     size_t from, to;
 
-    gen_expression(&whole);
+    generate(&whole);
     from = test_below((uint32_t)whole.len + 1);
     to = from + test_below(4);
     if (to > whole.len)

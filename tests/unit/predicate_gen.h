@@ -19,8 +19,11 @@ void gen_add(struct gen_text *t, const char *s);
 /* A random jq expression, mostly of the natively evaluated forms. Uses test_random. */
 void gen_expression(struct gen_text *out);
 
-/* The same with a syntax error: a token dropped, duplicated or swapped. */
-void gen_broken_expression(struct gen_text *out);
+/* A random program that also computes, constructs, formats and iterates. */
+void gen_program(struct gen_text *out);
+
+/* One of these, often with a syntax error: a token dropped, duplicated or swapped. */
+void gen_broken(void (*generate)(struct gen_text *out), struct gen_text *out);
 
 /* An event, with room for what it points to. */
 struct gen_event {

@@ -177,23 +177,23 @@ static void gen_guarded(struct gen_text *out) {
     static const char *const joins[] = {" and ", " and ", " or ", " or ", "and", "|", ", ", " // ", " as $x | "};
     static const char *const only_jq[] = {
         "(.data | tostring | length > 3)",
-        "(.data | any)",
+        "(.data | any(.[0:]))",
         "error(\"no\")",
-        ".version + 1 > 3",
+        "(.version | floor) + 1 > 3",
         "(.data as $d | $d == 1)",
-        "([.data, 1.5] | length == 2)",
+        "([.data, 1.5] | sort | length == 2)",
         "(if .version then true else empty end)",
         "if .version > 2 then true | not else true end",
-        "(.event_type | ascii_downcase == \"a and ) or \\\" (\")",
-        "\"\\(.version)\" == \"1\"",
+        "(.event_type | tojson == \"a and ) or \\\" (\")",
+        "\"\\(.version | floor)\" == \"1\"",
         "(.event_type | test(\"^[A-M]\"))",
         "(try error catch false)",
         "reduce 1 as $i (0; . + $i) == 1",
         "-.version < 1.5",
-        "(true, false)",
+        "(true, nan)",
         "..",
         "(.data # or (\n)",
-        ".event_type + \"(\" == \"\" or .event_type + \")\" > \"\"",
+        ".event_type[1:] + \"(\" == \"\" or .event_type + \")\" > \"\"",
     };
     static const char *const ends[] = {
         "",         "",         "",          "",  "",          " | not",           ", true",
@@ -414,7 +414,7 @@ static void mistakes_are_those_of_libjq(void **state) {
         struct es_predicate *p = NULL;
         struct esdb_error err = {0};
 
-        gen_broken_expression(&text);
+        gen_broken(gen_expression, &text);
 
         int rc = es_predicate_compile((struct esdb_text){text.at, text.len}, &p, &err);
 

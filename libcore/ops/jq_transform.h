@@ -1,0 +1,19 @@
+/* jq_transform.h: esdb_jq for a caller that prints: the output for one event, without the copies of esdb_jq_take(). */
+#ifndef ES_OPS_JQ_TRANSFORM_H
+#define ES_OPS_JQ_TRANSFORM_H
+
+#include "libcore/esdb.h"
+
+#define ES_JQ_ROOM (32u << 10) /* enough for most events */
+
+/* Returns whether the program has a native form. */
+bool es_jq_is_native(const esdb_jq *jq);
+
+/* Returns whether no event that was put is still to be processed. */
+bool es_jq_is_idle(const esdb_jq *jq);
+
+/* Returns the lines that a native program outputs for an event, in `room`. Absent: the event needs esdb_jq_put(). Any
+ * thread may call it at any time. */
+struct esdb_text es_jq_at_once(esdb_jq *jq, const struct esdb_event *e, char *room, size_t size);
+
+#endif
