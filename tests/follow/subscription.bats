@@ -409,7 +409,7 @@ last_five() { tail -n 5 | paste -sd' '; }
     events 5 s | esdb-append -q
     local options
     for options in '--name a --once' '--name g --group --once' '--name q --once --max-queue 2' '--cursor-file c --from start --until-end'; do
-        for jq in '' '--jq .data.n'; do
+        for jq in '' '--jq .data.n' '--jq .data.n+now'; do
             # shellcheck disable=SC2086 # words
             run sh -c "esdb-tail s $options $jq 2>&1 >/dev/full"
             assert_equal "$options $jq: $status" "$options $jq: 1"

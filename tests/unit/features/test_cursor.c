@@ -74,7 +74,7 @@ static void no_stream_is_a_mistake(void **state) {
 /* A consumer needs to save its checkpoint even when nothing matches, including with a jq filter. */
 static void a_bounded_step_ends_between_events_that_do_not_match(void **state) {
     (void)state;
-    static const char *const selects[] = {".data.n == 1", "[.data.n] == [1]"}; /* the second needs jq */
+    static const char *const selects[] = {".data.n == 1", "([.data.n] | sort) == [1]"}; /* the second needs jq */
     struct test_store s;
     struct test_model m = {0};
     test_store_open(&s, TEST_SMALL_SEGMENT);
