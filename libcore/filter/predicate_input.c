@@ -2,19 +2,19 @@
 
 #include "format/text/json.h"
 #include "format/text/json_path.h"
+#include "format/text/utf8.h"
 
 #ifdef __SSE2__
 #include <emmintrin.h>
 #endif
 
-/* ---- the usual case: an object in printable ASCII, without escapes and exponents ----
+/* ---- the usual case: an object without escapes and exponents ----
  *
  * The functions return the end of what begins at p, or NULL if it is not that. The text has at least 16 bytes and its last
  * is '}', which ends every loop over digits. */
 
-static inline const char *skip_string(const char *p, const char *end) {
-    if (*p++ != '"')
-        return NULL;
+/* Skips printable ASCII other than quotes and backslashes. */
+static inline const char *skip_ascii(const char *p, const char *end) {
 #ifdef __SSE2__
     for (; p < end; p += 16) {
         const char *from = end - p >= 16 ? p : end - 16;
@@ -23,16 +23,24 @@ static inline const char *skip_string(const char *p, const char *end) {
             _mm_or_si128(_mm_cmpeq_epi8(bytes, _mm_set1_epi8('"')), _mm_cmpeq_epi8(bytes, _mm_set1_epi8('\\')));
         __m128i unprintable = _mm_cmplt_epi8(_mm_add_epi8(bytes, _mm_set1_epi8(1)), _mm_set1_epi8(' ' + 1));
         unsigned mask = (unsigned)_mm_movemask_epi8(_mm_or_si128(marks, unprintable)) >> (p - from);
-        if (mask != 0) {
-            p += __builtin_ctz(mask);
-            break;
-        }
+        if (mask != 0)
+            return p + __builtin_ctz(mask);
     }
+    return end;
 #else
     while (p < end && *p >= ' ' && *p < 0x7f && *p != '"' && *p != '\\')
         p++;
+    return p;
 #endif
-    return p < end && *p == '"' ? p + 1 : NULL;
+}
+
+static inline const char *skip_string(const char *p, const char *end) {
+    for (int len = *p == '"'; len > 0; len = fmt_utf8_sequence(p, end)) {
+        p = skip_ascii(p + len, end);
+        if (p == end || *p == '"')
+            return p < end ? p + 1 : NULL;
+    }
+    return NULL;
 }
 
 static inline const char *skip_number(const char *p, bool *printed) {

@@ -294,13 +294,13 @@ static const struct esdb_event *odd_event(unsigned n) {
     return depth < 260 ? with_data(t.at) : NULL;
 }
 
-/* An object in ASCII with a byte or two replaced or dropped. */
+/* An object with a byte or two replaced or dropped. */
 static const struct esdb_event *damaged_event(unsigned n) {
     static const char bytes[] = "\"\\{}[],:.-0ab1e \t\x7f\xff";
     static char data[128];
-    size_t len =
-        (size_t)snprintf(data, sizeof data, "%s",
-                         "{\"total\":-10.05,\"a\":[true,null,{\"a\":0,\"b\":[]}],\"b\":\"more than sixteen bytes\"}");
+    size_t len = (size_t)snprintf(
+        data, sizeof data, "%s",
+        "{\"total\":-10.05,\"a\":[true,null,{\"a\":0,\"b\":[]}],\"b\":\"more than sixteen b\xc3\xbctes\"}");
 
     for (uint32_t i = test_below(2); i < 2; i++) {
         size_t at = test_below((uint32_t)len);
