@@ -364,20 +364,27 @@ static int judge(struct work *w) {
     return es_archive_risk_of(&census, &w->rules, r->peers[r->self].node.name, &r->risk, &r->failure);
 }
 
-/* A store that has never archived events needs no lists for this, and it does not matter if they failed. */
+/* Makes the census for a tool's question. False: *why has the failure, or else the store has never archived events; then
+ * it needs no lists, and it does not matter if they failed. */
+static bool prepare_answer(struct work *w, struct es_census *out, struct esdb_error *why) {
+    bool exist = false;
+    if (w->db && (es_archives_exist(w->db, &exist, why) < 0 || !exist))
+        return false;
+    if (w->round->failure.code != 0 || load_rules(w) < 0) {
+        *why = w->round->failure;
+        return false;
+    }
+    make_census(w, out);
+    return true;
+}
+
 static void judge_on_request(struct work *w, struct rd_round_peer *p) {
     struct rd_round *r = w->round;
     struct rd_verdict *v = &p->verdict;
     struct es_census census = {0};
-    bool exist = false;
     *v = (struct rd_verdict){.request = r->request, .is_fresh = true};
-    if (w->db && (es_archives_exist(w->db, &exist, &v->failure) < 0 || !exist))
+    if (!prepare_answer(w, &census, &v->failure))
         return;
-    if (r->failure.code != 0 || load_rules(w) < 0) {
-        v->failure = r->failure;
-        return;
-    }
-    make_census(w, &census);
     v->is_fresh = es_census_is_fresh(&census, r->request);
     (void)es_archive_risk_of(&census, &w->rules, p->node.name, &v->risk, &v->failure);
 }
@@ -404,15 +411,9 @@ static void check_completeness(struct work *w) {
     struct rd_round *r = w->round;
     struct rd_completeness *c = &r->completeness;
     struct es_census census = {0};
-    bool exist = false;
     *c = (struct rd_completeness){.request = r->request, .node = REP_SERVERS_MAX};
-    if (w->db && (es_archives_exist(w->db, &exist, &c->why) < 0 || !exist))
+    if (!prepare_answer(w, &census, &c->why))
         return;
-    if (r->failure.code != 0 || load_rules(w) < 0) {
-        c->why = r->failure;
-        return;
-    }
-    make_census(w, &census);
     const struct es_census_node *n = census.nodes;
     for (size_t i = 0; i < r->count && c->why.code == 0; i++) {
         if (!r->peers[i].is_member)
