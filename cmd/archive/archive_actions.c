@@ -86,7 +86,8 @@ static int verify_one(void *context, const char *key, struct esdb_text stream, u
         cmd_print_record(b);
     } else if (!v->r->quiet) {
         cmd_out_plain(cmd_stdout(), fmt_text(key));
-        cmd_out_printf(cmd_stdout(), ": ok, %" PRIu64 " events%s\n", info.count, info.own ? "" : " of another store");
+        cmd_out_printf(cmd_stdout(), ": ok, %" PRIu64 " events%s\n", info.count,
+                       info.own ? "" : " of another store or history");
     }
     return 0;
 }

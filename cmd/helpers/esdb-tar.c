@@ -82,10 +82,11 @@ static ssize_t on_packed(struct archive *a, void *context, const void *at, size_
 static void begin_member(struct archive *a, struct archive_entry *entry) {
     struct es_tar_member m;
     memcpy(&m, bytes, sizeof m);
-    if (memchr(m.name, '\0', sizeof m.name) == NULL)
+    if (memchr(m.name, '\0', sizeof m.name) == NULL || memchr(m.group, '\0', sizeof m.group) == NULL)
         _exit(ES_TAR_EXIT_PROTOCOL);
     archive_entry_clear(entry);
     archive_entry_set_pathname(entry, m.name);
+    archive_entry_set_gname(entry, m.group);
     archive_entry_set_filetype(entry, AE_IFREG);
     archive_entry_set_perm(entry, 0444);
     archive_entry_set_size(entry, (la_int64_t)m.size);
@@ -166,7 +167,7 @@ static const char *kind_of(struct archive_entry *entry) {
 
 /* Rejects unsafe members. The parent checks their names. */
 static void check(struct archive_entry *entry, struct es_tar_member *m) {
-    const char *name = archive_entry_pathname(entry), *kind = kind_of(entry);
+    const char *name = archive_entry_pathname(entry), *group = archive_entry_gname(entry), *kind = kind_of(entry);
     if (!name || strlen(name) >= sizeof m->name)
         fail("a member's name is missing or too long");
     if (kind)
@@ -180,6 +181,8 @@ static void check(struct archive_entry *entry, struct es_tar_member *m) {
     if (!archive_entry_size_is_set(entry) || archive_entry_size(entry) < 0)
         fail("its member '%s' has no size", name);
     memcpy(m->name, name, strlen(name) + 1);
+    if (group && strlen(group) < sizeof m->group)
+        memcpy(m->group, group, strlen(group) + 1);
     m->size = (uint64_t)archive_entry_size(entry);
     m->seconds = archive_entry_mtime(entry) > 0 ? (uint64_t)archive_entry_mtime(entry) : 0;
 }

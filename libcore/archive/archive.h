@@ -103,6 +103,7 @@ struct es_archive_manifest {
     unsigned char store_id[16];
     bool has_incarnation;    /* archives of older versions lack it */
     uint64_t incarnation;    /* of the last event, as returned by esdb_fork_of */
+    uint64_t history;        /* es_archive_history_at() its last position; 0: not named. It is in the tar header */
     struct es_buffer erased; /* JSON objects, separated by commas: events that were erased from the archive */
 };
 void es_archive_manifest_release(struct es_archive_manifest *m);
@@ -152,6 +153,10 @@ enum es_archive_owner { ES_ARCHIVE_OWN, ES_ARCHIVE_OF_OTHER_HISTORY, ES_ARCHIVE_
 
 /* Returns whether the manifest names this store, in whatever history. */
 bool es_archive_is_of(const esdb *db, const struct es_archive_manifest *m);
+
+/* Returns the incarnation in which the event at a position was appended, whether or not the store was ever restored. 0: the
+ * log cannot tell. */
+uint64_t es_archive_history_at(esdb *db, uint64_t position);
 
 enum es_archive_owner es_archive_owner_by(esdb *db, const struct es_archive_manifest *m);
 

@@ -21,6 +21,7 @@ static int save(esdb_archive *a, struct es_archive_draft *d, struct esdb_error *
     char key[FMT_ARCHIVE_KEY_ROOM];
     int rc = esdb_fork_of(a->db, m->last_position, &m->incarnation, err);
     m->has_incarnation = true;
+    m->history = es_archive_history_at(a->db, m->last_position);
     if (rc == 0)
         rc = es_draft_save(d, a, NULL, err);
     if (rc < 0)

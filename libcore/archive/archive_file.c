@@ -1,5 +1,6 @@
 /* archive_file.c: writes events to archive files and reads them back: see archive.h. */
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -13,6 +14,7 @@
 
 #define TAIL_SIZE (1u << 20)
 #define CHUNK_SIZE ES_TAR_DATA_MAX
+#define HISTORY_PREFIX "history-"
 
 /* ---- unnamed temporary files ---- */
 
@@ -115,6 +117,23 @@ void es_draft_release(struct es_archive_draft *d) {
     d->hash = NULL;
 }
 
+/* ---- the history, as the members' group: earlier releases refuse a manifest with anything new ---- */
+
+static void print_group(uint64_t history, char out[ES_TAR_GROUP_MAX]) {
+    if (history != 0)
+        snprintf(out, ES_TAR_GROUP_MAX, HISTORY_PREFIX "%016" PRIx64, history);
+}
+
+/* 0: it is any other group, as of an archive that was packed by hand. */
+static uint64_t parse_group(const char group[ES_TAR_GROUP_MAX]) {
+    char again[ES_TAR_GROUP_MAX] = "";
+    if (!memchr(group, '\0', ES_TAR_GROUP_MAX) || !fmt_begins(group, HISTORY_PREFIX))
+        return 0;
+    const uint64_t history = strtoull(group + strlen(HISTORY_PREFIX), NULL, 16);
+    print_group(history, again);
+    return strcmp(again, group) == 0 ? history : 0;
+}
+
 /* ---- packing ---- */
 
 struct packing {
@@ -130,6 +149,7 @@ struct packing {
 static void announce(struct packing *p, const char *name, uint64_t size) {
     p->member = (struct es_tar_member){.size = size, .seconds = p->draft->manifest.last_epoch_us / 1000000};
     memcpy(p->member.name, name, strlen(name));
+    print_group(p->draft->manifest.history, p->member.group);
 }
 
 static int next_part(void *context, struct es_tar_message *m, const void **bytes, struct esdb_error *err) {
@@ -317,6 +337,8 @@ static int on_member(struct unpacking *u, const struct es_tar_member *member, st
         return bad(u, "the size of its events does not match the manifest", err);
     if (u->step == IN_MANIFEST && (member->size == 0 || member->size > ES_ARCHIVE_SIZE_MAX))
         return bad(u, "its events are too large", err);
+    if (u->step == NOTHING)
+        u->m->history = parse_group(member->group);
     u->left = member->size;
     u->step = u->step == NOTHING ? IN_MANIFEST : IN_EVENTS;
     return 0;
@@ -334,6 +356,7 @@ static int on_manifest(struct unpacking *u, struct esdb_error *err) {
         es_archive_manifest_release(&said);
         return bad(u, wrong, err);
     }
+    said.history = key->history;
     *key = said;
     u->text.len = 0;
     return 0;

@@ -119,7 +119,7 @@ int esdb_archive_verify(esdb_archive *a, const char *key, struct esdb_archive_in
                                           .first_epoch_us = m.first_epoch_us,
                                           .last_epoch_us = m.last_epoch_us,
                                           .size = m.size,
-                                          .own = es_archive_is_of(a->db, &m)};
+                                          .own = es_archive_owner_by(a->db, &m) == ES_ARCHIVE_OWN};
     es_archive_manifest_release(&m);
     return rc;
 }

@@ -13,14 +13,47 @@ bool es_archive_is_of(const esdb *db, const struct es_archive_manifest *m) {
     return memcmp(m->store_id, db->settings.user.store_id, sizeof m->store_id) == 0;
 }
 
-/* Returns whether the archive's last event belongs to another history, because either store was restored from an older
- * copy in between. If this can no longer be determined, the event counts as this store's own. */
+/* False: there is no frame at the position, or its incarnation may not be that of the event. A restore gives its own to the
+ * frame that it cuts, and a hole has that of the first frame that it replaces. */
+static bool find_history(esdb *db, uint64_t position, struct es_frame_at *at) {
+    const struct es_settings *s = &db->settings;
+    if (es_frame_at(db, position, at, NULL) < 0)
+        return false;
+    if (!s->restored || at->end_position < s->restored_position)
+        return true;
+    return position >= s->restored_position && at->last_index == at->frame.index;
+}
+
+uint64_t es_archive_history_at(esdb *db, uint64_t position) {
+    struct es_frame_at at = {0};
+    return find_history(db, position, &at) ? at.frame.incarnation : 0;
+}
+
+/* Returns whether the archive names a history that this store has certainly not had at its last position. This also tells apart
+ * stores of one id that were created or bootstrapped separately. */
+static bool names_other_history(esdb *db, const struct es_archive_manifest *m, uint64_t end) {
+    struct es_frame_at at = {0};
+    if (m->history == 0 || m->history == db->settings.incarnation || end == 0)
+        return false;
+    if (m->last_position >= end) /* a node that lags may have earlier incarnations still to come */
+        return es_archive_history_at(db, end - 1) == db->settings.incarnation;
+    if (!find_history(db, m->last_position, &at) || at.frame.incarnation == m->history)
+        return false;
+    /* Salvaging has to guess the incarnation of the frames that a hole replaces. */
+    return !fmt_frame_is_hole(&at.frame) || at.end_position >= end ||
+           es_archive_history_at(db, at.end_position) != m->history;
+}
+
+/* Returns whether the archive's last event belongs to another history: one that it names, or because either store was restored
+ * from an older copy in between. If this can no longer be determined, the event counts as this store's own. */
 static bool diverges(esdb *db, const struct es_archive_manifest *m) {
     const struct es_settings *s = &db->settings;
     struct es_frame_at at = {.frame = {.incarnation = 0}};
     struct es_horizon v;
     if (es_horizon(db, &v, NULL) < 0)
         return false;
+    if (names_other_history(db, m, v.end_position))
+        return true;
     if (m->last_position >= v.end_position)
         return !s->replicated; /* a node may lag behind */
     if (!m->has_incarnation)

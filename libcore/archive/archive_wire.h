@@ -22,7 +22,8 @@
 
 #define ES_TAR_DATA_MAX (256u << 10) /* maximum length of a message */
 #define ES_TAR_TEXT_MAX 400u         /* maximum length of a FAILED message's text */
-#define ES_TAR_NAME_MAX 100u         /* of a member, including NUL, as in tar */
+#define ES_TAR_NAME_MAX 72u          /* of a member, including NUL */
+#define ES_TAR_GROUP_MAX 32u         /* likewise, as in tar */
 #define ES_TAR_MEMORY (1u << 30) /* bytes of address space: enough for a zstd window of 128 MiB, but not for 2 GiB */
 #define ES_TAR_SECONDS 300u      /* of processor time for an archive; the largest needs a tenth */
 
@@ -41,7 +42,7 @@ struct es_tar_message {
 
 struct es_tar_member {
     char name[ES_TAR_NAME_MAX];
-    uint32_t unused; /* 0 */
+    char group[ES_TAR_GROUP_MAX]; /* its name; "": none. Earlier releases send zeros here, and ignore it */
     uint64_t size;
     uint64_t seconds; /* modification time */
 };

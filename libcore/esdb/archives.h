@@ -59,7 +59,7 @@ struct esdb_archive_info {
     uint64_t from, to, count; /* range of versions, and number of events: erased ones are missing */
     uint64_t first_position, last_position, first_epoch_us, last_epoch_us;
     uint64_t size; /* of the events as lines of JSON */
-    bool own;      /* the events are from this store */
+    bool own;      /* the events are from this store, and not from another history of it */
 };
 
 /* Reads and verifies a whole archive. ESDB_ECORRUPT: it is damaged, or does not match its key. ESDB_ENOTFOUND: no such

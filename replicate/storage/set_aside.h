@@ -21,7 +21,7 @@ bool rd_store_is_inside(const char *old, const char *path); /* it was set aside 
 bool rd_store_has(const char *old, const char *name);
 
 /* Moves the archives from the old store to its replacement, since no other node may have them. Those of another history are left:
- * they have the same keys as the cluster's, and nothing in them tells them apart. Returns one of these, or a code. */
+ * they would occupy the keys of the cluster's, and the new store has no log yet to judge them by. Returns one of these, or a code. */
 enum { RD_NO_ARCHIVES, RD_ARCHIVES_MOVED, RD_ARCHIVES_LEFT };
 int rd_store_take_over(const char *old, const char *path, struct esdb_error *err);
 

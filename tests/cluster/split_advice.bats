@@ -85,6 +85,8 @@ invite() {
     refute_regex "$(esdb-read -S a --all --with-archive --output data)" 2
     assert_file_contains a.log 'the archives stay in'
     assert [ -n "$(find a.damaged-*/archive -name '*.archive')" ]
+    assert_equal "$(esdb-archive verify -S b --archive="$(echo a.damaged-*/archive)" --json | jq .own)" false
+    assert_equal "$(esdb-archive verify -S b --json | jq .own)" true
 }
 
 @test "a dangling link or a world-writable directory is refused before the store or the invitation is touched" {

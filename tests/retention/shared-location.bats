@@ -27,6 +27,27 @@ two_stores() {
     cp place/invoice/0-0.archive theirs
 }
 
+# owns STORE: whether each archive is its own.
+owns() {
+    esdb-archive verify -S "$1" --archive=place --json | jq .own | xargs
+}
+
+@test "a store of the same id that began separately has another history, and a restored one has not" {
+    esdb-init twin --store-id "$(esdb-stat -S store --json | jq -r .store_id)" >/dev/null
+    events 4 order | esdb-append -q -S store --atomic
+    add twin order 1 2 3 4 5
+    esdb-backup -q -S store early
+    archive store order 3
+    esdb-scavenge -q -S store --archive=place --erase "$(esdb-read -S store order --with-archive=place | jq -r 'select(.version == 2).event_id')"
+    assert_equal "$(owns store) $(owns twin)" 'true false'
+    run -9 esdb-archive delete -S twin --archive=place order/0-1.archive
+
+    esdb-backup -q -S store late
+    esdb-backup restore -q late whole
+    esdb-backup restore -q --to pos:2 early cut # that frame gets a new incarnation
+    assert_equal "$(owns whole) $(owns cut)" 'true true'
+}
+
 @test "an erasure leaves another store's event with the same id alone" {
     two_stores
     esdb-scavenge -q --archive=place --erase 1
