@@ -7,12 +7,13 @@
 
 #include "cmd/process/notify.h"
 
-#define ADDRESSES_MAX 32
+#define HEAD_START_MS 500u
+#define HEAD_START_DOUBLINGS 4
 #define PAUSE_FIRST_MS 50
 #define PAUSE_DOUBLINGS 5
 #define LAST_ROUND_MS 1000 /* after the time is up: a leader may have been elected during the last pause */
 
-static struct cmd_address addresses[ADDRESSES_MAX];
+static struct cmd_address addresses[CMD_ADDRESSES_MAX];
 static size_t count, current;
 static bool has_changed; /* another address than the first was used, or another process may have */
 
@@ -66,8 +67,8 @@ void cmd_addresses_parse(const char *list) {
         struct cmd_address *a = &addresses[count];
         struct es_buffer url = {0};
 
-        if (count++ == ADDRESSES_MAX)
-            cmd_usage_error("a store can have at most %d addresses", ADDRESSES_MAX);
+        if (count++ == CMD_ADDRESSES_MAX)
+            cmd_usage_error("a store can have at most %d addresses", CMD_ADDRESSES_MAX);
         end = strchrnul(at, ',');
         a->text = copy(at, (size_t)(end - at));
         if (fmt_begins(a->text, CMD_RANDOM_ORDER))
@@ -92,6 +93,18 @@ size_t cmd_address_count(void) {
     return count;
 }
 
+const struct cmd_address *cmd_address_after(size_t steps) {
+    return &addresses[(current + steps) % count];
+}
+
+uint64_t cmd_address_head_start_ms(void) {
+    const struct cmd_address *a = cmd_address();
+
+    if (count == 1 || a->overtaken >= HEAD_START_DOUBLINGS)
+        return UINT64_MAX;
+    return HEAD_START_MS << a->overtaken;
+}
+
 bool cmd_address_has_changed(void) {
     return has_changed || current > 0;
 }
@@ -110,14 +123,30 @@ static bool is_time_up(const struct cmd_attempts *a, uint64_t spent_ms) {
     return a->failures % count == 0 || spent_ms - a->retry_ms >= LAST_ROUND_MS;
 }
 
+/* Moves to an address that may only be slow, and lets it take its time. False: there is none. */
+static bool return_to_overtaken(void) {
+    for (size_t i = 0; i < count; i++) {
+        if (addresses[i].was_cut_short) {
+            addresses[i].overtaken = HEAD_START_DOUBLINGS;
+            addresses[i].was_cut_short = false;
+            current = i;
+            return true;
+        }
+    }
+    return false;
+}
+
 bool cmd_try_again(struct cmd_attempts *a) {
     uint64_t now = es_monotonic_ms(), rounds = ++a->failures / count;
 
     if (a->failures == 1)
         a->first_ms = now;
     addresses[current].is_identified = false;
-    if (cmd_stopped || is_time_up(a, now - a->first_ms))
+    if (cmd_stopped)
         return false;
+    a->is_over = a->is_over || is_time_up(a, now - a->first_ms);
+    if (a->is_over)
+        return return_to_overtaken();
     if (a->failures % count == 0) {
         uint64_t left = a->retry_ms - (now - a->first_ms);
         int pause_ms = PAUSE_FIRST_MS << (rounds - 1 < PAUSE_DOUBLINGS ? rounds - 1 : PAUSE_DOUBLINGS);

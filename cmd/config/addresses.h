@@ -4,6 +4,7 @@
 
 #include "cmd/process/process.h"
 
+#define CMD_ADDRESSES_MAX 32
 #define CMD_RETRY_MS 5000 /* how long to try again after a failure, unless --timeout says otherwise */
 
 struct cmd_address {
@@ -11,6 +12,8 @@ struct cmd_address {
     char *url;          /* of the store's routes, without a final slash */
     char *socket;       /* NULL: TCP */
     bool is_identified; /* it has answered with the store's id since it last failed */
+    unsigned overtaken; /* times that another has answered first since it last did */
+    bool was_cut_short; /* its last attempt has ended so */
 };
 
 #define CMD_RANDOM_ORDER "random:" /* before a list of addresses */
@@ -29,6 +32,11 @@ void cmd_addresses_parse(const char *list);
 
 struct cmd_address *cmd_address(void); /* the one in use */
 size_t cmd_address_count(void);
+const struct cmd_address *cmd_address_after(size_t steps); /* the one in use, in the order of the attempts */
+
+/* Returns how long the address in use may be silent before the others are asked, too. It grows each time that one of them is
+ * faster, so a slow link gets its turn if they are of no use. UINT64_MAX: they are not asked. */
+uint64_t cmd_address_head_start_ms(void);
 
 /* Returns whether this or an earlier process may have used another address, whose node was further ahead. */
 bool cmd_address_has_changed(void);
@@ -39,6 +47,7 @@ struct cmd_attempts {
     uint64_t retry_ms; /* from the first failure on; UINT64_MAX: unlimited */
     uint64_t first_ms;
     unsigned failures;
+    bool is_over;      /* time is up, and only addresses that were cut short get another attempt */
     unsigned declines; /* counted by the caller: those failures for which a node did not even try */
 };
 
@@ -46,8 +55,8 @@ struct cmd_attempts {
  * without a leader is served by the first address, from what its node has. */
 bool cmd_prefers_next_address(const struct cmd_attempts *a, bool needs_leader);
 
-/* Call after a failure. Moves to the next address, and pauses once all have failed. False: each was tried and time is up,
- * or a signal has come. */
+/* Call after a failure. Moves to the next address, and pauses once all have failed. False: each was tried to the end and
+ * time is up, or a signal has come. */
 bool cmd_try_again(struct cmd_attempts *a);
 
 #endif

@@ -21,6 +21,7 @@
 #include "libcore/os/spawn.h"
 
 #define IDENTIFY_MS (ES_HTTP_CONNECT_MS + 1000)
+#define RACE_SLICE_MS 20       /* between two looks at the other addresses, of which one more is asked each time */
 #define PROBLEM_MAX (1u << 20) /* bytes of a response that is not a success */
 
 /* ---- errors ---- */
@@ -131,8 +132,8 @@ static void send_part(const struct cmd_connection *c, char type, struct esdb_tex
 
 /* ---- requests ---- */
 
-static int send_request(struct cmd_connection *c, const char *target, struct esdb_text body, const char *token,
-                        uint64_t silence_ms, struct esdb_error *err) {
+static int send_request(struct cmd_connection *c, const struct cmd_address *to, const char *target,
+                        struct esdb_text body, const char *token, uint64_t silence_ms, struct esdb_error *err) {
     const char *ca_file = cmd_config_store_file("ESDB_CA_FILE");
     struct es_buffer url = {0};
     int rc;
@@ -141,9 +142,9 @@ static int send_request(struct cmd_connection *c, const char *target, struct esd
         stop(c);
     if (c->pid == 0 && (rc = start(c, err)) != 0)
         return rc;
-    es_buffer_printf(&url, "%s%s", cmd_address()->url, target);
+    es_buffer_printf(&url, "%s%s", to->url, target);
     send_part(c, ES_HTTP_URL, cmd_buffer_text(&url));
-    send_part(c, ES_HTTP_SOCKET, fmt_text(cmd_address()->socket));
+    send_part(c, ES_HTTP_SOCKET, fmt_text(to->socket));
     send_part(c, ES_HTTP_TOKEN, fmt_text(token));
     send_part(c, ES_HTTP_CA_FILE, fmt_text(ca_file));
     send_part(c, ES_HTTP_BODY, body);
@@ -272,6 +273,48 @@ static int finish(struct cmd_connection *c, int rc, struct esdb_error *err) {
 static unsigned char store_id[16];
 static struct cmd_credentials credentials;
 
+static int ask_for_id(struct cmd_connection *c, const struct cmd_address *to, struct esdb_error *err) {
+    return send_request(c, to, "/id", fmt_text(NULL), NULL, IDENTIFY_MS, err);
+}
+
+/* Asks one more of the other addresses. Returns one that has answered, or NULL. */
+static const struct cmd_address *ask_others(struct cmd_connection *others, size_t *asked) {
+    struct esdb_error ignored;
+
+    if (*asked + 1 < cmd_address_count()) {
+        (void)ask_for_id(&others[*asked], cmd_address_after(*asked + 1), &ignored);
+        ++*asked;
+    }
+    for (size_t i = 0; i < *asked; i++)
+        if (others[i].is_running && cmd_request_continue(&others[i], 0, &ignored) == ESDB_END)
+            return cmd_address_after(i + 1);
+    return NULL;
+}
+
+/* Only a time-out could tell an unreachable address from a slow one. So it is given up early only for another that answers. */
+static int request_id(struct cmd_connection *c, struct esdb_error *err) {
+    struct cmd_connection others[CMD_ADDRESSES_MAX - 1] = {0};
+    struct cmd_address *a = cmd_address();
+    const struct cmd_address *faster = NULL;
+    uint64_t began_ms = es_monotonic_ms(), head_start_ms = cmd_address_head_start_ms();
+    size_t asked = 0;
+    int rc = ask_for_id(c, a, err);
+
+    while (rc == 0 && !faster) {
+        rc = cmd_request_continue(c, RACE_SLICE_MS, err);
+        if (rc == 0 && es_monotonic_ms() - began_ms >= head_start_ms)
+            faster = ask_others(others, &asked);
+    }
+    while (asked > 0)
+        cmd_connection_close(&others[--asked]);
+    a->was_cut_short = faster != NULL;
+    a->overtaken = faster ? a->overtaken + 1 : 0;
+    if (!faster)
+        return rc == ESDB_END ? 0 : rc;
+    stop(c);
+    return cmd_remote_fail(err, ESDB_EUNAVAILABLE, "no answer yet, while %s answers", faster->text);
+}
+
 /* A token names the store's id, and several addresses must be those of one store. */
 static int identify(struct cmd_connection *c, struct esdb_error *err) {
     static const char *first;
@@ -281,7 +324,7 @@ static int identify(struct cmd_connection *c, struct esdb_error *err) {
 
     if (cmd_address()->is_identified || (cmd_address_count() == 1 && !cmd_credentials_need_id()))
         return 0;
-    rc = finish(c, send_request(c, "/id", fmt_text(NULL), NULL, IDENTIFY_MS, err), err);
+    rc = request_id(c, err);
     if (rc == 0 && !(member(sv_packets_rest(&c->body), "store_id", text, sizeof text) && esdb_store_id_parse(text, id)))
         rc = cmd_remote_incomplete(err);
     if (rc != 0)
@@ -307,7 +350,7 @@ int cmd_request_begin(struct cmd_connection *c, const char *target, struct esdb_
 
     if (rc == 0)
         rc = cmd_credentials_refresh(&credentials, store_id, err);
-    return rc != 0 ? rc : send_request(c, target, body, credentials.token, silence_ms, err);
+    return rc != 0 ? rc : send_request(c, cmd_address(), target, body, credentials.token, silence_ms, err);
 }
 
 int cmd_request(struct cmd_connection *c, const char *target, struct esdb_text body, uint64_t silence_ms,
