@@ -33,6 +33,7 @@ struct tail {
     bool if_free, exit_status, acks_by_stdin, pull;
     bool is_stopping; /* the service manager was told that the process ends */
     bool stands_by;   /* and that another process holds the subscription */
+    bool may_leave;   /* a thread watches the node: cmd_tail_leave_with_node() */
     uint64_t printed; /* events not written out yet: at most --max-queue */
 };
 
@@ -90,7 +91,17 @@ bool cmd_tail_read_answers(const struct tail *t, struct es_follower *f);
  * a client that has another address, it ends the process. */
 void cmd_tail_watch_node(esdb *db, bool may_leave, int *timeout_ms);
 
+/* The same with `may_leave`, from now on and in a thread, because saving a checkpoint waits for the node. False: the client has no
+ * other address, or the thread cannot be started. */
+bool cmd_tail_leave_with_node(esdb *db);
+
 /* ---- the lease, in a replicated store (tail_lease.c) ---- */
+
+#define TAIL_CLAIM_ROOM 48
+
+/* In a served tool: tells the client the claim of a subscription that has a lease, and returns the one that it has sent back. */
+void cmd_lease_send_claim(esdb_subscription *held);
+struct es_claim cmd_lease_given_up(void);
 
 /* For es_consumer_hooks.keep_lease, with a struct tail. */
 int cmd_lease_keep(void *tail, const esdb_subscription *held, struct esdb_error *err);

@@ -2,10 +2,13 @@
  * was suspended for too long. A timer first stops the delivery, as SIGTERM does; a process that is still blocked in printing
  * shortly before the lease ends is terminated by _exit(). */
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "cmd/process/served.h"
 #include "cmd/tail/tail.h"
 #include "libcore/base/error.h"
 #include "libcore/ops/lease_keeper.h"
@@ -84,4 +87,28 @@ int cmd_lease_end(const struct tail *t, int status) {
     if (keeper.why.code != 0)
         cmd_message("%s", keeper.why.text);
     return ES_EXIT_UNAVAILABLE;
+}
+
+/* ---- from one run of a client to its next ---- */
+
+void cmd_lease_send_claim(esdb_subscription *held) {
+    struct esdb_subscription_info info;
+    char text[TAIL_CLAIM_ROOM];
+
+    if (!cmd_is_served() || !is_kept || esdb_subscription_info(held, &info, NULL) != 0)
+        return;
+    snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64, info.epoch, info.since_us);
+    cmd_served_send(RUN_CLAIM, fmt_text(text));
+}
+
+struct es_claim cmd_lease_given_up(void) {
+    const char *text = cmd_is_served() ? cmd_client_variable("CLAIM") : NULL;
+    struct es_claim claim = {0};
+    char *rest;
+
+    if (text) {
+        claim.epoch = strtoull(text, &rest, 10);
+        claim.since_us = strtoull(rest, NULL, 10);
+    }
+    return claim;
 }

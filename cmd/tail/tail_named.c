@@ -24,12 +24,12 @@ static void notify_alive(struct tail *t, int *timeout_ms) {
     cmd_notify_alive(timeout_ms);
 }
 
-/* A holder stays with its node as long as its lease lasts: no other node could take over sooner. */
 static void alive(void *context, int *timeout_ms) {
     struct tail *t = context;
 
     notify_alive(t, timeout_ms);
-    cmd_tail_watch_node(t->db, false, timeout_ms);
+    if (!t->may_leave)
+        cmd_tail_watch_node(t->db, false, timeout_ms);
 }
 
 /* The server checks the token before any event leaves, and a client may replace that token, and revoke the first. */
@@ -119,6 +119,15 @@ static int deliver(struct tail *t, struct es_follower *f) {
     return status ? status : of_commands;
 }
 
+/* A group's lease is not one member's to give up, and what standard input says belongs to one run. These stay with their node as
+ * long as the lease lasts. */
+static void prepare_to_move(struct tail *t, esdb_subscription *held) {
+    if (t->o.consume.group || t->acks_by_stdin || t->pull)
+        return;
+    cmd_lease_send_claim(held);
+    t->may_leave = cmd_tail_leave_with_node(t->db);
+}
+
 static int follow(struct tail *t, struct es_follower *f) {
     esdb_selector *selector;
 
@@ -129,6 +138,7 @@ static int follow(struct tail *t, struct es_follower *f) {
     outlive_token(t);
     cmd_notify(TAIL_FOLLOWING);
     cmd_tail_send_history(t->db, 0);
+    prepare_to_move(t, es_follower_state(f).sub);
 
     int status = deliver(t, f);
     struct es_follower_state end = es_follower_state(f);
@@ -210,6 +220,8 @@ int cmd_tail_named(esdb *db, struct tail *t) {
         cmd_served_confirm_output();
     t->o.hooks = (struct es_consumer_hooks){t, write_out, stand_by, alive, cmd_lease_keep};
     t->o.command.stop_before = cmd_lease_until;
+    if (!t->o.consume.group)
+        t->o.given_up = cmd_lease_given_up();
 
     struct es_follower *f = es_follower_open(db, &t->o);
 

@@ -3,6 +3,8 @@
 #include "cmd/process/served.h"
 #include "cmd/tail/tail.h"
 #include "libcore/ops/own_node.h"
+#include "libcore/os/calls.h"
+#include "libcore/os/thread.h"
 
 struct pace {
     int interval_ms;
@@ -49,4 +51,29 @@ void cmd_tail_watch_node(esdb *db, bool may_leave, int *timeout_ms) {
     }
     if (next_ms - now < (uint64_t)*timeout_ms)
         *timeout_ms = (int)(next_ms - now);
+}
+
+static void *watch(void *db) {
+    while (!cmd_stopped) {
+        int timeout_ms = to_leave.interval_ms;
+
+        cmd_tail_watch_node(db, true, &timeout_ms);
+        es_sleep_ms(timeout_ms);
+    }
+    esdb_close(db);
+    return NULL;
+}
+
+bool cmd_tail_leave_with_node(esdb *db) {
+    pthread_t thread;
+    esdb *own;
+
+    if (!es_is_node(db) || !cmd_client_variable("MAY_MOVE") || esdb_open(esdb_path(db), ESDB_READ, &own, NULL) != 0)
+        return false;
+    if (es_thread_start(&thread, watch, own) != 0) {
+        esdb_close(own);
+        return false;
+    }
+    pthread_detach(thread);
+    return true;
 }

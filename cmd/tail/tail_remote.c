@@ -1,7 +1,7 @@
 /* tail_remote.c: esdb-tail on a store at an address. See tail.h, and cmd/remote/README.md.
  *
  * When the connection is lost, the tool is started again, at any of the addresses. A subscription continues at its checkpoint,
- * unless the store lacks the events before its last bookmark.
+ * unless the store lacks the events before its last bookmark. In a cluster, the new run takes over the lease of the last one.
  * Without a name, the served tool sends bookmarks; output is held back until the next one, so that none is repeated. */
 #include <errno.h>
 #include <poll.h>
@@ -22,8 +22,9 @@ struct following {
     struct cmd_attempts attempts;
     char cursor[TAIL_CURSOR_ROOM];
     bool has_cursor;
-    struct es_buffer held; /* packets since the last bookmark */
-    bool is_established;   /* a run has begun to follow */
+    char claim[TAIL_CLAIM_ROOM]; /* "": none */
+    struct es_buffer held;       /* packets since the last bookmark */
+    bool is_established;         /* a run has begun to follow */
     bool can_continue, is_interrupted, is_stopping;
 
     char input[4096]; /* with --ack stdin and --pull */
@@ -69,6 +70,8 @@ static void take_packet(void *context, const struct sv_packet *p) {
         f->can_continue = p->type == RUN_BOOKMARK;
         f->has_cursor = p->text.len > 0;
         snprintf(f->cursor, sizeof f->cursor, "%.*s", (int)p->text.len, p->text.at);
+    } else if (p->type == RUN_CLAIM) {
+        snprintf(f->claim, sizeof f->claim, "%.*s", (int)p->text.len, p->text.at);
     } else if (p->type == RUN_NOTIFY && fmt_text_begins(p->text, TAIL_FOLLOWING)) {
         establish(f);
         cmd_notify(TAIL_FOLLOWING);
@@ -95,6 +98,7 @@ static int begin(struct following *f) {
         cmd_add_option(&request, "wait", NULL);
     cmd_add_variable(&request, "CURSOR_FILE", t->cursor_file);
     cmd_add_variable(&request, "CURSOR", f->has_cursor ? f->cursor : NULL);
+    cmd_add_variable(&request, "CLAIM", f->claim[0] ? f->claim : NULL);
     if (t->executes)
         cmd_add_variable(&request, "COMMAND", t->o.command.mode == ES_COMMAND_LOOP ? "exec-loop" : "exec");
     cmd_add_variable(&request, "MAY_MOVE", cmd_address_count() > 1 ? "1" : NULL);

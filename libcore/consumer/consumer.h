@@ -13,6 +13,7 @@
 
 #include "format/text/compare.h"
 #include "libcore/consumer/delivery.h"
+#include "libcore/subscription/lease.h"
 
 #define ES_CONSUMER_BUSY_MS 100    /* interval for scanning new events while none are taken from the queue */
 #define ES_CONSUMER_STEP_MAX 10000 /* events that are passed before the checkpoint is updated */
@@ -25,6 +26,7 @@ struct es_consumer {
     const struct esdb_consume_options *o;
     struct es_queue_options queueing;
     struct es_consumer_hooks hooks;
+    struct es_claim given_up; /* on another node; not for a group, whose members share a lease */
 
     struct esdb_error err;
     enum es_refusal refusal;

@@ -87,6 +87,7 @@ int es_consumer_take(struct es_consumer *c, int (*take)(esdb_subscription *s, in
     int rc;
 
     esdb_subscription_set_lease(c->sub, c->o->lease_ms);
+    c->sub->given_up = c->given_up;
     rc = take(c->sub, 0, &c->err);
     while (rc == ESDB_EUNAVAILABLE && !es_consumer_stopped(c) && (c->o->wait || is_lapsing(c))) {
         int timeout_ms = ES_CONSUMER_SLICE_MS;

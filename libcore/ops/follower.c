@@ -32,12 +32,16 @@ static int note(struct es_follower *f, int rc) {
 }
 
 static struct esdb_consumer consumer_for(esdb *db, const struct es_follower_options *o) {
-    return (struct esdb_consumer){
-        .c = {.db = db, .o = &o->consume, .queueing = o->queue, .hooks = o->hooks, .cursor = o->cursor},
-        .max = o->queue.max,
-        .backoff_max_ms = o->backoff_max_ms,
-        .holds_streams = o->holds_streams,
-        .is_verbose = o->is_verbose};
+    return (struct esdb_consumer){.c = {.db = db,
+                                        .o = &o->consume,
+                                        .queueing = o->queue,
+                                        .hooks = o->hooks,
+                                        .given_up = o->given_up,
+                                        .cursor = o->cursor},
+                                  .max = o->queue.max,
+                                  .backoff_max_ms = o->backoff_max_ms,
+                                  .holds_streams = o->holds_streams,
+                                  .is_verbose = o->is_verbose};
 }
 
 struct es_follower *es_follower_open(esdb *db, const struct es_follower_options *o) {

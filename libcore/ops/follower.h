@@ -11,11 +11,13 @@
 #define ES_OPS_FOLLOWER_H
 
 #include "libcore/consumer/delivery.h"
+#include "libcore/subscription/lease.h"
 
 struct es_follower_options {
     struct esdb_consume_options consume;
     esdb_cursor *cursor; /* borrowed; to be read instead of a subscription, without saving progress */
     struct es_consumer_hooks hooks;
+    struct es_claim given_up; /* as in struct es_consumer */
     struct es_command_options command;
     struct es_queue_options queue; /* its `max` also limits the events without an answer; */
     bool has_queue_max;            /* for commands only if this is set */

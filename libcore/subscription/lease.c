@@ -31,13 +31,17 @@ uint64_t es_lease_left_ms(struct es_lease_seen *seen, uint64_t node, uint64_t ve
     return now - seen->since_ms >= lease_ms ? 0 : lease_ms - (now - seen->since_ms);
 }
 
-static bool is_foreign(const esdb_subscription *s, const struct es_sub_lease *l) {
+static bool is_foreign(const esdb_subscription *s, const struct es_sub_state *state) {
+    const struct es_sub_lease *l = &state->lease;
+    const struct es_claim *own = &s->given_up;
+    if (own->epoch != 0 && own->epoch == state->epoch && own->since_us == state->since_us)
+        return false;
     return l->node && l->ms && l->node != s->node;
 }
 
 uint64_t es_sub_lease_left(esdb_subscription *s, uint32_t part, const struct es_sub_state *state) {
     const struct es_sub_lease *l = &state->lease;
-    return is_foreign(s, l) ? es_lease_left_ms(&s->seen[part], l->node, l->renewed, l->ms) : 0;
+    return is_foreign(s, state) ? es_lease_left_ms(&s->seen[part], l->node, l->renewed, l->ms) : 0;
 }
 
 uint64_t es_sub_lease_rest(const struct es_sub_state *state) {
@@ -48,7 +52,7 @@ uint64_t es_sub_lease_rest(const struct es_sub_state *state) {
 }
 
 uint64_t es_sub_lease_guess(const esdb_subscription *s, const struct es_sub_state *state) {
-    return is_foreign(s, &state->lease) ? es_sub_lease_rest(state) : 0;
+    return is_foreign(s, state) ? es_sub_lease_rest(state) : 0;
 }
 
 int es_sub_lease_wait(esdb_subscription *s, uint64_t deadline, struct esdb_error *err) {

@@ -18,6 +18,12 @@ struct es_lease_seen {
     uint64_t node, version, since_ms;
 };
 
+/* A holder's claim, as in struct esdb_subscription_info. A holder that has stopped delivering on one node may name it on
+ * another, and then need not wait for its own lease. Epoch 0: none. */
+struct es_claim {
+    uint64_t epoch, since_us;
+};
+
 /* Returns how much longer the lease that began with the event of this version may last; 0: it has expired. */
 uint64_t es_lease_left_ms(struct es_lease_seen *seen, uint64_t node, uint64_t version, uint64_t lease_ms);
 

@@ -93,6 +93,7 @@ struct esdb_subscription {
     bool leases; /* the holder's events start a lease */
     bool leased; /* and the newest one did */
     uint64_t lease_ms;
+    struct es_claim given_up;                        /* by this process's user; its lease is no obstacle */
     uint64_t node;                                   /* raft id of this node; 0: not known yet, or a standalone store */
     struct es_lease_seen seen[ES_SUB_PARTS_MAX + 1]; /* for the whole and each partition */
     esdb_batch *batch;                               /* owned; NULL: not needed yet */

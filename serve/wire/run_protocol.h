@@ -21,6 +21,7 @@ enum sv_run_request {
  *   CONFIRM      the client has changed its address, so the node must prove that it is up to date
  *   AT_ONCE      the client would rather try another address than wait for this node's daemon or leader: RUN_DECLINED
  *   MAY_MOVE     likewise for esdb-tail, once it follows
+ *   CLAIM        the last RUN_CLAIM: the client takes no more events from that run, so its lease need not expire first
  *   SEEN         --seen was given
  *   CURSOR_FILE  the name of --cursor-file                         CURSOR   its content, or the last RUN_BOOKMARK
  *   COMMAND      "exec" or "exec-loop"
@@ -47,6 +48,7 @@ enum sv_run_response {
     RUN_CURSOR = 'c',           /* for the file of --cursor-file */
     RUN_BOOKMARK = 'm',         /* a cursor that continues after the output so far. Empty: the command line does */
     RUN_LAST_BOOKMARK = 'l',    /* likewise, but nothing can continue */
+    RUN_CLAIM = 'k',            /* a text that identifies the tool's claim of a subscription, in a cluster */
     RUN_NOTIFY = 'n',           /* for the service manager */
     RUN_CALLS = 'g',            /* the tool answers calls from now on (tail_calls.h) */
     RUN_RESULT = 'R',           /* a record for the client's tool, which defines it */

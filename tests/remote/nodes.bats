@@ -14,6 +14,7 @@ setup() {
 }
 
 teardown() {
+    kill -CONT "${CLIENTS[@]}" 2>/dev/null || true
     kill "${CLIENTS[@]}" 2>/dev/null || true
     cluster_stop
     wait "${CLIENTS[@]}" 2>/dev/null || true
@@ -52,7 +53,9 @@ deposit() {
     in_background prints esdb-tail -S "$both" account --from start
     in_background runs esdb-tail -S "$both" account --from start --exec -- echo '{version}'
     in_background local esdb-tail -S b account --from start
-    for name in prints runs local; do wait_for 60 has_lines $name.out 1; done
+    in_background holds esdb-tail -S "$both" account --name holds --lease 1h
+    in_background works esdb-tail -S "$both" account --name works --lease 1h --exec -- echo '{version}'
+    for name in prints runs local holds works; do wait_for 60 has_lines $name.out 1; done
 
     kill_node b
     deposit "$both"
@@ -67,6 +70,9 @@ deposit() {
     wait_for 60 has_lines prints.out 7
     assert_equal "$(jq .version prints.out | xargs)" '0 1 2 3 4 5 6'
     wait_for 60 grep -qx 6 runs.out
+    wait_for 60 grep -q '"version":6' holds.out
+    wait_for 60 grep -qx 6 works.out
+    run -6 esdb-tail -S a --name holds --once
     grep -F "${at[b]}: esdb-raftd is not running here; reconnecting" prints.err
     wait_for 60 grep -F 'b: esdb-raftd is not running here; no new events arrive' local.err
 
@@ -86,6 +92,30 @@ deposit() {
     kill -CONT "${node_pid[b]}"
     deposit b
     assert_equal "$(esdb-read -S b --consistent --timeout 1min s | jq .data.n | xargs)" '0 1'
+}
+
+# has_helpers PID COUNT
+has_helpers() {
+    [ "$(wc -w <"/proc/$1/task/$1/children")" -eq "$2" ]
+}
+
+# bats test_tags=connection
+@test "while an address is silent the next is asked, too, and whichever answers is used" {
+    esdb-init store >/dev/null
+    deposit store
+    serve store
+    first=${at[store]}
+    serve store
+    servers=("${CLIENTS[@]}")
+    for answers in 0 1; do
+        kill -STOP "${servers[@]}"
+        in_background reads esdb-tail -S "$first,${at[store]}" account --from start
+        wait_for 60 has_helpers $! 2
+        kill -CONT "${servers[answers]}"
+        wait_for 60 has_lines reads.out 1
+        kill $!
+        wait $!
+    done
 }
 
 # bats test_tags=connection
