@@ -127,6 +127,11 @@ int es_segment_stat(const esdb *db, uint64_t name, enum es_name_kind kind, struc
     return es_fstatat(db->log, file, out ? out : &unused);
 }
 
+bool es_segment_is_replaced(const esdb *db, const struct es_segment *s) {
+    struct stat st;
+    return es_segment_stat(db, s->name, ES_NAME_LOG, &st) == 0 && (st.st_dev != s->device || st.st_ino != s->inode);
+}
+
 int es_segment_newest(const esdb *db, uint64_t *out, struct esdb_error *err) {
     uint64_t *names;
     size_t count;

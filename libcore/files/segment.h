@@ -54,6 +54,9 @@ int es_segment_of_frame(esdb *db, uint64_t index, struct es_segment **out, struc
 /* Like es_fstatat for a file that belongs to a segment. out may be NULL. */
 int es_segment_stat(const esdb *db, uint64_t name, enum es_name_kind kind, struct stat *out);
 
+/* Returns whether another file has taken the name of an open segment. */
+bool es_segment_is_replaced(const esdb *db, const struct es_segment *s);
+
 /* Finds the name of the newest segment; 0: there is none. */
 int es_segment_newest(const esdb *db, uint64_t *out, struct esdb_error *err);
 

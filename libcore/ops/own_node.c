@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "libcore/append/remote.h"
+#include "libcore/files/segment.h"
 #include "libcore/store/guard.h"
 #include "libcore/token/withdrawn.h"
 
@@ -13,6 +14,14 @@ bool es_is_node(const esdb *db) {
 
 int es_own_node_check(esdb *db, bool has_others, struct esdb_error *err) {
     return es_check_node(db, has_others ? ES_NODE_SILENCE_MS : ES_NODE_LONG_SILENCE_MS, err);
+}
+
+bool es_holds_replaced_segment(const esdb *db) {
+    for (size_t i = 0; i < ES_SEGMENT_CHAINS && es_is_node(db); i++)
+        for (const struct es_segment *s = db->segments[i]; s; s = s->next)
+            if (es_segment_is_replaced(db, s))
+                return true;
+    return false;
 }
 
 void es_explain_waiting(esdb *db) {

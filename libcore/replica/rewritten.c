@@ -3,7 +3,6 @@
  * in which frames may have moved, or have been replaced by holes. */
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/version_cache.h"
-#include "libcore/os/calls.h"
 #include "libcore/replica/replica_internal.h"
 
 uint64_t es_replica_compacted(const struct es_replica *r) {
@@ -58,19 +57,12 @@ int es_replica_locate(struct es_replica *r, uint64_t index, struct es_segment **
 
 /* ---- closing old files ---- */
 
-static bool is_replaced(const esdb *db, const struct es_segment *seg) {
-    char name[ES_NAME_SIZE];
-    struct stat st;
-    es_segment_name(seg->name, ES_NAME_LOG, name);
-    return es_fstatat(db->log, name, &st) == 0 && (st.st_dev != seg->device || st.st_ino != seg->inode);
-}
-
 static bool close_before(esdb *db, unsigned turn, uint64_t name) {
     bool any = false;
     for (size_t i = turn % ES_REPLACED_TURNS; i < ES_SEGMENT_CHAINS; i += ES_REPLACED_TURNS)
         for (struct es_segment *seg = db->segments[i], *next; seg; seg = next) {
             next = seg->next;
-            if (seg->name >= name || seg->name == db->active.name || !is_replaced(db, seg))
+            if (seg->name >= name || seg->name == db->active.name || !es_segment_is_replaced(db, seg))
                 continue;
             es_version_cache_release(db);
             es_segment_drop(db, seg->name);
@@ -89,7 +81,7 @@ bool es_close_sealed(esdb *db, uint64_t active) {
     for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
         for (struct es_segment *seg = db->segments[i], *next; seg; seg = next) {
             next = seg->next;
-            if (seg->name >= active || (seg->has_index && seg->index.image.at && !is_replaced(db, seg)))
+            if (seg->name >= active || (seg->has_index && seg->index.image.at && !es_segment_is_replaced(db, seg)))
                 continue;
             es_version_cache_release(db);
             es_segment_drop(db, seg->name);

@@ -103,6 +103,7 @@ struct http_handle {
     esdb *db;
     struct http_worker *worker;
     unsigned generation, view, users;
+    uint64_t log_seen_ns;     /* when log/ had changed, at the last look */
     struct es_guard guard;    /* for the appends of requests with a token */
     uint64_t node_checked_ms; /* when sv_check_node() last found all well */
     /* The guard's, and owned; NULL: not needed yet. */

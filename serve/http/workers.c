@@ -4,11 +4,14 @@
  * worker. A writer takes all that is queued at once, appends each batch without waiting, and syncs once. */
 #include <assert.h>
 #include <errno.h>
+#include <limits.h>
 #include <pthread.h>
+#include <sys/stat.h>
 #include <time.h>
 
 #include "libcore/append/remote.h"
 #include "libcore/append/store_clock.h"
+#include "libcore/ops/own_node.h"
 #include "serve/http/audit.h"
 #include "serve/http/server.h"
 
@@ -115,12 +118,31 @@ static bool reopen(struct http_exchange *x) {
     return true;
 }
 
+/* The open segments are looked at only when log/ has changed. */
+static bool holds_replaced_segment(struct http_handle *h) {
+    char path[PATH_MAX];
+    struct stat st;
+
+    if (!es_is_node(h->db))
+        return false;
+    snprintf(path, sizeof path, "%s/log", esdb_path(h->db));
+    if (stat(path, &st) != 0)
+        return false;
+
+    uint64_t changed_ns = (uint64_t)st.st_mtim.tv_sec * 1000000000u + (uint64_t)st.st_mtim.tv_nsec;
+
+    if (changed_ns != h->log_seen_ns && es_holds_replaced_segment(h->db))
+        return true;
+    h->log_seen_ns = changed_ns;
+    return false;
+}
+
 /* Sets x->handle and r->db. False: the answer is a problem. */
 static bool open_handle(struct http_exchange *x) {
     struct http_served *s = sv_served(x);
     struct http_handle *h = x->pinned ? x->pinned : self->handles[s->index];
 
-    if (!x->pinned && (!h || h->generation != s->generation)) {
+    if (!x->pinned && (!h || h->generation != s->generation || holds_replaced_segment(h))) {
         if (!reopen(x))
             return false;
         h = self->handles[s->index];

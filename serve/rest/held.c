@@ -1,6 +1,7 @@
 /* held.c: see held.h. */
 #include "serve/rest/held.h"
 
+#include "libcore/ops/own_node.h"
 #include "serve/auth/sources.h"
 #include "serve/http/server.h"
 
@@ -60,6 +61,15 @@ static struct held **find(const struct http_request *r) {
 void sv_release_held(const struct http_request *r) {
     if (*find(r))
         release(find(r));
+}
+
+bool sv_release_if_healed(const struct http_request *r) {
+    struct held **link = find(r);
+
+    if (!*link || !es_holds_replaced_segment((*link)->db))
+        return false;
+    release(link);
+    return true;
 }
 
 /* Leases live in the memory of the holder, so a request cannot be served by any other server. */

@@ -17,4 +17,7 @@ struct es_answers *sv_hold(struct http_request *r);
 /* Releases it, if it is held. Events that clients have taken are delivered again. */
 void sv_release_held(const struct http_request *r);
 
+/* Call after damage. Releases the request's subscription if it still reads a file that was replaced. Returns whether it did. */
+bool sv_release_if_healed(const struct http_request *r);
+
 #endif

@@ -69,6 +69,8 @@ static void take(struct http_request *r) {
     if (warns)
         sv_warn(r, es_answers_warnings(a));
     es_answers_clear_warnings(a);
+    if (rc == ESDB_ECORRUPT && r->listed == 0 && sv_release_if_healed(r))
+        rc = ESDB_PAUSED;
     if (rc < 0 && (rc != ESDB_ECORRUPT || r->listed == 0)) /* damage is reported to the next request */
         fail(r, rc, &err);
     else if (r->listed == 0 && rc == ESDB_PAUSED) /* an empty answer says that nothing waits */
