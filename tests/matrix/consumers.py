@@ -1,14 +1,14 @@
 """The rows of the matrix: every way to get events. A new one is a class here.
 
 A consumer runs in sessions, each of which continues where the last one ended. What it is told is reduced to the tools' exit
-statuses: 9 removed events or another history, 8 a failed filter or upcast, 7 denied, 6 start again, 4 not found."""
+statuses: 9 removed events or another history, 8 a failed filter or upcast, 7 denied, 6 start again, 5 damage, 4 not found."""
 
 import http.client
 import json
 import re
 import urllib.parse
 
-from world import Broken, Process, ids_in, wait_for
+from world import Process, ids_in
 
 HANDLER = 'cat; case $ESDB_EVENT_ID in *gate*) flock -s gate true ;; esac'
 LOOP = 'while read -r e; do printf "%s\\n" "$e" >>"$OUT"; case $e in *gate*) flock -s gate true ;; esac; echo ok; done'
@@ -97,10 +97,7 @@ class Consumer:
     # ---- through a server of its own ----
 
     def url(self):
-        if not self.server:
-            self.server = Process(self.world, ['esdb-httpd', '--listen', '127.0.0.1:0'])
-            if not wait_for(lambda: self.server.lines() or not self.server.runs()) or not self.server.lines():
-                raise Broken(f'esdb-httpd: {self.server.text("err")}')
+        self.server = self.server or self.world.serve()
         return self.server.lines()[0]
 
     def query(self):
@@ -275,7 +272,8 @@ class Pull(NamedTail):
     has_token = has_gate = True
 
     def begin_round(self):
-        self.got, self.told, self.answers, self.held = [], set(), [], []
+        self.got, self.told, self.answers, self.held = [], set(), [], {}
+        self.limit = 1
         self.code, self.follows, self.is_held = 0, False, False
 
     def ask(self, action):
@@ -291,14 +289,14 @@ class Pull(NamedTail):
             self.told.add(9)
         return body if self.code == 0 else ''
 
-    def take(self):
-        """Acknowledges the last event and takes the next one. Returns whether there was one."""
-        if self.held:
-            self.ask(f'ack?client=c&position={self.held.pop()}')
-        body = self.ask('take?client=c&limit=1')
-        self.held = [e['position'] for e in objects(body.splitlines()) if 'event_id' in e]
+    def take(self, client='c'):
+        """Acknowledges the client's last events and takes the next ones. Returns whether there were any."""
+        if held := self.held.pop(client, None):
+            self.ask(f'ack?client={client}&position={",".join(held)}')
+        body = self.ask(f'take?client={client}&limit={self.limit}')
+        self.held[client] = [str(e['position']) for e in objects(body.splitlines()) if 'event_id' in e]
         self.got += ids_in(body)
-        return bool(self.held)
+        return bool(self.held[client])
 
     def poll(self):
         while not (self.is_held and self.got and 'gate' in self.got[-1]) and self.take():

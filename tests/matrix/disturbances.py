@@ -8,13 +8,16 @@ import os
 import re
 import time
 
-from consumers import DurableStream, Link, Projection
+from consumers import DurableStream, Link, Projection, Pull
+from world import Broken, wait_for
 
 
 class Disturbance:
     name = 'nothing'
     selection = {}  # what the consumers must select for it to matter
     clustered = False
+    is_slow = False  # it is left to --slow
+    stores = 'b'  # in whose files nothing erased may remain
     is_last = False  # the store is of no use for further rounds
     tells = frozenset()  # statuses that report it. Any other one is a false alarm
     restarts = False  # statuses 6 and 10 are no false alarms either
@@ -26,6 +29,8 @@ class Disturbance:
         self.removed = []  # that were selected, although a new reader no longer gets them
         self.lost = set()  # of another history
         self.kept = []  # of both histories
+        self.damaged = None  # an event that was unreadable for a while
+        self.exposed = []  # consumers that may have met it, and report that
         self.message = ''  # of the command, which may name consumers
 
     @staticmethod
@@ -74,7 +79,21 @@ class Erase(Disturbance):
     def strike(self, read, unread, consumers):
         self.erased = {self.world.rng.choice(self.of_victim(ids)) for ids in (read, unread)}
         for event_id in sorted(self.erased):
-            self.world.run('esdb-scavenge', '-q', '--erase', event_id)
+            self.erase(event_id)
+
+    def erase(self, event_id):
+        self.world.run('esdb-scavenge', '-q', '--erase', event_id)
+
+
+class EraseByAddress(Erase):
+    name = 'erase by address'
+
+    def prepare(self):
+        self.world.issue('eraser', 'admin/erase=*')
+        self.address = self.world.serve().lines()[0]
+
+    def erase(self, event_id):
+        self.world.run('env', 'ESDB_TOKEN_FILE=eraser', 'esdb-scavenge', '-q', '-S', self.address, '--erase', event_id)
 
 
 class EraseArchived(Scavenge):
@@ -89,6 +108,38 @@ class EraseArchived(Scavenge):
             self.world.run('esdb-scavenge', '-q', '--erase', event_id)
 
 
+class EraseArchivedElsewhere(Disturbance):
+    """One node archives, another erases, and the third is read."""
+    name = 'erase archived elsewhere'
+    clustered = is_last = is_slow = True
+    stores = 'abc'
+    tells = {9}
+
+    def copies_of(self, ids):
+        return sum(i in found for store in self.stores for found in self.world.archived(store).values() for i in ids)
+
+    def strike(self, read, unread, consumers):
+        world = self.world
+        before = world.selected()
+        self.erased = {self.of_victim(read)[0], self.of_victim(unread)[0]}
+        world.catch_up()
+        world.run('esdb-scavenge', '-q', '-S', 'a', '--archive', '--keep', '1', '--no-require-snapshot', '--ignore-subscriptions',
+                  '--', world.victim)
+        if not wait_for(lambda: self.copies_of(self.erased) == len(self.stores) * len(self.erased)):
+            raise Broken('the archive is not copied to all nodes')
+        world.catch_up()
+        world.run('esdb-scavenge', '-q', '-S', 'c', *(f'--erase={i}' for i in sorted(self.erased)))
+        world.catch_up()
+        wait_for(lambda: self.copies_of(self.erased) == 0)  # without a scavenge there
+        if self.copies_of(self.erased):
+            raise Broken('law 7: the erasure does not reach the copies of the archive')
+        for store in 'ab':
+            world.run('esdb-scavenge', '-q', '-S', store)
+        world.was_scavenged = True
+        self.passed_over = set(before) - set(world.selected())
+        self.removed = [i for i in before if i in self.passed_over - self.erased]
+
+
 class EraseCopied(Erase):
     name = 'erase copied'
     selection = {'link': 'feed'}
@@ -98,6 +149,37 @@ class EraseCopied(Erase):
     def not_applicable(consumer, running):
         if consumer is DurableStream:
             return 'the protocol cannot read a link'
+
+
+class InBacklog:
+    """The client at the gate holds up more events of its stream than may wait, and another has read past them."""
+    is_last = True
+
+    @staticmethod
+    def not_applicable(consumer, running):
+        if consumer is not Pull or not running:
+            return 'only the clients of a running server take turns with one consumer'
+
+    def unread(self):
+        world = self.world
+        return [world.event(world.victim) for _ in range(1010)] + [world.event('pub-1')]
+
+    def strike(self, read, unread, consumers):
+        for pull in consumers:
+            pull.limit = 400
+            if not wait_for(lambda: pull.take('other') or unread[-1] in pull.got):
+                raise Broken('a busy stream holds up the others')
+            while pull.take('other'):
+                pass
+        super().strike(read, unread[-9:], consumers)
+
+
+class EraseInBacklog(InBacklog, Erase):
+    name = 'erase in a backlog'
+
+
+class ScavengeInBacklog(InBacklog, Scavenge):
+    name = 'scavenge in a backlog'
 
 
 class LateRepeat(Disturbance):
@@ -274,6 +356,48 @@ class Rejoin(Disturbance):
         world.start_node('b', '--rejoin')
 
 
+class Heal(Erase):
+    """A segment with unread events is damaged, and replaced by that of a peer, which still holds what was erased here."""
+    name = 'heal'
+    clustered = is_last = is_slow = True
+
+    def strike(self, read, unread, consumers):
+        super().strike(read, unread, consumers)  # which seals the segment
+        if not all(self.world.files_with(event_id, peer) for event_id in self.erased for peer in 'ac'):
+            raise Broken('the peers no longer hold the erased events')
+        self.heal(unread, consumers)
+
+    def may_stop(self, consumer):
+        return consumer.last_status() != 5
+
+    def heal(self, unread, consumers):
+        self.exposed = [c for c in consumers if c.runs()]  # they may have the damaged file open
+        self.damaged = [i for i in unread if i.startswith('pub-1.')][0]
+        self.world.damage(self.damaged)
+        self.world.run('esdb-verify', '-q', '--repair')
+
+
+class HealFromCompacted(Heal):
+    """The peers have compacted the segment, and this node has not."""
+    name = 'heal from compacted'
+    is_slow = False
+    tells = {9}
+
+    def strike(self, read, unread, consumers):
+        world = self.world
+        before = world.selected()
+        self.erased = {self.of_victim(unread)[-1]}
+        world.catch_up()
+        world.run('esdb-scavenge', '-q', '-S', 'a', '--keep', '2', '--no-require-snapshot', '--ignore-subscriptions', '--', world.victim)
+        world.run('esdb-scavenge', '-q', '-S', 'a', '--erase', *self.erased)
+        world.catch_up()
+        world.run('esdb-scavenge', '-q', '-S', 'c')
+        world.was_scavenged = True
+        self.passed_over = set(before) - set(world.selected())
+        self.removed = [i for i in before if i in self.passed_over - self.erased]
+        self.heal(unread, consumers)
+
+
 class Unreadable(Disturbance):
     """One event has text where the others have a number."""
     tells = {8}
@@ -342,5 +466,6 @@ class RevokedToken(Disturbance):
         return True
 
 
-ALL = [Disturbance, Scavenge, Erase, EraseArchived, EraseCopied, LateRepeat, HardDelete, Undelete, Restore, RestoreInsideFrame, ClockBehind,
-       OlderCopy, OtherStore, Rejoin, SchemaChange, FailingFilter, LinkRedefined, RevokedToken, NameTaken]
+ALL = [Disturbance, Scavenge, Erase, EraseByAddress, EraseArchived, EraseArchivedElsewhere, EraseCopied, EraseInBacklog,
+       ScavengeInBacklog, LateRepeat, HardDelete, Undelete, Restore, RestoreInsideFrame, ClockBehind,
+       OlderCopy, OtherStore, Rejoin, Heal, HealFromCompacted, SchemaChange, FailingFilter, LinkRedefined, RevokedToken, NameTaken]

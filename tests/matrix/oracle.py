@@ -14,6 +14,8 @@ def due_reports(consumer, disturbance):
     due = set(disturbance.tells)
     if isinstance(consumer, Projection) and consumer.world.was_scavenged:
         due.add(9)  # it cannot be rebuilt
+    if consumer in disturbance.exposed:
+        due.add(5)
     if isinstance(consumer, DurableStream) and consumer.world.victim is None:
         due |= {4, 9}  # its stream is gone
     return due
@@ -49,6 +51,7 @@ def judge(consumer, disturbance, wanted, before, was_held):
         wrong.append(f'law 7: it has got {sorted(disturbance.erased & set(after))} after their erasure')
 
     missing = [i for i in wanted if consumer.selects(i) and i not in delivered and not (is_told and i in disturbance.passed_over)]
+    missing = [i for i in missing if not (i == disturbance.damaged and 5 in reports)]
     skipped = [i for i in missing if any(stream_of(j) == stream_of(i) and j in after for j in wanted[wanted.index(i):])]
     if skipped or (missing and not has_stopped):
         wrong.append(f'law 9: it lacks {skipped or missing}' + ('' if is_told else ', and is not told'))

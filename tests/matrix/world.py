@@ -153,13 +153,27 @@ class World:
         if not os.path.exists(f'{self.work}/key'):
             self.issuer = self.run('esdb-token', 'keygen', 'key').stdout.strip()
         self.run('esdb-token', 'trust', self.issuer)
-        self.token = self.run('esdb-token', 'issue', '--key', 'key', '--ttl', '1h', '--allow=stream/read=pub-*',
-                              '--allow=subscription/*=*').stdout.strip()
-        for name, text in (('token', self.token), ('header', f'Authorization: Bearer {self.token}')):
-            with open(f'{self.work}/{name}', 'w', opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
-                print(text, file=file)
+        self.token = self.issue('token', 'stream/read=pub-*', 'subscription/*=*')
+        self.write_secret('header', f'Authorization: Bearer {self.token}\n')
         if 'link' in self.selection:
             self.run('esdb-link', 'create', 'feed', 'pub-*', '--jq', '.')
+
+    def write_secret(self, name, text):
+        with open(f'{self.work}/{name}', 'w', opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
+            file.write(text)
+
+    def issue(self, name, *grants):
+        """Returns a token, which is in the file of that name, too."""
+        token = self.run('esdb-token', 'issue', '--key', 'key', '--ttl', '1h', *(f'--allow={grant}' for grant in grants)).stdout
+        self.write_secret(name, token)
+        return token.strip()
+
+    def serve(self):
+        """Returns a new server. Its first line is its address."""
+        server = Process(self, ['esdb-httpd', '--listen', '127.0.0.1:0'])
+        if not wait_for(lambda: server.lines() or not server.runs()) or not server.lines():
+            raise Broken(f'esdb-httpd: {server.text("err")}')
+        return server
 
     def start_node(self, name, *options):
         self.nodes[name] = Process(self, ['esdb-raftd', '-c', f'{name}.yaml', *options], ESDB_STORE=f'{self.work}/{name}')
@@ -181,8 +195,7 @@ class World:
             print(f'node: a\nstore: a\nstore_id: {store_id}\nkey_file: a.key\nlisten: {listen["a"]}', file=file)
         self.start_node('a', '--bootstrap')
         for name in 'bc':
-            with open(f'{self.work}/{name}.invitation', 'w', opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
-                file.write(self.run('esdb-cluster', 'invite', name, '-S', 'a').stdout)
+            self.write_secret(f'{name}.invitation', self.run('esdb-cluster', 'invite', name, '-S', 'a').stdout)
             self.start_node(name, '--join', f'{name}.invitation', '--listen', listen[name])
 
     # ---- events ----
@@ -218,10 +231,27 @@ class World:
         """An erasure makes esdb-scavenge rewrite even a small log."""
         self.run('esdb-scavenge', '-q', '--erase', *self.append([self.event('filler')]))
 
-    def files_with(self, event_id):
-        files = self.run('grep', '-rlaF', f'text of {event_id}.', self.store, ok=None).stdout.split()
-        archives = glob.glob(f'{self.store}/archive/*/*.archive')
-        return files + [path for path in archives if event_id in ids_in(self.run('tar', '-xOf', path, 'events.jsonl').stdout)]
+    def catch_up(self):
+        """Lets every node show all that was appended."""
+        for name in self.nodes:
+            self.until_done('esdb-read', '-S', name, '--all', '--count', '--consistent')
+
+    def archived(self, store):
+        """The ids in each archive of a store. One that a daemon has just replaced has none."""
+        paths = glob.glob(f'{self.work}/{store}/archive/*/*.archive')
+        return {path: ids_in(self.run('tar', '-xOf', path, 'events.jsonl', ok=(0, 2) if self.clustered else (0,)).stdout) for path in paths}
+
+    def files_with(self, event_id, store='b'):
+        files = self.run('grep', '-rlaF', f'text of {event_id}.', store, ok=None).stdout.split()
+        return files + [path for path, ids in self.archived(store).items() if event_id in ids]
+
+    def damage(self, event_id):
+        """Changes a byte of the event in its segment, in place."""
+        path = min(f'{self.work}/{file}' for file in self.files_with(event_id) if file.endswith('.log'))  # later ones have copies
+        os.chmod(path, 0o644)
+        with open(path, 'r+b') as file:
+            file.seek(file.read().index(f'text of {event_id}.'.encode()))
+            file.write(b'T')
 
     # ---- holding readers back ----
 
