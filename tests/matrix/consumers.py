@@ -223,7 +223,7 @@ class NamedTail(Consumer):
         self.world.run('esdb-sub', 'create', self.id, *self.options(), *self.sharing)
 
     def command(self, follows):
-        return ['esdb-tail', '--name', self.id, '--lease', '2s', *self.sharing, *([] if follows else ['--once']), *self.handler]
+        return ['esdb-tail', '--name', self.id, '--lease', self.world.lease, *self.sharing, *([] if follows else ['--once']), *self.handler]
 
     def lag(self):
         found = objects(self.world.run('esdb-sub', 'lag', self.id, ok=None).stdout.splitlines())
@@ -343,7 +343,7 @@ class Link(Consumer):
         self.world.run('esdb-link', 'create', self.id, *self.options(), '--jq', '.')
 
     def command(self, follows):
-        return ['esdb-link', 'run', '--lease', '2s', self.id, *([] if follows else ['--once'])]
+        return ['esdb-link', 'run', '--lease', self.world.lease, self.id, *([] if follows else ['--once'])]
 
     def delivered(self):
         return self.world.read('--link', self.id)

@@ -16,6 +16,7 @@ class Disturbance:
     name = 'nothing'
     selection = {}  # what the consumers must select for it to matter
     clustered = False
+    lease = '1h'  # in a cluster; a consumer that is held back for longer loses it
     is_slow = False  # it is left to --slow
     stores = 'b'  # in whose files nothing erased may remain
     is_last = False  # the store is of no use for further rounds
@@ -112,6 +113,7 @@ class EraseArchivedElsewhere(Disturbance):
     """One node archives, another erases, and the third is read."""
     name = 'erase archived elsewhere'
     clustered = is_last = is_slow = True
+    restarts = True  # not every consumer's lease can be set
     stores = 'abc'
     tells = {9}
 
@@ -347,6 +349,7 @@ class OtherStore(Replacement):
 
 class Rejoin(Disturbance):
     name = 'rejoin'
+    lease = '2s'  # the new node waits for that of the old one
     clustered = restarts = is_last = True
 
     def strike(self, read, unread, consumers):
@@ -360,6 +363,7 @@ class Heal(Erase):
     """A segment with unread events is damaged, and replaced by that of a peer, which still holds what was erased here."""
     name = 'heal'
     clustered = is_last = is_slow = True
+    restarts = True  # not every consumer's lease can be set
 
     def strike(self, read, unread, consumers):
         super().strike(read, unread, consumers)  # which seals the segment

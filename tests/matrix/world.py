@@ -116,7 +116,7 @@ class Process:
 class World:
     """Streams pub-* are selected, and covered by the token; secret-1 is neither. Each event has its id in its data, too."""
 
-    def __init__(self, work, selection, clustered, rng):
+    def __init__(self, work, selection, clustered, lease, rng):
         self.work, self.selection, self.rng = work, selection, rng
         self.store = f'{work}/b'
         self.environment = ENVIRONMENT | {'ESDB_STORE': self.store}
@@ -124,7 +124,7 @@ class World:
         self.count = self.round = 0
         self.victim = None  # the stream that the disturbance of this round is about
         self.was_scavenged = False
-        self.clustered = clustered
+        self.clustered, self.lease = clustered, lease
         self.gate = open(f'{work}/gate', 'w')  # handlers wait at an event with "gate" in its id while this is locked
 
     def close(self):
