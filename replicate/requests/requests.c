@@ -33,6 +33,7 @@
 #include "replicate/requests/request.h"
 
 #define FORWARD_MARGIN_MS 100
+#define SPARE_BYTES 4096u /* batches of larger requests are not reused */
 #define TIMEOUT_MAX_MS 3600000u
 #define PUBLISH_MS 5000u /* how long a receipt waits for this node to catch up */
 
@@ -54,8 +55,20 @@ void rd_request_enter(struct request *q, enum state state) {
     q->state = state;
 }
 
+static int take_batch(struct rd_requests *r, esdb_batch **out) {
+    if (r->spare_count == 0)
+        return esdb_batch_open(out);
+    *out = r->spare[--r->spare_count];
+    esdb_batch_clear(*out);
+    return 0;
+}
+
 static void free_request(struct request *q) {
-    esdb_batch_close(q->batch);
+    struct rd_requests *r = q->all;
+    if (q->state == GONE && q->code == 0 && q->bytes.len <= SPARE_BYTES && r->spare_count < RD_SPARE_BATCHES)
+        r->spare[r->spare_count++] = q->batch;
+    else
+        esdb_batch_close(q->batch);
     es_buffer_release(&q->bytes);
     es_buffer_release(&q->answer);
     free(q);
@@ -67,6 +80,8 @@ void rd_requests_release(struct rd_requests *r) {
         r->first = q->next;
         free_request(q);
     }
+    while (r->spare_count > 0)
+        esdb_batch_close(r->spare[--r->spare_count]);
     esdb_batch_close(r->together);
 }
 
@@ -262,7 +277,7 @@ static struct request *new_request(struct rd_requests *r, const unsigned char *b
         return NULL;
     }
     q->all = r;
-    *code = esdb_batch_open(&q->batch);
+    *code = take_batch(r, &q->batch);
     if (*code == 0 && is_forwarded)
         *code = es_append_decode_forwarded(bytes, len, &head, q->batch, err);
     else if (*code == 0)

@@ -10,6 +10,7 @@
 /* ---- appends ---- */
 
 #define RD_DEDUP_SLOTS 65536u
+#define RD_SPARE_BATCHES 64u
 
 struct rd_dedup {
     uint64_t newest;
@@ -21,6 +22,9 @@ struct rd_requests {
     struct rd_host *host;
     struct rd_members *members;
     esdb_batch *together; /* the events of requests that share a frame */
+    esdb_batch
+        *spare[RD_SPARE_BATCHES]; /* of finished requests: a new one costs allocations and a call for random bytes */
+    unsigned spare_count;
     struct request *first, **last;
     size_t count;
     uint64_t number;
