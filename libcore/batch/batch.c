@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -67,20 +68,36 @@ size_t esdb_batch_size(const esdb_batch *b) {
 
 enum { CHANCE_FIRST = 256 };
 
+/* One more in each forked child, which must not use the random bytes that its parent has, too. */
+static unsigned generation = 1;
+static int watch_error;
+
+static void count_fork(void) {
+    generation++;
+}
+
+static void watch_forks(void) {
+    watch_error = pthread_atfork(NULL, NULL, count_fork);
+}
+
 static int draw_chance(esdb_batch *b) {
-    size_t n = b->drew ? sizeof b->chance : CHANCE_FIRST; /* enough for a process that appends one event */
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, watch_forks);
+    if (watch_error != 0)
+        return -watch_error;
+    size_t n = b->drawn_in ? sizeof b->chance : CHANCE_FIRST; /* enough for a process that appends one event */
     int rc = es_random(b->chance + sizeof b->chance - n, n);
     if (rc < 0)
         return rc;
     b->chance_left = n;
-    b->drew = true;
+    b->drawn_in = generation;
     b->clock_ms = es_clock_us() / 1000;
     return 0;
 }
 
 /* Inline, because a length that the compiler does not know is copied byte by byte. */
 __attribute__((always_inline)) static inline int take_chance(esdb_batch *b, void *out, size_t len) {
-    int rc = b->chance_left < len ? draw_chance(b) : 0;
+    int rc = b->chance_left < len || b->drawn_in != generation ? draw_chance(b) : 0;
     if (rc < 0)
         return rc;
     unsigned char *at = b->chance + sizeof b->chance - b->chance_left;

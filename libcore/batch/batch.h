@@ -43,7 +43,7 @@ struct esdb_batch {
     struct es_hash_index by_name; /* streams */
     unsigned char chance[4096];   /* random bytes; the last chance_left ones are unused */
     size_t chance_left;
-    bool drew;           /* random bytes were requested before */
+    unsigned drawn_in;   /* the generation of the process that drew them; 0: none were drawn yet */
     uint64_t clock_ms;   /* for event ids: not older than the random bytes */
     bool has_tombstones; /* refers to a "$meta:" stream */
     bool is_whole;       /* has an event of a stream with FMT_PART_OF_FRAME */

@@ -1,7 +1,11 @@
 /* Batches: event validation, generated ids, and the frame size limit. */
 #include "tests/unit/store_fixture.h"
 
+#include <sys/wait.h>
+#include <unistd.h>
+
 #include "format/limits.h"
+#include "libcore/batch/batch.h"
 
 static char filler[FMT_EVENT_SIZE_MAX + 1];
 
@@ -293,6 +297,28 @@ static void white_space_is_removed(void **state) {
     test_store_close(&s);
 }
 
+static void a_forked_child_has_salts_of_its_own(void **state) {
+    (void)state;
+    unsigned char theirs[FMT_SALT_SIZE];
+    int ends[2], status;
+    esdb_batch *b;
+    assert_int_equal(esdb_batch_open(&b), 0);
+    test_add(b, "s", "t", NULL, NULL);
+    assert_int_equal(pipe(ends), 0);
+    pid_t child = fork();
+    assert_true(child >= 0);
+    test_add(b, "s", "t", NULL, NULL);
+    const unsigned char *salt = es_batch_decode(b, 1).salt;
+    if (child == 0)
+        _exit(write(ends[1], salt, FMT_SALT_SIZE) != FMT_SALT_SIZE);
+    close(ends[1]);
+    assert_int_equal(read(ends[0], theirs, sizeof theirs), sizeof theirs);
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_memory_not_equal(salt, theirs, sizeof theirs);
+    close(ends[0]);
+    esdb_batch_close(b);
+}
+
 int main(void) {
     memset(filler, '1', sizeof filler); /* a name, and a number in JSON */
     const struct CMUnitTest tests[] = {
@@ -305,6 +331,7 @@ int main(void) {
         cmocka_unit_test(a_frame_is_at_most_64_mib),
         cmocka_unit_test(a_refused_event_adds_no_stream),
         cmocka_unit_test(made_ids_are_unique_uuids_of_version_7),
+        cmocka_unit_test(a_forked_child_has_salts_of_its_own),
         cmocka_unit_test(expectations_are_checked_when_made),
         cmocka_unit_test(a_frame_holds_a_million_events),
     };
