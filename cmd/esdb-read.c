@@ -14,6 +14,7 @@
 #include "cmd/select/archive_option.h"
 #include "cmd/select/link_option.h"
 #include "cmd/select/seen_option.h"
+#include "libcore/ops/scanning.h"
 #include "libcore/request/tools.h"
 
 static const struct cmd_tool tool = {
@@ -59,6 +60,7 @@ static const struct cmd_tool tool = {
 };
 
 #define PROGRESS_EVENTS 65536 /* between two checks of the clock */
+#define THREADS_MAX 256
 
 /* What to do with the events. */
 struct answer {
@@ -70,6 +72,8 @@ struct answer {
     struct cmd_progress progress;
     uint64_t end; /* of the store, for the progress; 0: none is shown */
     bool explains, explains_in_json;
+    unsigned threads;  /* 0: one per core */
+    bool prints_lines; /* events as esdb_event_json() writes them */
     uint64_t count, begin_us;
 };
 
@@ -99,6 +103,7 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
     a->where = cmd_archive_where("with-archive");
     a->explains = cmd_has("explain");
     a->explains_in_json = cmd_choice("explain", "text, json") == 1;
+    a->threads = (unsigned)cmd_number_in("threads", 1, THREADS_MAX, cmd_is_served()); /* servers have their own */
     a->begin_us = a->explains ? es_monotonic_us() : 0;
     if (reverse && strcmp(reverse->option, "-r") == 0 && cmd_transform_wanted() && isatty(STDERR_FILENO))
         cmd_message("-r is --reverse, newest first; jq's -r is -R here: strings without quotes");
@@ -186,17 +191,31 @@ static void show_progress(struct answer *a, const struct esdb_query *q, const es
         cmd_progress_update(&a->progress, position - q->from_position, a->end - q->from_position, false);
 }
 
-static int take_event(struct answer *a, const struct esdb_event *e, struct esdb_error *err) {
+static int take_event(struct answer *a, const esdb_cursor *cursor, const struct esdb_event *e, struct esdb_error *err) {
     if (a->count++ == 0 && !is_silent(a)) {
         cmd_progress_end(&a->progress);
         if (cmd_output_is_for_people() && !a->no_pager && !cmd_is_served())
             cmd_pager_begin();
     }
     if (a->tally)
-        return esdb_tally_add(a->tally, e, err);
-    if (!is_silent(a))
+        return es_tally_add_read(a->tally, cursor, e, err);
+    struct esdb_text line = a->prints_lines ? es_cursor_prepared(cursor, e) : (struct esdb_text){0};
+    if (line.len > 0)
+        cmd_out_add(cmd_stdout(), line.at, line.len);
+    else if (!is_silent(a))
         cmd_print_event(cmd_stdout(), e);
     return 0;
+}
+
+static void use_threads(struct answer *a, esdb_cursor *cursor) {
+    const struct cmd_out *out = cmd_stdout();
+
+    a->prints_lines = !is_silent(a) && cmd_output_is_json() && !cmd_output_is_shaped() && !out->terminal && !out->color;
+    es_cursor_use_threads(cursor, a->threads,
+                          a->tally          ? ES_SCAN_TALLY
+                          : a->prints_lines ? ES_SCAN_JSON
+                                            : ES_SCAN_EVENTS,
+                          a->tally);
 }
 
 /* Opens the cursor that adds archived events. The position at the time of --as-of may be among removed events. */
@@ -234,6 +253,8 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
     if (cmd_has("from") && !a->with_archive && q->as_of == UINT64_MAX) /* those two have stricter checks */
         cmd_warn_of_removals(db, q);
     rc = esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &stored, &err); /* report_select() sums them up */
+    if (rc == 0)
+        use_threads(a, stored);
     if (rc == 0 && a->with_archive)
         rc = open_merged(db, q, a, stored, &merged, &err);
     if (rc != 0) {
@@ -246,7 +267,7 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
             break;
         if (rc >= 0 && (rc == ESDB_PAUSED || a->count % PROGRESS_EVENTS == 0))
             show_progress(a, q, stored);
-        if (rc == ESDB_PAUSED || (rc == 0 && (rc = take_event(a, &e, &err)) == 0))
+        if (rc == ESDB_PAUSED || (rc == 0 && (rc = take_event(a, stored, &e, &err)) == 0))
             continue;
         cmd_progress_end(&a->progress);
         cmd_print_flush(out);

@@ -218,7 +218,8 @@ const char *fmt_frame_find_events(const struct fmt_frame *f, const unsigned char
     return runs_fit(f, out) ? NULL : "events of a thinned frame are out of order";
 }
 
-static const char *check_events(const struct fmt_frame *f, const unsigned char *frame, size_t *bad_offset) {
+static const char *check_events(const struct fmt_frame *f, const unsigned char *frame, size_t *bad_offset,
+                                fmt_event_visitor *visit, void *context) {
     struct fmt_frame_events events;
     *bad_offset = f->header_len;
     const char *bad = fmt_frame_find_events(f, frame, &events);
@@ -236,6 +237,8 @@ static const char *check_events(const struct fmt_frame *f, const unsigned char *
             return "event checksum is wrong";
         if (wrong)
             return wrong;
+        if (visit)
+            visit(context, frame + at, &e, events.runs ? fmt_frame_ordinal(&events, i) : i);
         fold = fmt_fold(fold, e.checksum);
         at += e.event_len;
     }
@@ -249,12 +252,17 @@ static const char *check_events(const struct fmt_frame *f, const unsigned char *
 
 const char *fmt_frame_check(const struct fmt_frame *f, const unsigned char *frame, size_t *bad_offset) {
     if (fmt_frame_has_events(f))
-        return check_events(f, frame, bad_offset);
+        return check_events(f, frame, bad_offset, NULL, NULL);
     *bad_offset = f->header_len;
     if (fmt_checksum(frame + f->header_len, f->frame_len - f->header_len) != f->payload_checksum)
         return "payload checksum is wrong";
     struct fmt_hole h;
     return f->kind == FMT_FRAME_HOLE ? check_hole(f, frame, &h) : NULL;
+}
+
+bool fmt_frame_visit(const struct fmt_frame *f, const unsigned char *frame, fmt_event_visitor *visit, void *context) {
+    size_t at;
+    return !(fmt_frame_has_events(f) ? check_events(f, frame, &at, visit, context) : fmt_frame_check(f, frame, &at));
 }
 
 void fmt_hole_decode(const unsigned char *p, struct fmt_hole *out) {

@@ -102,6 +102,12 @@ bool fmt_frame_absent(const unsigned char *at, size_t room);
  * frame. */
 const char *fmt_frame_check(const struct fmt_frame *f, const unsigned char *frame, size_t *bad_offset);
 
+/* The same check, which returns whether the frame is intact, and calls `visit` with each event on the way: also with
+ * those before a fault. An event's position is first_position + ordinal. */
+struct fmt_event;
+typedef void fmt_event_visitor(void *context, const unsigned char *at, const struct fmt_event *e, uint32_t ordinal);
+bool fmt_frame_visit(const struct fmt_frame *f, const unsigned char *frame, fmt_event_visitor *visit, void *context);
+
 /* Returns whether the payload contains events: kinds EVENTS and THINNED. */
 static inline bool fmt_frame_has_events(const struct fmt_frame *f) {
     return f->kind == FMT_FRAME_EVENTS || f->kind == FMT_FRAME_THINNED;

@@ -132,6 +132,18 @@ static int bad(struct fmt_walk *w, size_t offset, const char *what) {
     return FMT_BAD;
 }
 
+const char *fmt_walk_misfit(const struct fmt_walk *w, const struct fmt_frame *f) {
+    if (f->index != w->index)
+        return "unexpected frame index";
+    if (f->prev_checksum != w->prev_checksum)
+        return "frame does not continue the checksum chain";
+    if (f->first_position != w->position)
+        return "unexpected frame position";
+    if (f->last_epoch_us < w->last_epoch_us)
+        return "time goes backwards";
+    return f->term < w->term ? "term goes backwards" : NULL;
+}
+
 int fmt_walk_peek(struct fmt_walk *w, struct fmt_frame *out) {
     size_t room = w->offset < w->size ? w->size - w->offset : 0;
     fmt_walk_need(w, w->offset, FMT_FRAME_HEADER_SIZE);
@@ -142,18 +154,8 @@ int fmt_walk_peek(struct fmt_walk *w, struct fmt_frame *out) {
         return bad(w, w->offset, "data after the last frame of the segment");
     struct fmt_frame f;
     const char *wrong = fmt_frame_decode(at, room, &f);
-    if (wrong)
+    if (wrong || (wrong = fmt_walk_misfit(w, &f)))
         return bad(w, w->offset, wrong);
-    if (f.index != w->index)
-        return bad(w, w->offset, "unexpected frame index");
-    if (f.prev_checksum != w->prev_checksum)
-        return bad(w, w->offset, "frame does not continue the checksum chain");
-    if (f.first_position != w->position)
-        return bad(w, w->offset, "unexpected frame position");
-    if (f.last_epoch_us < w->last_epoch_us)
-        return bad(w, w->offset, "time goes backwards");
-    if (f.term < w->term)
-        return bad(w, w->offset, "term goes backwards");
     if (f.frame_len > room)
         return bad(w, w->offset, "truncated frame");
     fmt_walk_need(w, w->offset, f.frame_len);

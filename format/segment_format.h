@@ -94,6 +94,9 @@ bool fmt_walk_rest_is_zero(struct fmt_walk *w);
 /* Returns the offset after the last non-zero byte, but at least the current offset. */
 size_t fmt_walk_rest_end(struct fmt_walk *w);
 
+/* Returns why f cannot be the next frame; NULL: it continues the chain. */
+const char *fmt_walk_misfit(const struct fmt_walk *w, const struct fmt_frame *f);
+
 /* Decodes the header of the next frame and checks that it continues the chain and lies inside the segment, without
  * advancing. FMT_END: only zeros or no bytes follow, or the last frame had FMT_FRAME_ROLLS. FMT_BAD: see fault. */
 int fmt_walk_peek(struct fmt_walk *w, struct fmt_frame *out);

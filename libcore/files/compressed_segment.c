@@ -163,8 +163,7 @@ static const char *decompress(const struct es_compressed *p, struct es_block_mem
     return n == b->len ? NULL : "it does not decompress correctly";
 }
 
-/* Writes block i to `out`; the first block includes the segment header. A damaged block becomes zeros. */
-static void read_block(const struct es_compressed *p, struct es_block_memory *m, uint32_t i, unsigned char *out) {
+void es_compressed_block(const struct es_compressed *p, struct es_block_memory *m, uint32_t i, unsigned char *out) {
     const struct fmt_segment *s = &p->header;
     struct fmt_compressed_block b;
     size_t before = i == 0 ? s->header_len : 0;
@@ -217,7 +216,7 @@ const unsigned char *es_decompressed_need(void *context, size_t from, size_t to)
             continue;
         while (m->count == m->room || (m->count > 0 && m->bytes + s->block_size > m->asked_max + KEPT_BYTES))
             drop_oldest(m);
-        read_block(u->from, m, i, u->at + (size_t)i * s->block_size);
+        es_compressed_block(u->from, m, i, u->at + (size_t)i * s->block_size);
         u->used[i] = m->now;
         if (u->ascending)
             continue;
@@ -259,7 +258,7 @@ static struct slot *slot_of(const struct es_compressed *p, struct es_block_memor
     struct slot *s = free_slot(m, p->header.block_size);
     if (!s)
         return NULL;
-    read_block(p, m, block, s->bytes);
+    es_compressed_block(p, m, block, s->bytes);
     s->id = p->id;
     s->block = block;
     return s;

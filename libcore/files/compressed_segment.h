@@ -51,6 +51,9 @@ const unsigned char *es_decompressed_need(void *context, size_t from, size_t to)
 int es_compressed_read(const struct es_compressed *p, struct es_block_memory *memory, uint64_t offset, size_t len,
                        unsigned char *out);
 
+/* Writes block i to `out`; the first block includes the segment header. A damaged block becomes zeros. */
+void es_compressed_block(const struct es_compressed *p, struct es_block_memory *m, uint32_t i, unsigned char *out);
+
 /* Checks block i. Returns NULL or a description of the error. */
 const char *es_compressed_check(const struct es_compressed *p, struct es_block_memory *memory, uint32_t i);
 

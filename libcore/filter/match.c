@@ -7,6 +7,7 @@
 #include "format/text/json.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
+#include "libcore/filter/literal.h"
 #include "libcore/filter/predicate_node.h"
 
 enum match_kind {
@@ -234,6 +235,21 @@ bool es_match_eval(const struct es_match *root, const struct esdb_event *e) {
             return false;
     }
     return true;
+}
+
+/* ---- literals ---- */
+
+static void add_literals(const struct es_match *n, bool in_metadata, struct es_literals *out) {
+    if ((n->kind == MATCH_EQ || n->kind == MATCH_PREFIX) && n->operand.kind == ES_STRING)
+        es_literals_add(out, in_metadata, n->operand.text, n->kind == MATCH_EQ ? 2 : 1);
+    for (const struct es_match *part = n->child; part && n->kind != MATCH_IN; part = part->next)
+        add_literals(part, in_metadata, out);
+}
+
+void es_match_literals(const struct es_match *root, struct es_literals *out) {
+    for (const struct es_match *part = root->child; part; part = part->next)
+        if (part->field == ES_FIELD_DATA || part->field == ES_FIELD_METADATA)
+            add_literals(part, part->field == ES_FIELD_METADATA, out);
 }
 
 /* ---- compiling ---- */

@@ -15,8 +15,14 @@
 #include "libcore/filter/jq_queue.h"
 #include "libcore/filter/path.h"
 #include "libcore/fold/tagged.h"
+#include "libcore/query/preparer.h"
 
 struct es_predicate;
+
+/* tally.c: what finds the key and the summand of events in other threads; and esdb_tally_add() for its result, which
+ * returns false, and counts nothing, if it needs the event itself. */
+struct es_preparer es_tally_preparer(const esdb_tally *t);
+bool es_tally_add_prepared(esdb_tally *t, struct esdb_text prepared);
 
 /* Adds the number at the path, plain or tagged ({"$sum": N}); ignores a missing value or null. ESDB_EINVALID: it is something
  * else, or the sum does not fit. text: the path's. */

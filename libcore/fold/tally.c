@@ -20,9 +20,19 @@ struct part {
     struct es_path path;
     const char *format; /* TIME: of strftime */
     char name[128];     /* in the result */
-    uint64_t quarter;   /* TIME: the quarter hour for which the text is cached */
+};
+
+/* The text of a TIME part, cached for a quarter of an hour. */
+struct time_text {
+    uint64_t quarter;
     char text[24];
-    uint32_t text_len;
+    uint32_t len; /* 0: none yet */
+};
+
+/* Precedes the key of an event that was prepared. */
+struct prepared {
+    struct es_decimal summand;
+    uint32_t hash;
 };
 
 /* Events with the same key. */
@@ -40,6 +50,7 @@ struct esdb_tally {
     struct es_path sum;
     struct esdb_text sum_text;        /* at == NULL: there is no sum */
     char sum_digits[ES_DECIMAL_ROOM]; /* of the last result */
+    struct time_text times[KEYS_MAX];
     struct es_buffer key, keys, line;
     struct es_buffer groups;
     struct group *group; /* the contents of that */
@@ -78,7 +89,7 @@ static void name_part(esdb_tally *t, struct part *p, struct esdb_text text) {
 
 static int add_part(esdb_tally *t, struct esdb_text text, struct esdb_error *err) {
     static const char *const fields[][2] = {{"type", ".event_type"}, {"stream", ".stream_id"}};
-    struct part p = {.kind = PATH, .quarter = UINT64_MAX, .format = time_format(text)};
+    struct part p = {.kind = PATH, .format = time_format(text)};
     struct esdb_text path = text;
     if (t->parts == KEYS_MAX)
         return es_fail(err, ESDB_EUSAGE, "a key has at most %u parts", KEYS_MAX);
@@ -201,14 +212,14 @@ static int put_path(struct es_buffer *key, const struct es_path *path, const str
     return put_part(key, 's', v.text.at + 1, v.text.len - 2);
 }
 
-static int put_time(struct es_buffer *key, struct part *p, uint64_t epoch_us) {
-    if (epoch_us / QUARTER_US != p->quarter) {
+static int put_time(struct es_buffer *key, const char *format, struct time_text *t, uint64_t epoch_us) {
+    if (t->len == 0 || epoch_us / QUARTER_US != t->quarter) {
         time_t seconds = (time_t)(epoch_us / 1000000);
         struct tm tm;
-        p->quarter = epoch_us / QUARTER_US;
-        p->text_len = localtime_r(&seconds, &tm) ? (uint32_t)strftime(p->text, sizeof p->text, p->format, &tm) : 0;
+        t->quarter = epoch_us / QUARTER_US;
+        t->len = localtime_r(&seconds, &tm) ? (uint32_t)strftime(t->text, sizeof t->text, format, &tm) : 0;
     }
-    return put_part(key, 's', p->text, p->text_len);
+    return put_part(key, 's', t->text, t->len);
 }
 
 static int put_category(struct es_buffer *key, struct esdb_text stream) {
@@ -216,26 +227,30 @@ static int put_category(struct es_buffer *key, struct esdb_text stream) {
     return put_part(key, 's', stream.at, dash ? (size_t)(dash - stream.at) : stream.len);
 }
 
-static int make_key(esdb_tally *t, const struct esdb_event *e) {
+static int put_key(struct es_buffer *key, const esdb_tally *t, struct time_text *times, const struct esdb_event *e) {
     int rc = 0;
-    t->key.len = 0;
     for (size_t i = 0; rc == 0 && i < t->parts; i++) {
-        struct part *p = &t->part[i];
+        const struct part *p = &t->part[i];
         if (p->kind == PATH)
-            rc = put_path(&t->key, &p->path, e);
+            rc = put_path(key, &p->path, e);
         else
-            rc = p->kind == TIME ? put_time(&t->key, p, e->epoch_us) : put_category(&t->key, e->stream_id);
+            rc = p->kind == TIME ? put_time(key, p->format, &times[i], e->epoch_us) : put_category(key, e->stream_id);
     }
     return rc;
+}
+
+static bool has_group(const esdb_tally *t, struct esdb_text key, uint32_t hash, uint32_t *n) {
+    for (uint32_t at = hash; es_hash_index_next(&t->by_key, hash, &at, n);)
+        if (fmt_text_equal((struct esdb_text){t->keys.chars + t->group[*n].at, t->group[*n].len}, key))
+            return true;
+    return false;
 }
 
 /* Finds or adds the group of the current key. */
 static int find_group(esdb_tally *t, uint32_t *n, struct esdb_error *err) {
     uint32_t hash = (uint32_t)fmt_checksum(t->key.at, t->key.len);
-    for (uint32_t at = hash; es_hash_index_next(&t->by_key, hash, &at, n);)
-        if (fmt_text_equal((struct esdb_text){t->keys.chars + t->group[*n].at, t->group[*n].len},
-                           es_buffer_text(&t->key)))
-            return 0;
+    if (has_group(t, es_buffer_text(&t->key), hash, n))
+        return 0;
     if (t->keys.len + t->key.len + (t->count + 1) * sizeof(struct group) > SIZE_MAX_BYTES)
         return es_fail(err, ESDB_EUSAGE, "too many different keys: %zu take %u MiB; use a coarser key or fewer events",
                        t->count, SIZE_MAX_BYTES >> 20);
@@ -258,7 +273,8 @@ static bool is_empty_string(const struct es_path *p, const struct esdb_event *e)
 
 int esdb_tally_add(esdb_tally *t, const struct esdb_event *e, struct esdb_error *err) {
     struct es_tagged_why why;
-    int rc = make_key(t, e);
+    t->key.len = 0;
+    int rc = put_key(&t->key, t, t->times, e);
     if (rc < 0)
         return es_fail(err, rc, "tally");
     uint32_t n = 0;
@@ -271,6 +287,38 @@ int esdb_tally_add(esdb_tally *t, const struct esdb_event *e, struct esdb_error 
         return es_fail_stream(err, ESDB_EINVALID, e->stream_id, "version %llu: %s", (unsigned long long)e->version,
                               why.text);
     return 0;
+}
+
+static void prepare(const void *context, void *times, const struct esdb_event *e, struct es_buffer *out) {
+    const esdb_tally *t = context;
+    struct prepared p = {.hash = 0};
+    struct es_tagged_why why;
+    size_t begin = out->len, key = begin + sizeof p;
+    if (t->sum_text.at && es_path_sum(&t->sum, t->sum_text, e, &p.summand, &why) < 0)
+        return;
+    if (es_buffer_add(out, &p, sizeof p) < 0 || put_key(out, t, times, e) < 0) {
+        out->len = begin;
+        return;
+    }
+    p.hash = (uint32_t)fmt_checksum(out->at + key, out->len - key);
+    memcpy(out->at + begin + offsetof(struct prepared, hash), &p.hash, sizeof p.hash);
+}
+
+struct es_preparer es_tally_preparer(const esdb_tally *t) {
+    return (struct es_preparer){prepare, t, sizeof t->times};
+}
+
+bool es_tally_add_prepared(esdb_tally *t, struct esdb_text prepared) {
+    struct prepared p;
+    uint32_t n;
+    if (prepared.len == 0)
+        return false;
+    memcpy(&p, prepared.at, sizeof p);
+    if (!has_group(t, (struct esdb_text){prepared.at + sizeof p, prepared.len - sizeof p}, p.hash, &n) ||
+        !es_decimal_add(&t->group[n].sum, &p.summand))
+        return false;
+    t->group[n].count++;
+    return true;
 }
 
 /* ---- results ---- */

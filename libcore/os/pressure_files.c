@@ -244,3 +244,30 @@ bool es_cgroup_room(uint64_t *limit, uint64_t *held) {
     *held = t.held;
     return true;
 }
+
+/* ---- processors ---- */
+
+struct quota {
+    size_t root_len;
+    unsigned cores;
+};
+
+/* Version 1 has a tree for each controller, in which a process is usually at the same place. */
+static void find_quota(void *context, const char *directory, const struct version *v) {
+    struct quota *q = context;
+    char text[TEXT_ROOM], other[PATH_MAX], *rest;
+    snprintf(other, sizeof other, "%.*s/sys/fs/cgroup/cpu%s", (int)q->root_len, directory,
+             directory + q->root_len + strlen(v->mount));
+    if (v == &v1 ? !read_text(other, "cpu.cfs_quota_us", text) : !read_text(directory, "cpu.max", text))
+        return;
+    long long allowed = strtoll(text, &rest, 10); /* "max" or -1: no limit */
+    long long period = strtoll(v == &v1 && read_text(other, "cpu.cfs_period_us", text) ? text : rest, NULL, 10);
+    if (allowed > 0 && period > 0 && (allowed - 1) / period < q->cores)
+        q->cores = (unsigned)((allowed - 1) / period + 1);
+}
+
+unsigned es_cgroup_cores(const char *root, unsigned most) {
+    struct quota q = {strlen(root), most};
+    each_group(root, find_quota, &q);
+    return q.cores;
+}

@@ -230,11 +230,11 @@ void esdb_cursor_close(esdb_cursor *c) {
     esdb_cursor_close(c->stored);
     if (c->upcaster)
         c->upcasting->close(c->upcaster);
+    release_plan(c); /* first: its threads use the filters */
     es_erasure_watch_release(&c->erasures);
     es_select_release(&c->select);
     es_stream_filter_release(&c->streams);
     es_filter_release(&c->filter);
-    release_plan(c);
     free(c);
 }
 
@@ -426,14 +426,16 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
             enter(c, DONE);
             return ESDB_END;
         }
-        c->explain.events_read++;
+        uint32_t skipped = c->scan.chunk ? c->scan.kept.skipped : 0;
+        c->stepped += skipped;
+        c->explain.events_read += skipped + 1;
         c->seen = position + 1;
         if (c->tombstones && (rc = es_tombstones_take(c->tombstones, &e)) < 0)
             return es_fail(err, rc, "%s", c->db->path);
         if (!wanted(c, &e, position))
             continue;
         es_event_show(&e, position, out);
-        *verdict = es_filter_judge(&c->filter, out);
+        *verdict = c->scan.chunk ? c->scan.kept.verdict : es_filter_judge(&c->filter, out);
         if (*verdict != ES_VERDICT_NO)
             return 0;
     }

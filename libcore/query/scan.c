@@ -65,6 +65,7 @@ static int open_bytes(struct es_scan *s, struct es_segment *seg, struct esdb_err
 }
 
 void es_scan_release(struct es_scan *s) {
+    es_read_ahead_free(s->ahead);
     es_reader_close(&s->reader);
     es_decompressed_close(&s->content);
     es_block_memory_free(s->memory);
@@ -75,6 +76,7 @@ void es_scan_release(struct es_scan *s) {
 static int enter(struct es_scan *s, uint64_t name, struct esdb_error *err) {
     struct es_segment *seg;
     bool was_open = es_segment_is_open(s->db, name);
+    es_read_ahead_leave(s->ahead);
     int rc = es_segment_open(s->db, name, &seg, err);
     if (rc == 0 && seg->is_compressed)
         rc = es_segment_map(s->db, seg, err);
@@ -323,7 +325,28 @@ static int pass_end(struct es_scan *s, struct esdb_error *err) {
     return es_horizon_is_whole(s->db, &s->visible, err);
 }
 
-/* Opens the next frame with events. */
+/* Passes the next frames at once, if they were read ahead and continue the chain. */
+static bool take_chunk(struct es_scan *s) {
+    struct fmt_walk *w = &s->walk;
+    if (s->joins || w->rolled || w->position < s->position)
+        return false;
+    const struct es_chunk *c = es_read_ahead_take(s->ahead, s->seg, w);
+    if (!c || fmt_walk_misfit(w, &c->first))
+        return false;
+    struct fmt_walk end = c->end;
+    end.base = w->base;
+    end.size = w->size;
+    end.need = w->need;
+    end.context = w->context;
+    *w = end;
+    s->frame = c->last;
+    s->event = c->last.count;
+    s->chunk = c;
+    s->chunk_at = 0;
+    return true;
+}
+
+/* Opens the next frame with events, or the next chunk. */
 static int next_frame(struct es_scan *s, struct esdb_error *err) {
     while (s->reader.rc == 0) {
         int rc;
@@ -332,6 +355,8 @@ static int next_frame(struct es_scan *s, struct esdb_error *err) {
                 return rc;
             continue;
         }
+        if (s->ahead && take_chunk(s))
+            return 0;
         struct fmt_frame f;
         fmt_walk_need(&s->walk, s->walk.offset, FMT_FRAME_HEADER_SIZE);
         if (s->joins && s->walk.offset < s->walk.size &&
@@ -361,6 +386,8 @@ static int next_frame(struct es_scan *s, struct esdb_error *err) {
         s->event = 0;
         s->damaged = rc == FMT_BAD;
         uint64_t fault_offset = s->walk.fault_offset;
+        if (s->ahead)
+            es_read_ahead_note(s->ahead, (struct esdb_text){(const char *)s->walk.base + s->frame_at, f.frame_len});
         fmt_walk_pass(&s->walk, &f);
         if (s->damaged)
             return damage(s, fault_offset, s->walk.fault, err);
@@ -373,6 +400,12 @@ static int next_frame(struct es_scan *s, struct esdb_error *err) {
 
 int es_scan_next(struct es_scan *s, struct fmt_event *out, uint64_t *position, struct esdb_error *err) {
     for (;;) {
+        if (s->chunk && es_chunk_next(s->chunk, &s->chunk_at, out, &s->kept)) {
+            *position = s->kept.position;
+            s->position = s->kept.position + 1;
+            return 0;
+        }
+        s->chunk = NULL;
         while (s->event < s->frame.count) {
             const unsigned char *at = s->walk.base + s->event_at;
             uint64_t here = s->frame.first_position + fmt_frame_ordinal(&s->events, s->event);

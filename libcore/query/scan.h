@@ -5,6 +5,7 @@
 #include "libcore/index/point_read.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/log/recover.h"
+#include "libcore/query/read_ahead.h"
 
 /* Forwards. Frames are checked before their first event is returned. */
 struct es_scan {
@@ -31,6 +32,10 @@ struct es_scan {
     struct es_block_memory *memory; /* for it; owned */
     uint64_t *names;                /* of the segments as last listed, ascending; owned */
     size_t count;
+    struct es_read_ahead *ahead;  /* owned; NULL: the scan reads every frame itself */
+    const struct es_chunk *chunk; /* the last event is from this chunk, which may have left out others; or NULL */
+    size_t chunk_at;
+    struct es_kept kept; /* about that event */
 };
 
 /* Starts at a position, which need not exist yet. */

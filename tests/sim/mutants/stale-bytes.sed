@@ -3,4 +3,4 @@
 # store: disk
 /^static int cut_to/,/^}/s/rc = es_ftruncate\(db->active\.fd, m->end_offset\);/rc = 0;/
 s/\|\| f\.prev_checksum != m->checksum\)/)/
-s/if \(f\.prev_checksum != w->prev_checksum\)/if (0)/
+s/if \(f->prev_checksum != w->prev_checksum\)/if (0)/

@@ -123,6 +123,22 @@ static void test_without_groups_the_machine_counts(void **unused) {
     assert_int_equal(expect("system", 600 << 10, 1000 << 10).stall_full, 4000);
 }
 
+static void test_cores_are_those_of_the_tightest_group(void **unused) {
+    (void)unused;
+    assert_int_equal(es_cgroup_cores(root, 8), 8);
+    put("proc/self/cgroup", "0::/a/b\n");
+    put("sys/fs/cgroup/a/b/cpu.max", "max 100000\n");
+    assert_int_equal(es_cgroup_cores(root, 8), 8);
+    put("sys/fs/cgroup/a/cpu.max", "250000 100000\n");
+    assert_int_equal(es_cgroup_cores(root, 8), 3);
+    assert_int_equal(es_cgroup_cores(root, 2), 2);
+    put("proc/self/cgroup", "4:memory:/c\n3:cpu,cpuacct:/c\n");
+    put("sys/fs/cgroup/cpu/c/cpu.cfs_quota_us", "-1\n");
+    put("sys/fs/cgroup/cpu/cpu.cfs_quota_us", "50000\n");
+    put("sys/fs/cgroup/cpu/cpu.cfs_period_us", "100000\n");
+    assert_int_equal(es_cgroup_cores(root, 8), 1);
+}
+
 /* ---- shrinking ---- */
 
 /* A frame of 64 events or more is an import, which caches versions and leaves the index behind. */
@@ -195,6 +211,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_version_2_takes_the_fullest_group_without_inactive_files, make_root,
                                         remove_root),
         cmocka_unit_test_setup_teardown(test_version_1_in_a_container_and_without_a_limit, make_root, remove_root),
+        cmocka_unit_test_setup_teardown(test_cores_are_those_of_the_tightest_group, make_root, remove_root),
         cmocka_unit_test_setup_teardown(test_without_groups_the_machine_counts, make_root, remove_root),
         cmocka_unit_test(test_shrinking_at_any_moment_frees_caches_and_changes_nothing),
     };

@@ -1,0 +1,210 @@
+#include "libcore/filter/literal.h"
+
+#include "format/checksum.h"
+#include "format/text/json_path.h"
+#include "libcore/filter/predicate_node.h"
+
+#if defined(__x86_64__)
+#include <immintrin.h>
+#endif
+
+#define SAMPLE_MAX 4096u
+
+/* ---- the literals of a filter ---- */
+
+struct es_literal *es_literals_add(struct es_literals *all, bool in_metadata, struct esdb_text text, unsigned quotes) {
+    if (all->count == ES_LITERALS_MAX || text.len == 0)
+        return NULL;
+    struct es_literal *l = &all->at[all->count++];
+    size_t len = text.len < ES_LITERAL_MAX - 2 ? text.len : ES_LITERAL_MAX - 2;
+    *l = (struct es_literal){.in_metadata = in_metadata, .is_wide = fmt_checksum_can_be_wide()};
+    if (quotes > 0 && len == text.len)
+        l->text[l->len++] = '"';
+    memcpy(l->text + l->len, text.at + text.len - len, len);
+    l->len += len;
+    if (quotes > 1)
+        l->text[l->len++] = '"';
+    return l;
+}
+
+/* Returns whether `"name":` can only be a key, and not the end of one string and the beginning of another. */
+static bool is_searchable(struct esdb_text name) {
+    return name.len > 0 && name.len <= ES_LITERAL_MAX - 3 && !strchr(",:]}", name.at[0]) &&
+           !memchr(name.at, '"', name.len);
+}
+
+/* Adds the literal of `.data.a == text`, `.data.a.b == text` or `.data.a | contains(text)`. `fails`: when the operands
+ * before it do. */
+static void add_path(struct es_literals *all, const struct es_node *path, struct esdb_text text, bool is_equal,
+                     unsigned fails) {
+    struct esdb_text name = {0};
+    unsigned steps = 0;
+    for (; path->kind == ES_NODE_MEMBER; path = path->child, steps++)
+        name = path->value.text;
+    if (path->kind != ES_NODE_FIELD || (path->field != ES_FIELD_DATA && path->field != ES_FIELD_METADATA))
+        return;
+    bool in_metadata = path->field == ES_FIELD_METADATA, has_key = steps == 2 || !is_equal;
+    if (steps == 0 || steps > (is_equal ? 2u : 1u) || (has_key && !is_searchable(name)) ||
+        fails & ~(unsigned)(in_metadata ? ES_FAILS_BY_METADATA : ES_FAILS_BY_DATA))
+        return;
+    struct es_literal *l = es_literals_add(all, in_metadata, text, is_equal ? 2 : 0);
+    if (!l || !has_key)
+        return;
+    l->key[0] = '"';
+    memcpy(mempcpy(l->key + 1, name.at, name.len), "\":", 2);
+    l->key_len = name.len + 3;
+    l->opener = is_equal ? '{' : '"';
+}
+
+static bool is_string(const struct es_node *n) {
+    return n->kind == ES_NODE_LITERAL && n->value.kind == ES_STRING && !n->value.stored;
+}
+
+static bool searches_text(const struct es_node *n) {
+    return n->kind == ES_NODE_CONTAINS || n->kind == ES_NODE_STARTSWITH || n->kind == ES_NODE_ENDSWITH ||
+           n->kind == ES_NODE_TEST;
+}
+
+static void add_select(struct es_literals *all, const struct es_node *n, unsigned fails) {
+    const struct es_node *left = n->child, *right = left ? left->next : NULL;
+    if (n->kind == ES_NODE_AND || n->kind == ES_NODE_SELECT) {
+        for (const struct es_node *part = left; part; part = part->next)
+            add_select(all, part, fails | part->fails_before);
+    } else if (right && n->kind == ES_NODE_COMPARE && n->compare == ES_COMPARE_EQ && is_string(right)) {
+        add_path(all, left, right->value.text, true, fails);
+    } else if (right && n->kind == ES_NODE_PIPE && searches_text(right)) {
+        add_path(all, left, right->value.text, false, fails);
+    }
+}
+
+/* ---- choosing ---- */
+
+/* Takes as each probe the byte that leaves the fewest places of the sample. Returns how many remain. */
+static unsigned choose_probes(struct es_literal *l, struct esdb_text sample) {
+    uint16_t place[SAMPLE_MAX];
+    unsigned count = 0;
+    for (; count < SAMPLE_MAX && count + l->len <= sample.len; count++)
+        place[count] = (uint16_t)count;
+    for (size_t p = 0; p < ES_LITERAL_PROBES; p++) {
+        unsigned fewest = UINT32_MAX, left = 0;
+        for (size_t i = 0; i < l->len; i++) {
+            unsigned hits = (p > 0 && i == l->probe[0]) || (p > 1 && i == l->probe[1]) ? SAMPLE_MAX : 0;
+            for (unsigned k = 0; k < count; k++)
+                hits += sample.at[place[k] + i] == l->text[i];
+            if (hits <= fewest) {
+                fewest = hits;
+                l->probe[p] = i;
+            }
+        }
+        for (unsigned k = 0; k < count; k++)
+            if (sample.at[place[k] + l->probe[p]] == l->text[l->probe[p]])
+                place[left++] = place[k];
+        count = left;
+    }
+    return count;
+}
+
+bool es_literal_choose(const struct es_filter *f, struct esdb_text sample, struct es_literal *out) {
+    struct es_literals all = {.count = 0};
+    unsigned fewest = UINT32_MAX;
+    if (f->invert)
+        return false;
+    if (f->match)
+        es_match_literals(f->match->match, &all);
+    if (f->select && !(f->asks_always && f->guard_decides_yes))
+        add_select(&all, f->select->root, 0);
+    for (size_t i = 0; i < f->where_values.count; i++)
+        es_literals_add(&all, true, f->where_values.at[i], 0);
+    for (size_t i = 0; i < all.count; i++) {
+        unsigned places = choose_probes(&all.at[i], sample);
+        if (places < fewest) {
+            fewest = places;
+            *out = all.at[i];
+        }
+    }
+    return all.count > 0;
+}
+
+/* ---- searching ---- */
+
+static bool has_right_types(const struct es_literal *l, struct esdb_text json) {
+    const char *end = json.at + json.len, *first = NULL;
+    const struct esdb_text key = {l->key, l->key_len};
+    for (const char *at = json.at; key.len > 0 && (at = fmt_text_find((struct esdb_text){at, (size_t)(end - at)}, key));
+         at++) {
+        if (at[l->key_len] != l->opener)
+            return false;
+        first = first ? first : at;
+    }
+    return l->opener != '"' || (first && !memchr(json.at + 1, '{', (size_t)(first - json.at)));
+}
+
+#if defined(__x86_64__)
+#define WIDE __attribute__((target("avx2")))
+#define ALWAYS_INLINE inline __attribute__((always_inline))
+
+WIDE static inline __m256i equals(const char *at, __m256i bytes) {
+    return _mm256_cmpeq_epi8(_mm256_loadu_si256((const __m256i *)at), bytes);
+}
+
+WIDE static inline uint32_t bits(__m256i bytes) {
+    return (uint32_t)_mm256_movemask_epi8(bytes);
+}
+
+WIDE static inline bool begins_with(const char *at, const char text[ES_LITERAL_MAX], size_t len) {
+    return (uint32_t)(~bits(equals(at, _mm256_loadu_si256((const __m256i *)text))) << (32 - len)) == 0;
+}
+
+/* What one pass over an object finds, 32 places at a time. */
+struct findings {
+    bool has_escape, may_have_text;
+    const char *key; /* NULL, or each key has the right opener, there is no inner object, and this may be a key */
+};
+
+/* Mispredicted branches would take most of the time. So none depends on the contents, and the number of steps stays the
+ * same among objects of similar length: the last step is repeated. */
+WIDE static ALWAYS_INLINE struct findings look_through(struct es_literal *l, struct esdb_text json, size_t key_len) {
+    const size_t a = l->probe[0], b = l->probe[1], c = l->probe[2], steps = (json.len + 29) / 32;
+    const __m256i at_a = _mm256_set1_epi8(l->text[a]), at_b = _mm256_set1_epi8(l->text[b]);
+    const __m256i at_c = _mm256_set1_epi8(l->text[c]), initial = _mm256_set1_epi8(l->key[1]);
+    const __m256i opener = _mm256_set1_epi8(l->opener);
+    const char *p = json.at + 1, *last = json.at + json.len - 33;
+    __m256i escapes = _mm256_setzero_si256(), texts = escapes, doubts = escapes;
+    uint64_t newest = 0; /* the offset of the last step with a key, and its places */
+    l->steps = l->steps == steps + 1 ? l->steps : steps;
+    for (size_t left = l->steps; left > 0; left--, p = p + 32 < last ? p + 32 : last) {
+        escapes |= equals(p, _mm256_set1_epi8('\\'));
+        texts |= equals(p + a, at_a) & equals(p + b, at_b) & equals(p + c, at_c);
+        if (key_len == 0)
+            continue;
+        __m256i keys = equals(p + 1, initial) & equals(p + key_len - 1, _mm256_set1_epi8(':'));
+        doubts |= _mm256_andnot_si256(equals(p + key_len, opener), keys) | equals(p, _mm256_set1_epi8('{'));
+        uint64_t here = ((uint64_t)(p - json.at) << 32 | bits(keys)) & -(uint64_t)(bits(keys) != 0);
+        newest = here > newest ? here : newest;
+    }
+    bool has_key = newest != 0 && bits(doubts) == 0;
+    return (struct findings){bits(escapes), bits(texts),
+                             has_key ? json.at + (newest >> 32) + __builtin_ctzll(newest) : NULL};
+}
+
+WIDE static bool excludes_widely(struct es_literal *l, struct esdb_text json) {
+    struct findings f = l->key_len > 0 ? look_through(l, json, l->key_len) : look_through(l, json, 0);
+    if (f.has_escape || (f.may_have_text && fmt_text_find(json, (struct esdb_text){l->text, l->len})))
+        return false;
+    return l->key_len == 0 ||
+           (f.key && f.key + l->key_len < json.at + json.len && begins_with(f.key, l->key, l->key_len)) ||
+           has_right_types(l, json);
+}
+#endif
+
+bool es_literal_excludes(struct es_literal *l, const struct fmt_event *e) {
+    struct esdb_text json = l->in_metadata ? e->metadata : e->data;
+    if (json.len < 2 || json.at[0] != '{' || (!l->in_metadata && e->flags & FMT_EVENT_BINARY))
+        return false;
+#if defined(__x86_64__)
+    if (l->is_wide && json.len >= 34)
+        return excludes_widely(l, json);
+#endif
+    return !memchr(json.at, '\\', json.len) && !fmt_text_find(json, (struct esdb_text){l->text, l->len}) &&
+           has_right_types(l, json);
+}

@@ -1,0 +1,47 @@
+/* literal.h: rules out events without parsing them, because a text that the filter needs does not occur in them. */
+#ifndef ES_FILTER_LITERAL_H
+#define ES_FILTER_LITERAL_H
+
+#include "format/event.h"
+#include "libcore/filter/filter.h"
+
+#define ES_LITERAL_MAX 32u      /* of a longer text, only the end is searched for */
+#define ES_LITERAL_PADDING 128u /* bytes after the data and the metadata of an event that must be readable */
+#define ES_LITERALS_MAX 8u
+#define ES_LITERAL_PROBES 3u
+
+/* A text that the data (or metadata) of an event must contain, unless it has escapes. */
+struct es_literal {
+    bool in_metadata;
+    bool is_wide; /* the processor has the instructions */
+    char text[ES_LITERAL_MAX];
+    size_t len;
+    size_t probe[ES_LITERAL_PROBES]; /* its rarest bytes, which are compared first */
+    /* --select fails if a member has the wrong type, and failures are reported. So the absence of the text only counts
+     * if each `"name":` is followed by `opener`; and if that is a quote, the object itself must have this member. */
+    char key[ES_LITERAL_MAX];
+    size_t key_len; /* 0: none */
+    char opener;
+    size_t steps; /* of the last search; so each thread needs its own copy */
+};
+
+struct es_literals {
+    struct es_literal at[ES_LITERALS_MAX];
+    size_t count;
+};
+
+/* Chooses the literal of the filter that is rarest in a sample of the log. False: it has none. */
+bool es_literal_choose(const struct es_filter *f, struct esdb_text sample, struct es_literal *out);
+
+/* Returns true only if the event does not pass the filter, and the filter does not fail on it. */
+bool es_literal_excludes(struct es_literal *l, const struct fmt_event *e);
+
+/* ---- for match.c ---- */
+
+/* Adds the text with so many quotes: 0, 1 (before it) or 2. NULL: it is left out. */
+struct es_literal *es_literals_add(struct es_literals *all, bool in_metadata, struct esdb_text text, unsigned quotes);
+
+struct es_match;
+void es_match_literals(const struct es_match *root, struct es_literals *out);
+
+#endif

@@ -1,0 +1,37 @@
+#include "libcore/ops/scanning.h"
+
+#include "libcore/base/event_json.h"
+#include "libcore/fold/fold.h"
+#include "libcore/query/cursor.h"
+
+#define FEW_EVENTS 65536u
+
+static void prepare_json(const void *context, void *state, const struct esdb_event *e, struct es_buffer *out) {
+    (void)context;
+    (void)state;
+    es_event_json(e, out);
+}
+
+void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpose purpose, const esdb_tally *tally) {
+    struct esdb_cursor *reader = c->stored ? c->stored : c;
+    bool by_name = !(reader->flags & (ESDB_ALL | ESDB_REGEX)); /* regular expressions write to a cache */
+    struct es_sieve sieve = {.filter = reader->filter,
+                             .streams = by_name ? &reader->streams : NULL,
+                             .to_position = reader->to_position,
+                             .until_us = reader->until_us};
+    if (reader->state != SCAN || (c->left < FEW_EVENTS && !reader->filter.any && reader->flags & ESDB_ALL))
+        return;
+    if (purpose == ES_SCAN_JSON && !c->stored)
+        sieve.preparer.prepare = prepare_json;
+    if (purpose == ES_SCAN_TALLY && !c->stored)
+        sieve.preparer = es_tally_preparer(tally);
+    reader->scan.ahead = es_read_ahead_new(&sieve, threads);
+}
+
+struct esdb_text es_cursor_prepared(const esdb_cursor *c, const struct esdb_event *e) {
+    return c->scan.chunk && c->scan.kept.position == e->position ? c->scan.kept.prepared : (struct esdb_text){0};
+}
+
+int es_tally_add_read(esdb_tally *t, const esdb_cursor *c, const struct esdb_event *e, struct esdb_error *err) {
+    return es_tally_add_prepared(t, es_cursor_prepared(c, e)) ? 0 : esdb_tally_add(t, e, err);
+}

@@ -1,0 +1,23 @@
+/* scanning.h: lets a cursor use several threads. Only tools ask for this: a program may fork while it has a cursor. */
+#ifndef ES_OPS_SCANNING_H
+#define ES_OPS_SCANNING_H
+
+#include "libcore/esdb.h"
+
+enum es_scan_purpose {
+    ES_SCAN_EVENTS,
+    ES_SCAN_JSON,  /* events are prepared as lines of JSON */
+    ES_SCAN_TALLY, /* for es_tally_add_read() */
+};
+
+/* Call before the first event. If the cursor turns out to scan much of the log forwards, so many threads (0: one per
+ * core) will read, check and filter it. Its results are the same. `tally` is borrowed until the cursor is closed. */
+void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpose purpose, const esdb_tally *tally);
+
+/* Returns what was prepared for the event that the cursor has just returned, valid as long as that. len 0: nothing. */
+struct esdb_text es_cursor_prepared(const esdb_cursor *c, const struct esdb_event *e);
+
+/* esdb_tally_add() for that event. */
+int es_tally_add_read(esdb_tally *t, const esdb_cursor *c, const struct esdb_event *e, struct esdb_error *err);
+
+#endif

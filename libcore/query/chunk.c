@@ -1,0 +1,195 @@
+#include "libcore/query/chunk.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "format/bytes.h"
+#include "format/system_streams.h"
+#include "libcore/index/segment_view.h"
+#include "libcore/os/calls.h"
+
+#define USUAL (512u << 10) /* small frames are gathered up to this size, which stays in the processor's cache */
+#define LARGEST (4u << 20) /* larger frames are left to the scan, so that memory does not grow with them */
+#define PAGE 4096u
+#define ROOM (LARGEST + 2 * FMT_COMPRESSED_BLOCK_MAX + PAGE)
+
+static_assert(ES_LITERAL_PADDING <= PAGE, "a search may read beyond the last event");
+
+/* In es_chunk.kept; followed by the event, and by what was prepared. */
+struct record {
+    uint64_t position;
+    uint32_t skipped, prepared_len;
+    enum es_verdict verdict;
+};
+
+/* ---- bytes ---- */
+
+void es_chunk_reader_release(struct es_chunk_reader *r) {
+    es_munmap(r->memory, ROOM);
+    es_block_memory_free(r->blocks);
+    free(r->state);
+}
+
+/* Returns the base for the bytes from .. to, as in struct fmt_walk. NULL: they cannot be read. */
+static const unsigned char *load(struct es_chunk_reader *r, const struct es_chunk_source *source, size_t from,
+                                 size_t to) {
+    size_t unit = source->compressed ? source->compressed->header.block_size : PAGE;
+    void *memory = r->memory;
+    if (to > source->size || to - from > LARGEST || (!memory && es_map_memory(ROOM, true, &memory) < 0))
+        return NULL;
+    r->memory = memory;
+    if (source->compressed && !r->blocks && !(r->blocks = es_block_memory_new()))
+        return NULL;
+    if (r->from != from / unit * unit) {
+        r->from = from / unit * unit;
+        r->len = 0;
+    }
+    for (; source->compressed && r->from + r->len < to; r->len += unit)
+        es_compressed_block(source->compressed, r->blocks, (uint32_t)((r->from + r->len) / unit), r->memory + r->len);
+    size_t at = r->from + r->len;
+    if (at < to) {
+        if (es_pread(source->fd, r->memory + r->len, to - at, at) != (ssize_t)(to - at))
+            return NULL;
+        r->len = to - r->from;
+    }
+    return r->memory - r->from;
+}
+
+/* ---- bounds ---- */
+
+static bool is_in_range(const struct es_sieve *sieve, const struct fmt_frame *f) {
+    return f->first_position + f->count <= sieve->to_position && f->last_epoch_us <= sieve->until_us;
+}
+
+/* Finds what looks like the next frame. If it is not, but data of an event, the scan never gets to that offset. */
+static size_t find_frame(struct es_chunk_reader *r, const struct es_chunk_source *source, size_t at, size_t end) {
+    struct fmt_frame f;
+    for (; at + PAGE + FMT_FRAME_HEADER_SIZE <= end; at += PAGE) {
+        const unsigned char *base = load(r, source, at, at + PAGE + FMT_FRAME_HEADER_SIZE);
+        for (size_t i = at; base && i < at + PAGE; i += 8)
+            if (fmt_get32(base + i) == FMT_FRAME_MAGIC && !fmt_frame_decode(base + i, FMT_FRAME_HEADER_SIZE, &f))
+                return i;
+    }
+    return end;
+}
+
+size_t es_chunk_bound(struct es_chunk_reader *r, const struct es_chunk_source *source, const struct es_sieve *sieve,
+                      size_t from) {
+    struct fmt_frame f;
+    r->len = 0; /* it may be of another segment */
+    const unsigned char *base = load(r, source, from, from + FMT_FRAME_HEADER_SIZE);
+    if (!base || fmt_frame_decode(base + from, FMT_FRAME_HEADER_SIZE, &f) || !is_in_range(sieve, &f))
+        return 0;
+    if (f.frame_len >= USUAL / 8)
+        return from + f.frame_len;
+    return find_frame(r, source, from + USUAL, source->size - from < LARGEST ? source->size : from + LARGEST);
+}
+
+/* ---- events ---- */
+
+struct sifting {
+    const struct es_sieve *sieve;
+    struct es_literal *literal;
+    void *state;
+    struct es_buffer *kept;
+    uint64_t first_position;   /* of the frame */
+    uint32_t skipped;          /* since the last event that was kept */
+    const unsigned char *last; /* the newest of them */
+    uint64_t last_position;
+};
+
+static void keep(struct sifting *s, const unsigned char *at, const struct esdb_event *shown, enum es_verdict verdict) {
+    const struct es_preparer *preparer = &s->sieve->preparer;
+    size_t len = fmt_event_len(at), begin = s->kept->len;
+    if (es_buffer_reserve(s->kept, sizeof(struct record) + len) < 0)
+        return;
+    memcpy(s->kept->at + begin + sizeof(struct record), at, len);
+    size_t end = s->kept->len += sizeof(struct record) + len;
+    if (verdict == ES_VERDICT_YES && preparer->prepare)
+        preparer->prepare(preparer->context, s->state, shown, s->kept);
+    struct record record = {shown->position, s->skipped, (uint32_t)(s->kept->len - end), verdict};
+    memcpy(s->kept->at + begin, &record, sizeof record);
+    s->skipped = 0;
+}
+
+static void skip(struct sifting *s, const unsigned char *at, uint64_t position) {
+    s->skipped++;
+    s->last = at;
+    s->last_position = position;
+}
+
+static void sift(void *context, const unsigned char *at, const struct fmt_event *e, uint32_t ordinal) {
+    struct sifting *s = context;
+    const struct es_sieve *sieve = s->sieve;
+    bool is_system = fmt_is_system(e->stream_id); /* the cursor learns of deletions from these */
+    if (!is_system && s->literal->len > 0 && es_literal_excludes(s->literal, e)) {
+        skip(s, at, s->first_position + ordinal);
+        return;
+    }
+    struct esdb_event shown;
+    es_event_show(e, s->first_position + ordinal, &shown);
+    bool is_selected = !sieve->streams || es_stream_filter_wants(sieve->streams, e->stream_id);
+    enum es_verdict verdict = is_selected ? es_filter_judge(&sieve->filter, &shown) : ES_VERDICT_NO;
+    if (verdict != ES_VERDICT_NO || is_system)
+        keep(s, at, &shown, verdict);
+    else
+        skip(s, at, shown.position);
+}
+
+/* Returns false, and keeps nothing of it, unless the whole frame is intact. */
+static bool sift_frame(struct sifting *s, const struct fmt_frame *f, const unsigned char *frame) {
+    struct sifting before = *s;
+    size_t had = s->kept->len;
+    s->first_position = f->first_position;
+    if (fmt_frame_visit(f, frame, sift, s))
+        return true;
+    *s = before;
+    s->kept->len = had;
+    return false;
+}
+
+/* The positions of a thinned frame go beyond its count. */
+static bool ends_in_range(const struct es_sieve *sieve, struct fmt_walk walk, const struct fmt_frame *f) {
+    fmt_walk_pass(&walk, f);
+    return is_in_range(sieve, f) && walk.position <= sieve->to_position;
+}
+
+void es_chunk_read(struct es_chunk_reader *r, const struct es_chunk_source *source, const struct es_sieve *sieve,
+                   struct es_chunk *c) {
+    struct fmt_walk w = {.base = load(r, source, c->from, c->to), .size = c->to};
+    struct fmt_frame f;
+    c->has_frames = false;
+    es_buffer_clear(&c->kept);
+    if (!r->state)
+        r->state = calloc(1, sieve->preparer.state_size + 1);
+    if (!w.base || !r->state || fmt_frame_decode(w.base + c->from, c->to - c->from, &c->first))
+        return;
+    struct es_literal literal = sieve->literal;
+    struct sifting s = {.sieve = sieve, .literal = &literal, .state = r->state, .kept = &c->kept};
+    fmt_walk_resume(&w, c->from, &c->first);
+    while (fmt_walk_peek(&w, &f) == FMT_OK && ends_in_range(sieve, w, &f) && sift_frame(&s, &f, w.base + w.offset)) {
+        fmt_walk_pass(&w, &f);
+        c->last = f;
+    }
+    if (s.skipped > 0) { /* so that the cursor's position advances */
+        s.skipped--;
+        keep(&s, s.last, &(struct esdb_event){.position = s.last_position}, ES_VERDICT_NO);
+    }
+    c->end = w;
+    c->has_frames = w.offset > c->from && es_buffer_check(&c->kept) == 0;
+}
+
+bool es_chunk_next(const struct es_chunk *c, size_t *at, struct fmt_event *event, struct es_kept *out) {
+    struct record record;
+    if (*at == c->kept.len)
+        return false;
+    memcpy(&record, c->kept.at + *at, sizeof record);
+    *at += sizeof record;
+    const char *wrong = fmt_event_decode(c->kept.at + *at, c->kept.len - *at, event);
+    assert(!wrong);
+    *at += event->event_len;
+    *out =
+        (struct es_kept){record.position, record.skipped, record.verdict, {c->kept.chars + *at, record.prepared_len}};
+    *at += record.prepared_len;
+    return true;
+}

@@ -1,0 +1,68 @@
+/* chunk.h: reads consecutive frames of a segment, checks them, and keeps the events that a filter may want. This is the
+ * part of a scan that needs no handle, so that any thread can do it (read_ahead.h).
+ *
+ * A chunk reports nothing and decides nothing about what is visible. It ends before the first frame that is damaged,
+ * unreadable or otherwise unusual, which the scan then reads itself. */
+#ifndef ES_QUERY_CHUNK_H
+#define ES_QUERY_CHUNK_H
+
+#include "libcore/base/buffer.h"
+#include "libcore/files/segment.h"
+#include "libcore/filter/literal.h"
+#include "libcore/filter/stream_filter.h"
+#include "libcore/query/preparer.h"
+
+/* What the cursor is looking for. The pointers are borrowed, and only read. */
+struct es_sieve {
+    struct es_filter filter;          /* a shallow copy, away from the memory that the cursor writes for each event */
+    struct es_stream_filter *streams; /* NULL: keep the events of all */
+    uint64_t to_position, until_us;   /* frames that go beyond these are left to the scan */
+    struct es_preparer preparer;
+    struct es_literal literal; /* len 0: none */
+};
+
+/* The readable part of a segment. */
+struct es_chunk_source {
+    int fd;
+    const struct es_compressed *compressed; /* NULL: it is plain */
+    size_t size;
+};
+
+/* The memory of one thread. {0} at first. */
+struct es_chunk_reader {
+    unsigned char *memory; /* owned; has `len` bytes of the segment from offset `from` on */
+    size_t from, len;
+    struct es_block_memory *blocks; /* owned */
+    void *state;                    /* of the preparer; owned */
+};
+
+struct es_chunk {
+    size_t from, to; /* in the segment: where its first frame begins, and its last one ends at the latest */
+    bool has_frames; /* false: the rest is not set */
+    struct fmt_frame first, last; /* the scan checks that the first one continues the chain */
+    struct fmt_walk end;          /* after the last frame */
+    struct es_buffer kept;        /* for es_chunk_next() */
+};
+
+/* What a chunk knows of an event. It keeps those that may pass, those of system streams, and its last one. */
+struct es_kept {
+    uint64_t position;
+    uint32_t skipped; /* events between the previous kept one and this one */
+    enum es_verdict verdict;
+    struct esdb_text prepared; /* len 0: nothing */
+};
+
+void es_chunk_reader_release(struct es_chunk_reader *r);
+
+/* Returns the end of the chunk that begins with the frame at `from`; 0: there is no such chunk. */
+size_t es_chunk_bound(struct es_chunk_reader *r, const struct es_chunk_source *source, const struct es_sieve *sieve,
+                      size_t from);
+
+/* Fills a chunk whose end was just found with this reader. */
+void es_chunk_read(struct es_chunk_reader *r, const struct es_chunk_source *source, const struct es_sieve *sieve,
+                   struct es_chunk *c);
+
+/* Returns the kept event at *at (0 at first), which points into the chunk, and advances. False: there are no more. */
+bool es_chunk_next(const struct es_chunk *c, size_t *at, struct fmt_event *event, struct es_kept *out);
+
+#endif

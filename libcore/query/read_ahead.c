@@ -1,0 +1,190 @@
+#include "libcore/query/read_ahead.h"
+
+#include <stdlib.h>
+
+#include "libcore/os/child.h"
+#include "libcore/os/memory_budget.h"
+#include "libcore/os/pressure_files.h"
+#include "libcore/os/thread.h"
+
+#define BEGIN_AFTER (2u << 20) /* bytes; shorter scans are over before threads would help */
+#define REST_MIN (32u << 10)   /* of a segment */
+#define DEFAULT_MAX 16u        /* threads; more only wait for the memory, and for the scan */
+#define SLOTS_EACH 3u
+
+struct worker {
+    struct es_read_ahead *shared;
+    struct es_chunk_reader reader;
+    pthread_t thread;
+};
+
+struct slot {
+    struct es_chunk chunk; /* belongs to a worker from when it is claimed until is_ready */
+    bool is_ready;
+};
+
+struct es_read_ahead {
+    struct es_sieve sieve;
+    unsigned threads, started; /* both include the scan's own, workers[0] */
+    size_t noted;              /* bytes */
+    struct worker *workers;    /* owned; NULL: reading ahead has not begun */
+    struct slot *slots;        /* owned; a ring, in the order of the segment */
+    size_t slot_count;
+    bool is_lent; /* the scan has the oldest chunk */
+    pthread_mutex_t lock;
+    pthread_cond_t has_room, has_chunk;
+    /* Under the lock; only the scan's thread changes `source` and `oldest`. */
+    struct es_chunk_source source; /* size 0: none. Does not change while chunks are being read */
+    uint64_t oldest, claimed;      /* numbers of the chunks in the ring */
+    size_t next;                   /* offset of the next chunk */
+    bool is_stuck;                 /* there is none at `next`, until the scan has got past it */
+    bool ends;
+};
+
+/* ---- working ---- */
+
+/* Reads one more chunk, without the lock meanwhile. False: there is no room for one, or no chunk. */
+static bool read_next(struct es_read_ahead *a, struct es_chunk_reader *r) {
+    if (a->is_stuck || a->claimed - a->oldest == a->slot_count)
+        return false;
+    struct slot *s = &a->slots[a->claimed % a->slot_count];
+    size_t to = es_chunk_bound(r, &a->source, &a->sieve, a->next);
+    a->is_stuck = to == 0;
+    if (a->is_stuck)
+        return false;
+    struct es_chunk chunk = {.from = a->next, .to = to, .kept = s->chunk.kept}; /* slots share lines of the cache */
+    s->chunk.from = a->next;
+    s->is_ready = false;
+    a->claimed++;
+    a->next = to;
+    pthread_cond_signal(&a->has_room);
+    pthread_mutex_unlock(&a->lock);
+    es_chunk_read(r, &a->source, &a->sieve, &chunk);
+    pthread_mutex_lock(&a->lock);
+    *s = (struct slot){chunk, true};
+    pthread_cond_signal(&a->has_chunk);
+    return true;
+}
+
+static void *work(void *context) {
+    struct worker *w = context;
+    struct es_read_ahead *a = w->shared;
+    pthread_mutex_lock(&a->lock);
+    while (!a->ends)
+        if (!read_next(a, &w->reader))
+            pthread_cond_wait(&a->has_room, &a->lock);
+    pthread_mutex_unlock(&a->lock);
+    return NULL;
+}
+
+/* ---- beginning and ending ---- */
+
+struct es_read_ahead *es_read_ahead_new(const struct es_sieve *sieve, unsigned threads) {
+    struct es_read_ahead *a = malloc(sizeof *a);
+    if (a)
+        *a = (struct es_read_ahead){.sieve = *sieve,
+                                    .threads = threads,
+                                    .lock = PTHREAD_MUTEX_INITIALIZER,
+                                    .has_room = PTHREAD_COND_INITIALIZER,
+                                    .has_chunk = PTHREAD_COND_INITIALIZER,
+                                    .is_stuck = true};
+    return a;
+}
+
+static unsigned default_threads(void) {
+    unsigned cores = (unsigned)es_cores();
+    return es_cgroup_cores("", cores < DEFAULT_MAX ? cores : DEFAULT_MAX);
+}
+
+/* Works with as many threads as can be had. Where memory is scarce, the scan needs it more. */
+static void begin(struct es_read_ahead *a, struct esdb_text sample) {
+    if (a->threads == 0 && (es_memory_is_short() || es_address_space() != UINT64_MAX))
+        return;
+    if (a->threads == 0)
+        a->threads = default_threads();
+    a->slot_count = a->threads == 1 ? 1 : a->threads * (size_t)SLOTS_EACH;
+    if (!(a->slots = calloc(a->slot_count, sizeof *a->slots)) || !(a->workers = calloc(a->threads, sizeof *a->workers)))
+        return;
+    es_literal_choose(&a->sieve.filter, sample, &a->sieve.literal);
+    for (a->started = 1; a->started < a->threads; a->started++) {
+        struct worker *w = &a->workers[a->started];
+        w->shared = a;
+        if (es_thread_start(&w->thread, work, w) < 0)
+            break;
+    }
+}
+
+void es_read_ahead_note(struct es_read_ahead *a, struct esdb_text frame) {
+    if (a->noted < BEGIN_AFTER && (a->noted += frame.len) >= BEGIN_AFTER)
+        begin(a, frame);
+}
+
+void es_read_ahead_free(struct es_read_ahead *a) {
+    if (!a)
+        return;
+    pthread_mutex_lock(&a->lock);
+    a->ends = true;
+    pthread_cond_broadcast(&a->has_room);
+    pthread_mutex_unlock(&a->lock);
+    for (unsigned i = 0; i < a->started; i++) {
+        if (i > 0)
+            pthread_join(a->workers[i].thread, NULL);
+        es_chunk_reader_release(&a->workers[i].reader);
+    }
+    for (size_t i = 0; a->slots && i < a->slot_count; i++)
+        es_buffer_release(&a->slots[i].chunk.kept);
+    free(a->slots);
+    free(a->workers);
+    free(a);
+}
+
+/* ---- for the scan ---- */
+
+static struct slot *oldest(const struct es_read_ahead *a) {
+    return a->oldest < a->claimed ? &a->slots[a->oldest % a->slot_count] : NULL;
+}
+
+/* Frees the slots of the chunks that begin before the offset. */
+static void drop_before(struct es_read_ahead *a, size_t offset) {
+    for (const struct slot *s; (s = oldest(a)) && (a->is_lent || s->chunk.from < offset); a->oldest++) {
+        while (!s->is_ready)
+            pthread_cond_wait(&a->has_chunk, &a->lock);
+        a->is_lent = false;
+    }
+}
+
+void es_read_ahead_leave(struct es_read_ahead *a) {
+    if (!a || a->source.size == 0)
+        return;
+    pthread_mutex_lock(&a->lock);
+    a->is_stuck = true;
+    drop_before(a, SIZE_MAX);
+    a->source.size = a->next = 0;
+    pthread_mutex_unlock(&a->lock);
+}
+
+const struct es_chunk *es_read_ahead_take(struct es_read_ahead *a, const struct es_segment *seg,
+                                          const struct fmt_walk *walk) {
+    if (a->source.size != walk->size)
+        es_read_ahead_leave(a);
+    if (!a->workers || (a->source.size == 0 && walk->offset + REST_MIN > walk->size))
+        return NULL;
+    pthread_mutex_lock(&a->lock);
+    if (a->source.size == 0)
+        a->source = (struct es_chunk_source){seg->fd, seg->is_compressed ? &seg->compressed : NULL, walk->size};
+    drop_before(a, walk->offset);
+    if (!oldest(a) && a->next < walk->offset) {
+        a->next = walk->offset;
+        a->is_stuck = false;
+    }
+    if (!oldest(a))
+        read_next(a, &a->workers[0].reader);
+    pthread_cond_signal(&a->has_room);
+    const struct slot *s = oldest(a);
+    a->is_lent = s && s->chunk.from == walk->offset;
+    while (a->is_lent && !s->is_ready)
+        if (!read_next(a, &a->workers[0].reader))
+            pthread_cond_wait(&a->has_chunk, &a->lock);
+    pthread_mutex_unlock(&a->lock);
+    return a->is_lent && s->chunk.has_frames ? &s->chunk : NULL;
+}
