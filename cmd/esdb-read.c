@@ -199,9 +199,11 @@ static int take_event(struct answer *a, const esdb_cursor *cursor, const struct 
     }
     if (a->tally)
         return es_tally_add_read(a->tally, cursor, e, err);
-    struct esdb_text line = a->prints_lines ? es_cursor_prepared(cursor, e) : (struct esdb_text){0};
-    if (line.len > 0)
+    struct esdb_text line = es_cursor_prepared(cursor, e);
+    if (line.len > 0 && a->prints_lines)
         cmd_out_add(cmd_stdout(), line.at, line.len);
+    else if (line.len > 0)
+        cmd_print_transformed(cmd_stdout(), e, line);
     else if (!is_silent(a))
         cmd_print_event(cmd_stdout(), e);
     return 0;
@@ -211,11 +213,12 @@ static void use_threads(struct answer *a, esdb_cursor *cursor) {
     const struct cmd_out *out = cmd_stdout();
 
     a->prints_lines = !is_silent(a) && cmd_output_is_json() && !cmd_output_is_shaped() && !out->terminal && !out->color;
-    es_cursor_use_threads(cursor, a->threads,
-                          a->tally          ? ES_SCAN_TALLY
-                          : a->prints_lines ? ES_SCAN_JSON
-                                            : ES_SCAN_EVENTS,
-                          a->tally);
+    if (a->tally)
+        es_cursor_use_threads(cursor, a->threads, ES_SCAN_TALLY, a->tally);
+    else if (cmd_native_transform())
+        es_cursor_use_threads(cursor, a->threads, ES_SCAN_JQ, cmd_native_transform());
+    else
+        es_cursor_use_threads(cursor, a->threads, a->prints_lines ? ES_SCAN_JSON : ES_SCAN_EVENTS, NULL);
 }
 
 /* Opens the cursor that adds archived events. The position at the time of --as-of may be among removed events. */

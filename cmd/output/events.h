@@ -27,10 +27,11 @@ bool cmd_output_is_for_people(void);
 bool cmd_output_given(void);
 bool cmd_transform_wanted(void); /* --jq was given */
 
-/* If the program of --jq is native, any thread may print its output for an event. False: nothing was printed, and the
- * event needs cmd_print_event(). */
-bool cmd_transform_is_native(void);
-bool cmd_transform_at_once(struct cmd_out *out, const struct esdb_event *e);
+/* Returns the program of --jq if it is native, for threads that run it ahead; otherwise NULL. It is never closed. */
+esdb_jq *cmd_native_transform(void);
+
+/* cmd_print_event(), given what such a thread has made of the event. */
+void cmd_print_transformed(struct cmd_out *out, const struct esdb_event *e, struct esdb_text lines);
 
 /* Call after the options: starts the program of --jq. Exits if that fails. */
 void cmd_print_begin(void);

@@ -9,7 +9,8 @@
 
 static const char *program;
 static uint64_t timeout_ms;
-static esdb_jq *jq;
+static esdb_jq *jq; /* stopped but not closed: threads may run ahead with it */
+static bool is_running;
 static int status; /* exit status of the tool, because of the program */
 static void (*on_nothing)(void *context, uint64_t position);
 static void *on_nothing_context;
@@ -27,12 +28,12 @@ bool cmd_transform_wanted(void) {
     return program != NULL;
 }
 
-/* Reports a failure and closes the program, which gives no more output. */
+/* Reports a failure and stops the program, which gives no more output. */
 static void fail(struct cmd_out *out, int rc, const struct esdb_error *err) {
     cmd_out_flush(out);
     status = cmd_report(rc, err);
-    esdb_jq_close(jq);
-    jq = NULL;
+    es_jq_stop(jq);
+    is_running = false;
     out->failed = true; /* drop all further output */
 }
 
@@ -40,11 +41,11 @@ static int finish(void) {
     struct esdb_jq_failures failures = {0};
 
     cmd_print_flush(cmd_stdout());
-    if (!jq)
+    if (!is_running)
         return status;
     esdb_jq_get_failures(jq, &failures);
-    esdb_jq_close(jq);
-    jq = NULL;
+    es_jq_stop(jq);
+    is_running = false;
     if (failures.count > 0) {
         cmd_out_flush(cmd_stdout());
         cmd_message("--jq: the program failed on %" PRIu64 " event%s (first at position %" PRIu64 ": %s)",
@@ -70,6 +71,7 @@ void cmd_print_begin(void) {
     rc = esdb_jq_open(fmt_text(program), &o, &jq, &err);
     if (rc != 0)
         exit(cmd_finish(cmd_report(rc, &err)));
+    is_running = true;
     cmd_before_finish = finish;
 }
 
@@ -93,34 +95,38 @@ void cmd_print_on_nothing(void (*fn)(void *context, uint64_t position), void *co
     on_nothing_context = context;
 }
 
-bool cmd_transform_is_native(void) {
-    return jq && es_jq_is_native(jq) && !on_nothing;
+esdb_jq *cmd_native_transform(void) {
+    return is_running && es_jq_is_native(jq) && !on_nothing ? jq : NULL;
 }
 
-bool cmd_transform_at_once(struct cmd_out *out, const struct esdb_event *e) {
-    char room[ES_JQ_ROOM];
-    struct esdb_text lines = es_jq_at_once(jq, e, room, sizeof room);
-
-    if (lines.at)
-        cmd_print_lines(out, lines);
-    return lines.at != NULL;
-}
-
-void cmd_transform_event(struct cmd_out *out, const struct esdb_event *e) {
+static void put(struct cmd_out *out, const struct esdb_event *e) {
     struct esdb_error err = {0};
-    int rc;
+    int rc = esdb_jq_put(jq, e, &err);
 
-    if (!jq || (cmd_transform_is_native() && es_jq_is_idle(jq) && cmd_transform_at_once(out, e)))
-        return;
-    rc = esdb_jq_put(jq, e, &err);
     if (rc != 0)
         fail(out, rc, &err);
     else
         take(out, false);
 }
 
+void cmd_print_transformed(struct cmd_out *out, const struct esdb_event *e, struct esdb_text lines) {
+    if (!is_running)
+        return;
+    if (!lines.at || !es_jq_is_idle(jq))
+        put(out, e);
+    else if (lines.len > 1)
+        cmd_print_lines(out, lines);
+}
+
+void cmd_transform_event(struct cmd_out *out, const struct esdb_event *e) {
+    char room[ES_JQ_ROOM];
+    bool is_next = cmd_native_transform() && es_jq_is_idle(jq);
+
+    cmd_print_transformed(out, e, is_next ? es_jq_at_once(jq, e, room, sizeof room) : (struct esdb_text){NULL, 0});
+}
+
 void cmd_print_flush(struct cmd_out *out) {
-    if (jq)
+    if (is_running)
         take(out, true);
 }
 

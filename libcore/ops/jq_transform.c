@@ -66,6 +66,10 @@ void esdb_jq_close(esdb_jq *t) {
     free(t);
 }
 
+void es_jq_stop(esdb_jq *t) {
+    es_jq_queue_release(&t->queue);
+}
+
 /* ---- native evaluation ---- */
 
 /* Shows libjq a number. The helper does not compile the program ".", which is what takes the time. */

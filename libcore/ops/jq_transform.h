@@ -16,4 +16,7 @@ bool es_jq_is_idle(const esdb_jq *jq);
  * thread may call it at any time. */
 struct esdb_text es_jq_at_once(esdb_jq *jq, const struct esdb_event *e, char *room, size_t size);
 
+/* Ends the helpers. Afterwards only es_jq_at_once() and esdb_jq_close() may be called. */
+void es_jq_stop(esdb_jq *jq);
+
 #endif

@@ -2,6 +2,7 @@
 
 #include "libcore/base/event_json.h"
 #include "libcore/fold/fold.h"
+#include "libcore/ops/jq_transform.h"
 #include "libcore/query/cursor.h"
 
 #define FEW_EVENTS 65536u
@@ -12,7 +13,13 @@ static void prepare_json(const void *context, void *state, const struct esdb_eve
     es_event_json(e, out);
 }
 
-void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpose purpose, const esdb_tally *tally) {
+static void prepare_jq(const void *jq, void *room, const struct esdb_event *e, struct es_buffer *out) {
+    struct esdb_text lines = es_jq_at_once((esdb_jq *)jq, e, room, ES_JQ_ROOM);
+    if (lines.at)
+        es_buffer_add_text(out, lines.len > 0 ? lines : FMT_TEXT("\n"));
+}
+
+void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpose purpose, const void *subject) {
     struct esdb_cursor *reader = c->stored ? c->stored : c;
     bool by_name = !(reader->flags & (ESDB_ALL | ESDB_REGEX)); /* regular expressions write to a cache */
     struct es_sieve sieve = {.filter = reader->filter,
@@ -24,7 +31,9 @@ void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpos
     if (purpose == ES_SCAN_JSON && !c->stored)
         sieve.preparer.prepare = prepare_json;
     if (purpose == ES_SCAN_TALLY && !c->stored)
-        sieve.preparer = es_tally_preparer(tally);
+        sieve.preparer = es_tally_preparer(subject);
+    if (purpose == ES_SCAN_JQ && !c->stored)
+        sieve.preparer = (struct es_preparer){prepare_jq, subject, ES_JQ_ROOM};
     reader->scan.ahead = es_read_ahead_new(&sieve, threads);
 }
 

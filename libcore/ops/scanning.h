@@ -8,11 +8,13 @@ enum es_scan_purpose {
     ES_SCAN_EVENTS,
     ES_SCAN_JSON,  /* events are prepared as lines of JSON */
     ES_SCAN_TALLY, /* for es_tally_add_read() */
+    ES_SCAN_JQ,    /* as the output of a native jq program; a single newline if there is none */
 };
 
 /* Call before the first event. If the cursor turns out to scan much of the log forwards, so many threads (0: one per
- * core) will read, check and filter it. Its results are the same. `tally` is borrowed until the cursor is closed. */
-void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpose purpose, const esdb_tally *tally);
+ * core) will read, check and filter it. Its results are the same. `subject`, the esdb_tally or esdb_jq of
+ * the purpose, is borrowed until the cursor is closed. */
+void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpose purpose, const void *subject);
 
 /* Returns what was prepared for the event that the cursor has just returned, valid as long as that. len 0: nothing. */
 struct esdb_text es_cursor_prepared(const esdb_cursor *c, const struct esdb_event *e);

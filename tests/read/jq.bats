@@ -55,8 +55,10 @@ shop() {
         esdb-append -q s
     local program='.data | select(.x) | [.n, .x]'
     esdb-read s --output data | jq -c "{data: .} | $program" >expected
-    esdb-read --all --jq "$program" >got
-    assert_files_equal got expected
+    for threads in 1 4; do
+        esdb-read --all --threads "$threads" --jq "$program" >got
+        assert_files_equal got expected
+    done
 }
 
 @test "--jq: events on which the program fails are reported; exit status 8" {
