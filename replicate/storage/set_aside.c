@@ -6,7 +6,8 @@
  *   3. It is renamed to its final name.
  *
  * The names are hidden, so that a new store can be created beside them. Either way, raft/rejoined in the new directory
- * has the TIME until the new store has taken over the archives. */
+ * has the TIME until the new store has taken over the archives. That note can only be written after the last rename, so
+ * STORE.rejoined or STORE/.rejoined has the TIME from just before it. */
 #include "replicate/storage/set_aside.h"
 
 #include <errno.h>
@@ -26,6 +27,8 @@
 
 #define MOVING ".rejoining"
 #define NOTE "raft/rejoined" /* what follows the store's path in that of the old one */
+#define EARLY_BESIDE ".rejoined"
+#define EARLY_INSIDE "/.rejoined"
 #define SUFFIX_SIZE 32u
 #define JOINED_SIZE (RD_OLD_STORE_SIZE + 32u)
 #define IN_PLACE 1 /* a result: the directory itself cannot be renamed */
@@ -54,13 +57,22 @@ static void choose_suffix(const char *path, const char *before, char out[SUFFIX_
     while (es_fstatat(AT_FDCWD, with_suffix(path, out, old), &st) == 0);
 }
 
-/* The note is a convenience: without it, as on a full disk, only this process knows where the archives are. */
-static void write_note(const char *path, const char *suffix) {
+static void remove_note(const char *path, const char *name) {
     char note[RD_OLD_STORE_SIZE];
-    if (rd_store_prepare(path, NULL) < 0)
-        return;
-    es_unlinkat(AT_FDCWD, with_suffix(path, "/" NOTE, note));
-    rd_create_file(note, suffix, strlen(suffix), 0644);
+    es_unlinkat(AT_FDCWD, with_suffix(path, name, note));
+}
+
+/* A note is a convenience: without it, as on a full disk, only this process knows where the old store is. */
+static void write_note(const char *path, const char *name, const char *suffix) {
+    char note[RD_OLD_STORE_SIZE];
+    remove_note(path, name);
+    rd_create_file(with_suffix(path, name, note), suffix, strlen(suffix), 0644);
+}
+
+static void replace_early_note(const char *path, const char *early, const char *suffix) {
+    if (rd_store_prepare(path, NULL) == 0)
+        write_note(path, "/" NOTE, suffix);
+    remove_note(path, early);
 }
 
 /* ---- as a whole ---- */
@@ -71,7 +83,10 @@ static int rename_whole(const char *path, const struct stat *was, char old[RD_OL
     if (es_fstatat(AT_FDCWD, with_suffix(path, "", own), &st) == 0 && S_ISLNK(st.st_mode))
         return IN_PLACE;
     choose_suffix(path, "", suffix);
+    write_note(path, EARLY_BESIDE, suffix);
     int rc = es_renameat(AT_FDCWD, own, with_suffix(path, suffix, old));
+    if (rc < 0)
+        remove_note(path, EARLY_BESIDE);
     if (rc == -EBUSY || rc == -EINVAL || rc == -EXDEV || rc == -EACCES || rc == -EPERM || rc == -EROFS)
         return IN_PLACE;
     if (rc == 0)
@@ -80,7 +95,7 @@ static int rename_whole(const char *path, const struct stat *was, char old[RD_OL
         rc = es_sync_parent(own);
     if (rc < 0)
         return es_fail(err, rc, "%s: renaming it to %s", own, old);
-    write_note(path, suffix);
+    replace_early_note(path, EARLY_BESIDE, suffix);
     return 0;
 }
 
@@ -125,14 +140,16 @@ static int move_contents(int dir, const char *path, char old[RD_OLD_STORE_SIZE],
             rc = es_list_dir(dir, ".", move_entry, &m);
     } while (rc == 0 && m.count > 0);
     choose_suffix(path, "/", suffix);
-    if (rc == 0)
+    if (rc == 0) {
+        write_note(path, EARLY_INSIDE, suffix);
         rc = es_renameat(dir, MOVING, suffix + 1);
+    }
     if (rc == 0)
         rc = es_fsync(dir);
     if (rc < 0)
         return es_fail(err, rc, "%s: moving the store to %s", path, suffix + 1);
     with_suffix(path, suffix, old);
-    write_note(path, suffix);
+    replace_early_note(path, EARLY_INSIDE, suffix);
     return 0;
 }
 
@@ -189,26 +206,42 @@ int rd_store_set_aside(const char *path, const unsigned char store_id[16], char 
     return rc;
 }
 
-static void read_note(int dir, const char *path, char old[RD_OLD_STORE_SIZE]) {
-    char suffix[SUFFIX_SIZE] = {0};
-    int fd = es_openat(dir, NOTE, O_RDONLY, 0);
-    bool valid = fd >= 0 && es_pread(fd, suffix, sizeof suffix - 1, 0) > 0 && !strchr(suffix + 1, '/') &&
+/* Returns whether the note names an old store that exists. */
+static bool read_note(const char *path, const char *name, char suffix[SUFFIX_SIZE]) {
+    char file[RD_OLD_STORE_SIZE];
+    /* es_openat would refuse a symbolic link in the store's own path */
+    int fd = open(with_suffix(path, name, file), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    memset(suffix, 0, SUFFIX_SIZE);
+    bool valid = fd >= 0 && es_pread(fd, suffix, SUFFIX_SIZE - 1, 0) > 0 && !strchr(suffix + 1, '/') &&
                  fmt_begins(suffix + (suffix[0] == '/'), ".damaged-");
-    if (!valid || !exists(AT_FDCWD, with_suffix(path, suffix, old)))
-        old[0] = '\0';
     es_close(&fd);
+    return valid && exists(AT_FDCWD, with_suffix(path, suffix, file));
+}
+
+/* Does what a crash after the last rename has left undone. */
+static void finish_note(const char *path, const char *early) {
+    char suffix[SUFFIX_SIZE], file[RD_OLD_STORE_SIZE];
+    struct stat was;
+    if (!read_note(path, early, suffix))
+        return;
+    if (es_fstatat(AT_FDCWD, with_suffix(path, suffix, file), &was) == 0 && !exists(AT_FDCWD, path))
+        rd_make_directory_like(with_suffix(path, "", file), &was);
+    replace_early_note(path, early, suffix);
 }
 
 int rd_store_find_old(const char *path, char old[RD_OLD_STORE_SIZE], struct esdb_error *err) {
+    char suffix[SUFFIX_SIZE];
     struct stat st;
+    finish_note(path, EARLY_BESIDE);
+    finish_note(path, EARLY_INSIDE);
     int dir = es_open_directory(path), rc = 0;
     old[0] = '\0';
     if (dir < 0) /* whoever looks at the store next says why */
         return 0;
     if (es_fstatat(dir, MOVING, &st) == 0)
         rc = move_contents(dir, path, old, err);
-    else
-        read_note(dir, path, old);
+    else if (read_note(path, "/" NOTE, suffix))
+        with_suffix(path, suffix, old);
     es_close(&dir);
     return rc;
 }
@@ -257,6 +290,6 @@ int rd_store_take_over(const char *old, const char *path, struct esdb_error *err
         if (rc < 0)
             return es_fail(err, rc, "cannot move %s to %s", from, path);
     }
-    es_unlinkat(AT_FDCWD, with_suffix(path, "/" NOTE, to));
+    remove_note(path, "/" NOTE);
     return result;
 }
