@@ -1,8 +1,11 @@
 /* esdb-verify: verifies every byte of a store, repairs it after an I/O error, and rebuilds derived files. */
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "cmd/common/verify_output.h"
+#include "libcore/base/node_advice.h"
 
 static const struct es_option options[] = {
     {0, "repair", NULL, .help = "allow appends again after an I/O error; restore damaged segment headers"},
@@ -124,11 +127,21 @@ static int change(int (*fn)(esdb *db, struct esdb_error *err)) {
     return status;
 }
 
+static bool is_node(const char *path) {
+    char raft[PATH_MAX];
+    return snprintf(raft, sizeof raft, "%s/raft", path) < PATH_MAX && access(raft, F_OK) == 0;
+}
+
 static int repair(void) {
     struct esdb_error err = {0};
     const char *path;
     int status = cmd_store_path(&path);
-    return status ? status : cmd_report(esdb_repair(path, &err), &err);
+    if (status != 0)
+        return status;
+    status = cmd_report(esdb_repair(path, &err), &err);
+    if (status == ES_EXIT_DAMAGED && is_node(path))
+        cmd_message("if esdb-raftd cannot run on this store, start it with --rejoin. " ES_REJOIN_CONDITION);
+    return status;
 }
 
 int main(int argc, char **argv) {

@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cmd/cluster/cluster_alert.h"
@@ -29,22 +30,17 @@ static const struct {
     [CLUSTER_SPLIT_BRAIN] = {"split_brain", ES_EXIT_DAMAGED, CMD_BAD},
 };
 
-#define KEEP_ONE                                                                                                \
-    "stop the writers and back up both stores; then run esdb-raftd --rejoin on the side whose events you give " \
-    "up. " ES_REJOIN_LOSS
-
 /* What to do about each kind of finding. NODE stands for the node concerned. */
 static const struct {
     const char *kind, *advice;
 } remedies[] = {
-    {"two_leaders", KEEP_ONE},
-    {"diverged", KEEP_ONE},
-    {"other_incarnation",
-     "stop the writers and back up both stores; stop all nodes of the side whose events you give up. For each, run "
-     "esdb-cluster invite NAME on the other side, and esdb-raftd --rejoin --join FILE with its configuration. If both "
-     "sides list each other as peers, --rejoin alone does it. " ES_REJOIN_LOSS},
+    {"two_leaders", ES_SPLIT_PROCEDURE},
+    {"diverged", ES_SPLIT_PROCEDURE},
+    {"other_incarnation", ES_SPLIT_PROCEDURE},
     {"no_quorum",
-     "start the missing voters or repair the network; only if they are lost for good, see --recover. " ES_RECOVER_LOSS},
+     "start the missing voters or repair the network. If they are running, check there: if they have a leader and "
+     "another node has taken this one's place, stop this one for good. Only if the missing voters are lost for good, "
+     "see --recover. " ES_RECOVER_LOSS},
     {"no_election", "see the log of esdb-raftd on each node; a node whose disk is full cannot lead"},
     {"no_daemon",
      "see the log of esdb-raftd on this host for why it has stopped, and then start it; or check on another node"},
@@ -55,9 +51,10 @@ static const struct {
      "the log of esdb-raftd says what it is waiting for. Start the other nodes; if their cluster is running and this "
      "node still waits, stop it, run esdb-cluster invite NAME on a member, and start it with --join "
      "FILE. " ES_INVITE_CONDITION},
-    {"unreachable", "check that esdb-raftd is running on NODE, and that its address can be reached from here"},
+    {"unreachable",
+     "check that esdb-raftd is running on NODE, and that its address can be reached from here; if so, see its log"},
     {"silent", "see this node's log; otherwise esdb-raftd on NODE is suspended or overloaded, or packets are dropped"},
-    {"duplicate", "stop the copy of NODE; this node's log has the addresses of both"},
+    {"duplicate", "stop the copy of NODE; this node's log says which one that is"},
     {"lost_vote", "start the other voters, or put the old store of NODE back if it is intact; failing that, stop NODE "
                   "and see --recover. " ES_RECOVER_LOSS},
     {"stalled", "check the disk of NODE"},
@@ -192,6 +189,10 @@ static int examine(const char *path, bool existed, struct cluster_examination *e
     if (rc == ESDB_EUSAGE && (existed || is_awaited(path))) {
         cmd_cluster_examine_failed(e, "waiting", "this node has no store yet");
         return 0;
+    }
+    if (rc == ESDB_EUSAGE && lstat(path, &(struct stat){0}) != 0) {
+        cmd_message("%s: no such store; check the path, that its disk is mounted, and the log of esdb-raftd", path);
+        return ES_EXIT_USAGE;
     }
     if (rc == ESDB_ECORRUPT) { /* whose status would be taken for a split brain */
         cmd_cluster_examine_failed(e, "damaged", err.text);

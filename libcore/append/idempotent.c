@@ -215,8 +215,10 @@ static void note(struct es_batch_stream *s, const struct lookup *l, bool first, 
 }
 
 static int only_some(uint32_t found, uint32_t count, struct esdb_error *err) {
-    return es_fail(err, ESDB_ECONFLICT, "%u of %u events of the frame already exist, but the others do not", found,
-                   count);
+    return es_fail(
+        err, ESDB_ECONFLICT,
+        "%u of %u events of the frame already exist, but the others do not (--batch 1 skips them one by one)", found,
+        count);
 }
 
 int es_find_existing(esdb *db, esdb_batch *b, unsigned flags, const struct fmt_mark *tail, struct esdb_receipt *out,

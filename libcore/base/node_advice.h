@@ -14,6 +14,9 @@
     "--rejoin drops the events that only that side has: keep the store that it sets aside until they are appended " \
     "again"
 
+/* For two histories. What works depends on whether each side has a majority, which no message has room for. */
+#define ES_SPLIT_PROCEDURE "stop the writers, and follow \"After a split brain\" in esdb-raftd(8)"
+
 #define ES_RECOVER_LOSS                                                                                             \
     "--recover loses acknowledged events that only the lost nodes have: keep their stores, even if damaged or set " \
     "aside, for esdb-backup restore --salvage (\"After a failure\" in esdb-raftd(8))"

@@ -90,7 +90,10 @@ int es_open_store_directory(esdb *db, struct esdb_error *err) {
                        "%s: no such store: the target of this symbolic link is missing (is its disk mounted?)",
                        db->path);
     if (rc == -ENOENT)
-        return es_fail(err, ESDB_EUSAGE, "%s: no such store (create it with esdb-init)", db->path);
+        return es_fail(
+            err, ESDB_EUSAGE,
+            "%s: no such store (create it with esdb-init); on a cluster node, check its mount and daemon instead",
+            db->path);
     if (rc == -ENOTDIR)
         return es_fail(err, ESDB_EUSAGE, "%s: not an esdb store (not a directory)", db->path);
     return es_fail(err, rc, "%s", db->path);

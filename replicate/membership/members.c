@@ -119,8 +119,7 @@ const char *rd_members_introduced(struct rd_members *m, const struct rd_message 
         .incarnation = incarnation, .heard = es_monotonic_ms(), .version = version, .told_removed = p->told_removed};
     if (incarnation != 0 && (m->host->log ? incarnation != own.incarnation : incarnation == m->roster.supersedes))
         return "has a different incarnation of this store, because it was bootstrapped, restored or recovered "
-               "separately (run esdb-raftd --rejoin on the nodes whose data you want to discard; unless both sides "
-               "list each other as peers, add --join with an invitation). " ES_REJOIN_LOSS;
+               "separately; if it was lost before a recovery, see its log; otherwise " ES_SPLIT_PROCEDURE;
     p->raft_id = id;
     p->reports_removal = trusted && fmt_get64(in->bytes + 40) == YOU_WERE_REMOVED;
     if (is_new)

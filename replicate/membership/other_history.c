@@ -118,29 +118,15 @@ bool rd_other_history_take(struct rd_members *m, const unsigned char key[RD_KEY_
 
 /* ---- afterwards ---- */
 
-/* Says how to give up this node's history. The book of this one does not have a stranger. */
-static void advise(const struct rd_members *m, const struct rd_outsider *c, struct rd_diagnosis *out) {
-    const char *self = m->config->node;
-    if (rd_book_find_key(&m->book, c->key) < m->book.count || m->config->join_secret_file[0])
-        rd_diagnose(out, "stop %s, and start it with --rejoin (" ES_REJOIN_LOSS ")", self);
-    else
-        rd_diagnose(out,
-                    "stop %s, run esdb-cluster invite %s on %s, and start it with --rejoin --join FILE (" ES_REJOIN_LOSS
-                    ")",
-                    self, self, c->name);
-}
-
 bool rd_other_history_forbids(const struct rd_members *m, struct rd_diagnosis *out) {
     const struct rep_server *s;
     const struct rd_outsider *c = m->other.any ? calling_member(&m->other) : NULL;
-    struct rd_diagnosis advice;
     size_t count = c ? rep_members(m->host->driver, &s) : 0;
     if (count == 0 || rep_voters(s, count) > 1)
         return false;
-    advise(m, c, &advice);
     return rd_diagnose(
-        out, "this node was bootstrapped, but its earlier cluster is still running on %s; to return to it, %s", c->name,
-        advice.text);
+        out, "this node was bootstrapped, but its earlier cluster is still running on %s; " ES_SPLIT_PROCEDURE,
+        c->name);
 }
 
 static void tell_work(uv_work_t *work) {
@@ -173,17 +159,12 @@ static void tell_next(struct rd_members *m) {
 
 void rd_other_history_tick(struct rd_members *m) {
     const struct rd_outsider *c = m->host->driver ? calling_member(&m->other) : NULL;
-    char advice[2 * sizeof(struct rd_diagnosis)];
-    struct rd_diagnosis how;
     m->other.any = c != NULL;
     if (!c) {
         rd_finding_clear(m->host, FINDING);
         return;
     }
-    advise(m, c, &how);
-    snprintf(advice, sizeof advice,
-             "stop the writers; to return to that cluster, %s; to give it up, stop all its nodes for good", how.text);
-    rd_finding_set(m->host, FINDING, RD_SPLIT_BRAIN, advice,
+    rd_finding_set(m->host, FINDING, RD_SPLIT_BRAIN, ES_SPLIT_PROCEDURE,
                    "was bootstrapped, but its earlier cluster is still running on %s, at %s", c->name, c->address.host);
     tell_next(m);
 }

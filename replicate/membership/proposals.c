@@ -152,7 +152,9 @@ static int invite(const struct rd_members *m, const char *name, bool replica, ui
         return rc;
     if (member && rd_peer_responds(m, peer))
         return refuse(a, ESDB_EUSAGE,
-                      "%s is already a member, and is running; choose another name, or run esdb-cluster replace %s NEW",
+                      "%s is already a member, and is running. If it has taken the place of an earlier node, stop that "
+                      "one for good. "
+                      "To add a node, choose another name; to retire the running one, run esdb-cluster replace %s NEW",
                       name, name);
     if (member && replica && !record.replica)
         return refuse(a, ESDB_EUSAGE, "%s is a voter; to make it a replica, run esdb-cluster remove %s first", name,

@@ -288,12 +288,16 @@ bool rd_net_is_duplicate(const struct rd_net *net, size_t peer) {
 /* A peer opens only one connection, so the earlier one is dead, or belongs to a copy of that node. */
 static void replace_connection(struct connection *earlier, const struct connection *c) {
     struct outgoing *o = &c->net->out[c->peer];
+    char address[RD_ADDRESS_TEXT_SIZE];
     uint64_t now = uv_now(c->net->loop);
     o->replacements = now - o->replaced_at < DUPLICATE_MS ? o->replacements + 1 : 1;
     o->replaced_at = now;
     if (o->replacements == DUPLICATE_COUNT)
-        rd_net_log(c->net, "%s seems to be running twice, at %s and at %s; stop the copy", peer_name(c),
-                   earlier->from.host, c->from.host);
+        rd_net_log(c->net,
+                   "%s seems to be running twice, at %s and at %s; the member's address is %s: stop the one that does "
+                   "not listen there",
+                   peer_name(c), earlier->from.host, c->from.host,
+                   rd_address_print(&c->net->book->nodes[c->peer].address, address));
     rd_connection_close(earlier);
 }
 
@@ -358,8 +362,10 @@ static void got_bytes(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf) {
     if (n == 0 || c->closing)
         return;
     if (n < 0) {
-        c->why = "the peer closed the connection (check that it has this node's key; if this node's store was replaced "
-                 "or its peers were, run esdb-cluster invite on a member)";
+        c->why = "the peer closed the connection (check that it has this node's key. If another node has taken this "
+                 "one's place, "
+                 "stop this one for good; if only its store or its peers were replaced, stop it and run esdb-cluster "
+                 "invite on a member)";
         rd_connection_close(c);
         return;
     }

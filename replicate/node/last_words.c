@@ -74,6 +74,11 @@ void rd_last_words_say(struct rd_members *m, int code) {
     const struct esdb_span about = {.op = "finding", .store = host->store, .name = fmt_text(m->config->node)};
     const struct rd_log_about log = rd_log_about(host->log);
     char command[RD_COMMAND_SIZE], path[PATH_SIZE];
+    if (code == ESDB_EPOISONED)
+        rd_say(host,
+               "check the disk, run esdb-verify --repair %s, and start this node again. If that finds damage, "
+               "start it with --rejoin instead. " ES_REJOIN_CONDITION,
+               host->store);
     if (code != ESDB_ECORRUPT)
         return;
     rd_own_command(host, command);

@@ -204,10 +204,11 @@ static int check_own_key(struct rd_members *m) {
     if (!self || !self->has_key || memcmp(self->public_key, m->host->options->self->public_key, RD_KEY_SIZE) == 0 ||
         (!self->joined && (m->config->self < m->config->peer_count || m->config->join_secret_file[0])))
         return 0;
-    return es_fail(m->host->err, ESDB_EUSAGE,
-                   "%s: the cluster knows %s by another key; restore that key, or run esdb-cluster invite %s on a "
-                   "member and %s --join FILE here. " ES_INVITE_CONDITION,
-                   m->config->key_file, m->config->node, m->config->node, rd_own_command(m->host, command));
+    return es_fail(
+        m->host->err, ESDB_EUSAGE,
+        "%s: the cluster knows %s by another key; restore that key, or run esdb-cluster invite %s on a "
+        "member and %s --join FILE here, unless another node has taken this one's place. " ES_INVITE_CONDITION,
+        m->config->key_file, m->config->node, m->config->node, rd_own_command(m->host, command));
 }
 
 /* Redeems the invitation, unless this node has done so before. */
@@ -230,8 +231,11 @@ static int join(struct rd_members *m, uint64_t incarnation) {
     int rc = rd_net_check_listen(&m->config->listen, m->host->err);
     if (rc == 0)
         rc = rd_invitation_redeem(invitation, m->host->options->self, &address, &m->roster, m->host->err);
-    if (rc == 0)
+    if (rc == 0 && invitation->has_secret)
         rd_say(m->host, "joined the cluster as %s", m->config->node);
+    else if (rc == 0) /* no member was asked */
+        rd_say(m->host,
+               "took the members' addresses from the invitation; esdb-cluster check says whether they have a leader");
     return rc;
 }
 

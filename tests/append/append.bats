@@ -369,7 +369,7 @@ esdb-append: nothing was written'
 @test "a mistyped store path: exit 2, and nothing is created" {
     run_split esdb-append -S "$PWD/stoer" s < <(one A)
     assert_equal "$status" 2
-    assert_equal "$stderr" "esdb-append: $PWD/stoer: no such store (create it with esdb-init)"
+    assert_equal "$stderr" "esdb-append: $PWD/stoer: no such store (create it with esdb-init); on a cluster node, check its mount and daemon instead"
     assert_not_exist stoer
 }
 

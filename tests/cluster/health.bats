@@ -80,7 +80,7 @@ answers() {
     kill_node c
     rm -r c
     start_node c --bootstrap
-    wait_for 30 says 5 $'^split_brain\nc and a have different incarnations.*esdb-raftd --rejoin' check -S a
+    wait_for 30 says 5 $'^split_brain\nc and a have different incarnations.*"After a split brain" in esdb-raftd' check -S a
     wait_for 30 says 5 '^split_brain' check -S c
     esdb-cluster watch --timeout 200ms -S c >watched 3>&- 4>&- &
     watcher=$!

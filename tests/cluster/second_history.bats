@@ -54,13 +54,14 @@ lose_disk() {
     start_node b
     start_node c
     wait_for 30 reports b split_brain other_incarnation
-    assert_output --regexp 'esdb-cluster invite NAME on the other side, and esdb-raftd --rejoin --join FILE'
+    assert_output --regexp 'follow "After a split brain" in esdb-raftd'
     wait_for 30 reports a split_brain other_history
     run esdb-append -S a --timeout 100ms -t Number --data-json 2 numbers
     assert_failure 6
     assert_output --partial 'its earlier cluster is still running'
+    look_up_split
     kill_node a
-    follow b 'invite a' >a.invitation
+    advice=${advice/invite NAME/invite a} follow b 'invite a' >a.invitation
     follow_start a '--rejoin --join FILE'
     wait_for 30 healthy a
     assert_equal "$(numbers a)" 1
@@ -76,6 +77,7 @@ lose_disk() {
     run esdb-append -S c --timeout 100ms -t T --no-data s
     assert_failure 6
     refute_output --partial 'esdb-cluster remove'
+    look_up_split
     put a 1
     kill_node c
     follow_start c '--rejoin'

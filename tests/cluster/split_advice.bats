@@ -25,7 +25,7 @@ split() {
     start_node b
     start_node c
     wait_for 30 reports b split_brain other_incarnation
-    advice=$output
+    look_up_split
 }
 
 # invite MEMBER NODE: as $advice says.
@@ -114,4 +114,54 @@ invite() {
     join_node b
     wait_for 30 healthy b
     assert_equal "$(find disk -type d -perm -o+w)" ''
+}
+
+@test "the procedure for a split brain covers a kept side without a majority" {
+    cluster_start a b c
+    put a 1
+    wait_for 30 esdb-cluster check -S b
+    cluster_stop
+    rm -r a c
+    start_node a --bootstrap
+    start_node c
+    wait_for 30 has_roles a 'a=voter c=voter'
+    start_node b
+    wait_for 30 reports a split_brain other_history
+    look_up_split
+    kill_node a
+    kill_node c
+    kill_node b
+    start_node b --recover --without a,c
+    wait_for 30 healthy b
+    for n in a c; do
+        invite b $n
+        follow_start $n '--rejoin --join FILE'
+        wait_for 30 healthy $n
+    done
+    assert_equal "$(numbers a) $(numbers c)" '1 1'
+}
+
+@test "damage to the newest event leads to --rejoin, which keeps its peers if it dies after the rename" {
+    local log at
+    found a
+    grow a b --replica
+    put a 1
+    esdb-append -S b -t Word --data-json '"newest"' words
+    wait_for 30 esdb-cluster check -S b
+    kill_node b TERM
+    log=$(grep -l newest b/log/*.log)
+    at=$(grep -abo newest "$log")
+    printf N | dd of="$log" bs=1 seek="${at%%:*}" conv=notrunc status=none
+    run timeout 30 esdb-raftd -c b.yaml
+    assert_output --partial '--rejoin is safe only if'
+    run -5 esdb-verify --repair b
+    assert_output --partial 'start it with --rejoin'
+    printf .damaged-1 >b.rejoined # all that it has done by then
+    mv b b.damaged-1
+    run -2 esdb-cluster check -S b
+    assert_output --partial 'that its disk is mounted'
+    start_node b --rejoin
+    wait_for 30 healthy b
+    assert_equal "$(numbers b)" 1
+    assert [ ! -e b.rejoined ]
 }

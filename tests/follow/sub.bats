@@ -177,7 +177,7 @@ made() { esdb-tail --name "$@" --once >/dev/null; }
     run_split esdb-sub check --nagios nix
     assert_equal "$status ${lines[0]}" '3 esdb-sub: nix: no such subscription' # Nagios shows standard output only
     run_split env ESDB_STORE=nowhere esdb-sub check --nagios
-    assert_equal "$status ${lines[0]}" '3 esdb-sub: nowhere: no such store (create it with esdb-init)'
+    assert_equal "$status ${lines[0]}" '3 esdb-sub: nowhere: no such store (create it with esdb-init); on a cluster node, check its mount and daemon instead'
 }
 
 @test "system events do not count as lag" {

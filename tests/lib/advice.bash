@@ -38,3 +38,9 @@ reports() {
     output=$({ esdb-cluster check --json --timeout 300ms -S "$1" || true; } | jq_true -r --arg verdict "$2" --arg kind "$3" \
         'select(.verdict == $verdict) | first(.findings[] | select(.kind == $kind)) | .problem + ": " + .advice')
 }
+
+# look_up_split: the advice names the procedure for a split brain. $advice becomes its text in the manual page.
+look_up_split() {
+    advised 'follow "After a split brain" in esdb-raftd\(8\)' >/dev/null || return 1
+    advice=$(sed -n '/^\.Ss After a split brain/,/^\.El/p' "$BATS_TEST_DIRNAME/../../man/esdb-raftd.8")
+}

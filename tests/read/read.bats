@@ -124,7 +124,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     run_split esdb-read -S "$PWD/absent" --all
     assert_equal "$status" 2
     assert_equal "$output" ''
-    assert_equal "$stderr" "esdb-read: $PWD/absent: no such store (create it with esdb-init)"
+    assert_equal "$stderr" "esdb-read: $PWD/absent: no such store (create it with esdb-init); on a cluster node, check its mount and daemon instead"
     assert_not_exist absent
     mkdir other
     run_split esdb-read -S other --all

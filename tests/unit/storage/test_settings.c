@@ -182,7 +182,9 @@ static void what_is_no_store_is_refused(void **state) {
     test_make_dir(dir);
     expect_open_fails(dir, ESDB_READ, ESDB_EUSAGE, ": not an esdb store (it has no store.yaml)");
     snprintf(path, sizeof path, "%s/none", dir);
-    expect_open_fails(path, ESDB_APPEND, ESDB_EUSAGE, ": no such store (create it with esdb-init)");
+    expect_open_fails(
+        path, ESDB_APPEND, ESDB_EUSAGE,
+        ": no such store (create it with esdb-init); on a cluster node, check its mount and daemon instead");
     assert_int_not_equal(access(path, F_OK), 0);
     test_file_write(path, "x", 1);
     expect_open_fails(path, ESDB_APPEND, ESDB_EUSAGE, ": not an esdb store (not a directory)");
