@@ -49,13 +49,16 @@ bool es_decimal_parse(struct esdb_text number, struct es_decimal *out) {
     struct es_decimal d = {0, 0};
     bool negative = p < end && *p == '-';
     p += negative;
-    if (end - p <= 18) { /* most are short integers */
+    if (end - p <= 18) { /* most are short, and have no exponent */
         int64_t value = 0;
-        const char *q = p;
-        for (; q < end && fmt_is_digit(*q); q++)
-            value = value * 10 + (*q - '0');
+        const char *q = p, *point = NULL;
+        for (; q < end && (fmt_is_digit(*q) || *q == '.'); q++)
+            if (*q == '.')
+                point = q;
+            else
+                value = value * 10 + (*q - '0');
         if (q == end) {
-            *out = (struct es_decimal){negative ? -value : value, 0};
+            *out = (struct es_decimal){negative ? -value : value, point && value ? (int32_t)(point + 1 - end) : 0};
             return true;
         }
     }
