@@ -170,7 +170,7 @@ WIDE static ALWAYS_INLINE struct findings look_through(struct es_literal *l, str
     const __m256i opener = _mm256_set1_epi8(l->opener);
     const char *p = json.at + 1, *last = json.at + json.len - 33;
     __m256i escapes = _mm256_setzero_si256(), texts = escapes, doubts = escapes;
-    uint64_t newest = 0; /* the offset of the last step with a key, and its places */
+    __v32qu step = {0}, found = {0}; /* for each of the 32 places, a step in which it may be a key; modulo 256 */
     l->steps = l->steps == steps + 1 ? l->steps : steps;
     for (size_t left = l->steps; left > 0; left--, p = p + 32 < last ? p + 32 : last) {
         escapes |= equals(p, _mm256_set1_epi8('\\'));
@@ -179,12 +179,17 @@ WIDE static ALWAYS_INLINE struct findings look_through(struct es_literal *l, str
             continue;
         __m256i keys = equals(p + 1, initial) & equals(p + key_len - 1, _mm256_set1_epi8(':'));
         doubts |= _mm256_andnot_si256(equals(p + key_len, opener), keys) | equals(p, _mm256_set1_epi8('{'));
-        uint64_t here = ((uint64_t)(p - json.at) << 32 | bits(keys)) & -(uint64_t)(bits(keys) != 0);
-        newest = here > newest ? here : newest;
+        step += 1;
+        found = (__v32qu)_mm256_max_epu8((__m256i)found, (__m256i)step & keys);
     }
-    bool has_key = newest != 0 && bits(doubts) == 0;
-    return (struct findings){bits(escapes), bits(texts),
-                             has_key ? json.at + (newest >> 32) + __builtin_ctzll(newest) : NULL};
+    struct findings f = {.has_escape = bits(escapes), .may_have_text = bits(texts)};
+    uint32_t places = bits((__m256i)(found != 0));
+    if (places != 0 && bits(doubts) == 0) {
+        int place = __builtin_ctz(places);
+        p = json.at + 1 + 32 * (size_t)(found[place] - 1);
+        f.key = (p < last ? p : last) + place;
+    }
+    return f;
 }
 
 WIDE static bool excludes_widely(struct es_literal *l, struct esdb_text json) {

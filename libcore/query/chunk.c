@@ -16,7 +16,7 @@
 static_assert(ES_LITERAL_PADDING <= PAGE, "a search may read beyond the last event");
 
 /* In es_chunk.kept; followed by the event, and by what was prepared. */
-struct record {
+struct __attribute__((packed)) record {
     uint64_t position;
     uint32_t skipped, prepared_len;
     enum es_verdict verdict;
@@ -107,8 +107,11 @@ static void keep(struct sifting *s, const unsigned char *at, const struct esdb_e
     size_t end = s->kept->len += sizeof(struct record) + len;
     if (verdict == ES_VERDICT_YES && preparer->prepare)
         preparer->prepare(preparer->context, s->state, shown, s->kept);
-    struct record record = {shown->position, s->skipped, (uint32_t)(s->kept->len - end), verdict};
-    memcpy(s->kept->at + begin, &record, sizeof record);
+    struct record *record = (struct record *)(s->kept->at + begin);
+    record->position = shown->position;
+    record->skipped = s->skipped;
+    record->prepared_len = (uint32_t)(s->kept->len - end);
+    record->verdict = verdict;
     s->skipped = 0;
 }
 
