@@ -12,7 +12,7 @@
 /* For a store of another history. */
 #define ES_REJOIN_LOSS                                                                                              \
     "--rejoin drops the events that only that side has: keep the store that it sets aside until they are appended " \
-    "again"
+    "again (\"After a split brain\" in esdb-raftd(8))"
 
 /* For two histories. What works depends on whether each side has a majority, which no message has room for. */
 #define ES_SPLIT_PROCEDURE "stop the writers, and follow \"After a split brain\" in esdb-raftd(8)"

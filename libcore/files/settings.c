@@ -209,6 +209,15 @@ int es_log_holds_frames(int dir) {
 }
 
 int es_fail_lost_settings(const char *path, struct esdb_error *err) {
+    int dir = es_open_directory(path);
+    bool node = dir >= 0 && es_fstatat(dir, "raft", &(struct stat){0}) == 0;
+    es_close(&dir);
+    if (node)
+        return es_fail_at(
+            err, ESDB_ECORRUPT, STORE_YAML, 0,
+            "%s: damaged node: " STORE_YAML
+            " is missing or empty; copy it from another node, or run esdb-raftd --rejoin. " ES_REJOIN_CONDITION,
+            path);
     return es_fail_at(err, ESDB_ECORRUPT, "store.yaml", 0,
                       "%s: damaged store: log/ contains events, but store.yaml is missing or empty; restore it from a "
                       "copy, or run esdb-init --from-log",
@@ -218,19 +227,14 @@ int es_fail_lost_settings(const char *path, struct esdb_error *err) {
 static int fail_missing(int dir, const char *path, struct esdb_error *err) {
     struct stat st;
     bool node = es_fstatat(dir, "raft", &st) == 0, frames = es_log_holds_frames(dir) == 1;
-    if (node && frames)
-        return es_fail_at(
-            err, ESDB_ECORRUPT, STORE_YAML, 0,
-            "%s: damaged node: " STORE_YAML
-            " is missing or empty; copy it from another node, or run esdb-raftd --rejoin. " ES_REJOIN_CONDITION,
-            path);
+    if (frames)
+        return es_fail_lost_settings(path, err);
     if (node)
         return es_fail(err, ESDB_EUSAGE,
                        "%s: this node has not joined its cluster yet; see the log of esdb-raftd (a new cluster needs "
                        "--bootstrap on one node)",
                        path);
-    return frames ? es_fail_lost_settings(path, err)
-                  : es_fail(err, ESDB_EUSAGE, "%s: not an esdb store (it has no " STORE_YAML ")", path);
+    return es_fail(err, ESDB_EUSAGE, "%s: not an esdb store (it has no " STORE_YAML ")", path);
 }
 
 static bool is_backup(const unsigned char *text, ssize_t len) {

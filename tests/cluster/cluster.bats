@@ -503,6 +503,8 @@ sealed() {
         assert_failure 5
         assert_output --partial 'store.yaml is missing; if the other nodes are intact, copy it from one of them'
         assert_output --partial 'esdb-raftd --rejoin'
+        run -5 esdb-init "$n"
+        refute_output --partial 'esdb-init --from-log'
         if [ $n = b ]; then
             cp a/store.yaml b/
             start_node b
