@@ -55,6 +55,7 @@ refused() {
     grep -q '1 of these frames were not known to be committed' a.log
     grep -q '^restored_position: 3$' a/store.yaml
     wait_for 30 healthy a
+    wait_for 30 eval 'esdb-read -S a --all --system | grep ClusterRecovered' # from which the book is rebuilt below
     esdb-verify -q -S a
 
     start_node b
