@@ -32,24 +32,23 @@ bool fmt_checksum_can_be_wide(void) {
 #define BLOCK 1024u
 #define LAST_STRIPE_SECRET 121u
 #define MERGE_SECRET 11u
+#define LOAD(at) _mm256_loadu_si256((const __m256i *)(at))
 
 struct lanes {
     __m256i products, inputs;
 };
 
-static inline __m256i load(const unsigned char *at) {
-    return _mm256_loadu_si256((const __m256i *)at);
-}
-
 static inline void accumulate(struct lanes *l, const unsigned char *input, const unsigned char *secret) {
-    __m256i keyed = _mm256_xor_si256(load(input), load(secret));
+    __m256i bytes = _mm256_lddqu_si256((const __m256i *)input); /* unlike LOAD(), it is not done twice */
+    __m256i keyed = _mm256_xor_si256(bytes, LOAD(secret));
     l->products = _mm256_add_epi64(l->products, _mm256_mul_epu32(keyed, _mm256_srli_epi64(keyed, 32)));
-    l->inputs = _mm256_add_epi64(l->inputs, load(input));
+    l->inputs = _mm256_add_epi64(l->inputs, bytes);
+    __asm__("" : "+x"(l->products), "+x"(l->inputs)); /* gcc would reorder the sums, and run out of registers */
 }
 
 static inline uint64_t merge(const struct lanes *l, const unsigned char *secret) {
     __m256i sums = _mm256_add_epi64(l->products, _mm256_shuffle_epi32(l->inputs, _MM_SHUFFLE(1, 0, 3, 2)));
-    __v4du keyed = (__v4du)_mm256_xor_si256(sums, load(secret));
+    __v4du keyed = (__v4du)_mm256_xor_si256(sums, LOAD(secret));
     return XXH3_mul128_fold64(keyed[0], keyed[1]) + XXH3_mul128_fold64(keyed[2], keyed[3]);
 }
 
@@ -57,12 +56,15 @@ static uint64_t hash_block(const unsigned char *at, size_t len) {
     struct lanes low = {.products = (__m256i)(__v4du){XXH_PRIME32_3, XXH_PRIME64_1, XXH_PRIME64_2, XXH_PRIME64_3}};
     struct lanes high = {.products = (__m256i)(__v4du){XXH_PRIME64_4, XXH_PRIME32_2, XXH_PRIME64_5, XXH_PRIME32_1}};
     const unsigned char *last = at + len - STRIPE;
-    for (const unsigned char *secret = XXH3_kSecret; at < last; at += STRIPE, secret += 8) {
-        accumulate(&low, at, secret);
-        accumulate(&high, at + 32, secret + 32);
-    }
     accumulate(&low, last, XXH3_kSecret + LAST_STRIPE_SECRET);
     accumulate(&high, last + 32, XXH3_kSecret + LAST_STRIPE_SECRET + 32);
+#pragma GCC unroll 16 /* the secret becomes constants */
+    for (size_t i = 0; i < BLOCK / STRIPE; i++) {
+        if ((i + 1) * STRIPE >= len)
+            break;
+        accumulate(&low, at + i * STRIPE, XXH3_kSecret + 8 * i);
+        accumulate(&high, at + i * STRIPE + 32, XXH3_kSecret + 8 * i + 32);
+    }
     return XXH3_avalanche(len * XXH_PRIME64_1 + merge(&low, XXH3_kSecret + MERGE_SECRET) +
                           merge(&high, XXH3_kSecret + MERGE_SECRET + 32));
 }
