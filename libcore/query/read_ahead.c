@@ -7,9 +7,9 @@
 #include "libcore/os/pressure_files.h"
 #include "libcore/os/thread.h"
 
-#define BEGIN_AFTER (2u << 20) /* bytes; shorter scans are over before threads would help */
-#define REST_MIN (32u << 10)   /* of a segment */
-#define DEFAULT_MAX 16u        /* threads; more only wait for the memory, and for the scan */
+#define BEGIN_AFTER (768u << 10) /* bytes; shorter scans are over before threads would help */
+#define REST_MIN (32u << 10)     /* of a segment */
+#define DEFAULT_MAX 16u          /* threads; more only wait for the memory, and for the scan */
 #define SLOTS_EACH 3u
 
 struct worker {
