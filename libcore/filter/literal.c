@@ -30,7 +30,7 @@ struct es_literal *es_literals_add(struct es_literals *all, bool in_metadata, st
 /* Returns whether `"name":` can only be a key, and not the end of one string and the beginning of another. */
 static bool is_searchable(struct esdb_text name) {
     return name.len > 0 && name.len <= ES_LITERAL_MAX - 3 && !strchr(",:]}", name.at[0]) &&
-           !memchr(name.at, '"', name.len);
+           !memchr(name.at, '"', name.len) && !memchr(name.at, '\\', name.len);
 }
 
 /* Adds the literal of `.data.a == text`, `.data.a.b == text` or `.data.a | contains(text)`. `fails`: when the operands
@@ -127,78 +127,69 @@ bool es_literal_choose(const struct es_filter *f, struct esdb_text sample, struc
 
 /* ---- searching ---- */
 
-static bool has_right_types(const struct es_literal *l, struct esdb_text json) {
-    const char *end = json.at + json.len, *first = NULL;
+/* Returns from where on the text must be absent. NULL: the member may have the wrong type. */
+static const char *searched_from(const struct es_literal *l, struct esdb_text json) {
+    const char *end = json.at + json.len, *value = json.at;
     const struct esdb_text key = {l->key, l->key_len};
-    for (const char *at = json.at; key.len > 0 && (at = fmt_text_find((struct esdb_text){at, (size_t)(end - at)}, key));
-         at++) {
-        if (at[l->key_len] != l->opener)
-            return false;
-        first = first ? first : at;
-    }
-    return l->opener != '"' || (first && !memchr(json.at + 1, '{', (size_t)(first - json.at)));
+    for (const char *at = json.at;
+         key.len > 0 && (at = fmt_text_find((struct esdb_text){at, (size_t)(end - at)}, key));)
+        if ((value = at++ + key.len) == end || (l->opener == '{' && *value != '{'))
+            return NULL;
+    if (l->opener != '"')
+        return json.at;
+    if (*value != '"' || *(value - key.len - 1) == '\\') /* of members with the same name, the last one counts */
+        return NULL;
+    bool is_inner =
+        memchr(value, '}', (size_t)(end - 1 - value)) && memchr(json.at + 1, '{', (size_t)(value - json.at));
+    return is_inner ? NULL : value;
 }
 
+static bool excludes_portably(const struct es_literal *l, struct esdb_text json) {
+    const char *from = searched_from(l, json);
+    struct esdb_text rest = {from, from ? (size_t)(json.at + json.len - from) : 0};
+    return from && !memchr(rest.at, '\\', rest.len) && !fmt_text_find(rest, (struct esdb_text){l->text, l->len});
+}
+
+/* These look at 32 places at a time, and leave whatever is unusual to excludes_portably(). */
 #if defined(__x86_64__)
 #define WIDE __attribute__((target("avx2")))
-#define ALWAYS_INLINE inline __attribute__((always_inline))
+#define LOAD(at) _mm256_loadu_si256((const __m256i *)(at))
+#define EQUALS(at, c) _mm256_cmpeq_epi8(LOAD(at), _mm256_set1_epi8(c))
+#define BITS(bytes) ((uint64_t)(uint32_t)_mm256_movemask_epi8(bytes))
 
-WIDE static inline __m256i equals(const char *at, __m256i bytes) {
-    return _mm256_cmpeq_epi8(_mm256_loadu_si256((const __m256i *)at), bytes);
+WIDE static inline __m256i escapes_or_probes(const struct es_literal *l, const char *at) {
+    const size_t a = l->probe[0], b = l->probe[1], c = l->probe[2];
+    return EQUALS(at, '\\') | (EQUALS(at + a, l->text[a]) & EQUALS(at + b, l->text[b]) & EQUALS(at + c, l->text[c]));
 }
 
-WIDE static inline uint32_t bits(__m256i bytes) {
-    return (uint32_t)_mm256_movemask_epi8(bytes);
+/* Searches from the end back to the member, which is the object's own if no inner object ends in between. */
+WIDE static bool excludes_by_member(const struct es_literal *l, struct esdb_text json) {
+    const char *p = json.at + json.len - 1;
+    uint64_t values = 0, doubts = 0;
+    do {
+        p -= 64;
+#pragma GCC unroll 2
+        for (int i = 0; i < 64; i += 32) {
+            values |= BITS(EQUALS(p + i - l->key_len + 1, l->key[1]) & EQUALS(p + i - 1, ':')) << i;
+            doubts |= BITS(escapes_or_probes(l, p + i) | EQUALS(p + i, '}')) << i;
+        }
+    } while ((values | doubts) == 0 && p > json.at);
+    int place = 63 - __builtin_clzll(values | 1);
+    const char *key = p + place - l->key_len;
+    if (values == 0 || doubts >> place != 0 || key <= json.at || key[-1] == '\\' || p[place] != '"')
+        return excludes_portably(l, json);
+    return ~BITS(_mm256_cmpeq_epi8(LOAD(key), LOAD(l->key))) << (64 - l->key_len) == 0 || excludes_portably(l, json);
 }
 
-WIDE static inline bool begins_with(const char *at, const char text[ES_LITERAL_MAX], size_t len) {
-    return (uint32_t)(~bits(equals(at, _mm256_loadu_si256((const __m256i *)text))) << (32 - len)) == 0;
-}
-
-/* What one pass over an object finds, 32 places at a time. */
-struct findings {
-    bool has_escape, may_have_text;
-    const char *key; /* NULL, or each key has the right opener, there is no inner object, and this may be a key */
-};
-
-/* Mispredicted branches would take most of the time. So none depends on the contents, and the number of steps stays the
- * same among objects of similar length: the last step is repeated. */
-WIDE static ALWAYS_INLINE struct findings look_through(struct es_literal *l, struct esdb_text json, size_t key_len) {
-    const size_t a = l->probe[0], b = l->probe[1], c = l->probe[2], steps = (json.len + 29) / 32;
-    const __m256i at_a = _mm256_set1_epi8(l->text[a]), at_b = _mm256_set1_epi8(l->text[b]);
-    const __m256i at_c = _mm256_set1_epi8(l->text[c]), initial = _mm256_set1_epi8(l->key[1]);
-    const __m256i opener = _mm256_set1_epi8(l->opener);
-    const char *p = json.at + 1, *last = json.at + json.len - 33;
-    __m256i escapes = _mm256_setzero_si256(), texts = escapes, doubts = escapes;
-    __v32qu step = {0}, found = {0}; /* for each of the 32 places, a step in which it may be a key; modulo 256 */
-    l->steps = l->steps == steps + 1 ? l->steps : steps;
-    for (size_t left = l->steps; left > 0; left--, p = p + 32 < last ? p + 32 : last) {
-        escapes |= equals(p, _mm256_set1_epi8('\\'));
-        texts |= equals(p + a, at_a) & equals(p + b, at_b) & equals(p + c, at_c);
-        if (key_len == 0)
-            continue;
-        __m256i keys = equals(p + 1, initial) & equals(p + key_len - 1, _mm256_set1_epi8(':'));
-        doubts |= _mm256_andnot_si256(equals(p + key_len, opener), keys) | equals(p, _mm256_set1_epi8('{'));
-        step += 1;
-        found = (__v32qu)_mm256_max_epu8((__m256i)found, (__m256i)step & keys);
-    }
-    struct findings f = {.has_escape = bits(escapes), .may_have_text = bits(texts)};
-    uint32_t places = bits((__m256i)(found != 0));
-    if (places != 0 && bits(doubts) == 0) {
-        int place = __builtin_ctz(places);
-        p = json.at + 1 + 32 * (size_t)(found[place] - 1);
-        f.key = (p < last ? p : last) + place;
-    }
-    return f;
-}
-
+/* Against mispredicted branches, objects of similar length take the same number of steps: the last one is repeated. */
 WIDE static bool excludes_widely(struct es_literal *l, struct esdb_text json) {
-    struct findings f = l->key_len > 0 ? look_through(l, json, l->key_len) : look_through(l, json, 0);
-    if (f.has_escape || (f.may_have_text && fmt_text_find(json, (struct esdb_text){l->text, l->len})))
-        return false;
-    return l->key_len == 0 ||
-           (f.key && f.key + l->key_len < json.at + json.len && begins_with(f.key, l->key, l->key_len)) ||
-           has_right_types(l, json);
+    const size_t steps = (json.len + 29) / 32;
+    const char *p = json.at + 1, *last = json.at + json.len - 33;
+    __m256i found = _mm256_setzero_si256();
+    l->steps = l->steps == steps + 1 ? l->steps : steps;
+    for (size_t left = l->steps; left > 0; left--, p = p + 32 < last ? p + 32 : last)
+        found |= escapes_or_probes(l, p);
+    return BITS(found) != 0 ? excludes_portably(l, json) : l->key_len == 0 || searched_from(l, json);
 }
 #endif
 
@@ -208,8 +199,7 @@ bool es_literal_excludes(struct es_literal *l, const struct fmt_event *e) {
         return false;
 #if defined(__x86_64__)
     if (l->is_wide && json.len >= 34)
-        return excludes_widely(l, json);
+        return l->opener == '"' ? excludes_by_member(l, json) : excludes_widely(l, json);
 #endif
-    return !memchr(json.at, '\\', json.len) && !fmt_text_find(json, (struct esdb_text){l->text, l->len}) &&
-           has_right_types(l, json);
+    return excludes_portably(l, json);
 }

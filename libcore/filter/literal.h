@@ -6,7 +6,7 @@
 #include "libcore/filter/filter.h"
 
 #define ES_LITERAL_MAX 32u      /* of a longer text, only the end is searched for */
-#define ES_LITERAL_PADDING 128u /* bytes after the data and the metadata of an event that must be readable */
+#define ES_LITERAL_PADDING 128u /* bytes that must be readable on both sides of the data and the metadata */
 #define ES_LITERALS_MAX 8u
 #define ES_LITERAL_PROBES 3u
 
@@ -18,7 +18,7 @@ struct es_literal {
     size_t len;
     size_t probe[ES_LITERAL_PROBES]; /* its rarest bytes, which are compared first */
     /* --select fails if a member has the wrong type, and failures are reported. So the absence of the text only counts
-     * if each `"name":` is followed by `opener`; and if that is a quote, the object itself must have this member. */
+     * if each `"name":` is followed by a brace, or the object's own member of that name by a quote: `opener`. */
     char key[ES_LITERAL_MAX];
     size_t key_len; /* 0: none */
     char opener;

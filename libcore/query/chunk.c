@@ -13,7 +13,8 @@
 #define PAGE 4096u
 #define ROOM (LARGEST + 2 * FMT_COMPRESSED_BLOCK_MAX + PAGE)
 
-static_assert(ES_LITERAL_PADDING <= PAGE, "a search may read beyond the last event");
+static_assert(ES_LITERAL_PADDING <= PAGE && ES_LITERAL_PADDING <= FMT_FRAME_HEADER_SIZE + FMT_EVENT_HEADER_SIZE,
+              "a search may read beyond the events");
 
 /* In es_chunk.kept; followed by the event, and by what was prepared. */
 struct __attribute__((packed)) record {

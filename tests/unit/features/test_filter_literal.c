@@ -20,6 +20,7 @@ static const char *const filters[] = {
     ".data.note? | endswith(\"te\")",
     ".metadata.note | test(\"t\")",
     ".data[\",\"] | contains(\"gate\")",
+    ".data[\"a\\\\b\"] | contains(\"gate\")",
     "select(.data.a == \"gate\")",
     ".data.b > 1 and .data.a == \"gate\"",
     ".metadata.b > 1 and .data.a == \"gate\"",
@@ -40,8 +41,8 @@ static const char *const filters[] = {
 static void add_value(struct gen_text *t, unsigned depth);
 
 static void add_object(struct gen_text *t, unsigned depth) {
-    static const char *const keys[] = {
-        "\"a\":", "\"b\":", "\"note\":", "\"note\":", "\"nope\":", "\"a note\":", "\",\":"};
+    static const char *const keys[] = {"\"a\":",      "\"b\":",         "\"note\":", "\"note\":", "\"nope\":",
+                                       "\"a note\":", "\"a\\\"note\":", "\"a\\b\":", "\",\":"};
     gen_add(t, "{");
     for (unsigned left = test_below(6); left > 0; left--) {
         gen_add(t, test_below(40) ? ANY(keys) : "\"n\\u006fte\":");
@@ -62,11 +63,14 @@ static void add_value(struct gen_text *t, unsigned depth) {
         gen_add(t, test_below(10) ? ANY(usual) : ANY(rare));
 }
 
-/* What follows the JSON in the log may look like more of it. */
+/* What surrounds the JSON in the log may look like more of it. */
 static struct esdb_text make_json(struct gen_text *t) {
     t->len = 0;
+    while (t->len < ES_LITERAL_PADDING)
+        gen_add(t, test_below(2) ? "\"note\":\"x\"," : "\"a\":2,");
+    size_t begin = t->len;
     (test_below(20) ? add_object : add_value)(t, 0);
-    struct esdb_text json = {t->at, t->len};
+    struct esdb_text json = {t->at + begin, t->len - begin};
     add_object(t, 1);
     return json;
 }
