@@ -328,40 +328,6 @@ const char *fmt_text_find(struct esdb_text text, struct esdb_text part) {
     return NULL;
 }
 
-bool fmt_json_may_hold(struct esdb_text json, struct esdb_text text) {
-    const char *p = json.at, *end = json.at + json.len;
-
-    if (text.len == 0)
-        return true;
-#ifdef __SSE2__
-    const char *stop = end - 16 - (text.len - 1);
-    const __m128i head = _mm_set1_epi8(text.at[0]), tail = _mm_set1_epi8(text.at[text.len - 1]);
-    const __m128i backslash = _mm_set1_epi8('\\');
-
-    if (likely(json.len >= 16 + text.len)) {
-        for (;;) {
-            __m128i begin = _mm_loadu_si128((const __m128i *)p);
-            __m128i last = _mm_loadu_si128((const __m128i *)(p + text.len - 1));
-            __m128i both = _mm_and_si128(_mm_cmpeq_epi8(begin, head), _mm_cmpeq_epi8(last, tail));
-            __m128i any = _mm_or_si128(both, _mm_cmpeq_epi8(begin, backslash));
-
-            for (unsigned mask = (unsigned)_mm_movemask_epi8(any); unlikely(mask != 0); mask &= mask - 1) {
-                const char *at = p + __builtin_ctz(mask);
-
-                if (*at == '\\' || memcmp(at, text.at, text.len) == 0)
-                    return true;
-            }
-            if (p == stop)
-                break;
-            p = stop - p < 16 ? stop : p + 16;
-        }
-        p = stop + 16;
-        return memchr(p, '\\', (size_t)(end - p)) != NULL;
-    }
-#endif
-    return fmt_text_find(json, text) != NULL || (json.len > 0 && memchr(p, '\\', (size_t)(end - p)) != NULL);
-}
-
 /* ---- strings ---- */
 
 struct esdb_text fmt_json_body(struct esdb_text string) {

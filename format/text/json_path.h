@@ -49,10 +49,6 @@ size_t fmt_json_count(struct esdb_text container);
 /* Returns the first occurrence of `part` in `text`, or NULL. Like memmem(), with less start-up cost. */
 const char *fmt_text_find(struct esdb_text text, struct esdb_text part);
 
-/* Returns false if no string in `json` can contain `text`, which must not need escapes in JSON. Much faster than
- * iterating. */
-bool fmt_json_may_hold(struct esdb_text json, struct esdb_text text);
-
 /* ---- strings ---- */
 
 /* Returns the body of a string, without quotes; empty if `string` is not a string. */

@@ -201,23 +201,11 @@ static int chain(struct es_run *r, const struct es_node *n, const struct es_valu
     return go_on;
 }
 
-/* Evaluates `.data.name == "literal"`, for most events without parsing: if neither the literal nor an escape that could
- * represent it occurs, no member can match. Also used for `!=`. */
-static bool is_surely_not_equal(const struct es_node *n, const struct esdb_event *e) {
-    struct esdb_text json = n->child->child->field == ES_FIELD_DATA ? e->data : e->metadata;
-
-    if (!json.at || *json.at != '{' || (n->child->child->field == ES_FIELD_DATA && e->binary))
-        return false;
-    return !fmt_json_may_hold(json, n->searched);
-}
-
 static int compare(struct es_run *r, const struct es_node *n, const struct es_value *input) {
     struct es_value a, b;
     const struct es_value *right = &n->child->next->value;
     enum es_order o;
 
-    if (n->searched.len > 0 && is_surely_not_equal(n, input->event))
-        return n->compare == ES_COMPARE_NE;
     es_eval(r, n->child, input, &a);
     if (n->child->next->kind != ES_NODE_LITERAL) {
         es_eval(r, n->child->next, input, &b);

@@ -71,7 +71,6 @@ struct es_node {
     char sign;                  /* ES_NODE_ARITHMETIC: one of + - * / % */
     struct esdb_text key;       /* a child of ES_NODE_OBJECT; it needs no escapes */
     enum es_field field;        /* ES_NODE_FIELD */
-    struct esdb_text searched;  /* ES_NODE_COMPARE: a string, if it should first be searched for in data */
     struct es_node *child, *next;
     struct es_value value;
 };

@@ -64,26 +64,6 @@ static void plan_member(struct planner *s, struct es_node *n, enum input input) 
         n->fails |= ES_FAILS;
 }
 
-static bool is_plain(struct esdb_text text) {
-    for (size_t i = 0; i < text.len; i++)
-        if ((unsigned char)text.at[i] < 0x20 || text.at[i] == '"' || text.at[i] == '\\')
-            return false;
-    return true;
-}
-
-/* Compares .data.name with a string that needs no escapes in JSON. */
-static void plan_compare(struct es_node *n) {
-    struct es_node *left = n->child, *right = left->next;
-
-    if ((n->compare != ES_COMPARE_EQ && n->compare != ES_COMPARE_NE) || left->kind != ES_NODE_MEMBER ||
-        left->child->kind != ES_NODE_FIELD || right->kind != ES_NODE_LITERAL || right->value.kind != ES_STRING)
-        return;
-    if (left->child->field != ES_FIELD_DATA && left->child->field != ES_FIELD_METADATA)
-        return;
-    if (is_plain(right->value.text))
-        n->searched = right->value.text;
-}
-
 /* Operands of and, or. */
 static void plan_chain(struct planner *s, struct es_node *n, enum input input) {
     unsigned char dearest = 0;
@@ -172,8 +152,6 @@ static void plan(struct planner *s, struct es_node *n, enum input input) {
         plan_part(s, n, n->child, input);
         plan_part(s, n, n->child->next, input);
         s->walks += n->kind == ES_NODE_COMPARE && n->child->next->kind != ES_NODE_LITERAL;
-        if (n->kind == ES_NODE_COMPARE)
-            plan_compare(n);
         break;
     case ES_NODE_SELECT:
         plan_part(s, n, n->child, input);

@@ -244,10 +244,6 @@ static void searching_finds_what_walking_finds(void **state) {
             value.len != expected.len)
             fail_msg("%s in %s", key.at, json);
         found += expected.at != NULL;
-
-        bool holds = memmem(copy, object.len, key.at, key.len) != NULL || memchr(copy, '\\', object.len) != NULL;
-
-        assert_int_equal(fmt_json_may_hold(object, key), holds);
         assert_ptr_equal(fmt_text_find(object, key), memmem(copy, object.len, key.at, key.len));
         free(copy);
     }
@@ -274,7 +270,6 @@ static void nonsense_is_survived(void **state) {
                 copy[change / (sizeof changes - 1)] = changes[change % (sizeof changes - 1)];
             fmt_json_member(whole, TEXT("a"), &value);
             fmt_json_member(whole, TEXT("c"), &value);
-            fmt_json_may_hold(whole, TEXT("a"));
             fmt_json_count(whole);
             fmt_json_walk_init(&w, whole);
             while (fmt_json_element(&w, &value)) {
