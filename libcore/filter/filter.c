@@ -65,7 +65,7 @@ static int compile_select(struct es_filter *f, struct esdb_text program, struct 
         rc = es_predicate_compile(f->program, &f->select, err);
     f->asks_always = rc == ESDB_END;
     if (f->asks_always)
-        rc = es_predicate_compile_guard(f->program, &f->select, &f->guard_decides_yes);
+        rc = es_predicate_compile_guard(f->program, &f->select);
     return rc == ESDB_END ? 0 : rc;
 }
 
@@ -166,7 +166,7 @@ enum es_verdict es_filter_judge(const struct es_filter *f, const struct esdb_eve
         return ES_VERDICT_ASK;
     if (passes && f->select) {
         int answer = es_predicate_eval(f->select, e);
-        if (answer == ES_PREDICATE_ASK || (f->asks_always && answer != f->guard_decides_yes))
+        if (answer == ES_PREDICATE_ASK)
             return ES_VERDICT_ASK;
         passes = answer == ES_PREDICATE_YES;
     }

@@ -23,8 +23,7 @@ struct es_filter {
     struct es_predicate *match; /* owned; NULL: none */
     struct es_predicate *select;
     struct esdb_text program; /* the --select expression; at == NULL: none */
-    bool asks_always;         /* --select has no native form, but `select` may decide some events, as described for: */
-    bool guard_decides_yes;   /* es_predicate_compile_guard */
+    bool asks_always;         /* --select has no native form; `select` is its guard, if it has one */
     bool all_tags, invert;
     bool any; /* false: all events pass */
 };

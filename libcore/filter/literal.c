@@ -111,7 +111,7 @@ bool es_literal_choose(const struct es_filter *f, struct esdb_text sample, struc
         return false;
     if (f->match)
         es_match_literals(f->match->match, &all);
-    if (f->select && !(f->asks_always && f->guard_decides_yes))
+    if (f->select)
         add_select(&all, f->select->root, 0);
     for (size_t i = 0; i < f->where_values.count; i++)
         es_literals_add(&all, true, f->where_values.at[i], 0);

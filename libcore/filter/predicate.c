@@ -1,6 +1,5 @@
 #include "libcore/filter/predicate.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -364,19 +363,11 @@ int es_predicate_eval(const struct es_predicate *p, const struct esdb_event *e) 
 }
 
 int es_predicate_finish(struct es_predicate *p, int rc, struct es_predicate **out) {
-    if (rc == 0 && !p->match)
-        rc = es_predicate_plan(p);
     if (rc == 0)
         *out = p;
     else
         es_predicate_close(p);
     return rc;
-}
-
-int es_predicate_compile(struct esdb_text expr, struct es_predicate **out, struct esdb_error *err) {
-    struct es_predicate *p = calloc(1, sizeof *p);
-
-    return es_predicate_finish(p, p ? es_predicate_parse(expr, p, err) : -ENOMEM, out);
 }
 
 void es_predicate_close(struct es_predicate *p) {

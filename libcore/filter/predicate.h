@@ -11,11 +11,9 @@ struct es_predicate;
  * definitely a syntax error, whose place is in err. -ENOMEM. */
 int es_predicate_compile(struct esdb_text expr, struct es_predicate **out, struct esdb_error *err);
 
-/* For an expression without a native form, compiles the first operands of its `and` or `or`. The result decides the
- * whole expression if it is ES_PREDICATE_YES and `*decides_yes` is set, or if it is ES_PREDICATE_NO and `*decides_yes`
- * is not set; otherwise jq decides. ESDB_END: no operand has a native form, or the expression is not such a chain; *out
- * is not set. -ENOMEM. */
-int es_predicate_compile_guard(struct esdb_text expr, struct es_predicate **out, bool *decides_yes);
+/* For an expression without a native form, compiles the first operands of its `and` or `or`. Where they do not decide,
+ * the result is ES_PREDICATE_ASK. ESDB_END: the expression is not such a chain; *out is not set. -ENOMEM. */
+int es_predicate_compile_guard(struct esdb_text expr, struct es_predicate **out);
 
 /* Compiles --match: JSON that an event must contain, with operators (esdb-read(1), --match). Close *out with
  * es_predicate_close(). Errors: ESDB_EUSAGE, -ENOMEM. */

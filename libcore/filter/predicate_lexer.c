@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "format/text/compare.h"
-#include "format/text/hex.h"
+#include "format/text/json.h"
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
 
@@ -28,75 +28,46 @@ static void take_name(struct es_lexer *l, size_t from, struct es_token *out) {
         out->kind = ES_TOKEN_OTHER;
 }
 
-static const char *skip_digits(const char *p, const char *end) {
-    while (p < end && fmt_is_digit(*p))
-        p++;
-    return p;
+static bool is_json(struct esdb_text text) {
+    struct fmt_json_value value;
+    struct fmt_json_error wrong;
+
+    return fmt_json_scan(text.at, text.len, &value, &wrong) == FMT_JSON_OK;
 }
 
 /* Accepts only numbers that are valid JSON: jq's grammar is wider. */
 static void take_number(struct es_lexer *l, struct es_token *out) {
-    const char *start = l->at, *p = skip_digits(start, l->end), *q;
+    const char *p = l->at;
 
-    out->kind = ES_TOKEN_OTHER;
-    if (*start == '0' && p - start > 1)
-        return;
-    if (p < l->end && *p == '.') {
-        q = skip_digits(p + 1, l->end);
-        if (q == p + 1)
-            return;
-        p = q;
-    }
-    if (p < l->end && (*p == 'e' || *p == 'E')) {
-        q = p + 1;
-        if (q < l->end && (*q == '+' || *q == '-'))
-            q++;
-        p = skip_digits(q, l->end);
-        if (p == q)
-            return;
-    }
-    if (p < l->end && (es_is_name(*p) || *p == '.'))
-        return;
-    out->kind = ES_TOKEN_NUMBER;
-    out->text = (struct esdb_text){start, (size_t)(p - start)};
+    while (p < l->end && (es_is_name(*p) || *p == '.' || ((*p == '+' || *p == '-') && (p[-1] == 'e' || p[-1] == 'E'))))
+        p++;
+    out->text = (struct esdb_text){l->at, (size_t)(p - l->at)};
+    out->kind = is_json(out->text) ? ES_TOKEN_NUMBER : ES_TOKEN_OTHER;
     l->at = p;
 }
 
-/* Returns whether the escape at p (a backslash) is valid in JSON. Sets its length. */
-static bool is_json_escape(const char *p, const char *end, size_t *len) {
-    if (end - p < 2)
-        return false;
-    *len = 2;
-    if (p[1] != 'u')
-        return p[1] != '\0' && strchr("\"\\/bfnrt", p[1]) != NULL;
-    *len = 6;
-    return end - p >= 6 && fmt_hex_parse(p + 2, 2, (char[2]){0});
-}
-
-/* l->at is an opening quote. Control characters and lone surrogates are left to jq. */
+/* l->at is an opening quote. Control characters, escapes that JSON lacks and lone surrogates are left to jq. */
 static void take_string(struct es_lexer *l, struct es_token *out) {
-    const char *p = l->at + 1;
-    struct esdb_text whole;
-    size_t len;
+    size_t len = 1, left = (size_t)(l->end - l->at);
 
+    while (len < left && l->at[len] != '"' && !(l->at[len] == '\\' && peek(l, len + 1) == '('))
+        len += l->at[len] == '\\' ? 2 : 1;
+    out->kind = ES_TOKEN_OPEN_STRING;
+    if (len >= left)
+        return;
+
+    /* A piece has no closing quote, so a copy with one is checked. */
+    struct esdb_text whole = {l->at, len + 1}, closed = {l->room, len + 1};
+    bool is_piece = l->at[len] != '"';
+
+    *(char *)mempcpy(l->room, l->at, len) = '"';
     out->kind = ES_TOKEN_OTHER;
-    while (p < l->end && *p != '"' && !fmt_text_begins((struct esdb_text){p, (size_t)(l->end - p)}, "\\(")) {
-        len = 1;
-        if ((unsigned char)*p < 0x20 || (*p == '\\' && !is_json_escape(p, l->end, &len)))
-            return;
-        p += len;
-    }
-    if (p == l->end) {
-        out->kind = ES_TOKEN_OPEN_STRING;
+    if (!is_json(closed) || fmt_json_has_lone_surrogate(closed))
         return;
-    }
-    whole = (struct esdb_text){l->at, (size_t)(p + 1 - l->at)};
-    if (fmt_json_has_lone_surrogate(whole))
-        return;
-    out->kind = *p == '"' ? ES_TOKEN_STRING : ES_TOKEN_PIECE;
+    out->kind = is_piece ? ES_TOKEN_PIECE : ES_TOKEN_STRING;
     out->text = (struct esdb_text){l->room, fmt_json_decode(whole, l->room, whole.len)};
     l->room += out->text.len;
-    l->at = p + (*p == '"' ? 1 : 2);
+    l->at += whole.len + is_piece;
 }
 
 void es_lexer_resume_string(struct es_lexer *l, struct es_token *out) {
@@ -114,12 +85,14 @@ static const struct {
     char text[4];
     enum es_token_kind kind;
 } signs[] = {
-    {"==", ES_TOKEN_EQ},         {"!=", ES_TOKEN_NE},          {"<=", ES_TOKEN_LE},           {"<", ES_TOKEN_LT},
-    {">=", ES_TOKEN_GE},         {">", ES_TOKEN_GT},           {"|=", ES_TOKEN_OPERATOR},     {"|", ES_TOKEN_PIPE},
-    {"//=", ES_TOKEN_OPERATOR},  {"//", ES_TOKEN_ALTERNATIVE}, {"-=", ES_TOKEN_OPERATOR},     {"-", ES_TOKEN_MINUS},
-    {"?/", ES_TOKEN_OTHER},      {"?", ES_TOKEN_QUESTION},     {",", ES_TOKEN_COMMA},         {"(", ES_TOKEN_OPEN},
-    {")", ES_TOKEN_CLOSE},       {"[", ES_TOKEN_BRACKET},      {"]", ES_TOKEN_BRACKET_CLOSE}, {"{", ES_TOKEN_BRACE},
-    {"}", ES_TOKEN_BRACE_CLOSE}, {";", ES_TOKEN_SEMICOLON},    {":", ES_TOKEN_COLON},
+    {"==", ES_TOKEN_COMPARISON},   {"!=", ES_TOKEN_COMPARISON}, {"<=", ES_TOKEN_COMPARISON},
+    {"<", ES_TOKEN_COMPARISON},    {">=", ES_TOKEN_COMPARISON}, {">", ES_TOKEN_COMPARISON},
+    {"|=", ES_TOKEN_OPERATOR},     {"|", ES_TOKEN_PIPE},        {"//=", ES_TOKEN_OPERATOR},
+    {"//", ES_TOKEN_ALTERNATIVE},  {"-=", ES_TOKEN_OPERATOR},   {"-", ES_TOKEN_MINUS},
+    {"?/", ES_TOKEN_OTHER},        {"?", ES_TOKEN_QUESTION},    {",", ES_TOKEN_COMMA},
+    {"(", ES_TOKEN_OPEN},          {")", ES_TOKEN_CLOSE},       {"[", ES_TOKEN_BRACKET},
+    {"]", ES_TOKEN_BRACKET_CLOSE}, {"{", ES_TOKEN_BRACE},       {"}", ES_TOKEN_BRACE_CLOSE},
+    {";", ES_TOKEN_SEMICOLON},     {":", ES_TOKEN_COLON},
 };
 
 static enum es_token_kind take_sign(struct es_lexer *l) {

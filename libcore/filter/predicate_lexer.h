@@ -18,15 +18,10 @@ enum es_token_kind {
     ES_TOKEN_PIPE,
     ES_TOKEN_COMMA,
     ES_TOKEN_ALTERNATIVE, /* two slashes */
-    ES_TOKEN_EQ,
-    ES_TOKEN_NE,
-    ES_TOKEN_LT,
-    ES_TOKEN_LE,
-    ES_TOKEN_GT,
-    ES_TOKEN_GE,
-    ES_TOKEN_OPEN,    /* ( */
-    ES_TOKEN_CLOSE,   /* ) */
-    ES_TOKEN_BRACKET, /* [ */
+    ES_TOKEN_COMPARISON,  /* one of == != < <= > >= */
+    ES_TOKEN_OPEN,        /* ( */
+    ES_TOKEN_CLOSE,       /* ) */
+    ES_TOKEN_BRACKET,     /* [ */
     ES_TOKEN_BRACKET_CLOSE,
     ES_TOKEN_BRACE, /* { */
     ES_TOKEN_BRACE_CLOSE,

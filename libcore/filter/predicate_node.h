@@ -84,15 +84,11 @@ struct es_predicate {
     size_t node_count;
 };
 
-/* Parses an expression into an empty predicate. Returns as es_predicate_compile; release partial results with
- * es_predicate_close. */
-int es_predicate_parse(struct esdb_text expr, struct es_predicate *p, struct esdb_error *err);
-
 /* Determines the cost of each node and when it can fail. Returns 0, or ESDB_END: it may be so expensive that jq, which
  * has a timeout, should evaluate it. */
 int es_predicate_plan(struct es_predicate *p);
 
-/* Ends a compilation whose result so far is rc: plans p and hands it over, or closes it. */
+/* Ends a compilation whose result so far is rc: hands p over, or closes it. */
 int es_predicate_finish(struct es_predicate *p, int rc, struct es_predicate **out);
 
 /* match.c */

@@ -17,6 +17,7 @@
  * everything before it was understood, and no such token is possible there. */
 #include <assert.h>
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "format/text/utf8.h"
@@ -57,15 +58,6 @@ struct es_node *es_parser_new_node(struct es_parser *s, enum es_node_kind kind, 
     return n;
 }
 
-/* Returns what the next token compares for; 0: it is no comparison. */
-static unsigned char comparison(const struct es_parser *s) {
-    static const unsigned char orders[ES_TOKEN_OTHER + 1] = {
-        [ES_TOKEN_EQ] = ES_COMPARE_EQ, [ES_TOKEN_NE] = ES_COMPARE_NE, [ES_TOKEN_LT] = ES_COMPARE_LT,
-        [ES_TOKEN_LE] = ES_COMPARE_LE, [ES_TOKEN_GT] = ES_COMPARE_GT, [ES_TOKEN_GE] = ES_COMPARE_GE};
-
-    return orders[s->token.kind];
-}
-
 /* ---- misplaced tokens ---- */
 
 /* A token that is invalid anywhere, or that jq may know. */
@@ -91,9 +83,10 @@ struct es_node *es_parser_operand_is_missing(struct es_parser *s) {
     case ES_TOKEN_PRODUCT:
     case ES_TOKEN_SEMICOLON:
     case ES_TOKEN_COLON:
+    case ES_TOKEN_COMPARISON:
         return es_parser_fail(s, s->token.at, "missing value");
     default:
-        return comparison(s) ? es_parser_fail(s, s->token.at, "missing value") : fail_or_leave(s);
+        return fail_or_leave(s);
     }
 }
 
@@ -130,8 +123,10 @@ struct es_node *es_parser_operator_is_missing(struct es_parser *s, enum es_token
     case ES_TOKEN_OPEN:
     case ES_TOKEN_BRACE:
         return es_parser_fail(s, s->token.at, "missing operator");
+    case ES_TOKEN_COMPARISON:
+        return es_parser_fail(s, s->token.at, "comparisons cannot be chained");
     default:
-        return comparison(s) ? es_parser_fail(s, s->token.at, "comparisons cannot be chained") : fail_or_leave(s);
+        return fail_or_leave(s);
     }
 }
 
@@ -198,59 +193,54 @@ static struct es_node *parse_arithmetic(struct es_parser *s, bool is_sum) {
     return n;
 }
 
-struct es_node *es_parse_comparison(struct es_parser *s) {
-    struct es_node *left = parse_arithmetic(s, true), *n;
-    unsigned char compare = s->rc == 0 ? comparison(s) : 0;
+/* Returns the orders for which the comparison with this sign is true. */
+static unsigned char orders_of(const char *sign) {
+    if (*sign == '<')
+        return sign[1] == '=' ? ES_COMPARE_LE : ES_COMPARE_LT;
+    if (*sign == '>')
+        return sign[1] == '=' ? ES_COMPARE_GE : ES_COMPARE_GT;
+    return *sign == '=' ? ES_COMPARE_EQ : ES_COMPARE_NE;
+}
 
-    if (compare == 0)
+static struct es_node *parse_comparison(struct es_parser *s) {
+    struct es_node *left = parse_arithmetic(s, true), *n;
+    const char *sign = s->token.at;
+
+    if (s->rc != 0 || !es_parser_take(s, ES_TOKEN_COMPARISON))
         return left;
-    es_parser_next(s);
     n = es_parser_pair(s, ES_NODE_COMPARE, left, parse_arithmetic(s, true));
     if (n)
-        n->compare = compare;
+        n->compare = orders_of(sign);
     return n;
 }
 
-static const char *word_of(enum es_node_kind kind) {
-    return kind == ES_NODE_AND ? "and" : "or";
-}
-
-static struct es_node *parse_operands(struct es_parser *s, enum es_node_kind kind);
-
-static struct es_node *parse_part(struct es_parser *s, enum es_node_kind kind) {
-    return kind == ES_NODE_AND ? es_parse_comparison(s) : parse_operands(s, ES_NODE_AND);
-}
-
-struct es_node *es_parse_chain(struct es_parser *s, enum es_node_kind kind, struct es_node *first, const char **rest) {
-    struct es_node *chain = es_parser_new_node(s, kind, first);
-    *rest = NULL;
-    for (struct es_node *last = first; es_parser_is_name(s, word_of(kind)); last = last->next) {
-        es_parser_next(s);
-
-        const char *at = s->token.at;
-        struct es_node *part = parse_part(s, kind);
-
-        if (s->rc != 0) {
-            *rest = at;
-            break;
-        }
-        last->next = part;
-    }
-    return chain;
-}
-
 /* One operand of `and` or `or`, or a chain of them. */
-static struct es_node *parse_operands(struct es_parser *s, enum es_node_kind kind) {
-    struct es_node *n = parse_part(s, kind);
-    const char *rest;
+static struct es_node *parse_chain(struct es_parser *s, enum es_node_kind kind) {
+    struct es_node *first = NULL, **last = &first;
+    bool is_outermost = s->levels == 0;
+    struct es_lexer rest = s->lexer;
 
-    if (s->rc == 0 && es_parser_is_name(s, word_of(kind)))
-        n = es_parse_chain(s, kind, n, &rest);
-    return s->rc == 0 ? n : NULL;
+    for (;;) {
+        *last = kind == ES_NODE_AND ? parse_comparison(s) : parse_chain(s, ES_NODE_AND);
+        if (s->rc != 0 || !es_parser_is_name(s, kind == ES_NODE_AND ? "and" : "or"))
+            break;
+        last = &(*last)->next;
+        rest = s->lexer;
+        es_parser_next(s);
+    }
+    if (s->rc != 0 && is_outermost && last != &first) {
+        *last = es_parser_new_node(s, ES_NODE_LITERAL, NULL);
+        (*last)->value.kind = ES_UNSURE;
+        s->guard = es_parser_new_node(s, kind, first);
+        s->after_guard = rest;
+    }
+    if (s->rc != 0)
+        return NULL;
+    return last == &first ? first : es_parser_new_node(s, kind, first);
 }
 
 static struct es_node *parse_alternative(struct es_parser *s) {
-    struct es_node *left = parse_operands(s, ES_NODE_OR);
+    struct es_node *left = parse_chain(s, ES_NODE_OR);
     if (s->rc != 0 || !es_parser_take(s, ES_TOKEN_ALTERNATIVE))
         return left;
     return es_parser_pair(s, ES_NODE_ALTERNATIVE, left, es_parse_nested(s, parse_alternative));
@@ -284,7 +274,44 @@ struct es_node *es_parse_pipe(struct es_parser *s) {
     return es_parse_nested(s, parse_pipe);
 }
 
-int es_parser_init(struct es_parser *s, struct es_predicate *p, struct esdb_text expr, struct esdb_error *err) {
+/* ---- guards ----
+ *
+ * In `.event_type == "Paid" and (.data.note | test("^a+"))` the left side decides if it is false, since jq would then not
+ * evaluate the right side either. `or` is the same with true. An event costs about 60,000 instructions in jq, and 1,500
+ * here. This requires that the whole expression is that chain, and not the operand of a pipe, comma, `//`, assignment,
+ * `as` or other keyword. */
+
+static bool may_be_in_chain(const struct es_parser *s) {
+    enum es_token_kind kind = s->token.kind;
+
+    if (es_parser_is_keyword(s))
+        return es_parser_is_name(s, "and") || (es_parser_is_name(s, "or") && s->guard->kind == ES_NODE_OR);
+    return kind != ES_TOKEN_PIPE && kind != ES_TOKEN_COMMA && kind != ES_TOKEN_ALTERNATIVE && kind != ES_TOKEN_OPERATOR;
+}
+
+static bool is_rest_of_chain(struct es_parser *s) {
+    int depth = 0;
+
+    s->lexer = s->after_guard;
+    for (es_parser_next(s); s->token.kind != ES_TOKEN_END && depth >= 0; es_parser_next(s)) {
+        char first = *s->token.at;
+
+        if (s->token.kind == ES_TOKEN_OTHER && depth > 0 && (first == '$' || first == '.'))
+            s->lexer.at++; /* a variable, or `..` */
+        else if (s->token.kind > ES_TOKEN_OPERATOR || s->token.kind == ES_TOKEN_PIECE)
+            return false;
+        else if (depth == 0 && !may_be_in_chain(s))
+            return false;
+        depth += (strchr("([{", first) != NULL) - (strchr(")]}", first) != NULL);
+    }
+    return depth == 0;
+}
+
+/* ---- whole expressions ---- */
+
+/* Copies the expression into an empty predicate, parses it with the rule, and plans it. */
+static int compile(struct esdb_text expr, struct es_node *(*rule)(struct es_parser *s), struct es_predicate *p,
+                   struct esdb_error *err) {
     if (expr.len == 0 || expr.len > EXPRESSION_MAX || !fmt_utf8_valid(expr.at, expr.len, NULL))
         return ESDB_END;
     char *copy = es_pool_alloc(&p->memory, 2 * expr.len); /* and room for decoded strings */
@@ -292,22 +319,31 @@ int es_parser_init(struct es_parser *s, struct es_predicate *p, struct esdb_text
     if (!copy || !nodes)
         return -ENOMEM;
     char *end = mempcpy(copy, expr.at, expr.len);
-    *s = (struct es_parser){
+    struct es_parser s = {
         .lexer = {copy, copy, end, end}, .free_node = nodes, .nodes_end = nodes + 2 * expr.len + 1, .err = err};
-    es_parser_next(s);
-    return 0;
-}
-
-int es_predicate_parse(struct esdb_text expr, struct es_predicate *p, struct esdb_error *err) {
-    struct es_parser s;
-    int rc = es_parser_init(&s, p, expr, err);
-
-    if (rc != 0)
-        return rc;
+    es_parser_next(&s);
     if (s.token.kind == ES_TOKEN_END)
         return ESDB_END;
-    p->root = es_parse_pipe(&s);
+    p->root = rule(&s);
     if (s.rc == 0 && s.token.kind != ES_TOKEN_END)
         es_parser_operator_is_missing(&s, ES_TOKEN_END);
-    return s.rc;
+    return s.rc != 0 ? s.rc : es_predicate_plan(p);
+}
+
+int es_predicate_compile(struct esdb_text expr, struct es_predicate **out, struct esdb_error *err) {
+    struct es_predicate *p = calloc(1, sizeof *p);
+
+    return es_predicate_finish(p, p ? compile(expr, es_parse_pipe, p, err) : -ENOMEM, out);
+}
+
+static struct es_node *parse_guard(struct es_parser *s) {
+    parse_chain(s, ES_NODE_OR);
+    s->rc = s->guard && is_rest_of_chain(s) ? 0 : ESDB_END;
+    return s->guard;
+}
+
+int es_predicate_compile_guard(struct esdb_text expr, struct es_predicate **out) {
+    struct es_predicate *p = calloc(1, sizeof *p);
+
+    return es_predicate_finish(p, p ? compile(expr, parse_guard, p, NULL) : -ENOMEM, out);
 }

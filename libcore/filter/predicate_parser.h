@@ -13,11 +13,9 @@ struct es_parser {
     struct esdb_error *err;
     int rc; /* if not 0, parsing has ended */
     int levels;
+    struct es_node *guard;       /* the outermost chain up to an operand that failed, which is ES_UNSURE; or NULL */
+    struct es_lexer after_guard; /* at that operand */
 };
-
-/* Allocates memory for an expression in an empty predicate, copies it there, and
- * reads the first token. Returns 0, -ENOMEM, or ESDB_END: too long, or not UTF-8. Release p with es_predicate_close. */
-int es_parser_init(struct es_parser *s, struct es_predicate *p, struct esdb_text expr, struct esdb_error *err);
 
 /* Definitely a syntax error. */
 struct es_node *es_parser_fail(struct es_parser *s, const char *at, const char *what);
@@ -43,16 +41,11 @@ struct es_node *es_parser_operator_is_missing(struct es_parser *s, enum es_token
 
 /* The rules of the grammar; scalars and terms are in predicate_term.c. */
 struct es_node *es_parse_pipe(struct es_parser *s);
-struct es_node *es_parse_comparison(struct es_parser *s);
 struct es_node *es_parse_operand(struct es_parser *s);
 struct es_node *es_parse_scalar(struct es_parser *s);
 struct es_node *es_parse_term(struct es_parser *s);
 
 /* Applies a rule one level deeper. */
 struct es_node *es_parse_nested(struct es_parser *s, struct es_node *(*rule)(struct es_parser *s));
-
-/* Parses the operands of an ES_NODE_AND or ES_NODE_OR after the first. If one fails, returns those before it, and *rest is
- * where it begins; otherwise that is NULL. */
-struct es_node *es_parse_chain(struct es_parser *s, enum es_node_kind kind, struct es_node *first, const char **rest);
 
 #endif

@@ -217,7 +217,7 @@ static void gen_guarded(struct gen_text *out) {
 }
 
 /* Up to EXPRESSIONS that have a guard, and that libjq can compile. */
-static void make_guarded(struct batch *b, bool *decides_yes, struct counts *counts) {
+static void make_guarded(struct batch *b, struct counts *counts) {
     for (int i = 0; i < EXPRESSIONS;) {
         struct es_predicate *p = NULL;
 
@@ -231,7 +231,7 @@ static void make_guarded(struct batch *b, bool *decides_yes, struct counts *coun
         if (rc != ESDB_END)
             continue;
         counts->left++;
-        if (es_predicate_compile_guard(text, &b->native[i], &decides_yes[i]) != 0)
+        if (es_predicate_compile_guard(text, &b->native[i]) != 0)
             continue;
 
         jq_state *jq = open_jq(text.at);
@@ -250,12 +250,11 @@ static void first_operands_decide_as_in_libjq(void **state) {
     skip_if_quick();
     static struct batch b;
     static struct gen_event e;
-    bool decides_yes[EXPRESSIONS];
     struct counts counts = {0};
 
     (void)state;
     for (int round = 0; round < 12; round++) {
-        make_guarded(&b, decides_yes, &counts);
+        make_guarded(&b, &counts);
 
         jq_state *jq = compile_batch(&b);
 
@@ -275,7 +274,7 @@ static void first_operands_decide_as_in_libjq(void **state) {
                 int answer = es_predicate_eval(b.native[i], &e.event);
 
                 counts.pairs++;
-                if (answer == decides_yes[i]) {
+                if (answer != ES_PREDICATE_ASK) {
                     counts.native++;
                     if (jv_get_kind(expected) != (answer ? JV_KIND_TRUE : JV_KIND_FALSE) && counts.disagreements++ < 10)
                         print_error("guard %d, libjq %s\n  %s\n  %s\n", answer, jv_kind_name(jv_get_kind(expected)),
