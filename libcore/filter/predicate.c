@@ -6,125 +6,81 @@
 #include "libcore/filter/path.h"
 #include "libcore/filter/predicate_eval.h"
 
-#define UNSURE 3 /* in addition to ES_PREDICATE_NO and _YES */
-#define EMPTY 4
 #define ROOM (16u << 10) /* for the values that a filter makes */
 
-static int truth(struct es_run *r, const struct es_node *n, const struct es_value *input);
+static enum es_kind of_bool(bool is_true) {
+    return is_true ? ES_TRUE : ES_FALSE;
+}
 
 /* ---- paths ---- */
 
-/* Returns why a step has no value. */
-static void fail_step(const struct es_node *n, struct es_value *out) {
-    out->kind = n->optional ? ES_EMPTY : ES_UNSURE;
-}
+/* Replaces an object by one of its members; the last of duplicates wins. False: there is none, and *v is null. */
+static bool take_member(const struct es_run *r, struct esdb_text key, struct es_value *v) {
+    const struct esdb_event *e = v->event;
+    struct esdb_text found = {NULL, 0};
+    bool is_known = !e && v->text.at == r->data.object;
 
-/* Finds a member of the event's data. The last of duplicates wins. */
-static void step_known(const struct es_members *data, struct esdb_text key, struct es_value *v) {
+    v->event = NULL;
+    if (e)
+        return es_value_of_field(e, es_field_by_name(key), v);
+    for (size_t i = is_known ? r->data.count : 0; i > 0 && !found.at; i--)
+        if (fmt_text_equal(r->data.member[i - 1].key, key))
+            found = r->data.member[i - 1].value;
     v->kind = ES_NULL;
-    for (size_t i = data->count; i-- > 0;)
-        if (fmt_text_equal(data->member[i].key, key)) {
-            es_value_of_json(data->member[i].value, v);
-            v->printed = data->printed;
-            return;
-        }
+    if (is_known ? !found.at : !fmt_json_member(v->text, key, &found))
+        return false;
+    es_value_of_json(found, v);
+    v->printed = is_known && r->data.printed;
+    return true;
 }
 
-static void step_member(const struct es_run *r, const struct es_node *n, struct es_value *v) {
+/* Replaces an array by one of its elements, or by null. A negative index counts from the end. */
+static void take_element(int64_t index, struct es_value *v) {
     struct esdb_text found;
 
-    if (v->kind == ES_OBJECT && v->event) {
-        enum es_field field = es_field_by_name(n->value.text);
-        const struct esdb_event *e = v->event;
-
-        v->event = NULL;
-        v->kind = ES_NULL;
-        if (field != ES_FIELDS)
-            es_value_of_field(e, field, v);
-    } else if (v->kind == ES_OBJECT && v->text.at == r->data.object) {
-        step_known(&r->data, n->value.text, v);
-    } else if (v->kind == ES_OBJECT) {
-        if (fmt_json_member(v->text, n->value.text, &found))
-            es_value_of_json(found, v);
-        else
-            v->kind = ES_NULL;
-    } else if (v->kind != ES_NULL && v->kind < ES_EMPTY) {
-        fail_step(n, v);
-    }
-}
-
-static void step_index(const struct es_node *n, struct es_value *v) {
-    struct esdb_text found;
-    int64_t i = n->value.integer;
-
-    if (v->kind == ES_ARRAY) {
-        if (i < 0)
-            i += (int64_t)fmt_json_count(v->text);
-        if (i >= 0 && es_array_element(v->text, (uint64_t)i, &found))
-            es_value_of_json(found, v);
-        else
-            v->kind = ES_NULL;
-    } else if (v->kind != ES_NULL && v->kind < ES_EMPTY) {
-        fail_step(n, v);
-    }
+    if (index < 0)
+        index += (int64_t)fmt_json_count(v->text);
+    v->kind = ES_NULL;
+    if (index >= 0 && es_array_element(v->text, (uint64_t)index, &found))
+        es_value_of_json(found, v);
 }
 
 /* ---- functions of `.` ---- */
 
-static int has_key(const struct es_node *n, const struct es_value *v) {
-    struct esdb_text found;
-    struct es_value ignored;
-    enum es_field field;
-
-    if (v->kind != ES_OBJECT)
-        return UNSURE;
-    if (!v->event)
-        return fmt_json_member(v->text, n->value.text, &found);
-    field = es_field_by_name(n->value.text);
-    return field != ES_FIELDS && es_value_of_field(v->event, field, &ignored);
-}
-
-static int has_text(const struct es_node *n, const struct es_value *v) {
+static enum es_kind has_text(const struct es_node *n, const struct es_value *v) {
     char room[ES_TEXT_ROOM];
     struct esdb_text text, part = n->value.text;
 
     if (v->kind != ES_STRING || !es_value_text(v, room, &text))
-        return UNSURE;
-    switch (n->kind) {
-    case ES_NODE_STARTSWITH:
-        return text.len >= part.len && memcmp(text.at, part.at, part.len) == 0;
-    case ES_NODE_ENDSWITH:
-        return text.len >= part.len && memcmp(text.at + text.len - part.len, part.at, part.len) == 0;
-    case ES_NODE_CONTAINS:
-        if (text.len > 0 && memchr(text.at, '\0', text.len))
-            return UNSURE; /* jq 1.6 takes it for the end */
-        break;
-    default:
-        break;
-    }
-    return fmt_text_find(text, part) != NULL;
+        return ES_UNSURE;
+    if (n->kind == ES_NODE_STARTSWITH)
+        return of_bool(text.len >= part.len && memcmp(text.at, part.at, part.len) == 0);
+    if (n->kind == ES_NODE_ENDSWITH)
+        return of_bool(text.len >= part.len && memcmp(text.at + text.len - part.len, part.at, part.len) == 0);
+    if (n->kind == ES_NODE_CONTAINS && text.len > 0 && memchr(text.at, '\0', text.len))
+        return ES_UNSURE; /* jq 1.6 takes it for the end */
+    return of_bool(fmt_text_find(text, part) != NULL);
 }
 
-static int is_in(const struct es_node *n, const struct es_value *v) {
-    for (const struct es_node *part = n->child; part; part = part->next) {
-        enum es_order o = es_value_order(v, &part->value);
+/* `orders`: ES_COMPARE_... */
+static enum es_kind compare(const struct es_value *a, unsigned orders, const struct es_value *b) {
+    enum es_order o = es_value_order(a, b);
 
-        if (o == ES_ORDER_UNSURE)
-            return UNSURE;
-        if (o == ES_EQUAL)
-            return ES_PREDICATE_YES;
-    }
-    return ES_PREDICATE_NO;
+    return o == ES_ORDER_UNSURE ? ES_UNSURE : of_bool(orders >> o & 1);
 }
 
-static void set_type(struct es_value *out) {
+static enum es_kind is_in(const struct es_node *n, const struct es_value *v) {
+    enum es_kind found = ES_FALSE;
+
+    for (const struct es_node *part = n->child; part && found == ES_FALSE; part = part->next)
+        found = compare(v, ES_COMPARE_EQ, &part->value);
+    return found;
+}
+
+static struct es_value type_of(const struct es_value *v) {
     static const char *const names[] = {"null", "boolean", "boolean", "number", "string", "array", "object"};
 
-    if (out->kind > ES_OBJECT)
-        return;
-    out->text = fmt_text(names[out->kind]);
-    out->kind = ES_STRING;
-    out->stored = out->printed = false;
+    return (struct es_value){.kind = ES_STRING, .text = fmt_text(names[v->kind])};
 }
 
 /* Returns jq's length of a value. -1: it has none, or jq must tell. */
@@ -153,13 +109,21 @@ static int64_t length_of(const struct es_value *v) {
     }
 }
 
-static void set_length(struct es_value *v) {
-    int64_t n = length_of(v);
+/* Replaces *v by what a function makes of it. Not inlined, since its room for texts would be in each level of es_eval(). */
+static __attribute__((noinline)) void call(const struct es_run *r, const struct es_node *n, struct es_value *v) {
+    if (n->kind == ES_NODE_NOT) {
+        v->kind = of_bool(v->kind <= ES_FALSE);
+    } else if (n->kind == ES_NODE_TYPE) {
+        *v = type_of(v);
+    } else if (n->kind == ES_NODE_LENGTH) {
+        int64_t length = length_of(v);
 
-    if (n >= 0)
-        *v = (struct es_value){.kind = ES_NUMBER, .small = true, .integer = n};
-    else if (v->kind != ES_EMPTY)
-        v->kind = ES_UNSURE;
+        *v = (struct es_value){.kind = length < 0 ? ES_UNSURE : ES_NUMBER, .small = true, .integer = length};
+    } else if (n->kind == ES_NODE_HAS) {
+        v->kind = v->kind == ES_OBJECT ? of_bool(take_member(r, n->value.text, v)) : ES_UNSURE;
+    } else {
+        v->kind = n->kind == ES_NODE_IN ? is_in(n, v) : has_text(n, v);
+    }
 }
 
 /* ---- operators ---- */
@@ -173,120 +137,61 @@ static inline bool cannot_fail(unsigned fails, const struct esdb_event *e) {
     return !(fails & ES_FAILS);
 }
 
-/* `and`: the first operand that is not `go_on` decides. `or` is the same with the opposite truth value. */
-static int chain(struct es_run *r, const struct es_node *n, const struct es_value *input, int go_on) {
-    uint64_t passed = 0, bit = 1;
-
-    if (n->value.small && input->event) {
-        for (const struct es_node *part = n->child; part; part = part->next, bit <<= 1) {
-            if (!part->early || !cannot_fail(part->fails_before, input->event))
-                continue;
-
-            int t = truth(r, part, input);
-
-            if (t == !go_on)
-                return t;
-            if (t == go_on)
-                passed |= bit;
-        }
-        bit = 1;
-    }
-    for (const struct es_node *part = n->child; part; part = part->next, bit <<= 1) {
-        int t = passed & bit ? go_on : truth(r, part, input);
-
-        if (t != go_on)
-            return t;
-    }
-    return go_on;
-}
-
-static int compare(struct es_run *r, const struct es_node *n, const struct es_value *input) {
-    struct es_value a, b;
-    const struct es_value *right = &n->child->next->value;
-    enum es_order o;
-
-    es_eval(r, n->child, input, &a);
-    if (n->child->next->kind != ES_NODE_LITERAL) {
-        es_eval(r, n->child->next, input, &b);
-        right = &b;
-    }
-    if (a.kind == ES_UNSURE || right->kind == ES_UNSURE)
-        return UNSURE;
-    if (a.kind == ES_EMPTY || right->kind == ES_EMPTY)
-        return EMPTY;
-    o = es_value_order(&a, right);
-    return o == ES_ORDER_UNSURE ? UNSURE : (n->compare >> o) & 1;
-}
-
-void es_eval_step(const struct es_run *r, const struct es_node *n, struct es_value *v, const struct es_value *right) {
-    if (n->kind == ES_NODE_MEMBER) {
-        step_member(r, n, v);
-    } else if (n->kind == ES_NODE_INDEX) {
-        step_index(n, v);
-    } else {
-        enum es_order o = es_value_order(v, right);
-
-        v->kind = o == ES_ORDER_UNSURE ? ES_UNSURE : (n->compare >> o) & 1 ? ES_TRUE : ES_FALSE;
-    }
-}
-
-static int truth_of(const struct es_value *v) {
-    if (v->kind == ES_UNSURE)
-        return UNSURE;
-    if (v->kind == ES_EMPTY)
-        return EMPTY;
-    return v->kind > ES_FALSE;
-}
-
-static int pipe_truth(struct es_run *r, const struct es_node *n, const struct es_value *input) {
+/* Returns ES_TRUE if the output of n is neither false nor null; otherwise ES_FALSE, ES_EMPTY or ES_UNSURE. */
+static enum es_kind truth(struct es_run *r, const struct es_node *n, const struct es_value *input) {
     struct es_value v;
 
-    es_eval(r, n->child, input, &v);
-    if (v.kind == ES_UNSURE)
-        return UNSURE;
-    return v.kind == ES_EMPTY ? EMPTY : truth(r, n->child->next, &v);
+    es_eval(r, n, input, &v);
+    return v.kind >= ES_EMPTY ? v.kind : of_bool(v.kind > ES_FALSE);
 }
 
-/* Returns whether the result of n for `input` is neither false nor null. */
-static int truth(struct es_run *r, const struct es_node *n, const struct es_value *input) {
-    struct es_value v;
+/* `and`: the first operand that is not true decides. `or` is the same with false. */
+static enum es_kind chain(struct es_run *r, const struct es_node *n, const struct es_value *input) {
+    enum es_kind go_on = of_bool(n->kind == ES_NODE_AND), decisive = of_bool(n->kind != ES_NODE_AND), t = go_on;
 
-    switch (n->many ? ES_NODE_COMMA : n->kind) {
-    case ES_NODE_AND:
-        return chain(r, n, input, ES_PREDICATE_YES);
-    case ES_NODE_OR:
-        return chain(r, n, input, ES_PREDICATE_NO);
-    case ES_NODE_COMPARE:
-        return compare(r, n, input);
-    case ES_NODE_NOT:
-        return !truth_of(input);
-    case ES_NODE_STARTSWITH:
-    case ES_NODE_ENDSWITH:
-    case ES_NODE_CONTAINS:
-    case ES_NODE_TEST:
-        return has_text(n, input);
-    case ES_NODE_HAS:
-        return has_key(n, input);
-    case ES_NODE_IN:
-        return is_in(n, input);
-    case ES_NODE_PIPE:
-        return pipe_truth(r, n, input);
-    default:
-        es_eval(r, n, input, &v);
-        return truth_of(&v);
+    for (const struct es_node *part = n->child; part && n->has_early; part = part->next)
+        if (part->early && cannot_fail(part->fails_before, r->event) && truth(r, part, input) == decisive)
+            return decisive;
+    for (const struct es_node *part = n->child; part && t == go_on; part = part->next)
+        t = truth(r, part, input);
+    return t;
+}
+
+void es_eval_step(struct es_run *r, const struct es_node *n, struct es_value *v, const struct es_value *right) {
+    if (n->kind == ES_NODE_COMPARE)
+        v->kind = compare(v, n->compare, right);
+    else if (n->kind == ES_NODE_ARITHMETIC)
+        es_eval_arithmetic(r, n, v, right);
+    else if (n->kind == ES_NODE_MEMBER && v->kind == ES_OBJECT)
+        take_member(r, n->value.text, v);
+    else if (n->kind == ES_NODE_INDEX && v->kind == ES_ARRAY)
+        take_element(n->value.integer, v);
+    else if (v->kind != ES_NULL)
+        v->kind = n->optional ? ES_EMPTY : ES_UNSURE;
+}
+
+/* Evaluates the operands of a step, and then that. */
+static void eval_operator(struct es_run *r, const struct es_node *n, const struct es_value *input,
+                          struct es_value *out) {
+    const struct es_node *second = n->child->next;
+    struct es_value computed;
+    const struct es_value *right = second && second->kind == ES_NODE_LITERAL ? &second->value : NULL;
+
+    es_eval(r, n->child, input, out);
+    if (second && !right) {
+        es_eval(r, second, input, &computed);
+        right = &computed;
     }
+    if (right && right->kind >= ES_EMPTY && right->kind > out->kind)
+        out->kind = right->kind;
+    if (out->kind < ES_EMPTY)
+        es_eval_step(r, n, out, right);
 }
 
 void es_eval(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_value *out) {
-    static const enum es_kind of_truth[] = {
-        [ES_PREDICATE_NO] = ES_FALSE, [ES_PREDICATE_YES] = ES_TRUE, [UNSURE] = ES_UNSURE, [EMPTY] = ES_EMPTY};
-    int t;
+    struct es_value v;
 
-    if (n->many || n->kind >= ES_NODE_COMMA) {
-        es_eval_build(r, n, input, out);
-        return;
-    }
-    switch (n->kind) {
+    switch (n->many ? ES_NODE_COMMA : n->kind) {
     case ES_NODE_LITERAL:
         *out = n->value;
         break;
@@ -294,52 +199,47 @@ void es_eval(struct es_run *r, const struct es_node *n, const struct es_value *i
         *out = *input;
         break;
     case ES_NODE_FIELD:
-        es_value_of_field(input->event, n->field, out);
+        es_value_of_field(r->event, n->field, out);
         if (n->field == ES_FIELD_DATA && r->data.object)
             out->printed = r->data.printed;
         break;
     case ES_NODE_MEMBER:
-        es_eval(r, n->child, input, out);
-        step_member(r, n, out);
-        break;
     case ES_NODE_INDEX:
-        es_eval(r, n->child, input, out);
-        step_index(n, out);
+    case ES_NODE_COMPARE:
+    case ES_NODE_ARITHMETIC:
+        eval_operator(r, n, input, out);
+        break;
+    case ES_NODE_AND:
+    case ES_NODE_OR:
+        out->kind = chain(r, n, input);
         break;
     case ES_NODE_ALTERNATIVE:
         es_eval(r, n->child, input, out);
         if (out->kind < ES_TRUE || out->kind == ES_EMPTY)
             es_eval(r, n->child->next, input, out);
         break;
-    case ES_NODE_LENGTH:
-        *out = *input;
-        set_length(out);
-        break;
-    case ES_NODE_TYPE:
-        *out = *input;
-        set_type(out);
-        break;
     case ES_NODE_SELECT:
-        t = truth(r, n->child, input);
+        v.kind = truth(r, n->child, input);
         *out = *input;
-        if (t != ES_PREDICATE_YES)
-            out->kind = t == UNSURE ? ES_UNSURE : ES_EMPTY;
+        if (v.kind != ES_TRUE)
+            out->kind = v.kind == ES_UNSURE ? ES_UNSURE : ES_EMPTY;
         break;
     case ES_NODE_EMPTY:
         out->kind = ES_EMPTY;
         break;
-    case ES_NODE_PIPE: {
-        struct es_value v;
-
+    case ES_NODE_PIPE:
         es_eval(r, n->child, input, &v);
+        out->kind = v.kind;
         if (v.kind < ES_EMPTY)
             es_eval(r, n->child->next, &v, out);
-        else
-            *out = v;
         break;
-    }
     default:
-        out->kind = of_truth[truth(r, n, input)];
+        if (n->many || n->kind >= ES_NODE_COMMA) {
+            es_eval_build(r, n, input, out);
+        } else {
+            *out = *input;
+            call(r, n, out);
+        }
     }
 }
 
@@ -357,9 +257,9 @@ int es_predicate_eval(const struct es_predicate *p, const struct esdb_event *e) 
     if (p->root->many)
         return es_eval_any(&r, p->root, &event);
 
-    int t = truth(&r, p->root, &event);
+    enum es_kind t = truth(&r, p->root, &event);
 
-    return t == UNSURE ? ES_PREDICATE_ASK : t == ES_PREDICATE_YES;
+    return t == ES_UNSURE ? ES_PREDICATE_ASK : t == ES_TRUE;
 }
 
 int es_predicate_finish(struct es_predicate *p, int rc, struct es_predicate **out) {

@@ -16,6 +16,7 @@ static size_t size_of(const struct es_value *v) {
 
 struct es_value es_run_init(struct es_run *r, const struct es_predicate *p, const struct esdb_event *e,
                             struct es_printer room) {
+    r->event = e;
     r->room = room;
     r->data.object = NULL;
     r->budget = (int64_t)(e->data.len + e->metadata.len + 1024) * WORK_MAX;
@@ -32,8 +33,7 @@ static void keep(struct es_run *r, bool is_done, const struct es_printer *p, str
     r->room.at = p->at;
 }
 
-/* Replaces *v, the left operand, by the result. */
-static void compute(struct es_run *r, const struct es_node *n, struct es_value *v, const struct es_value *right) {
+void es_eval_arithmetic(struct es_run *r, const struct es_node *n, struct es_value *v, const struct es_value *right) {
     struct es_printer p = r->room;
     bool is_done = false;
     if (n->sign == '+' && (v->kind == ES_NULL || right->kind == ES_NULL)) {
@@ -107,13 +107,10 @@ static bool take_operand(struct es_run *r, struct es_sink *sink, const struct es
         return v->kind >= ES_ARRAY ? iterate(r, v, s->next) : s->node->optional;
     case ES_NODE_SELECT:
         return v->kind <= ES_FALSE || (spend(r, s->other) && give(r, s->next, s->other));
-    case ES_NODE_ARITHMETIC:
-        compute(r, s->node, &result, s->other);
-        break;
     default:
         es_eval_step(r, s->node, &result, s->other);
+        return give(r, s->next, &result);
     }
-    return give(r, s->next, &result);
 }
 
 bool es_eval_each(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_sink *sink) {
@@ -248,19 +245,11 @@ static void build(struct es_run *r, const struct es_node *n, const struct es_val
 }
 
 void es_eval_build(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_value *out) {
-    struct es_value right;
     if (n->many) {
         struct single single = {{take_single}, out};
         out->kind = ES_EMPTY;
         if (!es_eval_each(r, n, input, &single.sink))
             out->kind = ES_UNSURE;
-    } else if (n->kind == ES_NODE_ARITHMETIC) {
-        es_eval(r, n->child, input, out);
-        es_eval(r, n->child->next, input, &right);
-        if (out->kind < ES_EMPTY && right.kind < ES_EMPTY)
-            compute(r, n, out, &right);
-        else if (right.kind > out->kind)
-            out->kind = right.kind;
     } else if (n->kind == ES_NODE_ANY || n->kind == ES_NODE_ALL) {
         out->kind = quantify(r, n, input);
     } else if (n->kind == ES_NODE_DOWNCASE || n->kind == ES_NODE_UPCASE) {

@@ -9,6 +9,7 @@
 
 /* The evaluation of one event. It is all that changes, so threads can share a predicate. */
 struct es_run {
+    const struct esdb_event *event;
     struct es_printer room; /* for values that are made */
     int64_t budget;         /* bytes that may still be read again because of commas and .[]: only jq has a timeout */
     size_t node_count;      /* each may read each of their outputs */
@@ -36,7 +37,8 @@ void es_eval_build(struct es_run *r, const struct es_node *n, const struct es_va
 /* Returns whether an output of n is neither false nor null: ES_PREDICATE_... */
 int es_eval_any(struct es_run *r, const struct es_node *n, const struct es_value *input);
 
-/* Replaces *v by the result of a member, an index or, with its right operand, a comparison. */
-void es_eval_step(const struct es_run *r, const struct es_node *n, struct es_value *v, const struct es_value *right);
+/* Replaces *v by the result of a member, an index or, with its right operand, a comparison or arithmetic. */
+void es_eval_step(struct es_run *r, const struct es_node *n, struct es_value *v, const struct es_value *right);
+void es_eval_arithmetic(struct es_run *r, const struct es_node *n, struct es_value *v, const struct es_value *right);
 
 #endif

@@ -6,28 +6,29 @@
 #include "libcore/filter/predicate.h"
 #include "libcore/filter/predicate_value.h"
 
+/* In groups, which predicate_plan.c tells apart by their order. */
 enum es_node_kind {
-    ES_NODE_LITERAL,
+    ES_NODE_LITERAL, /* those that cannot fail, unless a child does */
     ES_NODE_DOT,
-    ES_NODE_FIELD,  /* a field of the event, when `.` is known to be the event */
-    ES_NODE_MEMBER, /* child[value.text] */
-    ES_NODE_INDEX,  /* child[value.integer] */
-    ES_NODE_PIPE,   /* child | child->next */
-    ES_NODE_AND,    /* children */
+    ES_NODE_FIELD, /* a field of the event, when `.` is known to be the event */
+    ES_NODE_PIPE,  /* child | child->next */
+    ES_NODE_AND,   /* children */
     ES_NODE_OR,
     ES_NODE_COMPARE, /* child, child->next */
     ES_NODE_ALTERNATIVE,
-    ES_NODE_NOT, /* functions of `.` from here on */
-    ES_NODE_LENGTH,
+    ES_NODE_NOT,
     ES_NODE_TYPE,
+    ES_NODE_SELECT, /* child; those that may have no output */
+    ES_NODE_EMPTY,
+    ES_NODE_IN,  /* children: literals; those that read all of `.` */
+    ES_NODE_HAS, /* value.text */
+    ES_NODE_LENGTH,
     ES_NODE_STARTSWITH, /* value.text */
     ES_NODE_ENDSWITH,
     ES_NODE_CONTAINS,
     ES_NODE_TEST,
-    ES_NODE_HAS,
-    ES_NODE_IN,     /* children: literals */
-    ES_NODE_SELECT, /* child */
-    ES_NODE_EMPTY,
+    ES_NODE_MEMBER,     /* child[value.text]; those that parse, from here on */
+    ES_NODE_INDEX,      /* child[value.integer] */
     ES_NODE_COMMA,      /* children; predicate_build.c from here on */
     ES_NODE_ITERATE,    /* child[] */
     ES_NODE_ARITHMETIC, /* child, child->next */
@@ -64,9 +65,10 @@ struct es_node {
     unsigned char compare;      /* ES_COMPARE_... */
     unsigned char fails;        /* ES_FAILS_... */
     unsigned char fails_before; /* for a child of AND, OR: the same for those before it */
-    unsigned char cost;         /* 0: only uses fields of the event that need no parsing */
+    bool parses;                /* false: only uses fields of the event that need no parsing */
     bool optional;              /* a path with `?`: no output instead of a failure */
     bool early;                 /* a child of AND, OR: worth evaluating before earlier ones */
+    bool has_early;             /* one of its children is */
     bool many;                  /* it may have several outputs */
     char sign;                  /* ES_NODE_ARITHMETIC: one of + - * / % */
     struct esdb_text key;       /* a child of ES_NODE_OBJECT; it needs no escapes */
@@ -84,7 +86,7 @@ struct es_predicate {
     size_t node_count;
 };
 
-/* Determines the cost of each node and when it can fail. Returns 0, or ESDB_END: it may be so expensive that jq, which
+/* Determines whether each node parses and when it can fail. Returns 0, or ESDB_END: it may be so expensive that jq, which
  * has a timeout, should evaluate it. */
 int es_predicate_plan(struct es_predicate *p);
 
