@@ -6,7 +6,6 @@
 
 #include "format/text/json.h"
 #include "libcore/base/error.h"
-#include "libcore/base/number.h"
 #include "libcore/filter/literal.h"
 #include "libcore/filter/predicate_node.h"
 
@@ -34,98 +33,12 @@ struct es_match {
 
 /* ---- comparing ---- */
 
-static bool json_equal(struct esdb_text a, struct esdb_text b);
-
-/* Returns the last member of `object` with this key, which is in its JSON form. */
-static bool find_member(struct esdb_text object, struct esdb_text key, struct esdb_text *value) {
-    struct fmt_json_walk w;
-    struct esdb_text name, found;
-    bool any = false;
-
-    fmt_json_walk_init(&w, object);
-    while (fmt_json_next_member(&w, &name, &found)) {
-        if (fmt_json_string_order(name, key) == 0) {
-            *value = found;
-            any = true;
-        }
-    }
-    return any;
-}
-
-static bool object_equal(struct esdb_text a, struct esdb_text b) {
-    struct fmt_json_walk w;
-    struct esdb_text key, value, x, y;
-
-    fmt_json_walk_init(&w, b);
-    while (fmt_json_next_member(&w, &key, &value))
-        if (!find_member(a, key, &x))
-            return false;
-    fmt_json_walk_init(&w, a);
-    while (fmt_json_next_member(&w, &key, &value))
-        if (!find_member(b, key, &y) || !find_member(a, key, &x) || !json_equal(x, y))
-            return false;
-    return true;
-}
-
-static bool array_equal(struct esdb_text a, struct esdb_text b) {
-    struct fmt_json_walk w, u;
-    struct esdb_text x, y;
-
-    fmt_json_walk_init(&w, a);
-    fmt_json_walk_init(&u, b);
-    for (;;) {
-        bool has_x = fmt_json_element(&w, &x), has_y = fmt_json_element(&u, &y);
-
-        if (!has_x || !has_y)
-            return has_x == has_y;
-        if (!json_equal(x, y))
-            return false;
-    }
-}
-
-static bool json_equal(struct esdb_text a, struct esdb_text b) {
-    struct es_value v, u;
-
-    es_value_of_json(a, &v);
-    es_value_of_json(b, &u);
-    if (v.kind != u.kind)
-        return false;
-    switch (v.kind) {
-    case ES_NUMBER:
-        return es_number_compare(a, b) == 0;
-    case ES_STRING:
-        return fmt_json_string_order(a, b) == 0;
-    case ES_ARRAY:
-        return array_equal(a, b);
-    case ES_OBJECT:
-        return object_equal(a, b);
-    default:
-        return v.kind != ES_UNSURE;
-    }
-}
-
-/* Compares two numbers or two strings. */
-static int scalar_order(const struct es_value *v, const struct es_value *operand) {
-    if (v->kind == ES_NUMBER) {
-        char room[ES_NUMBER_ROOM];
-
-        if (v->small && operand->small)
-            return (v->integer > operand->integer) - (v->integer < operand->integer);
-        return es_number_compare(es_value_number_text(v, room), operand->text);
-    }
-    return v->stored ? fmt_json_string_compare(v->text, operand->text) : fmt_text_compare(v->text, operand->text);
-}
-
 static bool value_equal(const struct es_value *v, const struct es_value *operand) {
-    if (v->kind != operand->kind)
-        return false;
-    if (v->kind == ES_NUMBER || v->kind == ES_STRING)
-        return scalar_order(v, operand) == 0;
-    return v->kind < ES_NUMBER || json_equal(operand->text, v->text);
+    return es_value_exact_order(v, operand) == ES_EQUAL;
 }
 
 static bool in_order(const struct es_match *n, const struct es_value *v) {
-    return v->kind == n->operand.kind && (n->orders >> es_order_of(scalar_order(v, &n->operand)) & 1);
+    return v->kind == n->operand.kind && (n->orders >> es_value_exact_order(v, &n->operand) & 1);
 }
 
 static bool has_prefix(const struct es_match *n, const struct es_value *v) {

@@ -2,9 +2,11 @@
 
 #include <string.h>
 
+#include "libcore/base/decimal.h"
 #include "libcore/base/number.h"
 
-#define CONTAINER_LEVELS 8 /* nesting of arrays compared here */
+#define CONTAINER_LEVELS 8 /* nesting of arrays compared in place of jq */
+#define EXACT (-1)         /* in place of the levels that are left: the rules of --match apply, not those of jq */
 
 static const char *const field_names[ES_FIELDS] = {
     [ES_FIELD_POSITION] = "position",
@@ -159,39 +161,20 @@ struct esdb_text es_value_number_text(const struct es_value *v, char room[ES_NUM
     return (struct esdb_text){room, (size_t)(es_number_print(room, (uint64_t)v->integer) - room)};
 }
 
-/* Compares a number with a plain fraction of at most 15 digits, such as 12.50: a fast path. */
+/* Compares an integer with a fraction of at most 15 digits, such as 12.50: a fast path. */
 static bool fraction_order(struct esdb_text fraction, int64_t integer, enum es_order *out) {
-    const char *p = fraction.at, *end = fraction.at + fraction.len;
-    bool negative = p < end && *p == '-';
-    int64_t digits = 0;
+    struct es_decimal d;
     __int128 other = integer;
-    bool has_point = false;
 
-    p += negative;
-    if (end - p > 16)
+    if (fraction.len > 16 || !es_decimal_parse(fraction, &d) || d.exponent >= 0 || d.exponent < -15)
         return false;
-    for (; p < end; p++) {
-        unsigned digit = (unsigned)(*p - '0');
-
-        if (digit <= 9) {
-            digits = digits * 10 + digit;
-            if (has_point)
-                other *= 10;
-        } else if (*p == '.') {
-            has_point = true;
-        } else {
-            return false;
-        }
-    }
-    if (!has_point) /* an integer beyond 2^53 */
-        return false;
-    if (negative)
-        digits = -digits;
-    *out = es_order_of((digits > other) - (digits < other));
+    for (; d.exponent < 0; d.exponent++)
+        other *= 10;
+    *out = es_order_of((d.coefficient > other) - (d.coefficient < other));
     return true;
 }
 
-static enum es_order number_order(const struct es_value *a, const struct es_value *b) {
+static enum es_order number_order(const struct es_value *a, const struct es_value *b, bool is_exact) {
     enum es_order o;
 
     if (a->small && b->small)
@@ -204,56 +187,87 @@ static enum es_order number_order(const struct es_value *a, const struct es_valu
     char room_a[ES_NUMBER_ROOM], room_b[ES_NUMBER_ROOM];
     struct esdb_text x = es_value_number_text(a, room_a), y = es_value_number_text(b, room_b);
 
-    return es_number_certain(x, y) ? es_order_of(es_number_compare(x, y)) : ES_ORDER_UNSURE;
+    return is_exact || es_number_certain(x, y) ? es_order_of(es_number_compare(x, y)) : ES_ORDER_UNSURE;
 }
 
 static bool has_escape(struct esdb_text t) {
     return t.len > 0 && memchr(t.at, '\\', t.len) != NULL;
 }
 
-static enum es_order string_order(const struct es_value *a, const struct es_value *b) {
+static enum es_order string_order(const struct es_value *a, const struct es_value *b, bool is_exact) {
     if (a->text.at == NULL || b->text.at == NULL)
         return ES_ORDER_UNSURE;
     if (!a->stored && !b->stored)
         return es_order_of(fmt_text_compare(a->text, b->text));
     if (!a->stored)
-        return reverse(string_order(b, a));
+        return reverse(string_order(b, a, is_exact));
 
     struct esdb_text body = fmt_json_body(a->text), other = b->stored ? fmt_json_body(b->text) : b->text;
-    bool is_escaped = has_escape(body), is_other_escaped = b->stored && has_escape(other);
 
-    if (!is_escaped && !is_other_escaped)
+    if (!has_escape(body) && !(b->stored && has_escape(other)))
         return es_order_of(fmt_text_compare(body, other));
-    if ((is_escaped && fmt_json_has_lone_surrogate(a->text)) ||
-        (is_other_escaped && fmt_json_has_lone_surrogate(b->text)))
+    if (!is_exact && (fmt_json_has_lone_surrogate(a->text) || (b->stored && fmt_json_has_lone_surrogate(b->text))))
         return ES_ORDER_UNSURE;
     return es_order_of(b->stored ? fmt_json_string_order(a->text, b->text) : fmt_json_string_compare(a->text, other));
 }
 
 static enum es_order order_at(const struct es_value *a, const struct es_value *b, int levels);
 
+static enum es_order json_order(struct esdb_text a, struct esdb_text b, int levels) {
+    struct es_value x, y;
+
+    es_value_of_json(a, &x);
+    es_value_of_json(b, &y);
+    return order_at(&x, &y, levels);
+}
+
 static enum es_order array_order(struct esdb_text a, struct esdb_text b, int levels) {
+    enum es_order o = levels == 0 ? ES_ORDER_UNSURE : ES_EQUAL;
     struct fmt_json_walk w, u;
     struct esdb_text x, y;
 
-    if (levels == 0)
-        return ES_ORDER_UNSURE;
     fmt_json_walk_init(&w, a);
     fmt_json_walk_init(&u, b);
-    for (;;) {
+    while (o == ES_EQUAL) {
         bool has_x = fmt_json_element(&w, &x), has_y = fmt_json_element(&u, &y);
-        struct es_value v, z;
 
         if (!has_x || !has_y)
             return es_order_of(has_x - has_y);
-        es_value_of_json(x, &v);
-        es_value_of_json(y, &z);
-
-        enum es_order o = order_at(&v, &z, levels - 1);
-
-        if (o != ES_EQUAL)
-            return o;
+        o = json_order(x, y, levels == EXACT ? EXACT : levels - 1);
     }
+    return o;
+}
+
+/* Returns the last member of `object` with this key, which is in its JSON form. */
+static bool find_member(struct esdb_text object, struct esdb_text key, struct esdb_text *value) {
+    struct fmt_json_walk w;
+    struct esdb_text name, found;
+    bool any = false;
+
+    fmt_json_walk_init(&w, object);
+    while (fmt_json_next_member(&w, &name, &found)) {
+        if (fmt_json_string_order(name, key) == 0) {
+            *value = found;
+            any = true;
+        }
+    }
+    return any;
+}
+
+/* Takes time in the square of the members of `a`, but not of those of `b`. */
+static bool object_equal(struct esdb_text a, struct esdb_text b) {
+    struct fmt_json_walk w;
+    struct esdb_text key, value, x, y;
+
+    fmt_json_walk_init(&w, b);
+    while (fmt_json_next_member(&w, &key, &value))
+        if (!find_member(a, key, &x))
+            return false;
+    fmt_json_walk_init(&w, a);
+    while (fmt_json_next_member(&w, &key, &value))
+        if (!find_member(b, key, &y) || !find_member(a, key, &x) || json_order(y, x, EXACT) != ES_EQUAL)
+            return false;
+    return true;
 }
 
 static bool is_empty_object(const struct es_value *v) {
@@ -269,20 +283,24 @@ static enum es_order order_at(const struct es_value *a, const struct es_value *b
     case ES_TRUE:
         return ES_EQUAL;
     case ES_NUMBER:
-        return number_order(a, b);
+        return number_order(a, b, levels == EXACT);
     case ES_STRING:
-        return string_order(a, b);
+        return string_order(a, b, levels == EXACT);
     case ES_ARRAY:
         return array_order(a->text, b->text, levels);
     default: /* objects are compared by their sorted keys first, which is left to jq */
         if (is_empty_object(a) || is_empty_object(b))
             return es_order_of(is_empty_object(b) - is_empty_object(a));
-        return ES_ORDER_UNSURE;
+        return levels == EXACT && object_equal(b->text, a->text) ? ES_EQUAL : ES_ORDER_UNSURE;
     }
 }
 
 enum es_order es_value_order(const struct es_value *a, const struct es_value *b) {
     return order_at(a, b, CONTAINER_LEVELS);
+}
+
+enum es_order es_value_exact_order(const struct es_value *stored, const struct es_value *pattern) {
+    return order_at(stored, pattern, EXACT);
 }
 
 /* ---- strings ---- */

@@ -71,6 +71,9 @@ static inline enum es_order es_order_of(int comparison) {
 /* Compares two values in jq's order (not ES_EMPTY, not ES_UNSURE). */
 enum es_order es_value_order(const struct es_value *a, const struct es_value *b);
 
+/* The same without jq's doubts about numbers and surrogates. ES_ORDER_UNSURE: objects differ. */
+enum es_order es_value_exact_order(const struct es_value *stored, const struct es_value *pattern);
+
 /* Returns the decimal text of a number: as stored, or written to `room`. */
 #define ES_NUMBER_ROOM 24u
 struct esdb_text es_value_number_text(const struct es_value *v, char room[ES_NUMBER_ROOM]);
