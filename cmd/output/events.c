@@ -10,34 +10,20 @@
 #include "cmd/output/text_table.h"
 #include "cmd/output/transform.h"
 #include "format/text/json.h"
+#include "libcore/filter/predicate_value.h"
 #include "libcore/request/common_options.h"
 
-enum field {
-    POSITION,
-    STREAM_ID,
-    VERSION,
-    EVENT_ID,
-    EVENT_TYPE,
-    EPOCH_US,
-    DATA,
-    METADATA,
-    DATA_CONTENT_TYPE,
-    METADATA_CONTENT_TYPE,
-    DATA_BASE64,
-    TIME,
-    FIELDS,
-};
+/* Besides the fields of an event, --fields knows its time. */
+#define TIME ES_FIELDS
+#define FIELDS (ES_FIELDS + 1)
 
-/* In the order of JSON lines. DATA also stands for data_base64. */
-static const char *const field_names[FIELDS] = {
-    "position",    "stream_id", "version",  "event_id",          "event_type",
-    "epoch_us",    "data",      "metadata", "data_content_type", "metadata_content_type",
-    "data_base64", "time",
-};
+static const char *field_name(enum es_field f) {
+    return f == TIME ? "time" : es_field_name(f).at;
+}
 
 #define FOR_PEOPLE ES_OUTPUTS /* the default at a terminal, which has no name */
 static enum es_output format = ES_OUTPUT_JSON;
-static enum field fields[FIELDS];
+static enum es_field fields[FIELDS];
 static int field_count; /* 0: no --fields */
 static char terminator = '\n';
 static bool output_given, raw_strings;
@@ -94,8 +80,8 @@ bool cmd_output_is_json(void) {
 /* Rejects an unknown field and suggests a similar one, such as event_type for "type". */
 static void unknown_field(const char *option, const char *name, size_t len) {
     for (int i = 0; i < FIELDS; i++)
-        if (len > 1 && memmem(field_names[i], strlen(field_names[i]), name, len))
-            cmd_usage_error("%s: there is no field '%.*s'; did you mean %s?", option, (int)len, name, field_names[i]);
+        if (len > 1 && memmem(field_name(i), strlen(field_name(i)), name, len))
+            cmd_usage_error("%s: there is no field '%.*s'; did you mean %s?", option, (int)len, name, field_name(i));
     cmd_usage_error("%s: there is no field '%.*s'", option, (int)len, name);
 }
 
@@ -107,14 +93,14 @@ static void take_fields(const struct cmd_given *g) {
         size_t len = strcspn(at, ",");
         int f = 0;
 
-        while (f < FIELDS && !fmt_text_is((struct esdb_text){at, len}, field_names[f]))
+        while (f < FIELDS && !fmt_text_is((struct esdb_text){at, len}, field_name(f)))
             f++;
         if (f == FIELDS)
             unknown_field(g->option, at, len);
         if (used[f])
-            cmd_usage_error("%s: %s appears twice", g->option, field_names[f]);
+            cmd_usage_error("%s: %s appears twice", g->option, field_name(f));
         used[f] = true;
-        fields[field_count++] = (enum field)f;
+        fields[field_count++] = (enum es_field)f;
         at += len;
         if (*at == '\0')
             return;
@@ -192,91 +178,60 @@ static void print_line(struct cmd_out *out, const struct esdb_event *e) {
     cmd_out_add(out, large, len + 1);
 }
 
-/* Returns whether there is something to print for f. */
-static bool has_field(const struct esdb_event *e, enum field f) {
-    switch (f) {
-    case DATA:
-        return e->data.at && !e->binary;
-    case DATA_BASE64:
-        return e->data.at && e->binary;
-    case METADATA:
-        return e->metadata.at;
-    case DATA_CONTENT_TYPE:
-        return e->data_content_type.len > 0;
-    case METADATA_CONTENT_TYPE:
-        return e->metadata_content_type.len > 0;
-    default:
-        return true;
-    }
+/* Returns the text of a field's value; `room` is for those that are generated here. */
+static struct esdb_text text_of(const struct es_value *v, char room[ES_NUMBER_ROOM]) {
+    return v->kind == ES_NUMBER ? es_value_number_text(v, room) : v->text;
 }
 
-static void print_value(struct cmd_out *out, const struct esdb_event *e, enum field f) {
-    switch (f) {
-    case POSITION:
-        cmd_out_number(out, e->position);
-        break;
-    case VERSION:
-        cmd_out_number(out, e->version);
-        break;
-    case EPOCH_US:
-        cmd_out_number(out, e->epoch_us);
-        break;
-    case STREAM_ID:
-        cmd_out_json(out, e->stream_id);
-        break;
-    case EVENT_ID:
-        cmd_out_json(out, e->event_id);
-        break;
-    case EVENT_TYPE:
-        cmd_out_json(out, e->event_type);
-        break;
-    case DATA_CONTENT_TYPE:
-        cmd_out_json(out, e->data_content_type);
-        break;
-    case METADATA_CONTENT_TYPE:
-        cmd_out_json(out, e->metadata_content_type);
-        break;
-    case DATA:
-        cmd_out_stored_json(out, e->data);
-        break;
-    case METADATA:
-        cmd_out_stored_json(out, e->metadata);
-        break;
-    case TIME:
-        cmd_out_add(out, "\"", 1);
-        cmd_out_advance(out, cmd_put_time(cmd_out_reserve(out, CMD_TIME_ROOM), e->epoch_us));
-        cmd_out_add(out, "\"", 1);
-        break;
-    default:
+static void print_value(struct cmd_out *out, const struct esdb_event *e, enum es_field f, const struct es_value *v) {
+    char room[CMD_TIME_ROOM];
+
+    if (f == TIME) {
+        cmd_out_json(out, (struct esdb_text){room, cmd_put_time(room, e->epoch_us)});
+    } else if (f == ES_FIELD_DATA_BASE64) {
         cmd_out_add(out, "\"", 1);
         cmd_out_base64(out, e->data);
         cmd_out_add(out, "\"", 1);
+    } else if (v->kind == ES_STRING && !v->stored) {
+        cmd_out_json(out, v->text);
+    } else {
+        cmd_out_stored_json(out, text_of(v, room));
     }
 }
 
 /* Prints any line: selected fields, colours, a terminal. */
 static void print_fields(struct cmd_out *out, const struct esdb_event *e) {
-    static const enum field all[] = {POSITION, STREAM_ID,   VERSION,  EVENT_ID,          EVENT_TYPE,           EPOCH_US,
-                                     DATA,     DATA_BASE64, METADATA, DATA_CONTENT_TYPE, METADATA_CONTENT_TYPE};
-    const enum field *list = field_count > 0 ? fields : all;
+    static const enum es_field all[] = {ES_FIELD_POSITION,
+                                        ES_FIELD_STREAM_ID,
+                                        ES_FIELD_VERSION,
+                                        ES_FIELD_EVENT_ID,
+                                        ES_FIELD_EVENT_TYPE,
+                                        ES_FIELD_EPOCH_US,
+                                        ES_FIELD_DATA,
+                                        ES_FIELD_DATA_BASE64,
+                                        ES_FIELD_METADATA,
+                                        ES_FIELD_DATA_CONTENT_TYPE,
+                                        ES_FIELD_METADATA_CONTENT_TYPE};
+    const enum es_field *list = field_count > 0 ? fields : all;
     int count = field_count > 0 ? field_count : (int)(sizeof all / sizeof *all);
     const char *separator = "{";
 
     for (int i = 0; i < count; i++) {
-        enum field f = list[i];
+        enum es_field f = list[i];
+        struct es_value v;
 
         /* --fields data also prints binary data, under its own key. */
-        if (field_count > 0 && f == DATA && has_field(e, DATA_BASE64))
-            f = DATA_BASE64;
-        if (!has_field(e, f))
+        if (field_count > 0 && f == ES_FIELD_DATA && e->binary)
+            f = ES_FIELD_DATA_BASE64;
+        if (!es_value_of_field(e, f, &v) && f != TIME)
             continue;
         cmd_out_text(out, separator);
         separator = ",";
         cmd_out_color(out, CMD_KEY);
-        cmd_out_printf(out, "\"%s\"", field_names[f]);
+        cmd_out_printf(out, "\"%s\"", field_name(f));
         cmd_out_color(out, CMD_PLAIN);
         cmd_out_text(out, ":");
-        print_value(out, e, f);
+        print_value(out, e, f, &v);
     }
     cmd_out_text(out, *separator == '{' ? "{}" : "}");
     cmd_out_add(out, &terminator, 1);
@@ -316,57 +271,41 @@ static void print_data(struct cmd_out *out, const struct esdb_event *e) {
 #define SECONDS 19u    /* a time without its fraction */
 #define LOCAL_TIME 26u /* a time without its zone, which is the reader's own, to save columns at a terminal */
 
-static const enum field table_fields[] = {POSITION, EPOCH_US, STREAM_ID, VERSION, EVENT_TYPE, DATA};
+static const enum es_field table_fields[] = {ES_FIELD_POSITION, ES_FIELD_EPOCH_US,   ES_FIELD_STREAM_ID,
+                                             ES_FIELD_VERSION,  ES_FIELD_EVENT_TYPE, ES_FIELD_DATA};
 
 /* Returns the text of a column; `room` is for those that are generated here. */
-static struct esdb_text cell(const struct esdb_event *e, enum field f, char room[CMD_TIME_ROOM]) {
-    switch (f) {
-    case POSITION:
-        return (struct esdb_text){room, cmd_put_number(room, e->position)};
-    case VERSION:
-        return (struct esdb_text){room, cmd_put_number(room, e->version)};
-    case EPOCH_US:
-    case TIME:
+static struct esdb_text cell(const struct esdb_event *e, enum es_field f, char room[CMD_TIME_ROOM]) {
+    struct es_value v = {0};
+
+    if (f == ES_FIELD_EPOCH_US || f == TIME)
         return (struct esdb_text){room, cmd_put_time(room, e->epoch_us)};
-    case STREAM_ID:
-        return e->stream_id;
-    case EVENT_ID:
-        return e->event_id;
-    case EVENT_TYPE:
-        return e->event_type;
-    case METADATA:
-        return e->metadata;
-    case DATA_CONTENT_TYPE:
-        return e->data_content_type;
-    case METADATA_CONTENT_TYPE:
-        return e->metadata_content_type;
-    default:
-        return e->binary ? (struct esdb_text){NULL, 0} : e->data;
-    }
+    es_value_of_field(e, f == ES_FIELD_DATA_BASE64 ? ES_FIELD_DATA : f, &v);
+    return text_of(&v, room);
 }
 
 /* Prints aligned columns at a terminal. */
-static void print_aligned(struct cmd_out *out, const struct esdb_event *e, const enum field *list, int count,
+static void print_aligned(struct cmd_out *out, const struct esdb_event *e, const enum es_field *list, int count,
                           struct esdb_text *texts) {
     static const unsigned usual[FIELDS] = {3, 9, 7, 36, 10, LOCAL_TIME, 20, 20, 16, 16, 20, LOCAL_TIME};
     struct cmd_table_column columns[FIELDS];
 
     for (int i = 0; i < count; i++) {
-        enum field f = list[i];
+        enum es_field f = list[i];
 
-        columns[i] = (struct cmd_table_column){.title = f == EPOCH_US ? "time" : field_names[f],
+        columns[i] = (struct cmd_table_column){.title = f == ES_FIELD_EPOCH_US ? "time" : field_name(f),
                                                .width = usual[f],
-                                               .is_number = f == POSITION || f == VERSION};
-        if ((f == DATA || f == DATA_BASE64) && e->binary)
+                                               .is_number = f == ES_FIELD_POSITION || f == ES_FIELD_VERSION};
+        if ((f == ES_FIELD_DATA || f == ES_FIELD_DATA_BASE64) && e->binary)
             texts[i] = fmt_text("(binary)");
-        if ((f == EPOCH_US || f == TIME) && texts[i].len > LOCAL_TIME)
+        if ((f == ES_FIELD_EPOCH_US || f == TIME) && texts[i].len > LOCAL_TIME)
             texts[i].len = LOCAL_TIME;
     }
     cmd_table_row(out, columns, count, texts, terminator);
 }
 
 static void print_table(struct cmd_out *out, const struct esdb_event *e) {
-    const enum field *list = field_count > 0 ? fields : table_fields;
+    const enum es_field *list = field_count > 0 ? fields : table_fields;
     int count = field_count > 0 ? field_count : (int)(sizeof table_fields / sizeof *table_fields);
     char room[FIELDS][CMD_TIME_ROOM];
     struct esdb_text texts[FIELDS];
@@ -375,7 +314,7 @@ static void print_table(struct cmd_out *out, const struct esdb_event *e) {
         texts[i] = cell(e, list[i], room[i]);
     if (out->terminal) {
         for (int i = 0; i < count; i++)
-            if ((list[i] == EPOCH_US || list[i] == TIME) && texts[i].len > LOCAL_TIME)
+            if ((list[i] == ES_FIELD_EPOCH_US || list[i] == TIME) && texts[i].len > LOCAL_TIME)
                 room[i][10] = ' '; /* easier to read; --since accepts this form, too */
         print_aligned(out, e, list, count, texts);
         return;
@@ -383,7 +322,7 @@ static void print_table(struct cmd_out *out, const struct esdb_event *e) {
     for (int i = 0; i < count; i++) {
         if (i > 0)
             cmd_out_add(out, "\t", 1);
-        if ((list[i] == DATA || list[i] == DATA_BASE64) && e->binary)
+        if ((list[i] == ES_FIELD_DATA || list[i] == ES_FIELD_DATA_BASE64) && e->binary)
             cmd_out_base64(out, e->data);
         else
             cmd_out_add(out, texts[i].at ? texts[i].at : "", texts[i].len);
