@@ -436,12 +436,12 @@ size_t fmt_json_next_character(const char **at, const char *end, char out[4]) {
     return n;
 }
 
-/* Compares a string body that contains escapes with text. */
-static int compare_decoded(struct esdb_text body, struct esdb_text text) {
+/* Compares a string body that contains escapes with text; `is_prefix`: only as far as that goes. */
+static int compare_decoded(struct esdb_text body, struct esdb_text text, bool is_prefix) {
     const char *p = body.at, *end = body.at + body.len, *t = text.at, *tend = text.at + text.len;
     char character[4];
 
-    while (p < end) {
+    while (p < end && !(is_prefix && t == tend)) {
         size_t n = fmt_json_next_character(&p, end, character);
         size_t left = (size_t)(tend - t);
         int order = memcmp(character, t, n < left ? n : left);
@@ -465,7 +465,7 @@ int fmt_json_string_compare(struct esdb_text string, struct esdb_text text) {
 
     if (text.at == NULL)
         text.at = empty;
-    return has_escape(body) ? compare_decoded(body, text) : fmt_text_compare(body, text);
+    return has_escape(body) ? compare_decoded(body, text, false) : fmt_text_compare(body, text);
 }
 
 int fmt_json_string_order(struct esdb_text a, struct esdb_text b) {
@@ -473,11 +473,6 @@ int fmt_json_string_order(struct esdb_text a, struct esdb_text b) {
 
     if (!has_escape(y))
         return fmt_json_string_compare(a, y);
-    if (!has_escape(x)) {
-        int order = fmt_json_string_compare(b, x);
-
-        return order < 0 ? 1 : -(order > 0);
-    }
 
     const char *p = x.at, *q = y.at, *pend = x.at + x.len, *qend = y.at + y.len;
 
@@ -503,26 +498,9 @@ bool fmt_json_string_equal(struct esdb_text string, struct esdb_text text) {
 }
 
 bool fmt_json_string_has_prefix(struct esdb_text string, struct esdb_text text) {
-    struct esdb_text body = fmt_json_body(string);
-    const char *p = body.at, *end = body.at + body.len;
-    size_t done = 0;
-
     if (string.len < 2 || string.at[0] != '"')
         return false;
-    while (done < text.len) {
-        char character[4];
-
-        if (p == end)
-            return false;
-
-        size_t n = fmt_json_next_character(&p, end, character);
-
-        /* Both are UTF-8, so a prefix ends at a character boundary. */
-        if (n > text.len - done || memcmp(character, text.at + done, n) != 0)
-            return false;
-        done += n;
-    }
-    return true;
+    return text.len == 0 || compare_decoded(fmt_json_body(string), text, true) == 0;
 }
 
 size_t fmt_json_decode(struct esdb_text string, char *out, size_t room) {

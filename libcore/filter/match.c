@@ -37,10 +37,6 @@ static bool value_equal(const struct es_value *v, const struct es_value *operand
     return es_value_exact_order(v, operand) == ES_EQUAL;
 }
 
-static bool in_order(const struct es_match *n, const struct es_value *v) {
-    return v->kind == n->operand.kind && (n->orders >> es_value_exact_order(v, &n->operand) & 1);
-}
-
 static bool has_prefix(const struct es_match *n, const struct es_value *v) {
     struct esdb_text prefix = n->operand.text;
 
@@ -65,23 +61,23 @@ static bool has_only(const struct es_match *n, enum match_kind a, enum match_kin
     return true;
 }
 
-/* Like holds(), for a member or field that may be absent (NULL). */
-static bool holds_for(const struct es_match *n, const struct es_value *v) {
-    return v ? holds(n, v) : has_only(n, MATCH_NE, MATCH_NOT_EXISTS);
+/* Finds the member of an object, or the field of the event, that a node is about. */
+static bool find(const struct es_match *n, const struct es_value *object, struct es_value *out) {
+    struct esdb_text json;
+
+    if (object->event)
+        return es_value_of_field(object->event, n->field, out);
+    if (!fmt_json_member(object->text, n->key, &json))
+        return false;
+    es_value_of_json(json, out);
+    return true;
 }
 
 static bool object_holds(const struct es_match *n, const struct es_value *v) {
-    struct esdb_text found;
-    struct es_value value;
-
-    if (v->kind != ES_OBJECT)
-        return false;
     for (const struct es_match *part = n->child; part; part = part->next) {
-        bool is_there = fmt_json_member(v->text, part->key, &found);
+        struct es_value member = {0};
 
-        if (is_there)
-            es_value_of_json(found, &value);
-        if (!holds_for(part, is_there ? &value : NULL))
+        if (find(part, v, &member) ? !holds(part, &member) : !has_only(part, MATCH_NE, MATCH_NOT_EXISTS))
             return false;
     }
     return true;
@@ -113,7 +109,7 @@ static bool holds(const struct es_match *n, const struct es_value *v) {
 
     switch (n->kind) {
     case MATCH_OBJECT:
-        return object_holds(n, v);
+        return v->kind == ES_OBJECT && object_holds(n, v);
     case MATCH_ARRAY:
         return array_holds(n, v);
     case MATCH_OPERATORS:
@@ -135,19 +131,12 @@ static bool holds(const struct es_match *n, const struct es_value *v) {
     case MATCH_PREFIX:
         return has_prefix(n, v);
     default:
-        return in_order(n, v);
+        return v->kind == n->operand.kind && (n->orders >> es_value_exact_order(v, &n->operand) & 1);
     }
 }
 
 bool es_match_eval(const struct es_match *root, const struct esdb_event *e) {
-    for (const struct es_match *part = root->child; part; part = part->next) {
-        struct es_value value = {0};
-        bool is_there = es_value_of_field(e, part->field, &value);
-
-        if (!holds_for(part, is_there ? &value : NULL))
-            return false;
-    }
-    return true;
+    return object_holds(root, &(struct es_value){.kind = ES_OBJECT, .event = e});
 }
 
 /* ---- literals ---- */

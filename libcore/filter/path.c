@@ -12,10 +12,6 @@ static struct esdb_text take(struct esdb_text *text, size_t len) {
     return (struct esdb_text){text->at - len, len};
 }
 
-static bool take_sign(struct esdb_text *text, char sign) {
-    return text->len > 0 && *text->at == sign && take(text, 1).at;
-}
-
 /* Returns the length up to the first `sign`, or the end. */
 static size_t span_to(struct esdb_text text, char sign) {
     const char *found = memchr(text.at, sign, text.len);
@@ -23,9 +19,9 @@ static size_t span_to(struct esdb_text text, char sign) {
 }
 
 static bool take_name(struct esdb_text *path, enum es_path_syntax syntax, struct esdb_text *out) {
-    if (take_sign(path, '"')) {
+    if (fmt_text_skip(path, "\"")) {
         *out = take(path, span_to(*path, '"'));
-        return take_sign(path, '"') && (syntax == ES_PATH_JQ ? !memchr(out->at, '\\', out->len) : out->len > 0);
+        return fmt_text_skip(path, "\"") && (syntax == ES_PATH_JQ ? !memchr(out->at, '\\', out->len) : out->len > 0);
     }
     size_t len = syntax == ES_PATH_NAMES ? span_to(*path, '.') : 0;
     while (len < path->len && (es_is_name(path->at[len]) || (unsigned char)path->at[len] >= 0x80))
@@ -36,14 +32,14 @@ static bool take_name(struct esdb_text *path, enum es_path_syntax syntax, struct
 
 bool es_path_next(struct esdb_text *path, enum es_path_syntax syntax, struct es_path_step *out) {
     *out = (struct es_path_step){0};
-    if (take_sign(path, '.'))
+    if (fmt_text_skip(path, "."))
         return take_name(path, syntax, &out->name);
-    if (syntax != ES_PATH_JQ || !take_sign(path, '['))
+    if (syntax != ES_PATH_JQ || !fmt_text_skip(path, "["))
         return false;
     if (fmt_text_begins(*path, "\""))
-        return take_name(path, syntax, &out->name) && take_sign(path, ']');
+        return take_name(path, syntax, &out->name) && fmt_text_skip(path, "]");
     struct esdb_text digits = take(path, span_to(*path, ']'));
-    return digits.len <= INDEX_DIGITS_MAX && es_digits_parse(digits, &out->index) && take_sign(path, ']');
+    return digits.len <= INDEX_DIGITS_MAX && es_digits_parse(digits, &out->index) && fmt_text_skip(path, "]");
 }
 
 static int wrong(struct esdb_text text, size_t at, const char *what, struct esdb_error *err) {
