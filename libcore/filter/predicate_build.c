@@ -135,20 +135,6 @@ bool es_eval_each(struct es_run *r, const struct es_node *n, const struct es_val
     return es_eval_each(r, n->child, input, &stage.sink);
 }
 
-/* Remembers the only output. */
-struct single {
-    struct es_sink sink;
-    struct es_value *value;
-};
-
-static bool take_single(struct es_run *r, struct es_sink *sink, const struct es_value *v) {
-    struct es_value *single = ((struct single *)sink)->value;
-    bool is_first = single->kind == ES_EMPTY;
-    (void)r;
-    *single = *v;
-    return is_first;
-}
-
 /* Looks for an output whose condition has the wanted truth. It takes all outputs, since versions of jq differ in how
  * many they evaluate after that one, and so in which failures they see. */
 struct search {
@@ -245,18 +231,14 @@ static void build(struct es_run *r, const struct es_node *n, const struct es_val
 }
 
 void es_eval_build(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_value *out) {
-    if (n->many) {
-        struct single single = {{take_single}, out};
-        out->kind = ES_EMPTY;
-        if (!es_eval_each(r, n, input, &single.sink))
-            out->kind = ES_UNSURE;
-    } else if (n->kind == ES_NODE_ANY || n->kind == ES_NODE_ALL) {
+    if (n->many)
+        out->kind = ES_UNSURE;
+    else if (n->kind == ES_NODE_ANY || n->kind == ES_NODE_ALL)
         out->kind = quantify(r, n, input);
-    } else if (n->kind == ES_NODE_DOWNCASE || n->kind == ES_NODE_UPCASE) {
+    else if (n->kind == ES_NODE_DOWNCASE || n->kind == ES_NODE_UPCASE)
         change_case(r, n, input, out);
-    } else {
+    else
         build(r, n, input, out);
-    }
 }
 
 /* ---- output ---- */

@@ -25,7 +25,7 @@ struct es_sink {
 struct es_value es_run_init(struct es_run *r, const struct es_predicate *p, const struct esdb_event *e,
                             struct es_printer room);
 
-/* Evaluates n for `input`, which is a value. Several outputs are ES_UNSURE. */
+/* Evaluates n for `input`, which is a value. ES_UNSURE if it may have several outputs. */
 void es_eval(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_value *out);
 
 /* Passes each output of n to the sink. Returns false if jq must do this event. */
