@@ -253,11 +253,7 @@ int es_predicate_eval(const struct es_predicate *p, const struct esdb_event *e) 
     enum es_numbers numbers = ES_NUMBERS_OTHER;
     struct es_run r;
     struct es_value event = es_run_init(&r, p, e, (struct es_printer){room, room + sizeof room, &numbers});
-
-    if (p->root->many)
-        return es_eval_any(&r, p->root, &event);
-
-    enum es_kind t = truth(&r, p->root, &event);
+    enum es_kind t = p->root->many ? es_eval_quantifier(&r, p->root, NULL, true, &event) : truth(&r, p->root, &event);
 
     return t == ES_UNSURE ? ES_PREDICATE_ASK : t == ES_TRUE;
 }

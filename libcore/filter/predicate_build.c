@@ -156,14 +156,10 @@ static bool take_candidate(struct es_run *r, struct es_sink *sink, const struct 
     return truth.kind < ES_EMPTY;
 }
 
-int es_eval_any(struct es_run *r, const struct es_node *n, const struct es_value *input) {
-    struct search s = {{take_candidate}, .wanted = true};
-    return es_eval_each(r, n, input, &s.sink) ? s.found : ES_PREDICATE_ASK;
-}
-
-static enum es_kind quantify(struct es_run *r, const struct es_node *n, const struct es_value *input) {
-    struct search s = {{take_candidate}, n->child->next, .wanted = n->kind == ES_NODE_ANY};
-    if (!es_eval_each(r, n->child, input, &s.sink))
+enum es_kind es_eval_quantifier(struct es_run *r, const struct es_node *outputs, const struct es_node *condition,
+                                bool is_any, const struct es_value *input) {
+    struct search s = {{take_candidate}, condition, .wanted = is_any};
+    if (!es_eval_each(r, outputs, input, &s.sink))
         return ES_UNSURE;
     return s.found == s.wanted ? ES_TRUE : ES_FALSE;
 }
@@ -234,7 +230,7 @@ void es_eval_build(struct es_run *r, const struct es_node *n, const struct es_va
     if (n->many)
         out->kind = ES_UNSURE;
     else if (n->kind == ES_NODE_ANY || n->kind == ES_NODE_ALL)
-        out->kind = quantify(r, n, input);
+        out->kind = es_eval_quantifier(r, n->child, n->child->next, n->kind == ES_NODE_ANY, input);
     else if (n->kind == ES_NODE_DOWNCASE || n->kind == ES_NODE_UPCASE)
         change_case(r, n, input, out);
     else

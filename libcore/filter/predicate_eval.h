@@ -34,8 +34,9 @@ bool es_eval_each(struct es_run *r, const struct es_node *n, const struct es_val
 /* The part of es_eval() for nodes that have several outputs or make a value. */
 void es_eval_build(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_value *out);
 
-/* Returns whether an output of n is neither false nor null: ES_PREDICATE_... */
-int es_eval_any(struct es_run *r, const struct es_node *n, const struct es_value *input);
+/* Evaluates any() or all() to ES_TRUE, ES_FALSE or ES_UNSURE. Without a condition, each output is its own. */
+enum es_kind es_eval_quantifier(struct es_run *r, const struct es_node *outputs, const struct es_node *condition,
+                                bool is_any, const struct es_value *input);
 
 /* Replaces *v by the result of a member, an index or, with its right operand, a comparison or arithmetic. */
 void es_eval_step(struct es_run *r, const struct es_node *n, struct es_value *v, const struct es_value *right);

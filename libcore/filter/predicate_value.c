@@ -190,10 +190,6 @@ static enum es_order number_order(const struct es_value *a, const struct es_valu
     return is_exact || es_number_certain(x, y) ? es_order_of(es_number_compare(x, y)) : ES_ORDER_UNSURE;
 }
 
-static bool has_escape(struct esdb_text t) {
-    return t.len > 0 && memchr(t.at, '\\', t.len) != NULL;
-}
-
 static enum es_order string_order(const struct es_value *a, const struct es_value *b, bool is_exact) {
     if (a->text.at == NULL || b->text.at == NULL)
         return ES_ORDER_UNSURE;
@@ -201,14 +197,9 @@ static enum es_order string_order(const struct es_value *a, const struct es_valu
         return es_order_of(fmt_text_compare(a->text, b->text));
     if (!a->stored)
         return reverse(string_order(b, a, is_exact));
-
-    struct esdb_text body = fmt_json_body(a->text), other = b->stored ? fmt_json_body(b->text) : b->text;
-
-    if (!has_escape(body) && !(b->stored && has_escape(other)))
-        return es_order_of(fmt_text_compare(body, other));
     if (!is_exact && (fmt_json_has_lone_surrogate(a->text) || (b->stored && fmt_json_has_lone_surrogate(b->text))))
         return ES_ORDER_UNSURE;
-    return es_order_of(b->stored ? fmt_json_string_order(a->text, b->text) : fmt_json_string_compare(a->text, other));
+    return es_order_of(b->stored ? fmt_json_string_order(a->text, b->text) : fmt_json_string_compare(a->text, b->text));
 }
 
 static enum es_order order_at(const struct es_value *a, const struct es_value *b, int levels);
@@ -315,7 +306,7 @@ bool es_value_text(const struct es_value *v, char room[ES_TEXT_ROOM], struct esd
 
     struct esdb_text body = fmt_json_body(v->text);
 
-    if (has_escape(body)) {
+    if (memchr(body.at, '\\', body.len)) {
         if (fmt_json_has_lone_surrogate(v->text))
             return false;
         body.len = fmt_json_decode(v->text, room, ES_TEXT_ROOM);
