@@ -309,7 +309,8 @@ const char *fmt_text_find(struct esdb_text text, struct esdb_text part) {
     /* Checks sixteen places at a time by the first and last byte of the text. */
     __m128i head = _mm_set1_epi8(part.at[0]), tail = _mm_set1_epi8(part.at[part.len - 1]);
 
-    for (; last - p >= 15; p += 16) {
+    for (; last - text.at >= 15 && p <= last; p += 16) {
+        p = last - p < 15 ? last - 15 : p; /* the last block overlaps the previous one */
         __m128i begin = _mm_loadu_si128((const __m128i *)p);
         __m128i end = _mm_loadu_si128((const __m128i *)(p + part.len - 1));
         __m128i both = _mm_and_si128(_mm_cmpeq_epi8(begin, head), _mm_cmpeq_epi8(end, tail));

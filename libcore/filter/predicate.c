@@ -170,6 +170,15 @@ void es_eval_step(struct es_run *r, const struct es_node *n, struct es_value *v,
         v->kind = n->optional ? ES_EMPTY : ES_UNSURE;
 }
 
+/* Decides `.data.name == "literal"` for most events without parsing, also where literal.c cannot, as in `or`. */
+static bool is_surely_not_equal(const struct es_node *n, const struct esdb_event *e) {
+    bool in_data = n->child->child->field == ES_FIELD_DATA;
+    struct esdb_text json = in_data ? e->data : e->metadata;
+
+    return json.len > 0 && *json.at == '{' && !(in_data && e->binary) &&
+           !fmt_text_find(json, n->child->next->value.text) && !memchr(json.at, '\\', json.len);
+}
+
 /* Evaluates the operands of a step, and then that. */
 static void eval_operator(struct es_run *r, const struct es_node *n, const struct es_value *input,
                           struct es_value *out) {
@@ -207,7 +216,10 @@ void es_eval(struct es_run *r, const struct es_node *n, const struct es_value *i
     case ES_NODE_INDEX:
     case ES_NODE_COMPARE:
     case ES_NODE_ARITHMETIC:
-        eval_operator(r, n, input, out);
+        if (n->is_searched && is_surely_not_equal(n, r->event))
+            out->kind = of_bool(n->compare == ES_COMPARE_NE);
+        else
+            eval_operator(r, n, input, out);
         break;
     case ES_NODE_AND:
     case ES_NODE_OR:

@@ -69,6 +69,7 @@ struct es_node {
     bool optional;              /* a path with `?`: no output instead of a failure */
     bool early;                 /* a child of AND, OR: worth evaluating before earlier ones */
     bool has_early;             /* one of its children is */
+    bool is_searched;           /* == or != of a member of data or metadata, and a string */
     bool many;                  /* it may have several outputs */
     char sign;                  /* ES_NODE_ARITHMETIC: one of + - * / % */
     struct esdb_text key;       /* a child of ES_NODE_OBJECT; it needs no escapes */

@@ -34,17 +34,21 @@ static enum input input_of(const struct es_node *n, const struct es_node *part, 
     return part != n->child && (n->kind == ES_NODE_ANY || n->kind == ES_NODE_ALL) ? IS_ANY : input;
 }
 
+/* Returns whether a node is .data.name or .metadata.name. */
+static bool is_top_member(const struct es_node *n) {
+    return n->kind == ES_NODE_MEMBER && n->child->kind == ES_NODE_FIELD &&
+           (n->child->field == ES_FIELD_DATA || n->child->field == ES_FIELD_METADATA);
+}
+
 /* Returns when a node may fail although its children do not. */
 static unsigned own_failures(const struct es_node *n, enum input input) {
     if (n->kind < ES_NODE_SELECT || n->kind == ES_NODE_IN)
         return 0;
     if (n->kind >= ES_NODE_HAS && n->kind <= ES_NODE_TEST)
         return input == (n->kind == ES_NODE_HAS ? IS_EVENT : IS_STRING) ? 0 : ES_FAILS;
-    if (n->kind != ES_NODE_MEMBER || n->child->kind != ES_NODE_FIELD || n->optional)
+    if (!is_top_member(n) || n->optional)
         return ES_FAILS;
-    if (n->child->field == ES_FIELD_DATA)
-        return ES_FAILS_BY_DATA;
-    return n->child->field == ES_FIELD_METADATA ? ES_FAILS_BY_METADATA : ES_FAILS;
+    return n->child->field == ES_FIELD_DATA ? ES_FAILS_BY_DATA : ES_FAILS_BY_METADATA;
 }
 
 /* A step from the event itself is a field, or null if events have no such field. */
@@ -99,6 +103,9 @@ static void plan(struct planner *s, struct es_node *n, enum input input) {
     n->fails |= own_failures(n, input);
     n->parses |= n->kind >= ES_NODE_MEMBER;
     s->walks += n->kind >= ES_NODE_IN || (n->kind == ES_NODE_COMPARE && n->child->next->kind != ES_NODE_LITERAL);
+    if (n->compare == ES_COMPARE_EQ || n->compare == ES_COMPARE_NE)
+        n->is_searched = is_top_member(n->child) && n->child->next->kind == ES_NODE_LITERAL &&
+                         n->child->next->value.kind == ES_STRING;
     n->many = has_many_outputs(n);
     s->walks += n->many; /* also bounds the use of the stack */
     s->nodes++;
