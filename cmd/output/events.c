@@ -201,27 +201,15 @@ static void print_value(struct cmd_out *out, const struct esdb_event *e, enum es
 
 /* Prints any line: selected fields, colours, a terminal. */
 static void print_fields(struct cmd_out *out, const struct esdb_event *e) {
-    static const enum es_field all[] = {ES_FIELD_POSITION,
-                                        ES_FIELD_STREAM_ID,
-                                        ES_FIELD_VERSION,
-                                        ES_FIELD_EVENT_ID,
-                                        ES_FIELD_EVENT_TYPE,
-                                        ES_FIELD_EPOCH_US,
-                                        ES_FIELD_DATA,
-                                        ES_FIELD_DATA_BASE64,
-                                        ES_FIELD_METADATA,
-                                        ES_FIELD_DATA_CONTENT_TYPE,
-                                        ES_FIELD_METADATA_CONTENT_TYPE};
-    const enum es_field *list = field_count > 0 ? fields : all;
-    int count = field_count > 0 ? field_count : (int)(sizeof all / sizeof *all);
+    int count = field_count > 0 ? field_count : ES_FIELD_DATA_BASE64; /* all that come before it */
     const char *separator = "{";
 
     for (int i = 0; i < count; i++) {
-        enum es_field f = list[i];
+        enum es_field f = field_count > 0 ? fields[i] : (enum es_field)i;
         struct es_value v;
 
-        /* --fields data also prints binary data, under its own key. */
-        if (field_count > 0 && f == ES_FIELD_DATA && e->binary)
+        /* Binary data takes the place of data, under its own key. */
+        if (f == ES_FIELD_DATA && e->binary)
             f = ES_FIELD_DATA_BASE64;
         if (!es_value_of_field(e, f, &v) && f != TIME)
             continue;

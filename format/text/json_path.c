@@ -493,9 +493,7 @@ bool fmt_json_string_equal(struct esdb_text string, struct esdb_text text) {
 
     if (string.len < 2 || string.at[0] != '"' || body.len < text.len)
         return false;
-    if (!has_escape(body))
-        return body.len == text.len && (text.len == 0 || memcmp(body.at, text.at, text.len) == 0);
-    return fmt_json_string_compare(string, text) == 0;
+    return has_escape(body) ? fmt_json_string_compare(string, text) == 0 : fmt_text_equal(body, text);
 }
 
 bool fmt_json_string_has_prefix(struct esdb_text string, struct esdb_text text) {

@@ -190,6 +190,28 @@ static void set_operand(struct compiler *c, struct esdb_text json, struct es_mat
     }
 }
 
+static int compile_equal(struct compiler *c, struct esdb_text json, struct es_match **out) {
+    *out = new_node(c, MATCH_EQ);
+    set_operand(c, json, *out);
+    return 0;
+}
+
+/* Makes each element of an array a child of n. */
+static int compile_elements(struct compiler *c, struct esdb_text array,
+                            int (*rule)(struct compiler *, struct esdb_text, struct es_match **), struct es_match *n) {
+    struct fmt_json_walk w;
+    struct esdb_text element;
+
+    fmt_json_walk_init(&w, array);
+    for (struct es_match **last = &n->child; fmt_json_element(&w, &element); last = &(*last)->next) {
+        int rc = rule(c, element, last);
+
+        if (rc < 0)
+            return rc;
+    }
+    return 0;
+}
+
 #define KIND(kind) (1u << (kind))
 #define ORDERED (KIND(ES_NUMBER) | KIND(ES_STRING))
 
@@ -212,9 +234,8 @@ static const struct {
 };
 
 static int compile_operator(struct compiler *c, struct esdb_text key, struct esdb_text value, struct es_match **out) {
-    struct esdb_text name = fmt_json_body(key), found;
+    struct esdb_text name = fmt_json_body(key);
     size_t i = 0, count = sizeof operators / sizeof *operators;
-    struct fmt_json_walk w;
 
     while (i < count && !fmt_text_is(name, operators[i].name))
         i++;
@@ -224,7 +245,7 @@ static int compile_operator(struct compiler *c, struct esdb_text key, struct esd
                        "or $prefix",
                        QUOTED(name), QUOTED(c->key));
 
-    struct es_match *n = *out = new_node(c, operators[i].kind), **last = &n->child;
+    struct es_match *n = *out = new_node(c, operators[i].kind);
 
     n->orders = operators[i].orders;
     set_operand(c, value, n);
@@ -233,15 +254,7 @@ static int compile_operator(struct compiler *c, struct esdb_text key, struct esd
                        operators[i].wants);
     if (n->kind == MATCH_EXISTS && n->operand.kind == ES_FALSE)
         n->kind = MATCH_NOT_EXISTS;
-    if (n->kind != MATCH_IN)
-        return 0;
-    fmt_json_walk_init(&w, value);
-    while (fmt_json_element(&w, &found)) {
-        *last = new_node(c, MATCH_EQ);
-        set_operand(c, found, *last);
-        last = &(*last)->next;
-    }
-    return 0;
+    return n->kind == MATCH_IN ? compile_elements(c, value, compile_equal, n) : 0;
 }
 
 /* Checks whether an object has operators, in which case it must not have other keys. */
@@ -294,30 +307,12 @@ static int compile_object(struct compiler *c, struct esdb_text json, struct es_m
     return 0;
 }
 
-static int compile_array(struct compiler *c, struct esdb_text json, struct es_match **out) {
-    struct fmt_json_walk w;
-    struct esdb_text value;
-    struct es_match **last = &(*out = new_node(c, MATCH_ARRAY))->child;
-
-    fmt_json_walk_init(&w, json);
-    while (fmt_json_element(&w, &value)) {
-        int rc = compile(c, value, last);
-
-        if (rc < 0)
-            return rc;
-        last = &(*last)->next;
-    }
-    return 0;
-}
-
 static int compile(struct compiler *c, struct esdb_text json, struct es_match **out) {
     if (json.at[0] == '{')
         return compile_object(c, json, out);
     if (json.at[0] == '[')
-        return compile_array(c, json, out);
-    *out = new_node(c, MATCH_EQ);
-    set_operand(c, json, *out);
-    return 0;
+        return compile_elements(c, json, compile, *out = new_node(c, MATCH_ARRAY));
+    return compile_equal(c, json, out);
 }
 
 /* The keys at the top level of the pattern are fields of the event. */

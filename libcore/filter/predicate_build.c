@@ -166,7 +166,7 @@ enum es_kind es_eval_quantifier(struct es_run *r, const struct es_node *outputs,
 
 /* ---- arrays, objects and formats ---- */
 
-/* Writes the outputs that are the elements of an array or the cells of a row. */
+/* Writes the outputs that are the elements of an array, the cells of a row, or lines. */
 struct builder {
     struct es_sink sink;
     const struct es_node *node;
@@ -239,13 +239,8 @@ void es_eval_build(struct es_run *r, const struct es_node *n, const struct es_va
 
 /* ---- output ---- */
 
-struct lines {
-    struct es_sink sink;
-    struct es_printer text;
-};
-
 static bool take_line(struct es_run *r, struct es_sink *sink, const struct es_value *v) {
-    struct es_printer *text = &((struct lines *)sink)->text;
+    struct es_printer *text = &((struct builder *)sink)->text;
     (void)r;
     return es_print_value(text, v) && es_print_char(text, '\n');
 }
@@ -253,7 +248,7 @@ static bool take_line(struct es_run *r, struct es_sink *sink, const struct es_va
 struct esdb_text es_predicate_print(const struct es_predicate *p, const struct esdb_event *e, enum es_numbers *numbers,
                                     char *room, size_t size) {
     char *middle = room + size / 4;
-    struct lines lines = {{take_line}, {room, middle, numbers}};
+    struct builder lines = {{take_line}, .text = {room, middle, numbers}};
     struct es_run r;
     struct es_value event = es_run_init(&r, p, e, (struct es_printer){middle, room + size, numbers});
     if (!es_jq_can_read(e, &r.data) || !es_eval_each(&r, p->root, &event, &lines.sink))

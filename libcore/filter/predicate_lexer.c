@@ -92,7 +92,10 @@ static const struct {
     {"?/", ES_TOKEN_OTHER},        {"?", ES_TOKEN_QUESTION},    {",", ES_TOKEN_COMMA},
     {"(", ES_TOKEN_OPEN},          {")", ES_TOKEN_CLOSE},       {"[", ES_TOKEN_BRACKET},
     {"]", ES_TOKEN_BRACKET_CLOSE}, {"{", ES_TOKEN_BRACE},       {"}", ES_TOKEN_BRACE_CLOSE},
-    {";", ES_TOKEN_SEMICOLON},     {":", ES_TOKEN_COLON},
+    {";", ES_TOKEN_SEMICOLON},     {":", ES_TOKEN_COLON},       {"=", ES_TOKEN_OPERATOR},
+    {"+=", ES_TOKEN_OPERATOR},     {"+", ES_TOKEN_PLUS},        {"*=", ES_TOKEN_OPERATOR},
+    {"*", ES_TOKEN_PRODUCT},       {"/=", ES_TOKEN_OPERATOR},   {"/", ES_TOKEN_PRODUCT},
+    {"%=", ES_TOKEN_OPERATOR},     {"%", ES_TOKEN_PRODUCT},
 };
 
 static enum es_token_kind take_sign(struct es_lexer *l) {
@@ -101,12 +104,6 @@ static enum es_token_kind take_sign(struct es_lexer *l) {
     for (size_t i = 0; i < sizeof signs / sizeof *signs; i++)
         if (fmt_text_begins(rest, signs[i].text))
             return take(l, strlen(signs[i].text), signs[i].kind);
-    if (*l->at == '=')
-        return take(l, 1, ES_TOKEN_OPERATOR);
-    if (memchr("+*/%", *l->at, 4) && peek(l, 1) == '=')
-        return take(l, 2, ES_TOKEN_OPERATOR);
-    if (memchr("+*/%", *l->at, 4))
-        return take(l, 1, *l->at == '+' ? ES_TOKEN_PLUS : ES_TOKEN_PRODUCT);
     return memchr("!&'`~^", *l->at, 6) ? ES_TOKEN_NO_CHARACTER : ES_TOKEN_OTHER;
 }
 
