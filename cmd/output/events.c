@@ -10,7 +10,7 @@
 #include "cmd/output/text_table.h"
 #include "cmd/output/transform.h"
 #include "format/text/json.h"
-#include "libcore/filter/predicate_value.h"
+#include "libcore/base/json_value.h"
 #include "libcore/request/common_options.h"
 
 /* Besides the fields of an event, --fields knows its time. */

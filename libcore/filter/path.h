@@ -2,7 +2,7 @@
 #ifndef ES_FILTER_PATH_H
 #define ES_FILTER_PATH_H
 
-#include "libcore/filter/predicate_value.h"
+#include "libcore/base/json_value.h"
 
 enum es_path_syntax {
     ES_PATH_JQ,    /* .name, ."any name", ["any name"] and [number]; no escapes */

@@ -2,9 +2,9 @@
 #ifndef ES_FILTER_PREDICATE_NODE_H
 #define ES_FILTER_PREDICATE_NODE_H
 
+#include "libcore/base/json_value.h"
 #include "libcore/base/pool.h"
 #include "libcore/filter/predicate.h"
-#include "libcore/filter/predicate_value.h"
 
 /* In groups, which predicate_plan.c tells apart by their order. */
 enum es_node_kind {

@@ -6,8 +6,8 @@
 #ifndef ES_FILTER_PREDICATE_NUMBER_H
 #define ES_FILTER_PREDICATE_NUMBER_H
 
+#include "libcore/base/json_value.h"
 #include "libcore/filter/predicate.h"
-#include "libcore/filter/predicate_value.h"
 
 #define ES_DOUBLE_ROOM 32u
 

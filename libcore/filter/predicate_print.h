@@ -3,8 +3,8 @@
 #ifndef ES_FILTER_PREDICATE_PRINT_H
 #define ES_FILTER_PREDICATE_PRINT_H
 
+#include "libcore/base/json_value.h"
 #include "libcore/filter/predicate.h"
-#include "libcore/filter/predicate_value.h"
 
 struct es_printer {
     char *at, *end;           /* the room that is left */

@@ -1,6 +1,6 @@
-/* predicate_value.h: values in predicates: parts of stored events, literals, and results of jq functions. */
-#ifndef ES_FILTER_PREDICATE_VALUE_H
-#define ES_FILTER_PREDICATE_VALUE_H
+/* json_value.h: the fields of events as values, and the order of these, of their parts, and of literals and results of jq. */
+#ifndef ES_BASE_JSON_VALUE_H
+#define ES_BASE_JSON_VALUE_H
 
 #include "format/text/json_path.h"
 #include "libcore/esdb.h"

@@ -1,4 +1,4 @@
-#include "libcore/filter/predicate_value.h"
+#include "libcore/base/json_value.h"
 
 #include <string.h>
 
