@@ -11,6 +11,7 @@
 #define USUAL (512u << 10) /* small frames are gathered up to this size, which stays in the processor's cache */
 #define LARGEST (4u << 20) /* larger frames are left to the scan, so that memory does not grow with them */
 #define PAGE 4096u
+#define AHEAD 2048u
 #define ROOM (LARGEST + 2 * FMT_COMPRESSED_BLOCK_MAX + PAGE)
 
 static_assert(ES_LITERAL_PADDING <= PAGE && ES_LITERAL_PADDING <= FMT_FRAME_HEADER_SIZE + FMT_EVENT_HEADER_SIZE,
@@ -99,6 +100,12 @@ struct sifting {
     uint64_t last_position;
 };
 
+/* Kept events pass from one core to another, and the processor does not fetch them early enough by itself. */
+static void fetch_ahead(const struct es_buffer *kept, size_t from, size_t to) {
+    for (size_t at = from + AHEAD; at < to + AHEAD && at < kept->room; at += 64)
+        __builtin_prefetch(kept->at + at);
+}
+
 static void keep(struct sifting *s, const unsigned char *at, const struct esdb_event *shown, enum es_verdict verdict) {
     const struct es_preparer *preparer = &s->sieve->preparer;
     size_t len = fmt_event_len(at), begin = s->kept->len;
@@ -108,12 +115,10 @@ static void keep(struct sifting *s, const unsigned char *at, const struct esdb_e
     size_t end = s->kept->len += sizeof(struct record) + len;
     if (verdict == ES_VERDICT_YES && preparer->prepare)
         preparer->prepare(preparer->context, s->state, shown, s->kept);
-    struct record *record = (struct record *)(s->kept->at + begin);
-    record->position = shown->position;
-    record->skipped = s->skipped;
-    record->prepared_len = (uint32_t)(s->kept->len - end);
-    record->verdict = verdict;
+    *(struct record *)(s->kept->at + begin) =
+        (struct record){shown->position, s->skipped, (uint32_t)(s->kept->len - end), verdict};
     s->skipped = 0;
+    fetch_ahead(s->kept, begin, s->kept->len);
 }
 
 static void skip(struct sifting *s, const unsigned char *at, uint64_t position) {
@@ -188,12 +193,12 @@ bool es_chunk_next(const struct es_chunk *c, size_t *at, struct fmt_event *event
     if (*at == c->kept.len)
         return false;
     memcpy(&record, c->kept.at + *at, sizeof record);
-    *at += sizeof record;
-    const char *wrong = fmt_event_decode(c->kept.at + *at, c->kept.len - *at, event);
+    size_t begin = *at + sizeof record;
+    const char *wrong = fmt_event_decode(c->kept.at + begin, c->kept.len - begin, event);
     assert(!wrong);
-    *at += event->event_len;
-    *out =
-        (struct es_kept){record.position, record.skipped, record.verdict, {c->kept.chars + *at, record.prepared_len}};
-    *at += record.prepared_len;
+    struct esdb_text prepared = {c->kept.chars + begin + event->event_len, record.prepared_len};
+    *out = (struct es_kept){record.position, record.skipped, record.verdict, prepared};
+    *at = begin + event->event_len + prepared.len;
+    fetch_ahead(&c->kept, begin - sizeof record, *at);
     return true;
 }
