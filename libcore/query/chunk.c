@@ -11,7 +11,6 @@
 #define USUAL (512u << 10) /* small frames are gathered up to this size, which stays in the processor's cache */
 #define LARGEST (4u << 20) /* larger frames are left to the scan, so that memory does not grow with them */
 #define PAGE 4096u
-#define AHEAD 2048u
 #define ROOM (LARGEST + 2 * FMT_COMPRESSED_BLOCK_MAX + PAGE)
 
 static_assert(ES_LITERAL_PADDING <= PAGE && ES_LITERAL_PADDING <= FMT_FRAME_HEADER_SIZE + FMT_EVENT_HEADER_SIZE,
@@ -100,12 +99,6 @@ struct sifting {
     uint64_t last_position;
 };
 
-/* Kept events pass from one core to another, and the processor does not fetch them early enough by itself. */
-static void fetch_ahead(const struct es_buffer *kept, size_t from, size_t to) {
-    for (size_t at = from + AHEAD; at < to + AHEAD && at < kept->room; at += 64)
-        __builtin_prefetch(kept->at + at);
-}
-
 static void keep(struct sifting *s, const unsigned char *at, const struct esdb_event *shown, enum es_verdict verdict) {
     const struct es_preparer *preparer = &s->sieve->preparer;
     size_t len = fmt_event_len(at), begin = s->kept->len;
@@ -118,7 +111,6 @@ static void keep(struct sifting *s, const unsigned char *at, const struct esdb_e
     *(struct record *)(s->kept->at + begin) =
         (struct record){shown->position, s->skipped, (uint32_t)(s->kept->len - end), verdict};
     s->skipped = 0;
-    fetch_ahead(s->kept, begin, s->kept->len);
 }
 
 static void skip(struct sifting *s, const unsigned char *at, uint64_t position) {
@@ -199,6 +191,5 @@ bool es_chunk_next(const struct es_chunk *c, size_t *at, struct fmt_event *event
     struct esdb_text prepared = {c->kept.chars + begin + event->event_len, record.prepared_len};
     *out = (struct es_kept){record.position, record.skipped, record.verdict, prepared};
     *at = begin + event->event_len + prepared.len;
-    fetch_ahead(&c->kept, begin - sizeof record, *at);
     return true;
 }
