@@ -5,12 +5,12 @@
 
 #include "format/checksum.h"
 
-static_assert(sizeof(struct fmt_request) == 2048, "layout");
-static_assert(offsetof(struct fmt_request, records) == 128, "layout");
+static_assert(sizeof(struct fmt_request) == 4096, "layout");
+static_assert(offsetof(struct fmt_request, body) == 128, "layout");
 static_assert(offsetof(struct fmt_requests, request) == 4096, "layout");
 
-uint64_t fmt_request_check(uint64_t generation, const unsigned char *records, uint32_t len) {
-    return fmt_fold(fmt_checksum(records, len), generation);
+uint64_t fmt_request_check(uint64_t generation, const unsigned char *body, uint32_t len) {
+    return fmt_fold(fmt_checksum(body, len), generation);
 }
 
 uint64_t fmt_answer_check(const struct fmt_answer *a) {

@@ -44,7 +44,7 @@ SECTIONS { .text.start : {
 .text.es_buffer_add_string .text.es_buffer_add_string.* .text.es_buffer_grow .text.es_buffer_grow.* .text.es_buffer_release .text.es_buffer_release.*
 .text.es_calloc .text.es_calloc.* .text.es_check_active .text.es_check_active.* .text.es_check_last_segment .text.es_check_last_segment.* .text.es_check_place
 .text.es_check_place.* .text.es_check_poison .text.es_check_poison.* .text.es_check_stands_alone .text.es_check_stands_alone.* .text.es_clock_us
-.text.es_clock_us.* .text.es_close .text.es_close.* .text.es_combine_join .text.es_combine_join.* .text.es_combine_wanted .text.es_combine_wanted.*
+.text.es_clock_us.* .text.es_close .text.es_close.* .text.es_combine_finish .text.es_combine_finish.* .text.es_combine_join .text.es_combine_join.* .text.es_combine_wanted .text.es_combine_wanted.*
 .text.es_commit .text.es_commit.* .text.es_conditions_check .text.es_conditions_check.* .text.es_copies_release .text.es_copies_release.* .text.es_cursor_open
 .text.es_cursor_open.* .text.es_decompressed_close .text.es_decompressed_close.* .text.es_digits_parse .text.es_digits_parse.* .text.es_directory_active
 .text.es_directory_active.* .text.es_directory_close .text.es_directory_close.* .text.es_directory_get .text.es_directory_get.* .text.es_directory_last

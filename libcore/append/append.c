@@ -12,6 +12,7 @@
 #include "libcore/append/roll.h"
 #include "libcore/append/store_clock.h"
 #include "libcore/batch/batch.h"
+#include "libcore/batch/parts.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/index/live.h"
 #include "libcore/index/segment_view.h"
@@ -25,6 +26,7 @@
 
 #define RESERVE_MAX (1u << 20) /* reserved for the store's own events, so that a full disk can be scavenged */
 #define TERM_FIRST 1           /* of a store that was never replicated */
+#define OVERLAP_PARTS 8u       /* so many appends take long enough to index that the disk should work meanwhile */
 #define IMPORT_EVENTS 64u      /* a smaller frame is not an import: its few look-ups cost less than caching */
 
 /* ---- writing ---- */
@@ -91,6 +93,8 @@ int es_write_frame(esdb *db, const unsigned char *bytes, const struct fmt_frame 
                        "%s: whether frame %llu was stored is unknown: it may have been partly written", db->path,
                        (unsigned long long)f->index);
     }
+    if (b && es_batch_parts(b) >= OVERLAP_PARTS && db->settings.user.durability == ESDB_DURABLE)
+        es_write_ahead(db->active.fd, m->end_offset, f->frame_len);
     if (b && !es_live_add(db, b, f, m->end_offset)) /* the next append indexes it: places are unknown */
         forget_places(b, ES_LAST_UNKNOWN);
     es_tail_pass(tail, f);
@@ -121,7 +125,7 @@ static int prepare(esdb *db, const esdb_batch *b, unsigned flags, const struct e
                    struct esdb_error *err) {
     bool must = !(flags & ESDB_USE_RESERVE), holds = es_version_cache_holds(db, &tail->mark);
     *import = esdb_batch_count(b) >= IMPORT_EVENTS && !(flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE)) &&
-              b->seen.len == 0;
+              b->seen.len == 0 && es_batch_parts(b) == 0;
     if (*import && !holds) {
         int rc = es_live_prepare(db, tail, 0, 0, must, err);
         if (rc < 0)
@@ -233,13 +237,21 @@ static int append_together(esdb *db, esdb_batch *b, struct es_tail *tail, uint64
     int rc = es_combine(db, b, &a, err);
     if (rc != 0)
         return rc;
-    uint32_t count = esdb_batch_count(b);
     tail->mark = (struct fmt_mark){.index = a.index,
                                    .segment = a.segment,
-                                   .end_position = a.first_position + count,
+                                   .end_position = a.first_position + esdb_batch_count(b),
                                    .last_epoch_us = a.last_epoch_us};
     *generation = a.generation;
-    es_batch_stream_at(b, 0)->next = a.first_version + count;
+    for (uint32_t i = 0; rc == 0 && i < es_batch_streams(b); i++) {
+        struct es_batch_stream *s = es_batch_stream_at(b, i);
+        s->current = a.current[i];
+        s->exists = a.exists >> i & 1;
+        s->next = (uint64_t)(s->current + 1) + s->events;
+        if (a.outcome == FMT_REQUEST_CONFLICT)
+            rc = es_check_expected(b, s, err);
+    }
+    if (a.outcome == FMT_REQUEST_CONFLICT)
+        return rc < 0 ? rc : ES_COMBINED_NOT;
     rc = es_fill_receipt(db, b, &tail->mark, out, err);
     out->generation = a.generation;
     return rc;
@@ -251,11 +263,12 @@ static int append_either_way(esdb *db, esdb_batch *b, unsigned flags, struct es_
     bool asks = es_combine_wanted(db, b, flags);
     b->keeps = true; /* in case it is appended again */
     int rc = asks ? append_together(db, b, tail, generation, out, err) : ES_COMBINED_NOT;
+    if (rc != ES_COMBINED_NOT && rc != ES_COMBINED_MAYBE)
+        return rc;
+    es_combine_finish(db);
     if (rc == ES_COMBINED_NOT)
         return append_alone(db, b, flags, tail, generation, out, err);
-    if (rc != ES_COMBINED_MAYBE)
-        return rc;
-    rc = append_alone(db, b, flags | ESDB_IDEMPOTENT, tail, generation, out, err);
+    rc = append_alone(db, b, flags | ES_OWN_IDS | ESDB_IDEMPOTENT, tail, generation, out, err);
     return rc < 0 && rc != ESDB_ECONFLICT ? es_combine_unknown(db, err) : rc;
 }
 
@@ -269,6 +282,23 @@ static int check_early(esdb *db, esdb_batch *b, unsigned flags, struct esdb_erro
     if (rc == ESDB_ECONFLICT && flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE))
         return 0;
     return es_pass_on(err, rc, &why);
+}
+
+/* Waits until the frames that a result depends on are durable; they end at *tail. Returns the result for the caller. */
+static int settle(esdb *db, int rc, unsigned flags, const struct fmt_mark *tail, uint64_t generation,
+                  struct esdb_error *err) {
+    struct esdb_error why = {0};
+    if (rc == 0)
+        return flags & ESDB_NO_WAIT ? 0 : await(db, tail->index, generation, err);
+    if (rc != ES_NOTHING_NEW && (rc != ESDB_ECONFLICT || (flags & ES_TRIES_AGAIN)))
+        return rc;
+    int waited =
+        rc == ES_NOTHING_NEW ? await(db, tail->index, generation, &why) : es_commit(db, tail->index, generation, &why);
+    if (waited == 0)
+        return rc == ES_NOTHING_NEW ? 0 : rc;
+    if (err)
+        *err = why;
+    return waited;
 }
 
 static int append_and_wait(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
@@ -288,19 +318,8 @@ static int append_and_wait(esdb *db, esdb_batch *b, unsigned flags, struct esdb_
     r = (struct esdb_receipt){0};
     uint64_t generation = 0;
     rc = append_either_way(db, b, flags, &tail, &generation, &r, err);
-    if (rc == 0 && !(flags & ESDB_NO_WAIT))
-        rc = await(db, r.frame_index, generation, err);
-    if ((rc == ESDB_ECONFLICT && !(flags & ES_TRIES_AGAIN)) ||
-        rc == ES_NOTHING_NEW) { /* this result depends on frames that must be durable first */
-        struct esdb_error why = {0};
-        int waited = rc == ES_NOTHING_NEW ? await(db, tail.mark.index, generation, &why)
-                                          : es_commit(db, tail.mark.index, generation, &why);
-        if (waited < 0 && err)
-            *err = why;
-        if (waited < 0)
-            return waited;
-        rc = rc == ES_NOTHING_NEW ? 0 : rc;
-    }
+    rc = settle(db, rc, flags, &tail.mark, generation, err);
+    es_combine_finish(db);
     if (!(flags & ESDB_NO_SEAL))
         es_seal_rolled(db, tail.mark.segment);
     if (rc == 0)

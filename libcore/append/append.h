@@ -11,6 +11,8 @@
 /* For es_append_remote with an empty batch: the leader ends the segment and begins the next one. The receipt's
  * frame_index is that of the new segment's first frame; 0: the leader's version does not support this. */
 #define ES_ENDS_SEGMENT (1u << 30)
+/* With ESDB_IDEMPOTENT: the ids were generated for this very append, so its events count even if they were deleted since. */
+#define ES_OWN_IDS (1u << 29)
 
 /* Reasons for not writing a batch that has no error. */
 enum es_not_written {

@@ -9,6 +9,7 @@
 #include "libcore/append/append.h"
 #include "libcore/append/condition.h"
 #include "libcore/append/idempotent.h"
+#include "libcore/batch/parts.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/index/version_cache.h"
@@ -36,24 +37,21 @@ static int conflict(struct esdb_error *err, struct esdb_text stream, int64_t exp
 }
 
 /* Checks the expected version. A deleted stream does not exist, but its versions continue from the last one. */
-static bool meets(const struct es_batch_stream *s) {
-    if (s->expected == ESDB_ANY)
+static bool meets(int64_t expected, int64_t current, bool exists) {
+    if (expected == ESDB_ANY)
         return true;
-    if (s->expected == ESDB_EXISTS || s->expected == ESDB_NO_STREAM)
-        return s->exists == (s->expected == ESDB_EXISTS);
-    return s->expected == s->current;
+    if (expected == ESDB_EXISTS || expected == ESDB_NO_STREAM)
+        return exists == (expected == ESDB_EXISTS);
+    return expected == current;
 }
 
-/* Determines whether the stream exists despite deletions, and refuses names that were permanently deleted. */
-static int apply_tombstones(struct es_view *active, struct esdb_text name, struct es_batch_stream *s,
-                            struct esdb_error *err) {
-    struct es_stream_tombstones tombstones;
-    int rc = es_tombstones_in_view(active, name, active->end_position, &tombstones, err);
-    if (rc < 0)
-        return rc;
-    s->exists = es_tombstones_exists(&tombstones, s->current);
-    if (!tombstones.closed || (s->events == 0 && !s->expects))
+int es_check_expected(const esdb_batch *b, const struct es_batch_stream *s, struct esdb_error *err) {
+    if (!s->expects || meets(s->expected, s->current, s->exists))
         return 0;
+    return conflict(err, es_batch_name(b, s), s->expected, s->current, !s->exists);
+}
+
+static int refuse_closed(struct esdb_text name, const struct es_batch_stream *s, struct esdb_error *err) {
     if (err && err->code == 0) {
         err->expected = s->expected;
         err->actual = s->current;
@@ -61,11 +59,24 @@ static int apply_tombstones(struct es_view *active, struct esdb_text name, struc
     return es_fail_stream(err, ESDB_ECONFLICT, name, "was permanently deleted; its name cannot be reused");
 }
 
+/* Determines whether the stream exists despite deletions. */
+static int apply_tombstones(struct es_view *active, struct esdb_text name, struct es_batch_stream *s,
+                            struct esdb_error *err) {
+    struct es_stream_tombstones tombstones;
+    int rc = es_tombstones_in_view(active, name, active->end_position, &tombstones, err);
+    if (rc < 0)
+        return rc;
+    s->exists = es_tombstones_exists(&tombstones, s->current);
+    s->is_closed = tombstones.closed;
+    return 0;
+}
+
 /* Finds the version of a stream's newest event (-1: none), its place in the active segment, and whether the stream
  * exists. any_tombstones: some stream may have tombstones (tombstones.h). */
 static int current_version(struct es_view *active, struct esdb_text name, struct es_batch_stream *s,
                            bool any_tombstones, struct esdb_error *err) {
     const struct es_cached_stream *cached = s->cached = es_version_cache_find(active->db, s->hash, name);
+    s->is_closed = false;
     if (cached) { /* cached by an append of this handle, and not deleted since */
         s->current = cached->version;
         s->last = cached->last;
@@ -84,28 +95,86 @@ static int current_version(struct es_view *active, struct esdb_text name, struct
     return any_tombstones && !fmt_is_system(name) ? apply_tombstones(active, name, s, err) : 0;
 }
 
-/* Refuses user events that were not checked, while schemas are enforced: store/store_append.c. */
-static int require_check(struct es_view *active, const esdb_batch *b, struct esdb_error *err) {
+/* Finds whether schemas are enforced. Then user events must expect the version of the schemas with which they were
+ * checked: store/store_append.c. */
+static int is_enforced(struct es_view *active, bool *out, struct esdb_error *err) {
     static const struct esdb_text name = {FMT_ENFORCED_STREAM, sizeof FMT_ENFORCED_STREAM - 1};
-    const struct es_batch_stream *schemas = es_batch_schemas(b);
     struct es_batch_stream enforced = {.hash = fmt_checksum(name.at, name.len)};
-    bool users = false;
+    int rc = current_version(active, name, &enforced, false, err);
+    *out = rc == 0 && enforced.current % 2 == 0;
+    return rc;
+}
+
+static int require_check(struct es_view *active, const esdb_batch *b, struct esdb_error *err) {
+    const struct es_batch_stream *schemas = es_batch_schemas(b);
+    bool users = false, enforced;
     for (uint32_t i = 0; !users && i < es_batch_streams(b); i++)
         users = es_batch_stream_at(b, i)->events > 0 && !fmt_is_system(es_batch_name(b, es_batch_stream_at(b, i)));
     if (!users || (schemas && (schemas->expects || schemas->events > 0)))
         return 0;
-    int rc = current_version(active, name, &enforced, false, err);
-    if (rc < 0 || enforced.current % 2 != 0)
+    int rc = is_enforced(active, &enforced, err);
+    if (rc < 0 || !enforced)
         return rc;
     return es_fail_stream(err, ESDB_ECONFLICT, FMT_TEXT(FMT_SCHEMAS_STREAM),
                           "schemas are enforced, and this program does not check events; upgrade it");
+}
+
+/* Checks what a batch without parts wants of a stream that was just looked up. */
+static int check_stream(const esdb_batch *b, struct es_batch_stream *s, struct esdb_error *err) {
+    if (s->is_closed && (s->events > 0 || s->expects))
+        return refuse_closed(es_batch_name(b, s), s, err);
+    int rc = es_check_expected(b, s, err);
+    if (rc < 0 || !s->begins || s->begin == s->next)
+        return rc;
+    if (s->current >= 0)
+        return es_fail_stream(err, ESDB_ECONFLICT, es_batch_name(b, s), "its next version is %llu, not %llu",
+                              (unsigned long long)s->next, (unsigned long long)s->begin);
+    s->next = s->begin;
+    return 0;
+}
+
+/* The same for a part. `next` of each stream includes the events of the parts before it. */
+static enum es_verdict judge_part(const esdb_batch *b, struct es_part *p, bool enforced) {
+    enum es_verdict verdict = ES_PART_ADMITTED;
+    bool was_checked = false;
+    for (uint32_t i = 0; i < p->streams; i++) {
+        struct es_part_stream *wanted = &p->stream[i];
+        const struct es_batch_stream *s = es_batch_stream_at(b, wanted->number);
+        if (s->is_closed)
+            return ES_PART_ALONE;
+        wanted->current = (int64_t)s->next - 1;
+        wanted->exists = s->exists || wanted->current > s->current;
+        was_checked |= wanted->expects && s == es_batch_schemas(b);
+        if (wanted->expects && !meets(wanted->expected, wanted->current, wanted->exists))
+            verdict = ES_PART_CONFLICT;
+    }
+    return enforced && !was_checked ? ES_PART_ALONE : verdict;
+}
+
+static int judge_parts(struct es_view *active, esdb_batch *b, bool any_tombstones, struct esdb_error *err) {
+    bool enforced = false, admits_all = true;
+    int rc = any_tombstones ? is_enforced(active, &enforced, err) : 0;
+    if (rc < 0)
+        return rc;
+    for (uint32_t i = 0; i < es_batch_parts(b); i++) {
+        struct es_part *p = es_batch_part_at(b, i);
+        p->verdict = judge_part(b, p, enforced);
+        admits_all &= p->verdict == ES_PART_ADMITTED;
+        for (uint32_t k = 0; p->verdict == ES_PART_ADMITTED && k < p->streams; k++)
+            es_batch_stream_at(b, p->stream[k].number)->next += p->stream[k].events;
+    }
+    for (uint32_t i = 0; i < es_batch_streams(b); i++)
+        es_batch_stream_at(b, i)->next = (uint64_t)(es_batch_stream_at(b, i)->current + 1);
+    if (!admits_all)
+        es_batch_drop_parts(b);
+    return 0;
 }
 
 /* Looks up the current version of every stream of the batch, including events not yet synced, and checks expectations.
  * Streams that are not in this handle's cache have not changed since `indexed`. */
 static int number_streams(esdb *db, esdb_batch *b, const struct fmt_mark *indexed, struct esdb_error *err) {
     struct es_view active;
-    bool any_tombstones;
+    bool any_tombstones, has_parts = es_batch_parts(b) > 0;
     int rc = es_view_open(db, indexed->segment, indexed->end_position, &active, err);
     if (rc == 0)
         rc = es_tombstones_any(&active, &any_tombstones, err);
@@ -113,22 +182,17 @@ static int number_streams(esdb *db, esdb_batch *b, const struct fmt_mark *indexe
         return rc;
     for (uint32_t i = 0; i < es_batch_streams(b); i++) {
         struct es_batch_stream *s = es_batch_stream_at(b, i);
-        struct esdb_text name = es_batch_name(b, s);
         if (i + AHEAD < es_batch_streams(b))
             es_version_cache_expect(db, es_batch_stream_at(b, i + AHEAD)->hash);
-        rc = current_version(&active, name, s, any_tombstones, err);
+        rc = current_version(&active, es_batch_name(b, s), s, any_tombstones, err);
+        s->next = (uint64_t)(s->current + 1);
+        if (rc == 0 && !has_parts)
+            rc = check_stream(b, s, err);
         if (rc < 0)
             return rc;
-        s->next = (uint64_t)(s->current + 1);
-        if (s->expects && !meets(s))
-            return conflict(err, name, s->expected, s->current, !s->exists);
-        if (s->begins && s->begin != s->next) {
-            if (s->current >= 0)
-                return es_fail_stream(err, ESDB_ECONFLICT, name, "its next version is %llu, not %llu",
-                                      (unsigned long long)s->next, (unsigned long long)s->begin);
-            s->next = s->begin;
-        }
     }
+    if (has_parts)
+        return judge_parts(&active, b, any_tombstones, err);
     return any_tombstones ? require_check(&active, b, err) : 0;
 }
 

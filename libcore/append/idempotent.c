@@ -236,7 +236,7 @@ int es_find_existing(esdb *db, esdb_batch *b, unsigned flags, const struct fmt_m
         struct lookup l = {.by_source = by_source, .lacks_cause = s->expects && s->expected == ES_REPEAT_ONLY};
         l.wanted = es_batch_decode(b, i);
         rc = look_up(db, tail, &l, err);
-        if (rc == 0 && l.found && begins_anew(s))
+        if (rc == 0 && l.found && begins_anew(s) && !(flags & ES_OWN_IDS))
             rc = leave_deleted(db, tail, &l, err);
         l.removed = !l.found && es_id_is_derived(l.wanted.event_id);
         if (rc == 0 && l.removed)

@@ -19,7 +19,6 @@
 #include "libcore/os/calls.h"
 
 #define UUID_TEXT 36u
-#define MERGED_MAX (64u << 10)
 
 int esdb_batch_open(esdb_batch **out) {
     esdb_batch *b = calloc(1, sizeof *b);
@@ -42,6 +41,7 @@ void esdb_batch_close(esdb_batch *b) {
     es_buffer_release(&b->streams);
     es_buffer_release(&b->names);
     es_buffer_release(&b->receipt);
+    es_buffer_release(&b->parts);
     es_buffer_release(&b->seen);
     es_hash_index_release(&b->by_name);
     free(b);
@@ -50,7 +50,7 @@ void esdb_batch_close(esdb_batch *b) {
 void esdb_batch_clear(esdb_batch *b) {
     b->frame.len = FMT_FRAME_HEADER_SIZE;
     b->clock_ms = es_clock_us() / 1000;
-    b->events.len = b->streams.len = b->names.len = b->receipt.len = b->seen.len = 0;
+    b->events.len = b->streams.len = b->names.len = b->receipt.len = b->parts.len = b->seen.len = 0;
     b->has_tombstones = b->is_whole = b->keeps = false;
     b->none_below = b->schemas = 0;
     es_hash_index_clear(&b->by_name);
@@ -331,68 +331,44 @@ int es_batch_add_written(esdb_batch *b, struct esdb_new_event e, struct es_buffe
     return rc;
 }
 
-void es_batch_remove(esdb_batch *b, const bool *removed) {
+void es_batch_sift(esdb_batch *b, uint32_t i, bool keeps, uint32_t *kept) {
     struct es_batch_event *events = (struct es_batch_event *)(void *)b->events.at;
-    uint32_t count = esdb_batch_count(b), kept = 0;
-    b->frame.len = FMT_FRAME_HEADER_SIZE;
-    for (uint32_t i = 0; i < count; i++) {
-        struct es_batch_event e = events[i];
-        uint32_t len = fmt_event_len(b->frame.at + e.offset);
-        if (removed[i]) {
-            es_batch_stream_at(b, e.stream)->events--;
-            continue;
-        }
-        memmove(b->frame.at + b->frame.len, b->frame.at + e.offset, len);
-        e.offset = (uint32_t)b->frame.len;
-        b->frame.len += len;
-        events[kept++] = e;
+    struct es_batch_event e = events[i];
+    uint32_t len = fmt_event_len(b->frame.at + e.offset);
+    if (!keeps) {
+        es_batch_stream_at(b, e.stream)->events--;
+        return;
     }
-    b->events.len = kept * sizeof *events;
+    memmove(b->frame.at + b->frame.len, b->frame.at + e.offset, len);
+    e.offset = (uint32_t)b->frame.len;
+    b->frame.len += len;
+    events[(*kept)++] = e;
 }
 
-bool es_batch_is_plain(const esdb_batch *b) {
-    const struct es_batch_stream *s = es_batch_stream_at(b, 0);
-    return es_batch_streams(b) == 1 && s->events > 0 && !s->expects && !s->begins && !b->has_tombstones && !b->keeps &&
-           b->seen.len == 0;
+void es_batch_remove(esdb_batch *b, const bool *removed) {
+    uint32_t kept = 0;
+    b->frame.len = FMT_FRAME_HEADER_SIZE;
+    for (uint32_t i = 0; i < esdb_batch_count(b); i++)
+        es_batch_sift(b, i, !removed[i], &kept);
+    b->events.len = kept * sizeof(struct es_batch_event);
 }
 
-static int adopt_event(esdb_batch *b, size_t at, uint32_t *len) {
-    struct fmt_event e;
-    struct es_batch_event place = {.offset = (uint32_t)at};
-    if (fmt_event_decode(b->frame.at + at, b->frame.len - at, &e))
-        return ESDB_ECORRUPT;
-    int rc = es_batch_find_stream(b, e.stream_id, &place.stream);
-    if (rc == 0)
-        rc = es_buffer_add(&b->events, &place, sizeof place);
-    if (rc == 0)
+int es_batch_adopt(esdb_batch *b, const unsigned char *records, size_t len) {
+    size_t at = b->frame.len;
+    if (es_buffer_add(&b->frame, records, len) < 0)
+        return -ENOMEM;
+    while (at < b->frame.len) {
+        struct fmt_event e;
+        struct es_batch_event place = {.offset = (uint32_t)at};
+        if (fmt_event_decode(b->frame.at + at, b->frame.len - at, &e))
+            return ESDB_ECORRUPT;
+        if (es_batch_find_stream(b, e.stream_id, &place.stream) < 0 ||
+            es_buffer_add(&b->events, &place, sizeof place) < 0)
+            return -ENOMEM;
         es_batch_stream_at(b, place.stream)->events++;
-    *len = e.event_len;
-    return rc;
-}
-
-int es_batch_adopt(esdb_batch *b, size_t at) {
-    uint32_t len, had = esdb_batch_count(b);
-    int rc = at < b->frame.len ? 0 : ESDB_ECORRUPT;
-    for (size_t next = at; rc == 0 && next < b->frame.len; next += len)
-        rc = adopt_event(b, next, &len);
-    if (rc == 0)
-        return 0;
-    for (uint32_t i = had; i < esdb_batch_count(b); i++)
-        es_batch_stream_at(b, es_batch_event_at(b, i)->stream)->events--;
-    b->events.len = had * sizeof(struct es_batch_event);
-    b->frame.len = at;
-    return rc;
-}
-
-bool es_batch_merge(esdb_batch *b, const esdb_batch *from) {
-    const struct es_batch_stream *s = es_batch_stream_at(from, 0);
-    size_t at = b->frame.len, len = from->frame.len - FMT_FRAME_HEADER_SIZE;
-    bool fits = es_batch_streams(from) == 1 && !s->expects && !s->begins && from->seen.len == 0 &&
-                !fmt_is_system(es_batch_name(from, s)) && at + len <= MERGED_MAX;
-    for (uint32_t i = 0; fits && i < esdb_batch_count(from); i++)
-        fits = es_batch_event_at(from, i)->epoch_us == 0;
-    return fits && es_buffer_add(&b->frame, from->frame.at + FMT_FRAME_HEADER_SIZE, len) == 0 &&
-           es_batch_adopt(b, at) == 0;
+        at += e.event_len;
+    }
+    return 0;
 }
 
 struct fmt_event es_batch_decode(const esdb_batch *b, uint32_t i) {

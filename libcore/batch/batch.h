@@ -22,6 +22,7 @@ struct es_batch_stream {
     uint64_t begin;
     int64_t current;                 /* version before this batch, -1: none; valid while appending */
     bool exists;                     /* that version exists and was not deleted; valid while appending */
+    bool is_closed;                  /* permanently deleted; valid while appending */
     uint64_t next;                   /* version of the next event */
     uint32_t last;                   /* newest event in the active segment: ordinal + 1; 0: none; ES_LAST_UNKNOWN */
     struct es_cached_stream *cached; /* entry in the handle's version cache, NULL: none; valid while appending */
@@ -51,7 +52,8 @@ struct esdb_batch {
     bool keeps;          /* contains a given id or time, or ids that may be in the log already */
     uint64_t none_below; /* no segment before this one contains any of its ids: es_find_settled() */
 
-    struct es_buffer seen; /* conditions: append/condition.h */
+    struct es_buffer parts; /* struct es_part: parts.h */
+    struct es_buffer seen;  /* conditions: append/condition.h */
     uint64_t searched; /* no event before this position violates them, or the one there does; valid while appending */
 };
 
@@ -83,22 +85,17 @@ int es_batch_add_valid(esdb_batch *b, const struct esdb_new_event *e, struct esd
 int es_batch_add_written(esdb_batch *b, struct esdb_new_event e, struct es_buffer *data, struct es_buffer *metadata,
                          struct esdb_error *err);
 
-/* Returns whether the batch only appends events with new ids of its own to one stream: then no check can reject it. */
-bool es_batch_is_plain(const esdb_batch *b);
-
-/* Turns the records after the frame, from `at` on, into events of the batch. ESDB_ECORRUPT (also if there are none),
- * -ENOMEM: the records are removed again. */
-int es_batch_adopt(esdb_batch *b, size_t at);
-
-/* Adds the events of another append, so that both share a frame. False, and b has no more events: `from` needs a frame of its
- * own, or b is large enough. */
-bool es_batch_merge(esdb_batch *b, const esdb_batch *from);
+/* Adds records that were encoded elsewhere. ESDB_ECORRUPT, -ENOMEM: the batch must be cleared. */
+int es_batch_adopt(esdb_batch *b, const unsigned char *records, size_t len);
 
 /* Decodes an event. It has its version and time once the batch was written. */
 struct fmt_event es_batch_decode(const esdb_batch *b, uint32_t i);
 
 /* Removes the events whose element of `removed` is true. Their streams keep their expectations. */
 void es_batch_remove(esdb_batch *b, const bool *removed);
+
+/* A step of that: with frame.len reset, each event in turn becomes number *kept, or is removed. */
+void es_batch_sift(esdb_batch *b, uint32_t i, bool keeps, uint32_t *kept);
 
 /* Finds the number of the stream in the batch; adds the stream if it is new. Returns 0 or -ENOMEM. */
 int es_batch_find_stream(esdb_batch *b, struct esdb_text name, uint32_t *out);

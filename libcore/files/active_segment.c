@@ -3,8 +3,10 @@
 #include <errno.h>
 #include <fcntl.h>
 
+#include "format/bytes.h"
 #include "libcore/os/calls.h"
 
+#define PREFILL_STEP (256u << 10)
 #define ALLOCATE_MAX (16u << 20)
 
 void es_active_close(esdb *db) {
@@ -90,6 +92,19 @@ int es_active_allocate(esdb *db, uint64_t need) {
     if (rc == 0)
         a->allocated = target;
     return rc;
+}
+
+/* The first sync of an allocated block also changes the file's metadata, which takes about as long as the data. So this
+ * is done for many blocks at once. Only zeros are written, and only over zeros. */
+void es_active_prefill(esdb *db, uint64_t from, uint64_t end) {
+    unsigned char block[ES_ALLOCATE_MIN];
+    if (from / PREFILL_STEP == end / PREFILL_STEP)
+        return;
+    uint64_t first = (end / PREFILL_STEP + 1) * PREFILL_STEP;
+    for (uint64_t at = first; at < first + PREFILL_STEP; at += sizeof block)
+        if (es_pread(db->active.fd, block, sizeof block, at) != (ssize_t)sizeof block ||
+            !fmt_all_zero(block, sizeof block) || es_pwrite(db->active.fd, block, sizeof block, at) < 0)
+            return;
 }
 
 void es_active_seal(esdb *db, uint64_t end) {

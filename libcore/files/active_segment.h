@@ -14,6 +14,10 @@ void es_active_close(esdb *db);
 /* Ensures that the active segment has `need` bytes allocated: in steps that double from 64 KiB to 16 MiB. */
 int es_active_allocate(esdb *db, uint64_t need);
 
+/* For a log that grows by a few blocks per sync, and has just grown from offset `from` to `end`: makes later syncs
+ * faster. Append lock held. Optional. */
+void es_active_prefill(esdb *db, uint64_t from, uint64_t end);
+
 /* Closes the active segment once the next one exists: truncates the file after the last frame, which shows that there
  * is a next segment (segment_chain.h), and makes it read-only. */
 void es_active_seal(esdb *db, uint64_t end);

@@ -3,6 +3,8 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "format/request_page.h"
+
 /* In a pattern, '#' matches 16 hexadecimal digits, and '*' the process id and random number of a temporary name
  * (table_file.c). */
 static const char *const index_files[] = {"#.idx", "#.live", ".#.live.tmp", NULL};
@@ -10,8 +12,9 @@ static const char *const temporary_indexes[] = {"#.idx.*.tmp", NULL};
 static const char *const segment_files[] = {"#.log", ".#.log.tmp", NULL};
 static const char *const tables[] = {"#-#.tbl", NULL};
 static const char *const temporary_tables[] = {"#-#.tbl.*.tmp", NULL};
-static const char *const top_files[] = {"store.yaml", ".store.yaml.tmp", "lock", "head", "requests", "poison", "log",
-                                        "tables",     "backup.manifest", NULL};
+static const char *const top_files[] = {"store.yaml",      ".store.yaml.tmp",     "lock",   "head",
+                                        FMT_REQUESTS_FILE, FMT_OLD_REQUESTS_FILE, "poison", "log",
+                                        "tables",          "backup.manifest",     NULL};
 
 static bool matches(const char *pattern, const char *name) {
     for (; *pattern; pattern++) {

@@ -21,9 +21,6 @@ struct es_segment;
  * append. */
 enum es_lock_byte { ES_LOCK_APPEND = 0, ES_LOCK_SYNC = 1, ES_LOCK_COMPACTION = 2 };
 
-/* 64 bytes: the holder of a byte owns the request of that number (flat_combining.h). */
-#define ES_LOCK_REQUESTS 64u
-
 /* One of 2^60 bytes, chosen by boot id, which all processes share that append or have made the head page valid. The
  * kernel may report another boot id in a container than outside. */
 #define ES_LOCK_BOOT (UINT64_C(1) << 60)
@@ -128,7 +125,7 @@ struct esdb {
     uint64_t directory_until; /* the directory covers the segments before this one */
     uint64_t log_begins;      /* name of the first segment when the directory was built; 0: there was none */
     struct es_version_cache *version_cache; /* of this handle's own appends: version_cache.h */
-    struct es_requests *requests;           /* flat_combining.h; NULL: not joined */
+    struct es_requests *requests;           /* request_file.h; NULL: not joined */
     unsigned contentions;     /* how often this handle waited for the append lock, or others for this handle */
     unsigned join_tries;      /* attempts to obtain requests */
     uint64_t tail_generation; /* of the head page with which this handle last checked for segments after the tail */

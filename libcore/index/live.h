@@ -34,8 +34,8 @@ bool es_live_open(esdb *db, uint64_t segment, uint64_t events);
  * Optional. */
 void es_live_expect(esdb *db, uint64_t events);
 
-/* Maps the index before that pays for writing: a fault on reading is cheap, and maps many pages. Optional. */
-void es_live_map_for_reading(esdb *db);
+/* Uses the index and its segment through mappings from now on, for a handle that will add many events. Optional. */
+void es_live_map_early(esdb *db);
 
 /* ---- look-ups: ordinals count events from the segment's first position ---- */
 

@@ -29,15 +29,21 @@ static bool is_due(const struct es_live *l) {
     return l->calls >= l->size / 4096 * CALLS_OF_PAGE;
 }
 
-void es_live_map_for_reading(esdb *db) {
+void es_live_map_early(esdb *db) {
+    struct es_segment *seg;
     struct es_live *l = &db->live;
     struct stat st;
     if (l->fd < 0)
         return;
-    if (es_fstat(l->fd, &st) < 0 || (size_t)st.st_size != l->size) /* truncated: the mapping would raise SIGBUS */
+    if (es_fstat(l->fd, &st) < 0 || (size_t)st.st_size != l->size) { /* truncated: the mapping would raise SIGBUS */
         es_live_close(db);
-    else if (!l->map && es_address_space() == UINT64_MAX)
-        map(l);
+        return;
+    }
+    if ((l->map && is_due(l)) || es_address_space() != UINT64_MAX)
+        return;
+    es_live_expect(db, l->capacity);
+    if (es_segment_open(db, l->segment, &seg, NULL) == 0)
+        seg->reads = UINT32_MAX;
 }
 
 void es_live_expect(esdb *db, uint64_t events) {

@@ -542,6 +542,7 @@ int es_futex_wait(const _Atomic uint32_t *word, uint32_t value, uint32_t bits, i
     return 0;
 }
 
-void es_futex_wake(_Atomic uint32_t *word, int waiters, uint32_t bits) {
-    syscall(SYS_futex, word, FUTEX_WAKE_BITSET, waiters, NULL, NULL, bits);
+int es_futex_wake(_Atomic uint32_t *word, int waiters, uint32_t bits) {
+    long woken = syscall(SYS_futex, word, FUTEX_WAKE_BITSET, waiters, NULL, NULL, bits);
+    return woken < 0 ? 0 : (int)woken;
 }

@@ -129,6 +129,6 @@ void es_host_name(char *out, size_t room); /* "localhost" when it has none */
 /* Shared futex. wait: 0 woken or the value differs, -ETIMEDOUT, -EINTR. timeout_ms < 0: no limit. Sleepers are woken by
  * a wake-up with one of their bits. */
 int es_futex_wait(const _Atomic uint32_t *word, uint32_t value, uint32_t bits, int timeout_ms);
-void es_futex_wake(_Atomic uint32_t *word, int waiters, uint32_t bits);
+int es_futex_wake(_Atomic uint32_t *word, int waiters, uint32_t bits); /* returns how many it woke */
 
 #endif

@@ -16,7 +16,7 @@
 #include <string.h>
 
 #include "format/system_streams.h"
-#include "libcore/append/flat_combining.h"
+#include "libcore/append/request_file.h"
 #include "libcore/append/roll.h"
 #include "libcore/files/compress.h"
 #include "libcore/files/file_names.h"

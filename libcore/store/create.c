@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "format/limits.h"
+#include "format/request_page.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/files/raft_state.h"
 #include "libcore/files/settings.h"
@@ -39,7 +40,8 @@ static int choose_settings(const struct esdb_settings *wanted, struct es_setting
 
 static int refuse_foreign(void *context, const char *name) {
     (void)context;
-    static const char *const ours[] = {"store.yaml", "log", "tables", "lock", "head", "requests", "raft", "lost+found"};
+    static const char *const ours[] = {"store.yaml",          "log",  "tables",    "lock", "head", FMT_REQUESTS_FILE,
+                                       FMT_OLD_REQUESTS_FILE, "raft", "lost+found"};
     for (size_t i = 0; i < sizeof ours / sizeof *ours; i++)
         if (strcmp(name, ours[i]) == 0)
             return 0;

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "format/limits.h"
-#include "libcore/append/flat_combining.h"
 #include "libcore/append/remote_healing.h"
+#include "libcore/append/request_file.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/files/compressed_segment.h"
 #include "libcore/files/damage_report.h"

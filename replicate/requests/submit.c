@@ -3,9 +3,11 @@
 
 #include "format/frame.h"
 #include "libcore/batch/batch.h"
+#include "libcore/batch/parts.h"
 #include "replicate/requests/request.h"
 
-#define HEALING_MS 3000u /* for which an append waits although an attempt to heal has failed */
+#define SHARED_MAX (64u << 10) /* bytes of a frame that requests share */
+#define HEALING_MS 3000u       /* for which an append waits although an attempt to heal has failed */
 
 /* The answer is decided, but must wait until the frames it depends on are committed. */
 static void wait_for(struct request *q, int code, const struct esdb_receipt *receipt, const struct esdb_error *err,
@@ -107,8 +109,19 @@ static bool may_share(const struct request *q) {
            !rd_request_is_late(q) && !rd_dedup_since(&q->all->dedup, q->batch, q->began);
 }
 
-/* Prepares one frame for the requests from `first` on that need no checks. Returns the request after them. That is `first`
- * if anything is wrong: alone, each learns whether this concerns it. */
+/* Lets the requests up to `end` go alone unless they are admitted parts of b. Returns whether there are any. */
+static bool single_out(struct request *first, const struct request *end, const esdb_batch *b, bool has_verdicts) {
+    bool any = false;
+    uint32_t nth = 0;
+    for (struct request *q = first; q != end; q = q->next) {
+        q->alone = !has_verdicts || es_batch_part_at(b, nth++)->verdict != ES_PART_ADMITTED;
+        any |= q->alone;
+    }
+    return any;
+}
+
+/* Prepares one frame for the requests from `first` on that may share it. Returns the request after them. That is `first`
+ * if anything is wrong: alone, each learns whether this concerns it, and they keep their order. */
 static struct request *prepare_together(struct request *first, struct rep_entry *entry) {
     struct rd_host *host = first->all->host;
     esdb_batch *b = first->all->together;
@@ -116,20 +129,22 @@ static struct request *prepare_together(struct request *first, struct rep_entry 
     struct esdb_receipt receipt;
     uint64_t rests;
     esdb_batch_clear(b);
-    while (may_share(end) && es_batch_merge(b, end->batch))
+    while (may_share(end) && esdb_batch_size(b) + esdb_batch_size(end->batch) <= SHARED_MAX &&
+           es_batch_merge(b, end->batch))
         end = end->next;
-    if (end == first || rd_log_prepare(host->log, b, 0, rep_term(host->driver), entry, &receipt, &rests, NULL) != 0 ||
-        !rd_has_space_to_spare(host, entry->frame_len)) {
-        for (struct request *q = first; q != end; q = q->next)
-            q->alone = true;
+    if (end == first)
         return first;
-    }
+    bool is_prepared = rd_log_prepare(host->log, b, 0, rep_term(host->driver), entry, &receipt, &rests, NULL) == 0 &&
+                       rd_has_space_to_spare(host, entry->frame_len);
+    if (single_out(first, end, b, is_prepared))
+        return first;
     rd_note_refusal(host, false);
-    uint32_t done = 0;
+    uint32_t nth = 0;
     for (struct request *q = first; q != end; q = q->next) {
-        done += esdb_batch_count(q->batch);
-        es_batch_stream_at(q->batch, 0)->next = es_batch_decode(b, done - 1).version + 1;
-        q->behind = esdb_batch_count(b) - done;
+        const struct es_part *p = es_batch_part_at(b, nth++);
+        for (uint32_t i = 0; i < p->streams; i++)
+            es_batch_stream_at(q->batch, i)->next = (uint64_t)(p->stream[i].current + 1) + p->stream[i].events;
+        q->behind = esdb_batch_count(b) - p->first - p->count;
     }
     return end;
 }

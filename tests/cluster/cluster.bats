@@ -576,6 +576,24 @@ sealed() {
     assert_equal "$(esdb-read -S c s --with-archive --count)" 10
 }
 
+@test "of rivals for a version one wins, whichever of them share a frame" {
+    cluster_start a b
+    local i version pids=() nodes=(a b)
+    for i in {0..11}; do
+        for version in no-stream 0 1 2 3 4 5 6; do
+            esdb-append -S "${nodes[i % 2]}" --timeout 30s --expect "$version" -t T --data-json "\"$version\"" "s-$((i % 4))" ||
+                echo "status $?" >&2
+        done >"receipts-$i" 2>"errors-$i" &
+        pids+=($!)
+    done
+    for i in "${pids[@]}"; do wait "$i"; done
+    assert_equal "$(cat receipts-* | lines_of)" 32
+    assert_equal "$(cat errors-* | grep -c '^status 3$')" 64
+    assert_equal "$(cat receipts-* | jq -r '"\(.first_position) \(.stream_id) \(.first_version)"' | sort -n)" \
+        "$(esdb-read -S a --all | jq -r '"\(.position) \(.stream_id) \(.version)"')"
+    esdb-read -S a --all | jq_true -s 'all(.data == if .version == 0 then "no-stream" else "\(.version - 1)" end)'
+}
+
 @test "appends of many clients share frames, and each receipt names its own events" {
     cluster_start a b
     local i refused pids=() nodes=(a b)

@@ -1,9 +1,11 @@
-/* Fuzzes the decoding of requests to the daemon and of its replies. */
+/* Fuzzes the decoding of requests to the daemon and of its replies, and of requests to a combiner. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "libcore/append/append_wire.h"
+#include "libcore/append/request_file.h"
+#include "libcore/batch/parts.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -26,6 +28,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     assert(rc <= 0);
     for (size_t i = 0; rc == 0 && i < receipt.stream_count; i++)
         assert(receipt.streams[i].stream_id.len <= size);
+    esdb_batch *together = NULL;
+    assert(esdb_batch_open(&together) == 0);
+    if (es_request_decode(data, size, b) && es_batch_merge(together, b))
+        assert(esdb_batch_count(together) == esdb_batch_count(b));
+    esdb_batch_close(together);
     esdb_batch_close(b);
     return 0;
 }

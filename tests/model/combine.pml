@@ -2,10 +2,11 @@
  * commit.pml models what happens after a frame is written; here a write is atomic and durable.
  *
  * What is modelled
- *   NP writers, each with its own request. They publish it, wait, become the combiner (if there is none, or after a
- *   long wait), withdraw if the append lock is unavailable or get "unknown" if it is too late to withdraw, and append
+ *   NP writers, each with its own request. They publish it, wait, become the combiner (if there is none, or at any
+ *   time, as a late or preferred one does), withdraw if the append lock is unavailable or get "unknown" if it is too late to withdraw, and append
  *   a refused request on their own. A combiner's write may fail (a full disk). kill -9 can occur between any two
- *   steps; another process then reuses the dead writer's request.
+ *   steps; another process then reuses the dead writer's request. With EXPECTS, all events are of one stream, and each
+ *   expects the version that its writer saw before it asked.
  *
  * Invariants
  *   C1  an event is never in the log twice
@@ -13,6 +14,8 @@
  *   C3  an event reported as "nothing was written" is not in the log, and never will be
  *   C4  a dead writer's event does not appear once its request has a new owner
  *   C5  no deadlock (SPIN would report "invalid end state")
+ *   C6  an event is written only at the version that it expects
+ *   C7  a conflict is reported only if the stream has moved on, by another event
  *
  * The rules, each with a switch that breaks it:
  *   BUG_AGAIN     a writer whose request was taken by a dead combiner appends without looking for the event
@@ -22,7 +25,12 @@
  *   BUG_CLAIM     a dead writer's request gets its new owner without the append lock
  *   BUG_NOLATE    no writer takes over as combiner while the combiner mark is set
  *   BUG_REUSE     a writer that got "unknown" reuses the request that a stopped combiner still holds
+ *   BUG_BLIND     a request is compared with the log, but not with the requests before it in the frame
+ *   BUG_PHANTOM   a conflict with an earlier request counts although their frame was not written
  */
+#if defined(BUG_BLIND) || defined(BUG_PHANTOM)
+#define EXPECTS
+#endif
 #ifndef NP
 #define NP 2
 #endif
@@ -39,6 +47,14 @@
 #define ANSWERED 3
 #define REFUSED 4 /* answered: nothing was written */
 #define LOST 5    /* no answer that counts */
+#define CONFLICT 6
+
+byte version, expected[EVENTS + 1]; /* the number of events in the log, and that which each event expects */
+#ifdef EXPECTS
+#define meets(x, v) (expected[x] == (v))
+#else
+#define meets(x, v) true
+#endif
 
 byte state[NP + 1], wanted[NP + 1]; /* the requests */
 bit made[NP + 1];
@@ -59,7 +75,9 @@ inline lock() {
 inline write(x) {
     assert(in_log[x] == 0); /* C1 */
     assert(!disowned[x]);   /* C3 C4 */
-    in_log[x]++
+    assert(meets(x, version)); /* C6 */
+    in_log[x]++;
+    version++
 }
 
 /* Append lock held. batch[i]: the event that was copied from request i. */
@@ -94,6 +112,24 @@ inline combine() {
         i++
     :: else -> break
     od;
+    atomic { /* judge_parts */
+        i = 1;
+        next = version;
+        do
+        :: i <= NP ->
+            if
+            :: batch[i] != 0 && !meets(batch[i], next) -> unmet[i] = 1
+#ifndef BUG_BLIND
+            :: batch[i] != 0 && meets(batch[i], next) -> next++
+#endif
+            :: else
+            fi;
+            i++
+        :: else -> break
+        od;
+        i = 0;
+        next = 0
+    };
     if
     :: no_space = 1 /* ENOSPC */
     :: d_step { /* one frame */
@@ -101,7 +137,7 @@ inline combine() {
            do
            :: i <= NP ->
                if
-               :: batch[i] != 0 -> write(batch[i])
+               :: batch[i] != 0 && !unmet[i] -> write(batch[i])
                :: else
                fi;
                i++
@@ -115,8 +151,15 @@ inline combine() {
     :: i <= NP ->
         if
         :: batch[i] != 0 ->
-            state[i] = (no_space -> REFUSED : ANSWERED);
-            batch[i] = 0
+#ifdef BUG_PHANTOM
+            state[i] = (unmet[i] -> CONFLICT : (no_space -> REFUSED : ANSWERED));
+#else
+            state[i] = (no_space -> REFUSED : (unmet[i] -> CONFLICT : ANSWERED));
+#endif
+            d_step {
+                batch[i] = 0;
+                unmet[i] = 0
+            }
         :: else
         fi;
         i++
@@ -200,13 +243,18 @@ inline append_alone() {
 #ifndef BUG_AGAIN
     :: state[p] == LOST && in_log[e] != 0 /* found by its id */
 #endif
-    :: else -> write(e)
+    :: else ->
+        if
+        :: meets(e, version) -> write(e)
+        :: else -> state[p] = CONFLICT
+        fi
     fi;
     append_lock = 0
 }
 
 proctype Writer(byte p) {
-    byte e, i;
+    byte e, i, next;
+    bit unmet[NP + 1];
     byte batch[NP + 1];
     bit no_space, unknown;
 end:
@@ -216,6 +264,9 @@ end:
                next_event <= EVENTS && !kill[p] ->
                busy[p] = 1;
                e = next_event;
+#ifdef EXPECTS
+               expected[e] = version;
+#endif
                next_event++
            };
            es_combine();
@@ -232,7 +283,12 @@ end:
            :: state[p] == REFUSED || state[p] == LOST -> append_alone()
            :: else
            fi;
-           assert(state[p] == NONE || in_log[e] == 1); /* C2 */
+           if
+           :: state[p] == CONFLICT ->
+               assert(version != expected[e] && in_log[e] == 0); /* C7 */
+               disowned[e] = 1
+           :: else -> assert(state[p] == NONE || in_log[e] == 1) /* C2 */
+           fi;
 told:
            atomic {
                state[p] = NONE;
@@ -248,6 +304,7 @@ told:
                do
                :: i <= NP ->
                    batch[i] = 0;
+                   unmet[i] = 0;
                    i++
                :: else -> break
                od;

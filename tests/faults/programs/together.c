@@ -1,13 +1,15 @@
 /* together STORE WRITERS KILLS SECONDS: WRITERS processes append single events synchronously, so that their appends
  * are combined (libcore/append/flat_combining.h). Meanwhile they are stopped for longer than the lock timeout, or
  * killed and replaced. Each acknowledged event must appear exactly once, where its receipt says; an event reported
- * as not written must be absent; any other may appear at most once. Prints the number of appends, kills and errors.
+ * as not written must be absent; any other may appear at most once. Every other append expects a version, and gets the
+ * next one or a conflict that names a later one. Prints the number of appends, kills and errors.
  * Exits 0 if there were no errors. */
 #include "check.h"
 
 #include <sys/wait.h>
 
 #define WRITERS_MAX 64
+#define STREAMS 5
 #define EVENTS_MAX 200000 /* of a writer */
 #define ABSENT UINT64_MAX /* reported as not written */
 #define LOCK_MS 30
@@ -23,15 +25,17 @@ struct shared {
     struct writer writer[];
 };
 
-static int append_one(esdb *db, esdb_batch *b, long writer, uint32_t n, struct esdb_receipt *r,
+static int append_one(esdb *db, esdb_batch *b, long writer, uint32_t n, int64_t expected, struct esdb_receipt *r,
                       struct esdb_error *err) {
     char data[64], stream[16];
-    int len = snprintf(data, sizeof data, "{\"w\":%ld,\"n\":%" PRIu32 "}", writer, n);
-    int name = snprintf(stream, sizeof stream, "s-%" PRIu32, n % 5);
+    int len = snprintf(data, sizeof data, "{\"w\":%ld,\"n\":%" PRIu32 ",\"e\":%" PRId64 "}", writer, n, expected);
+    int name = snprintf(stream, sizeof stream, "s-%" PRIu32, n / 4 % STREAMS);
     struct esdb_new_event e = {
         .stream_id = {stream, (size_t)name}, .event_type = {"Appended", 8}, .data = {data, (size_t)len}};
     esdb_batch_clear(b);
     int rc = esdb_batch_add(b, &e, err);
+    if (rc == 0 && expected != ESDB_ANY)
+        rc = esdb_batch_expect(b, e.stream_id, expected, err);
     return rc < 0 ? rc : esdb_append(db, b, 0, r, err);
 }
 
@@ -44,13 +48,16 @@ static _Noreturn void write_events(const char *path, struct shared *shared, long
     if (esdb_open(path, ESDB_APPEND, &db, &err) < 0 || esdb_batch_open(&b) < 0)
         die(err.text);
     esdb_set_lock_timeout(db, LOCK_MS);
-    while (!shared->stop && w->tried + 1 < EVENTS_MAX) {
+    for (int64_t version = -1; !shared->stop && w->tried + 1 < EVENTS_MAX;) {
         uint32_t n = ++w->tried;
+        int64_t expected = n % 2 == 1 && version >= 0 ? version : ESDB_ANY; /* of the append before, to this stream */
         err = (struct esdb_error){0};
-        int rc = append_one(db, b, number, n, &r, &err);
-        if (rc < 0 && rc != ESDB_EUNKNOWN && rc != ESDB_EUNAVAILABLE)
+        int rc = append_one(db, b, number, n, expected, &r, &err);
+        bool conflicts = rc == ESDB_ECONFLICT && expected >= 0 && err.actual > expected;
+        if (rc < 0 && rc != ESDB_EUNKNOWN && rc != ESDB_EUNAVAILABLE && !conflicts)
             die(err.text);
-        w->told[n] = rc == 0 ? r.first_position + 1 : rc == ESDB_EUNAVAILABLE ? ABSENT : 0;
+        w->told[n] = rc == 0 ? r.first_position + 1 : rc == ESDB_EUNKNOWN ? 0 : ABSENT;
+        version = rc == 0 ? (int64_t)r.streams[0].last_version : -1;
     }
     esdb_close(db);
     _exit(0);
@@ -65,14 +72,15 @@ static pid_t start(const char *path, struct shared *shared, long number) {
     return pid;
 }
 
-/* Checks that an event in the log was attempted, is not a duplicate, and is where its receipt says. */
+/* Checks that an event in the log was attempted, is not a duplicate, has the expected version, and is where its receipt says. */
 static bool is_right(struct shared *shared, long writers, const struct esdb_event *e) {
     long w = -1;
     uint32_t n = 0;
+    int64_t expected = 0;
     char data[64] = "";
     memcpy(data, e->data.at, e->data.len < sizeof data ? e->data.len : sizeof data - 1);
-    if (sscanf(data, "{\"w\":%ld,\"n\":%" SCNu32 "}", &w, &n) != 2 || w < 0 || w >= writers ||
-        n > shared->writer[w].tried)
+    if (sscanf(data, "{\"w\":%ld,\"n\":%" SCNu32 ",\"e\":%" SCNd64 "}", &w, &n, &expected) != 3 || w < 0 ||
+        w >= writers || n > shared->writer[w].tried || (expected != ESDB_ANY && e->version != (uint64_t)expected + 1))
         return false;
     uint64_t told = shared->writer[w].told[n];
     return ++shared->writer[w].seen[n] == 1 && (told == 0 || told == e->position + 1);

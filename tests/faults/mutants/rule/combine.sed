@@ -1,4 +1,4 @@
 # what: who does not know whether a dead combiner wrote an event writes it once more
 # file: libcore/append/append.c
 # row: together
-s/flags \| ESDB_IDEMPOTENT, tail/flags, tail/
+s/ES_OWN_IDS \| ESDB_IDEMPOTENT, tail/ES_OWN_IDS, tail/
