@@ -82,11 +82,27 @@ static int look_around(esdb *db, struct esdb_error *err) {
     return rc;
 }
 
+static bool has_head_file(const esdb *db) {
+    struct stat st;
+    return es_fstatat(db->dir, "head", &st) == 0 && st.st_size == FMT_HEAD_SIZE;
+}
+
+/* Without a head page a waiter polls, so it does that only until the holder of the lock has created one. */
+static int wait_for_append(esdb *db, bool (*moot)(const esdb *db), struct esdb_error *err) {
+    static const char busy[] = "the append lock is busy";
+    if (!db->head && !moot) {
+        int rc = wait_for(db, ES_LOCK_APPEND, NULL, NULL, busy, has_head_file, err);
+        if (rc != -ECANCELED)
+            return rc;
+        es_head_look_again(db);
+    }
+    struct fmt_head *h = db->head;
+    return wait_for(db, ES_LOCK_APPEND, h ? &h->appender_wake : NULL, h ? &h->appenders : NULL, busy, moot, err);
+}
+
 int es_lock_append_unless(esdb *db, bool (*moot)(const esdb *db), struct esdb_error *err) {
     assert(!db->holds_sync);
-    struct fmt_head *h = db->head;
-    int rc = wait_for(db, ES_LOCK_APPEND, h ? &h->appender_wake : NULL, h ? &h->appenders : NULL,
-                      "the append lock is busy", moot, err);
+    int rc = wait_for_append(db, moot, err);
     if (rc < 0)
         return rc;
     db->holds_append++;
