@@ -115,9 +115,9 @@ int es_segment_of_frame(esdb *db, uint64_t index, struct es_segment **out, struc
     while (count > 1 && names[count - 1] > index)
         count--;
     if (rc == 0)
-        rc = es_segment_get_current(db, names[count - 1], out, err);
+        rc = es_segment_open(db, names[count - 1], out, err);
     free(names);
-    return rc;
+    return rc == 0 ? es_segment_grow(db, *out, err) : rc;
 }
 
 int es_segment_stat(const esdb *db, uint64_t name, enum es_name_kind kind, struct stat *out) {

@@ -48,7 +48,8 @@ int es_segment_list_until(const esdb *db, uint64_t last, uint64_t **out, size_t 
 /* The same as es_segment_list, but an empty log is ESDB_ECORRUPT. */
 int es_segment_list_some(const esdb *db, uint64_t **out, size_t *count, struct esdb_error *err);
 
-/* es_segment_get_current for the segment that contains a frame; UINT64_MAX: the newest. An empty log is ESDB_ECORRUPT. */
+/* es_segment_open and es_segment_grow for the segment that contains a frame; UINT64_MAX: the newest. An empty log is
+ * ESDB_ECORRUPT. */
 int es_segment_of_frame(esdb *db, uint64_t index, struct es_segment **out, struct esdb_error *err);
 
 /* Like es_fstatat for a file that belongs to a segment. out may be NULL. */

@@ -314,7 +314,7 @@ static int add_name(struct es_buffer *out, struct esdb_text name, struct esdb_te
 /* Adds streams whose first event in the segment is here. Names are taken from the log unverified: a look-up of such a
  * stream shows whether it exists. */
 static int names_in_live(struct es_view *v, struct esdb_text prefix, struct es_buffer *out) {
-    int rc = es_segment_map(v->db, v->seg, NULL);
+    int rc = v->events > 0 ? es_segment_map(v->db, v->seg, NULL) : 0; /* a mapping takes at least 64 MiB of addresses */
     es_live_expect(v->db, v->events);
     for (uint64_t i = 0; rc == 0 && i < v->events; i++) {
         struct fmt_live_entry entry;

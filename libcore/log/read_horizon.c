@@ -30,6 +30,8 @@ static struct es_horizon up_to(const struct fmt_mark *m) {
 static int walk_to(esdb *db, uint64_t index, struct es_horizon *out, struct esdb_error *err) {
     struct es_segment *seg;
     int rc = es_segment_of_frame(db, index, &seg, err);
+    if (rc == 0)
+        rc = es_segment_map(db, seg, err);
     if (rc < 0)
         return rc;
     struct fmt_mark m = es_mark_after(seg, index);

@@ -132,8 +132,10 @@ int es_scan_tail_unlocked(esdb *db, struct es_segment *seg, struct es_tail_scan 
     struct fmt_walk w;
     int fd = seg->is_compressed ? -1 : es_segment_descriptor(db, seg, NULL);
     if (fd < 0) { /* it was replaced, and therefore closed and truncated before */
-        es_scan_tail(seg, db->settings.incarnation, s);
-        return 0;
+        int rc = es_segment_map(db, seg, err);
+        if (rc == 0)
+            es_scan_tail(seg, db->settings.incarnation, s);
+        return rc;
     }
     int rc = es_segment_read_walk(seg, &bytes, &w);
     if (rc < 0)

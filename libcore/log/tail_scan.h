@@ -32,10 +32,11 @@ void es_scan_behind(struct es_segment *seg, const struct fmt_mark *m, uint64_t t
                     struct es_tail_scan *s);
 
 /* The same without the lock. A writer may close and truncate the segment meanwhile, and accessing the mapping after its
- * new end would raise SIGBUS, so the bytes are read instead. */
+ * new end would raise SIGBUS, so the bytes are read instead. The segment need not be mapped. */
 int es_scan_tail_unlocked(esdb *db, struct es_segment *seg, struct es_tail_scan *s, struct esdb_error *err);
 
-/* Returns the mark after frame `index` of the segment; frame_offset is 0 at the beginning of the segment. */
+/* Returns the mark after frame `index` of the segment, which is mapped unless index is 0; frame_offset is 0 at the beginning
+ * of the segment. */
 struct fmt_mark es_mark_after(struct es_segment *seg, uint64_t index);
 
 /* Returns the newest frame that is proven to have been durable, by the log, the head page, raft/state or the manifest

@@ -29,6 +29,14 @@ teardown() {
     assert_regex "$stderr" 'ulimit -v allows 24 MiB of address space'
 }
 
+@test "64 MiB of address space suffice for the first append to a store, and for the next" {
+    skip_if_variant
+    new_store
+    bash -c 'ulimit -v 65536 && exec esdb-append -q -t T --no-data s'
+    bash -c 'ulimit -v 65536 && exec esdb-append -q -t T --no-data s'
+    assert_equal "$(esdb-read s --count)" 2
+}
+
 @test "under ulimit -v, hundreds of segments can be searched and compared" {
     skip_if_variant
     new_store store --segment-size 64K --durability none
