@@ -86,7 +86,7 @@ static bool collect(struct esdb_text object, bool ignore_unknown, struct es_conv
     return true;
 }
 
-static bool check_context(struct es_converted *c, const struct attributes *a) {
+static bool check_context(struct es_converted *c, const struct attributes *a, bool keeps_time) {
     static const enum fmt_cloudevent_attribute required[] = {FMT_CE_SPECVERSION, FMT_CE_ID, FMT_CE_SOURCE, FMT_CE_TYPE};
     struct esdb_text time = a->standard[FMT_CE_TIME];
     char what[ES_EVENT_TIME_ROOM];
@@ -96,7 +96,12 @@ static bool check_context(struct es_converted *c, const struct attributes *a) {
             return es_wrong(c, "%s is missing", fmt_cloudevent_name(required[i]));
     if (!fmt_json_string_equal(a->standard[FMT_CE_SPECVERSION], FMT_TEXT("1.0")))
         return es_wrong(c, "specversion must be \"1.0\"");
-    return !time.at || es_event_time(fmt_json_body(time), &c->epoch_us, what) || es_wrong(c, "time %s", what);
+    if (!time.at)
+        return true;
+    time = fmt_json_body(time);
+    if (keeps_time ? es_event_time(time, &c->epoch_us, what) : es_event_time_check(time, what))
+        return true;
+    return es_wrong(c, "time %s", what);
 }
 
 /* Returns the metadata member that corresponds to an extension attribute. */
@@ -179,13 +184,13 @@ static bool take_long_id(struct es_converted *c, struct attributes *a, char **ro
     return add_extension(c, a, (struct esdb_text){fmt_cloudevent_name(FMT_CE_ID), 2}, id, false);
 }
 
-bool es_cloudevent_take(struct esdb_text object, bool has_stream, bool ignore_unknown, char *room,
+bool es_cloudevent_take(struct esdb_text object, const struct esdb_import_options *o, char *room,
                         struct es_converted *out) {
     struct attributes a = {.count = 0};
-    bool keep_subject, is_foreign;
+    bool has_stream = o->stream_id.at != NULL, keep_subject, is_foreign;
 
     *out = (struct es_converted){0};
-    if (!collect(object, ignore_unknown, out, &a) || !check_context(out, &a))
+    if (!collect(object, o->ignore_unknown, out, &a) || !check_context(out, &a, o->preserve))
         return false;
     for (size_t i = 0; i < sizeof same / sizeof *same; i++)
         if (a.standard[same[i].from].at)

@@ -11,10 +11,10 @@ const char *es_cloudevent_name_of(enum fmt_envelope_key key);
 /* Size of the room that es_cloudevent_take() needs. */
 #define ES_CLOUDEVENT_ROOM(len) (3 * (len) + 320)
 
-/* Converts an object with a specversion, which is valid JSON without white space. The values of out->key point into it or into `room`. `has_stream`: the subject of a foreign
- * event is not its stream, but goes to the metadata. `ignore_unknown`: skips attributes that CloudEvents does not
- * allow. False: see out->wrong. */
-bool es_cloudevent_take(struct esdb_text object, bool has_stream, bool ignore_unknown, char *room,
+/* Converts an object with a specversion, which is valid JSON without white space. The values of out->key point into it or into
+ * `room`. If the options name a stream, the subject of a foreign event goes to the metadata; `ignore_unknown` skips attributes
+ * that CloudEvents does not allow; only `preserve` keeps the time. False: see out->wrong. */
+bool es_cloudevent_take(struct esdb_text object, const struct esdb_import_options *o, char *room,
                         struct es_converted *out);
 
 #endif

@@ -6,14 +6,17 @@
 
 #define ES_EVENT_TIME_ROOM 200u
 
-/* Parses ISO 8601 with date, time and zone: "2025-11-23T15:04:05.123456Z". False: `wrong` is the text that follows the
- * field's name in a message. */
-bool es_event_time(struct esdb_text text, uint64_t *epoch_us, char wrong[ES_EVENT_TIME_ROOM]);
+#define ES_EVENT_TIME_LIKE "must be like 2025-11-23T15:04:05.123456Z (RFC 3339)"
+#define ES_EVENT_TIME_EARLY "is not after the start of 1970, where the times of events begin"
 
-/* Parses times as programs write them: also with a comma before the fraction, with UTC or GMT as zone, and as a number
- * of seconds, milliseconds, microseconds or nanoseconds since 1970, distinguished by its size. *lacks: the missing
- * suffix of a date or time without zone, for UTC; NULL: none. */
-bool es_event_time_loose(struct esdb_text text, uint64_t *epoch_us, char wrong[ES_EVENT_TIME_ROOM], const char **lacks);
+/* Parses ISO 8601 with date, time and zone: "2025-11-23T15:04:05.123456Z". False: `wrong` is the text that follows the
+ * field's name in a message. The second function is for a time that is not kept, which may be of any year. */
+bool es_event_time(struct esdb_text text, uint64_t *epoch_us, char wrong[ES_EVENT_TIME_ROOM]);
+bool es_event_time_check(struct esdb_text text, char wrong[ES_EVENT_TIME_ROOM]);
+
+/* Parses the forms that esdb-append(1) lists under TIMES. `from`: the path or template that gave the text. False: `wrong`, of
+ * at least 100 bytes, is a whole message, with the template that would read the text if there is one. */
+bool es_printed_time(struct esdb_text text, struct esdb_text from, uint64_t *epoch_us, char *wrong, size_t room);
 
 /* "2025-11-23T15:04:05.123456Z" */
 #define ES_EVENT_TIME_TEXT 40u

@@ -240,10 +240,10 @@ static enum es_ingest_result try_cloudevent(struct es_ingest *g, struct esdb_new
         return ES_INGEST_EVENT;
     room = es_ingest_room_end(g);
     es_ingest_keep(g, ES_CLOUDEVENT_ROOM(whole.len));
-    if (!es_cloudevent_take(object, g->o->stream_id.at, g->o->ignore_unknown, room, &c))
+    if (!es_cloudevent_take(object, g->o, room, &c))
         return c.no_memory ? ES_INGEST_FAILED : es_ingest_bad(g, whole.at, "CloudEvent: %s", c.wrong);
     g->is_cloudevent = true;
-    e->epoch_us = g->o->preserve ? c.epoch_us : 0;
+    e->epoch_us = c.epoch_us;
     memcpy(g->envelope.key, c.key, sizeof g->envelope.key);
     return ES_INGEST_EVENT;
 }

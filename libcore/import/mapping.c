@@ -6,7 +6,6 @@
 #include "libcore/filter/path.h"
 #include "libcore/import/event_time.h"
 
-#define MAPS_MAX 64u /* the bits of es_converted.used */
 #define METADATA "metadata."
 #define METADATA_LEN (sizeof METADATA - 1)
 
@@ -106,8 +105,8 @@ bool es_mapping_gives(const struct esdb_import_options *o, enum fmt_envelope_key
 }
 
 int es_mapping_check(const struct esdb_import_options *o, struct esdb_error *err) {
-    if (o->map_count > MAPS_MAX)
-        return es_fail(err, ESDB_EUSAGE, "--map is given more than %u times", MAPS_MAX);
+    if (o->map_count > ES_MAPS_MAX)
+        return es_fail(err, ESDB_EUSAGE, "--map is given more than %u times", ES_MAPS_MAX);
     for (size_t i = 0; i < o->map_count; i++) {
         const struct esdb_import_map *map = &o->maps[i];
         struct esdb_text text = map->from, piece;
@@ -226,16 +225,8 @@ static bool take_value(const struct esdb_import_map *map, struct esdb_text objec
 
 static bool take_time(const struct esdb_import_map *map, struct esdb_text value, char *room, struct es_converted *out) {
     struct esdb_text text = {room, fmt_json_decode(value, room, value.len)};
-    int shown = (int)(text.len < 60 ? text.len : 60);
-    char what[ES_EVENT_TIME_ROOM];
-    const char *lacks;
 
-    if (es_event_time_loose(text, &out->epoch_us, what, &lacks))
-        return true;
-    if (lacks && is_moved(map))
-        return es_wrong(out, "the time %.*s has no time zone: --map epoch_us='{%.*s}%s' takes it as UTC", shown,
-                        text.at, (int)map->from.len, map->from.at, lacks);
-    return es_wrong(out, "the time %.*s %s", shown, text.at, what);
+    return es_printed_time(text, map->from, &out->epoch_us, out->wrong, sizeof out->wrong);
 }
 
 /* Removes the member that a path leads to. */
@@ -288,7 +279,7 @@ static bool is_required(const struct esdb_import_options *o, enum fmt_envelope_k
 
 bool es_mapping_take(const struct esdb_import_options *o, struct esdb_text object, char *room,
                      struct es_converted *out) {
-    struct esdb_text data, values[MAPS_MAX];
+    struct esdb_text data, values[ES_MAPS_MAX];
 
     *out = (struct es_converted){.epoch_us = 0};
     for (size_t i = 0; i < o->map_count; i++) {

@@ -5,6 +5,8 @@
 
 #include "libcore/import/converted.h"
 
+#define ES_MAPS_MAX 64u /* the bits of es_converted.used */
+
 /* Checks the maps. 0 or ESDB_EUSAGE. */
 int es_mapping_check(const struct esdb_import_options *o, struct esdb_error *err);
 

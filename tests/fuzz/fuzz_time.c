@@ -1,5 +1,5 @@
 /* Fuzzes the TIME argument of --since and similar options. An accepted time must be between 1970 and the largest
- * 17-digit value, and must round-trip as epoch_us. */
+ * 17-digit value, and must round-trip as epoch_us. Also fuzzes the times of imports, where --map reads all that --preserve does. */
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -7,8 +7,20 @@
 #include <string.h>
 
 #include "libcore/esdb.h"
+#include "libcore/import/event_time.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void parse_imported(struct esdb_text text) {
+    char wrong[300] = "", strictly[ES_EVENT_TIME_ROOM];
+    uint64_t printed = 0, strict;
+    bool is_valid = es_printed_time(text, (struct esdb_text){".t", 2}, &printed, wrong, sizeof wrong);
+    bool is_checked = es_event_time_check(text, strictly);
+
+    assert(is_valid ? printed > 0 : wrong[0] != '\0');
+    if (es_event_time(text, &strict, strictly))
+        assert(is_checked && is_valid && printed == strict);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     const uint64_t now_us = 1763910245123456;
@@ -21,6 +33,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size > 0)
         memcpy(copy, data, size);
     rc = esdb_time_parse((struct esdb_text){copy, size}, now_us, &us, &err);
+    parse_imported((struct esdb_text){copy, size});
     free(copy);
     assert(rc == 0 ? err.code == 0 : err.code == rc && err.text[0]);
     if (rc != 0 || us < 100000000000000 || us > 99999999999999999)
