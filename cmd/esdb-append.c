@@ -8,6 +8,7 @@
 #include "cmd/append/append_remote.h"
 #include "cmd/append/event_options.h"
 #include "cmd/config/addresses.h"
+#include "libcore/ops/importing.h"
 #include "libcore/request/append_options.h"
 
 static const struct cmd_tool tool = {
@@ -24,6 +25,8 @@ static const struct cmd_tool tool = {
                 "# Import arbitrary JSON, or a table; input may be compressed\n"
                 "esdb-append --map event_type=.kind --map stream_id='host-{.host}' <log.json\n"
                 "esdb-append --csv -t Sale sales <sales.csv.gz\n"
+                "# Import history that is not in order, with its times\n"
+                "esdb-append --csv --sort --map epoch_us=.time -t Step steps <log.csv\n"
                 "# Append to several streams atomically\n"
                 "esdb-append --atomic -e a=7 -e b=no-stream <both.jsonl\n"
                 "# Follow a log file; each line is durable within 50 ms\n"
@@ -132,6 +135,18 @@ static void check_event(struct parsed *p) {
     p->append.event = es_buffer_text(&p->event.event);
 }
 
+static void parse_sort(struct parsed *p) {
+    const char *path = cmd_text("sort");
+    struct es_buffer *by = &p->append.sort_by;
+    struct esdb_error err = {0};
+
+    p->append.sorts = true;
+    if (path && es_buffer_printf(by, *path == '.' ? "{%s}" : "%s", path) != 0) /* a path would move the time */
+        exit(cmd_finish(cmd_report(-ENOMEM, &err)));
+    if (es_import_check_sorting(&p->request.import, es_buffer_text(by), &err) != 0)
+        cmd_usage_error("%s", err.text);
+}
+
 static void check(struct parsed *p) {
     struct esdb_import_options *o = &p->request.import;
     bool has_batch = p->request.has_batch || p->request.has_linger;
@@ -152,6 +167,8 @@ static void check(struct parsed *p) {
     o->atomic |= p->append.seen != NULL;
     if (esdb_import_options_check(o, &err) != 0)
         cmd_usage_error("%s", err.text);
+    if (cmd_has("sort"))
+        parse_sort(p);
     if (has_batch && (o->atomic || o->source.at))
         cmd_usage_error("%s writes a single frame: --batch and --linger cannot be used with it",
                         o->source.at ? "--source" : "--atomic");
@@ -240,6 +257,7 @@ int main(int argc, char **argv) {
     free(p.expectations);
     es_append_release(&p.request);
     free(p.append.seen);
+    es_buffer_release(&p.append.sort_by);
     cmd_event_options_release(&p.event);
     status = cmd_finish(status);
     if (status == 0 && p.append.cut)

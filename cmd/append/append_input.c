@@ -33,8 +33,10 @@ struct run {
     struct cmd_progress progress;
     uint64_t begin_ms;
     atomic_ulong receipts;
-    char *first; /* receipt of a file's first frame, printed at a terminal if there are no others; owned */
-    int status;  /* exit status of reading */
+    char *first;      /* receipt of a file's first frame, printed at a terminal if there are no others; owned */
+    int status;       /* exit status of reading */
+    bool is_merging;  /* the input was sorted, and its events are being appended */
+    bool is_unsorted; /* it is not in order of time, and was not sorted */
 };
 
 static bool has_input(int timeout_ms) {
@@ -86,6 +88,21 @@ static void tell(void *context, const char *text) {
 
     cmd_progress_end(&r->progress);
     cmd_message("%s", text);
+}
+
+/* Shows how many of the sorted events are appended. False: a signal came. */
+static bool show_merging(void *context, uint64_t done, uint64_t total) {
+    struct run *r = context;
+
+    if (!r->is_merging) {
+        cmd_progress_end(&r->progress);
+        cmd_progress_begin(&r->progress, "appended");
+        r->is_merging = true;
+    }
+    if (r->is_file || r->a->quiet || r->receipts > RECEIPTS_SHOWN || !cmd_stdout()->terminal)
+        cmd_progress_update(&r->progress, done, total, false);
+    r->a->cut = cmd_stopped;
+    return !r->a->cut;
 }
 
 /* Waits for input. False: a signal came, or the import has failed. */
@@ -181,21 +198,47 @@ static void prepare(struct run *r) {
         r->progress.off = true; /* what is typed appears on the same screen */
 }
 
-/* Reports what an import has written that was not completed. After some errors, the next frame may be stored too. */
-static void say_written(const struct esdb_import_options *o, const struct esdb_import_result *result, int rc) {
+/* After these errors, the next frame may be stored too. */
+static bool is_unknown(int rc) {
+    return rc == ESDB_EUNKNOWN || rc == ESDB_EPOISONED;
+}
+
+/* The rest of such an input cannot be added: it has events that are older than those in the store. */
+static void say_unsorted(const struct esdb_import_options *o, unsigned long long events, unsigned long long lines) {
+    const char *instead = o->resume ? " instead of --resume" : "";
+
+    if (events == 0)
+        cmd_message("nothing was written; start again with --sort%s", instead);
+    else
+        cmd_message(
+            "%llu event%s written, up to line %llu, and older ones cannot follow: start again in a new store, with "
+            "-S NEW --create --sort%s",
+            events, events == 1 ? "" : "s", lines, instead);
+}
+
+/* Reports what an import has written that was not completed. */
+static void say_written(const struct run *r, const struct esdb_import_result *result, int rc) {
+    const struct esdb_import_options *o = &r->a->import;
     unsigned long long events = result->events, lines = result->lines, skipped = result->skipped;
     const char *s = events == 1 ? "" : "s";
 
     if (skipped > 0)
         cmd_message("%llu event%s written, %llu bad event%s skipped", events, s, skipped, skipped == 1 ? "" : "s");
+    else if (r->is_unsorted && !o->system)
+        say_unsorted(o, events, lines);
     else if (o->atomic || events == 0)
         cmd_message("nothing was written");
+    else if (r->a->sorts)
+        cmd_message("%llu event%s written, the oldest of the input%s; %s", events, s,
+                    is_unknown(rc) ? ", and perhaps more" : "",
+                    o->idempotent ? "a repeat continues from there"
+                                  : "start again in a new store, or import only later ones");
     else if (o->resume && lines > 0)
         cmd_message("%llu event%s written, up to line %llu: --resume %s continues from there", events, s, lines,
                     o->resume);
     else if (lines == 0)
         cmd_message("%llu event%s written", events, s);
-    else if (rc == ESDB_EUNKNOWN || rc == ESDB_EPOISONED)
+    else if (is_unknown(rc))
         cmd_message(
             "%llu event%s written, up to line %llu, and perhaps more: see what the store has before you continue",
             events, s, lines);
@@ -250,8 +293,9 @@ static int conclude(const struct run *r, int rc, const struct esdb_import_result
         cmd_message("receipts are lost, but %" PRIu64 " event%s written: the last one at position %" PRIu64
                     ", from line %" PRIu64 " of the input",
                     result->events, result->events == 1 ? " is" : "s are", result->last_position, result->lines);
-    if (result->skipped > 0 || (is_input && result->found > 0) || (rc != 0 && result->events > 0))
-        say_written(o, result, rc);
+    if (result->skipped > 0 || (is_input && result->found > 0) || (rc != 0 && result->events > 0) || r->is_unsorted ||
+        (r->a->sorts && rc != 0 && !is_unknown(rc)))
+        say_written(r, result, rc);
     return status;
 }
 
@@ -306,6 +350,8 @@ int cmd_append(struct cmd_append *a, esdb *db) {
         return cmd_report(rc, &err);
     if (a->cause)
         es_import_require_cause(r.import, a->lacks_cause);
+    if (a->sorts)
+        es_import_sort(r.import, &(struct es_sorting){es_buffer_text(&a->sort_by), ES_SORT_MEMORY, show_merging});
     if (a->event.at) {
         if (esdb_import_put(r.import, a->event.at, a->event.len) == 0)
             esdb_import_put(r.import, NULL, 0);
@@ -317,7 +363,9 @@ int cmd_append(struct cmd_append *a, esdb *db) {
     cmd_input_release(&r.input);
     for (size_t i = 0; i < a->seen_count; i++)
         expect_seen(r.import, a->seen[i], &err);
+    r.is_unsorted = es_import_is_unsorted(r.import);
     rc = esdb_import_close(r.import, &result, &err);
+    r.is_unsorted &= rc == ESDB_ECONFLICT && !err.stream_id[0];
     cmd_progress_end(&r.progress);
     summarize(&r, &result);
     free(r.first);

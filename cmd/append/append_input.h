@@ -3,6 +3,7 @@
 #define CMD_APPEND_INPUT_H
 
 #include "cmd/common/cmd.h"
+#include "libcore/base/buffer.h"
 
 struct cmd_append {
     struct esdb_import_options import; /* cmd_append() sets receipts, tell and context */
@@ -11,6 +12,8 @@ struct cmd_append {
     size_t seen_count;
     const char *cause; /* --caused-by; NULL: none */
     bool lacks_cause;  /* the store does not have it, so only a repeat can succeed */
+    bool sorts;
+    struct es_buffer sort_by; /* the template of --sort=PATH; empty: none */
     bool quiet;
     bool prompt; /* end a frame at once if its receipt is awaited */
     bool cut;    /* set by cmd_append(): a signal came before the end of the input */

@@ -48,6 +48,7 @@ void es_framer_release(struct es_framer *f) {
     esdb_batch_close(f->frame.batch);
     es_buffer_release(&f->frame.event_lines);
     es_buffer_release(&f->only);
+    es_sorter_close(f->sorter);
     es_buffer_release(&f->expectations);
 }
 
@@ -130,18 +131,26 @@ static void refuse(struct es_framer *f, const struct esdb_new_event *e, const ch
  * already exist, only the append can decide. */
 static bool check_time(struct es_framer *f, const struct esdb_new_event *e) {
     char text[300], newest[ES_EVENT_TIME_TEXT], own[ES_EVENT_TIME_TEXT];
+    bool is_older = e->epoch_us < f->newest_us;
 
-    if (e->epoch_us == 0 || e->epoch_us >= f->newest_us || f->o->idempotent || f->o->source.at) {
-        f->newest_us = e->epoch_us ? e->epoch_us : f->newest_us;
-        f->is_stores &= e->epoch_us == 0;
+    if (e->epoch_us == 0)
+        return true;
+    f->is_unsorted |= is_older && !f->is_stores;
+    if (!is_older || f->o->idempotent || f->o->source.at) {
+        if (!f->sorter) {
+            f->newest_us = e->epoch_us;
+            f->is_stores = false;
+        }
         return true;
     }
+    const char *advice = f->o->system ? "sort the input by time" : "order the input by time with --sort";
+
     es_event_time_put(own, e->epoch_us);
     es_event_time_put(newest, f->newest_us);
     snprintf(text, sizeof text,
              "the time %s is before that of %s, %s; %s, or drop --preserve or --map epoch_us to keep all events", own,
              f->is_stores ? "the store's newest event (system events count, too)" : "the previous event", newest,
-             f->is_stores ? "import older history first, into a new store" : "sort the input by time");
+             f->is_stores ? "import older history first, into a new store" : advice);
     es_ingest_refuse(&f->ingest, text);
     return false;
 }
@@ -171,33 +180,47 @@ static bool check_copy(struct es_framer *f, const struct esdb_new_event *e) {
     return true;
 }
 
-/* Adds an event to the frame. *code: of the import if it stops at this event. */
-static enum es_ingest_result add_event(struct es_framer *f, const struct esdb_new_event *e, int *code) {
-    struct es_frame *frame = &f->frame;
-    int rc;
+/* ESDB_EINVALID, ESDB_EUSAGE: the batch rejects the event. */
+static int add_to_batch(struct es_framer *f, const struct esdb_new_event *e, struct esdb_error *err) {
+    if (f->frame.event_lines.len == 0)
+        f->begin_ms = es_monotonic_ms();
+    int rc = es_batch_add_valid(f->frame.batch, e, err);
 
+    return rc == 0 && f->lacks_cause ? esdb_batch_expect(f->frame.batch, e->stream_id, ES_REPEAT_ONLY, err) : rc;
+}
+
+/* Moves the event from the frame, which has shown that it is valid, to the sorter. */
+static int hold_back(struct es_framer *f, const struct esdb_new_event *e, uint64_t line) {
+    esdb_batch_clear(f->frame.batch);
+    return es_sorter_add(f->sorter, e, line, &f->err);
+}
+
+/* Adds an event to the frame, or to the sorter. *code: of the import if it stops at this event. */
+static enum es_ingest_result add_event(struct es_framer *f, const struct esdb_new_event *e, int *code) {
     if (f->unnamed && check_only(f, e->stream_id) != 0)
         return ES_INGEST_FAILED;
     if (f->o->system && !check_copy(f, e))
         return ES_INGEST_BAD;
+    if (f->sorter && e->epoch_us == 0) {
+        es_ingest_refuse(&f->ingest, f->ingest.is_cloudevent ? "CloudEvent: time is missing, which --sort needs"
+                                                             : "epoch_us is missing, which --sort needs");
+        return ES_INGEST_BAD;
+    }
     if (!check_time(f, e)) {
         *code = ESDB_ECONFLICT;
         return ES_INGEST_BAD;
     }
-    if (frame->event_lines.len == 0)
-        f->begin_ms = es_monotonic_ms();
-    rc = es_batch_add_valid(frame->batch, e, &f->err);
+    int rc = add_to_batch(f, e, &f->err);
+
     if (rc == ESDB_EINVALID || rc == ESDB_EUSAGE) {
         refuse(f, e, f->err.text);
         f->err = (struct esdb_error){0};
         return ES_INGEST_BAD;
     }
-    if (rc == 0 && f->lacks_cause)
-        rc = esdb_batch_expect(frame->batch, e->stream_id, ES_REPEAT_ONLY, &f->err);
     uint64_t line = es_input_advance(&f->ingest.in, f->ingest.event_at);
 
     if (rc == 0)
-        rc = es_buffer_add(&frame->event_lines, &line, sizeof line);
+        rc = f->sorter ? hold_back(f, e, line) : es_buffer_add(&f->frame.event_lines, &line, sizeof line);
     if (rc != 0) {
         es_fail(&f->err, rc, "an event");
         return ES_INGEST_FAILED;
@@ -266,8 +289,36 @@ static enum es_ingest_result next_event(struct es_framer *f, struct esdb_new_eve
     return result == ES_INGEST_EVENT && f->admit ? f->admit(f->o->context, e) : result;
 }
 
-enum es_framer_state es_framer_fill(struct es_framer *f, bool paused) {
-    assert(!f->has_stopped);
+static int add_sorted(struct es_framer *f, struct esdb_new_event *e, uint64_t line) {
+    struct esdb_error why = {0};
+
+    if (f->drops_times)
+        e->epoch_us = 0;
+    int rc = add_to_batch(f, e, &why);
+
+    if (rc == ESDB_EUSAGE) /* an atomic frame is too large */
+        return es_fail(&f->err, ESDB_EINVALID, "line %llu: %s", (unsigned long long)line, why.text);
+    if (rc == 0)
+        rc = es_buffer_add(&f->frame.event_lines, &line, sizeof line);
+    return rc == 0 ? 0 : es_fail(&f->err, rc, "an event");
+}
+
+static enum es_framer_state fill_from_sorter(struct es_framer *f) {
+    while (es_sorter_left(f->sorter) > 0) {
+        struct esdb_new_event e;
+        uint64_t line;
+
+        if (es_sorter_first(f->sorter, &e, &line, &f->err) != 0)
+            return ES_FRAMER_FAILED;
+        if (is_full(f) || !has_room(f, &e))
+            return ES_FRAMER_FULL;
+        if (add_sorted(f, &e, line) != 0 || es_sorter_remove(f->sorter, &f->err) != 0)
+            return ES_FRAMER_FAILED;
+    }
+    return ES_FRAMER_END;
+}
+
+static enum es_framer_state fill_from_input(struct es_framer *f, bool paused) {
     for (;;) {
         struct esdb_new_event e;
         enum es_ingest_result result = next_event(f, &e, paused);
@@ -291,6 +342,20 @@ enum es_framer_state es_framer_fill(struct es_framer *f, bool paused) {
     }
 }
 
+enum es_framer_state es_framer_fill(struct es_framer *f, bool paused) {
+    assert(!f->has_stopped);
+    if (!f->is_merging) {
+        enum es_framer_state state = fill_from_input(f, paused);
+
+        if (state != ES_FRAMER_END || !f->sorter)
+            return state;
+        if (es_sorter_finish(f->sorter, &f->err) != 0)
+            return ES_FRAMER_FAILED;
+        f->is_merging = true;
+    }
+    return fill_from_sorter(f);
+}
+
 enum es_framer_state es_framer_stop(struct es_framer *f, const char *why) {
     es_ingest_bad_syntax(&f->ingest, f->ingest.in.at + f->ingest.in.end, why);
     f->ingest.bad.final = true;
@@ -301,7 +366,7 @@ enum es_framer_state es_framer_stop(struct es_framer *f, const char *why) {
 struct es_reached es_framer_end_frame(struct es_framer *f) {
     struct es_reached reached = es_ingest_reached(&f->ingest, f->has_stopped || f->holds);
 
-    f->frame.lines = reached.lines;
+    f->frame.lines = f->sorter && es_sorter_left(f->sorter) > 0 ? 0 : reached.lines;
     f->frame.flags = f->o->source.at ? ESDB_IDEMPOTENT_ANYWHERE : 0;
     if (f->o->idempotent)
         f->frame.flags |= f->has_cloudevents ? ESDB_IDEMPOTENT | ESDB_BY_SOURCE : ESDB_IDEMPOTENT;

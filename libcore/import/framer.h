@@ -11,6 +11,7 @@
 
 #include "libcore/import/ingest.h"
 #include "libcore/import/remote_store.h"
+#include "libcore/import/sorter.h"
 
 #define ES_FRAME_BYTES (1u << 20) /* a frame that has reached this size is full */
 
@@ -39,6 +40,8 @@ struct es_framer {
     bool has_stopped; /* at an invalid event */
     bool has_warned;  /* about a line that is stored differently than expected */
     bool has_moved;   /* an event has a different position than in the store that it is copied from */
+    bool is_unsorted; /* an event was older than the one before it */
+    bool is_merging;  /* the sorter has the whole input */
     struct esdb_error err;
     const struct esdb_import_expectation *unnamed; /* applies to the input's only stream; NULL: none */
     struct es_buffer only;                         /* that stream, once it is known */
@@ -47,10 +50,12 @@ struct es_framer {
 
     /* The driver may set these after es_framer_init(). */
     bool skips_bad;
-    size_t bytes_max;       /* that only an atomic frame, or one of a single event, may exceed; 0: no such limit */
-    uint64_t next_position; /* with the option `system`: of the next event; at first, the end of the store */
-    uint64_t newest_us;     /* newest time in the store and in the events so far, as far as it is known */
-    bool is_stores;         /* newest_us is from the store, not from this input */
+    size_t bytes_max;         /* that only an atomic frame, or one of a single event, may exceed; 0: no such limit */
+    uint64_t next_position;   /* with the option `system`: of the next event; at first, the end of the store */
+    uint64_t newest_us;       /* newest time in the store and in the events so far, as far as it is known */
+    bool is_stores;           /* newest_us is from the store, not from this input */
+    struct es_sorter *sorter; /* holds all events back until the input has ended; owned */
+    bool drops_times;         /* they are only for the sorter */
     /* Sees each event first, with o->context, and may change it. ES_INGEST_BAD: after es_ingest_refuse(). */
     enum es_ingest_result (*admit)(void *context, struct esdb_new_event *e);
 

@@ -121,7 +121,7 @@ bool es_framer_reject(struct es_framer *f, esdb *db, const struct es_remote_stor
     else
         es_rejected_each(db, b, take_invalid, &m);
     if (f->rejected.line > 0)
-        frame->lines = f->rejected.line - 1;
+        frame->lines = f->sorter ? 0 : f->rejected.line - 1;
 
     /* The progress record of `resume` covers the whole frame. */
     bool again = m.any && (o->skip_bad || (!o->atomic && !o->resume && !m.removed[0]));

@@ -26,7 +26,9 @@ struct esdb_import {
     bool passed; /* input written by earlier runs was skipped */
     struct es_resume resume;
     struct es_source_event source;
-    int rc; /* the first failure */
+    struct es_sorting sorting; /* if the framer has a sorter */
+    struct es_buffer maps;     /* those of the options, and one for sorting.by */
+    int rc;                    /* the first failure */
     struct esdb_error err;
 };
 
@@ -63,11 +65,19 @@ static int left_ms(const struct esdb_import *i) {
     return end > now ? (int)(end - now) : 0;
 }
 
+/* Reports the progress with sorted events, which all come out of one call. Returns whether to go on. */
+static bool goes_on(const struct esdb_import *i) {
+    const struct es_framer *f = &i->framer;
+    uint64_t total = f->found - f->skipped;
+
+    return !f->is_merging || i->sorting.progress(i->o.context, total - es_sorter_left(f->sorter), total);
+}
+
 /* Processes the input received so far. `paused`: examines incomplete input even if little of it is new. */
 static int take(struct esdb_import *i, bool paused) {
     enum es_framer_state state = ES_FRAMER_FULL;
 
-    while (i->rc == 0 && state == ES_FRAMER_FULL) {
+    while (i->rc == 0 && state == ES_FRAMER_FULL && goes_on(i)) {
         state = es_framer_fill(&i->framer, paused);
         if (state == ES_FRAMER_FULL || (state == ES_FRAMER_STOPPED && !i->o.atomic && has_events(i)))
             submit(i, state == ES_FRAMER_FULL);
@@ -240,6 +250,7 @@ int esdb_import_options_check(const struct esdb_import_options *o, struct esdb_e
 static void release(struct esdb_import *i) {
     es_framer_release(&i->framer);
     es_buffer_release(&i->source.metadata);
+    es_buffer_release(&i->maps);
     free(i);
 }
 
@@ -305,6 +316,26 @@ int esdb_import_open(esdb *db, const struct esdb_import_options *o, esdb_import 
 
 struct es_framer *es_import_framer(esdb_import *i) {
     return &i->framer;
+}
+
+/* Times that are not kept are parsed as if they were, and dropped after sorting. */
+void es_import_begin_sorting(esdb_import *i, const struct es_sorting *sorting) {
+    struct esdb_import_options *o = &i->o;
+
+    i->sorting = *sorting;
+    i->framer.drops_times = !es_import_keeps_times(o);
+    if (sorting->by.at) {
+        es_buffer_add(&i->maps, o->maps, o->map_count * sizeof *o->maps);
+        es_buffer_add(&i->maps, &(struct esdb_import_map){FMT_TEXT("epoch_us"), sorting->by}, sizeof *o->maps);
+    } else if (i->framer.drops_times) {
+        o->preserve = true;
+    }
+    if (i->maps.failed || !(i->framer.sorter = es_sorter_open(sorting->memory))) {
+        i->rc = es_fail(&i->err, -ENOMEM, "--sort");
+    } else if (sorting->by.at) {
+        o->maps = (const void *)i->maps.at;
+        o->map_count++;
+    }
 }
 
 /* Returns whether the last frame is to be appended. An empty one checks the expectations, if no other frame has. */

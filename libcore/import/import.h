@@ -10,6 +10,10 @@ int es_import_open(esdb *db, const struct es_remote_store *remote, const struct 
 
 struct es_framer *es_import_framer(esdb_import *i);
 
+/* Makes the import sort its input; the options must allow that. Call before the first input. esdb_import_close() reports a
+ * failure. */
+void es_import_begin_sorting(esdb_import *i, const struct es_sorting *sorting);
+
 /* Returns whether the events get their times from the input. */
 bool es_import_keeps_times(const struct esdb_import_options *o);
 

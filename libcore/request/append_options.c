@@ -43,6 +43,8 @@ const struct es_option es_append_input_options[] = {
     {0, "ignore-unknown", NULL, "drop unknown keys instead of rejecting the event", OPT_IGNORE_UNKNOWN,
      .flags = ES_REST, .rest_help = "drop unknown keys instead of refusing them"},
     {0, "preserve", NULL, .help = "keep epoch_us from the input; times must not decrease"},
+    {0, "sort", "[PATH]", "order the input by its times; or by the time at PATH, which stays in the data",
+     .flags = ES_ONCE | ES_NEWER},
     {0, "system", NULL, .help = "with --preserve: accept system streams ($...), to copy a store"},
     {0, "on-error", "WHAT", "stop (default) at an invalid event, or skip it; exit status 8 either way", OPT_ON_ERROR,
      .flags = ES_REST, .rest_help = "with batch: stop (default) at an invalid event, or skip it"},

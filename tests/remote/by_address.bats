@@ -92,6 +92,12 @@ on_terminal() {
     compare subscriptions "$PWD/copy" without_chance
 }
 
+@test "--sort=PATH orders the events that it sends" {
+    start_server
+    printf 'at,n\n2024-01-02,1\n2024-01-03,2\n2024-01-01,0\n' | esdb-append -q -S "$URL" --csv --sort='{.at}Z' --batch 2 -t T sorted
+    assert_equal "$(esdb-read -S "$URL" sorted | jq -j .data.n)" 012
+}
+
 @test "what cannot work by address is refused, and writes nothing" {
     start_server
     local words why
