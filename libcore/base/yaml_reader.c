@@ -19,6 +19,8 @@ static int fail(struct es_yaml *y) {
 
     y->problem = p->problem ? p->problem : "out of memory";
     y->place = (struct es_yaml_place){p->problem_mark.line + 1, p->problem_mark.column + 1};
+    if (strstr(y->problem, "cannot start any token") && *p->buffer.pointer == '\t') /* which cannot be seen */
+        y->problem = "found a tab character; use spaces instead";
     if (p->error == YAML_READER_ERROR) /* for text that it cannot decode, libyaml gives only the offset */
         fmt_utf8_place(y->text, p->problem_offset, &y->place.line, &y->place.column);
     return p->error == YAML_MEMORY_ERROR ? -ENOMEM : ESDB_EUSAGE;
