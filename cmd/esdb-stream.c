@@ -17,8 +17,8 @@ static const struct cmd_tool tool = {
                 "undelete STREAM\n"
                 "truncate --before VERSION STREAM\n"
                 "set [--update] [--max-age AGE] [--max-count N] [PATTERN]\n"
-                "partition STREAM N\n"
-                "hash [--json] STREAM...",
+                "partition [--json] STREAM... N\n"
+                "hash [--seed N] [--json] STREAM...",
     .summary = "list, describe, delete and truncate streams",
     .examples = "esdb-stream list\n"
                 "esdb-stream list 'orders-*'\n"
@@ -62,7 +62,7 @@ static const struct {
 } actions[STREAM_ACTIONS] = {
     [LIST] = {"list", 0, 0},         [INFO] = {"info", 1, 0},     [VERSION] = {"version", 1, 1},
     [EXISTS] = {"exists", 1, 0},     [DELETE] = {"delete", 1, 1}, [UNDELETE] = {"undelete", 1, 1},
-    [TRUNCATE] = {"truncate", 1, 1}, [SET] = {"set", 0, 1},       [PARTITION] = {"partition", 2, 2},
+    [TRUNCATE] = {"truncate", 1, 1}, [SET] = {"set", 0, 1},       [PARTITION] = {"partition", 2, 0},
     [HASH] = {"hash", 1, 0},
 };
 
@@ -73,8 +73,7 @@ static void check(const struct cmd_stream_request *r, const struct cmd_args *arg
     if (count < actions[r->action].min)
         cmd_usage_error(count == 1 ? "%s: missing N, the number of partitions" : "%s: missing STREAM", name);
     if (actions[r->action].max && count > actions[r->action].max)
-        cmd_usage_error(r->action == PARTITION ? "%s: only one %s and one N are allowed" : "%s: only one %s is allowed",
-                        name, r->action == SET ? "PATTERN" : "STREAM");
+        cmd_usage_error("%s: only one %s is allowed", name, r->action == SET ? "PATTERN" : "STREAM");
     if (r->action == TRUNCATE && !r->has_before)
         cmd_usage_error("truncate: missing --before VERSION");
     if (r->action == SET && (r->has_max_age || r->has_max_count) != (count > 0))
@@ -113,6 +112,7 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
     r->max_age_us = cmd_age("max-age");
     r->has_max_count = cmd_has("max-count");
     r->max_count = cmd_number("max-count", 0);
+    r->seed = cmd_number("seed", 0);
     r->expected = ESDB_ANY;
     for (const struct cmd_given *g = cmd_first("expect"); g; g = cmd_next(g))
         cmd_check_argument(g, es_parse_expected(g->value, &r->expected, &err), &err);
@@ -126,16 +126,6 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
     check(r, args, cmd_text("confirm"));
 }
 
-/* Does not need a store. */
-static int partition(const struct cmd_args *args) {
-    uint64_t n;
-    if (!cmd_parse_number(args->operands[2], &n) || n < 1 || n > UINT32_MAX)
-        cmd_usage_error("partition: '%s' is out of range: 1 .. %u", args->operands[2], UINT32_MAX);
-    cmd_out_number(cmd_stdout(), esdb_partition(fmt_text(args->operands[1]), (uint32_t)n));
-    cmd_out_add(cmd_stdout(), "\n", 1);
-    return 0;
-}
-
 int main(int argc, char **argv) {
     struct cmd_args args;
     struct cmd_stream_request r = {0};
@@ -144,7 +134,7 @@ int main(int argc, char **argv) {
     cmd_begin(&tool, &args, argc, argv);
     parse(&r, &args);
     if (r.action == PARTITION)
-        return cmd_finish(partition(&args));
+        return cmd_finish(cmd_stream_partition(&r, args.operands + 1, args.count - 2, args.operands[args.count - 1]));
     if (r.action == HASH)
         return cmd_finish(cmd_stream_hash(&r, args.operands + 1, args.count - 1));
     bool changes =

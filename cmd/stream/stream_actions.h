@@ -31,6 +31,7 @@ struct cmd_stream_request {
     uint64_t before;
     bool has_max_age, has_max_count, update; /* set */
     uint64_t max_age_us, max_count;
+    uint64_t seed; /* hash */
 };
 
 int cmd_stream_list(esdb *db, const struct cmd_stream_request *r, char **patterns, int count);
@@ -44,7 +45,8 @@ int cmd_stream_change(esdb *db, const struct cmd_stream_request *r, const char *
 /* set: sets a policy for `pattern`; NULL: prints all policies. */
 int cmd_stream_policy(esdb *db, const struct cmd_stream_request *r, const char *pattern);
 
-/* hash: needs no store. */
+/* partition and hash need no store. */
+int cmd_stream_partition(const struct cmd_stream_request *r, char **streams, int count, const char *partitions);
 int cmd_stream_hash(const struct cmd_stream_request *r, char **streams, int count);
 
 #endif

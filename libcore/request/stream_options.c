@@ -16,7 +16,7 @@ const struct es_option es_stream_list_options[] = {
 
 static const struct es_option options[] = {
     {0, "json", NULL, "print JSON objects, one per line, even on a terminal", .flags = ES_BY_ADDRESS,
-     .actions = "list and info and hash"},
+     .actions = "list and info and partition and hash"},
     {0},
 };
 
@@ -57,13 +57,20 @@ const struct es_option es_stream_set_options[] = {
     {0},
 };
 
+static const struct es_option hash_options[] = {
+    {0, "seed", "N", "the seed of xxh64 and xxh3; default 0, which partitions use", .flags = ES_ON_CLIENT | ES_NEWER,
+     .actions = "hash"},
+    {0},
+};
+
 const struct es_option_group es_stream_groups[] = {{"Options for list", es_stream_list_options},
-                                                   {"Options for list, info and hash", options},
+                                                   {"Options for list, info, partition and hash", options},
                                                    {"Options for info, version and exists", link_options},
                                                    {"Options for version", es_stream_version_options},
                                                    {"Options for delete", es_stream_delete_options},
                                                    {"Options for truncate", es_stream_truncate_options},
                                                    {"Options for set", es_stream_set_options},
+                                                   {"Options for hash", hash_options},
                                                    ES_GROUP_FRESH,
                                                    ES_GROUP_STORE,
                                                    ES_GROUP_COLOR,
