@@ -55,7 +55,7 @@ static const struct cmd_tool tool = {
                 "verify [--action ACTION --resource RESOURCE] [FILE]\n"
                 "trust [--max-ttl DURATION|--remove] [DID...]\n"
                 "revoke [--reason TEXT] DID|ID|TOKEN|FILE...\n"
-                "revocations [--all]",
+                "revocations [--all|DID...|ID...]",
     .summary = "issue, verify and revoke capability tokens",
     .examples = "# Make a key, and let the store trust it\n"
                 "esdb-token keygen admin.key | xargs esdb-token trust\n"
@@ -80,7 +80,8 @@ static const struct cmd_tool tool = {
              "be named. No grant covers system streams.\n"
              "issue and delegate work without the store's directory: -S esdb://STORE-ID.\n"
              "Tokens are secrets: inspect and verify read them from FILE or standard input.\n"
-             "trust without DID lists the trusted issuers. verify exits with status 7 if it refuses the token.",
+             "trust without DID lists the trusted issuers. verify exits with status 7 if it refuses the token.\n"
+             "revocations exits with status 4 if a given DID or ID is not revoked.",
     .groups = groups,
     .statuses = CMD_STATUS_APPEND | CMD_STATUS(4),
 };
@@ -98,7 +99,7 @@ static const struct action {
     {"verify", cmd_token_verify, 1, NULL},
     {"trust", cmd_token_trust, INT_MAX, NULL},
     {"revoke", cmd_token_revoke, INT_MAX, "DID, ID, TOKEN or FILE"},
-    {"revocations", cmd_token_revocations, 0, NULL},
+    {"revocations", cmd_token_revocations, INT_MAX, NULL},
 };
 
 static uint64_t parse_duration(const struct cmd_given *g) {

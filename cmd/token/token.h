@@ -47,6 +47,10 @@ struct token_store {
 int cmd_token_store_open(unsigned flags, struct token_store *out); /* 0, or an exit status after a message */
 void cmd_token_store_close(struct token_store *s);
 
+/* Formats a duration in the largest unit that divides it, as --ttl takes it. Returns out. */
+#define CMD_TOKEN_TTL_ROOM 24
+const char *cmd_token_ttl(uint64_t seconds, char out[CMD_TOKEN_TTL_ROOM]);
+
 /* Formats seconds since 1970 as local time. */
 struct esdb_text cmd_token_time(uint64_t seconds, char out[CMD_TIME_ROOM]);
 

@@ -61,6 +61,19 @@ void cmd_token_store_close(struct token_store *s) {
     cmd_leave_store(s->db);
 }
 
+const char *cmd_token_ttl(uint64_t seconds, char out[CMD_TOKEN_TTL_ROOM]) {
+    static const struct {
+        uint64_t seconds;
+        char name;
+    } units[] = {{86400, 'd'}, {3600, 'h'}, {60, 'm'}, {1, 's'}};
+    size_t i = 0;
+
+    while (seconds % units[i].seconds != 0)
+        i++;
+    snprintf(out, CMD_TOKEN_TTL_ROOM, "%llu%c", (unsigned long long)(seconds / units[i].seconds), units[i].name);
+    return out;
+}
+
 struct esdb_text cmd_token_time(uint64_t seconds, char out[CMD_TIME_ROOM]) {
     size_t len = cmd_put_time(out, seconds * 1000000);
     char *fraction = memchr(out, '.', len);

@@ -1,5 +1,6 @@
 /* token_sign.c: esdb-token keygen, issue and delegate. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "cmd/token/token.h"
 
@@ -15,13 +16,43 @@ int cmd_token_keygen(const struct token_request *r) {
     return cmd_report(rc, &err);
 }
 
+struct lifetime {
+    const char *issuer; /* at the root of the token's chain */
+    uint64_t seconds;
+};
+
+static int advise_if_exceeded(void *context, const struct esdb_access_entry *e) {
+    const struct lifetime *l = context;
+    char ttl[CMD_TOKEN_TTL_ROOM];
+
+    if (!e->revoked && strcmp(e->id, l->issuer) == 0 && l->seconds > e->max_ttl)
+        cmd_message("use a shorter --ttl, or run: esdb-token trust --max-ttl %s %s", cmd_token_ttl(l->seconds, ttl),
+                    e->id);
+    return 0;
+}
+
+static void advise_on_lifetime(const struct token_store *s, const char *text, uint64_t begins) {
+    esdb_token *t;
+
+    if (esdb_token_parse(fmt_text(text), &t, NULL) < 0)
+        return;
+    struct lifetime l = {.seconds = esdb_token_link(t, 0)->expires - begins};
+
+    for (size_t i = 0; esdb_token_link(t, i); i++)
+        l.issuer = esdb_token_link(t, i)->issuer;
+    (void)esdb_access_list(s->access, advise_if_exceeded, &l, NULL); /* the warning has named any error */
+    esdb_token_free(t);
+}
+
 /* Warns if the store would refuse the token once it begins. That is no error: its issuer may be trusted later. */
 static void warn_if_refused(const struct token_store *s, const char *text, uint64_t begins) {
     struct esdb_error err = {0};
     esdb_token *t = NULL;
 
-    if (esdb_token_verify(s->access, fmt_text(text), begins, &t, &err) < 0)
+    if (esdb_token_verify(s->access, fmt_text(text), begins, &t, &err) < 0) {
         cmd_message("warning: the store would refuse this token: %s", err.text);
+        advise_on_lifetime(s, text, begins);
+    }
     esdb_token_free(t);
 }
 

@@ -10,7 +10,14 @@
 struct listing {
     bool revocations, json;
     uint64_t expired_by; /* omits tokens that had expired at this time */
+    const char *id;      /* the only one to list; NULL: all */
+    size_t count;        /* of those listed */
 };
+
+static bool is_id(const char *operand) {
+    return fmt_begins(operand, "did:") ||
+           (strlen(operand) == ESDB_TOKEN_ID_SIZE - 1 && strspn(operand, "0123456789abcdef") == strlen(operand));
+}
 
 static void print_record(const struct esdb_access_entry *e) {
     struct es_buffer *b = cmd_record();
@@ -29,16 +36,9 @@ static void print_record(const struct esdb_access_entry *e) {
 static void put_issuer(struct cmd_out *out, const struct esdb_access_entry *e) {
     static const struct cmd_table_column columns[] = {
         {.title = "ISSUER", .most = ESDB_DID_SIZE, .color = CMD_KEY}, {.title = "MAX TTL"}, {.title = "TRUSTED"}};
-    static const struct {
-        uint64_t seconds;
-        char name;
-    } units[] = {{86400, 'd'}, {3600, 'h'}, {60, 'm'}, {1, 's'}}, *unit;
-    char when[CMD_TIME_ROOM], ttl[24];
-
-    for (unit = units; e->max_ttl % unit->seconds != 0;)
-        unit++;
-    snprintf(ttl, sizeof ttl, "%llu%c", (unsigned long long)(e->max_ttl / unit->seconds), unit->name);
-    const struct esdb_text row[] = {fmt_text(e->id), fmt_text(ttl), cmd_token_time(e->epoch_us / 1000000, when)};
+    char when[CMD_TIME_ROOM], ttl[CMD_TOKEN_TTL_ROOM];
+    const struct esdb_text row[] = {fmt_text(e->id), fmt_text(cmd_token_ttl(e->max_ttl, ttl)),
+                                    cmd_token_time(e->epoch_us / 1000000, when)};
 
     cmd_table_row(out, columns, 3, row, '\n');
 }
@@ -60,10 +60,12 @@ static void put_revocation(struct cmd_out *out, const struct esdb_access_entry *
 }
 
 static int put_entry(void *context, const struct esdb_access_entry *e) {
-    const struct listing *l = context;
+    struct listing *l = context;
 
-    if (e->revoked != l->revocations || (e->expires && e->expires <= l->expired_by))
+    if (e->revoked != l->revocations || (e->expires && e->expires <= l->expired_by) ||
+        (l->id && strcmp(e->id, l->id) != 0))
         return 0;
+    l->count++;
     if (l->json)
         print_record(e);
     else
@@ -71,20 +73,49 @@ static int put_entry(void *context, const struct esdb_access_entry *e) {
     return 0;
 }
 
+/* Lists the revocation of each operand, expired or not. Returns 4 if one has none. */
+static int list_operands(esdb_access *a, const struct token_request *r, bool json) {
+    int status = 0;
+
+    for (int i = 0; i < r->count; i++) {
+        struct listing l = {.revocations = true, .json = json, .id = r->operands[i]};
+        struct esdb_error err = {0};
+        int rc = esdb_access_list(a, put_entry, &l, &err);
+
+        if (rc != 0)
+            return cmd_report(rc, &err);
+        if (l.count == 0) {
+            cmd_message("%s: is not revoked", l.id);
+            status = ES_EXIT_NOT_FOUND;
+        }
+    }
+    return status;
+}
+
 static int list(const struct token_request *r, bool revocations) {
-    struct listing l = {revocations, r->json || !cmd_stdout()->terminal, r->all ? 0 : es_clock_us() / 1000000};
+    struct listing l = {.revocations = revocations,
+                        .json = r->json || !cmd_stdout()->terminal,
+                        .expired_by = r->all ? 0 : es_clock_us() / 1000000};
     struct esdb_error err = {0};
     struct token_store s;
     int status = cmd_token_store_open(ESDB_READ, &s);
 
     if (status != 0)
         return status;
-    status = cmd_report(esdb_access_list(s.access, put_entry, &l, &err), &err);
+    if (r->count > 0)
+        status = list_operands(s.access, r, l.json);
+    else
+        status = cmd_report(esdb_access_list(s.access, put_entry, &l, &err), &err);
     cmd_token_store_close(&s);
     return status;
 }
 
 int cmd_token_revocations(const struct token_request *r) {
+    if (r->count > 0 && r->all)
+        cmd_usage_error("revocations takes --all only without DID or ID");
+    for (int i = 0; i < r->count; i++)
+        if (!is_id(r->operands[i])) /* it may be a secret, so it is not repeated */
+            cmd_usage_error("revocations: expected a DID or an ID, as inspect shows them; verify checks a token");
     return list(r, true);
 }
 
@@ -130,11 +161,6 @@ int cmd_token_trust(const struct token_request *r) {
     if (r->count > 0 && r->json)
         cmd_usage_error("trust takes --json only without DID");
     return r->count == 0 ? list(r, false) : change_each(r, trust);
-}
-
-static bool is_id(const char *operand) {
-    return fmt_begins(operand, "did:") ||
-           (strlen(operand) == ESDB_TOKEN_ID_SIZE - 1 && strspn(operand, "0123456789abcdef") == strlen(operand));
 }
 
 /* Accepts a token as an argument, unlike the other actions: it is about to become worthless. */

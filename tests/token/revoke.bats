@@ -152,3 +152,20 @@ esdb-token: none: No such file or directory"
         esdb-token verify -S $node kept
     done
 }
+
+@test "revocations answers for a key or a token by its status" {
+    new_store
+    trust_and_issue
+    esdb-token revoke leaked
+    gone=$(esdb-token revocations | jq -r .id) key=$(esdb-token keygen other.key)
+    run -4 esdb-token revocations "$key"
+    assert_output "esdb-token: $key: is not revoked"
+    run -4 esdb-token revocations "$key" "$gone"
+    esdb-token revoke "$key"
+    run -0 esdb-token revocations "$key"
+    assert_equal "$(jq -r .id <<<"$output")" "$key"
+    esdb-token revocations "$gone" "$key"
+    run -2 esdb-token revocations "$(cat leaked)"
+    refute_output --partial eyJ
+    run -2 esdb-token revocations --all "$key"
+}

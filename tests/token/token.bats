@@ -125,7 +125,8 @@ END
     run_split issue --allow '*=*' --ttl 30d
     assert_success
     assert_equal "$stderr" \
-        'esdb-token: warning: the store would refuse this token: token lives longer than the 86400 seconds that the store allows'
+        "esdb-token: warning: the store would refuse this token: token lives longer than the 86400 seconds that the store allows
+esdb-token: use a shorter --ttl, or run: esdb-token trust --max-ttl 30d $admin"
     esdb-token trust --max-ttl 30d "$admin"
     esdb-token verify <<<"$output"
 }
