@@ -54,7 +54,7 @@ static const struct cmd_tool tool = {
         "the\n"
         "admin actions (schemas, links, erasing, scavenging).\n"
         "Each address is printed on standard output once it accepts connections.\n"
-        "SIGHUP reloads the certificate and the stores, and reopens the access log.\n"
+        "SIGHUP reloads the certificate, the stores and the memory settings, and reopens the access log.\n"
         "After SIGTERM or SIGINT, running requests have 10 s to end.",
     .groups = groups,
     .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(6) | CMD_STATUS(7),
@@ -122,6 +122,7 @@ int main(int argc, char **argv) {
                              .message = cmd_message,
                              .out_of_memory = out_of_memory,
                              .announce = announce,
+                             .reload_memory = cmd_reload_memory_settings,
                              .notify = cmd_notify,
                              .notify_alive = cmd_notify_alive};
     struct cmd_args args;

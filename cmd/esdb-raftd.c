@@ -162,7 +162,8 @@ static int run(const struct request *r, const struct rd_invitation *invitation, 
                                   .json = json,
                                   .log = put_line,
                                   .notify = cmd_notify,
-                                  .alive = alive};
+                                  .alive = alive,
+                                  .reload_memory = cmd_reload_memory_settings};
     int status = load(r, invitation, &config, id);
 
     if (status != 0 || r->check)

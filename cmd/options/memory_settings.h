@@ -14,4 +14,8 @@ int cmd_check_memory_settings(const struct cmd_config_source *from, struct esdb_
 /* For long-lived tools: turns watching on, unless the settings turn it off. Exits 2 if they are invalid. */
 void cmd_watch_memory(void);
 
+/* For daemons, on SIGHUP: reads the configuration files again and applies their memory settings. After an error, which
+ * is returned, the previous ones stay in effect. */
+int cmd_reload_memory_settings(struct esdb_error *err);
+
 #endif

@@ -21,7 +21,7 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct {
     struct esdb_memory_settings settings;
     struct esdb_memory now;
-    uint64_t next_ms, changed_ms;
+    uint64_t interval_ms, next_ms, changed_ms;
     enum esdb_memory_level commanded; /* the level that the command was last started for */
     pid_t command;                    /* its process; 0: none */
     uint64_t command_ms;
@@ -147,7 +147,7 @@ static void look(uint64_t now_ms) {
     m.level = es_pressure_level(&watch.settings, &m, before);
     m.changes = watch.now.changes + (m.level != before);
     watch.now = m;
-    watch.next_ms = now_ms + ES_PRESSURE_LOOK_MS;
+    watch.next_ms = now_ms + watch.interval_ms;
     if (m.level != before) {
         watch.changed_ms = now_ms;
         report(&m, before);
@@ -155,17 +155,23 @@ static void look(uint64_t now_ms) {
     check_command(now_ms);
 }
 
-int esdb_memory_watch(const struct esdb_memory_settings *s, struct esdb_error *err) {
+int es_pressure_watch(const struct esdb_memory_settings *s, uint64_t interval_ms, struct esdb_error *err) {
     struct esdb_memory m;
-    int rc = esdb_memory_measure(s, &m, err);
+    int rc = s ? esdb_memory_measure(s, &m, err) : 0;
     if (rc < 0)
         return rc;
     pthread_mutex_lock(&lock);
-    watch.settings = *s;
-    watch.next_ms = 0;
-    is_watching = true;
+    if (s)
+        watch.settings = *s;
+    watch.interval_ms = interval_ms;
+    watch.next_ms = s ? 0 : UINT64_MAX; /* a thread may be waiting for the lock, and the old strings go away */
+    is_watching = s != NULL;
     pthread_mutex_unlock(&lock);
     return 0;
+}
+
+int esdb_memory_watch(const struct esdb_memory_settings *s, struct esdb_error *err) {
+    return es_pressure_watch(s, ES_PRESSURE_LOOK_MS, err);
 }
 
 /* Takes the lock, and measures if that is due. Returns the time. */

@@ -4,7 +4,7 @@
 
 #include "libcore/esdb.h"
 
-#define ES_PRESSURE_LOOK_MS 1000u /* between two measurements */
+#define ES_PRESSURE_LOOK_MS 1000u /* between two measurements, unless es_pressure_watch() says otherwise */
 #define ES_PRESSURE_NAP_MS 100    /* of work that waits, before it asks again */
 
 /* Returns the level for a measurement, given the level before it. */
@@ -14,6 +14,9 @@ enum esdb_memory_level es_pressure_level(const struct esdb_memory_settings *s, c
 /* Returns whether work waits when the level has been critical for that long. It gets a turn now and then: a store that is
  * always critical must still deliver its events and erase what it has to. */
 bool es_pressure_defers(const struct esdb_memory_settings *s, uint64_t critical_ms);
+
+/* esdb_memory_watch() with the time between two measurements. s NULL turns watching off. */
+int es_pressure_watch(const struct esdb_memory_settings *s, uint64_t interval_ms, struct esdb_error *err);
 
 /* Sleeps while esdb_memory_defers(), after a notice. */
 void es_pressure_wait(void);

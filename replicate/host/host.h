@@ -32,6 +32,7 @@ struct rd_daemon_options {
      * daemon is alive. */
     void (*notify)(const char *state);
     void (*alive)(void);
+    int (*reload_memory)(struct esdb_error *err); /* on SIGHUP; 0 or an error code */
 };
 
 struct rd_disk_watch {

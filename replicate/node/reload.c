@@ -48,9 +48,17 @@ static void release_unlisted(struct rd_members *m) {
     }
 }
 
+/* These are in config.yaml, not in the node's own file. */
+static void reload_memory(struct rd_host *host) {
+    struct esdb_error err = {0};
+    if (host->options->reload_memory(&err) < 0)
+        rd_say(host, "%s; keeping the previous memory settings", err.text);
+}
+
 void rd_reload(struct rd_daemon *d) {
     struct esdb_error err = {0};
     struct rd_config fresh;
+    reload_memory(&d->host);
     int rc = rd_config_load(d->host.options->config_file, &fresh, &err);
     if (rc == 0 && strcmp(fresh.node, d->host.config->node) != 0) {
         rd_say(&d->host, "%s: node has changed; keeping the previous configuration", d->host.options->config_file);

@@ -63,8 +63,12 @@ void sv_wake_loop(void) {
 /* ---- signals ---- */
 
 static void reload(void) {
-    int status = sv_reload_tls();
+    struct esdb_error err = {0};
+    int status = sv_options.reload_memory(&err);
 
+    if (status != 0)
+        sv_options.message("%s; keeping the previous memory settings", err.text);
+    status |= sv_reload_tls();
     status |= sv_load_stores();
     sv_reopen_log();
     sv_options.message(status == 0 ? "reloaded" : "reloaded with errors; what could not be loaded is unchanged");

@@ -8,6 +8,8 @@
 #define HTTP_LISTEN_MAX 16
 #define HTTP_ORIGINS_MAX 64
 
+struct esdb_error;
+
 struct http_options {
     const char *listen[HTTP_LISTEN_MAX];
     const char *origins[HTTP_ORIGINS_MAX];
@@ -25,8 +27,9 @@ struct http_options {
     /* Called on the event loop. The first two return 0, or an exit status after a message. */
     int (*announce)(const char *addresses); /* one per line, once all accept connections */
     int (*list_stores)(void (*take)(void *context, const char *name, const char *path), void *context); /* NULL: none */
-    void (*notify)(const char *state);     /* as in sd_notify(3) */
-    void (*notify_alive)(int *timeout_ms); /* in each round; may shorten the wait for the next */
+    int (*reload_memory)(struct esdb_error *err); /* on SIGHUP; 0 or an error code */
+    void (*notify)(const char *state);            /* as in sd_notify(3) */
+    void (*notify_alive)(int *timeout_ms);        /* in each round; may shorten the wait for the next */
 };
 
 #endif
