@@ -129,6 +129,10 @@ static void put_stores(struct request *q, const struct cmd_config *c, const stru
                 put(q, &(struct row){key, e->files[k], s, &(struct cmd_config_entry){.line = e->file_lines[k]},
                                      is_overridden || is_set});
         }
+        snprintf(key, size, "stores.%s.timeout", e->store);
+        if (e->timeout)
+            put(q, &(struct row){key, e->timeout, s, &(struct cmd_config_entry){.line = e->timeout_line},
+                                 is_overridden || cmd_config_value_in(c->sources, "defaults.timeout")});
         free(key);
     }
 }

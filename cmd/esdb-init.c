@@ -1,8 +1,11 @@
 /* esdb-init: creates a store. */
 #include <errno.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "cmd/common/cmd.h"
+#include "cmd/config/addresses.h"
+#include "cmd/config/store_names.h"
 #include "cmd/options/config_options.h"
 #include "format/bytes.h"
 #include "format/limits.h"
@@ -101,6 +104,20 @@ static int set_policy(const char *path, const struct esdb_policy *p) {
     return cmd_report(rc, &err);
 }
 
+/* For -S, a directory takes precedence over a name. */
+static void warn_if_shadowing(const char *name) {
+    const struct cmd_config_entry *e = strchr(name, '/') ? NULL : cmd_config_store_entry(name, NULL);
+    struct stat made, configured;
+
+    if (!e || (stat(name, &made) == 0 && stat(e->value, &configured) == 0 && made.st_dev == configured.st_dev &&
+               made.st_ino == configured.st_ino))
+        return;
+    cmd_message("warning: in this directory, -S %s now means ./%s instead of the configured store, %s", name, name,
+                e->value);
+    if (!cmd_is_address(e->value) && !is_store(e->value))
+        cmd_message("to create that one, remove ./%s and run: esdb-init -S %s", name, name);
+}
+
 int main(int argc, char **argv) {
     struct esdb_settings settings = {0};
     struct esdb_error err = {0};
@@ -135,6 +152,8 @@ int main(int argc, char **argv) {
     }
     if (rc != 0 && !exists)
         return cmd_finish(cmd_report(rc, &err));
+    if (rc == 0 && args.count == 1)
+        warn_if_shadowing(path);
     if (rc == 0 && settings.durability == ESDB_NOT_DURABLE)
         cmd_message("%s: durability none: nothing is ever synced. After a crash or power failure, acknowledged events "
                     "are lost, and the store can be damaged",

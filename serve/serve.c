@@ -33,7 +33,7 @@ int sv_serve(const struct http_options *options) {
 
     /* What a tool writes to standard output and standard error is sent to the client. */
     if (trace && is_descriptor(trace))
-        unsetenv("ESDB_TRACE");
+        setenv("ESDB_TRACE", "", 1); /* unlike none, an empty value overrides the configuration */
     TABLES(ADD)
     return sv_run(options, &sv_token_guard);
 }

@@ -12,6 +12,8 @@ void cmd_prepare(const struct cmd_tool *tool) {
     cmd_process_begin(tool->name);
     cmd_unescape_unit_instance();
     cmd_served_begin();
+    if (strcmp(tool->name, "esdb") != 0) /* it only executes another tool */
+        cmd_start_tracing();
 }
 
 static void take_shared(const struct cmd_tool *tool, struct cmd_given *g) {

@@ -96,6 +96,7 @@ void cmd_config_hide_from_children(void) {
     setenv(HIDDEN_FILE, cmd_config()->is_named ? variable("ESDB_CONFIG") : "", 1);
     setenv("ESDB_CONFIG", "/dev/null", 1);
     unsetenv("ESDB_TIMEOUT");
+    setenv("ESDB_TRACE", "", 0); /* also for those that reveal the configuration */
 }
 
 void cmd_config_reveal(void) {

@@ -25,6 +25,8 @@ struct reader {
     unsigned errors;
     char *files[CMD_STORE_FILES]; /* of the current store; owned */
     size_t file_lines[CMD_STORE_FILES];
+    char *timeout; /* likewise */
+    size_t timeout_line;
 };
 
 const struct cmd_store_file cmd_store_files[CMD_STORE_FILES] = {
@@ -74,6 +76,7 @@ void cmd_config_source_release(struct cmd_config_source *s) {
     for (size_t i = 0; i < s->entry_count; i++) {
         free(s->entries[i].store);
         free(s->entries[i].value);
+        free(s->entries[i].timeout);
         for (int k = 0; k < CMD_STORE_FILES; k++)
             free(s->entries[i].files[k]);
     }
@@ -222,6 +225,18 @@ static void read_addresses(struct reader *r, const char *name, size_t line) {
     free(all);
 }
 
+static void read_timeout(struct reader *r, size_t line) {
+    char why[CMD_KEY_ROOM];
+    if (r->timeout || !scalar(r)) {
+        refuse_value(r, "timeout", "must be given once, as a time such as 30s");
+    } else if (!cmd_key_accepts(cmd_key_find("defaults.timeout"), scalar(r), why)) {
+        refuse_value(r, "timeout", why);
+    } else {
+        r->timeout = copy(scalar(r));
+        r->timeout_line = line;
+    }
+}
+
 static void read_store_member(struct reader *r, const char *name, const char *key, size_t line) {
     int file = 0;
     while (file < CMD_STORE_FILES && strcmp(key, cmd_store_files[file].key) != 0)
@@ -235,15 +250,18 @@ static void read_store_member(struct reader *r, const char *name, const char *ke
         read_directory(r, name, line);
     } else if (strcmp(key, "addresses") == 0) {
         read_addresses(r, name, line);
+    } else if (strcmp(key, "timeout") == 0) {
+        read_timeout(r, line);
     } else {
-        problem_at(r, line, "unknown key 'stores.%.80s.%.40s'; use directory, addresses, key_file, token_file, ca_file",
+        problem_at(r, line,
+                   "unknown key 'stores.%.80s.%.40s'; use directory, addresses, timeout, key_file, token_file, ca_file",
                    name, key);
         skip_value(r);
     }
 }
 
-/* Moves the files that were read to the store, if there is one. */
-static void attach_files(struct reader *r, struct cmd_config_entry *store) {
+/* Moves the files and the timeout that were read to the store, if there is one. */
+static void attach_members(struct reader *r, struct cmd_config_entry *store) {
     for (int i = 0; i < CMD_STORE_FILES; i++) {
         if (store && r->files[i] && !cmd_is_address(store->value))
             problem_at(r, r->file_lines[i], "stores.%.80s: %s requires addresses", store->store,
@@ -256,6 +274,13 @@ static void attach_files(struct reader *r, struct cmd_config_entry *store) {
         }
         r->files[i] = NULL;
     }
+    if (store) {
+        store->timeout = r->timeout;
+        store->timeout_line = r->timeout_line;
+    } else {
+        free(r->timeout);
+    }
+    r->timeout = NULL;
 }
 
 static void read_store(struct reader *r, const char *parent, const char *name, size_t line) {
@@ -270,7 +295,7 @@ static void read_store(struct reader *r, const char *parent, const char *name, s
         read_map(r, name, "stores: must be a map of names to paths", read_store_member);
         if (s->entry_count > entries + 1 || (s->entry_count == entries && s->problem_count == problems))
             problem_at(r, line, "stores.%.80s: must have either directory or addresses", name);
-        attach_files(r, s->entry_count > entries ? &s->entries[entries] : NULL);
+        attach_members(r, s->entry_count > entries ? &s->entries[entries] : NULL);
     }
 }
 
@@ -396,7 +421,7 @@ void cmd_config_read_environment(struct cmd_config_source *s) {
             variable = "NO_COLOR";
             value = "never";
         }
-        if (value && *value && cmd_key_accepts(k, value, why))
+        if (value && *value && (k->kind == CMD_KEY_TRACE || cmd_key_accepts(k, value, why)))
             add_entry(s, (struct cmd_config_entry){.key = k, .value = copy(value), .variable = variable});
         else if (value && *value)
             add_problem(s, variable, why);

@@ -16,6 +16,8 @@ struct cmd_config_entry {
     char *value;                  /* owned; "~/" is replaced. Of a store: its directory, or its addresses with commas */
     char *files[CMD_STORE_FILES]; /* of a store; owned; NULL: not set */
     size_t file_lines[CMD_STORE_FILES];
+    char *timeout; /* of a store, instead of defaults.timeout; owned; NULL: not set */
+    size_t timeout_line;
     const char *variable; /* in the environment: where it is from */
     size_t line;          /* in a file */
 };

@@ -19,6 +19,7 @@ const struct cmd_key cmd_keys[] = {
     {"defaults.output", CMD_KEY_CHOICE, .choices = "auto, " ES_OUTPUT_NAMES, .variable = "ESDB_OUTPUT",
      .builtin = "auto"},
     {"defaults.color", CMD_KEY_CHOICE, .choices = "auto, always, never", .variable = "ESDB_COLOR", .builtin = "auto"},
+    {"defaults.trace", CMD_KEY_TRACE, .variable = "ESDB_TRACE", .builtin = "false"},
     {"defaults.retention.max_age", CMD_KEY_AGE, .tools = "esdb-init", .unless = "from-log store-id"},
     {"defaults.retention.max_count", CMD_KEY_NUMBER, .most = UINT64_MAX, .tools = "esdb-init",
      .unless = "from-log store-id"},
@@ -48,6 +49,7 @@ const struct cmd_key cmd_keys[] = {
     {"memory.critical", CMD_KEY_NUMBER, .most = 100, .variable = "ESDB_MEMORY_CRITICAL", .builtin = "85"},
     {"memory.hysteresis", CMD_KEY_NUMBER, .most = 100, .variable = "ESDB_MEMORY_HYSTERESIS", .builtin = "5"},
     {"memory.stall", CMD_KEY_NUMBER, .most = 100, .variable = "ESDB_MEMORY_STALL", .builtin = "20"},
+    {"memory.interval", CMD_KEY_TIME, .least = 100, .most = HOUR_MS, .variable = "ESDB_MEMORY_INTERVAL", .builtin = "1s"},
     {"memory.wait", CMD_KEY_TIME, .most = INT32_MAX, .variable = "ESDB_MEMORY_WAIT", .builtin = "30s"},
     {"memory.cgroup", CMD_KEY_TEXT, .variable = "ESDB_MEMORY_CGROUP"},
     {"memory.command", CMD_KEY_TEXT, .variable = "ESDB_MEMORY_COMMAND"},
@@ -104,7 +106,8 @@ bool cmd_key_accepts(const struct cmd_key *key, const char *value, char why[CMD_
         break;
     case CMD_KEY_TIME:
         ok = es_parse_duration(value, &n, NULL) == 0 && n >= least && n <= most;
-        snprintf(range, sizeof range, "a time such as 30s or 2min, from %llus to %lluh", least / 1000, most / HOUR_MS);
+        snprintf(range, sizeof range, "a time such as 30s or 2min, from %llu%s to %lluh",
+                 least % 1000 ? least : least / 1000, least % 1000 ? "ms" : "s", most / HOUR_MS);
         use = range;
         break;
     case CMD_KEY_AGE: /* a unit is required, and "m" might be taken for months */
@@ -115,6 +118,10 @@ bool cmd_key_accepts(const struct cmd_key *key, const char *value, char why[CMD_
     case CMD_KEY_CODEC:
         ok = is_boolean || esdb_codec_parse(value, &(struct esdb_codec){0}, NULL) == 0;
         use = "lz4[:1-12], zstd[:1-19], true or false";
+        break;
+    case CMD_KEY_TRACE:
+        ok = is_boolean || cmd_is_absolute(value) || fmt_begins(value, "unix:/") || strcmp(value, "2") == 0;
+        use = "a path that begins with / or ~/, unix:/PATH, true for standard error, or false";
         break;
     case CMD_KEY_ARCHIVE:
         ok = is_boolean || cmd_is_absolute(value) || fmt_begins(value, "exec:") || fmt_begins(value, "file:/");

@@ -17,6 +17,7 @@ enum cmd_key_kind {
     CMD_KEY_AGE,
     CMD_KEY_CODEC,   /* or a boolean */
     CMD_KEY_ARCHIVE, /* a path, exec:COMMAND, file:URL, or a boolean */
+    CMD_KEY_TRACE,   /* a path, unix:PATH, 2, or a boolean; its variable may also have a relative path */
 };
 
 struct cmd_key {

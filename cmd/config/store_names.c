@@ -9,31 +9,45 @@
 
 static const struct cmd_config_entry *found; /* by the last lookup */
 
-/* Reports the first problem that affects the store (NULL: any store). Returns whether there is one. */
-static bool report(const struct cmd_config_source *s, const char *name) {
+/* Returns the first problem that affects the store (NULL: any store), or NULL. */
+static const char *problem_of(const struct cmd_config_source *s, const char *name) {
     for (size_t i = 0; i < s->problem_count; i++) {
         const struct cmd_config_problem *p = &s->problems[i];
-        if (!p->is_warning && (!p->store || !name || strcmp(p->store, name) == 0)) {
-            cmd_message("%s", p->text);
-            return true;
-        }
+        if (!p->is_warning && (!p->store || !name || strcmp(p->store, name) == 0))
+            return p->text;
     }
-    return false;
+    return NULL;
+}
+
+/* Reports that problem. Returns whether there is one. */
+static bool report(const struct cmd_config_source *s, const char *name) {
+    const char *problem = problem_of(s, name);
+    if (problem)
+        cmd_message("%s", problem);
+    return problem != NULL;
+}
+
+const struct cmd_config_entry *cmd_config_store_entry(const char *name, const struct cmd_config_source **source) {
+    const struct cmd_config *c = cmd_config();
+    for (const struct cmd_config_source *s = c->sources + 1; s < c->sources + c->count && !problem_of(s, name); s++)
+        for (size_t i = s->entry_count; i-- > 0;)
+            if (s->entries[i].store && strcmp(s->entries[i].store, name) == 0) {
+                if (source)
+                    *source = s;
+                return &s->entries[i];
+            }
+    return NULL;
 }
 
 int cmd_config_store(const char *name, const char **out) {
     const struct cmd_config *c = cmd_config();
     bool is_first = true;
-    found = NULL;
-    for (const struct cmd_config_source *s = c->sources + 1; s < c->sources + c->count; s++) {
+    found = cmd_config_store_entry(name, NULL);
+    if (found)
+        *out = found->value;
+    for (const struct cmd_config_source *s = c->sources + 1; !found && s < c->sources + c->count; s++) {
         if (report(s, name)) /* after a file that is in order, a name may still be meant as a path */
             return is_first ? ES_EXIT_USAGE : 0;
-        for (size_t i = s->entry_count; i-- > 0;)
-            if (s->entries[i].store && strcmp(s->entries[i].store, name) == 0) {
-                found = &s->entries[i];
-                *out = found->value;
-                return 0;
-            }
         is_first = is_first && !s->exists;
     }
     return 0;

@@ -2,9 +2,14 @@
 #ifndef CMD_CONFIG_STORE_NAMES_H
 #define CMD_CONFIG_STORE_NAMES_H
 
+#include "cmd/config/config_file.h"
+
 /* Looks up `name` in `stores:`. If it is there, sets *out to its directory or its addresses, which are valid until the process
  * exits. Returns 0, found or not, or an exit status after a message. */
 int cmd_config_store(const char *name, const char **out);
+
+/* Returns the entry that this would find, and its file unless `source` is NULL, without a message; NULL: none. */
+const struct cmd_config_entry *cmd_config_store_entry(const char *name, const struct cmd_config_source **source);
 
 /* Returns the file that $ESDB_KEY_FILE, $ESDB_TOKEN_FILE or $ESDB_CA_FILE names, or else the store that was looked up
  * last; NULL: none. A store's files are never put into the environment, where commands for other stores would get them. */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cmd/config/config.h"
+#include "cmd/options/store.h"
 
 /* A file that only names stores matters only when a name is looked up. One that cannot be read may have settings that
  * protect events, such as retention.archive and read_only; esdb 0.1 ran without it, so only the server refuses. */
@@ -56,6 +57,33 @@ static void add(const struct cmd_config_source *s, const struct cmd_config_entry
     cmd_give(option, place, is_switch && cmd_is_true(e->value) ? NULL : e->value)->is_configured = true;
 }
 
+/* Returns the store's entry if its timeout applies, which only the environment prevents; otherwise NULL. */
+static const struct cmd_config_entry *store_with_timeout(const struct cmd_config_source **source) {
+    const struct cmd_config_entry *e = cmd_store_entry(source);
+    return e && e->timeout && !cmd_config_value_in(cmd_config()->sources, "defaults.timeout") ? e : NULL;
+}
+
+const char *cmd_configured_timeout(void) {
+    const struct cmd_config_entry *e = store_with_timeout(NULL);
+    return e ? e->timeout : cmd_config_value("defaults.timeout");
+}
+
+/* Call after the defaults were added: of a repeated option, the last value counts. */
+static void add_store_timeout(void) {
+    const struct cmd_config_source *s;
+    const struct cmd_config_entry *e = store_with_timeout(&s);
+    if (e)
+        add(s, &(struct cmd_config_entry){
+                   .key = cmd_key_find("defaults.timeout"), .value = e->timeout, .line = e->timeout_line});
+}
+
+void cmd_start_tracing(void) {
+    const char *destination = cmd_config_value("defaults.trace");
+    if (destination)
+        setenv("ESDB_TRACE", destination, 0);
+    esdb_telemetry_main();
+}
+
 void cmd_add_configured_options(void) {
     const struct cmd_config *c = cmd_config();
     for (size_t i = 0; i < c->count; i++)
@@ -67,4 +95,5 @@ void cmd_add_configured_options(void) {
         for (size_t i = 0; i < s->entry_count; i++)
             if (s->entries[i].key && cmd_config_source_of(s->entries[i].key) == s)
                 add(s, &s->entries[i]);
+    add_store_timeout();
 }

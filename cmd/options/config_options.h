@@ -8,4 +8,10 @@
  * makes the default store that of $ESDB_STORE. Exits 2 if the configuration is invalid. */
 void cmd_add_configured_options(void);
 
+/* Returns the timeout for the tool's store: that of the environment, of the store, or the default. NULL: none is set. */
+const char *cmd_configured_timeout(void);
+
+/* Starts the span of the process, if $ESDB_TRACE or the configuration asks for a trace. */
+void cmd_start_tracing(void);
+
 #endif

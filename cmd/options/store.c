@@ -27,18 +27,44 @@ struct place {
     int status;
 };
 
+/* NULL: none. */
+static const char *chosen(void) {
+    const char *value = store_option ? store_option : getenv("ESDB_STORE");
+
+    return value && *value ? value : NULL;
+}
+
+static bool is_path(const char *value) {
+    struct stat st;
+
+    return (strchr(value, '/') && !cmd_is_address(value)) || (stat(value, &st) == 0 && S_ISDIR(st.st_mode));
+}
+
+const struct cmd_config_entry *cmd_store_entry(const struct cmd_config_source **source) {
+    const char *value = chosen();
+    const struct cmd_config_entry *e = value && !cmd_is_address(value) ? cmd_config_store_entry(value, source) : NULL;
+
+    return e && !is_path(value) ? e : NULL;
+}
+
+const char *cmd_store_directory_if_any(void) {
+    const struct cmd_config_entry *e = cmd_store_entry(NULL);
+    const char *value = e ? e->value : chosen();
+
+    return value && is_path(value) ? value : NULL;
+}
+
 /* Looks the store up once. A directory takes precedence over a name or an address. */
 static const struct place *find_store(void) {
     static struct place p;
-    const char *value = store_option ? store_option : getenv("ESDB_STORE");
-    struct stat st;
+    const char *value = chosen();
 
-    if (!value || *value == '\0')
+    if (!value)
         return NULL;
     if (p.given == value)
         return &p;
     p = (struct place){value, value, false, 0};
-    if ((strchr(value, '/') && !cmd_is_address(value)) || (stat(value, &st) == 0 && S_ISDIR(st.st_mode)))
+    if (is_path(value))
         return &p;
     if (!cmd_is_address(value))
         p.status = cmd_config_store(value, &p.text);

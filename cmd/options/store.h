@@ -12,6 +12,12 @@ int cmd_store_path(const char **out);
 /* Returns whether it is at an address: see cmd/remote/README.md. Exits 2 if that is invalid. */
 bool cmd_store_is_remote(void);
 
+/* Without any message, these return its entry in the configuration, as cmd_config_store_entry() does, and its
+ * directory. NULL: it has none, or no store is given. */
+struct cmd_config_source;
+const struct cmd_config_entry *cmd_store_entry(const struct cmd_config_source **source);
+const char *cmd_store_directory_if_any(void);
+
 /* Returns what to call an open store in the output: its path, or the address that a client knows it by. */
 const char *cmd_store_label(const esdb *db);
 

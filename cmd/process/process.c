@@ -76,8 +76,6 @@ void cmd_process_begin(const char *name) {
     sigaction(SIGBUS, &bus, NULL);
     sigaction(SIGXFSZ, &ignore, NULL);
     esdb_on_notice(on_notice, NULL);
-    if (strcmp(name, "esdb") != 0) /* it only executes another tool */
-        esdb_telemetry_main();
 }
 
 const char *cmd_tool_name(void) {

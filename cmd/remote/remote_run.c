@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cmd/config/config.h"
+#include "cmd/options/config_options.h"
 #include "cmd/options/parser.h"
 #include "cmd/output/events.h"
 #include "cmd/select/consistency.h"
@@ -42,7 +43,7 @@ static const char *zone_name(char room[PATH_MAX]) {
 
 static void describe_client(struct es_buffer *b) {
     const struct cmd_out *out = cmd_stdout();
-    const char *format = cmd_config_value("defaults.output"), *timeout = cmd_config_value("defaults.timeout");
+    const char *format = cmd_config_value("defaults.output"), *timeout = cmd_configured_timeout();
     char zone[PATH_MAX], offset[24], width[24];
     time_t now = (time_t)(es_clock_us() / 1000000);
     bool waits = cmd_find_option("wait-for") && (cmd_was_given("consistent") || cmd_was_given("wait-for"));

@@ -9,12 +9,14 @@
 #    addresses: [https://billing-1.example:7480, https://billing-2.example:7480]
 #    ca_file: /etc/esdb/billing-ca.pem
 #    token_file: ~/.config/esdb/billing.token
+#    timeout: 30s          # instead of defaults.timeout
 
 #defaults:
 #  store: orders           # without -S and $ESDB_STORE
 #  timeout: 5s             # for a lock, or for the majority of a cluster
 #  output: auto            # at a terminal: auto, json, data, table or cloudevents; pipes always get JSON
 #  color: auto             # at a terminal: auto, always or never
+#  trace: false            # what the tools do, as JSON lines: a file, unix:PATH, or true for standard error
 #  retention:
 #    max_age: 90d          # the policy that esdb-init gives to all streams of a new store
 #    max_count: 100000
@@ -49,6 +51,7 @@
 #  critical: 85
 #  hysteresis: 5
 #  stall: 20
+#  interval: 1s
 #  wait: 30s
 #  cgroup: /sys/fs/cgroup/esdb.slice
 #  command: logger "esdb is short of memory"

@@ -83,12 +83,12 @@ origin() {
 7: defaults.retention.max_age: invalid value '90'; use an age such as 90d, 12h or 30min
 8: defaults.retention.compress: invalid value 'lz4:13'; use lz4[:1-12], zstd[:1-19], true or false
 9: defaults.retention.archive: invalid value 'here'; use true, false, a path that begins with / or ~/, or exec:COMMAND
-10: unknown key 'defaults.zzz'; use store, timeout, output, color, retention, schemas
+10: unknown key 'defaults.zzz'; use store, timeout, output, color, trace, retention, schemas
 11: defaults.output: must be a single value; put it in quotes if it contains [ ] { } or ': '
 13: defaults.color: is already set in line 12
 14: httpd: must be a map of keys to values
 16: the path of a store must begin with '/' or '~/'
-17: unknown key 'stores.b.dir'; use directory, addresses, key_file, token_file, ca_file
+17: unknown key 'stores.b.dir'; use directory, addresses, timeout, key_file, token_file, ca_file
 18: 'c:1' must begin with https://, http:// or unix:
 19: warning: the store 'd' replaces that of line 19
 19: stores.d: must have either directory or addresses
@@ -166,6 +166,55 @@ origin() {
     user 'defaults: {timeout: 1h}'
     run timeout 60 esdb-read --all --wait-for pos:9 --timeout 1ms
     assert_failure 6
+}
+
+@test "a store's timeout overrides the default, but not the environment or an option" {
+    esdb-init shop
+    gives_up() { run -6 timeout 60 esdb-read --all --wait-for pos:9 "$@"; }
+    system "stores:\n  quick: {directory: $PWD/shop, timeout: 1ms}\n  slow: {directory: $PWD/shop, timeout: 1h}"
+    user 'defaults: {timeout: 1h, store: quick}'
+    gives_up
+    gives_up -S slow --timeout 1ms
+    ESDB_TIMEOUT=1ms gives_up -S slow
+    user 'defaults: {timeout: 1ms}'
+    esdb-init slow 2>/dev/null
+    gives_up -S slow # the directory
+    assert_equal "$(origin stores.quick.timeout)" '1ms system 2'
+    user 'stores: {a: {directory: /a, timeout: soon}}'
+    run -2 esdb-config check
+    assert_output --partial "line 1: timeout: invalid value 'soon'"
+}
+
+@test "defaults.trace traces the tools, unless the variable is set" {
+    new_store
+    user "defaults: {trace: $PWD/all.jsonl}"
+    ESDB_TRACE='' esdb-append -q s <<<"$A"
+    ESDB_TRACE=own.jsonl esdb-append -q s <<<"$A"
+    assert_not_exists all.jsonl
+    esdb-append -q s <<<"$A"
+    assert_equal "$(jq -r .op all.jsonl own.jsonl | xargs)" 'process append append process process append append process'
+    user 'defaults: {trace: here.jsonl}'
+    run -2 esdb-config check
+}
+
+@test "esdb-init warns if its directory hides a configured store, and its advice works" {
+    user "stores: {orders: $PWD/real, here: $PWD/here}"
+    run_split esdb-init orders
+    assert_message 0 "esdb-init: warning: in this directory, -S orders now means ./orders instead of the configured store, $PWD/real
+esdb-init: to create that one, remove ./orders and run: esdb-init -S orders"
+    rm -r orders
+    for arguments in '-S orders' here other ./orders; do
+        # shellcheck disable=SC2086 # several words
+        run_split esdb-init $arguments
+        assert_message 0 ''
+    done
+    assert_exists real/store.yaml
+}
+
+@test "a tab that indents is named" {
+    user 'defaults:\n\ttimeout: 30s'
+    run -2 esdb-config check
+    assert_output --partial 'line 2, column 1: found a tab character; use spaces instead'
 }
 
 @test "a new store gets the retention policy, and scavenging archives and compresses" {
