@@ -4,6 +4,7 @@
 
 #include "cmd/backup/backup_actions.h"
 #include "cmd/common/cmd.h"
+#include "cmd/options/limit.h"
 
 static const struct es_option options[] = {
     {0, "copy", NULL, .help = "copy all files instead of using hard links or reflinks"},
@@ -72,7 +73,7 @@ static int finish(struct request *q, int rc, const struct esdb_backup_result *r,
     if (rc != 0)
         return q->salvage ? cmd_report(rc, err) : cmd_backup_report(rc, err);
     if (!q->quiet)
-        cmd_backup_summary(r, q->restore ? "restored" : "backed up", q->json);
+        cmd_backup_summary(r, q->restore, q->json);
     return 0;
 }
 
@@ -140,6 +141,8 @@ static int restore(struct request *q, const char *backup, const char *target) {
     bool lacks_records = rc == ESDB_EINCOMPLETE; /* the store is there all the same */
     int status = finish(q, lacks_records ? 0 : rc, &r, &err);
     if (status == 0 && !q->to.erasures)
+        cmd_backup_tell_erasures(target, !q->quiet && !q->json);
+    if (status == 0 && !q->to.erasures)
         status = check_revocations(target);
     if (status == 0 && q->has_to)
         status = check_restored(backup, r.end_position);
@@ -161,21 +164,9 @@ static int salvage(struct request *q, const char *damaged, const char *target) {
     uint64_t losses = 0;
     const struct esdb_verify_options o = {.finding = show_loss, .context = &losses};
     int status = finish(q, esdb_salvage(damaged, target, q->to.erasures, &o, &r, &err), &r, &err);
+    if (status == 0 && !q->to.erasures)
+        cmd_backup_tell_erasures(target, !q->quiet && !q->json);
     return status == 0 && losses > 0 ? ES_EXIT_INCOMPLETE : status;
-}
-
-static void parse_to(struct request *q, const struct cmd_given *g) {
-    struct esdb_error err = {0};
-    bool is_position;
-    uint64_t value;
-
-    cmd_check_argument(g, es_parse_position_or_time(g->value, &is_position, &value, &err), &err);
-    if (!is_position)
-        q->to.until_us = value;
-    else if (value == UINT64_MAX)
-        cmd_usage_error("%s: invalid value '%s'; use TIME, pos:POSITION", g->option, g->value);
-    else
-        q->to.to_position = value;
 }
 
 /* A bare --compress takes the codec from the file's suffix. Warns if the suffix promises another content. */
@@ -211,11 +202,10 @@ static void parse(struct request *q, const struct cmd_args *args) {
         if (g->operand_after && esdb_codec_parse(g->operand_after, &q->codec, NULL) == 0)
             cmd_usage_error("--compress: write --compress=%s", g->operand_after);
     q->codec = cmd_codec("compress");
-    q->to = (struct esdb_restore_options){.to_position = UINT64_MAX, .until_us = UINT64_MAX};
+    struct cmd_limit to = cmd_limit("to");
+    q->to = (struct esdb_restore_options){.to_position = to.position, .until_us = to.until_us};
     q->to.erasures = cmd_text("erasures");
     q->has_to = cmd_has("to");
-    for (const struct cmd_given *g = cmd_first("to"); g; g = cmd_next(g))
-        parse_to(q, g);
     q->restore = args->count > 0 && strcmp(args->operands[0], "restore") == 0;
 }
 

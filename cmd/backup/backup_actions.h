@@ -16,7 +16,11 @@ void cmd_backup_begin(esdb *db, bool quiet);
 /* Like cmd_report(), and points to --salvage after damage. */
 int cmd_backup_report(int rc, const struct esdb_error *err);
 
-/* Prints the summary of a backup that was made ("backed up") or restored. */
-void cmd_backup_summary(const struct esdb_backup_result *r, const char *what, bool json);
+/* Prints the summary of a backup that was made or restored. */
+void cmd_backup_summary(const struct esdb_backup_result *r, bool is_restore, bool json);
+
+/* After a restore without --erasures: warns if the store of $ESDB_STORE has erased data that `target` shows. If there is
+ * no such store to ask and `has_summary` is set, adds to the summary that this may be so. */
+void cmd_backup_tell_erasures(const char *target, bool has_summary);
 
 #endif

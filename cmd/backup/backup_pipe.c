@@ -167,7 +167,7 @@ int cmd_backup_tar(const char *file, const char *name, const struct esdb_codec *
         name = name_of(esdb_path(db), real);
     status = to_stdout ? write_archive(db, &a, name, &r) : write_file(db, &a, file, name, &r);
     if (status == 0 && !to_stdout && !quiet)
-        cmd_backup_summary(&r, "backed up", json);
+        cmd_backup_summary(&r, false, json);
     cmd_leave_store(db);
     return status;
 }

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "cmd/backup/backup_actions.h"
+#include "libcore/ops/comparing.h"
 
 #define CONFIRM_MS 5000
 
@@ -42,14 +43,15 @@ static void print_record(const struct esdb_backup_result *r) {
     cmd_print_record(b);
 }
 
-void cmd_backup_summary(const struct esdb_backup_result *r, const char *what, bool json) {
+void cmd_backup_summary(const struct esdb_backup_result *r, bool is_restore, bool json) {
     struct cmd_out *out = cmd_stdout();
     if (json) {
         print_record(r);
         return;
     }
-    cmd_out_printf(out, "%s: %" PRIu64 " positions in %" PRIu64 " segment%s, %" PRIu64 " bytes (", what,
-                   r->end_position, r->segments, r->segments == 1 ? "" : "s", r->bytes);
+    cmd_out_printf(out, "%s: %" PRIu64 " positions in %" PRIu64 " segment%s, %" PRIu64 " bytes (",
+                   is_restore ? "restored" : "backed up", r->end_position, r->segments, r->segments == 1 ? "" : "s",
+                   r->bytes);
     const struct {
         uint64_t n;
         const char *how;
@@ -61,7 +63,22 @@ void cmd_backup_summary(const struct esdb_backup_result *r, const char *what, bo
             comma = ", ";
         }
     cmd_out_text(out, ")");
+    if (is_restore && r->last_epoch_us) {
+        char time[CMD_TIME_ROOM];
+        cmd_out_printf(out, ", up to %.*s", (int)cmd_put_time(time, r->last_epoch_us), time);
+    }
     if (r->erased)
         cmd_out_printf(out, ", %" PRIu64 " erased again", r->erased);
     cmd_out_text(out, "\n");
+}
+
+void cmd_backup_tell_erasures(const char *target, bool has_summary) {
+    const char *original = cmd_store_directory_if_any();
+    enum es_erased_data data = original ? es_compare_erasures(original, target) : ES_ERASED_DATA_UNKNOWN;
+    if (data == ES_ERASED_DATA_BACK)
+        cmd_message("warning: data that was erased from %s is back in %s; remove %s, and restore with --erasures %s",
+                    original, target, target, original);
+    else if (data == ES_ERASED_DATA_UNKNOWN && has_summary)
+        cmd_out_text(cmd_stdout(),
+                     "if anything was erased after the backup, it is back; --erasures STORE prevents that\n");
 }

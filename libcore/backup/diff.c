@@ -1,13 +1,19 @@
 /* esdb_diff: compares two logs. Segments with the same name are compared first: as long as they are the same file or
  * contain the same bytes, their events are equal. From the first difference on, events are compared by position. An
  * event that compaction has removed on one side is not a difference if the other side hides it, too. */
+#include "libcore/backup/diff.h"
+
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/snapshot_record.h"
+#include "format/system_streams.h"
 #include "libcore/backup/backup_files.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"
+#include "libcore/query/copies.h"
 #include "libcore/query/scan.h"
+#include "libcore/retention/compact_system_streams.h"
 
 #define PROGRESS_EVENTS 65536u
 #define COMPARED_BYTES (1u << 20)
@@ -16,9 +22,10 @@ struct diff {
     esdb *db[2];
     struct es_horizon visible[2];
     struct es_tombstones *tombstones[2]; /* owned */
-    void (*progress)(void *context, uint64_t done, uint64_t total);
-    void *context;
-    struct esdb_diff_result r;
+    struct es_copies copies[2];
+    uint64_t end[2]; /* of what is compared */
+    const struct es_diff_options *o;
+    struct es_diff_result r;
     uint64_t position; /* all events before it are equal */
     struct esdb_error *err;
 };
@@ -79,9 +86,10 @@ static int compare_segments(struct diff *d) {
         rc = same_segment(d, name, &same);
         for (int k = 0; rc == 0 && same && k < 2; k++)
             rc = es_log_end_before(d->db[k], next, &end[k], d->err);
-        if (rc < 0 || !same || end[0].position != end[1].position)
+        if (rc < 0 || !same || end[0].position != end[1].position || end[0].position > d->end[0] ||
+            end[1].position > d->end[1])
             break;
-        d->r.same_segments++;
+        d->r.all.same_segments++;
         d->position = end[0].position;
     }
     free(names[0]);
@@ -116,7 +124,7 @@ static const char *compare_events(const struct fmt_event *a, const struct fmt_ev
 
 static int step(struct diff *d, int i, struct side *s) {
     int rc = s->position == UINT64_MAX ? ESDB_END : es_scan_next(&s->scan, &s->event, &s->position, d->err);
-    if (rc == ESDB_END || (rc == 0 && s->position >= d->visible[i].end_position)) { /* ignore events appended since */
+    if (rc == ESDB_END || (rc == 0 && s->position >= d->end[i])) {
         s->position = UINT64_MAX;
         rc = 0;
     }
@@ -129,28 +137,95 @@ static bool is_hidden(const struct diff *d, const struct fmt_event *e) {
            es_tombstones_hides(d->tombstones[1], e->stream_id, e->version);
 }
 
+/* es_copy_is_stale() only knows the snapshots that its store still has. */
+static bool is_snapshot_of_erased(const struct es_tombstones *t, const struct fmt_event *e) {
+    struct fmt_snapshot snapshot;
+    size_t count;
+    if (!fmt_name_has_prefix(e->stream_id, FMT_SNAPSHOT_PREFIX) || !fmt_snapshot_decode(e, &snapshot))
+        return false;
+    const struct es_version_range *erased =
+        es_tombstones_ranges(t, fmt_name_after(e->stream_id, FMT_SNAPSHOT_PREFIX), &count);
+    return count > 0 && erased[0].from <= snapshot.version;
+}
+
+/* Sets *out if store i has erased the event, or what the event repeats or describes. */
+static int has_erased(struct diff *d, int i, const struct fmt_event *e, bool *out) {
+    const struct es_tombstones *t = d->tombstones[i];
+    *out = es_tombstones_erased(t, e->stream_id, e->version) || es_tombstones_first(t, e->stream_id) == UINT64_MAX ||
+           es_is_about_closed(t, true, e->stream_id) || is_snapshot_of_erased(t, e);
+    return *out ? 0 : es_copy_is_stale(&d->copies[i], e, out, d->err);
+}
+
+/* Sets *out if store i has truncated the event, or has a later record that compaction keeps instead. */
+static int has_scavenged(struct diff *d, int i, const struct fmt_event *e, bool *out) {
+    const struct fmt_system_stream *row = fmt_system_stream_of(e->stream_id);
+    struct es_stream_tombstones t;
+    int64_t last = -1;
+    es_tombstones_find(d->tombstones[i], e->stream_id, &t);
+    int rc = row && row->keeps != FMT_KEEPS_ALL
+                 ? esdb_stream_version_at(d->db[i], e->stream_id, UINT64_MAX, &last, d->err)
+                 : 0;
+    *out = e->version < t.truncated_before || last > (int64_t)e->version;
+    return rc;
+}
+
+/* Returns whether `emptied` is what compaction leaves of `e`. */
+static bool is_left_of(const struct fmt_event *emptied, const struct fmt_event *e) {
+    return emptied->flags & FMT_EVENT_ERASED && fmt_text_equal(emptied->stream_id, e->stream_id) &&
+           emptied->version == e->version && emptied->epoch_us == e->epoch_us;
+}
+
+/* Counts by its cause an event that store i lacks. Sets *is_explained if there is one, and *what if it says more. */
+static int count_cause(struct diff *d, int i, const struct side *other, bool *is_explained, const char **what) {
+    static const char *const erased[] = {"erased in A", "erased in B"};
+    *is_explained = other->position >= d->visible[i].end_position;
+    if (*is_explained) {
+        d->r.newer[!i]++;
+        return 0;
+    }
+    int rc = has_erased(d, i, &other->event, is_explained);
+    if (rc == 0 && *is_explained) {
+        d->r.erased[i]++;
+        *what = erased[i];
+    } else if (rc == 0) {
+        rc = has_scavenged(d, i, &other->event, is_explained);
+        d->r.scavenged[i] += *is_explained;
+    }
+    return rc;
+}
+
 /* Counts the event at the lower position of the two sides. */
-static void count_event(struct diff *d, const struct side s[2]) {
+static int count_event(struct diff *d, const struct side s[2]) {
     static const char *const missing[] = {"missing in B", "missing in A"};
     const int first = s[0].position > s[1].position;
     const bool in_both = s[0].position == s[1].position;
     const bool is_removed = !in_both || (s[0].event.flags | s[1].event.flags) & FMT_EVENT_ERASED;
     const char *what = in_both ? compare_events(&s[0].event, &s[1].event) : missing[first];
+    struct esdb_diff_result *all = &d->r.all;
+    bool is_explained = false;
+    int rc = 0;
     if (!what || (is_removed && is_hidden(d, &s[first].event))) {
-        d->r.equal++;
-        return;
+        all->equal++;
+        return 0;
     }
-    ++*(in_both ? &d->r.different : &d->r.only[first]);
-    if (!d->r.what) {
-        d->r.first = s[first].position;
-        d->r.what = what;
+    const int lacking = in_both ? (s[1].event.flags & FMT_EVENT_ERASED) != 0 : !first;
+    if (!in_both || is_left_of(&s[lacking].event, &s[!lacking].event))
+        rc = count_cause(d, lacking, &s[!lacking], &is_explained, &what);
+    ++*(in_both ? &all->different : &all->only[first]);
+    if (!all->what) {
+        all->first = s[first].position;
+        all->what = what;
     }
+    if (!is_explained && d->r.unexplained++ == 0) {
+        d->r.first_unexplained = s[first].position;
+        d->r.what_unexplained = what;
+    }
+    return rc;
 }
 
 static int compare_all_events(struct diff *d) {
     struct side s[2] = {{.position = 0}, {.position = 0}};
-    uint64_t total = d->visible[0].end_position > d->visible[1].end_position ? d->visible[0].end_position
-                                                                             : d->visible[1].end_position;
+    uint64_t total = d->end[0] > d->end[1] ? d->end[0] : d->end[1];
     int rc = 0;
     for (int i = 0; rc == 0 && i < 2; i++) {
         rc = es_scan_init(&s[i].scan, d->db[i], d->position, &d->visible[i], d->err);
@@ -159,41 +234,54 @@ static int compare_all_events(struct diff *d) {
     }
     for (uint64_t n = 1; rc == 0 && (s[0].position & s[1].position) != UINT64_MAX; n++) {
         uint64_t a = s[0].position, b = s[1].position;
-        count_event(d, s);
-        if (a <= b)
+        rc = count_event(d, s);
+        if (rc == 0 && a <= b)
             rc = step(d, 0, &s[0]);
         if (rc == 0 && b <= a)
             rc = step(d, 1, &s[1]);
-        if (d->progress && n % PROGRESS_EVENTS == 0)
-            d->progress(d->context, a < b ? a : b, total);
+        if (d->o->progress && n % PROGRESS_EVENTS == 0)
+            d->o->progress(d->o->context, a < b ? a : b, total);
     }
     es_scan_release(&s[0].scan);
     es_scan_release(&s[1].scan);
     return rc;
 }
 
-int esdb_diff(esdb *a, esdb *b, void (*progress)(void *context, uint64_t done, uint64_t total), void *context,
-              struct esdb_diff_result *out, struct esdb_error *err) {
-    struct diff d = {.db = {a, b}, .progress = progress, .context = context, .err = err};
+int es_diff(esdb *a, esdb *b, const struct es_diff_options *o, struct es_diff_result *out, struct esdb_error *err) {
+    struct diff d = {.db = {a, b}, .o = o, .err = err};
     int rc = 0;
     for (int i = 0; rc == 0 && i < 2; i++) {
         rc = es_horizon(d.db[i], &d.visible[i], err);
         if (rc == 0)
             rc = es_horizon_is_whole(d.db[i], &d.visible[i], err);
-        d.r.end_position[i] = d.visible[i].end_position;
+        uint64_t end = d.r.all.end_position[i] = d.visible[i].end_position; /* events appended later are ignored */
+        d.end[i] = o->end_position[i] < end ? o->end_position[i] : end;
     }
     if (rc == 0)
         rc = compare_segments(&d);
-    for (int i = 0; rc == 0 && i < 2; i++)
+    for (int i = 0; rc == 0 && i < 2; i++) {
         rc = es_tombstones_open(d.db[i], UINT64_MAX, &d.tombstones[i], err);
-    d.r.equal = d.position; /* positions of removed events count as equal if both sides have removed them */
+        d.copies[i] = (struct es_copies){.db = d.db[i], .tombstones = d.tombstones[i]};
+    }
+    d.r.all.equal = d.position; /* positions of removed events count as equal if both sides have removed them */
     if (rc == 0)
         rc = compare_all_events(&d);
-    es_tombstones_close(d.tombstones[0]);
-    es_tombstones_close(d.tombstones[1]);
+    for (int i = 0; i < 2; i++) {
+        es_copies_release(&d.copies[i]);
+        es_tombstones_close(d.tombstones[i]);
+    }
     if (rc < 0)
         return rc;
-    d.r.same = d.r.what == NULL;
+    d.r.all.same = d.r.all.what == NULL;
     *out = d.r;
     return 0;
+}
+
+int esdb_diff(esdb *a, esdb *b, void (*progress)(void *context, uint64_t done, uint64_t total), void *context,
+              struct esdb_diff_result *out, struct esdb_error *err) {
+    struct es_diff_result r;
+    int rc = es_diff(a, b, &(struct es_diff_options){{UINT64_MAX, UINT64_MAX}, progress, context}, &r, err);
+    if (rc == 0)
+        *out = r.all;
+    return rc;
 }

@@ -21,6 +21,7 @@ struct taking {
     esdb *from, *to;
     uint64_t count; /* streams, and events that were visible */
     bool changed;
+    bool only_counts;
     struct esdb_text *names; /* of all streams in `to`, including deleted ones; owned; NULL: not loaded yet */
     size_t name_count;
     struct esdb_error *err;
@@ -70,7 +71,7 @@ static int erase(struct taking *t, struct esdb_text stream, uint64_t version, ui
         return rc;
     t->count += version >= tombstones.first_version;
     t->changed = true;
-    return es_version_erase(t->to, stream, version, epoch_us, REASON, t->err);
+    return t->only_counts ? 0 : es_version_erase(t->to, stream, version, epoch_us, REASON, t->err);
 }
 
 static int take_erasure(struct taking *t, struct esdb_text stream, const struct esdb_event *decision) {
@@ -109,12 +110,21 @@ static int is_same_stream(struct taking *t, struct esdb_text stream, bool *out) 
     return rc == 0 && here && there && here != there ? is_forgotten(t->from, first.position, out, t->err) : rc;
 }
 
+static int count_stream(struct taking *t, struct esdb_text stream) {
+    int64_t version = -1;
+    int rc = esdb_stream_version_at(t->to, stream, UINT64_MAX, &version, t->err);
+    t->count += rc == 0 && version >= 0;
+    return rc;
+}
+
 static int close_stream(struct taking *t, struct esdb_text stream) {
     struct esdb_error why = {0};
     bool same;
     int rc = is_same_stream(t, stream, &same);
     if (rc < 0 || !same)
         return rc;
+    if (t->only_counts)
+        return count_stream(t, stream);
     rc = esdb_stream_delete(t->to, stream, ESDB_ANY, true, NULL, &why);
     t->count += rc == 0;
     t->changed |= rc == 0;
@@ -140,26 +150,39 @@ static int take(struct taking *t, const struct esdb_event *e) {
     return fmt_is_system(stream) ? close_hashed(t, stream) : close_stream(t, stream);
 }
 
-int es_erasures_take(esdb *from, esdb *to, uint64_t *count, bool *changed, struct esdb_error *err) {
-    struct taking t = {.from = from, .to = to, .err = err};
+static int take_all(struct taking *t) {
+    const struct esdb_settings *from = &t->from->settings.user, *to = &t->to->settings.user;
     struct esdb_event e;
     struct es_horizon visible;
     esdb_cursor *c;
-    if (memcmp(from->settings.user.store_id, to->settings.user.store_id, sizeof from->settings.user.store_id) != 0)
-        return es_fail(err, ESDB_EUSAGE, "%s: is a different store; its erasures do not apply", from->path);
-    int rc = es_horizon_all(from, &visible, err); /* a missed erasure would make the event visible again */
+    if (memcmp(from->store_id, to->store_id, sizeof from->store_id) != 0)
+        return es_fail(t->err, ESDB_EUSAGE, "%s: is a different store; its erasures do not apply", t->from->path);
+    int rc = es_horizon_all(t->from, &visible, t->err); /* a missed erasure would make the event visible again */
     if (rc < 0)
         return rc;
-    rc = es_open_erasures(from, 0, &c, err);
+    rc = es_open_erasures(t->from, 0, &c, t->err);
     if (rc < 0)
         return rc;
-    while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0)
-        rc = take(&t, &e);
+    while (rc == 0 && (rc = esdb_cursor_next(c, &e, t->err)) == 0)
+        rc = take(t, &e);
     esdb_cursor_close(c);
-    if (rc == ESDB_END)
+    free(t->names);
+    return rc == ESDB_END ? 0 : rc;
+}
+
+int es_erasures_take(esdb *from, esdb *to, uint64_t *count, bool *changed, struct esdb_error *err) {
+    struct taking t = {.from = from, .to = to, .err = err};
+    int rc = take_all(&t);
+    if (rc == 0)
         rc = es_related_erase(from, to, REASON, &t.count, &t.changed, err);
-    free(t.names);
     *count += t.count;
     *changed |= t.changed;
+    return rc;
+}
+
+int es_erasures_are_missing(esdb *from, esdb *to, bool *out, struct esdb_error *err) {
+    struct taking t = {.from = from, .to = to, .only_counts = true, .err = err};
+    int rc = take_all(&t);
+    *out = t.count > 0;
     return rc;
 }

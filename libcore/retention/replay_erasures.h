@@ -9,6 +9,9 @@
  * has something to remove. ESDB_EUSAGE: they are different stores; errors of reading and of esdb_append. */
 int es_erasures_take(esdb *from, esdb *to, uint64_t *count, bool *changed, struct esdb_error *err);
 
+/* Sets *out if `to` shows an event that es_erasures_take() would remove. Changes nothing. */
+int es_erasures_are_missing(esdb *from, esdb *to, bool *out, struct esdb_error *err);
+
 /* Truncates the streams of `to` whose first events are missing because `from` has truncated and removed them
  * (replay_truncations.c). `to` has the positions of `from` before `end`. A stream of which nothing is left goes on
  * after the versions that were removed. */

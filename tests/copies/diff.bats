@@ -34,7 +34,8 @@ filled() {
     numbered 2001 2010 | esdb-append -q -S b
     run esdb-diff a b
     assert_failure 9
-    assert_output 'different: 2000 events are equal, 0 differ, 0 are in A only, 10 in B only; first at position 2000: missing in A'
+    assert_output 'different: 2000 events are equal, 0 differ, 0 are in A only, 10 in B only; first at position 2000: missing in A
+B has 10 newer events; nothing else differs'
     run esdb-diff --json b a
     assert_failure 9
     assert_equal "$(jq -c '[.same, .only_a, .only_b, .first_position, .what]' <<<"$output")" '[false,10,0,2000,"missing in B"]'
@@ -92,4 +93,41 @@ filled() {
     run_split esdb-diff a b
     assert_equal "$status" 5
     assert_regex "$stderr" 'b/log/0000000000000001.log, offset [0-9]+'
+}
+
+@test "erasing, scavenging and growth are told from a difference" {
+    new_store a --durability none
+    numbered 1 100 | esdb-append -q
+    echo 1 | esdb-snapshot save s-7 --version 4 >/dev/null
+    esdb-sub create mailer s-1 >/dev/null
+    esdb-backup -q --copy ./before
+    esdb-scavenge -q --erase e-7 --reason asked
+    run -9 esdb-diff before a
+    assert_line --regexp '^different: .*; first at position 6: erased in B$'
+    assert_line --regexp '^B has erased 2 events; .*B has [0-9] newer events?; nothing else differs$'
+    esdb-stream delete --hard --confirm s-3 s-3
+    esdb-stream truncate --before 2 s-4
+    esdb-sub seek mailer pos:50 >/dev/null
+    esdb-scavenge -q --erase e-8 --reason asked
+    run -9 esdb-diff --json a before
+    assert_equal "$(jq -c '[.what, .erased_a, .erased_b, .scavenged_a >= 2, .newer_b, .unexplained]' <<<"$output")" '["erased in A",8,0,true,0,0]'
+    esdb-backup restore -q --to pos:97 --erasures a before fork
+    numbered 10 19 | esdb-append -q -S fork
+    run -9 esdb-diff before fork
+    assert_line --regexp '^B has erased .*; nothing explains [0-9]+ more, first at position 98: stream_id$'
+}
+
+@test "--to compares up to a position or a time, also within a segment that is equal" {
+    filled
+    cp -a a b
+    numbered 2001 2010 | esdb-append -q -S b
+    run -0 esdb-diff --to pos:1999 a b
+    assert_output 'same: 2000 events are equal'
+    run -0 esdb-diff --to pos:9 a b
+    assert_output 'same: 10 events are equal'
+    run -9 esdb-diff --to pos:2000 a b
+    assert_line 'B has 1 newer event; nothing else differs'
+    run -0 esdb-diff --to "$(esdb-read --all --reverse -n 1 | jq .epoch_us)" a b
+    assert_output 'same: 2000 events are equal'
+    run -2 esdb-diff --to soon a b
 }
