@@ -15,6 +15,7 @@
 
 #include "libcore/base/error.h"
 #include "libcore/consumer/consumer.h"
+#include "libcore/observe/spans.h"
 
 #define DROPPED_MAX 10000 /* positions recorded by one event */
 #define STEP_MAX 10000    /* events that the scout examines in one call */
@@ -65,15 +66,25 @@ void es_queue_close(struct es_consumer *c) {
 
 /* ---- the scout ---- */
 
+static void trace(const struct es_consumer *c, const char *state) {
+    const struct esdb_span about = {.op = "backpressure", .store = esdb_path(c->db), .name = es_consumer_name(c)};
+
+    esdb_telemetry_note(
+        &about, ESDB_FIELDS(ES_WORD("reason", "queue"), ES_WORD("state", state), ES_COUNT("events", c->queue->count)));
+}
+
 static void warn(struct es_consumer *c) {
     struct es_consumer_queue *k = c->queue;
     uint64_t warn_at = c->queueing.warn_at;
 
-    if (k->warned && k->count <= warn_at / 2)
+    if (k->warned && k->count <= warn_at / 2) {
         k->warned = false;
+        trace(c, "end");
+    }
     if (warn_at == 0 || k->warned || k->count < warn_at)
         return;
     k->warned = true;
+    trace(c, "begin");
     if (c->group)
         es_group_warned(c, k->part[k->first]);
     else

@@ -17,6 +17,7 @@
 #include "libcore/index/bookmark.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/log/read_horizon.h"
+#include "libcore/observe/spans.h"
 
 /* Finds the newest segment that begins at or before the position. */
 static int find_segment(esdb *db, uint64_t position, struct es_segment **out, struct esdb_error *err) {
@@ -260,8 +261,17 @@ int esdb_history_check(esdb *db, uint64_t position, const char *history, struct 
     return other(db, position, "the events before it differ; the store may have been restored from an older copy", err);
 }
 
-int esdb_bookmark_check(esdb *db, const struct esdb_bookmark *b, struct esdb_error *err) {
+static int check_bookmark(esdb *db, const struct esdb_bookmark *b, struct esdb_error *err) {
     return esdb_history_check(db, b->position, b->history[0] ? b->history : NULL, err);
+}
+
+/* A read that is refused here has no cursor yet, whose span would fail. */
+int esdb_bookmark_check(esdb *db, const struct esdb_bookmark *b, struct esdb_error *err) {
+    int rc = check_bookmark(db, b, err);
+    if (rc < 0)
+        esdb_telemetry_note(&(struct esdb_span){.op = "bookmark", .store = db->path},
+                            ESDB_FIELDS(ES_COUNT("position", b->position), ES_WORD("reason", esdb_strerror(rc))));
+    return rc;
 }
 
 uint64_t es_bookmark_checked(const esdb *db, const struct esdb_bookmark *b) {

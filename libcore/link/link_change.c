@@ -9,6 +9,7 @@
 #include "format/tombstone_record.h"
 #include "libcore/append/roll.h"
 #include "libcore/link/link_program.h"
+#include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 
 /* Fills the batch with a change of the link, or leaves it empty. */
@@ -25,7 +26,9 @@ static int try_change(const esdb_link *l, decide_fn decide, const void *context,
     return rc == 0 && l->db->settings.replicated ? es_await_visible(l->db, receipt.frame_index, err) : rc;
 }
 
-static int change(esdb *db, struct esdb_text name, decide_fn decide, const void *context, struct esdb_error *err) {
+/* `state` is what the trace calls the result. */
+static int change(esdb *db, struct esdb_text name, const char *state, decide_fn decide, const void *context,
+                  struct esdb_error *err) {
     uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms;
     esdb_batch *b;
     int rc = esdb_batch_open(&b);
@@ -40,6 +43,9 @@ static int change(esdb *db, struct esdb_text name, decide_fn decide, const void 
             rc = try_change(l, decide, context, b, err);
         esdb_link_close(l);
     } while (rc == ES_SUB_OVERTAKEN && es_monotonic_ms() < deadline);
+    if (rc == 0 && esdb_batch_count(b) > 0)
+        esdb_telemetry_note(&(struct esdb_span){.op = "link_change", .store = db->path, .name = name},
+                            ESDB_FIELDS(ES_WORD("state", state)));
     esdb_batch_close(b);
     return rc == ES_SUB_OVERTAKEN ? es_system_contended(name, err) : rc;
 }
@@ -123,7 +129,7 @@ int esdb_link_create(esdb *db, struct esdb_text name, const struct esdb_link_def
     if (rc < 0)
         return rc;
     int lacks = es_link_lacks_history(db, d->selection, d->start, &history);
-    rc = lacks < 0 ? es_pass_on(err, lacks, &history) : change(db, name, decide_create, &c, err);
+    rc = lacks < 0 ? es_pass_on(err, lacks, &history) : change(db, name, "created", decide_create, &c, err);
     free(c.selector);
     if (rc == 0 && lacks && err)
         snprintf(err->text, sizeof err->text, "%.*s: created, but its history is incomplete: %.256s", (int)name.len,
@@ -148,11 +154,11 @@ static int decide_state(const esdb_link *l, const void *context, esdb_batch *b, 
 }
 
 int esdb_link_start(esdb *db, struct esdb_text name, struct esdb_error *err) {
-    return change(db, name, decide_state, &(bool){true}, err);
+    return change(db, name, "started", decide_state, &(bool){true}, err);
 }
 
 int esdb_link_stop(esdb *db, struct esdb_text name, struct esdb_error *err) {
-    return change(db, name, decide_state, &(bool){false}, err);
+    return change(db, name, "stopped", decide_state, &(bool){false}, err);
 }
 
 /* ---- deleting ----
@@ -186,6 +192,6 @@ static int decide_delete_stream(const esdb_link *l, const void *context, esdb_ba
 }
 
 int esdb_link_delete(esdb *db, struct esdb_text name, bool with_stream, struct esdb_error *err) {
-    int rc = change(db, name, decide_delete, &with_stream, err);
-    return rc == 0 && with_stream ? change(db, name, decide_delete_stream, NULL, err) : rc;
+    int rc = change(db, name, "deleted", decide_delete, &with_stream, err);
+    return rc == 0 && with_stream ? change(db, name, "emptied", decide_delete_stream, NULL, err) : rc;
 }

@@ -227,6 +227,8 @@ void esdb_cursor_close(esdb_cursor *c) {
         return;
     c->db->borrowers--;
     end_span(c);
+    if (c->stored && c->failure < 0) /* it has the span */
+        c->stored->failure = c->failure;
     esdb_cursor_close(c->stored);
     if (c->upcaster)
         c->upcasting->close(c->upcaster);

@@ -13,6 +13,7 @@
 #include "libcore/batch/batch.h"
 #include "libcore/filter/jq_child.h"
 #include "libcore/index/segment_view.h"
+#include "libcore/observe/spans.h"
 #include "libcore/schema/large_numbers.h"
 #include "libcore/schema/schema.h"
 
@@ -207,7 +208,13 @@ static int apply(esdb_schemas *s, struct esdb_event *events, size_t count, bool 
 
 int esdb_schemas_upcast(esdb_schemas *s, struct esdb_event *events, size_t count, const char **failures,
                         struct esdb_error *err) {
-    return apply(s, events, count, false, failures, err);
+    struct esdb_span span = {.op = "upcast", .store = s->db->path};
+    size_t failed = 0;
+    esdb_span_start(&span);
+    int rc = apply(s, events, count, false, failures, err);
+    for (size_t i = 0; span.id != 0 && i < count; i++)
+        failed += failures[i] != NULL;
+    return esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("events", count), ES_COUNT("failed", failed)));
 }
 
 int esdb_schemas_check(esdb_schemas *s, const struct esdb_event *events, size_t count, const char **failures,

@@ -5,9 +5,11 @@
 #include "libcore/index/segment_view.h"
 #include "libcore/index/version_cache.h"
 #include "libcore/observe/pressure_level.h"
+#include "libcore/observe/spans.h"
 #include "libcore/os/clock.h"
 
 #define FAR_BEHIND 10000u /* events; a follower that is nearer to the end reads pages that are in memory anyway */
+#define POSTPONED 1u      /* in *next_ms of a loop that pauses: a time that has passed */
 
 /* An index that exists only in memory would have to be built again, which takes more memory than it holds. */
 static bool is_needed(esdb *db, const struct es_segment *s) {
@@ -45,8 +47,10 @@ bool esdb_memory_tend(esdb *db, uint64_t position, uint64_t *next_ms) {
         return false;
     if (esdb_memory_level(NULL) != ESDB_MEMORY_NORMAL)
         esdb_shrink(db);
-    if (esdb_memory_defers() && is_far_behind(db, position))
-        return true;
-    *next_ms = now + ES_PRESSURE_LOOK_MS / 2;
-    return false;
+    bool pauses = esdb_memory_defers() && is_far_behind(db, position);
+    if (pauses != (*next_ms == POSTPONED))
+        esdb_telemetry_note(&(struct esdb_span){.op = "backpressure", .store = db->path},
+                            ESDB_FIELDS(ES_WORD("reason", "memory"), ES_WORD("state", pauses ? "begin" : "end")));
+    *next_ms = pauses ? POSTPONED : now + ES_PRESSURE_LOOK_MS / 2;
+    return pauses;
 }

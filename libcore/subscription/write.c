@@ -2,8 +2,25 @@
  * another process is lost. */
 #include <assert.h>
 
+#include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 #include "libcore/subscription/subscription.h"
+
+/* Checkpoints have a span of their own, and acknowledgements and renewals are routine. */
+static void trace(const esdb_subscription *s, const struct es_sub_change *change) {
+    static const char *const states[ES_SUB_KINDS] = {
+        [ES_SUB_CREATED] = "created", [ES_SUB_CHANGED] = "changed",   [ES_SUB_CLAIMED] = "claimed",
+        [ES_SUB_SOUGHT] = "moved",    [ES_SUB_RELEASED] = "released", [ES_SUB_REMOVED] = "removed"};
+    struct esdb_span about = {.op = "subscription_change", .store = esdb_path(s->db), .name = es_sub_name(s)};
+    if (states[s->state.kind]) {
+        esdb_telemetry_note(
+            &about, ESDB_FIELDS(ES_WORD("state", states[s->state.kind]), ES_COUNT("position", s->state.position)));
+    } else if (change && change->dropped_count > 0) {
+        about.op = "backpressure";
+        esdb_telemetry_note(&about, ESDB_FIELDS(ES_WORD("reason", "queue"), ES_WORD("state", "dropped"),
+                                                ES_COUNT("events", change->dropped_count)));
+    }
+}
 
 int es_sub_write_state(esdb_subscription *s, struct es_sub_state *next, const struct es_sub_record *record,
                        const struct es_sub_change *change, struct esdb_error *err) {
@@ -30,6 +47,8 @@ int es_sub_write_state(esdb_subscription *s, struct es_sub_state *next, const st
     next->saved_us = receipt.epoch_us;
     s->state = *next;
     s->record.version = next->record;
+    if (esdb_telemetry_is_on() && !(change && change->restates))
+        trace(s, change);
     return 0;
 }
 

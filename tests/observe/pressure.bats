@@ -109,7 +109,7 @@ esdb-tail: memory pressure is elevated: 66 of 100 MiB used, stalled 0% of the ti
     events 1000 gone | esdb-append -q --batch 500
     esdb-link create copies old --jq '{data}' >/dev/null
     fake_cgroup 90
-    background esdb-tail old --from start --until-end >plain.out 2>plain.err
+    ESDB_TRACE=plain.jsonl background esdb-tail old --from start --until-end >plain.out 2>plain.err
     background esdb-tail old --name printer --once >named.out 2>named.err
     background esdb-tail old --name runner --once --batch 4000 --exec -- cat >exec.out 2>exec.err
     background esdb-link run --once 2>link.err
@@ -128,6 +128,7 @@ esdb-tail: memory pressure is elevated: 66 of 100 MiB used, stalled 0% of the ti
     for name in plain named exec; do cmp expected "$name.out"; done
     assert_equal "$(esdb-read --all --system -t Even -t Odd --count)" 24001
     traced scavenge.jsonl '.op == "compact" and .events > 0'
+    assert_equal "$(jq -r 'select(.op == "backpressure") | .reason + " " + .state' plain.jsonl | xargs)" 'memory begin memory end'
 }
 
 @test "critical: what waits gets its turn" {
@@ -153,6 +154,43 @@ esdb-tail: memory pressure is elevated: 66 of 100 MiB used, stalled 0% of the ti
     wait_for 60 metric memory_pressure_changes_total 2
     expect 200 GET '/events?stream=s&follow&until-end'
     expect 200 GET '/ds/d?offset=-1&live=long-poll'
+}
+
+# reload PID SETTINGS: replaces the memory settings of config.yaml.
+reload() {
+    echo "memory: {$2}" >config.yaml
+    kill -HUP "$1"
+}
+
+@test "esdb-httpd: SIGHUP reloads thresholds and their interval, and keeps them after a mistake" {
+    fake_cgroup 50
+    echo 'memory: {interval: 1h}' >config.yaml
+    ESDB_CONFIG=$PWD/config.yaml start_server
+    metric memory_pressure_level 0
+    reload "$SERVER" 'elevated: 30, critical: 40, interval: 100ms'
+    wait_for 60 metric memory_pressure_level 2
+    use_memory 33
+    wait_for 60 metric memory_pressure_level 1
+    reload "$SERVER" 'elevated: 90, critical: 40'
+    wait_for 60 grep -q 'thresholds must satisfy.*keeping the previous memory settings' server.err
+    reload "$SERVER" 'elevated: much'
+    wait_for 60 grep -q 'line 1: memory.elevated: invalid value.*keeping the previous' server.err
+    metric memory_pressure_level 1
+    reload "$SERVER" ''
+    wait_for 60 metric memory_pressure_level 0
+}
+
+@test "esdb-raftd: SIGHUP reloads the thresholds" {
+    unset ESDB_STORE
+    cluster_id=$(sed -n 's/^store_id: *//p' store/store.yaml)
+    mv store a
+    cluster_configure a
+    fake_cgroup 50
+    touch config.yaml
+    ESDB_CONFIG=$PWD/config.yaml start_node a --bootstrap
+    wait_for 60 voters a 1
+    reload "${node_pid[a]}" 'elevated: 30, critical: 40'
+    wait_for 60 is_critical a.log
 }
 
 @test "esdb-httpd: a trace on one of its descriptors stays out of the answers" {

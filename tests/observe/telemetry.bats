@@ -61,6 +61,10 @@ do_everything() {
     echo 'error(.data.secret)' >check.jq
     esdb-schema register Checked --version 1 --check check.jq
     esdb-append -q --check -t Checked -d secret=secret order-1 || true
+    echo '.data.secret = 1' >step.jq
+    esdb-schema register Paid --version 2 --step 1=step.jq
+    esdb-read --upcast order-1
+    esdb-tail --name slow old --once --warn-at 1
 }
 
 # The node a, whose clock can be set, writes to node.jsonl.
@@ -99,7 +103,7 @@ trouble_a_cluster() {
 @test "the lines are those that the tables describe, without data; every span ends, within its parent" {
     ESDB_TRACE=$PWD/store.jsonl do_everything
     run ! grep secret store.jsonl
-    assert_equal "$(jq -sc 'group_by(.span) | map(map(.event) | join(" ")) | unique' store.jsonl)" '["start end","start fail"]'
+    assert_equal "$(jq -sc 'map(select(.event != "note")) | group_by(.span) | map(map(.event) | join(" ")) | unique' store.jsonl)" '["start end","start fail"]'
     assert_equal "$(jq -s 'INDEX(.span) as $spans | all(.op == "process" or $spans[.parent].pid == .pid)' store.jsonl)" true
     assert_equal "$(jq -r 'select(.event == "fail") | "\(.op) \(.status) \(.error)"' store.jsonl | sort -u)" "append 3 conflict
 append 8 invalid input
@@ -111,6 +115,13 @@ schema_check 8 invalid input"
     traced store.jsonl '.op == "scavenge" and .events == 999'
     traced store.jsonl '.op == "link" and .events == 2'
     traced store.jsonl '.op == "subscription" and .events == 2 and .parked == 1'
+
+    traced store.jsonl '.op == "backpressure" and .name == "slow" and .state == "begin"'
+    esdb-backup restore -q store early
+    esdb-append -q -t Late --no-data order-1
+    esdb-tail order-1 --until-end --cursor-file cursor >/dev/null
+    ESDB_TRACE=refused.jsonl run -9 esdb-tail -S early order-1 --until-end --cursor-file cursor
+    traced refused.jsonl '.op == "bookmark"'
 
     mkfifo pipe
     exec 9<>pipe
@@ -125,7 +136,33 @@ schema_check 8 invalid input"
 
     fake_cgroup 75
     trouble_a_cluster
-    python3 "$BATS_TEST_DIRNAME/compare_lines.py" "$REPO/docs/observing.md" store.jsonl some.jsonl node.jsonl
+    python3 "$BATS_TEST_DIRNAME/compare_lines.py" "$REPO/docs/observing.md" store.jsonl refused.jsonl some.jsonl node.jsonl
+}
+
+# changes OP: the states in its lines of trace.jsonl.
+changes() {
+    jq -r --arg op "$1" 'select(.op == $op) | .state' trace.jsonl | xargs
+}
+
+@test "the life of a subscription and of a link is traced" {
+    export ESDB_TRACE=trace.jsonl
+    esdb-append -q -t A --no-data s
+    esdb-sub create mailer s
+    esdb-sub seek mailer end
+    esdb-sub remove mailer
+    assert_equal "$(changes subscription_change)" 'created moved removed'
+    esdb-link create copies s --jq .
+    for action in stop stop start delete; do esdb-link "$action" copies; done
+    assert_equal "$(changes link_change)" 'created stopped started deleted'
+}
+
+@test "a read fails in the trace if its upcast does" {
+    esdb-append -q -t A -d n=1 s
+    echo 'error("no")' >step.jq
+    esdb-schema register A --version 2 --step 1=step.jq
+    ESDB_TRACE=upcast.jsonl run -8 esdb-read --upcast s
+    traced upcast.jsonl '.op == "upcast" and .events == 1 and .failed == 1'
+    traced upcast.jsonl '.op == "read" and .event == "fail" and .status == 8'
 }
 
 # bats test_tags=quick
