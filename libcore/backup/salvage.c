@@ -11,7 +11,10 @@
  * All events keep their versions. They keep their positions too, except between two gaps of the same loss.
  *
  * A damaged frame with bookkeeping is left out whole, so that its writer can write it again. But if that writer has gone on,
- * it never will, and the intact events are kept. Only a whole pass shows that, so the first one is then made twice. */
+ * it never will, and the intact events are kept. Only a whole pass shows that, so the first one is then made twice.
+ *
+ * A node learns that a frame is committed only after the leader may have acknowledged it, and a copy of its store knows even
+ * less. So the log of a node is taken to its very end, and not only as far as readers see it. */
 #include "libcore/backup/salvage.h"
 
 #include <errno.h>
@@ -30,6 +33,8 @@
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"
+#include "libcore/log/recover.h"
+#include "libcore/log/tail_scan.h"
 #include "libcore/os/calls.h"
 
 #define ITEMS(buffer, type) ((type *)(void *)(buffer).at)
@@ -73,6 +78,8 @@ struct salvage {
     esdb *from;
     struct es_tombstones *tombstones; /* owned; NULL: unknown */
     struct es_horizon visible;        /* where to stop; segment UNKNOWN: at the end of the files */
+    uint64_t committed_index;         /* of a node: the newest frame that is known to be committed */
+    uint64_t committed_end;           /* the position after that frame, or an earlier one */
     struct pass pass;
     struct es_salvage_writer *writer; /* NULL in the first pass */
     struct es_buffer losses;          /* struct loss */
@@ -151,7 +158,8 @@ static int note_indexed(struct salvage *s) {
     struct esdb_text *names;
     size_t count;
     int rc = 0;
-    if ((v.segment == UNKNOWN && es_horizon(s->from, &v, NULL) < 0) ||
+    bool may_be_unindexed = v.segment == UNKNOWN || s->from->settings.replicated;
+    if ((may_be_unindexed && es_horizon(s->from, &v, NULL) < 0) ||
         es_stream_names(s->from, (struct esdb_text){"", 0}, &names, &count, NULL) < 0)
         return 0;
     if (es_view_open(s->from, v.segment, v.end_position, &active, NULL) < 0)
@@ -353,6 +361,8 @@ static int scan_bytes(struct salvage *s, struct fmt_walk *w) {
         if (wrong == fmt_newer_frame)
             return es_fail(s->err, ESDB_EUSAGE, "%s: %s", s->from->path, wrong);
         rc = wrong ? try_event(s, w) : on_frame(s, w, &f);
+        if (!wrong && f.index <= s->committed_index && s->pass.position > s->committed_end)
+            s->committed_end = s->pass.position;
     }
     return rc;
 }
@@ -486,6 +496,26 @@ static int report(const struct salvage *s, bool end_is_lost, const struct esdb_v
 
 /* ---- both passes ---- */
 
+/* Moves the place to stop from the known commit of a node to the end of its log. */
+static void include_uncommitted(struct salvage *s, uint64_t last_segment) {
+    struct es_segment *seg;
+    struct es_tail_scan tail;
+    bool scanned = es_segment_get_current(s->from, last_segment, &seg, NULL) == 0 &&
+                   es_scan_tail_unlocked(s->from, seg, &tail, NULL) == 0;
+    if (s->visible.segment != UNKNOWN) {
+        s->committed_index = s->visible.index;
+        s->committed_end = s->visible.end_position;
+    } else if (scanned) {
+        s->committed_index = es_known_committed(s->from, seg, tail.committed, tail.last.index);
+    }
+    if (!scanned || tail.rest_end > tail.end.end_offset) {
+        s->visible.segment = UNKNOWN;
+    } else if (s->visible.segment != UNKNOWN && tail.end.index > s->visible.index) {
+        s->visible.segment = tail.end.segment;
+        s->visible.end_offset = tail.end.end_offset;
+    }
+}
+
 static int run(struct salvage *s, uint64_t known_end, struct es_salvage_writer *writer,
                const struct esdb_verify_options *o) {
     uint64_t *names;
@@ -498,6 +528,8 @@ static int run(struct salvage *s, uint64_t known_end, struct es_salvage_writer *
     int rc = es_segment_list(s->from, &names, &count, s->err);
     if (rc < 0)
         return rc;
+    if (s->from->settings.replicated && count > 0)
+        include_uncommitted(s, names[count - 1]);
     if (es_tombstones_open(s->from, UINT64_MAX, &s->tombstones, NULL) < 0)
         s->tombstones = NULL;
     rc = scan_log(s, names, count, known_end);
@@ -506,7 +538,7 @@ static int run(struct salvage *s, uint64_t known_end, struct es_salvage_writer *
         s->losses.len = s->gaps.len = s->needs.len = 0;
         rc = scan_log(s, names, count, known_end);
     }
-    bool end_is_lost = !bounded && (known_end == 0 || s->pass.unreadable);
+    bool end_is_lost = s->visible.segment == UNKNOWN && (known_end == 0 || s->pass.unreadable);
     if (rc == 0)
         rc = place_all(s);
     s->writer = writer;
@@ -515,6 +547,10 @@ static int run(struct salvage *s, uint64_t known_end, struct es_salvage_writer *
     free(names);
     if (rc == 0)
         rc = es_salvage_end_log(writer);
+    if (rc == 0 && s->from->settings.replicated && writer->end.position > s->committed_end)
+        es_notice("%s: the events from position %" PRIu64 " on are included, but may never have been acknowledged: "
+                  "this node's store does not show that they were committed",
+                  s->from->path, s->committed_end);
     return rc == 0 && o->finding ? report(s, end_is_lost, o) : rc;
 }
 

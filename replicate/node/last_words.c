@@ -72,7 +72,6 @@ static void tell_peers(const struct rd_members *m) {
 void rd_last_words_say(struct rd_members *m, int code) {
     struct rd_host *host = m->host;
     const struct esdb_span about = {.op = "finding", .store = host->store, .name = fmt_text(m->config->node)};
-    const struct rd_log_about log = rd_log_about(host->log);
     char command[RD_COMMAND_SIZE], path[PATH_SIZE];
     if (code == ESDB_EPOISONED)
         rd_say(host,
@@ -83,16 +82,10 @@ void rd_last_words_say(struct rd_members *m, int code) {
         return;
     rd_own_command(host, command);
     if (m->stop_cause == RD_STOP_DIVERGED) {
-        if (log.last > log.committed)
-            rd_say(
-                host,
-                "the frames after %llu may have been acknowledged too, but are not known to be committed: they are in "
-                "no backup, and only esdb-dump --events shows them",
-                (unsigned long long)log.committed);
         rd_say(host,
                "this node may have acknowledged events that no other node has, so it no longer participates. Keep "
-               "them with esdb-backup -S %s DIRECTORY, and find them with esdb-diff; then run %s "
-               "--rejoin. " ES_REJOIN_LOSS,
+               "them with esdb-backup restore --salvage %s RESCUED (a backup may lack the newest), and find them "
+               "with esdb-diff; then run %s --rejoin. " ES_REJOIN_LOSS,
                host->store, command);
     } else {
         rd_say(host,

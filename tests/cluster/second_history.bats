@@ -137,12 +137,16 @@ lose_disk() {
     advice=$output
     wait_for 30 reports b split_brain diverged
     reports a split_brain diverged
-    $(advised 'esdb-backup -S a') kept -q
-    run esdb-diff kept b
+    local salvage position
+    salvage=$(advised 'esdb-backup restore --salvage a RESCUED')
+    mkdir elsewhere
+    cp -a a elsewhere # as after a reboot, its head page does not count
+    (cd elsewhere && $salvage)
+    run esdb-diff elsewhere/RESCUED b
     assert_failure
-    [ "$(numbers kept)" = '1 2 3' ] || advised 'only esdb-dump --events shows them'
-    assert_regex "$(numbers kept)" '^1 2'
-    assert_equal "$(esdb-dump --events --json -S a | grep -c '"numbers"')" 3
+    position=$(advice=$output advised 'position [0-9]+')
+    esdb-read -S elsewhere/RESCUED --all --from "${position#position }" | esdb-append -S b -q --idempotent --batch 1
+    assert_equal "$(numbers b)" '1 2 3'
     follow_start a 'esdb-raftd -c a.yaml --rejoin'
     wait_for 30 esdb-cluster check -S b
     wait_for 30 esdb-cluster check -S a
