@@ -41,7 +41,8 @@ static const struct {
      "start the missing voters or repair the network. If they are running, check there: if they have a leader and "
      "another node has taken this one's place, stop this one for good. Only if the missing voters are lost for good, "
      "see --recover. " ES_RECOVER_LOSS},
-    {"no_election", "see the log of esdb-raftd on each node; a node whose disk is full cannot lead"},
+    {"no_election", "see the log of esdb-raftd on each node; a node that came back with an empty store cannot vote, "
+                    "and one whose disk is full cannot lead"},
     {"no_daemon",
      "see the log of esdb-raftd on this host for why it has stopped, and then start it; or check on another node"},
     {"damaged", "check on another node; esdb-raftd --rejoin replaces this node's store. " ES_REJOIN_CONDITION},

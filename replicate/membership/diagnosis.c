@@ -33,7 +33,9 @@ bool rd_votes_are_lost(const struct rd_members *m, struct rd_diagnosis *out) {
 bool rd_is_isolated(const struct rd_members *m, struct rd_diagnosis *out) {
     char names[RD_NAMES_SIZE];
     if (rd_was_removed(m))
-        return rd_diagnose(out, "this node, %s, was removed; to re-add it, run esdb-cluster add %s on another node",
+        return rd_diagnose(out,
+                           "this node, %s, was removed; if another node has replaced it, stop it for good; "
+                           "otherwise, to re-add it, run esdb-cluster add %s on another node",
                            m->config->node, m->config->node);
     if (m->host->leader != 0)
         return rd_other_history_forbids(m, out);

@@ -190,8 +190,9 @@ static int check_majority_is_lost(struct rd_members *m, const struct rep_server 
         return es_fail(m->host->err, ESDB_EUSAGE,
                        "--without names no voter, so there is nothing to recover; start this node without --recover");
     return es_fail(m->host->err, ESDB_EUSAGE,
-                   "%zu of the %zu voters remain, which is a majority; start them without --recover, and run "
-                   "esdb-cluster remove for each lost node. If more are lost, name them all in --without",
+                   "%zu of the %zu voters remain, which is a majority only if they have their stores: name every "
+                   "voter that is lost or has lost its store in --without. If you have, start the others without "
+                   "--recover, and run esdb-cluster remove for each lost node",
                    left, voters);
 }
 

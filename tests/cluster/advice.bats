@@ -41,7 +41,7 @@ logged() {
     cluster_start a b c
     refuses a replace b c
     follow a 'remove b' --wait
-    wait_for 30 status_has b 'was removed; to re-add'
+    wait_for 30 status_has b 'otherwise, to re-add'
     run esdb-cluster status -S b
     follow a 'add b' --wait
     refuses a invite c
@@ -133,7 +133,8 @@ logged() {
     kill_node c
     kill_node b
     declines b --recover --without c
-    assert_output --partial '2 of the 3 voters remain'
+    assert_output --partial '2 of the 3 voters remain, which is a majority only if they have their stores'
+    assert_output --partial 'remove for each lost node'
     start_node b
     follow a remove c --wait
     kill_node b
@@ -215,6 +216,28 @@ spoil() {
         bash -c "${commands/OLD/$old}"
     done
     assert_equal "$(numbers c)" 'event-one event-two event-three event-four event-five event-six'
+}
+
+@test "advice about a lost majority keeps the newest event of a store that was copied" {
+    cluster_start a b c
+    put a 1
+    wait_for 30 caught_up
+    kill_node c
+    put a 2
+    put a 3
+    kill_node a
+    kill_node b
+    cp -a b copy # its head page does not count in another place
+    start_node c --recover --without a,b
+    logged c 'get back what is intact'
+    local commands
+    commands=$(advised 'esdb-backup restore.*')
+    wait_for 30 healthy c
+    run -0 bash -c "${commands/OLD/copy}"
+    assert_equal "$(numbers c)" '1 2 3'
+    if [ "$(numbers copy)" != '1 2 3' ]; then
+        assert_output --regexp 'from position [0-9]+ on are included, but may never have been acknowledged'
+    fi
 }
 
 @test "advice about damage on every node works" {

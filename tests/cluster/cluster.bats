@@ -437,7 +437,7 @@ sealed() {
     assert_output --regexp 'ask another node|this node, a, was removed'
     wait_for 30 healthy b
     run esdb-cluster status -S a
-    assert_line 'not healthy: this node, a, was removed; to re-add it, run esdb-cluster add a on another node'
+    assert_line 'not healthy: this node, a, was removed; if another node has replaced it, stop it for good; otherwise, to re-add it, run esdb-cluster add a on another node'
     run append a 1 --timeout 100ms
     assert_failure 6
     assert_output --partial 'this node, a, was removed'
