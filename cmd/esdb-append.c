@@ -15,16 +15,18 @@ static const struct cmd_tool tool = {
     .name = "esdb-append",
     .synopsis = "[options] [STREAM]",
     .summary = "append events from arguments or standard input",
+    .main_options = "data type csv map expect atomic lines store",
     .examples = "esdb-append -t Placed -d total=12 -d note=late order-1\n"
                 "echo '{\"event_type\":\"Placed\",\"data\":{\"total\":12}}' | esdb-append order-1\n"
+                "# Import a table; input may be compressed\n"
+                "esdb-append --csv -t Sale sales <sales.csv.gz\n"
                 "# Append only if the stream is at version 4\n"
                 "esdb-append -t Paid --no-data -e 4 order-1\n"
                 "# Append only if nobody has registered this address, in any stream\n"
                 "[ \"$(esdb-read --all --tag email:a@b.example --count --seen s)\" = 0 ] &&\n"
                 "    esdb-append --seen s -t Joined --tag email:a@b.example --no-data user-7\n"
-                "# Import arbitrary JSON, or a table; input may be compressed\n"
+                "# Import arbitrary JSON\n"
                 "esdb-append --map event_type=.kind --map stream_id='host-{.host}' <log.json\n"
-                "esdb-append --csv -t Sale sales <sales.csv.gz\n"
                 "# Import history that is not in order, with its times\n"
                 "esdb-append --csv --sort --map epoch_us=.time -t Step steps <log.csv\n"
                 "# Append to several streams atomically\n"

@@ -47,6 +47,8 @@ static const struct cmd_tool tool = {
                 "delete KEY...\n"
                 "parse-key KEY...",
     .summary = "read, verify and restore archived events",
+    .main_options = "archive into new-times all type since json store",
+    .lists = "list read",
     .examples = "# events go into archives when they are scavenged\n"
                 "esdb-scavenge --archive --before-version 2 --no-require-snapshot orders-1\n"
                 "esdb-archive list\n"

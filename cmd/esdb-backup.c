@@ -33,8 +33,8 @@ static const struct cmd_tool tool = {
                 "restore [--to WHEN] [--erasures STORE] [--copy] BACKUP TARGET\n"
                 "restore --salvage [--erasures STORE] DAMAGED TARGET",
     .summary = "make and restore backups of a store in use",
-    .examples = "esdb-backup -S shop shop.backup\n"
-                "# later runs copy only new data\n"
+    .main_options = "tar compress verify to salvage quiet json store",
+    .examples = "# later runs copy only new data\n"
                 "esdb-backup -S shop shop.backup\n"
                 "esdb-backup --verify shop.backup\n"
                 "# a store as it was after the event at position 2\n"

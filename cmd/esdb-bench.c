@@ -45,6 +45,7 @@ static const struct cmd_tool tool = {
                 "tail [options]\n"
                 "floor [options]",
     .summary = "measure the performance of a store on a disk",
+    .main_options = "writers events size batch streams kind dir json",
     .examples = "# durable appends by eight concurrent processes\n"
                 "esdb-bench append --writers 8 --events 1000\n"
                 "# the same writes with a lock and a sync each, without a store\n"

@@ -45,6 +45,7 @@ static const struct cmd_tool tool = {
                 "add NODE [--wait]\n"
                 "remove NODE [--wait] [--force]",
     .summary = "show and change the nodes of a replicated store",
+    .main_options = "json healthy watch exec wait force timeout store",
     .examples = "esdb-cluster status -S orders\n"
                 "# Is anything wrong, and what should be done about it?\n"
                 "esdb-cluster check -S orders\n"

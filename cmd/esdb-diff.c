@@ -17,6 +17,7 @@ static const struct cmd_tool tool = {
     .synopsis = "[options] A B",
     .summary = "compare the events of two stores",
     .examples = "esdb-diff shop shop.backup\n"
+                "esdb-diff --json shop shop.backup\n"
                 "# using the exit status\n"
                 "esdb-diff -q shop shop.backup || echo 'not the same'\n"
                 "# ignoring what was appended later\n"

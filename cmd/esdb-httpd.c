@@ -41,9 +41,12 @@ static const struct cmd_tool tool = {
     .name = "esdb-httpd",
     .synopsis = "[options]",
     .summary = "serve stores over HTTP",
+    .main_options = "listen stores tls-cert tls-key verbose routes read-only store",
     .examples = "esdb-httpd -S shop &\n"
                 "curl -d '{\"event_type\":\"Placed\"}' localhost:7480/streams/order-1\n"
                 "curl 'localhost:7480/events?stream=order-*&follow'\n"
+                "# every store of config.yaml, for reading\n"
+                "esdb-httpd --stores --read-only\n"
                 "# for other hosts, which need tokens: see esdb-token\n"
                 "esdb-httpd -S shop --listen '[::]:7480' --tls-cert cert.pem --tls-key key.pem",
     .notes =

@@ -28,6 +28,7 @@ static const struct cmd_tool tool = {
     .name = "esdb-init",
     .synopsis = "[options] [PATH]",
     .summary = "create an event store",
+    .main_options = "segment-size shared durability max-age max-count if-missing json store",
     .examples = "esdb-init /srv/orders\n"
                 "# Let all members of the directory's group append\n"
                 "esdb-init --shared=group /srv/orders\n"

@@ -19,11 +19,12 @@ static const struct cmd_tool tool = {
                 "info [--json] [--skipped] NAME...\n"
                 "delete [--with-stream] NAME...",
     .summary = "derive streams from other streams",
+    .main_options = "jq from all type select once with-stream store",
+    .lists = "list info",
     .examples = "# a stream of large orders, without the customers' addresses\n"
                 "esdb-link create large 'order-*' -t Placed --select '.data.total > 100' \\\n"
                 "    --jq 'del(.data.address)'\n"
-                "# keep all links up to date; or catch up and exit\n"
-                "esdb-link run\n"
+                "# catch up and exit; without --once, keep all links up to date\n"
                 "esdb-link run --once\n"
                 "esdb-read --link large\n"
                 "esdb-link info large\n"

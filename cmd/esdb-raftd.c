@@ -34,6 +34,7 @@ static const struct cmd_tool tool = {
     .name = "esdb-raftd",
     .synopsis = "-c FILE [options]\n--join FILE [options]\n--keygen FILE",
     .summary = "run a node of a replicated store",
+    .main_options = "config bootstrap join check-config keygen store",
     .examples = "# On each host: create a key; its public key goes into every configuration\n"
                 "esdb-raftd --keygen /etc/esdb/orders.key\n"
                 "esdb-raftd -c /etc/esdb/orders.yaml --check-config\n"

@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "cmd/common/cmd.h"
+#include "cmd/output/pager.h"
 #include "cmd/process/served.h"
 #include "cmd/read/count_by.h"
-#include "cmd/read/pager.h"
 #include "cmd/remote/remote_run.h"
 #include "cmd/select/archive_option.h"
 #include "cmd/select/link_option.h"
@@ -21,6 +21,7 @@ static const struct cmd_tool tool = {
     .name = "esdb-read",
     .synopsis = "[options] STREAM...\n[options] --all",
     .summary = "print events",
+    .main_options = "all type select since limit count-by output store",
     .examples = "esdb-read orders-1\n"
                 "# Every stream that begins with orders-, one type\n"
                 "esdb-read 'orders-*' --type OrderPlaced\n"
@@ -310,6 +311,8 @@ int main(int argc, char **argv) {
     cmd_print_begin();
     if (cmd_output_is_for_people() && !a.no_pager && !is_silent(&a))
         cmd_before_remote_output = cmd_pager_begin;
+    if (cmd_output_is_for_people() && !a.no_pager && a.tally)
+        cmd_page_if_long();
     if ((status = cmd_open_store(ESDB_READ, &db)) != 0 || (status = cmd_select_as_of(db, &q)) != 0 ||
         (status = cmd_seen_begin(db, &q)) != 0)
         return cmd_finish(status);

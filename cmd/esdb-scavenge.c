@@ -19,6 +19,7 @@ static const struct cmd_tool tool = {
                 "--apply FILE [options]\n"
                 "--erase EVENT_ID [--source URI] [--reason TEXT] [options]",
     .summary = "remove old events and reclaim their space",
+    .main_options = "before keep all erase dry-run archive compress store",
     .examples = "# apply the retention policies (esdb-stream set)\n"
                 "esdb-scavenge\n"
                 "# show what would be removed from each order\n"

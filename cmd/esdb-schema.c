@@ -21,6 +21,8 @@ static const struct cmd_tool tool = {
                 "unregister TYPE\n"
                 "enforce [[--off] TYPE|PATTERN]",
     .summary = "give event types versions, upgrade steps and checks",
+    .main_options = "version step renamed-from check example replace json store",
+    .lists = "list enforce",
     .examples = "# Version 2 adds a currency\n"
                 "echo '.data.currency = \"EUR\"' >1.jq\n"
                 "echo '.data.total > 0' >check.jq\n"

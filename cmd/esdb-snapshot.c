@@ -19,6 +19,8 @@ static const struct cmd_tool tool = {
                 "delete [--at VERSION] STREAM\n"
                 "prune --keep N STREAM",
     .summary = "save and load states of streams",
+    .main_options = "version metadata raw at upto json keep store",
+    .lists = "list",
     .examples = "echo '{\"total\":42}' | esdb-snapshot save --version 1 -m by=me orders-1\n"
                 "esdb-snapshot load orders-1\n"
                 "# version and state in one object\n"

@@ -20,6 +20,8 @@ static const struct cmd_tool tool = {
                 "partition [--json] STREAM... N\n"
                 "hash [--seed N] [--json] STREAM...",
     .summary = "list, describe, delete and truncate streams",
+    .main_options = "count json expect hard before max-age max-count store",
+    .lists = "list info set",
     .examples = "esdb-stream list\n"
                 "esdb-stream list 'orders-*'\n"
                 "esdb-stream info orders-1\n"

@@ -19,6 +19,8 @@ static const struct cmd_tool tool = {
                 "remove [--force] NAME...\n"
                 "parked list|show|retry|drop [options] NAME [POSITION...]",
     .summary = "create, inspect and manage durable subscriptions",
+    .main_options = "from all type max force every json store",
+    .lists = "list info lag parked",
     .examples = "# Subscribe to new orders; esdb-tail --name mailer delivers them\n"
                 "esdb-sub create mailer 'orders-*' --type OrderPlaced --from end\n"
                 "esdb-sub list\n"

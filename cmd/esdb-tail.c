@@ -19,16 +19,17 @@ static const struct cmd_tool tool = {
     .name = "esdb-tail",
     .synopsis = "[options] STREAM...\n[options] --all\n[options] STREAM...|--all --exec -- COMMAND [ARGUMENT...]",
     .summary = "follow streams: print the last events, then new ones",
+    .main_options = "all type lines from until-end name exec store",
     .examples = "esdb-tail orders-1\n"
                 "esdb-tail 'orders-*' --type OrderPlaced -n 0\n"
+                "# Run a command for each new event\n"
+                "esdb-tail 'orders-*' -n 0 --exec -- ./send-mail {stream_id}\n"
                 "# Everything from the beginning, then live, without gap or repeat\n"
                 "esdb-tail --all --from start | jq .event_type\n"
                 "# What happened in the last hour, then live\n"
                 "esdb-tail --all --since -1h\n"
                 "# Catch up and end\n"
-                "esdb-tail --all --from 5000 --until-end\n"
-                "# Run a command for each new event\n"
-                "esdb-tail 'orders-*' -n 0 --exec -- ./send-mail {stream_id}",
+                "esdb-tail --all --from 5000 --until-end",
     .notes = "Past and new events come in order of positions, without gaps or duplicates.\n"
              "A stream that does not exist yet is waited for (with --until-end: exit 4).\n"
              "The marker line of --heartbeat is {\"heartbeat\":true,\"position\":N,\"epoch_us\":NOW}: every matching\n"

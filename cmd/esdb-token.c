@@ -57,6 +57,8 @@ static const struct cmd_tool tool = {
                 "revoke [--reason TEXT] DID|ID|TOKEN|FILE...\n"
                 "revocations [--all|DID...|ID...]",
     .summary = "issue, verify and revoke capability tokens",
+    .main_options = "key allow ttl to action resource reason store",
+    .lists = "trust revocations",
     .examples = "# Make a key, and let the store trust it\n"
                 "esdb-token keygen admin.key | xargs esdb-token trust\n"
                 "# Allow reading orders for an hour\n"

@@ -16,6 +16,8 @@ static const struct cmd_tool tool = {
                 "actor [options] ACTOR_ID\n"
                 "graph|dot|tree|stats|topo|roots|leaves [options] ID",
     .summary = "show causes and effects of events",
+    .main_options = "all by limit reverse output fields max store",
+    .lists = "effects chain ancestors path correlated actor tree topo roots leaves",
     .examples = "# what an event led to, and what led to it\n"
                 "esdb-trace effects --all 0192f7a0-5b1e-7cc3-98c4-dc0c0c07398f\n"
                 "esdb-trace chain 0192f7a0-5b1e-7cc3-98c4-dc0c0c07398f\n"

@@ -8,7 +8,52 @@
 
 #include "cmd/common/cmd.h"
 #include "cmd/config/spelling.h"
+#include "cmd/output/pager.h"
 #include "libcore/os/spawn.h"
+
+static const struct {
+    const char *group, *name, *does;
+} tools[] = {
+    {"Events", "init", "create a store"},
+    {"Events", "append", "append events from arguments or standard input"},
+    {"Events", "read", "print events"},
+    {"Events", "tail", "follow streams"},
+    {"Events", "stream", "list, describe, delete and truncate streams"},
+    {"Events", "trace", "show causes and effects of events"},
+    {"Processing", "sub", "manage durable subscriptions"},
+    {"Processing", "fold", "fold events into state"},
+    {"Processing", "snapshot", "save and load states of streams"},
+    {"Processing", "link", "derive streams from other streams"},
+    {"Processing", "schema", "give event types versions, upgrade steps and checks"},
+    {"Maintenance", "stat", "show a summary of a store"},
+    {"Maintenance", "verify", "verify, repair and rebuild a store"},
+    {"Maintenance", "backup", "make and restore backups of a store in use"},
+    {"Maintenance", "diff", "compare the events of two stores"},
+    {"Maintenance", "scavenge", "remove old events and reclaim their space"},
+    {"Maintenance", "archive", "read and restore archived events"},
+    {"Servers", "httpd", "serve stores over HTTP"},
+    {"Servers", "token", "issue, verify and revoke capability tokens"},
+    {"Servers", "raftd", "run a node of a replicated store"},
+    {"Servers", "cluster", "show and change the nodes of a replicated store"},
+    {"Inspection", "config", "show and check the configuration"},
+    {"Inspection", "dump", "explain the contents of a store's files"},
+    {"Inspection", "bench", "measure the performance of a store on a disk"},
+};
+#define TOOLS (sizeof tools / sizeof *tools)
+
+static bool begins_group(size_t i) {
+    return i == 0 || strcmp(tools[i].group, tools[i - 1].group) != 0;
+}
+
+static void print_groups(struct cmd_out *out) {
+    cmd_out_text(out, "\nTools ('esdb help' says what each does):");
+    for (size_t i = 0; i < TOOLS; i++)
+        if (begins_group(i))
+            cmd_out_printf(out, "\n  %-12s %s", tools[i].group, tools[i].name);
+        else
+            cmd_out_printf(out, ", %s", tools[i].name);
+    cmd_out_text(out, "\n");
+}
 
 static const struct es_option_group groups[] = {{NULL, NULL}};
 static const struct cmd_tool tool = {
@@ -19,39 +64,10 @@ static const struct cmd_tool tool = {
                 "echo '{\"event_type\":\"Placed\",\"data\":{\"total\":12}}' | esdb append -S shop o-1\n"
                 "esdb read -S shop o-1",
     .notes = "esdb NAME runs esdb-NAME. 'esdb help' lists the tools, and 'esdb help NAME' describes one.",
+    .print_contents = print_groups,
     .groups = groups,
     .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2),
 };
-
-static const struct {
-    const char *name, *does;
-} tools[] = {
-    {"init", "create a store"},
-    {"append", "append events from arguments or standard input"},
-    {"read", "print events"},
-    {"tail", "follow streams"},
-    {"sub", "manage durable subscriptions"},
-    {"stream", "list, describe, delete and truncate streams"},
-    {"trace", "show causes and effects of events"},
-    {"snapshot", "save and load states of streams"},
-    {"fold", "fold events into state"},
-    {"link", "derive streams from other streams"},
-    {"schema", "give event types versions, upgrade steps and checks"},
-    {"scavenge", "remove old events and reclaim their space"},
-    {"archive", "read and restore archived events"},
-    {"stat", "show a summary of a store"},
-    {"verify", "verify, repair and rebuild a store"},
-    {"backup", "make and restore backups of a store in use"},
-    {"diff", "compare the events of two stores"},
-    {"dump", "explain the contents of a store's files"},
-    {"raftd", "run a node of a replicated store"},
-    {"cluster", "show and change the nodes of a replicated store"},
-    {"httpd", "serve stores over HTTP"},
-    {"token", "issue, verify and revoke capability tokens"},
-    {"config", "show and check the configuration"},
-    {"bench", "measure the performance of a store on a disk"},
-};
-#define TOOLS (sizeof tools / sizeof *tools)
 
 /* Names that other programs use for the same job. */
 static const struct {
@@ -140,9 +156,13 @@ static int run(const char *name, char **argv) {
 static int list_tools(void) {
     struct cmd_out *out = cmd_stdout();
 
-    cmd_out_text(out, "Usage: esdb TOOL [argument...]\n\nTools:\n");
-    for (size_t i = 0; i < TOOLS; i++)
+    cmd_page_if_long();
+    cmd_out_text(out, "Usage: esdb TOOL [argument...]\n");
+    for (size_t i = 0; i < TOOLS; i++) {
+        if (begins_group(i))
+            cmd_out_printf(out, "\n%s:\n", tools[i].group);
         cmd_out_printf(out, "  %-9s %s\n", tools[i].name, tools[i].does);
+    }
     cmd_out_text(out, "\nUse 'esdb help TOOL' for details; esdb(7) is an overview.\n");
     return cmd_finish(0);
 }
@@ -169,6 +189,10 @@ int main(int argc, char **argv) {
     cmd_add_configured_options();
     if (args.count == 0 && argc > 1)
         cmd_usage_error("missing TOOL");
+    if (args.count == 0 && cmd_stdout()->terminal) {
+        cmd_print_short_help(&tool);
+        return cmd_finish(ES_EXIT_USAGE);
+    }
     if (args.count == 0) {
         cmd_message("missing TOOL; 'esdb help' lists them");
         return cmd_finish(ES_EXIT_USAGE);

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "cmd/output/pager.h"
 #include "cmd/process/served.h"
 #include "cmd/process/unit_instance.h"
 #include "cmd/remote/remote_run.h"
@@ -45,6 +46,8 @@ void cmd_begin(const struct cmd_tool *tool, struct cmd_args *args, int argc, cha
     cmd_parse(tool, args, argc, argv);
     cmd_add_configured_options();
     cmd_consistency_options();
+    if (args->count > 0 && es_has_word(tool->lists, args->operands[0]) && !cmd_was_given("json") && !cmd_output_given())
+        cmd_page_if_long();
 }
 
 int cmd_open_store(unsigned flags, esdb **out) {

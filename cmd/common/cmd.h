@@ -42,11 +42,14 @@
 
 /* Description of a tool. Texts end without newline; synopsis, examples and notes may have several lines. */
 struct cmd_tool {
-    const char *name;     /* "esdb-read" */
-    const char *synopsis; /* one usage per line, without the name: "[options] [STREAM...]" */
-    const char *summary;  /* one line, begins in lower case, no full stop */
-    const char *examples; /* as typed, one per line, with "# comment" lines in between */
-    const char *notes;    /* after the options in --help; NULL: none */
+    const char *name;         /* "esdb-read" */
+    const char *synopsis;     /* one usage per line, without the name: "[options] [STREAM...]" */
+    const char *summary;      /* one line, begins in lower case, no full stop */
+    const char *examples;     /* as typed, one per line, with "# comment" lines in between; -h shows the first three */
+    const char *notes;        /* after the options in --help; NULL: none */
+    const char *main_options; /* at most eight, for -h: "all type"; NULL: all */
+    const char *lists;        /* the actions whose output goes through the pager if it is long: "list info" */
+    void (*print_contents)(struct cmd_out *out); /* a section after the examples; NULL: none */
     const struct es_option_group *groups;
     unsigned statuses;     /* CMD_STATUS bits */
     unsigned newer_groups; /* bit N: all options of groups[N] count as ES_NEWER */
@@ -63,6 +66,7 @@ void cmd_parse(const struct cmd_tool *tool, struct cmd_args *args, int argc, cha
 
 /* Prints what -h or --help asks for, and exits. */
 void cmd_help(const struct cmd_tool *tool, const struct cmd_given *g) __attribute__((noreturn));
+void cmd_print_short_help(const struct cmd_tool *tool); /* that of -h */
 
 /* Opens the store of store.h. Returns 0, or an exit status after a message. The caller owns *out. If the store is at an
  * address, the server does the rest of the tool's work, and this exits or fails: cmd_run_remotely(). */

@@ -1,11 +1,16 @@
 /* help.c: -h, --help and --help=options (for pages and completions). */
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "cmd/common/cmd.h"
+#include "cmd/output/pager.h"
 
 #define HELP_WIDTH 80u
 #define HELP_COLUMN 31u /* where the description of an option begins */
+#define SHORT_USAGES 3u /* of more usages, -h only names the actions */
+#define SHORT_EXAMPLES 3u
+#define NAMES_ROOM 64
 
 /* Prints text from `column` on. A word that would cross the margin begins a new line, indented by `indent`. Returns the
  * column after the last word. */
@@ -18,6 +23,8 @@ static unsigned put_words(struct cmd_out *out, unsigned column, unsigned indent,
         if (spaces > (size_t)(end - text))
             spaces = (size_t)(end - text);
         word = strcspn(text + spaces, " \n");
+        if (word > (size_t)(end - text) - spaces)
+            word = (size_t)(end - text) - spaces;
         if (column > indent && column + spaces + word > HELP_WIDTH) {
             cmd_out_printf(out, "\n%*s", (int)indent, "");
             column = indent;
@@ -31,24 +38,35 @@ static unsigned put_words(struct cmd_out *out, unsigned column, unsigned indent,
     return column;
 }
 
-static void print_option(struct cmd_out *out, const struct es_option *o) {
-    char left[64] = "      ";
-    size_t len = strlen(left);
+/* Writes the left column: "  -n, --limit N". Returns its length. */
+static unsigned name_option(char left[NAMES_ROOM], const struct es_option *o) {
+    size_t len = (size_t)snprintf(left, NAMES_ROOM, "      ");
 
     if (o->short_name)
-        len = (size_t)snprintf(left, sizeof left, "  -%c%s", o->short_name, o->name ? ", " : "");
+        len = (size_t)snprintf(left, NAMES_ROOM, "  -%c%s", o->short_name, o->name ? ", " : "");
     if (o->name)
-        len += (size_t)snprintf(left + len, sizeof left - len, "--%s", o->name);
+        len += (size_t)snprintf(left + len, NAMES_ROOM - len, "--%s", o->name);
     if (o->argument && o->argument[0] == '[')
-        snprintf(left + len, sizeof left - len, "[=%s", o->argument + 1);
+        snprintf(left + len, NAMES_ROOM - len, "[=%s", o->argument + 1);
     else if (o->argument)
-        snprintf(left + len, sizeof left - len, " %s", o->argument);
-    if (strlen(left) > HELP_COLUMN - 2)
-        cmd_out_printf(out, "%s\n%*s", left, (int)HELP_COLUMN, "");
+        snprintf(left + len, NAMES_ROOM - len, " %s", o->argument);
+    return (unsigned)strlen(left);
+}
+
+/* Prints an option with the first `len` bytes of its description, which begins at `column`. */
+static void print_option_at(struct cmd_out *out, const struct es_option *o, unsigned column, size_t len) {
+    char left[NAMES_ROOM];
+
+    if (name_option(left, o) > column - 2)
+        cmd_out_printf(out, "%s\n%*s", left, (int)column, "");
     else
-        cmd_out_printf(out, "%-*s", (int)HELP_COLUMN, left);
-    put_words(out, HELP_COLUMN, HELP_COLUMN, o->help, strlen(o->help));
+        cmd_out_printf(out, "%-*s", (int)column, left);
+    put_words(out, column, column, o->help, len);
     cmd_out_text(out, "\n");
+}
+
+static void print_option(struct cmd_out *out, const struct es_option *o) {
+    print_option_at(out, o, HELP_COLUMN, strlen(o->help));
 }
 
 static void print_indented(struct cmd_out *out, const char *text, const char *prefix) {
@@ -129,6 +147,8 @@ static void print_long_help(struct cmd_out *out, const struct cmd_tool *tool) {
         cmd_out_text(out, "\nExamples:\n");
         print_indented(out, tool->examples, "  ");
     }
+    if (tool->print_contents)
+        tool->print_contents(out);
     cmd_out_text(out, "\n");
     print_usage(out, tool);
     for (const struct es_option_group *g = tool->groups; g && g->title; g++) {
@@ -152,11 +172,110 @@ static void print_long_help(struct cmd_out *out, const struct cmd_tool *tool) {
         }
 }
 
-static void print_short_help(struct cmd_out *out, const struct cmd_tool *tool) {
-    print_usage(out, tool);
-    for (const struct es_option *const *o = cmd_all_options(); *o; o++)
-        print_option(out, *o);
+/* ---- -h: one screen, made of parts of --help ---- */
+
+static const char *next_line(const char *text) {
+    const char *end = strchrnul(text, '\n');
+
+    return *end ? end + 1 : end;
 }
+
+/* Prints the usages that begin with an action as one: "create | list | remove ...". */
+static void print_short_usage(struct cmd_out *out, const struct cmd_tool *tool) {
+    const unsigned indent = (unsigned)(strlen("Usage: ") + strlen(tool->name) + 1);
+    struct es_buffer actions = {0};
+    const char *word = "Usage:", *last = "";
+    unsigned count = 0;
+
+    for (const char *line = tool->synopsis; *line; line = next_line(line))
+        count++;
+    for (const char *line = tool->synopsis; *line; line = next_line(line)) {
+        size_t len = strcspn(line, " \n");
+
+        if (count <= SHORT_USAGES || !islower((unsigned char)*line)) {
+            cmd_out_printf(out, "%-6s %s %.*s\n", word, tool->name, (int)strcspn(line, "\n"), line);
+            word = "";
+        } else if (strncmp(line, last, len + 1) != 0) {
+            es_buffer_add_string(&actions, *last ? " | " : "");
+            for (size_t i = 0; i < len; i++)
+                es_buffer_add_text(&actions, line[i] == '|' ? FMT_TEXT(" | ") : (struct esdb_text){line + i, 1});
+            last = line;
+        }
+    }
+    if (*last) {
+        es_buffer_add(&actions, " ...", sizeof " ...");
+        cmd_out_printf(out, "%-6s %s ", word, tool->name);
+        put_words(out, indent, indent, cmd_buffer_text(&actions).at, actions.len - 1);
+        cmd_out_text(out, "\n");
+    }
+    es_buffer_release(&actions);
+}
+
+/* Leaves out comments, and commands that only prepare for the tool. An indented line continues a command. */
+static void print_first_examples(struct cmd_out *out, const struct cmd_tool *tool) {
+    unsigned count = 0;
+    bool is_shown = false;
+
+    cmd_out_text(out, "\nExamples:\n");
+    for (const char *line = tool->examples; *line; line = next_line(line)) {
+        size_t len = strcspn(line, "\n");
+
+        if (*line != ' ')
+            is_shown = *line != '#' && memmem(line, len, tool->name, strlen(tool->name)) && ++count <= SHORT_EXAMPLES;
+        if (is_shown)
+            cmd_out_printf(out, "  %.*s\n", (int)len, line);
+    }
+}
+
+/* Returns the length of the first clause of a description, and of those after it that fit into `room`. */
+static size_t clauses_within(const char *help, size_t room) {
+    size_t len = 0;
+    int depth = 0;
+
+    for (size_t i = 0; len == 0 || i <= room; i++) {
+        if (help[i] == '\0')
+            return i;
+        depth += (help[i] == '(') - (help[i] == ')');
+        if (help[i] == ';' && depth == 0)
+            len = i;
+    }
+    return len;
+}
+
+static bool is_main_option(const struct cmd_tool *tool, const struct es_option *o) {
+    if (tool->main_options)
+        return o->name && es_has_word(tool->main_options, o->name);
+    return o->id != CMD_OPT_HELP && o->id != CMD_OPT_VERSION;
+}
+
+static void print_main_options(struct cmd_out *out, const struct cmd_tool *tool) {
+    char left[NAMES_ROOM];
+    unsigned column = 0;
+
+    for (const struct es_option *const *o = cmd_all_options(); *o; o++)
+        if (is_main_option(tool, *o) && name_option(left, *o) + 2 > column)
+            column = name_option(left, *o) + 2;
+    if (column == 0)
+        return;
+    cmd_out_text(out, "\nOptions:\n");
+    for (const struct es_option *const *o = cmd_all_options(); *o; o++)
+        if (is_main_option(tool, *o))
+            print_option_at(out, *o, column, clauses_within((*o)->help, HELP_WIDTH - column));
+}
+
+void cmd_print_short_help(const struct cmd_tool *tool) {
+    struct cmd_out *out = cmd_stdout();
+
+    print_short_usage(out, tool);
+    cmd_out_printf(out, "%c%s.\n", toupper((unsigned char)*tool->summary), tool->summary + 1);
+    print_first_examples(out, tool);
+    if (tool->print_contents)
+        tool->print_contents(out);
+    print_main_options(out, tool);
+    cmd_out_printf(out, "For the rest, see '%s --help' or 'man %s'.\n", tool->name, tool->name);
+}
+
+/* ---- for programs ---- */
 
 static void print_option_lines(struct cmd_out *out) {
     for (const struct es_option *const *all = cmd_all_options(); *all; all++) {
@@ -173,11 +292,14 @@ void cmd_help(const struct cmd_tool *tool, const struct cmd_given *g) {
 
     if (g->value && strcmp(g->value, "options") != 0)
         cmd_usage_error("--help=%s: only --help=options is known", g->value);
-    if (g->value)
+    if (g->value) {
         print_option_lines(out);
-    else if (strcmp(g->option, "-h") == 0)
-        print_short_help(out, tool);
-    else
+    } else if (strcmp(g->option, "-h") == 0) {
+        cmd_print_short_help(tool);
+    } else {
+        if (!cmd_was_given("no-pager"))
+            cmd_page_if_long();
         print_long_help(out, tool);
+    }
     exit(cmd_finish(0));
 }

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "cmd/config/config.h"
+#include "cmd/output/pager.h"
 #include "cmd/process/served.h"
 #include "cmd/process/write_behind.h"
 #include "format/text/base64.h"
@@ -248,6 +249,7 @@ int cmd_finish_printing(int status) {
 int cmd_finish(int status) {
     status = cmd_finish_printing(status);
     if (standard.fd >= 0) {
+        cmd_pager_finish();
         if (cmd_out_flush(&standard) != 0 && status == 0)
             status = ES_EXIT_SYSTEM;
         if (close(standard.fd) != 0 && errno != EINTR && !standard.failed) {

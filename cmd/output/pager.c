@@ -1,5 +1,5 @@
 /* pager.c: see pager.h. */
-#include "cmd/read/pager.h"
+#include "cmd/output/pager.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -7,10 +7,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cmd/common/cmd.h"
+#include "cmd/output/out.h"
+#include "cmd/process/served.h"
 #include "libcore/os/spawn.h"
 
 extern char **environ;
@@ -72,4 +74,54 @@ void cmd_pager_begin(void) {
     }
     close(ends[0]);
     close(ends[1]);
+}
+
+/* ---- only if the output is long ---- */
+
+static struct {
+    struct cmd_out *out; /* NULL: nothing is held back */
+    struct es_buffer text;
+    unsigned lines_left; /* until it fills the terminal, and leaves no line for the prompt */
+} held;
+
+static unsigned terminal_height(void) {
+    struct winsize size;
+
+    return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row > 0 ? size.ws_row : 24;
+}
+
+static void print_held(void) {
+    struct cmd_out *out = held.out;
+    struct esdb_text text = cmd_buffer_text(&held.text);
+
+    held.out = NULL;
+    out->sink = NULL;
+    cmd_out_add(out, text.at, text.len);
+    cmd_out_flush(out);
+    es_buffer_release(&held.text);
+}
+
+static void hold(const char *at, size_t len) {
+    es_buffer_add(&held.text, at, len);
+    for (size_t i = 0; i < len && held.lines_left > 0; i++)
+        held.lines_left -= at[i] == '\n';
+    if (held.lines_left > 0)
+        return;
+    cmd_pager_begin();
+    print_held();
+}
+
+void cmd_page_if_long(void) {
+    if (cmd_is_served() || !cmd_stdout()->terminal)
+        return;
+    held.out = cmd_stdout();
+    held.out->sink = hold;
+    held.lines_left = terminal_height();
+}
+
+void cmd_pager_finish(void) {
+    if (held.out)
+        cmd_out_flush(held.out);
+    if (held.out) /* that has not made it long */
+        print_held();
 }

@@ -1,0 +1,15 @@
+/* pager.h: sends terminal output through $PAGER, like git. */
+#ifndef CMD_OUTPUT_PAGER_H
+#define CMD_OUTPUT_PAGER_H
+
+/* Redirects standard output, and messages for the same terminal, to $PAGER (default: less); the tool exits after the pager. Does nothing if there is no pager, or $PAGER is empty or cat. */
+void cmd_pager_begin(void);
+
+/* Does the same once the output is too long for the terminal, and holds it back until that is known. Does nothing unless
+ * standard output is a terminal. */
+void cmd_page_if_long(void);
+
+/* For cmd_finish(): prints what is still held back. */
+void cmd_pager_finish(void);
+
+#endif
