@@ -136,7 +136,7 @@ void cmd_draw_json(esdb_trace *t) {
 /* ---- Graphviz ---- */
 
 /* Text inside a quoted string: makes control characters visible, then escapes '"' and '\'. */
-static void put_quoted(struct cmd_out *out, struct esdb_text text) {
+static void put_quoted(struct cmd_out *out, struct esdb_text text, bool is_label) {
     char shown[4 * TEXT_MAX];
     size_t len = cmd_make_visible(text.at, text.len < TEXT_MAX ? text.len : TEXT_MAX, "", shown);
 
@@ -144,12 +144,14 @@ static void put_quoted(struct cmd_out *out, struct esdb_text text) {
         if (shown[i] == '"' || shown[i] == '\\')
             cmd_out_add(out, "\\", 1);
         cmd_out_add(out, &shown[i], 1);
+        if (shown[i] == '&' && is_label) /* Graphviz would decode &lt; and &#65; */
+            cmd_out_text(out, "amp;");
     }
 }
 
 static void put_dot_id(struct cmd_out *out, struct esdb_text id) {
     cmd_out_text(out, "\"");
-    put_quoted(out, id);
+    put_quoted(out, id, false);
     cmd_out_text(out, "\"");
 }
 
@@ -175,9 +177,9 @@ void cmd_draw_dot(struct cmd_out *out, esdb_trace *t, struct esdb_text name) {
         cmd_out_text(out, "    ");
         put_dot_id(out, n->event_id);
         cmd_out_text(out, " [label=\"");
-        put_quoted(out, n->event_type);
+        put_quoted(out, n->event_type, true);
         cmd_out_text(out, "\\n");
-        put_quoted(out, n->stream_id);
+        put_quoted(out, n->stream_id, true);
         cmd_out_printf(out, "@%llu\"];\n", (unsigned long long)n->version);
     }
     for (size_t i = 0; i < info.gaps; i++) {
@@ -186,7 +188,7 @@ void cmd_draw_dot(struct cmd_out *out, esdb_trace *t, struct esdb_text name) {
         cmd_out_text(out, "    ");
         put_dot_id(out, g->causation_id);
         cmd_out_text(out, " [style=dashed, label=\"");
-        put_quoted(out, g->causation_id);
+        put_quoted(out, g->causation_id, true);
         cmd_out_printf(out, "\\n%s\"];\n", g->in_store ? "not of this correlation" : "not in the store");
     }
     for (size_t i = 0; i < info.nodes; i++) {

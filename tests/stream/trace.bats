@@ -229,6 +229,13 @@ cycle    none'
     fi
 }
 
+@test "what looks like an entity stays as it is in the labels of DOT" {
+    event 'a&b' '"&gt;"' 's&amp;' 'T&#65;' | esdb-append -q
+    run -9 esdb-trace dot 'a&b'
+    assert_line '    "a&b" [label="T&amp;#65;\ns&amp;amp;@0"];'
+    assert_line '    "&gt;" [style=dashed, label="&amp;gt;\nnot in the store"];'
+}
+
 @test "a cause that is not in the store is named, and the status is 9" {
     {
         CORRELATION=c event orphan '"gone"'
