@@ -319,11 +319,11 @@ static void reap(struct es_commands *s, struct es_worker *w) {
     }
 }
 
-/* Returns when to hint that a loop, which has never answered, may be buffering its output. */
+/* Returns when to hint that a loop may be buffering its output. Earlier answers prove nothing: a full buffer is written. */
 static uint64_t hint_at(const struct es_commands *s, const struct es_worker *w) {
-    bool is_silent = s->o->mode == ES_COMMAND_LOOP && s->answers == 0 && w->count > 0 && w->end == ES_END_NOT;
+    bool is_silent = s->o->mode == ES_COMMAND_LOOP && w->count > 0 && w->end == ES_END_NOT;
 
-    return is_silent && s->t->is_verbose && !s->has_hinted ? w->began_ms + ES_SILENCE_MS : ES_NEVER;
+    return is_silent && !s->stopping && !s->has_hinted ? w->began_ms + ES_SILENCE_MS : ES_NEVER;
 }
 
 /* Returns when working children are told to end. */

@@ -70,8 +70,7 @@ static void answer(struct es_commands *s, struct es_worker *w, const char *at, s
     }
     w->answered = true;
     w->deaths = 0;
-    if (s->o->timeout_ms > 0)
-        w->began_ms = es_monotonic_ms();
+    w->began_ms = es_monotonic_ms();
     if (ok) {
         es_worker_succeed(s, w);
         return;

@@ -20,7 +20,7 @@ enum {
     ES_STDERR_TAIL = 4096,     /* kept for a failure; fits into the event that parks it */
     ES_REASON_MAX = 1024,      /* of "fail REASON" */
     ES_CORRELATION_MAX = 1024, /* a longer correlation id is not passed on */
-    ES_SILENCE_MS = 5000,      /* without a first answer, before a hint is given */
+    ES_SILENCE_MS = 10000,     /* without an answer, before a hint is given */
     ES_REPLY_MAX = 16 << 10,   /* a longer line is not a valid answer */
 };
 #define ES_NEVER UINT64_MAX

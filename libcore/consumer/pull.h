@@ -26,7 +26,7 @@ struct esdb_consumer {
     uint64_t max;         /* limit of events in flight */
     uint64_t backoff_max_ms;
     bool holds_streams; /* park later events of a stream that has a parked event */
-    bool is_verbose;    /* report each failed attempt, and a loop that does not answer */
+    bool is_verbose;    /* report each failed attempt */
     bool reads_past;    /* streams that have to wait; needs ES_LANES, and neither a group nor a queue */
     enum es_recorded (*recall)(void *context, uint64_t position, uint32_t lane); /* may be NULL */
     void *recall_context;

@@ -23,7 +23,7 @@ struct es_follower_options {
     bool has_queue_max;            /* for commands only if this is set */
     uint64_t backoff_max_ms;
     bool holds_streams; /* park later events of a stream that has a parked event */
-    bool is_verbose;    /* tell of each failed attempt, and of a loop that does not answer */
+    bool is_verbose;    /* tell of each failed attempt */
 };
 
 /* Pointers are valid until the follower is closed. */

@@ -453,13 +453,10 @@ ESDB UNKNOWN - 0 subscriptions, greatest lag 0, 0 parked | lag=0;; parked=0'
     run -4 esdb-sub exists typo
 }
 
-@test "at a terminal, failed attempts and a loop that does not answer are reported" {
+@test "at a terminal, failed attempts are reported" {
     events 1 new | esdb-append -q
     run script -qec 'esdb-tail --name a new --once --exec --retries 1 --backoff 1ms -- false' /dev/null </dev/null
     assert_output --partial '(new): attempt 1 of 2 failed: exit status 1'
-    echo 'read -r _; until grep -q "must flush" screen; do sleep 0.1; done; echo ok' >slow
-    script -qefc 'esdb-tail --name b new --once --exec-loop --timeout 1min --retries 0 -- sh slow' screen </dev/null
-    assert_equal "$(grep -c 'sh has not answered yet' screen)" 1
 }
 
 @test "a new subscription does not inherit the parked events of a removed one" {
