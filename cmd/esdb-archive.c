@@ -79,8 +79,9 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
     cmd_check_action_options(name);
     if (r->action != READ && cmd_output_given())
         cmd_usage_error("an output option can only be used with read, not with %s", name);
-    if (r->json && (r->action == READ || r->action == EXISTS || r->action == DELETE))
+    if (r->json && (r->action == EXISTS || r->action == DELETE))
         cmd_usage_error("--json cannot be used with %s", name);
+    cmd_refuse_both("json", "output");
     if (r->action > VERIFY && count == 0)
         cmd_usage_error("%s: missing KEY", name);
     if (r->action > READ && cmd_selection_given(0))
@@ -115,8 +116,11 @@ int main(int argc, char **argv) {
     r.json = r.json || !cmd_stdout()->terminal;
     if (r.action == PARSE_KEY)
         return cmd_finish(cmd_archive_parse_keys(&r, args.operands + 1, args.count - 1));
-    if (r.action == READ)
+    if (r.action == READ) {
+        if (!cmd_has("json"))
+            cmd_print_for_people();
         cmd_print_begin();
+    }
     int status = cmd_open_store(r.action == RESTORE ? ESDB_APPEND : ESDB_READ, &db);
     if (status != 0)
         return cmd_finish(status);

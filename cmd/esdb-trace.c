@@ -80,6 +80,7 @@ static void check(const struct command *c, const struct cmd_args *args) {
         cmd_usage_error("%s: invalid option %s", c->name, foreign->option);
     if (cmd_output_given() && !es_has_word(ES_TRACE_EVENT_ACTIONS, c->name))
         cmd_usage_error("%s: prints no events: cannot use --output, --fields, --jq or -0", c->name);
+    cmd_refuse_both("json", "output");
     if (args->count - 1 < c->ids)
         cmd_usage_error(c->ids == 2 ? "%s: requires two IDs" : "%s: missing ID", c->name);
     if (args->count - 1 > c->ids)
@@ -132,6 +133,8 @@ int main(int argc, char **argv) {
     check(c, &args);
     if (c->run == cmd_trace_effects && cmd_has("max") && !r.all && !cmd_output_is_own())
         cmd_usage_error("effects: --max requires --all");
+    if (!r.json && es_has_word(ES_TRACE_EVENT_ACTIONS, c->name))
+        cmd_print_for_people();
     cmd_print_begin();
     if ((status = cmd_open_store(ESDB_READ, &r.db)) != 0)
         return cmd_finish(status);

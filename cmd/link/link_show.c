@@ -4,6 +4,7 @@
 
 #include "cmd/link/link_actions.h"
 #include "cmd/output/text_table.h"
+#include "format/text/json_path.h"
 
 static const char *const states[] = {[ESDB_LINK_VIEW] = "view",
                                      [ESDB_LINK_STOPPED] = "stopped",
@@ -119,6 +120,34 @@ static void put_skipped(void *context, struct esdb_text json) {
     cmd_out_text(context, "\n");
 }
 
+/* Returns a member of an object as text. Strings are decoded to *room, which is advanced. */
+static struct esdb_text member_text(struct esdb_text object, const char *key, char **room) {
+    struct esdb_text json = fmt_json_get(object, key), text = {*room, 0};
+    const struct fmt_json_value string = {.at = json.at, .len = json.len, .kind = '"'};
+
+    if (!json.at)
+        return fmt_text("-");
+    if (json.at[0] != '"' || fmt_json_unescape(&string, *room, &text.len) != 0)
+        return json;
+    *room += text.len;
+    return text;
+}
+
+static void put_skipped_row(void *context, struct esdb_text json) {
+    static const struct cmd_table_column columns[] = {{.title = "POSITION", .is_number = true},
+                                                      {.title = "STREAM", .most = 20, .color = CMD_KEY},
+                                                      {.title = "TYPE", .most = 20},
+                                                      {.title = "REASON"}};
+    static const char *const keys[] = {"position", "stream_id", "event_type", "reason"};
+    struct esdb_text row[4];
+    char *texts = cmd_alloc(json.len), *room = texts;
+
+    for (int i = 0; i < 4; i++)
+        row[i] = member_text(json, keys[i], &room);
+    cmd_table_row(context, columns, 4, row, '\n');
+    free(texts);
+}
+
 /* lag: NULL for the short form of list. */
 static void print_link(const esdb_link *l, const struct link_request *r, const struct lag *lag) {
     struct cmd_out *out = cmd_stdout();
@@ -151,7 +180,8 @@ static int show(esdb *db, const struct link_request *r, struct esdb_text name, b
     if (rc == 0 && is_brief)
         print_link(l, r, NULL);
     else if (rc == 0 && r->skipped)
-        rc = esdb_link_skipped(l, put_skipped, cmd_stdout(), &err);
+        rc = esdb_link_skipped(l, r->json || !cmd_stdout()->terminal ? put_skipped : put_skipped_row, cmd_stdout(),
+                               &err);
     else if (rc == 0 && (rc = find_lag(l, &lag, &err)) == 0)
         print_link(l, r, &lag);
     esdb_link_close(l);

@@ -1,6 +1,7 @@
 /* sub_change.c: esdb-sub create, ack, seek, remove and parked. */
 #include <stdlib.h>
 
+#include "cmd/output/text_table.h"
 #include "cmd/process/served.h"
 #include "cmd/select/as_of.h"
 #include "cmd/sub/sub.h"
@@ -152,8 +153,49 @@ static bool is_named(uint64_t position, char **positions, int count) {
     return false;
 }
 
-static int list_parked(esdb *db, const char *action, const char *name, const struct esdb_parked_entry *list, size_t n,
-                       char **positions, int count) {
+static struct esdb_text last_line(struct esdb_text text) {
+    while (text.len > 0 && text.at[text.len - 1] == '\n')
+        text.len--;
+
+    const char *end = text.len > 0 ? memrchr(text.at, '\n', text.len) : NULL;
+
+    return end ? (struct esdb_text){end + 1, text.len - (size_t)(end + 1 - text.at)} : text;
+}
+
+/* ESDB_END: the record no longer exists. */
+static int put_parked_row(esdb *db, const char *name, const struct esdb_parked_entry *entry, struct esdb_error *err) {
+    static const struct cmd_table_column columns[] = {{.title = "position", .is_number = true},
+                                                      {.title = "stream", .most = 20, .color = CMD_KEY},
+                                                      {.title = "type", .most = 20},
+                                                      {.title = "attempts", .is_number = true},
+                                                      {.title = "reason"}};
+    char position[20], attempts[20], *texts;
+    struct es_buffer why = {0};
+    struct esdb_parked p;
+    int rc = esdb_parked_get(db, fmt_text(name), entry, &p, &texts, err);
+
+    if (rc != 0)
+        return rc;
+    es_buffer_add_string(&why, entry->retry ? "(to be retried) " : "");
+    es_buffer_add_text(&why, p.reason);
+    if (last_line(p.stderr_tail).len > 0) {
+        es_buffer_add_string(&why, ": ");
+        es_buffer_add_text(&why, last_line(p.stderr_tail));
+    }
+    const struct esdb_text row[] = {{position, cmd_put_number(position, p.position)},
+                                    p.stream_id,
+                                    p.event_type,
+                                    {attempts, cmd_put_number(attempts, p.attempts)},
+                                    cmd_buffer_text(&why)};
+
+    cmd_table_row(cmd_stdout(), columns, sizeof row / sizeof *row, row, '\n');
+    es_buffer_release(&why);
+    free(texts);
+    return 0;
+}
+
+static int list_parked(esdb *db, const struct sub_request *r, const char *action, const char *name,
+                       const struct esdb_parked_entry *list, size_t n, char **positions, int count) {
     char room[FMT_NAME_ROOM];
     struct esdb_text stream = fmt_name_join(room, FMT_PARKED_PREFIX, fmt_text(name));
     struct esdb_error err = {0};
@@ -164,6 +206,10 @@ static int list_parked(esdb *db, const char *action, const char *name, const str
 
         if (count > 0 && !is_named(list[i].position, positions, count))
             continue;
+        if (!r->json && strcmp(action, "list") == 0) {
+            rc = put_parked_row(db, name, &list[i], &err);
+            continue;
+        }
         if ((rc = put_record(b, db, stream, list[i].version, &err)) != 0)
             continue;
         es_put_bool(b, "retry", list[i].retry);
@@ -232,7 +278,7 @@ int cmd_sub_parked(esdb *db, const struct sub_request *r, char **operands, int c
     if ((rc = esdb_parked_list_before(db, fmt_text(name), prints ? shown_end() : UINT64_MAX, &list, &n, &err)) != 0)
         return cmd_report(rc, &err);
     if (prints)
-        status = list_parked(db, action, name, list, n, operands + 2, count - 2);
+        status = list_parked(db, r, action, name, list, n, operands + 2, count - 2);
     if (prints && status == 0)
         status = find_missing(name, list, n, operands + 2, count - 2);
     for (size_t i = 0; i < n && r->all && !prints && status == 0; i++)

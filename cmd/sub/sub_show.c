@@ -1,10 +1,15 @@
 /* sub_show.c: esdb-sub list, info, lag, check and exists. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "cmd/common/cmd.h"
+#include "cmd/output/text_table.h"
 #include "cmd/process/served.h"
 #include "cmd/sub/sub.h"
+#include "format/system_streams.h"
+
+#define HOLDER_ROOM 300 /* for a process id and a host name */
 
 /* A subscription to print. */
 struct shown {
@@ -89,18 +94,17 @@ static void put_time(struct cmd_out *out, uint64_t epoch_us) {
     cmd_out_add(out, text, cmd_put_time(text, epoch_us));
 }
 
-static void put_holder(struct cmd_out *out, const struct esdb_subscription_info *i) {
-    if (i->host.len == 0) {
-        cmd_out_text(out, i->held ? "yes" : "-");
-        return;
-    }
-    cmd_out_printf(out, "%s%llu@", i->held ? "" : "(", (unsigned long long)i->pid);
-    cmd_out_plain(out, i->host);
-    cmd_out_text(out, i->held ? "" : ")");
+static struct esdb_text name_holder(const struct esdb_subscription_info *i, char room[HOLDER_ROOM]) {
+    if (i->host.len == 0)
+        return fmt_text(i->held ? "yes" : "-");
+    snprintf(room, HOLDER_ROOM, "%s%llu@%.*s%s", i->held ? "" : "(", (unsigned long long)i->pid, (int)i->host.len,
+             i->host.at, i->held ? "" : ")");
+    return fmt_text(room);
 }
 
 static void put_page(struct cmd_out *out, const struct shown *s) {
     const struct esdb_subscription_info *i = &s->info;
+    char holder[HOLDER_ROOM];
 
     cmd_out_printf(out, "%-12s ", "subscription");
     cmd_out_plain(out, i->name);
@@ -109,7 +113,7 @@ static void put_page(struct cmd_out *out, const struct shown *s) {
     cmd_out_printf(out, "\n%-12s %llu of %llu\n%-12s %llu events, %llu s\n%-12s ", "checkpoint",
                    (unsigned long long)i->position, (unsigned long long)s->lag.end_position, "lag",
                    (unsigned long long)s->lag.events, (unsigned long long)seconds_behind(&s->lag), "holder");
-    put_holder(out, i);
+    cmd_out_plain(out, name_holder(i, holder));
     if (i->group)
         cmd_out_printf(out, "\n%-12s %u, %u of them held by %u processes", "parts", i->parts, i->parts_held,
                        i->members);
@@ -132,17 +136,20 @@ static void put_page(struct cmd_out *out, const struct shown *s) {
     cmd_out_text(out, "\n");
 }
 
-static void put_row(struct cmd_out *out, const struct shown *s, enum sub_action action) {
-    if (action == LIST)
-        cmd_out_printf(out, "%12llu  ", (unsigned long long)s->info.position);
-    else
-        cmd_out_printf(out, "%12llu %8llu %8llu  ", (unsigned long long)s->lag.events,
-                       (unsigned long long)seconds_behind(&s->lag), (unsigned long long)s->parked);
+static void put_list_row(struct cmd_out *out, const struct esdb_subscription_info *i) {
+    static const struct cmd_table_column columns[] = {{.title = "checkpoint", .width = 12, .is_number = true},
+                                                      {.title = "name", .most = FMT_NAME_ROOM},
+                                                      {.title = "holder"}};
+    char position[20], holder[HOLDER_ROOM];
+    const struct esdb_text row[] = {{position, cmd_put_number(position, i->position)}, i->name, name_holder(i, holder)};
+
+    cmd_table_row(out, columns, sizeof row / sizeof *row, row, '\n');
+}
+
+static void put_lag_row(struct cmd_out *out, const struct shown *s) {
+    cmd_out_printf(out, "%12llu %8llu %8llu  ", (unsigned long long)s->lag.events,
+                   (unsigned long long)seconds_behind(&s->lag), (unsigned long long)s->parked);
     cmd_out_plain(out, s->info.name);
-    if (action == LIST) {
-        cmd_out_text(out, "  ");
-        put_holder(out, &s->info);
-    }
     cmd_out_text(out, "\n");
 }
 
@@ -196,8 +203,10 @@ static int show_one(esdb *db, const struct sub_request *r, struct shown *s, stru
         print_json(s, r->action);
     else if (r->action == INFO)
         put_page(out, s);
+    else if (r->action == LIST)
+        put_list_row(out, &s->info);
     else if (!r->nagios)
-        put_row(out, s, r->action);
+        put_lag_row(out, s);
     return report_stop(s);
 }
 
@@ -221,13 +230,13 @@ static int find_lags(struct shown *shown, size_t n) {
     return cmd_report(rc, &err);
 }
 
-static void put_titles(const struct sub_request *r) {
+static void put_lag_titles(const struct sub_request *r) {
     struct cmd_out *out = cmd_stdout();
 
-    if (r->json || r->nagios || r->action == INFO)
+    if (r->json || r->nagios || r->action == INFO || r->action == LIST)
         return;
     cmd_out_color(out, CMD_DIM);
-    cmd_out_text(out, r->action == LIST ? "  checkpoint  name  holder\n" : "         lag  seconds   parked  name\n");
+    cmd_out_text(out, "         lag  seconds   parked  name\n");
     cmd_out_color(out, CMD_PLAIN);
 }
 
@@ -287,7 +296,7 @@ int cmd_sub_show(esdb *db, const struct sub_request *r, char **names, int count)
         status = cmd_report(esdb_subscription_names(db, &all, &n, &err), &err);
     shown = cmd_alloc((n + 1) * sizeof *shown);
     if (status == 0) {
-        put_titles(r);
+        put_lag_titles(r);
         status = open_all(db, all, names, n, shown);
     }
     if (r->action != LIST)

@@ -16,7 +16,7 @@ const struct es_option es_stream_list_options[] = {
 
 static const struct es_option options[] = {
     {0, "json", NULL, "print JSON objects, one per line, even on a terminal", .flags = ES_BY_ADDRESS,
-     .actions = "list and info and partition and hash"},
+     .actions = "list, info, set, partition and hash"},
     {0},
 };
 
@@ -64,7 +64,7 @@ static const struct es_option hash_options[] = {
 };
 
 const struct es_option_group es_stream_groups[] = {{"Options for list", es_stream_list_options},
-                                                   {"Options for list, info, partition and hash", options},
+                                                   {"Options for list, info, set, partition and hash", options},
                                                    {"Options for info, version and exists", link_options},
                                                    {"Options for version", es_stream_version_options},
                                                    {"Options for delete", es_stream_delete_options},
