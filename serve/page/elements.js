@@ -1,4 +1,5 @@
 // Building blocks of the views. Strings only ever become text nodes or attributes, never markup.
+import {localText, msOf} from './times.js';
 
 // Shows as escapes the characters that are invisible or reorder the text around them.
 export const visible = text => text.replace(/[\0-\t\v-\x1f\x7f-\x9f\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g,
@@ -26,7 +27,10 @@ export const queryOf = parameters => new URLSearchParams(Object.entries(paramete
 export const address = (view, parameters = {}) => `#/${view}?${queryOf(parameters)}`.replace(/\?$/, '');
 export const link = (view, parameters, ...children) => el('a', {href: address(view, parameters)}, ...children);
 export const streamLink = name => el('a', {href: address('stream', {name}), title: visible(name)}, name);
-export const eventLink = (e, ...children) => link('event', {stream: e.stream_id, position: e.position}, ...children);
+
+// `filters` select the events among which the event has a previous and a next one.
+export const eventAddress = (e, filters = {}) => address('event', {stream: e.stream_id, position: e.position, in: queryOf(filters)});
+export const eventLink = (e, ...children) => el('a', {href: eventAddress(e)}, ...children);
 
 export function heading(title, ...rest) {
   document.title = `${visible(title)} – esdb`;
@@ -38,19 +42,14 @@ export const tokenNote = patterns => patterns.length > 0 && el('span.quiet.note'
 
 export const state = (mood, text) => el(`span.state.${mood}`, text);
 
-// Each type keeps its colour.
-export function typeBadge(type) {
-  const badge = el('span.type', {title: visible(type)}, type);
-  badge.style.setProperty('--hue', [...type].reduce((hue, c) => (hue * 37 + c.codePointAt(0)) % 359, 0));
-  return badge;
-}
+export const typeBadge = type => el('span.type', {title: visible(type)}, type);
 
 // A list of [name, value], without those that have no value.
 export const facts = pairs => el('dl.card', pairs.filter(([, value]) => value != null && value !== false)
   .flatMap(([name, value]) => [el('dt', name), el('dd', value)]));
 
 // Makes the rows of `parent` those of the keys. Rows that stay are not touched, so they keep focus and selection.
-function updateRows(parent, keys, makeRow) {
+export function updateRows(parent, keys, makeRow) {
   const focused = parent.contains(document.activeElement) && document.activeElement;
   const wanted = new Set(keys);
   for (const row of [...parent.children]) if (!wanted.has(row.key)) row.remove();
@@ -105,9 +104,8 @@ export function duration(seconds) {
 
 // Local time to the millisecond; the tooltip has UTC to the microsecond.
 export function time(epochUs) {
-  const date = new Date(Number(BigInt(epochUs) / 1000n));
+  const date = new Date(msOf(epochUs));
   if (isNaN(date)) return el('span', `${epochUs} µs`);
-  const local = new Date(date - date.getTimezoneOffset() * 60000).toISOString().replace('T', ' ').slice(0, -1);
   const utc = date.toISOString().replace('Z', String(BigInt(epochUs) % 1000n).padStart(3, '0') + 'Z');
-  return el('time', {title: utc, dateTime: date.toISOString()}, local);
+  return el('time', {title: utc, dateTime: date.toISOString()}, localText(date.getTime()));
 }

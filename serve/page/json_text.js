@@ -48,7 +48,7 @@ export function parseEvent(line) {
   return e;
 }
 
-// Returns nodes that show the text indented and coloured.
+// Returns nodes that show the text indented, with the values in front.
 export function pretty(text) {
   const all = [...tokens(text)].map(([token]) => token), nodes = [];
   const opens = token => token === '{' || token === '[', closes = token => token === '}' || token === ']';
@@ -60,7 +60,7 @@ export function pretty(text) {
     if (opens(token) || token === ',') nodes.push(closes(all[i + 1]) ? token : token + newline());
     else if (closes(token)) nodes.push(opens(all[i - 1]) ? token : newline() + token);
     else if (token === ':') nodes.push(': ');
-    else nodes.push(el(`span.json-${all[i + 1] === ':' ? 'key' : token[0] === '"' ? 'string' : 'value'}`, token));
+    else nodes.push(all[i + 1] === ':' ? token : el('span.json-value', token));
   });
   return nodes;
 }

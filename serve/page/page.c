@@ -21,6 +21,14 @@
     X(requests, js, SCRIPT)                 \
     X(elements, js, SCRIPT)                 \
     X(json_text, js, SCRIPT)                \
+    X(times, js, SCRIPT)                    \
+    X(selection, js, SCRIPT)                \
+    X(task, js, SCRIPT)                     \
+    X(tally, js, SCRIPT)                    \
+    X(chart, js, SCRIPT)                    \
+    X(overview, js, SCRIPT)                 \
+    X(filters, js, SCRIPT)                  \
+    X(download, js, SCRIPT)                 \
     X(view_events, js, SCRIPT)              \
     X(view_event, js, SCRIPT)               \
     X(view_streams, js, SCRIPT)             \

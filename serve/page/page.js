@@ -84,7 +84,10 @@ const KEYS = new Map([
   ['/', () => $('main input')?.focus()],
   ['j', () => moveFocus(1)],
   ['k', () => moveFocus(-1)],
-  ['p', () => $('#pause')?.click()],
+  ['c', () => $('#chart')?.focus()],
+  ['g', () => $('#jump')?.focus()],
+  ...Object.entries({p: '#pause', s: '.task:not([hidden]) button', h: '#previous', l: '#next', H: '#previous-in-stream', L: '#next-in-stream'})
+    .map(([key, button]) => [key, () => $(button)?.click()]),
   ['?', () => $('#keys-dialog').showModal()],
 ]);
 

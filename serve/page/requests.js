@@ -43,13 +43,21 @@ class Problem extends Error {
   }
 }
 
-// Yields the lines of an answer, each cut to lineMax, in arrays as they arrive. Leaving the loop ends the request.
-export async function* batches(path, parameters, signal, lineMax = LINE_MAX) {
-  const fail = () => { throw new Problem({status: 0, detail: 'The server does not answer'}); };
+function fail() {
+  throw new Problem({status: 0, detail: 'The server does not answer'});
+}
+
+// Returns the response if it is a success.
+export async function request(path, parameters, signal) {
   const headers = token ? {Authorization: `Bearer ${token}`} : {};
   const response = await fetch(`${path}?${queryOf(parameters)}`, {headers, signal, cache: 'no-store'}).catch(fail);
-  if (!response.ok)
-    throw new Problem({title: `HTTP status ${response.status}`, ...await response.json().catch(() => ({})), status: response.status});
+  if (response.ok) return response;
+  throw new Problem({title: `HTTP status ${response.status}`, ...await response.json().catch(() => ({})), status: response.status});
+}
+
+// Yields the lines of an answer, each cut to lineMax, in arrays as they arrive. Leaving the loop ends the request.
+export async function* batches(path, parameters, signal, lineMax = LINE_MAX) {
+  const response = await request(path, parameters, signal);
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   let rest = '';
   try {
@@ -98,7 +106,7 @@ function sleep(ms, signal) {
 
 // Runs load(signal, recovered) until it has succeeded, or with `again` until `lifetime` is aborted. It is retried while the server
 // is away, and neither runs nor holds a connection while the page is hidden. A load that does not end calls recovered() itself.
-export async function run(lifetime, load, {again = false, failed = () => {}} = {}) {
+export async function run(lifetime, load, {again = false, pollMs = POLL_MS, failed = () => {}} = {}) {
   let failing = false;
   function recovered() {
     if (failing) reports.dispatchEvent(new Event('recovered'));
@@ -114,7 +122,7 @@ export async function run(lifetime, load, {again = false, failed = () => {}} = {
         if (!signal.aborted) recovered();
         if (!again) return;
       }
-      if (!signal.aborted) await sleep(POLL_MS, signal);
+      if (!signal.aborted) await sleep(pollMs, signal);
     } catch (problem) {
       if (signal.aborted) continue;
       const retries = [0, 502, 503, 504].includes(problem.status);

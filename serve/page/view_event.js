@@ -1,7 +1,10 @@
 // One event, with its causes and effects.
-import {el, eventLink, facts, fill, heading, link, size, streamLink, time, typeBadge} from './elements.js';
+import {save} from './download.js';
+import {el, eventAddress, eventLink, facts, fill, heading, link, size, streamLink, time, typeBadge} from './elements.js';
 import {members, parseEvent, pretty, stringOf} from './json_text.js';
 import {getLines, getWhole, run} from './requests.js';
+import {Scan, filtersOf, locate, selectionOf} from './selection.js';
+import {task} from './task.js';
 
 const SHOWN_MAX = 50000; // characters of data or metadata
 const CAUSES_MAX = 20;
@@ -9,16 +12,10 @@ const EFFECTS_MAX = 200;
 const INDENT_MAX = 12;
 const FIELDS = 'position,stream_id,event_id,event_type,epoch_us,metadata';
 
-function download(name, line) {
-  const href = URL.createObjectURL(new Blob([line, '\n'], {type: 'application/json'}));
-  el('a', {href, download: name}).click();
-  setTimeout(() => URL.revokeObjectURL(href), 60000);
-}
-
 function jsonSection(title, text) {
   if (text === undefined) return [];
   const note = text.length > SHOWN_MAX && `This is the beginning of ${size(new Blob([text]).size)}. The download has all of it.`;
-  return [el('h2', title), note && el('p.warn', note), el('pre.card', {tabIndex: 0}, pretty(text.slice(0, SHOWN_MAX)))];
+  return [el('h2', title), note && el('p.warn', note), el('pre.card.json', {tabIndex: 0}, pretty(text.slice(0, SHOWN_MAX)))];
 }
 
 // Returns the events of a trace. What keeps it from being complete is added to `notes`.
@@ -68,28 +65,57 @@ async function causesAndEffects(e, signal) {
   return [el('ol.links.card', rows), ...[...notes].map(note => el('p.quiet', note))];
 }
 
-function details(line, lifetime) {
+// Returns the buttons that lead to the previous and next event. That is looked for only on a click, since it may take a search.
+function steps(e, filters, lifetime) {
+  const status = el('span.quiet', {ariaLive: 'polite'}), position = Number(e.position);
+  let looking;
+  function step(among, reverse) {
+    let scan;
+    looking?.abort();
+    looking = new AbortController();
+    fill(status, task(AbortSignal.any([lifetime, looking.signal]), 'Searching', async (signal, progress) => {
+      const extent = !scan && await locate(selectionOf(among), signal);
+      if (extent) scan = new Scan(extent.query, ...reverse ? [extent.first.position, position - 1] : [position + 1, extent.last.position],
+        {reverse, limit: 1});
+      await scan?.read(signal, progress);
+      if (scan?.lines[0]) location.hash = eventAddress(parseEvent(scan.lines[0]), filters);
+      else fill(status, `There is no ${reverse ? 'earlier' : 'later'} one.`);
+    }));
+  }
+  const pair = (id, among, text) => el('span.pair', el('span.quiet', text),
+    el('button', {id: `previous${id}`, onclick: () => step(among, true)}, '← Previous'),
+    el('button', {id: `next${id}`, onclick: () => step(among, false)}, 'Next →'));
+  return el('p.toolbar', pair('', filters, Object.keys(filters).length > 0 ? 'In the selection' : 'In the store'),
+    pair('-in-stream', {name: e.stream_id}, 'In its stream'),
+    link(filters.name ? 'stream' : 'events', {...filters, at: position}, 'Show in the list'), status);
+}
+
+function details(line, filters, lifetime) {
   const e = parseEvent(line), metadata = members(e.metadata), links = el('div', el('p.quiet', 'Loading…'));
   const sameAs = key => {
     const id = stringOf(metadata.get(key));
     return id && link('events', {where: `${key}=${id}`}, id.slice(0, 255));
   };
+  const download = () => save(`event-${e.position}.json`, new Blob([line, '\n'], {type: 'application/json'}));
   run(lifetime, async signal => fill(links, await causesAndEffects(e, signal)), {failed: () => fill(links)});
   return [
-    heading(e.event_type, el('button', {onclick: () => download(`event-${e.position}.json`, line)}, 'Download')),
-    facts([['Stream', streamLink(e.stream_id)], ['Version', e.version], ['Position', e.position], ['Time', time(e.epoch_us)],
-      ['Id', el('code', e.event_id)], ['Correlation', sameAs('correlation_id')], ['Actor', sameAs('actor_id')]]),
+    heading(e.event_type, el('button', {onclick: download}, 'Download')),
+    steps(e, filters, lifetime),
     el('div.columns', el('section', jsonSection('Data', e.data ?? 'null'), jsonSection('Metadata', e.metadata)),
-      el('section', el('h2', 'Causes and effects'), links)),
+      el('section', el('h2', 'Event'),
+        facts([['Stream', streamLink(e.stream_id)], ['Version', e.version], ['Position', e.position], ['Time', time(e.epoch_us)],
+          ['Id', el('code', e.event_id)], ['Correlation', sameAs('correlation_id')], ['Actor', sameAs('actor_id')]]),
+        el('h2', 'Causes and effects'), links)),
   ];
 }
 
-export function eventView({stream, position = '0'}, lifetime) {
+export function eventView({stream, position = '0', in: among}, lifetime) {
+  const filters = filtersOf(Object.fromEntries(new URLSearchParams(among)));
   const content = el('div', heading('Event'), el('p.empty', 'Loading…'));
   const missing = text => [heading('Event'), el('p.empty.card', text)];
   run(lifetime, async signal => {
     const [line] = await getWhole('events', {stream, literal: stream && true, from: position, to: position}, signal);
-    fill(content, line ? details(line, lifetime) : missing(`There is no event at position ${position}. It may have been deleted.`));
+    fill(content, line ? details(line, filters, lifetime) : missing(`There is no event at position ${position}. It may have been deleted.`));
   }, {failed: () => fill(content, missing('The event could not be read.'))});
   return [content];
 }

@@ -1,30 +1,38 @@
-// The newest events of the store or of one stream, as they come; with `to`, a page of older ones.
-import {address, count, el, eventLink, fill, heading, link, state, streamLink, table, time, tokenNote, typeBadge} from './elements.js';
+// The events of the store or of one stream, below an overview of them: the newest as they come, or a page of others.
+import {downloadButtons} from './download.js';
+import {count, el, eventAddress, fill, heading, link, state, streamLink, table, time, tokenNote, typeBadge} from './elements.js';
+import {activeFilters, filterForm, isPosition, jumpForm} from './filters.js';
 import {parseEvent} from './json_text.js';
+import {overview} from './overview.js';
 import {batches, getLines, readableStreams, run} from './requests.js';
+import {Scan, filtersOf, isCondition, locate, lowerAscii, positionAt, selectionOf, timeOf} from './selection.js';
+import {task} from './task.js';
+import {shortText} from './times.js';
 
 const ROWS = 100;
-const DRAW_MS = 200; // between updates of the table, however fast events come
+const ROWS_AFTER = 10; // of those, from the target of a jump on
+const DATA_MAX = 200;  // characters in a row
+const DRAW_MS = 200;   // between updates of the table, however fast events come
 const HEARTBEAT_S = 10;
-const COLUMNS = ['Position.number', 'Time.when.extra', 'Stream.name', 'Version.number.narrow.extra', 'Type.name', 'Data.extra'];
-const FILTERS = {stream: ['Stream', 'order-*'], type: ['Type', 'Order*'], where: ['Metadata', 'key=value']};
 
-function eventRow(line) {
+const positionOf = line => Number(parseEvent(line).position);
+
+// Returns the beginning of the data, or the part of it in which a search has found its text.
+function excerpt(data = '', search = '') {
+  const text = isCondition(search) ? '' : JSON.stringify(search).slice(1, -1);
+  const at = text ? lowerAscii(data).indexOf(lowerAscii(text)) : -1, begin = at > 60 ? at - 30 : 0, end = at + text.length;
+  if (at < 0) return [data.slice(0, DATA_MAX)];
+  return [begin > 0 && '…', data.slice(begin, at), el('mark', data.slice(at, end)), data.slice(end, begin + DATA_MAX)];
+}
+
+function eventRow(line, filters) {
   const e = parseEvent(line);
-  return el('tr', el('td.number', eventLink(e, e.position)), el('td.quiet', time(e.epoch_us)), el('td', streamLink(e.stream_id)),
-    el('td.number.quiet', e.version), el('td', typeBadge(e.event_type)),
-    el('td.code.quiet', e.data_base64 ? el('i', 'binary data') : e.data?.slice(0, 200)));
+  return el('tr', el('td.number', el('a', {href: eventAddress(e, filters)}, e.position)), el('td.quiet', time(e.epoch_us)),
+    filters.name ? el('td.quiet', e.version) : el('td', streamLink(e.stream_id)), el('td', typeBadge(e.event_type)),
+    el('td.code', e.data_base64 ? el('i.quiet', 'binary data') : excerpt(e.data, filters.search)));
 }
 
-function filterForm(view, parameters, names) {
-  const inputs = names.map(name => el('input', {name, type: 'search', value: parameters[name] ?? '', placeholder: FILTERS[name][1],
-    spellcheck: false, autocomplete: 'off'}));
-  const onsubmit = event => {
-    event.preventDefault();
-    location.hash = address(view, {name: parameters.name, ...Object.fromEntries(inputs.map(i => [i.name, i.value]))});
-  };
-  return el('form.filters', {onsubmit}, inputs.map(i => el('label', FILTERS[i.name][0], i)), el('button', 'Filter'));
-}
+// ---- the newest events ----
 
 // Calls show() with the newest lines, first to last, once the answer has caught up and whenever more have come. Every connection
 // begins with the last events, so there is no backlog after a pause, and a restored store is simply shown as it is now.
@@ -85,44 +93,129 @@ function liveControls(query, lifetime, show, failed) {
   return [status, button];
 }
 
+function showNewest({selection, rows, summary, showLinks}, lifetime) {
+  let loaded = false;
+  return liveControls({...selection.scope, ...selection.tests}, lifetime, lines => {
+    rows.showLines(lines.toReversed(), {areFresh: loaded});
+    showLinks({to: lines.length === ROWS && positionOf(lines[0]) - 1});
+    summary.update(lines.length === 0 ? [] : undefined);
+    loaded = true;
+  }, () => loaded || rows.showFailure());
+}
+
+// ---- a page of events ----
+
+function positionIn(text) {
+  if (!isPosition(text)) throw new Error(`"${text}" is not a position`);
+  return Number(text);
+}
+
+// Returns the position that divides a page into older and newer events, and how many of its rows are for the newer ones.
+async function divide({at, from, to}, extent, signal) {
+  if (at) return [isPosition(at) ? Number(at) : await positionAt(extent, timeOf(at), signal), ROWS_AFTER];
+  if (from) return [positionIn(from), ROWS];
+  return [to ? positionIn(to) + 1 : Infinity, 0];
+}
+
+async function scansFor(parameters, extent, signal) {
+  const [position, limit] = await divide(parameters, extent, signal), {query, first, last} = extent;
+  const middle = Math.max(first.position, Math.min(position, last.position + 1));
+  return {newer: new Scan(query, middle, last.position, {limit}),
+    older: new Scan(query, first.position, middle - 1, {limit: ROWS - limit, reverse: true})};
+}
+
+function describePage({at, from, to}, marked) {
+  if (!at) return from ? `from position ${from}` : to && `up to position ${to}`;
+  if (!isPosition(at)) return `around ${shortText(timeOf(at))}`;
+  return marked && positionOf(marked) === Number(at) ? `at position ${at}` : `near position ${at}, which is not among them`;
+}
+
+// The overview is counted afterwards, so that the rows come first.
+function showPage({parameters, selection, rows, summary, showLinks}, lifetime) {
+  const note = el('span.quiet.place');
+  let scans;
+  async function load(signal, progress) {
+    const extent = !scans && await locate(selection, signal);
+    if (extent) scans = await scansFor(parameters, extent, signal);
+    if (!scans) {
+      rows.showLines([]);
+      summary.update([]);
+      return;
+    }
+    const {newer, older} = scans, lines = () => [...newer.lines.toReversed(), ...older.lines];
+    for (const scan of [newer, older]) await scan.read(signal, fraction => {
+      progress(fraction);
+      if (lines().length > 0) rows.showLines(lines());
+      else rows.show([], 'Nothing found so far.');
+    });
+    const marked = parameters.at && (newer.lines[0] ?? older.lines[0]);
+    rows.showLines(lines(), {marked});
+    fill(note, describePage(parameters, marked));
+    showLinks({from: !newer.isAtEnd && newer.low, to: !older.isAtEnd && older.high});
+    summary.update(newer.isAtEnd && older.isAtEnd ? lines() : undefined);
+  }
+  return [note, task(lifetime, parameters.search ? 'Searching' : 'Reading', load, {failed: (_, retries) => retries || rows.showFailure()})];
+}
+
+// ---- the views ----
+
 function whenEmpty(parameters) {
-  if (['stream', 'type', 'where', 'to'].some(name => parameters[name])) return ['No events match.'];
+  if (Object.keys(parameters).some(name => name !== 'name' && parameters[name])) return ['No events match.'];
   if (parameters.name) return ['This stream has no events.'];
   return ['No events yet. Append one, and it appears here:', el('code', 'esdb-append -S STORE --type Greeted --no-data hello')];
 }
 
-// The stream is named in a parameter: browsers would resolve the names "." and ".." in a path.
-function list(view, parameters, streams, lifetime, top, changed = () => {}) {
-  const query = {...streams, type: parameters.type, where: parameters.where};
-  let loaded = false;
-  const rows = table(COLUMNS, line => {
-    const row = eventRow(line);
-    row.classList.toggle('fresh', loaded);
+function eventTable(parameters, filters, summary, changed) {
+  let isFresh = false;
+  const rows = table(['Position.number', 'Time', filters.name ? 'Version' : 'Stream', 'Type', 'Data'], line => {
+    const row = eventRow(line, filters);
+    row.classList.toggle('fresh', isFresh);
     return row;
   });
-  const newest = parameters.to && link(view, {...parameters, to: ''}, '← Newest events');
-  const older = el('a', {hidden: true}, 'Older events →');
-  const failed = () => loaded || rows.show([], 'The events could not be read.');
-  function show(newestFirst) {
-    const oldest = newestFirst.length === ROWS ? BigInt(parseEvent(newestFirst.at(-1)).position) : 0n;
-    rows.show(newestFirst, ...whenEmpty(parameters));
-    Object.assign(older, {hidden: oldest === 0n, href: address(view, {...parameters, to: oldest - 1n})});
-    loaded = true;
-    changed(newestFirst);
+  rows.classList.add('events');
+  return Object.assign(rows, {
+    showLines(lines, {areFresh = false, marked} = {}) {
+      isFresh = areFresh;
+      rows.show(lines, ...whenEmpty(parameters));
+      const row = rows.querySelector('tbody').children[lines.indexOf(marked)];
+      row?.setAttribute('aria-current', 'true');
+      row?.querySelector('a').focus();
+      changed();
+    },
+    showFailure() {
+      rows.show([], 'The events could not be read.');
+      summary.hidden = true;
+    },
+  });
+}
+
+function list(view, parameters, lifetime, top, changed = () => {}) {
+  const filters = filtersOf(parameters), forms = [top, filterForm(view, filters), activeFilters(view, filters)];
+  let selection;
+  try {
+    selection = selectionOf(filters);
+  } catch (fault) {
+    return [...forms, el('p.empty.card.bad', `${fault.message}.`)];
   }
-  if (parameters.to) {
-    top.append(el('span.quiet', `up to position ${parameters.to}`));
-    run(lifetime, async signal => show(await getLines('events', {...query, to: parameters.to, reverse: true, limit: ROWS}, signal)), {failed});
-  } else {
-    top.append(...liveControls(query, lifetime, lines => show(lines.toReversed()), failed));
+  const summary = overview(view, filters, selection, lifetime), rows = eventTable(parameters, filters, summary, changed);
+  const links = el('p.buttons'), page = (place, text) => link(view, {...filters, ...place}, text);
+  const isLive = !['at', 'from', 'to', 'search', 'since', 'before'].some(name => parameters[name]);
+  const isPaged = ['at', 'from', 'to'].some(name => parameters[name]);
+
+  // `from` and `to` are where the next newer and older pages begin, or false.
+  function showLinks({from = false, to}) {
+    const [hasNewer, hasOlder] = [from !== false, to !== false && to >= 0];
+    fill(links, hasNewer && page({from}, '← Newer events'), hasOlder && page({to}, 'Older events →'));
+    oldest.hidden = !hasOlder;
   }
-  const filters = Object.keys(FILTERS).filter(name => name !== 'stream' || view === 'events');
-  return [top, filterForm(view, parameters, filters), rows, el('p.buttons', newest, older)];
+  const oldest = Object.assign(page({from: 0}, 'Oldest'), {hidden: true});
+  top.append(...(isLive ? showNewest : showPage)({parameters, selection, rows, summary, showLinks}, lifetime));
+  return [...forms, summary, el('div.toolbar', jumpForm(view, filters), isPaged && page({}, 'Newest'), oldest, downloadButtons(selection)),
+    rows, links];
 }
 
 export const eventsView = (parameters, lifetime) =>
-  list('events', parameters, {stream: parameters.stream || readableStreams()}, lifetime,
-    heading('Events', !parameters.stream && tokenNote(readableStreams())));
+  list('events', parameters, lifetime, heading('Events', !parameters.stream && tokenNote(readableStreams())));
 
 export function streamView(parameters, lifetime) {
   const streams = {stream: parameters.name, literal: true}, summary = el('span.quiet');
@@ -133,5 +226,5 @@ export function streamView(parameters, lifetime) {
     fill(summary, s && `${count(s.count, 'event')}, version ${s.last_version}`);
     stale = false;
   }, {again: true});
-  return list('stream', parameters, streams, lifetime, heading(parameters.name ?? '', summary), () => { stale = true; });
+  return list('stream', parameters, lifetime, heading(parameters.name ?? '', summary), () => { stale = true; });
 }

@@ -6,7 +6,7 @@ import {getLines, getWhole, run} from './requests.js';
 const PARKED_MAX = 200;
 
 const holderOf = s => s.held ? state('good', s.holder ? `${s.holder.host}, process ${s.holder.pid}` : 'running') : state('quiet', 'not running');
-const lagOf = s => s.lag > 0 ? el('span.warn', number(s.lag)) : el('span.quiet', 0);
+const lagOf = s => s.lag > 0 ? el('b', number(s.lag)) : el('span.quiet', 0);
 const behind = s => s.lag > 0 ? duration(s.lag_seconds) : '';
 
 function subscriptionRow(line) {

@@ -1,11 +1,11 @@
 // The page of esdb-httpd, as a user sees it. See run.
 import assert from 'node:assert/strict';
-import {mkdirSync, readFileSync, writeFileSync} from 'node:fs';
+import {mkdirSync, writeFileSync} from 'node:fs';
 import {test} from 'node:test';
-import {append, eventually, newStore, open, serve, start, tool} from './page_setup.mjs';
+import {TIME_ZONE, append, eventually, newStore, open, serve, start, tool} from './page_setup.mjs';
 
 const column = n => `tbody td:nth-child(${n})`;
-const [POSITIONS, STREAMS, TYPES, DATA] = [1, 3, 5, 6].map(column);
+const [POSITIONS, STREAMS, TYPES, DATA] = [1, 3, 4, 5].map(column);
 const event = (stream_id, event_type, rest = {}) => ({stream_id, event_type, ...rest});
 const caused = (stream, type, event_id, causation_id, data) =>
   event(stream, type, {event_id, data, metadata: {correlation_id: 'req-17', causation_id}});
@@ -46,6 +46,7 @@ test('events appear as they come, on one connection that is closed while hidden 
   }
   append(store, [event('s', 'A', {data_base64: 'AAH/'})]);
   await page.shows(`${TYPES}, ${DATA}`, ['A', 'binary data']);
+  await page.shows('.total', ['1 event']);
   await eventually(followers, '1');
 
   const requests = page.urls.length;
@@ -67,6 +68,7 @@ test('events appear as they come, on one connection that is closed while hidden 
   append(store, [event('s', 'C')]);
   await serve(t, ['-S', store], address);
   await page.shows(TYPES, ['C', 'B', 'A']);
+  await page.shows('.total, .names .chip', ['3 events', 'A 1', 'B 1', 'C 1', 's 3']);
   await page.shows('#problem:not([hidden]), [role=status]', ['Live']);
 
   tool('stream', ['-S', store, 'delete', '--hard', '--confirm', 's', 's']);
@@ -79,7 +81,6 @@ test('the keyboard leads from a search to an event with its causes and effects, 
   const background = () => page.evaluate(() => getComputedStyle(document.body).backgroundColor);
   await page.shows(POSITIONS, ['5', '4', '3', '2', '1', '0']);
   await page.shoot('events');
-  assert.deepEqual(await onPhone(page), ['Position', 'Stream', 'Type']);
   await press('2');
   await page.shows(column(1), ['cart-5', 'mail', 'order-4', 'order-5', 'stock']);
   await page.keyboard.type('/der');
@@ -118,7 +119,18 @@ test('names and data made of markup, quotes, escapes and control characters stay
     event(name, name, {event_id: name, data, metadata: {correlation_id: name, causation_id: names[i - 1]}})));
   const {url} = await serve(t, ['-S', store]), page = await open(t, url);
   await page.shows(STREAMS, names.map(shown).reverse());
+  await page.shows('.total', [`${names.length} events`]);
   await page.shoot('hostile');
+  for (const kind of ['.types', '.categories']) await page.activate(`${kind} button`);
+  assert.deepEqual((await page.texts('.types .chip span')).sort(), names.map(shown).sort());
+  assert.deepEqual(await page.texts('main :is(img, script)'), []);
+  const chips = await page.$$eval('.names .chip', all => all.map(a => [a.href, a.title]));
+  for (const [href, name] of chips.filter(([, name]) => /^$|["<\\]/.test(name))) {
+    await page.goto(href);
+    await page.shows(STREAMS, [name || names[2]]);
+  }
+  await page.enter('[name=search]', markup);
+  await page.shows('mark', [markup]);
   for (const [i, name] of names.entries()) {
     await page.keyboard.press('2');
     await page.shows(column(1), names.map(shown));
@@ -166,8 +178,162 @@ test('large numbers keep their digits, and long lists and a 10 MB event are show
   await page.goto(url + '#/event?position=1');
   await page.shows('section', /beginning of 9.5 MiB[^]*"after": "the data"/);
   await page.shoot('large');
-  const [download] = await Promise.all([page.waitForEvent('download'), page.activate('.heading button')]);
-  assert.equal(JSON.parse(readFileSync(await download.path())).data.length, 10e6);
+  assert.equal(JSON.parse(await page.download('.heading button')).data.length, 10e6);
+});
+
+// ---- what is here, and what happened when ----
+
+// Two months around the end of summer time, with gaps. They are too many to be counted in the browser, but a part of them is not.
+const seed = Number(process.env.SEED ?? 1);
+let state = seed;
+const random = n => (state = (state * 48271) % 2147483647) % n;
+const history = Array.from({length: 6000}, () => Date.UTC(2024, 2, 10) + random(20) * 3 * 86400000 + random(2 * 86400) * 1000)
+  .concat(Date.parse('2024-04-08T00:00+09:30') - 1, Date.parse('2024-04-08T00:00+09:30')).sort((a, b) => a - b)
+  .map((ms, position) => ({ms, position, day: new Date(ms).toLocaleDateString('sv', {timeZone: TIME_ZONE}),
+    stream_id: ['order', `order-${random(40)}`, `order-${random(40)}`, `orders-${random(9)}`, `cart-${random(9)}`][random(5)],
+    event_type: ['Placed', 'Placed', 'Placed', 'Paid', 'Paid', 'Ship*', 'Shipped'][random(7)],
+    data: {total: random(500), customer: {city: random(900) ? 'Oslo' : 'São Paulo'}, items: [{sku: `A-${random(999)}`, quantity: 2}]}}));
+const archive = newStore('archive', history.map(({stream_id, event_type, data, ms}) =>
+  event(stream_id, event_type, {data, epoch_us: ms * 1000 + 999})), '--preserve');
+
+const grouped = n => n.toLocaleString('en');
+const newestOf = events => events.slice(-100).reverse().map(e => String(e.position));
+const chipsOf = (events, nameOf) => [...new Set(events.map(nameOf))].sort().map(name => [name, events.filter(e => nameOf(e) === name).length])
+  .sort((a, b) => b[1] - a[1]).map(([name, n]) => `${name} ${grouped(n)}`);
+
+async function showsAllOf(page, events) {
+  await page.shows('.total, .names .chip', [`${grouped(events.length)} events`,
+    ...chipsOf(events, e => e.event_type), ...chipsOf(events, e => e.stream_id.split('-')[0])]);
+  await page.shows(POSITIONS, newestOf(events));
+}
+
+// Returns what the chart says about each of its bars.
+const readChart = page => page.$eval('#chart', chart => [...chart.children].map((_, i) => {
+  chart.dispatchEvent(new KeyboardEvent('keydown', {key: i === 0 ? 'Home' : 'ArrowRight'}));
+  return document.querySelector('.readout').textContent;
+}));
+
+test(`counts, the chart and downloads agree with the events, as the selection is narrowed (SEED=${seed})`, async t => {
+  const page = await open(t, (await serve(t, ['-S', archive])).url), press = key => page.keyboard.press(key);
+  await showsAllOf(page, history);
+  await page.shoot('overview');
+  const bars = (await readChart(page)).map(text => text.match(/^(\S+): ([\d,]+) events?$/).slice(1)), days = bars.map(([day]) => day);
+  assert.deepEqual(bars, days.map(day => [day, grouped(history.filter(e => e.day === day).length)]));
+
+  const box = await page.locator('#chart').boundingBox(), moveTo = i => page.mouse.move(box.x + (i + .5) * box.width / days.length, box.y + 9);
+  await moveTo(40);
+  await page.mouse.down();
+  await moveTo(20);
+  await page.shoot('dragging');
+  await page.mouse.up();
+  let events = history.filter(e => e.day >= days[20] && e.day <= days[40]);
+  await showsAllOf(page, events);
+  await page.shows('.active .chip span', [`From: ${days[20]}`, `Before: ${days[41]}`]);
+
+  await page.mouse.move(0, 0);
+  for (const key of ['c', 'Home', 'ArrowRight', 'Shift+End', 'Shift+ArrowLeft', 'Enter']) await press(key);
+  events = events.filter((e, _, all) => e.day !== all[0].day && e.day !== all.at(-1).day);
+  await showsAllOf(page, events);
+  await page.activate('.categories .chip');
+  await showsAllOf(page, events = events.filter(e => /^order(-|$)/.test(e.stream_id)));
+  await page.activate('.types [title="Ship*"]');
+  await showsAllOf(page, events = events.filter(e => e.event_type === 'Ship*'));
+
+  const lines = tool('read', ['-S', archive, '--all']).split('\n');
+  assert.equal(await page.download('.download button', 1), events.map(e => lines[e.position] + '\n').join(''));
+  const csv = await page.download('.download button', 0), [header, ...rows] = csv.trim().split('\n').map(row => row.split(','));
+  assert.equal(csv[0], '\ufeff');
+  assert.deepEqual(rows.map(row => Number(row[header.indexOf('position')])), events.map(e => e.position));
+
+  await page.activate('.active > :last-child');
+  await showsAllOf(page, history);
+  await page.enter('[name=before]', '2024-02-30');
+  assert.match(await page.$eval('[name=before]', input => input.validationMessage), /A time such as/);
+  await page.goto(page.url().replace(/#.*/, '#/events?since=2024-04-08&before=2024-04-07'));
+  await page.shows('.empty', /ends before it begins/);
+});
+
+test('a search, a jump, and the previous and next event', async t => {
+  const page = await open(t, (await serve(t, ['-S', archive])).url + '#/events?to=0'), press = key => page.keyboard.press(key);
+  const marked = '[aria-current] td:first-child', position = 'main dd:nth-of-type(3)';
+  await page.shows(POSITIONS, ['0']);
+  await page.enter('#jump', '2024-04-08');
+  await page.shows(marked, [String(history.find(e => e.day === '2024-04-08').position)]);
+  await page.enter('#jump', '3,000');
+  await page.shows(POSITIONS, newestOf(history.slice(0, 3010)));
+  await page.activate('.buttons:has(a) a');
+  await page.shows(POSITIONS, newestOf(history.slice(0, 3110)));
+
+  for (const [search, test] of [['77', e => e.data.total === 77 || e.data.items[0].sku.includes('77')],
+    ['.data.total > 497 # large', e => e.data.total > 497], ['sãO pa', e => e.data.customer.city !== 'Oslo']]) {
+    await page.enter('[name=search]', search);
+    await showsAllOf(page, history.filter(test));
+  }
+  await page.shoot('search');
+  const explained = await fetch(page.urls.findLast(url => url.includes('select=')) + '&explain');
+  assert.match(explained.headers.get('Esdb-Message'), /select: native, jq was asked about 0 events/);
+  const found = history.filter(e => e.data.customer.city !== 'Oslo'), [before, last] = found.slice(-2);
+  const earlier = history.findLast(e => e.position < before.position && e.stream_id === before.stream_id);
+  assert.deepEqual([...new Set(await page.texts('mark'))], ['São Pa']);
+  for (const key of ['j', 'Enter']) await press(key);
+  await page.shows(position, [String(last.position)]);
+  await press('l');
+  await page.shows('.toolbar', /There is no later one/);
+  await press('h');
+  await page.shows(position, [String(before.position)]);
+  await press('Shift+H');
+  await page.shows(position, [String(earlier.position)]);
+  await page.activate('.toolbar a');
+  await page.shows(marked, [String(found.find(e => e.position >= earlier.position).position)]);
+  await page.shows('.place', found.includes(earlier) ? /^at position/ : /not among them/);
+});
+
+test('the data has most of the width in any window, and types have no colours', async t => {
+  const page = await open(t, (await serve(t, ['-S', archive])).url + '#/events?to=99&before=2024-03-20');
+  await page.shows('.total', /^[\d,]+ events$/);
+  assert.equal(await page.$$eval('.type', all => new Set(all.map(e => getComputedStyle(e).color + getComputedStyle(e).background)).size), 1);
+  for (const [width, colorScheme] of [[1280, 'dark'], [700, 'light'], [360, 'dark']]) {
+    await page.setViewportSize({width, height: 800});
+    await page.emulateMedia({colorScheme});
+    const [data, whole] = await page.$eval(DATA, cell => [cell.offsetWidth, document.documentElement.scrollWidth]);
+    assert.ok(data > width / 2 && whole <= width, `in ${width} pixels, the data has ${data} and the page ${whole}`);
+    assert.deepEqual(await page.$$eval('td:not(.code)', cells => cells.filter(td => td.scrollWidth > td.clientWidth).length), 0);
+    await page.shoot(`events-${width}-${colorScheme}`);
+  }
+});
+
+test('rows do not wait for counts, and slow answers can be stopped and continued', async t => {
+  const store = newStore('long', Array.from({length: 21000}, (_, i) =>
+    event(`s${i}`, 'S', {data: i === 5 || i === 20990 ? 'needle' : 'hay', epoch_us: 17e14 + Math.floor(i / 10000) * 1000})), '--preserve');
+  const {url} = await serve(t, ['-S', store]), page = await open(t, url + '#/store'), button = '.task:not([hidden]) button';
+  const waiting = new Set();
+  const hold = pattern => page.route(pattern, route => { waiting.add(route.request()); });
+  page.on('requestfailed', request => waiting.delete(request));
+  async function stopAndContinue() {
+    await eventually(() => waiting.size > 0, true);
+    await page.keyboard.press('s');
+    await eventually(() => waiting.size, 0);
+    await page.shows(button, ['Continue']);
+    await page.unrouteAll();
+    await page.keyboard.press('s');
+  }
+  await hold(/since=2023-11-14T22%3A13%3A20.00[01]Z.*count-by/);
+  await page.keyboard.press('1');
+  await page.shows('.total', ['1,000 events so far']);
+  await page.shows(POSITIONS, /^20999\n/);
+  await page.shoot('counting');
+  await stopAndContinue();
+  await page.shows('.total, .names .chip, .names .quiet:not(:empty)', ['21,000 events', 'S 21,000', 'too many to list']);
+
+  await hold(/needle.*from=0&/);
+  await page.enter('[name=search]', 'NEEDLE');
+  await page.shows(POSITIONS, ['20990']);
+  await stopAndContinue();
+  await page.shows(`.total, ${POSITIONS}`, ['2 events', '20990', '5']);
+
+  await page.route(/output=json/, route => route.abort());
+  await page.activate('.download button', 1);
+  await page.shows('#downloads', /events.jsonl was not saved/);
 });
 
 test('subscriptions show their lag and their parked events', async t => {
@@ -208,6 +374,7 @@ test('a token is asked for, stays out of URLs, limits what is shown, and ends wh
   await page.keyboard.press('Enter');
   await page.shows(STREAMS, ['order-5', 'order-4', 'order-4']);
   await page.shows('.heading', /The token shows only order-\*/);
+  await page.shows('.total, .names .chip', ['3 events', 'OrderPlaced 2', 'OrderShipped 1', 'order 3']);
   await page.keyboard.press('3');
   await page.shows('#problem:not([hidden])', /does not allow subscription\/read/);
   await page.goto(url + 'stores/shop/#/streams?search=5');
@@ -221,6 +388,28 @@ test('a token is asked for, stays out of URLs, limits what is shown, and ends wh
   await page.shows('dialog[open]', /revoked/);
   assert.deepEqual([page.url(), ...page.urls].filter(u => !u.startsWith(url) || u.includes(token.split('.')[2])), []);
   assert.deepEqual(await page.evaluate(() => [document.cookie, Object.keys(localStorage).filter(key => key !== 'theme')]), ['', []]);
+});
+
+test('counts, steps and downloads stay within a grant of single streams, even if one does not exist', async t => {
+  const store = newStore('granted', ['order-1', 'order-2', 'cart-1', 'order-3', 'order-1'].map(name => event(name, 'T', {data: name})));
+  tool('token', ['-S', store, 'trust', tool('token', ['keygen', 'granted.key'])]);
+  const token = tool('token', ['-S', store, 'issue', '--key', 'granted.key',
+    ...['order-1', 'order-3', 'order-9', 'cart-*'].flatMap(name => ['--allow', `stream/read=${name}`])]);
+  const {url} = await serve(t, ['-S', store]), page = await open(t, url + '#/store');
+  await page.setExtraHTTPHeaders({Via: '1.1 proxy'});
+  await page.activate('#open-token');
+  await page.enter('#token', token);
+  await page.goto(url + '#/events');
+  await page.shows('.total, .categories .chip', ['4 events', 'order 3', 'cart 1']);
+  await page.activate('.categories .chip');
+  await page.shows(POSITIONS, ['4', '3', '0']);
+  await page.enter('[name=search]', 'ORDER');
+  await page.shows('mark', ['order', 'order', 'order']);
+  assert.deepEqual((await page.download('.download button', 1)).trim().split('\n').map(line => JSON.parse(line).position), [0, 3, 4]);
+  await page.activate('tbody td:first-child a', 2);
+  await page.shows('pre.card', ['"order-1"']);
+  await page.activate('#next');
+  await page.shows('pre.card', ['"order-3"']);
 });
 
 test('the nodes of a cluster are listed', async t => {

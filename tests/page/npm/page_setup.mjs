@@ -2,27 +2,29 @@
 import assert from 'node:assert/strict';
 import {execFileSync, spawn} from 'node:child_process';
 import {once} from 'node:events';
+import {readFileSync} from 'node:fs';
 import {createInterface} from 'node:readline';
 import {after} from 'node:test';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {chromium} from 'playwright-core';
 
+export const TIME_ZONE = 'Australia/Adelaide'; // of the browser: half an hour off, and with summer time
 const PATIENCE_MS = 60000;
 const browser = await chromium.launch({executablePath: process.env.CHROMIUM,
   args: ['--disable-gpu', '--disable-quic', '--no-proxy-server', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1']});
-const context = await browser.newContext({viewport: {width: 1280, height: 720}, reducedMotion: 'reduce', timezoneId: 'UTC'});
+const context = await browser.newContext({viewport: {width: 1280, height: 720}, reducedMotion: 'reduce', timezoneId: TIME_ZONE});
 context.setDefaultTimeout(PATIENCE_MS);
 after(() => browser.close());
 
-export const tool = (name, args, input) => execFileSync(`esdb-${name}`, args, {input, encoding: 'utf8', stdio: 'pipe'}).trim();
+export const tool = (name, args, input) => execFileSync(`esdb-${name}`, args, {input, encoding: 'utf8', stdio: 'pipe', maxBuffer: 1 << 26}).trim();
 
 // An event is an object, or a line of JSON.
-export const append = (store, events) =>
-  tool('append', ['-q', '-S', store], events.map(e => typeof e === 'string' ? e : JSON.stringify(e)).join('\n'));
+export const append = (store, events, ...options) =>
+  tool('append', ['-q', '-S', store, ...options], events.map(e => typeof e === 'string' ? e : JSON.stringify(e)).join('\n'));
 
-export function newStore(name, events = []) {
+export function newStore(name, events = [], ...options) {
   tool('init', [name]);
-  if (events.length > 0) append(name, events);
+  if (events.length > 0) append(name, events, ...options);
   return name;
 }
 
@@ -65,6 +67,15 @@ export async function open(t, url) {
       eventually(async () => expected instanceof RegExp ? (await page.texts(selector)).join('\n') : page.texts(selector), expected),
     // Faster than page.click(), which waits for several frames.
     activate: (selector, n = 0) => page.evaluate(([s, i]) => document.querySelectorAll(s)[i].click(), [selector, n]),
+    async enter(selector, text) {
+      await page.evaluate(s => document.querySelector(s).select(), selector);
+      await page.keyboard.insertText(text);
+      await page.keyboard.press('Enter');
+    },
+    async download(selector, n) {
+      const [download] = await Promise.all([page.waitForEvent('download'), page.activate(selector, n)]);
+      return readFileSync(await download.path(), 'utf8');
+    },
     shoot: name => process.env.SCREENSHOTS && page.screenshot({path: `${process.env.SCREENSHOTS}/${name}.png`}),
   });
   page.on('pageerror', error => page.mishaps.push(error.message));

@@ -1,0 +1,59 @@
+// The forms above a list of events: its filters, and the jump to a position or time.
+import {address, el, visible} from './elements.js';
+import {TIME_EXAMPLE, parseTime, shortText, utcText} from './times.js';
+
+// name: [label, placeholder]. One without a placeholder has no field.
+const FILTERS = {
+  search: ['Search in the data', 'text, or .data.total > 100'], stream: ['Stream', 'order-*'], category: ['Category'],
+  type: ['Type', 'Order*'], where: ['Metadata', 'key=value'], since: ['From', TIME_EXAMPLE], before: ['Before', TIME_EXAMPLE],
+};
+const SEARCH_MAX = 500; // characters; the request contains them twice
+
+// Addresses have times in UTC, so that they select the same events for everyone.
+const isTime = name => name === 'since' || name === 'before';
+const shownValue = (name, value = '') => isTime(name) && !isNaN(parseTime(value)) ? shortText(parseTime(value)) : value;
+
+// A field that refuses text for which faultOf() returns a message.
+function field(properties, faultOf) {
+  const input = el('input', {type: 'search', spellcheck: false, autocomplete: 'off', ...properties});
+  input.oninput = () => input.setCustomValidity(input.value.trim() && faultOf(input.value.trim()) || '');
+  return input;
+}
+
+const onSubmit = go => ({onsubmit(event) {
+  event.preventDefault();
+  location.hash = go();
+}});
+
+// In a narrow window, only the search is shown until the user asks for the other fields.
+export function filterForm(view, filters) {
+  const names = Object.keys(FILTERS).filter(name => FILTERS[name][1] && (name !== 'stream' || view === 'events'));
+  const inputs = names.map(name => field({name, defaultValue: shownValue(name, filters[name]), placeholder: FILTERS[name][1],
+    ...name === 'search' && {maxLength: SEARCH_MAX}}, text => isTime(name) && isNaN(parseTime(text)) && `A time such as ${TIME_EXAMPLE}`));
+  const valueOf = ({name, value}) => isTime(name) ? value.trim() && utcText(parseTime(value)) : name === 'search' ? value.trim() : value;
+  // What was not edited is kept as it was: a local time is ambiguous when clocks go back.
+  const edited = () => Object.fromEntries(inputs.filter(i => i.value !== i.defaultValue).map(i => [i.name, valueOf(i)]));
+  const more = el('button.more', {type: 'button', ariaExpanded: 'false',
+    onclick: () => { more.ariaExpanded = more.ariaExpanded !== 'true'; }}, 'More');
+  return el('form.filters.of-events', onSubmit(() => address(view, {...filters, ...edited()})),
+    inputs.map(i => el('label', FILTERS[i.name][0], i)), el('button', 'Filter'), more);
+}
+
+// The filters that are set; a click removes one.
+export function activeFilters(view, filters) {
+  const chips = Object.keys(FILTERS).filter(name => filters[name]).map(name => {
+    const text = `${FILTERS[name][0].split(' ')[0]}: ${shownValue(name, filters[name])}`;
+    return el('a.chip', {href: address(view, {...filters, [name]: ''}), title: `Remove ${visible(text)}`}, el('span', text), el('b', '×'));
+  });
+  return chips.length > 0 && el('p.active', chips, chips.length > 1 && el('a', {href: address(view, {name: filters.name})}, 'Remove all'));
+}
+
+export const isPosition = text => /^\d+$/.test(text);
+
+export function jumpForm(view, filters) {
+  const plain = text => text.trim().replace(/,(?=\d{3}\b)/g, '');
+  const input = field({id: 'jump', required: true, placeholder: 'Position or time', ariaLabel: 'Go to a position or time'},
+    text => !isPosition(plain(text)) && isNaN(parseTime(text)) && `A position, or a time such as ${TIME_EXAMPLE}`);
+  const at = () => isNaN(parseTime(input.value)) ? plain(input.value) : utcText(parseTime(input.value));
+  return el('form.jump', onSubmit(() => address(view, {...filters, at: at()})), input, el('button', 'Go'));
+}

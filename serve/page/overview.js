@@ -1,0 +1,88 @@
+// What a selection contains: how many events and when, and its types and categories. Each part narrows the selection.
+import {chart} from './chart.js';
+import {address, count, el, fill, number, updateRows, visible} from './elements.js';
+import {escapePattern, token} from './requests.js';
+import {locate} from './selection.js';
+import {Tally} from './tally.js';
+import {task} from './task.js';
+import {utcText} from './times.js';
+
+const [NAMES_FIRST, NAMES_MAX] = [8, 500];
+const UPDATE_MS = 1000;
+const KEEP_MS = 300000;
+
+// Counts that took a while are kept, for the way back from an event or a narrower selection. Not for long: they miss deletions.
+const kept = new Map();
+
+function keep(key, tally) {
+  if (kept.get(key) === tally) return;
+  kept.set(key, tally);
+  setTimeout(() => kept.get(key) === tally && kept.delete(key), KEEP_MS);
+}
+
+// Names with their counts, the most frequent first. Its show() takes a map, or null if there are too many.
+function names(title, addressOf) {
+  const list = el('span.list'), note = el('span.quiet'), more = el('button', {hidden: true, ariaExpanded: 'false', onclick: toggle});
+  const chip = name => el('a.chip', {href: addressOf(name), title: visible(name)}, el('span', name || '(empty)'), ' ', el('b'));
+  let counts, isOpen = false;
+  function toggle() {
+    more.ariaExpanded = isOpen = !isOpen;
+    show(counts);
+  }
+  function show(shown) {
+    const all = [...(counts = shown) ?? []].sort(([a, m], [b, n]) => n - m || (a < b ? -1 : 1));
+    updateRows(list, all.slice(0, isOpen ? NAMES_MAX : NAMES_FIRST).map(([name]) => name), chip);
+    [...list.children].forEach((a, i) => fill(a.lastChild, number(all[i][1])));
+    more.hidden = all.length <= NAMES_FIRST;
+    fill(more, isOpen ? 'Fewer' : `${number(all.length - NAMES_FIRST)} more`);
+    fill(note, !counts ? 'too many to list' : isOpen && all.length > NAMES_MAX && `${number(all.length - NAMES_MAX)} rarer ones are left out`);
+  }
+  return Object.assign(el(`div.names.${title.toLowerCase()}`, el('h2', title), el('div', list, more, note)), {show});
+}
+
+// Nothing is counted until the result's update() is called; it is called again when there are new events. Its argument is
+// the lines of all selected events, if the caller has them.
+export function overview(view, filters, selection, lifetime) {
+  const narrowed = more => address(view, {...filters, ...more}), key = `${token} ${narrowed({})}`;
+  const total = el('b.total'), top = el('div.summary', total);
+  const bars = chart((since, before) => { location.hash = narrowed({since: utcText(since), before: utcText(before)}); });
+  const types = names('Types', name => narrowed({type: escapePattern(name)}));
+  const categories = view === 'events' && names('Categories', name => narrowed({category: name || '-'}));
+  const card = el('section.overview.card', {ariaLabel: 'Overview'}, top, bars, types, categories);
+  let tally = kept.get(key), known, updates = 0, counted = 0;
+
+  function show() {
+    const sum = tally.counts.reduce((a, b) => a + b, 0);
+    card.hidden = sum === 0 && tally.pending.size === 0;
+    fill(total, count(sum, 'event'), tally.pending.size > 0 && ' so far');
+    bars.show(tally);
+    types.show(tally.types);
+    if (categories) categories.show(tally.categories);
+  }
+
+  async function load(signal, progress) {
+    const update = updates;
+    if (counted === update) return;
+    const extent = known?.length === 0 ? undefined : await locate(selection, signal);
+    if (extent) {
+      if (!tally?.canExtend(extent)) tally = new Tally(extent);
+      await tally.extend(extent, known, signal, fraction => {
+        if (tally.pending.size > 1) keep(key, tally);
+        progress(fraction);
+        show();
+      });
+      show();
+    } else {
+      tally = undefined;
+      card.hidden = true;
+    }
+    counted = update;
+  }
+
+  function update(lines) {
+    known = lines;
+    if (updates++ === 0) top.append(task(lifetime, 'Counting', load, {again: true, pollMs: UPDATE_MS}));
+  }
+  if (tally) show();
+  return Object.assign(card, {update});
+}

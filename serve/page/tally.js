@@ -1,0 +1,87 @@
+// Counts the events of a selection by period, type and category, in one pass.
+//
+// Each period is a request of its own. So the periods are those of the browser's time zone and not the server's, the first
+// numbers come at once however large the store is, and counting can be stopped, continued, and extended to new events.
+import {parseEvent} from './json_text.js';
+import {getLines} from './requests.js';
+import {msOf, periodFor, timeRange} from './times.js';
+
+const PERIODS_MAX = 72;
+const FEW = 5000;        // events that are cheaper to fetch in one request and count here
+const GROUPS_MAX = 5000; // with more, as when names have no dash, categories say nothing
+const REQUESTS = 3;      // at a time; browsers open six connections to a server
+
+const periodOf = ({first, last}) => periodFor(last.ms - first.ms, PERIODS_MAX);
+
+export class Tally {
+  counts = [];            // of each period; edges[i] is its beginning, and edges[i + 1] its end
+  types = new Map();
+  categories = new Map(); // null: there are too many
+  pending = new Set();    // of {from, to, index}: the events between two positions, in one period or in all
+
+  // `extent` is from locate().
+  constructor(extent) {
+    this.period = periodOf(extent);
+    this.edges = [this.period.begin(extent.first.ms, 0)];
+    this.last = {position: extent.first.position - 1, ms: extent.first.ms};
+  }
+
+  // False if the chart needs longer periods by now, or the store has gone back.
+  canExtend(extent) {
+    return periodOf(extent) === this.period && extent.first.ms >= this.edges[0] && extent.last.position >= this.last.position;
+  }
+
+  // Counts what has not been counted yet, newest first. `known`: the lines of all selected events, if the caller has them.
+  async extend({query, last}, known, signal, progress) {
+    this.#plan(last, known);
+    const parts = [...this.pending].reverse(), queue = parts.values();
+    const work = async () => {
+      for (const part of queue) {
+        const groups = await (part.index === undefined ? this.#countHere(query, part, known, signal) : this.#ask(query, part, signal));
+        if (this.pending.delete(part)) groups.forEach(group => this.#add(group));
+        progress(1 - this.pending.size / parts.length);
+      }
+    };
+    if (parts.length > 0) progress(0);
+    await Promise.all(Array.from({length: REQUESTS}, work));
+  }
+
+  #indexOf(ms) {
+    return Math.min(Math.max(this.edges.findLastIndex(edge => edge <= ms), 0), this.counts.length - 1);
+  }
+
+  #plan(last, known) {
+    const from = this.last.position + 1, to = last.position;
+    if (from > to) return;
+    while (this.edges.at(-1) <= last.ms) {
+      this.edges.push(this.period.begin(this.edges[0], this.edges.length));
+      this.counts.push(0);
+    }
+    if (known || to - from < FEW) this.pending.add({from, to});
+    else for (let index = this.#indexOf(this.last.ms); index < this.counts.length; index++) this.pending.add({from, to, index});
+    this.last = last;
+  }
+
+  async #countHere(query, {from, to}, known, signal) {
+    const lines = known ?? await getLines('events', {...query, from, to, fields: 'position,stream_id,event_type,epoch_us'}, signal);
+    return lines.map(parseEvent).filter(e => Number(e.position) >= from && Number(e.position) <= to)
+      .map(e => ({index: this.#indexOf(msOf(e.epoch_us)), type: e.event_type, category: e.stream_id.split('-')[0], count: 1}));
+  }
+
+  // The positions keep the first and the last period within the selection's range of time.
+  async #ask(query, part, signal) {
+    const {from, to, index} = part, limit = this.categories ? GROUPS_MAX + 1 : Infinity;
+    const lines = await getLines('events', {...query, from, to, ...timeRange(this.edges[index], this.edges[index + 1]),
+      'count-by': this.categories ? 'type,category' : 'type'}, signal, {limit});
+    if (lines.length < limit) return lines.map(line => ({...JSON.parse(line), index}));
+    this.categories = null;
+    return this.#ask(query, part, signal);
+  }
+
+  #add({index, type, category, count}) {
+    this.counts[index] += count;
+    this.types.set(type, (this.types.get(type) ?? 0) + count);
+    this.categories?.set(category, (this.categories.get(category) ?? 0) + count);
+    if (this.categories?.size > GROUPS_MAX) this.categories = null;
+  }
+}
