@@ -10,7 +10,7 @@ at_terminal() {
     new_store
     esdb-append -q -t Placed -d total=none -m correlation_id=request order-1
     esdb-append -q -t Paid --no-data order-1
-    echo 'echo first >&2; printf "no \033[31mpaper\n" >&2; exit 3' >handler
+    printf '%s\n' 'echo first >&2; printf "no \033[31mpaper\n" >&2; exit 3' >handler
     run -123 esdb-tail --name mailer order-1 -t Placed --once --retries 0 --exec -- sh handler
     esdb-sub create a order-1
     esdb-link create cents order-1 -t Placed --jq 'error("not \"a\" number")'
