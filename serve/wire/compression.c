@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <zlib.h>
 #include <zstd.h>
+#include <zstd_errors.h>
 
 #define GZIP_WINDOW_BITS 15
 #define GZIP_ONLY 16 /* added to the bits: expect the header of gzip, not that of zlib */
@@ -47,21 +48,34 @@ const char *sv_unsupported_compression(enum sv_compression kind) {
 
 /* ---- decompressing ---- */
 
+/* Each of the two is set up when a member needs it. */
 struct sv_decompressor {
     z_stream gzip;
-    ZSTD_DStream *zstd; /* NULL: it is gzip */
-    bool has_ended;     /* the last member is complete */
-    bool is_pending;    /* the last call filled its buffer */
+    bool has_gzip;
+    ZSTD_DStream *zstd;
+    bool is_zstd;    /* the current member */
+    bool has_ended;  /* the last member is complete */
+    bool is_pending; /* the last call filled its buffer */
     char wrong[120];
 };
+
+/* False: out of memory. */
+static bool begin_member(struct sv_decompressor *d, bool is_zstd) {
+    d->is_zstd = is_zstd;
+    d->has_ended = false;
+    if (is_zstd)
+        return d->zstd || (d->zstd = ZSTD_createDStream()) != NULL;
+    if (d->has_gzip)
+        return inflateReset(&d->gzip) == Z_OK;
+    d->has_gzip = inflateInit2(&d->gzip, GZIP_WINDOW_BITS + GZIP_ONLY) == Z_OK;
+    return d->has_gzip;
+}
 
 struct sv_decompressor *sv_open_decompressor(enum sv_compression kind) {
     struct sv_decompressor *d = calloc(1, sizeof *d);
 
     assert(kind == SV_GZIP || kind == SV_ZSTD);
-    if (d && kind == SV_GZIP && inflateInit2(&d->gzip, GZIP_WINDOW_BITS + GZIP_ONLY) == Z_OK)
-        return d;
-    if (d && kind == SV_ZSTD && (d->zstd = ZSTD_createDStream()) != NULL)
+    if (d && begin_member(d, kind == SV_ZSTD))
         return d;
     free(d);
     return NULL;
@@ -70,9 +84,14 @@ struct sv_decompressor *sv_open_decompressor(enum sv_compression kind) {
 void sv_close_decompressor(struct sv_decompressor *d) {
     if (d && d->zstd)
         ZSTD_freeDStream(d->zstd);
-    else if (d)
+    if (d && d->has_gzip)
         inflateEnd(&d->gzip);
     free(d);
+}
+
+static const char *damaged(struct sv_decompressor *d, const char *how) {
+    snprintf(d->wrong, sizeof d->wrong, "the %s data is damaged: %s", d->is_zstd ? "zstd" : "gzip", how);
+    return d->wrong;
 }
 
 /* These return NULL, or what is wrong. */
@@ -81,8 +100,6 @@ static const char *inflate_some(struct sv_decompressor *d, ZSTD_inBuffer *in, ZS
     uInt room = out->size < UINT32_MAX ? (uInt)out->size : UINT32_MAX;
     int rc;
 
-    if (d->has_ended && inflateReset(&d->gzip) != Z_OK)
-        return "cannot reset the decompressor";
     d->gzip.next_in = in->src;
     d->gzip.avail_in = len;
     d->gzip.next_out = out->dst;
@@ -93,30 +110,50 @@ static const char *inflate_some(struct sv_decompressor *d, ZSTD_inBuffer *in, ZS
     d->has_ended = rc == Z_STREAM_END;
     if (rc == Z_OK || rc == Z_STREAM_END || rc == Z_BUF_ERROR)
         return NULL;
-    return d->gzip.msg ? d->gzip.msg : "invalid data";
+    return damaged(d, d->gzip.msg ? d->gzip.msg : "invalid data");
 }
 
 static const char *unzstd_some(struct sv_decompressor *d, ZSTD_inBuffer *in, ZSTD_outBuffer *out) {
     size_t rc = ZSTD_decompressStream(d->zstd, out, in);
 
     d->has_ended = rc == 0;
-    return ZSTD_isError(rc) ? ZSTD_getErrorName(rc) : NULL;
+    switch (ZSTD_getErrorCode(rc)) {
+    case ZSTD_error_no_error:
+        return NULL;
+    case ZSTD_error_frameParameter_windowTooLarge: /* zstd(1) has the same limit, against input that exhausts the memory */
+        return "the zstd data needs a window of more than 128 MiB; pipe it through zstd -dc --long=31";
+    case ZSTD_error_dictionary_wrong:
+        return "the zstd data needs a dictionary; pipe it through zstd -dc -D DICTIONARY";
+    default:
+        return damaged(d, ZSTD_getErrorName(rc));
+    }
+}
+
+/* Skips the zeros with which tapes and dd(1) fill the last block, as gzip(1) does. A member of the other kind may follow, as
+ * for zstd(1). False: out of memory. */
+static bool find_member(struct sv_decompressor *d, struct esdb_text *input) {
+    while (input->len > 0 && *input->at == '\0')
+        *input = (struct esdb_text){input->at + 1, input->len - 1};
+    if (input->len == 0)
+        return true;
+    return begin_member(d, *input->at == '\x28' || (d->is_zstd && *input->at != '\x1f'));
 }
 
 const char *sv_decompress(struct sv_decompressor *d, struct esdb_text *input, char *out, size_t room, size_t *made) {
+    assert(room > 0 && (input->len > 0 || d->is_pending));
+    *made = 0;
+    if (d->has_ended && !find_member(d, input))
+        return "out of memory";
+    if (d->has_ended)
+        return NULL;
     ZSTD_inBuffer from = {input->at, input->len, 0};
     ZSTD_outBuffer to = {out, room, 0};
-
-    assert(room > 0 && (input->len > 0 || d->is_pending));
-    const char *wrong = d->zstd ? unzstd_some(d, &from, &to) : inflate_some(d, &from, &to);
+    const char *wrong = d->is_zstd ? unzstd_some(d, &from, &to) : inflate_some(d, &from, &to);
 
     *input = (struct esdb_text){input->at + from.pos, input->len - from.pos};
     *made = wrong ? 0 : to.pos;
     d->is_pending = *made == room && !d->has_ended;
-    if (!wrong)
-        return NULL;
-    snprintf(d->wrong, sizeof d->wrong, "the %s data is damaged: %s", d->zstd ? "zstd" : "gzip", wrong);
-    return d->wrong;
+    return wrong;
 }
 
 bool sv_is_output_pending(const struct sv_decompressor *d) {
@@ -126,7 +163,7 @@ bool sv_is_output_pending(const struct sv_decompressor *d) {
 const char *sv_check_truncation(const struct sv_decompressor *d) {
     if (d->has_ended)
         return NULL;
-    return d->zstd ? "the zstd data is truncated" : "the gzip data is truncated";
+    return d->is_zstd ? "the zstd data is truncated" : "the gzip data is truncated";
 }
 
 size_t sv_decompressor_size(const struct sv_decompressor *d) {

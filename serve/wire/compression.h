@@ -24,7 +24,7 @@ struct sv_decompressor *sv_open_decompressor(enum sv_compression kind);
 void sv_close_decompressor(struct sv_decompressor *d); /* may be NULL */
 
 /* Consumes some of *input, and writes *made bytes, possibly none. Call it only with input, or if output is pending. Returns NULL,
- * or a message about damage, which is valid as long as d. */
+ * or a message that says why it cannot, which is valid as long as d. */
 const char *sv_decompress(struct sv_decompressor *d, struct esdb_text *input, char *out, size_t room, size_t *made);
 
 /* Returns whether there may be more output without further input. */
