@@ -167,7 +167,7 @@ static void check(struct parsed *p) {
         cmd_usage_error("--seen writes a single frame: --batch, --linger, --resume and --on-error=skip cannot be used "
                         "with it");
     o->atomic |= p->append.seen != NULL;
-    if (esdb_import_options_check(o, &err) != 0)
+    if (esdb_import_options_check(o, &err) != 0 || es_append_check_dialect(&p->request, &err) != 0)
         cmd_usage_error("%s", err.text);
     if (cmd_has("sort"))
         parse_sort(p);
@@ -251,6 +251,7 @@ int main(int argc, char **argv) {
         return cmd_finish(status);
     if ((status = cmd_event_find_cause(&p.event, &p.request, db, &p.append.lacks_cause)) == 0) {
         p.append.import = p.request.import;
+        p.append.dialect = p.request.dialect;
         p.append.cause = p.event.caused_by;
         status = cmd_append(&p.append, db);
     }

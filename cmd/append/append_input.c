@@ -243,7 +243,8 @@ static void say_written(const struct run *r, const struct esdb_import_result *re
             "%llu event%s written, up to line %llu, and perhaps more: see what the store has before you continue",
             events, s, lines);
     else
-        cmd_message("%llu event%s written, up to line %llu; continue with line %llu", events, s, lines, lines + 1);
+        cmd_message("%llu event%s written, up to line %llu; continue with line %llu%s", events, s, lines, lines + 1,
+                    es_continuing_needs(o));
 }
 
 /* Returns whether a version is expected of the input's only stream, without its name. */
@@ -348,6 +349,7 @@ int cmd_append(struct cmd_append *a, esdb *db) {
     rc = db ? esdb_import_open(db, &options, &r.import, &err) : cmd_remote_import_open(&options, &r.import, &err);
     if (rc != 0)
         return cmd_report(rc, &err);
+    es_import_set_dialect(r.import, &a->dialect);
     if (a->cause)
         es_import_require_cause(r.import, a->lacks_cause);
     if (a->sorts)

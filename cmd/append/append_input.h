@@ -4,11 +4,13 @@
 
 #include "cmd/common/cmd.h"
 #include "libcore/base/buffer.h"
+#include "libcore/ops/importing.h"
 
 struct cmd_append {
     struct esdb_import_options import; /* cmd_append() sets receipts, tell and context */
-    struct esdb_text event;            /* as JSON, instead of standard input; at == NULL: none */
-    const char **seen;                 /* files with conditions; owned */
+    struct es_dialect dialect;
+    struct esdb_text event; /* as JSON, instead of standard input; at == NULL: none */
+    const char **seen;      /* files with conditions; owned */
     size_t seen_count;
     const char *cause; /* --caused-by; NULL: none */
     bool lacks_cause;  /* the store does not have it, so only a repeat can succeed */

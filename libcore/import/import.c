@@ -93,9 +93,12 @@ static int take(struct esdb_import *i, bool paused) {
 static bool pass_written(struct esdb_import *i) {
     struct es_input *in = &i->framer.ingest.in;
     uint64_t bytes = i->resume.bytes, here = in->base + in->end;
+    enum es_ingest_result header = bytes > 0 ? es_ingest_header(&i->framer.ingest) : ES_INGEST_EVENT;
 
-    if (bytes > 0 && !es_ingest_header(&i->framer.ingest))
-        return false;
+    if (header == ES_INGEST_FAILED)
+        i->rc = es_fail(&i->err, -ENOMEM, "the header");
+    if (header != ES_INGEST_EVENT && header != ES_INGEST_END)
+        return header == ES_INGEST_BAD; /* parsing then stops at it */
     if (here <= bytes && !in->eof) {
         in->begin = in->end - (in->end > in->begin); /* the last byte may be needed */
         return false;

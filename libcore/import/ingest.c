@@ -9,6 +9,7 @@
 
 #include "format/limits.h"
 #include "format/text/base64.h"
+#include "format/text/container.h"
 #include "format/text/encoding.h"
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
@@ -44,11 +45,17 @@ int es_ingest_init(struct es_ingest *g, const struct esdb_import_options *o, str
     *g = (struct es_ingest){.o = o, .needs_object = true, .is_mapped = o->map_count > 0 || is_rows};
     int rc = es_members_init(&g->members, o->metadata, err);
 
+    g->in.may_have_mark = o->form != ESDB_IMPORT_RAW;
     if (o->resume) /* its record does not say where in an array the input goes on */
         g->array = ES_ARRAY_NONE;
     if (o->source_event_id.len > 0)
         es_members_set_rule(&g->members, ES_SOURCE_KEY, ES_MEMBER_REPLACES);
     return rc;
+}
+
+void es_ingest_set_dialect(struct es_ingest *g, const struct es_dialect *dialect) {
+    g->dialect = *dialect;
+    g->in.encoding = dialect->encoding;
 }
 
 void es_ingest_release(struct es_ingest *g) {
@@ -317,8 +324,16 @@ static enum es_ingest_result take_envelope(struct es_ingest *g, struct esdb_new_
 }
 
 enum es_ingest_result es_ingest_bad_encoding(struct es_ingest *g, const char *at, const char *encoding) {
-    es_ingest_bad(g, at, FMT_WIDE_TEXT, encoding, encoding);
+    bool is_start = g->in.base == 0 && at == g->in.at && g->o->form != ESDB_IMPORT_RAW;
+
+    if (is_start && strcmp(encoding, "UTF-16LE") == 0)
+        es_ingest_bad(g, at, "UTF-16LE text without a byte order mark: use --encoding utf-16le");
+    else if (is_start && strcmp(encoding, "UTF-16BE") == 0)
+        es_ingest_bad(g, at, "UTF-16BE text without a byte order mark: use --encoding utf-16be");
+    else
+        es_ingest_bad(g, at, FMT_WIDE_TEXT, encoding, encoding);
     g->bad.syntax = true;
+    g->bad.final = is_start;
     return ES_INGEST_BAD;
 }
 
@@ -336,8 +351,11 @@ static enum es_ingest_result bad_json(struct es_ingest *g, const char *at, const
         return es_ingest_bad_syntax(g, at, "expected a sequence of events, found an array; jq -c '.[]' converts it");
     bool is_other =
         len > 0 && in->at[begin] != '{' && es_input_place(in, begin).line == 1 && g->o->form == ESDB_IMPORT_JSON;
+    const char *remedy = is_other ? "; for other input, use --lines or --csv" : "";
 
-    es_ingest_bad(g, at, "invalid JSON: %s%s", what, is_other ? "; for other input, use --lines or --csv" : "");
+    if (!is_other && strstr(what, "UTF-8") && g->o->form == ESDB_IMPORT_JSON)
+        remedy = "; if the file is in Windows-1252, use --encoding windows-1252";
+    es_ingest_bad(g, at, "invalid JSON: %s%s", what, remedy);
     g->bad.syntax = true;
     return ES_INGEST_BAD;
 }
@@ -372,7 +390,7 @@ static enum es_ingest_result next_json(struct es_ingest *g, struct esdb_new_even
                                            : ES_INGEST_MORE;
     default:
         g->scanned = 0;
-        return es_input_skip_boms(in) ? next_json(g, e, paused) : bad_json(g, at + err.offset, err.what);
+        return es_input_skip_marks(in) ? next_json(g, e, paused) : bad_json(g, at + err.offset, err.what);
     }
 }
 
@@ -386,11 +404,25 @@ static enum es_ingest_result take_source(struct es_ingest *g, struct esdb_new_ev
     return ES_INGEST_EVENT;
 }
 
+/* Checks the beginning of the input. A line or row is consumed only when its end has arrived, and by then so has the magic
+ * number. */
+static bool refuse_container(struct es_ingest *g) {
+    const char *what = fmt_container((struct esdb_text){g->in.at, g->in.end});
+
+    if (!what || g->o->form == ESDB_IMPORT_RAW || g->o->form == ESDB_IMPORT_EVENT)
+        return false;
+    es_ingest_bad_syntax(g, g->in.at, what);
+    g->bad.final = true;
+    return true;
+}
+
 enum es_ingest_result es_ingest_next(struct es_ingest *g, struct esdb_new_event *e, bool paused) {
     struct es_input *in = &g->in;
     enum es_ingest_result answer;
 
     g->bad.syntax = g->bad.final = false;
+    if (in->base + in->begin == 0 && refuse_container(g))
+        return ES_INGEST_BAD;
     if (g->discarding) {
         const char *newline = memchr(in->at + in->begin, '\n', in->end - in->begin);
 

@@ -5,6 +5,7 @@
 
 #include "format/text/json.h"
 #include "libcore/base/buffer.h"
+#include "libcore/import/dialect.h"
 #include "libcore/import/event_time.h"
 #include "libcore/import/input.h"
 #include "libcore/import/metadata_members.h"
@@ -31,6 +32,7 @@ enum es_array_state {
 
 struct es_ingest {
     const struct esdb_import_options *o;
+    struct es_dialect dialect;
     struct es_members members; /* for the metadata of every event */
     bool needs_object;         /* other metadata is an error; otherwise it is kept without the members */
 
@@ -64,8 +66,12 @@ struct es_ingest {
 int es_ingest_init(struct es_ingest *g, const struct esdb_import_options *o, struct esdb_error *err);
 void es_ingest_release(struct es_ingest *g);
 
-/* Reads the header of rows, which --resume must not skip. False: more input is needed. */
-bool es_ingest_header(struct es_ingest *g);
+/* Call it before the first input. */
+void es_ingest_set_dialect(struct es_ingest *g, const struct es_dialect *dialect);
+
+/* Reads the header of rows, which --resume must not skip. ES_INGEST_EVENT: it is known, or the form has none. After any other
+ * result nothing is consumed, so es_ingest_next() gives the same. */
+enum es_ingest_result es_ingest_header(struct es_ingest *g);
 
 /* Returns the next event. Its texts are valid until the next call on g or g->in. `paused`: no more input is available
  * right now, so the existing input is examined even if it is little. */

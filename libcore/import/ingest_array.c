@@ -9,7 +9,7 @@
 static bool find_array(struct es_ingest *g) {
     struct es_input *in = &g->in;
 
-    es_input_skip_boms(in);
+    es_input_skip_marks(in);
     size_t first = in->begin + fmt_space(in->at + in->begin, in->end - in->begin), len = in->end - first;
 
     if (!in->eof && len < FMT_BOM_LEN && memcmp(in->at + first, FMT_BOM, len) == 0) {

@@ -11,9 +11,11 @@
 #define INPUT_SIZE (512u << 10)
 #define INPUT_LEAST (256u << 10) /* a read into less room is not worth a call */
 #define INPUT_FIRST (64u << 10)  /* capacity of a pipe; for a single event, a larger buffer only costs time */
+#define RECORD_SEPARATOR '\x1e'
 
 void es_input_release(struct es_input *in) {
     free(in->at);
+    es_buffer_release(&in->unconverted);
     *in = (struct es_input){0};
 }
 
@@ -102,12 +104,9 @@ char *es_input_room(struct es_input *in, size_t *len) {
     return in->at + in->end;
 }
 
-int es_input_add(struct es_input *in, const char *bytes, size_t len) {
+static int add_bytes(struct es_input *in, const char *bytes, size_t len) {
     size_t room;
 
-    if (!in->at && !es_input_room(in, &room))
-        return -ENOMEM;
-    in->eof = len == 0;
     while (len > 0) {
         size_t part;
         char *at = in->at + in->end;
@@ -124,11 +123,58 @@ int es_input_add(struct es_input *in, const char *bytes, size_t len) {
     return 0;
 }
 
-bool es_input_skip_boms(struct es_input *in) {
+/* Adds what can be converted of in->unconverted. */
+static int convert(struct es_input *in) {
+    struct esdb_text rest = es_buffer_text(&in->unconverted);
+    size_t room, made = 1;
+
+    if (in->may_have_mark && !fmt_marked_encoding(rest, in->eof, &in->encoding))
+        return 0;
+    in->may_have_mark = false;
+    if (in->encoding == FMT_UTF8) {
+        int rc = add_bytes(in, rest.at, rest.len);
+
+        es_buffer_release(&in->unconverted);
+        return rc;
+    }
+    while (rest.len > 0 && made > 0) {
+        char *at = es_input_room(in, &room);
+
+        if (!at)
+            return -ENOMEM;
+        made = fmt_to_utf8(in->encoding, &rest, in->eof, at, room);
+        in->end += made;
+    }
+    if (rest.len > 0)
+        memmove(in->unconverted.at, rest.at, rest.len);
+    in->unconverted.len = rest.len;
+    return 0;
+}
+
+int es_input_add(struct es_input *in, const char *bytes, size_t len) {
+    size_t room;
+
+    if (!in->at && !es_input_room(in, &room))
+        return -ENOMEM;
+    in->eof = len == 0;
+    if (in->may_have_mark && in->unconverted.len == 0)
+        in->may_have_mark = !fmt_marked_encoding((struct esdb_text){bytes, len}, in->eof, &in->encoding);
+    if (!in->may_have_mark && in->encoding == FMT_UTF8)
+        return add_bytes(in, bytes, len);
+    if (len > 0 && es_buffer_add(&in->unconverted, bytes, len) != 0)
+        return -ENOMEM;
+    return convert(in);
+}
+
+static size_t mark_at(const struct es_input *in, size_t i) {
+    return i < in->end && in->at[i] == RECORD_SEPARATOR ? 1 : fmt_bom(in->at + i, in->end - i);
+}
+
+bool es_input_skip_marks(struct es_input *in) {
     size_t begin = in->begin + fmt_space(in->at + in->begin, in->end - in->begin), i = begin;
 
-    while (fmt_bom(in->at + i, in->end - i) > 0) {
-        i += FMT_BOM_LEN;
+    while (mark_at(in, i) > 0) {
+        i += mark_at(in, i);
         i += fmt_space(in->at + i, in->end - i);
     }
     if (i > begin)

@@ -1,4 +1,5 @@
-/* input.h: buffers the bytes of an import, and finds the line and byte of a place in the input. */
+/* input.h: buffers the bytes of an import, and finds the line and byte of a place in the input. Text in another encoding is
+ * converted on arrival, so offsets and checksums are those of UTF-8. */
 #ifndef ES_IMPORT_INPUT_H
 #define ES_IMPORT_INPUT_H
 
@@ -7,6 +8,8 @@
 #include <stdint.h>
 
 #include "format/checksum.h"
+#include "format/text/to_utf8.h"
+#include "libcore/base/buffer.h"
 
 /* Zero-initialized. Bytes begin .. end of `at` were received and not consumed yet. */
 struct es_input {
@@ -18,7 +21,10 @@ struct es_input {
     uint64_t newlines;   /* ... this many ... */
     uint64_t line_start; /* ... and this is right after the last one */
     bool has_sum;
-    XXH64_state_t sum; /* of the counted bytes */
+    XXH64_state_t sum;  /* of the counted bytes */
+    bool may_have_mark; /* it is text, and a byte order mark can still set the encoding */
+    enum fmt_encoding encoding;
+    struct es_buffer unconverted;
 };
 
 /* A place in the input; both count from 1. */
@@ -35,9 +41,9 @@ char *es_input_room(struct es_input *in, size_t *len);
 /* Adds the next bytes, which may already be in that room; none: the input ends. 0 or -ENOMEM. */
 int es_input_add(struct es_input *in, const char *bytes, size_t len);
 
-/* Consumes the UTF-8 byte order marks that come next, with the white space around them: at the start, and where files
- * were concatenated. Returns false, and consumes nothing, if there is none. */
-bool es_input_skip_boms(struct es_input *in);
+/* Consumes the marks that come before JSON, with the white space around them: UTF-8 byte order marks, at the start and where
+ * files were concatenated, and the record separators of RFC 7464. Returns false, and consumes nothing, if there is none. */
+bool es_input_skip_marks(struct es_input *in);
 
 /* Returns the line of at[index], in constant time per byte of input. No earlier place can be asked for afterwards. */
 uint64_t es_input_advance(struct es_input *in, size_t index);

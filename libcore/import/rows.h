@@ -8,6 +8,7 @@
 struct es_column {
     char *key; /* its name as JSON with a colon; NULL: none; owned */
     size_t len;
+    struct esdb_text name;     /* as in the header, and so perhaps empty; in the memory of `key` */
     bool is_text;              /* always text, whatever its fields look like */
     bool has_number, has_text; /* so far */
 };
@@ -18,6 +19,9 @@ struct es_rows {
     bool is_spaced;            /* separators are followed by a space that is not part of the text */
     struct es_column *columns; /* owned */
     size_t count;
+    struct esdb_text *names; /* of the columns, sorted; owned */
+    struct esdb_text figure; /* a name that looks like a value, until that was said; at == NULL: none */
+    bool may_have_columns;   /* the header has one column, though no separator was given, and that was not said */
     struct es_buffer object; /* of the last row */
     char warning[320];       /* about the last row; "": none */
 };

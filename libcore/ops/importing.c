@@ -9,6 +9,10 @@ void es_import_require_cause(esdb_import *i, bool is_gone) {
     es_framer_require_cause(es_import_framer(i), is_gone);
 }
 
+void es_import_set_dialect(esdb_import *i, const struct es_dialect *dialect) {
+    es_ingest_set_dialect(&es_import_framer(i)->ingest, dialect);
+}
+
 static const char *why_not_sorted(const struct esdb_import_options *o, bool has_path) {
     bool is_mapped = o->map_count > 0 || o->form == ESDB_IMPORT_CSV || o->form == ESDB_IMPORT_TSV;
 

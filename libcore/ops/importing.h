@@ -1,14 +1,18 @@
-/* importing.h: what esdb-append needs besides esdb/imports.h: --caused-by, --sort, and a store at an address. */
+/* importing.h: what esdb-append needs besides esdb/imports.h: --caused-by, --sort, dialects, and a store at an address. */
 #ifndef ES_OPS_IMPORTING_H
 #define ES_OPS_IMPORTING_H
 
 #include "libcore/base/buffer.h"
+#include "libcore/import/dialect.h"
 #include "libcore/import/remote_store.h"
 #include "libcore/import/sorter.h"
 
 /* Makes an event invalid if its causation_id differs from the one in the options. `is_gone`: the store lacks that event, so
  * only the repetition of an earlier append succeeds. Call before the first input. */
 void es_import_require_cause(esdb_import *i, bool is_gone);
+
+/* Call before the first input. */
+void es_import_set_dialect(esdb_import *i, const struct es_dialect *dialect);
 
 /* ESDB_EUSAGE: an import with these options cannot be sorted. `by`: as in struct es_sorting. */
 int es_import_check_sorting(const struct esdb_import_options *o, struct esdb_text by, struct esdb_error *err);

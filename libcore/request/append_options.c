@@ -27,6 +27,15 @@ const struct es_option es_append_input_options[] = {
     {0, "csv", NULL, "append each row of a table with a header as one event", OPT_CSV, .flags = ES_REST | ES_NEWER,
      .rest_help = "a header, then a row for each event"},
     {0, "tsv", NULL, "the same, separated by tabs", OPT_TSV, .flags = ES_REST | ES_NEWER},
+    {0, "separator", "CHAR", "what separates the fields of --csv, or tab; default: found from the first rows",
+     OPT_SEPARATOR, .flags = ES_REST | ES_ONCE | ES_NEWER,
+     .rest_help = "of the fields of csv: a character, or tab; default: found from the first rows"},
+    {0, "header-line", "N", "the table's header is on line N; ignore what is above it", OPT_HEADER_LINE,
+     .flags = ES_REST | ES_ONCE | ES_NEWER},
+    {0, "exact", NULL, "a quoted field is text and an empty one is missing, as esdb-read --exact writes them",
+     OPT_EXACT_ROWS, .flags = ES_REST | ES_NEWER},
+    {0, "encoding", "NAME", "of text without a byte order mark: utf-8 (default), utf-16le, utf-16be or windows-1252",
+     OPT_ENCODING, .flags = ES_REST | ES_ONCE | ES_NEWER},
     {0, "map", "KEY=PATH", "take event_type, stream_id, event_id, epoch_us or metadata.NAME from a member or column",
      OPT_MAP, .flags = ES_REST | ES_REPEATS | ES_NEWER,
      .rest_help = "where other JSON, or a row, has event_type, stream_id, event_id or metadata.NAME"},
@@ -113,6 +122,16 @@ static int set_source(struct esdb_import_options *o, const char *value, struct e
     return 0;
 }
 
+static int set_separator(struct es_dialect *d, const char *value, struct esdb_error *err) {
+    if (strcmp(value, "tab") == 0 || strcmp(value, "\\t") == 0)
+        value = "\t";
+    if (strlen(value) != 1 || (unsigned char)*value > 127 || strchr("\"\r\n", *value))
+        return es_fail(err, ESDB_EUSAGE, "'%.40s' must be tab, or one ASCII character that is no quote or line break",
+                       value);
+    d->separator = *value;
+    return 0;
+}
+
 static int add_map(struct es_append_request *a, const char *value, struct esdb_error *err) {
     const char *equals = strchr(value, '=');
 
@@ -152,6 +171,16 @@ int es_append_take(struct es_append_request *a, int id, const char *value, struc
         return set_form(a, ESDB_IMPORT_CSV);
     case OPT_TSV:
         return set_form(a, ESDB_IMPORT_TSV);
+    case OPT_SEPARATOR:
+        return set_separator(&a->dialect, value, err);
+    case OPT_HEADER_LINE:
+        return es_parse_number_in(value, 1, UINT32_MAX, &a->dialect.header_line, err);
+    case OPT_EXACT_ROWS:
+        return set_switch(&a->dialect.is_exact);
+    case OPT_ENCODING:
+        rc = es_parse_choice(value, FMT_ENCODING_NAMES, &choice, err);
+        a->dialect.encoding = (enum fmt_encoding)choice;
+        return rc;
     case OPT_MAP:
         return add_map(a, value, err);
     case OPT_TEXT:
@@ -215,6 +244,19 @@ int es_append_finish(struct es_append_request *a, struct esdb_error *err) {
     o->text_columns = (const void *)a->columns.at;
     o->text_column_count = a->columns.len / sizeof *o->text_columns;
     return use_metadata(a, err);
+}
+
+int es_append_check_dialect(const struct es_append_request *a, struct esdb_error *err) {
+    const struct es_dialect *d = &a->dialect;
+    enum esdb_import_form form = a->import.form;
+
+    if (d->separator && form != ESDB_IMPORT_CSV)
+        return es_fail(err, ESDB_EUSAGE, "--separator requires --csv");
+    if ((d->header_line > 0 || d->is_exact) && form != ESDB_IMPORT_CSV && form != ESDB_IMPORT_TSV)
+        return es_fail(err, ESDB_EUSAGE, "%s requires --csv or --tsv", d->is_exact ? "--exact" : "--header-line");
+    if (d->encoding != FMT_UTF8 && (form == ESDB_IMPORT_RAW || form == ESDB_IMPORT_EVENT))
+        return es_fail(err, ESDB_EUSAGE, "--encoding applies only to JSON input, --lines, --csv and --tsv");
+    return 0;
 }
 
 int es_append_add_cause(struct es_append_request *a, struct esdb_text id, const struct esdb_event *cause,

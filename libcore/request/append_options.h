@@ -2,6 +2,7 @@
 #ifndef ES_REQUEST_APPEND_OPTIONS_H
 #define ES_REQUEST_APPEND_OPTIONS_H
 
+#include "libcore/import/dialect.h"
 #include "libcore/request/tools.h"
 
 enum {
@@ -18,6 +19,10 @@ enum {
     OPT_TIMEOUT,
     OPT_CSV,
     OPT_TSV,
+    OPT_SEPARATOR,
+    OPT_HEADER_LINE,
+    OPT_EXACT_ROWS,
+    OPT_ENCODING,
     OPT_MAP,
     OPT_TEXT,
     OPT_DATA_JSON,
@@ -30,6 +35,7 @@ enum {
 /* What was taken so far. It borrows the values. Begin with all zero and esdb_import_options_init(). */
 struct es_append_request {
     struct esdb_import_options import;
+    struct es_dialect dialect;
     uint64_t timeout_ms;
     bool has_timeout, has_batch, has_linger, has_several_forms;
     struct es_buffer metadata, tags; /* json_object.h */
@@ -41,6 +47,9 @@ int es_append_take(struct es_append_request *a, int id, const char *value, struc
 
 /* Call after the last option. ESDB_EUSAGE: options contradict each other. */
 int es_append_finish(struct es_append_request *a, struct esdb_error *err);
+
+/* Call when the form of the input is final. ESDB_EUSAGE: the dialect does not apply to it. */
+int es_append_check_dialect(const struct es_append_request *a, struct esdb_error *err);
 
 /* Adds the metadata that --caused-by stands for. `cause` is the event with that id; NULL: there is none. */
 int es_append_add_cause(struct es_append_request *a, struct esdb_text id, const struct esdb_event *cause,

@@ -171,8 +171,9 @@ static void report_invalid(struct http_request *r, uint64_t skipped) {
     else if (a->events == 0)
         es_buffer_printf(&a->messages, "nothing was written");
     else
-        es_buffer_printf(&a->messages, "%" PRIu64 " event%s written, up to line %" PRIu64 ": go on with line %" PRIu64,
-                         a->events, s, a->lines, a->lines + 1);
+        es_buffer_printf(&a->messages,
+                         "%" PRIu64 " event%s written, up to line %" PRIu64 ": go on with line %" PRIu64 "%s",
+                         a->events, s, a->lines, a->lines + 1, es_continuing_needs(f->o));
     if (sv_check_buffer(r, &a->messages))
         sv_problem(r, 400, ES_EXIT_INVALID, "%s", a->messages.chars);
 }
@@ -251,7 +252,8 @@ static void appended(struct http_request *r) {
     if (a->is_last) {
         finish(r);
     } else if (r->out.len > RECEIPTS_MAX) {
-        sv_problem(r, 413, ES_EXIT_INVALID, "too many frames for one request: go on with line %" PRIu64, a->lines + 1);
+        sv_problem(r, 413, ES_EXIT_INVALID, "too many frames for one request: go on with line %" PRIu64 "%s",
+                   a->lines + 1, es_continuing_needs(a->framer.o));
     } else {
         es_framer_chain(&a->framer, receipt);
         esdb_batch_clear(a->framer.frame.batch);
@@ -352,6 +354,7 @@ static bool prepare(struct http_request *r) {
     a->is_prepared = true;
     if (!sv_ok(r, es_framer_init(&a->framer, &a->o.request.import, sv_error())))
         return false;
+    es_ingest_set_dialect(&a->framer.ingest, &a->o.request.dialect);
     a->framer.admit = admit;
     a->framer.ingest.expects_cloudevents = a->o.is_binary_cloudevent || sv_is_cloudevents_type(a->o.media_type);
     if (sv_parameter(r, "caused-by"))
@@ -389,12 +392,12 @@ static bool add_piece(struct http_request *r, struct es_buffer *piece) {
         return sv_problem(r, 400, ES_EXIT_INVALID, "%s", a->body.damage);
     if (a->o.is_binary_cloudevent && !sv_structure_cloudevent(r, piece))
         return false;
-    if (!is_data(a) && !a->has_told_charset)
-        check_charset(r, es_buffer_text(piece));
     if (rc == 0 && piece->len > 0) {
         a->has_line_feed = a->has_line_feed || memchr(piece->at, '\n', piece->len);
         rc = es_input_add(in, piece->chars, piece->len);
     }
+    if (!is_data(a) && !a->has_told_charset && in->encoding == FMT_UTF8)
+        check_charset(r, es_buffer_text(piece));
     if (rc == 0 && a->body.state == HTTP_BODY_ENDED)
         rc = es_input_add(in, NULL, 0);
     return rc == 0 || sv_unavailable(r, "out of memory");

@@ -110,7 +110,8 @@ static bool check_header_row(struct http_request *r, const struct http_append_op
 }
 
 /* For a missing type, the library would name -t, which is no parameter. */
-static bool check_options(struct http_request *r, const struct esdb_import_options *i) {
+static bool check_options(struct http_request *r, const struct es_append_request *a) {
+    const struct esdb_import_options *i = &a->import;
     bool is_json = i->form == ESDB_IMPORT_JSON || i->form == ESDB_IMPORT_EVENT;
     bool is_rows = i->form == ESDB_IMPORT_CSV || i->form == ESDB_IMPORT_TSV;
     struct esdb_error *err = sv_error();
@@ -118,7 +119,8 @@ static bool check_options(struct http_request *r, const struct esdb_import_optio
     if (!is_json && !i->event_type.at && i->map_count == 0)
         return sv_invalid(r, "missing event type; use the parameter type=TYPE%s",
                           is_rows ? ", or map one, as in map=event_type=.kind" : "");
-    return esdb_import_options_check(i, err) == 0 || sv_invalid(r, "%s", err->text);
+    return (esdb_import_options_check(i, err) == 0 && es_append_check_dialect(a, err) == 0) ||
+           sv_invalid(r, "%s", err->text);
 }
 
 static bool take_key(struct http_request *r, struct http_append_options *o) {
@@ -166,5 +168,5 @@ bool sv_parse_append(struct http_request *r, struct http_append_options *o) {
     if (!sv_ok(r, es_append_finish(a, sv_error())) || !take_key(r, o) || !choose_frames(r, o) ||
         !take_binary_cloudevent(r, o) || !take_media_type(r, o) || !sv_parse_expected(r, &o->expected))
         return false;
-    return check_header_row(r, o) && check_options(r, &a->import);
+    return check_header_row(r, o) && check_options(r, a);
 }

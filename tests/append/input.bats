@@ -139,13 +139,17 @@ esdb-append: nothing was written'
     assert_equal "$(esdb-read s | jq -r .event_type | paste -sd' ')" 'A B C D'
 }
 
-@test "UTF-16 and UTF-32 are refused by name, with or without a mark" {
+@test "UTF-32, and UTF-16 that is not converted, are refused by name" {
     for encoding in UTF-16 UTF-16LE UTF-16BE UTF-32; do
         printf '{"event_type":"A"}\r\n' | iconv -t "$encoding" >in
-        for options in '' '--lines -t T' '--raw -t T --content-type application/json'; do
-            # shellcheck disable=SC2086
-            refused "line 1, byte 1: $encoding text, and not UTF-8: convert it with iconv -f $encoding -t UTF-8" $options s <in
-        done
+        message="$encoding text, and not UTF-8: convert it with iconv -f $encoding -t UTF-8"
+        refused "line 1, byte 1: $message" --raw -t T --content-type application/json s <in
+        case $encoding in
+        UTF-16) continue ;;
+        UTF-16?E) message="$encoding text without a byte order mark: use --encoding ${encoding,,}" ;;
+        esac
+        refused "line 1, byte 1: $message" s <in
+        refused "line 1, byte 1: $message" --lines -t T s <in
     done
     esdb-append -q --raw -t T s <in # bytes are bytes
     run cmp in <(esdb-read s --output data | head -c -1)
@@ -234,8 +238,8 @@ esdb-append: 2 events written, 1 bad event skipped'
 }
 
 @test "invalid UTF-8 in JSON: line and byte" {
-    refused 'line 1, byte 28: invalid JSON: invalid UTF-8' s < <(printf '{"event_type":"A","data":"x\xff"}\n')
-    refused 'line 1, byte 27: invalid JSON: invalid UTF-8' s < <(printf '{"event_type":"A","data":"\xed\xa0\x80"}\n')
+    refused 'line 1, byte 28: invalid JSON: invalid UTF-8; if the file is in Windows-1252, use --encoding windows-1252' s < <(printf '{"event_type":"A","data":"x\xff"}\n')
+    refused 'line 1, byte 27: invalid JSON: invalid UTF-8; if the file is in Windows-1252, use --encoding windows-1252' s < <(printf '{"event_type":"A","data":"\xed\xa0\x80"}\n')
 }
 
 @test "control characters in JSON strings are refused" {

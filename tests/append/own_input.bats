@@ -113,14 +113,14 @@ esdb-append: 2 events written, 2 bad events skipped'
     refused 8 'line 2, byte 3: unterminated quoted field' --csv -t Row s < <(printf 'a,b\n1,"2\n3,4\n')
     refused 8 'line 2, byte 3: unexpected text after a closing quote; a quote inside a field must be doubled ("")' --csv -t Row s \
         < <(printf 'a,b\n1,"2"x\n')
-    refused 8 'line 1, byte 3: the header names column "a" twice' --csv -t Row --on-error skip s < <(printf 'a,a\n1,2\n')
-    refused 8 'line 2, byte 3: column 2 has a value here, but no name in the header' --csv -t Row s < <(printf 'a,\n1,2\n')
-    refused 8 'line 2, byte 1: the row is not UTF-8: iconv -f WINDOWS-1252 -t UTF-8 may convert the file' --csv -t Row s \
+    refused 8 'line 1, byte 3: the header names column "a" twice; rename one' --csv -t Row --on-error skip s < <(printf 'a,a\n1,2\n')
+    refused 8 'line 2, byte 3: column 2 has a value here, but no name in the header; give it one there' --csv -t Row s < <(printf 'a,\n1,2\n')
+    refused 8 "line 2, byte 1: the row is not UTF-8; if the file is in Excel's encoding for western languages, use --encoding windows-1252, otherwise convert it with iconv" --csv -t Row s \
         < <(printf 'a\n\xe4\n')
-    refused 8 'line 1, byte 1: UTF-16LE text, and not UTF-8: convert it with iconv -f UTF-16LE -t UTF-8' --csv -t Row s \
+    refused 8 'line 1, byte 1: UTF-16LE text without a byte order mark: use --encoding utf-16le' --csv -t Row s \
         < <(printf 'a,b\n1,2\n' | iconv -t UTF-16LE)
     refused 8 'line 1, byte 1: the header is not separated by tabs; use --csv' --tsv -t Row s < <(printf 'a;b\n1;2\n')
-    refused 8 'line 1, byte 1: --text c: the header has no such column' --csv -t Row --text c s < <(printf 'a,b\n1,2\n')
+    refused 8 'line 1, byte 1: --text c: the header has no such column; it has "a", "b"' --csv -t Row --text c s < <(printf 'a,b\n1,2\n')
 }
 
 @test "--csv with --resume: the header holds for what is new" {
@@ -271,9 +271,9 @@ q "r"'
 @test "--map refuses a column that the header lacks, even with --on-error skip" {
     printf 'ID,a.b\ne1,tea\n' >in
     for map in event_id=.id event_type=.id metadata.x=.id 'event_id={.ID}-{.id}'; do
-        refused 8 'line 1, byte 1: --map .id: the header has no such column' --csv -t A --on-error skip --map "$map" s <in
+        refused 8 'line 1, byte 1: --map .id: the header has no such column; it has "ID", "a.b"' --csv -t A --on-error skip --map "$map" s <in
     done
-    refused 8 'line 1, byte 1: --map .ID.x: the header has no such column' --csv -t A --map event_id=.ID.x s <in
+    refused 8 'line 1, byte 1: --map .ID.x: the header has no such column; it has "ID", "a.b"' --csv -t A --map event_id=.ID.x s <in
     esdb-append -q --csv -t A --map event_id=.ID --map 'metadata.x=."a.b"' s <in
     assert_equal "$(esdb-read s --fields event_id,metadata)" '{"event_id":"e1","metadata":{"x":"tea"}}'
 }

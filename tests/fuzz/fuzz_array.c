@@ -2,6 +2,7 @@
  * valid JSON. */
 #include <assert.h>
 
+#include "format/text/container.h"
 #include "format/text/encoding.h"
 #include "libcore/import/ingest.h"
 
@@ -41,12 +42,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct fmt_json_error err;
     struct fmt_json_value value;
 
-    if (size == 0)
+    if (size == 0 || fmt_container((struct esdb_text){text, size}))
         return 0;
     struct outcome whole = parse(text, size, size), bytes = parse(text, size, 1);
 
     assert(whole.is_valid == bytes.is_valid && whole.events == bytes.events);
-    if (whole.is_valid && whole.is_array && size < FMT_JSON_DEPTH_MAX && !memmem(text, size, FMT_BOM, FMT_BOM_LEN))
+    if (whole.is_valid && whole.is_array && size < FMT_JSON_DEPTH_MAX && !memmem(text, size, FMT_BOM, FMT_BOM_LEN) &&
+        !memchr(text, '\x1e', size) && !fmt_wide_encoding(text, size))
         assert(fmt_json_scan(text, size, &value, &err) == FMT_JSON_OK);
     return 0;
 }

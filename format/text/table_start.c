@@ -1,0 +1,218 @@
+/* table_start.c: see table_start.h. */
+#include "format/text/table_start.h"
+
+#include <assert.h>
+
+#include "format/text/compare.h"
+
+#define ROWS_MAX 20u
+#define SEPARATORS_MAX 4u
+
+/* A row, as it is with one of the separators. */
+struct shape {
+    size_t fields;
+    size_t width; /* without the empty fields at its end */
+    bool has_figure;
+    bool is_spaced;  /* each separator is followed by a space, like a comma in a sentence */
+    bool is_decimal; /* each is between digits */
+};
+
+struct row {
+    const char *at;
+    struct shape with[SEPARATORS_MAX];
+};
+
+struct sample {
+    const char *end, *separators;
+    size_t separator_count;
+    bool is_all, quotes_span_lines;
+    struct row rows[ROWS_MAX]; /* that are not empty */
+    size_t count;
+    bool has_bare_cr;
+};
+
+bool fmt_is_figure(struct esdb_text field) {
+    size_t digits = 0;
+
+    for (size_t i = 0; i < field.len; i++) {
+        digits += fmt_is_digit(field.at[i]);
+        if (!strchr("0123456789.,+-:/ \"\r", field.at[i]))
+            return false;
+    }
+    const char *year = field.at + (digits > 0 && *field.at == '"');
+    size_t len = field.len - (digits > 0 && field.at[field.len - 1] == '\r') - (year > field.at ? 2 : 0);
+
+    return digits > 0 && !(digits == 4 && len == 4 && (*year == '1' || *year == '2'));
+}
+
+/* ---- the sample ---- */
+
+static bool is_blank(struct esdb_text field) {
+    for (size_t i = 0; i < field.len; i++)
+        if (!strchr(" \t\r\"", field.at[i]))
+            return false;
+    return true;
+}
+
+static void add_field(struct shape *s, const char *at, const char *end) {
+    struct esdb_text field = {at, (size_t)(end - at)};
+
+    s->fields++;
+    if (!is_blank(field))
+        s->width = s->fields;
+    s->has_figure |= fmt_is_figure(field);
+}
+
+/* Returns the quote that closes the one at `open`, or `open` if that is an ordinary character. NULL: not known yet. */
+static const char *closing_quote(const struct sample *s, const char *open) {
+    const char *at = open + 1;
+
+    for (; at < s->end && (*at != '\n' || s->quotes_span_lines); at++) {
+        if (*at != '"')
+            continue;
+        if (at + 1 == s->end || at[1] != '"')
+            return at;
+        at++;
+    }
+    return at < s->end || s->is_all ? open : NULL;
+}
+
+/* Adds the row at `at`, unless it is empty, and returns its end. NULL: it is incomplete. */
+static const char *add_row(struct sample *s, const char *at) {
+    struct row *r = &s->rows[s->count];
+    const char *field[SEPARATORS_MAX];
+    bool may_quote = true, is_empty = false;
+
+    r->at = at;
+    for (size_t k = 0; k < s->separator_count; k++) {
+        r->with[k] = (struct shape){.is_spaced = true, .is_decimal = true};
+        field[k] = at;
+    }
+    for (; at < s->end && *at != '\n'; at++) {
+        const char *separator = memchr(s->separators, *at, s->separator_count);
+        char before = at > r->at ? at[-1] : '\n', after = at + 1 < s->end ? at[1] : '\n';
+
+        if (*at == '"' && may_quote && !(at = closing_quote(s, at)))
+            return NULL;
+        s->has_bare_cr |= s->count == 0 && *at == '\r' && after != '\n' && after != '\r';
+        may_quote = separator || (may_quote && *at == ' ');
+        if (!separator || (*at == '\t' && before != '\t' && strchr(s->separators, before))) /* that tab is padding */
+            continue;
+        size_t k = (size_t)(separator - s->separators);
+
+        add_field(&r->with[k], field[k], at);
+        field[k] = at + 1;
+        r->with[k].is_spaced &= after == ' ';
+        r->with[k].is_decimal &= fmt_is_digit(before) && fmt_is_digit(after);
+    }
+    if (at == s->end && !s->is_all)
+        return NULL;
+    for (size_t k = 0; k < s->separator_count; k++) {
+        add_field(&r->with[k], field[k], at);
+        is_empty |= r->with[k].width == 0;
+    }
+    s->count += !is_empty || s->count == 0;
+    return at < s->end ? at + 1 : at;
+}
+
+/* ---- the separator ---- */
+
+/* Returns how many rows from `first` on have as many fields as that one. */
+static size_t agreeing(const struct sample *s, size_t first, size_t k) {
+    size_t n = 0;
+
+    for (size_t i = first; i < s->count; i++)
+        n += s->rows[i].with[k].fields == s->rows[first].with[k].fields;
+    return n;
+}
+
+/* As in "price (net, EUR)" above 3,50. */
+static bool is_decimal_comma(const struct sample *s, size_t k) {
+    for (size_t i = 1; i < s->count; i++)
+        if (!s->rows[i].with[k].is_decimal)
+            return false;
+    return s->separators[k] == ',' && s->rows[0].with[k].is_spaced;
+}
+
+/* Returns how well a separator fits; 0: the first row lacks it. */
+static size_t score(const struct sample *s, size_t k) {
+    return s->rows[0].with[k].fields > 1 ? 2 * agreeing(s, 0, k) - is_decimal_comma(s, k) : 0;
+}
+
+static size_t choose_separator(const struct sample *s, char *rival) {
+    size_t best = 0;
+
+    *rival = '\0';
+    for (size_t k = 1; k < s->separator_count; k++) {
+        if (score(s, k) > score(s, best)) {
+            best = k;
+            *rival = '\0';
+        } else if (score(s, k) > 0 && score(s, k) == score(s, best) && s->count > 1) {
+            *rival = s->separators[k];
+        }
+    }
+    return best;
+}
+
+/* ---- a title ---- */
+
+/* Returns whether a row has the same first field as the first row, like the header of a joined file with more columns. */
+static bool begins_alike(const struct sample *s, size_t i, size_t k) {
+    const char *first = s->rows[0].at, *at = s->rows[i].at;
+
+    for (; at < s->end && *at == *first && *at != '\n'; at++, first++)
+        if (*at == s->separators[k])
+            return first > s->rows[0].at;
+    return false;
+}
+
+/* Returns the row that is wider than all before it, has only names, and agrees with most of the rows below; 0: none. */
+static size_t find_header(const struct sample *s, size_t chosen, bool is_complete) {
+    size_t fields = s->rows[0].with[chosen].fields, header = 0, header_width = 1;
+    bool is_certain = fields > 1 && s->count > 1 && s->rows[1].with[chosen].fields == fields;
+
+    for (size_t k = 0; k < s->separator_count; k++) {
+        size_t widest = s->rows[0].with[k].width;
+
+        for (size_t i = 1; i < s->count && (k == chosen || !is_certain); i++) {
+            const struct shape *shape = &s->rows[i].with[k];
+            size_t below = s->count - i - 1;
+            bool agrees = below == 0 ? !is_complete : 2 * (agreeing(s, i, k) - 1) > below;
+
+            if (shape->width <= widest)
+                continue;
+            widest = shape->width;
+            if (!shape->has_figure && agrees && widest > header_width &&
+                !(is_certain && i > 1 && begins_alike(s, i, k))) {
+                header = i;
+                header_width = widest;
+            }
+        }
+    }
+    return header;
+}
+
+bool fmt_examine_table(struct esdb_text text, bool is_all, const char *separators, bool quotes_span_lines,
+                       struct fmt_table_start *out) {
+    struct sample s = {.end = text.at + text.len,
+                       .separators = separators,
+                       .separator_count = strlen(separators),
+                       .is_all = is_all,
+                       .quotes_span_lines = quotes_span_lines};
+    const char *at = text.at;
+
+    assert(text.len > 0 && s.separator_count > 0 && s.separator_count <= SEPARATORS_MAX);
+    while (at && at < s.end && s.count < ROWS_MAX)
+        at = add_row(&s, at);
+    bool is_complete = is_all || s.count == ROWS_MAX;
+
+    *out = (struct fmt_table_start){.separator = *separators, .has_bare_cr = s.has_bare_cr};
+    if (s.has_bare_cr || s.count == 0)
+        return s.has_bare_cr;
+    size_t k = choose_separator(&s, &out->rival), header = find_header(&s, k, is_complete);
+
+    out->separator = separators[k];
+    out->has_columns = s.rows[0].with[k].fields > 1;
+    out->header = header > 0 ? s.rows[header].at : NULL;
+    return is_complete || (header + 1 < s.count && !out->rival);
+}

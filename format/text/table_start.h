@@ -1,0 +1,28 @@
+/* table_start.h: finds out from the first rows of a table what separates its fields, and whether it begins with its header. */
+#ifndef FMT_TEXT_TABLE_START_H
+#define FMT_TEXT_TABLE_START_H
+
+#include <stdbool.h>
+
+#include "libcore/esdb/text.h"
+
+#define FMT_SEPARATORS ",;\t|"
+
+struct fmt_table_start {
+    char separator;     /* the first of `separators`, if the header contains none of them */
+    char rival;         /* fits the rows as well as `separator`; '\0': none does */
+    bool has_columns;   /* the first row contains the separator */
+    bool has_bare_cr;   /* the first row contains a CR that is neither quoted nor before a line feed */
+    const char *header; /* a later row that looks like the header, below a title; NULL: none */
+};
+
+/* Examines as many rows as there are, up to 20. The text begins with a row that is not empty. `is_all`: nothing follows it.
+ * `separators` are the possible ones, at most 4. `quotes_span_lines`: as in RFC 4180.
+ * False: it takes more of the text, to see a second row or to settle a doubt. */
+bool fmt_examine_table(struct esdb_text text, bool is_all, const char *separators, bool quotes_span_lines,
+                       struct fmt_table_start *out);
+
+/* Returns whether a field is a number, date or time. A year is not, because it often names a column. */
+bool fmt_is_figure(struct esdb_text field);
+
+#endif

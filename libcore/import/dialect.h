@@ -1,0 +1,24 @@
+/* dialect.h: how an input is written, where that cannot be seen from it. struct esdb_import_options is released and cannot
+ * grow. */
+#ifndef ES_IMPORT_DIALECT_H
+#define ES_IMPORT_DIALECT_H
+
+#include <stdint.h>
+
+#include "format/text/to_utf8.h"
+#include "libcore/esdb.h"
+
+/* All zero: the defaults. */
+struct es_dialect {
+    enum fmt_encoding encoding; /* unless there is a byte order mark */
+    char separator;             /* of fields; '\0': it is found from the first rows */
+    uint64_t header_line;       /* 0: the first, unless it looks like a title */
+    bool is_exact;              /* a quoted field is text, and nothing is trimmed or guessed */
+};
+
+/* Returns the end of the advice to continue with line N. */
+static inline const char *es_continuing_needs(const struct esdb_import_options *o) {
+    return o->form == ESDB_IMPORT_CSV || o->form == ESDB_IMPORT_TSV ? ", below its header" : "";
+}
+
+#endif

@@ -1,0 +1,272 @@
+/* rows_header.c: finds the header of rows, and makes the columns. The functions for a step return ES_INGEST_EVENT if it has
+ * succeeded. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "format/text/encoding.h"
+#include "format/text/table_start.h"
+#include "format/text/utf8.h"
+#include "libcore/import/mapping.h"
+#include "libcore/import/row_fields.h"
+
+#define COLUMNS_MAX 10000u    /* a file with more is not a table */
+#define SAMPLE_MAX (4u << 20) /* bytes of whole lines, after which no more rows are awaited */
+#define NAMES_SHOWN 200u      /* bytes */
+#define ENDS_WITH_CR "the header does not end with a line feed: tr '\\r' '\\n' converts its line endings"
+
+static void forget_header(struct es_rows *r) {
+    while (r->count > 0)
+        free(r->columns[--r->count].key);
+    free(r->columns);
+    free(r->names);
+    *r = (struct es_rows){.object = r->object};
+}
+
+void es_rows_release(struct es_rows *r) {
+    forget_header(r);
+    es_buffer_release(&r->object);
+}
+
+/* ---- what precedes it ---- */
+
+/* Takes the first line. False: it is incomplete, or there is none. */
+static bool take_line(struct place *p, struct esdb_text *line) {
+    const char *newline = memchr(p->at, '\n', (size_t)(p->end - p->at));
+
+    if (!newline && (!p->eof || p->at == p->end))
+        return false;
+    *line = (struct esdb_text){p->at, (size_t)((newline ? newline : p->end) - p->at)};
+    p->at = newline ? newline + 1 : p->end;
+    return true;
+}
+
+/* Returns the separator in a line like "sep=;", which is meant for Excel; '\0': it is another line. */
+static char declared_separator(struct esdb_text line) {
+    line.len -= fmt_text_ends(line, "\r");
+    return line.len == 5 && fmt_text_begins(line, "sep=") ? line.at[4] : '\0';
+}
+
+static bool is_empty_line(struct esdb_text line) {
+    for (size_t i = 0; i < line.len; i++)
+        if (!strchr(FMT_SEPARATORS " \r", line.at[i]))
+            return false;
+    return true;
+}
+
+/* Advances to the header. Sets *separator, unless it is known, from a line for Excel. */
+static enum es_ingest_result skip_to_header(struct es_ingest *g, struct place *p, char *separator) {
+    uint64_t number = 1, wanted = g->dialect.header_line;
+    struct esdb_text line;
+
+    p->at += fmt_bom(p->at, (size_t)(p->end - p->at));
+    for (struct place next = *p; take_line(&next, &line); *p = next, number++) {
+        char declared = number == 1 ? declared_separator(line) : '\0';
+
+        if (!declared && number >= wanted && !is_empty_line(line))
+            return ES_INGEST_EVENT;
+        if (!*separator)
+            *separator = declared;
+    }
+    if (!p->eof)
+        return ES_INGEST_MORE;
+    if (wanted == 0)
+        return ES_INGEST_END;
+    return es_ingest_bad(g, p->at, "--header-line %" PRIu64 ": the input ends before its header", wanted);
+}
+
+/* ---- the separator ---- */
+
+/* Returns the value for --separator, as a shell needs it. */
+static const char *as_argument(char separator) {
+    return separator == ',' ? "','" : separator == ';' ? "';'" : separator == '|' ? "'|'" : "tab";
+}
+
+static uint64_t line_of(const struct es_ingest *g, const char *at) {
+    return es_input_place(&g->in, (size_t)(at - g->in.at)).line;
+}
+
+static bool examine(const struct es_ingest *g, struct place p, const char *separators, struct fmt_table_start *out) {
+    struct esdb_text text = {p.at, (size_t)(p.end - p.at)};
+    const char *newline = memrchr(text.at, '\n', text.len);
+
+    if (!p.eof && newline && (size_t)(newline - text.at) >= SAMPLE_MAX)
+        return fmt_examine_table((struct esdb_text){text.at, (size_t)(newline - text.at)}, true, separators,
+                                 quotes_span_lines(g), out);
+    return fmt_examine_table(text, p.eof, separators, quotes_span_lines(g), out);
+}
+
+/* Chooses the separator, unless one is given, and refuses what would be read wrongly. */
+static enum es_ingest_result check_start(struct es_ingest *g, struct place p, char given) {
+    bool is_tsv = g->o->form == ESDB_IMPORT_TSV;
+    char only[2] = {given ? given : is_tsv ? '\t' : g->dialect.is_exact ? ',' : '\0', '\0'};
+    struct fmt_table_start start, as_csv;
+
+    if (!examine(g, p, only[0] ? only : FMT_SEPARATORS, &start))
+        return ES_INGEST_MORE;
+    if (start.has_bare_cr)
+        return es_ingest_bad(g, p.at, ENDS_WITH_CR);
+    if (start.header && !g->dialect.header_line)
+        return es_ingest_bad(g, p.at,
+                             "this looks like a title, and line %" PRIu64 " like the header: if so, use --header-line "
+                             "%" PRIu64 ", otherwise --header-line %" PRIu64,
+                             line_of(g, start.header), line_of(g, start.header), line_of(g, p.at));
+    if (start.rival)
+        return es_ingest_bad(g, p.at, "the first rows fit two separators: choose --separator %s or --separator %s",
+                             as_argument(start.separator), as_argument(start.rival));
+    if (is_tsv && !given && !start.has_columns && !g->dialect.is_exact) {
+        examine(g, p, ",;", &as_csv);
+        if (as_csv.has_columns)
+            return es_ingest_bad(g, p.at, "the header is not separated by tabs; use --csv");
+    }
+    g->rows.separator = start.separator;
+    g->rows.may_have_columns = !only[0] && !start.has_columns && !g->dialect.header_line;
+    return ES_INGEST_EVENT;
+}
+
+/* ---- columns ---- */
+
+static struct es_column *find_column(const struct es_rows *r, struct esdb_text name) {
+    for (struct es_column *c = r->columns; c < r->columns + r->count; c++)
+        if (c->key && fmt_json_string_equal((struct esdb_text){c->key, c->len - 1}, name))
+            return c;
+    return NULL;
+}
+
+static bool is_column(void *context, struct esdb_text name) {
+    return find_column(context, name) != NULL;
+}
+
+/* Lists the columns, which shows a slip in a name as well as a header that was split wrongly. */
+static enum es_ingest_result refuse_option(struct es_ingest *g, const char *header, const char *option,
+                                           struct esdb_text value) {
+    const struct es_rows *r = &g->rows;
+    char names[NAMES_SHOWN + 1] = "";
+    size_t i = 0;
+
+    for (size_t len = 0; i < r->count && len + r->columns[i].len + 1 <= NAMES_SHOWN; i++)
+        if (r->columns[i].key)
+            len += (size_t)snprintf(names + len, sizeof names - len, "%s%.*s", len > 0 ? ", " : "",
+                                    (int)r->columns[i].len - 1, r->columns[i].key);
+    return es_ingest_bad(g, header, "%s %.*s: the header has no such column; it has %s%s", option, (int)value.len,
+                         value.at, names, i < r->count ? " ..." : "");
+}
+
+/* Checks that the columns that the options name exist, and flags those of --text. */
+static enum es_ingest_result check_columns(struct es_ingest *g, const char *header) {
+    struct esdb_text path = es_mapping_unknown_column(g->o, is_column, &g->rows);
+
+    if (path.at)
+        return refuse_option(g, header, "--map", path);
+    for (size_t i = 0; i < g->o->text_column_count; i++) {
+        struct es_column *c = find_column(&g->rows, g->o->text_columns[i]);
+
+        if (!c)
+            return refuse_option(g, header, "--text", g->o->text_columns[i]);
+        c->is_text = true;
+    }
+    return ES_INGEST_EVENT;
+}
+
+/* Columns without a name before all others are the index that pandas and R write, and are numbered. */
+static enum es_ingest_result add_column(struct es_ingest *g, struct field f, const char *at) {
+    struct es_rows *r = &g->rows;
+    struct es_column *c = realloc(r->columns, (r->count + 1) * sizeof *c);
+    struct esdb_text name = g->dialect.is_exact ? f.text : trimmed(f.text);
+    char numbered[32];
+
+    if (!c)
+        return ES_INGEST_FAILED;
+    r->columns = c;
+    c += r->count++;
+    *c = (struct es_column){.key = NULL};
+    if (r->count > COLUMNS_MAX)
+        return es_ingest_bad(g, at, "the header has more than %u columns", COLUMNS_MAX);
+    if (name.len == 0 && r->count > 1 && (!c[-1].key || c[-1].name.len > 0))
+        return ES_INGEST_EVENT;
+    snprintf(numbered, sizeof numbered, "column%zu", r->count);
+    f.text = name.len > 0 ? name : fmt_text(numbered);
+    if (!(c->key = malloc(7 * f.text.len + 3)))
+        return ES_INGEST_FAILED;
+    c->len = (size_t)(put_string(c->key, &f) - c->key);
+    c->key[c->len++] = ':';
+    c->name = (struct esdb_text){memcpy(c->key + c->len, name.at, name.len), name.len};
+    if (!r->figure.at && !g->dialect.header_line && !g->dialect.is_exact && fmt_is_figure(c->name))
+        r->figure = c->name;
+    for (size_t i = 0; i + 1 < r->count; i++)
+        if (r->columns[i].len == c->len && memcmp(r->columns[i].key, c->key, c->len) == 0)
+            return es_ingest_bad(g, at, "the header names column %.*s twice; rename one%s", (int)c->len - 1, c->key,
+                                 r->figure.at ? ", or add a header if this is none" : "");
+    return ES_INGEST_EVENT;
+}
+
+static enum es_ingest_result sort_names(struct es_rows *r) {
+    if (!(r->names = malloc(r->count * sizeof *r->names)))
+        return ES_INGEST_FAILED;
+    for (size_t i = 0; i < r->count; i++)
+        r->names[i] = r->columns[i].name;
+    qsort(r->names, r->count, sizeof *r->names, name_order);
+    return ES_INGEST_EVENT;
+}
+
+/* Parses the header, and advances p->at. */
+static enum es_ingest_result take_names(struct es_ingest *g, struct place *p) {
+    struct es_rows *r = &g->rows;
+    const char *header = p->at;
+    struct field f = {.is_last = false};
+    enum es_ingest_result answer;
+
+    while (!f.is_last) {
+        const char *at = p->at;
+
+        if ((answer = next_field(g, p, &f)) != ES_INGEST_EVENT)
+            return answer;
+        if (!fmt_utf8_valid(f.text.at, f.text.len, NULL))
+            return es_ingest_bad(g, header, "the header " NOT_UTF8);
+        r->is_spaced |= r->count > 0 && f.text.len > 0 && *f.text.at == ' ';
+        if ((answer = add_column(g, f, at)) != ES_INGEST_EVENT)
+            return answer;
+    }
+    answer = check_columns(g, header);
+    return answer == ES_INGEST_EVENT ? sort_names(r) : answer;
+}
+
+/* ---- all steps ---- */
+
+static enum es_ingest_result take_header(struct es_ingest *g, struct place *p) {
+    size_t len = (size_t)(p->end - p->at);
+    const char *encoding = fmt_wide_encoding(p->at, len), *start = p->at;
+    char separator = g->dialect.separator;
+
+    if (encoding)
+        return es_ingest_bad_encoding(g, start, encoding);
+    enum es_ingest_result answer = skip_to_header(g, p, &separator);
+
+    if (answer == ES_INGEST_EVENT)
+        answer = check_start(g, *p, separator);
+    if (answer == ES_INGEST_EVENT)
+        answer = take_names(g, p);
+    if (answer != ES_INGEST_MORE || len <= EVENT_TEXT_MAX)
+        return answer;
+    if (memchr(start, '\n', len))
+        return es_ingest_bad(g, start, "header or first row larger than 16 MiB; a closing quote may be missing");
+    return es_ingest_bad(g, start, "%s", memchr(start, '\r', len) ? ENDS_WITH_CR : "header larger than 16 MiB");
+}
+
+enum es_ingest_result es_ingest_header(struct es_ingest *g) {
+    if (g->rows.separator || (g->o->form != ESDB_IMPORT_CSV && g->o->form != ESDB_IMPORT_TSV))
+        return ES_INGEST_EVENT;
+    struct place p = unread(&g->in);
+    size_t len = (size_t)(p.end - p.at);
+    bool is_due = p.eof || len > EVENT_TEXT_MAX || memchr(p.at + g->scanned, '\n', len - g->scanned);
+    enum es_ingest_result answer = is_due ? take_header(g, &p) : ES_INGEST_MORE;
+
+    g->scanned = answer == ES_INGEST_MORE ? len : 0;
+    if (answer == ES_INGEST_EVENT)
+        g->in.begin = (size_t)(p.at - g->in.at);
+    else
+        forget_header(&g->rows);
+    g->event_at = g->in.begin;
+    g->bad.final = answer == ES_INGEST_BAD; /* without the header, no row can be parsed */
+    return answer;
+}

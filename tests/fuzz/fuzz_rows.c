@@ -1,0 +1,52 @@
+/* Any bytes as a table, in any dialect: each event is valid JSON and, if nothing is left to a guess, the result does not depend
+ * on where the pieces of the input end. */
+#include <assert.h>
+
+#include "libcore/import/ingest.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+/* Returns a checksum of the events; 0: the input is refused. */
+static uint64_t parse(struct esdb_text text, enum esdb_import_form form, const struct es_dialect *dialect,
+                      size_t piece) {
+    const struct esdb_import_options o = {.form = form, .stream_id = {"s", 1}, .event_type = {"T", 1}};
+    enum es_ingest_result result = ES_INGEST_MORE;
+    uint64_t sum = 1;
+    struct es_ingest g;
+    int rc = es_ingest_init(&g, &o, NULL);
+
+    es_ingest_set_dialect(&g, dialect);
+    for (size_t done = 0; rc == 0 && result == ES_INGEST_MORE;) {
+        size_t part = text.len - done < piece ? text.len - done : piece;
+        struct fmt_json_error err;
+        struct fmt_json_value value;
+        struct esdb_new_event e;
+
+        assert(!g.in.eof);
+        rc = es_input_add(&g.in, text.at + done, part);
+        done += part;
+        while (rc == 0 && (result = es_ingest_next(&g, &e, true)) == ES_INGEST_EVENT) {
+            assert(fmt_json_scan(e.data.at, e.data.len, &value, &err) == FMT_JSON_OK);
+            sum = XXH64(e.data.at, e.data.len, sum);
+        }
+    }
+    assert(rc == 0);
+    es_ingest_release(&g);
+    return result == ES_INGEST_END ? sum : 0;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    if (size < 2)
+        return 0;
+    struct esdb_text text = {(const char *)data + 1, size - 1};
+    struct es_dialect dialect = {.encoding = (enum fmt_encoding)(*data & 3), .is_exact = *data & 4};
+    enum esdb_import_form form = *data & 8 ? ESDB_IMPORT_TSV : ESDB_IMPORT_CSV;
+
+    parse(text, form, &dialect, size);
+    parse(text, form, &dialect, 1);
+    dialect.separator = form == ESDB_IMPORT_TSV ? '\t' : ';';
+    dialect.header_line = 1;
+    if (!memchr(text.at, '\0', text.len)) /* other encodings and containers are recognized by what has arrived */
+        assert(parse(text, form, &dialect, size) == parse(text, form, &dialect, 1));
+    return 0;
+}
