@@ -2,6 +2,7 @@
 #include "cmd/select/query_options.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "cmd/options/parser.h"
 #include "cmd/select/link_option.h"
@@ -61,6 +62,15 @@ static void check_expression(const char *text) {
         cmd_message("--regex: \\d is the letter d in a POSIX expression; a digit is [0-9]");
 }
 
+/* People read "until 2025-01-31" as including that day. A valid time of this length with these dashes is a date alone. */
+static void check_until(void) {
+    const char *text = cmd_was_given("until") ? cmd_text("until") : "";
+
+    if (strlen(text) == strlen("2025-01-31") && text[4] == '-' && text[7] == '-' && isatty(STDERR_FILENO))
+        cmd_message("--until %s ends at 00:00, so that day is not included; %sT23:59:59.999999 includes it", text,
+                    text);
+}
+
 void cmd_select(struct esdb_query *q, char *const *names, int count) {
     struct esdb_error err = {0};
 
@@ -75,6 +85,7 @@ void cmd_select(struct esdb_query *q, char *const *names, int count) {
         cmd_usage_error("%s", err.text);
     for (int i = 0; i < count && q->flags & ESDB_REGEX; i++)
         check_expression(names[i]);
+    check_until();
     if (chosen.link)
         cmd_select_link(q, chosen.link);
 }
