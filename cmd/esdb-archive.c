@@ -77,11 +77,14 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
     int count = args->count - 1;
     const char *name = actions[r->action];
     cmd_check_action_options(name);
-    if (r->action != READ && cmd_output_given())
+    bool is_table = r->action == LIST && cmd_csv_is_chosen() && !cmd_output_is_shaped();
+    if (r->action != READ && cmd_output_given() && !is_table)
         cmd_usage_error("an output option can only be used with read, not with %s", name);
     if (r->json && (r->action == EXISTS || r->action == DELETE))
         cmd_usage_error("--json cannot be used with %s", name);
     cmd_refuse_both("json", "output");
+    if (is_table)
+        r->json = cmd_records_wanted();
     if (r->action > VERIFY && count == 0)
         cmd_usage_error("%s: missing KEY", name);
     if (r->action > READ && cmd_selection_given(0))

@@ -75,6 +75,7 @@ static void take_options(struct cmd_fold_request *r) {
                        cmd_flag("no-snapshot", ESDB_FOLD_NO_SNAPSHOTS) | cmd_flag("save-snapshot", ESDB_FOLD_WILL_SAVE);
     r->query.flags |= cmd_flag("right", ESDB_REVERSE);
     r->query.to_version = cmd_number("upto", r->query.to_version);
+    cmd_csv_check_options();
     r->has_upto = cmd_has("upto");
     r->name = cmd_text("name");
     r->change = cmd_has("change");

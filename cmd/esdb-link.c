@@ -72,7 +72,7 @@ static const struct action *parse(struct link_request *r, struct cmd_args *args)
     r->lease_ms = cmd_milliseconds_in("lease", 500, DAY_MS, 0, "from 500ms to 24h");
     r->from = cmd_from("from");
     r->once = cmd_has("once");
-    r->json = cmd_has("json");
+    r->json = cmd_records_wanted();
     r->skipped = cmd_has("skipped");
     r->with_stream = cmd_has("with-stream");
     r->action = (enum link_action)CMD_FIND_ACTION(args, actions);

@@ -35,6 +35,8 @@ static const struct cmd_tool tool = {
                 "    --select '.data.total > 1000'\n"
                 "# Sales per day and type\n"
                 "esdb-read 'orders-*' --count-by day,type --sum .data.total\n"
+                "# For a spreadsheet\n"
+                "esdb-read 'orders-*' --fields time,data.customer,data.total --output csv\n"
                 "# On one host of a cluster, what was appended on another one\n"
                 "esdb-read --consistent orders-1\n"
                 "# The store as it was an hour ago\n"
@@ -49,6 +51,10 @@ static const struct cmd_tool tool = {
         "Each event is a line of JSON, in order of positions: position, stream_id, version, event_id, event_type,\n"
         "epoch_us, data, metadata, data_content_type, metadata_content_type. Absent members are omitted;\n"
         "binary data is data_base64. --output data prints the data alone: text without quotes, binary data unchanged.\n"
+        "\n"
+        "--output csv and tsv print a header and rows. Text that a spreadsheet would run, like =1+1, gets an\n"
+        "apostrophe, unless --exact is given. --fields also takes time, and paths like data.customer.\n"
+        "--count-by also takes minute and week (ISO 8601).\n"
         "\n"
         "The exit status is 4 if a stream does not exist, but 0 if a range or filter matches nothing.\n"
         "Events on which --select fails are counted on stderr, and the exit status is 8.\n"
@@ -87,8 +93,9 @@ static void check_count_by(struct answer *a) {
         return;
     if (a->any || a->count_only)
         cmd_usage_error("--count-by cannot be used with --count or --any");
-    if (!cmd_output_is_json())
-        cmd_usage_error("--count-by prints groups: --output, --fields and --jq cannot be used with it");
+    if (cmd_has("fields") || !(cmd_output_is_json() || cmd_csv_is_chosen()))
+        cmd_usage_error(
+            "--count-by prints groups as json, csv or tsv: other formats, --fields and --jq cannot be used with it");
     a->tally = cmd_count_by_begin(keys, sum);
 }
 
@@ -106,7 +113,8 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
     a->explains_in_json = cmd_choice("explain", "text, json") == 1;
     a->threads = (unsigned)cmd_number_in("threads", 1, THREADS_MAX, cmd_is_served()); /* servers have their own */
     a->begin_us = a->explains ? es_monotonic_us() : 0;
-    if (reverse && strcmp(reverse->option, "-r") == 0 && cmd_transform_wanted() && isatty(STDERR_FILENO))
+    if (reverse && strcmp(reverse->option, "-r") == 0 && cmd_transform_wanted() && !cmd_output_is_raw() &&
+        isatty(STDERR_FILENO))
         cmd_message("-r is --reverse, newest first; jq's -r is -R here: strings without quotes");
     cmd_take_ranges(q);
     if (first && has_limit)

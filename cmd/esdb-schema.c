@@ -115,7 +115,7 @@ static void take_options(struct cmd_schema_request *r) {
     r->type = fmt_text(cmd_text("type"));
     r->replace = cmd_has("replace");
     r->off = cmd_has("off");
-    r->json = cmd_has("json");
+    r->json = cmd_records_wanted();
     r->quiet = cmd_has("quiet");
 }
 

@@ -87,7 +87,7 @@ static void parse(struct cmd_snapshot_request *r, struct cmd_args *args) {
     r->keep = cmd_number("keep", 0);
     r->history = cmd_text("history");
     r->raw = cmd_has("raw");
-    r->json = cmd_has("json");
+    r->json = cmd_records_wanted();
     r->quiet = cmd_has("quiet");
     for (const struct cmd_given *g = cmd_first("metadata"); g; g = cmd_next(g))
         add_metadata(r, g);

@@ -80,6 +80,8 @@ static void check(const struct cmd_stream_request *r, const struct cmd_args *arg
         cmd_usage_error("truncate: missing --before VERSION");
     if (r->action == SET && (r->has_max_age || r->has_max_count) != (count > 0))
         cmd_usage_error(count > 0 ? "set: missing --max-age or --max-count" : "set: missing PATTERN");
+    if (cmd_has("output") && (r->count || (r->action == SET && count > 0)))
+        cmd_usage_error("--output is for a list: it cannot be used with %s", r->count ? "--count" : "set PATTERN");
     if (r->hard && !confirm)
         cmd_usage_error("--hard is permanent and requires --confirm=%s", stream);
     cmd_require("confirm", "hard");
@@ -100,7 +102,7 @@ static void take_link(struct cmd_args *args, const char *name) {
 
 static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
     struct esdb_error err = {0};
-    r->json = cmd_has("json");
+    r->json = cmd_records_wanted();
     r->flags = cmd_flag("system", ESDB_WITH_SYSTEM) | cmd_flag("literal", ESDB_LITERAL) | cmd_flag("regex", ESDB_REGEX);
     r->count = cmd_has("count");
     r->exit_status = cmd_has("exit-status");

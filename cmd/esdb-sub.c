@@ -78,7 +78,7 @@ static void check(const struct sub_request *r, int count) {
 }
 
 static void parse(struct sub_request *r, struct cmd_args *args) {
-    r->json = cmd_has("json");
+    r->json = cmd_records_wanted();
     r->force = cmd_has("force");
     r->all = cmd_has("every");
     r->nagios = cmd_has("nagios");

@@ -36,6 +36,7 @@ static const struct es_option revoke_options[] = {
 static const struct es_option options[] = {
     {0, "json", NULL, "print JSON objects, even on a terminal",
      .actions = "keygen issue delegate inspect verify trust revocations"},
+    ES_TABLE_OPTIONS("trust revocations"),
     {0},
 };
 static const struct es_option_group groups[] = {{"Options for issue and delegate", signing_options},
@@ -134,7 +135,7 @@ static void add_grant(struct token_request *r, const struct cmd_given *g) {
 }
 
 static void take_options(struct token_request *r) {
-    r->json = cmd_has("json");
+    r->json = cmd_records_wanted();
     r->remove = cmd_has("remove");
     r->all = cmd_has("all");
     r->key_file = cmd_text("key");
@@ -174,6 +175,8 @@ int main(int argc, char **argv) {
         cmd_usage_error("delegate: missing --to DID");
     if (action->required && r.count == 0)
         cmd_usage_error("%s: missing %s", action->name, action->required);
+    if (cmd_has("output") && r.count > 0)
+        cmd_usage_error("%s: --output is for the list, which takes no arguments", action->name);
     if (r.count > action->max)
         cmd_usage_error("%s: too many arguments", action->name);
     return cmd_finish(action->run(&r));

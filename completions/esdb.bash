@@ -4,7 +4,11 @@
 _esdb_value() {
     local tool=$1 option=$2 argument=$3 cur=$4
     case $option in
-    --output) [ "$tool" = esdb-trace ] && echo otlp; echo 'json data table cloudevents' ;;
+    --output) case $tool in
+        esdb-trace) echo 'otlp json data table cloudevents csv tsv' ;;
+        esdb-read | esdb-tail | esdb-archive) echo 'json data table cloudevents csv tsv' ;;
+        *) echo 'json csv tsv' ;;
+        esac ;;
     --fields) _esdb_fields "$cur" ;;
     --since | --until | --as-of | --at) echo 'now today yesterday tomorrow -1h -1d' ;;
     --to) [ "$tool" = esdb-backup ] && echo 'now today yesterday -1h -1d pos:' ;;
@@ -26,7 +30,7 @@ _esdb_value() {
     --action) echo stream/{read,append,delete} snapshot/{read,write} subscription/{read,consume,manage} store/read admin/{schema,link,erase,scavenge} ;;
     --name) _esdb_listed esdb-sub name "$cur" ;;
     --link) _esdb_listed esdb-link name "$cur" ;;
-    --count-by) echo 'type stream category day hour month year' ;;
+    --count-by) echo 'type stream category minute hour day week month year' ;;
     --from) [ "$tool" = esdb-tail ] && echo 'start end' ;;
     *) case $argument in
         STORE) compgen -W "$(_esdb_store_names)" -- "$cur"; compgen -d -- "$cur" ;;

@@ -53,7 +53,7 @@ if not set -q __esdb_completed
     function __esdb_value -a tool option argument
         switch $option
             case --output
-                echo json data table cloudevents (test $tool = trace; and echo otlp)
+                echo json (contains $tool read tail trace archive; and echo data table cloudevents) csv tsv (test $tool = trace; and echo otlp)
             case --fields
                 echo '(__esdb_fields)'
             case --since --until --as-of --at
@@ -83,7 +83,7 @@ if not set -q __esdb_completed
             case --ack
                 echo auto stdin
             case --count-by
-                echo type stream category day hour month year
+                echo type stream category minute hour day week month year
             case --compress
                 echo lz4 zstd
             case --explain

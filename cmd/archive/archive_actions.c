@@ -25,6 +25,7 @@ static int list_one(void *context, const char *key, struct esdb_text stream, uin
 static int list(esdb_archive *a, struct cmd_archive_request *r, int count) {
     struct esdb_error err = {0};
     bool chosen = count > 0 || cmd_selection_given(count);
+    cmd_records_begin("key,stream_id,from,to");
     int rc = esdb_archive_list(a, chosen ? &r->q : NULL, list_one, r, &err);
     cmd_out_flush(cmd_stdout());
     return rc == 0 && count > 0 ? cmd_check_archived(a, &r->q) : cmd_report(rc, &err);

@@ -16,7 +16,7 @@ const struct cmd_key cmd_keys[] = {
     {"defaults.store", CMD_KEY_TEXT, .variable = "ESDB_STORE"},
     {"defaults.timeout", CMD_KEY_TIME, .most = HOUR_MS, .variable = "ESDB_TIMEOUT", .builtin = "5s",
      .tools = "esdb-append esdb-cluster esdb-fold esdb-read esdb-snapshot esdb-stream esdb-trace"},
-    {"defaults.output", CMD_KEY_CHOICE, .choices = "auto, " ES_OUTPUT_NAMES, .variable = "ESDB_OUTPUT",
+    {"defaults.output", CMD_KEY_CHOICE, .choices = "auto, " ES_TERMINAL_OUTPUT_NAMES, .variable = "ESDB_OUTPUT",
      .builtin = "auto"},
     {"defaults.color", CMD_KEY_CHOICE, .choices = "auto, always, never", .variable = "ESDB_COLOR", .builtin = "auto"},
     {"defaults.trace", CMD_KEY_TRACE, .variable = "ESDB_TRACE", .builtin = "false"},

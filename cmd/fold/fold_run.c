@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cmd/common/cmd.h"
+#include "cmd/fold/fold_rows.h"
 #include "cmd/process/served.h"
 #include "cmd/select/link_option.h"
 #include "format/text/encoding.h"
@@ -17,6 +18,10 @@
 /* ---- printing ---- */
 
 static void print_result(const struct cmd_fold_request *r, const struct esdb_fold_result *result) {
+    if (cmd_csv_is_chosen()) {
+        cmd_fold_add_rows(result, r->options.flags & ESDB_FOLD_PER_STREAM);
+        return;
+    }
     if (!(r->options.flags & ESDB_FOLD_PER_STREAM)) {
         cmd_out_stored_json(cmd_stdout(), result->state);
         cmd_out_text(cmd_stdout(), "\n");
@@ -145,6 +150,8 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
     esdb_fold *fold;
     int missing, skipped, status, past, rc;
 
+    if (r->options.flags & ESDB_FOLD_PER_STREAM)
+        cmd_records_begin(CMD_FOLD_STREAM_COLUMNS);
     if (print_absent(db, r))
         return 0;
     if (cmd_client_variable("NO_SNAPSHOTS"))

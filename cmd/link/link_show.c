@@ -196,6 +196,7 @@ int cmd_link_list(esdb *db, const struct link_request *r) {
 
     if (status != 0)
         return status;
+    cmd_records_begin("name,state,copied,skipped,checkpoint,stream_id");
     for (size_t i = 0; i < count; i++) {
         int one = show(db, r, names[i], true);
 

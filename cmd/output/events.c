@@ -1,30 +1,33 @@
 /* events.c: see events.h. */
 #include "cmd/output/events.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "cmd/config/config.h"
+#include "cmd/options/store.h"
 #include "cmd/output/cloudevents.h"
 #include "cmd/output/text_table.h"
 #include "cmd/output/transform.h"
 #include "format/text/json.h"
-#include "libcore/base/json_value.h"
+#include "libcore/request/columns.h"
 #include "libcore/request/common_options.h"
 
-/* Besides the fields of an event, --fields knows its time. */
-#define TIME ES_FIELDS
-#define FIELDS (ES_FIELDS + 1)
+#define TIME ES_FIELD_TIME
 
-static const char *field_name(enum es_field f) {
-    return f == TIME ? "time" : es_field_name(f).at;
-}
+/* The fields of each format, without --fields. */
+#define JSON_FIELDS                                                                                        \
+    "position,stream_id,version,event_id,event_type,epoch_us,data,data_base64,metadata,data_content_type," \
+    "metadata_content_type"
+#define TABLE_FIELDS "position,epoch_us,stream_id,version,event_type,data"
+#define CSV_FIELDS "position,time,stream_id,version,event_id,event_type,data,metadata"
 
 #define FOR_PEOPLE ES_OUTPUTS /* the default at a terminal, which has no name */
 static enum es_output format = ES_OUTPUT_JSON;
-static enum es_field fields[FIELDS];
-static int field_count; /* 0: no --fields */
+static struct es_event_columns fields;
+static bool has_fields; /* they are those of --fields */
 static char terminator = '\n';
 static bool output_given, raw_strings;
 static const char *own_format;
@@ -39,7 +42,7 @@ bool cmd_output_is_own(void) {
 }
 
 bool cmd_output_is_shaped(void) {
-    return field_count > 0 || terminator == '\0' || cmd_transform_wanted();
+    return has_fields || terminator == '\0' || cmd_transform_wanted();
 }
 
 bool cmd_output_given(void) {
@@ -51,7 +54,7 @@ bool cmd_output_is_raw(void) {
 }
 
 bool cmd_output_is_plain(void) {
-    return format == ES_OUTPUT_JSON && field_count == 0;
+    return format == ES_OUTPUT_JSON && !has_fields;
 }
 
 void cmd_print_for_people(void) {
@@ -62,7 +65,7 @@ void cmd_print_for_people(void) {
     int i = FOR_PEOPLE;
 
     if (configured)
-        es_parse_choice(configured, ES_OUTPUT_NAMES, &i, NULL); /* "auto" is none of them */
+        es_parse_choice(configured, ES_TERMINAL_OUTPUT_NAMES, &i, NULL); /* "auto" is none of them */
     format = i;
     is_for_people = true;
 }
@@ -77,39 +80,11 @@ bool cmd_output_is_json(void) {
 
 /* ---- options ---- */
 
-/* Rejects an unknown field and suggests a similar one, such as event_type for "type". */
-static void unknown_field(const char *option, const char *name, size_t len) {
-    for (int i = 0; i < FIELDS; i++)
-        if (len > 1 && memmem(field_name(i), strlen(field_name(i)), name, len))
-            cmd_usage_error("%s: there is no field '%.*s'; did you mean %s?", option, (int)len, name, field_name(i));
-    cmd_usage_error("%s: there is no field '%.*s'", option, (int)len, name);
-}
-
-static void take_fields(const struct cmd_given *g) {
-    bool used[FIELDS] = {false};
-
-    field_count = 0;
-    for (const char *at = g->value;; at++) {
-        size_t len = strcspn(at, ",");
-        int f = 0;
-
-        while (f < FIELDS && !fmt_text_is((struct esdb_text){at, len}, field_name(f)))
-            f++;
-        if (f == FIELDS)
-            unknown_field(g->option, at, len);
-        if (used[f])
-            cmd_usage_error("%s: %s appears twice", g->option, field_name(f));
-        used[f] = true;
-        fields[field_count++] = (enum es_field)f;
-        at += len;
-        if (*at == '\0')
-            return;
-    }
-}
-
 static void check_fields(void) {
-    if (field_count > 0 && (format == ES_OUTPUT_DATA || format == ES_OUTPUT_CLOUDEVENTS))
-        cmd_usage_error("--fields requires --output json or table");
+    if (has_fields && (format == ES_OUTPUT_DATA || format == ES_OUTPUT_CLOUDEVENTS))
+        cmd_usage_error("--fields requires --output json, table, csv or tsv");
+    if (fields.count > CMD_TABLE_COLUMNS_MAX && format == ES_OUTPUT_TABLE)
+        cmd_usage_error("--output table has at most %d columns; csv and tsv can have more", CMD_TABLE_COLUMNS_MAX);
 }
 
 static void take_format(const struct cmd_given *g) {
@@ -119,6 +94,7 @@ static void take_format(const struct cmd_given *g) {
 
     int chosen = cmd_choice_of(g, choices);
 
+    cmd_csv_choose(g->value);
     is_own = chosen == ES_OUTPUTS;
     if (is_own)
         return;
@@ -127,6 +103,8 @@ static void take_format(const struct cmd_given *g) {
 }
 
 void cmd_output_option(struct cmd_given *g) {
+    struct esdb_error err = {0};
+
     switch (g->row->id) {
     case ES_OPT_COLOR:
         cmd_color_option(g);
@@ -137,12 +115,20 @@ void cmd_output_option(struct cmd_given *g) {
     case ES_OPT_JSON:
         is_own = false;
         format = ES_OUTPUT_JSON;
+        cmd_csv_choose("json");
+        break;
+    case ES_OPT_LIST_OUTPUT:
+        cmd_choice_of(g, "json, csv, tsv");
+        cmd_csv_choose(g->value);
+        return;
+    case ES_OPT_EXACT:
         break;
     case ES_OPT_OUTPUT:
         take_format(g);
         break;
     case ES_OPT_FIELDS:
-        take_fields(g);
+        cmd_check_argument(g, es_columns_parse(&fields, g->value, &err), &err);
+        has_fields = true;
         check_fields();
         break;
     case ES_OPT_NULL:
@@ -153,6 +139,24 @@ void cmd_output_option(struct cmd_given *g) {
         return;
     }
     output_given = true;
+}
+
+/* Returns those of --fields, or else the usual ones, which most runs never need. */
+static const struct es_event_columns *fields_or(const char *usual) {
+    if (fields.count == 0 && es_columns_parse(&fields, usual, NULL) != 0)
+        exit(cmd_report(-ENOMEM, &(struct esdb_error){0}));
+    return &fields;
+}
+
+void cmd_print_begin(void) {
+    cmd_csv_check_options();
+    if (cmd_csv_is_chosen() && terminator == '\0')
+        cmd_usage_error("-0 cannot be used with --output csv or tsv");
+    cmd_transform_begin();
+    if (!cmd_csv_is_chosen() || cmd_store_is_remote()) /* the server's tool prints the header */
+        return;
+    for (int i = 0; i < fields_or(CSV_FIELDS)->count; i++)
+        cmd_csv_add_column(fields.at[i].name);
 }
 
 /* ---- JSON lines ---- */
@@ -201,22 +205,25 @@ static void print_value(struct cmd_out *out, const struct esdb_event *e, enum es
 
 /* Prints any line: selected fields, colours, a terminal. */
 static void print_fields(struct cmd_out *out, const struct esdb_event *e) {
-    int count = field_count > 0 ? field_count : ES_FIELD_DATA_BASE64; /* all that come before it */
+    const struct es_event_columns *list = fields_or(JSON_FIELDS);
     const char *separator = "{";
 
-    for (int i = 0; i < count; i++) {
-        enum es_field f = field_count > 0 ? fields[i] : (enum es_field)i;
+    for (const struct es_event_column *field = list->at; field < list->at + list->count; field++) {
+        enum es_field f = field->path.field;
+        struct esdb_text name = field->name;
         struct es_value v;
 
-        /* Binary data takes the place of data, under its own key. */
-        if (f == ES_FIELD_DATA && e->binary)
+        /* --fields data also prints binary data, under its own key. */
+        if (has_fields && e->binary && es_column_is(field, ES_FIELD_DATA)) {
             f = ES_FIELD_DATA_BASE64;
-        if (!es_value_of_field(e, f, &v) && f != TIME)
+            name = es_field_name(f);
+        }
+        if (f != TIME && !(field->path.count > 0 ? es_column_value(field, e, &v) : es_value_of_field(e, f, &v)))
             continue;
         cmd_out_text(out, separator);
         separator = ",";
         cmd_out_color(out, CMD_KEY);
-        cmd_out_printf(out, "\"%s\"", field_name(f));
+        cmd_out_json(out, name);
         cmd_out_color(out, CMD_PLAIN);
         cmd_out_text(out, ":");
         print_value(out, e, f, &v);
@@ -259,84 +266,111 @@ static void print_data(struct cmd_out *out, const struct esdb_event *e) {
 #define SECONDS 19u    /* a time without its fraction */
 #define LOCAL_TIME 26u /* a time without its zone, which is the reader's own, to save columns at a terminal */
 
-static const enum es_field table_fields[] = {ES_FIELD_POSITION, ES_FIELD_EPOCH_US,   ES_FIELD_STREAM_ID,
-                                             ES_FIELD_VERSION,  ES_FIELD_EVENT_TYPE, ES_FIELD_DATA};
+static bool is_time(const struct es_event_column *f) {
+    return f->path.field == ES_FIELD_EPOCH_US || f->path.field == TIME;
+}
+
+static bool is_binary(const struct es_event_column *f, const struct esdb_event *e) {
+    return e->binary && (es_column_is(f, ES_FIELD_DATA) || es_column_is(f, ES_FIELD_DATA_BASE64));
+}
 
 /* Returns the text of a column; `room` is for those that are generated here. */
-static struct esdb_text cell(const struct esdb_event *e, enum es_field f, char room[CMD_TIME_ROOM]) {
-    struct es_value v = {0};
+static struct esdb_text cell(const struct esdb_event *e, const struct es_event_column *f, char room[CMD_TIME_ROOM]) {
+    struct es_value v;
 
-    if (f == ES_FIELD_EPOCH_US || f == TIME)
+    if (is_time(f))
         return (struct esdb_text){room, cmd_put_time(room, e->epoch_us)};
-    es_value_of_field(e, f == ES_FIELD_DATA_BASE64 ? ES_FIELD_DATA : f, &v);
-    return text_of(&v, room);
+    if (f->path.field == ES_FIELD_DATA_BASE64)
+        return e->data;
+    return es_column_value(f, e, &v) ? text_of(&v, room) : FMT_TEXT("");
 }
 
 /* Prints aligned columns at a terminal. */
-static void print_aligned(struct cmd_out *out, const struct esdb_event *e, const enum es_field *list, int count,
-                          struct esdb_text *texts) {
-    static const unsigned usual[FIELDS] = {3, 9, 7, 36, 10, LOCAL_TIME, 20, 20, 16, 16, 20, LOCAL_TIME};
-    struct cmd_table_column columns[FIELDS];
+static void print_aligned(struct cmd_out *out, const struct esdb_event *e, const struct es_event_columns *list) {
+    static const unsigned usual[TIME + 1] = {3, 9, 7, 36, 10, LOCAL_TIME, 20, 20, 16, 16, 20, LOCAL_TIME};
+    struct cmd_table_column columns[CMD_TABLE_COLUMNS_MAX];
+    struct esdb_text texts[CMD_TABLE_COLUMNS_MAX];
+    char room[CMD_TABLE_COLUMNS_MAX][CMD_TIME_ROOM];
 
-    for (int i = 0; i < count; i++) {
-        enum es_field f = list[i];
+    for (int i = 0; i < list->count; i++) {
+        const struct es_event_column *field = &list->at[i];
+        enum es_field f = field->path.field;
 
-        columns[i] = (struct cmd_table_column){.title = f == ES_FIELD_EPOCH_US ? "time" : field_name(f),
-                                               .width = usual[f],
+        columns[i] = (struct cmd_table_column){.title = is_time(field) ? "time" : field->name.at,
+                                               .width = field->path.count > 0 ? 1 : usual[f],
                                                .is_number = f == ES_FIELD_POSITION || f == ES_FIELD_VERSION};
-        if ((f == ES_FIELD_DATA || f == ES_FIELD_DATA_BASE64) && e->binary)
-            texts[i] = fmt_text("(binary)");
-        if ((f == ES_FIELD_EPOCH_US || f == TIME) && texts[i].len > LOCAL_TIME)
+        texts[i] = is_binary(field, e) ? fmt_text("(binary)") : cell(e, field, room[i]);
+        if (is_time(field) && texts[i].len > LOCAL_TIME) {
+            room[i][10] = ' '; /* easier to read; --since accepts this form, too */
             texts[i].len = LOCAL_TIME;
+        }
     }
-    cmd_table_row(out, columns, count, texts, terminator);
+    cmd_table_row(out, columns, list->count, texts, terminator);
 }
 
 static void print_table(struct cmd_out *out, const struct esdb_event *e) {
-    const enum es_field *list = field_count > 0 ? fields : table_fields;
-    int count = field_count > 0 ? field_count : (int)(sizeof table_fields / sizeof *table_fields);
-    char room[FIELDS][CMD_TIME_ROOM];
-    struct esdb_text texts[FIELDS];
+    const struct es_event_columns *list = fields_or(TABLE_FIELDS);
+    char room[CMD_TIME_ROOM];
 
-    for (int i = 0; i < count; i++)
-        texts[i] = cell(e, list[i], room[i]);
     if (out->terminal) {
-        for (int i = 0; i < count; i++)
-            if ((list[i] == ES_FIELD_EPOCH_US || list[i] == TIME) && texts[i].len > LOCAL_TIME)
-                room[i][10] = ' '; /* easier to read; --since accepts this form, too */
-        print_aligned(out, e, list, count, texts);
+        print_aligned(out, e, list);
         return;
     }
-    for (int i = 0; i < count; i++) {
+    for (int i = 0; i < list->count; i++) {
+        struct esdb_text text = cell(e, &list->at[i], room);
+
         if (i > 0)
             cmd_out_add(out, "\t", 1);
-        if ((list[i] == ES_FIELD_DATA || list[i] == ES_FIELD_DATA_BASE64) && e->binary)
+        if (is_binary(&list->at[i], e))
             cmd_out_base64(out, e->data);
         else
-            cmd_out_add(out, texts[i].at ? texts[i].at : "", texts[i].len);
+            cmd_out_add(out, text.at, text.len);
     }
     cmd_out_add(out, &terminator, 1);
 }
 
-/* Prints an event for people at a terminal: time, stream, type and data. */
+static void print_csv(const struct esdb_event *e) {
+    for (const struct es_event_column *f = fields.at; f < fields.at + fields.count; f++) {
+        char room[CMD_TIME_ROOM];
+        struct es_value v;
+
+        if (f->path.field == TIME)
+            cmd_csv_text(cell(e, f, room));
+        else if (is_binary(f, e) && e->data.at)
+            cmd_csv_base64(e->data);
+        else if (!es_column_value(f, e, &v))
+            cmd_csv_json(fmt_text(NULL));
+        else if (v.kind == ES_STRING && !v.stored)
+            cmd_csv_text(v.text);
+        else
+            cmd_csv_json(text_of(&v, room));
+    }
+    cmd_csv_end_row();
+}
+
+/* Prints an event for people at a terminal: position, time, stream, type and data. */
 static void print_for_people(struct cmd_out *out, const struct esdb_event *e) {
     unsigned most = out->width > 64 ? out->width / 4 : 16; /* maximum for a name, so that there is room for the data */
     const struct cmd_table_column columns[] = {
+        {.width = 1, .is_number = true},
         {.width = SECONDS, .color = CMD_DIM},
         {.width = 1, .most = most, .color = CMD_KEY},
         {.width = 1, .most = most, .color = CMD_GOOD},
         {.width = 1},
     };
-    char time[CMD_TIME_ROOM];
+    char position[20], time[CMD_TIME_ROOM];
     size_t len = cmd_put_time(time, e->epoch_us);
 
     if (len > SECONDS) {
         time[10] = ' ';
         len = SECONDS;
     }
-    cmd_table_row(out, columns, 4,
-                  (const struct esdb_text[]){
-                      {time, len}, e->stream_id, e->event_type, e->binary ? fmt_text("(binary)") : e->data},
+    cmd_table_row(out, columns, 5,
+                  (const struct esdb_text[]){{position, cmd_put_number(position, e->position)},
+                                             {time, len},
+                                             e->stream_id,
+                                             e->event_type,
+                                             e->binary ? fmt_text("(binary)") : e->data},
                   '\n');
 }
 
@@ -372,11 +406,13 @@ void cmd_print_event(struct cmd_out *out, const struct esdb_event *e) {
         print_data(out, e);
     else if (format == ES_OUTPUT_TABLE)
         print_table(out, e);
+    else if (format == ES_OUTPUT_CSV || format == ES_OUTPUT_TSV)
+        print_csv(e);
     else if (format == FOR_PEOPLE)
         print_for_people(out, e);
     else if (format == ES_OUTPUT_CLOUDEVENTS)
         print_cloudevent(out, e);
-    else if (field_count > 0 || out->terminal || out->color)
+    else if (has_fields || out->terminal || out->color)
         print_fields(out, e);
     else
         print_line(out, e);

@@ -1,8 +1,8 @@
-/* events.h: prints events: --output json, data, table or cloudevents, --fields, --jq, -0. */
+/* events.h: prints events: --output json, data, table, cloudevents, csv or tsv, --fields, --jq, -0. */
 #ifndef CMD_OUTPUT_EVENTS_H
 #define CMD_OUTPUT_EVENTS_H
 
-#include "cmd/output/out.h"
+#include "cmd/output/records.h"
 
 /* Takes an option if it is of the output group. */
 void cmd_output_option(struct cmd_given *g);
@@ -26,6 +26,7 @@ bool cmd_output_is_for_people(void);
 /* Returns whether --output, --fields, --jq or -0 was given. For actions that print no events. */
 bool cmd_output_given(void);
 bool cmd_transform_wanted(void); /* --jq was given */
+bool cmd_output_is_raw(void);    /* -R */
 
 /* Returns the program of --jq if it is native, for threads that run it ahead; otherwise NULL. It is never closed. */
 esdb_jq *cmd_native_transform(void);
@@ -33,7 +34,7 @@ esdb_jq *cmd_native_transform(void);
 /* cmd_print_event(), given what such a thread has made of the event. */
 void cmd_print_transformed(struct cmd_out *out, const struct esdb_event *e, struct esdb_text lines);
 
-/* Call after the options: starts the program of --jq. Exits if that fails. */
+/* Call after the options: checks them, and starts the program of --jq. Exits if that fails. */
 void cmd_print_begin(void);
 
 /* Moves everything that was passed to cmd_print_event() to the output's buffer. Call before waiting, and before

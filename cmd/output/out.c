@@ -19,6 +19,7 @@
 
 #include "cmd/config/config.h"
 #include "cmd/output/pager.h"
+#include "cmd/output/records.h"
 #include "cmd/process/served.h"
 #include "cmd/process/write_behind.h"
 #include "format/text/base64.h"
@@ -243,6 +244,9 @@ int cmd_finish_printing(int status) {
             (status == ES_EXIT_NOT_FOUND && own != 0)) /* events left out matter more than an empty result */
             status = own;
     }
+    cmd_records_end();
+    if (status == 0)
+        cmd_csv_print_header();
     return status;
 }
 
@@ -366,6 +370,10 @@ void cmd_print_record(struct es_buffer *record) {
     es_put_end(record);
     if (es_buffer_check(record) != 0)
         exit(cmd_finish(cmd_report(-ENOMEM, &(struct esdb_error){0})));
+    if (cmd_csv_is_chosen()) {
+        cmd_records_add(es_buffer_text(record));
+        return;
+    }
     cmd_out_stored_json(cmd_stdout(), es_buffer_text(record));
     cmd_out_text(cmd_stdout(), "\n");
 }

@@ -38,7 +38,8 @@ void cmd_out_json(struct cmd_out *out, struct esdb_text text);
 /* Prints JSON as it is stored; at a terminal with the same escapes. */
 void cmd_out_stored_json(struct cmd_out *out, struct esdb_text json);
 /* A line of JSON: cmd_record() opens an object, whose members the caller adds with es_put_...(); cmd_print_record()
- * closes it and prints it to stdout. There is one such buffer, which the next call reuses. Exits 1 without memory. */
+ * closes it and prints it to stdout, or as a row of CSV (records.h). There is one such buffer, which the next call
+ * reuses. Exits 1 without memory. */
 struct es_buffer *cmd_record(void);
 void cmd_print_record(struct es_buffer *record);
 /* Adds a string that keeps bytes which are not UTF-8, so that it still names the file. */

@@ -55,7 +55,7 @@ static int finish(void) {
     return status;
 }
 
-void cmd_print_begin(void) {
+void cmd_transform_begin(void) {
     struct esdb_jq_options o = {.timeout_ms = (uint32_t)timeout_ms, .timeout_option = "--jq-timeout"};
     struct esdb_error err = {0};
     int rc;

@@ -77,6 +77,7 @@ int cmd_run_begin(struct cmd_run *r, struct esdb_text request) {
         snprintf(target, sizeof target, "/tools/%s", cmd_tool_name());
     describe_client(&body);
     cmd_add_variable(&body, "AT_ONCE", r->at_once ? "1" : NULL);
+    cmd_add_variable(&body, "HAS_HEADER", r->has_output && cmd_csv_is_chosen() ? "1" : NULL);
     es_buffer_add(&body, request.at, request.len);
     r->id[0] = '\0';
     r->was_declined = false;

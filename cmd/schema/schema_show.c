@@ -77,6 +77,7 @@ int cmd_schema_list(esdb_schemas *s, const struct cmd_schema_request *r) {
     const struct esdb_schema *def;
     int status = 0;
 
+    cmd_records_begin("event_type,version,checked,enforced,former_types");
     for (size_t i = 0; (def = esdb_schemas_at(s, i)); i++) {
         if (r->count > 0 && !esdb_pattern_match(fmt_text(r->operands[0]), def->event_type))
             continue;

@@ -232,6 +232,7 @@ int cmd_snapshot_list(esdb *db, const struct cmd_snapshot_request *r) {
                        "metadata");
         cmd_out_color(out, CMD_PLAIN);
     }
+    cmd_records_begin("version,epoch_us,position,size,stored_size,form,metadata");
     for (size_t i = 0; i < count; i++) {
         if (!json) {
             print_row(out, &list[i]);

@@ -10,12 +10,20 @@ struct source {
     bool ended;
 };
 
-/* Each of millions of streams passes here, so its JSON does not go through the writer. */
+/* Each of millions of streams passes here, so its JSON does not go through the writer, and its row is not held back. */
 static void put_stream(struct cmd_out *out, const struct esdb_stream_info *s, bool json) {
     if (!json) {
         cmd_out_printf(out, "%10" PRIu64 " %10" PRIu64 " %10" PRIu64 "  ", s->count, s->first_version, s->last_version);
         cmd_out_plain(out, s->stream_id);
         cmd_out_add(out, "\n", 1);
+        return;
+    }
+    if (cmd_csv_is_chosen()) {
+        cmd_csv_text(s->stream_id);
+        cmd_csv_number(s->count);
+        cmd_csv_number(s->first_version);
+        cmd_csv_number(s->last_version);
+        cmd_csv_end_row();
         return;
     }
     cmd_out_text(out, "{\"stream_id\":");
@@ -71,6 +79,7 @@ int cmd_stream_list(esdb *db, const struct cmd_stream_request *r, char **pattern
     int opened = 0, rc = 0, wanted = count ? count : 1;
     struct source *sources = cmd_alloc((size_t)wanted * sizeof *sources);
 
+    cmd_records_begin("stream_id,count,first_version,last_version");
     while (opened < wanted && rc == 0) {
         struct esdb_text pattern = count ? fmt_text(patterns[opened]) : (struct esdb_text){0};
         rc = esdb_stream_list_open(db, pattern, r->flags, &sources[opened].list, &err);

@@ -91,6 +91,7 @@ int cmd_stream_policy(esdb *db, const struct cmd_stream_request *r, const char *
     int rc = esdb_policies(db, &all, &count, &err);
     if (rc < 0)
         return cmd_report(rc, &err);
+    cmd_records_begin("pattern,max_age_us,max_count");
     for (size_t i = 0; i < count; i++)
         if (!pattern && r->json)
             print_record(&all[i]);

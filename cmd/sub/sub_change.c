@@ -277,6 +277,7 @@ int cmd_sub_parked(esdb *db, const struct sub_request *r, char **operands, int c
     esdb_subscription_close(s);
     if ((rc = esdb_parked_list_before(db, fmt_text(name), prints ? shown_end() : UINT64_MAX, &list, &n, &err)) != 0)
         return cmd_report(rc, &err);
+    cmd_records_begin(prints ? "position,stream_id,version,event_type,event_id,epoch_us,reason,attempts" : "");
     if (prints)
         status = list_parked(db, r, action, name, list, n, operands + 2, count - 2);
     if (prints && status == 0)

@@ -292,6 +292,8 @@ int cmd_sub_show(esdb *db, const struct sub_request *r, char **names, int count)
     struct esdb_error err = {0};
     int status = 0, failed = 0;
 
+    cmd_records_begin(r->action == LIST ? "name,checkpoint,held,holder,epoch"
+                                        : "name,checkpoint,head,lag,lag_seconds,parked");
     if (count == 0)
         status = cmd_report(esdb_subscription_names(db, &all, &n, &err), &err);
     shown = cmd_alloc((n + 1) * sizeof *shown);

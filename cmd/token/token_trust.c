@@ -102,6 +102,7 @@ static int list(const struct token_request *r, bool revocations) {
 
     if (status != 0)
         return status;
+    cmd_records_begin(revocations ? "id,epoch_us,expires,reason" : "id,epoch_us,max_ttl");
     if (r->count > 0)
         status = list_operands(s.access, r, l.json);
     else

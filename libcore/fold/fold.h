@@ -24,6 +24,9 @@ struct es_predicate;
 struct es_preparer es_tally_preparer(const esdb_tally *t);
 bool es_tally_add_prepared(esdb_tally *t, struct esdb_text prepared);
 
+/* For es_tally_column(). */
+const char *es_tally_key_name(const esdb_tally *t, size_t i);
+
 /* Adds the number at the path, plain or tagged ({"$sum": N}); ignores a missing value or null. ESDB_EINVALID: it is something
  * else, or the sum does not fit. text: the path's. */
 int es_path_sum(const struct es_path *p, struct esdb_text text, const struct esdb_event *e, struct es_decimal *sum,

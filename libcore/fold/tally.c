@@ -12,19 +12,27 @@
 
 #define KEYS_MAX 8u
 #define SIZE_MAX_BYTES (256u << 20) /* memory for groups: about 3 million */
-#define QUARTER_US 900000000u       /* zone offsets change only at multiples of 15 minutes */
+#define MINUTE_US 60000000u
+#define QUARTER_US (15 * MINUTE_US) /* zone offsets change only at multiples of 15 minutes */
+
+/* A key that is a part of the local time. */
+struct period {
+    const char *name;
+    const char *format; /* of strftime */
+    uint32_t step_us;   /* the text changes only at multiples of this */
+};
 
 /* One part of a key. */
 struct part {
     enum { PATH, CATEGORY, TIME } kind;
     struct es_path path;
-    const char *format; /* TIME: of strftime */
-    char name[128];     /* in the result */
+    const struct period *period; /* of TIME */
+    char name[128];              /* in the result */
 };
 
-/* The text of a TIME part, cached for a quarter of an hour. */
+/* The text of a TIME part, cached for one step of its period. */
 struct time_text {
-    uint64_t quarter;
+    uint64_t begin_us;
     char text[24];
     uint32_t len; /* 0: none yet */
 };
@@ -61,12 +69,18 @@ struct esdb_tally {
 
 /* ---- opening ---- */
 
-static const char *time_format(struct esdb_text word) {
-    static const char *const formats[][2] = {
-        {"year", "%Y"}, {"month", "%Y-%m"}, {"day", "%Y-%m-%d"}, {"hour", "%Y-%m-%dT%H"}};
-    for (size_t i = 0; i < sizeof formats / sizeof *formats; i++)
-        if (fmt_text_is(word, formats[i][0]))
-            return formats[i][1];
+static const struct period *find_period(struct esdb_text word) {
+    static const struct period periods[] = {
+        {"year", "%Y", QUARTER_US},
+        {"month", "%Y-%m", QUARTER_US},
+        {"week", "%G-W%V", QUARTER_US}, /* ISO 8601: from Monday, in the year of its Thursday */
+        {"day", "%Y-%m-%d", QUARTER_US},
+        {"hour", "%Y-%m-%dT%H", QUARTER_US},
+        {"minute", "%Y-%m-%dT%H:%M", MINUTE_US},
+    };
+    for (size_t i = 0; i < sizeof periods / sizeof *periods; i++)
+        if (fmt_text_is(word, periods[i].name))
+            return &periods[i];
     return NULL;
 }
 
@@ -89,22 +103,22 @@ static void name_part(esdb_tally *t, struct part *p, struct esdb_text text) {
 
 static int add_part(esdb_tally *t, struct esdb_text text, struct esdb_error *err) {
     static const char *const fields[][2] = {{"type", ".event_type"}, {"stream", ".stream_id"}};
-    struct part p = {.kind = PATH, .format = time_format(text)};
+    struct part p = {.kind = PATH, .period = find_period(text)};
     struct esdb_text path = text;
     if (t->parts == KEYS_MAX)
         return es_fail(err, ESDB_EUSAGE, "a key has at most %u parts", KEYS_MAX);
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
         if (fmt_text_is(text, fields[i][0]))
             path = fmt_text(fields[i][1]);
-    if (p.format)
+    if (p.period)
         p.kind = TIME;
     else if (fmt_text_is(text, "category"))
         p.kind = CATEGORY;
     else if (path.len == 0 || *path.at != '.')
-        return es_fail(
-            err, ESDB_EUSAGE,
-            "'%.*s' is not a valid key; use type, stream, category, year, month, day, hour, or a path like .data.city",
-            (int)text.len, text.at);
+        return es_fail(err, ESDB_EUSAGE,
+                       "'%.*s' is not a valid key; use type, stream, category, year, month, week, day, hour, minute, "
+                       "or a path like .data.city",
+                       (int)text.len, text.at);
     int rc = p.kind == PATH ? es_path_parse(path, &p.path, err) : 0;
     if (rc < 0)
         return rc;
@@ -212,12 +226,12 @@ static int put_path(struct es_buffer *key, const struct es_path *path, const str
     return put_part(key, 's', v.text.at + 1, v.text.len - 2);
 }
 
-static int put_time(struct es_buffer *key, const char *format, struct time_text *t, uint64_t epoch_us) {
-    if (t->len == 0 || epoch_us / QUARTER_US != t->quarter) {
+static int put_time(struct es_buffer *key, const struct period *p, struct time_text *t, uint64_t epoch_us) {
+    if (t->len == 0 || epoch_us - t->begin_us >= p->step_us) {
         time_t seconds = (time_t)(epoch_us / 1000000);
         struct tm tm;
-        t->quarter = epoch_us / QUARTER_US;
-        t->len = localtime_r(&seconds, &tm) ? (uint32_t)strftime(t->text, sizeof t->text, format, &tm) : 0;
+        t->begin_us = epoch_us - epoch_us % p->step_us;
+        t->len = localtime_r(&seconds, &tm) ? (uint32_t)strftime(t->text, sizeof t->text, p->format, &tm) : 0;
     }
     return put_part(key, 's', t->text, t->len);
 }
@@ -234,7 +248,7 @@ static int put_key(struct es_buffer *key, const esdb_tally *t, struct time_text 
         if (p->kind == PATH)
             rc = put_path(key, &p->path, e);
         else
-            rc = p->kind == TIME ? put_time(key, p->format, &times[i], e->epoch_us) : put_category(key, e->stream_id);
+            rc = p->kind == TIME ? put_time(key, p->period, &times[i], e->epoch_us) : put_category(key, e->stream_id);
     }
     return rc;
 }
@@ -322,6 +336,10 @@ bool es_tally_add_prepared(esdb_tally *t, struct esdb_text prepared) {
 }
 
 /* ---- results ---- */
+
+const char *es_tally_key_name(const esdb_tally *t, size_t i) {
+    return i < t->parts ? t->part[i].name : NULL;
+}
 
 /* The next part at *at. */
 static struct esdb_text take_part(const unsigned char **at, char *kind) {

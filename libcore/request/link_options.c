@@ -20,6 +20,7 @@ static const struct es_option run_options[] = {
 
 static const struct es_option show_options[] = {
     {0, "json", NULL, "print JSON lines, at a terminal too", .flags = ES_BY_ADDRESS, .actions = "list info"},
+    ES_TABLE_OPTIONS("list"),
     {0, "skipped", NULL, "info: list the skipped events with their reasons, as JSON lines", .flags = ES_BY_ADDRESS,
      .actions = "info"},
     {0},

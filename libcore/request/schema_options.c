@@ -25,6 +25,7 @@ static const struct es_option other_options[] = {
     {0, "off", NULL, "with enforce: remove the type or pattern from the enforced ones", .flags = ES_BY_ADDRESS,
      .actions = "enforce"},
     {0, "json", NULL, "with list: JSON even on a terminal", .flags = ES_BY_ADDRESS, .actions = "list"},
+    ES_TABLE_OPTIONS("list"),
     {'t', "type", "TYPE", "with check and upcast: the type of events that have none", .flags = ES_ONCE | ES_BY_ADDRESS,
      .actions = "check upcast"},
     {'q', "quiet", NULL, "with register, check and test: print only errors", .flags = ES_BY_ADDRESS,

@@ -27,6 +27,8 @@ const struct es_option es_snapshot_choice_options[] = {
     {0},
 };
 
+static const struct es_option table_options[] = {ES_TABLE_OPTIONS("list"), {0}};
+
 const struct es_option_group es_snapshot_groups[] = {
     {"Options for save", es_snapshot_save_options},
     {"Options for other actions", es_snapshot_choice_options},
@@ -34,5 +36,6 @@ const struct es_option_group es_snapshot_groups[] = {
     ES_GROUP_FRESH,
     ES_GROUP_STORE,
     ES_GROUP_COLOR,
+    {"Options for list", table_options},
     {0},
 };

@@ -63,6 +63,8 @@ static const struct es_option hash_options[] = {
     {0},
 };
 
+static const struct es_option table_options[] = {ES_TABLE_OPTIONS("list and set"), {0}};
+
 const struct es_option_group es_stream_groups[] = {{"Options for list", es_stream_list_options},
                                                    {"Options for list, info, set, partition and hash", options},
                                                    {"Options for info, version and exists", link_options},
@@ -74,4 +76,5 @@ const struct es_option_group es_stream_groups[] = {{"Options for list", es_strea
                                                    ES_GROUP_FRESH,
                                                    ES_GROUP_STORE,
                                                    ES_GROUP_COLOR,
+                                                   {"Options for list, and for set without a PATTERN", table_options},
                                                    {0}};

@@ -41,6 +41,8 @@ const struct es_option es_sub_parked_options[] = {
     {0},
 };
 
+static const struct es_option table_options[] = {ES_TABLE_OPTIONS("list lag parked"), {0}};
+
 const struct es_option_group es_sub_groups[] = {{"Options for create", es_sub_create_options},
                                                 {"Streams, for create", es_selection_options},
                                                 ES_GROUP_UPCAST,
@@ -53,4 +55,5 @@ const struct es_option_group es_sub_groups[] = {{"Options for create", es_sub_cr
                                                 ES_GROUP_CONSISTENT,
                                                 ES_GROUP_STORE,
                                                 ES_GROUP_COLOR,
+                                                {"Options for list, lag and parked", table_options},
                                                 {0}};

@@ -4,11 +4,32 @@
 #include "libcore/base/event_json.h"
 #include "serve/http/server.h"
 
+const char *sv_table_type(const struct http_request *r) {
+    const char *output = sv_parameter(r, "output");
+
+    if (output && strcmp(output, "csv") == 0)
+        return HTTP_CSV;
+    return output && strcmp(output, "tsv") == 0 ? HTTP_TSV : NULL;
+}
+
+bool sv_accepts_lines(const struct http_request *r) {
+    const char *accept = sv_header(r, "Accept");
+
+    return !accept || *accept == '\0' || sv_quality(accept, HTTP_LINES) > 0;
+}
+
+bool sv_offer_chosen(struct http_request *r, const char *type) {
+    r->type = type;
+    return sv_accepts_lines(r) || sv_negotiate(r, (const char *const[]){type, NULL}) == 0;
+}
+
 bool sv_offer_list(struct http_request *r) {
     static const char *const types[] = {HTTP_LINES, HTTP_JSON, NULL};
-    int chosen = sv_negotiate(r, types);
+    int chosen;
 
-    if (chosen < 0)
+    if (sv_table_type(r))
+        return sv_offer_chosen(r, sv_table_type(r));
+    if ((chosen = sv_negotiate(r, types)) < 0)
         return false;
     r->type = types[chosen];
     r->is_array = chosen == 1;

@@ -45,6 +45,8 @@
 #define HTTP_LINES "application/x-ndjson"
 #define HTTP_EVENT_STREAM "text/event-stream"
 #define HTTP_TEXT "text/plain; charset=utf-8"
+#define HTTP_CSV "text/csv; charset=utf-8"
+#define HTTP_TSV "text/tab-separated-values; charset=utf-8"
 
 #define HTTP_SEEN "Esdb-Seen" /* a header; see rest/seen.h */
 
@@ -62,7 +64,7 @@ struct http_parameters {
 #define HTTP_SOME(table, names) \
     { table, names }
 #define HTTP_ALL(table) HTTP_SOME(table, NULL)
-#define HTTP_TABLES_MAX 15 /* including the end */
+#define HTTP_TABLES_MAX 16 /* including the end */
 
 struct http_route {
     const char *method; /* GET also serves HEAD. NULL ends the table */
@@ -233,6 +235,13 @@ bool sv_set_tag(struct http_request *r, const char *tag);
 /* For an answer that is a list, which the route writes as JSON lines: sets r->type and r->is_array as the client prefers.
  * False: it accepts neither, and the answer is a problem. */
 bool sv_offer_list(struct http_request *r);
+
+/* Returns the media type that output=csv or output=tsv asks for, or NULL. */
+const char *sv_table_type(const struct http_request *r);
+
+/* Answers with the type that a parameter has chosen, even to a client that always asks for lines. False: the answer is a problem. */
+bool sv_offer_chosen(struct http_request *r, const char *type);
+bool sv_accepts_lines(const struct http_request *r);
 
 /* Adds the line of an event. */
 void sv_list_event(struct http_request *r, const struct esdb_event *e);

@@ -136,6 +136,8 @@ static bool check_conditions(struct http_request *r) {
 
 static bool check_accept(struct http_request *r) {
     r->type = r->route->gives;
+    if (sv_table_type(r))
+        return sv_offer_chosen(r, sv_table_type(r));
     if (!r->type || r->route->negotiates)
         return true;
     if (strcmp(r->type, HTTP_LINES) == 0)

@@ -21,6 +21,7 @@
 
 #include "format/text/json.h"
 #include "format/text/json_path.h"
+#include "libcore/request/common_options.h"
 #include "serve/auth/rules.h"
 #include "serve/http/embed.h"
 #include "serve/http/server.h"
@@ -293,7 +294,8 @@ static void put_json(struct es_buffer *b, const struct operation *o) {
 /* JSON comes first, because generators take the first. */
 static void put_answers(struct es_buffer *b, const struct operation *o) {
     const struct http_route *route = o->route;
-    bool has_output = sv_find_parameter(route, "output");
+    const struct es_option *output = sv_find_parameter(route, "output");
+    bool has_output = output && output->id == ES_OPT_OUTPUT; /* the formats of events */
 
     es_put_object(b, "content");
     if (o->json.at || o->line.at)
@@ -304,6 +306,10 @@ static void put_answers(struct es_buffer *b, const struct operation *o) {
         put_lines(b, HTTP_EVENT_STREAM, o);
     if (has_output || fmt_begins(route->gives, "text/"))
         put_content(b, has_output ? HTTP_TEXT : route->gives, FMT_TEXT("string"));
+    if (output) {
+        put_content(b, HTTP_CSV, FMT_TEXT("string"));
+        put_content(b, HTTP_TSV, FMT_TEXT("string"));
+    }
     if (has_output || strcmp(route->gives, BYTES) == 0)
         put_bytes(b);
     es_put_end(b);

@@ -75,15 +75,11 @@ const char *sv_tool_parameter(const struct http_request *r, const char *except) 
 static const char *other_type(const struct http_request *r) {
     const char *output = sv_parameter(r, "output");
 
+    if (sv_table_type(r))
+        return sv_table_type(r);
     if (sv_parameter(r, "null") || (output && strcmp(output, "data") == 0))
         return "application/octet-stream";
     return sv_parameter(r, "raw-output") || (output && strcmp(output, "table") == 0) ? HTTP_TEXT : NULL;
-}
-
-static bool accepts_lines(const struct http_request *r) {
-    const char *accept = sv_header(r, "Accept");
-
-    return !accept || *accept == '\0' || sv_quality(accept, HTTP_LINES) > 0;
 }
 
 bool sv_offer_events(struct http_request *r) {
@@ -91,13 +87,11 @@ bool sv_offer_events(struct http_request *r) {
     const char *types[] = {HTTP_LINES, HTTP_JSON, NULL, NULL};
     int chosen;
 
-    if (other) { /* also for a client that always asks for lines */
-        r->type = other;
-        return accepts_lines(r) || sv_negotiate(r, (const char *const[]){other, NULL}) == 0;
-    }
+    if (other)
+        return sv_offer_chosen(r, other);
     if (sv_find_parameter(r->route, "follow")) {
         types[1] = HTTP_EVENT_STREAM;
-        types[2] = sv_parameter(r, "follow") && accepts_lines(r) ? NULL : HTTP_JSON; /* an array might never end */
+        types[2] = sv_parameter(r, "follow") && sv_accepts_lines(r) ? NULL : HTTP_JSON; /* an array might never end */
     }
     if ((chosen = sv_negotiate(r, types)) < 0)
         return false;

@@ -9,6 +9,7 @@
 #define HTTP_STREAMS HTTP_ALL(es_stream_operands), HTTP_SOME(es_selection_options, "all link literal regex")
 #define HTTP_FILTERS HTTP_ALL(es_filter_options), HTTP_ALL(es_upcast_options)
 #define HTTP_TIMES HTTP_ALL(es_time_options), HTTP_SOME(es_selection_options, "partition")
+#define HTTP_TABLE HTTP_ALL(es_table_options)
 #define HTTP_FOLD                                                                         \
     HTTP_SOME(es_fold_instead_options, "reduce sum count"),                               \
         HTTP_SOME(es_fold_how_options, "init deep no-finalize skip-invalid exit-status"), \

@@ -286,9 +286,9 @@ const struct http_route sv_subscription_routes[] = {
      renew, HTTP_HOLDER, .parameters = {HTTP_ALL(holder), HTTP_ALL(leasing)}},
 
     {"GET", "/subscriptions", "listSubscriptions", "List subscriptions", "esdb-sub list", sv_run_tool,
-     .parameters = {HTTP_ALL(es_sub_list_options), HTTP_ALL(es_consistent_option)}, .gives = HTTP_LINES},
+     .parameters = {HTTP_ALL(es_sub_list_options), HTTP_TABLE, HTTP_ALL(es_consistent_option)}, .gives = HTTP_LINES},
     {"GET", "/lag", "getLags", "Get the lag of all subscriptions", "esdb-sub lag", sv_run_tool,
-     .parameters = {HTTP_ALL(es_sub_lag_options), HTTP_ALL(es_consistent_option)}, .gives = HTTP_LINES},
+     .parameters = {HTTP_ALL(es_sub_lag_options), HTTP_TABLE, HTTP_ALL(es_consistent_option)}, .gives = HTTP_LINES},
     {"GET", "/subscriptions/{name}", "describeSubscription", "Describe a subscription", "esdb-sub info", sv_run_tool,
      .parameters = {HTTP_ALL(es_consistent_option)}, .gives = HTTP_JSON},
     {"GET", "/subscriptions/{name}/lag", "getLag", "Get the lag of a subscription", "esdb-sub lag", sv_run_tool,

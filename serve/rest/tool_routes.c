@@ -61,7 +61,7 @@ static void list_streams(struct http_request *r) {
 
 #define FOLDING                                                                                                        \
     HTTP_FOLD, HTTP_SOME(es_fold_instead_options, "stats"), HTTP_SOME(es_fold_how_options, "right per-stream absent"), \
-        HTTP_SOME(es_fold_snapshot_options, "upto no-snapshot"), FRESH
+        HTTP_SOME(es_fold_snapshot_options, "upto no-snapshot"), HTTP_TABLE, FRESH
 #define SAVING HTTP_SOME(es_fold_snapshot_options, "save-snapshot")
 
 static void fold(struct http_request *r) {
@@ -124,7 +124,8 @@ static void trace_events(struct http_request *r) {
 
 const struct http_route sv_tool_routes[] = {
     {"GET", "/streams", "listStreams", "List streams", "esdb-stream list", list_streams,
-     .parameters = {HTTP_ALL(es_stream_operands), HTTP_ALL(es_stream_list_options), FRESH}, .gives = HTTP_LINES},
+     .parameters = {HTTP_ALL(es_stream_operands), HTTP_ALL(es_stream_list_options), HTTP_TABLE, FRESH},
+     .gives = HTTP_LINES},
     {"GET", "/streams/{stream}/info", "describeStream", "Describe a stream", "esdb-stream info", sv_run_tool,
      .parameters = {FRESH}, .gives = HTTP_JSON},
     {"GET", "/streams/{stream}/version", "getVersion", "Get the version of a stream", "esdb-stream version",
@@ -137,7 +138,7 @@ const struct http_route sv_tool_routes[] = {
      "esdb-stream truncate", truncate_stream, HTTP_WORKER, .parameters = {HTTP_ALL(es_stream_truncate_options)},
      .headers = PRECONDITIONS},
     {"GET", "/policies", "listPolicies", "List retention policies", "esdb-stream set", sv_run_tool,
-     .parameters = {FRESH}, .gives = HTTP_LINES},
+     .parameters = {HTTP_TABLE, FRESH}, .gives = HTTP_LINES},
     {"PUT", "/policies/{pattern}", "setPolicy", "Set the retention policy of streams", "esdb-stream set", sv_run_tool,
      .parameters = {HTTP_ALL(es_stream_set_options)}},
 
@@ -152,7 +153,8 @@ const struct http_route sv_tool_routes[] = {
     {"POST", "/state", "saveStates", "Fold several streams and save their states as snapshots", "esdb-fold", fold,
      .parameters = {SAVING, HTTP_STREAMS, FOLDING}, .gives = HTTP_JSON, .negotiates = true},
     {"POST", "/projections/{name}", "project", "Continue a projection and get its state", "esdb-fold --name=", project,
-     HTTP_WORKER, .parameters = {HTTP_STREAMS, HTTP_FILTERS, HTTP_FOLD, HTTP_ALL(es_fold_named_options), FRESH},
+     HTTP_WORKER,
+     .parameters = {HTTP_STREAMS, HTTP_FILTERS, HTTP_FOLD, HTTP_ALL(es_fold_named_options), HTTP_TABLE, FRESH},
      .gives = HTTP_JSON},
 
     {"GET", "/snapshots/{stream}", "loadSnapshot", "Load a snapshot of a stream", "esdb-snapshot load", load_snapshot,
@@ -163,7 +165,7 @@ const struct http_route sv_tool_routes[] = {
     {"DELETE", "/snapshots/{stream}", "deleteSnapshots", "Delete snapshots of a stream", "esdb-snapshot delete",
      sv_run_tool, .parameters = {{es_snapshot_choice_options, "at"}}, .gives = HTTP_JSON},
     {"GET", "/snapshots/{stream}/list", "listSnapshots", "List the snapshots of a stream", "esdb-snapshot list",
-     sv_run_tool, .parameters = {HTTP_ALL(es_as_of_options), FRESH}, .gives = HTTP_LINES},
+     sv_run_tool, .parameters = {HTTP_ALL(es_as_of_options), HTTP_TABLE, FRESH}, .gives = HTTP_LINES},
     {"POST", "/snapshots/{stream}/prune", "pruneSnapshots", "Delete all but the newest snapshots of a stream",
      "esdb-snapshot prune", sv_run_tool, .parameters = {{es_snapshot_choice_options, "keep"}}, .gives = HTTP_JSON},
 

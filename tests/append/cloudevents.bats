@@ -212,7 +212,7 @@ esdb-append: nothing was written'
 
 @test "--fields cannot be used with CloudEvents" {
     run_split esdb-read --all --output cloudevents --fields data
-    assert_message 2 "esdb-read: --fields requires --output json or table
+    assert_message 2 "esdb-read: --fields requires --output json, table, csv or tsv
 esdb-read: try 'esdb-read --help'"
 }
 

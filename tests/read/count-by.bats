@@ -35,6 +35,19 @@ END
     assert_output '{"hour":"2023-11-15T03","count":1}'
 }
 
+@test "weeks are those of ISO 8601, and minutes are local" {
+    sales
+    TZ=Asia/Kathmandu run esdb-read --all -n 3 --count-by minute --output csv
+    assert_output $'minute,count\n2023-11-15T03:58,1\n2023-11-15T03:59,1\n2023-11-15T04:00,1'
+    for time in 1996-12-29T23:59:59 1996-12-30T00:00:00 1999-01-03T23:59:59 1999-01-04T00:00:00; do
+        echo "{\"stream_id\":\"s\",\"event_type\":\"T\",\"epoch_us\":$(date -ud "$time" +%s)000000}"
+    done >weeks
+    new_store other
+    esdb-append -q --preserve <weeks
+    run esdb-read s --count-by week --output csv
+    assert_output $'week,count\n1996-W52,1\n1997-W01,1\n1998-W53,1\n1999-W01,1'
+}
+
 @test "equal values are one group, however they are written" {
     esdb-append -q s <<'END'
 {"event_type":"T","data":{"k":1.50,"n":{"$sum":2}}}
@@ -67,10 +80,10 @@ END
         assert_equal "$(head -n 1 <<<"$stderr")" "esdb-read: $1"
         assert_equal "$output" ''
     }
-    refused "--count-by: 'week' is not a valid key; use type, stream, category, year, month, day, hour, or a path like .data.city" --count-by week
+    refused "--count-by: 'decade' is not a valid key; use type, stream, category, year, month, week, day, hour, minute, or a path like .data.city" --count-by decade
     refused '--sum needs --count-by; for a single total, use esdb-fold --sum' --sum .data.n
     refused '--count-by cannot be used with --count or --any' --count-by type --count
-    refused '--count-by prints groups: --output, --fields and --jq cannot be used with it' --count-by type --output data
+    refused '--count-by prints groups as json, csv or tsv: other formats, --fields and --jq cannot be used with it' --count-by type --output data
     refused 's: version 0: .data.n is not a number' --count-by type --sum .data.n
     assert_equal "$status" 8
 }

@@ -20,18 +20,21 @@ two_orders() {
 END
 }
 
-@test "a terminal shows time, stream, type and data, fitted to the width" {
+@test "a terminal shows position, time, stream, type and data, fitted to the width" {
     two_orders
     export NO_COLOR=1 PAGER=cat TZ=Asia/Kolkata
     run at_terminal 80 'esdb-read --all'
-    assert_line --index 0 --partial '2023-11-15 03:43:20  order-1               OrderPlaced  {"total":12,"note":"ソ'
-    assert_line --index 1 --partial '2023-11-15 03:43:21  order-7f3a2b1c-1111…  OrderPaid    {"by":"a\u001b[31mnn"}'
+    assert_line --index 0 --partial '0  2023-11-15 03:43:20  order-1               OrderPlaced  {"total":12,"note":"'
+    assert_line --index 1 --partial '1  2023-11-15 03:43:21  order-7f3a2b1c-1111…  OrderPaid    {"by":"a\u001b[31mn'
     # A wide character takes two columns.
+    run at_terminal 90 'esdb-read --all'
+    assert_line --index 0 --partial '"note":"ソフ'
+    assert_line --index 1 --partial '{"by":"a\u001b[31mnn"}'
     run python3 -c 'import sys, unicodedata
 for line in sys.stdin: print(sum(2 if unicodedata.east_asian_width(c) == "W" else 1 for c in line.rstrip("\n")))' <<<"${lines[0]}"
-    assert [ "$output" -ge 79 ] && assert [ "$output" -le 80 ]
+    assert [ "$output" -ge 89 ] && assert [ "$output" -le 90 ]
     run at_terminal 80 'esdb-tail --all --until-end'
-    assert_line --index 0 --partial '2023-11-15 03:43:20  order-1 '
+    assert_line --index 0 --partial '0  2023-11-15 03:43:20  order-1 '
 }
 
 @test "--json, --fields and pipes give JSON at a terminal as well" {
@@ -54,7 +57,7 @@ for line in sys.stdin: print(sum(2 if unicodedata.east_asian_width(c) == "W" els
     two_orders
     export NO_COLOR=1
     run at_terminal 80 "PAGER='sed s/^/paged:/' esdb-read --all"
-    assert_line --index 0 --partial 'paged:2023'
+    assert_line --index 0 --partial 'paged:0  2023'
     run at_terminal 80 "PAGER='sed s/^/paged:/' esdb-read --all --no-pager"
     refute_output --partial paged
     run at_terminal 80 "PAGER='sed s/^/paged:/' esdb-read --all --count"
@@ -88,6 +91,8 @@ for line in sys.stdin: print(sum(2 if unicodedata.east_asian_width(c) == "W" els
     # Who means jq's -r is told, at a terminal only.
     run at_terminal 80 "esdb-read --all --jq .version -r"
     assert_output --partial "jq's -r is -R here"
+    run at_terminal 80 "esdb-read --all --jq .event_type -r -R -n 1"
+    assert_output OrderPaid
     run_split esdb-read --all --jq .version -r
     assert_equal "$stderr" ''
     # shellcheck disable=SC2016

@@ -88,6 +88,15 @@ is_caught_up() {
     assert_equal "$(tail -n 1 out.err)" "esdb-tail: continuing at $PROXY"
 }
 
+@test "a follower prints the header of CSV once, however often it connects" {
+    events 10000 s | esdb-append -q
+    start_server
+    proxy cut:100 cut:900000 pass
+    esdb-tail -S "$PROXY,$PROXY,$PROXY" s --from start --until-end --output csv >out 2>err
+    esdb-read s --output csv | cmp - out
+    assert_file_contains err continuing
+}
+
 @test "followers move to the next address when their server is killed, but not to another store" {
     local first named unnamed stranger
     start_server
