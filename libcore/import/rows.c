@@ -168,16 +168,28 @@ static bool is_skipped(const struct es_ingest *g, const struct outline *o) {
     return o->is_blank || is_same_header(&g->rows, o);
 }
 
-static enum es_ingest_result refuse_count(struct es_ingest *g, const char *at, size_t fields) {
+/* Returns whether a field begins with a quote that was not taken as one, which happens only in TSV. */
+static bool has_open_quote(struct es_ingest *g, struct place p) {
+    struct field f = {.is_last = false};
+
+    while (!f.is_last && next_field(g, &p, &f) == ES_INGEST_EVENT)
+        if (!f.is_quoted && fmt_text_begins(f.text, "\""))
+            return true;
+    return false;
+}
+
+static enum es_ingest_result refuse_count(struct es_ingest *g, struct place p, size_t fields) {
     size_t count = g->rows.count;
     const char *remedy = "";
 
     if (count == 1 && g->rows.separator == ',')
         remedy = "; if its values contain commas, use --separator tab";
+    else if (has_open_quote(g, p))
+        remedy = "; if quoted fields span lines, use --csv --separator tab instead of --tsv";
     else if (!g->o->skip_bad && !g->o->atomic)
         remedy = "; correct the row, or leave such rows out with --on-error skip";
-    return es_ingest_bad(g, at, "%zu field%s, but the header has %zu column%s%s", fields, fields == 1 ? "" : "s", count,
-                         count == 1 ? "" : "s", remedy);
+    return es_ingest_bad(g, p.at, "%zu field%s, but the header has %zu column%s%s", fields, fields == 1 ? "" : "s",
+                         count, count == 1 ? "" : "s", remedy);
 }
 
 /* Warns of signs that the header is not what it was taken for. */
@@ -209,7 +221,7 @@ static enum es_ingest_result take_row(struct es_ingest *g, struct place p, const
                              "by itself; if it is data, use --exact");
     }
     if (o->fields != r->count)
-        return refuse_count(g, p.at, o->fields);
+        return refuse_count(g, p, o->fields);
     if (!fmt_utf8_valid(p.at, len, NULL))
         return es_ingest_bad(g, p.at, "the row " NOT_UTF8);
     doubt_header(r, (struct esdb_text){p.at, len}, o);

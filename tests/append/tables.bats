@@ -40,6 +40,9 @@ after_advice() {
     printf 'a,b;c\nx,y;z\n' >in
     after_advice "--separator ';'" '{"a,b":"x,y","c":"z"}' --csv
     after_advice "--separator ','" '{"a":"x","b;c":"y;z"}' --csv
+    printf 'a\tn\n"x\ny"\t1\n' >in
+    advises '--csv --separator tab' --tsv
+    eval "gives '{\"a\":\"x\\ny\",\"n\":1}' $ADVICE"
     printf 'price\n3,50\n' >in
     after_advice '--separator tab' '{"price":"3,50"}' --csv --text price
     printf '"item" "n"\n"tea" 2\ncafé "1"\n' >in
