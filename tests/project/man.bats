@@ -87,8 +87,8 @@ complete_line() {
     assert_equal "$(complete_line 'esdb re')" read
     assert_equal "$(complete_line 'esdb-read --fr')" --from
     assert_equal "$(complete_line 'esdb read --fr')" --from
-    assert_equal "$(complete_line 'esdb-read --output t')" table
-    assert_equal "$(complete_line 'esdb-read --output c')" cloudevents
+    assert_equal "$(complete_line 'esdb-read --output t')" $'table\ntsv'
+    assert_equal "$(complete_line 'esdb-read --output c')" $'cloudevents\ncsv'
     assert_equal "$(complete_line 'esdb-read --fields d' | paste -sd' ')" 'data data_content_type data_base64'
     assert_equal "$(complete_line 'esdb-read --fields data,ve')" 'data,version'
     assert_equal "$(complete_line 'esdb-read --fields data,version,da' | paste -sd' ')" 'data,version,data_content_type data,version,data_base64'
@@ -108,7 +108,7 @@ complete_line() {
     assert_equal "$(complete_line 'esdb-scavenge --compress=' | xargs)" 'lz4 zstd'
     assert_equal "$(complete_line 'esdb backup --compress=z')" zstd
     assert_equal "$(complete_line 'esdb-scavenge -S shop --compress orders-' | xargs)" 'orders-1 orders-2'
-    assert_equal "$(complete_line 'esdb-read --output=t')" table
+    assert_equal "$(complete_line 'esdb-read --output=t')" $'table\ntsv'
     assert_equal "$(complete_line 'esdb-stream --store=shop info orders-' | xargs)" 'orders-1 orders-2'
     assert_equal "$(complete_line 'esdb-stat --prometheus=conf')" config.yaml
     assert_equal "$(complete_line 'esdb-read -S b')" billing
