@@ -97,7 +97,7 @@ static int check_space(struct rd_host *host) {
 
 /* Keeps the untrusted store under another name, for inspection. */
 static int set_aside(struct rd_daemon *d) {
-    char old[RD_OLD_STORE_SIZE];
+    char old[RD_OLD_STORE_SIZE] = "";
     int rc = check_space(&d->host);
     if (rc == 0)
         rc = rd_store_set_aside(d->host.store, d->host.config->store_id, old, d->host.err);
