@@ -3,8 +3,14 @@
 #ifndef ES_IMPORT_ROW_FIELDS_H
 #define ES_IMPORT_ROW_FIELDS_H
 
+#include <stdio.h>
+
 #include "format/text/json_path.h"
 #include "libcore/import/ingest_inside.h"
+
+#define COLUMNS_MAX 10000u   /* a file with more is not a table */
+#define NUMBERED "column%zu" /* the name of a column that has none */
+#define NUMBERED_ROOM 32u    /* also as a key */
 
 #define NOT_UTF8                                                                                                      \
     "is not UTF-8; if the file is in Excel's encoding for western languages, use --encoding windows-1252, otherwise " \
@@ -25,6 +31,13 @@ struct field {
 
 static inline struct place unread(const struct es_input *in) {
     return (struct place){in->at + in->begin, in->at + in->end, in->eof};
+}
+
+/* Adds to the message of a refusal. */
+static inline void advise(struct es_ingest *g, const char *remedy) {
+    size_t len = strlen(g->bad.text);
+
+    snprintf(g->bad.text + len, sizeof g->bad.text - len, "; %s", remedy);
 }
 
 static inline bool quotes_span_lines(const struct es_ingest *g) {

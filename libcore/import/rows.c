@@ -11,6 +11,11 @@
 
 #define EXPONENT_MAX 308 /* of a double */
 
+/* Returns whether the header has this name, in any case. */
+static bool is_name(const struct es_rows *r, struct esdb_text text) {
+    return bsearch(&text, r->names, r->count, sizeof *r->names, name_order) != NULL;
+}
+
 /* ---- values ---- */
 
 static bool is_scalar(struct esdb_text text) {
@@ -112,6 +117,17 @@ static bool put_field(struct es_ingest *g, struct es_column *c, const struct fie
     return true;
 }
 
+/* Adds a field beyond the header's columns. False: it has a value, but one of those has the name that it would get. */
+static bool put_surplus(struct es_ingest *g, size_t number, const struct field *f) {
+    char key[NUMBERED_ROOM];
+    size_t len = (size_t)snprintf(key, sizeof key, "\"" NUMBERED "\":", number);
+    bool is_taken = is_name(&g->rows, (struct esdb_text){key + 1, len - 3});
+    struct es_column c = {
+        .key = is_taken ? NULL : key, .len = len, .has_number = true, .has_text = true}; /* no warnings */
+
+    return put_field(g, &c, f);
+}
+
 /* ---- rows ---- */
 
 /* Properties of a row, determined before it is parsed. */
@@ -120,6 +136,7 @@ struct outline {
     size_t repeated; /* fields that are the name of their own column */
     size_t names;    /* fields that are the name of any column, in any case, and no number; 0 if a number is no name */
     bool is_blank;   /* all fields are empty */
+    bool ends_blank; /* the last one is */
     bool has_bom;
     const char *end;
 };
@@ -137,13 +154,14 @@ static enum es_ingest_result look_ahead(struct es_ingest *g, struct place p, str
 
         o->repeated +=
             o->repeated == o->fields && o->fields < r->count && fmt_text_equal(r->columns[o->fields].name, text);
-        o->is_blank &= text.len == 0;
+        o->ends_blank = text.len == 0;
+        o->is_blank &= o->ends_blank;
         if (!may_be_header || text.len == 0)
             continue;
         if (fmt_is_digit(*text.at))
-            may_be_header = bsearch(&text, r->names, r->count, sizeof *r->names, name_order) != NULL;
+            may_be_header = is_name(r, text);
         else
-            o->names += bsearch(&text, r->names, r->count, sizeof *r->names, name_order) != NULL;
+            o->names += is_name(r, text);
     }
     o->names = may_be_header ? o->names : 0;
     o->end = p.at;
@@ -178,25 +196,38 @@ static bool has_open_quote(struct es_ingest *g, struct place p) {
     return false;
 }
 
-static enum es_ingest_result refuse_count(struct es_ingest *g, struct place p, size_t fields) {
-    size_t count = g->rows.count;
-    const char *remedy = "";
+static void advise_skipping(struct es_ingest *g) {
+    if (!g->o->skip_bad && !g->o->atomic)
+        advise(g, "--on-error skip leaves such rows out");
+}
 
-    if (count == 1 && g->rows.separator == ',')
-        remedy = "; if its values contain commas, use --separator tab";
-    else if (has_open_quote(g, p))
-        remedy = "; if quoted fields span lines, use --csv --separator tab instead of --tsv";
-    else if (!g->o->skip_bad && !g->o->atomic)
-        remedy = "; correct the row, or leave such rows out with --on-error skip";
-    return es_ingest_bad(g, p.at, "%zu field%s, but the header has %zu column%s%s", fields, fields == 1 ? "" : "s",
-                         count, count == 1 ? "" : "s", remedy);
+static enum es_ingest_result refuse_count(struct es_ingest *g, struct place p, const struct outline *o) {
+    const struct es_rows *r = &g->rows;
+    bool is_cut = has_open_quote(g, p);
+
+    es_ingest_bad(g, p.at, "%zu field%s, but the %s has %zu column%s", o->fields, o->fields == 1 ? "" : "s",
+                  g->dialect.has_no_header ? "first row" : "header", r->count, r->count == 1 ? "" : "s");
+    if (r->count == 1 && r->separator == ',') {
+        advise(
+            g,
+            "if that is a title, skip it with --header-line; if another character separates the fields, name it with "
+            "--separator; for one column with commas, use --separator tab");
+    } else if (is_cut) {
+        advise(g, "if quoted fields span lines, use --csv --separator tab instead of --tsv");
+    } else if (!g->o->skip_bad && o->fields <= COLUMNS_MAX) {
+        if (o->fields == r->count + 1 && !o->ends_blank && g->number == 0 && !g->dialect.has_no_header)
+            advise(g, "if rows begin with their name, as R writes them, put a separator before the header");
+        advise(g, "if only fields at the end are missing or extra, use --ragged");
+        advise_skipping(g);
+    }
+    return ES_INGEST_BAD;
 }
 
 /* Warns of signs that the header is not what it was taken for. */
 static void doubt_header(struct es_rows *r, struct esdb_text row, const struct outline *o) {
     if (r->figure.at) {
         snprintf(r->warning, sizeof r->warning,
-                 "the first row is taken as the header, though it contains %.*s; if it is data, add a header above it",
+                 "the first row is taken as the header, though it contains %.*s; if it is data, use --header-line 0",
                  (int)(r->figure.len < 40 ? r->figure.len : 40), r->figure.at);
         r->figure.at = NULL;
     } else if (r->may_have_columns &&
@@ -220,24 +251,26 @@ static enum es_ingest_result take_row(struct es_ingest *g, struct place p, const
                              "this looks like a header that differs from the first: import the part that begins here "
                              "by itself; if it is data, use --exact");
     }
-    if (o->fields != r->count)
-        return refuse_count(g, p, o->fields);
+    if (o->fields != r->count && (!g->dialect.is_ragged || o->fields > COLUMNS_MAX || has_open_quote(g, p)))
+        return refuse_count(g, p, o);
     if (!fmt_utf8_valid(p.at, len, NULL))
         return es_ingest_bad(g, p.at, "the row " NOT_UTF8);
     doubt_header(r, (struct esdb_text){p.at, len}, o);
-    for (size_t i = 0; i < r->count; i++)
-        size += r->columns[i].len + 3;
+    for (size_t i = 0; i < o->fields; i++)
+        size += (i < r->count ? r->columns[i].len : NUMBERED_ROOM) + 3;
     r->object.len = 0;
     if (es_buffer_reserve(&r->object, size + 6 * len) != 0)
         return ES_INGEST_FAILED;
     r->object.at[r->object.len++] = '{';
-    for (size_t i = 0; i < r->count; i++) {
+    for (size_t i = 0; i < o->fields; i++) {
         const char *at = p.at;
 
         next_field(g, &p, &f);
-        if (!put_field(g, &r->columns[i], &f))
-            return es_ingest_bad(g, at, "column %zu has a value here, but no name in the header; give it one there",
-                                 i + 1);
+        bool is_named = i < r->count ? put_field(g, &r->columns[i], &f) : put_surplus(g, i + 1, &f);
+
+        if (!is_named)
+            return es_ingest_bad(g, at, "column %zu has a value here, but no name in the header; give it one there%s",
+                                 i + 1, g->dialect.is_ragged ? "" : ", or number it with --ragged");
     }
     r->object.at[r->object.len++] = '}';
     return ES_INGEST_EVENT;
@@ -261,11 +294,13 @@ static enum es_ingest_result find_row(struct es_ingest *g, struct place *p, stru
 static enum es_ingest_result next_row(struct es_ingest *g, struct esdb_new_event *e) {
     struct es_input *in = &g->in;
     struct place p = unread(in);
-    struct outline o;
+    struct outline o = {0};
     enum es_ingest_result answer = find_row(g, &p, &o);
 
     if (answer == ES_INGEST_MORE && in->end - in->begin > EVENT_TEXT_MAX)
         return es_ingest_bad_syntax(g, in->at + in->begin, "row larger than 16 MiB; a closing quote may be missing");
+    if (answer == ES_INGEST_BAD)
+        advise_skipping(g);
     if (answer != ES_INGEST_EVENT)
         return answer;
     g->event_at = (size_t)(p.at - in->at);

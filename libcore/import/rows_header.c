@@ -10,7 +10,6 @@
 #include "libcore/import/mapping.h"
 #include "libcore/import/row_fields.h"
 
-#define COLUMNS_MAX 10000u    /* a file with more is not a table */
 #define SAMPLE_MAX (4u << 20) /* bytes of whole lines, after which no more rows are awaited */
 #define NAMES_SHOWN 200u      /* bytes */
 #define ENDS_WITH_CR "the header does not end with a line feed: tr '\\r' '\\n' converts its line endings"
@@ -70,7 +69,7 @@ static enum es_ingest_result skip_to_header(struct es_ingest *g, struct place *p
     }
     if (!p->eof)
         return ES_INGEST_MORE;
-    if (wanted == 0)
+    if (wanted == 0 || g->dialect.has_no_header)
         return ES_INGEST_END;
     return es_ingest_bad(g, p->at, "--header-line %" PRIu64 ": the input ends before its header", wanted);
 }
@@ -168,12 +167,39 @@ static enum es_ingest_result check_columns(struct es_ingest *g, const char *head
     return ES_INGEST_EVENT;
 }
 
-/* Columns without a name before all others are the index that pandas and R write, and are numbered. */
+/* False: out of memory. */
+static bool name_column(struct es_column *c, const struct field *key, struct esdb_text name) {
+    free(c->key);
+    c->key = malloc(6 * key->text.len + 3 + name.len);
+    if (!c->key)
+        return false;
+    c->len = (size_t)(put_string(c->key, key) - c->key);
+    c->key[c->len++] = ':';
+    c->name = (struct esdb_text){memcpy(c->key + c->len, name.at, name.len), name.len};
+    return true;
+}
+
+static bool repeats_key(const struct es_rows *r, const struct es_column *c) {
+    for (const struct es_column *before = r->columns; before < c; before++)
+        if (before->len == c->len && memcmp(before->key, c->key, c->len) == 0)
+            return true;
+    return false;
+}
+
+static enum es_ingest_result refuse_repeated(struct es_ingest *g, const struct es_column *c, const char *at) {
+    const char *remedy = g->dialect.is_ragged ? "rename one" : "rename one, or number the later one with --ragged";
+
+    return es_ingest_bad(g, at, "the header names column %.*s twice; %s%s",
+                         (int)(c->len < NAMES_SHOWN ? c->len - 1 : NAMES_SHOWN), c->key,
+                         g->rows.figure.at ? "if this row is data, use --header-line 0; otherwise " : "", remedy);
+}
+
+/* Columns without a name before all others are the index that pandas and R write, and are always numbered. */
 static enum es_ingest_result add_column(struct es_ingest *g, struct field f, const char *at) {
+    const struct es_dialect *d = &g->dialect;
     struct es_rows *r = &g->rows;
     struct es_column *c = realloc(r->columns, (r->count + 1) * sizeof *c);
-    struct esdb_text name = g->dialect.is_exact ? f.text : trimmed(f.text);
-    char numbered[32];
+    char numbered[NUMBERED_ROOM];
 
     if (!c)
         return ES_INGEST_FAILED;
@@ -182,22 +208,22 @@ static enum es_ingest_result add_column(struct es_ingest *g, struct field f, con
     *c = (struct es_column){.key = NULL};
     if (r->count > COLUMNS_MAX)
         return es_ingest_bad(g, at, "the header has more than %u columns", COLUMNS_MAX);
-    if (name.len == 0 && r->count > 1 && (!c[-1].key || c[-1].name.len > 0))
+    if (d->has_no_header)
+        f.text.len = 0;
+    else if (!d->is_exact)
+        f.text = trimmed(f.text);
+    if (f.text.len == 0 && !d->is_ragged && r->count > 1 && (!c[-1].key || c[-1].name.len > 0))
         return ES_INGEST_EVENT;
-    snprintf(numbered, sizeof numbered, "column%zu", r->count);
-    f.text = name.len > 0 ? name : fmt_text(numbered);
-    if (!(c->key = malloc(7 * f.text.len + 3)))
+    if (!name_column(c, &f, f.text))
         return ES_INGEST_FAILED;
-    c->len = (size_t)(put_string(c->key, &f) - c->key);
-    c->key[c->len++] = ':';
-    c->name = (struct esdb_text){memcpy(c->key + c->len, name.at, name.len), name.len};
-    if (!r->figure.at && !g->dialect.header_line && !g->dialect.is_exact && fmt_is_figure(c->name))
+    if (f.text.len == 0 || (d->is_ragged && repeats_key(r, c))) {
+        snprintf(numbered, sizeof numbered, NUMBERED, r->count);
+        if (!name_column(c, &(struct field){.text = fmt_text(numbered)}, f.text))
+            return ES_INGEST_FAILED;
+    }
+    if (!r->figure.at && !d->header_line && !d->is_exact && fmt_is_figure(c->name))
         r->figure = c->name;
-    for (size_t i = 0; i + 1 < r->count; i++)
-        if (r->columns[i].len == c->len && memcmp(r->columns[i].key, c->key, c->len) == 0)
-            return es_ingest_bad(g, at, "the header names column %.*s twice; rename one%s", (int)c->len - 1, c->key,
-                                 r->figure.at ? ", or add a header if this is none" : "");
-    return ES_INGEST_EVENT;
+    return repeats_key(r, c) ? refuse_repeated(g, c, at) : ES_INGEST_EVENT;
 }
 
 static enum es_ingest_result sort_names(struct es_rows *r) {
@@ -209,7 +235,7 @@ static enum es_ingest_result sort_names(struct es_rows *r) {
     return ES_INGEST_EVENT;
 }
 
-/* Parses the header, and advances p->at. */
+/* Parses the header, and advances p->at to the rows. */
 static enum es_ingest_result take_names(struct es_ingest *g, struct place *p) {
     struct es_rows *r = &g->rows;
     const char *header = p->at;
@@ -219,7 +245,10 @@ static enum es_ingest_result take_names(struct es_ingest *g, struct place *p) {
     while (!f.is_last) {
         const char *at = p->at;
 
-        if ((answer = next_field(g, p, &f)) != ES_INGEST_EVENT)
+        answer = next_field(g, p, &f);
+        if (answer == ES_INGEST_BAD && r->may_have_columns)
+            advise(g, "if another character separates the fields, name it with --separator");
+        if (answer != ES_INGEST_EVENT)
             return answer;
         if (!fmt_utf8_valid(f.text.at, f.text.len, NULL))
             return es_ingest_bad(g, header, "the header " NOT_UTF8);
@@ -227,6 +256,8 @@ static enum es_ingest_result take_names(struct es_ingest *g, struct place *p) {
         if ((answer = add_column(g, f, at)) != ES_INGEST_EVENT)
             return answer;
     }
+    if (g->dialect.has_no_header)
+        p->at = header;
     answer = check_columns(g, header);
     return answer == ES_INGEST_EVENT ? sort_names(r) : answer;
 }

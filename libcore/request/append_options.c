@@ -30,8 +30,10 @@ const struct es_option es_append_input_options[] = {
     {0, "separator", "CHAR", "what separates the fields of --csv, or tab; default: found from the first rows",
      OPT_SEPARATOR, .flags = ES_REST | ES_ONCE | ES_NEWER,
      .rest_help = "of the fields of csv: a character, or tab; default: found from the first rows"},
-    {0, "header-line", "N", "the table's header is on line N; ignore what is above it", OPT_HEADER_LINE,
+    {0, "header-line", "N", "the table's header is on line N; ignore what is above it; 0: it has none", OPT_HEADER_LINE,
      .flags = ES_REST | ES_ONCE | ES_NEWER},
+    {0, "ragged", NULL, "accept short and long rows; a column without a name of its own is columnN", OPT_RAGGED,
+     .flags = ES_REST | ES_NEWER},
     {0, "exact", NULL, "a quoted field is text and an empty one is missing, as esdb-read --exact writes them",
      OPT_EXACT_ROWS, .flags = ES_REST | ES_NEWER},
     {0, "encoding", "NAME", "of text without a byte order mark: utf-8 (default), utf-16le, utf-16be or windows-1252",
@@ -132,6 +134,15 @@ static int set_separator(struct es_dialect *d, const char *value, struct esdb_er
     return 0;
 }
 
+static int set_header_line(struct es_dialect *d, const char *value, struct esdb_error *err) {
+    uint64_t line = 0;
+    int rc = es_parse_number_in(value, 0, UINT32_MAX, &line, err);
+
+    d->header_line = line > 0 ? line : 1;
+    d->has_no_header = line == 0;
+    return rc;
+}
+
 static int add_map(struct es_append_request *a, const char *value, struct esdb_error *err) {
     const char *equals = strchr(value, '=');
 
@@ -174,7 +185,9 @@ int es_append_take(struct es_append_request *a, int id, const char *value, struc
     case OPT_SEPARATOR:
         return set_separator(&a->dialect, value, err);
     case OPT_HEADER_LINE:
-        return es_parse_number_in(value, 1, UINT32_MAX, &a->dialect.header_line, err);
+        return set_header_line(&a->dialect, value, err);
+    case OPT_RAGGED:
+        return set_switch(&a->dialect.is_ragged);
     case OPT_EXACT_ROWS:
         return set_switch(&a->dialect.is_exact);
     case OPT_ENCODING:
@@ -252,8 +265,8 @@ int es_append_check_dialect(const struct es_append_request *a, struct esdb_error
 
     if (d->separator && form != ESDB_IMPORT_CSV)
         return es_fail(err, ESDB_EUSAGE, "--separator requires --csv");
-    if ((d->header_line > 0 || d->is_exact) && form != ESDB_IMPORT_CSV && form != ESDB_IMPORT_TSV)
-        return es_fail(err, ESDB_EUSAGE, "%s requires --csv or --tsv", d->is_exact ? "--exact" : "--header-line");
+    if ((d->header_line > 0 || d->is_ragged || d->is_exact) && form != ESDB_IMPORT_CSV && form != ESDB_IMPORT_TSV)
+        return es_fail(err, ESDB_EUSAGE, "--header-line, --ragged and --exact require --csv or --tsv");
     if (d->encoding != FMT_UTF8 && (form == ESDB_IMPORT_RAW || form == ESDB_IMPORT_EVENT))
         return es_fail(err, ESDB_EUSAGE, "--encoding applies only to JSON input, --lines, --csv and --tsv");
     return 0;

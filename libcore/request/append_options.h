@@ -21,6 +21,7 @@ enum {
     OPT_TSV,
     OPT_SEPARATOR,
     OPT_HEADER_LINE,
+    OPT_RAGGED,
     OPT_EXACT_ROWS,
     OPT_ENCODING,
     OPT_MAP,

@@ -72,6 +72,37 @@ after_advice() {
     gives '{"a":1e308}' --csv --map event_id=.column1
 }
 
+@test "--ragged reads rows that do not fit the header, and loses no value" {
+    printf 'a,b\n1\n2,3,\n4,5,,x\n' >in
+    after_advice --ragged '{"a":1} {"a":2,"b":3} {"a":4,"b":5,"column4":"x"}' --csv
+    printf 'x,y,x\n1,2,3\nx,y,x\n' >in
+    after_advice --ragged '{"x":1,"y":2,"column3":3}' --csv
+    printf 'a,,c\n1,2,3\n' >in
+    after_advice --ragged '{"a":1,"column2":2,"c":3}' --csv
+    printf 'a,column3\n1,2,3\n' >in
+    advises 'column 3 has a value here' --csv --ragged
+    printf 'column2,\n1,2\n' >in
+    advises 'names column "column2" twice' --csv --ragged
+    printf 'a\tn\n"x\ny"\t1\n' >in
+    advises '--csv --separator tab' --tsv --ragged
+    printf '"a" "b"\n"1" 5 6\n' >in
+    advises 'name it with --separator' --csv
+    advises 'as R writes them, put a separator before the header' --csv --separator ' '
+    sed -i '1s/^/ /' in
+    gives '{"column1":1,"a":5,"b":6}' --csv --separator ' '
+}
+
+@test "--header-line 0 reads a table without a header" {
+    printf '\xef\xbb\xbf0;0\n0;0\n' >in
+    after_advice '--header-line 0' '{"column1":0,"column2":0} {"column1":0,"column2":0}' --csv
+    for n in 1 2; do
+        echo "$n;$n" >>in
+        esdb-append -q --csv --header-line 0 --map event_type=.column1 --resume r s <in
+    done
+    assert_equal "$(esdb-read s --output data | jq -j .column2)" 0012
+    run -0 esdb-append --csv --header-line 0 -t T s </dev/null
+}
+
 @test "joined files: another header ends the import, and the rest can follow" {
     for second in 'n,item\n1,café' 'ITEM,N\ncafé,1' 'item,n,more\ncafé,1,x' '\xef\xbb\xbfitem,m\ncafé,1'; do
         printf 'item,n\ntea,2\n%b\n' "$second" >in
@@ -150,12 +181,12 @@ after_advice() {
 @test "the options of a dialect are parameters too, and are never ignored" {
     start_server
     printf 'Sales\nitem:n\ntea:2\ncaf\xe9:1\n' >in
-    expect 200 POST '/streams/s?type=T&separator=:&header-line=2&encoding=windows-1252&exact' --data-binary @in \
+    expect 200 POST '/streams/s?type=T&separator=:&header-line=2&encoding=windows-1252&exact&ragged' --data-binary @in \
         -H 'Content-Type: text/csv; charset=windows-1252'
     assert_equal "$(header Esdb-Message)" ''
     assert_equal "$(esdb-read s --output data | paste -sd ' ')" "$TWO"
     gives "$TWO" -S "$URL" --csv --separator : --header-line 2 --encoding windows-1252
-    for options in 'tsv&separator=:' 'csv&separator=ab' 'lines&exact' header-line=2 'raw&encoding=utf-16le'; do
+    for options in 'tsv&separator=:' 'csv&separator=ab' 'lines&exact' ragged header-line=0 header-line=2 'raw&encoding=utf-16le'; do
         expect 400 POST "/streams/s?type=T&$options" -d '{}'
         IFS='&' read -ra words <<<"$options"
         run -2 esdb-append -t T "${words[@]/#/--}" s <<<'{}'

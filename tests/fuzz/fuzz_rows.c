@@ -39,13 +39,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size < 2)
         return 0;
     struct esdb_text text = {(const char *)data + 1, size - 1};
-    struct es_dialect dialect = {.encoding = (enum fmt_encoding)(*data & 3), .is_exact = *data & 4};
+    struct es_dialect dialect = {
+        .encoding = (enum fmt_encoding)(*data & 3), .is_exact = *data & 4, .is_ragged = *data & 16};
     enum esdb_import_form form = *data & 8 ? ESDB_IMPORT_TSV : ESDB_IMPORT_CSV;
 
     parse(text, form, &dialect, size);
     parse(text, form, &dialect, 1);
     dialect.separator = form == ESDB_IMPORT_TSV ? '\t' : ';';
     dialect.header_line = 1;
+    dialect.has_no_header = *data & 32;
     if (!memchr(text.at, '\0', text.len)) /* other encodings and containers are recognized by what has arrived */
         assert(parse(text, form, &dialect, size) == parse(text, form, &dialect, 1));
     return 0;
