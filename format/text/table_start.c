@@ -19,6 +19,7 @@ struct shape {
 
 struct row {
     const char *at;
+    bool is_above_gap; /* an empty row follows it */
     struct shape with[SEPARATORS_MAX];
 };
 
@@ -111,6 +112,8 @@ static const char *add_row(struct sample *s, const char *at) {
         add_field(&r->with[k], field[k], at);
         is_empty |= r->with[k].width == 0;
     }
+    if (is_empty && s->count > 0)
+        r[-1].is_above_gap = true;
     s->count += !is_empty || s->count == 0;
     return at < s->end ? at + 1 : at;
 }
@@ -192,6 +195,20 @@ static size_t find_header(const struct sample *s, size_t chosen, bool is_complet
     return header;
 }
 
+/* Returns whether the first row is a title although it is as wide as the table, like "Sales, March": the second is the only
+ * other one without a figure, and something sets the first apart from it. */
+static bool is_wide_title(const struct sample *s, size_t k) {
+    const struct shape *first = &s->rows[0].with[k], *second = &s->rows[1].with[k];
+
+    if (s->count < 3 || second->has_figure || second->width < first->width)
+        return false;
+    for (size_t i = 2; i < s->count; i++)
+        if (!s->rows[i].with[k].has_figure)
+            return false;
+    return first->has_figure || (first->is_spaced && !second->is_spaced) ||
+           (s->rows[0].is_above_gap && !s->rows[1].is_above_gap);
+}
+
 bool fmt_examine_table(struct esdb_text text, bool is_all, const char *separators, bool quotes_span_lines,
                        struct fmt_table_start *out) {
     struct sample s = {.end = text.at + text.len,
@@ -211,6 +228,8 @@ bool fmt_examine_table(struct esdb_text text, bool is_all, const char *separator
         return s.has_bare_cr;
     size_t k = choose_separator(&s, &out->rival), header = find_header(&s, k, is_complete);
 
+    if (header == 0 && is_wide_title(&s, k))
+        header = 1;
     out->separator = separators[k];
     out->has_columns = s.rows[0].with[k].fields > 1;
     out->header = header > 0 ? s.rows[header].at : NULL;

@@ -132,6 +132,15 @@ static inline struct esdb_text trimmed(struct esdb_text text) {
     return text;
 }
 
+/* Returns the separator in a line like "sep=;", which is meant for Excel; '\0': it is another line. */
+static inline char declared_separator(struct esdb_text line) {
+    if (!fmt_text_begins(line, "sep="))
+        return '\0';
+    line.len -= fmt_text_ends(line, "\n");
+    line.len -= fmt_text_ends(line, "\r");
+    return line.len == 5 ? line.at[4] : '\0';
+}
+
 /* Writes a JSON string; the caller has reserved the room. Not with json_writer.h: each field passes here. */
 static inline char *put_string(char *p, const struct field *f) {
     const char *at = f->text.at, *end = at + f->text.len, *quote;

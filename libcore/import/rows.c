@@ -6,10 +6,12 @@
 
 #include "format/text/encoding.h"
 #include "format/text/json.h"
+#include "format/text/table_start.h"
 #include "format/text/utf8.h"
 #include "libcore/import/row_fields.h"
 
 #define EXPONENT_MAX 308 /* of a double */
+#define IF_ANOTHER_TABLE "if another table begins here, import that part by itself"
 
 /* Returns whether the header has this name, in any case. */
 static bool is_name(const struct es_rows *r, struct esdb_text text) {
@@ -180,10 +182,20 @@ static bool is_any_header(const struct es_rows *r, const struct outline *o) {
     return signs >= 2 && 2 * signs >= (o->fields < r->count ? o->fields : r->count);
 }
 
-static bool is_skipped(const struct es_ingest *g, const struct outline *o) {
+/* Returns whether a row begins with the first name and any separator. That may be a value, so it is no reason to refuse it. */
+static bool begins_like_header(const struct es_rows *r, struct esdb_text row) {
+    struct esdb_text name = r->columns[0].name;
+    size_t quote = *row.at == '"', end = name.len + 2 * quote;
+
+    return name.len > 0 && row.len > end && memcmp(row.at + quote, name.at, name.len) == 0 &&
+           (row.at[end] == r->separator || memchr(FMT_SEPARATORS, row.at[end], FMT_LEN(FMT_SEPARATORS)));
+}
+
+static bool is_skipped(const struct es_ingest *g, const char *at, const struct outline *o) {
     if (g->dialect.is_exact)
         return o->is_blank && o->fields == 1 && g->rows.count > 1;
-    return o->is_blank || is_same_header(&g->rows, o);
+    return o->is_blank || is_same_header(&g->rows, o) ||
+           declared_separator((struct esdb_text){at, (size_t)(o->end - at)}) == g->rows.separator;
 }
 
 /* Returns whether a field begins with a quote that was not taken as one, which happens only in TSV. */
@@ -215,7 +227,9 @@ static enum es_ingest_result refuse_count(struct es_ingest *g, struct place p, c
     } else if (is_cut) {
         advise(g, "if quoted fields span lines, use --csv --separator tab instead of --tsv");
     } else if (!g->o->skip_bad && o->fields <= COLUMNS_MAX) {
-        if (o->fields == r->count + 1 && !o->ends_blank && g->number == 0 && !g->dialect.has_no_header)
+        if (begins_like_header(r, (struct esdb_text){p.at, (size_t)(o->end - p.at)}))
+            advise(g, IF_ANOTHER_TABLE);
+        else if (o->fields == r->count + 1 && !o->ends_blank && g->number == 0 && !g->dialect.has_no_header)
             advise(g, "if rows begin with their name, as R writes them, put a separator before the header");
         advise(g, "if only fields at the end are missing or extra, use --ragged");
         advise_skipping(g);
@@ -237,6 +251,10 @@ static void doubt_header(struct es_rows *r, struct esdb_text row, const struct o
         r->may_have_columns = false;
     } else if (is_any_header(r, o)) {
         snprintf(r->warning, sizeof r->warning, "this row looks like a header, but --exact takes it as data");
+    } else if (!r->has_doubted_row && begins_like_header(r, row)) {
+        snprintf(r->warning, sizeof r->warning,
+                 "this row begins like the header, but is taken as data; " IF_ANOTHER_TABLE);
+        r->has_doubted_row = true;
     }
 }
 
@@ -286,7 +304,7 @@ static enum es_ingest_result find_row(struct es_ingest *g, struct place *p, stru
         p->at += o->has_bom ? FMT_BOM_LEN : 0;
         if (p->at == p->end)
             return p->eof ? ES_INGEST_END : ES_INGEST_MORE;
-        if ((answer = look_ahead(g, *p, o)) != ES_INGEST_EVENT || !is_skipped(g, o))
+        if ((answer = look_ahead(g, *p, o)) != ES_INGEST_EVENT || !is_skipped(g, p->at, o))
             return answer;
     }
 }

@@ -40,12 +40,6 @@ static bool take_line(struct place *p, struct esdb_text *line) {
     return true;
 }
 
-/* Returns the separator in a line like "sep=;", which is meant for Excel; '\0': it is another line. */
-static char declared_separator(struct esdb_text line) {
-    line.len -= fmt_text_ends(line, "\r");
-    return line.len == 5 && fmt_text_begins(line, "sep=") ? line.at[4] : '\0';
-}
-
 static bool is_empty_line(struct esdb_text line) {
     for (size_t i = 0; i < line.len; i++)
         if (!strchr(FMT_SEPARATORS " \r", line.at[i]))
@@ -98,14 +92,14 @@ static bool examine(const struct es_ingest *g, struct place p, const char *separ
 /* Chooses the separator, unless one is given, and refuses what would be read wrongly. */
 static enum es_ingest_result check_start(struct es_ingest *g, struct place p, char given) {
     bool is_tsv = g->o->form == ESDB_IMPORT_TSV;
-    char only[2] = {given ? given : is_tsv ? '\t' : g->dialect.is_exact ? ',' : '\0', '\0'};
+    char only[2] = {is_tsv && !given ? '\t' : given, '\0'};
     struct fmt_table_start start, as_csv;
 
     if (!examine(g, p, only[0] ? only : FMT_SEPARATORS, &start))
         return ES_INGEST_MORE;
     if (start.has_bare_cr)
         return es_ingest_bad(g, p.at, ENDS_WITH_CR);
-    if (start.header && !g->dialect.header_line)
+    if (start.header && !g->dialect.header_line && !g->dialect.is_exact)
         return es_ingest_bad(g, p.at,
                              "this looks like a title, and line %" PRIu64 " like the header: if so, use --header-line "
                              "%" PRIu64 ", otherwise --header-line %" PRIu64,
@@ -119,7 +113,7 @@ static enum es_ingest_result check_start(struct es_ingest *g, struct place p, ch
             return es_ingest_bad(g, p.at, "the header is not separated by tabs; use --csv");
     }
     g->rows.separator = start.separator;
-    g->rows.may_have_columns = !only[0] && !start.has_columns && !g->dialect.header_line;
+    g->rows.may_have_columns = !only[0] && !start.has_columns && !g->dialect.header_line && !g->dialect.is_exact;
     return ES_INGEST_EVENT;
 }
 

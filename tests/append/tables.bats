@@ -50,7 +50,7 @@ after_advice() {
 }
 
 @test "a title is refused with the line of the header, and empty lines above it are skipped" {
-    for title in 'Sales' 'Sales, 2024' 'Sales;\n;' '# one\n# two\n'; do
+    for title in 'Sales' 'Sales, 2024' 'Sales; March' 'Exported;2024-03-04' 'Shop;Rome\n' 'Sales;\n;' '# one\n# two\n'; do
         printf '%b\nitem;n\ntea;2\ncafé;1\n' "$title" >in
         after_advice '--header-line [0-9]+' "$TWO" --csv
     done
@@ -111,10 +111,16 @@ after_advice() {
     done
     tail -n +3 in | esdb-append -q --csv -t T refused
     assert_equal "$(esdb-read refused --output data | uniq | paste -sd ' ')" '{"item":"tea","n":2} {"item":"café","m":1}'
-    printf 'from,to\nto,from\n' >in
+    printf 'from;to\nto;from\n' >in
     advises 'use --exact' --csv
     run -0 esdb-append -q --csv --exact -t T exact <in
     assert_equal "$(esdb-read exact --output data)" '{"from":"to","to":"from"}'
+    printf 'sep=;\r\nitem;n\r\n%s\r\n' 'tea;2' 'café;1' >in
+    gives "$TWO" --csv
+    printf 'item,n\ntea,2\nitem;n\n' >in
+    advises 'if another table begins here' --csv
+    run_split esdb-append -q --csv -t T s <<<$'name,city\nann,rome\nname,country\nbob,italy'
+    assert_regex "$stderr" 'line 3: this row begins like the header'
 }
 
 @test "--exact: quotes make text, and an empty field is missing" {
