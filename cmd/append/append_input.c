@@ -37,6 +37,7 @@ struct run {
     int status;       /* exit status of reading */
     bool is_merging;  /* the input was sorted, and its events are being appended */
     bool is_unsorted; /* it is not in order of time, and was not sorted */
+    const char *continuing_needs;
 };
 
 static bool has_input(int timeout_ms) {
@@ -244,7 +245,7 @@ static void say_written(const struct run *r, const struct esdb_import_result *re
             events, s, lines);
     else
         cmd_message("%llu event%s written, up to line %llu; continue with line %llu%s", events, s, lines, lines + 1,
-                    es_continuing_needs(o));
+                    r->continuing_needs);
 }
 
 /* Returns whether a version is expected of the input's only stream, without its name. */
@@ -365,6 +366,7 @@ int cmd_append(struct cmd_append *a, esdb *db) {
     cmd_input_release(&r.input);
     for (size_t i = 0; i < a->seen_count; i++)
         expect_seen(r.import, a->seen[i], &err);
+    r.continuing_needs = es_import_continuing_needs(r.import);
     r.is_unsorted = es_import_is_unsorted(r.import);
     rc = esdb_import_close(r.import, &result, &err);
     r.is_unsorted &= rc == ESDB_ECONFLICT && !err.stream_id[0];

@@ -3,6 +3,8 @@
 
 #include "format/text/compare.h"
 
+#define TAR_SUM_AT 148u
+#define TAR_SUM_DIGITS 6u
 #define TAR_MAGIC_AT 257u
 
 static const struct {
@@ -25,9 +27,18 @@ static bool is_tar(struct esdb_text start) {
            memcmp(start.at + TAR_MAGIC_AT, "ustar", FMT_LEN("ustar")) == 0 && memchr(start.at, '\0', TAR_MAGIC_AT);
 }
 
+/* The format of Unix V7 has no magic, but a checksum in octal, followed by NUL and a space. */
+static bool is_old_tar(struct esdb_text start) {
+    return start.len >= TAR_MAGIC_AT && memcmp(start.at + TAR_SUM_AT + TAR_SUM_DIGITS, "\0 ", 2) == 0 &&
+           strspn(start.at + TAR_SUM_AT, " 01234567") == TAR_SUM_DIGITS;
+}
+
 const char *fmt_container(struct esdb_text start) {
     for (size_t i = 0; i < sizeof containers / sizeof *containers; i++)
         if (fmt_text_begins(start, containers[i].magic))
             return containers[i].message;
-    return is_tar(start) ? "a tar archive, not text; tar -xOf ARCHIVE NAME prints a file of it" : NULL;
+    if (start.len >= 3 && memcmp(start.at, "]\0\0", 3) == 0)
+        return "lzma data, not text; pipe it through xz -dc";
+    return is_tar(start) || is_old_tar(start) ? "a tar archive, not text; tar -xOf ARCHIVE NAME prints a file of it"
+                                              : NULL;
 }

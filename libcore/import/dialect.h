@@ -18,9 +18,4 @@ struct es_dialect {
     bool is_exact;              /* a quoted field is text, and nothing is trimmed or guessed */
 };
 
-/* Returns the end of the advice to continue with line N. */
-static inline const char *es_continuing_needs(const struct esdb_import_options *o) {
-    return o->form == ESDB_IMPORT_CSV || o->form == ESDB_IMPORT_TSV ? ", below its header" : "";
-}
-
 #endif

@@ -476,6 +476,14 @@ struct es_reached es_ingest_reached(struct es_ingest *g, bool before_last) {
     return reached;
 }
 
+const char *es_ingest_continuing_needs(const struct es_ingest *g) {
+    if (g->rows.separator)
+        return g->dialect.has_no_header ? "" : ", below its header";
+    if (g->array == ES_ARRAY_POSSIBLE || g->array == ES_ARRAY_NONE || g->array == ES_ARRAY_CLOSED)
+        return "";
+    return ", after a new [";
+}
+
 void es_ingest_skip(struct es_ingest *g) {
     if (!g->bad.syntax)
         return;

@@ -89,6 +89,9 @@ struct es_reached {
 };
 struct es_reached es_ingest_reached(struct es_ingest *g, bool before_last);
 
+/* Returns the end of the advice to continue with line N; a constant. */
+const char *es_ingest_continuing_needs(const struct es_ingest *g);
+
 /* Continues after the invalid event, or after its line if it was not valid JSON. */
 void es_ingest_skip(struct es_ingest *g);
 

@@ -54,6 +54,10 @@ bool es_import_is_unsorted(esdb_import *i) {
     return es_import_framer(i)->is_unsorted;
 }
 
+const char *es_import_continuing_needs(esdb_import *i) {
+    return es_ingest_continuing_needs(&es_import_framer(i)->ingest);
+}
+
 int es_import_open_remote(const struct es_remote_store *store, const struct esdb_import_options *o, esdb_import **out,
                           struct esdb_error *err) {
     if (o->system)

@@ -24,6 +24,9 @@ void es_import_sort(esdb_import *i, const struct es_sorting *sorting);
 /* Returns whether an event so far was older than the one before it, in an import that does not sort. */
 bool es_import_is_unsorted(esdb_import *i);
 
+/* Returns the end of the advice to continue with line N; a constant. */
+const char *es_import_continuing_needs(esdb_import *i);
+
 /* Like esdb_import_open(). ESDB_EUSAGE: the options need system streams, or set the times of events. */
 int es_import_open_remote(const struct es_remote_store *store, const struct esdb_import_options *o, esdb_import **out,
                           struct esdb_error *err);

@@ -173,7 +173,7 @@ static void report_invalid(struct http_request *r, uint64_t skipped) {
     else
         es_buffer_printf(&a->messages,
                          "%" PRIu64 " event%s written, up to line %" PRIu64 ": go on with line %" PRIu64 "%s",
-                         a->events, s, a->lines, a->lines + 1, es_continuing_needs(f->o));
+                         a->events, s, a->lines, a->lines + 1, es_ingest_continuing_needs(&f->ingest));
     if (sv_check_buffer(r, &a->messages))
         sv_problem(r, 400, ES_EXIT_INVALID, "%s", a->messages.chars);
 }
@@ -253,7 +253,7 @@ static void appended(struct http_request *r) {
         finish(r);
     } else if (r->out.len > RECEIPTS_MAX) {
         sv_problem(r, 413, ES_EXIT_INVALID, "too many frames for one request: go on with line %" PRIu64 "%s",
-                   a->lines + 1, es_continuing_needs(a->framer.o));
+                   a->lines + 1, es_ingest_continuing_needs(&a->framer.ingest));
     } else {
         es_framer_chain(&a->framer, receipt);
         esdb_batch_clear(a->framer.frame.batch);

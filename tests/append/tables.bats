@@ -123,6 +123,19 @@ after_advice() {
     assert_regex "$stderr" 'line 3: this row begins like the header'
 }
 
+@test "advice about odd names and about the rest of an array can be pasted" {
+    printf 'data.id,zip (US)\nx,94107\ny,01234\n' >in
+    advises "'.*'" --csv --map event_id=.data.id
+    eval "run -0 esdb-append -q --csv -t T --map event_id=$ADVICE s <in"
+    assert_regex "$output" '(--text .*) makes'
+    eval "set -- --map event_id=$ADVICE ${BASH_REMATCH[1]}"
+    gives '{"zip (US)":"94107"} {"zip (US)":"01234"}' --csv "$@"
+    printf '[\n{"data":1},\n{"data":NaN},\n{"data":3}\n]\n' >in
+    advises 'continue with line 3, after a new \[$'
+    sed -i '1,2d; s/NaN/2/; 3s/^/[/' in
+    gives '2 3'
+}
+
 @test "--exact: quotes make text, and an empty field is missing" {
     printf 'a\t b\n"1"\t 2\n""\ttrue\n\t\n"x\ny"\t1e999\n' >in
     gives '{"a":"1"," b":" 2"} {"a":""," b":true} {} {"a":"x\ny"," b":1e999}' --tsv --exact
@@ -170,6 +183,10 @@ after_advice() {
         advises '[a-z4]+ -dc( --long=31)?' --csv
         { gzip -dc <in 2>/dev/null || cat in; } | $ADVICE | cmp - NAME
     done
+    tar --format=v7 -cf in NAME
+    advises 'a tar archive' --lines
+    printf ']\0\0\x80\0\n' >in
+    advises 'xz -dc' --lines
     printf 'PK\3\4\24\0\n' >in
     advises 'a zip archive or a workbook' --lines
     esdb-append -q --raw -t T raw <in
