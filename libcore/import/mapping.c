@@ -214,6 +214,8 @@ static bool take_value(const struct esdb_import_map *map, struct esdb_text objec
             p += fmt_json_escape(piece.at, piece.len, p);
         else if (!find(object, piece, &found, &member))
             return refuse_path(out, map, piece, "is missing");
+        else if (fmt_text_is(found, "\"\"") && target_of(map) == FMT_KEY_EPOCH_US && (p == start + 1 || p[-1] == ' '))
+            return refuse_path(out, map, piece, "is empty"); /* a date without its clock would be midnight */
         else if (!put_scalar(&p, found))
             return refuse_path(out, map, piece, "is not a string or a number");
     }

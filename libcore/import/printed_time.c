@@ -4,6 +4,7 @@
  * form that is ambiguous for some dates is refused for all, so that the first row of a table shows it. */
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
@@ -33,7 +34,7 @@ struct scan {
 
     const char *order; /* of the date, as declared: "DMY", "MDY" or "YMD"; NULL: none */
     struct date_field date[3];
-    char separator; /* after the first of them */
+    char separator; /* after the first of them; '\0': none */
     int64_t clock_us;
     bool has_offset, is_local;
     int64_t offset;        /* seconds ahead of UTC */
@@ -223,6 +224,20 @@ static bool take_rest(struct scan *s) {
     return is_at_end(s);
 }
 
+/* For a name that it cannot find, libc silently takes UTC, and makes an abbreviation of the name's first letters. */
+static bool is_unknown_zone(const struct tm *t) {
+    static const char *const at_greenwich[] = {"UTC", "GMT", "WET", "+00", "-00"};
+
+    if (t->tm_gmtoff != 0)
+        return false;
+    for (size_t i = 0; i < sizeof at_greenwich / sizeof *at_greenwich; i++)
+        if (strcmp(t->tm_zone, at_greenwich[i]) == 0)
+            return false;
+    const char *name = getenv("TZ");
+
+    return name && *name && !fmt_is_digit(name[strcspn(name, "/0123456789")]); /* a rule like XYZ0 needs no file */
+}
+
 /* Finds the offset of the zone in TZ for a time of its clocks. Where they change, the abbreviation may decide. */
 static bool find_local_offset(struct scan *s, int64_t shown) {
     unsigned found = 0;
@@ -230,8 +245,12 @@ static bool find_local_offset(struct scan *s, int64_t shown) {
     for (int days = -1; days <= 1; days += 2) {
         struct tm near, then;
 
-        if (!localtime_r(&(time_t){shown + days * DAY_SECONDS}, &near) ||
-            !localtime_r(&(time_t){shown - near.tm_gmtoff}, &then) || then.tm_gmtoff != near.tm_gmtoff ||
+        if (!localtime_r(&(time_t){shown + days * DAY_SECONDS}, &near))
+            continue;
+        if (is_unknown_zone(&near))
+            return refuse(s,
+                          "cannot be read: TZ names no known zone; check its spelling, and that tzdata is installed");
+        if (!localtime_r(&(time_t){shown - near.tm_gmtoff}, &then) || then.tm_gmtoff != near.tm_gmtoff ||
             (s->zone.at && !fmt_text_is(s->zone, then.tm_zone)))
             continue;
         found += found == 0 || s->offset != then.tm_gmtoff;
@@ -304,6 +323,9 @@ static bool settle_plain_number(struct scan *s, uint64_t n, size_t digits, uint6
                       "takes it as .NET ticks in UTC; with ns instead, as nanoseconds");
     if (n >= DAYS_1970 && n < DAYS_2100)
         return advise(s, "is ambiguous", "", " days", "takes it as a spreadsheet's days since 1899-12-30, in UTC");
+    if ((digits == 8 || digits == 12 || digits == 14) &&
+        (fmt_text_begins(s->text, "19") || fmt_text_begins(s->text, "20")))
+        return advise(s, "is not a Unix time after 1990", "YMD ", "Z", "takes it as a date without separators, in UTC");
     if (us < NUMBER_LEAST_US)
         return refuse(s, "is not a Unix time after 1990 in seconds, ms, us or ns");
     return settle(s, us, epoch_us);
@@ -361,20 +383,30 @@ static bool take_date_field(struct scan *s, struct date_field *f) {
 static char take_separator(struct scan *s) {
     char c = next(s);
 
-    if (take(s, '-') || take(s, '/') || take(s, '.'))
+    if (take(s, '-') || take(s, '/'))
         return c;
+    if (take(s, '.')) {
+        skip_blanks(s);
+        return c;
+    }
     take(s, ',');
     return skip_blanks(s) ? ' ' : '\0';
 }
 
-/* Takes "9:30", "09:30:15.25" or "9:30 PM". A second 60 is the first one of the next minute, as in Unix time. */
+/* Takes "9:30", "09:30:15.25", "9.30.15" or "9:30 PM"; after a date without separators, also "093015". A second 60 is the
+ * first one of the next minute, as in Unix time. */
 static bool take_clock(struct scan *s) {
     unsigned hour, minute, second = 0;
     uint64_t fraction = 0;
 
-    if (take_digits(s, 2, &hour) == 0 || !take(s, ':') || take_digits(s, 2, &minute) != 2)
+    if (take_digits(s, 2, &hour) == 0)
         return false;
-    if (take(s, ':')) {
+    bool is_compact = !s->separator && fmt_is_digit(next(s));
+    char separator = next(s) == '.' ? '.' : ':';
+
+    if ((!is_compact && !take(s, separator)) || take_digits(s, 2, &minute) != 2)
+        return false;
+    if (is_compact ? fmt_is_digit(next(s)) : take(s, separator)) {
         if (take_digits(s, 2, &second) != 2)
             return false;
         fraction = take_fraction(s);
@@ -382,9 +414,9 @@ static bool take_clock(struct scan *s) {
     if (fmt_is_digit(next(s)))
         return false;
     skip_blanks(s);
-    bool is_pm = take_text(s, "PM");
+    bool is_pm = take_text(s, "PM") || take_text(s, "p.m.");
 
-    if (is_pm || take_text(s, "AM")) {
+    if (is_pm || take_text(s, "AM") || take_text(s, "a.m.")) {
         if (hour < 1 || hour > 12)
             return false;
         hour = hour % 12 + (is_pm ? 12 : 0);
@@ -399,6 +431,25 @@ static bool take_year_last(struct scan *s) {
         return false;
     skip_blanks(s);
     return take_date_field(s, &s->date[2]) && s->date[2].digits == 4;
+}
+
+/* Takes "20240304T120000", the basic format of ISO 8601. Without the T it could be a number, so the order must be declared. */
+static bool take_compact(struct scan *s) {
+    struct scan ahead = *s;
+
+    for (size_t i = 0; i < 3; i++)
+        ahead.date[i].digits = take_digits(&ahead, i == 0 ? 4 : 2, &ahead.date[i].value);
+    if (ahead.date[2].digits != 2)
+        return false;
+    bool is_announced = take(&ahead, 'T');
+
+    if (s->order ? *s->order != 'Y' : !is_announced)
+        return false;
+    skip_blanks(&ahead);
+    if ((is_announced || fmt_is_digit(next(&ahead))) && !take_clock(&ahead))
+        return false;
+    *s = ahead;
+    return true;
 }
 
 static bool take_date_and_clock(struct scan *s) {
@@ -510,7 +561,9 @@ bool es_printed_time(struct esdb_text text, struct esdb_text from, uint64_t *epo
     if (take_number(&number, epoch_us, &is_valid))
         return is_valid;
     take_order(&s);
-    if (!take_date_and_clock(&s) || !take_rest(&s))
+    if (!take_compact(&s) && !take_date_and_clock(&s))
         return refuse(&s, ES_EVENT_TIME_LIKE);
+    if (!take_rest(&s))
+        return refuse(&s, "ends with an unknown or ambiguous zone; it " ES_EVENT_TIME_LIKE);
     return settle_date(&s, epoch_us);
 }

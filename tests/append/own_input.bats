@@ -38,7 +38,7 @@ END
     rm -r store && esdb-init store
     refused 8 "line 1, byte 1: the time 2023-11-14 22:13:20 has no time zone: --map epoch_us='{.ts}Z' takes it as UTC" \
         -t A --map epoch_us=.ts s <<<'{"ts":"2023-11-14 22:13:20"}'
-    refused 8 'line 1, byte 1: the time 20231114 is not a Unix time after 1990 in seconds, ms, us or ns' \
+    refused 8 "line 1, byte 1: the time 20231114 is not a Unix time after 1990: --map epoch_us='YMD {.ts}Z' takes it as a date without separators, in UTC" \
         -t A --map epoch_us=.ts s <<<'{"ts":20231114}'
     refused 8 'line 2, byte 1: .ts is missing, which epoch_us needs' -t A --map epoch_us=.ts s <<<'
 {"ts":null}'

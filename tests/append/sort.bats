@@ -119,11 +119,16 @@ esdb-append: nothing was written"
     assert_equal "$(esdb-read s --fields epoch_us | jq .epoch_us)" "$(seq 36)"
 }
 
+@test "a date whose clock is empty is not midnight" {
+    run -8 esdb-append --csv -t T --map 'epoch_us={.day} {.clock}Z' s <<<$'day,clock\n2024-03-04,'
+    assert_output --partial '.clock is empty, which epoch_us needs'
+}
+
 @test "the template that a message shows reads the time" {
     local time from advice
     export TZ=CET-1CEST,M3.5.0,M10.5.0/3
     for time in 2024-03-04 '2024/03/04 00:00:00.000' '3/4/2024 12:00:00 AM' 04-Mar-24 'Mon Mar 04 01:00:00 CET 2024' \
-        45355 638451072000000000; do
+        20240304 20240304000000 45355 638451072000000000; do
         for from in .t '{.t}'; do
             run_split esdb-append -q -t T --map "epoch_us=$from" s <<<"{\"t\":\"$time\"}"
             assert_equal "$status" 8
@@ -131,7 +136,7 @@ esdb-append: nothing was written"
             esdb-append -q -t T --map "epoch_us=$advice" s <<<"{\"t\":\"$time\"}"
         done
     done
-    assert_equal "$(esdb-read s --fields epoch_us | uniq -c | xargs)" '14 {epoch_us:1709510400000000}'
+    assert_equal "$(esdb-read s --fields epoch_us | uniq -c | xargs)" '18 {epoch_us:1709510400000000}'
 }
 
 @test "a CloudEvent may be older than 1970, unless its time is kept" {

@@ -61,6 +61,12 @@ static void test_forms(void **state) {
                                         "1709553600000",
                                         "1709553600000000999",
                                         "1709553600 s",
+                                        "20240304T130000+0100",
+                                        "YMD 20240304120000Z",
+                                        "YMD 20240304 1200Z",
+                                        "4. 3. 2024 12.00.00Z",
+                                        "DMY 04-03-2024:12.00Z",
+                                        "2024-03-04 12:00:00 p.m.Z",
                                         "MDY 2024-03-04 12:00Z"};
 
     (void)state;
@@ -87,6 +93,11 @@ static void test_nothing_is_guessed(void **state) {
                                             "2024-03-04 12:00:00+00 BC",
                                             "2024-03-04 12:00:0001Z",
                                             "infinity",
+                                            "2024-03-04 12:00.50Z",
+                                            "2024-03-04 1200Z",
+                                            "200101011200Z",
+                                            "DMY 20122012Z",
+                                            "YMD 20240304 93000Z",
                                             "-1709553600",
                                             "12:00Z"};
 
@@ -99,6 +110,8 @@ static void test_nothing_is_guessed(void **state) {
     assert_refused("04.03.24 12:00 CET", "'DMY {.t} local'");
     assert_refused("Mon Mar 04 12:00:00 IST 2024", "abbreviated zone, which is ambiguous: --map epoch_us='{.t} local'");
     assert_refused("638451504000000000", "'{.t} ticks'");
+    assert_refused("20240304120000", "'YMD {.t}Z'");
+    assert_refused("2024-03-04 13:00 GMT+1", "ambiguous zone");
     assert_refused("45355.5", "'{.t} days'");
     assert_refused("1.70955E+12", "has an exponent");
     assert_refused("133540272000000000", "is not a Unix time after 1990");
@@ -122,6 +135,12 @@ static void test_local_zone(void **state) {
     assert_refused("2024-10-27 02:30 local", "showed it twice");
     assert_refused("2024-03-31 02:30 local", "does not exist");
     assert_refused("2024-03-04 13:00 EST local", "does not exist");
+    setenv("TZ", "Europe/Pariss", 1);
+    tzset();
+    assert_refused("2024-03-04 13:00 local", "TZ names no known zone");
+    setenv("TZ", "XYZ0", 1);
+    tzset();
+    assert_time("2024-03-04 12:00 local", NOON);
 }
 
 static void test_what_strftime_prints(void **state) {
