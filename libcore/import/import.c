@@ -338,6 +338,7 @@ void es_import_begin_sorting(esdb_import *i, const struct es_sorting *sorting) {
     } else if (sorting->by.at) {
         o->maps = (const void *)i->maps.at;
         o->map_count++;
+        i->framer.ingest.has_sort_map = true;
     }
 }
 

@@ -44,6 +44,7 @@ struct es_ingest {
     struct fmt_envelope envelope;
     bool is_cloudevent; /* envelope was converted from a CloudEvent */
     bool is_mapped;     /* all are converted from objects of any shape, or from rows */
+    bool has_sort_map;  /* the last map stands for --sort=PATH */
     bool has_mapped;    /* any object so far */
     uint64_t used_maps; /* bit N: map N has found its member in one of them */
     struct es_rows rows;

@@ -143,18 +143,16 @@ static bool next_path(const struct esdb_import_map *map, struct esdb_text *from,
     return is_path;
 }
 
-struct esdb_text es_mapping_unknown_column(const struct esdb_import_options *o,
+struct esdb_text es_mapping_unknown_column(const struct esdb_import_map *map,
                                            bool (*is_column)(void *context, struct esdb_text name), void *context) {
-    for (size_t i = 0; i < o->map_count; i++) {
-        struct esdb_text from = o->maps[i].from, path;
+    struct esdb_text from = map->from, path;
 
-        while (next_path(&o->maps[i], &from, &path)) {
-            struct esdb_text rest = path;
-            struct es_path_step step;
+    while (next_path(map, &from, &path)) {
+        struct esdb_text rest = path;
+        struct es_path_step step;
 
-            if (!es_path_next(&rest, ES_PATH_NAMES, &step) || rest.len > 0 || !is_column(context, step.name))
-                return path;
-        }
+        if (!es_path_next(&rest, ES_PATH_NAMES, &step) || rest.len > 0 || !is_column(context, step.name))
+            return path;
     }
     return (struct esdb_text){NULL, 0};
 }

@@ -16,8 +16,8 @@ struct esdb_text es_mapping_of(const struct esdb_import_options *o, enum fmt_env
 /* Returns whether there is a map for this key. */
 bool es_mapping_gives(const struct esdb_import_options *o, enum fmt_envelope_key key);
 
-/* Returns a path of the maps that is not the name of a column; at == NULL: there is none. */
-struct esdb_text es_mapping_unknown_column(const struct esdb_import_options *o,
+/* Returns a path of the map that is not the name of a column; at == NULL: there is none. */
+struct esdb_text es_mapping_unknown_column(const struct esdb_import_map *map,
                                            bool (*is_column)(void *context, struct esdb_text name), void *context);
 
 /* Returns the size of the room that es_mapping_take() needs for an object of `len` bytes. */

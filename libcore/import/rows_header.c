@@ -147,13 +147,15 @@ static enum es_ingest_result refuse_option(struct es_ingest *g, const char *head
 
 /* Checks that the columns that the options name exist, and flags those of --text. */
 static enum es_ingest_result check_columns(struct es_ingest *g, const char *header) {
-    struct esdb_text path = es_mapping_unknown_column(g->o, is_column, &g->rows);
+    for (size_t i = 0; i < g->o->map_count; i++) {
+        struct esdb_text path = es_mapping_unknown_column(&g->o->maps[i], is_column, &g->rows);
 
-    if (path.at && is_column(&g->rows, (struct esdb_text){path.at + 1, path.len - 1}))
-        return es_ingest_bad(g, header, "the name of this column needs quotes in a path: '.\"%.*s\"'",
-                             (int)path.len - 1, path.at + 1);
-    if (path.at)
-        return refuse_option(g, header, "--map", path);
+        if (path.at && is_column(&g->rows, (struct esdb_text){path.at + 1, path.len - 1}))
+            return es_ingest_bad(g, header, "the name of this column needs quotes in a path: '.\"%.*s\"'",
+                                 (int)path.len - 1, path.at + 1);
+        if (path.at)
+            return refuse_option(g, header, g->has_sort_map && i + 1 == g->o->map_count ? "--sort" : "--map", path);
+    }
     for (size_t i = 0; i < g->o->text_column_count; i++) {
         struct es_column *c = find_column(&g->rows, g->o->text_columns[i]);
 

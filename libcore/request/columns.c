@@ -24,7 +24,8 @@ static int find_field(struct esdb_text name, enum es_field *out, struct esdb_err
     for (enum es_field f = 0; f <= ES_FIELD_TIME; f++)
         if (len > 1 && memmem(name_of(f), strlen(name_of(f)), name.at, name.len))
             return es_fail(err, ESDB_EUSAGE, "there is no field '%.*s'; did you mean %s?", len, name.at, name_of(f));
-    return es_fail(err, ESDB_EUSAGE, "there is no field '%.*s'", len, name.at);
+    return es_fail(err, ESDB_EUSAGE, "there is no field '%.*s'; a member of the data is data.%.*s", len, name.at, len,
+                   name.at);
 }
 
 /* Names need no quotes unless the path has an index, so that an imported column like Order Date is given as it is. */

@@ -125,6 +125,7 @@ after_advice() {
 
 @test "advice about odd names and about the rest of an array can be pasted" {
     printf 'data.id,zip (US)\nx,94107\ny,01234\n' >in
+    advises '--sort .t: the header has no such column' --csv --sort=.t
     advises "'.*'" --csv --map event_id=.data.id
     eval "run -0 esdb-append -q --csv -t T --map event_id=$ADVICE s <in"
     assert_regex "$output" '(--text .*) makes'
