@@ -32,7 +32,10 @@ static const struct cmd_tool tool = {
                 "esdb-read orders-1 | esdb-schema upcast\n"
                 "# Are the stored events valid?\n"
                 "esdb-read --all -t OrderPlaced | esdb-schema check\n"
-                "esdb-schema enforce OrderPlaced",
+                "esdb-schema enforce OrderPlaced\n"
+                "# Version 2 changes nothing in old events, version 3 drops a member\n"
+                "esdb-schema register OrderPaid --version 3 --step-jq '2=del(.data.card)' \\\n"
+                "  --description 'The money has arrived'",
     .notes = "The version of an event is metadata.schema_version, 1 if absent. A step receives the whole event and\n"
              "yields it once; the version is set afterwards. A check sees the event after all steps, and yields true,\n"
              "or a string that says what is wrong. Stored events never change.\n"
@@ -47,7 +50,7 @@ static const struct cmd_tool tool = {
 static int register_schema(esdb *db, const struct cmd_schema_request *r) {
     struct esdb_error err = {0};
     bool changed;
-    int rc = esdb_schema_register(db, &r->def, r->replace, &changed, &err);
+    int rc = esdb_schema_register_described(db, &r->def, r->description, r->replace, &changed, &err);
 
     if (rc < 0 || r->quiet)
         return cmd_report(rc, &err);
@@ -99,6 +102,8 @@ static void take_definition(struct esdb_schema *def) {
         cmd_schema_add_check(def, cmd_first("check"));
     for (const struct cmd_given *g = cmd_first("step"); g; g = cmd_next(g))
         cmd_schema_add_step(def, g);
+    for (const struct cmd_given *g = cmd_first("step-jq"); g; g = cmd_next(g))
+        cmd_schema_add_inline_step(def, g);
     for (const struct cmd_given *g = cmd_first("renamed-from"); g; g = cmd_next(g))
         cmd_schema_add_former_type(def, g);
     for (const struct cmd_given *g = cmd_first("example"); g; g = cmd_next(g))
@@ -113,6 +118,7 @@ static void take_options(struct cmd_schema_request *r) {
     if (program && !r->get_check && (!cmd_parse_number(program, &r->step) || r->step == 0))
         cmd_usage_error("--program: must be the number of a step, or check");
     r->type = fmt_text(cmd_text("type"));
+    r->description = fmt_text(cmd_text("description"));
     r->replace = cmd_has("replace");
     r->off = cmd_has("off");
     r->json = cmd_records_wanted();

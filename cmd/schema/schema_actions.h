@@ -9,10 +9,11 @@
 struct cmd_schema_request {
     char **operands; /* after the action */
     int count;
-    struct esdb_schema def; /* from the options of register and test */
-    struct esdb_text type;  /* -t; at == NULL: none */
-    uint64_t step;          /* get --program N; 0: not given */
-    bool get_check;         /* get --program check */
+    struct esdb_schema def;       /* from the options of register and test */
+    struct esdb_text description; /* at == NULL: not given */
+    struct esdb_text type;        /* -t; at == NULL: none */
+    uint64_t step;                /* get --program N; 0: not given */
+    bool get_check;               /* get --program check */
     bool replace, off, json, quiet;
 };
 

@@ -9,13 +9,17 @@
 #include "cmd/process/served.h"
 #include "cmd/remote/remote_run.h"
 
-enum { STEP = 's', CHECK = 'c', EXAMPLE = 'x' };
+enum { STEP = 's', NO_STEP = 'n', CHECK = 'c', EXAMPLE = 'x' };
 
 int cmd_schema_send(const struct esdb_schema *def) {
     struct es_buffer input = {0};
 
-    for (uint32_t i = 0; def->steps && i + 1 < def->version; i++) /* the server reports one that is missing */
-        sv_packet_add(&input, STEP, def->steps[i].at ? def->steps[i] : FMT_TEXT(""));
+    for (uint32_t i = 0; def->steps && i + 1 < def->version; i++) {
+        if (def->steps[i].at)
+            sv_packet_add(&input, STEP, def->steps[i]);
+        else
+            sv_packet_add(&input, NO_STEP, FMT_TEXT(""));
+    }
     if (def->check.at)
         sv_packet_add(&input, CHECK, def->check);
     for (size_t i = 0; i < def->example_count; i++)
@@ -57,6 +61,8 @@ void cmd_schema_receive(struct esdb_schema *def) {
     while (sv_packet_take(&rest, &p)) {
         if (p.type == STEP && step_count + 1 < def->version) {
             steps[step_count++] = p.text;
+        } else if (p.type == NO_STEP && step_count + 1 < def->version) {
+            step_count++;
         } else if (p.type == CHECK && !def->check.at) {
             def->check = p.text;
         } else if (p.type == EXAMPLE && def->example_count < CMD_SCHEMA_EXAMPLES_MAX) {

@@ -13,8 +13,8 @@ static struct esdb_text steps[ESDB_SCHEMA_VERSION_MAX], *former_types, *examples
 static size_t example_count;
 static char *check;
 
-void cmd_schema_add_step(struct esdb_schema *def, const struct cmd_given *g) {
-    struct cmd_given file = *g;
+/* Parses FROM=VALUE. Returns the place of that step. */
+static struct esdb_text *new_step(struct esdb_schema *def, const struct cmd_given *g, const char **value) {
     const char *equals = strchr(g->value, '=');
     char digits[8] = "";
     uint64_t from;
@@ -22,13 +22,30 @@ void cmd_schema_add_step(struct esdb_schema *def, const struct cmd_given *g) {
     if (equals && (size_t)(equals - g->value) < sizeof digits)
         memcpy(digits, g->value, (size_t)(equals - g->value));
     if (!equals || !cmd_parse_number(digits, &from) || from < 1 || from >= ESDB_SCHEMA_VERSION_MAX)
-        cmd_usage_error("%s: '%s' must be FROM=FILE, where FROM is a version from 1 to %u", g->option, g->value,
-                        ESDB_SCHEMA_VERSION_MAX - 1);
+        cmd_usage_error("%s: '%s' must be %s, where FROM is a version from 1 to %u", g->option, g->value,
+                        g->row->argument, ESDB_SCHEMA_VERSION_MAX - 1);
     if (steps[from - 1].at)
         cmd_usage_error("%s: step %" PRIu64 " is given twice", g->option, from);
-    file.value = equals + 1;
-    steps[from - 1] = fmt_text(cmd_read_program(&file));
+    *value = equals + 1;
     def->steps = steps;
+    return &steps[from - 1];
+}
+
+void cmd_schema_add_step(struct esdb_schema *def, const struct cmd_given *g) {
+    struct cmd_given file = *g;
+    struct esdb_text *step = new_step(def, g, &file.value);
+
+    *step = fmt_text(cmd_read_program(&file));
+}
+
+void cmd_schema_add_inline_step(struct esdb_schema *def, const struct cmd_given *g) {
+    const char *program;
+    struct esdb_text *step = new_step(def, g, &program);
+    size_t size = strlen(program) + 1;
+    char *copy = cmd_grow(NULL, size);
+
+    memcpy(copy, program, size);
+    *step = fmt_text(copy);
 }
 
 void cmd_schema_add_check(struct esdb_schema *def, struct cmd_given *g) {
@@ -88,7 +105,7 @@ void cmd_schema_add_examples(struct esdb_schema *def, const struct cmd_given *g)
 void cmd_schema_options_check(const struct esdb_schema *def) {
     for (uint32_t from = def->version; from < ESDB_SCHEMA_VERSION_MAX; from++)
         if (steps[from - 1].at)
-            cmd_usage_error("--step %u leads to version %u, beyond --version %u", from, from + 1, def->version);
+            cmd_usage_error("step %u leads to version %u, beyond --version %u", from, from + 1, def->version);
 }
 
 void cmd_schema_options_release(void) {

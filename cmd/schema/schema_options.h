@@ -7,6 +7,7 @@
 
 /* Each takes the current option. The definition is valid until cmd_schema_options_release(). */
 void cmd_schema_add_step(struct esdb_schema *def, const struct cmd_given *g);
+void cmd_schema_add_inline_step(struct esdb_schema *def, const struct cmd_given *g);
 void cmd_schema_add_check(struct esdb_schema *def, struct cmd_given *g);
 void cmd_schema_add_former_type(struct esdb_schema *def, const struct cmd_given *g);
 void cmd_schema_add_examples(struct esdb_schema *def, const struct cmd_given *g);

@@ -30,6 +30,7 @@ struct es_buffer *cmd_schema_record(const struct esdb_schema *def) {
 
 /* whole: with programs and examples. */
 static void print_json(const esdb_schemas *s, const struct esdb_schema *def, bool whole) {
+    struct esdb_text description = esdb_schemas_description(s, def->event_type);
     struct es_buffer *b = cmd_schema_record(def);
 
     es_put_bool(b, "checked", def->check.at || def->check_with.at);
@@ -45,6 +46,8 @@ static void print_json(const esdb_schemas *s, const struct esdb_schema *def, boo
     }
     es_put_number(b, "position", def->position);
     es_put_number(b, "epoch_us", def->epoch_us);
+    if (description.at)
+        es_put_text(b, "description", description);
     cmd_print_record(b);
 }
 
@@ -55,7 +58,9 @@ static void print_row(const esdb_schemas *s, const struct esdb_schema *def) {
         {.title = "CHECK"},
         {.title = "ENFORCED"},
         {.title = "FORMERLY"},
+        {.title = "DESCRIPTION"},
     };
+    struct esdb_text description = esdb_schemas_description(s, def->event_type);
     char version[16], former[512] = "-";
     size_t len = 0;
 
@@ -69,6 +74,7 @@ static void print_row(const esdb_schemas *s, const struct esdb_schema *def) {
         def->check_with.at ? def->check_with : fmt_text(def->check.at ? "jq" : "-"),
         fmt_text(esdb_schemas_is_enforced(s, def->event_type) ? "yes" : "no"),
         fmt_text(former),
+        description.at ? description : FMT_TEXT("-"),
     };
     cmd_table_row(cmd_stdout(), columns, sizeof columns / sizeof *columns, texts, '\n');
 }

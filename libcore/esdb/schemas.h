@@ -9,6 +9,7 @@
 
 #define ESDB_SCHEMA_VERSION_MAX 1000u /* every step is part of the schema, and is compiled when it is registered */
 
+/* A step that changes nothing can be left out: at == NULL, or steps == NULL for all. It is stored and loaded as ".". */
 struct esdb_schema {
     struct esdb_text event_type;   /* 1 .. 240 bytes, without '*', '?' and '\' */
     uint32_t version;              /* 1 .. ESDB_SCHEMA_VERSION_MAX. Loaded: 0 if the stored record is not valid */
@@ -34,10 +35,15 @@ ESDB_API int esdb_schema_test(const struct esdb_schema *schema, struct esdb_erro
 
 /* Tests a schema and stores it. Schemas of its former types are unregistered in the same frame. *changed: false if the
  * same definition was registered already. ESDB_ECONFLICT: the version is not higher than the registered one (with
- * `replace`: lower), a former type is left out, or a name belongs to another schema. Other errors as for
- * esdb_schema_test() and esdb_append(). */
+ * `replace`: lower), a former type is left out, or a name belongs to another schema. ESDB_EUSAGE also if a step is
+ * left out that changes events in the registered schema. Other errors as for esdb_schema_test() and esdb_append(). */
 ESDB_API int esdb_schema_register(esdb *db, const struct esdb_schema *schema, bool replace, bool *changed,
                                   struct esdb_error *err);
+
+/* The same with a description: one line of at most 1024 bytes of UTF-8. An empty one removes the registered description, and
+ * at == NULL keeps it. Changing nothing else needs neither a higher version nor `replace`. */
+ESDB_API int esdb_schema_register_described(esdb *db, const struct esdb_schema *schema, struct esdb_text description,
+                                            bool replace, bool *changed, struct esdb_error *err);
 
 /* Removes a schema. ESDB_ENOTFOUND: there is none; ESDB_ECONFLICT: it is enforced by name. */
 ESDB_API int esdb_schema_unregister(esdb *db, struct esdb_text event_type, struct esdb_error *err);
@@ -61,6 +67,9 @@ ESDB_API int esdb_schemas_refresh(esdb_schemas *s, struct esdb_error *err);
 /* Return the nth schema in byte order of the types, or the one of a current or former type. NULL: none. */
 ESDB_API const struct esdb_schema *esdb_schemas_at(const esdb_schemas *s, size_t nth);
 ESDB_API const struct esdb_schema *esdb_schemas_find(const esdb_schemas *s, struct esdb_text event_type);
+
+/* Returns the description of the schema of a current or former type; at == NULL: none. */
+ESDB_API struct esdb_text esdb_schemas_description(const esdb_schemas *s, struct esdb_text event_type);
 
 /* Returns the number of enforced types and patterns, and sets *patterns to them. */
 ESDB_API size_t esdb_schemas_enforced(const esdb_schemas *s, const struct esdb_text **patterns);

@@ -32,6 +32,7 @@ enum es_program_kind { ES_STEPS, ES_CHECK, ES_PROGRAM_KINDS };
 
 struct es_schema {
     struct esdb_schema def;
+    struct esdb_text description;                        /* at == NULL: none */
     struct es_schema_program *running[ES_PROGRAM_KINDS]; /* owned; NULL: none */
 };
 
@@ -63,12 +64,17 @@ struct esdb_schemas {
 
 /* Checks all that can be checked without running a program. ESDB_EUSAGE. */
 int es_schema_validate(const struct esdb_schema *def, struct esdb_error *err);
+int es_schema_validate_description(struct esdb_text description, struct esdb_error *err);
+
+/* Return whether the step from a version was given, and its program, which is "." if it was not. */
+bool es_schema_has_step(const struct esdb_schema *def, uint32_t from);
+struct esdb_text es_schema_step(const struct esdb_schema *def, uint32_t from);
 
 /* Adds the data of a "$schema-registered" event. 0 or -ENOMEM. */
-int es_schema_encode(const struct esdb_schema *def, struct es_buffer *out);
+int es_schema_encode(const struct esdb_schema *def, struct esdb_text description, struct es_buffer *out);
 
-/* Decodes that into the pool; def->event_type must be set. 0, -ENOMEM, or ESDB_EINVALID: not of that form. */
-int es_schema_decode(struct esdb_text data, struct es_pool *pool, struct esdb_schema *def);
+/* Decodes that into the pool; its event_type must be set. 0, -ENOMEM, or ESDB_EINVALID: not of that form. */
+int es_schema_decode(struct esdb_text data, struct es_pool *pool, struct es_schema *schema);
 
 /* Returns whether the type is the current or a former name. */
 bool es_schema_has_name(const struct esdb_schema *def, struct esdb_text type);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "format/system_streams.h"
+#include "format/text/encoding.h"
 #include "format/text/utf8.h"
 #include "libcore/append/append.h"
 #include "libcore/base/json_object.h"
@@ -49,7 +50,7 @@ int esdb_schema_test(const struct esdb_schema *schema, struct esdb_error *err) {
     struct es_buffer record = {0};
     int rc = es_schema_validate(schema, err);
     if (rc == 0)
-        rc = es_schema_encode(schema, &record);
+        rc = es_schema_encode(schema, fmt_text(NULL), &record);
     if (rc == 0 && record.len > ES_SCHEMA_RECORD_MAX)
         rc = es_fail_stream(err, ESDB_EUSAGE, schema->event_type, "programs and examples are larger than %u KiB",
                             ES_SCHEMA_RECORD_MAX >> 10);
@@ -67,6 +68,7 @@ struct change {
     /* Adds the events of the change to the batch, the last of them by add_change(); none if it is not needed. */
     int (*decide)(struct change *c, const esdb_schemas *now, struct esdb_error *err);
     const struct esdb_schema *def; /* register */
+    struct esdb_text description;  /* at == NULL: the registered one */
     bool replace;
     struct esdb_text name; /* unregister, enforce */
     bool removes, on;
@@ -169,14 +171,33 @@ static int commit(esdb *db, struct change *c, struct esdb_error *err) {
 
 /* ---- registering ---- */
 
-/* Returns 1 if the data is the record of that schema, 0 if not, or -ENOMEM. */
-static int is_record_of(const struct esdb_schema *def, struct esdb_text data) {
+/* Returns 1 if the data is the record of that schema with that description, 0 if not, or -ENOMEM. */
+static int is_record_of(const struct esdb_schema *def, struct esdb_text description, struct esdb_text data) {
     struct es_buffer record = {0};
-    int rc = def->version > 0 ? es_schema_encode(def, &record) : 0;
+    int rc = def->version > 0 ? es_schema_encode(def, description, &record) : 0;
     if (rc == 0)
         rc = fmt_text_equal(es_buffer_text(&record), data);
     es_buffer_release(&record);
     return rc;
+}
+
+static bool changes_nothing(struct esdb_text step) {
+    size_t dot = fmt_space(step.at, step.len);
+    if (dot == step.len || step.at[dot] != '.')
+        return false;
+    size_t rest = step.len - dot - 1;
+    return fmt_space(step.at + dot + 1, rest) == rest;
+}
+
+/* A registered step that is left out was probably forgotten, and old events would be misread without it. */
+static int check_steps_kept(const struct esdb_schema *def, const struct esdb_schema *old, struct esdb_error *err) {
+    for (uint32_t from = 1; from < old->version && from < def->version; from++)
+        if (!es_schema_has_step(def, from) && !changes_nothing(es_schema_step(old, from)))
+            return es_fail_stream(
+                err, ESDB_EUSAGE, old->event_type,
+                "missing step %u, which the registered schema has; give it again, or drop it with --step-jq %u=.", from,
+                from);
+    return 0;
 }
 
 /* Checks that the new schema may take over from one that has one of its names. */
@@ -188,6 +209,9 @@ static int may_succeed(const struct change *c, const struct esdb_schema *old, st
                               type.at);
     if (def->version < old->version)
         return es_fail_stream(err, ESDB_ECONFLICT, type, "version %u is registered; versions must rise", old->version);
+    int rc = check_steps_kept(def, old, err);
+    if (rc < 0)
+        return rc;
     if (def->version == old->version && !c->replace)
         return es_fail_stream(err, ESDB_ECONFLICT, type,
                               "version %u is registered with another definition; raise the version, or use --replace",
@@ -199,15 +223,10 @@ static int may_succeed(const struct change *c, const struct esdb_schema *old, st
     return 0;
 }
 
-static int decide_register(struct change *c, const esdb_schemas *now, struct esdb_error *err) {
+/* Checks the schemas that have one of the names, and unregisters those of former names. */
+static int take_over(struct change *c, const esdb_schemas *now, struct esdb_error *err) {
     const struct esdb_schema *def = c->def, *old = esdb_schemas_find(now, def->event_type);
-    int rc = es_schema_encode(def, &c->data);
-    if (rc == 0 && old && fmt_text_equal(old->event_type, def->event_type))
-        rc = is_record_of(old, es_buffer_text(&c->data));
-    if (rc != 0)
-        return rc < 0 ? rc : 0;
-    if (old)
-        rc = may_succeed(c, old, err);
+    int rc = old ? may_succeed(c, old, err) : 0;
     for (size_t i = 0; rc == 0 && i < def->former_type_count; i++) {
         if (!(old = esdb_schemas_find(now, def->former_types[i])))
             continue;
@@ -215,6 +234,29 @@ static int decide_register(struct change *c, const esdb_schemas *now, struct esd
         if (rc == 0 && fmt_text_equal(old->event_type, def->former_types[i]))
             rc = add_record(c, old->event_type, ES_SCHEMA_UNREGISTERED, (struct esdb_text){0}, err);
     }
+    return rc;
+}
+
+static struct esdb_text registered_description(const esdb_schemas *now, const struct esdb_schema *def) {
+    struct esdb_text found = esdb_schemas_description(now, def->event_type);
+    for (size_t i = 0; !found.at && i < def->former_type_count; i++)
+        found = esdb_schemas_description(now, def->former_types[i]);
+    return found;
+}
+
+static int decide_register(struct change *c, const esdb_schemas *now, struct esdb_error *err) {
+    const struct esdb_schema *def = c->def, *old = esdb_schemas_find(now, def->event_type);
+    struct esdb_text registered = registered_description(now, def);
+    struct esdb_text description = c->description.at ? c->description : registered;
+    int rc = es_schema_encode(def, description, &c->data);
+    if (rc == 0 && old && fmt_text_equal(old->event_type, def->event_type))
+        rc = is_record_of(old, description, es_buffer_text(&c->data));
+    if (rc < 0)
+        return rc;
+    bool is_same = rc == 1;
+    if (is_same && fmt_text_equal(description, registered))
+        return 0;
+    rc = is_same ? 0 : take_over(c, now, err);
     if (rc == 0)
         rc = add_record(c, def->event_type, ES_SCHEMA_REGISTERED, es_buffer_text(&c->data), err);
     return rc < 0 ? rc : add_change(c, now, now->enforced, now->enforced_count, err);
@@ -222,8 +264,15 @@ static int decide_register(struct change *c, const esdb_schemas *now, struct esd
 
 int esdb_schema_register(esdb *db, const struct esdb_schema *schema, bool replace, bool *changed,
                          struct esdb_error *err) {
-    struct change c = {.decide = decide_register, .def = schema, .replace = replace};
-    int rc = esdb_schema_test(schema, err);
+    return esdb_schema_register_described(db, schema, fmt_text(NULL), replace, changed, err);
+}
+
+int esdb_schema_register_described(esdb *db, const struct esdb_schema *schema, struct esdb_text description,
+                                   bool replace, bool *changed, struct esdb_error *err) {
+    struct change c = {.decide = decide_register, .def = schema, .description = description, .replace = replace};
+    int rc = es_schema_validate_description(description, err);
+    if (rc == 0)
+        rc = esdb_schema_test(schema, err);
     if (rc == 0)
         rc = commit(db, &c, err);
     if (rc == 0)

@@ -47,7 +47,7 @@ static int put_driver(struct es_buffer *b, const struct esdb_schema *def, enum e
     }
     for (uint32_t from = 1; from < def->version; from++) {
         es_buffer_printf(b, "def esdb_step_%u: ", from);
-        put_body(b, def->steps[from - 1]);
+        put_body(b, es_schema_step(def, from));
     }
     es_buffer_add_string(b, steps_driver);
     for (uint32_t from = 1; from < def->version; from++)
@@ -88,7 +88,8 @@ int es_schema_compile(const struct esdb_schema *def, struct esdb_error *err) {
     for (uint32_t from = 1; rc == 0 && from < def->version; from++) {
         char what[32];
         snprintf(what, sizeof what, "step %u", from);
-        rc = compile(def, what, def->steps[from - 1], err);
+        if (es_schema_has_step(def, from))
+            rc = compile(def, what, def->steps[from - 1], err);
     }
     if (rc == 0 && def->version > 1)
         rc = compile_driver(def, ES_STEPS, err);

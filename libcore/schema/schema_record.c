@@ -1,6 +1,7 @@
 /* schema_record.c: the rules for a schema, and the data of its event:
  *
- *   {"version":3,"steps":["JQ","JQ"],"former_types":["NAME"],"examples":["EVENT"],"check":"JQ","check_with":"NAME"}
+ *   {"version":3,"steps":["JQ","JQ"],"former_types":["NAME"],"examples":["EVENT"],"check":"JQ","check_with":"NAME",
+ *    "description":"TEXT"}
  */
 #include <errno.h>
 
@@ -12,6 +13,7 @@
 #include "libcore/schema/schema.h"
 
 #define CHECK_NAME_MAX 64u
+#define DESCRIPTION_MAX 1024u /* it is a column of a list */
 
 /* ---- rules ---- */
 
@@ -59,6 +61,23 @@ static int validate_names(const struct esdb_schema *def, struct esdb_error *err)
     return rc;
 }
 
+bool es_schema_has_step(const struct esdb_schema *def, uint32_t from) {
+    return def->steps && def->steps[from - 1].at;
+}
+
+struct esdb_text es_schema_step(const struct esdb_schema *def, uint32_t from) {
+    return es_schema_has_step(def, from) ? def->steps[from - 1] : FMT_TEXT(".");
+}
+
+int es_schema_validate_description(struct esdb_text description, struct esdb_error *err) {
+    if (description.len == 0)
+        return 0;
+    if (description.len > DESCRIPTION_MAX || !is_utf8(description) || fmt_has_control(description.at, description.len))
+        return es_fail(err, ESDB_EUSAGE, "the description must be one line of at most %u bytes of printable UTF-8",
+                       DESCRIPTION_MAX);
+    return 0;
+}
+
 int es_schema_validate(const struct esdb_schema *def, struct esdb_error *err) {
     int rc = validate_names(def, err);
     if (rc < 0)
@@ -66,9 +85,9 @@ int es_schema_validate(const struct esdb_schema *def, struct esdb_error *err) {
     if (def->version < 1 || def->version > ESDB_SCHEMA_VERSION_MAX)
         return es_fail(err, ESDB_EUSAGE, "the version must be from 1 to %u", ESDB_SCHEMA_VERSION_MAX);
     for (uint32_t from = 1; from < def->version; from++) {
-        if (!def->steps || def->steps[from - 1].len == 0)
-            return es_fail(err, ESDB_EUSAGE, "missing step %u, from version %u to %u", from, from, from + 1);
-        if (!is_utf8(def->steps[from - 1]))
+        if (es_schema_step(def, from).len == 0)
+            return es_fail(err, ESDB_EUSAGE, "step %u, from version %u to %u, is empty", from, from, from + 1);
+        if (!is_utf8(es_schema_step(def, from)))
             return es_fail(err, ESDB_EUSAGE, "step %u is not UTF-8", from);
     }
     for (size_t i = 0; i < def->example_count; i++)
@@ -88,24 +107,29 @@ int es_schema_validate(const struct esdb_schema *def, struct esdb_error *err) {
 
 /* ---- encoding ---- */
 
-int es_schema_encode(const struct esdb_schema *def, struct es_buffer *out) {
+int es_schema_encode(const struct esdb_schema *def, struct esdb_text description, struct es_buffer *out) {
     es_put_object(out, NULL);
     es_put_number(out, "version", def->version);
-    es_put_texts(out, "steps", def->steps, def->version - 1);
+    es_put_array(out, "steps");
+    for (uint32_t from = 1; from < def->version; from++)
+        es_put_text(out, NULL, es_schema_step(def, from));
+    es_put_array_end(out);
     es_put_texts(out, "former_types", def->former_types, def->former_type_count);
     es_put_texts(out, "examples", def->examples, def->example_count);
     if (def->check.at)
         es_put_text(out, "check", def->check);
     if (def->check_with.at)
         es_put_text(out, "check_with", def->check_with);
+    if (description.len > 0)
+        es_put_text(out, "description", description);
     es_put_end(out);
     return es_buffer_check(out);
 }
 
 /* ---- decoding ---- */
 
-int es_schema_decode(struct esdb_text data, struct es_pool *pool, struct esdb_schema *def) {
-    struct esdb_schema d = *def;
+int es_schema_decode(struct esdb_text data, struct es_pool *pool, struct es_schema *schema) {
+    struct esdb_schema d = schema->def;
     uint64_t version;
     size_t steps;
     if (!data.at || !es_digits_parse(fmt_json_get(data, "version"), &version))
@@ -124,6 +148,7 @@ int es_schema_decode(struct esdb_text data, struct es_pool *pool, struct esdb_sc
     d.version = (uint32_t)version;
     if (version != steps + 1 || es_schema_validate(&d, NULL) < 0)
         return ESDB_EINVALID;
-    *def = d;
-    return 0;
+    schema->def = d;
+    rc = es_pool_string(pool, fmt_json_get(data, "description"), &schema->description);
+    return rc == ESDB_EINVALID ? 0 : rc; /* no event depends on it */
 }

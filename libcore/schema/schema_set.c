@@ -43,6 +43,11 @@ const struct esdb_schema *esdb_schemas_find(const esdb_schemas *s, struct esdb_t
     return schema ? &schema->def : NULL;
 }
 
+struct esdb_text esdb_schemas_description(const esdb_schemas *s, struct esdb_text event_type) {
+    const struct es_schema *schema = es_schema_of(s, event_type);
+    return schema ? schema->description : fmt_text(NULL);
+}
+
 const struct esdb_schema *esdb_schemas_at(const esdb_schemas *s, size_t nth) {
     return nth < s->count ? &s->schemas[nth].def : NULL;
 }
@@ -116,11 +121,11 @@ static int load_change(esdb_schemas *s, struct esdb_error *err) {
 
 /* A record that is not valid gives a schema of version 0, which no event passes and which can be replaced. */
 static int add_schema(esdb_schemas *s, struct esdb_text type, const struct esdb_event *e) {
-    struct esdb_schema *def = &s->schemas[s->count++].def;
-    *def = (struct esdb_schema){.event_type = type, .position = e->position, .epoch_us = e->epoch_us};
+    struct es_schema *schema = &s->schemas[s->count++];
+    schema->def = (struct esdb_schema){.event_type = type, .position = e->position, .epoch_us = e->epoch_us};
     if (e->binary || !fmt_text_equal(e->event_type, FMT_TEXT(ES_SCHEMA_REGISTERED)))
         return 0;
-    return es_schema_decode(e->data, &s->memory, def) == -ENOMEM ? -ENOMEM : 0;
+    return es_schema_decode(e->data, &s->memory, schema) == -ENOMEM ? -ENOMEM : 0;
 }
 
 static int load_schemas(esdb_schemas *s, struct esdb_error *err) {

@@ -17,7 +17,7 @@ at_terminal() {
     run esdb-link run --once
     esdb-stream set --max-age 36h 'order-*'
     esdb-stream set --max-count 5 'tmp-*'
-    esdb-schema register -q Placed --version 1
+    esdb-schema register -q Placed --version 1 --description 'An order'
     echo '{}' | esdb-snapshot save -q --version 1 order-1
     esdb-append -q -t Old --no-data old
     esdb-scavenge -q --archive --before-version 1 --no-require-snapshot old
@@ -35,7 +35,7 @@ esdb-link list| cents$
 esdb-link info --skipped cents|^ +0  order-1  Placed  .*not "a" number
 esdb-stream list| order-1$
 esdb-stream set|^ +36h +-  order-\*$
-esdb-schema list|^Placed +1
+esdb-schema list|^Placed +1 .* An order
 esdb-snapshot list order-1|^ +1 .* json
 esdb-trace correlated request| order-1 +Placed
 esdb-archive list|^old/0-0.archive$

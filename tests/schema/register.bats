@@ -50,12 +50,37 @@ load schema
     assert_equal "$won $(records)" '1 2'
 }
 
-@test "a missing last step cannot leave the version behind" {
-    run_split esdb-schema register T --version 3 --step 1=1.jq
-    assert_message 2 'esdb-schema: missing step 2, from version 2 to 3'
-    run_split esdb-schema register T --version 3 --step 2=2.jq
-    assert_message 2 'esdb-schema: missing step 1, from version 1 to 2'
-    assert_equal "$(records)" 0
+@test "a step can be inline or left out, but a registered one cannot be forgotten" {
+    esdb-schema register -q T --version 2 --step 1=<(echo .)
+    esdb-schema register -q T --version 4 --step-jq '2=.data.n += 1'
+    assert_equal "$(esdb-schema get T | jq -c .steps)" '[".",".data.n += 1","."]'
+    assert_equal "$(with_n 1 | esdb-schema upcast | jq -c '[.data.n, .metadata.schema_version]')" '[2,4]'
+    run_split esdb-schema register T --version 5 --step 4=1.jq
+    assert_message 2 'esdb-schema: T: missing step 2, which the registered schema has; give it again, or drop it with --step-jq 2=.'
+    run -2 esdb-schema register U --version 4 --renamed-from T --replace
+    esdb-schema register -q T --version 5 --step-jq 2=.
+    assert_equal "$(esdb-schema register T --version 5 | jq .changed)" false
+}
+
+@test "a description stays until another is given, which needs no new version" {
+    esdb-schema register -q T --version 1 --description first
+    esdb-schema register -q T --version 1 --description 'a "café"'
+    esdb-schema register -q T --version 1 --description 'a "café"'
+    esdb-schema register -q T --version 1
+    run -3 esdb-schema register T --version 1 --description other --check check.jq
+    for text in $'two\nlines' $'\xff' "$(printf %01025d 0)"; do
+        run_split esdb-schema register T --version 1 --description "$text"
+        assert_message 2 'esdb-schema: the description must be one line of at most 1024 bytes of printable UTF-8'
+    done
+    assert_equal "$(records)" 4
+    esdb-schema register -q U --version 2 --renamed-from T
+    assert_equal "$(esdb-schema list | jq -r .description)" 'a "café"'
+    assert_equal "$(esdb-schema get T --as-of pos:1 | jq -r .description)" first
+    esdb-schema register -q U --version 2 --renamed-from T --description ''
+    assert_equal "$(esdb-schema get U | jq .description)" null
+}
+
+@test "the last step cannot leave the version behind" {
     echo 'del(.metadata)' >2.jq
     register_3
     assert_equal "$(with_n 1 | esdb-schema upcast | jq -c .metadata)" '{"schema_version":3}'
@@ -83,6 +108,10 @@ register T|missing --version N
 register --version 1|missing TYPE
 register T --version 0|must be from 1 to 1000
 register T* --version 1|cannot begin with '$' or contain
+register T --version 2 --step-jq .a=1|must be FROM=PROGRAM
+register T --version 2 --step-jq 1=|step 1, from version 1 to 2, is empty
+register T --version 2 --step 1=/dev/null|empty
+register T --version 2 --step 1=1.jq --step-jq 1=.|step 1 is given twice
 register T --version 2 --step 1.jq|must be FROM=FILE
 register T --version 2 --step 1=1.jq --step 1=1.jq|step 1 is given twice
 register T --version 2 --step 1=1.jq --step 2=2.jq|beyond --version 2
