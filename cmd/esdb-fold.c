@@ -31,7 +31,8 @@ static const struct cmd_tool tool = {
                 "esdb-fold --name totals --reduce '.[$event.stream_id] += $event.data.total' \\\n"
                 "  'order-*'\n"
                 "# next time only newer events are read\n"
-                "esdb-fold --save-snapshot=1000 orders-1",
+                "esdb-fold --save-snapshot=1000 orders-1\n"
+                "esdb-fold --save-snapshot --upcast --init '{\"total\":0}' orders-1",
     .notes =
         "The data of each event is folded into the state, member by member:\n"
         "  {\"$sum\": N}        adds N to a number, null or nothing; to anything else it is an error\n"
@@ -41,8 +42,8 @@ static const struct cmd_tool tool = {
         "38 digits: 0.1 and 0.2 are 0.3. With --reduce, numbers that jq would round are refused.\n"
         "\n"
         "One stream, or each one with --per-stream, starts from the latest snapshot that a fold of the same kind, or\n"
-        "esdb-snapshot, has saved; not with filters, --right, --since and --until. --init cannot be combined with\n"
-        "a snapshot; --no-snapshot ignores it.",
+        "esdb-snapshot, has saved; not with filters, --right, --since and --until. With --init or --upcast, it must\n"
+        "have been saved with the same initial state and schemas.",
     .groups = es_fold_groups,
     .newer_groups = 1 << 8, /* replicated stores */
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(9) | CMD_STATUS(3) | CMD_STATUS(10),
@@ -107,7 +108,6 @@ static void check(const struct cmd_fold_request *r) {
         cmd_usage_error("--init, --right, --save-snapshot and --no-snapshot only apply to tagged values and --reduce");
     if (r->options.timeout_ms && kind != ESDB_FOLD_REDUCE && kind != ESDB_FOLD_COUNT)
         cmd_usage_error("--jq-timeout requires --reduce or --count");
-    cmd_refuse_both("init", "save-snapshot");
     cmd_refuse_both("right", "save-snapshot");
 }
 

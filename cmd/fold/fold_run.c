@@ -14,6 +14,7 @@
 #include "cmd/select/link_option.h"
 #include "format/text/encoding.h"
 #include "format/text/json.h"
+#include "libcore/ops/reader_checks.h"
 
 /* ---- printing ---- */
 
@@ -56,7 +57,7 @@ static int report_skipped(const esdb_fold *fold) {
 static const char *other_remedy(const struct cmd_fold_request *r) {
     if (r->options.flags & ESDB_FOLD_ALL_EVENTS)
         return "snapshots need the grant snapshot/read; ";
-    return r->archive ? "" : "--with-archive includes archives; ";
+    return r->archive || r->query.flags & ESDB_UPCAST ? "" : "--with-archive includes archives; ";
 }
 
 static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *fold) {
@@ -170,12 +171,12 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
         cmd_message("--with-archive includes archived events; --change starts over from the remaining ones");
     else if (rc == ESDB_EUSAGE && r->name && err.stream_id[0])
         cmd_message("use the same options as before; --change discards the state and starts over");
-    else if (rc == ESDB_EUSAGE && r->options.init.at && err.stream_id[0])
-        cmd_message("--init and a snapshot are mutually exclusive; --no-snapshot ignores the snapshot");
     if (rc != 0) {
         esdb_fold_close(fold);
         return status;
     }
+    if (es_fold_warning(fold))
+        cmd_message("%s (if that is intended, add --no-snapshot)", es_fold_warning(fold));
     missing = r->absent.at || r->name || cmd_link_selected() ? 0 : cmd_check_streams(db, &r->query, "no such stream");
     /* A single missing stream has no state. */
     status = missing && !(r->options.flags & ESDB_FOLD_PER_STREAM) ? missing : print_states(db, r, fold);

@@ -49,8 +49,7 @@ ESDB_API void esdb_fold_use_archive(esdb_fold *f, struct esdb_archive *a, uint64
 /* Folds the events of a query, in its order. Call it once per fold. A state starts from the latest suitable snapshot if
  * the fold has one state per stream, and the query reads forwards and includes all events of the stream from the first
  * one, up to as_of or to_version. ESDB_EINVALID: the message names the event that cannot be folded; ESDB_ECORRUPT:
- * damaged data, no state; ESDB_EUSAGE with err->stream_id: init was given but that stream has a snapshot; other errors
- * as for cursors and jq. */
+ * damaged data, no state; other errors as for cursors and jq. */
 ESDB_API int esdb_fold_read(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err);
 
 /* After esdb_fold_read(): like esdb_past_is_whole(), but counts what the fold took from snapshots and archives as
@@ -84,12 +83,12 @@ struct esdb_fold_result {
 
 /* Returns the states in byte order of stream names, then ESDB_END. ESDB_EINCOMPLETE: the first events of a stream
  * (err->stream_id) were removed and no suitable snapshot covers them; the next call returns the next state. To fold the
- * remaining events anyway, set ESDB_FOLD_NO_SNAPSHOTS or init. */
+ * remaining events anyway, set ESDB_FOLD_NO_SNAPSHOTS; for the effect of init, see esdb-fold(1). */
 ESDB_API int esdb_fold_next(esdb_fold *f, struct esdb_fold_result *out, struct esdb_error *err);
 
 /* Saves the last state returned by esdb_fold_next() as a snapshot if at least `every` (>= 1) events were folded since
- * the snapshot it started from; otherwise returns ESDB_END. ESDB_EUSAGE: a fold could not start from this state. Other
- * errors as for esdb_snapshot_save(). */
+ * the snapshot it started from; otherwise returns ESDB_END. ESDB_EUSAGE: a fold could not start from this state, or it
+ * has init or ESDB_UPCAST without ESDB_FOLD_WILL_SAVE. Other errors as for esdb_snapshot_save(). */
 ESDB_API int esdb_fold_save(esdb_fold *f, esdb *db, uint64_t every, struct esdb_error *err);
 
 /* Events skipped because of ESDB_FOLD_SKIP_INVALID. */

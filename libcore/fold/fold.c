@@ -15,6 +15,9 @@
 /* ---- opening ---- */
 
 static void release_state(const esdb_fold *f, struct es_fold_state *s) {
+    if (s->schemas)
+        es_buffer_release(s->schemas);
+    free(s->schemas);
     if (f->kind == ESDB_FOLD_TAGGED)
         es_tagged_release(&s->tagged);
     else if (f->kind == ESDB_FOLD_REDUCE)
@@ -92,6 +95,9 @@ void es_fold_clear(esdb_fold *f) {
     for (size_t i = 0; i < f->count; i++)
         release_state(f, &f->state[i]);
     es_hash_index_release(&f->by_name);
+    esdb_schemas_close(f->schemas);
+    f->schemas = NULL;
+    f->warning = (struct esdb_error){0};
     f->count = f->names.len = 0;
     f->skipped = (struct esdb_fold_skipped){0};
 }
@@ -176,8 +182,10 @@ static int add_tagged(esdb_fold *f, struct es_fold_state *s, struct esdb_text js
 
 int es_fold_begin_with(esdb_fold *f, struct es_fold_state *s, struct esdb_text json, struct es_tagged_why *why) {
     why->text[0] = '\0';
-    if (f->kind == ESDB_FOLD_TAGGED)
+    if (f->kind == ESDB_FOLD_TAGGED) {
+        es_tagged_release(&s->tagged);
         return add_tagged(f, s, json, why);
+    }
     if (f->kind == ESDB_FOLD_SUM)
         return es_decimal_parse(json, &s->sum) ? 0 : ESDB_EINVALID;
     if (f->kind == ESDB_FOLD_COUNT)
@@ -377,9 +385,12 @@ static int sort(esdb_fold *f) {
 }
 
 static int lacks_events(const esdb_fold *f, const struct es_fold_state *s, struct esdb_error *err) {
+    const char *with = f->init.at ? " with this initial state" : "";
+    if (f->schemas)
+        with = f->init.at ? " with this initial state and these schemas" : " with these schemas";
     return es_fail_stream(err, ESDB_EINCOMPLETE, es_fold_name(f, s),
-                          "events before version %llu were removed, and no snapshot of this kind of fold covers them",
-                          (unsigned long long)s->lacks);
+                          "events before version %llu were removed, and no snapshot of this kind of fold%s covers them",
+                          (unsigned long long)s->lacks, with);
 }
 
 int esdb_fold_next(esdb_fold *f, struct esdb_fold_result *out, struct esdb_error *err) {

@@ -2,6 +2,7 @@
  *
  *   fold.c         the handle, the states, events one by one
  *   fold_read.c    where events and snapshots come from, where snapshots go
+ *   fold_signature.c  how a state was made, and which snapshots fit
  *   fold_named.c   a state that is kept under a name, with its position
  *   fold_path.c    numbers at a path (ESDB_FOLD_SUM)
  *   fold_reduce.c  jq programs (ESDB_FOLD_REDUCE): events wait in a window, the state goes along with each batch
@@ -50,6 +51,7 @@ struct es_fold_state {
     uint64_t lacks;   /* events of lower versions were removed, and no snapshot has them: there is no state; 0: none */
     uint64_t missing; /* how many of those were not found in archives */
     uint64_t events;
+    struct es_buffer *schemas; /* that its events were upcast with, for its snapshot; owned; NULL: none */
     union {
         struct es_tagged tagged;
         struct es_buffer json;
@@ -90,6 +92,9 @@ struct esdb_fold {
     struct es_buffer window, window_events; /* reducing: the events that wait, and their JSON; see fold_reduce.c */
     struct es_fold_archive archive;
     struct es_fold_copies copies;
+    esdb_schemas *schemas; /* of a fold that upcasts and can have snapshots, else NULL; owned */
+    bool is_projection;
+    struct esdb_error warning; /* about the first stream whose removed events the initial state stands for */
     struct es_buffer states;
     struct es_fold_state *state; /* the contents of that */
     size_t count;
@@ -116,12 +121,8 @@ uint64_t es_fold_first_needed(const esdb_fold *f, struct esdb_text stream);
 /* Forgets all states. No event may be waiting for jq, and no result may have been asked for. */
 void es_fold_clear(esdb_fold *f);
 
-/* Initialises a state from a snapshot or --init. ESDB_EINVALID: unsuitable for this kind of fold. */
+/* Sets a state to a snapshot or --init. ESDB_EINVALID: unsuitable for this kind of fold. */
 int es_fold_begin_with(esdb_fold *f, struct es_fold_state *s, struct esdb_text json, struct es_tagged_why *why);
-
-/* Prints the signature of the fold that snapshots and projections record. Returns it. */
-#define ES_FOLD_SIGNATURE_ROOM 64u
-struct esdb_text es_fold_signature(const esdb_fold *f, char out[ES_FOLD_SIGNATURE_ROOM]);
 
 /* Folds one event into the state, or queues it for jq. */
 int es_fold_event(esdb_fold *f, uint32_t state, const struct esdb_event *e, struct esdb_error *err);
@@ -137,6 +138,25 @@ int es_fold_invalid(esdb_fold *f, struct esdb_text stream, uint64_t version, uin
 /* Writes the state as the functions of json_writer.h do. */
 void es_fold_put(struct es_buffer *b, const char *key, const esdb_fold *f, const struct es_fold_state *s,
                  bool keep_tags);
+
+/* ---- fold_signature.c ---- */
+
+/* Prints the signature of the fold that a projection records. Returns it. */
+#define ES_FOLD_SIGNATURE_ROOM 80u
+struct esdb_text es_fold_signature(const esdb_fold *f, char out[ES_FOLD_SIGNATURE_ROOM]);
+
+/* For es_snapshot_find(): the fold can continue from the snapshot; it could without its initial state and upcasting; the
+ * snapshot was made with an initial state. */
+bool es_fold_fits(void *fold, struct esdb_text metadata);
+bool es_fold_fits_plain(void *fold, struct esdb_text metadata);
+bool es_fold_had_init(void *unused, struct esdb_text metadata);
+
+/* Note what goes into a state: a snapshot that fits, and then the type of each event. 0 or -ENOMEM. */
+int es_fold_note_snapshot(const esdb_fold *f, struct es_fold_state *s, struct esdb_text metadata);
+int es_fold_note_type(const esdb_fold *f, struct es_fold_state *s, struct esdb_text type);
+
+/* Writes the metadata for a snapshot of the state. 0 or -ENOMEM. */
+int es_fold_describe(const esdb_fold *f, struct es_fold_state *s, struct es_buffer *metadata);
 
 /* ---- jq ---- */
 

@@ -279,7 +279,7 @@ static int go_on(struct named *n, struct esdb_error *err) {
     bool is_partial =
         !n->is_kept && es_projection_check_whole(n->db, n->made.query, 0, false, NULL) == ESDB_EINCOMPLETE;
     /* A new projection of a stream that has lost its first events needs a snapshot, like any fold of that stream. */
-    if (!is_partial || f->init.at)
+    if (!is_partial)
         f->flags |= ESDB_FOLD_NO_SNAPSHOTS;
     int rc = fold_events(n, err);
     if (rc == 0 && n->rebuilds)
@@ -323,6 +323,7 @@ int esdb_fold_continue(esdb_fold *f, esdb *db, struct esdb_text name, const stru
         return es_fail(err, ESDB_EUSAGE, "a projection has a single state, and cannot compute statistics");
     if (f->count > 0)
         return es_fail(err, ESDB_EUSAGE, "this fold already has a state");
+    f->is_projection = true;
     int rc = hold(&n, q, anew, timeout_ms, err);
     if (rc == 0)
         rc = esdb_selector_read(n.info.selector, &recorded, err);

@@ -1,45 +1,16 @@
 /* fold_read.c: folds the events of a store, starting from snapshots, and saves the results. */
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/checksum.h"
 #include "format/system_streams.h"
-#include "libcore/base/json_object.h"
 #include "libcore/filter/filter.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/fold/fold.h"
 #include "libcore/query/copies.h"
 #include "libcore/snapshot/snapshot.h"
 
-/* ---- which snapshots fit ---- */
-
-#define SKIPS " skip-invalid"
-
-struct esdb_text es_fold_signature(const esdb_fold *f, char out[ES_FOLD_SIGNATURE_ROOM]) {
-    const char *how = f->kind == ESDB_FOLD_SUM ? "sum" : "jq";
-    if (f->kind == ESDB_FOLD_COUNT)
-        how = "count";
-    const char *skip = f->flags & ESDB_FOLD_SKIP_INVALID ? SKIPS : "";
-    if (f->kind == ESDB_FOLD_TAGGED)
-        snprintf(out, ES_FOLD_SIGNATURE_ROOM, "tagged%s%s", f->flags & ESDB_FOLD_DEEP ? " deep" : "", skip);
-    else
-        snprintf(out, ES_FOLD_SIGNATURE_ROOM, "%s %016llx%s", how,
-                 (unsigned long long)fmt_checksum(f->program.at, f->program.len), skip);
-    return fmt_text(out);
-}
-
-/* Snapshots not made by a fold can be used by any fold. Snapshots made without invalid events can also be used by folds
- * that skip them. */
-static bool fits(void *context, struct esdb_text metadata) {
-    char room[ES_FOLD_SIGNATURE_ROOM];
-    struct esdb_text own = es_fold_signature(context, room), value = fmt_json_get(metadata, "fold");
-    if (!value.at || fmt_json_string_equal(value, own))
-        return true;
-    return fmt_text_ends(own, SKIPS) &&
-           fmt_json_string_equal(value, (struct esdb_text){own.at, own.len - FMT_LEN(SKIPS)});
-}
+/* ---- snapshots ---- */
 
 static int bad_snapshot(struct esdb_text stream, uint64_t version, const char *why, struct esdb_error *err) {
     return es_fail(err, ESDB_EINVALID, "%.*s: cannot continue from the snapshot of version %llu: %s", (int)stream.len,
@@ -58,21 +29,19 @@ static int begin_with_snapshot(esdb_fold *f, esdb *db, struct esdb_text stream, 
         return rc;
     if (tombstones.truncated_before > 0) /* an older one would leave a gap */
         wanted.min_version = tombstones.truncated_before - 1;
-    rc = es_snapshot_find(db, stream, &wanted, fits, f, &s, err);
+    rc = es_snapshot_find(db, stream, &wanted, es_fold_fits, f, &s, err);
     if (rc < 0)
         return rc;
     uint32_t n = UINT32_MAX;
-    if (f->init.at)
-        rc = es_fail_stream(err, ESDB_EUSAGE, stream,
-                            "has a snapshot of version %llu, but an initial state was given, too",
-                            (unsigned long long)s.version);
-    else if (!s.json)
+    if (!s.json)
         rc = bad_snapshot(stream, s.version, "it is not JSON", err);
     else if ((n = es_fold_state_of(f, stream)) == UINT32_MAX)
         rc = es_fail(err, -ENOMEM, "fold");
     if (rc == 0) {
         struct es_fold_state *state = &f->state[n];
         rc = es_fold_begin_with(f, state, s.state, &why);
+        if (rc == 0)
+            rc = es_fold_note_snapshot(f, state, s.metadata);
         if (rc < 0)
             rc = rc == ESDB_EINVALID ? bad_snapshot(stream, s.version, why.text, err) : es_fail(err, rc, "fold");
         state->version = state->snapshot_version = (int64_t)s.version;
@@ -80,6 +49,27 @@ static int begin_with_snapshot(esdb_fold *f, esdb *db, struct esdb_text stream, 
     }
     esdb_snapshot_release(&s);
     return rc;
+}
+
+/* An initial state stands for the removed events of a stream, unless it is meant as the state before version 0: the result is
+ * to be saved, a snapshot was made from such a state, or one would have taken its place. Returns 1 if it does, 0, or an error. */
+static int init_stands_for_removed(esdb_fold *f, esdb *db, struct esdb_text stream, uint64_t removed_before,
+                                   const struct esdb_query *q, struct esdb_error *err) {
+    struct esdb_snapshot_query wanted = {.max_version = UINT64_MAX, .as_of = q->as_of, .no_state = true};
+    struct esdb_snapshot s;
+    if (!f->init.at || f->flags & ESDB_FOLD_WILL_SAVE)
+        return 0;
+    if (q->flags & ESDB_REVERSE || es_snapshot_check_name(stream, NULL) < 0)
+        return 1;
+    int rc = es_snapshot_find(db, stream, &wanted, es_fold_had_init, NULL, &s, err);
+    if (rc == ESDB_ENOTFOUND && !f->schemas && !f->is_projection && !(f->flags & ESDB_FOLD_ALL_EVENTS)) {
+        wanted.min_version = removed_before - 1;
+        wanted.max_version = q->to_version;
+        rc = es_snapshot_find(db, stream, &wanted, es_fold_fits_plain, f, &s, err);
+    }
+    if (rc == 0)
+        esdb_snapshot_release(&s);
+    return rc == ESDB_ENOTFOUND ? 1 : rc;
 }
 
 /* ---- reading ---- */
@@ -118,9 +108,30 @@ static uint64_t not_erased(const struct es_tombstones *tombstones, struct esdb_t
     return n;
 }
 
+static int note_lacking(esdb_fold *f, esdb *db, const struct es_tombstones *tombstones,
+                        const struct es_tombstones_entry *e, const struct esdb_query *q, struct esdb_error *err) {
+    struct esdb_text stream = es_tombstones_name(tombstones, e);
+    if (es_fold_first_needed(f, stream) > 0) /* it starts from a snapshot */
+        return 0;
+    int rc = init_stands_for_removed(f, db, stream, e->truncated_before, q, err);
+    if (rc == 1 && !f->archive.source)
+        es_fail_stream(&f->warning, ESDB_EINCOMPLETE, stream,
+                       "events before version %llu were removed; the initial state takes their place",
+                       (unsigned long long)e->truncated_before);
+    if (rc != 0)
+        return rc < 0 ? rc : 0;
+    uint32_t s = es_fold_state_of(f, stream);
+    if (s == UINT32_MAX)
+        return es_fail(err, -ENOMEM, "fold");
+    uint64_t before = q->to_version < e->truncated_before ? q->to_version + 1 : e->truncated_before;
+    f->state[s].lacks = e->truncated_before;
+    f->state[s].missing = f->archive.source ? not_erased(tombstones, stream, e->deleted_before, before) : UINT64_MAX;
+    return 0;
+}
+
 /* Finds incomplete states: the stream's first events were removed, and the state does not start from a snapshot. */
 static int find_lacking(esdb_fold *f, esdb *db, struct es_stream_filter *filter, const struct esdb_text *names,
-                        size_t count, uint64_t to_version, struct esdb_error *err) {
+                        size_t count, const struct esdb_query *q, struct esdb_error *err) {
     struct es_tombstones *tombstones = NULL;
     int rc = es_tombstones_open_some(db, names, count, f->end, &tombstones, err);
     for (size_t i = 0; rc == 0 && i < tombstones->slots; i++) {
@@ -129,15 +140,7 @@ static int find_lacking(esdb_fold *f, esdb *db, struct es_stream_filter *filter,
         if (!e->name_len || e->truncated_before <= e->deleted_before || e->first_version == UINT64_MAX ||
             !es_stream_filter_wants(filter, stream))
             continue;
-        uint32_t s = es_fold_state_of(f, stream);
-        if (s == UINT32_MAX)
-            rc = es_fail(err, -ENOMEM, "fold");
-        else if (f->state[s].snapshot_version < 0) {
-            uint64_t before = to_version < e->truncated_before ? to_version + 1 : e->truncated_before;
-            f->state[s].lacks = e->truncated_before;
-            f->state[s].missing =
-                f->archive.source ? not_erased(tombstones, stream, e->deleted_before, before) : UINT64_MAX;
-        }
+        rc = note_lacking(f, db, tombstones, e, q, err);
     }
     es_tombstones_close(tombstones);
     return rc;
@@ -154,7 +157,11 @@ static int take_event(esdb_fold *f, const struct esdb_event *e, struct esdb_erro
         return es_fail(err, -ENOMEM, "fold");
     struct es_fold_state *s = &f->state[n];
     s->missing -= s->missing > 0 && e->version < s->lacks;
-    return e->version >= s->begin && (!s->missing || f->archive.source) ? es_fold_event(f, n, e, err) : 0;
+    if (e->version < s->begin || (s->missing && !f->archive.source))
+        return 0;
+    if (es_fold_note_type(f, s, e->event_type) < 0)
+        return es_fail(err, -ENOMEM, "fold");
+    return es_fold_event(f, n, e, err);
 }
 
 /* merged: the cursor that adds archived events to `stored`; NULL: none. */
@@ -233,7 +240,7 @@ static int count_erased_after(esdb_fold *f, esdb *db, const struct esdb_text *na
 static int not_savable(struct esdb_error *err) {
     return es_fail(err, ESDB_EUSAGE,
                    "saving a snapshot requires all events of a stream: one stream, or each "
-                   "stream of a pattern, without filters or upcasting");
+                   "stream of a pattern, without filters");
 }
 
 static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct es_stream_filter *filter,
@@ -241,7 +248,7 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
     bool of_one = names && count == 1 && !fmt_is_system(names[0]), per_stream = f->flags & ESDB_FOLD_PER_STREAM;
     bool makes_state = f->kind == ESDB_FOLD_TAGGED || f->kind == ESDB_FOLD_REDUCE;
     bool needs_all = makes_state && (per_stream || of_one) && es_query_takes_all(q);
-    bool resumable = needs_all && !(q->flags & (ESDB_REVERSE | ESDB_UPCAST)); /* a snapshot names no schemas */
+    bool resumable = needs_all && !(q->flags & ESDB_REVERSE);
     int rc = esdb_end_position(db, &f->begun, err);
     if (rc < 0)
         return rc;
@@ -251,9 +258,13 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
     f->end = now.as_of < UINT64_MAX ? now.as_of + 1 : UINT64_MAX;
     struct esdb_query rest = now;
     f->one = !per_stream;
-    f->savable = resumable && !f->init.at;
+    f->savable = resumable;
     if (f->flags & ESDB_FOLD_WILL_SAVE && !f->savable)
         return not_savable(err);
+    if (resumable && q->flags & ESDB_UPCAST)
+        rc = esdb_schemas_open(db, now.as_of, &f->schemas, err); /* the same as the cursor's */
+    if (rc < 0)
+        return rc;
     if (f->one && es_fold_state_of(f, of_one ? names[0] : (struct esdb_text){"", 0}) == UINT32_MAX)
         return es_fail(err, -ENOMEM, "fold");
     if (resumable && !(f->flags & (ESDB_FOLD_NO_SNAPSHOTS | ESDB_FOLD_ALL_EVENTS))) {
@@ -265,8 +276,8 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
     }
     if (rc == ESDB_ENOTFOUND)
         rc = 0;
-    if (rc == 0 && needs_all && (!(f->flags & ESDB_FOLD_NO_SNAPSHOTS) || f->flags & ESDB_FOLD_WILL_SAVE) && !f->init.at)
-        rc = find_lacking(f, db, filter, names, count, q->to_version, err);
+    if (rc == 0 && needs_all && (!(f->flags & ESDB_FOLD_NO_SNAPSHOTS) || f->flags & ESDB_FOLD_WILL_SAVE))
+        rc = find_lacking(f, db, filter, names, count, &now, err);
     if (of_one && f->count > 0)
         rest.from_version = f->state[0].begin > q->from_version ? f->state[0].begin : q->from_version;
     if (rc == 0 && rest.from_version <= rest.to_version)
@@ -284,6 +295,7 @@ int esdb_fold_read(esdb_fold *f, esdb *db, const struct esdb_query *q, struct es
     size_t count = 0;
     if (f->count > 0)
         return es_fail(err, ESDB_EUSAGE, "this fold already has a state");
+    es_fold_clear(f); /* an earlier read may have failed */
     int rc = es_stream_filter_init(&filter, q, err);
     if (rc < 0)
         return rc;
@@ -301,21 +313,21 @@ int esdb_fold_read(esdb_fold *f, esdb *db, const struct esdb_query *q, struct es
 
 int esdb_fold_save(esdb_fold *f, esdb *db, uint64_t every, struct esdb_error *err) {
     struct es_buffer text = {0}, metadata = {0};
-    char room[ES_FOLD_SIGNATURE_ROOM];
     if (!f->savable || f->next == 0)
         return not_savable(err);
-    const struct es_fold_state *s = &f->state[f->order[f->next - 1]];
+    if ((f->init.at || f->schemas) && !(f->flags & ESDB_FOLD_WILL_SAVE))
+        return es_fail(err, ESDB_EUSAGE, "saving with an initial state or upcasting requires ESDB_FOLD_WILL_SAVE");
+    struct es_fold_state *s = &f->state[f->order[f->next - 1]];
     if (s->version < 0 || s->events < every)
         return ESDB_END;
-    es_object_add_text(&metadata, FMT_TEXT("fold"), es_fold_signature(f, room));
+    int rc = es_fold_describe(f, s, &metadata);
     es_fold_put(&text, NULL, f, s, true);
     struct esdb_new_snapshot snapshot = {.version = (uint64_t)s->version,
                                          .state = es_buffer_text(&text),
                                          .json = true,
                                          .metadata = es_buffer_text(&metadata)};
-    int rc = text.failed || metadata.failed
-                 ? es_fail(err, -ENOMEM, "fold")
-                 : es_snapshot_save(db, es_fold_name(f, s), &snapshot, f->end, f->begun, NULL, err);
+    rc = rc < 0 || text.failed ? es_fail(err, -ENOMEM, "fold")
+                               : es_snapshot_save(db, es_fold_name(f, s), &snapshot, f->end, f->begun, NULL, err);
     es_buffer_release(&text);
     es_buffer_release(&metadata);
     return rc;

@@ -5,6 +5,7 @@
 
 #include "format/system_streams.h"
 #include "format/text/compare.h"
+#include "libcore/fold/fold.h"
 #include "libcore/os/clock.h"
 
 #define WATCH_MS 1000
@@ -100,4 +101,8 @@ int es_followed_link_check(struct es_followed_link *w, esdb *store, struct esdb_
     }
     *err = why;
     return why.code;
+}
+
+const char *es_fold_warning(const esdb_fold *f) {
+    return f->warning.code != 0 ? f->warning.text : NULL;
 }

@@ -8,6 +8,9 @@
  * bookmark, does not say what its reader has seen, so that is worth no more than a warning. */
 int es_check_bare_position(esdb *db, const struct esdb_query *q, struct esdb_error *err);
 
+/* Returns a warning if a fold has taken its initial state for the removed events of a stream, else NULL. The fold owns it. */
+const char *es_fold_warning(const esdb_fold *f);
+
 /* Returns whether the query names "$link:NAME" of a link without a program, which never has events. Then `text` is a warning. */
 #define ES_LINK_WARNING_ROOM 640
 bool es_names_absent_link_stream(esdb *db, const struct esdb_query *q, char text[ES_LINK_WARNING_ROOM]);

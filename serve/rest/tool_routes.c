@@ -62,7 +62,7 @@ static void list_streams(struct http_request *r) {
 #define FOLDING                                                                                                        \
     HTTP_FOLD, HTTP_SOME(es_fold_instead_options, "stats"), HTTP_SOME(es_fold_how_options, "right per-stream absent"), \
         HTTP_SOME(es_fold_snapshot_options, "upto no-snapshot"), HTTP_TABLE, FRESH
-#define SAVING HTTP_SOME(es_fold_snapshot_options, "save-snapshot")
+#define SAVING HTTP_SOME(es_fold_snapshot_options, "save-snapshot"), HTTP_ALL(es_upcast_options)
 
 static void fold(struct http_request *r) {
     if (!r->names[0] && sv_parameter(r, "per-stream") && !sv_offer_list(r))

@@ -130,6 +130,9 @@ encode() {
     done
     expect 200 GET '/state/s?upcast&sum=.data.m'
     assert_output 1
+    expect 200 POST '/state/s?upcast&init=%7B"k":2%7D&save-snapshot=1'
+    expect 200 GET '/state/s?upcast&init=%7B"k":2%7D&per-stream'
+    assert_json '[.snapshot_version, .state]' '[0,{"k":2,"n":1,"m":1}]'
     expect 400 POST '/streams/s?check' -d '{"event_type":"A","data":{"m":0},"metadata":{"schema_version":2}}'
     assert_json '[.exit_status, .line]' '[8,1]'
     expect 200 POST /streams/s -d '{"event_type":"A","data":{"m":0},"metadata":{"schema_version":2}}'

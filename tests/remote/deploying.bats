@@ -44,7 +44,11 @@ token() {
     printf '%s\n' '{"data":{"total":1}}' '{"data":{"total":0}}' '{"event_type":"Other"}' '{"x":1}' '{]' >mixed.json
     seq -f '{"event_type":"Other","data":"%01000g"}' 1500 >large.json
     same_by_address <<'END'
-esdb-schema register Placed --version 3 --step 2=step.jq
+esdb-schema register Paid --version 2 --step-jq 1=
+esdb-schema register Paid --version 4 --step-jq '2=.data.n = 1' --description 'It is paid'; esdb-schema get Paid
+esdb-schema register Paid --version 5 --step-jq 4=.
+esdb-schema register Paid --version 4 --step-jq '2=.data.n = 1' --description ''; esdb-schema get Paid
+esdb-fold --all --per-stream --upcast --init '{"k":1}' --save-snapshot; esdb-fold --all --per-stream --upcast --init '{"k":1}'
 esdb-schema register Placed --version 2 --step 1=step.jq --check check.jq --example good.json --renamed-from Old
 esdb-schema register Placed --version 1
 esdb-schema get --program 1 Placed | cksum; esdb-schema list

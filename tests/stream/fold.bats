@@ -73,26 +73,37 @@ put() {
     assert_message 8 'esdb-fold: c: version 0 (position 4): the data is binary'
 }
 
-@test "--init together with a snapshot is a usage error" {
+@test "a snapshot serves the initial state that it was made with, which counts once" {
+    started() { esdb-fold --per-stream "$@" | jq -c '[.snapshot_version, .state.n]'; }
     put a '{"n":{"$sum":5}}'
-    run esdb-fold --init '{"n":100}' a
-    assert_output '{"n":105}'
-    esdb-fold --save-snapshot a >/dev/null
-    run_split esdb-fold --init '{"n":100}' a
-    assert_message 2 'esdb-fold: a: has a snapshot of version 0, but an initial state was given, too
-esdb-fold: --init and a snapshot are mutually exclusive; --no-snapshot ignores the snapshot'
-    run esdb-fold --init '{"n":100}' --no-snapshot a
-    assert_output '{"n":105}'
-    run_split esdb-fold --init '{}' --save-snapshot a
-    assert_equal "$status" 2
+    echo '{"n":50}' | esdb-snapshot save --version 0 a >/dev/null
+    put a '{"n":{"$sum":1}}'
+    assert_equal "$(started --init '{"n":{"$sum":100}}' --save-snapshot a)" '[null,106]'
+    put a '{"n":{"$sum":1}}'
+    assert_equal "$(started --init '{ "n": {"$sum": 100} }' 'a*')" '[1,107]'
+    assert_equal "$(started --init '{"n":200}' a)" '[null,207]'
+    assert_equal "$(started a)" '[0,52]'
+    assert_equal "$(started --reduce '.n += 1' --init '{"n":10}' --upto 1 --save-snapshot a)" '[null,12]'
+    assert_equal "$(started --reduce '.n += 1' --init '{"n":10}' --skip-invalid a)" '[1,13]'
 }
 
-@test "the hint about --init and snapshots appears for that error only, whatever a message quotes" {
-    put a '{"n":1}'
-    run_split esdb-fold --init '{}' --regex 'snapshot('
-    assert_equal "$status" 2
-    [[ $stderr == *'snapshot('* ]]
-    [[ $stderr != *--no-snapshot* ]]
+@test "an initial state never stands for removed events silently" {
+    for s in own plain none; do put $s '{"n":{"$sum":1}}' '{"n":{"$sum":2}}' '{"n":{"$sum":4}}'; done
+    esdb-fold --init '{"n":10}' --save-snapshot own
+    esdb-fold --save-snapshot plain
+    esdb-scavenge -q --no-require-snapshot --before-version 1 own plain none
+    assert_equal "$(esdb-fold --init '{"n":10}' own 2>&1)" '{"n":17}'
+    for _ in new kept; do assert_equal "$(esdb-fold --init '{"n":10}' --name p own 2>&1)" '{"n":17}'; done
+    run -9 esdb-fold --init '{"n":20}' own
+    assert_output --partial 'no snapshot of this kind of fold with this initial state covers them'
+    run -9 esdb-fold --init '{"n":10}' --deep own
+    run -9 esdb-fold --init '{"n":10}' plain
+    run -9 esdb-fold --init '{"n":10}' --no-snapshot --save-snapshot none
+    assert_equal "$(esdb-fold --init '{"n":10}' --no-snapshot own 2>&1)" '{"n":16}'
+    esdb-scavenge -q --erase "$(esdb-read own --versions 1 | jq -r .event_id)"
+    run_split esdb-fold --init '{"n":10}' own
+    assert_equal "$output" '{"n":14}'
+    assert_equal "$status $stderr" '0 esdb-fold: own: events before version 1 were removed; the initial state takes their place (if that is intended, add --no-snapshot)'
 }
 
 @test "numbers are never rounded: 64 bits, beyond, decimals, too many digits" {
@@ -190,7 +201,7 @@ esdb-fold: --init and a snapshot are mutually exclusive; --no-snapshot ignores t
     for selection in 'a b' '-t T a' 'a*' '--all' '--since 2001-01-01 a'; do
         # shellcheck disable=SC2086 # words
         run_split esdb-fold --save-snapshot $selection
-        assert_message 2 "esdb-fold: saving a snapshot requires all events of a stream: one stream, or each stream of a pattern, without filters or upcasting"
+        assert_message 2 "esdb-fold: saving a snapshot requires all events of a stream: one stream, or each stream of a pattern, without filters"
     done
 }
 

@@ -401,12 +401,41 @@ static void test_copies_are_not_appended_after_an_erasure(void **unused) {
     test_store_close(&s);
 }
 
+/* Without the flag, the fold has neither noted its schemas nor insisted on the first events. */
+static void test_init_and_upcast_are_saved_only_if_announced(void **unused) {
+    struct test_store s;
+    (void)unused;
+    test_store_open(&s, TEST_SMALL_SEGMENT);
+    test_append(&s, "a", "{}");
+    for (int i = 0; i < 4; i++) {
+        bool upcasts = i & 1, announces = i & 2;
+        struct esdb_fold_options o = {.flags = announces ? ESDB_FOLD_WILL_SAVE : 0,
+                                      .init = fmt_text(upcasts ? NULL : "{}")};
+        struct esdb_text name = test_text("a");
+        struct esdb_error err = {0};
+        struct esdb_fold_result r;
+        struct esdb_query q;
+        esdb_fold *f;
+        esdb_query_init(&q);
+        q.streams = &name;
+        q.stream_count = 1;
+        q.flags |= upcasts ? ESDB_UPCAST : 0;
+        assert_done(esdb_fold_open(&o, &f, &err), &err);
+        assert_done(esdb_fold_read(f, s.db, &q, &err), &err);
+        assert_done(esdb_fold_next(f, &r, &err), &err);
+        assert_int_equal(esdb_fold_save(f, s.db, 1, &err), announces ? 0 : ESDB_EUSAGE);
+        esdb_fold_close(f);
+    }
+    test_store_close(&s);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_with_and_without_snapshots),
         cmocka_unit_test(test_per_stream_is_the_same),
         cmocka_unit_test(test_snapshots_and_tombstones),
         cmocka_unit_test(test_reducers_do_not_mix),
+        cmocka_unit_test(test_init_and_upcast_are_saved_only_if_announced),
         cmocka_unit_test(test_random_snapshots),
         cmocka_unit_test(test_states_come_back),
         cmocka_unit_test(test_erased_while_projected),

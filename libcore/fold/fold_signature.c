@@ -1,0 +1,165 @@
+/* fold_signature.c: how a state was made, and so which folds may continue from it. The metadata of a snapshot is
+ *
+ *   {"fold":"jq PROGRAM init STATE upcast skip-invalid","schemas":{"TYPE":"SCHEMA"}}
+ *
+ * with checksums for PROGRAM, STATE and SCHEMA (FORMAT.md, "Snapshots"). Only the types of the stream's events are listed:
+ * a snapshot may be all that is left of them, and must outlive changes to the schemas of other types. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "format/checksum.h"
+#include "format/event.h"
+#include "libcore/base/json_object.h"
+#include "libcore/fold/fold.h"
+
+#define INIT " init "
+#define SKIPS " skip-invalid"
+#define ALL_TYPES "*"          /* no schema has this name */
+#define SCHEMAS_SIZE_MAX 4096u /* the list is searched for each event; ALL_TYPES ends a longer one */
+#define CHECKSUM_ROOM 17u
+
+/* ---- signatures ---- */
+
+static struct esdb_text sign(const esdb_fold *f, struct esdb_text init, bool upcasts,
+                             char out[ES_FOLD_SIGNATURE_ROOM]) {
+    static const char *const names[] = {
+        [ESDB_FOLD_REDUCE] = "jq", [ESDB_FOLD_SUM] = "sum", [ESDB_FOLD_COUNT] = "count", [ESDB_FOLD_STATS] = "stats"};
+    char kind[24], start[24] = "";
+    if (f->kind == ESDB_FOLD_TAGGED)
+        snprintf(kind, sizeof kind, "tagged%s", f->flags & ESDB_FOLD_DEEP ? " deep" : "");
+    else
+        snprintf(kind, sizeof kind, "%.5s %016" PRIx64, names[f->kind], fmt_checksum(f->program.at, f->program.len));
+    if (init.at)
+        snprintf(start, sizeof start, INIT "%016" PRIx64, fmt_checksum(init.at, init.len));
+    snprintf(out, ES_FOLD_SIGNATURE_ROOM, "%s%s%s%s", kind, start, upcasts ? " upcast" : "",
+             f->flags & ESDB_FOLD_SKIP_INVALID ? SKIPS : "");
+    return fmt_text(out);
+}
+
+struct esdb_text es_fold_signature(const esdb_fold *f, char out[ES_FOLD_SIGNATURE_ROOM]) {
+    return sign(f, fmt_text(NULL), false, out);
+}
+
+/* A state that was made without invalid events also serves folds that skip them. */
+static bool serves(struct esdb_text recorded, struct esdb_text own) {
+    if (fmt_json_string_equal(recorded, own))
+        return true;
+    return fmt_text_ends(own, SKIPS) &&
+           fmt_json_string_equal(recorded, (struct esdb_text){own.at, own.len - FMT_LEN(SKIPS)});
+}
+
+/* ---- schemas ---- */
+
+static uint64_t add_texts(uint64_t chain, const struct esdb_text *texts, size_t count) {
+    chain = fmt_fold(chain, count);
+    for (size_t i = 0; i < count; i++)
+        chain = fmt_fold(chain, fmt_checksum(texts[i].at, texts[i].len));
+    return chain;
+}
+
+/* Adds all that upcasting depends on. A record that is not valid has only a name. */
+static uint64_t add_schema(uint64_t chain, const struct esdb_schema *def) {
+    chain = add_texts(chain, &def->event_type, 1);
+    if (def->version == 0)
+        return chain;
+    chain = add_texts(chain, def->former_types, def->former_type_count);
+    return add_texts(chain, def->steps, def->version - 1);
+}
+
+static struct esdb_text checksum_of(const esdb_schemas *schemas, struct esdb_text type, char out[CHECKSUM_ROOM]) {
+    const struct esdb_schema *def = esdb_schemas_find(schemas, type);
+    uint64_t chain = 0;
+    if (fmt_text_is(type, ALL_TYPES)) {
+        for (size_t i = 0; esdb_schemas_at(schemas, i); i++)
+            chain = add_schema(chain, esdb_schemas_at(schemas, i));
+    } else if (def) {
+        chain = add_schema(chain, def);
+    } else {
+        return FMT_TEXT("none");
+    }
+    snprintf(out, CHECKSUM_ROOM, "%016" PRIx64, chain);
+    return fmt_text(out);
+}
+
+static bool are_unchanged(const esdb_schemas *schemas, struct esdb_text recorded) {
+    struct esdb_text key, value;
+    struct fmt_json_walk w;
+    if (!recorded.at || *recorded.at != '{')
+        return false;
+    for (fmt_json_walk_init(&w, recorded); fmt_json_next_member(&w, &key, &value);) {
+        char name[FMT_EVENT_TYPE_MAX], room[CHECKSUM_ROOM];
+        struct esdb_text type = {name, fmt_json_decode(key, name, sizeof name)};
+        if (type.len > sizeof name || !fmt_json_string_equal(value, checksum_of(schemas, type, room)))
+            return false;
+    }
+    return true;
+}
+
+static bool records_schemas(const esdb_fold *f) {
+    return f->schemas && f->flags & ESDB_FOLD_WILL_SAVE;
+}
+
+static int begin_schemas(struct es_fold_state *s, struct esdb_text recorded) {
+    if (s->schemas)
+        return 0;
+    s->schemas = calloc(1, sizeof *s->schemas);
+    return s->schemas ? es_buffer_add_text(s->schemas, recorded) : -ENOMEM;
+}
+
+int es_fold_note_snapshot(const esdb_fold *f, struct es_fold_state *s, struct esdb_text metadata) {
+    return records_schemas(f) ? begin_schemas(s, fmt_json_get(metadata, "schemas")) : 0;
+}
+
+int es_fold_note_type(const esdb_fold *f, struct es_fold_state *s, struct esdb_text type) {
+    char room[CHECKSUM_ROOM];
+    struct esdb_text noted;
+    if (!records_schemas(f))
+        return 0;
+    if (begin_schemas(s, FMT_TEXT("{}")) < 0)
+        return -ENOMEM;
+    if (fmt_json_member(es_buffer_text(s->schemas), type, &noted))
+        return 0;
+    if (s->schemas->len > SCHEMAS_SIZE_MAX)
+        type = FMT_TEXT(ALL_TYPES);
+    if (!fmt_json_find(es_buffer_text(s->schemas), ALL_TYPES, &noted))
+        es_object_add_text(s->schemas, type, checksum_of(f->schemas, type, room));
+    return es_buffer_check(s->schemas);
+}
+
+/* ---- the metadata of snapshots ---- */
+
+int es_fold_describe(const esdb_fold *f, struct es_fold_state *s, struct es_buffer *metadata) {
+    char room[ES_FOLD_SIGNATURE_ROOM];
+    /* A cursor does not tell the type of an event that it cannot upcast. */
+    if (f->skipped.count > 0 && es_fold_note_type(f, s, FMT_TEXT(ALL_TYPES)) < 0)
+        return -ENOMEM;
+    es_object_add_text(metadata, FMT_TEXT("fold"), sign(f, f->init, f->schemas != NULL, room));
+    if (s->schemas)
+        es_object_add_json(metadata, FMT_TEXT("schemas"), es_buffer_text(s->schemas));
+    return es_buffer_check(metadata);
+}
+
+bool es_fold_fits_plain(void *fold, struct esdb_text metadata) {
+    char room[ES_FOLD_SIGNATURE_ROOM];
+    struct esdb_text recorded = fmt_json_get(metadata, "fold");
+    return !recorded.at || serves(recorded, es_fold_signature(fold, room));
+}
+
+bool es_fold_fits(void *fold, struct esdb_text metadata) {
+    const esdb_fold *f = fold;
+    char room[ES_FOLD_SIGNATURE_ROOM];
+    if (!f->init.at && !f->schemas)
+        return es_fold_fits_plain(fold, metadata);
+    struct esdb_text recorded = fmt_json_get(metadata, "fold");
+    if (!recorded.at || !serves(recorded, sign(f, f->init, f->schemas != NULL, room)))
+        return false;
+    return !f->schemas || are_unchanged(f->schemas, fmt_json_get(metadata, "schemas"));
+}
+
+bool es_fold_had_init(void *unused, struct esdb_text metadata) {
+    struct esdb_text recorded = fmt_json_get(metadata, "fold");
+    (void)unused;
+    return recorded.at && fmt_text_find(recorded, FMT_TEXT(INIT));
+}
