@@ -23,6 +23,10 @@ size_t fmt_snapshot_encode(const struct fmt_snapshot *s, char *out) {
         at = fmt_digits_print(at, ",\"size\":", s->size);
         at = put(at, s->json ? ",\"state\":\"json\"" : ",\"state\":\"bytes\"");
         at = put(at, s->zstd ? ",\"compression\":\"zstd\"" : ",\"compression\":\"none\"");
+        if (s->checked > 0)
+            at = fmt_digits_print(at, ",\"checked\":", s->checked);
+        if (s->sources.at)
+            at = mempcpy(put(at, ",\"sources\":"), s->sources.at, s->sources.len);
         if (s->metadata.at)
             at = mempcpy(put(at, ",\"metadata\":"), s->metadata.at, s->metadata.len);
     }
@@ -50,6 +54,10 @@ static bool decode_saved(const struct fmt_event *e, struct fmt_snapshot *s) {
     s->zstd = fmt_text_is(compression, "\"zstd\"");
     if (!fmt_json_find(e->metadata, "metadata", &s->metadata) || s->metadata.len == 0 || *s->metadata.at != '{')
         s->metadata = (struct esdb_text){NULL, 0};
+    if (!fmt_json_find(e->metadata, "sources", &s->sources) || s->sources.len == 0 || *s->sources.at != '[')
+        s->sources = (struct esdb_text){NULL, 0};
+    if (!get_number(e->metadata, "checked", &s->checked))
+        s->checked = 0;
     bool as_bytes = e->flags & FMT_EVENT_BINARY;
     return (e->flags & FMT_EVENT_HAS_DATA) && (s->json || fmt_text_is(state, "\"bytes\"")) &&
            (s->zstd || fmt_text_is(compression, "\"none\"")) && as_bytes == (s->zstd || !s->json) && s->has_latest &&

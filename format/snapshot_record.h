@@ -28,10 +28,14 @@ struct fmt_snapshot {
     bool zstd;            /* compressed as a single zstd frame */
     /* user metadata, a JSON object; at == NULL: none. Refers to the event or the caller's string */
     struct esdb_text metadata;
+
+    /* Saved for the stream of a link. */
+    struct esdb_text sources; /* a JSON array of selectors, borrowed like `metadata`; at == NULL: any stream */
+    uint64_t checked;         /* what was erased before this position is not in the state */
 };
 
-/* Writes the metadata of such an event. Returns its length, at most FMT_SNAPSHOT_ROOM plus the length of s->metadata. */
-#define FMT_SNAPSHOT_ROOM 192u
+/* Writes the metadata of such an event. Returns its length, at most FMT_SNAPSHOT_ROOM plus the lengths of its texts. */
+#define FMT_SNAPSHOT_ROOM 240u
 size_t fmt_snapshot_encode(const struct fmt_snapshot *s, char *out);
 
 /* Returns false if the event, of whatever stream, is not of this type or its metadata is malformed; it is then ignored.

@@ -1,20 +1,22 @@
 /* archive_copy.c: what the daemon does to the store's own folder. It verifies without the lock, and takes that only for
  * one change at a time, so that esdb-scavenge never waits long. */
 #include "libcore/archive/archive_cluster.h"
+#include "libcore/archive/archive_links.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/erased_event.h"
 
 /* Looks for erased events while an archive is read. */
 struct inspection {
     const esdb *db;
-    struct es_buffer erasures; /* struct es_erased_event */
+    struct es_buffer erasures;        /* struct es_erased_event */
+    struct es_tombstones *tombstones; /* instead, for the stream of a link; owned */
     bool has_erased;
 };
 
 static int look(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
     struct inspection *x = context;
     (void)line, (void)err;
-    x->has_erased |= es_archive_is_erased(x->db, &x->erasures, e);
+    x->has_erased |= es_archive_is_erased(x->db, &x->erasures, e) || es_archived_copy_is_erased(x->tombstones, e);
     return 0;
 }
 
@@ -23,7 +25,8 @@ static int inspect(esdb_archive *a, const struct es_archive_entry *e, int fd, bo
                    struct esdb_error *err) {
     struct inspection x = {.db = a->db};
     struct es_archive_manifest m = {0};
-    int rc = es_erased_events(a->db, ES_ARCHIVE_STREAM(e), &x.erasures, err);
+    int rc = fmt_is_link_stream(ES_ARCHIVE_STREAM(e)) ? es_link_open_tombstones(a->db, &x.tombstones, err)
+                                                      : es_erased_events(a->db, ES_ARCHIVE_STREAM(e), &x.erasures, err);
     if (rc == 0)
         rc = fd < 0 ? es_archive_load(a, e->key, look, &x, &m, err)
                     : es_archive_load_file(fd, e->key, look, &x, &m, err);
@@ -32,6 +35,7 @@ static int inspect(esdb_archive *a, const struct es_archive_entry *e, int fd, bo
     *has_erased = x.has_erased;
     es_archive_manifest_release(&m);
     es_buffer_release(&x.erasures);
+    es_tombstones_close(x.tombstones);
     return rc;
 }
 

@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "libcore/archive/archive.h"
+#include "libcore/archive/archive_links.h"
 #include "libcore/files/compress.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/hidden.h"
@@ -87,7 +88,9 @@ static int cut_deleted(esdb_archive *a, struct esdb_text stream, uint64_t from, 
 
 int es_archive_cut(esdb_archive *a, struct esdb_text stream, uint64_t from, uint64_t before, struct esdb_error *err) {
     int rc = from > 0 ? cut_deleted(a, stream, from, err) : 0;
-    return rc == 0 ? cut_range(a, stream, from, before, 0, (struct esdb_text){NULL, 0}, err) : rc;
+    if (rc == 0)
+        rc = cut_range(a, stream, from, before, 0, (struct esdb_text){NULL, 0}, err);
+    return rc == 0 && fmt_is_link_stream(stream) ? es_link_note_hidden(a->db, stream, from, before, err) : rc;
 }
 
 void esdb_archive_on_save(esdb_archive *a, void (*fn)(void *context, struct esdb_text stream_id, const char *key),

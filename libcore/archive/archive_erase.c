@@ -4,6 +4,7 @@
 
 #include "format/text/utf8.h"
 #include "libcore/archive/archive.h"
+#include "libcore/archive/archive_links.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/os/clock.h"
 #include "libcore/query/erased_event.h"
@@ -25,7 +26,8 @@ struct erasing {
     esdb_archive *a;
     struct wanted *ids; /* owned */
     size_t id_count;
-    struct es_buffer recorded; /* without ids: the erasures to apply, struct es_erased_event */
+    struct es_buffer recorded;              /* without ids: the erasures to apply, struct es_erased_event */
+    const struct es_tombstones *tombstones; /* likewise, to the copies of a link; borrowed */
     struct esdb_text source, reason;
     struct es_archive_draft draft;
     struct es_buffer events; /* struct found */
@@ -52,7 +54,7 @@ bool es_archive_is_erased(const esdb *db, const struct es_buffer *erasures, cons
 
 static const struct wanted *wanted(const struct erasing *x, const struct esdb_event *e) {
     const struct wanted key = {.id = e->event_id};
-    if (es_archive_is_erased(x->a->db, &x->recorded, e))
+    if (es_archive_is_erased(x->a->db, &x->recorded, e) || es_archived_copy_is_erased(x->tombstones, e))
         return x->ids;
     if (x->source.at && !esdb_event_names(e, FMT_TEXT("source"), x->source))
         return NULL;
@@ -170,14 +172,107 @@ static int erase_in(struct erasing *x, const struct es_archive_entry *entry, str
     return rc;
 }
 
+/* ---- copies of links ----
+ *
+ * First the log learns what must go: the sources of the copies that have a wanted id, and the versions of all copies whose
+ * sources are gone. Then these are removed as on any node that finds such a record. */
+
+struct named_source {
+    struct es_copy_source source;
+    uint64_t *count;
+};
+
+struct copies {
+    const struct erasing *by_id; /* NULL: no id is wanted */
+    const struct es_tombstones *tombstones;
+    struct es_buffer sources;  /* struct named_source */
+    struct es_buffer versions; /* struct es_version_range */
+};
+
+static int look_at_copy(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
+    struct copies *c = context;
+    const struct es_version_range version = {e->version, e->version};
+    (void)line;
+    if (!es_archived_copy_is_stale(c->tombstones, e)) {
+        const struct wanted *id = c->by_id ? wanted(c->by_id, e) : NULL;
+        struct named_source named = {.count = id ? id->count : NULL};
+        if (!id || !es_copy_source_of(e->stream_id, e->metadata, &named.source))
+            return 0;
+        es_buffer_add(&c->sources, &named, sizeof named);
+    }
+    es_buffer_add(&c->versions, &version, sizeof version);
+    return c->sources.failed || c->versions.failed ? es_fail(err, -ENOMEM, "an archive") : 0;
+}
+
+/* ESDB_END: there is nothing to remove. In another history, the same versions stand for other events. */
+static int record_copies(esdb_archive *a, struct copies *c, const struct es_archive_entry *entry,
+                         struct esdb_error *err) {
+    struct es_archive_manifest m;
+    struct esdb_error why = {0};
+    enum es_archive_owner owner;
+    int rc = es_archive_load_own(a, entry->key, look_at_copy, c, &m, &owner, &why);
+    es_archive_manifest_release(&m);
+    if (rc == ESDB_ENOTFOUND || (rc == 0 && c->versions.len == 0))
+        return ESDB_END;
+    if (rc < 0)
+        return es_pass_on(err, rc, &why);
+    if (owner != ES_ARCHIVE_OWN)
+        return es_fail(err, ESDB_EHISTORY, "%s/%s: not changed, because it belongs to another history of the store",
+                       a->where, entry->key);
+    const struct named_source *named = (const struct named_source *)(const void *)c->sources.at;
+    for (size_t i = 0; rc == 0 && i < c->sources.len / sizeof *named; i++)
+        rc = es_source_erase(a->db, &named[i].source, 0, c->by_id->reason, named[i].count, err);
+    return rc == 0 ? es_link_note_erased(a->db, ES_ARCHIVE_STREAM(entry), &c->versions, err) : rc;
+}
+
+static int erase_copies(esdb_archive *a, const struct erasing *by_id, const struct es_tombstones *tombstones,
+                        const struct es_archive_entry *entry, struct esdb_error *err) {
+    struct copies c = {.by_id = by_id, .tombstones = tombstones};
+    struct es_tombstones *now = NULL;
+    bool gone;
+    int rc = record_copies(a, &c, entry, err);
+    if (rc == 0)
+        rc = es_link_open_tombstones(a->db, &now, err);
+    if (rc == 0)
+        rc = es_archive_forget_one(a, now, entry, &gone, err);
+    es_tombstones_close(now);
+    es_buffer_release(&c.sources);
+    es_buffer_release(&c.versions);
+    return rc == ESDB_END ? 0 : rc;
+}
+
+/* ---- all archives ---- */
+
+static int erase_in_any(struct erasing *x, const struct es_archive_entry *entry, struct esdb_error *err) {
+    struct es_tombstones *tombstones = NULL;
+    if (!fmt_is_link_stream(ES_ARCHIVE_STREAM(entry)))
+        return erase_in(x, entry, err);
+    int rc = es_link_open_tombstones(x->a->db, &tombstones, err);
+    if (rc == 0)
+        rc = erase_copies(x->a, x, tombstones, entry, err);
+    es_tombstones_close(tombstones);
+    return rc;
+}
+
+/* An erasure should record the time of its event, which a copy does not have. */
+static int links_last(const void *a, const void *b) {
+    const struct es_archive_entry *x = a, *y = b;
+    int order = fmt_is_link_stream(ES_ARCHIVE_STREAM(x)) - fmt_is_link_stream(ES_ARCHIVE_STREAM(y));
+    if (order == 0)
+        order = fmt_text_compare(ES_ARCHIVE_STREAM(x), ES_ARCHIVE_STREAM(y));
+    return order != 0 ? order : (x->from > y->from) - (x->from < y->from);
+}
+
 static int erase_in_all(struct erasing *x, void (*failed)(void *context, const char *key, const struct esdb_error *why),
                         void *context, struct esdb_error *err) {
     struct es_archive_entry *list = NULL;
     size_t n = 0;
     int first = 0, rc = es_archive_entries(x->a, NULL, &list, &n, err);
+    if (rc == 0 && n > 1)
+        qsort(list, n, sizeof *list, links_last);
     for (size_t i = 0; rc == 0 && i < n; i++) {
         struct esdb_error why = {0};
-        int one = erase_in(x, &list[i], &why);
+        int one = erase_in_any(x, &list[i], &why);
         if (one == 0)
             continue;
         failed(context, list[i].key, &why);
@@ -239,7 +334,7 @@ static int erase_recorded(esdb_archive *a, const struct es_tombstones *tombstone
                           struct esdb_error *err) {
     const struct esdb_text stream = ES_ARCHIVE_STREAM(entry);
     uint64_t erased = 0;
-    struct erasing x = {.a = a, .ids = &(struct wanted){.count = &erased}};
+    struct erasing x = {.a = a, .ids = &(struct wanted){.count = &erased}, .tombstones = tombstones};
     size_t count;
     bool overlaps = false;
     for (const struct es_version_range *r = es_tombstones_ranges(tombstones, stream, &count); count-- > 0; r++)
@@ -273,7 +368,9 @@ int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err
     for (size_t i = 0; rc == 0 && i < n; i++) { /* an unreadable archive does not prevent deleting the others */
         struct esdb_error why = {0};
         bool gone = false;
-        int one = es_archive_forget_one(a, tombstones, &list[i], &gone, &why);
+        int one = fmt_is_link_stream(ES_ARCHIVE_STREAM(&list[i]))
+                      ? erase_copies(a, NULL, tombstones, &list[i], &why)
+                      : es_archive_forget_one(a, tombstones, &list[i], &gone, &why);
         *count += gone && one == 0;
         if (first == 0)
             first = es_pass_on(err, one, &why);

@@ -5,9 +5,11 @@
 
 #include "format/system_streams.h"
 #include "libcore/archive/archive.h"
+#include "libcore/archive/archive_links.h"
 #include "libcore/filter/filter.h"
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/stream_filter.h"
+#include "libcore/index/link_stream.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/cursor.h"
 #include "libcore/query/erasure_watch.h"
@@ -37,6 +39,7 @@ struct esdb_archive_cursor {
     struct es_select select;
     struct es_erasure_watch erasures;       /* since opening */
     struct es_stream_tombstones tombstones; /* of the stream whose archive is being read */
+    struct es_tombstones *all_tombstones;   /* for the sources of copies; owned; NULL: not needed yet */
     uint64_t first_version;                 /* of that stream: older events were already hidden at as_of */
     struct es_buffer origins;               /* of the store */
     uint64_t origin;                        /* name of that stream in them */
@@ -58,19 +61,24 @@ static size_t place_count(const esdb_archive_cursor *c) {
     return c->places.len / sizeof(struct place);
 }
 
+static bool is_erased(const esdb_archive_cursor *c, const struct esdb_event *e) {
+    if (fmt_is_link_stream(e->stream_id))
+        return es_archived_copy_is_stale(c->all_tombstones, e);
+    return c->tombstones.closed || es_tombstones_in_ranges(c->tombstones.erased, e->version) ||
+           es_origin_is_erased(&c->origins, c->origin, e->version, e->epoch_us);
+}
+
 static int take(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
     esdb_archive_cursor *c = context;
     const struct esdb_query *q = &c->q;
     if (e->position < q->from_position || e->position > q->to_position || e->position > q->as_of ||
         e->version < q->from_version || e->version > q->to_version || e->epoch_us < q->since_us ||
-        e->epoch_us > q->until_us || e->version < c->first_version || c->tombstones.closed ||
-        es_tombstones_in_ranges(c->tombstones.erased, e->version) ||
-        es_origin_is_erased(&c->origins, c->origin, e->version, e->epoch_us))
+        e->epoch_us > q->until_us || e->version < c->first_version || is_erased(c, e))
         return 0;
     enum es_verdict verdict = es_filter_judge(&c->filter, e);
     if (verdict == ES_VERDICT_NO)
         return 0;
-    if ((q->flags & ESDB_AS_SHOWN) && e->version >= c->tombstones.first_version && !fmt_is_system(e->stream_id)) {
+    if ((q->flags & ESDB_AS_SHOWN) && e->version >= c->tombstones.first_version && es_is_data_stream(e->stream_id)) {
         c->never_cut = true; /* the store still shows it, or never had it */
         return 0;
     }
@@ -83,7 +91,10 @@ static int take(void *context, const struct esdb_event *e, struct esdb_text line
 /* Determines which versions of a stream are shown. */
 static int load_tombstones(esdb_archive_cursor *c, esdb *db, struct esdb_text stream, struct esdb_error *err) {
     struct es_stream_tombstones then;
-    int rc = es_tombstones_of(db, stream, UINT64_MAX, &c->tombstones, err);
+    int rc =
+        fmt_is_link_stream(stream) && !c->all_tombstones ? es_link_open_tombstones(db, &c->all_tombstones, err) : 0;
+    if (rc == 0)
+        rc = es_tombstones_of(db, stream, UINT64_MAX, &c->tombstones, err);
     c->first_version = 0;
     c->origin = es_origin_name(db->settings.user.store_id, stream);
     if (rc < 0 || !(c->q.flags & ESDB_AS_SHOWN))
@@ -201,6 +212,7 @@ void esdb_archive_cursor_close(esdb_archive_cursor *c) {
     if (!c)
         return;
     es_erasure_watch_release(&c->erasures);
+    es_tombstones_close(c->all_tombstones);
     es_select_release(&c->select);
     es_filter_release(&c->filter);
     es_stream_filter_release(&c->streams);

@@ -6,6 +6,7 @@
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
+#include "libcore/index/link_stream.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/shared_head.h"
@@ -64,7 +65,7 @@ static int newest_in_places(esdb *db, const struct es_place *place, size_t count
 }
 
 static bool has_no_tombstones(struct esdb_text stream) {
-    return stream.len == 0 || (fmt_is_system(stream) && !fmt_is_link_stream(stream)) || stream.len > FMT_STREAM_ID_MAX;
+    return stream.len == 0 || !es_is_data_stream(stream) || stream.len > FMT_STREAM_ID_MAX;
 }
 
 /* Finds the newest tombstone, in any segment. ESDB_ENOTFOUND: there is none. */

@@ -5,6 +5,7 @@
 
 #include "format/system_streams.h"
 #include "libcore/filter/stream_filter.h"
+#include "libcore/index/link_stream.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/link/link.h"
 #include "libcore/query/one_event.h"
@@ -158,7 +159,10 @@ int es_link_lacks_history(esdb *db, const struct esdb_query *q, uint64_t start, 
         if (!e->name_len || e->first_version == UINT64_MAX)
             continue;
         struct esdb_text stream = {(const char *)now->names.at + e->name_at, e->name_len};
-        if (fmt_is_system(stream)) /* the copies of a deleted link are not the history of its successor */
+        uint64_t begin = 0; /* the copies of a deleted link are not the history of its successor */
+        if (fmt_is_link_stream(stream))
+            rc = es_stream_find_begin(db, stream, UINT64_MAX, &begin, err);
+        if (rc < 0 || e->truncated_before <= begin)
             continue;
         rc = es_stream_filter_wants(&f, stream) && lacks(db, then, stream, e->truncated_before, start);
         if (rc && err)

@@ -4,6 +4,7 @@
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "libcore/index/copy_source.h"
+#include "libcore/index/link_stream.h"
 #include "libcore/link/link.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
@@ -83,17 +84,7 @@ int es_projection_first_version(esdb *db, struct esdb_text name, struct esdb_tex
         return ESDB_END;
     uint64_t position = 0;
     rc = find_creation(db, name, &position, err);
-    if (rc < 0)
-        return rc;
-    struct es_tombstones *then;
-    struct es_stream_tombstones tombstones;
-    rc = es_tombstones_open_some(db, &stream, 1, position, &then, err);
-    if (rc < 0)
-        return rc;
-    es_tombstones_find(then, stream, &tombstones);
-    es_tombstones_close(then);
-    *out = tombstones.truncated_before;
-    return 0;
+    return rc == 0 ? es_stream_find_begin(db, stream, position, out, err) : rc;
 }
 
 int es_selectors_since(esdb *db, struct esdb_text name, uint64_t position,

@@ -22,8 +22,8 @@ struct es_copy_range {
 int es_token_check_copies(esdb *db, const esdb_token *t, struct esdb_text stream, struct es_copy_range *range,
                           struct esdb_error *err);
 
-/* Finds the lowest version of a stream that the state of a projection may include: the first that was visible when it was
- * created. ESDB_END: there is no such state. */
+/* Finds the lowest version of a stream that the state of a projection may include: the first that was visible, if only in
+ * archives, when it was created. ESDB_END: there is no such state. */
 int es_projection_first_version(esdb *db, struct esdb_text name, struct esdb_text stream, uint64_t *out,
                                 struct esdb_error *err);
 

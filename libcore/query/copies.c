@@ -12,6 +12,7 @@
 #include "libcore/log/shared_head.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/query/hidden.h"
+#include "libcore/query/link_snapshot.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/projection.h"
 
@@ -25,6 +26,7 @@ static struct fmt_event as_stored(const struct esdb_event *e) {
                      (e->binary ? FMT_EVENT_BINARY : 0);
     return (struct fmt_event){.stream_id = e->stream_id,
                               .version = e->version,
+                              .epoch_us = e->epoch_us,
                               .event_type = e->event_type,
                               .data = e->data,
                               .metadata = e->metadata,
@@ -146,6 +148,8 @@ static int load_stream(struct es_copies *c, struct esdb_text stream, struct esdb
 
 static int snapshot_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {
     struct esdb_text stream = fmt_name_after(e->stream_id, FMT_SNAPSHOT_PREFIX);
+    if (fmt_is_link_stream(stream))
+        return es_link_snapshot_is_stale(c->db, e, out, err);
     if (c->tombstones) { /* saves a search for most streams */
         size_t ranges;
         *out = es_tombstones_first(c->tombstones, stream) == UINT64_MAX;

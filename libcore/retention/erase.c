@@ -12,36 +12,43 @@
 #include "format/system_streams.h"
 #include "format/text/utf8.h"
 #include "libcore/archive/archive_cluster.h"
+#include "libcore/index/link_stream.h"
+#include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/erase_related.h"
+#include "libcore/retention/retention.h"
 #include "libcore/stream/delete.h"
 
 /* ---- snapshots that an erasure removes ---- */
 
-/* Returns whether the stream has a snapshot that covers all its versions below `before`. */
-static bool is_covered(esdb *db, struct esdb_text stream, uint64_t before) {
-    const struct esdb_snapshot_query q = {before - 1, UINT64_MAX, UINT64_MAX, true};
-    struct esdb_snapshot s;
-    int rc = esdb_snapshot_load(db, stream, &q, &s, NULL);
-    if (rc == 0)
-        esdb_snapshot_release(&s);
-    return rc == 0;
-}
-
 /* Warns if the stream had snapshots, and its state can no longer be computed without archives. */
 static void warn_if_uncovered(esdb *db, struct esdb_text stream) {
-    struct esdb_stream_info info, snapshots;
-    char name[FMT_NAME_ROOM];
-    if (esdb_stream_info(db, stream, &info, NULL) == 0 && info.first_version > 0 &&
-        esdb_stream_info(db, fmt_name_join(name, FMT_SNAPSHOT_PREFIX, stream), &snapshots, NULL) == 0 &&
-        !is_covered(db, stream, info.first_version))
+    struct esdb_stream_info info;
+    int64_t snapshot;
+    uint64_t begin;
+    bool ever;
+    if (es_newest_snapshot(db, stream, &snapshot, &ever, NULL) != 0 || !ever ||
+        esdb_stream_info(db, stream, &info, NULL) != 0 ||
+        es_stream_find_begin(db, stream, UINT64_MAX, &begin, NULL) != 0)
+        return;
+    if (info.first_version > begin && info.first_version > (uint64_t)(snapshot + 1))
         es_notice("warning: %.*s: no snapshot is left of the events before version %" PRIu64 "; if they were archived, "
                   "esdb-fold --with-archive --save-snapshot makes a new one",
                   (int)stream.len, stream.at, info.first_version);
 }
 
-/* Checks the streams in which events were erased from a position on. */
+static void check_snapshots_of_links(esdb *db) {
+    struct esdb_text *names;
+    size_t count;
+    if (es_stream_names(db, FMT_TEXT(FMT_LINK_PREFIX), &names, &count, NULL) < 0)
+        return;
+    for (size_t i = 0; i < count; i++)
+        warn_if_uncovered(db, names[i]);
+    free(names);
+}
+
+/* Checks the streams in which events were erased from a position on, and those that may have had copies of them. */
 static void check_snapshots(esdb *db, uint64_t position) {
     char name[FMT_STREAM_NAME_MAX];
     struct esdb_text last = {name, 0};
@@ -58,6 +65,8 @@ static void check_snapshots(esdb *db, uint64_t position) {
         warn_if_uncovered(db, last);
     }
     esdb_cursor_close(c);
+    if (last.len > 0)
+        check_snapshots_of_links(db);
 }
 
 /* ---- erasing ---- */

@@ -10,6 +10,7 @@
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/index/bookmark.h"
+#include "libcore/index/link_stream.h"
 #include "libcore/retention/retention.h"
 
 static void put_cut(struct es_buffer *b, const struct esdb_cut *c) {
@@ -68,7 +69,7 @@ static int take_cut(struct esdb_plan *p, struct esdb_text value, struct esdb_err
         !es_json_number(value, "from", &cut.from) || !es_json_number(value, "to", &to) || to < cut.from)
         return es_fail(err, ESDB_EINVALID, "not a plan: a cut must have stream_id, from and to");
     cut.stream_id = (struct esdb_text){name, fmt_json_decode(stream, name, sizeof name)};
-    if (cut.stream_id.len == 0 || cut.stream_id.len > sizeof name || fmt_is_system(cut.stream_id))
+    if (cut.stream_id.len == 0 || cut.stream_id.len > sizeof name || !es_is_data_stream(cut.stream_id))
         return es_fail(err, ESDB_EINVALID, "not a plan: no stream has the name %.*s", (int)stream.len, stream.at);
     (void)es_json_number(value, "bytes", &cut.bytes);
     cut.before = cut.wanted = to + 1;

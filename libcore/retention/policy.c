@@ -7,6 +7,7 @@
 #include "format/limits.h"
 #include "format/system_streams.h"
 #include "libcore/base/number.h"
+#include "libcore/index/link_stream.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/query/one_event.h"
@@ -22,7 +23,7 @@ int esdb_policy_set(esdb *db, const struct esdb_policy *p, struct esdb_error *er
     if (p->pattern.len == 0 || p->pattern.len > FMT_STREAM_ID_MAX)
         return es_fail(err, ESDB_EINVALID, "a pattern must have 1 to %u bytes", FMT_STREAM_ID_MAX);
     const struct fmt_system_stream *row = fmt_system_stream_of(p->pattern);
-    if (fmt_is_system(p->pattern) && !(row && fmt_is_kept_by_policy(row)))
+    if (!es_is_data_stream(p->pattern) && !(row && fmt_is_kept_by_policy(row)))
         return es_fail(err, ESDB_EUSAGE, "%.*s: is a system stream", (int)p->pattern.len, p->pattern.at);
     es_put_object(&data, NULL);
     es_put_number(&data, "max_age_us", p->max_age_us);

@@ -7,6 +7,7 @@
 
 #include "format/system_streams.h"
 #include "format/tombstone_record.h"
+#include "libcore/index/link_stream.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
@@ -43,7 +44,8 @@ struct removed {
 /* Begins a stream with a placeholder of at least this version, and truncates that. To erase it instead would take
  * away the copies of the event that it stands for. */
 static int begin_after(esdb *db, struct esdb_text stream, uint64_t version, struct esdb_error *err) {
-    const struct esdb_new_event placeholder = {.stream_id = stream, .event_type = FMT_TEXT(ES_PLACEHOLDER_TYPE)};
+    const struct esdb_new_event placeholder = {
+        .stream_id = stream, .event_type = FMT_TEXT(ES_PLACEHOLDER_TYPE), .system = fmt_is_system(stream)};
     struct es_stream_tombstones tombstones;
     struct esdb_receipt receipt;
     esdb_batch *b;
@@ -71,7 +73,7 @@ static int begin_after(esdb *db, struct esdb_text stream, uint64_t version, stru
 
 static int add_removed(void *context, const struct es_removal *r, struct esdb_error *err) {
     struct removed removed = {.last_version = r->last_version};
-    if (fmt_is_system(r->stream) || !fmt_name_join(removed.stream, "", r->stream).at)
+    if (!es_is_data_stream(r->stream) || !fmt_name_join(removed.stream, "", r->stream).at)
         return 0;
     return es_buffer_add(context, &removed, sizeof removed) < 0 ? es_fail(err, -ENOMEM, "a truncation") : 0;
 }
@@ -83,7 +85,7 @@ static int begin_removed_streams(esdb *from, esdb *to, uint64_t end, struct esdb
     if (end == 0)
         return 0;
     esdb_query_init(&q);
-    q.flags = ESDB_ALL;
+    q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
     q.to_position = end - 1;
     int rc = es_stream_filter_init(&all, &q, err);
     if (rc < 0)
@@ -109,7 +111,7 @@ int es_truncations_take(esdb *from, esdb *to, uint64_t end, struct esdb_error *e
     for (size_t i = 0; rc == 0 && i < tombstones->slots; i++) {
         const struct es_tombstones_entry *e = &tombstones->slot[i];
         struct esdb_text stream = es_tombstones_name(tombstones, e);
-        if (e->name_len && e->truncated_before > 0 && !fmt_is_system(stream))
+        if (e->name_len && e->truncated_before > 0 && es_is_data_stream(stream))
             rc = find_gap(to, stream, e->truncated_before, &list, err);
     }
     if (rc == 0 && list.len > 0)

@@ -219,6 +219,31 @@ static int plan_all(struct maker *m, struct esdb_error *err) {
     return rc == ESDB_END ? 0 : rc;
 }
 
+/* A rule for all streams leaves those of links alone, as a policy for "*" does. */
+static bool takes_link(const struct maker *m, struct esdb_text stream) {
+    if (!matches(m->r, stream))
+        return false;
+    return m->by_policy ? es_policy_of(m->policies, m->policy_count, stream) != NULL : m->r->stream_count > 0;
+}
+
+static int plan_links(struct maker *m, struct esdb_error *err) {
+    struct esdb_text *names;
+    size_t count;
+    int rc = es_stream_names(m->db, FMT_TEXT(FMT_LINK_PREFIX), &names, &count, err);
+    if (rc < 0)
+        return rc;
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        struct esdb_stream_info s;
+        if (!takes_link(m, names[i]))
+            continue;
+        rc = esdb_stream_info(m->db, names[i], &s, err);
+        if (rc == 0)
+            rc = plan_stream(m, &s, err);
+    }
+    free(names);
+    return rc;
+}
+
 static int plan_own(struct maker *m, struct es_superseded *s, struct esdb_text stream, uint64_t end,
                     struct esdb_error *err) {
     struct esdb_cut cut = {.stream_id = stream};
@@ -277,6 +302,8 @@ int esdb_plan_make(esdb *db, const struct esdb_retention *r, esdb_plan **out, st
         rc = load(&m, err);
     if (rc == 0 && r->with_own && (m.by_policy || r->stream_count > 0))
         rc = plan_all_own(&m, err);
+    if (rc == 0)
+        rc = plan_links(&m, err);
     if (rc == 0)
         rc = plan_all(&m, err);
     release(&m);

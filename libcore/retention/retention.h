@@ -8,7 +8,7 @@
 /* ---- what holds events back (retention_holds.c) ---- */
 
 /* Finds the highest version for which the stream has a snapshot that is valid for its visible events; -1: none. *ever:
- * it had snapshots, possibly deleted ones. */
+ * it had snapshots, possibly deleted ones, other than those of an earlier link. */
 int es_newest_snapshot(esdb *db, struct esdb_text stream, int64_t *version, bool *ever, struct esdb_error *err);
 
 /* Events that a subscription has not processed yet: those of certain streams from a position on. */
@@ -16,6 +16,7 @@ struct es_hold {
     uint64_t position;    /* everything before it was processed */
     uint32_t part, parts; /* partition `part` of `parts`; parts 0: not partitioned */
     bool all;             /* every stream, because names alone do not determine what it selects */
+    bool with_system;     /* `all` and wildcards include system streams */
     bool literal;
     size_t name_at, name_len;        /* in es_holds.text */
     size_t streams_at, stream_count; /* each: u32 length, text; in es_holds.text */

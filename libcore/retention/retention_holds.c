@@ -7,6 +7,7 @@
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "libcore/base/number.h"
+#include "libcore/index/link_stream.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/link/link.h"
 #include "libcore/query/one_event.h"
@@ -18,6 +19,20 @@
 #define PATTERN_MAX 1024 /* four times the longest name; a longer pattern counts as unclear */
 
 /* ---- snapshots ---- */
+
+/* Clears *ever if the last change of the snapshots was made for an earlier link of this name. */
+static int exclude_earlier_link(const struct es_snapshot_walk *w, bool *ever, struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    struct es_event_trace newest;
+    uint64_t begin = 0;
+    int rc = es_stream_trace(w->db, fmt_name_join(room, FMT_SNAPSHOT_PREFIX, w->stream), (uint64_t)w->stream_version,
+                             &newest, err);
+    if (rc == 0)
+        rc = es_stream_find_begin(w->db, w->stream, newest.position, &begin, err);
+    if (rc == 0)
+        *ever = begin == es_stream_begin(w->stream, &w->tombstones);
+    return rc;
+}
 
 int es_newest_snapshot(esdb *db, struct esdb_text stream, int64_t *version, bool *ever, struct esdb_error *err) {
     struct es_snapshot_walk w;
@@ -32,6 +47,8 @@ int es_newest_snapshot(esdb *db, struct esdb_text stream, int64_t *version, bool
             break;
     }
     *ever = w.stream_version >= 0;
+    if (rc >= 0 && *ever && fmt_is_link_stream(stream))
+        rc = exclude_earlier_link(&w, ever, err);
     es_snapshot_walk_release(&w);
     return rc == ESDB_END ? 0 : rc;
 }
@@ -69,10 +86,12 @@ static void add_streams(struct es_holds *h, struct es_hold *hold, struct esdb_te
     hold->streams_at = h->text.len;
     hold->literal = fmt_json_get(selector, "literal").len > 0;
     hold->all = !list.at || fmt_json_get(selector, "regex").len > 0;
+    hold->with_system = fmt_json_get(selector, "system").len > 0 || (!list.at && !fmt_json_get(selector, "all").at);
     fmt_json_walk_init(&w, list);
     while (!hold->all && fmt_json_element(&w, &name)) {
         size_t len = fmt_json_decode(name, pattern, sizeof pattern);
         hold->all = len == SIZE_MAX;
+        hold->with_system |= hold->all;
         if (!hold->all)
             add_stream(h, hold, (struct esdb_text){pattern, len});
     }
@@ -256,14 +275,20 @@ void es_holds_release(struct es_holds *h) {
     es_buffer_release(&h->text);
 }
 
+static bool begins_with_wildcard(struct esdb_text pattern) {
+    return fmt_text_begins(pattern, "*") || fmt_text_begins(pattern, "?");
+}
+
 static bool wants(const struct es_holds *h, const struct es_hold *hold, struct esdb_text stream) {
     size_t at = hold->streams_at;
-    bool found = hold->all;
+    const bool must_be_named = fmt_is_system(stream) && !hold->with_system;
+    bool found = hold->all && !must_be_named;
     for (size_t i = 0; !found && i < hold->stream_count; i++) {
         uint32_t len;
         memcpy(&len, h->text.at + at, sizeof len);
         struct esdb_text pattern = {(const char *)h->text.at + at + sizeof len, len};
-        found = hold->literal ? fmt_text_equal(pattern, stream) : esdb_pattern_match(pattern, stream);
+        if (!must_be_named || !begins_with_wildcard(pattern))
+            found = hold->literal ? fmt_text_equal(pattern, stream) : esdb_pattern_match(pattern, stream);
         at += sizeof len + len;
     }
     return found && (hold->parts == 0 || esdb_partition(stream, hold->parts) == hold->part);

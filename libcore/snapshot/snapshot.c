@@ -9,11 +9,12 @@
 
 #include "format/system_streams.h"
 #include "format/text/json.h"
+#include "libcore/index/link_stream.h"
 #include "libcore/observe/spans.h"
 #include "libcore/query/one_event.h"
 
 int es_snapshot_check_name(struct esdb_text stream, struct esdb_error *err) {
-    if (fmt_is_system(stream))
+    if (!es_is_data_stream(stream))
         return es_fail(err, ESDB_EUSAGE, "%.*s: is a system stream", (int)stream.len, stream.at);
     if (stream.len == 0 || stream.len > FMT_STREAM_ID_MAX)
         return es_fail(err, ESDB_EINVALID, "stream_id: must have 1 to %u bytes", FMT_STREAM_ID_MAX);
@@ -60,7 +61,8 @@ static bool decode(const struct esdb_event *e, struct fmt_snapshot *out) {
 /* A state computed while the stream's first events were deleted becomes invalid when they are undeleted. */
 static bool is_deleted(const struct es_snapshot_walk *w, uint64_t version, uint64_t from) {
     const struct es_snapshot_range *r = (const struct es_snapshot_range *)(const void *)w->deleted.at;
-    if (w->tombstones.closed || version < w->tombstones.deleted_before || from != w->tombstones.deleted_before)
+    const uint64_t begin = es_stream_begin(w->stream, &w->tombstones);
+    if (w->tombstones.closed || version < begin || from != begin)
         return true;
     for (size_t i = 0; i < w->deleted.len / sizeof *r; i++)
         if (version >= r[i].first && version <= r[i].last)

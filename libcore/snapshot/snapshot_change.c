@@ -8,8 +8,11 @@
 #include "format/checksum.h"
 #include "format/system_streams.h"
 #include "libcore/base/event_json.h"
+#include "libcore/index/link_stream.h"
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
+#include "libcore/query/copies.h"
+#include "libcore/query/link_snapshot.h"
 #include "libcore/snapshot/snapshot.h"
 
 #define ZSTD_LEVEL 3
@@ -24,11 +27,14 @@ struct removals {
     uint64_t deleted_before;
     uint64_t erased;      /* a checksum of the versions */
     int64_t meta_version; /* of the event that says so */
+    uint64_t end;         /* of the store then; erasures in the sources of a link are not summarized */
 };
 
-static struct removals removals_of(const struct es_stream_tombstones *tombstones) {
-    return (struct removals){tombstones->deleted_before, fmt_checksum(tombstones->erased.at, tombstones->erased.len),
-                             tombstones->meta_version};
+static struct removals removals_of(struct esdb_text stream, const struct es_stream_tombstones *tombstones,
+                                   uint64_t end) {
+    return (struct removals){es_stream_begin(stream, tombstones),
+                             fmt_checksum(tombstones->erased.at, tombstones->erased.len), tombstones->meta_version,
+                             end};
 }
 
 /* Appends the event. Returns ESDB_ECONFLICT, without setting *err, after a concurrent change or if `removals` is outdated
@@ -47,7 +53,8 @@ static int write_event(esdb *db, struct esdb_text stream, const struct fmt_snaps
                                .system = true};
     if (e.binary)
         e.data_content_type = fmt_text(s->zstd ? "application/zstd" : "application/octet-stream");
-    if (es_buffer_reserve(&metadata, FMT_SNAPSHOT_ROOM + s->metadata.len) < 0 || esdb_batch_open(&b) < 0) {
+    if (es_buffer_reserve(&metadata, FMT_SNAPSHOT_ROOM + s->metadata.len + s->sources.len) < 0 ||
+        esdb_batch_open(&b) < 0) {
         es_buffer_release(&metadata);
         return es_fail(err, -ENOMEM, "%s", db->path);
     }
@@ -55,6 +62,8 @@ static int write_event(esdb *db, struct esdb_text stream, const struct fmt_snaps
     int rc = esdb_batch_expect(b, e.stream_id, stream_version, &why);
     if (rc == 0 && removals)
         rc = esdb_batch_expect(b, fmt_name_join(meta, FMT_META_PREFIX, stream), removals->meta_version, &why);
+    if (rc == 0 && removals && fmt_is_link_stream(stream))
+        rc = es_copies_expect_no_erasure(b, db, removals->end, &why);
     if (rc == 0)
         rc = esdb_batch_add(b, &e, &why);
     es_buffer_release(&metadata);
@@ -91,21 +100,23 @@ static int check_version(esdb *db, struct esdb_text stream, uint64_t wanted, str
         return es_fail(err, ESDB_ECONFLICT,
                        "%.*s: cannot save a snapshot of version %llu: the stream is at version %llu", (int)stream.len,
                        stream.at, (unsigned long long)wanted, (unsigned long long)version);
-    if (wanted < tombstones.deleted_before)
+    if (wanted < es_stream_begin(stream, &tombstones))
         return es_fail(err, ESDB_ECONFLICT, "%.*s: cannot save a snapshot of version %llu: that version was deleted",
                        (int)stream.len, stream.at, (unsigned long long)wanted);
-    *now = removals_of(&tombstones);
+    *now = removals_of(stream, &tombstones, visible.end_position);
     return 0;
 }
 
 /* Rejects a state that may contain events that were erased or deleted after they were read. */
-static int check_state(struct esdb_text stream, const struct removals *then, const struct removals *now,
-                       struct esdb_error *err) {
+static int check_state(esdb *db, struct esdb_text stream, struct esdb_text sources, const struct removals *then,
+                       const struct removals *now, struct esdb_error *err) {
     if (now->deleted_before != then->deleted_before)
         return fail(stream, ESDB_ECONFLICT, "the stream was deleted or undeleted in the meantime", err);
-    return now->erased == then->erased
-               ? 0
-               : fail(stream, ESDB_ECONFLICT, "an event was erased in the meantime; the state was not saved", err);
+    bool is_erased = now->erased != then->erased;
+    int rc = fmt_is_link_stream(stream) ? es_link_state_is_erased(db, sources, then->end, &is_erased, err) : 0;
+    if (rc == 0 && is_erased)
+        rc = fail(stream, ESDB_ECONFLICT, "an event was erased in the meantime; the state was not saved", err);
+    return rc;
 }
 
 /* Reads the newest event of "$snapshot:STREAM". */
@@ -134,12 +145,13 @@ static int save(esdb *db, struct esdb_text stream, struct fmt_snapshot *s, const
         struct removals now;
         rc = check_version(db, stream, s->version, &now, err);
         if (rc == 0)
-            rc = check_state(stream, then, &now, err);
+            rc = check_state(db, stream, s->sources, then, &now, err);
         if (rc == 0)
             rc = look(db, stream, &w, err);
         if (rc < 0)
             return rc;
         s->from = now.deleted_before;
+        s->checked = fmt_is_link_stream(stream) ? now.end : 0;
         s->has_latest = true;
         s->latest = w.has_latest && w.latest > s->version ? w.latest : s->version;
         rc = write_event(db, stream, s, data, w.stream_version, &now, out, err);
@@ -188,18 +200,21 @@ int esdb_snapshot_save_of(esdb *db, struct esdb_text stream_id, const struct esd
 static int encode_and_save(esdb *db, struct esdb_text stream_id, const struct esdb_new_snapshot *s, uint64_t as_of_end,
                            uint64_t read_end, struct esdb_receipt *out, struct esdb_error *err) {
     struct es_stream_tombstones tombstones, shown;
-    struct es_buffer compressed = {0};
+    struct es_buffer compressed = {0}, sources = {0};
+    uint64_t end = 0;
     struct esdb_receipt r = {0};
     int rc = db->flags & ESDB_APPEND ? es_snapshot_check_name(stream_id, err)
                                      : es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
+    if (rc == 0)
+        rc = esdb_end_position(db, &end, err);
     if (rc == 0)
         rc = es_tombstones_of(db, stream_id, as_of_end, &shown, err);
     if (rc == 0)
         rc = es_tombstones_of(db, stream_id, read_end, &tombstones, err);
     if (rc < 0)
         return rc;
-    struct removals then = removals_of(&tombstones);
-    then.deleted_before = shown.deleted_before;
+    struct removals then = removals_of(stream_id, &tombstones, read_end < end ? read_end : end);
+    then.deleted_before = es_stream_begin(stream_id, &shown);
     if (compress(s->state, &compressed) < 0)
         rc = es_fail(err, -ENOMEM, "%s", db->path);
     struct fmt_snapshot f = {.version = s->version,
@@ -210,11 +225,14 @@ static int encode_and_save(esdb *db, struct esdb_text stream_id, const struct es
     struct esdb_text data = f.zstd ? es_buffer_text(&compressed) : s->state;
     if (rc == 0 && !data.at)
         data.at = "";
-    if (rc == 0 && data.len + s->metadata.len + 2 * FMT_EVENT_HEADER_SIZE + 1024 > FMT_EVENT_SIZE_MAX)
+    if (rc == 0 && fmt_is_link_stream(stream_id))
+        rc = es_link_snapshot_sources(db, stream_id, &sources, &f.sources, err);
+    if (rc == 0 && data.len + s->metadata.len + f.sources.len + 2 * FMT_EVENT_HEADER_SIZE + 1024 > FMT_EVENT_SIZE_MAX)
         rc = too_large(stream_id, s->state.len, data.len, err);
     if (rc == 0)
         rc = save(db, stream_id, &f, &then, data, &r, err);
     es_buffer_release(&compressed);
+    es_buffer_release(&sources);
     r.streams = NULL;
     r.stream_count = 0;
     if (rc == 0 && out)

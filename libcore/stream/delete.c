@@ -11,6 +11,7 @@
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/index/copy_source.h"
+#include "libcore/index/link_stream.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/erased_event.h"
@@ -250,8 +251,10 @@ static int change(const struct change *c, struct esdb_receipt *out, struct esdb_
     esdb_batch *b;
     if (!(c->db->flags & ESDB_APPEND))
         return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", c->db->path);
-    if (fmt_is_system(c->stream))
+    if (!es_is_data_stream(c->stream))
         return refuse(c, ESDB_EUSAGE, "is a system stream", err);
+    if (fmt_is_link_stream(c->stream) && !c->by_retention)
+        return refuse(c, ESDB_EUSAGE, "is a system stream; use esdb-scavenge, or esdb-link delete --with-stream", err);
     if (c->stream.len == 0 || c->stream.len > FMT_STREAM_ID_MAX)
         return es_fail(err, ESDB_EINVALID, "stream_id: must have 1 to %u bytes", FMT_STREAM_ID_MAX);
     int rc = esdb_batch_open(&b);
@@ -405,9 +408,8 @@ static bool find_target(const struct esdb_event *e, struct es_copy_source *out) 
     return true;
 }
 
-/* Counts the event unless it was just erased, through itself or another copy. */
-static int erase_target(esdb *db, const struct es_copy_source *o, uint64_t epoch_us, struct esdb_text reason,
-                        uint64_t *count, struct esdb_error *err) {
+int es_source_erase(esdb *db, const struct es_copy_source *o, uint64_t epoch_us, struct esdb_text reason,
+                    uint64_t *count, struct esdb_error *err) {
     struct es_stream_tombstones now;
     int rc = es_tombstones_of(db, es_copy_source_stream(o), UINT64_MAX, &now, err);
     if (rc < 0 || es_tombstones_in_ranges(now.erased, o->version))
@@ -426,7 +428,7 @@ static int erase_if_parked(esdb *db, const struct esdb_event *record, struct esd
         !es_copy_source_read(record->data, &o) || fmt_is_system(es_copy_source_stream(&o)))
         return 0;
     (void)es_json_number(record->data, "epoch_us", &epoch_us);
-    return erase_target(db, &o, epoch_us, reason, count, err);
+    return es_source_erase(db, &o, epoch_us, reason, count, err);
 }
 
 /* A parked record, even a settled one, may be all that is left of an event. It has the id in its data only. */
@@ -462,7 +464,7 @@ static int erase_found(struct es_found *f, struct esdb_text source, struct esdb_
         if (!is_from(e.metadata, source) || !find_target(&e, &o) || es_copy_source_is_gone(tombstones, &o))
             continue;
         uint64_t epoch_us = fmt_is_system(e.stream_id) ? 0 : e.epoch_us;
-        rc = erase_target(db, &o, epoch_us, reason, count, err);
+        rc = es_source_erase(db, &o, epoch_us, reason, count, err);
         if (rc < 0)
             return rc;
     }

@@ -3,6 +3,7 @@
 #define ES_STREAM_DELETE_H
 
 #include "libcore/esdb.h"
+#include "libcore/index/copy_source.h"
 #include "libcore/index/tombstones.h"
 
 /* es_stream_undelete_if() without its notices. */
@@ -29,6 +30,10 @@ int es_streams_truncate(esdb *db, struct es_truncation *t, size_t count, struct 
  * esdb_event_erase. */
 int es_version_erase(esdb *db, struct esdb_text stream, uint64_t version, uint64_t epoch_us, struct esdb_text reason,
                      struct esdb_error *err);
+
+/* Likewise, and counts the event unless it was erased already, through itself or another copy. */
+int es_source_erase(esdb *db, const struct es_copy_source *o, uint64_t epoch_us, struct esdb_text reason,
+                    uint64_t *count, struct esdb_error *err);
 
 /* Like esdb_event_erase_from(), but leaves archives alone. Adds the number of events to *count; none is no error. */
 int es_id_erase(esdb *db, struct esdb_text event_id, struct esdb_text source, struct esdb_text reason, uint64_t *count,

@@ -27,7 +27,7 @@ static bool same(struct esdb_text a, struct esdb_text b) {
 
 /* Parsed metadata must round-trip. */
 static void write_again(const struct fmt_event *e, const struct fmt_snapshot *s) {
-    size_t room = FMT_SNAPSHOT_ROOM + (s->metadata.at ? s->metadata.len : 0);
+    size_t room = FMT_SNAPSHOT_ROOM + s->sources.len + (s->metadata.at ? s->metadata.len : 0);
     char *out = malloc(room);
     struct fmt_event again = *e;
     struct fmt_snapshot t;
