@@ -7,6 +7,7 @@
 #include "libcore/filter/filter.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/fold/fold.h"
+#include "libcore/index/link_stream.h"
 #include "libcore/query/copies.h"
 #include "libcore/snapshot/snapshot.h"
 
@@ -86,7 +87,7 @@ static int begin_with_snapshots(esdb_fold *f, esdb *db, struct es_stream_filter 
         return rc;
     while ((rc = esdb_stream_list_next(list, &info, err)) == 0) {
         struct esdb_text stream = fmt_name_after(info.stream_id, FMT_SNAPSHOT_PREFIX);
-        if (stream.len == 0 || stream.len > FMT_STREAM_ID_MAX || fmt_is_system(stream) ||
+        if (stream.len == 0 || stream.len > FMT_STREAM_ID_MAX || !es_is_data_stream(stream) ||
             !es_stream_filter_wants(filter, stream))
             continue;
         rc = begin_with_snapshot(f, db, stream, q, err);
@@ -113,7 +114,11 @@ static int note_lacking(esdb_fold *f, esdb *db, const struct es_tombstones *tomb
     struct esdb_text stream = es_tombstones_name(tombstones, e);
     if (es_fold_first_needed(f, stream) > 0) /* it starts from a snapshot */
         return 0;
-    int rc = init_stands_for_removed(f, db, stream, e->truncated_before, q, err);
+    uint64_t begin = e->deleted_before;
+    int rc = fmt_is_link_stream(stream) ? es_stream_find_begin(db, stream, f->end, &begin, err) : 0;
+    if (rc < 0 || e->truncated_before <= begin)
+        return rc;
+    rc = init_stands_for_removed(f, db, stream, e->truncated_before, q, err);
     if (rc == 1 && !f->archive.source)
         es_fail_stream(&f->warning, ESDB_EINCOMPLETE, stream,
                        "events before version %llu were removed; the initial state takes their place",
@@ -125,7 +130,7 @@ static int note_lacking(esdb_fold *f, esdb *db, const struct es_tombstones *tomb
         return es_fail(err, -ENOMEM, "fold");
     uint64_t before = q->to_version < e->truncated_before ? q->to_version + 1 : e->truncated_before;
     f->state[s].lacks = e->truncated_before;
-    f->state[s].missing = f->archive.source ? not_erased(tombstones, stream, e->deleted_before, before) : UINT64_MAX;
+    f->state[s].missing = f->archive.source ? not_erased(tombstones, stream, begin, before) : UINT64_MAX;
     return 0;
 }
 
@@ -245,7 +250,7 @@ static int not_savable(struct esdb_error *err) {
 
 static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct es_stream_filter *filter,
                     const struct esdb_text *names, size_t count, struct esdb_error *err) {
-    bool of_one = names && count == 1 && !fmt_is_system(names[0]), per_stream = f->flags & ESDB_FOLD_PER_STREAM;
+    bool of_one = names && count == 1 && es_is_data_stream(names[0]), per_stream = f->flags & ESDB_FOLD_PER_STREAM;
     bool makes_state = f->kind == ESDB_FOLD_TAGGED || f->kind == ESDB_FOLD_REDUCE;
     bool needs_all = makes_state && (per_stream || of_one) && es_query_takes_all(q);
     bool resumable = needs_all && !(q->flags & ESDB_REVERSE);
@@ -270,7 +275,7 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
     if (resumable && !(f->flags & (ESDB_FOLD_NO_SNAPSHOTS | ESDB_FOLD_ALL_EVENTS))) {
         if (names)
             for (size_t i = 0; i < count && (rc == 0 || rc == ESDB_ENOTFOUND); i++)
-                rc = fmt_is_system(names[i]) ? 0 : begin_with_snapshot(f, db, names[i], &now, err);
+                rc = es_is_data_stream(names[i]) ? begin_with_snapshot(f, db, names[i], &now, err) : 0;
         else
             rc = begin_with_snapshots(f, db, filter, &now, err);
     }
@@ -289,6 +294,15 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
     return rc;
 }
 
+/* The query of a link leaves out the versions of earlier links. Where these are hidden anyway, it takes the whole stream. */
+static int widen_link_query(esdb *db, struct esdb_text stream, struct esdb_query *q, struct esdb_error *err) {
+    uint64_t begin;
+    int rc = es_stream_find_begin(db, stream, q->as_of < UINT64_MAX ? q->as_of + 1 : UINT64_MAX, &begin, err);
+    if (rc == 0 && q->from_version <= begin)
+        q->from_version = 0;
+    return rc;
+}
+
 int esdb_fold_read(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
     struct es_stream_filter filter;
     struct esdb_text *names = NULL;
@@ -302,8 +316,11 @@ int esdb_fold_read(esdb_fold *f, esdb *db, const struct esdb_query *q, struct es
     rc = es_stream_filter_names(&filter, &names, &count);
     if (rc < 0)
         es_fail(err, rc, "fold");
+    struct esdb_query whole = *q;
+    if (rc == 0 && names && count == 1 && fmt_is_link_stream(names[0]))
+        rc = widen_link_query(db, names[0], &whole, err);
     if (rc == 0)
-        rc = read_all(f, db, q, &filter, names, count, err);
+        rc = read_all(f, db, &whole, &filter, names, count, err);
     free(names);
     es_stream_filter_release(&filter);
     return rc;
