@@ -9,6 +9,7 @@
 #include "cmd/process/served.h"
 #include "cmd/scavenge/scavenge.h"
 #include "cmd/select/archive_option.h"
+#include "cmd/select/link_option.h"
 #include "format/system_streams.h"
 #include "libcore/ops/leader_time.h"
 #include "libcore/request/tools.h"
@@ -32,6 +33,8 @@ static const struct cmd_tool tool = {
                 "# what each codec would save; lz4 is faster to write and to read\n"
                 "esdb-scavenge --compress --dry-run\n"
                 "esdb-scavenge --compress=lz4\n"
+                "# old copies of all links; --link NAME takes one\n"
+                "esdb-scavenge --dry-run --keep 1000 --no-require-snapshot '$link:*'\n"
                 "# obsolete checkpoints of subscriptions\n"
                 "esdb-scavenge --dry-run '$sub:*'\n"
                 "# what should never have been stored\n"
@@ -104,12 +107,12 @@ static void take_steps(struct cmd_scavenge_request *q) {
     q->json = cmd_has("json") || !cmd_stdout()->terminal;
 }
 
-/* Rejects rules for system streams: only events that newer ones have made obsolete are removed from them. */
+/* Rejects rules for system streams other than those of links: only events that newer ones have made obsolete are removed from them. */
 static void check_own(const struct cmd_scavenge_request *q, const char *pattern) {
     bool keeps_newest = q->r.keep == 1 && !q->r.before_us && q->r.before_version == UINT64_MAX;
     const struct fmt_system_stream *row;
 
-    if (!fmt_is_system(fmt_text(pattern)))
+    if (!fmt_is_system(fmt_text(pattern)) || fmt_is_link_stream(fmt_text(pattern)))
         return;
     for (size_t i = 0; (row = fmt_system_stream_at(i)) != NULL; i++)
         if (row->keeps != FMT_KEEPS_ALL && fmt_text_begins(fmt_text(pattern), row->prefix))
@@ -226,6 +229,9 @@ int main(int argc, char **argv) {
     cmd_begin(&tool, &args, argc, argv);
     take_rules(&q);
     take_steps(&q);
+    cmd_refuse_both("link", "all");
+    cmd_refuse_both("link", "erase");
+    cmd_take_link_operand(&args, 0);
     check(&q, args.operands, args.count);
     struct esdb_text *names = cmd_alloc((size_t)(args.count + 1) * sizeof *names);
     for (int i = 0; i < args.count; i++)

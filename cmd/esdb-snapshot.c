@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cmd/options/action.h"
+#include "cmd/select/link_option.h"
 #include "cmd/snapshot/snapshot_actions.h"
 #include "format/text/utf8.h"
 #include "libcore/base/json_object.h"
@@ -93,6 +94,7 @@ static void parse(struct cmd_snapshot_request *r, struct cmd_args *args) {
         add_metadata(r, g);
     r->action = (enum cmd_snapshot_action)CMD_FIND_ACTION(args, actions);
     cmd_check_action_options(actions[r->action]);
+    cmd_take_link_operand(args, 1);
     check(r, args);
     r->stream = fmt_text(args->operands[1]);
 }

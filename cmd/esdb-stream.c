@@ -89,17 +89,6 @@ static void check(const struct cmd_stream_request *r, const struct cmd_args *arg
         cmd_usage_error("--confirm=%s does not match STREAM %s: nothing was deleted", confirm, stream);
 }
 
-/* Makes the stream of a link the operand. */
-static void take_link(struct cmd_args *args, const char *name) {
-    static char *operands[2];
-    if (args->count > 1)
-        cmd_usage_error("--link and STREAM are mutually exclusive");
-    operands[0] = args->operands[0];
-    operands[1] = cmd_link_stream(name);
-    args->operands = operands;
-    args->count = 2;
-}
-
 static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
     struct esdb_error err = {0};
     r->json = cmd_records_wanted();
@@ -125,8 +114,7 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
     cmd_refuse_both("regex", "literal");
     if (r->flags & ESDB_REGEX && args->count == 1)
         cmd_usage_error("--regex needs a PATTERN: the expression");
-    if (cmd_has("link"))
-        take_link(args, cmd_text("link"));
+    cmd_take_link_operand(args, 1);
     check(r, args, cmd_text("confirm"));
 }
 

@@ -8,6 +8,7 @@
 
 #include "cmd/scavenge/scavenge.h"
 #include "cmd/select/archive_option.h"
+#include "cmd/select/link_option.h"
 #include "format/text/encoding.h"
 #include "serve/wire/run_protocol.h"
 
@@ -193,7 +194,7 @@ int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q) {
     struct esdb_error err = {0};
     struct cmd_written written = {0};
     esdb_plan *p;
-    int status = 0, missing = check_names(db, q);
+    int status = 0, missing = cmd_link_selected() ? 0 : check_names(db, q);
     int rc = make_plan(db, q, &p, &err);
     if (rc < 0)
         return cmd_report(rc, &err);

@@ -1,5 +1,6 @@
 #include "cmd/select/link_option.h"
 
+#include <assert.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -111,7 +112,7 @@ int cmd_find_from(esdb *store, const struct es_from *from, uint64_t *position, s
     return rc;
 }
 
-char *cmd_link_stream(const char *name) {
+static char *stream_of(const char *name) {
     struct esdb_link_info info;
 
     if (cmd_store_is_remote())
@@ -122,6 +123,21 @@ char *cmd_link_stream(const char *name) {
         cmd_usage_error("--link %s: a link without a program has no stream of its own", name);
     text = cmd_alloc(info.stream.len + 1);
     return memcpy(text, info.stream.at, info.stream.len);
+}
+
+void cmd_take_link_operand(struct cmd_args *args, int index) {
+    static char *operands[2];
+
+    assert(index < 2 && index <= args->count);
+    if (!cmd_has("link"))
+        return;
+    if (args->count > index)
+        cmd_usage_error("--link and STREAM are mutually exclusive");
+    if (index > 0)
+        operands[0] = args->operands[0];
+    operands[index] = stream_of(cmd_text("link"));
+    args->operands = operands;
+    args->count = index + 1;
 }
 
 bool cmd_is_link_stream(const char *operand) {

@@ -30,8 +30,9 @@ uint64_t cmd_within_link(uint64_t position);
 /* es_find_from(), but not before the start of the selected link. */
 int cmd_find_from(esdb *store, const struct es_from *from, uint64_t *position, struct esdb_error *err);
 
-/* Returns the name of the stream of a link with a program. Exits as above, and with 2 if it has no program. */
-char *cmd_link_stream(const char *name);
-bool cmd_is_link_stream(const char *operand); /* whether it is that result */
+/* With --link, makes the link's stream the last operand: the first (index 0), or the one after an action (1). Exits as above,
+ * and with 2 if the link has no program. */
+void cmd_take_link_operand(struct cmd_args *args, int index);
+bool cmd_is_link_stream(const char *operand); /* whether it is that operand */
 
 #endif

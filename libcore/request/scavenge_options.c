@@ -11,6 +11,8 @@ static const struct es_option rules[] = {
     {0, "no-require-snapshot", NULL, "include events that no snapshot covers", .id = ES_OPT_NO_REQUIRE_SNAPSHOT},
     {0, "ignore-subscriptions", NULL, .help = "include events that a subscription has not processed yet"},
     {'a', "all", NULL, "all streams except system streams", .flags = ES_BY_ADDRESS},
+    {0, "link", "NAME", "instead of PATTERN: the stream of this link (esdb-link)",
+     .flags = ES_BY_ADDRESS | ES_ONCE | ES_NEWER},
     {0, "literal", NULL, "take PATTERN literally: *, ? and \\ are ordinary characters", .flags = ES_BY_ADDRESS},
     {0},
 };

@@ -29,6 +29,12 @@ const struct es_option es_snapshot_choice_options[] = {
 
 static const struct es_option table_options[] = {ES_TABLE_OPTIONS("list"), {0}};
 
+static const struct es_option link_options[] = {
+    {0, "link", "NAME", "instead of STREAM: the stream of this link (esdb-link)",
+     .flags = ES_BY_ADDRESS | ES_ONCE | ES_NEWER},
+    {0},
+};
+
 const struct es_option_group es_snapshot_groups[] = {
     {"Options for save", es_snapshot_save_options},
     {"Options for other actions", es_snapshot_choice_options},
@@ -37,5 +43,6 @@ const struct es_option_group es_snapshot_groups[] = {
     ES_GROUP_STORE,
     ES_GROUP_COLOR,
     {"Options for list", table_options},
+    {"Links", link_options},
     {0},
 };

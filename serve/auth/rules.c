@@ -36,6 +36,7 @@ enum condition {
     WITH_ERASE = 1 << 1,     /* --erase */
     WITH_DRY_RUN = 1 << 2,   /* --dry-run */
     WITHOUT_POLICY = 1 << 3, /* no pattern and no limit */
+    WITH_LINK = 1 << 4,      /* --link */
 };
 
 /* The first row that fits applies. */
@@ -58,6 +59,7 @@ static const struct rule {
     {{"esdb-stream", "info version exists"}, ESDB_STREAM_READ, NAMES, ALWAYS, READS},
     {{"esdb-stream", "delete undelete truncate"}, ESDB_STREAM_DELETE, NAMES, ALWAYS, CHANGES},
     {{"esdb-stream", "set"}, ESDB_STREAM_READ, ALL, WITHOUT_POLICY, READS},
+    {{"esdb-stream", "set"}, ESDB_ADMIN_LINK, ADMIN, WITH_LINK, CHANGES},
     {{"esdb-stream", "set"}, ESDB_STREAM_DELETE, PATTERN, ALWAYS, CHANGES},
     {{"esdb-snapshot", "load list exists"}, ESDB_SNAPSHOT_READ, NAMES, ALWAYS, READS},
     {{"esdb-snapshot", "save delete prune"}, ESDB_SNAPSHOT_WRITE, NAMES, ALWAYS, CHANGES},
@@ -132,12 +134,24 @@ static bool allow_streams(struct http_request *r, enum esdb_action action, const
     return name ? sv_allow(r, action, fmt_text(name)) : sv_allow_named(r, action);
 }
 
+/* Writing a snapshot takes a grant for all streams, since the link may have other sources by the time it is written. */
+static bool allow_link_operand(struct http_request *r, enum esdb_action action) {
+    const char *link = sv_parameter(r, "link");
+
+    if (action != ESDB_STREAM_READ && action != ESDB_SNAPSHOT_READ && action != ESDB_SNAPSHOT_WRITE)
+        return sv_deny(r, "a link cannot be changed over HTTP");
+    if (!sv_allow_named(r, ESDB_STREAM_READ))
+        return false;
+    if (action == ESDB_SNAPSHOT_READ && !sv_may_read_link_snapshots(r, link))
+        return sv_deny(r, "the token does not allow snapshot/read on all sources of the link %s", link);
+    return action != ESDB_SNAPSHOT_WRITE || sv_allow_pattern(r, action, FMT_TEXT("*"));
+}
+
 static bool allow_operands(struct http_request *r, enum esdb_action action) {
     const char *name;
 
     if (sv_parameter(r, "link"))
-        return action == ESDB_STREAM_READ ? sv_allow_named(r, action)
-                                          : sv_deny(r, "a link cannot be changed over HTTP");
+        return allow_link_operand(r, action);
     for (size_t at = 0; (name = sv_next_parameter(r, "stream", &at)) != NULL;)
         if (!sv_allow(r, action, fmt_text(name)))
             return false;
@@ -216,8 +230,7 @@ static bool allow_resource(struct http_request *r, const struct rule *rule, bool
     case NAME:
         return sv_allow(r, rule->action, fmt_text(name));
     case PATTERN:
-        return sv_parameter(r, "link") ? allow_operands(r, rule->action)
-                                       : sv_allow_pattern(r, rule->action, fmt_text(name));
+        return sv_allow_pattern(r, rule->action, fmt_text(name));
     case SELECTION:
     case PARKED:
         return allow_selection(r, rule, is_route);
@@ -302,7 +315,8 @@ static unsigned conditions_of(const struct http_request *r, const char *const wo
     bool has_policy = words[2] || sv_parameter(r, "max-age") || sv_parameter(r, "max-count") || sv_parameter(r, "link");
 
     return (sv_parameter(r, "name") ? WITH_NAME : 0) | (sv_parameter(r, "erase") ? WITH_ERASE : 0) |
-           (sv_parameter(r, "dry-run") ? WITH_DRY_RUN : 0) | (has_policy ? 0 : WITHOUT_POLICY);
+           (sv_parameter(r, "dry-run") ? WITH_DRY_RUN : 0) | (has_policy ? 0 : WITHOUT_POLICY) |
+           (sv_parameter(r, "link") ? WITH_LINK : 0);
 }
 
 /* Returns what a route would have in its path. */
@@ -339,6 +353,8 @@ static void log_admin_names(const struct http_request *r, const struct rule *rul
     else if (rule->resource >= ADMIN && rule->resource != INPUT)
         for (size_t at = 0; (name = sv_next_parameter(r, "stream", &at)) != NULL;)
             sv_log_name(r, rule->action, fmt_text(name));
+    if ((rule->condition == WITH_LINK || rule->resource == POLICIES) && sv_parameter(r, "link"))
+        sv_log_name(r, rule->action, fmt_text(sv_parameter(r, "link")));
 }
 
 bool sv_allow_tool(struct http_request *r, const char *tool) {

@@ -7,6 +7,7 @@
 
 #include "format/system_streams.h"
 #include "libcore/link/provenance.h"
+#include "libcore/query/link_snapshot.h"
 #include "serve/http/server.h"
 
 #define NAMES_MAX 256     /* streams that one request may name */
@@ -238,6 +239,27 @@ bool sv_allow_link(struct http_request *r, const char *name) {
     struct walk w = begin_walk(r, ESDB_STREAM_READ);
 
     return allow_link(&w, fmt_text(name));
+}
+
+static int check_snapshot_grant(void *r, const struct esdb_query *q, struct esdb_error *err) {
+    bool may = !(q->flags & (ESDB_ALL | ESDB_REGEX));
+
+    (void)err;
+    for (size_t i = 0; may && i < q->stream_count; i++) {
+        if (fmt_is_link_stream(q->streams[i]))
+            continue;
+        may = q->flags & ESDB_LITERAL ? esdb_token_allows(sv_token(r), ESDB_SNAPSHOT_READ, q->streams[i])
+                                      : esdb_token_allows_pattern(sv_token(r), ESDB_SNAPSHOT_READ, q->streams[i]);
+    }
+    return may ? 0 : ESDB_EDENIED;
+}
+
+bool sv_may_read_link_snapshots(struct http_request *r, const char *name) {
+    char room[FMT_NAME_ROOM];
+    struct esdb_text stream = fmt_name_join(room, FMT_LINK_PREFIX, fmt_text(name));
+
+    return sv_may_all(r, ESDB_SNAPSHOT_READ) ||
+           (stream.at && es_link_each_source(r->db, stream, check_snapshot_grant, r, NULL) == 0);
 }
 
 bool sv_allow_named(struct http_request *r, enum esdb_action action) {

@@ -14,6 +14,9 @@
 /* Checks that the client may read the link with this name. */
 bool sv_allow_link(struct http_request *r, const char *name);
 
+/* For a link that it may read: returns whether it may read snapshots of all the link's sources, without answering. */
+bool sv_may_read_link_snapshots(struct http_request *r, const char *name);
+
 /* Checks that the client may read all that the subscription or projection r->names[0] selects. exists: NULL if it must. */
 bool sv_allow_selector(struct http_request *r, bool *exists);
 int sv_read_selector(esdb *db, const char *name, esdb_selector **out, struct esdb_error *err);

@@ -58,6 +58,15 @@ void sv_add_variable(struct es_buffer *variables, const char *name, const char *
     es_buffer_printf(variables, RUN_VARIABLE_PREFIX "%s=%s%c", name, value, '\0');
 }
 
+/* stream NULL: of the streams, or the link, in the parameters. */
+static bool may_read_snapshots(struct http_request *r, const char *stream) {
+    const char *link = sv_parameter(r, "link");
+
+    if (stream)
+        return sv_may(r, ESDB_SNAPSHOT_READ, fmt_text(stream));
+    return link ? sv_may_read_link_snapshots(r, link) : sv_may_named(r, ESDB_SNAPSHOT_READ);
+}
+
 /* Keeps a tool from showing more than was checked: a fold from snapshots that the client may not read, and esdb-sub from events
  * that were parked since; and from appending after a revocation. These variables come first, because of two with the same name the
  * tool sees the first. False: the answer is a problem. */
@@ -72,8 +81,7 @@ static bool restrict_tool(struct http_request *r, struct http_child *c) {
         }
         es_buffer_add(&all, "", 1);
     }
-    if (fmt_text_is(c->tool, "esdb-fold") &&
-        !(c->stream ? sv_may(r, ESDB_SNAPSHOT_READ, fmt_text(c->stream)) : sv_may_named(r, ESDB_SNAPSHOT_READ)))
+    if (fmt_text_is(c->tool, "esdb-fold") && !may_read_snapshots(r, c->stream))
         sv_add_variable(&all, "NO_SNAPSHOTS", "1");
     if (fmt_text_is(c->tool, "esdb-sub")) {
         es_buffer_printf(&all, RUN_VARIABLE_PREFIX "PARKED_END=%" PRIu64 "%c", r->parked_end, '\0');

@@ -228,3 +228,19 @@ only_on_stopped_c() {
     rm c/archive/.filler
     wait_for 30 has c $key
 }
+
+@test "archived copies of a link go on every node when their source does" {
+    cluster_start a b
+    printf '{"stream_id":"%s","event_id":"e%s","event_type":"T","data":"secret%s"}\n' s 0 0 s 1 1 t 2 2 | esdb-append -S a -q --timeout 30s
+    esdb-link -S a create l s t --jq .
+    esdb-link -S a run --once
+    esdb-scavenge -S a -q --archive --keep 0 --no-require-snapshot --link l
+    wait_for 30 holds b '0 1 2'
+    esdb-scavenge -S b -q --erase e0
+    wait_for 30 holds a '1 2'
+    esdb-stream delete -S a --hard --confirm=t t
+    esdb-scavenge -S a -q
+    wait_for 30 holds b 1
+    run -0 esdb-read -S b --link l --with-archive --count
+    assert_output 1
+}

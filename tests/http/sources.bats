@@ -304,3 +304,18 @@ PYTHON
     expect 204 POST "/subscriptions/s/ack?client=c&position=$(jq .position body)"
     expect 404 GET '/events?link=l'
 }
+
+@test "the snapshot of a link needs a grant for all that its copies may have come from" {
+    link feed 'secret-*' --jq .
+    link down --link feed --jq .
+    link feed 'pub-*' --jq .
+    for name in feed down; do
+        esdb-fold --link $name --save-snapshot
+        esdb-scavenge -q --link $name --keep 0
+    done
+    expect 200 GET '/state?link=feed'
+    assert_equal "$(esdb-snapshot -S "$URL" load --link feed)" "$(esdb-fold --link feed)"
+    denied esdb-snapshot load --link down
+    run -9 esdb-fold -S "$URL" --link down
+    denied esdb-read --link down --with-archive
+}

@@ -153,6 +153,20 @@ class EraseCopied(Erase):
             return 'the protocol cannot read a link'
 
 
+class ScavengeCopies(EraseCopied):
+    name = 'scavenge copies'
+    tells = {9}
+
+    def strike(self, read, unread, consumers):
+        before = self.world.selected()
+        self.world.run('esdb-fold', '--link', 'feed', '--reduce', '. + [$event.data]', '--save-snapshot')
+        self.world.run('esdb-scavenge', '-q', '--link', 'feed', '--keep', '1', '--archive', '--ignore-subscriptions')
+        self.world.was_scavenged = True
+        self.passed_over = set(before[:-1])
+        super().strike(read, unread, consumers)
+        self.removed = [i for i in before[:-1] if i not in self.erased]
+
+
 class InBacklog:
     """The client at the gate holds up more events of its stream than may wait, and another has read past them."""
     is_last = True
@@ -471,5 +485,5 @@ class RevokedToken(Disturbance):
 
 
 ALL = [Disturbance, Scavenge, Erase, EraseByAddress, EraseArchived, EraseArchivedElsewhere, EraseCopied, EraseInBacklog,
-       ScavengeInBacklog, LateRepeat, HardDelete, Undelete, Restore, RestoreInsideFrame, ClockBehind,
+       ScavengeCopies, ScavengeInBacklog, LateRepeat, HardDelete, Undelete, Restore, RestoreInsideFrame, ClockBehind,
        OlderCopy, OtherStore, Rejoin, Heal, HealFromCompacted, SchemaChange, FailingFilter, LinkRedefined, RevokedToken, NameTaken]
