@@ -2,7 +2,7 @@
  *
  * A snapshot is the state computed from a stream's events up to a version, stored in the system stream
  * "$snapshot:STREAM". A later snapshot of the same version replaces the earlier one. Deleting a stream also deletes its
- * snapshots, and undeleting it restores them. These functions return ESDB_EUSAGE for system streams. */
+ * snapshots, and undeleting it restores them. ESDB_EUSAGE: a system stream other than that of a link. */
 #ifndef ESDB_SNAPSHOTS_H
 #define ESDB_SNAPSHOTS_H
 

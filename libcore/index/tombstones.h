@@ -1,5 +1,5 @@
 /* tombstones.h: which events of streams are hidden, as of a position, by deletions, truncations and closed names.
- * Tombstones, events in "$meta:STREAM", record this (format/tombstone_record.h); stream/delete.c writes them. System streams have none. */
+ * Tombstones, events in "$meta:STREAM", record this (format/tombstone_record.h); stream/delete.c writes them. Of system streams, only links' have any. */
 #ifndef ES_INDEX_TOMBSTONES_H
 #define ES_INDEX_TOMBSTONES_H
 
