@@ -378,7 +378,7 @@ now_us() {
 @test "usage errors are named" {
     for args in 'delete' 'undelete' 'truncate --before 1' 'partition a' 'delete a b' 'truncate a' 'undelete --hard a' \
         'delete --before 1 a' 'list --expect 1' 'info --at 0 a' 'delete --confirm a a' 'truncate --before -1 a' \
-        'version --at noonish a' 'delete --expect x a' 'partition a 3 4'; do
+        'version --at noonish a' 'delete --expect x a' 'partition a 3 b'; do
         # shellcheck disable=SC2086 # words
         run_split esdb-stream $args
         assert_equal "$args: $status" "$args: 2"
