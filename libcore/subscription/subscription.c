@@ -24,6 +24,7 @@ struct esdb_text es_sub_stream(const esdb_subscription *s, uint32_t part, char r
     int len =
         part ? snprintf(room, FMT_STREAM_NAME_MAX + 1, FMT_SUB_PART_PREFIX "%u/%u:%s", part, s->record.parts, s->name)
              : snprintf(room, FMT_STREAM_NAME_MAX + 1, FMT_SUB_PREFIX "%s", s->name);
+    assert(len > 0 && (size_t)len <= FMT_STREAM_NAME_MAX);
     return (struct esdb_text){room, (size_t)len};
 }
 
