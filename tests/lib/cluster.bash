@@ -61,7 +61,7 @@ leader() {
     local n
     for n in "${!node_pid[@]}"; do
         esdb-cluster status -S "$n" --json --timeout 1s 2>/dev/null || true
-    done | jq_true -rs 'map(select(.role == "leader")) | max_by(.term) | .node // empty'
+    done | jq -rs 'map(select(.role == "leader")) | max_by(.term) | .node // empty' | grep .
 }
 
 # cluster_start NODE...: the first is bootstrapped. All are voters at the end.
