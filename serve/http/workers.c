@@ -103,6 +103,7 @@ static bool reopen(struct http_exchange *x) {
     struct esdb_error err = {0};
     int rc;
 
+    sv_notice_replacement(s); /* one that is over is no reason to refuse */
     h.generation = s->generation;
     h.view = s->replacements;
     rc = sv_open_store(s, &h.db, &err);

@@ -174,6 +174,7 @@ released() {
     curl -sN "$URL/ds/s?offset=-1&live=sse" >messages 3>&- &
     CLIENTS+=($!)
     wait_for 60 metric http_requests_waiting 2
+    wait_for 60 is_quiet "$SERVER" ${TWINS[SERVER]:+"${TWINS[SERVER]}"}
     kill -STOP "$SERVER"
     exchange restored
     kill -CONT "$SERVER"
