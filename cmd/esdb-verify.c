@@ -144,6 +144,14 @@ static int repair(void) {
     return status;
 }
 
+static int rebuild(void) {
+    const char *path;
+    int status = change(esdb_rebuild);
+    if (status == ES_EXIT_UNAVAILABLE && cmd_store_path(&path) == 0 && is_node(path))
+        cmd_message("stop esdb-raftd before --rebuild; to heal a damaged log, leave it running and use --repair");
+    return status;
+}
+
 int main(int argc, char **argv) {
     struct cmd_verification job = {0};
     struct cmd_args args;
@@ -160,7 +168,7 @@ int main(int argc, char **argv) {
     if (cmd_has("repair"))
         status = repair();
     if (status == 0 && cmd_has("rebuild"))
-        status = change(esdb_rebuild);
+        status = rebuild();
     if (status == 0 && cmd_has("restore-quarantined"))
         status = change(restore_quarantined);
     if (status == 0)

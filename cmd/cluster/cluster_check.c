@@ -44,7 +44,8 @@ static const struct {
     {"no_election", "see the log of esdb-raftd on each node; a node that came back with an empty store cannot vote, "
                     "and one whose disk is full cannot lead"},
     {"no_daemon",
-     "see the log of esdb-raftd on this host for why it has stopped, and then start it; or check on another node"},
+     "check on another node. If esdb-raftd is still running on this host, it is suspended, overloaded or waiting for "
+     "its disk: resume it, or remove the cause. Otherwise see its log for why it has stopped, and then start it"},
     {"damaged", "check on another node; esdb-raftd --rejoin replaces this node's store. " ES_REJOIN_CONDITION},
     {"rolled_back",
      "start this node with --rejoin, which sets its store aside and fetches everything. " ES_REJOIN_CONDITION},

@@ -89,7 +89,7 @@ static int learn(esdb *db, const struct esdb_settings *wanted, struct esdb_error
     free(names);
     if (rc == 0 && db->settings.replicated) /* as a standalone store it would fork the cluster's history */
         rc = es_fail(err, ESDB_EUSAGE,
-                     "%s: the log belongs to a replicated store; copy store.yaml from another node or from a backup",
+                     "%s: the log belongs to a replicated store; copy store.yaml from another node, not from a backup",
                      db->path);
     if (rc == 0 && db->settings.incarnation == 0)
         rc = es_fail(err, ESDB_EUSAGE, "%s: the log contains no events; run esdb-init without --from-log", db->path);
@@ -104,8 +104,7 @@ static int refuse_others(const esdb *db, struct esdb_error *err) {
     if (es_fstatat(db->dir, "backup.manifest", &st) == 0)
         return es_fail(err, ESDB_EUSAGE, "%s: is a backup: copy store.yaml from another backup", db->path);
     if (es_fstatat(db->dir, "raft", &st) == 0)
-        return es_fail(err, ESDB_EUSAGE,
-                       "%s: is a node of a replicated store: move it aside, and esdb-raftd will fetch the log again",
+        return es_fail(err, ESDB_EUSAGE, "%s: is a node of a replicated store: copy store.yaml from another node",
                        db->path);
     return 0;
 }

@@ -436,6 +436,15 @@ static int compare_block(void *context, uint32_t number, const unsigned char blo
     return 0;
 }
 
+/* A node's daemon holds the lock that a rebuild needs, and itself rebuilds the index of a segment that it heals. */
+static const char *index_remedy(const struct check *c) {
+    if (!c->db->settings.replicated)
+        return "run esdb-verify --rebuild";
+    if (c->r.damaged > 0)
+        return "run esdb-verify --repair while esdb-raftd is running";
+    return "run esdb-verify --rebuild while esdb-raftd is stopped";
+}
+
 /* Checks that the index of a sealed segment equals, byte for byte, one that is built from the segment now. */
 static int check_index(struct check *c, uint64_t name) {
     char file[ES_NAME_SIZE], path[ES_NAME_SIZE];
@@ -446,11 +455,11 @@ static int check_index(struct check *c, uint64_t name) {
     es_segment_path(name, ES_NAME_INDEX, path);
     int rc = es_table_open(c->db->log, file, &t);
     if (rc == -ENOENT)
-        return find(c, ESDB_FINDING_DERIVED, path, 0, "is missing (run esdb-verify --rebuild)");
+        return find(c, ESDB_FINDING_DERIVED, path, 0, "is missing (%s)", index_remedy(c));
     if (rc < 0 && rc != ESDB_ECORRUPT && rc != -EINVAL && rc != -ELOOP)
         return es_fail_at(c->err, rc, path, 0, "%s/%s", c->db->path, path);
     if (rc < 0)
-        return find(c, ESDB_FINDING_DERIVED, path, 0, "is damaged (run esdb-verify --rebuild)");
+        return find(c, ESDB_FINDING_DERIVED, path, 0, "is damaged (%s)", index_remedy(c));
     uint32_t bad = 0;
     const char *wrong = fmt_table_verify(&t.table, &bad);
     rc = es_segment_get(c->db, name, &s, c->err);
@@ -461,8 +470,7 @@ static int check_index(struct check *c, uint64_t name) {
     if (rc == 0 && !wrong && x.differs)
         wrong = "does not match the log";
     if (rc == 0 && wrong)
-        rc = find(c, ESDB_FINDING_DERIVED, path, (uint64_t)bad * FMT_BLOCK_SIZE, "%s (run esdb-verify --rebuild)",
-                  wrong);
+        rc = find(c, ESDB_FINDING_DERIVED, path, (uint64_t)bad * FMT_BLOCK_SIZE, "%s (%s)", wrong, index_remedy(c));
     else if (rc == ESDB_ECORRUPT)
         rc = 0;
     es_table_close(&t);

@@ -97,9 +97,9 @@ static void report_state(struct rd_healer *h, const struct rd_heal_shared *s) {
     describe_damage(s, &text);
     if (es_buffer_check(&text) == 0)
         rd_finding_set(h->host, FINDING, RD_DEGRADED,
-                       "keep NODE running, and start any node that is down. If no node has the segment intact, copy "
-                       "that file from a backup while the daemon runs. Then run esdb-verify --repair on NODE, which "
-                       "erases again what was erased since",
+                       "keep NODE running, and start any node that is down. Then run esdb-verify --repair on NODE. "
+                       "If no node has the segment intact, do not overwrite or delete it: follow \"Damage on every "
+                       "node\" in esdb-raftd(8)",
                        "has %.*s", (int)text.len, text.chars);
     es_buffer_release(&text);
 }

@@ -120,11 +120,10 @@ int rd_last_words_take(struct rd_members *m, size_t peer, const char *word) {
              diverged ? "has stopped with committed events that the leader lacks: another node was rolled back to an "
                         "older copy of its store"
                       : "has stopped because it was rolled back to an older copy of its store");
-    snprintf(f->advice, sizeof f->advice,
-             diverged ? "stop the writers and back up both stores; to keep the history that is running, start %s with "
-                        "--rejoin. " ES_REJOIN_LOSS
-                      : "start %s with --rejoin. " ES_REJOIN_CONDITION,
-             name);
+    if (diverged)
+        snprintf(f->advice, sizeof f->advice, "%s", ES_SPLIT_PROCEDURE);
+    else
+        snprintf(f->advice, sizeof f->advice, "start %s with --rejoin. " ES_REJOIN_CONDITION, name);
     m->peers[peer].last_words = found;
     rd_say(m->host, "%s %s", name, f->problem);
     return 0;

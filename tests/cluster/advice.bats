@@ -255,6 +255,26 @@ spoil() {
     assert_equal "$(numbers a | grep -o 'event-[a-z]*' | xargs)" 'event-one event-three'
 }
 
+@test "advice about a change of all configured addresses works" {
+    election_timeout='' cluster_start a b c
+    cluster_stop
+    for n in a b c; do
+        free_port port
+        sed -i "s/:${node_port[$n]}\\b/:$port/" a.yaml b.yaml c.yaml
+    done
+    for n in a b c; do start_node $n; done
+    for n in a b c; do wait_for 30 healthy $n; done
+}
+
+@test "advice about a daemon that does not answer works" {
+    found a
+    kill -STOP "${node_pid[a]}"
+    wait_for 30 reports a unknown no_daemon
+    kill -CONT "${node_pid[a]}"
+    advised 'still running.*resume it'
+    wait_for 30 healthy a
+}
+
 @test "--rejoin on a full disk leaves the store in place, and says what to do" {
     found a
     kill_node a

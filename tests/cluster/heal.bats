@@ -2,6 +2,7 @@
 # Damage in sealed segments heals from peers. tests/lib/healing.py does the same at random, under a writer.
 load ../lib/load
 load ../lib/cluster
+load ../lib/advice
 
 election_timeout=10s
 
@@ -113,8 +114,8 @@ is_sound() {
 @test "damage that no peer can heal is reported, appends go on, and a file from a backup ends it" {
     free_port metrics
     with_segments a b
-    cp "$(segment b 2)" saved
-    erased=$(grep -ao 'secret-[0-9]*-' saved | sed -n 3p)
+    esdb-backup -q --copy -S b backup
+    erased=$(grep -ao 'secret-[0-9]*-' "$(segment backup 2)" | sed -n 3p)
     for n in a b; do esdb-read -S $n --all --count --consistent; done
     esdb-scavenge -S b -q --erase "e${erased//[^0-9]/}"
     esdb-scavenge -S a -q
@@ -130,17 +131,39 @@ is_sound() {
     run esdb-cluster check -S a
     assert_failure 9
     assert_output --partial 'has a damaged segment, log/'
+    advised 'follow "Damage on every node" in esdb-raftd'
+    rm -f "$(segment b 2 | sed 's/log$/idx/')"
+    run -5 esdb-verify b
+    advised 'esdb-verify --repair while esdb-raftd is running'
+    refute_output --partial -- --rebuild
     run curl -s "127.0.0.1:$metrics/metrics"
     assert_line 'esdb_raft_damaged_segments 1'
     esdb-append -S b -q --timeout 30s -t T --no-data new
-    cp saved "$(segment b 2)"
-    esdb-verify -q -S b --repair
+    ln "$(segment b 2)" linked
+    sed -n '/^\.Ss Damage on every node/,/^\.Ed/p' "$REPO/man/esdb-raftd.8" |
+        sed "1,/^\.Bd/d; \$d; s/STORE/b/g; s/BACKUP/backup/; s/FILE/$(basename "$(segment b 2)")/" | sh
+    cmp KEPT linked
     esdb-verify -q -S a --repair
     run grep -rl "$erased" a b
     assert_failure 1
     is_sound a
     is_sound b
     wait_for 30 healthy a
+}
+
+@test "advice about a node's lost store.yaml and index works" {
+    with_segments a b
+    kill_node b
+    rm -f b/store.yaml b/log/*.idx
+    run -2 esdb-init --from-log b
+    advised 'copy store.yaml from another node'
+    cp a/store.yaml b
+    run esdb-verify b
+    advised 'while esdb-raftd is stopped'
+    $(advised 'esdb-verify --rebuild') b
+    is_sound b
+    start_node b
+    wait_for 30 healthy b
 }
 
 @test "a joining node takes each segment from whichever peer has it whole" {

@@ -136,6 +136,7 @@ lose_disk() {
     assert_output --partial 'b or c was rolled back'
     advice=$output
     wait_for 30 reports b split_brain diverged
+    assert_output --partial 'follow "After a split brain"'
     reports a split_brain diverged
     local salvage position
     salvage=$(advised 'esdb-backup restore --salvage a RESCUED')
