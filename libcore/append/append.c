@@ -24,6 +24,9 @@
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 
+/* A writer that keeps contending with batches of so many events maps the index: the others would wait for its calls. */
+#define MAPPED_EVENTS 16
+
 #define RESERVE_MAX (1u << 20) /* reserved for the store's own events, so that a full disk can be scavenged */
 #define TERM_FIRST 1           /* of a store that was never replicated */
 #define OVERLAP_PARTS 8u       /* so many appends take long enough to index that the disk should work meanwhile */
@@ -221,6 +224,8 @@ static int append_alone(esdb *db, esdb_batch *b, unsigned flags, struct es_tail 
     int rc = es_lock_append(db, err);
     if (rc < 0)
         return rc;
+    if (db->requests && esdb_batch_count(b) >= MAPPED_EVENTS)
+        es_live_map_early(db);
     rc = es_append_locked(db, b, flags, tail, out, err);
     *generation = es_head_valid(db) ? es_head_generation(db) : 0;
     if (rc == 0)
