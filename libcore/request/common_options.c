@@ -10,8 +10,8 @@ const struct es_option es_color_options[] = {
 };
 
 const struct es_option es_output_options[] = {
-    {0, "output", "FORMAT", "json (default), data (the data alone), table (columns), cloudevents", ES_OPT_OUTPUT,
-     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "json (default), data, table or cloudevents"},
+    {0, "output", "FORMAT", "json (default), data (the data alone), table (columns), csv, tsv, cloudevents",
+     ES_OPT_OUTPUT, .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "json (default), data, table or cloudevents"},
     ES_EXACT_OPTION(NULL),
     {0, "json", NULL, "same as --output json, even on a terminal", ES_OPT_JSON, .flags = ES_BY_ADDRESS},
     {0, "fields", "NAMES", "print only these fields, in this order, like event_type,data", ES_OPT_FIELDS,

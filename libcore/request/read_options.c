@@ -20,7 +20,8 @@ const struct es_option es_read_result_options[] = {
     {0, "count", NULL, "print the number of events only", .flags = ES_REMOTE | ES_BY_TOOL,
      .rest_help = "the number of events only"},
     {0, "count-by", "KEYS",
-     "count by type, stream, category, hour, day, month, year or a path like .data.city; or by several: day,type",
+     "count by type, stream, category, minute, hour, day, week, month, year or a path like .data.city; or by several: "
+     "day,type",
      .flags = ES_REMOTE | ES_BY_TOOL | ES_NEWER | ES_ONCE,
      .rest_help = "count by type, stream, category, day, hour, month, year, or a path"},
     {0, "sum", "PATH", "with --count-by: also add up the numbers at PATH, like .data.total",

@@ -4,8 +4,8 @@
 const struct es_option es_schema_definition_options[] = {
     {0, "version", "N", "the current version of the type", .flags = ES_ONCE | ES_BY_ADDRESS,
      .actions = "register test"},
-    {0, "step", "FROM=FILE", "jq program that turns an event of version FROM into the next; one for each",
-     .flags = ES_ON_CLIENT, .actions = "register test"},
+    {0, "step", "FROM=FILE", "jq program that turns an event of version FROM into the next", .flags = ES_ON_CLIENT,
+     .actions = "register test"},
     {0, "step-jq", "FROM=PROGRAM", "the same, given inline; leave out a step that changes nothing",
      .flags = ES_ON_CLIENT | ES_NEWER, .actions = "register test"},
     {0, "renamed-from", "TYPE", "an earlier name of the type; repeatable", .flags = ES_BY_ADDRESS,
