@@ -1,7 +1,7 @@
 // Times as milliseconds since 1970: as users read and type them, in the browser's time zone, and cut into periods for a chart.
 
 export const TIME_EXAMPLE = '2025-11-23 15:04';
-const TIME = /^(\d{4}-\d\d)(?:-(\d\d)(?:[T ](\d\d?):(\d\d)(?::(\d\d)(?:\.(\d+))?)?\s*(Z|[+-]\d\d:\d\d)?)?)?$/;
+const TIME = /^(\d{4}-\d\d)(?:-(\d\d)(?:[T ](\d\d?):(\d\d)(?::(\d\d)(?:\.(\d+))?)?\s*(Z|UTC|[+-]\d\d:\d\d)?)?)?$/;
 const [SECOND, MINUTE, HOUR, DAY] = [1000, 60000, 3600000, 86400000];
 
 const offsetAt = ms => -new Date(ms).getTimezoneOffset() * MINUTE;
@@ -26,7 +26,7 @@ export const timeRange = (since, before) => ({since: since === undefined ? null 
 export function parseTime(text) {
   const [, month, day = '01', hour = '0', minute = '00', second = '00', fraction = '', zone = ''] = text.trim().match(TIME) ?? [];
   if (new Date(`${month}-${day}T00:00Z`).getUTCDate() !== Number(day)) return NaN;
-  return Date.parse(`${month}-${day}T${hour.padStart(2, '0')}:${minute}:${second}.${fraction.padEnd(3, '0').slice(0, 3)}${zone}`);
+  return Date.parse(`${month}-${day}T${hour.padStart(2, '0')}:${minute}:${second}.${fraction.padEnd(3, '0').slice(0, 3)}${zone.replace('UTC', 'Z')}`);
 }
 
 // ---- periods ----

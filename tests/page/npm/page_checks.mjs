@@ -259,6 +259,8 @@ test('a search, a jump, and the previous and next event', async t => {
   await page.shows(POSITIONS, ['0']);
   await page.enter('#jump', '2024-04-08');
   await page.shows(marked, [String(history.find(e => e.day === '2024-04-08').position)]);
+  await page.enter('#jump', '1970-01-02 12:00 UTC');
+  await page.shows(marked, ['0']);
   await page.enter('#jump', '3,000');
   await page.shows(POSITIONS, newestOf(history.slice(0, 3010)));
   await page.activate('.buttons:has(a) a');
