@@ -25,6 +25,8 @@ static const struct cmd_tool tool = {
     .examples = "esdb-read orders-1\n"
                 "# Every stream that begins with orders-, one type\n"
                 "esdb-read 'orders-*' --type OrderPlaced\n"
+                "# The orders of one shop together with all closings\n"
+                "esdb-read --all -t Placed --tag shop:7 --union -t Closed\n"
                 "# The last ten events of the store, newest first\n"
                 "esdb-read --all -r -n 10 --output table\n"
                 "# What was added since position 5000, into another store\n"

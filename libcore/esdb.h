@@ -270,7 +270,7 @@ struct esdb_query {
     size_t where_count;
     const struct esdb_text *tags; /* elements of metadata.tags; any of them, or all with ESDB_ALL_TAGS */
     size_t tag_count;
-    struct esdb_text match;     /* JSON that the event must contain, with operators: see --match in esdb-read(1) */
+    struct esdb_text match;     /* JSON that the event must contain, or a union ("$or"): --match in esdb-read(1) */
     struct esdb_text select;    /* jq expression that must be neither false nor null for the event */
     uint32_t select_timeout_ms; /* processor time for jq per batch of events; 0: 1000 */
     uint64_t step_max;          /* return ESDB_PAUSED after examining this many events, or about 1 s; 0: never */

@@ -93,7 +93,8 @@ void cmd_select(struct esdb_query *q, char *const *names, int count) {
 bool cmd_selection_given(int count) {
     const struct esdb_query *q = &chosen.q;
 
-    return count > 0 || chosen.link || esdb_query_has_filter(q) || q->flags != 0 || q->select_timeout_ms > 0;
+    return count > 0 || chosen.link || chosen.sets.len > 0 || esdb_query_has_filter(q) || q->flags != 0 ||
+           q->select_timeout_ms > 0;
 }
 
 bool cmd_range_given(void) {

@@ -8,6 +8,7 @@
 #include "libcore/append/condition_search.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
+#include "libcore/filter/union.h"
 #include "libcore/index/bookmark.h"
 
 /* Events that are examined under the lock, or by a leader between two heartbeats. */
@@ -34,15 +35,29 @@ static struct esdb_query widen(const struct esdb_query *q) {
     return wide;
 }
 
+/* Writes the widened query. Of its `match`, only the union remains. */
+static int write_selector(const struct esdb_query *q, char **out, struct esdb_error *err) {
+    struct esdb_query wide = widen(q);
+    struct es_pool pool = {0};
+    struct es_union u = {0};
+    int rc = q->flags & ESDB_INVERT ? 0 : es_union_parse(&pool, q->match, &u, err);
+    u.pattern = (struct esdb_text){0};
+    if (rc == 0)
+        rc = es_union_write(&pool, &u, &wide.match, err);
+    if (rc == 0)
+        rc = esdb_selector_write(&wide, out, err);
+    es_pool_release(&pool);
+    return rc;
+}
+
 int es_condition_write(esdb *db, const struct esdb_query *q, uint64_t end_position, char **out,
                        struct esdb_error *err) {
-    struct esdb_query wide = widen(q);
     struct es_buffer b = {0};
     struct esdb_bookmark end;
     char *selector;
     int rc = esdb_bookmark_make(db, end_position, &end, err);
     if (rc == 0)
-        rc = esdb_selector_write(&wide, &selector, err);
+        rc = write_selector(q, &selector, err);
     if (rc < 0)
         return rc;
     es_put_object(&b, NULL);
@@ -104,17 +119,21 @@ static int each(struct esdb_text text, int (*fn)(void *context, const struct con
     return rc;
 }
 
-/* Compiles a selector, which must have nothing that widen() would drop. */
+/* Compiles a selector, which must have nothing that write_selector() would drop. */
 static int compile(const struct condition *c, struct es_watched *out, struct esdb_error *err) {
     struct esdb_selector *s;
     int rc = esdb_selector_read(c->selector, &s, err);
     if (rc < 0)
         return rc;
     const struct esdb_query *q = esdb_selector_query(s);
-    if (q->flags != widen(q).flags || q->id_count || q->where_count || q->match.at || q->select.at)
+    struct es_pool pool = {0};
+    struct es_union u;
+    rc = es_union_parse(&pool, q->match, &u, err);
+    if (rc == 0 && (q->flags != widen(q).flags || q->id_count || q->where_count || u.pattern.at || q->select.at))
         rc = invalid("a selector can only have streams, types and tags", err);
-    else
+    if (rc == 0)
         rc = es_watched_init(out, q, err);
+    es_pool_release(&pool);
     esdb_selector_close(s);
     return rc;
 }

@@ -8,6 +8,10 @@
  *     esdb_batch_expect_seen(batch, (struct esdb_text){seen, strlen(seen)}, &err);
  *     esdb_append(db, batch, 0, &receipt, &err);        ESDB_ECONFLICT: start over
  *
+ * The union of several sets, each with any of its types and all of its tags, goes into query.match:
+ *
+ *     {"$or":[{"types":["Opened","Enrolled"],"tags":["course:7"]},{"tags":["student:ann"]}]}
+ *
  * See docs/deciding.md. */
 #ifndef ESDB_DECISIONS_H
 #define ESDB_DECISIONS_H

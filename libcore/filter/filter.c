@@ -6,6 +6,7 @@
 
 #include "format/event_keys.h"
 #include "libcore/filter/predicate.h"
+#include "libcore/filter/union.h"
 
 /* ---- parts of a query ---- */
 
@@ -69,6 +70,36 @@ static int compile_select(struct es_filter *f, struct esdb_text program, struct 
     return rc == ESDB_END ? 0 : rc;
 }
 
+static int compile_sets(struct es_filter *f, const struct es_union *u, struct esdb_error *err) {
+    f->sets = es_pool_alloc(&f->memory, u->count * sizeof *f->sets);
+    if (!f->sets)
+        return -ENOMEM;
+    for (; f->set_count < u->count; f->set_count++) {
+        const struct es_event_set *set = &u->sets[f->set_count];
+        struct esdb_query q = {.flags = ESDB_ALL_TAGS,
+                               .types = set->types,
+                               .type_count = set->type_count,
+                               .tags = set->tags,
+                               .tag_count = set->tag_count};
+        int rc = es_filter_init(&f->sets[f->set_count], &q, err);
+        if (rc < 0)
+            return rc;
+    }
+    return 0;
+}
+
+static int compile_match(struct es_filter *f, struct esdb_text match, struct esdb_error *err) {
+    struct es_pool parts = {0};
+    struct es_union u;
+    int rc = es_union_parse(&parts, match, &u, err);
+    if (rc == 0 && u.count > 0)
+        rc = compile_sets(f, &u, err);
+    if (rc == 0 && u.pattern.at)
+        rc = es_match_compile(u.pattern, &f->match, err);
+    es_pool_release(&parts);
+    return rc;
+}
+
 int es_filter_init(struct es_filter *f, const struct esdb_query *q, struct esdb_error *err) {
     *f = (struct es_filter){.all_tags = q->flags & ESDB_ALL_TAGS, .invert = q->flags & ESDB_INVERT};
     int rc = copy_types(f, q);
@@ -79,7 +110,7 @@ int es_filter_init(struct es_filter *f, const struct esdb_query *q, struct esdb_
     if (rc == 0)
         rc = copy_where(f, q);
     if (rc == 0 && q->match.at)
-        rc = es_match_compile(q->match, &f->match, err);
+        rc = compile_match(f, q->match, err);
     if (rc == 0 && q->select.at)
         rc = compile_select(f, q->select, err);
     f->any = esdb_query_has_filter(q);
@@ -94,6 +125,8 @@ void es_filter_release(struct es_filter *f) {
     for (size_t i = 0; i < f->type_count; i++)
         es_pattern_release(&f->types[i]);
     free(f->types);
+    for (size_t i = 0; i < f->set_count; i++)
+        es_filter_release(&f->sets[i]);
     es_predicate_close(f->match);
     es_predicate_close(f->select);
     es_pool_release(&f->memory);
@@ -157,11 +190,19 @@ static bool tags_pass(const struct es_filter *f, struct esdb_text metadata) {
     return f->all_tags;
 }
 
+static bool union_passes(const struct es_filter *f, const struct esdb_event *e) {
+    for (size_t i = 0; i < f->set_count; i++)
+        if (type_passes(&f->sets[i], e->event_type) && tags_pass(&f->sets[i], e->metadata))
+            return true;
+    return f->set_count == 0;
+}
+
 enum es_verdict es_filter_judge(const struct es_filter *f, const struct esdb_event *e) {
     if (!f->any)
         return f->invert ? ES_VERDICT_NO : ES_VERDICT_YES;
     bool passes = type_passes(f, e->event_type) && id_passes(f, e->event_id) && where_passes(f, e->metadata) &&
-                  tags_pass(f, e->metadata) && (!f->match || es_predicate_eval(f->match, e) == ES_PREDICATE_YES);
+                  tags_pass(f, e->metadata) && union_passes(f, e) &&
+                  (!f->match || es_predicate_eval(f->match, e) == ES_PREDICATE_YES);
     if (passes && f->asks_always && !f->select)
         return ES_VERDICT_ASK;
     if (passes && f->select) {
@@ -210,6 +251,28 @@ static int hash_types(const struct es_filter *f, uint64_t **hashes, size_t *coun
     return 0;
 }
 
+/* Returns the keys of all sets, or none if one of the sets has none. */
+static int hash_sets(const struct es_filter *f, uint64_t **hashes, size_t *count, const char **name) {
+    struct es_buffer all = {0};
+    for (size_t i = 0; i < f->set_count; i++) {
+        uint64_t *keys = NULL;
+        size_t key_count;
+        const char *index = "";
+        int rc = es_filter_keys(&f->sets[i], &keys, &key_count, &index);
+        if (rc == 0)
+            rc = es_buffer_add(&all, keys, key_count * sizeof *keys);
+        free(keys);
+        if (rc < 0 || key_count == 0) {
+            es_buffer_release(&all);
+            return rc;
+        }
+        *name = i == 0 || strcmp(*name, index) == 0 ? index : "event_type and tags";
+    }
+    *hashes = (uint64_t *)(void *)all.at;
+    *count = all.len / sizeof **hashes;
+    return 0;
+}
+
 int es_filter_keys(const struct es_filter *f, uint64_t **hashes, size_t *count, const char **name) {
     static const char *const names[] = {[FMT_EVENT_KEY_CAUSATION] = "causation_id",
                                         [FMT_EVENT_KEY_CORRELATION] = "correlation_id",
@@ -234,6 +297,9 @@ int es_filter_keys(const struct es_filter *f, uint64_t **hashes, size_t *count, 
         *count = f->all_tags ? 1 : f->tags.count;
         return hash_texts(FMT_EVENT_KEY_TAG, f->tags.at, *count, hashes);
     }
+    int rc = f->set_count > 0 ? hash_sets(f, hashes, count, name) : 0;
+    if (rc < 0 || *count > 0)
+        return rc;
     *name = "event_type";
     return f->type_count > 0 ? hash_types(f, hashes, count) : 0;
 }

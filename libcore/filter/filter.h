@@ -20,6 +20,8 @@ struct es_filter {
     struct es_pattern *types; /* owned */
     size_t type_count;
     struct es_texts ids, tags, where_keys, where_values;
+    struct es_filter *sets; /* of a union (union.h), one of which must pass; they have only types and tags */
+    size_t set_count;
     struct es_predicate *match; /* owned; NULL: none */
     struct es_predicate *select;
     struct esdb_text program; /* the --select expression; at == NULL: none */

@@ -11,6 +11,7 @@
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/base/pool.h"
+#include "libcore/filter/union.h"
 
 struct esdb_selector {
     struct esdb_query query;
@@ -106,7 +107,7 @@ static bool is_utf8(const struct esdb_query *q) {
            (!q->select.at || are_utf8(&q->select, 1));
 }
 
-int esdb_selector_write(const struct esdb_query *q, char **json, struct esdb_error *err) {
+static int write_selector(const struct esdb_query *q, char **json, struct esdb_error *err) {
     struct es_buffer b = {0};
     struct fmt_json_value value = {0};
     struct fmt_json_error wrong;
@@ -124,6 +125,21 @@ int esdb_selector_write(const struct esdb_query *q, char **json, struct esdb_err
         return es_fail(err, -ENOMEM, "selector");
     *json = text;
     return 0;
+}
+
+int esdb_selector_write(const struct esdb_query *q, char **json, struct esdb_error *err) {
+    struct esdb_query sorted = *q;
+    struct es_pool pool = {0};
+    struct es_union u;
+    int rc = es_union_parse(&pool, q->match, &u, err);
+    if (rc == 0) {
+        es_union_sort(&u);
+        rc = es_union_write(&pool, &u, &sorted.match, err);
+    }
+    if (rc == 0)
+        rc = write_selector(&sorted, json, err);
+    es_pool_release(&pool);
+    return rc;
 }
 
 /* ---- reading ---- */

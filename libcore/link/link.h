@@ -12,6 +12,7 @@
 #ifndef ES_LINK_H
 #define ES_LINK_H
 
+#include "libcore/base/pool.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/subscription/subscription.h"
 
@@ -53,6 +54,7 @@ struct esdb_link {
     char *texts;                     /* of the record; owned */
     esdb_selector *selector;         /* owned; NULL: the link does not exist */
     struct es_buffer wheres, select; /* of esdb_link_narrow() */
+    struct es_pool match;            /* likewise */
     uint64_t removals; /* how often its copier has found that retention had removed events before they were read */
 };
 

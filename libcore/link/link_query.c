@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "libcore/base/buffer.h"
+#include "libcore/filter/union.h"
 #include "libcore/link/link.h"
 #include "libcore/query/one_event.h"
 
@@ -23,9 +24,11 @@ static const char *in_both(const struct esdb_query *q, const struct esdb_query *
         return "--type";
     if (q->tag_count && own->tag_count)
         return "--tag";
-    if (q->id_count && own->id_count)
-        return "--id";
-    return q->match.at && own->match.at ? "--match" : NULL;
+    return q->id_count && own->id_count ? "--id" : NULL;
+}
+
+static int refuse_second(const esdb_link *l, const char *option, struct esdb_error *err) {
+    return es_fail(err, ESDB_EUSAGE, "%s: the link has its own %s; use --select to narrow it down", l->name, option);
 }
 
 static void join_lists(struct esdb_query *q, const struct esdb_query *own) {
@@ -41,8 +44,24 @@ static void join_lists(struct esdb_query *q, const struct esdb_query *own) {
         q->ids = own->ids;
         q->id_count = own->id_count;
     }
-    if (own->match.at)
-        q->match = own->match;
+}
+
+/* One of the two may have the union, and the other the pattern. */
+static int join_matches(esdb_link *l, struct esdb_query *q, const struct esdb_query *own, struct esdb_error *err) {
+    struct es_union a, b;
+    es_pool_release(&l->match);
+    int rc = es_union_parse(&l->match, q->match, &a, err);
+    if (rc == 0)
+        rc = es_union_parse(&l->match, own->match, &b, err);
+    if (rc < 0)
+        return rc;
+    if (a.count > 0 && b.count > 0)
+        return refuse_second(l, "--union", err);
+    if (a.pattern.at && b.pattern.at)
+        return refuse_second(l, "--match", err);
+    struct es_union both = a.count > 0 ? a : b;
+    both.pattern = a.pattern.at ? a.pattern : b.pattern;
+    return es_union_write(&l->match, &both, &q->match, err);
 }
 
 static int join_wheres(struct es_buffer *b, struct esdb_query *q, const struct esdb_query *own) {
@@ -80,9 +99,9 @@ int esdb_link_narrow(esdb_link *l, struct esdb_query *q, struct esdb_error *err)
     if ((q->flags | own.flags) & ESDB_INVERT && esdb_query_has_filter(q) && esdb_query_has_filter(&own))
         return es_fail(err, ESDB_EUSAGE, "%s: with -v, the link's filters cannot be combined with others", l->name);
     const char *option = in_both(q, &own);
-    if (option)
-        return es_fail(err, ESDB_EUSAGE, "%s: the link has its own %s; use --select to narrow it down", l->name,
-                       option);
+    int rc = option ? refuse_second(l, option, err) : join_matches(l, &both, &own, err);
+    if (rc < 0)
+        return rc;
     join_lists(&both, &own);
     if (join_wheres(&l->wheres, &both, &own) < 0 || join_selects(&l->select, &both, &own) < 0)
         return es_fail(err, -ENOMEM, "%s", l->name);

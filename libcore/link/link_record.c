@@ -216,6 +216,7 @@ void esdb_link_close(esdb_link *l) {
     esdb_selector_close(l->selector);
     es_buffer_release(&l->wheres);
     es_buffer_release(&l->select);
+    es_pool_release(&l->match);
     free(l->texts);
     free(l);
 }

@@ -3,6 +3,7 @@
 
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
+#include "libcore/filter/union.h"
 
 #define AS_OF                                                                                                       \
     {                                                                                                               \
@@ -34,6 +35,9 @@ const struct es_option es_filter_options[] = {
      .flags = ES_REMOTE | ES_REPEATS, .rest_help = "with this element of metadata.tags; several: any of them"},
     {0, "all-tags", NULL, "require all tags instead of any", ES_OPT_ALL_TAGS, .flags = ES_REMOTE,
      .rest_help = "require all tags"},
+    /* Not a parameter, since HTTP clients reorder those: `match` has "$or". */
+    {0, "union", NULL, "begin another set of --type, --tag and --all-tags; any set must match", ES_OPT_UNION,
+     .flags = ES_BY_ADDRESS | ES_NEWER},
     {0, "id", "EVENT_ID", "only events with this id; repeatable; needs neither STREAM nor --all", ES_OPT_ID,
      .flags = ES_REMOTE | ES_REPEATS, .rest_help = "with this event id; several: any of them"},
     {0, "match", "JSON", "only events that contain this JSON, like {\"data\":{\"total\":{\"$gt\":100}}}", ES_OPT_MATCH,
@@ -133,6 +137,54 @@ static int set_as_of(struct es_selection *s, const char *value, struct esdb_erro
     return 0;
 }
 
+/* Moves the types and tags that were taken so far into the union. A set requires all of its tags, so without --all-tags
+ * each tag gets its own. */
+static int end_set(struct es_selection *s, struct esdb_error *err) {
+    struct esdb_query *q = &s->q;
+    struct esdb_text types = es_buffer_text(&s->types), tags = es_buffer_text(&s->tags);
+    bool is_one_set = q->flags & ESDB_ALL_TAGS || q->tag_count == 0;
+    size_t count = is_one_set ? 1 : q->tag_count;
+
+    if (q->type_count == 0 && q->tag_count == 0)
+        return es_fail(err, ESDB_EUSAGE, "each side of --union needs --type or --tag");
+    if (q->flags & ESDB_ALL_TAGS && q->tag_count == 0)
+        return es_fail(err, ESDB_EUSAGE, "--all-tags needs --tag on the same side of --union");
+    if (es_pool_keep(&s->memory, &types) != 0 || es_pool_keep(&s->memory, &tags) != 0)
+        return es_fail(err, -ENOMEM, "the filters");
+
+    struct es_event_set set = {
+        .types = (const void *)types.at, .type_count = q->type_count, .tag_count = is_one_set ? q->tag_count : 1};
+
+    for (size_t i = 0; i < count; i++) {
+        set.tags = (const struct esdb_text *)(const void *)tags.at + i;
+        if (es_buffer_add(&s->sets, &set, sizeof set) != 0)
+            return es_fail(err, -ENOMEM, "the filters");
+    }
+    es_buffer_clear(&s->types);
+    es_buffer_clear(&s->tags);
+    q->type_count = q->tag_count = 0;
+    q->flags &= ~(unsigned)ESDB_ALL_TAGS;
+    return 0;
+}
+
+/* Ends the last set, and moves the union into `match`. */
+static int end_union(struct es_selection *s, struct esdb_error *err) {
+    struct es_union u;
+    int rc = es_union_parse(&s->memory, s->q.match, &u, err);
+
+    if (rc == 0)
+        rc = end_set(s, err);
+    if (rc != 0)
+        return rc;
+    if (u.count > 0)
+        return es_fail(err, ESDB_EUSAGE, "--union and $or in --match are mutually exclusive");
+    u.sets = (void *)s->sets.at;
+    u.count = s->sets.len / sizeof *u.sets;
+    rc = es_union_write(&s->memory, &u, &s->q.match, err);
+    es_buffer_clear(&s->sets);
+    return rc;
+}
+
 int es_selection_take(struct es_selection *s, int id, const char *value, struct esdb_error *err) {
     struct esdb_query *q = &s->q;
 
@@ -160,6 +212,8 @@ int es_selection_take(struct es_selection *s, int id, const char *value, struct 
         return add_text(value, "tag", &s->tags, &q->tags, &q->tag_count, err);
     case ES_OPT_ALL_TAGS:
         return set_flag(s, ESDB_ALL_TAGS);
+    case ES_OPT_UNION:
+        return end_set(s, err);
     case ES_OPT_ID:
         return add_text(value, "event id", &s->ids, &q->ids, &q->id_count, err);
     case ES_OPT_MATCH:
@@ -200,7 +254,12 @@ static const char *contradiction(const struct esdb_query *q) {
     return q->since_us > q->until_us ? "--since is after --until" : NULL;
 }
 
-int es_selection_finish(const struct es_selection *s, struct esdb_query *q, struct esdb_error *err) {
+int es_selection_finish(struct es_selection *s, struct esdb_query *q, struct esdb_error *err) {
+    int rc = s->sets.len > 0 ? end_union(s, err) : 0;
+
+    if (rc != 0)
+        return rc;
+
     const char *why = contradiction(&s->q);
     struct esdb_query own = *q;
 
@@ -225,6 +284,8 @@ void es_selection_release(struct es_selection *s) {
     es_buffer_release(&s->tags);
     es_buffer_release(&s->ids);
     es_buffer_release(&s->wheres);
+    es_buffer_release(&s->sets);
+    es_pool_release(&s->memory);
 }
 
 int es_find_from(esdb *db, const struct es_from *from, uint64_t *position, struct esdb_error *err) {

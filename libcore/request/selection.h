@@ -5,6 +5,7 @@
 #define ES_REQUEST_SELECTION_H
 
 #include "libcore/base/buffer.h"
+#include "libcore/base/pool.h"
 #include "libcore/esdb.h"
 #include "libcore/request/option.h"
 #include "libcore/request/value.h"
@@ -30,7 +31,8 @@ enum {
     ES_OPT_UPCAST,
     ES_OPT_SINCE,
     ES_OPT_UNTIL,
-    ES_OPT_AS_OF
+    ES_OPT_AS_OF,
+    ES_OPT_UNION
 };
 
 extern const struct es_option es_selection_options[], es_filter_options[], es_upcast_options[], es_time_options[];
@@ -53,6 +55,8 @@ struct es_selection {
     bool has_as_of_time;
     uint64_t as_of_us;                                  /* only the store can turn it into q.as_of */
     struct es_buffer streams, types, tags, ids, wheres; /* the arrays of q */
+    struct es_buffer sets;                              /* struct es_event_set: those that --union has ended */
+    struct es_pool memory;                              /* of their lists, and of the `match` that has them */
 };
 
 #define ES_SELECTION_INIT                                   \
@@ -66,7 +70,7 @@ int es_selection_take(struct es_selection *s, int id, const char *value, struct 
 
 /* Completes `q`, whose ranges and limits stay, and which then refers to `s`. Without streams and a link, it selects all streams.
  * ESDB_EUSAGE: options contradict each other. */
-int es_selection_finish(const struct es_selection *s, struct esdb_query *q, struct esdb_error *err);
+int es_selection_finish(struct es_selection *s, struct esdb_query *q, struct esdb_error *err);
 
 void es_selection_release(struct es_selection *s);
 

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "libcore/filter/jq_filter.h"
+#include "libcore/filter/union.h"
 #include "libcore/query/hidden.h"
 #include "libcore/schema/schema.h"
 
@@ -26,10 +27,11 @@ struct queue {
 
 struct esdb_upcaster {
     esdb_schemas *schemas;
-    struct es_pool types;             /* of the stored query */
-    const struct esdb_text *selected; /* those types */
-    size_t selected_count;
-    bool outdated; /* a selected type has since got a name that they lack */
+    struct es_pool types;         /* of the stored query */
+    struct es_event_set selected; /* those types */
+    struct es_union any;          /* the union of the query, also with former types */
+    bool has_types;               /* in either */
+    bool outdated;                /* a selected type has since got a name that they lack */
     struct es_filter filter;
     struct es_select select;
     uint64_t left, given;
@@ -42,49 +44,69 @@ struct esdb_upcaster {
 
 /* ---- the two queries ---- */
 
-static bool is_wanted(const struct esdb_schema *def, const struct esdb_query *q) {
-    for (size_t i = 0; i < q->type_count; i++)
-        if (es_schema_matches(def, q->types[i]))
+static bool is_wanted(const struct esdb_schema *def, const struct es_event_set *set) {
+    for (size_t i = 0; i < set->type_count; i++)
+        if (es_schema_matches(def, set->types[i]))
             return true;
     return false;
 }
 
-/* Adds all names of each schema that one of the query's types matches by any name. They are copied, since the schemas
+/* Adds all names of each schema that one of the set's types matches by any name. They are copied, since the schemas
  * may be loaded again. */
-static int add_former_types(esdb_upcaster *u, struct esdb_query *q) {
+static int add_former_types(esdb_upcaster *u, struct es_event_set *set) {
     const esdb_schemas *s = u->schemas;
-    struct esdb_text *types = es_pool_alloc(&u->types, (q->type_count + s->name_count) * sizeof *types);
+    struct esdb_text *types = es_pool_alloc(&u->types, (set->type_count + s->name_count) * sizeof *types);
     size_t count = 0;
     if (!types)
         return -ENOMEM;
-    for (size_t i = 0; i < q->type_count; i++)
-        types[count++] = q->types[i];
+    for (size_t i = 0; i < set->type_count; i++)
+        types[count++] = set->types[i];
     for (const struct es_schema_name *name = s->names; name < s->names + s->name_count; name++)
-        if (name->schema->def.former_type_count > 0 && is_wanted(&name->schema->def, q))
+        if (name->schema->def.former_type_count > 0 && is_wanted(&name->schema->def, set))
             types[count++] = name->text;
     for (size_t i = 0; i < count; i++)
         if (es_pool_keep(&u->types, &types[i]) < 0)
             return -ENOMEM;
-    u->selected = q->types = types;
-    u->selected_count = q->type_count = count;
+    set->types = types;
+    set->type_count = count;
+    u->has_types |= count > 0;
     return 0;
 }
 
-static bool is_selected(const esdb_upcaster *u, struct esdb_text type) {
-    for (size_t i = 0; i < u->selected_count; i++)
-        if (fmt_text_equal(u->selected[i], type) || esdb_pattern_match(u->selected[i], type))
+static int add_all_former_types(esdb_upcaster *u, struct esdb_query *q, struct esdb_error *err) {
+    u->selected = (struct es_event_set){.types = q->types, .type_count = q->type_count};
+    int rc = add_former_types(u, &u->selected);
+    q->types = u->selected.types;
+    q->type_count = u->selected.type_count;
+    if (rc == 0)
+        rc = es_union_parse(&u->types, q->match, &u->any, err);
+    for (size_t i = 0; rc == 0 && i < u->any.count; i++)
+        rc = add_former_types(u, &u->any.sets[i]);
+    return rc < 0 ? rc : es_union_write(&u->types, &u->any, &q->match, err);
+}
+
+static bool is_selected(const struct es_event_set *set, struct esdb_text type) {
+    for (size_t i = 0; i < set->type_count; i++)
+        if (fmt_text_equal(set->types[i], type) || esdb_pattern_match(set->types[i], type))
             return true;
     return false;
 }
 
 /* Returns whether only some of the names of a type are selected. */
-static bool lacks_names(const esdb_upcaster *u) {
+static bool set_lacks_names(const esdb_upcaster *u, const struct es_event_set *set) {
     for (size_t i = 0; i < u->schemas->name_count; i++) {
         const struct es_schema_name *name = &u->schemas->names[i];
-        if (is_selected(u, name->text) != is_selected(u, name->schema->def.event_type))
+        if (is_selected(set, name->text) != is_selected(set, name->schema->def.event_type))
             return true;
     }
     return false;
+}
+
+static bool lacks_names(const esdb_upcaster *u) {
+    for (size_t i = 0; i < u->any.count; i++)
+        if (set_lacks_names(u, &u->any.sets[i]))
+            return true;
+    return set_lacks_names(u, &u->selected);
 }
 
 /* Types and ids stay with the cursor, which has indexes for them, unless all filters are inverted together. */
@@ -95,6 +117,17 @@ static void split(struct esdb_query *stored, struct esdb_query *results) {
     stored->match = stored->select = (struct esdb_text){0};
     stored->flags &= ~(unsigned)(ESDB_INVERT | ESDB_ALL_TAGS);
     stored->limit = UINT64_MAX;
+}
+
+/* The cursor also gets the types of a union, if each set has some. It gets no tags, which a step may change. */
+static int pass_union(esdb_upcaster *u, struct esdb_query *stored, struct esdb_error *err) {
+    struct es_union types = {.sets = u->any.sets, .count = u->any.count};
+    for (size_t i = 0; i < types.count; i++) {
+        if (types.sets[i].type_count == 0)
+            return 0;
+        types.sets[i].tag_count = 0;
+    }
+    return es_union_write(&u->types, &types, &stored->match, err);
 }
 
 int esdb_upcaster_open(esdb *db, const struct esdb_query *q, struct esdb_query *stored, esdb_upcaster **out,
@@ -111,9 +144,11 @@ int esdb_upcaster_open(esdb *db, const struct esdb_query *q, struct esdb_query *
     u->select.reports = q->flags & ES_REPORTS_SELECT;
     int rc = esdb_schemas_open(db, q->as_of, &u->schemas, err);
     if (rc == 0)
-        rc = add_former_types(u, &results);
+        rc = add_all_former_types(u, &results, err);
     rest = results;
     split(&rest, &results);
+    if (rc == 0 && !(q->flags & ESDB_INVERT))
+        rc = pass_union(u, &rest, err);
     if (rc == 0)
         rc = es_filter_init(&u->filter, &results, err);
     if (rc == 0 && u->filter.asks_always)
@@ -260,7 +295,7 @@ struct reading {
 static int from_cursor(void *context, struct esdb_event *out, struct esdb_error *err) {
     const struct reading *r = context;
     int rc = esdb_cursor_next(r->cursor, out, err);
-    uint64_t passed = rc > 0 && r->upcaster->selected_count > 0 ? esdb_cursor_position(r->cursor) : 0;
+    uint64_t passed = rc > 0 && r->upcaster->has_types ? esdb_cursor_position(r->cursor) : 0;
     int failed = passed > 0 ? catch_up(r->upcaster, passed - 1, err) : 0;
     return failed < 0 ? failed : rc;
 }

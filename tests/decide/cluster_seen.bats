@@ -24,5 +24,9 @@ teardown() {
     jq -c '.end_position += 1000' seen >ahead
     run -9 esdb-append -q -S b --timeout 30s --seen ahead -t Booked --no-data s
     assert_equal "$(esdb-read -S a --consistent s --count)" 6
+    esdb-read -S b --consistent --all -t Closed --union -t Booked --tag seat --count --seen seen
+    esdb-append -q -S a --timeout 30s -t Booked --no-data s
+    esdb-append -q -S b --timeout 30s --seen seen -t Closed --no-data s
+    run -3 esdb-append -q -S c --timeout 30s --seen seen -t Booked --no-data s
     run -0 "$BUILD_DIR/faults/deciders" b 4 10
 }

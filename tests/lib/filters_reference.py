@@ -104,6 +104,10 @@ def passes_tags(event, tags, all_of_them):
     return all(t in there for t in tags) if all_of_them else any(t in there for t in tags)
 
 
+def in_set(event, types, tags, all_tags):
+    return (not types or any(is_match(p, event.type) for p in types)) and (not tags or passes_tags(event, tags, all_tags))
+
+
 def kind(value):
     return "bool" if isinstance(value, bool) else type(value).__name__
 
@@ -212,6 +216,7 @@ class Query:
         self.target = rng.choice(self.some)
         self.streams, self.regex, self.literal, self.system, self.partition = [], False, False, False, None
         self.types, self.wheres, self.tags, self.all_tags, self.ids = [], [], [], False, []
+        self.sets = []  # (types, tags, all_tags) before each --union
         self.match = self.select = self.as_of = self.since = self.until = None
         self.first, self.last, self.versions, self.limit = 0, float("inf"), None, None
         self.invert = self.reverse = False
@@ -236,6 +241,8 @@ class Query:
         filters = [self.add_types, self.add_wheres, self.add_tags, self.add_ids, self.add_match, self.add_select]
         for add in rng.sample(filters, rng.choice([0, 1, 1, 1, 1, 2, 2, 3])):
             add()
+        if rng.random() < 0.25:
+            self.add_union()
         if any([self.types, self.wheres, self.tags, self.ids, self.match, self.select]) and rng.random() < 0.15:
             self.invert = True
             self.args.append(rng.choice(["-v", "--invert-match"]))
@@ -358,6 +365,17 @@ class Query:
         if self.tags and self.rng.random() < 0.4:
             self.all_tags = True
             self.args.append("--all-tags")
+
+    def add_union(self):
+        for left in reversed(range(self.rng.choice([2, 2, 3, 5]))):
+            while not self.types and not self.tags:
+                for add in self.rng.sample([self.add_types, self.add_tags], self.rng.choice([1, 2])):
+                    add()
+            if left:
+                self.sets.append((self.types, self.tags, self.all_tags))
+                self.types, self.tags, self.all_tags = [], [], False
+                self.target = self.rng.choice(self.some)
+                self.args.append("--union")
 
     def add_ids(self):
         for _ in range(self.rng.choice([1, 1, 2, 5])):
@@ -527,8 +545,8 @@ class Query:
 
     def verdict(self, e):
         """True, False, "failed": by all filters but the streams and ranges."""
-        passes = (not self.types or any(is_match(p, e.type) for p in self.types)) and (not self.ids or e.id in self.ids) and \
-            all(passes_where(e, *w) for w in self.wheres) and (not self.tags or passes_tags(e, self.tags, self.all_tags)) and \
+        passes = any(in_set(e, *s) for s in [*self.sets, (self.types, self.tags, self.all_tags)]) and (not self.ids or e.id in self.ids) and \
+            all(passes_where(e, *w) for w in self.wheres) and \
             (self.match is None or contains(parse(self.match), e.all))
         if passes and self.select is not None:
             passes = self.view.select(self.select).get(e.position, False)
@@ -603,6 +621,7 @@ def ask(rng, view, store, seen):
             told = json.loads(line)
             seen["path " + told["path"] + " " + told["key"]] += 1
             seen["select " + told["select"]] += 1
+    seen["unions"] += bool(query.sets)
     seen["esdb-tail"] += query.tail
     seen["status %d" % done.returncode] += 1
     seen["answers with events" if lines else "empty answers"] += 1
