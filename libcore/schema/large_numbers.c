@@ -1,19 +1,22 @@
 #include "libcore/schema/large_numbers.h"
 
 #include <errno.h>
+#include <float.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "format/text/compare.h"
+#include "libcore/base/number.h"
+#include "libcore/os/memory_budget.h"
 
-#define LARGE 9007199254740992.0 /* 2^53 */
-#define LARGE_DIGITS 16u
-#define NUMBER_MAX 320u /* longer integers are beyond a double */
+#define DIGITS_SURE 15u /* that a double preserves */
+#define DIGITS_MAX 768u /* of those that follow, it only matters to a double whether all are 0 */
 
 struct number {
     double value;
     struct esdb_text text;
-    bool kept; /* the result has exactly this text */
+    bool kept;         /* the result has exactly this text */
+    bool is_ambiguous; /* a different number has the same value */
 };
 
 bool es_json_next_number(struct esdb_text *json, struct esdb_text *out) {
@@ -32,46 +35,61 @@ bool es_json_next_number(struct esdb_text *json, struct esdb_text *out) {
     return true;
 }
 
-/* Moves the decimal point into the exponent, since strtod() takes it from the locale. 0: the number is too long. */
+/* Returns what jq makes of a number. Moves the decimal point into the exponent, since strtod() takes it from the locale. */
 static double value_of(struct esdb_text n) {
-    char text[NUMBER_MAX + 24];
-    size_t len = 0, i = 0;
-    int decimals = 0, exponent = 0;
-    if (n.len > NUMBER_MAX)
-        return 0;
-    for (bool fraction = false; i < n.len && n.at[i] != 'e' && n.at[i] != 'E'; i++) {
-        decimals += fraction;
-        fraction |= n.at[i] == '.';
-        if (n.at[i] != '.')
+    char text[DIGITS_MAX + 32];
+    bool is_negative = n.at[0] == '-', in_fraction = false, has_more = false;
+    size_t len = 0, i = is_negative;
+    long long exponent = 0;
+    for (; i < n.len && n.at[i] != 'e' && n.at[i] != 'E'; i++) {
+        exponent -= in_fraction;
+        if (n.at[i] == '.') {
+            in_fraction = true;
+        } else if (len == DIGITS_MAX) {
+            has_more |= n.at[i] != '0';
+            exponent++;
+        } else if (len > 0 || n.at[i] != '0') {
             text[len++] = n.at[i];
+        }
     }
-    for (size_t k = i; k < n.len && exponent < 10000; k++)
-        exponent = fmt_is_digit(n.at[k]) ? exponent * 10 + (n.at[k] - '0') : 0;
-    snprintf(text + len, sizeof text - len, "e%d",
-             (i + 1 < n.len && n.at[i + 1] == '-' ? -exponent : exponent) - decimals);
-    return strtod(text, NULL);
+    if (i + 1 < n.len)
+        exponent += es_exponent_parse(n.at + i + 1, n.at + n.len);
+    snprintf(text + len, sizeof text - len, "%de%lld", has_more, exponent - 1);
+    double value = strtod(text, NULL);
+    if (value > DBL_MAX)
+        value = DBL_MAX;
+    return is_negative ? -value : value;
 }
 
-static bool is_large_integer(struct esdb_text n) {
-    if (n.len < LARGE_DIGITS)
-        return false;
-    for (size_t i = 1; i < n.len; i++)
-        if (!fmt_is_digit(n.at[i]))
-            return false;
-    double value = value_of(n);
-    return value >= LARGE || value <= -LARGE;
+bool es_number_is_short(struct esdb_text n) {
+    return n.len <= DIGITS_SURE && !memchr(n.at, 'e', n.len) && !memchr(n.at, 'E', n.len);
+}
+
+static bool may_be_rounded(struct esdb_text n) {
+    int64_t value;
+    return !es_number_is_short(n) && !es_number_small(n, &value);
+}
+
+static bool has_any(struct esdb_text json) {
+    for (struct esdb_text n; es_json_next_number(&json, &n);)
+        if (may_be_rounded(n))
+            return true;
+    return false;
 }
 
 static void note(struct esdb_text json, struct es_buffer *list) {
-    for (struct esdb_text n; es_json_next_number(&json, &n);)
-        if (is_large_integer(n))
-            es_buffer_printf(list, "%.*s,", (int)n.len, n.at);
+    for (struct esdb_text n; es_json_next_number(&json, &n);) {
+        es_buffer_add_text(list, n);
+        es_buffer_add_string(list, ",");
+    }
 }
 
 int es_large_numbers_note(const struct esdb_event *e, struct es_buffer *list) {
-    if (!e->binary)
-        note(e->data, list);
-    note(e->metadata, list);
+    struct esdb_text data = e->binary ? FMT_TEXT("") : e->data;
+    if (has_any(data) || has_any(e->metadata)) {
+        note(data, list);
+        note(e->metadata, list);
+    }
     return es_buffer_check(list);
 }
 
@@ -92,7 +110,7 @@ static int by_text(const void *a, const void *b) {
 static size_t sort_list(struct esdb_text list, struct number *numbers) {
     size_t count = 0, distinct = 0;
     for (struct esdb_text n; es_json_next_number(&list, &n);)
-        numbers[count++] = (struct number){value_of(n), n, false};
+        numbers[count++] = (struct number){.value = value_of(n), .text = n};
     qsort(numbers, count, sizeof *numbers, by_text);
     for (size_t i = 0; i < count; i++)
         if (distinct == 0 || by_text(&numbers[distinct - 1], &numbers[i]) != 0)
@@ -100,18 +118,40 @@ static size_t sort_list(struct esdb_text list, struct number *numbers) {
     return distinct;
 }
 
+static void mark_ambiguous(struct number *numbers, size_t count) {
+    for (size_t first = 0, end = 0; first < count; first = end) {
+        bool differ = false;
+        for (end = first + 1; end < count && by_value(&numbers[first], &numbers[end]) == 0; end++)
+            differ |= es_number_compare(numbers[first].text, numbers[end].text) != 0;
+        for (size_t i = first; i < end; i++)
+            numbers[i].is_ambiguous = differ;
+    }
+}
+
 /* Returns whether jq has kept all of them, as later versions do. */
 static bool are_kept(struct number *numbers, size_t count, struct esdb_text json) {
-    size_t kept = 0;
     for (struct number n = {0}; es_json_next_number(&json, &n.text);) {
         n.value = value_of(n.text);
         struct number *found = bsearch(&n, numbers, count, sizeof n, by_text);
-        if (found && !found->kept) {
+        if (found)
             found->kept = true;
-            kept++;
-        }
     }
-    return kept == count;
+    for (size_t i = 0; i < count; i++)
+        if (!numbers[i].kept && (numbers[i].is_ambiguous || may_be_rounded(numbers[i].text)))
+            return false;
+    return true;
+}
+
+static bool is_small_integer(double value) {
+    return value > -(double)ES_NUMBER_SMALL && value < (double)ES_NUMBER_SMALL && value == (double)(int64_t)value;
+}
+
+/* jq 1.6 would write it with an exponent, which programs that expect an integer refuse. */
+static bool is_large_integer(struct esdb_text n) {
+    for (size_t i = 1; i < n.len; i++)
+        if (!fmt_is_digit(n.at[i]))
+            return false;
+    return may_be_rounded(n);
 }
 
 static int replace(const struct number *numbers, size_t count, struct esdb_text *json, struct es_buffer *room) {
@@ -123,9 +163,11 @@ static int replace(const struct number *numbers, size_t count, struct esdb_text 
         const struct number *found = bsearch(&n, numbers, count, sizeof n, by_value);
         if (!found)
             continue;
-        if ((found > numbers && by_value(found - 1, &n) == 0) ||
-            (found + 1 < numbers + count && by_value(found + 1, &n) == 0))
+        bool is_rounded = es_number_compare(found->text, n.text) != 0;
+        if (found->is_ambiguous || (is_rounded && is_small_integer(n.value)))
             return ESDB_EINVALID;
+        if (!is_rounded && !is_large_integer(found->text))
+            continue;
         es_buffer_add(room, copied, (size_t)(n.text.at - copied));
         es_buffer_add_text(room, found->text);
         copied = rest.at;
@@ -138,10 +180,14 @@ static int replace(const struct number *numbers, size_t count, struct esdb_text 
 int es_large_numbers_restore(struct esdb_text list, struct esdb_text *json, struct es_buffer *room) {
     if (list.len == 0)
         return 0;
-    struct number *numbers = calloc(list.len / LARGE_DIGITS + 1, sizeof *numbers);
+    size_t count = 0;
+    for (size_t i = 0; i < list.len; i++)
+        count += list.at[i] == ',';
+    struct number *numbers = es_calloc(count, sizeof *numbers);
     if (!numbers)
         return -ENOMEM;
-    size_t count = sort_list(list, numbers);
+    count = sort_list(list, numbers);
+    mark_ambiguous(numbers, count);
     int rc = are_kept(numbers, count, *json) ? 0 : replace(numbers, count, json, room);
     free(numbers);
     return rc;

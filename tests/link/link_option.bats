@@ -101,7 +101,24 @@ numbers() {
     [ "$status" = 0 ] || expected=$exact
     assert_equal "$(esdb-read --link l --output data)" "$expected"
     assert_equal "$(esdb-read big --upcast --output data 2>/dev/null)" "$expected"
-    [ "$status" = 0 ] || [[ $(esdb-link info --skipped l) == *'jq rounds different integers'* ]]
+    [ "$status" = 0 ] || [[ $(esdb-link info --skipped l) == *'jq rounds a number of the event'* ]]
+}
+
+@test "long decimals and extreme exponents pass through a link and a step exactly, or the event fails" {
+    local exact doubtful=('[0.1,0.10000000000000001]' '[1.000000000000000001]' '[1E-400]') data
+    exact="[1.234567890123456789,-0.10000000000000001,0.30000000000000004,2,1E+400,0.$(printf '3%.0s' {1..900})]"
+    printf '{"event_type":"Big","data":{"n":%s}}\n' "$exact" "${doubtful[@]}" | esdb-append -q big
+    esdb-schema register -q Big --version 2 --step-jq '1=.data |= .n'
+    esdb-link create l big --jq '.data |= .n'
+    run esdb-link run --once
+    esdb-read --link l --output data >copies
+    assert_equal "$(head -n 1 copies)" "$exact"
+    local skipped=0
+    for data in "${doubtful[@]}"; do # jq 1.7 keeps them
+        grep -qxF "$data" copies || skipped=$((skipped + 1))
+    done
+    assert_equal "$(esdb-link info --skipped l | grep -c 'jq rounds a number')" $skipped
+    assert_equal "$(esdb-read big --upcast --output data 2>/dev/null)" "$(<copies)"
 }
 
 @test "a copy by pipe refuses a link whose positions would move" {
