@@ -33,7 +33,8 @@ static struct es_jq_start start;
 static jq_state *jq;
 static bool is_identity; /* the program "." is not compiled: libjq takes up to 30 ms for any */
 static jv_parser *parser;
-static struct bytes output;
+static struct bytes input, output;
+static uintptr_t heap_begin;
 static unsigned char *verdicts;
 static uint32_t *output_counts;
 static char text[ES_JQ_TEXT_MAX]; /* the first message of the compiler, or of a batch */
@@ -79,6 +80,8 @@ static char *reserve(struct bytes *b, size_t more) {
 /* ---- the socket ---- */
 
 static void reply(uint32_t kind) {
+    if (answer.failed == 0) /* the largest buffers are outside the heap */
+        answer.memory_kib = (uint32_t)(((uintptr_t)sbrk(0) - heap_begin + input.room + output.room) >> 10);
     answer.kind = kind;
     answer.failure_len = (uint32_t)text_len;
     socket_put(&answer, sizeof answer);
@@ -273,12 +276,13 @@ static void do_batch(const char *lines, const struct es_jq_batch *batch) {
             answer.first_failed = i;
         at = newline + 1;
     }
+    if (!is_identity)
+        jq_start(jq, jv_null(), 0); /* frees what is left of the last input: the next batch may have another user */
     answer.output_len = (uint32_t)output.len;
     reply(ES_JQ_RESULTS);
 }
 
 static void serve(void) {
-    struct bytes lines = {0};
     uint32_t room = 0;
 
     for (;;) {
@@ -287,15 +291,14 @@ static void serve(void) {
         socket_get(&batch, sizeof batch);
         if (batch.len > ES_JQ_BATCH_MAX || batch.count > ES_JQ_COUNT_MAX)
             _exit(ES_JQ_EXIT_PROTOCOL);
-        lines.len = 0;
-        socket_get(reserve(&lines, batch.len), batch.len);
+        socket_get(reserve(&input, batch.len), batch.len);
         if (batch.count > room) {
             room = batch.count;
             verdicts = grow(verdicts, room);
             output_counts = grow(output_counts, room * sizeof *output_counts);
         }
         set_timer(start.timeout_ms + (uint64_t)start.timeout_more * (batch.len >> 20));
-        do_batch(lines.at, &batch);
+        do_batch(input.at, &batch);
     }
 }
 
@@ -349,6 +352,7 @@ int main(void) {
     char *program, *arguments;
     const char *what;
 
+    heap_begin = (uintptr_t)sbrk(0);
     socket_check("esdb-jq");
     if (!sandbox_begin())
         return ES_JQ_EXIT_PROTOCOL;

@@ -135,9 +135,9 @@ struct esdb {
     int daemon;               /* of a replicated store: connection to its daemon; -1: none yet */
     uint64_t daemon_requests;
     enum es_patience patience;
-    struct es_guard *guard; /* borrowed; store/guard.h. NULL: none */
-    esdb_schemas *schemas;  /* owned; for checking appends. NULL: not needed yet */
-    void (*close_schemas)(esdb_schemas *s);
+    struct es_guard *guard;        /* borrowed; store/guard.h. NULL: none */
+    esdb_schemas *schemas;         /* owned; for checking appends. NULL: not needed yet */
+    esdb_schemas *last_schemas;    /* owned; the set that was loaded last, for the next to share. NULL: none */
     bool checks_all;               /* esdb_set_checking() */
     struct esdb_archive *archives; /* the locations that are open for writing, as a list; borrowed */
     unsigned borrowers;            /* cursors and others that keep pointers into a segment between calls */

@@ -10,6 +10,7 @@
 #include "libcore/base/error.h"
 #include "libcore/base/helper.h"
 #include "libcore/base/status.h"
+#include "libcore/filter/jq_idle.h"
 #include "libcore/filter/jq_wire.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
@@ -17,6 +18,7 @@
 #define HELPER "esdb-jq"
 #define HELPERS_MAX 2u
 #define SLOTS (ES_JQ_IN_FLIGHT + 1) /* one more for the results that the caller is still using */
+#define IDLE_KIB_MAX (16u << 10)    /* a helper that has grown larger is not kept */
 #define SLICE_MS 100
 #define ENDING_MS 1000 /* how long a helper may take to exit after closing its socket */
 
@@ -42,8 +44,9 @@ struct helper {
 
 struct es_jq {
     struct es_jq_options options;
-    char path[4096];           /* of the helper */
+    char path[4096];           /* of the helper; empty until one is started */
     struct es_buffer greeting; /* start message, program, arguments */
+    struct es_buffer key;      /* for jq_idle.h */
     struct helper helper[HELPERS_MAX];
     unsigned helpers, helpers_max; /* number running, and maximum */
     struct slot slot[SLOTS];       /* batch n is in slot[n % SLOTS] */
@@ -357,11 +360,42 @@ static int make_greeting(struct es_jq *jq, struct esdb_text program, struct esdb
 static int start_helper(struct es_jq *jq, struct esdb_error *err) {
     struct helper *h = &jq->helper[jq->helpers];
     *h = (struct helper){.process = {.fd = -1, .pidfd = -1}, .next = jq->end, .answering = jq->end};
-    int rc = es_process_start(jq->path, &h->process);
+    int rc = jq->path[0] ? 0 : es_find_helper(HELPER, "jq programs need", jq->path, sizeof jq->path, err);
+    if (rc < 0)
+        return rc;
+    rc = es_process_start(jq->path, &h->process);
     if (rc < 0)
         return es_fail(err, rc, "starting %s", jq->path);
     jq->helpers++;
     return 0;
+}
+
+/* The key is all that a helper is told when it starts. */
+static bool take_idle_helper(struct es_jq *jq) {
+    const char *zone = getenv("TZ");
+    struct helper *h = &jq->helper[0];
+    es_buffer_add_text(&jq->key, es_buffer_text(&jq->greeting));
+    if (zone)
+        es_buffer_add(&jq->key, zone, strlen(zone) + 1);
+    if (jq->key.failed || !es_jq_idle_take(es_buffer_text(&jq->key), &h->process))
+        return false;
+    h->greeted = h->ready = true;
+    jq->helpers = 1;
+    return true;
+}
+
+static int get_first_helper(struct es_jq *jq, struct esdb_error *err) {
+    if (jq->options.stays_compiled && take_idle_helper(jq))
+        return 0;
+    int rc = start_helper(jq, err);
+    return rc < 0 ? rc : wait_for(jq, NULL, err);
+}
+
+/* An answer that is still on its way would go to the next user. */
+static bool can_stay(const struct es_jq *jq, const struct helper *h) {
+    if (!jq->options.stays_compiled || jq->failed || jq->key.failed || !h->ready)
+        return false;
+    return es_jq_in_flight(jq) == 0 && h->got == 0 && h->answer.failed == 0 && h->answer.memory_kib <= IDLE_KIB_MAX;
 }
 
 static void set_options(struct es_jq *jq, const struct es_jq_options *o) {
@@ -386,13 +420,9 @@ int es_jq_open(struct esdb_text program, const struct es_jq_options *o, struct e
     if (!jq)
         return es_fail(err, -ENOMEM, "a jq program");
     set_options(jq, o);
-    int rc = es_find_helper(HELPER, "jq programs need", jq->path, sizeof jq->path, err);
+    int rc = make_greeting(jq, program, err);
     if (rc == 0)
-        rc = make_greeting(jq, program, err);
-    if (rc == 0)
-        rc = start_helper(jq, err);
-    if (rc == 0)
-        rc = wait_for(jq, NULL, err);
+        rc = get_first_helper(jq, err);
     if (rc < 0) {
         es_jq_close(jq);
         return rc;
@@ -405,6 +435,8 @@ int es_jq_open(struct esdb_text program, const struct es_jq_options *o, struct e
 void es_jq_close(struct es_jq *jq) {
     if (!jq)
         return;
+    if (can_stay(jq, &jq->helper[0]))
+        es_jq_idle_offer(&jq->key, &jq->helper[0].process);
     for (unsigned i = 0; i < jq->helpers; i++)
         es_process_release(&jq->helper[i].process);
     for (unsigned i = 0; i < SLOTS; i++) {
@@ -412,6 +444,7 @@ void es_jq_close(struct es_jq *jq) {
         es_buffer_release(&jq->slot[i].body);
     }
     es_buffer_release(&jq->greeting);
+    es_buffer_release(&jq->key);
     es_buffer_release(&jq->text);
     free(jq);
 }
@@ -478,7 +511,8 @@ int es_jq_receive(struct es_jq *jq, struct es_jq_results *out, struct esdb_error
     }
     const struct es_jq_answer *a = &s->answer;
     const unsigned char *at = s->body.at;
-    *out = (struct es_jq_results){.count = a->count, .failed = a->failed, .first_failed = a->first_failed};
+    *out =
+        (struct es_jq_results){.count = a->count, .failed = a->failed, .first_failed = a->failed ? a->first_failed : 0};
     if (jq->options.transform) {
         out->output_count = (const uint32_t *)(const void *)at; /* first, for alignment */
         at += a->count * sizeof(uint32_t);

@@ -35,7 +35,8 @@
 struct es_jq;
 
 struct es_jq_options {
-    bool transform; /* false: returns whether each answer is neither false nor null; true: returns the answers */
+    bool transform;      /* false: returns whether each answer is neither false nor null; true: returns the answers */
+    bool stays_compiled; /* a helper is taken from jq_idle.h if it has one, and offered to it afterwards */
     /* processor time per batch; 0: 1000. Increases by a fifth for each MiB of a batch beyond the first */
     uint32_t timeout_ms;
     uint32_t wait_ms;  /* maximum time without progress while waiting for a batch; 0: 20 x timeout_ms, >= 10000 */
@@ -48,7 +49,7 @@ struct es_jq_options {
 /* Starts a helper and compiles the program. `program` and `o` (NULL: all zero) are only used during the call, except
  * o->timeout_option, which must live as long as *out. Close *out with es_jq_close(). */
 int es_jq_open(struct esdb_text program, const struct es_jq_options *o, struct es_jq **out, struct esdb_error *err);
-void es_jq_close(struct es_jq *jq); /* NULL is allowed; ends the helpers */
+void es_jq_close(struct es_jq *jq); /* NULL is allowed; ends the helpers, but for one that stays compiled */
 
 /* Return how many batches can be sent now, and how many are in progress. */
 unsigned es_jq_room(const struct es_jq *jq);

@@ -55,7 +55,11 @@ enum es_jq_kind {
 struct es_jq_answer {
     uint32_t kind;  /* enum es_jq_kind */
     uint32_t count; /* RESULTS: as in the batch; otherwise 0 */
-    uint32_t failed, first_failed;
+    uint32_t failed;
+    union {
+        uint32_t first_failed; /* if any has */
+        uint32_t memory_kib;   /* otherwise: roughly what the helper holds now */
+    };
     uint32_t failure_len, output_len;
 };
 

@@ -76,7 +76,8 @@ int esdb_fold_open(const struct esdb_fold_options *o, esdb_fold **out, struct es
         return es_fail(err, -ENOMEM, "fold");
     f->kind = o->kind;
     f->flags = o->flags;
-    f->jq.options = (struct es_jq_options){.timeout_ms = o->timeout_ms, .timeout_option = o->timeout_option};
+    f->jq.options = (struct es_jq_options){
+        .stays_compiled = true, .timeout_ms = o->timeout_ms, .timeout_option = o->timeout_option};
     es_buffer_add_text(&f->program_text, o->program);
     es_buffer_add(&f->program_text, "", 1); /* so that an empty program is not absent */
     f->program = (struct esdb_text){f->program_text.chars, o->program.len};

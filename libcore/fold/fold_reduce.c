@@ -14,7 +14,6 @@
 #include "libcore/schema/large_numbers.h"
 
 #define WINDOW_SIZE (1u << 20)
-#define DIGITS_SURE 15u /* digits that a double preserves */
 
 /* ---- numbers ---- */
 
@@ -46,16 +45,9 @@ static bool is_beyond(struct esdb_text number) {
            es_number_compare(number, FMT_TEXT("-9007199254740992")) <= 0;
 }
 
-static bool is_sure(struct esdb_text number) {
-    for (size_t i = 0; i < number.len; i++)
-        if (number.at[i] == 'e' || number.at[i] == 'E')
-            return false;
-    return number.len <= DIGITS_SURE;
-}
-
 struct esdb_text es_fold_inexact(struct esdb_text json, bool beyond) {
     for (struct esdb_text n; es_json_next_number(&json, &n);)
-        if (!is_sure(n) && (!survives(n.at, n.len) || (beyond && is_beyond(n))))
+        if (!es_number_is_short(n) && (!survives(n.at, n.len) || (beyond && is_beyond(n))))
             return n;
     return (struct esdb_text){NULL, 0};
 }
@@ -100,8 +92,10 @@ static int wrap(struct esdb_text program, struct es_buffer *out) {
  * parentheses. */
 static int compile_alone(const esdb_fold *f, struct esdb_error *err) {
     static const char names[] = "{\"event\":null,\"state\":null}";
-    struct es_jq_options o = {
-        .timeout_ms = f->jq.options.timeout_ms, .arguments = {names, sizeof names - 1}, .helpers = 1};
+    struct es_jq_options o = {.stays_compiled = true,
+                              .timeout_ms = f->jq.options.timeout_ms,
+                              .arguments = {names, sizeof names - 1},
+                              .helpers = 1};
     struct es_jq *alone;
     int rc = es_jq_open(f->program, &o, &alone, err);
     if (rc == 0)

@@ -56,7 +56,7 @@ int es_process_start(const char *path, struct es_process *out) {
 #else
     int pidfd = -1;
 #endif
-    *out = (struct es_process){.pid = pid, .fd = pair[0], .pidfd = pidfd};
+    *out = (struct es_process){.pid = pid, .fd = pair[0], .pidfd = pidfd, .parent = getpid()};
     return 0;
 }
 
@@ -92,13 +92,19 @@ int es_process_wait(struct es_process *p, int timeout_ms, int *status) {
     return failed;
 }
 
+bool es_process_is_ours(const struct es_process *p) {
+    return p->pid > 0 && p->parent == getpid();
+}
+
 void es_process_release(struct es_process *p) {
     int status;
     es_close(&p->fd);
-    if (p->pid > 0) {
+    if (es_process_is_ours(p)) {
         kill_it(p);
         es_process_wait(p, 0, &status);
     }
+    p->pid = 0;
+    es_close(&p->pidfd);
 }
 
 bool es_command_ended(pid_t pid, int *status) {

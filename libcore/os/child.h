@@ -12,6 +12,7 @@ struct es_process {
     pid_t pid; /* 0: none */
     int fd;    /* our end of a stream socket, non-blocking; the child has the other one as descriptor 0. -1: none */
     int pidfd; /* names the process for ever, where the kernel has such things; else -1 */
+    pid_t parent;
 };
 
 /* Starts a program with nothing but TZ in its environment, in a session of its own (signals of a terminal are not for it). The child
@@ -28,7 +29,10 @@ ssize_t es_pipe_read(int fd, void *buf, size_t len); /* bytes, 0 at the end, or 
 /* How it ended: a wait status. Waits at most timeout_ms for that, then kills. -ECHILD when somebody else has asked. */
 int es_process_wait(struct es_process *p, int timeout_ms, int *status);
 
-/* Kills it when it runs, collects it and closes all. */
+/* False if it has been collected, or was inherited through fork(). */
+bool es_process_is_ours(const struct es_process *p);
+
+/* Kills and collects it if it is ours, and closes all. */
 void es_process_release(struct es_process *p);
 
 /* What a socket takes or has: never waits (-EAGAIN), never raises SIGPIPE (-EPIPE). es_socket_receive: 0 at the end. */

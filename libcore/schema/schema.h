@@ -6,7 +6,7 @@
  *   schema_apply.c     upcasting and checking events, by way of
  *   schema_jq.c        steps and checks in jq, and
  *   schema_command.c   checks by a command of this host
- *   large_numbers.c    integers that jq rounds
+ *   large_numbers.c    numbers that jq rounds
  *   upcaster.c         reading through all of that
  *
  * The newest event of "$schema:TYPE" is the whole schema. Every change also appends the lists of types and of enforced patterns to
@@ -15,6 +15,8 @@
  * even while something is enforced, and the head page tells appenders if there are no "$meta:" streams to look at. */
 #ifndef ES_SCHEMA_H
 #define ES_SCHEMA_H
+
+#include <stdatomic.h>
 
 #include "format/text/compare.h"
 #include "libcore/base/buffer.h"
@@ -28,12 +30,11 @@
 #define ES_SCHEMA_RECORD_MAX (512u << 10) /* all steps form one program, of which jq accepts 1 MiB */
 #define ES_SCHEMA_BATCH_EVENTS 1024u      /* with ES_JQ_BATCH_SIZE: how much is given to a program at once */
 
-enum es_program_kind { ES_STEPS, ES_CHECK, ES_PROGRAM_KINDS };
+enum es_program_kind { ES_STEPS, ES_CHECK };
 
 struct es_schema {
     struct esdb_schema def;
-    struct esdb_text description;                        /* at == NULL: none */
-    struct es_schema_program *running[ES_PROGRAM_KINDS]; /* owned; NULL: none */
+    struct esdb_text description; /* at == NULL: none */
 };
 
 /* A current or former name of a type. */
@@ -45,8 +46,9 @@ struct es_schema_name {
 struct esdb_schemas {
     esdb *db;
     uint64_t as_of;
-    uint64_t end_position; /* every change before it is included */
-    int64_t version;       /* of "$schemas"; -1: it has no events */
+    uint64_t end_position;               /* every change before it is included */
+    int64_t version;                     /* of "$schemas"; -1: it has no events */
+    uint64_t change_position, change_us; /* of that event */
     struct es_schema *schemas;
     size_t count;
     struct es_schema_name *names; /* by length, then in byte order */
@@ -56,8 +58,8 @@ struct esdb_schemas {
     const struct esdb_text *types; /* as listed in "$schemas": listing streams by prefix would walk the live index */
     size_t type_count;
     struct es_pool memory;  /* of all the above */
+    atomic_uint *users;     /* the sets that share that memory, which is then read-only. NULL: only this one */
     struct es_pool results; /* of the last upcast or check */
-    unsigned running;       /* jq processes */
 };
 
 /* ---- schema_record.c ---- */
@@ -105,12 +107,10 @@ int es_schemas_each_invalid(esdb_schemas *s, const esdb_batch *b, bool all, es_i
  * Both take lines, and add one line of JSON to `answers` for each: a string, which says why the event failed;
  * or else the upcast event, or `true` from a check. The input of a step is [VERSION, EVENT], that of a check EVENT. */
 
-int es_schema_run_jq(esdb_schemas *s, struct es_schema *schema, enum es_program_kind kind, struct esdb_text lines,
+int es_schema_run_jq(const struct esdb_schema *def, enum es_program_kind kind, struct esdb_text lines,
                      struct es_buffer *answers, struct esdb_error *err);
 int es_schema_run_command(struct esdb_text name, struct esdb_text lines, uint32_t count, struct es_buffer *answers,
                           struct esdb_error *err);
-
-void es_schema_stop(esdb_schemas *s, struct es_schema *schema, enum es_program_kind kind); /* ends its jq, if any */
 
 /* Compiles each program by itself, so that none can depend on the text around it. Errors as for es_jq_open(). */
 int es_schema_compile(const struct esdb_schema *def, struct esdb_error *err);

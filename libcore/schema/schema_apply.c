@@ -170,7 +170,7 @@ static int run_batch(struct job *j, size_t first) {
     struct esdb_text lines = es_buffer_text(&j->lines);
     if (rc == 0)
         rc = command ? es_schema_run_command(schema->def.check_with, lines, count, &j->answers, j->err)
-                     : es_schema_run_jq(j->set, schema, j->kind, lines, &j->answers, j->err);
+                     : es_schema_run_jq(&schema->def, j->kind, lines, &j->answers, j->err);
     struct esdb_text answers = es_buffer_text(&j->answers);
     for (size_t i = first; rc == 0 && i < end; i++)
         if (j->waiting[i] == schema) {

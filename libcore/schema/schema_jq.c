@@ -1,15 +1,10 @@
 /* schema_jq.c: runs the steps and the check of a schema in jq. All steps of a schema form one program, so an event is
  * parsed and printed once however old it is. */
-#include <assert.h>
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "libcore/base/json_writer.h"
 #include "libcore/filter/jq_queue.h"
 #include "libcore/schema/schema.h"
-
-#define RUNNING_MAX 64u /* processes that are kept between batches; each takes two descriptors */
 
 /* jq 1.6 lets `try` catch the errors of what follows it, unless it is enclosed in an array. */
 static const char steps_driver[] =
@@ -56,10 +51,11 @@ static int put_driver(struct es_buffer *b, const struct esdb_schema *def, enum e
 }
 
 static int start(struct es_jq_queue *q, const struct esdb_schema *def, const char *what, struct esdb_text program,
-                 struct esdb_error *err) {
+                 bool stays_compiled, struct esdb_error *err) {
     struct esdb_error why = {0};
-    *q = (struct es_jq_queue){
-        .program = program, .options = {.transform = true, .helpers = 1}, .retry = ES_JQ_RETRY_FAILURES};
+    *q = (struct es_jq_queue){.program = program,
+                              .options = {.transform = true, .stays_compiled = stays_compiled, .helpers = 1},
+                              .retry = ES_JQ_RETRY_FAILURES};
     int rc = es_jq_queue_start(q, &why);
     return rc < 0 ? es_fail_stream(err, rc, def->event_type, "%s: %s", what, why.text) : 0;
 }
@@ -68,7 +64,7 @@ static int start(struct es_jq_queue *q, const struct esdb_schema *def, const cha
 
 static int compile(const struct esdb_schema *def, const char *what, struct esdb_text program, struct esdb_error *err) {
     struct es_jq_queue q;
-    int rc = start(&q, def, what, program, err);
+    int rc = start(&q, def, what, program, false, err);
     es_jq_queue_release(&q);
     return rc;
 }
@@ -100,33 +96,6 @@ int es_schema_compile(const struct esdb_schema *def, struct esdb_error *err) {
 
 /* ---- running ---- */
 
-struct es_schema_program {
-    struct es_buffer text;
-    struct es_jq_queue queue;
-};
-
-static int start_program(esdb_schemas *s, struct es_schema *schema, enum es_program_kind kind, struct esdb_error *err) {
-    struct es_schema_program *p = calloc(1, sizeof *p);
-    if (!p)
-        return -ENOMEM;
-    schema->running[kind] = p;
-    s->running++;
-    int rc = put_driver(&p->text, &schema->def, kind);
-    return rc < 0 ? rc : start(&p->queue, &schema->def, kind_names[kind], es_buffer_text(&p->text), err);
-}
-
-void es_schema_stop(esdb_schemas *s, struct es_schema *schema, enum es_program_kind kind) {
-    struct es_schema_program *p = schema->running[kind];
-    if (!p)
-        return;
-    assert(s->running > 0);
-    es_jq_queue_release(&p->queue);
-    es_buffer_release(&p->text);
-    free(p);
-    schema->running[kind] = NULL;
-    s->running--;
-}
-
 /* The drivers catch all failures of an event, unless it makes jq halt, crash, or exceed a limit. */
 static int put_answer(void *answers, const struct es_jq_reply *r, struct esdb_error *err) {
     (void)err;
@@ -148,12 +117,16 @@ static int run(struct es_jq_queue *q, struct esdb_text lines, struct es_buffer *
     return rc < 0 ? rc : es_jq_queue_run(q, true, put_answer, answers, err);
 }
 
-int es_schema_run_jq(esdb_schemas *s, struct es_schema *schema, enum es_program_kind kind, struct esdb_text lines,
+int es_schema_run_jq(const struct esdb_schema *def, enum es_program_kind kind, struct esdb_text lines,
                      struct es_buffer *answers, struct esdb_error *err) {
-    int rc = schema->running[kind] ? 0 : start_program(s, schema, kind, err);
+    struct es_buffer text = {0};
+    struct es_jq_queue q = {0};
+    int rc = put_driver(&text, def, kind);
     if (rc == 0)
-        rc = run(&schema->running[kind]->queue, lines, answers, err);
-    if (rc < 0 || s->running > RUNNING_MAX)
-        es_schema_stop(s, schema, kind);
+        rc = start(&q, def, kind_names[kind], es_buffer_text(&text), true, err);
+    if (rc == 0)
+        rc = run(&q, lines, answers, err);
+    es_jq_queue_release(&q);
+    es_buffer_release(&text);
     return rc;
 }

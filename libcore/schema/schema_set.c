@@ -4,6 +4,7 @@
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
+#include "libcore/files/handle.h"
 #include "libcore/query/one_event.h"
 #include "libcore/schema/schema.h"
 
@@ -100,7 +101,37 @@ static int take_lists(esdb_schemas *s, const struct esdb_event *e) {
     return 0;
 }
 
-/* Fixes the position to load at, and reads the newest change before it. */
+/* The version alone would not do: the log of a node can be replaced under its handle. */
+static bool is_same_change(const esdb_schemas *a, const esdb_schemas *b) {
+    return a->version == b->version && a->change_position == b->change_position && a->change_us == b->change_us;
+}
+
+/* Gives an empty set the schemas of one that remember() has seen. */
+static void share(esdb_schemas *s, const esdb_schemas *from) {
+    struct esdb_schemas shared = *from;
+    shared.as_of = s->as_of;
+    shared.end_position = s->end_position;
+    shared.results = s->results;
+    ++*shared.users;
+    *s = shared;
+}
+
+/* Spares the next cursor of the handle a read for each type. 0 or -ENOMEM. */
+static int remember(esdb_schemas *s) {
+    s->users = es_pool_alloc(&s->memory, sizeof *s->users);
+    if (!s->users)
+        return -ENOMEM;
+    atomic_init(s->users, 1);
+    esdb_schemas *last = calloc(1, sizeof *last);
+    if (!last)
+        return -ENOMEM;
+    share(last, s);
+    esdb_schemas_close(s->db->last_schemas);
+    s->db->last_schemas = last;
+    return 0;
+}
+
+/* Fixes the position to load at, and reads the newest change before it. If the handle knows that, the set is complete. */
 static int load_change(esdb_schemas *s, struct esdb_error *err) {
     struct esdb_event e;
     esdb_cursor *c;
@@ -114,7 +145,12 @@ static int load_change(esdb_schemas *s, struct esdb_error *err) {
     if (rc != 0)
         return rc == ESDB_END ? 0 : rc;
     s->version = (int64_t)e.version;
-    rc = take_lists(s, &e);
+    s->change_position = e.position;
+    s->change_us = e.epoch_us;
+    if (s->db->last_schemas && is_same_change(s, s->db->last_schemas))
+        share(s, s->db->last_schemas);
+    else
+        rc = take_lists(s, &e);
     esdb_cursor_close(c);
     return rc;
 }
@@ -142,14 +178,14 @@ static int load_schemas(esdb_schemas *s, struct esdb_error *err) {
         rc = add_schema(s, s->types[i], &e);
         esdb_cursor_close(c);
     }
-    return rc < 0 ? rc : es_schemas_index(s);
+    if (rc >= 0)
+        rc = es_schemas_index(s);
+    return rc < 0 ? rc : remember(s);
 }
 
 void es_schemas_release(esdb_schemas *s) {
-    for (size_t i = 0; i < s->count; i++)
-        for (int kind = 0; kind < ES_PROGRAM_KINDS; kind++)
-            es_schema_stop(s, &s->schemas[i], kind);
-    es_pool_release(&s->memory);
+    if (!s->users || atomic_fetch_sub(s->users, 1) == 1)
+        es_pool_release(&s->memory);
     es_pool_release(&s->results);
 }
 
@@ -157,12 +193,12 @@ void es_schemas_release(esdb_schemas *s) {
 static int load(esdb_schemas *s, bool first, struct esdb_error *err) {
     struct esdb_schemas now = {.db = s->db, .as_of = s->as_of};
     int rc = load_change(&now, err);
-    if (rc == 0 && !first && now.version == s->version) {
+    if (rc == 0 && !first && is_same_change(&now, s)) {
         s->end_position = now.end_position;
         es_schemas_release(&now);
         return 0;
     }
-    if (rc == 0)
+    if (rc == 0 && !now.users)
         rc = load_schemas(&now, err);
     es_schemas_release(rc == 0 ? s : &now);
     if (rc < 0)

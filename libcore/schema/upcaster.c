@@ -16,8 +16,9 @@
 #define QUEUE_FIRST 16u
 
 struct queue {
-    struct esdb_event events[ES_SCHEMA_BATCH_EVENTS];
-    const char *failures[ES_SCHEMA_BATCH_EVENTS];
+    struct esdb_event *events; /* both point into `arrays` */
+    const char **failures;
+    struct es_buffer arrays;
     size_t count, given;
     size_t room;             /* number of events in the next queue */
     struct es_buffer copies; /* of the stored events */
@@ -170,6 +171,7 @@ void esdb_upcaster_close(esdb_upcaster *u) {
     esdb_schemas_close(u->schemas);
     es_pool_release(&u->types);
     es_buffer_release(&u->queue.copies);
+    es_buffer_release(&u->queue.arrays);
     free(u);
 }
 
@@ -200,6 +202,11 @@ static int collect(esdb_upcaster *u, const struct esdb_event *first) {
     }
     if (q->room < ES_SCHEMA_BATCH_EVENTS)
         q->room *= 2;
+    es_buffer_clear(&q->arrays);
+    if (es_buffer_reserve(&q->arrays, q->count * (sizeof *q->events + sizeof *q->failures)) < 0)
+        return -ENOMEM;
+    q->events = (void *)q->arrays.at;
+    q->failures = (void *)(q->events + q->count);
     const char *at = q->copies.chars;
     for (size_t i = 0; i < q->count && !q->copies.failed; i++)
         at = es_event_restore(at, &q->events[i]);

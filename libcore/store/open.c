@@ -12,6 +12,7 @@
 #include "libcore/files/compressed_segment.h"
 #include "libcore/files/damage_report.h"
 #include "libcore/files/table_file.h"
+#include "libcore/filter/jq_idle.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/version_cache.h"
 #include "libcore/log/live_handle.h"
@@ -52,14 +53,16 @@ esdb *es_new_handle(const char *path, unsigned flags) {
         free(db);
         return NULL;
     }
+    es_jq_idle_store_opened();
     return db;
 }
 
 void esdb_close(esdb *db) {
     if (!db)
         return;
-    if (db->schemas)
-        db->close_schemas(db->schemas);
+    esdb_schemas_close(db->schemas);
+    esdb_schemas_close(db->last_schemas);
+    es_jq_idle_store_closed();
     es_directory_close(db->directory);
     es_version_cache_release(db);
     es_combine_leave(db);

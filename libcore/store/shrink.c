@@ -2,6 +2,7 @@
 #include <malloc.h>
 
 #include "libcore/files/segment.h"
+#include "libcore/filter/jq_idle.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/version_cache.h"
 #include "libcore/observe/pressure_level.h"
@@ -18,6 +19,7 @@ static bool is_needed(esdb *db, const struct es_segment *s) {
 
 void esdb_shrink(esdb *db) {
     bool any_compressed = false;
+    es_jq_idle_end_all();
     es_version_cache_release(db);
     es_segments_rest(db, is_needed);
     for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)

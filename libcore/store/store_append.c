@@ -27,7 +27,6 @@ static int load(esdb *db, bool behind, struct esdb_error *err) {
     int rc = behind ? esdb_confirm(db, db->lock_timeout_ms, err) : 0;
     if (rc < 0)
         return rc;
-    db->close_schemas = esdb_schemas_close;
     return db->schemas ? esdb_schemas_refresh(db->schemas, err) : esdb_schemas_open(db, UINT64_MAX, &db->schemas, err);
 }
 
