@@ -8,6 +8,7 @@
 #include "serve/rest/consistency.h"
 #include "serve/rest/expect.h"
 #include "serve/rest/seen.h"
+#include "serve/rest/small_fold.h"
 #include "serve/runner/tool.h"
 
 /* ---- the headers ---- */
@@ -116,6 +117,8 @@ static void read_present(struct http_request *r) {
         return;
     }
     if (rc == 0 ? !sv_tag_stream(r, &info) : rc == ESDB_ENOTFOUND && !check_missing(r))
+        return;
+    if (rc == 0 && sv_fold_small(r, &info))
         return;
     if (rc == 0) {
         /* A fold that is limited gives no state for a stream without events. */

@@ -243,3 +243,34 @@ same_as() {
     expect 204 DELETE '/streams/s?hard&confirm=s'
     expect 409 POST /streams/s -d '{"event_type":"A"}'
 }
+
+@test "upcasts and reducers stay compiled, and follow schemas, erasures and a replaced store" {
+    local reduce='[.,$event.data.m]' path='/state/s?upcast&reduce=%5B.,$event.data.m%5D' helpers
+    printf '{"event_type":"A","data":{"n":%d}}\n' 1 2 | esdb-append -q s
+    esdb-schema register -q A --version 2 --step-jq '1=.data.m = .data.n'
+    start_server
+    same_as "$path" esdb-fold s --upcast --reduce "$reduce"
+    helpers=$(pgrep -x esdb-jq -P "$SERVER")
+    assert_equal "$(wc -l <<<"$helpers")" 2
+    same_as '/streams/s?upcast' esdb-read s --upcast
+    expect 200 GET "$path"
+    assert_equal "$(pgrep -x esdb-jq -P "$SERVER")" "$helpers"
+
+    xargs kill -KILL <<<"$helpers"
+    wait_for 5 sh -c "[ \$(pgrep -c -r Z -P $SERVER) = 2 ]"
+    expect 200 GET '/streams/s?upcast'
+    esdb-schema register -q A --version 3 --step-jq '1=.data.m = .data.n' --step-jq '2=.data.m *= 10'
+    expect 200 GET "$path"
+    assert_output '[[null,10],20]'
+    esdb-scavenge -q --erase "$(esdb-read s --first | jq -r .event_id)"
+    same_as "$path" esdb-fold s --upcast --reduce "$reduce"
+    same_as '/state/s?reduce=error(1)' esdb-fold s --reduce 'error(1)'
+    same_as '/state/s?absent=x' esdb-fold s --absent x
+
+    esdb-append -q -S other --create -t A -d n=7 s
+    esdb-schema register -q -S other A --version 2 --step-jq '1=.data.m = -.data.n'
+    mv "$ESDB_STORE" former
+    mv other "$ESDB_STORE"
+    expect 200 GET "$path"
+    assert_output '[null,-7]'
+}
