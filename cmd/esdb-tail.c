@@ -28,6 +28,8 @@ static const struct cmd_tool tool = {
                 "esdb-tail --all --from start | jq .event_type\n"
                 "# What happened in the last hour, then live\n"
                 "esdb-tail --all --since -1h\n"
+                "# For a read model: also what it must delete\n"
+                "esdb-tail 'orders-*' --from start --erasures --until-end\n"
                 "# Catch up and end\n"
                 "esdb-tail --all --from 5000 --until-end",
     .notes = "Past and new events come in order of positions, without gaps or duplicates.\n"

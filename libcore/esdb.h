@@ -242,6 +242,13 @@ enum esdb_query_flags {
     ESDB_ALL_TAGS = 64,   /* require all the tags instead of any */
     ESDB_AS_SHOWN = 128,  /* archives only: omit events deleted or truncated after they were archived */
     ESDB_UPCAST = 256,    /* return events in their current version: see esdb_upcaster_open() and _next() */
+
+    /* Also return a notice for each erasure ("$event-erased") and permanent deletion ("$stream-closed") in the selected
+     * streams, whatever the filters and the range of versions. It has the stream, the erased or last version, and no data;
+     * position, time and id are its own. Appended events of these two types are left out. ESDB_EINCOMPLETE: a notice was
+     * missed, because compaction has removed the stream's name; it waits only for subscriptions. ESDB_EUSAGE with system
+     * streams, archives, folds and links. */
+    ESDB_WITH_ERASURES = 2048,
 };
 
 /* Matches a top-level metadata member whose value is the string `value`, or a number, true, false or null spelled so. */

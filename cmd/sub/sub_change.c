@@ -6,6 +6,7 @@
 #include "cmd/select/as_of.h"
 #include "cmd/sub/sub.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 
 /* With --json, reports what was done. key: of the position that it concerns; NULL: none. */
 static void say(const struct sub_request *r, const char *name, const char *done, const char *key, uint64_t position) {
@@ -103,7 +104,7 @@ int cmd_sub_move(esdb *db, const struct sub_request *r, char **operands, int cou
 /* ---- parked ---- */
 
 /* Adds the members of the record of a parked event. ESDB_END: it no longer exists. */
-static int put_record(struct es_buffer *b, esdb *db, struct esdb_text stream, uint64_t version,
+static int put_record(struct es_buffer *b, esdb *db, struct esdb_text stream, uint64_t version, bool *is_notice,
                       struct esdb_error *err) {
     struct esdb_query q;
     struct esdb_event e;
@@ -120,20 +121,21 @@ static int put_record(struct es_buffer *b, esdb *db, struct esdb_text stream, ui
     if ((rc = esdb_cursor_next(cursor, &e, err)) == 0 && e.data.len >= 2) {
         es_buffer_add(b, e.data.at + 1, e.data.len - 2);
         es_put_number(b, "parked_us", e.epoch_us);
+        *is_notice = fmt_json_get(e.data, "notice").at != NULL;
     }
     esdb_cursor_close(cursor);
     return rc;
 }
 
 /* Adds the event at a position, or null if it was deleted. */
-static int put_event(struct es_buffer *b, esdb *db, uint64_t position, struct esdb_error *err) {
+static int put_event(struct es_buffer *b, esdb *db, uint64_t position, bool is_notice, struct esdb_error *err) {
     struct esdb_query q;
     struct esdb_event e;
     esdb_cursor *cursor;
     int rc;
 
     esdb_query_init(&q);
-    q.flags = ESDB_WITH_SYSTEM | ESDB_ALL;
+    q.flags = ESDB_ALL | (is_notice ? ESDB_WITH_ERASURES : ESDB_WITH_SYSTEM);
     q.from_position = q.to_position = position;
     if ((rc = esdb_cursor_resume(db, &q, NULL, 0, &cursor, err)) != 0)
         return rc;
@@ -210,11 +212,15 @@ static int list_parked(esdb *db, const struct sub_request *r, const char *action
             rc = put_parked_row(db, name, &list[i], &err);
             continue;
         }
-        if ((rc = put_record(b, db, stream, list[i].version, &err)) != 0)
+
+        bool is_notice = false;
+
+        rc = put_record(b, db, stream, list[i].version, &is_notice, &err);
+        if (rc != 0)
             continue;
         es_put_bool(b, "retry", list[i].retry);
         if (strcmp(action, "show") == 0)
-            rc = put_event(b, db, list[i].position, &err);
+            rc = put_event(b, db, list[i].position, is_notice, &err);
         cmd_print_record(b);
     }
     return rc >= 0 ? 0 : cmd_report(rc, &err);

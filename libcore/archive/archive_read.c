@@ -179,6 +179,8 @@ static bool is_reverse(const esdb_archive_cursor *c) {
 
 int esdb_archive_cursor_open(esdb_archive *a, const struct esdb_query *q, esdb_archive_cursor **out,
                              struct esdb_error *err) {
+    if (q->flags & ESDB_WITH_ERASURES)
+        return es_fail(err, ESDB_EUSAGE, "archives cannot be read with notices of erasures");
     esdb_archive_cursor *c = calloc(1, sizeof *c);
     if (!c)
         return es_fail(err, -ENOMEM, "archives");

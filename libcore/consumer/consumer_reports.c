@@ -44,7 +44,7 @@ int es_consumer_check_checkpoint(struct es_consumer *c, esdb_subscription *sub, 
     const struct esdb_query *selected = esdb_selector_query(selector);
 
     esdb_query_init(&q); /* only the streams matter, and the filters might start jq */
-    q.flags = selected->flags & (ESDB_ALL | ESDB_WITH_SYSTEM | ESDB_LITERAL | ESDB_REGEX);
+    q.flags = selected->flags & (ESDB_ALL | ESDB_WITH_SYSTEM | ESDB_LITERAL | ESDB_REGEX | ESDB_WITH_ERASURES);
     q.streams = selected->streams;
     q.stream_count = selected->stream_count;
     q.partition = sub->part;

@@ -21,9 +21,9 @@ struct esdb_selector {
 static const struct {
     const char *key;
     unsigned flag;
-} flags[] = {{"all", ESDB_ALL},      {"system", ESDB_WITH_SYSTEM}, {"literal", ESDB_LITERAL},
-             {"regex", ESDB_REGEX},  {"all_tags", ESDB_ALL_TAGS},  {"invert", ESDB_INVERT},
-             {"upcast", ESDB_UPCAST}};
+} flags[] = {{"all", ESDB_ALL},       {"system", ESDB_WITH_SYSTEM},    {"literal", ESDB_LITERAL},
+             {"regex", ESDB_REGEX},   {"all_tags", ESDB_ALL_TAGS},     {"invert", ESDB_INVERT},
+             {"upcast", ESDB_UPCAST}, {"erasures", ESDB_WITH_ERASURES}};
 enum { FLAGS = sizeof flags / sizeof flags[0] };
 
 /* ---- writing ---- */

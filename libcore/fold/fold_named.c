@@ -323,6 +323,8 @@ int esdb_fold_continue(esdb_fold *f, esdb *db, struct esdb_text name, const stru
         return es_fail(err, ESDB_EUSAGE, "a projection has a single state, and cannot compute statistics");
     if (f->count > 0)
         return es_fail(err, ESDB_EUSAGE, "this fold already has a state");
+    if (q && q->flags & ESDB_WITH_ERASURES)
+        return es_fail(err, ESDB_EUSAGE, "a projection takes no notices of erasures; it is rebuilt after one");
     f->is_projection = true;
     int rc = hold(&n, q, anew, timeout_ms, err);
     if (rc == 0)

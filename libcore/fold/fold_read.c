@@ -309,6 +309,8 @@ int esdb_fold_read(esdb_fold *f, esdb *db, const struct esdb_query *q, struct es
     size_t count = 0;
     if (f->count > 0)
         return es_fail(err, ESDB_EUSAGE, "this fold already has a state");
+    if (q->flags & ESDB_WITH_ERASURES)
+        return es_fail(err, ESDB_EUSAGE, "a fold takes no notices of erasures");
     es_fold_clear(f); /* an earlier read may have failed */
     int rc = es_stream_filter_init(&filter, q, err);
     if (rc < 0)

@@ -21,8 +21,7 @@ bool es_copy_source_of(struct esdb_text stream, struct esdb_text metadata, struc
 
 bool es_copy_source_is_gone(const struct es_tombstones *tombstones, const struct es_copy_source *o) {
     struct esdb_text stream = es_copy_source_stream(o);
-    char closed[FMT_CLOSED_LEN];
     if (es_tombstones_first(tombstones, stream) == UINT64_MAX || es_tombstones_erased(tombstones, stream, o->version))
         return true;
-    return es_tombstones_knows(tombstones, es_tombstones_hashed(stream, closed));
+    return es_tombstones_is_forgotten(tombstones, stream);
 }

@@ -280,6 +280,17 @@ static int set(struct es_tombstones *l, struct esdb_text stream, const struct es
     return 0;
 }
 
+bool es_tombstones_is_forgotten(const struct es_tombstones *l, struct esdb_text stream) {
+    char room[FMT_CLOSED_LEN];
+    return es_tombstones_knows(l, es_tombstones_hashed(stream, room));
+}
+
+int es_tombstones_forget(struct es_tombstones *l, struct esdb_text stream) {
+    const struct es_stream_tombstones closed = {.first_version = UINT64_MAX, .closed = true};
+    char room[FMT_CLOSED_LEN];
+    return set(l, es_tombstones_hashed(stream, room), &closed);
+}
+
 int es_tombstones_take(struct es_tombstones *l, const struct fmt_event *e) {
     struct fmt_tombstone tombstones;
     if (!fmt_is_meta(e->stream_id) || !fmt_tombstone_decode(e, &tombstones))

@@ -99,6 +99,11 @@ void es_tombstones_find(const struct es_tombstones *l, struct esdb_text stream, 
 /* Returns whether anything is known about this name, of a stream or "$closed:HASH". */
 bool es_tombstones_knows(const struct es_tombstones *l, struct esdb_text name);
 
+/* Whether "$meta:$closed:HASH" exists for the stream, so that its name may go. The second function takes note of one that was
+ * just written, which moves l->names. 0 or -ENOMEM. */
+bool es_tombstones_is_forgotten(const struct es_tombstones *l, struct esdb_text stream);
+int es_tombstones_forget(struct es_tombstones *l, struct esdb_text stream);
+
 /* Returns whether any event was erased, or any stream permanently deleted. */
 bool es_tombstones_have_erasures(const struct es_tombstones *l);
 

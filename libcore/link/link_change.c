@@ -111,6 +111,8 @@ static int check_definition(esdb *db, const struct esdb_link_definition *d, stru
         return es_fail(err, ESDB_EUSAGE, "a link cannot select a partition");
     if (d->program.at && !fmt_utf8_valid(d->program.at, d->program.len, NULL))
         return es_fail(err, ESDB_EUSAGE, "the program is not valid UTF-8");
+    if (q->flags & ESDB_WITH_ERASURES)
+        return es_fail(err, ESDB_EUSAGE, "a link takes no notices of erasures");
     if (d->program.at && q->select.at && q->flags & ESDB_INVERT)
         return es_fail(err, ESDB_EUSAGE, "a link with a program cannot invert --select; use '(EXPR) | not'");
     int rc = esdb_cursor_resume(db, q, NULL, 0, &c, err);

@@ -7,10 +7,12 @@
 
 #include "format/snapshot_record.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "libcore/append/condition.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/query/erased_event.h"
+#include "libcore/query/erasure_notice.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/link_snapshot.h"
 #include "libcore/query/one_event.h"
@@ -71,6 +73,10 @@ static int parked_is_stale(struct es_copies *c, const struct fmt_event *e, bool 
     esdb_cursor *cursor;
     if (!es_copy_source_read(e->data, &o) || o.version > INT64_MAX)
         return 0;
+    if (fmt_json_get(e->data, ES_PARKED_NOTICE_KEY).at) { /* all that it has of the stream is the name */
+        *out = c->tombstones && es_tombstones_is_forgotten(c->tombstones, es_copy_source_stream(&o));
+        return 0;
+    }
     int rc = pass_records(c->db, &o, err);
     if (rc == 0 && !es_copies_are_in(es_copy_source_stream(&o)))
         return source_is_gone(c, &o, out, err);

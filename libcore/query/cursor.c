@@ -10,6 +10,7 @@
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/cursor.h"
+#include "libcore/query/erasure_notice.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
@@ -71,6 +72,10 @@ static int open_merge(struct esdb_cursor *c, const struct es_horizon *v, const s
                                     .tombstones_end =
                                         c->tombstones_end < v->end_position ? c->tombstones_end : v->end_position,
                                     .reverse = c->flags & ESDB_REVERSE};
+    if (c->flags & ESDB_WITH_ERASURES) { /* tombstones have versions of their own */
+        range.from_version = 0;
+        range.to_version = UINT64_MAX;
+    }
     int rc = es_merge_init(&c->merge, c->db, names, count, &range, v, err);
     bool by_event = c->merge.erased || c->merge.damage.code != 0; /* with damage, a merge may not know all deletions */
     for (size_t i = 0; i < count; i++)                            /* copies are hidden with their sources */
@@ -108,6 +113,10 @@ static int choose(struct esdb_cursor *c, const struct es_horizon *v, struct esdb
     int rc = history ? es_stream_filter_names(&c->streams, &names, &name_count) : 0;
     if (rc == 0 && history && (!names || c->filter.ids.count > 0))
         rc = es_filter_keys(&c->filter, &hashes, &hash_count, &key);
+    if (rc == 0 && c->flags & ESDB_WITH_ERASURES && hash_count > 0)
+        rc = es_notices_add_keys(&hashes, &hash_count);
+    else if (rc == 0 && c->flags & ESDB_WITH_ERASURES && names)
+        rc = es_notices_add_names(&names, &name_count);
     if (rc == 0 && (hash_count > 0 || !names))
         rc = open_tombstones(c, v, err);
     if (rc < 0)
@@ -154,6 +163,8 @@ static int open_upcasting(struct esdb_cursor *c, const struct esdb_query *q, str
 
 static int open_stored(struct esdb_cursor *c, const struct esdb_query *q, struct esdb_error *err) {
     int rc = es_stream_filter_init(&c->streams, q, err);
+    if (rc == 0)
+        rc = es_notices_check_query(q, err);
     if (rc == 0)
         rc = es_filter_init(&c->filter, q, err);
     es_select_init(&c->select, &c->filter, q->select_timeout_ms);
@@ -242,6 +253,13 @@ void esdb_cursor_close(esdb_cursor *c) {
 
 /* ---- what retention has removed ---- */
 
+/* A merge passes a missing tombstone without a sign, so it answers for all that it has read. */
+static uint64_t first_uncertain_notice(const struct esdb_cursor *c) {
+    if (c->state != MERGE || c->seen == c->from_position)
+        return c->seen;
+    return c->from_position > 0 ? c->from_position : 1;
+}
+
 /* Returns ESDB_EINCOMPLETE if a removal that is recorded from `from` up to `end` concerns events that are still to be
  * read. */
 static int check_removals(struct esdb_cursor *c, uint64_t from, uint64_t end, struct esdb_error *err) {
@@ -255,7 +273,10 @@ static int check_removals(struct esdb_cursor *c, uint64_t from, uint64_t end, st
         unread.from_position = c->seen;
     else if (c->explain.events_read > 0)
         unread.to_position = c->seen > 1 ? c->seen - 2 : 0;
-    return es_removals_check(c->db, &c->streams, &unread, from, end, err);
+    int rc = 0;
+    if (c->flags & ESDB_WITH_ERASURES && !(c->flags & ESDB_REVERSE))
+        rc = es_notices_check_forgotten(c->db, &c->streams, first_uncertain_notice(c), from, end, err);
+    return rc < 0 ? rc : es_removals_check(c->db, &c->streams, &unread, from, end, err);
 }
 
 /* Before the first event: what was removed since the bookmark was made. */
@@ -270,11 +291,11 @@ static int check_since_bookmark(struct esdb_cursor *c, struct esdb_error *err) {
 }
 
 /* While reading: removed events stay readable until compaction, so the cursor looks only when it meets a rewritten
- * segment, or an emptied event. A merge also notices by itself that versions are missing. */
-static int check_since_opening(struct esdb_cursor *c, bool is_emptied, struct esdb_error *err) {
+ * segment, or in a merge an emptied event or the end of its notices. A merge also notices by itself that versions are missing. */
+static int check_since_opening(struct esdb_cursor *c, bool is_in_doubt, struct esdb_error *err) {
     struct es_cursor_removals *r = &c->removals;
     uint64_t rewritten = c->scan.rewritten + c->keys.rewritten + c->back.rewritten, end;
-    if (rewritten == r->rewritten && !(is_emptied && c->state == MERGE))
+    if (rewritten == r->rewritten && !(is_in_doubt && c->state == MERGE))
         return 0;
     r->rewritten = rewritten;
     if (c->flags & ES_MAY_SKIP)
@@ -378,9 +399,24 @@ static bool is_gone(const struct es_tombstones *tombstones, const struct fmt_eve
            es_tombstones_first(tombstones, e->stream_id) == UINT64_MAX;
 }
 
+static bool is_in_range(const struct esdb_cursor *c, const struct fmt_event *e, uint64_t position) {
+    return position >= c->from_position && position <= c->to_position && e->epoch_us >= c->since_us &&
+           e->epoch_us <= c->until_us;
+}
+
+/* Such an event is shown as a notice or not at all: whoever may append must not be able to forge one. */
+static bool is_left_to_notices(const struct esdb_cursor *c, const struct fmt_event *e) {
+    return c->flags & ESDB_WITH_ERASURES && (fmt_is_meta(e->stream_id) || es_is_notice_type(e->event_type));
+}
+
+static bool show_notice(struct esdb_cursor *c, const struct fmt_event *e, uint64_t position, struct esdb_event *out) {
+    c->scan.kept.prepared = (struct esdb_text){0}; /* of the tombstone */
+    return is_in_range(c, e, position) && es_notice_show(e, position, out) &&
+           es_stream_filter_wants(&c->streams, out->stream_id);
+}
+
 static bool wanted(struct esdb_cursor *c, const struct fmt_event *e, uint64_t position) {
-    if (position < c->from_position || position > c->to_position || e->version < c->from_version ||
-        e->version > c->to_version || e->epoch_us < c->since_us || e->epoch_us > c->until_us ||
+    if (!is_in_range(c, e, position) || e->version < c->from_version || e->version > c->to_version ||
         e->flags & FMT_EVENT_ERASED || (c->present && is_gone(c->present, e)))
         return false;
     return (c->state == MERGE || es_stream_filter_wants(&c->streams, e->stream_id)) &&
@@ -410,7 +446,8 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
             return ESDB_PAUSED;
         int rc = step(c, &e, &position, err);
         if (rc >= 0) {
-            int removed = check_since_opening(c, rc == 0 && e.flags & FMT_EVENT_ERASED, err);
+            bool is_in_doubt = rc == 0 ? e.flags & FMT_EVENT_ERASED : c->flags & ESDB_WITH_ERASURES;
+            int removed = check_since_opening(c, is_in_doubt, err);
             rc = removed < 0 ? removed : rc;
         }
         if (rc == ESDB_EINCOMPLETE)
@@ -434,6 +471,12 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
         c->seen = position + 1;
         if (c->tombstones && (rc = es_tombstones_take(c->tombstones, &e)) < 0)
             return es_fail(err, rc, "%s", c->db->path);
+        if (is_left_to_notices(c, &e)) {
+            *verdict = ES_VERDICT_YES;
+            if (show_notice(c, &e, position, out))
+                return 0;
+            continue;
+        }
         if (!wanted(c, &e, position))
             continue;
         es_event_show(&e, position, out);
@@ -459,7 +502,9 @@ static int next_stored(struct esdb_cursor *c, struct esdb_event *out, struct esd
 /* Sets *gone if the event was erased or permanently deleted since the cursor began. */
 static int was_erased(esdb_cursor *c, const struct esdb_event *e, bool *gone, struct esdb_error *err) {
     *gone = false;
-    return c->flags & ES_WITH_HIDDEN ? 0 : es_erasure_watch_ask(&c->erasures, e, gone, err);
+    if (c->flags & ES_WITH_HIDDEN || es_is_notice(c->flags, e))
+        return 0;
+    return es_erasure_watch_ask(&c->erasures, e, gone, err);
 }
 
 /* Withholding is the last step, since events may have waited for jq. */
@@ -494,7 +539,8 @@ int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *
 }
 
 unsigned es_cursor_flags_again(const esdb_cursor *c) {
-    return ESDB_ALL | ESDB_WITH_SYSTEM | (c ? c->flags & ESDB_UPCAST : 0);
+    unsigned kept = c ? c->flags & (ESDB_UPCAST | ESDB_WITH_ERASURES) : 0;
+    return ESDB_ALL | kept | (kept & ESDB_WITH_ERASURES ? 0 : ESDB_WITH_SYSTEM);
 }
 
 uint64_t esdb_cursor_position(const esdb_cursor *c) {

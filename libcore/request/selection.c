@@ -67,6 +67,12 @@ const struct es_option es_upcast_options[] = {
     {0},
 };
 
+const struct es_option es_erasure_options[] = {
+    {0, "erasures", NULL, "include notices of erasures ($event-erased) and permanent deletions ($stream-closed)",
+     ES_OPT_ERASURES, .flags = ES_REMOTE | ES_NEWER},
+    {0},
+};
+
 const struct es_option es_as_of_options[] = {AS_OF, {0}};
 
 const struct es_option es_stream_operands[] = {
@@ -226,6 +232,8 @@ int es_selection_take(struct es_selection *s, int id, const char *value, struct 
         return set_flag(s, ESDB_INVERT);
     case ES_OPT_UPCAST:
         return set_flag(s, ESDB_UPCAST);
+    case ES_OPT_ERASURES:
+        return set_flag(s, ESDB_WITH_ERASURES);
     case ES_OPT_SINCE:
         return es_parse_time(value, &q->since_us, err);
     case ES_OPT_UNTIL:

@@ -32,10 +32,12 @@ enum {
     ES_OPT_SINCE,
     ES_OPT_UNTIL,
     ES_OPT_AS_OF,
-    ES_OPT_UNION
+    ES_OPT_UNION,
+    ES_OPT_ERASURES
 };
 
 extern const struct es_option es_selection_options[], es_filter_options[], es_upcast_options[], es_time_options[];
+extern const struct es_option es_erasure_options[];
 extern const struct es_option es_as_of_options[];   /* --as-of alone */
 extern const struct es_option es_stream_operands[]; /* the operands of a tool, as a parameter */
 
@@ -45,6 +47,8 @@ extern const struct es_option es_stream_operands[]; /* the operands of a tool, a
     { "Filters (an event must pass each kind that is given)", es_filter_options }
 #define ES_GROUP_UPCAST \
     { "Schemas", es_upcast_options }
+#define ES_GROUP_ERASURES \
+    { "Read models", es_erasure_options }
 #define ES_GROUP_TIME \
     { "Time", es_time_options }
 

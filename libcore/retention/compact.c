@@ -29,11 +29,11 @@
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
+#include "libcore/retention/closed_names.h"
 #include "libcore/retention/compact_segment.h"
 #include "libcore/retention/erase.h"
 #include "libcore/retention/retention.h"
 #include "libcore/store/store.h"
-#include "libcore/stream/delete.h"
 #include "libcore/subscription/subscription.h"
 
 /* ---- one segment ---- */
@@ -253,33 +253,17 @@ static int each(struct es_compaction *c, const uint64_t *names, size_t count, st
     return rc;
 }
 
-/* Collects the names of permanently deleted streams that were not forgotten yet; they point into tombstones->names. */
-static int closed_names(const struct es_compaction *c, struct es_buffer *out) {
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && i < c->tombstones->slots; i++) {
-        const struct es_tombstones_entry *e = &c->tombstones->slot[i];
-        struct esdb_text name = es_tombstones_name(c->tombstones, e);
-        if (e->name_len && e->first_version == UINT64_MAX && !fmt_is_system(name))
-            rc = es_buffer_add(out, &name, sizeof name);
-    }
-    return rc;
-}
-
 /* Once no events of permanently deleted streams are left, removes their names too. The oldest segments come first, so
  * that the event that deleted a stream is removed last. A hash of each name is recorded before, so that it cannot be
  * reused. */
 static int forget_closed(struct es_compaction *c, const uint64_t *names, size_t count, struct esdb_error *err) {
-    struct es_buffer closed = {0};
-    int rc = c->out->left == 0 ? closed_names(c, &closed) : 0;
-    if (rc == 0 && closed.len > 0) {
-        rc = es_closed_note(c->db, (const struct esdb_text *)(const void *)closed.at,
-                            closed.len / sizeof(struct esdb_text), err);
+    size_t forgotten = 0;
+    int rc = c->out->left == 0 ? es_closed_names_forget(c->db, c->tombstones, &forgotten, err) : 0;
+    if (rc == 0 && forgotten > 0) {
         c->forgets = true;
-        c->out->forgotten = closed.len / sizeof(struct esdb_text);
-        if (rc == 0)
-            rc = each(c, names, count, err);
+        c->out->forgotten = forgotten;
+        rc = each(c, names, count, err);
     }
-    es_buffer_release(&closed);
     return rc < 0 ? es_fail(err, rc, "%s: removing the names of permanently deleted streams", c->db->path) : 0;
 }
 

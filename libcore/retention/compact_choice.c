@@ -39,12 +39,19 @@ static int system_fate(struct es_compaction *c, const struct fmt_event *e) {
     return is_stale ? ES_BLANK : ES_KEEP;
 }
 
+/* The tombstones of a closed stream go only once the hash of its name is recorded. */
+static bool goes_with_closed(const struct es_compaction *c, struct esdb_text name) {
+    bool with_meta = c->forgets && fmt_is_meta(name) &&
+                     es_tombstones_is_forgotten(c->tombstones, fmt_name_after(name, FMT_META_PREFIX));
+    return es_is_about_closed(c->tombstones, with_meta, name);
+}
+
 /* Removes only what cannot become visible again: a deleted stream can be undeleted. */
 int es_compaction_fate(struct es_compaction *c, const struct fmt_event *e) {
     struct es_stream_tombstones tombstones;
     bool newest = false;
     es_tombstones_find(c->tombstones, e->stream_id, &tombstones);
-    if (tombstones.closed || es_is_about_closed(c->tombstones, c->forgets, e->stream_id))
+    if (tombstones.closed || goes_with_closed(c, e->stream_id))
         return ES_REMOVE;
     if (fmt_is_system(e->stream_id) && e->version >= tombstones.truncated_before)
         return system_fate(c, e);
@@ -130,7 +137,7 @@ static int stream_changes(struct es_compaction *c, struct es_view *v, struct esd
     struct es_stream_tombstones tombstones;
     bool newest = true, blank;
     es_tombstones_find(c->tombstones, name, &tombstones);
-    *out = tombstones.closed || es_is_about_closed(c->tombstones, c->forgets, name);
+    *out = tombstones.closed || goes_with_closed(c, name);
     int rc = *out ? 0 : superseded_change(c, v, name, s, out, err);
     if (rc == 0 && !*out)
         rc = copies_change(c, v, name, s, out, err);

@@ -18,6 +18,7 @@ struct es_hold {
     bool all;             /* every stream, because names alone do not determine what it selects */
     bool with_system;     /* `all` and wildcards include system streams */
     bool literal;
+    bool takes_notices;              /* ESDB_WITH_ERASURES */
     size_t name_at, name_len;        /* in es_holds.text */
     size_t streams_at, stream_count; /* each: u32 length, text; in es_holds.text */
 };
@@ -31,6 +32,8 @@ void es_holds_release(struct es_holds *h);
 /* Returns the lowest position that a subscription to the stream still needs; UINT64_MAX: none. *holder: name of the
  * subscription; valid as long as h. */
 uint64_t es_holds_find(const struct es_holds *h, struct esdb_text stream, struct esdb_text *holder);
+/* The same among those that take notices of erasures. */
+uint64_t es_holds_find_notices(const struct es_holds *h, struct esdb_text stream, struct esdb_text *holder);
 
 /* ---- plans ---- */
 

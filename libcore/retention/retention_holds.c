@@ -10,6 +10,7 @@
 #include "libcore/index/link_stream.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/link/link.h"
+#include "libcore/query/erasure_notice.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
 #include "libcore/snapshot/snapshot.h"
@@ -85,6 +86,7 @@ static void add_streams(struct es_holds *h, struct es_hold *hold, struct esdb_te
     char pattern[PATTERN_MAX];
     hold->streams_at = h->text.len;
     hold->literal = fmt_json_get(selector, "literal").len > 0;
+    hold->takes_notices = fmt_json_get(selector, "erasures").len > 0;
     hold->all = !list.at || fmt_json_get(selector, "regex").len > 0;
     hold->with_system = fmt_json_get(selector, "system").len > 0 || (!list.at && !fmt_json_get(selector, "all").at);
     fmt_json_walk_init(&w, list);
@@ -142,6 +144,7 @@ static int add_parked(esdb *db, struct es_holds *h, struct es_hold hold, struct 
     hold.position = entry->position;
     hold.streams_at = h->text.len;
     hold.literal = true;
+    hold.takes_notices = es_is_notice_type(p.event_type);
     add_stream(h, &hold, p.stream_id);
     add_hold(h, &hold);
     free(texts);
@@ -294,13 +297,22 @@ static bool wants(const struct es_holds *h, const struct es_hold *hold, struct e
     return found && (hold->parts == 0 || esdb_partition(stream, hold->parts) == hold->part);
 }
 
-uint64_t es_holds_find(const struct es_holds *h, struct esdb_text stream, struct esdb_text *holder) {
+static uint64_t find_lowest(const struct es_holds *h, struct esdb_text stream, bool of_notices,
+                            struct esdb_text *holder) {
     uint64_t lowest = UINT64_MAX;
     const struct es_hold *hold = (const struct es_hold *)(const void *)h->hold.at;
     for (size_t i = 0; i < h->hold.len / sizeof *hold; i++)
-        if (hold[i].position < lowest && wants(h, &hold[i], stream)) {
+        if (hold[i].position < lowest && (hold[i].takes_notices || !of_notices) && wants(h, &hold[i], stream)) {
             lowest = hold[i].position;
             *holder = (struct esdb_text){(const char *)h->text.at + hold[i].name_at, hold[i].name_len};
         }
     return lowest;
+}
+
+uint64_t es_holds_find(const struct es_holds *h, struct esdb_text stream, struct esdb_text *holder) {
+    return find_lowest(h, stream, false, holder);
+}
+
+uint64_t es_holds_find_notices(const struct es_holds *h, struct esdb_text stream, struct esdb_text *holder) {
+    return find_lowest(h, stream, true, holder);
 }

@@ -10,6 +10,7 @@
 
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/union.h"
+#include "libcore/query/erasure_notice.h"
 #include "libcore/query/hidden.h"
 #include "libcore/schema/schema.h"
 
@@ -36,6 +37,7 @@ struct esdb_upcaster {
     struct es_filter filter;
     struct es_select select;
     uint64_t left, given;
+    unsigned flags;         /* of the query */
     uint64_t step_max;      /* of the query */
     uint64_t next_position; /* after the last event that was returned, or reported as a failure */
     esdb_event_source source;
@@ -138,6 +140,7 @@ int esdb_upcaster_open(esdb *db, const struct esdb_query *q, struct esdb_query *
     if (!u)
         return es_fail(err, -ENOMEM, "upcasting");
     u->left = q->limit;
+    u->flags = q->flags;
     u->step_max = q->step_max;
     u->next_position = q->from_position;
     u->queue.room = QUEUE_FIRST;
@@ -261,8 +264,11 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
     esdb_upcaster *u = context;
     for (uint64_t examined = 0; u->step_max == 0 || examined < u->step_max; examined++) {
         int rc = next_upcast(u, out, err);
-        if (rc != 0 || (*verdict = es_filter_judge(&u->filter, out)) != ES_VERDICT_NO)
+        if (rc != 0)
             return rc;
+        *verdict = es_is_notice(u->flags, out) ? ES_VERDICT_YES : es_filter_judge(&u->filter, out);
+        if (*verdict != ES_VERDICT_NO)
+            return 0;
     }
     return ESDB_PAUSED;
 }

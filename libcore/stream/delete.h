@@ -42,6 +42,9 @@ int es_id_erase(esdb *db, struct esdb_text event_id, struct esdb_text source, st
 /* Records that these names are closed, without storing the names, so that their "$meta:STREAM" may be removed. */
 int es_closed_note(esdb *db, const struct esdb_text *streams, size_t count, struct esdb_error *err);
 
+/* Finds the position of the tombstone of a permanently deleted stream; 0: it is gone. */
+int es_closed_position(esdb *db, struct esdb_text stream, uint64_t *out, struct esdb_error *err);
+
 /* The type of an event without content that keeps the versions of a restored stream consecutive. */
 #define ES_PLACEHOLDER_TYPE "$erased"
 

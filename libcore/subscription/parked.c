@@ -10,6 +10,7 @@
 #include "libcore/base/number.h"
 #include "libcore/observe/spans.h"
 #include "libcore/query/copies.h"
+#include "libcore/query/erasure_notice.h"
 #include "libcore/query/one_event.h"
 #include "libcore/subscription/subscription.h"
 
@@ -38,7 +39,7 @@ static void put_any(struct es_buffer *b, const char *key, struct esdb_text text)
     es_buffer_release(&copy);
 }
 
-static void encode(struct es_buffer *b, const struct esdb_parked *p) {
+static void encode(struct es_buffer *b, const struct esdb_parked *p, bool is_notice) {
     es_put_object(b, NULL);
     es_put_number(b, "position", p->position);
     put_any(b, "stream_id", p->stream_id);
@@ -52,6 +53,8 @@ static void encode(struct es_buffer *b, const struct esdb_parked *p) {
         es_put_number(b, "exit_status", (uint64_t)p->exit_status);
     if (p->stderr_tail.len > 0)
         put_any(b, "stderr", p->stderr_tail);
+    if (is_notice)
+        es_put_bool(b, ES_PARKED_NOTICE_KEY, true);
     es_put_end(b);
 }
 
@@ -81,20 +84,42 @@ static int expect_copy(esdb *db, const struct esdb_parked *p, esdb_batch *b, str
     return es_copies_expect_no_erasure(b, db, end, err);
 }
 
+/* The type alone does not tell: an appended event may have it too. */
+static int find_notice(esdb *db, const struct esdb_parked *p, bool *found, struct esdb_error *err) {
+    struct esdb_query q = es_stream_query(&p->stream_id, ESDB_WITH_ERASURES);
+    struct esdb_event e;
+    esdb_cursor *cursor;
+    *found = false;
+    if (!es_is_notice_type(p->event_type) || fmt_is_system(p->stream_id))
+        return 0;
+    q.from_position = q.to_position = p->position;
+    int rc = esdb_cursor_resume(db, &q, NULL, ESDB_IGNORE_REMOVALS, &cursor, err);
+    if (rc < 0)
+        return rc;
+    rc = esdb_cursor_next(cursor, &e, err);
+    *found = rc == 0 && es_is_notice(q.flags, &e);
+    esdb_cursor_close(cursor);
+    return rc < 0 ? rc : 0;
+}
+
 /* An erasure blanks the records that precede it, so none may follow it. ESDB_PAUSED: one may have come in between. */
 static int try_to_park(esdb_subscription *s, const struct esdb_parked *p, esdb_batch *b, struct esdb_error *err) {
     char room[FMT_NAME_ROOM];
     struct es_buffer data = {0};
     struct esdb_receipt receipt;
-    int rc = 0;
+    bool is_notice;
+    int rc = find_notice(s->db, p, &is_notice, err);
+    if (rc < 0)
+        return rc;
     esdb_batch_clear(b);
     if (es_copies_are_in(p->stream_id))
         rc = expect_copy(s->db, p, b, err);
-    else if (p->stream_id.len > 0 && p->stream_id.len <= FMT_STREAM_ID_MAX && !fmt_is_system(p->stream_id))
+    else if (!is_notice && p->stream_id.len > 0 && p->stream_id.len <= FMT_STREAM_ID_MAX &&
+             !fmt_is_system(p->stream_id))
         rc = expect_event(s->db, p, b, err);
     if (rc != 0)
         return rc;
-    encode(&data, p);
+    encode(&data, p, is_notice);
     rc = es_system_add_next(b, stream_of(es_sub_name(s), room), ESDB_ANY, ES_PARKED_TYPE, &data, err);
     if (rc == 0)
         rc = es_system_append(s->db, b, 0, &receipt, err);

@@ -272,7 +272,11 @@ static const struct es_option parked[] = {
 const struct http_route sv_subscription_routes[] = {
     {"PUT", "/subscriptions/{name}", "createSubscription", "Create a subscription, unless it exists", "define", create,
      HTTP_HOLDER,
-     .parameters = {HTTP_STREAMS, HTTP_FILTERS, HTTP_ALL(es_sub_create_options), {es_tail_named_options, "change"}}},
+     .parameters = {HTTP_STREAMS,
+                    HTTP_FILTERS,
+                    HTTP_ALL(es_erasure_options),
+                    HTTP_ALL(es_sub_create_options),
+                    {es_tail_named_options, "change"}}},
     {"POST", "/subscriptions/{name}/take", "takeEvents", "Take events of a subscription", "consume", begin_taking,
      .parameters = {HTTP_ALL(taking)}, .exposes = "Esdb-Client", .gives = HTTP_LINES, .negotiates = true},
     {"POST", "/subscriptions/{name}/ack", "acknowledgeEvents", "Acknowledge events, in any order", "consume", answer,

@@ -19,6 +19,12 @@ def objects(lines):
     return [json.loads(line) for line in lines if line.startswith('{')]
 
 
+def notices_in(text):
+    """Of erasures: their streams, types and versions."""
+    found = [json.loads(line[line.index('{'):]) for line in text.splitlines() if '"event_type":"$' in line and line.endswith('}')]
+    return [(e['stream_id'], e['event_type'], e['version']) for e in found]
+
+
 class Consumer:
     name = None
     keeps = 'bookmark'  # its place: 'position' or 'bookmark' outside the store, 'checkpoint' in it, 'state' with its results
@@ -34,6 +40,7 @@ class Consumer:
     def options(self):
         chosen = self.world.selection
         return ((['--link', 'feed'] if 'link' in chosen else ['pub-*']) + (['--upcast'] if 'upcast' in chosen else []) +
+                (['--erasures'] if 'erasures' in chosen else []) +
                 (['--select', chosen['select']] if 'select' in chosen else []))
 
     def create(self):
@@ -77,6 +84,9 @@ class Consumer:
     def delivered(self):
         """The ids of all events that it has got in this round."""
         return [i for session in self.sessions for i in ids_in(session.text('out'))]
+
+    def notices(self):
+        return [n for session in self.sessions for n in notices_in(session.text('out'))]
 
     def status(self, session):
         return {123: 8, None: 0}.get(session.child.poll(), session.child.returncode)
@@ -154,7 +164,7 @@ class LibraryCursor(Consumer):
     def command(self, follows):
         chosen = self.world.selection
         return ['reader', self.how, self.id, 'follow' if follows else 'once', '$link:feed' if 'link' in chosen else 'pub-*',
-                'upcast' if 'upcast' in chosen else 'stored', chosen.get('select', '')]
+                next((how for how in ('upcast', 'erasures') if how in chosen), 'stored'), chosen.get('select', '')]
 
 
 class OverHttp(Consumer):
@@ -273,6 +283,7 @@ class Pull(NamedTail):
 
     def begin_round(self):
         self.got, self.told, self.answers, self.held = [], set(), [], {}
+        self.noticed = []
         self.limit = 1
         self.code, self.follows, self.is_held = 0, False, False
 
@@ -296,6 +307,7 @@ class Pull(NamedTail):
         body = self.ask(f'take?client={client}&limit={self.limit}')
         self.held[client] = [str(e['position']) for e in objects(body.splitlines()) if 'event_id' in e]
         self.got += ids_in(body)
+        self.noticed += notices_in(body)
         return bool(self.held[client])
 
     def poll(self):
@@ -322,6 +334,9 @@ class Pull(NamedTail):
 
     def delivered(self):
         return list(self.got)
+
+    def notices(self):
+        return self.noticed
 
     def last_status(self):
         return self.code

@@ -26,6 +26,7 @@ class Disturbance:
     def __init__(self, world):
         self.world = world
         self.erased = set()  # ids of events that must be nowhere
+        self.notices = []  # of erasures, in the order in which they are due
         self.passed_over = set()  # that a consumer may go without, if it is told
         self.removed = []  # that were selected, although a new reader no longer gets them
         self.lost = set()  # of another history
@@ -239,6 +240,34 @@ class HardDelete(Disturbance):
         self.world.run('esdb-stream', 'delete', '--hard', f'--confirm={self.world.victim}', self.world.victim)
         self.world.run('esdb-scavenge', '-q')
         self.world.victim = None
+
+
+class EraseAndTell(Disturbance):
+    name = 'erase and tell'
+    selection = {'erasures': ''}
+    is_last = True
+
+    @staticmethod
+    def not_applicable(consumer, running):
+        if consumer in (DurableStream, Link, Projection):
+            return 'it cannot ask for notices'
+
+    def strike(self, read, unread, consumers):
+        world = self.world
+        events = world.read(world.victim)
+        ids = [self.of_victim(read)[0], self.of_victim(unread)[0]]
+        self.notices = [(world.victim, '$event-erased', events.index(i)) for i in ids]
+        self.erased = {*ids, *world.append([world.event('private')])}
+        world.run('esdb-scavenge', '-q', '--erase-selected', '--all', *(f'--id={i}' for i in sorted(self.erased)))
+
+
+class HardDeleteAndTell(HardDelete, EraseAndTell):
+    name = 'hard delete and tell'
+    tells = {9}  # if no subscription keeps the name
+
+    def strike(self, read, unread, consumers):
+        self.notices = [(self.world.victim, '$stream-closed', len(self.world.read(self.world.victim)) - 1)]
+        super().strike(read, unread, consumers)
 
 
 class Undelete(Disturbance):
@@ -486,4 +515,5 @@ class RevokedToken(Disturbance):
 
 ALL = [Disturbance, Scavenge, Erase, EraseByAddress, EraseArchived, EraseArchivedElsewhere, EraseCopied, EraseInBacklog,
        ScavengeCopies, ScavengeInBacklog, LateRepeat, HardDelete, Undelete, Restore, RestoreInsideFrame, ClockBehind,
+       EraseAndTell, HardDeleteAndTell,
        OlderCopy, OtherStore, Rejoin, Heal, HealFromCompacted, SchemaChange, FailingFilter, LinkRedefined, RevokedToken, NameTaken]

@@ -50,6 +50,10 @@ def judge(consumer, disturbance, wanted, before, was_held):
     if (was_held or is_state) and disturbance.erased & set(after):
         wrong.append(f'law 7: it has got {sorted(disturbance.erased & set(after))} after their erasure')
 
+    notices = list(dict.fromkeys(consumer.notices()))
+    if notices != disturbance.notices and not (9 in reports and consumer.keeps != 'checkpoint'):
+        wrong.append(f'law 7: its notices are {notices}, not {disturbance.notices}')
+
     missing = [i for i in wanted if consumer.selects(i) and i not in delivered and not (is_told and i in disturbance.passed_over)]
     missing = [i for i in missing if not (i == disturbance.damaged and 5 in reports)]
     skipped = [i for i in missing if any(stream_of(j) == stream_of(i) and j in after for j in wanted[wanted.index(i):])]

@@ -1,6 +1,6 @@
 /* reader.c: a program that gets events through the library, for tests/matrix. It prints them, and exits as a tool would.
  *
- *   reader cursor|consume NAME once|follow STREAMS stored|upcast SELECT
+ *   reader cursor|consume NAME once|follow STREAMS stored|upcast|erasures SELECT
  *
  * cursor keeps a bookmark in the file NAME, and stops at the first report. consume holds the subscription NAME. After an
  * event with "gate" in its id, both wait until the file `gate` is not locked. */
@@ -121,6 +121,7 @@ int main(int argc, char **argv) {
     q.streams = &streams;
     q.stream_count = 1;
     q.flags = strcmp(argv[5], "upcast") == 0 ? ESDB_UPCAST : 0;
+    q.flags |= strcmp(argv[5], "erasures") == 0 ? ESDB_WITH_ERASURES : 0;
     q.select = text_of(argv[6]);
     sigaction(SIGTERM, &(struct sigaction){.sa_handler = stop}, NULL);
     int rc = esdb_open(getenv("ESDB_STORE"), consumes ? ESDB_APPEND : ESDB_READ, &db, &err);

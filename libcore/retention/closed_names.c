@@ -1,0 +1,57 @@
+#include "libcore/retention/closed_names.h"
+
+#include <errno.h>
+
+#include "libcore/base/pool.h"
+#include "libcore/retention/retention.h"
+#include "libcore/stream/delete.h"
+
+/* Lists those that still have their names. They are copied, since the table is going to grow. */
+static int list_closed(const struct es_tombstones *tombstones, struct es_pool *memory, struct es_buffer *out) {
+    for (size_t i = 0; i < tombstones->slots; i++) {
+        const struct es_tombstones_entry *e = &tombstones->slot[i];
+        struct esdb_text name = es_tombstones_name(tombstones, e);
+        if (e->name_len == 0 || e->first_version != UINT64_MAX || fmt_is_system(name))
+            continue;
+        if (es_pool_keep(memory, &name) < 0 || es_buffer_add(out, &name, sizeof name) < 0)
+            return -ENOMEM;
+    }
+    return 0;
+}
+
+static int leave_out_awaited(esdb *db, struct esdb_text *names, size_t *count, struct esdb_error *err) {
+    struct es_holds holds;
+    size_t kept = 0;
+    int rc = es_holds_load(db, &holds, err);
+    for (size_t i = 0; rc == 0 && i < *count; i++) {
+        struct esdb_text holder = {0};
+        uint64_t closed_at = 0, needed = es_holds_find_notices(&holds, names[i], &holder);
+        if (needed != UINT64_MAX)
+            rc = es_closed_position(db, names[i], &closed_at, err);
+        if (needed > closed_at)
+            names[kept++] = names[i];
+        else if (rc == 0)
+            es_notice("warning: %.*s: its name is kept until the subscription %.*s has processed the deletion",
+                      (int)names[i].len, names[i].at, (int)holder.len, holder.at);
+    }
+    es_holds_release(&holds);
+    *count = kept;
+    return rc;
+}
+
+int es_closed_names_forget(esdb *db, struct es_tombstones *tombstones, size_t *count, struct esdb_error *err) {
+    struct es_pool memory = {0};
+    struct es_buffer list = {0};
+    int rc = list_closed(tombstones, &memory, &list);
+    struct esdb_text *names = (struct esdb_text *)(void *)list.at;
+    *count = list.len / sizeof *names;
+    if (rc == 0 && *count > 0)
+        rc = leave_out_awaited(db, names, count, err);
+    if (rc == 0 && *count > 0)
+        rc = es_closed_note(db, names, *count, err);
+    for (size_t i = 0; rc == 0 && i < *count; i++)
+        rc = es_tombstones_forget(tombstones, names[i]);
+    es_buffer_release(&list);
+    es_pool_release(&memory);
+    return rc;
+}
