@@ -10,6 +10,7 @@
 #include "cmd/scavenge/scavenge.h"
 #include "cmd/select/archive_option.h"
 #include "cmd/select/link_option.h"
+#include "cmd/select/query_options.h"
 #include "format/system_streams.h"
 #include "libcore/ops/leader_time.h"
 #include "libcore/request/tools.h"
@@ -18,7 +19,8 @@ static const struct cmd_tool tool = {
     .name = "esdb-scavenge",
     .synopsis = "[options] [PATTERN...]\n"
                 "--apply FILE [options]\n"
-                "--erase EVENT_ID [--source URI] [--reason TEXT] [options]",
+                "--erase EVENT_ID [--source URI] [--reason TEXT] [options]\n"
+                "--erase-selected FILTER... [--dry-run] [options] PATTERN...|--all",
     .summary = "remove old events and reclaim their space",
     .main_options = "before keep all erase dry-run archive compress store",
     .examples = "# apply the retention policies (esdb-stream set)\n"
@@ -40,6 +42,8 @@ static const struct cmd_tool tool = {
                 "# what should never have been stored\n"
                 "esdb-scavenge --erase 0198c0de-0000-7000-8000-000000000001 \\\n"
                 "  --reason 'asked by the customer'\n"
+                "# all about one customer: look first, then leave out --dry-run\n"
+                "esdb-scavenge --erase-selected --all --tag customer:7 --dry-run\n"
                 "# a CloudEvent, which another source may have given the same id\n"
                 "esdb-scavenge --erase 17 --source https://shop.example/web",
     .notes =
@@ -50,7 +54,7 @@ static const struct cmd_tool tool = {
         "Events are kept until a snapshot covers them and all subscriptions have processed them. A policy needs no\n"
         "snapshot for a stream that never had one, such as a log. Exit 9: events were kept for either reason, or\n"
         "erased events may remain in archives that were not examined. Exit 4: a named stream does not exist.\n"
-        "At an address, only --erase (admin/erase) and the policies (admin/scavenge) can be used; the server's\n"
+        "At an address, only erasing (admin/erase) and the policies (admin/scavenge) can be used; the server's\n"
         "configuration decides on archives and compression.",
     .groups = es_scavenge_groups,
     .statuses = CMD_STATUS_READ | CMD_STATUS(3) | CMD_STATUS(8) | CMD_STATUS(9) | CMD_STATUS(10),
@@ -87,6 +91,7 @@ static void take_steps(struct cmd_scavenge_request *q) {
         q->ids = cmd_grow(q->ids, (q->id_count + 1) * sizeof *q->ids);
         q->ids[q->id_count++] = g->value;
     }
+    q->erases = q->id_count > 0 || cmd_has("erase-selected");
     q->source = cmd_text("source");
     q->reason = cmd_text("reason");
     q->dry_run = cmd_has("dry-run");
@@ -136,13 +141,34 @@ static void check_erasing(int patterns) {
         cmd_usage_error("--erase and a PATTERN are mutually exclusive");
 }
 
+static void check_selection(const struct cmd_scavenge_request *q, char *const *operands, int patterns) {
+    static const char *const others[] = {"erase", "before", "before-version", "keep", "plan", "apply"};
+
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+        cmd_refuse_both("erase-selected", others[i]);
+    if (q->dry_run && q->compress)
+        cmd_usage_error("--compress has no effect with --erase-selected --dry-run");
+    if (patterns == 0 && !q->all)
+        cmd_usage_error("no streams given; name them or use --all");
+    if (!esdb_query_has_filter(cmd_selection()))
+        cmd_usage_error("--erase-selected needs --type, --where, --tag, --id or --match; -t '*' takes every event");
+    for (int i = 0; i < patterns; i++)
+        if (fmt_is_system(fmt_text(operands[i])))
+            cmd_usage_error("'%s': is a system stream; copies are erased with their sources", operands[i]);
+}
+
 static void check(const struct cmd_scavenge_request *q, char *const *operands, int patterns) {
     if (q->apply && (patterns > 0 || q->all || q->has_rule || q->plan || q->r.without_snapshot ||
                      q->r.ignore_subscriptions || q->r.flags))
         cmd_usage_error("--apply cannot be combined with rules or patterns");
     if (q->id_count > 0)
         check_erasing(patterns);
-    cmd_require("reason", "erase");
+    if (cmd_has("erase-selected"))
+        check_selection(q, operands, patterns);
+    else if (esdb_query_has_filter(cmd_selection()))
+        cmd_usage_error("--type, --where, --tag, --id and --match need --erase-selected");
+    else
+        cmd_require("reason", "erase");
     cmd_require("source", "erase");
     if (patterns > 0 && q->all)
         cmd_usage_error("--all and a PATTERN are mutually exclusive");
@@ -151,7 +177,7 @@ static void check(const struct cmd_scavenge_request *q, char *const *operands, i
     for (int i = 0; i < patterns; i++)
         check_own(q, operands[i]);
     cmd_refuse_both("plan", "dry-run");
-    if ((q->plan || q->dry_run) && q->archive)
+    if ((q->plan || q->dry_run) && q->archive && !q->erases)
         cmd_usage_error("--archive has no effect with --plan or --dry-run; use it with --apply");
     if ((q->plan || q->dry_run) && q->no_compact)
         cmd_usage_error("--no-compact has no effect with --plan or --dry-run");
@@ -207,7 +233,7 @@ static bool has_archives(esdb *db) {
 static void archive_if_in_doubt(esdb *db, struct cmd_scavenge_request *q) {
     const char *key = "defaults.retention.archive";
 
-    if (q->archive || q->plan || q->dry_run || q->id_count > 0)
+    if (q->archive || q->plan || q->dry_run || q->erases)
         return;
     if (cmd_config_is_unknown(key))
         cmd_message("warning: archiving removed events in the store, in case that file asks for an archive");
@@ -247,7 +273,7 @@ int main(int argc, char **argv) {
         archive_if_in_doubt(db, &q);
         status = check_arguments(db, &q);
         if (status == 0)
-            status = q.id_count > 0 ? cmd_scavenge_erase(db, &q) : cmd_scavenge(db, &q);
+            status = q.erases ? cmd_scavenge_erase(db, &q) : cmd_scavenge(db, &q);
         cmd_leave_store(db);
     }
     free(names);

@@ -26,7 +26,7 @@ const struct cmd_key cmd_keys[] = {
     {"defaults.retention.archive", CMD_KEY_ARCHIVE, .builtin = "false", .tools = "esdb-scavenge",
      .unless = "plan dry-run"},
     {"defaults.retention.compress", CMD_KEY_CODEC, .builtin = "false", .tools = "esdb-scavenge",
-     .unless = "plan dry-run erase decompress no-compact"},
+     .unless = "plan dry-run erase erase-selected decompress no-compact"},
     {"defaults.schemas.check", CMD_KEY_BOOLEAN, .builtin = "false", .tools = "esdb-append"},
 
     {"httpd.listen", CMD_KEY_LIST, .builtin = "127.0.0.1:7480", .tools = "esdb-httpd", .unless = "$LISTEN_FDS"},

@@ -40,7 +40,8 @@ static const char *admin_action(void) {
     if (strcmp(cmd_tool_name(), "esdb-link") == 0)
         return esdb_action_name(ESDB_ADMIN_LINK);
     if (strcmp(cmd_tool_name(), "esdb-scavenge") == 0)
-        return esdb_action_name(cmd_was_given("erase") ? ESDB_ADMIN_ERASE : ESDB_ADMIN_SCAVENGE);
+        return esdb_action_name(cmd_was_given("erase") || cmd_was_given("erase-selected") ? ESDB_ADMIN_ERASE
+                                                                                          : ESDB_ADMIN_SCAVENGE);
     return NULL;
 }
 

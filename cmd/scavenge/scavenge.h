@@ -14,6 +14,7 @@ struct cmd_scavenge_request {
     const char *apply, *reason, *source;
     const char **ids; /* to be erased; owned */
     size_t id_count;
+    bool erases; /* ids, or else a selection */
     bool has_rule;
     const char *after_archive, *after_compress; /* the operand that follows the option; NULL: none */
 };
@@ -36,6 +37,7 @@ int cmd_show_cuts(const struct cmd_scavenge_request *q, const esdb_plan *p, cons
 int cmd_show_estimates(esdb *db, const struct cmd_scavenge_request *q);
 
 void cmd_show_erased(const struct cmd_scavenge_request *q, struct esdb_text id, uint64_t count);
+void cmd_show_selected(const struct cmd_scavenge_request *q, const struct esdb_event *e);
 void cmd_show_compaction(const struct cmd_scavenge_request *q, const struct esdb_compaction *c);
 
 #endif

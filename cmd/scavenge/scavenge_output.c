@@ -105,6 +105,25 @@ void cmd_show_erased(const struct cmd_scavenge_request *q, struct esdb_text id, 
     cmd_out_printf(cmd_stdout(), ": %" PRIu64 " event%s erased\n", count, count == 1 ? "" : "s");
 }
 
+void cmd_show_selected(const struct cmd_scavenge_request *q, const struct esdb_event *e) {
+    if (q->quiet)
+        return;
+    if (q->json) {
+        struct es_buffer *b = cmd_record();
+        es_put_number(b, "position", e->position);
+        es_put_text(b, "stream_id", e->stream_id);
+        es_put_number(b, "version", e->version);
+        es_put_text(b, "event_type", e->event_type);
+        es_put_text(b, "event_id", e->event_id);
+        cmd_print_record(b);
+        return;
+    }
+    cmd_out_plain(cmd_stdout(), e->stream_id);
+    cmd_out_printf(cmd_stdout(), ": version %" PRIu64 " (", e->version);
+    cmd_out_plain(cmd_stdout(), e->event_type);
+    cmd_out_text(cmd_stdout(), q->dry_run ? ") would be erased\n" : ") erased\n");
+}
+
 void cmd_show_compaction(const struct cmd_scavenge_request *q, const struct esdb_compaction *c) {
     struct cmd_out *out = cmd_stdout();
     uint64_t freed = c->bytes_before > c->bytes ? c->bytes_before - c->bytes : 0;
@@ -121,7 +140,7 @@ void cmd_show_compaction(const struct cmd_scavenge_request *q, const struct esdb
         cmd_print_record(b);
         return;
     }
-    if (q->id_count > 0) /* c->events includes those hidden earlier, and would be taken for the number erased */
+    if (q->erases) /* c->events includes those hidden earlier, and would be taken for the number erased */
         cmd_out_printf(out, "%" PRIu64 " segment%s rewritten, %" PRIu64 " bytes reclaimed\n", c->segments,
                        c->segments == 1 ? "" : "s", freed);
     else

@@ -9,7 +9,9 @@
 #include "cmd/scavenge/scavenge.h"
 #include "cmd/select/archive_option.h"
 #include "cmd/select/link_option.h"
+#include "cmd/select/query_options.h"
 #include "format/text/encoding.h"
+#include "libcore/ops/erasing.h"
 #include "serve/wire/run_protocol.h"
 
 /* Reads a whole file, or stdin. Exits 1 after a message if that fails. */
@@ -116,13 +118,56 @@ static int erase(esdb *db, const struct cmd_scavenge_request *q, bool *compacts)
     return missing ? missing : status;
 }
 
+static struct esdb_query selection_of(const struct cmd_scavenge_request *q) {
+    struct esdb_query selection = *cmd_selection();
+    selection.flags = q->r.flags | (q->all ? ESDB_ALL : 0);
+    selection.streams = q->r.streams;
+    selection.stream_count = q->r.stream_count;
+    selection.to_position = selection.to_version = selection.limit = UINT64_MAX;
+    return selection;
+}
+
+/* Reports where more events may match, or else that none did. Returns an exit status. */
+static int report_search(esdb *db, const struct cmd_scavenge_request *q, const struct es_erasing *x) {
+    struct esdb_error err = {0};
+    unsigned unexamined = 0;
+    int rc = esdb_archive_places(db, q->where, show_place, &unexamined, &err);
+    if (rc < 0)
+        return cmd_report(rc, &err);
+    if (x->gap.code != 0)
+        return cmd_report(x->gap.code, &x->gap);
+    if (unexamined > 0)
+        return ES_EXIT_INCOMPLETE;
+    if (x->count > 0)
+        return 0;
+    cmd_message("no event matches");
+    return ES_EXIT_NOT_FOUND;
+}
+
+/* As erase(). */
+static int erase_selected(esdb *db, const struct cmd_scavenge_request *q, esdb_archive *named, bool *compacts) {
+    const struct esdb_query selection = selection_of(q);
+    struct esdb_error err = {0};
+    struct es_erasing x = {0};
+    int rc = es_erasing_find(&x, db, &selection, named, &err);
+    if (rc == 0 && !q->dry_run) {
+        rc = es_erasing_apply(&x, db, fmt_text(q->reason ? q->reason : ""), &err);
+        *compacts = rc == 0 || x.erased > 0;
+    }
+    for (size_t i = 0; i < (q->dry_run ? x.count : x.erased); i++)
+        cmd_show_selected(q, &x.events[i]);
+    int status = rc < 0 ? cmd_report(rc, &err) : report_search(db, q, &x);
+    es_erasing_release(&x);
+    return status;
+}
+
 int cmd_scavenge_erase(esdb *db, const struct cmd_scavenge_request *q) {
     struct esdb_error err = {0};
     esdb_archive *named = NULL;
     bool compacts = false;
-    int status = q->where ? cmd_archive_open(db, q->where, ESDB_APPEND, &named) : 0;
+    int status = q->where ? cmd_archive_open(db, q->where, q->dry_run ? ESDB_READ : ESDB_APPEND, &named) : 0;
     if (status == 0)
-        status = erase(db, q, &compacts);
+        status = q->id_count > 0 ? erase(db, q, &compacts) : erase_selected(db, q, named, &compacts);
     esdb_archive_close(named); /* other stores may be waiting for it */
     int rc = compacts && !q->no_compact ? compact(db, q, &err) : 0;
     if (rc == 0 || (rc == ESDB_EINCOMPLETE && status != 0))

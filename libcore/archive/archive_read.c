@@ -134,7 +134,7 @@ static int gather(esdb_archive_cursor *c, esdb_archive *a, struct esdb_error *er
             break;
         c->never_cut = false;
         rc = es_archive_load_own(a, list[i].key, take, c, &m, &owner, err);
-        if (rc == 0 && (c->q.flags & ESDB_AS_SHOWN) && owner == ES_ARCHIVE_OF_OTHER_HISTORY)
+        if (rc == 0 && (c->q.flags & (ESDB_AS_SHOWN | ES_WITH_HIDDEN)) && owner == ES_ARCHIVE_OF_OTHER_HISTORY)
             leave_out_others(c, a, list[i].key, places / sizeof(struct place));
         es_archive_manifest_release(&m);
     }

@@ -5,7 +5,7 @@
 #include "libcore/esdb.h"
 
 /* Also gives events that were deleted, truncated or erased, and stale copies, as long as the log has them. For streams
- * by name. */
+ * by name, or forwards. Archives then leave out the events of another history. */
 #define ES_WITH_HIDDEN (1u << 31)
 
 /* Returns the flags for a cursor that reads an event of this one again. */

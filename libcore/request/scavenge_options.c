@@ -19,8 +19,24 @@ static const struct es_option rules[] = {
 
 static const struct es_option erasing[] = {
     {0, "erase", "EVENT_ID", "erase the events with this id; repeatable", .flags = ES_BY_ADDRESS},
+    {0, "erase-selected", NULL, "erase the events of PATTERN or --all that pass the filters, and list them",
+     .flags = ES_BY_ADDRESS | ES_NEWER},
     {0, "source", "URI", "with --erase: only CloudEvents of this source", .flags = ES_BY_ADDRESS | ES_NEWER},
-    {0, "reason", "TEXT", "with --erase: the reason to record", .flags = ES_BY_ADDRESS},
+    {0, "reason", "TEXT", "when erasing: the reason to record", .flags = ES_BY_ADDRESS},
+    {0},
+};
+
+/* Not es_filter_options, which would take abbreviations away from older options. */
+static const struct es_option filters[] = {
+    {'t', "type", "TYPE", "of this type or pattern; if repeated, any must match", ES_OPT_TYPE,
+     .flags = ES_BY_ADDRESS | ES_NEWER},
+    {0, "where", "KEY=VALUE", "with this metadata member; if repeated, all must match", ES_OPT_WHERE,
+     .flags = ES_BY_ADDRESS | ES_NEWER},
+    {0, "tag", "TAG", "with TAG in metadata.tags; if repeated, any must match", ES_OPT_TAG,
+     .flags = ES_BY_ADDRESS | ES_NEWER},
+    {0, "id", "EVENT_ID", "with this id; repeatable", ES_OPT_ID, .flags = ES_BY_ADDRESS | ES_NEWER},
+    {0, "match", "JSON", "that contain this JSON, as in esdb-read", ES_OPT_MATCH,
+     .flags = ES_BY_ADDRESS | ES_NEWER | ES_ONCE},
     {0},
 };
 
@@ -43,6 +59,7 @@ static const struct es_option steps[] = {
 const struct es_option_group es_scavenge_groups[] = {
     {"Rules (an event is removed only if it matches all of them)", rules},
     {"Single events", erasing},
+    {"Filters, for --erase-selected", filters},
     {"Options", steps},
     ES_GROUP_STORE,
     ES_GROUP_COLOR,

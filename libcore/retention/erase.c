@@ -1,4 +1,4 @@
-/* erase.c: erases events by their ids, from the log and from archives.
+/* erase.c: erases events by their ids or versions, from the log and from archives.
  *
  * The library reaches the store's own folder of archives and the locations that the caller has opened for writing. It
  * reports any other location that the store knows of. In a cluster, this node first gets the archives of the others,
@@ -180,6 +180,16 @@ static int erase(struct erasure *x, struct esdb_error *err) {
     return left.code < 0 ? es_pass_on(err, left.code, &left) : es_archives_check_reached(x->db, err);
 }
 
+static int begin_erasing(esdb *db, struct esdb_text reason, struct esdb_error *err) {
+    if (!(db->flags & ESDB_APPEND))
+        return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
+    if (!fmt_utf8_valid(reason.at, reason.len, NULL))
+        return es_fail(err, ESDB_EINVALID, "the reason is not valid UTF-8");
+    for (esdb_archive *a = db->archives; a; a = a->next)
+        (void)es_archive_note_reach(a, NULL);
+    return 0;
+}
+
 int esdb_event_erase_all(esdb *db, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
                          struct esdb_text reason, uint64_t *counts, struct esdb_error *err) {
     struct erasure x = {.db = db, .source = source, .reason = reason, .count = id_count, .logged = counts};
@@ -188,14 +198,11 @@ int esdb_event_erase_all(esdb *db, const struct esdb_text *event_ids, size_t id_
     if (id_count == 0)
         return 0;
     memset(counts, 0, id_count * sizeof *counts);
-    if (!(db->flags & ESDB_APPEND))
-        return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
-    if (!fmt_utf8_valid(reason.at, reason.len, NULL))
-        return es_fail(err, ESDB_EINVALID, "the reason is not valid UTF-8");
-    for (esdb_archive *a = db->archives; a; a = a->next)
-        (void)es_archive_note_reach(a, NULL);
+    int rc = begin_erasing(db, reason, err);
+    if (rc < 0)
+        return rc;
     const int gathered = es_archives_gather(db, &elsewhere);
-    int rc = es_archive_reach_own(db, &own, err);
+    rc = es_archive_reach_own(db, &own, err);
     if (rc == 0)
         rc = prepare(&x, event_ids, err);
     if (rc == 0)
@@ -253,4 +260,28 @@ int es_archives_forget(esdb *db, struct esdb_error *err) {
     }
     es_tombstones_close(tombstones);
     return rc;
+}
+
+/* ---- by stream and version ---- */
+
+int es_events_erase(esdb *db, const struct esdb_event *events, size_t count, struct esdb_text reason, size_t *erased,
+                    struct esdb_error *err) {
+    uint64_t begin = 0, related = 0;
+    bool changed = false;
+    int rc = begin_erasing(db, reason, err);
+    *erased = 0;
+    if (rc == 0)
+        rc = esdb_end_position(db, &begin, err);
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        rc = es_version_erase(db, events[i].stream_id, events[i].version, events[i].epoch_us, reason, err);
+        *erased += rc == 0;
+    }
+    if (rc == 0)
+        rc = es_related_erase(db, db, reason, &related, &changed, err);
+    if (rc == 0 && count > 0)
+        rc = es_archives_outdate(db, err);
+    if (rc < 0)
+        return rc;
+    check_snapshots(db, begin);
+    return forget_in_reach(db, err);
 }

@@ -33,7 +33,7 @@ enum resource {
 enum condition {
     ALWAYS = 0,
     WITH_NAME = 1 << 0,      /* --name */
-    WITH_ERASE = 1 << 1,     /* --erase */
+    WITH_ERASE = 1 << 1,     /* --erase or --erase-selected */
     WITH_DRY_RUN = 1 << 2,   /* --dry-run */
     WITHOUT_POLICY = 1 << 3, /* no pattern and no limit */
     WITH_LINK = 1 << 4,      /* --link */
@@ -259,6 +259,8 @@ static bool allow_resource(struct http_request *r, const struct rule *rule, bool
 static bool allow(struct http_request *r, const struct rule *rule, bool is_route) {
     if (!allow_resource(r, rule, is_route))
         return false;
+    if (sv_parameter(r, "erase-selected")) /* what a filter finds tells of the content */
+        return sv_allow_named(r, ESDB_STREAM_READ);
     if (sv_parameter(r, "save-snapshot"))
         return may_change(r) && allow_streams(r, ESDB_SNAPSHOT_WRITE, rule->resource == STREAMS ? r->names[0] : NULL);
     if (sv_parameter(r, "watch") || sv_parameter(r, "prometheus"))
@@ -313,8 +315,9 @@ static const char *shift(struct http_request *r) {
 
 static unsigned conditions_of(const struct http_request *r, const char *const words[3]) {
     bool has_policy = words[2] || sv_parameter(r, "max-age") || sv_parameter(r, "max-count") || sv_parameter(r, "link");
+    bool erases = sv_parameter(r, "erase") || sv_parameter(r, "erase-selected");
 
-    return (sv_parameter(r, "name") ? WITH_NAME : 0) | (sv_parameter(r, "erase") ? WITH_ERASE : 0) |
+    return (sv_parameter(r, "name") ? WITH_NAME : 0) | (erases ? WITH_ERASE : 0) |
            (sv_parameter(r, "dry-run") ? WITH_DRY_RUN : 0) | (has_policy ? 0 : WITHOUT_POLICY) |
            (sv_parameter(r, "link") ? WITH_LINK : 0);
 }
