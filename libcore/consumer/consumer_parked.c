@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "format/system_streams.h"
 #include "libcore/consumer/consumer.h"
 #include "libcore/subscription/parked.h"
 
@@ -74,6 +75,8 @@ static int give_one(struct es_consumer *c, struct esdb_parked *p,
     if (c->group)
         es_group_retry(c, p->stream_id);
     rc = es_consumer_read_again(c, p->position, &cursor, &e);
+    if (rc == 0 && fmt_is_meta(e.stream_id) && !fmt_is_meta(p->stream_id)) /* a notice, which it no longer selects */
+        rc = ESDB_END;
 
     bool given = rc == 0 && give(context, &e);
 

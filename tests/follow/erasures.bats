@@ -86,3 +86,13 @@ close_stream() {
     run -0 follow unconcerned other
     assert_output ''
 }
+
+@test "a parked notice is not retried as the tombstone, with its reason, once notices are no longer selected" {
+    esdb-tail --name model --erasures person-1 --once
+    esdb-scavenge -q --erase secret --reason secret
+    run -123 esdb-tail --name model --once --retries 0 --exec -- false
+    esdb-sub parked retry model "$(esdb-sub parked show model | jq .position)"
+    run esdb-tail --name model --change person-1 --once
+    refute_output --partial secret
+    assert_output --partial 'is parked'
+}
