@@ -19,10 +19,10 @@ static const struct es_option rules[] = {
 
 static const struct es_option erasing[] = {
     {0, "erase", "EVENT_ID", "erase the events with this id; repeatable", .flags = ES_BY_ADDRESS},
-    {0, "erase-selected", NULL, "erase the events of PATTERN or --all that pass the filters, and list them",
+    {0, "erase-selected", NULL, "like --erase, for the events of PATTERN or --all that pass the filters",
      .flags = ES_BY_ADDRESS | ES_NEWER},
     {0, "source", "URI", "with --erase: only CloudEvents of this source", .flags = ES_BY_ADDRESS | ES_NEWER},
-    {0, "reason", "TEXT", "when erasing: the reason to record", .flags = ES_BY_ADDRESS},
+    {0, "reason", "TEXT", "with --erase: the reason to record", .flags = ES_BY_ADDRESS},
     {0},
 };
 
