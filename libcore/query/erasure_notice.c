@@ -80,9 +80,11 @@ static bool may_be_selected(const struct search *s, struct esdb_text hashed) {
     char room[FMT_CLOSED_LEN];
     if (!s->names)
         return true;
-    for (size_t i = 0; i < s->count; i++)
-        if (fmt_text_equal(hashed, (struct esdb_text){room, fmt_tombstone_closed_name(s->names[i], room)}))
+    for (size_t i = 0; i < s->count; i++) {
+        size_t len = fmt_tombstone_closed_name(s->names[i], room);
+        if (fmt_text_equal(hashed, (struct esdb_text){room, len}))
             return true;
+    }
     return false;
 }
 

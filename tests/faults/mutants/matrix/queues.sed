@@ -1,4 +1,4 @@
 # what: a waiting event is read again as it was stored, visible or not
 # file: libcore/query/cursor.c
 # row: matrix whole
-s/return ESDB_ALL \| ESDB_WITH_SYSTEM \|/return ESDB_ALL | ESDB_WITH_SYSTEM | ES_WITH_HIDDEN |/
+s/return ESDB_ALL \| kept \|/return ESDB_ALL | kept | ES_WITH_HIDDEN |/
