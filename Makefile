@@ -1,6 +1,6 @@
 # esdb: build, test, install. GNU make, a C11 compiler, relative paths only (the checkout may stand in a path with spaces).
 #
-#   make            libesdb.a, libesdb.so, all tools            -> build/
+#   make            libesdb.a, libesdb.so, esdb.so, all tools   -> build/
 #   make demo       installs what is missing, builds, shows esdb at work on real input
 #   make quick      the most telling tests, in a minute
 #   make check      all tests; last line "N passed, N failed"
@@ -23,6 +23,7 @@ LIBCORE_SRC := $(wildcard libcore/*/*.c)
 TOOL_SRC := $(wildcard cmd/esdb.c cmd/esdb-*.c)
 REPLICATE_SRC := $(wildcard replicate/*/*.c)
 SERVE_SRC := $(wildcard serve/*.c serve/*/*.c)
+SQLITE_SRC := $(wildcard bindings/sqlite/*.c)
 CMD_SRC := $(filter-out cmd/helpers/%,$(wildcard cmd/*/*.c))
 # Helper executables, which tools start: the only programs that link libraries which nobody else should.
 LIBEXEC_SRC := $(wildcard cmd/helpers/esdb-*.c)
@@ -140,18 +141,19 @@ HELPERS := $(patsubst tests/%.c,$(BUILD)/%,$(subst /programs/,/,$(HELPER_SRC)))
 SHIMS := $(patsubst tests/%.c,$(BUILD)/%.so,$(subst /programs/,/,$(SHIM_SRC)))
 SIM := $(BUILD)/sim/sim
 FUZZERS := $(patsubst tests/fuzz/%.c,$(BUILD)/fuzz/%,$(FUZZ_SRC))
-ALL_OBJ := $(call obj,$(FORMAT_SRC) $(LIBCORE_SRC) $(REPLICATE_SRC) $(SERVE_SRC) $(CMD_SRC) $(TOOL_SRC) $(LIBEXEC_SRC) $(LIBEXEC_SHARED_SRC) $(UNIT_SRC) $(UNIT_SHARED_SRC) $(HELPER_SRC) $(SHIM_SRC) $(FUZZ_SRC) $(SIM_SRC))
+ALL_OBJ := $(call obj,$(FORMAT_SRC) $(LIBCORE_SRC) $(REPLICATE_SRC) $(SERVE_SRC) $(SQLITE_SRC) $(CMD_SRC) $(TOOL_SRC) $(LIBEXEC_SRC) $(LIBEXEC_SHARED_SRC) $(UNIT_SRC) $(UNIT_SHARED_SRC) $(HELPER_SRC) $(SHIM_SRC) $(FUZZ_SRC) $(SIM_SRC))
 STATIC_LIB := $(BUILD)/libesdb.a
 SHARED_LIB := $(BUILD)/libesdb.so.$(VERSION)
 
-.PHONY: all lib tools unit helpers fuzzers
-all: lib tools
+.PHONY: all lib sqlite tools unit helpers fuzzers
+all: lib sqlite tools
 lib: $(STATIC_LIB) $(if $(findstring fuzzer,$(SANITIZE)),,$(BUILD)/libesdb.so) $(BUILD)/esdb.pc
+sqlite: $(BUILD)/esdb.so
 tools: $(TOOLS) $(LIBEXECS)
 unit: $(UNIT_TESTS)
 helpers: $(HELPERS) $(SHIMS) $(SIM)
 fuzzers: $(FUZZERS)
-lib tools unit helpers fuzzers:
+lib sqlite tools unit helpers fuzzers:
 	@:
 
 # ---- rules, one a kind of file --------------------------------------------------------------------------------------
@@ -210,6 +212,11 @@ $(SHARED_LIB): $(LIB_OBJ) libcore/esdb.map
 $(BUILD)/libesdb.so: $(SHARED_LIB)
 	@ln -sf libesdb.so.$(VERSION) $(BUILD)/libesdb.so.$(SOVERSION)
 	@ln -sf libesdb.so.$(SOVERSION) $@
+
+# The extension for SQLite finds the library beside itself. It is never unloaded: the library's threads may outlive a connection.
+$(BUILD)/esdb.so: $(call obj,$(SQLITE_SRC)) $(BUILD)/libesdb.so
+	$(call say,LD,$@)
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -shared -Wl,-soname,esdb.so,-rpath,'$$ORIGIN',-z,nodelete $(if $(SANITIZE),,-Wl,-z,defs) -o $@ $^
 
 # Static archives by their exact name, so that a tool linked with the dynamic libc still loads nothing but libc.
 replicate_libs = $(if $(filter $(1),$(REPLICATED)),$(REPLICATE_LIB) $(STATIC_LIB) $(call static_libs,$(LIBS_replicate)) -ldl)

@@ -15,7 +15,7 @@ mapped() {
 
 # bats test_tags=quick
 @test "the map has each source folder once, and no other" {
-    run diff <(find format libcore replicate serve cmd -name '*.c' -printf '%h\n' | sort -u) <(mapped 1 | sort)
+    run diff <(find format libcore replicate serve cmd bindings -name '*.c' -printf '%h\n' | sort -u) <(mapped 1 | sort)
     assert_output ''
 }
 

@@ -1,0 +1,142 @@
+/* table.c: the entry point, and the methods that SQLite calls on a virtual table. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "bindings/sqlite/table.h"
+
+SQLITE_EXTENSION_INIT1
+
+struct connected {
+    sqlite3_vtab base;
+    const struct sql_table *table;
+};
+
+/* Always SQLITE_ERROR: a program would take SQLITE_CORRUPT or SQLITE_IOERR to be about its own database. */
+static int report(struct sql_cursor *c, int rc) {
+    if (rc >= 0)
+        return SQLITE_OK;
+    const char *text = c->err.text[0] ? c->err.text : esdb_strerror(rc);
+    sqlite3_free(c->base.pVtab->zErrMsg);
+    c->base.pVtab->zErrMsg = sqlite3_mprintf("%s: %s (status %d)", c->table->name, text, esdb_exit_status(rc));
+    return SQLITE_ERROR;
+}
+
+static int connect_table(sqlite3 *db, void *table, int argc, const char *const *argv, sqlite3_vtab **out, char **why) {
+    (void)argc, (void)argv, (void)why;
+    int rc = sqlite3_declare_vtab(db, ((const struct sql_table *)table)->schema);
+    if (rc == SQLITE_OK) /* the views and triggers of a database file must not read its user's stores */
+        rc = sqlite3_vtab_config(db, SQLITE_VTAB_DIRECTONLY);
+    if (rc != SQLITE_OK)
+        return rc;
+    struct connected *t = calloc(1, sizeof *t);
+    if (!t)
+        return SQLITE_NOMEM;
+    t->table = table;
+    *out = &t->base;
+    return SQLITE_OK;
+}
+
+static int disconnect_table(sqlite3_vtab *vtab) {
+    free(vtab);
+    return SQLITE_OK;
+}
+
+static int best_index(sqlite3_vtab *vtab, sqlite3_index_info *info) {
+    return sql_plan(((struct connected *)vtab)->table, info);
+}
+
+static int open_cursor(sqlite3_vtab *vtab, sqlite3_vtab_cursor **out) {
+    const struct sql_table *t = ((struct connected *)vtab)->table;
+    struct sql_cursor *c = calloc(1, sizeof *c + t->state_size);
+    if (!c)
+        return SQLITE_NOMEM;
+    *c = (struct sql_cursor){.table = t, .state = c + 1};
+    *out = &c->base;
+    return SQLITE_OK;
+}
+
+static void clear(struct sql_cursor *c) {
+    if (c->table->methods.release)
+        c->table->methods.release(c->state);
+    memset(c->state, 0, c->table->state_size);
+    sql_plan_clear(c);
+}
+
+static int close_cursor(sqlite3_vtab_cursor *base) {
+    struct sql_cursor *c = (struct sql_cursor *)base;
+    clear(c);
+    esdb_close(c->db);
+    free(c);
+    return SQLITE_OK;
+}
+
+static int open_store(struct sql_cursor *c, struct esdb_error *err) {
+    const char *path = c->arguments[SQL_STORE];
+    if (!path || !*path || strstr(path, "://"))
+        return SQL_FAIL(err, ESDB_EUSAGE, "the first argument must be the directory of a store");
+    if (c->db && strcmp(esdb_path(c->db), path) == 0)
+        return 0;
+    esdb_close(c->db);
+    c->db = NULL;
+    int rc = esdb_open(path, ESDB_READ, &c->db, err);
+    return rc == 0 ? esdb_end_position(c->db, &c->end, err) : rc;
+}
+
+static int next(sqlite3_vtab_cursor *base) {
+    struct sql_cursor *c = (struct sql_cursor *)base;
+    int rc = c->wants_nothing ? ESDB_END : c->table->methods.next(c, &c->err);
+    c->has_ended = rc != 0;
+    return report(c, rc);
+}
+
+static int filter(sqlite3_vtab_cursor *base, int is_reversed, const char *plan, int count, sqlite3_value **values) {
+    struct sql_cursor *c = (struct sql_cursor *)base;
+    clear(c);
+    c->is_reversed = is_reversed;
+    int applied = sql_plan_apply(c, plan, count, values);
+    if (applied != SQLITE_OK)
+        return applied;
+    int rc = open_store(c, &c->err);
+    if (rc == 0 && c->table->methods.begin)
+        rc = c->table->methods.begin(c, &c->err);
+    return rc == 0 ? next(base) : report(c, rc);
+}
+
+static int has_ended(sqlite3_vtab_cursor *base) {
+    return ((struct sql_cursor *)base)->has_ended;
+}
+
+static int column(sqlite3_vtab_cursor *base, sqlite3_context *out, int n) {
+    struct sql_cursor *c = (struct sql_cursor *)base;
+    int a = n - c->table->column_count, rc = 0;
+    if (a < 0)
+        rc = c->table->methods.column(c, n, out);
+    else if (c->arguments[a])
+        sqlite3_result_text(out, c->arguments[a], -1, SQLITE_TRANSIENT);
+    else /* beyond 16 conditions SQLite tests arguments again, and NULL would drop every row */
+        rc = SQL_FAIL(&c->err, ESDB_EUSAGE, "this statement needs a value for argument %d; '' means none", a + 1);
+    return report(c, rc);
+}
+
+ESDB_API int sqlite3_extension_init(sqlite3 *db, char **why, const sqlite3_api_routines *api);
+int sqlite3_extension_init(sqlite3 *db, char **why, const sqlite3_api_routines *api) {
+    static const struct sql_table *const tables[] = {&sql_events, &sql_streams, &sql_subscriptions, &sql_end};
+    static const sqlite3_module module = {.xConnect = connect_table,
+                                          .xDisconnect = disconnect_table,
+                                          .xBestIndex = best_index,
+                                          .xOpen = open_cursor,
+                                          .xClose = close_cursor,
+                                          .xFilter = filter,
+                                          .xNext = next,
+                                          .xEof = has_ended,
+                                          .xColumn = column};
+    SQLITE_EXTENSION_INIT2(api)
+    if (sqlite3_libversion_number() < 3040000) {
+        *why = sqlite3_mprintf("esdb needs SQLite 3.40 or newer, not %s", sqlite3_libversion());
+        return SQLITE_ERROR;
+    }
+    int rc = SQLITE_OK;
+    for (size_t i = 0; rc == SQLITE_OK && i < sizeof tables / sizeof *tables; i++)
+        rc = sqlite3_create_module(db, tables[i]->name, &module, (void *)tables[i]);
+    return rc;
+}

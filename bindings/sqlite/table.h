@@ -1,0 +1,67 @@
+/* table.h: what the tables of the SQLite extension share. Each is a table-valued function of a store's path.
+ *
+ * Conditions only narrow what is read: SQLite tests each of them again on every row. So narrowing may let too many rows
+ * through, but never too few. LIMIT needs no help, since rows are read when SQLite asks for them. */
+#ifndef SQL_TABLE_H
+#define SQL_TABLE_H
+
+#include "libcore/esdb.h"
+
+#include <sqlite3ext.h>
+SQLITE_EXTENSION_INIT3
+
+#define SQL_KEYS_MAX 6
+enum sql_argument { SQL_STORE, SQL_SINCE, SQL_UNTIL, SQL_OPTIONS, SQL_ARGUMENTS_MAX };
+
+/* A column by which the library can select. */
+struct sql_key {
+    enum { SQL_NO_KEY, SQL_NUMBER, SQL_NAME, SQL_PATTERN } kind;
+    double share; /* of the work that is left if its value is known: a guess, for the order of joins */
+    bool ascends; /* it never decreases from row to row, and the table can be read backwards */
+};
+
+/* The values that a key may have. */
+struct sql_wanted {
+    uint64_t from, to;       /* inclusive */
+    struct esdb_text *texts; /* owned; none: any */
+    size_t count;
+};
+
+struct sql_cursor {
+    sqlite3_vtab_cursor base;
+    const struct sql_table *table;
+    esdb *db;                           /* its own, so that a statement reads the store that is at the path now */
+    uint64_t end;                       /* of the log when db was opened: every round of a join stops there */
+    char *arguments[SQL_ARGUMENTS_MAX]; /* owned; NULL: not given */
+    struct sql_wanted wanted[SQL_KEYS_MAX];
+    bool wants_nothing, is_reversed, has_ended;
+    void *state; /* the table's; zeros before `begin` */
+    struct esdb_error err;
+};
+
+/* The keys are the first columns, and the arguments follow the last. Functions return codes of the library. */
+struct sql_table {
+    const char *name, *schema;
+    int column_count;
+    size_t state_size;
+    struct {
+        int (*begin)(struct sql_cursor *c, struct esdb_error *err); /* may be NULL */
+        int (*next)(struct sql_cursor *c, struct esdb_error *err);
+        int (*column)(struct sql_cursor *c, int column, sqlite3_context *out);
+        void (*release)(void *state); /* may be NULL */
+    } methods;
+    struct sql_key keys[SQL_KEYS_MAX];
+};
+extern const struct sql_table sql_events, sql_streams, sql_subscriptions, sql_end;
+
+/* Chooses the conditions and the order to use, and later applies that plan to their values. Both return SQLite's codes. */
+int sql_plan(const struct sql_table *t, sqlite3_index_info *info);
+int sql_plan_apply(struct sql_cursor *c, const char *plan, int count, sqlite3_value **values);
+void sql_plan_clear(struct sql_cursor *c);
+
+#define SQL_FAIL(err, code, ...) (sqlite3_snprintf(sizeof((err)->text), (err)->text, __VA_ARGS__), (code))
+/* Set the value of a column, and are 0. An empty text is NULL. */
+#define SQL_TEXT(out, t) (sqlite3_result_text(out, (t).len > 0 ? (t).at : NULL, (int)(t).len, SQLITE_TRANSIENT), 0)
+#define SQL_INTEGER(out, n) (sqlite3_result_int64(out, (sqlite3_int64)(n)), 0)
+
+#endif
