@@ -5,10 +5,11 @@ statuses: 9 removed events or another history, 8 a failed filter or upcast, 7 de
 
 import http.client
 import json
+import os
 import re
 import urllib.parse
 
-from world import Process, ids_in
+from world import BUILD, Process, ids_in
 
 HANDLER = 'cat; case $ESDB_EVENT_ID in *gate*) flock -s gate true ;; esac'
 LOOP = 'while read -r e; do printf "%s\\n" "$e" >>"$OUT"; case $e in *gate*) flock -s gate true ;; esac; echo ok; done'
@@ -165,6 +166,24 @@ class LibraryCursor(Consumer):
         chosen = self.world.selection
         return ['reader', self.how, self.id, 'follow' if follows else 'once', '$link:feed' if 'link' in chosen else 'pub-*',
                 next((how for how in ('upcast', 'erasures') if how in chosen), 'stored'), chosen.get('select', '')]
+
+
+class Sql(Consumer):
+    name = 'SQL'
+    has_gate = True
+
+    def variables(self):
+        return {'BUILD_DIR': BUILD}
+
+    def status(self, session):
+        """Each statement opens the store, and finds none in the middle of a replacement."""
+        status = super().status(session)
+        return 6 if status == 2 else status
+
+    def command(self, follows):
+        here, chosen = os.path.dirname(os.path.abspath(__file__)), self.world.selection
+        return [f'{here}/../sql/with-extension', '/usr/bin/python3', '-S', f'{here}/sql_reader.py', self.id, 'follow' if follows else 'once',
+                '$link:feed' if 'link' in chosen else 'pub-*', 'system upcast' if 'upcast' in chosen else 'system']
 
 
 class OverHttp(Consumer):
@@ -399,5 +418,5 @@ class Projection(Consumer):
         return ids_in(self.sessions[-1].text('out'))
 
 
-ALL = [FromPosition, CursorFile, NamedTail, Exec, ExecLoop, Group, Pull, ServerSentEvents, DurableStream, Link, Projection,
+ALL = [FromPosition, CursorFile, Sql, NamedTail, Exec, ExecLoop, Group, Pull, ServerSentEvents, DurableStream, Link, Projection,
        CursorFileByAddress, ExecByAddress, LibraryCursor, LibraryConsumer]

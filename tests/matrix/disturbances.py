@@ -8,7 +8,7 @@ import os
 import re
 import time
 
-from consumers import DurableStream, Link, Projection, Pull
+from consumers import DurableStream, Link, Projection, Pull, Sql
 from world import Broken, wait_for
 
 
@@ -464,6 +464,10 @@ class Unreadable(Disturbance):
 class FailingFilter(Unreadable):
     name = 'failing filter'
     selection = {'select': '.data.n + 1 > 0'}
+
+    @staticmethod
+    def not_applicable(consumer, running):
+        return 'its conditions are evaluated by SQLite' if consumer is Sql else Unreadable.not_applicable(consumer, running)
 
 
 class SchemaChange(Unreadable):
