@@ -60,6 +60,10 @@ static int begin(struct sql_cursor *c, struct esdb_error *err) {
     c->wants_nothing |= until.position <= since.position || until.position <= w[POSITION].from;
     if (rc < 0 || c->wants_nothing)
         return rc;
+    /* The library shows a system stream to whoever names it, but a condition must not add rows to a table. */
+    for (size_t i = 0; i < w[STREAM].count && !(s->flags & ESDB_WITH_SYSTEM); i++)
+        if (w[STREAM].texts[i].len > 0 && w[STREAM].texts[i].at[0] == '$')
+            w[STREAM].texts[i].len = 0; /* the name of no stream */
     esdb_query_init(&q);
     q.flags = s->flags | (w[STREAM].count == 0 ? ESDB_ALL : 0) | (c->is_reversed ? ESDB_REVERSE : 0);
     q.streams = w[STREAM].texts;
@@ -77,14 +81,9 @@ static int begin(struct sql_cursor *c, struct esdb_error *err) {
     return esdb_cursor_resume(c->db, &q, has(c, SQL_SINCE) ? &since : NULL, s->ignore, &s->cursor, err);
 }
 
-/* The library shows a system stream to whoever names it, but a condition must not add rows to a table. */
 static int next(struct sql_cursor *c, struct esdb_error *err) {
     struct events *s = c->state;
-    int rc;
-    do
-        rc = esdb_cursor_next(s->cursor, &s->event, err);
-    while (rc == 0 && s->event.stream_id.at[0] == '$' && !(s->flags & ESDB_WITH_SYSTEM));
-    return rc;
+    return esdb_cursor_next(s->cursor, &s->event, err);
 }
 
 static int column(struct sql_cursor *c, int n, sqlite3_context *out) {
