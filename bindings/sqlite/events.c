@@ -19,6 +19,8 @@ static int parse_options(struct events *s, const char *at, struct esdb_error *er
             s->flags |= ESDB_UPCAST;
         else if (strcmp(word, "system") == 0)
             s->flags |= ESDB_WITH_SYSTEM;
+        else if (strcmp(word, "erasures") == 0)
+            s->flags |= ESDB_WITH_ERASURES;
         else if (strcmp(word, "ignore-removals") == 0)
             s->ignore |= ESDB_IGNORE_REMOVALS;
         else

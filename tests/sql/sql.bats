@@ -57,7 +57,7 @@ mailer|{"streams":["a"]}|0|0|3|0
     esdb-stream delete ab
     esdb-scavenge -q --erase id-40 --erase id-41
     esdb-stream list >streams.jsonl
-    for option in '' system; do
+    for option in '' system erasures; do
         esdb-read --all ${option:+--$option} >events.jsonl
         "$WITH_EXTENSION" /usr/bin/python3 "$REPO/tests/sql/conditions.py" compare "$seed$option" s "${STATEMENTS:-500}" "$option"
     done
