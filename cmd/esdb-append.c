@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/append/append_commands.h"
 #include "cmd/append/append_input.h"
 #include "cmd/append/append_remote.h"
 #include "cmd/append/event_options.h"
@@ -31,6 +32,9 @@ static const struct cmd_tool tool = {
                 "esdb-append --csv --sort --map epoch_us=.time -t Step steps <log.csv\n"
                 "# Append to several streams atomically\n"
                 "esdb-append --atomic -e a=7 -e b=no-stream <both.jsonl\n"
+                "# One process for many appends, each with its own conditions and answer\n"
+                "echo '{\"events\":[{\"event_type\":\"Opened\"}],\"expect\":{\"cart-1\":\"no-stream\"}}' |\n"
+                "    esdb-append --commands cart-1\n"
                 "# Follow a log file; each line is durable within 50 ms\n"
                 "tail -F /var/log/syslog | esdb-append --lines -t Line syslog\n"
                 "esdb-append --raw --content-type image/png -t Scan scans <page.png\n"
@@ -65,6 +69,10 @@ static const struct cmd_tool tool = {
              "\n"
              "An invalid event, SIGINT or SIGTERM ends the input. Earlier events are written, unless --atomic\n"
              "is given, and a message says how many.\n"
+             "\n"
+             "With --commands, a line is {\"events\":[...],\"expect\":{STREAM:VERSION},\"seen\":CONDITION}; expect and "
+             "seen\n"
+             "are optional. Its answer has exit_status, and a receipt or a detail. A failure does not end the input.\n"
              "\n"
              "STORE may be the address of esdb-httpd, or several: https://a/shop,https://b/shop\n"
              "They are tried in this order; random: before the first spreads clients over them.",
@@ -181,6 +189,8 @@ static void check(struct parsed *p) {
 static void parse(struct parsed *p, struct cmd_args *args) {
     struct esdb_import_options *o = &p->request.import;
 
+    if (cmd_has("commands"))
+        cmd_append_commands_check();
     for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next)
         if (!cmd_event_option(&p->event, g))
             parse_option(p, g);
@@ -253,7 +263,7 @@ int main(int argc, char **argv) {
         p.append.import = p.request.import;
         p.append.dialect = p.request.dialect;
         p.append.cause = p.event.caused_by;
-        status = cmd_append(&p.append, db);
+        status = cmd_has("commands") ? cmd_append_commands(&p.append, db) : cmd_append(&p.append, db);
     }
     cmd_leave_store(db);
     cmd_remote_store_close();

@@ -17,8 +17,6 @@
 #include "cmd/common/cmd.h"
 #include "libcore/ops/importing.h"
 
-#define SLICE_MS 1000 /* maximum wait, in case a signal arrives between checking and waiting */
-
 #define RECEIPTS_SHOWN 10u /* at a terminal; after that, progress is shown */
 #define TOGETHER_MS 1      /* if a program writes several events within this time, they share a frame */
 
@@ -40,7 +38,7 @@ struct run {
     const char *continuing_needs;
 };
 
-static bool has_input(int timeout_ms) {
+bool cmd_has_input(int timeout_ms) {
     return poll(&(struct pollfd){STDIN_FILENO, POLLIN, 0}, 1, timeout_ms) > 0;
 }
 
@@ -76,7 +74,7 @@ static void summarize(const struct run *r, const struct esdb_import_result *resu
 static void print_receipts(void *context, struct esdb_text lines) {
     struct run *r = context;
 
-    atomic_store(&r->is_awaited, !has_input(0));
+    atomic_store(&r->is_awaited, !cmd_has_input(0));
     if (cmd_stdout()->terminal) {
         keep_for_person(r, lines);
         return;
@@ -108,13 +106,13 @@ static bool show_merging(void *context, uint64_t done, uint64_t total) {
 
 /* Waits for input. False: a signal came, or the import has failed. */
 static bool wait_for_input(struct run *r) {
-    bool is_ready = r->is_file || cmd_input_ready(&r->input) || has_input(0);
+    bool is_ready = r->is_file || cmd_input_ready(&r->input) || cmd_has_input(0);
 
     while (!is_ready && !cmd_stopped) {
         int wait_ms;
 
         if (r->a->prompt && (atomic_load(&r->is_awaited) || r->is_one_line)) {
-            if (has_input(TOGETHER_MS))
+            if (cmd_has_input(TOGETHER_MS))
                 break;
             if ((atomic_load(&r->is_awaited) || cmd_is_coprocess()) && esdb_import_flush(r->import) != 0)
                 return false;
@@ -122,7 +120,7 @@ static bool wait_for_input(struct run *r) {
         }
         if (esdb_import_pause(r->import, &wait_ms) != 0)
             return false;
-        is_ready = has_input(wait_ms < 0 || wait_ms > SLICE_MS ? SLICE_MS : wait_ms);
+        is_ready = cmd_has_input(wait_ms < 0 || wait_ms > CMD_INPUT_SLICE_MS ? CMD_INPUT_SLICE_MS : wait_ms);
     }
     return !cmd_stopped;
 }
@@ -301,8 +299,7 @@ static int conclude(const struct run *r, int rc, const struct esdb_import_result
     return status;
 }
 
-/* Lets SIGINT and SIGTERM end the input. If SIGINT is ignored, as in background jobs of a shell, it stays ignored. */
-static void catch_signals(void) {
+void cmd_append_catch_signals(void) {
     struct sigaction was;
 
     sigaction(SIGINT, NULL, &was);
@@ -359,7 +356,7 @@ int cmd_append(struct cmd_append *a, esdb *db) {
         if (esdb_import_put(r.import, a->event.at, a->event.len) == 0)
             esdb_import_put(r.import, NULL, 0);
     } else {
-        catch_signals();
+        cmd_append_catch_signals();
         prepare(&r);
         read_all(&r);
     }

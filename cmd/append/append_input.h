@@ -25,4 +25,11 @@ struct cmd_append {
  * the store is at an address (append_remote.h). */
 int cmd_append(struct cmd_append *a, esdb *db);
 
+/* Lets SIGINT and SIGTERM end the input. If SIGINT is ignored, as in background jobs of a shell, it stays ignored. */
+void cmd_append_catch_signals(void);
+
+/* Waits until standard input can be read. False: the time has passed, or a signal came. */
+bool cmd_has_input(int timeout_ms);
+#define CMD_INPUT_SLICE_MS 1000 /* maximum wait, in case a signal arrives between checking and waiting */
+
 #endif

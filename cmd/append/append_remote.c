@@ -199,10 +199,10 @@ static void each_invalid(const esdb_batch *b, es_rejected_fn fn, void *context) 
     }
 }
 
-int cmd_remote_import_open(const struct esdb_import_options *o, esdb_import **out, struct esdb_error *err) {
-    static const struct es_remote_store store = {append, each_invalid, cmd_remote_find, CMD_BODY_BYTES};
+const struct es_remote_store cmd_remote_store = {append, each_invalid, cmd_remote_find, CMD_BODY_BYTES};
 
-    return es_import_open_remote(&store, o, out, err);
+int cmd_remote_import_open(const struct esdb_import_options *o, esdb_import **out, struct esdb_error *err) {
+    return es_import_open_remote(&cmd_remote_store, o, out, err);
 }
 
 /* ---- looking up ---- */

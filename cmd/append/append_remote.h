@@ -3,10 +3,13 @@
 #define CMD_APPEND_REMOTE_H
 
 #include "cmd/common/cmd.h"
+#include "libcore/ops/importing.h"
 
 /* Call once, before the others. timeout_ms: for each frame, and for trying again after a failure. */
 void cmd_remote_store_open(uint64_t timeout_ms, bool checks_all);
 void cmd_remote_store_close(void);
+
+extern const struct es_remote_store cmd_remote_store;
 
 /* Like esdb_import_open(). */
 int cmd_remote_import_open(const struct esdb_import_options *o, esdb_import **out, struct esdb_error *err);

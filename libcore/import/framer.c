@@ -363,13 +363,28 @@ enum es_framer_state es_framer_stop(struct es_framer *f, const char *why) {
     return ES_FRAMER_STOPPED;
 }
 
+void es_framer_clear(struct es_framer *f) {
+    assert(f->o->form == ESDB_IMPORT_EVENT && f->ingest.scanned == 0 && !f->holds);
+    esdb_batch_clear(f->frame.batch);
+    es_buffer_clear(&f->frame.event_lines);
+    f->ingest.in.begin = f->ingest.in.end;
+    f->has_cloudevents = f->has_stopped = false;
+    f->err = (struct esdb_error){0};
+}
+
+unsigned es_framer_flags(const struct es_framer *f) {
+    unsigned flags = f->o->source.at ? ESDB_IDEMPOTENT_ANYWHERE : 0;
+
+    if (f->o->idempotent)
+        flags |= f->has_cloudevents ? ESDB_IDEMPOTENT | ESDB_BY_SOURCE : ESDB_IDEMPOTENT;
+    return flags;
+}
+
 struct es_reached es_framer_end_frame(struct es_framer *f) {
     struct es_reached reached = es_ingest_reached(&f->ingest, f->has_stopped || f->holds);
 
     f->frame.lines = f->sorter && es_sorter_left(f->sorter) > 0 ? 0 : reached.lines;
-    f->frame.flags = f->o->source.at ? ESDB_IDEMPOTENT_ANYWHERE : 0;
-    if (f->o->idempotent)
-        f->frame.flags |= f->has_cloudevents ? ESDB_IDEMPOTENT | ESDB_BY_SOURCE : ESDB_IDEMPOTENT;
+    f->frame.flags = es_framer_flags(f);
     return reached;
 }
 

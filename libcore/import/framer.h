@@ -91,6 +91,12 @@ enum es_framer_state es_framer_fill(struct es_framer *f, bool paused);
 /* Stops because the rest of the input cannot be had. Returns ES_FRAMER_STOPPED. */
 enum es_framer_state es_framer_stop(struct es_framer *f, const char *why);
 
+/* Discards the frame, the rest of the input and any failure. For a driver that adds whole events of ESDB_IMPORT_EVENT. */
+void es_framer_clear(struct es_framer *f);
+
+/* Returns the flags with which the frame is to be appended. */
+unsigned es_framer_flags(const struct es_framer *f);
+
 /* Completes the frame, and returns how much of the input it covers. An empty frame only checks the expectations. */
 struct es_reached es_framer_end_frame(struct es_framer *f);
 
@@ -112,7 +118,8 @@ bool es_framer_reject(struct es_framer *f, esdb *db, const struct es_remote_stor
 /* Makes the next frame expect the versions that this one wrote. */
 void es_framer_chain(struct es_framer *f, const struct esdb_receipt *r);
 
-/* Adds a receipt as a line of JSON. */
+/* Adds a receipt as a line of JSON; or only its members, to an open object. */
 void es_put_receipt(struct es_buffer *b, const struct esdb_receipt *r, uint64_t lines);
+void es_put_receipt_members(struct es_buffer *b, const struct esdb_receipt *r, uint64_t lines);
 
 #endif

@@ -43,8 +43,7 @@ static void put_stream(struct es_buffer *b, const struct esdb_receipt_stream *s)
     es_put_number(b, "last_version", s->last_version);
 }
 
-void es_put_receipt(struct es_buffer *b, const struct esdb_receipt *r, uint64_t lines) {
-    es_put_object(b, NULL);
+void es_put_receipt_members(struct es_buffer *b, const struct esdb_receipt *r, uint64_t lines) {
     if (r->frame_index != 0)
         es_put_number(b, "frame", r->frame_index);
     es_put_number(b, "first_position", r->first_position);
@@ -66,6 +65,11 @@ void es_put_receipt(struct es_buffer *b, const struct esdb_receipt *r, uint64_t 
     }
     if (r->existed)
         es_put_bool(b, "existed", true);
+}
+
+void es_put_receipt(struct es_buffer *b, const struct esdb_receipt *r, uint64_t lines) {
+    es_put_object(b, NULL);
+    es_put_receipt_members(b, r, lines);
     es_buffer_add_string(b, "}\n");
 }
 

@@ -71,6 +71,7 @@ const struct es_option es_append_frame_options[] = {
      .flags = ES_NEWER},
     {0, "atomic", NULL, "write the whole input as one frame, or nothing", OPT_ATOMIC, .flags = ES_REST,
      .rest_help = "the whole body in one frame; the default"},
+    {0, "commands", NULL, "each line is one atomic append with its conditions, and gets one answer", .flags = ES_NEWER},
     {0, "idempotent", NULL, "do not write events again whose ids already exist", OPT_IDEMPOTENT, .flags = ES_REST,
      .rest_help = "events whose ids exist already are not written again"},
     {0, "source", "NAME:POSITION", "write exactly once: derive the event ids from this source", OPT_SOURCE,

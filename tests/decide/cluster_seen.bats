@@ -28,5 +28,11 @@ teardown() {
     esdb-append -q -S a --timeout 30s -t Booked --no-data s
     esdb-append -q -S b --timeout 30s --seen seen -t Closed --no-data s
     run -3 esdb-append -q -S c --timeout 30s --seen seen -t Booked --no-data s
+    for node in a b c; do
+        esdb-read -S "$node" --consistent --all --count --seen seen
+        jq -c --arg s "$node" '{seen: .}, {seen: .}, {expect: {($s): 0}}, {expect: {($s): 0}}, {expect: 1}, {} | .events = [{}]' seen >commands
+        run -3 esdb-append -S "$node" --timeout 30s --commands -t Booked "$node" <commands
+        assert_equal "$(jq -sc 'map(.exit_status), .[3].actual, .[5].last_version' <<<"$output")" $'[0,3,0,3,8,0]\n1\n2'
+    done
     run -0 "$BUILD_DIR/faults/deciders" b 4 10
 }
