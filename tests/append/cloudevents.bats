@@ -125,7 +125,8 @@ EVENT
     event() { echo '{"specversion":"1.0","id":"1","source":"'"$1"'","type":"t","data":'"$2"'}'; }
     event /a 1 | esdb-append -q --idempotent s
     event /b 2 | esdb-append -q --idempotent s
-    (event /a 1; event /b 2) | esdb-append --idempotent s >receipt
+    (event /a 1; event /b 2) >both
+    esdb-append --idempotent s <both >receipt
     assert_equal "$(jq -c '[.count, .existed]' receipt)" '[2,true]'
     run esdb-read s --fields event_id,data,metadata
     assert_output '{"event_id":"1","data":1,"metadata":{"source":"/a"}}
