@@ -6,7 +6,7 @@
  * Caveats:
  *  - A handle (esdb *), and everything opened from it, may be used by one thread at a time. Locks exclude other processes
  *    and other handles, but not two threads, or a parent and its forked child, that share a handle: after fork(), the
- *    child must open its own.
+ *    child must open its own, and pass the inherited ones to esdb_abandon().
  *  - Stores on network file systems can be read but not appended to. The same holds for FUSE, unless ESDB_LOCAL_FUSE=1 is
  *    set in the environment.
  *  - Random access maps parts of the log into memory: a failing disk, or another program that truncates a segment, can
@@ -99,6 +99,12 @@ enum esdb_open_flags {
 /* Opens the store in the directory path. Close *out with esdb_close(). */
 ESDB_API int esdb_open(const char *path, unsigned flags, esdb **out, struct esdb_error *err);
 ESDB_API void esdb_close(esdb *db); /* NULL is allowed */
+
+/* In the child after fork(): gives up an inherited handle. Closing it, or anything opened from it, would release the
+ * parent's locks; merely keeping it would keep them locked after the parent's death. None of them may be used or closed
+ * afterwards. Their memory and other files stay until exec or exit, since another thread may have been changing them.
+ * An inherited batch can be closed, or cleared and used again: it does not repeat the parent's ids. */
+ESDB_API void esdb_abandon(esdb *db);
 
 /* Sets how many milliseconds a call waits for a lock before it fails with ESDB_EUNAVAILABLE. Default: 5000. */
 ESDB_API void esdb_set_lock_timeout(esdb *db, int timeout_ms);
@@ -361,6 +367,13 @@ struct esdb_stream_info {
 /* ESDB_ENOTFOUND: no such stream. */
 ESDB_API int esdb_stream_info(esdb *db, struct esdb_text stream_id, struct esdb_stream_info *out,
                               struct esdb_error *err);
+
+/* Reads what a command needs in one call, for bindings to other languages. *json, to be freed with free(), is an array of
+ * the stream's events from from_version on, each as by esdb_event_json(). *version is the version to expect after them,
+ * even if the last ones were erased; ESDB_NO_STREAM, with an empty array, if there is no such stream. flags: ESDB_UPCAST.
+ * Whatever the cursor of esdb_cursor_resume() would report is an error. */
+ESDB_API int esdb_stream_load(esdb *db, struct esdb_text stream_id, uint64_t from_version, unsigned flags, char **json,
+                              int64_t *version, struct esdb_error *err);
 
 typedef struct esdb_stream_list esdb_stream_list;
 

@@ -94,6 +94,11 @@ void es_combine_leave(esdb *db) {
     db->requests = NULL;
 }
 
+void es_combine_abandon(esdb *db) {
+    if (db->requests && db->requests->shared) /* another thread of the parent may have been joining */
+        close_file(db->requests);
+}
+
 int es_combine_clear(esdb *db, struct esdb_error *err) {
     struct stat st;
     es_unlinkat(db->dir, FMT_OLD_REQUESTS_FILE); /* processes that have it mapped go on without its name */

@@ -22,6 +22,7 @@ struct es_requests {
 /* Lets this handle publish requests once it has contended for the lock often enough. Append lock held. */
 void es_combine_join(esdb *db);
 void es_combine_leave(esdb *db);
+void es_combine_abandon(esdb *db); /* in a forked child: the request stays the parent's */
 
 /* Clears the requests of writers that died. Takes the append lock. */
 int es_combine_clear(esdb *db, struct esdb_error *err);

@@ -82,6 +82,11 @@ void esdb_close(esdb *db) {
     free(db);
 }
 
+void esdb_abandon(esdb *db) {
+    es_combine_abandon(db);
+    es_close(&db->lock);
+}
+
 int es_open_store_directory(esdb *db, struct esdb_error *err) {
     int rc = es_open_directory(db->path);
     if (rc >= 0) {

@@ -1,0 +1,63 @@
+/* stream_load.c: a whole stream in one call, for languages in which each call into C costs more than reading an event. */
+#include <errno.h>
+
+#include "libcore/base/buffer.h"
+#include "libcore/base/error.h"
+
+/* Adds the events, separated by commas. */
+static int put_events(esdb *db, const struct esdb_query *q, struct es_buffer *b, struct esdb_error *err) {
+    struct esdb_event e;
+    esdb_cursor *c;
+    int rc = esdb_cursor_resume(db, q, NULL, 0, &c, err);
+    if (rc < 0)
+        return rc;
+    for (bool is_first = true;; is_first = false) {
+        rc = esdb_cursor_next(c, &e, err);
+        if (rc == 0 && es_buffer_reserve(b, 1 + esdb_event_json_room(&e)) < 0)
+            rc = es_fail(err, -ENOMEM, "%s", esdb_path(db));
+        if (rc != 0)
+            break;
+        if (!is_first)
+            b->chars[b->len++] = ',';
+        b->len += esdb_event_json(&e, b->chars + b->len);
+    }
+    esdb_cursor_close(c);
+    return rc == ESDB_END ? 0 : rc;
+}
+
+int esdb_stream_load(esdb *db, struct esdb_text stream_id, uint64_t from_version, unsigned flags, char **json,
+                     int64_t *version, struct esdb_error *err) {
+    uint64_t end;
+    int64_t last = -1;
+    if (flags & ~(unsigned)ESDB_UPCAST)
+        return es_fail(err, ESDB_EUSAGE, "loading a stream takes no flag but ESDB_UPCAST");
+    int rc = esdb_end_position(db, &end, err);
+    if (rc == 0)
+        rc = esdb_stream_version_at(db, stream_id, end, &last, err);
+    if (rc < 0)
+        return rc;
+
+    struct es_buffer b = {0};
+    es_buffer_add(&b, "[", 1);
+    if (last >= 0 && from_version <= (uint64_t)last) {
+        struct esdb_query q;
+        esdb_query_init(&q);
+        q.flags = flags | ESDB_LITERAL;
+        q.streams = &stream_id;
+        q.stream_count = 1;
+        q.from_version = from_version;
+        q.to_position = end - 1;
+        rc = put_events(db, &q, &b, err);
+    }
+    if (rc < 0) {
+        es_buffer_release(&b);
+        return rc;
+    }
+    es_buffer_add(&b, "]", 1);
+    char *text = es_buffer_take(&b);
+    if (!text)
+        return es_fail(err, -ENOMEM, "%s", esdb_path(db));
+    *json = text;
+    *version = last;
+    return 0;
+}
