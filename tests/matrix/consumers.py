@@ -296,6 +296,23 @@ class LibraryConsumer(LibraryCursor, NamedTail):
     how = 'consume'
 
 
+class InPython:
+    def command(self, follows):
+        here = os.path.dirname(os.path.abspath(__file__))
+        return [f'{here}/../python/bin/python3', '-S', f'{here}/reader.py', *super().command(follows)[1:]]
+
+    def variables(self):
+        return {'BUILD': BUILD}
+
+
+class PythonReader(InPython, LibraryCursor):
+    name = 'Python reader'
+
+
+class PythonSubscription(InPython, LibraryConsumer):
+    name = 'Python subscription'
+
+
 class Pull(NamedTail):
     name = 'pull over HTTP'
     has_token = has_gate = True
@@ -419,4 +436,4 @@ class Projection(Consumer):
 
 
 ALL = [FromPosition, CursorFile, Sql, NamedTail, Exec, ExecLoop, Group, Pull, ServerSentEvents, DurableStream, Link, Projection,
-       CursorFileByAddress, ExecByAddress, LibraryCursor, LibraryConsumer]
+       CursorFileByAddress, ExecByAddress, LibraryCursor, LibraryConsumer, PythonReader, PythonSubscription]

@@ -1,0 +1,162 @@
+"""Iterators over events. They fetch one at a time, so that none is delivered after it was erased."""
+
+import json
+import threading
+from abc import abstractmethod
+from collections.abc import Iterator
+from contextlib import contextmanager
+from ctypes import c_void_p, create_string_buffer
+from typing import Any, Self
+
+from . import _native as c
+from ._errors import Closed, Corrupt, Error, Incomplete, Invalid, UsageError, call
+from ._handles import Handle
+from ._values import Event, decode_event
+
+WAIT_MS = 200  # how long stop() and close() may go unnoticed
+CLIENT = 1
+
+
+class Source(Iterator[Event]):
+    """Owns a cursor or consumer, and keeps its handle until it is closed."""
+
+    def __init__(self, handle: Handle, opener: Any, *arguments: Any) -> None:
+        self._handle, self._native, self._event = handle, c_void_p(), c.Event()
+        self._arguments = arguments  # the library borrows them
+        self._lock = threading.RLock()
+        self._is_stopped = self._is_closed = self._is_in_use = False
+        try:
+            call(opener, handle.db, *arguments, self._native)
+        except Error:
+            handle.pool.take_back(handle)
+            raise
+
+    @abstractmethod
+    def _advance(self) -> bool:
+        """Fetches the next event, or waits a little. Returns whether there is one."""
+
+    @abstractmethod
+    def _release(self, native: c_void_p) -> None:
+        """Closes the cursor or consumer."""
+
+    @contextmanager
+    def _use(self) -> Iterator[None]:
+        if self._handle.is_inherited():
+            raise Closed(f"this {type(self).__name__} belongs to the parent process")
+        with self._lock:
+            if self._is_closed:
+                raise Closed(f"this {type(self).__name__} is closed")
+            if self._is_in_use:
+                raise UsageError("a signal handler may only call stop() and close()")
+            try:
+                self._is_in_use = True
+                yield
+            finally:
+                self._is_in_use = False
+                if self._is_closed:
+                    self.close()
+
+    def __next__(self) -> Event:
+        while True:
+            with self._use():
+                if self._advance():
+                    line = create_string_buffer(c.event_json_room(self._event))
+                    length = c.event_json(self._event, line)
+                    return decode_event(json.loads(line.raw[:length].decode()))
+            if self._is_stopped:
+                raise StopIteration
+
+    def stop(self) -> None:
+        """Ends the iteration after the current event. For other threads and signal handlers."""
+        self._is_stopped = True
+
+    def close(self) -> None:
+        """Gives up the files and locks. A subscription saves its progress first."""
+        self._is_closed = True
+        if self._handle.is_inherited():
+            return
+        with self._lock:
+            if self._native and not self._is_in_use:
+                native, self._native = self._native, c_void_p()
+                with self._handle:
+                    self._release(native)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+    __del__ = close
+
+
+class Reader(Source):
+    """From Store.read() and Store.follow(). After Incomplete, Invalid or Corrupt it can go on with the next event."""
+
+    def __init__(self, handle: Handle, query: Any, bookmark: Any, follows: bool) -> None:
+        self._follows, self._is_reversed = follows, query.flags & c.REVERSE
+        query.step_max = 100_000  # a long search returns now and then, for signals
+        super().__init__(handle, c.cursor_resume, query, bookmark, 0)
+
+    @property
+    def bookmark(self) -> str:
+        """The place after the events that were returned, for the argument `after`."""
+        if self._is_reversed:
+            raise UsageError("reading backwards has no bookmark")
+        bookmark, word = c.Bookmark(), create_string_buffer(c.BOOKMARK_SIZE)
+        with self._use():
+            c.cursor_bookmark(self._native, bookmark)
+        c.bookmark_print(bookmark, word)
+        return bytes(word.value).decode()
+
+    def _advance(self) -> bool:
+        if self._is_stopped:
+            return False
+        try:
+            code = call(c.cursor_next, self._native, self._event)
+            if code == c.END and self._follows:
+                call(c.cursor_wait, self._native, WAIT_MS)
+            elif code == c.END:
+                self.stop()
+            return code == 0
+        except Error as error:
+            if not isinstance(error, (Incomplete, Invalid, Corrupt)):
+                self.close()
+            raise
+
+    def _release(self, native: c_void_p) -> None:
+        c.cursor_close(native)
+
+
+class Subscription(Source):
+    """From Store.subscribe(). Asking for the next event acknowledges the current one; leaving the loop early does not."""
+    _is_unanswered = False
+
+    def ack(self) -> None:
+        """Acknowledges the current event now, for instance before a `break`."""
+        with self._use():
+            self._answer(c.HANDLED, None)
+
+    def fail(self, reason: str, *, retry: bool = True) -> None:
+        """Has the current event delivered again after a delay. After the last retry, or without `retry`, it is parked."""
+        with self._use():
+            self._answer(c.FAILED if retry else c.REFUSED, c.string(reason))
+
+    def _answer(self, answer: int, reason: bytes | None) -> None:
+        if not self._is_unanswered:
+            raise UsageError("there is no event to answer")
+        call(c.consumer_answer, self._native, CLIENT, self._event.position, answer, reason)
+        self._is_unanswered = False
+
+    def _advance(self) -> bool:
+        if self._is_unanswered:
+            self._answer(c.HANDLED, None)
+        if self._is_stopped:
+            return False
+        self._is_unanswered = call(c.consumer_take, self._native, CLIENT, c.UINT64_MAX, self._event) == 0
+        if not self._is_unanswered and call(c.consumer_wait, self._native, WAIT_MS) == c.END:
+            self.stop()
+        return self._is_unanswered
+
+    def _release(self, native: c_void_p) -> None:
+        call(c.consumer_close, native)

@@ -1,0 +1,53 @@
+"""tests/faults/programs/reader.c through the Python package, with the same arguments."""
+
+import fcntl
+import json
+import os
+import signal
+import sys
+
+import libesdb
+
+STATUSES = {libesdb.NotFound: 4, libesdb.Corrupt: 5, libesdb.Unavailable: 6, libesdb.Invalid: 8, libesdb.Incomplete: 9,
+            libesdb.OtherHistory: 9, libesdb.OutcomeUnknown: 10}
+how, name, until, streams, form, select = sys.argv[1:]
+
+
+def deliver(events, done):
+    signal.signal(signal.SIGTERM, lambda *_: events.stop())
+    for event in events:
+        print(json.dumps(vars(event), separators=(',', ':')), flush=True)
+        done(events)
+        if 'gate' in event.event_id:
+            with open('gate') as gate:
+                fcntl.flock(gate, fcntl.LOCK_SH)
+    done(events)
+
+
+def save(reader):
+    with open(name, 'w') as file:
+        file.write(reader.bookmark)
+
+
+def read(store):
+    query = libesdb.Query(streams, upcast=form == 'upcast', select=select or None)
+    reader = (store.read if until == 'once' else store.follow)(query, after=open(name).read() if os.path.exists(name) else None)
+    try:
+        deliver(reader, save)
+    except (libesdb.Incomplete, libesdb.Invalid):
+        save(reader)
+        raise
+
+
+try:
+    with libesdb.Store(os.environ['ESDB_STORE'], readonly=how == 'cursor') as store:
+        if how == 'cursor':
+            read(store)
+        else:
+            with store.subscribe(name, once=until == 'once', lease=2) as subscription:
+                deliver(subscription, lambda _: None)
+except libesdb.Error as error:
+    print(error, file=sys.stderr)
+    sys.exit(STATUSES[type(error)])
+finally:
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)  # or Python would restore the default while it exits

@@ -1,0 +1,40 @@
+#!/usr/bin/env bats
+# The Python package: its declarations, its behaviour (test_*.py), its wheel and its pages.
+load ../lib/load
+load ../lib/pages
+
+PATH=$BATS_TEST_DIRNAME/bin:$PATH
+
+pytest() {
+    PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 python3 -m pytest -q -p pytest_libesdb -p no:cacheprovider \
+        -W error::pytest.PytestUnraisableExceptionWarning --basetemp "$PWD/pytest" "$BATS_TEST_DIRNAME/$1"
+}
+
+# bats test_tags=quick
+@test "the package declares structures, constants and functions as esdb.h does" {
+    gcc -fsyntax-only -aux-info prototypes -x c "$REPO/libcore/esdb.h"
+    python3 "$BATS_TEST_DIRNAME/declarations.py" prototypes >declarations.c
+    [ "$(lines_of declarations.c)" -gt 400 ]
+    gcc -fsyntax-only -I "$REPO/libcore" declarations.c
+}
+
+@test "the operations of a store" { pytest test_store.py; }
+@test "threads, signals and forks" { pytest test_sharing.py; }
+@test "docs/python.md runs and prints what it shows" { run_page docs/python.md; }
+@test "docs/example.md runs and prints what it shows" { run_page docs/example.md; }
+
+@test "the wheel works in a new virtual environment, and says what to install if the library is missing or old" {
+    skip_if_variant
+    local library out=$PWD version
+    version=$(sed -n 's/^#define ESDB_VERSION "\(.*\)"/\1/p' "$REPO/libcore/esdb.h")
+    (cd "$REPO" && BUILD=$BUILD_DIR VERSION=$version OUT=$out SOURCE_DATE_EPOCH=1700000000 packaging/wheel)
+    /usr/bin/python3 -m venv --without-pip --system-site-packages venv
+    venv/bin/python -m zipfile -e libesdb-*.whl venv/lib/python3*/site-packages
+    assert_exists venv/lib/python3*/site-packages/libesdb/py.typed
+    echo 'def test_empty(esdb_store): assert esdb_store.load("s") == ([], -1)' >test_fixture.py
+    ESDB_LIBRARY=$BUILD_DIR/libesdb.so.0 venv/bin/python -m pytest -q --basetemp pytest test_fixture.py
+    for library in ./missing.so libm.so.6; do
+        ESDB_LIBRARY=$library run -1 venv/bin/python -c 'import libesdb'
+        assert_line --regexp '^ImportError: .*install the Debian packages libesdb0 and esdb'
+    done
+}
