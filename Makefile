@@ -301,12 +301,12 @@ SUBJOBS := -j$(shell nproc 2>/dev/null || echo 2)
 # A run of make inside make that may use all cores even when the outer one does not.
 SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 
-DEPS := deps-build deps-test deps-interop deps-lint deps-bench deps-bench-peers deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-deb deps-packages deps-cross
-.PHONY: demo demo-cluster quick check interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-decisions bench-cluster torture fuzz fuzz-build coverage fresh-machine format
-.PHONY: start-order deb dist image image-full check-packages check-cross install install-debug uninstall clean help $(DEPS)
+DEPS := deps-build deps-test deps-interop deps-lint deps-bench deps-bench-peers deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-wheel deps-deb deps-packages deps-cross
+.PHONY: demo demo-cluster quick check interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-decisions bench-programs bench-cluster torture fuzz fuzz-build coverage fresh-machine format
+.PHONY: start-order wheel deb dist image image-full check-packages check-cross install install-debug uninstall clean help $(DEPS)
 
 # Tests, benchmarks and demonstrations never read the configuration of the machine or of its user.
-ISOLATED := demo demo-cluster quick check interop lint torture coverage bench $(addprefix bench-,peers growth http ds links decisions cluster)
+ISOLATED := demo demo-cluster quick check interop lint torture coverage bench $(addprefix bench-,peers growth http ds links decisions programs cluster)
 $(ISOLATED): export ESDB_CONFIG := /dev/null
 $(ISOLATED): export ESDB_CONFIG_SYSTEM := /nonexistent/esdb/config.yaml
 
@@ -344,7 +344,7 @@ lint: deps-build deps-test deps-lint
 
 bench-ds: deps-interop
 bench-peers: deps-bench-peers
-bench bench-peers bench-growth bench-http bench-ds bench-links bench-decisions: deps-build deps-bench
+bench bench-peers bench-growth bench-http bench-ds bench-links bench-decisions bench-programs: deps-build deps-bench
 	+@$(SUBMAKE) all helpers
 	@tests/bench/$(if $(filter bench,$@),run,$(@:bench-%=%))
 
@@ -382,7 +382,10 @@ PACKAGING = OUT='$(OUT)' STATIC_TOOLS='$(STATIC_TOOLS)' LINKED_LIBS='c $(TOOL_LI
 dist:
 	@$(PACKAGING) packaging/dist
 
-deb: deps-build deps-deb
+wheel: deps-wheel
+	@$(PACKAGING) packaging/wheel
+
+deb: deps-build deps-wheel deps-deb
 	+@$(SUBMAKE) all
 	@$(PACKAGING) packaging/deb
 

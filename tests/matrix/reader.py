@@ -30,7 +30,7 @@ def save(reader):
 
 
 def read(store):
-    query = libesdb.Query(streams, upcast=form == 'upcast', select=select or None)
+    query = libesdb.Query(streams, upcast=form == 'upcast', erasures=form == 'erasures', select=select or None)
     reader = (store.read if until == 'once' else store.follow)(query, after=open(name).read() if os.path.exists(name) else None)
     try:
         deliver(reader, save)
