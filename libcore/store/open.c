@@ -83,6 +83,7 @@ void esdb_close(esdb *db) {
 }
 
 void esdb_abandon(esdb *db) {
+    es_jq_idle_store_closed();
     es_combine_abandon(db);
     es_close(&db->lock);
 }
