@@ -91,11 +91,13 @@ static int find_places(struct es_stream_reader *r, struct esdb_text name, struct
 static int reader_init(struct es_stream_reader *r, struct esdb_text name, struct esdb_error *damage,
                        struct esdb_error *err) {
     struct es_stream_tombstones tombstones, present = {0};
-    r->name = strndup(name.at, name.len);
+    r->name = es_malloc(name.len + 1);
     r->name_len = name.len;
     r->piece = es_malloc(PIECE * sizeof *r->piece);
     if (!r->name || !r->piece)
         return es_fail(err, -ENOMEM, "%s", r->db->path);
+    memcpy(r->name, name.at, name.len); /* a caller's name may contain a NUL */
+    r->name[name.len] = '\0';
     int rc = find_places(r, name, err);
     if (rc == 0 && is_past(r))
         rc = find_tombstones(r, name, r->visible.end_position, &present, damage, err);
