@@ -6,7 +6,7 @@ load ../lib/pages
 PATH=$BATS_TEST_DIRNAME/bin:$PATH
 
 pytest() {
-    PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 python3 -m pytest -q -p pytest_libesdb -p no:cacheprovider \
+    PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 python3 -m pytest -q --capture=sys -p pytest_libesdb -p no:cacheprovider \
         -W error::pytest.PytestUnraisableExceptionWarning --basetemp "$PWD/pytest" "$BATS_TEST_DIRNAME/$1"
 }
 
