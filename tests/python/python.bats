@@ -12,7 +12,7 @@ pytest() {
 
 # bats test_tags=quick
 @test "the package declares structures, constants and functions as esdb.h does" {
-    gcc -fsyntax-only -aux-info prototypes -x c "$REPO/libcore/esdb.h"
+    CCACHE_DISABLE=1 gcc -fsyntax-only -aux-info prototypes -x c "$REPO/libcore/esdb.h"
     python3 "$BATS_TEST_DIRNAME/declarations.py" prototypes >declarations.c
     [ "$(lines_of declarations.c)" -gt 400 ]
     gcc -fsyntax-only -I "$REPO/libcore" declarations.c
