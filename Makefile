@@ -149,7 +149,7 @@ SHARED_LIB := $(BUILD)/libesdb.so.$(VERSION)
 all: lib sqlite tools
 lib: $(STATIC_LIB) $(if $(findstring fuzzer,$(SANITIZE)),,$(BUILD)/libesdb.so) $(BUILD)/esdb.pc
 sqlite: $(BUILD)/esdb.so
-tools: $(TOOLS) $(LIBEXECS)
+tools: $(TOOLS) $(LIBEXECS) $(BUILD)/libexec/esdb/esdb-rclone
 unit: $(UNIT_TESTS)
 helpers: $(HELPERS) $(SHIMS) $(SIM)
 fuzzers: $(FUZZERS)
@@ -248,6 +248,9 @@ $(LIBEXECS): $(BUILD)/libexec/esdb/%: $(COMPILED)/obj/cmd/helpers/%.o $(call obj
 	$(call say,LD,$@)
 	$(Q)$(CC) $(LIBEXEC_FLAGS) $(LDFLAGS_ALL) -pie -o $@ $(filter %.o,$^) $(addprefix -l,$(LIBS_$*))
 
+$(BUILD)/libexec/esdb/esdb-rclone: cmd/helpers/esdb-rclone
+	$(Q)install -D $< $@
+
 # A test program's source is found by its name, in whichever folder it is.
 test_obj = $(call obj,$(filter %/$(notdir $(1)).c,$(UNIT_SRC) $(HELPER_SRC) $(SHIM_SRC)))
 .SECONDEXPANSION:
@@ -302,11 +305,11 @@ SUBJOBS := -j$(shell nproc 2>/dev/null || echo 2)
 SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 
 DEPS := deps-build deps-test deps-interop deps-lint deps-bench deps-bench-peers deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-wheel deps-deb deps-packages deps-cross
-.PHONY: demo demo-cluster quick check interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-decisions bench-programs bench-cluster torture fuzz fuzz-build coverage fresh-machine format
+.PHONY: demo demo-cluster quick check interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-decisions bench-programs bench-backup bench-cluster torture fuzz fuzz-build coverage fresh-machine format
 .PHONY: start-order wheel deb dist image image-full check-packages check-cross install install-debug uninstall clean help $(DEPS)
 
 # Tests, benchmarks and demonstrations never read the configuration of the machine or of its user.
-ISOLATED := demo demo-cluster quick check interop lint torture coverage bench $(addprefix bench-,peers growth http ds links decisions programs cluster)
+ISOLATED := demo demo-cluster quick check interop lint torture coverage bench $(addprefix bench-,peers growth http ds links decisions programs backup cluster)
 $(ISOLATED): export ESDB_CONFIG := /dev/null
 $(ISOLATED): export ESDB_CONFIG_SYSTEM := /nonexistent/esdb/config.yaml
 
@@ -336,6 +339,7 @@ interop: deps-build deps-test deps-interop
 	@rm -rf $(BUILD)/answers && mkdir $(BUILD)/answers
 	@ls tests/http/*.bats | scripts/shard | xargs bats --filter-tags connection
 	@THROUGH=nginx TESTS='tests/http/*.bats tests/http/proxies/*.bats tests/remote/*.bats tests/ds/*.bats' scripts/check
+	@TESTS='tests/copies/rclone/*.bats' scripts/check
 	@for run in tests/*/npm/run; do "$$run" || exit; done
 
 lint: deps-build deps-test deps-lint
@@ -344,7 +348,7 @@ lint: deps-build deps-test deps-lint
 
 bench-ds: deps-interop
 bench-peers: deps-bench-peers
-bench bench-peers bench-growth bench-http bench-ds bench-links bench-decisions bench-programs: deps-build deps-bench
+bench bench-peers bench-growth bench-http bench-ds bench-links bench-decisions bench-programs bench-backup: deps-build deps-bench
 	+@$(SUBMAKE) all helpers
 	@tests/bench/$(if $(filter bench,$@),run,$(@:bench-%=%))
 

@@ -1,4 +1,5 @@
 /* esdb-backup: makes consistent backups of a store in use, and restores them. */
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -6,13 +7,17 @@
 #include "cmd/common/cmd.h"
 #include "cmd/options/limit.h"
 
+#define KEEP_MS (7 * 86400000ull)
+#define TIMEOUT_MS 120000 /* for an object of 16 MiB */
+
 static const struct es_option options[] = {
     {0, "copy", NULL, .help = "copy all files instead of using hard links or reflinks"},
     {'o', "tar", "FILE", .help = "write a tar archive instead; - is standard output"},
     {0, "name", "NAME", .help = "with --tar: the directory in the archive (default: that of the store)"},
     {0, "compress", "[CODEC]", "with --tar: compress it with zstd (default) or lz4, optionally with :LEVEL",
      .flags = ES_NEWER},
-    {0, "verify", NULL, .help = "check a backup against its manifest"},
+    {0, "verify", NULL, .help = "read and check all of a backup, and write nothing"},
+    {0, "check", "AGE", "exit 9 if the store's backup is older than AGE", .flags = ES_NEWER},
     {'q', "quiet", NULL, .help = "print no summary"},
     {0, "json", NULL, .help = "print the summary as a JSON object"},
     {0},
@@ -23,22 +28,43 @@ static const struct es_option restore_options[] = {
     {0, "salvage", NULL, "recover the intact events of a damaged backup or store", .flags = ES_NEWER},
     {0},
 };
-static const struct es_option_group groups[] = {
-    {"Options", options}, {"Options for restore", restore_options}, ES_GROUP_STORE, ES_GROUP_COLOR, {0}};
+static const struct es_option continuous_options[] = {
+    {0, "follow", NULL, "keep a backup up to date in TARGET: a directory, or exec:CMD", .flags = ES_NEWER},
+    {0, "once", NULL, "with --follow: send what is new, and exit", .flags = ES_NEWER},
+    {0, "interval", "TIME", "with --follow: how often to send; default 1s", .flags = ES_NEWER},
+    {0, "keep", "AGE", "with --follow: how long to keep what scavenges remove; default 7d", .flags = ES_NEWER},
+    {0, "timeout", "TIME", "limit for each call of CMD; default 2m", .flags = ES_NEWER},
+    {0, "history", "ID", "with restore or --verify: one that list shows; default: the newest", .flags = ES_NEWER},
+    {0},
+};
+static const struct es_option_group groups[] = {{"Options", options},
+                                                {"Options for restore", restore_options},
+                                                {"Continuous backups", continuous_options},
+                                                ES_GROUP_STORE,
+                                                ES_GROUP_COLOR,
+                                                {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-backup",
     .synopsis = "[options] TARGET\n"
                 "[options] --tar FILE\n"
+                "--follow [--once] [options] TARGET\n"
+                "--check AGE\n"
+                "list TARGET\n"
+                "forget TARGET HISTORY\n"
                 "--verify BACKUP\n"
                 "restore [--to WHEN] [--erasures STORE] [--copy] BACKUP TARGET\n"
                 "restore --salvage [--erasures STORE] DAMAGED TARGET",
     .summary = "make and restore backups of a store in use",
-    .main_options = "tar compress verify to salvage quiet json store",
-    .examples = "# later runs copy only new data\n"
+    .main_options = "follow tar verify to salvage quiet json store",
+    .examples = "# later runs copy the active segment and new or rewritten ones\n"
                 "esdb-backup -S shop shop.backup\n"
                 "esdb-backup --verify shop.backup\n"
                 "# a store as it was after the event at position 2\n"
                 "esdb-backup restore --to pos:2 shop.backup before\n"
+                "# send only what is new; without --once, every second\n"
+                "esdb-backup -S shop --follow --once shop.target\n"
+                "esdb-backup list shop.target\n"
+                "esdb-backup -S shop --check 1h\n"
                 "# a single compressed file\n"
                 "esdb-backup -S shop --tar shop.tar.lz4 --compress=lz4\n"
                 "# to another machine\n"
@@ -49,7 +75,10 @@ static const struct cmd_tool tool = {
         "store affects the backup too: keep another one on another disk, or use --copy. Archives are not included.\n"
         "Everything is verified as it is copied. Damage is exit 5; restore --salvage recovers the intact events.\n"
         "TARGET is replaced atomically, and only if it is a backup of the same history; otherwise exit 3.\n"
-        "A restored store starts a new history, and cannot be merged with the original.",
+        "A restored store starts a new history, and cannot be merged with the original.\n"
+        "--follow sends only new events, and includes the store's own archives. Its TARGET is read by restore, list "
+        "and\n"
+        "--verify. With 'exec:esdb-rclone REMOTE:PATH' it is on S3, SFTP or whatever else rclone reaches.",
     .groups = groups,
     .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(3) | CMD_STATUS(4) | CMD_STATUS(5) |
                 CMD_STATUS(9) | CMD_STATUS(6) | CMD_STATUS(7),
@@ -62,6 +91,8 @@ struct request {
     const char *tar, *name;
     struct esdb_restore_options to;
     struct cmd_progress progress;
+    bool list, forget;
+    struct es_continuous continuous; /* target NULL: the backup is an ordinary one */
 };
 
 static void show_progress(void *context, uint64_t done, uint64_t total) {
@@ -71,7 +102,7 @@ static void show_progress(void *context, uint64_t done, uint64_t total) {
 static int finish(struct request *q, int rc, const struct esdb_backup_result *r, const struct esdb_error *err) {
     cmd_progress_end(&q->progress);
     if (rc != 0)
-        return q->salvage ? cmd_report(rc, err) : cmd_backup_report(rc, err);
+        return q->salvage || q->continuous.target ? cmd_report(rc, err) : cmd_backup_report(rc, err);
     if (!q->quiet)
         cmd_backup_summary(r, q->restore, q->json);
     return 0;
@@ -87,7 +118,10 @@ static int back_up(struct request *q, const char *target) {
         return status;
     cmd_backup_begin(db, q->quiet);
     cmd_progress_begin(&q->progress, "backed up");
+    uint64_t began_us = es_clock_us();
     int rc = esdb_backup(db, target, &o, &r, &err);
+    if (rc == 0)
+        es_note_backup(db, began_us, r.end_position);
     status = finish(q, rc, &r, &err);
     cmd_leave_store(db);
     return status;
@@ -137,14 +171,15 @@ static int restore(struct request *q, const char *backup, const char *target) {
     struct esdb_error err = {0};
     q->to.copy = q->copy;
     cmd_progress_begin(&q->progress, "restored");
-    int rc = esdb_restore(backup, target, &q->to, &r, &err);
+    int rc = q->continuous.target ? es_continuous_restore(&q->continuous, target, &q->to, NULL, &r, &err)
+                                  : esdb_restore(backup, target, &q->to, &r, &err);
     bool lacks_records = rc == ESDB_EINCOMPLETE; /* the store is there all the same */
     int status = finish(q, lacks_records ? 0 : rc, &r, &err);
     if (status == 0 && !q->to.erasures)
         cmd_backup_tell_erasures(target, !q->quiet && !q->json);
     if (status == 0 && !q->to.erasures)
         status = check_revocations(target);
-    if (status == 0 && q->has_to)
+    if (status == 0 && q->has_to && !q->continuous.target)
         status = check_restored(backup, r.end_position);
     return status == 0 && lacks_records ? cmd_report(rc, &err) : status;
 }
@@ -163,7 +198,11 @@ static int salvage(struct request *q, const char *damaged, const char *target) {
     struct esdb_error err = {0};
     uint64_t losses = 0;
     const struct esdb_verify_options o = {.finding = show_loss, .context = &losses};
-    int status = finish(q, esdb_salvage(damaged, target, q->to.erasures, &o, &r, &err), &r, &err);
+    cmd_progress_begin(&q->progress, "restored");
+    int rc = q->continuous.target ? es_continuous_restore(&q->continuous, target, &q->to, &o, &r, &err)
+                                  : esdb_salvage(damaged, target, q->to.erasures, &o, &r, &err);
+    losses += rc == ESDB_EINCOMPLETE;
+    int status = finish(q, rc == ESDB_EINCOMPLETE ? 0 : rc, &r, &err);
     if (status == 0 && !q->to.erasures)
         cmd_backup_tell_erasures(target, !q->quiet && !q->json);
     return status == 0 && losses > 0 ? ES_EXIT_INCOMPLETE : status;
@@ -209,9 +248,73 @@ static void parse(struct request *q, const struct cmd_args *args) {
     q->restore = args->count > 0 && strcmp(args->operands[0], "restore") == 0;
 }
 
+static uint64_t parse_history(const char *text) {
+    if (text && (strlen(text) != 8 || strspn(text, "0123456789abcdef") != 8 || text[0] == '0'))
+        cmd_usage_error("invalid history '%s'; 'esdb-backup list TARGET' shows them", text);
+    return text ? strtoull(text, NULL, 16) : 0;
+}
+
+/* A single operand is a directory, even if it is named list or forget. */
+static void parse_continuous(struct request *q, const struct cmd_args *args) {
+    struct es_continuous *c = &q->continuous;
+    q->list = args->count > 1 && strcmp(args->operands[0], "list") == 0;
+    q->forget = args->count > 1 && strcmp(args->operands[0], "forget") == 0;
+    const char *target = args->count > 0 ? args->operands[args->count > 1] : "";
+    *c = (struct es_continuous){.limits.stop = &cmd_stopped, .progress = show_progress, .context = &q->progress};
+    if (q->list || q->forget || cmd_has("follow") || ((q->restore || q->verify) && es_is_continuous(target)))
+        c->target = target;
+    else if (args->count == 1 && es_is_continuous(target) && (strchr(target, ' ') || !fmt_begins(target, "exec:")))
+        cmd_usage_error("%s: is the target of a continuous backup; use --follow, or --follow --once", target);
+    if (c->target && (strcmp(target, "exec:") == 0 || (!fmt_begins(target, "exec:") && strstr(target, "://"))))
+        cmd_usage_error("%s: unsupported target; use a directory, or 'exec:esdb-rclone REMOTE:PATH'", target);
+    c->limits.timeout_ms = cmd_milliseconds_in("timeout", 1, 86400000, TIMEOUT_MS, "from 1ms to 24h");
+    c->keep_us = cmd_has("keep") ? cmd_age("keep") : KEEP_MS * 1000;
+    c->history = parse_history(q->forget && args->count == 3 ? args->operands[2] : cmd_text("history"));
+}
+
+static void allow_only(const char *what, const char *allowed) {
+    for (const struct es_option_group *g = groups; g->title; g++)
+        for (const struct es_option *o = g->options; o->name; o++)
+            if (cmd_was_given(o->name) && !es_has_word(allowed, o->name) && strcmp(o->name, "color") != 0)
+                cmd_usage_error("--%s cannot be used with %s", o->name, what);
+}
+
+static void check_continuous(const struct request *q, const struct cmd_args *args) {
+    const struct {
+        bool applies;
+        int operands;
+        const char *name, *usage, *options;
+    } forms[] =
+        {
+            {cmd_has("check"), 0, "--check", "no TARGET", "check quiet store"},
+            {q->list, 2, "list", "one TARGET", "json timeout"},
+            {q->forget, 3, "forget", "TARGET and HISTORY", "quiet json timeout"},
+            {q->restore && q->salvage, 3, "--salvage", "DAMAGED and TARGET",
+             "salvage erasures quiet json timeout history"},
+            {q->restore, 3, "restore from such a target", "BACKUP and TARGET",
+             "to erasures quiet json timeout history"},
+            {q->verify, 1, "--verify", "one BACKUP", "verify quiet json timeout history store"},
+            {true, 1, "--follow", "one TARGET", "follow once interval keep quiet json timeout store"},
+        },
+      *form = forms;
+    while (!form->applies)
+        form++;
+    if (args->count != form->operands)
+        cmd_usage_error("%s: expected %s", form->name, form->usage);
+    allow_only(form->name, form->options);
+    cmd_refuse_both("once", "interval");
+    if (cmd_has("history") && cmd_store_given())
+        cmd_usage_error("--history cannot be used with --store");
+    if (cmd_has("timeout") && !fmt_begins(q->continuous.target, "exec:"))
+        cmd_usage_error("--timeout requires a target of the form exec:CMD");
+}
+
 /* Rejects invalid combinations of options and operands. */
 static void check(const struct request *q, const struct cmd_args *args) {
     static const char *const not_for_restore[] = {"tar", "name", "verify", "store"};
+    if (cmd_first_of(continuous_options))
+        cmd_usage_error("%s can only be used with a continuous backup (--follow)",
+                        cmd_first_of(continuous_options)->option);
     if (q->restore && args->count != 3)
         cmd_usage_error("restore: expected BACKUP and TARGET");
     for (size_t i = 0; q->restore && i < sizeof not_for_restore / sizeof *not_for_restore; i++)
@@ -247,13 +350,22 @@ int main(int argc, char **argv) {
 
     cmd_begin(&tool, &args, argc, argv);
     parse(&q, &args);
-    check(&q, &args);
+    parse_continuous(&q, &args);
+    (q.continuous.target || cmd_has("check") ? check_continuous : check)(&q, &args);
     if (q.restore || q.verify)
         check_not_a_file(args.operands[q.restore ? 1 : 0]);
     if (q.tar)
         apply_suffix(&q);
     if (q.restore)
         status = (q.salvage ? salvage : restore)(&q, args.operands[1], args.operands[2]);
+    else if (cmd_has("check"))
+        status = cmd_backup_check_age(cmd_milliseconds("check", 0));
+    else if (q.list)
+        status = cmd_backup_list(&q.continuous);
+    else if (q.forget)
+        status = cmd_backup_forget(&q.continuous);
+    else if (q.continuous.target)
+        status = (q.verify ? cmd_backup_drill : cmd_backup_follow)(&q.continuous);
     else if (q.verify)
         status = cmd_backup_verify(args.operands[0], q.json, q.quiet);
     else if (q.tar)

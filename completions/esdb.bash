@@ -118,7 +118,7 @@ _esdb_operand() {
     esdb-bench:0) compgen -W 'append read tail floor' -- "$cur" ;;
     esdb-bench:*) ;;
     esdb-snapshot:0) compgen -W 'save load list exists delete prune' -- "$cur" ;;
-    esdb-backup:0) compgen -W restore -- "$cur"; compgen -d -- "$cur" ;;
+    esdb-backup:0) compgen -W 'restore list forget' -- "$cur"; compgen -d -- "$cur" ;;
     esdb-backup:* | esdb-diff:*) compgen -d -- "$cur" ;;
     esdb-append:0 | esdb-snapshot:1 | esdb-scavenge:* | esdb-fold:* | esdb-read:* | esdb-tail:* | esdb-stream:*) _esdb_streams "$cur" ;;
     esdb-dump:*) compgen -f -- "$cur" ;;

@@ -3,9 +3,18 @@
 #define CMD_BACKUP_ACTIONS_H
 
 #include "cmd/common/cmd.h"
+#include "libcore/ops/continuous_backup.h"
+#include "libcore/ops/store_figures.h"
 
 /* The actions of esdb-backup. Each returns the exit status. */
 int cmd_backup_verify(const char *backup, bool json, bool quiet);
+
+/* c->context is a struct cmd_progress. */
+int cmd_backup_follow(const struct es_continuous *c);
+int cmd_backup_list(const struct es_continuous *c);
+int cmd_backup_forget(const struct es_continuous *c);
+int cmd_backup_drill(const struct es_continuous *c);
+int cmd_backup_check_age(uint64_t age_ms);
 
 /* file: a path, or "-". name: of the directory in the archive; NULL: the store's name. codec NULL: not compressed. */
 int cmd_backup_tar(const char *file, const char *name, const struct esdb_codec *codec, bool json, bool quiet);

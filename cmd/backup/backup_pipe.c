@@ -165,7 +165,10 @@ int cmd_backup_tar(const char *file, const char *name, const struct esdb_codec *
     cmd_backup_begin(db, quiet);
     if (!name)
         name = name_of(esdb_path(db), real);
+    uint64_t began_us = es_clock_us();
     status = to_stdout ? write_archive(db, &a, name, &r) : write_file(db, &a, file, name, &r);
+    if (status == 0)
+        es_note_backup(db, began_us, r.end_position);
     if (status == 0 && !to_stdout && !quiet)
         cmd_backup_summary(&r, false, json);
     cmd_leave_store(db);

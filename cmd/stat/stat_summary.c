@@ -146,6 +146,8 @@ void cmd_stat_page(struct cmd_out *out, const struct stat_sample *sample) {
     put_line(out, "head", CMD_PLAIN, "%s", head_name(s->head));
     if (sample->figures.replication == ES_DAEMON_ANSWERS)
         put_line(out, "replicated", CMD_PLAIN, "yes; see esdb-cluster status");
+    for (size_t i = 0; i < sample->figures.backup_count; i++)
+        put_line(out, "backup", CMD_PLAIN, "%s", sample->figures.backups[i].text);
     put_warnings(out, sample);
 }
 
@@ -179,6 +181,18 @@ static void put_subscriptions(struct es_buffer *b, const struct stat_sample *sam
         es_put_number(b, "lag_seconds", sub->lag_us / 1000000);
         es_put_number(b, "parked", sub->parked);
         es_put_bool(b, "held", sub->info.held);
+        es_put_end(b);
+    }
+    es_put_array_end(b);
+}
+
+static void put_backups(struct es_buffer *b, const struct es_store_figures *f) {
+    es_put_array(b, "backups");
+    for (size_t i = 0; i < f->backup_count; i++) {
+        es_put_object(b, NULL);
+        es_put_string(b, "name", f->backups[i].name);
+        es_put_number(b, "last_success_us", f->backups[i].success_us);
+        es_put_number(b, "lag", f->backups[i].lag);
         es_put_end(b);
     }
     es_put_array_end(b);
@@ -218,6 +232,8 @@ void cmd_stat_json(const struct stat_sample *sample) {
     es_put_string(b, "poison", s->poisoned ? s->poison : NULL);
     es_put_bool(b, "replicated", sample->figures.replication != ES_STANDALONE);
     es_put_bool(b, "daemon", sample->figures.replication == ES_DAEMON_ANSWERS);
+    if (sample->figures.backup_count > 0)
+        put_backups(b, &sample->figures);
     if (sample->has_subscriptions)
         put_subscriptions(b, sample);
     cmd_print_record(b);

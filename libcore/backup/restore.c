@@ -12,6 +12,8 @@
  * Then the new store is opened once as by a writer, which creates head and the missing indexes, and gets what it
  * needs of the rest of the backup (lost_records.h, replay_erasures.h). Everything is written to a new directory, which
  * then replaces the target atomically (new_directory.h). */
+#include "libcore/backup/restore.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -35,6 +37,7 @@ struct restore {
     esdb *from;
     const struct esdb_restore_options *o;
     const struct esdb_verify_options *salvage; /* receives the losses; NULL: damage is an error */
+    const struct es_fetched *fetched;          /* NULL: an ordinary backup */
     struct esdb_backup_result r;
     struct es_horizon visible;
     uint64_t stop; /* position after the last wanted event */
@@ -233,19 +236,31 @@ static int restore_last(struct restore *x) {
 
 /* ---- earlier segments ---- */
 
-static int restore_sealed(struct restore *x, uint64_t name) {
+static int pass_checked(struct restore *x, const char *file, uint64_t next, struct es_backup_segment *out) {
+    struct stat st;
+    int rc = es_fstatat(x->log, file, &st);
+    if (rc < 0)
+        return fail(x, rc, file);
+    out->size = (uint64_t)st.st_size;
+    return es_log_end_before(x->from, next, &x->end, x->err);
+}
+
+static int restore_sealed(struct restore *x, uint64_t name, uint64_t next) {
     char file[ES_NAME_SIZE];
-    struct es_backup_segment s;
+    struct es_backup_segment s = {0};
     enum es_taken how;
     es_segment_name(name, ES_NAME_LOG, file);
     int rc = es_take_file(x->from, x->from->log, file, x->log, x->o->copy, &how);
     if (rc < 0)
         return fail(x, rc, file);
-    rc = es_check_segment_file(x->log, x->from->path, x->settings.user.store_id, name, NULL, &x->end, &s, x->err);
+    if (x->fetched)
+        rc = pass_checked(x, file, next, &s);
+    else
+        rc = es_check_segment_file(x->log, x->from->path, x->settings.user.store_id, name, NULL, &x->end, &s, x->err);
     if (rc < 0)
         return rc;
     const struct es_backup_segment *was = x->has_manifest ? es_manifest_find(&x->manifest, name) : NULL;
-    if (x->has_manifest && (!was || was->digest != s.digest || was->size != s.size))
+    if (x->has_manifest && !x->fetched && (!was || was->digest != s.digest || was->size != s.size))
         return es_fail_at(x->err, ESDB_ECORRUPT, file, 0, "%s/log/%s: differs from what was backed up", x->from->path,
                           file);
     es_take_index(x->from, x->from->log, name, x->log, x->o->copy);
@@ -293,6 +308,15 @@ static int take_decisions(struct restore *x, esdb *from, esdb *db, bool *changed
     return rc == 0 ? es_revocations_take(from, db, x->err) : rc;
 }
 
+static int take_decisions_at(struct restore *x, const char *path, esdb *db, bool *changed) {
+    esdb *other = NULL;
+    int rc = esdb_open(path, ESDB_READ, &other, x->err);
+    if (rc == 0)
+        rc = take_decisions(x, other, db, changed);
+    esdb_close(other);
+    return rc;
+}
+
 static int tell_lost(void *context, const struct esdb_finding *f) {
     struct restore *x = context;
     x->lost_records++;
@@ -324,21 +348,20 @@ static int compact_log(esdb *db, struct esdb_error *err) {
 /* Applies the erasures and revocations that were recorded later, in the rest of the backup or in another store. */
 static int erase_again(struct restore *x) {
     bool changed = false;
-    esdb *db, *other;
+    esdb *db;
     int rc = esdb_open(x->place.temporary, ESDB_APPEND, &db, x->err);
     if (rc < 0)
         return rc;
-    if (x->cuts)
+    if (x->fetched)
+        rc = x->fetched->add_archives(x->fetched->context, db, x->cuts, x->err);
+    if (rc == 0 && x->cuts)
         rc = take_decisions(x, x->from, db, &changed);
     if (rc == 0 && x->cuts)
         rc = es_truncations_take(x->from, db, x->stop, x->err);
-    if (rc == 0 && x->o->erasures) {
-        rc = esdb_open(x->o->erasures, ESDB_READ, &other, x->err);
-        if (rc == 0) {
-            rc = take_decisions(x, other, db, &changed);
-            esdb_close(other);
-        }
-    }
+    if (rc == 0 && x->fetched && x->fetched->newer)
+        rc = take_decisions_at(x, x->fetched->newer, db, &changed);
+    if (rc == 0 && x->o->erasures)
+        rc = take_decisions_at(x, x->o->erasures, db, &changed);
     if (rc == 0 && changed)
         rc = compact_log(db, x->err);
     if (rc == 0 && changed)
@@ -352,7 +375,7 @@ static int copy_log(struct restore *x) {
     if (x->salvage)
         return es_salvage(x->from, x->manifest.end_position, x->log, x->salvage, &x->end, &x->r, x->err);
     for (size_t i = 0; rc == 0 && i < x->last; i++)
-        rc = restore_sealed(x, x->names[i]);
+        rc = restore_sealed(x, x->names[i], x->names[i + 1]);
     if (rc == 0)
         rc = restore_last(x);
     if (rc == 0)
@@ -382,19 +405,20 @@ static int fill(struct restore *x) {
     return rc;
 }
 
+bool es_is_restored_file(const char *folder, const char *name) {
+    return strcmp(folder[0] ? folder : name, "archive") == 0 || es_is_store_file(folder, name);
+}
+
 static int into_place(struct restore *x, const char *target) {
-    int rc = es_new_directory_begin(&x->place, target, x->from->uid, es_is_store_file, x->err);
-    int there = rc == 0 ? es_new_directory_existing(&x->place, x->err) : rc;
-    if (rc == 0 && there != -ENOENT)
-        rc = there < 0 ? there : fail(x, ESDB_EUSAGE, "is not an empty directory");
+    int rc = es_new_directory_begin(&x->place, target, x->from->uid, es_is_restored_file, x->err);
+    if (rc == 0)
+        rc = es_new_directory_is_free(&x->place, x->err);
     if (rc == 0)
         rc = fill(x);
     if (rc == 0)
         rc = es_new_directory_commit(&x->place, false, x->err);
     if (rc < 0)
         es_new_directory_abort(&x->place);
-    if (there >= 0)
-        es_close(&there);
     es_close(&x->log);
     es_close(&x->tables);
     return rc;
@@ -435,6 +459,8 @@ static int restore(struct restore *x, const char *backup, const char *target, st
         rc = choose_settings(x);
     if (rc == 0)
         rc = into_place(x, target);
+    struct esdb_error why = {0};
+    bool lacks_events = rc == 0 && x->fetched && x->cuts && esdb_restorable(x->from, x->end.position, &why) != 0;
     esdb_close(x->from);
     free(x->names);
     es_manifest_release(&x->manifest);
@@ -443,6 +469,8 @@ static int restore(struct restore *x, const char *backup, const char *target, st
     x->r.end_position = x->end.position;
     x->r.last_epoch_us = x->end.last_epoch_us;
     *out = x->r;
+    if (lacks_events)
+        return es_fail(x->err, ESDB_EINCOMPLETE, "%s: restored without some events: %s", target, why.text);
     if (x->lost_records > 0)
         return es_fail(x->err, ESDB_EINCOMPLETE, "%s: restored without the records of %llu system stream%s", target,
                        (unsigned long long)x->lost_records, x->lost_records == 1 ? "" : "s");
@@ -452,6 +480,13 @@ static int restore(struct restore *x, const char *backup, const char *target, st
 int esdb_restore(const char *backup, const char *target, const struct esdb_restore_options *o,
                  struct esdb_backup_result *out, struct esdb_error *err) {
     return restore(&(struct restore){.o = o, .err = err, .log = -1, .tables = -1}, backup, target, out);
+}
+
+int es_restore_fetched(const char *backup, const char *target, const struct esdb_restore_options *o,
+                       const struct esdb_verify_options *losses, const struct es_fetched *fetched,
+                       struct esdb_backup_result *out, struct esdb_error *err) {
+    struct restore x = {.o = o, .salvage = losses, .fetched = fetched, .err = err, .log = -1, .tables = -1};
+    return restore(&x, backup, target, out);
 }
 
 int esdb_salvage(const char *damaged, const char *target, const char *erasures,

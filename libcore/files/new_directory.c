@@ -22,9 +22,9 @@ static int remove_entry(void *context, const char *name) {
     if (!r->n->is_own(r->folder, name))
         return -ENOTEMPTY;
     int rc = es_unlinkat(r->dir, name);
-    if (rc != -EISDIR || r->folder[0])
+    if (rc != -EISDIR || (r->folder[0] && strcmp(r->folder, "archive") != 0)) /* the only one with folders inside */
         return rc == -ENOENT ? 0 : rc;
-    struct removal inside = {r->n, es_opendirat(r->dir, name), name};
+    struct removal inside = {r->n, es_opendirat(r->dir, name), r->folder[0] ? r->folder : name};
     if (inside.dir < 0)
         return inside.dir;
     rc = es_list_all(inside.dir, ".", remove_entry, &inside);
@@ -224,6 +224,14 @@ int es_new_directory_existing(const struct es_new_directory *n, struct esdb_erro
         return dir;
     es_close(&dir);
     return rc < 0 ? es_fail(err, rc, "%s", n->path) : -ENOENT;
+}
+
+int es_new_directory_is_free(const struct es_new_directory *n, struct esdb_error *err) {
+    int there = es_new_directory_existing(n, err);
+    if (there < 0)
+        return there == -ENOENT ? 0 : there;
+    es_close(&there);
+    return es_fail(err, ESDB_EUSAGE, "%s: is not an empty directory", n->path);
 }
 
 int es_new_directory_folder(const struct es_new_directory *n, const char *name) {

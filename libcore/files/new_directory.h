@@ -39,6 +39,9 @@ int es_new_directory_begin(struct es_new_directory *n, const char *path, uid_t o
  * in err. */
 int es_new_directory_existing(const struct es_new_directory *n, struct esdb_error *err);
 
+/* Fails, with ESDB_EUSAGE or as above, unless the destination is absent or empty. */
+int es_new_directory_is_free(const struct es_new_directory *n, struct esdb_error *err);
+
 /* Makes the directory durable and puts it in its place; `replace`: instead of the one that is there, of which all
  * that is_own names is removed.
  * All that was made inside must be durable. On failure the place is as it was, and es_new_directory_abort must still be called. */

@@ -1,10 +1,15 @@
 /* store_figures.c: see store_figures.h. */
 #include "libcore/ops/store_figures.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
-#include "libcore/files/handle.h"
+#include "format/text/compare.h"
+#include "libcore/continuous/backup_record.h"
+#include "libcore/os/calls.h"
 
+#define ORDINARY "ordinary"
 #define DAEMON_TIMEOUT_MS 1000
 
 static int add_quarantined(void *context, const struct esdb_quarantined *q) {
@@ -27,6 +32,51 @@ static void find_replication(esdb *db, struct es_store_figures *f) {
         f->replication = rc == 0 ? ES_DAEMON_ANSWERS : ES_DAEMON_SILENT;
 }
 
+void es_note_backup(const esdb *db, uint64_t began_us, uint64_t end_position) {
+    int fd = db->settings.backup ? -1 : es_record_lock(db, ORDINARY);
+    if (fd >= 0)
+        es_record_write(db, fd, &(struct es_backup_record){.position = end_position, .success_us = began_us});
+    es_close(&fd);
+}
+
+struct backup_search {
+    const esdb *db;
+    struct es_store_figures *f;
+};
+
+static int add_backup(void *context, const char *name) {
+    const struct backup_search *s = context;
+    struct es_backup_figures b = {.is_continuous = strcmp(name, ORDINARY) != 0};
+    struct es_backup_record r;
+    char when[48] = "no success yet";
+    if (!es_record_read(s->db, name, &r))
+        return 0;
+    uint64_t now = es_clock_us();
+    b.success_us = r.success_us;
+    b.age_us =
+        now > r.success_us ? now - r.success_us : r.success_us - now; /* a clock that was set back hides nothing */
+    b.lag = s->f->stat.end_position > r.position ? s->f->stat.end_position - r.position : 0;
+    if (r.success_us)
+        snprintf(when, sizeof when, "last success %" PRIu64 " s ago", b.age_us / 1000000);
+    snprintf(b.name, sizeof b.name, "%s", name);
+    snprintf(b.text, sizeof b.text, "%s, %s, lag %" PRIu64, b.name, when, b.lag);
+    size_t at = s->f->backup_count;
+    for (; at > 0 && s->f->backups[at - 1].success_us > b.success_us; at--)
+        s->f->backups[at] = s->f->backups[at - 1];
+    s->f->backups[at] = b;
+    s->f->backup_count += s->f->backup_count < ES_BACKUPS_MAX;
+    return 0;
+}
+
+static void put_backups(struct es_metrics *m, const struct es_store_figures *f) {
+    es_metrics_begin(m, "backup_last_success_timestamp_seconds", "A backup has all that was committed at this time.");
+    for (size_t i = 0; i < f->backup_count; i++)
+        es_metrics_sample(m, "backup", fmt_text(f->backups[i].name), f->backups[i].success_us);
+    es_metrics_begin(m, "backup_lag_events", "Events that a backup lacks.");
+    for (size_t i = 0; i < f->backup_count; i++)
+        es_metrics_sample(m, "backup", fmt_text(f->backups[i].name), f->backups[i].lag);
+}
+
 int es_store_figures_take(esdb *db, struct es_store_figures *out, struct esdb_error *err) {
     struct es_store_figures f = {0};
     int rc = esdb_stat(db, &f.stat, err);
@@ -36,6 +86,7 @@ int es_store_figures_take(esdb *db, struct es_store_figures *out, struct esdb_er
     if (rc != 0)
         return rc;
     find_replication(db, &f);
+    es_list_dir(db->dir, ES_RECORD_FOLDER, add_backup, &(struct backup_search){db, &f});
     *out = f;
     return 0;
 }
@@ -49,6 +100,8 @@ void es_metrics_put_store(struct es_metrics *m, const struct es_store_figures *f
     es_metrics_put(m, "segments", "Files of the log.", f->stat.segments);
     es_metrics_put(m, "poisoned", "1 if appends are refused after an I/O error.", f->stat.poisoned);
     es_metrics_put(m, "quarantine_files", "Files with bytes that recovery has set aside.", f->quarantine_files);
+    if (f->backup_count > 0)
+        put_backups(m, f);
     if (f->replication != ES_STANDALONE)
         es_metrics_put(m, "daemon_up", "1 if esdb-raftd answers.", f->replication == ES_DAEMON_ANSWERS);
 }

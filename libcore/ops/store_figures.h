@@ -5,14 +5,28 @@
 #include "libcore/base/prometheus.h"
 #include "libcore/esdb.h"
 
+#define ES_BACKUPS_MAX 16 /* of more, the oldest are shown */
+
+struct es_backup_figures {
+    char name[16], text[128]; /* "ordinary" or "follow-HASH"; all of this in words */
+    bool is_continuous;
+    uint64_t success_us, age_us; /* it has all that was committed then; 0: never */
+    uint64_t lag;                /* positions that it lacks */
+};
+
 struct es_store_figures {
     struct esdb_stat stat;
     uint64_t quarantine_files, quarantine_events;
     enum { ES_STANDALONE, ES_DAEMON_ANSWERS, ES_DAEMON_SILENT } replication;
+    struct es_backup_figures backups[ES_BACKUPS_MAX + 1]; /* oldest first */
+    size_t backup_count;
 };
 
 /* Waits up to a second for the daemon of a replicated store. */
 int es_store_figures_take(esdb *db, struct es_store_figures *out, struct esdb_error *err);
+
+/* Records an ordinary backup that began at that time, if the store may be written to. */
+void es_note_backup(const esdb *db, uint64_t began_us, uint64_t end_position);
 
 /* These need m->in_millionths. */
 void es_metrics_put_store(struct es_metrics *m, const struct es_store_figures *f);

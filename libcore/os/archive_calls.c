@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "libcore/os/calls.h"
+#include "libcore/os/child.h"
 #include "libcore/os/spawn.h"
 
 static int scratch_in(const char *folder) {
@@ -58,24 +59,49 @@ int es_open_trusted(int dir, const char *name) {
     return fd < 0 ? -errno : fd;
 }
 
-static int start(const char *script, const char *verb, const char *key, int in, int out, pid_t *pid) {
-    const char *argv[] = {"sh", "-c", script, "esdb-archive", verb, key, NULL};
+int es_fstat_with_times(int fd, struct stat *out) {
+    return fstat(fd, out) == 0 ? 0 : -errno;
+}
+
+static int start(const char *const *argv, bool is_limited, int in, int out, pid_t *pid) {
     const int fds[] = {in < 0 ? ES_FD_NULL : in, out < 0 ? ES_FD_NULL : out};
-    const struct es_spawn shell = {
-        .program = "/bin/sh", .argv = (char **)(uintptr_t)argv, .environment = environ, .fds = fds, .fd_count = 2};
+    const struct es_spawn shell = {.program = "/bin/sh",
+                                   .argv = (char **)(uintptr_t)argv,
+                                   .environment = environ,
+                                   .fds = fds,
+                                   .fd_count = 2,
+                                   .group = is_limited ? ES_OWN_SESSION : ES_OUR_GROUP,
+                                   .ends_with_thread = is_limited};
     return es_spawn(&shell, pid);
 }
 
-int es_run_command(const char *command, const char *verb, const char *key, int in, int out, int *status) {
+static int wait_within(pid_t pid, const struct es_command_limits *limits, int *status) {
+    for (uint64_t begin = es_monotonic_ms(), waited = 0; waited < limits->timeout_ms && !*limits->stop;
+         waited = es_monotonic_ms() - begin) {
+        pid_t ended = waitpid(pid, status, WNOHANG);
+        if (ended != 0)
+            return ended < 0 ? -errno : 0;
+        es_sleep_ms(waited < 1000 ? 1 + (int)waited / 20 : 50);
+    }
+    es_command_kill(pid);
+    TEMP_FAILURE_RETRY(waitpid(pid, status, 0));
+    return *limits->stop ? -EINTR : -ETIMEDOUT;
+}
+
+int es_run_command(const char *program, const char *command, const struct es_command_limits *limits, const char *verb,
+                   const char *key, int in, int out, int *status) {
     char *script;
     pid_t pid;
     if ((in >= 0 && lseek(in, 0, SEEK_SET) < 0) || (out >= 0 && lseek(out, 0, SEEK_SET) < 0))
         return -errno;
-    if (asprintf(&script, "%s \"$@\"", command) < 0)
+    if (asprintf(&script, "%s%s \"$@\"", program ? "\"$0\" " : "", command) < 0)
         return -ENOMEM;
-    int failed = start(script, verb, key, in, out, &pid);
+    const char *argv[] = {"sh", "-c", script, program ? program : "esdb-archive", verb, key, NULL};
+    int failed = start(argv, limits != NULL, in, out, &pid);
     free(script);
     if (failed < 0)
         return failed;
+    if (limits)
+        return wait_within(pid, limits, status);
     return TEMP_FAILURE_RETRY(waitpid(pid, status, 0)) < 0 ? -errno : 0;
 }

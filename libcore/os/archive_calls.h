@@ -2,6 +2,18 @@
 #ifndef ES_OS_ARCHIVE_CALLS_H
 #define ES_OS_ARCHIVE_CALLS_H
 
+#include <signal.h>
+#include <stdint.h>
+#include <sys/stat.h>
+
+/* A command with limits has no terminal. It is killed with its children at the time-out, or when *stop is set. */
+struct es_command_limits {
+    uint64_t timeout_ms;
+    const volatile sig_atomic_t *stop;
+};
+
+int es_fstat_with_times(int fd, struct stat *out);
+
 /* A file without a name, for reading and writing, in $TMPDIR, /var/tmp or /tmp: gone when it is closed. Its descriptor. */
 int es_scratch_file(void);
 
@@ -9,7 +21,9 @@ int es_scratch_file(void);
 int es_open_trusted(int dir, const char *name);
 
 /* Runs `command`, a line of the shell, with two more arguments, in the environment of this process; key NULL: one. in, out:
- * its descriptors 0 and 1, read and written from their beginnings; -1: /dev/null. *status: a wait status. */
-int es_run_command(const char *command, const char *verb, const char *key, int in, int out, int *status);
+ * its descriptors 0 and 1, read and written from their beginnings; -1: /dev/null. *status: a wait status. `limits` may be
+ * NULL; -ETIMEDOUT, -EINTR: they have ended it. `program` (NULL: none) is put before the command, as one word. */
+int es_run_command(const char *program, const char *command, const struct es_command_limits *limits, const char *verb,
+                   const char *key, int in, int out, int *status);
 
 #endif

@@ -7,6 +7,7 @@ import http.client
 import json
 import os
 import re
+import shutil
 import urllib.parse
 
 from world import BUILD, Process, ids_in
@@ -435,5 +436,32 @@ class Projection(Consumer):
         return ids_in(self.sessions[-1].text('out'))
 
 
+class Backup(Consumer):
+    """Its state is what a restore from its target holds."""
+    name = 'backup'
+    keeps = 'state'
+    target, restored = 'target', (None, [])
+
+    def create(self):
+        """Another store needs another target."""
+        if self.sessions:
+            self.target += '-next'
+
+    def command(self, follows):
+        return ['esdb-backup', '-q', '--follow', *(['--interval', '50ms'] if follows else ['--once']), self.target]
+
+    def status(self, session):
+        return 9 if 'is a backup of another store' in session.text('err') else super().status(session)
+
+    def delivered(self):
+        world, recent = self.world, f'{self.world.work}/{self.target}/recent'
+        objects_now = os.path.isdir(recent) and sorted(os.listdir(recent))
+        if objects_now != self.restored[0]:
+            made = world.run('esdb-backup', 'restore', '-q', self.target, self.id, ok=None).returncode == 0
+            self.restored = objects_now, world.read('-S', self.id, *self.options()) if made else []
+            shutil.rmtree(f'{world.work}/{self.id}', ignore_errors=True)
+        return self.restored[1]
+
+
 ALL = [FromPosition, CursorFile, Sql, NamedTail, Exec, ExecLoop, Group, Pull, ServerSentEvents, DurableStream, Link, Projection,
-       CursorFileByAddress, ExecByAddress, LibraryCursor, LibraryConsumer, PythonReader, PythonSubscription]
+       CursorFileByAddress, ExecByAddress, LibraryCursor, LibraryConsumer, PythonReader, PythonSubscription, Backup]

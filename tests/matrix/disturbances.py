@@ -8,7 +8,7 @@ import os
 import re
 import time
 
-from consumers import DurableStream, Link, Projection, Pull, Sql
+from consumers import Backup, DurableStream, Link, Projection, Pull, Sql
 from world import Broken, wait_for
 
 
@@ -249,7 +249,7 @@ class EraseAndTell(Disturbance):
 
     @staticmethod
     def not_applicable(consumer, running):
-        if consumer in (DurableStream, Link, Projection):
+        if consumer in (DurableStream, Link, Projection, Backup):
             return 'it cannot ask for notices'
 
     def strike(self, read, unread, consumers):
@@ -454,6 +454,8 @@ class Unreadable(Disturbance):
     def not_applicable(consumer, running):
         if consumer is DurableStream:
             return 'the protocol has no filters and no upcasting'
+        if consumer is Backup:
+            return 'it copies events as they are stored'
 
     def unread(self):
         odd = self.world.event(self.world.victim, n='text')

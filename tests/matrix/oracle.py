@@ -2,7 +2,7 @@
 
 import re
 
-from consumers import DurableStream, Projection
+from consumers import Backup, DurableStream, Projection
 
 
 def stream_of(event_id):
@@ -56,6 +56,10 @@ def judge(consumer, disturbance, wanted, before, was_held):
 
     missing = [i for i in wanted if consumer.selects(i) and i not in delivered and not (is_told and i in disturbance.passed_over)]
     missing = [i for i in missing if not (i == disturbance.damaged and 5 in reports)]
+    if isinstance(consumer, Backup):  # like the store, it no longer shows what was removed
+        missing = [i for i in missing if i not in disturbance.removed]
+        if consumer.last_status() == 0 and delivered != consumer.world.selected():
+            wrong.append('its restore differs from the store')
     skipped = [i for i in missing if any(stream_of(j) == stream_of(i) and j in after for j in wanted[wanted.index(i):])]
     if skipped or (missing and not has_stopped):
         wrong.append(f'law 9: it lacks {skipped or missing}' + ('' if is_told else ', and is not told'))

@@ -1,0 +1,62 @@
+/* continuous_backup.h: keeps a backup of a store up to date at a target, and restores from there. format/TARGET.md. */
+#ifndef ES_OPS_CONTINUOUS_BACKUP_H
+#define ES_OPS_CONTINUOUS_BACKUP_H
+
+#include "libcore/base/buffer.h"
+#include "libcore/esdb.h"
+#include "libcore/os/archive_calls.h"
+
+struct es_continuous {
+    const char *target; /* a directory, or "exec:CMD" */
+    struct es_command_limits limits;
+    uint64_t history;                                               /* to restore, verify or forget; 0: the newest */
+    uint64_t keep_us;                                               /* for a follower */
+    void (*progress)(void *context, uint64_t done, uint64_t total); /* in bytes; total 0: unknown */
+    void *context;
+};
+
+/* A history at a target. */
+struct es_continuous_history {
+    uint64_t id, incarnation, written_us;
+    uint64_t end_position, last_epoch_us;
+    uint64_t objects, bytes; /* uncompressed */
+    bool is_complete;        /* it has a manifest */
+    bool is_newest;
+    uint64_t replaced_us; /* not 0: this is a state from before a scavenge */
+};
+
+/* ---- backup_follower.c ---- */
+
+struct es_backup_follower;
+
+/* Borrows both arguments. NULL: no memory. */
+struct es_backup_follower *es_backup_follower_new(const char *store, const struct es_continuous *c);
+void es_backup_follower_free(struct es_backup_follower *f);
+
+/* Backs up what is committed. Returns 1 if the target does not show it yet: call again. Errors may pass, except for
+ * ESDB_EUSAGE, ESDB_ECONFLICT (the target is another store's, or has its follower) and ESDB_ECORRUPT (of the store). */
+int es_backup_follower_send(struct es_backup_follower *f, struct es_continuous_history *out, struct esdb_error *err);
+
+/* Deletes objects that are no longer needed: a few, and more until es_monotonic_ms() reaches the deadline. */
+int es_backup_follower_tidy(struct es_backup_follower *f, uint64_t deadline, struct esdb_error *err);
+
+/* ---- backup_target.c: each missing or damaged object is named in a notice ---- */
+
+bool es_is_continuous(const char *target);
+
+/* Adds struct es_continuous_history to `out`: each history, followed by its earlier states. */
+int es_continuous_list(const struct es_continuous *c, struct es_buffer *out, struct esdb_error *err);
+
+/* As esdb_restore(), or as esdb_salvage() if there are `losses`. After ESDB_EINCOMPLETE the store exists. */
+int es_continuous_restore(const struct es_continuous *c, const char *directory, const struct esdb_restore_options *o,
+                          const struct esdb_verify_options *losses, struct esdb_backup_result *out,
+                          struct esdb_error *err);
+
+/* Reads every object of a history. With a store, checks its history, which must have all that was reported to it. */
+int es_continuous_verify(const struct es_continuous *c, esdb *db, struct es_continuous_history *out,
+                         struct esdb_error *err);
+
+/* ESDB_ECONFLICT: it is the newest one. */
+int es_continuous_forget(const struct es_continuous *c, struct es_continuous_history *out, struct esdb_error *err);
+
+#endif
