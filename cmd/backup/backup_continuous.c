@@ -147,12 +147,12 @@ static void print_history(const struct es_continuous_history *h) {
         cmd_out_text(out, "\n");
     }
     if (h->end_position == 0)
-        cmd_out_text(out, h->is_complete ? "  no events" : "  cannot be restored");
+        cmd_out_text(out, "  no events");
     else
         cmd_out_printf(out, "  up to pos:%" PRIu64, h->end_position - 1);
     put_time(", ", h->last_epoch_us);
     put_time(", as it was before the scavenge of ", h->replaced_us);
-    cmd_out_text(out, "\n");
+    cmd_out_text(out, h->is_complete ? "\n" : ": cannot be restored, objects are missing\n");
 }
 
 int cmd_backup_list(const struct es_continuous *c) {

@@ -42,8 +42,9 @@ static void note_damage(struct job *j, const struct es_saved_file *file, const s
 /* Returns 1 after damage. */
 static int get_pieces(struct job *j, const struct es_saved_file *file, int fd, struct esdb_error *err) {
     int result = 0;
-    for (size_t i = 0; i < ES_OBJECTS(file->pieces); i++) {
-        const struct es_object *o = ES_OBJECT(file->pieces, i);
+    bool backwards = strcmp(file->path, j->active) == 0; /* its runs are short-lived */
+    for (size_t count = ES_OBJECTS(file->pieces), i = 0; i < count; i++) {
+        const struct es_object *o = ES_OBJECT(file->pieces, backwards ? count - 1 - i : i);
         struct esdb_error why = {0};
         int rc = es_target_get(&j->f->target, o, fd, &why);
         if (rc < 0 && rc != ESDB_ECORRUPT)

@@ -13,6 +13,8 @@
 
 #define BLOCK (256u << 10) /* stays in the processor's cache */
 #define STORED_MAX LZ4_COMPRESSBOUND(BLOCK)
+#define PUT_US 5000000u /* how long a reader takes half an object to be in transit */
+#define LOOK_AGAIN_MS 200
 #define RECENT "recent"
 #define PIECES "pieces"
 #define HEX "%" PRIx64 "-"
@@ -262,13 +264,22 @@ static int open_object(const struct es_target *t, const char *key, struct esdb_e
     return is_missing ? ESDB_ENOTFOUND : fd;
 }
 
-int es_target_get(const struct es_target *t, const struct es_object *o, int fd, struct esdb_error *err) {
-    char key[ES_KEY_ROOM];
-    es_object_key(o, key);
+static int get(const struct es_target *t, const struct es_object *o, const char *key, int fd, struct esdb_error *err) {
     struct block *b = malloc(sizeof *b);
     int from = b ? open_object(t, key, err) : -ENOMEM, rc = from < 0 ? from : decode(o, from, fd, b);
     es_close(&from);
     free(b);
+    return rc;
+}
+
+int es_target_get(const struct es_target *t, const struct es_object *o, int fd, struct esdb_error *err) {
+    char key[ES_KEY_ROOM];
+    es_object_key(o, key);
+    int rc = get(t, o, key, fd, err);
+    while (rc == ESDB_ECORRUPT && t->waits && o->kind != ES_PIECE && es_clock_us() - o->stamp_us < PUT_US) {
+        es_sleep_ms(LOOK_AGAIN_MS);
+        rc = get(t, o, key, fd, err);
+    }
     if (rc == ESDB_ENOTFOUND || rc == ESDB_ECORRUPT)
         return es_fail(err, ESDB_ECORRUPT, "%s: %s is %s", t->where, key,
                        rc == ESDB_ENOTFOUND ? "missing" : "damaged or incomplete");

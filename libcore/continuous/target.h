@@ -25,6 +25,7 @@ struct es_object {
 struct es_target {
     const char *where; /* borrowed */
     struct es_command_limits limits;
+    bool waits; /* for a damaged object that is so new that its put may still be running */
 };
 
 void es_object_key(const struct es_object *o, char out[ES_KEY_ROOM]);

@@ -36,7 +36,7 @@ struct es_backup_follower *es_backup_follower_new(const char *store, const struc
     struct es_backup_follower *f = malloc(sizeof *f);
     if (f)
         *f = (struct es_backup_follower){
-            store, c, {{c->target, c->limits}, .progress = c->progress, .context = c->context}, .lock = -1};
+            store, c, {{c->target, c->limits, false}, .progress = c->progress, .context = c->context}, .lock = -1};
     return f;
 }
 

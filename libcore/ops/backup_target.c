@@ -3,6 +3,7 @@
  * A restore makes an ordinary backup of the newest state beside its destination, and restores from that by hard links. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 
 #include "libcore/backup/restore.h"
@@ -78,7 +79,9 @@ static struct es_continuous_history *newest_of(const struct reading *r) {
 
 /* Call finish() in any case. */
 static int begin(struct reading *r, const struct es_continuous *c, uint64_t history, struct esdb_error *err) {
-    *r = (struct reading){.f = {{c->target, c->limits}, .progress = c->progress, .context = c->context}, .err = err};
+    *r = (struct reading){
+        .f = {{c->target, c->limits, es_target_is_command(c->target)}, .progress = c->progress, .context = c->context},
+        .err = err};
     if (!es_is_continuous(c->target))
         return es_fail(err, ESDB_EUSAGE, "%s: is not the target of a continuous backup", c->target);
     int rc = es_target_list(&r->f.target, false, &r->listing, err);
@@ -127,11 +130,24 @@ static int read_manifest(struct reading *r, uint64_t history) {
 }
 
 static struct es_continuous_history ending_at(struct es_continuous_history h, const struct es_saved_state *s) {
-    h.is_complete = s->number != 0;
     h.end_position = s->end.position;
     h.last_epoch_us = s->end.last_epoch_us;
     h.replaced_us = s->replaced_us;
     return h;
+}
+
+/* Returns 1 if all objects of a state's log are there. */
+static int has_log(struct reading *r, const struct es_saved_state *s) {
+    int rc = s->number != 0;
+    for (size_t i = 0; rc == 1 && i < ES_FILES(&r->f.manifest); i++) {
+        const struct es_saved_file *f = ES_FILE(&r->f.manifest, i);
+        for (size_t k = 0; rc == 1 && f->kind == ES_FILE_SEGMENT && es_state_has(s, f) && k < ES_OBJECTS(f->pieces);
+             k++)
+            if (!bsearch(ES_OBJECT(f->pieces, k), r->listing.at, ES_OBJECTS(r->listing), sizeof(struct es_object),
+                         es_object_compare))
+                rc = es_target_has(&r->f.target, ES_OBJECT(f->pieces, k), r->err);
+    }
+    return rc;
 }
 
 int es_continuous_list(const struct es_continuous *c, struct es_buffer *out, struct esdb_error *err) {
@@ -140,9 +156,12 @@ int es_continuous_list(const struct es_continuous *c, struct es_buffer *out, str
     for (size_t i = 0; rc == 0 && i < HISTORIES(&r); i++) {
         rc = read_manifest(&r, HISTORY(&r, i)->id);
         for (size_t pasts = ES_PASTS(&r.f.manifest), k = 0; rc == 0 && k <= pasts; k++) {
-            struct es_continuous_history h =
-                ending_at(*HISTORY(&r, i), k ? ES_PAST(&r.f.manifest, pasts - k) : &r.state);
-            rc = es_buffer_add(out, &h, sizeof h);
+            const struct es_saved_state *s = k ? ES_PAST(&r.f.manifest, pasts - k) : &r.state;
+            struct es_continuous_history h = ending_at(*HISTORY(&r, i), s);
+            rc = has_log(&r, s);
+            h.is_complete = rc == 1;
+            if (rc >= 0)
+                rc = es_buffer_add(out, &h, sizeof h);
         }
     }
     return finish(&r, rc);
@@ -151,7 +170,10 @@ int es_continuous_list(const struct es_continuous *c, struct es_buffer *out, str
 int es_continuous_forget(const struct es_continuous *c, struct es_continuous_history *out, struct esdb_error *err) {
     struct reading r;
     int rc = begin(&r, c, c->history, err);
-    if (rc == 0 && r.chosen.is_complete && (r.chosen.is_newest || !newest_of(&r)->is_complete))
+    if (rc == 0)
+        rc = read_manifest(&r, newest_of(&r)->id);
+    bool is_replaced = rc == 0 && !r.chosen.is_newest && has_log(&r, &r.state) == 1;
+    if (rc == 0 && r.chosen.is_complete && !is_replaced)
         rc = es_fail(err, ESDB_ECONFLICT, "%s: history %" PRIx64 " cannot be forgotten before a newer one is complete",
                      c->target, c->history);
     for (size_t i = 0; rc == 0 && i < ES_OBJECTS(r.listing); i++) {

@@ -20,7 +20,7 @@ struct es_continuous_history {
     uint64_t id, incarnation, written_us;
     uint64_t end_position, last_epoch_us;
     uint64_t objects, bytes; /* uncompressed */
-    bool is_complete;        /* it has a manifest */
+    bool is_complete;        /* it has a manifest; in a list, also all of its log */
     bool is_newest;
     uint64_t replaced_us; /* not 0: this is a state from before a scavenge */
 };

@@ -4,7 +4,8 @@
  *   writers LOAD PATH PROCESSES EVENTS
  *
  *   plain     single events, to the store PATH
- *   expect    the same, each with its expected version
+ *   paced     the same, 10,000 a second in all
+ *   expect    single events, each with its expected version
  *   load      the same after reading the last ten events of the stream, as a command handler does
  *   batch     64 events at a time, with their expected version
  *   ceiling   what the machine allows without a store: records of an event's size go to the file PATH. Each process puts
@@ -30,9 +31,10 @@
 #include <unistd.h>
 
 #include "libcore/esdb.h"
+#include "libcore/os/clock.h"
 
-enum load { PLAIN, EXPECT, LOAD, BATCH, CEILING, LOADS };
-enum { PROCESSES_MAX = 500, BATCH_EVENTS = 64, LOADED_EVENTS = 10, RECORD_SIZE = 320 };
+enum load { PLAIN, PACED, EXPECT, LOAD, BATCH, CEILING, LOADS };
+enum { PROCESSES_MAX = 500, BATCH_EVENTS = 64, LOADED_EVENTS = 10, RECORD_SIZE = 320, PACE_US = 100 };
 
 static enum load load;
 static const char *path;
@@ -92,13 +94,17 @@ static void append_events(long number) {
     must(esdb_open(path, ESDB_APPEND, &db, &error));
     must(esdb_batch_open(&batch));
     await_start();
+    const uint64_t begin_us = es_monotonic_us();
     for (long i = 0; i < appends; i++) {
+        const long early_us = load == PACED ? i * processes * PACE_US - (long)(es_monotonic_us() - begin_us) : 0;
+        if (early_us > 0)
+            usleep((useconds_t)early_us);
         if (load == LOAD && i > 0)
             load_stream(db, &event.stream_id);
         esdb_batch_clear(batch);
         for (long n = 0; n < events; n++)
             must(esdb_batch_add(batch, &event, &error));
-        if (load != PLAIN)
+        if (load != PLAIN && load != PACED)
             must(esdb_batch_expect(batch, event.stream_id, i * events - 1, &error));
         must(esdb_append(db, batch, 0, &receipt, &error));
     }
@@ -193,13 +199,13 @@ static double seconds_of_run(void) {
 }
 
 int main(int argc, char **argv) {
-    static const char *const names[LOADS] = {"plain", "expect", "load", "batch", "ceiling"};
+    static const char *const names[LOADS] = {"plain", "paced", "expect", "load", "batch", "ceiling"};
 
     while (argc == 5 && load < LOADS && strcmp(argv[1], names[load]) != 0)
         load++;
     processes = argc == 5 ? strtol(argv[3], NULL, 10) : 0;
     if (load == LOADS || processes < 1 || processes > PROCESSES_MAX)
-        errx(2, "usage: writers plain|expect|load|batch|ceiling PATH PROCESSES EVENTS");
+        errx(2, "usage: writers plain|paced|expect|load|batch|ceiling PATH PROCESSES EVENTS");
     const long events_a_turn = processes * (load == BATCH ? BATCH_EVENTS : 1);
 
     path = argv[2];

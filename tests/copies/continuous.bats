@@ -117,6 +117,7 @@ newest() {
     rm "${pieces[0]}"
     run -5 esdb-backup restore t none
     [ ! -e none ]
+    esdb-backup list t | grep 'cannot be restored'
     run -9 esdb-backup restore --salvage t rest
     assert_equal "$(esdb-read -S rest b --count)" 1
     once t
