@@ -16,7 +16,7 @@ static const struct es_option options[] = {
     {0, "name", "NAME", .help = "with --tar: the directory in the archive (default: that of the store)"},
     {0, "compress", "[CODEC]", "with --tar: compress it with zstd (default) or lz4, optionally with :LEVEL",
      .flags = ES_NEWER},
-    {0, "verify", NULL, .help = "read and check all of a backup, and write nothing"},
+    {0, "verify", NULL, .help = "check a backup against its manifest"},
     {0, "check", "AGE", "exit 9 if the store's backup is older than AGE", .flags = ES_NEWER},
     {'q', "quiet", NULL, .help = "print no summary"},
     {0, "json", NULL, .help = "print the summary as a JSON object"},

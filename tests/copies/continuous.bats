@@ -234,6 +234,21 @@ newest() {
     restores shop
 }
 
+@test "runs are merged" {
+    new_store wide
+    mkfifo reports
+    esdb-backup --follow --json --interval 1ms t >reports 3>&- &
+    follower=$!
+    exec 7<reports
+    for _ in $(seq 110); do
+        read -r -u 7
+        esdb-append -q b <<<'{"event_type":"T"}'
+    done
+    wait_for 60 eval '[ "$(find t -type f | lines_of)" -lt 20 ]'
+    stop
+    restores wide
+}
+
 @test "damage in the store does not replace what was backed up" {
     follow t
     add 1
