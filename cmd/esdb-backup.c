@@ -33,7 +33,7 @@ static const struct es_option continuous_options[] = {
     {0, "once", NULL, "with --follow: send what is new, and exit", .flags = ES_NEWER},
     {0, "interval", "TIME", "with --follow: how often to send; default 1s", .flags = ES_NEWER},
     {0, "keep", "AGE", "with --follow: how long to keep what scavenges remove; default 7d", .flags = ES_NEWER},
-    {0, "timeout", "TIME", "limit for each call of CMD; default 2m", .flags = ES_NEWER},
+    {0, "timeout", "TIME", "limit for each call of CMD; default 2min", .flags = ES_NEWER},
     {0, "history", "ID", "with restore or --verify: one that list shows; default: the newest", .flags = ES_NEWER},
     {0},
 };
@@ -267,6 +267,12 @@ static void parse_continuous(struct request *q, const struct cmd_args *args) {
         cmd_usage_error("%s: is the target of a continuous backup; use --follow, or --follow --once", target);
     if (c->target && (strcmp(target, "exec:") == 0 || (!fmt_begins(target, "exec:") && strstr(target, "://"))))
         cmd_usage_error("%s: unsupported target; use a directory, or 'exec:esdb-rclone REMOTE:PATH'", target);
+    bool is_absent = target[0] && !fmt_begins(target, "exec:") && stat(target, &(struct stat){0}) < 0;
+    if (is_absent && c->target && target[strcspn(target, ":/")] == ':')
+        cmd_usage_error("%s: write 'exec:esdb-rclone %s' for a remote, or ./%s for a directory", target, target,
+                        target);
+    if (is_absent && q->verify && cmd_store_given())
+        cmd_usage_error("%s: no such backup", target);
     c->limits.timeout_ms = cmd_milliseconds_in("timeout", 1, 86400000, TIMEOUT_MS, "from 1ms to 24h");
     c->keep_us = cmd_has("keep") ? cmd_age("keep") : KEEP_MS * 1000;
     c->history = parse_history(q->forget && args->count == 3 ? args->operands[2] : cmd_text("history"));
@@ -359,7 +365,7 @@ int main(int argc, char **argv) {
     if (q.restore)
         status = (q.salvage ? salvage : restore)(&q, args.operands[1], args.operands[2]);
     else if (cmd_has("check"))
-        status = cmd_backup_check_age(cmd_milliseconds("check", 0));
+        status = cmd_backup_check_age(cmd_value("check", es_parse_age, 0));
     else if (q.list)
         status = cmd_backup_list(&q.continuous);
     else if (q.forget)

@@ -14,7 +14,7 @@ int cmd_backup_follow(const struct es_continuous *c);
 int cmd_backup_list(const struct es_continuous *c);
 int cmd_backup_forget(const struct es_continuous *c);
 int cmd_backup_drill(const struct es_continuous *c);
-int cmd_backup_check_age(uint64_t age_ms);
+int cmd_backup_check_age(uint64_t age_us);
 
 /* file: a path, or "-". name: of the directory in the archive; NULL: the store's name. codec NULL: not compressed. */
 int cmd_backup_tar(const char *file, const char *name, const struct esdb_codec *codec, bool json, bool quiet);

@@ -32,8 +32,11 @@ static void print_summary(const char *what, const struct es_continuous_history *
         cmd_print_record(record_of(h));
         return;
     }
-    cmd_out_printf(cmd_stdout(), "%s: history %" PRIx64 ", %" PRIu64 " positions", what, h->id, h->end_position);
+    cmd_out_printf(cmd_stdout(), "%s: history %" PRIx64 ", %" PRIu64 " position%s", what, h->id, h->end_position,
+                   h->end_position == 1 ? "" : "s");
     put_time(", up to ", h->last_epoch_us);
+    if (h->record)
+        cmd_out_printf(cmd_stdout(), " (%s)", h->record);
     cmd_out_text(cmd_stdout(), "\n");
 }
 
@@ -181,13 +184,15 @@ int cmd_backup_drill(const struct es_continuous *c) {
         return status;
     cmd_progress_begin(c->context, "verified");
     status = conclude(c, es_continuous_verify(c, db, &h, &err), "ok", &h, &err);
+    if (status == ES_EXIT_DAMAGED)
+        cmd_message("to mend it from the store, delete any damaged objects, and start --follow again");
     esdb_close(db);
     return status;
 }
 
 /* ---- monitors ---- */
 
-int cmd_backup_check_age(uint64_t age_ms) {
+int cmd_backup_check_age(uint64_t age_us) {
     struct es_store_figures f;
     struct esdb_error err = {0};
     esdb *db;
@@ -204,13 +209,15 @@ int cmd_backup_check_age(uint64_t age_ms) {
     }
     for (size_t i = 0; i < f.backup_count; i++) {
         const struct es_backup_figures *b = &f.backups[i];
-        bool is_old = b->success_us == 0 || b->age_us / 1000 > age_ms;
+        bool is_old = b->success_us == 0 || b->age_us > age_us;
         if (!b->is_continuous && f.backup_count > 1)
             continue;
         if (is_old)
             status = ES_EXIT_INCOMPLETE;
         if (is_old || !cmd_has("quiet"))
             cmd_out_printf(cmd_stdout(), "%s: %s\n", is_old ? "too old" : "ok", b->text);
+        if (b->success_us == 0)
+            cmd_message("if that target was a mistake, remove backup-state/%s from the store", b->name);
     }
     return status;
 }

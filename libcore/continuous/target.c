@@ -230,6 +230,8 @@ static int store(const struct es_target *t, const esdb *db, const struct es_obje
     if (es_target_is_command(t->where))
         return es_place_run(t->where, &t->limits, "put", key, fd, -1, err);
     int folder = open_to_change(t, o, temporary);
+    if (folder == -ENOENT)
+        return es_fail(err, ESDB_EUNAVAILABLE, "%s: is gone; bring it back, or restart to begin anew", t->where);
     int rc = folder < 0 ? folder : es_place_put_file(db, folder, temporary, strchr(key, '/') + 1, fd, len);
     es_close(&folder);
     return rc;

@@ -93,6 +93,8 @@ static int resume(struct es_backup_follower *f, esdb *db, struct esdb_error *err
     int rc = es_target_manifest_get(&f->s.target, f->listing, f->record.history, f->record.index, m, &why);
     if (rc == ESDB_ECORRUPT) {
         es_target_manifest_release(m);
+        if (f->record.confirmed_number != 0)
+            es_notice("warning: %s: has lost the backup that was there; sending everything again", f->c->target);
         return f->record.confirmed_number == 0;
     }
     if (rc < 0 || m->key.number < f->record.confirmed_number)
@@ -131,10 +133,13 @@ static int attach(struct es_backup_follower *f, esdb *db, struct esdb_error *err
     f->waiting_ms = f->garbage.len = 0;
     f->s.needs_manifest = true; /* which outranks one of our predecessor that is not listed yet */
     int rc = lock_record(f, db, err);
-    if (rc == 0)
-        rc = es_target_list(&f->s.target, false, &f->listing, err);
     if (rc < 0)
         return rc;
+    rc = es_target_list(&f->s.target, false, &f->listing, err);
+    if (rc < 0) {
+        save_record(f, db, false, NULL); /* monitors must also see a target that has never worked */
+        return rc;
+    }
     *last = (struct es_object){.store = fmt_checksum(db->settings.user.store_id, sizeof db->settings.user.store_id),
                                .incarnation = db->settings.incarnation,
                                .history = f->record.history,
@@ -300,7 +305,8 @@ int es_backup_follower_send(struct es_backup_follower *f, struct es_continuous_h
                                           f->s.last.stamp_us,
                                           f->record.position,
                                           f->s.manifest.now.end.last_epoch_us,
-                                          .bytes = f->s.sent};
+                                          .bytes = f->s.sent,
+                                          .record = f->name};
     return rc < 0 ? es_fail(err, es_pass_on(err, rc, &why), "%s", f->c->target) : rc;
 }
 

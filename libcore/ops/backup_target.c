@@ -77,6 +77,11 @@ static struct es_continuous_history *newest_of(const struct reading *r) {
     return best;
 }
 
+static int by_time(const void *a, const void *b) {
+    const struct es_continuous_history *x = a, *y = b;
+    return (x->written_us > y->written_us) - (x->written_us < y->written_us);
+}
+
 /* Call finish() in any case. */
 static int begin(struct reading *r, const struct es_continuous *c, uint64_t history, struct esdb_error *err) {
     *r = (struct reading){
@@ -91,6 +96,7 @@ static int begin(struct reading *r, const struct es_continuous *c, uint64_t hist
         return rc;
     if (HISTORIES(r) == 0)
         return es_fail(err, ESDB_ENOTFOUND, "%s: holds no backup", c->target);
+    qsort(r->histories.at, HISTORIES(r), sizeof(struct es_continuous_history), by_time);
     newest_of(r)->is_newest = true;
     for (size_t i = 0; i < HISTORIES(r); i++)
         if (history ? HISTORY(r, i)->id == history : HISTORY(r, i)->is_newest)
@@ -201,7 +207,7 @@ static int fail_after(struct reading *r, int code, const char *what, struct es_l
 }
 
 static int refuse_gap(struct reading *r) {
-    return r->f.has_gap ? fail_after(r, ESDB_ECORRUPT, "has a gap in the segment after", r->f.intact,
+    return r->f.has_gap ? fail_after(r, ESDB_ECORRUPT, "has a gap after", r->f.intact,
                                      "; restore --salvage recovers the intact events")
                         : 0;
 }
@@ -258,7 +264,9 @@ int es_continuous_verify(const struct es_continuous *c, esdb *db, struct es_cont
     char name[ES_NAME_SIZE];
     struct reading r;
     if (db && (es_record_name(c->target, name) < 0 || !es_record_read(db, name, &record)))
-        return es_fail(err, ESDB_ENOTFOUND, "%s: has no record of a backup to %s", db->path, c->target);
+        return es_fail(err, ESDB_ENOTFOUND,
+                       "%s: has no record of a backup to %s; without -S, the target alone is verified", db->path,
+                       c->target);
     int rc = begin(&r, c, record.history, err);
     if (rc == 0)
         rc = fetch_newest(&r, NULL);

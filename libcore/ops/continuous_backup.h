@@ -22,6 +22,7 @@ struct es_continuous_history {
     uint64_t objects, bytes; /* uncompressed */
     bool is_complete;        /* it has a manifest; in a list, also all of its log */
     bool is_newest;
+    const char *record;   /* from a follower: its name in esdb-stat, valid as long as that follower */
     uint64_t replaced_us; /* not 0: this is a state from before a scavenge */
 };
 

@@ -132,7 +132,7 @@ newest() {
     events 1 b | esdb-append -q
     wait_for 60 test -s t.faults
     events 1 b | unless_it_hangs esdb-append -q
-    wait_for 60 eval '! esdb-backup --check 100ms'
+    wait_for 60 eval '! esdb-backup --check 1s'
     esdb-stat | grep 'follow-.*lag 2$'
     esdb-stat --prometheus | grep '^esdb_backup_lag_events{.*backup="follow-.*} 2$'
     stop
@@ -140,6 +140,9 @@ newest() {
     echo list hangs >t.fault
     run -6 once --timeout 100ms "$remote"
     assert_output --partial 'list did not finish in time'
+    esdb-backup --check 60m
+    run -6 once exec:false
+    run -9 esdb-backup --check 1d
 }
 
 @test "known failure: retention that deletes what a restore needs" {
@@ -270,7 +273,7 @@ newest() {
     run -0 esdb-backup --check 1h
     assert_output --regexp '^ok: ordinary, last success [0-9]+ s ago, lag 0$'
     once t
-    for name in '--follow list' '--follow shop/t' '--follow s3://b' t 'list list' '--once x' '--follow --copy t' 'forget t x' \
+    for name in '--follow list' '--follow shop/t' '--follow s3://b' '--follow far:b' t 'list list' '--once x' '--follow --copy t' 'forget t x' \
         'list --keep 1d t' '--check 1h t' '--follow --timeout 1s t' 'restore t list'; do
         # shellcheck disable=SC2086 # several words
         run -2 esdb-backup $name
