@@ -236,3 +236,14 @@ def test_what_is_dropped_is_closed(store):
     del reader
     gc.collect()
     assert os.listdir('/proc/self/fd') == before
+
+
+def test_flags_and_versions_are_not_confused(store):
+    event = NewEvent('A')
+    store.append('two', event, event)
+    for wrong in {'hard': 'no'}, {'hard': 1}, {'expect': True}:
+        with raises(TypeError):
+            store.delete('two', **wrong)
+    with raises(TypeError):
+        store.append('two', event, expect=True)
+    store.append('two', event, expect=1)

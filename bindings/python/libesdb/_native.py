@@ -141,6 +141,8 @@ def string(value: str) -> bytes:
 
 def number(value: int, least: int = 0, most: int = 2**63 - 1) -> int:
     """ctypes itself would silently drop the bits that do not fit."""
+    if isinstance(value, bool):
+        raise TypeError("expected an integer, not bool")
     if not least <= operator.index(value) <= most:
         raise ValueError(f"{value} is not between {least} and {most}")
     return value

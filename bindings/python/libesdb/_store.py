@@ -164,6 +164,8 @@ class Store:
 
     def delete(self, stream: str, *, expect: int = c.ANY, hard: bool = False) -> None:
         """Deletes a stream; with `hard`, permanently."""
+        if not isinstance(hard, bool):
+            raise TypeError(f"hard must be a bool, not {type(hard).__name__}")
         with self._pool.borrow() as handle:
             call(c.stream_delete, handle.db, c.text(stream), c.number(expect, c.EXISTS), hard, None)
 
