@@ -71,12 +71,43 @@ static void sort(struct es_erasing *x) {
             x->events[x->count++] = x->events[i];
 }
 
+static bool selects_type(const struct esdb_query *q, struct esdb_text type) {
+    for (size_t i = 0; i < q->type_count; i++)
+        if (esdb_pattern_match(q->types[i], type))
+            return true;
+    return false;
+}
+
+static void warn_if_left_out(const struct esdb_query *q, const struct esdb_schema *def) {
+    for (size_t i = 0; i < def->former_type_count; i++) {
+        const struct esdb_text former = def->former_types[i];
+        if (selects_type(q, def->event_type) && !selects_type(q, former))
+            es_notice("warning: events stored as %.*s, a former type of %.*s, are not selected; add it with --type",
+                      (int)former.len, former.at, (int)def->event_type.len, def->event_type.at);
+    }
+}
+
+/* Filters see events as stored. Unreadable schemas must not prevent an erasure. */
+static void warn_of_former_types(esdb *db, const struct esdb_query *q) {
+    struct esdb_error why = {0};
+    esdb_schemas *schemas;
+    if (esdb_schemas_open(db, UINT64_MAX, &schemas, &why) < 0) {
+        es_notice("warning: cannot look for former types: %s", why.text);
+        return;
+    }
+    for (size_t i = 0; esdb_schemas_at(schemas, i); i++)
+        warn_if_left_out(q, esdb_schemas_at(schemas, i));
+    esdb_schemas_close(schemas);
+}
+
 /* The log comes first, because events move from there to the archives. */
 int es_erasing_find(struct es_erasing *x, esdb *db, const struct esdb_query *q, esdb_archive *other,
                     struct esdb_error *err) {
     struct esdb_query hidden_too = *q;
     esdb_archive *own = NULL;
     hidden_too.flags |= ES_WITH_HIDDEN;
+    if (q->type_count > 0)
+        warn_of_former_types(db, q);
     int rc = find_logged(x, db, &hidden_too, err);
     if (rc == 0 && db->flags & ESDB_APPEND)
         (void)es_archives_gather(db, &x->gap);

@@ -43,3 +43,12 @@ setup() {
     run -2 esdb-scavenge --all -t A --keep 1
     run -2 esdb-scavenge --erase same -t B
 }
+
+@test "a warning names the former types that are left out" {
+    esdb-schema register R --version 1 --renamed-from A --renamed-from B
+    run -4 esdb-scavenge --erase-selected p-live -t R
+    assert_output --partial 'stored as A, a former type of R'
+    assert_output --partial 'stored as B, a former type of R'
+    run -0 esdb-scavenge --erase-selected p-live -t R -t A -t 'B*'
+    refute_output --partial former
+}
