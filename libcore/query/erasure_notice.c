@@ -2,8 +2,10 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
+#include "format/checksum.h"
 #include "format/event_keys.h"
 #include "libcore/base/number.h"
 #include "libcore/index/segment_view.h"
@@ -69,22 +71,44 @@ int es_notices_add_keys(uint64_t **hashes, size_t *count) {
 
 /* ---- names that compaction has removed ---- */
 
+const char *es_closed_pattern_key(struct esdb_text pattern, char room[ES_CLOSED_KEY_ROOM]) {
+    snprintf(room, ES_CLOSED_KEY_ROOM, "matches_%016" PRIx64, (uint64_t)XXH3_64bits(pattern.at, pattern.len));
+    return room;
+}
+
+const char *es_closed_partition_key(uint32_t parts, char room[ES_CLOSED_KEY_ROOM]) {
+    snprintf(room, ES_CLOSED_KEY_ROOM, "partition_of_%" PRIu32, parts);
+    return room;
+}
+
 struct search {
-    struct esdb_text *names; /* NULL: patterns, which cannot be compared with a hash */
-    size_t count;
+    const struct es_stream_filter *streams;
     uint64_t unread;
     uint64_t missed; /* position of the tombstone; 0: none */
 };
 
-static bool may_be_selected(const struct search *s, struct esdb_text hashed) {
-    char room[FMT_CLOSED_LEN];
-    if (!s->names)
+static bool may_match(const struct es_stream_filter *f, const struct es_pattern *p, const struct esdb_event *record) {
+    const struct esdb_text text = {p->text, p->len};
+    char hashed[FMT_CLOSED_LEN], key[ES_CLOSED_KEY_ROOM];
+    uint64_t matches;
+    if (!p->literal)
+        return !es_json_number(record->metadata, es_closed_pattern_key(text, key), &matches) || matches != 0;
+    if (f->partitions > 0 && esdb_partition(text, f->partitions) != f->partition)
+        return false;
+    size_t len = fmt_tombstone_closed_name(text, hashed);
+    return fmt_text_equal(record->stream_id, (struct esdb_text){hashed, len});
+}
+
+static bool may_be_selected(const struct es_stream_filter *f, const struct esdb_event *record) {
+    char key[ES_CLOSED_KEY_ROOM];
+    uint64_t part;
+    if (es_json_number(record->metadata, es_closed_partition_key(f->partitions, key), &part) && part != f->partition)
+        return false;
+    if (f->flags & (ESDB_ALL | ESDB_REGEX))
         return true;
-    for (size_t i = 0; i < s->count; i++) {
-        size_t len = fmt_tombstone_closed_name(s->names[i], room);
-        if (fmt_text_equal(hashed, (struct esdb_text){room, len}))
+    for (size_t i = 0; i < f->stream_count; i++)
+        if (may_match(f, &f->streams[i], record))
             return true;
-    }
     return false;
 }
 
@@ -93,31 +117,29 @@ static int check_record(void *context, const struct esdb_event *e) {
     uint64_t closed_at;
     if (!es_json_number(e->metadata, ES_CLOSED_AT_KEY, &closed_at))
         closed_at = e->position;
-    if (closed_at < s->unread || !may_be_selected(s, e->stream_id))
+    if (closed_at < s->unread || !may_be_selected(s->streams, e))
         return 0;
     s->missed = closed_at;
     return ESDB_END;
 }
 
-int es_notices_check_forgotten(esdb *db, struct es_stream_filter *streams, uint64_t unread, uint64_t from, uint64_t end,
-                               struct esdb_error *err) {
+int es_notices_check_forgotten(esdb *db, const struct es_stream_filter *streams, uint64_t unread, uint64_t from,
+                               uint64_t end, struct esdb_error *err) {
     const struct esdb_text records = FMT_TEXT(FMT_CLOSED_PREFIX "*");
     struct esdb_query q = es_erasures_query(from > unread ? from : unread);
-    struct search s = {.unread = unread};
+    struct search s = {.streams = streams, .unread = unread};
     struct esdb_error why = {0};
     if (unread == 0 || q.from_position >= end) /* who has read nothing has nothing to delete */
         return 0;
-    if (es_stream_filter_names(streams, &s.names, &s.count) < 0)
-        return es_fail(err, -ENOMEM, "streams");
     q.flags |= ES_MAY_SKIP;
     q.streams = &records;
     q.to_position = end - 1;
     int rc = es_each_event(db, &q, check_record, &s, &why);
-    free(s.names);
     if (s.missed == 0) /* damage is left to whoever reads that part of the log */
         return rc == ESDB_ECORRUPT ? 0 : es_pass_on(err, rc, &why);
     return es_fail(err, ESDB_EINCOMPLETE,
                    "retention removed the name of a stream that was permanently deleted by position %" PRIu64
-                   ", so there is no notice of it; rebuild the read model",
+                   ", so there is no notice of it, and it may have been selected; rebuild the read model. "
+                   "To avoid this, read between a deletion and the next scavenge, or use a subscription",
                    s.missed);
 }

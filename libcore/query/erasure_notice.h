@@ -26,9 +26,14 @@ bool es_notice_show(const struct fmt_event *e, uint64_t position, struct esdb_ev
 int es_notices_add_names(struct esdb_text **names, size_t *count);
 int es_notices_add_keys(uint64_t **hashes, size_t *count);
 
+/* Further keys beside ES_CLOSED_AT_KEY: whether the name matched a pattern, and its partition among so many. They return `room`. */
+#define ES_CLOSED_KEY_ROOM 32
+const char *es_closed_pattern_key(struct esdb_text pattern, char room[ES_CLOSED_KEY_ROOM]);
+const char *es_closed_partition_key(uint32_t parts, char room[ES_CLOSED_KEY_ROOM]);
+
 /* ESDB_EINCOMPLETE: according to a record from position `from` up to `end`, compaction has removed a tombstone at or after
  * `unread` that may have closed one of the streams. */
-int es_notices_check_forgotten(esdb *db, struct es_stream_filter *streams, uint64_t unread, uint64_t from, uint64_t end,
-                               struct esdb_error *err);
+int es_notices_check_forgotten(esdb *db, const struct es_stream_filter *streams, uint64_t unread, uint64_t from,
+                               uint64_t end, struct esdb_error *err);
 
 #endif

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "libcore/base/pool.h"
+#include "libcore/query/erasure_notice.h"
 #include "libcore/retention/retention.h"
 #include "libcore/stream/delete.h"
 
@@ -19,24 +20,45 @@ static int list_closed(const struct es_tombstones *tombstones, struct es_pool *m
     return 0;
 }
 
-static int leave_out_awaited(esdb *db, struct esdb_text *names, size_t *count, struct esdb_error *err) {
+/* The metadata tells a reader whether it has missed a notice. */
+static int make_metadata(const struct es_holds *holds, struct esdb_text name, uint64_t closed_at,
+                         struct es_pool *memory, struct esdb_text *out) {
+    struct es_buffer json = {0};
+    es_buffer_printf(&json, "{\"" ES_CLOSED_AT_KEY "\":%llu", (unsigned long long)closed_at);
+    es_holds_rule_out(holds, name, closed_at, &json);
+    es_buffer_add_string(&json, "}");
+    *out = es_buffer_text(&json);
+    int rc = es_buffer_check(&json);
+    if (rc == 0)
+        rc = es_pool_keep(memory, out);
+    es_buffer_release(&json);
+    return rc;
+}
+
+/* Records the names that no subscription awaits, and leaves only those in the list. */
+static int note_unawaited(esdb *db, struct es_pool *memory, struct esdb_text *names, size_t *count,
+                          struct esdb_error *err) {
+    struct esdb_text *metadata = es_pool_alloc(memory, *count * sizeof *metadata);
     struct es_holds holds;
     size_t kept = 0;
+    if (!metadata)
+        return -ENOMEM;
     int rc = es_holds_load(db, &holds, err);
     for (size_t i = 0; rc == 0 && i < *count; i++) {
         struct esdb_text holder = {0};
         uint64_t closed_at = 0, needed = es_holds_find_notices(&holds, names[i], &holder);
-        if (needed != UINT64_MAX)
-            rc = es_closed_position(db, names[i], &closed_at, err);
-        if (needed > closed_at)
+        rc = es_closed_position(db, names[i], &closed_at, err);
+        if (rc == 0 && needed > closed_at) {
+            rc = make_metadata(&holds, names[i], closed_at, memory, &metadata[kept]);
             names[kept++] = names[i];
-        else if (rc == 0)
+        } else if (rc == 0) {
             es_notice("warning: %.*s: its name is kept until the subscription %.*s has processed the deletion",
                       (int)names[i].len, names[i].at, (int)holder.len, holder.at);
+        }
     }
     es_holds_release(&holds);
     *count = kept;
-    return rc;
+    return rc == 0 ? es_closed_note(db, names, metadata, kept, err) : rc;
 }
 
 int es_closed_names_forget(esdb *db, struct es_tombstones *tombstones, size_t *count, struct esdb_error *err) {
@@ -46,9 +68,7 @@ int es_closed_names_forget(esdb *db, struct es_tombstones *tombstones, size_t *c
     struct esdb_text *names = (struct esdb_text *)(void *)list.at;
     *count = list.len / sizeof *names;
     if (rc == 0 && *count > 0)
-        rc = leave_out_awaited(db, names, count, err);
-    if (rc == 0 && *count > 0)
-        rc = es_closed_note(db, names, *count, err);
+        rc = note_unawaited(db, &memory, names, count, err);
     for (size_t i = 0; rc == 0 && i < *count; i++)
         rc = es_tombstones_forget(tombstones, names[i]);
     es_buffer_release(&list);

@@ -34,6 +34,9 @@ void es_holds_release(struct es_holds *h);
 uint64_t es_holds_find(const struct es_holds *h, struct esdb_text stream, struct esdb_text *holder);
 /* The same among those that take notices of erasures. */
 uint64_t es_holds_find_notices(const struct es_holds *h, struct esdb_text stream, struct esdb_text *holder);
+/* Adds the JSON members by which those that have not passed `closed_at` can tell that the stream was none of theirs. */
+void es_holds_rule_out(const struct es_holds *h, struct esdb_text stream, uint64_t closed_at,
+                       struct es_buffer *metadata);
 
 /* ---- plans ---- */
 

@@ -282,17 +282,22 @@ static bool begins_with_wildcard(struct esdb_text pattern) {
     return fmt_text_begins(pattern, "*") || fmt_text_begins(pattern, "?");
 }
 
+static struct esdb_text next_pattern(const struct es_holds *h, size_t *at) {
+    uint32_t len;
+    memcpy(&len, h->text.at + *at, sizeof len);
+    const struct esdb_text pattern = {(const char *)h->text.at + *at + sizeof len, len};
+    *at += sizeof len + len;
+    return pattern;
+}
+
 static bool wants(const struct es_holds *h, const struct es_hold *hold, struct esdb_text stream) {
     size_t at = hold->streams_at;
     const bool must_be_named = fmt_is_system(stream) && !hold->with_system;
     bool found = hold->all && !must_be_named;
     for (size_t i = 0; !found && i < hold->stream_count; i++) {
-        uint32_t len;
-        memcpy(&len, h->text.at + at, sizeof len);
-        struct esdb_text pattern = {(const char *)h->text.at + at + sizeof len, len};
+        struct esdb_text pattern = next_pattern(h, &at);
         if (!must_be_named || !begins_with_wildcard(pattern))
             found = hold->literal ? fmt_text_equal(pattern, stream) : esdb_pattern_match(pattern, stream);
-        at += sizeof len + len;
     }
     return found && (hold->parts == 0 || esdb_partition(stream, hold->parts) == hold->part);
 }
@@ -315,4 +320,35 @@ uint64_t es_holds_find(const struct es_holds *h, struct esdb_text stream, struct
 
 uint64_t es_holds_find_notices(const struct es_holds *h, struct esdb_text stream, struct esdb_text *holder) {
     return find_lowest(h, stream, true, holder);
+}
+
+/* ---- names that are about to be removed ---- */
+
+static void add_member_once(struct es_buffer *metadata, const char *key, uint32_t value) {
+    char label[ES_CLOSED_KEY_ROOM + 4];
+    snprintf(label, sizeof label, ",\"%s\":", key);
+    if (!metadata->failed && !memmem(metadata->at, metadata->len, label, strlen(label)))
+        es_buffer_printf(metadata, "%s%u", label, value);
+}
+
+static void rule_out(const struct es_holds *h, const struct es_hold *hold, struct esdb_text stream,
+                     struct es_buffer *metadata) {
+    char key[ES_CLOSED_KEY_ROOM];
+    size_t at = hold->streams_at;
+    if (hold->parts > 0)
+        add_member_once(metadata, es_closed_partition_key(hold->parts, key), esdb_partition(stream, hold->parts));
+    for (size_t i = 0; !hold->literal && i < hold->stream_count; i++) {
+        const struct esdb_text pattern = next_pattern(h, &at);
+        const bool has_wildcard = memchr(pattern.at, '*', pattern.len) || memchr(pattern.at, '?', pattern.len);
+        if (has_wildcard && !esdb_pattern_match(pattern, stream))
+            add_member_once(metadata, es_closed_pattern_key(pattern, key), 0);
+    }
+}
+
+void es_holds_rule_out(const struct es_holds *h, struct esdb_text stream, uint64_t closed_at,
+                       struct es_buffer *metadata) {
+    const struct es_hold *hold = (const struct es_hold *)(const void *)h->hold.at;
+    for (size_t i = 0; i < h->hold.len / sizeof *hold; i++)
+        if (hold[i].takes_notices && hold[i].position <= closed_at)
+            rule_out(h, &hold[i], stream, metadata);
 }

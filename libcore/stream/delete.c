@@ -16,7 +16,6 @@
 #include "libcore/index/tombstones.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/erased_event.h"
-#include "libcore/query/erasure_notice.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/lookup.h"
 #include "libcore/query/one_event.h"
@@ -512,20 +511,8 @@ int es_closed_position(esdb *db, struct esdb_text stream, uint64_t *out, struct 
     return rc < 0 ? rc : 0;
 }
 
-/* The position tells a reader whether it has missed the notice. */
-static int add_closed(esdb *db, struct esdb_text stream, struct esdb_new_event e, esdb_batch *b,
-                      struct esdb_error *err) {
-    char metadata[64];
-    uint64_t position;
-    int rc = es_closed_position(db, stream, &position, err);
-    if (rc < 0)
-        return rc;
-    snprintf(metadata, sizeof metadata, "{\"" ES_CLOSED_AT_KEY "\":%llu}", (unsigned long long)position);
-    e.metadata = fmt_text(metadata);
-    return esdb_batch_add(b, &e, err);
-}
-
-int es_closed_note(esdb *db, const struct esdb_text *streams, size_t count, struct esdb_error *err) {
+int es_closed_note(esdb *db, const struct esdb_text *streams, const struct esdb_text *metadata, size_t count,
+                   struct esdb_error *err) {
     struct fmt_tombstone closed = {.kind = FMT_TOMBSTONE_CLOSED};
     const char *type = fmt_tombstone_type(FMT_TOMBSTONE_CLOSED);
     struct esdb_receipt r;
@@ -538,7 +525,8 @@ int es_closed_note(esdb *db, const struct esdb_text *streams, size_t count, stru
         size_t len = fmt_tombstone_closed_name(streams[i], name);
         struct esdb_new_event e = {.stream_id = {name, len}, .event_type = fmt_text(type), .system = true};
         e.data = (struct esdb_text){data, fmt_tombstone_encode(&closed, data)};
-        rc = add_closed(db, streams[i], e, b, err);
+        e.metadata = metadata[i];
+        rc = esdb_batch_add(b, &e, err);
         if (rc == 0 && (i + 1 == count || esdb_batch_count(b) == DECISIONS_MAX)) {
             rc = esdb_append(db, b, ESDB_USE_RESERVE, &r, err);
             esdb_batch_clear(b);

@@ -39,8 +39,10 @@ int es_source_erase(esdb *db, const struct es_copy_source *o, uint64_t epoch_us,
 int es_id_erase(esdb *db, struct esdb_text event_id, struct esdb_text source, struct esdb_text reason, uint64_t *count,
                 struct esdb_error *err);
 
-/* Records that these names are closed, without storing the names, so that their "$meta:STREAM" may be removed. */
-int es_closed_note(esdb *db, const struct esdb_text *streams, size_t count, struct esdb_error *err);
+/* Records that these names are closed, without storing the names, so that their "$meta:STREAM" may be removed.
+ * `metadata`: that of each record. */
+int es_closed_note(esdb *db, const struct esdb_text *streams, const struct esdb_text *metadata, size_t count,
+                   struct esdb_error *err);
 
 /* Finds the position of the tombstone of a permanently deleted stream; 0: it is gone. */
 int es_closed_position(esdb *db, struct esdb_text stream, uint64_t *out, struct esdb_error *err);

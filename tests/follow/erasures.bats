@@ -96,3 +96,28 @@ close_stream() {
     refute_output --partial secret
     assert_output --partial 'is parked'
 }
+
+@test "a subscription neither keeps nor misses the name of a stream that it does not select" {
+    esdb-tail --name model --erasures 'oth*' exact --once
+    esdb-tail --name widened --erasures 'oth*' --once
+    close_stream
+    esdb-scavenge -q
+    run -1 grep -rl person-1 "$ESDB_STORE"
+    run -0 esdb-tail --name model --once
+    assert_output ''
+    run esdb-tail --name widened --change --erasures 'oth*' 'person-*' --once
+    assert_output --partial 'rebuild the read model'
+}
+
+@test "a partition does not miss the name of a stream of another one" {
+    part() { esdb-tail --name model --erasures 'person-*' --once --partition "$1/2"; }
+    for k in 1 2; do
+        [ -z "$(part "$k")" ] || own=$k
+    done
+    close_stream
+    part "$own"
+    esdb-scavenge -q
+    run -1 grep -rl person-1 "$ESDB_STORE"
+    run -0 part $((3 - own))
+    assert_output ''
+}

@@ -12,6 +12,8 @@ def stream_of(event_id):
 def due_reports(consumer, disturbance):
     """The statuses that a consumer has a reason for."""
     due = set(disturbance.tells)
+    if disturbance.notices and consumer.keeps == 'checkpoint':
+        due.discard(9)  # the name is kept for it
     if isinstance(consumer, Projection) and consumer.world.was_scavenged:
         due.add(9)  # it cannot be rebuilt
     if consumer in disturbance.exposed:
