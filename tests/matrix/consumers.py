@@ -183,8 +183,9 @@ class Sql(Consumer):
 
     def command(self, follows):
         here, chosen = os.path.dirname(os.path.abspath(__file__)), self.world.selection
+        options = 'erasures' if 'erasures' in chosen else 'system'
         return [f'{here}/../sql/with-extension', '/usr/bin/python3', '-S', f'{here}/sql_reader.py', self.id, 'follow' if follows else 'once',
-                '$link:feed' if 'link' in chosen else 'pub-*', 'system upcast' if 'upcast' in chosen else 'system']
+                '$link:feed' if 'link' in chosen else 'pub-*', f'{options} upcast' if 'upcast' in chosen else options]
 
 
 class OverHttp(Consumer):

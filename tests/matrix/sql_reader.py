@@ -8,6 +8,8 @@ import signal
 import sqlite3
 import sys
 
+NOTICE = "json_object('stream_id', stream_id, 'version', version, 'event_id', event_id, 'event_type', event_type)"
+
 name, how, streams, options = sys.argv[1:]
 store = os.environ['ESDB_STORE']
 
@@ -29,7 +31,7 @@ try:
     while True:
         with db:
             db.execute('UPDATE progress SET since = until, until = (SELECT bookmark FROM esdb_end(?))', [store])
-            db.execute('SELECT deliver(event_id, data) FROM progress, esdb_events(?, since, until, ?) WHERE stream_id GLOB ?',
+            db.execute(f'SELECT deliver(event_id, coalesce(data, {NOTICE})) FROM progress, esdb_events(?, since, until, ?) WHERE stream_id GLOB ?',
                        [store, options, streams]).fetchall()
         if how == 'once' or signal.sigtimedwait([signal.SIGTERM], 0.05):
             break
