@@ -10,7 +10,7 @@ load ../lib/http
     clients=(http.client requests curl)
     if node -e fetch 2>/dev/null; then clients+=(http fetch); fi
     esdb-token keygen admin.key | xargs esdb-token trust
-    TOKEN=$(esdb-token issue --key admin.key --allow '*=*')
+    TOKEN=$(esdb-token issue --key admin.key --ttl 12h --allow '*=*')
     start_server --allow-origin https://shop.example
     TOKEN=$TOKEN /usr/bin/python3 -B "$REPO/tests/http/random_requests.py" "$URL" "${REQUESTS:-100}" "${clients[@]}" >summary ||
         fail "$(<summary)"
