@@ -20,8 +20,8 @@ const struct es_option cmd_help_options[] = {
 /* The groups of the tool in one list, and the tables that getopt_long needs. */
 static struct {
     const struct es_option *option[OPTIONS_MAX + 1];
-    char initials[OPTIONS_MAX + 1]; /* of their names, because a tool looks up most of them when it starts */
-    bool is_newer[OPTIONS_MAX];
+    char initials[OPTIONS_MAX + 1];        /* of their names, because a tool looks up most of them when it starts */
+    unsigned char generation[OPTIONS_MAX]; /* 0; 1: ES_NEWER; 2: ES_NEWEST */
     int count;
     int operands; /* found so far: moved to the beginning of argv, in order */
     struct option longs[OPTIONS_MAX + 1];
@@ -48,7 +48,9 @@ static void add_options(const struct es_option *o, bool is_newer) {
         if ((o->id == CMD_OPT_VERSION || o->id == ES_OPT_JSON) && cmd_find_option(o->name))
             continue; /* the tool has its own --version N, see asks_for_version(), or a --json that does more */
         assert(table.count < OPTIONS_MAX);
-        table.is_newer[table.count] = is_newer || o->flags & ES_NEWER;
+        table.generation[table.count] = is_newer || o->flags & ES_NEWER;
+        if (o->flags & ES_NEWEST)
+            table.generation[table.count] = 2;
         table.initials[table.count] = o->name ? o->name[0] : '-';
         table.option[table.count++] = o;
     }
@@ -199,7 +201,7 @@ static void take_bare_number(const struct cmd_args *args) {
 
 /* Expands an abbreviation that matches newer options, too, but only one older one. */
 static void expand(const struct cmd_args *args) {
-    int at = optind > 0 ? optind : 1, older = 0, newer = 0;
+    int at = optind > 0 ? optind : 1, matches = 0, oldest = 0, generation = 0;
     char *word = at < args->argc ? args->argv[at] : NULL;
     const char *name = NULL;
     size_t len = word ? strcspn(word, "=") : 0;
@@ -213,14 +215,15 @@ static void expand(const struct cmd_args *args) {
             continue;
         if (o->name[len - 2] == '\0')
             return;
-        if (table.is_newer[i]) {
-            newer++;
-        } else {
-            older++;
+        matches++;
+        if (!name || table.generation[i] < generation) {
             name = o->name;
+            generation = table.generation[i];
+            oldest = 0;
         }
+        oldest += table.generation[i] == generation;
     }
-    if (older != 1 || newer == 0)
+    if (oldest != 1 || matches == 1)
         return;
     args->argv[at] = new_word("--", name, word + len);
 }

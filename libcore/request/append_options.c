@@ -28,7 +28,7 @@ const struct es_option es_append_input_options[] = {
      .rest_help = "a header, then a row for each event"},
     {0, "tsv", NULL, "the same, separated by tabs", OPT_TSV, .flags = ES_REST | ES_NEWER},
     {0, "separator", "CHAR", "what separates the fields of --csv, or tab; default: found from the first rows",
-     OPT_SEPARATOR, .flags = ES_REST | ES_ONCE | ES_NEWER,
+     OPT_SEPARATOR, .flags = ES_REST | ES_ONCE | ES_NEWEST,
      .rest_help = "of the fields of csv: a character, or tab; default: found from the first rows"},
     {0, "header-line", "N", "the table's header is on line N; ignore what is above it; 0: it has none", OPT_HEADER_LINE,
      .flags = ES_REST | ES_ONCE | ES_NEWER},

@@ -10,3 +10,19 @@ load ../lib/http
     run -1 grep -vxFf now released
     assert_output ''
 }
+
+# Prints "TOOL PREFIX" for the shortest abbreviation of each option of 0.2.0.
+abbreviations() {
+    awk -F '\t' '$1 == "option" { for (n = 3; n <= length($4); n++) count[$2 " " substr($4, 1, n)]++ }
+        END { for (a in count) { shorter = substr(a, 1, length(a) - 1); if (count[a] == 1 && !(shorter in count && count[shorter] == 1)) print a } }' \
+        "$BATS_TEST_DIRNAME/0.2.0/offers.txt"
+}
+
+@test "no abbreviation that named one option in 0.2.0 has become ambiguous" {
+    abbreviations >tried
+    grep -qx 'esdb-sub --u' tried
+    sed 's/$/ --help --help/' tried >script
+    sh script </dev/null >/dev/null 2>messages || true
+    run grep 'ambiguous option' messages
+    assert_output ''
+}
