@@ -20,7 +20,7 @@ static const struct cmd_tool tool = {
     .synopsis = "[options] [PATTERN...]\n"
                 "--apply FILE [options]\n"
                 "--erase EVENT_ID [--source URI] [--reason TEXT] [options]\n"
-                "--erase-selected FILTER... [--dry-run] [options] PATTERN...|--all",
+                "--erase-selected FILTER... [options] PATTERN...|--all",
     .summary = "remove old events and reclaim their space",
     .main_options = "before keep all erase dry-run archive compress store",
     .examples = "# apply the retention policies (esdb-stream set)\n"
