@@ -52,7 +52,7 @@ static int take_some(struct http_request *r, struct es_answers *a, struct esdb_e
 }
 
 static void take(struct http_request *r) {
-    const struct taking *t = r->state;
+    struct taking *t = r->state;
     struct es_answers *a = sv_hold(r);
     struct esdb_error err = {0};
     uint64_t end, now;
@@ -63,11 +63,10 @@ static void take(struct http_request *r) {
     if ((rc = esdb_end_position(r->db, &end, &err)) == 0)
         rc = take_some(r, a, &err);
     now = es_monotonic_ms();
-
-    bool warns = es_answers_warnings(a)[0] != '\0'; /* they are told only once, so the request must not go on waiting */
-
-    if (warns)
+    if (es_answers_warnings(a)[0] != '\0') {
         sv_warn(r, es_answers_warnings(a));
+        t->deadline_ms = now; /* they are told only once, so the request must not go on waiting */
+    }
     es_answers_clear_warnings(a);
     if (rc == ESDB_ECORRUPT && r->listed == 0 && sv_release_if_healed(r))
         rc = ESDB_PAUSED;
@@ -75,7 +74,7 @@ static void take(struct http_request *r) {
         fail(r, rc, &err);
     else if (r->listed == 0 && rc == ESDB_PAUSED) /* an empty answer says that nothing waits */
         go_to_holder(r);
-    else if (!warns && r->listed == 0 && now < t->deadline_ms && !r->stopping)
+    else if (r->listed == 0 && now < t->deadline_ms && !r->stopping)
         sv_await(r, fmt_text(NULL), end, t->deadline_ms - now < LOOK_MS ? (int)(t->deadline_ms - now) : LOOK_MS,
                  go_to_holder);
 }
