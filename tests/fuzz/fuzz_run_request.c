@@ -57,6 +57,11 @@ bool sv_allow_pattern(struct http_request *r, enum esdb_action action, struct es
     return sv_allow(r, action, pattern);
 }
 
+bool sv_may_read_link_snapshots(struct http_request *r, const char *name) {
+    (void)r;
+    return is_granted(fmt_text(name));
+}
+
 bool sv_allow_named(struct http_request *r, enum esdb_action action) {
     const char *name = sv_parameter(r, "stream");
     bool is_allowed = sv_allow(r, action, fmt_text(name));
