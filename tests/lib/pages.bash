@@ -49,7 +49,8 @@ for block in ../blocks/*.sh; do
     echo "$? ${block##*/}"
 done >../statuses
 # What runs on, tail -F, is a job with a process group of its own. Killed, it has no last word in the output.
-for pid in $(jobs -p); do kill -KILL -- "-$pid"; done
+# Bash may still list a job that has ended.
+for pid in $(jobs -p); do kill -KILL -- "-$pid" || true; done
 SESSION
     setsid timeout 60 bash session </dev/null >/dev/null 2>&1 3>&- || fail "$1: the session did not end"
     for block in blocks/*.sh; do
