@@ -78,11 +78,15 @@ static bool take(esdb *db, struct taken *t) {
 /* Makes the pending requests the parts of the batch. Returns their number. */
 static uint32_t take_all(esdb *db, struct taken taken[FMT_REQUESTS]) {
     struct fmt_requests *shared = db->requests->shared;
+    uint64_t pending[FMT_REQUESTS / 64];
     uint32_t count = 0;
     esdb_batch_clear(db->requests->batch);
     shared->round++;
+    /* All at once: answering one request of the next round would wake everybody who waits for that round. */
     for (unsigned i = 0; i < FMT_REQUESTS / 64; i++)
-        for (uint64_t made = atomic_exchange(&shared->made[i], 0); made != 0; made &= made - 1) {
+        pending[i] = atomic_exchange(&shared->made[i], 0);
+    for (unsigned i = 0; i < FMT_REQUESTS / 64; i++)
+        for (uint64_t made = pending[i]; made != 0; made &= made - 1) {
             taken[count].request = &shared->request[i * 64 + (unsigned)__builtin_ctzll(made)];
             count += take(db, &taken[count]);
         }
