@@ -172,11 +172,14 @@ int es_append_locked(esdb *db, esdb_batch *b, unsigned flags, struct es_tail *ta
     struct fmt_frame f;
     seal_frame(db, b, tail, es_next_term(tail), clock_us, &f);
     rc = es_write_frame(db, b->frame.at, &f, import ? NULL : b, tail, err);
-    if (rc == 0)
-        es_version_cache_keep(db, b, &tail->mark);
-    if (rc == 0 && import && !(flags & ESDB_NO_WAIT)) /* or else each reader indexes the whole segment for itself */
+    if (rc != 0)
+        return rc;
+    es_version_cache_keep(db, b, &tail->mark);
+    if (!import && db->settings.user.durability == ESDB_DURABLE)
+        es_active_prefill(db, tail->mark.frame_offset, tail->mark.end_offset);
+    if (import && !(flags & ESDB_NO_WAIT)) /* or else each reader indexes the whole segment for itself */
         (void)es_live_prepare(db, tail, 0, 0, false, NULL);
-    return rc;
+    return 0;
 }
 
 /* ---- the receipt ---- */

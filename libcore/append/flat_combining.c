@@ -5,7 +5,6 @@
 
 #include "libcore/append/append.h"
 #include "libcore/batch/parts.h"
-#include "libcore/files/active_segment.h"
 #include "libcore/index/live.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/moved.h"
@@ -120,8 +119,6 @@ static void combine(esdb *db) {
     struct esdb_receipt receipt;
     uint32_t count = take_all(db, taken);
     int rc = count > 0 ? es_append_locked(db, q->batch, 0, &tail, &receipt, NULL) : 0;
-    if (count > 0 && rc == 0)
-        es_active_prefill(db, tail.mark.frame_offset, tail.mark.end_offset);
     for (uint32_t i = 0; i < count; i++) {
         const struct es_part *p = es_batch_part_at(q->batch, i);
         if (rc == ESDB_EUNKNOWN && p->verdict == ES_PART_ADMITTED)

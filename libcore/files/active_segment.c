@@ -98,7 +98,7 @@ int es_active_allocate(esdb *db, uint64_t need) {
  * is done for many blocks at once. Only zeros are written, and only over zeros. */
 void es_active_prefill(esdb *db, uint64_t from, uint64_t end) {
     unsigned char block[ES_ALLOCATE_MIN];
-    if (from / PREFILL_STEP == end / PREFILL_STEP)
+    if (from / PREFILL_STEP == end / PREFILL_STEP || end - from > PREFILL_STEP / 2)
         return;
     uint64_t first = (end / PREFILL_STEP + 1) * PREFILL_STEP;
     for (uint64_t at = first; at < first + PREFILL_STEP; at += sizeof block)
