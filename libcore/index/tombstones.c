@@ -110,7 +110,7 @@ int es_tombstones_in_view(struct es_view *active, struct esdb_text stream, uint6
 /* Finds what is visible, and where to search for such events: before *end. ESDB_END: there are none. */
 static int find_end(esdb *db, uint64_t end_position, struct es_horizon *vis, uint64_t *end, struct esdb_error *err) {
     uint64_t by_head;
-    int rc = es_horizon(db, vis, err);
+    int rc = es_horizon_reaching(db, end_position, vis, err);
     if (rc < 0)
         return rc;
     *end = end_position < vis->end_position ? end_position : vis->end_position;

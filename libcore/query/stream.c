@@ -23,8 +23,9 @@ struct whereabouts {
     const char *why; /* why the stream no longer exists: static text; NULL */
 };
 
-static int find_places(struct whereabouts *w, struct esdb_error *err) {
-    int rc = es_horizon(w->db, &w->visible, err);
+/* Finds at least the places before end_position. */
+static int find_places(struct whereabouts *w, uint64_t end_position, struct esdb_error *err) {
+    int rc = es_horizon_reaching(w->db, end_position, &w->visible, err);
     return rc < 0 ? rc : es_stream_places(w->db, w->visible.segment, w->stream, &w->place, &w->count, err);
 }
 
@@ -174,7 +175,7 @@ static int describe(struct whereabouts *w, struct esdb_stream_info *out, struct 
 int esdb_stream_info(esdb *db, struct esdb_text stream_id, struct esdb_stream_info *out, struct esdb_error *err) {
     struct whereabouts w = {.db = db, .stream = stream_id};
     struct esdb_stream_info info = {.stream_id = stream_id};
-    int rc = find_places(&w, err);
+    int rc = find_places(&w, UINT64_MAX, err);
     if (rc == 0) {
         rc = describe(&w, &info, err);
         int whole = rc == 0 || rc == ESDB_ENOTFOUND ? is_whole(&w, err) : 0;
@@ -194,7 +195,7 @@ int es_stream_version_before(esdb *db, struct esdb_text stream_id, uint64_t end_
                              struct esdb_error *err) {
     struct whereabouts w = {.db = db, .stream = stream_id};
     struct fmt_event e;
-    int rc = find_places(&w, err);
+    int rc = find_places(&w, end_position, err);
     if (rc == 0)
         rc = find_before(&w, end_position, &e, err);
     if (rc == 0)
@@ -209,7 +210,7 @@ int es_stream_trace(esdb *db, struct esdb_text stream_id, uint64_t version, stru
                     struct esdb_error *err) {
     struct whereabouts w = {.db = db, .stream = stream_id};
     struct fmt_event e = {0};
-    int rc = find_places(&w, err);
+    int rc = find_places(&w, UINT64_MAX, err);
     if (rc == 0)
         rc = find_version(&w, version, &e, &out->position, err);
     free(w.place);

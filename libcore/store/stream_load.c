@@ -47,6 +47,7 @@ int esdb_stream_load(esdb *db, struct esdb_text stream_id, uint64_t from_version
         q.stream_count = 1;
         q.from_version = from_version;
         q.to_position = end - 1;
+        q.limit = (uint64_t)last - from_version + 1; /* if none is missing, the cursor need not look for more */
         rc = put_events(db, &q, &b, err);
     }
     if (rc < 0) {
