@@ -232,3 +232,36 @@ A='{"event_type":"A"}'
     expect 200 GET "/events?limit=1$(printf '&stream=a%d*' $(seq 250))"
     assert_json .stream_id a7
 }
+
+# bats test_tags=connection
+@test "a client that had the server to itself holds up nobody when its append has to wait" {
+    start_server
+    python3 - "${URL#http://}" <<'PY'
+import fcntl, http.client, os, select, sys
+
+def append(client):
+    client.request('POST', '/streams/a', '{"event_type":"A"}')
+
+def succeeds(client):
+    answer = client.getresponse()
+    assert answer.status == 200, answer.read()
+    answer.read()
+
+alone, reader, writer = (http.client.HTTPConnection(sys.argv[1]) for _ in range(3))
+for turn in range(3):  # the threads of the event loop change places each time
+    for _ in range(12):
+        append(alone)
+        succeeds(alone)
+    with open(os.environ['ESDB_STORE'] + '/lock', 'r+') as lock:
+        fcntl.lockf(lock, fcntl.LOCK_EX, 1)
+        append(alone)
+        assert select.select([alone.sock], [], [], 0.05)[0] == []
+        append(writer)
+        reader.request('GET', '/streams/a')
+        succeeds(reader)
+    succeeds(alone)
+    succeeds(writer)
+PY
+    stop_server
+    assert_equal "$(esdb-read a --count)" 42
+}
