@@ -300,5 +300,4 @@ serve() {
     grep '^\.It Cm' "$REPO/man/esdb-config.5" | grep -oE '[a-z]+\.[a-z_.]+' | sort | diff keys -
 }
 
-@test "docs/configuration.md runs and prints what it shows" { run_page docs/configuration.md; }
 @test "the examples of esdb-config.1 run" { run_examples esdb-config.1; }

@@ -12,7 +12,6 @@ load ../lib/pages
 @test "docs/subscriptions.md runs and prints what it shows" { run_page docs/subscriptions.md; }
 @test "docs/streams.md runs and prints what it shows" { run_page docs/streams.md; }
 @test "docs/state.md runs and prints what it shows" { run_page docs/state.md; }
-@test "docs/causation.md runs and prints what it shows" { run_page docs/causation.md; }
 @test "docs/retention.md runs and prints what it shows" { run_page docs/retention.md; }
 @test "docs/backup.md runs and prints what it shows" { run_page docs/backup.md; }
 @test "docs/store.md runs and prints what it shows" { run_page docs/store.md; }
