@@ -4,6 +4,7 @@
 // and fills them as answers come.
 import {fill} from './elements.js';
 import {reports, setToken, token} from './requests.js';
+import {TIME_ZONE} from './times.js';
 import {eventView} from './view_event.js';
 import {eventsView, streamView} from './view_events.js';
 import {chooseStoreView, storeView} from './view_store.js';
@@ -104,6 +105,7 @@ addEventListener('keydown', event => {
 
 // ---- start ----
 
+fill($('#time-zone'), `Times in ${TIME_ZONE}`);
 fill($('#store-name'), location.pathname.match(/\/stores\/([^/]+)\/$/)?.[1]);
 if ((await fetch('id').catch(() => null))?.status === 404) {
   fill($('main'), chooseStoreView());

@@ -1,6 +1,7 @@
 // Times as milliseconds since 1970: as users read and type them, in the browser's time zone, and cut into periods for a chart.
 
 export const TIME_EXAMPLE = '2025-11-23 15:04';
+export const TIME_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
 const TIME = /^(\d{4}-\d\d)(?:-(\d\d)(?:[T ](\d\d?):(\d\d)(?::(\d\d)(?:\.(\d+))?)?\s*(Z|UTC|[+-]\d\d:\d\d)?)?)?$/;
 const [SECOND, MINUTE, HOUR, DAY] = [1000, 60000, 3600000, 86400000];
 

@@ -300,6 +300,7 @@ test('the data has most of the width in any window, and types have no colours', 
     const [data, whole] = await page.$eval(DATA, cell => [cell.offsetWidth, document.documentElement.scrollWidth]);
     assert.ok(data > width / 2 && whole <= width, `in ${width} pixels, the data has ${data} and the page ${whole}`);
     assert.deepEqual(await page.$$eval('td:not(.code)', cells => cells.filter(td => td.scrollWidth > td.clientWidth).length), 0);
+    assert.ok(await page.getByText(`Times in ${TIME_ZONE}`).isVisible());
     await page.shoot(`events-${width}-${colorScheme}`);
   }
 });
