@@ -128,6 +128,15 @@ bool sv_check_headers(struct http_request *r, const char *names) {
     return true;
 }
 
+/* A table is chosen by a parameter, not by Accept. */
+static const char *table_advice(const struct http_request *r, const char *accept) {
+    if (!sv_find_parameter(r->route, "output") || !sv_find_parameter(r->route, "exact"))
+        return "";
+    if (sv_quality(accept, HTTP_CSV) > 0)
+        return "; for a table, use output=csv";
+    return sv_quality(accept, HTTP_TSV) > 0 ? "; for a table, use output=tsv" : "";
+}
+
 int sv_negotiate(struct http_request *r, const char *const *types) {
     const char *accept = sv_header(r, "Accept");
     unsigned best = 0;
@@ -146,6 +155,7 @@ int sv_negotiate(struct http_request *r, const char *const *types) {
         }
     }
     if (chosen < 0)
-        sv_problem(r, 406, ES_EXIT_USAGE, "the answer is %s, which the Accept header excludes", types[0]);
+        sv_problem(r, 406, ES_EXIT_USAGE, "the answer is %s, which the Accept header excludes%s", types[0],
+                   table_advice(r, accept));
     return chosen;
 }

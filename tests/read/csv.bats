@@ -136,6 +136,10 @@ END
     expect 200 GET '/streams?output=tsv'
     grep -qi '^content-type: text/tab-separated-values' headers
     expect 406 GET '/streams?output=csv' -H 'Accept: application/json'
+    for path in /streams /events /state/order-1; do
+        expect 406 GET $path -H 'Accept: text/csv'
+        expect 200 GET "$path?$(grep -o 'output=[a-z]*' body)" -H 'Accept: text/csv'
+    done
     expect 400 GET '/streams?output=xml'
 }
 
