@@ -315,6 +315,13 @@ static int64_t in_microseconds(uint64_t n, uint64_t fraction, enum unit unit) {
     }
 }
 
+/* As in 2024030412. */
+static bool is_date_and_hour(uint64_t n) {
+    uint64_t year = n / 1000000, month = n / 10000 % 100, day = n / 100 % 100;
+
+    return year >= 1970 && year < 2100 && month >= 1 && month <= 12 && day >= 1 && day <= 31 && n % 100 < 24;
+}
+
 static bool settle_plain_number(struct scan *s, uint64_t n, size_t digits, uint64_t fraction, uint64_t *epoch_us) {
     int64_t us = in_microseconds(n, fraction, unit_by_size(digits));
 
@@ -326,6 +333,8 @@ static bool settle_plain_number(struct scan *s, uint64_t n, size_t digits, uint6
     if ((digits == 8 || digits == 12 || digits == 14) &&
         (fmt_text_begins(s->text, "19") || fmt_text_begins(s->text, "20")))
         return advise(s, "is not a Unix time after 1990", "YMD ", "Z", "takes it as a date without separators, in UTC");
+    if (digits == 10 && is_date_and_hour(n) && es_event_time_is_ahead((uint64_t)us))
+        return advise(s, "is in the future as a Unix time", "YMD ", "00Z", "takes it as a date and an hour, in UTC");
     if (us < NUMBER_LEAST_US)
         return refuse(s, "is not a Unix time after 1990 in seconds, ms, us or ns");
     return settle(s, us, epoch_us);
