@@ -15,6 +15,7 @@ _esdb_value() {
     --color) echo 'auto always never' ;;
     --durability) echo 'fsync none' ;;
     --shared) echo 'group' ;;
+    --quotes) echo 'backslash loose' ;;
     --encoding) echo 'utf-8 utf-16le utf-16be windows-1252' ;;
     --on-error) echo 'stop skip' ;;
     -e | --expect) echo 'any no-stream exists' ;;

@@ -66,6 +66,8 @@ if not set -q __esdb_completed
                 echo fsync none
             case --shared
                 echo group
+            case --quotes
+                echo backslash loose
             case --encoding
                 echo utf-8 utf-16le utf-16be windows-1252
             case --on-error

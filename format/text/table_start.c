@@ -232,6 +232,7 @@ bool fmt_examine_table(struct esdb_text text, bool is_all, const char *separator
         header = 1;
     out->separator = separators[k];
     out->has_columns = s.rows[0].with[k].fields > 1;
+    out->is_regular = s.count > 1 && agreeing(&s, 0, k) == s.count;
     out->header = header > 0 ? s.rows[header].at : NULL;
     return is_complete || (header + 1 < s.count && !out->rival);
 }

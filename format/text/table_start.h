@@ -12,6 +12,7 @@ struct fmt_table_start {
     char separator;     /* the first of `separators`, if the header contains none of them */
     char rival;         /* fits the rows as well as `separator`; '\0': none does */
     bool has_columns;   /* the first row contains the separator */
+    bool is_regular;    /* there are several rows, and all have the same number of fields */
     bool has_bare_cr;   /* the first row contains a CR that is neither quoted nor before a line feed */
     const char *header; /* a later row that looks like the header, below a title; NULL: none */
 };

@@ -16,6 +16,8 @@ struct es_dialect {
     bool has_no_header;         /* the row on that line is data, and the columns are numbered */
     bool is_ragged;             /* rows need not fit the header; columns without a name of their own are numbered */
     bool is_exact;              /* a quoted field is text, and nothing is trimmed or guessed */
+    bool has_backslashes;       /* they escape quotes, separators and other punctuation */
+    bool has_loose_quotes;      /* a quote that breaks the rules is an ordinary character */
 };
 
 #endif

@@ -11,7 +11,9 @@
 #define COLUMNS_MAX 10000u   /* a file with more is not a table */
 #define NUMBERED "column%zu" /* the name of a column that has none */
 #define NUMBERED_ROOM 32u    /* also as a key */
+#define CTRL_Z '\x1a'        /* DOS, and copy on Windows, end a text with it */
 
+#define IF_BACKSLASHES "if backslashes escape quotes, use --quotes backslash"
 #define NOT_UTF8                                                                                                      \
     "is not UTF-8; if the file is in Excel's encoding for western languages, use --encoding windows-1252, otherwise " \
     "convert it with iconv"
@@ -25,12 +27,16 @@ struct place {
 struct field {
     struct esdb_text text;
     bool is_quoted;
-    bool has_quotes; /* the text contains doubled quotes */
-    bool is_last;    /* last field of its row */
+    bool has_quotes;      /* the text contains doubled quotes */
+    bool has_backslashes; /* any in the text may be escapes */
+    bool is_last;         /* last field of its row */
 };
 
+/* Leaves out a Ctrl-Z until something follows it. */
 static inline struct place unread(const struct es_input *in) {
-    return (struct place){in->at + in->begin, in->at + in->end, in->eof};
+    bool has_end_mark = in->end > in->begin && in->at[in->end - 1] == CTRL_Z;
+
+    return (struct place){in->at + in->begin, in->at + in->end - has_end_mark, in->eof};
 }
 
 /* Adds to the message of a refusal. */
@@ -40,22 +46,56 @@ static inline void advise(struct es_ingest *g, const char *remedy) {
     snprintf(g->bad.text + len, sizeof g->bad.text - len, "; %s", remedy);
 }
 
+static inline void advise_separator(struct es_ingest *g) {
+    char remedy[48];
+
+    if (!g->rows.rare_separator)
+        return;
+    snprintf(remedy, sizeof remedy, "the first rows fit --separator '%c'", g->rows.rare_separator);
+    advise(g, remedy);
+}
+
 static inline bool quotes_span_lines(const struct es_ingest *g) {
     return g->o->form != ESDB_IMPORT_TSV || g->dialect.is_exact;
 }
 
-static inline const char *after_spaces(const struct es_ingest *g, const struct place *p) {
-    const char *at = p->at;
-
-    while (at < p->end && *at == ' ' && g->rows.separator != ' ')
+static inline const char *after_spaces(const struct es_ingest *g, const char *at, const char *end) {
+    while (at < end && *at == ' ' && g->rows.separator != ' ')
         at++;
     return at;
 }
 
-/* Parses the end of a quoted field: a separator, or the end of the row or input. */
-static inline enum es_ingest_result end_field(struct es_ingest *g, struct place *p, struct field *f,
-                                              const char *quote) {
-    const char *at = after_spaces(g, p);
+/* Returns whether a backslash escapes the next byte. Before a letter, as in \n or \N, its meaning is unknown, so it stays. */
+static inline bool is_escape(const char *at, const char *end) {
+    return *at == '\\' && at + 1 < end && at[1] != '\0' && strchr("\t\n !\"#$%&'()*+,-./:;<=>?@[\\]^_`{|}~", at[1]);
+}
+
+/* Returns the first byte that is `a` or `b` and is not escaped, or the end. */
+static inline const char *find_unescaped(const char *at, const char *end, char a, char b) {
+    while (at < end && *at != a && *at != b)
+        at += 1 + is_escape(at, end);
+    return at;
+}
+
+/* Returns the end if there is none. */
+static inline const char *find_quote(const struct es_ingest *g, const char *at, const char *end) {
+    if (g->dialect.has_backslashes)
+        return find_unescaped(at, end, '"', '"');
+    at = memchr(at, '"', (size_t)(end - at));
+    return at ? at : end;
+}
+
+static inline bool needs_backslashes(const struct es_ingest *g, const char *at, const char *end) {
+    return !g->dialect.has_backslashes && memmem(at, (size_t)(end - at), "\\\"", 2);
+}
+
+/* Takes the field between two quotes, if a separator or the end of the row or input follows. Sets f->text in any case. */
+static inline enum es_ingest_result end_field(const struct es_ingest *g, struct place *p, struct field *f,
+                                              const char *open, const char *close) {
+    f->text = (struct esdb_text){open + 1, (size_t)(close - open - 1)};
+    if (close == p->end)
+        return p->eof ? ES_INGEST_BAD : ES_INGEST_MORE;
+    const char *at = after_spaces(g, close + 1, p->end);
 
     while (at < p->end && *at == '\r')
         at++;
@@ -63,32 +103,81 @@ static inline enum es_ingest_result end_field(struct es_ingest *g, struct place 
         return ES_INGEST_MORE;
     f->is_last = at == p->end || *at == '\n';
     if (!f->is_last && *at != g->rows.separator)
-        return es_ingest_bad_syntax(
-            g, quote, "unexpected text after a closing quote; a quote inside a field must be doubled (\"\")");
+        return ES_INGEST_BAD;
     p->at = at < p->end ? at + 1 : at;
     return ES_INGEST_EVENT;
 }
 
-/* Parses a quoted field; `at` is the opening quote. */
-static inline enum es_ingest_result quoted_field(struct es_ingest *g, struct place *p, const char *at,
+/* Parses a quoted field. ES_INGEST_BAD has no message yet. */
+static inline enum es_ingest_result quoted_field(const struct es_ingest *g, struct place *p, const char *open,
                                                  struct field *f) {
-    const char *close = at + 1;
+    const char *close = find_quote(g, open + 1, p->end);
 
     f->is_quoted = true;
     f->has_quotes = false;
-    while ((close = memchr(close, '"', (size_t)(p->end - close))) && close + 1 < p->end && close[1] == '"') {
+    while (p->end - close > 1 && close[1] == '"') {
         f->has_quotes = true;
-        close += 2;
+        close = find_quote(g, close + 2, p->end);
     }
-    if (!close || (close + 1 == p->end && !p->eof))
-        return p->eof ? es_ingest_bad_syntax(g, at, "unterminated quoted field") : ES_INGEST_MORE;
-    f->text = (struct esdb_text){at + 1, (size_t)(close - at - 1)};
-    p->at = close + 1;
-    return end_field(g, p, f, at);
+    return end_field(g, p, f, open, close);
+}
+
+static inline enum es_ingest_result plain_field(const struct es_ingest *g, struct place *p, struct field *f) {
+    const char *stop = p->at;
+
+    if (f->has_backslashes)
+        stop = find_unescaped(stop, p->end, g->rows.separator, '\n');
+    while (stop < p->end && *stop != g->rows.separator && *stop != '\n')
+        stop++;
+    if (stop == p->end && !p->eof)
+        return ES_INGEST_MORE;
+    size_t len = (size_t)(stop - p->at);
+
+    f->is_quoted = f->has_quotes = false;
+    f->is_last = stop == p->end || *stop == '\n';
+    while (f->is_last && len > 0 && p->at[len - 1] == '\r') /* Python on Windows often writes two */
+        len--;
+    f->text = (struct esdb_text){p->at, len};
+    p->at = stop < p->end ? stop + 1 : stop;
+    return ES_INGEST_EVENT;
+}
+
+/* Parses a field with stray quotes. It ends at a quote before a separator, but never beyond its line or the opening quote of
+ * another field: then it was not quoted. So a stray quote swallows neither rows nor columns. */
+static inline enum es_ingest_result loose_field(const struct es_ingest *g, struct place *p, const char *open,
+                                                struct field *f) {
+    f->has_quotes = false;
+    for (const char *at = open + 1; at < p->end; at += 1 + (f->has_backslashes && is_escape(at, p->end))) {
+        const char *next = *at == g->rows.separator ? after_spaces(g, at + 1, p->end) : p->end;
+
+        if (*at == '\n' || (next < p->end && *next == '"'))
+            return plain_field(g, p, f);
+        enum es_ingest_result answer = *at == '"' ? end_field(g, p, f, open, at) : ES_INGEST_BAD;
+
+        if (answer != ES_INGEST_BAD)
+            return answer;
+    }
+    return p->eof ? plain_field(g, p, f) : ES_INGEST_MORE;
+}
+
+/* Refuses or takes the field on which quoted_field() has failed. */
+static inline enum es_ingest_result misquoted_field(struct es_ingest *g, struct place *p, const char *open,
+                                                    struct field *f) {
+    const char *close = f->text.at + f->text.len;
+    bool is_closed = close < p->end, is_escaped = needs_backslashes(g, open, close + is_closed);
+
+    if (g->dialect.has_loose_quotes && !is_escaped)
+        return loose_field(g, p, open, f);
+    es_ingest_bad_syntax(g, open, is_closed ? "unexpected text after a closing quote" : "unterminated quoted field");
+    if (g->rows.may_have_columns)
+        advise(g, "if another character separates the fields, name it with --separator");
+    advise_separator(g);
+    advise(g, is_escaped ? IF_BACKSLASHES : "--quotes loose takes stray quotes as text");
+    return ES_INGEST_BAD;
 }
 
 /* Most programs write TSV without quoting, so its quotes count only if they enclose a whole field within one line. */
-static inline bool take_quoted_in_line(struct es_ingest *g, struct place *p, const char *at, struct field *f) {
+static inline bool take_quoted_in_line(const struct es_ingest *g, struct place *p, const char *at, struct field *f) {
     const char *newline = memchr(at, '\n', (size_t)(p->end - at));
     struct place line = {p->at, newline ? newline + 1 : p->end, true};
 
@@ -99,29 +188,21 @@ static inline bool take_quoted_in_line(struct es_ingest *g, struct place *p, con
 }
 
 static inline enum es_ingest_result next_field(struct es_ingest *g, struct place *p, struct field *f) {
-    const char *at = after_spaces(g, p), *stop;
-    size_t len;
+    const char *at = after_spaces(g, p->at, p->end);
 
+    f->has_backslashes = g->dialect.has_backslashes;
     if (at < p->end && *at == '"') {
-        if (quotes_span_lines(g))
-            return quoted_field(g, p, at, f);
+        if (quotes_span_lines(g)) {
+            enum es_ingest_result answer = quoted_field(g, p, at, f);
+
+            return answer == ES_INGEST_BAD ? misquoted_field(g, p, at, f) : answer;
+        }
         if (!p->eof && !memchr(at, '\n', (size_t)(p->end - at)))
             return ES_INGEST_MORE;
         if (take_quoted_in_line(g, p, at, f))
             return ES_INGEST_EVENT;
     }
-    for (stop = p->at; stop < p->end && *stop != g->rows.separator && *stop != '\n'; stop++)
-        ;
-    if (stop == p->end && !p->eof)
-        return ES_INGEST_MORE;
-    f->is_quoted = f->has_quotes = false;
-    f->is_last = stop == p->end || *stop == '\n';
-    len = (size_t)(stop - p->at);
-    while (f->is_last && len > 0 && p->at[len - 1] == '\r') /* Python on Windows often writes two */
-        len--;
-    f->text = (struct esdb_text){p->at, len};
-    p->at = stop < p->end ? stop + 1 : stop;
-    return ES_INGEST_EVENT;
+    return plain_field(g, p, f);
 }
 
 static inline struct esdb_text trimmed(struct esdb_text text) {
@@ -143,12 +224,15 @@ static inline char declared_separator(struct esdb_text line) {
 
 /* Writes a JSON string; the caller has reserved the room. Not with json_writer.h: each field passes here. */
 static inline char *put_string(char *p, const struct field *f) {
-    const char *at = f->text.at, *end = at + f->text.len, *quote;
+    const char *at = f->text.at, *end = at + f->text.len;
 
     *p++ = '"';
-    while (f->has_quotes && (quote = memchr(at, '"', (size_t)(end - at)))) {
-        p += fmt_json_escape(at, (size_t)(quote + 1 - at), p);
-        at = quote + 2;
+    for (const char *c = at; (f->has_quotes || f->has_backslashes) && c < end; c++) {
+        if ((f->has_quotes && *c == '"') || (f->has_backslashes && is_escape(c, end))) {
+            p += fmt_json_escape(at, (size_t)(c - at), p);
+            c++;
+            at = c;
+        }
     }
     p += fmt_json_escape(at, (size_t)(end - at), p);
     *p++ = '"';

@@ -108,7 +108,10 @@ static char *put_typed(char *p, struct es_rows *r, struct es_column *c, const st
         watch(r, c, bare, is_json);
     if (is_json)
         return mempcpy(p, bare.at, bare.len);
-    return put_string(p, &(struct field){.text = r->is_spaced ? bare : f->text, .has_quotes = f->has_quotes});
+    struct field text = *f;
+
+    text.text = r->is_spaced ? bare : f->text;
+    return put_string(p, &text);
 }
 
 /* Adds a field to the object. False: it has a value, but its column has no name. */
@@ -209,14 +212,31 @@ static bool is_skipped(const struct es_ingest *g, const char *at, const struct o
            declared_separator((struct esdb_text){at, (size_t)(o->end - at)}) == g->rows.separator;
 }
 
-/* Returns whether a field begins with a quote that was not taken as one, which happens only in TSV. */
+/* Returns whether a field begins with a quote that was not taken as one, as TSV does if it spans lines. */
 static bool has_open_quote(struct es_ingest *g, struct place p) {
     struct field f = {.is_last = false};
 
+    if (quotes_span_lines(g) || g->dialect.has_loose_quotes)
+        return false;
     while (!f.is_last && next_field(g, &p, &f) == ES_INGEST_EVENT)
         if (!f.is_quoted && fmt_text_begins(f.text, "\""))
             return true;
     return false;
+}
+
+/* Returns whether the last column of a long row runs into the first name, and another name follows. */
+static bool runs_into_header(struct es_ingest *g, struct place p) {
+    struct esdb_text name = g->rows.columns[0].name;
+    struct field last = {.is_last = false}, next = last;
+
+    for (size_t i = 0; i <= g->rows.count; i++) {
+        last = next;
+        next_field(g, &p, &next);
+    }
+    last.text.len -= fmt_text_ends(last.text, "\"");
+    if (last.text.len < name.len || trimmed(next.text).len == 0 || !is_name(&g->rows, trimmed(next.text)))
+        return false;
+    return fmt_text_equal((struct esdb_text){last.text.at + last.text.len - name.len, name.len}, name);
 }
 
 static void advise_skipping(struct es_ingest *g) {
@@ -230,6 +250,9 @@ static enum es_ingest_result refuse_count(struct es_ingest *g, struct place p, c
 
     es_ingest_bad(g, p.at, "%zu field%s, but the %s has %zu column%s", o->fields, o->fields == 1 ? "" : "s",
                   g->dialect.has_no_header ? "first row" : "header", r->count, r->count == 1 ? "" : "s");
+    advise_separator(g);
+    if (needs_backslashes(g, p.at, o->end))
+        advise(g, IF_BACKSLASHES);
     if (r->count == 1 && r->separator == ',') {
         advise(
             g,
@@ -258,7 +281,8 @@ static void doubt_header(struct es_rows *r, struct esdb_text row, const struct o
     } else if (r->may_have_columns &&
                (memchr(row.at, ';', row.len) || memchr(row.at, '\t', row.len) || memchr(row.at, '|', row.len))) {
         snprintf(r->warning, sizeof r->warning,
-                 "the header has one column, so this row is not split; if that is a title, use --header-line");
+                 "the header has one column, so this row is not split; if that is a title, use --header-line; "
+                 "to split the rows below it, use --separator with --ragged");
         r->may_have_columns = false;
     } else if (is_any_header(r, o)) {
         snprintf(r->warning, sizeof r->warning, "this row looks like a header, but --exact takes it as data");
@@ -274,6 +298,10 @@ static enum es_ingest_result take_row(struct es_ingest *g, struct place p, const
     size_t len = (size_t)(o->end - p.at), size = 2;
     struct field f = {.is_last = false};
 
+    if (o->fields > r->count && !g->dialect.is_exact && runs_into_header(g, p))
+        return es_ingest_bad(g, p.at,
+                             "this row runs into a header, as if files were joined without a line feed between them: "
+                             "join them with awk 1 FILE...; if it is data, use --exact --ragged");
     if (is_any_header(r, o) && !g->dialect.is_exact) {
         g->bad.final = true; /* the rows below it would get the wrong names */
         return es_ingest_bad(g, p.at,

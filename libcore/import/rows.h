@@ -16,6 +16,7 @@ struct es_column {
 /* Zero-initialized; a part of struct es_ingest. */
 struct es_rows {
     char separator;            /* 0: the header was not read yet */
+    char rare_separator;       /* one that is never chosen, but fits the first rows; 0: none */
     bool is_spaced;            /* separators are followed by a space that is not part of the text */
     struct es_column *columns; /* owned */
     size_t count;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "format/text/encoding.h"
+#include "format/text/json.h"
 #include "format/text/table_start.h"
 #include "format/text/utf8.h"
 #include "libcore/import/mapping.h"
@@ -12,6 +13,7 @@
 
 #define SAMPLE_MAX (4u << 20) /* bytes of whole lines, after which no more rows are awaited */
 #define NAMES_SHOWN 200u      /* bytes */
+#define RARE_SEPARATORS "#^~" /* more often text, so they are only suggested */
 #define ENDS_WITH_CR "the header does not end with a line feed: tr '\\r' '\\n' converts its line endings"
 
 static void forget_header(struct es_rows *r) {
@@ -89,6 +91,23 @@ static bool examine(const struct es_ingest *g, struct place p, const char *separ
     return fmt_examine_table(text, p.eof, separators, quotes_span_lines(g), out);
 }
 
+/* A character that begins the first row is rather the sign of a comment. */
+static char find_rare_separator(const struct es_ingest *g, struct place p) {
+    struct fmt_table_start start;
+
+    examine(g, p, RARE_SEPARATORS, &start);
+    return start.has_columns && start.is_regular && start.separator != *p.at ? start.separator : '\0';
+}
+
+/* Returns whether the text begins like JSON: with brackets and then a quote. [id] and {id} may be names. */
+static bool begins_like_json(struct place p) {
+    const char *at = p.at + fmt_space(p.at, (size_t)(p.end - p.at)), *first = at;
+
+    while (at < p.end && (*at == '[' || *at == '{'))
+        at += 1 + fmt_space(at + 1, (size_t)(p.end - at - 1));
+    return at > first && at < p.end && *at == '"';
+}
+
 /* Chooses the separator, unless one is given, and refuses what would be read wrongly. */
 static enum es_ingest_result check_start(struct es_ingest *g, struct place p, char given) {
     bool is_tsv = g->o->form == ESDB_IMPORT_TSV;
@@ -97,6 +116,10 @@ static enum es_ingest_result check_start(struct es_ingest *g, struct place p, ch
 
     if (!examine(g, p, only[0] ? only : FMT_SEPARATORS, &start))
         return ES_INGEST_MORE;
+    if (!g->dialect.header_line && !g->dialect.is_exact && begins_like_json(p))
+        return es_ingest_bad(
+            g, p.at, "this looks like JSON, not a table: omit %s; if it is a header, use --header-line %" PRIu64,
+            is_tsv ? "--tsv" : "--csv", line_of(g, p.at));
     if (start.has_bare_cr)
         return es_ingest_bad(g, p.at, ENDS_WITH_CR);
     if (start.header && !g->dialect.header_line && !g->dialect.is_exact)
@@ -113,6 +136,7 @@ static enum es_ingest_result check_start(struct es_ingest *g, struct place p, ch
             return es_ingest_bad(g, p.at, "the header is not separated by tabs; use --csv");
     }
     g->rows.separator = start.separator;
+    g->rows.rare_separator = only[0] ? '\0' : find_rare_separator(g, p);
     g->rows.may_have_columns = !only[0] && !start.has_columns && !g->dialect.header_line && !g->dialect.is_exact;
     return ES_INGEST_EVENT;
 }
@@ -186,11 +210,13 @@ static bool repeats_key(const struct es_rows *r, const struct es_column *c) {
 }
 
 static enum es_ingest_result refuse_repeated(struct es_ingest *g, const struct es_column *c, const char *at) {
-    const char *remedy = g->dialect.is_ragged ? "rename one" : "rename one, or number the later one with --ragged";
-
-    return es_ingest_bad(g, at, "the header names column %.*s twice; %s%s",
-                         (int)(c->len < NAMES_SHOWN ? c->len - 1 : NAMES_SHOWN), c->key,
-                         g->rows.figure.at ? "if this row is data, use --header-line 0; otherwise " : "", remedy);
+    es_ingest_bad(g, at, "the header names column %.*s twice", (int)(c->len < NAMES_SHOWN ? c->len - 1 : NAMES_SHOWN),
+                  c->key);
+    advise_separator(g);
+    advise(g, g->rows.figure.at ? "if this row is data, use --header-line 0; otherwise rename one" : "rename one");
+    if (!g->dialect.is_ragged)
+        advise(g, "or number the later one with --ragged");
+    return ES_INGEST_BAD;
 }
 
 /* Columns without a name before all others are the index that pandas and R write, and are always numbered. */
@@ -245,8 +271,6 @@ static enum es_ingest_result take_names(struct es_ingest *g, struct place *p) {
         const char *at = p->at;
 
         answer = next_field(g, p, &f);
-        if (answer == ES_INGEST_BAD && r->may_have_columns)
-            advise(g, "if another character separates the fields, name it with --separator");
         if (answer != ES_INGEST_EVENT)
             return answer;
         if (!fmt_utf8_valid(f.text.at, f.text.len, NULL))

@@ -34,6 +34,8 @@ const struct es_option es_append_input_options[] = {
      .flags = ES_REST | ES_ONCE | ES_NEWER},
     {0, "ragged", NULL, "accept short and long rows; a column without a name of its own is columnN", OPT_RAGGED,
      .flags = ES_REST | ES_NEWER},
+    {0, "quotes", "KIND", "backslash: \\\" in a field is a quote; loose: a stray quote is text; may be repeated",
+     OPT_QUOTES, .flags = ES_REST | ES_REPEATS | ES_NEWEST},
     {0, "exact", NULL, "a quoted field is text and an empty one is missing, as esdb-read --exact writes them",
      OPT_EXACT_ROWS, .flags = ES_REST | ES_NEWER},
     {0, "encoding", "NAME", "of text without a byte order mark: utf-8 (default), utf-16le, utf-16be or windows-1252",
@@ -144,6 +146,21 @@ static int set_header_line(struct es_dialect *d, const char *value, struct esdb_
     return rc;
 }
 
+static int set_encoding(struct es_dialect *d, const char *value, struct esdb_error *err) {
+    int choice = 0, rc = es_parse_choice(value, FMT_ENCODING_NAMES, &choice, err);
+
+    d->encoding = (enum fmt_encoding)choice;
+    return rc;
+}
+
+static int add_quotes(struct es_dialect *d, const char *value, struct esdb_error *err) {
+    int choice = 0, rc = es_parse_choice(value, "backslash, loose", &choice, err);
+
+    if (rc != 0)
+        return rc;
+    return set_switch(choice == 0 ? &d->has_backslashes : &d->has_loose_quotes);
+}
+
 static int add_map(struct es_append_request *a, const char *value, struct esdb_error *err) {
     const char *equals = strchr(value, '=');
 
@@ -189,12 +206,12 @@ int es_append_take(struct es_append_request *a, int id, const char *value, struc
         return set_header_line(&a->dialect, value, err);
     case OPT_RAGGED:
         return set_switch(&a->dialect.is_ragged);
+    case OPT_QUOTES:
+        return add_quotes(&a->dialect, value, err);
     case OPT_EXACT_ROWS:
         return set_switch(&a->dialect.is_exact);
     case OPT_ENCODING:
-        rc = es_parse_choice(value, FMT_ENCODING_NAMES, &choice, err);
-        a->dialect.encoding = (enum fmt_encoding)choice;
-        return rc;
+        return set_encoding(&a->dialect, value, err);
     case OPT_MAP:
         return add_map(a, value, err);
     case OPT_TEXT:
@@ -268,6 +285,8 @@ int es_append_check_dialect(const struct es_append_request *a, struct esdb_error
         return es_fail(err, ESDB_EUSAGE, "--separator requires --csv");
     if ((d->header_line > 0 || d->is_ragged || d->is_exact) && form != ESDB_IMPORT_CSV && form != ESDB_IMPORT_TSV)
         return es_fail(err, ESDB_EUSAGE, "--header-line, --ragged and --exact require --csv or --tsv");
+    if ((d->has_backslashes || d->has_loose_quotes) && form != ESDB_IMPORT_CSV && form != ESDB_IMPORT_TSV)
+        return es_fail(err, ESDB_EUSAGE, "--quotes requires --csv or --tsv");
     if (d->encoding != FMT_UTF8 && (form == ESDB_IMPORT_RAW || form == ESDB_IMPORT_EVENT))
         return es_fail(err, ESDB_EUSAGE, "--encoding applies only to JSON input, --lines, --csv and --tsv");
     return 0;

@@ -110,10 +110,10 @@ esdb-append: 1 event written, up to line 1, and older ones cannot follow: start 
 esdb-append: line 4, byte 1: 3 fields, but the header has 2 columns
 esdb-append: 2 events written, 2 bad events skipped'
     rm -r store && esdb-init store
-    refused 8 'line 2, byte 3: unterminated quoted field; --on-error skip leaves such rows out' --csv -t Row s < <(printf 'a,b\n1,"2\n3,4\n')
-    refused 8 'line 2, byte 3: unexpected text after a closing quote; a quote inside a field must be doubled (""); --on-error skip leaves such rows out' --csv -t Row s \
+    refused 8 'line 2, byte 3: unterminated quoted field; --quotes loose takes stray quotes as text; --on-error skip leaves such rows out' --csv -t Row s < <(printf 'a,b\n1,"2\n3,4\n')
+    refused 8 'line 2, byte 3: unexpected text after a closing quote; --quotes loose takes stray quotes as text; --on-error skip leaves such rows out' --csv -t Row s \
         < <(printf 'a,b\n1,"2"x\n')
-    refused 8 'line 1, byte 3: the header names column "a" twice; rename one, or number the later one with --ragged' --csv -t Row --on-error skip s < <(printf 'a,a\n1,2\n')
+    refused 8 'line 1, byte 3: the header names column "a" twice; rename one; or number the later one with --ragged' --csv -t Row --on-error skip s < <(printf 'a,a\n1,2\n')
     refused 8 'line 2, byte 3: column 2 has a value here, but no name in the header; give it one there, or number it with --ragged' --csv -t Row s < <(printf 'a,\n1,2\n')
     refused 8 "line 2, byte 1: the row is not UTF-8; if the file is in Excel's encoding for western languages, use --encoding windows-1252, otherwise convert it with iconv" --csv -t Row s \
         < <(printf 'a\n\xe4\n')

@@ -92,6 +92,56 @@ after_advice() {
     gives '{"column1":1,"a":5,"b":6}' --csv --separator ' '
 }
 
+@test "--quotes backslash reads escapes, and keeps other backslashes" {
+    printf '%s\n' a,b '"5\"","x\\"' 'x\,y,\N' '"""\n",\"' >in
+    after_advice '--quotes [a-z]+' '{"a":"5\"","b":"x\\"} {"a":"x,y","b":"\\N"} {"a":"\"\\n","b":"\""}' --csv
+    printf '%s\n' a,b '"5\", wide",1' >in
+    after_advice '--quotes [a-z]+' '{"a":"5\", wide","b":1}' --csv
+}
+
+@test "--quotes loose: a stray quote swallows neither rows nor columns" {
+    printf '%s\n' a,b '"x, 5"","y"' 'x,"y' '"x" z,y' '"x,"y,z"' '"x' '""z",y' 'x,"y' >in
+    after_advice '--quotes [a-z]+' '{"a":"x, 5\"","b":"y"} {"a":"x","b":"\"y"} {"a":"\"x\" z","b":"y"} {"a":"\"x","b":"y,z"} {"a":"x\n\"z","b":"y"} {"a":"x","b":"\"y"}' --csv
+    printf '%s\n' a,b '"x"y,"\"z"' >in
+    after_advice '--quotes [a-z]+' '{"a":"\"x\"y","b":"\"z"}' --csv --quotes loose
+    start_server
+    expect 200 POST '/streams/s?type=T&csv&quotes=loose&quotes=backslash' --data-binary @in
+    gives "$(esdb-read s --output data)" -S "$URL" --csv --quotes loose --quotes backslash
+}
+
+@test "a refusal names a rare separator, a missing line feed, JSON, and a date with an hour" {
+    printf 'a#b\nx#y,z\n' >in
+    after_advice "--separator '.'" '{"a":"x","b":"y,z"}' --csv
+    printf 'a#"b;c;c;d"\nx#y\n' >in
+    after_advice "--separator '.'" '{"a":"x","b;c;c;d":"y"}' --csv
+    for header in item,n '"item","n"'; do
+        printf '%s\ntea,2' "$header" >one
+        printf '%s\ncafé,1' "$header" >two
+        cat one two >in
+        advises 'awk 1' --csv --ragged
+        $ADVICE one two >in
+        gives "$TWO" --csv
+    done
+    for json in '{"data":1}' '[\n {\n  "data": 1\n }\n]'; do
+        printf '%b\n' "$json" >in
+        advises 'looks like JSON, not a table: omit --csv' --csv
+        gives 1
+    done
+    printf '[a],{b}\n1,2\n' >in
+    gives '{"[a]":1,"{b}":2}' --csv
+    printf 't\n2024030412\n' >in
+    advises 'YMD [^ ]*Z' --csv --map epoch_us=.t
+    esdb-append -q -S ./old --create --csv -t T --map "epoch_us=$ADVICE" s <in
+    assert_equal "$(esdb-read -S ./old s --fields epoch_us)" '{"epoch_us":1709553600000000}'
+}
+
+@test "a Ctrl-Z at the end is no data" {
+    for last in '1\r\n' 1 '"1"'; do
+        printf 'item,n\r\ntea,2\r\ncafé,%b\x1a' "$last" >in
+        gives "$TWO" --csv
+    done
+}
+
 @test "--header-line 0 reads a table without a header" {
     printf '\xef\xbb\xbf0;0\n0;0\n' >in
     after_advice '--header-line 0' '{"column1":0,"column2":0} {"column1":0,"column2":0}' --csv
@@ -210,7 +260,7 @@ after_advice() {
     assert_equal "$(header Esdb-Message)" ''
     assert_equal "$(esdb-read s --output data | paste -sd ' ')" "$TWO"
     gives "$TWO" -S "$URL" --csv --separator : --header-line 2 --encoding windows-1252
-    for options in 'tsv&separator=:' 'csv&separator=ab' 'lines&exact' ragged header-line=0 header-line=2 'raw&encoding=utf-16le'; do
+    for options in 'tsv&separator=:' 'csv&separator=ab' 'lines&exact' quotes=loose 'csv&quotes=x' ragged header-line=0 header-line=2 'raw&encoding=utf-16le'; do
         expect 400 POST "/streams/s?type=T&$options" -d '{}'
         IFS='&' read -ra words <<<"$options"
         run -2 esdb-append -t T "${words[@]/#/--}" s <<<'{}'

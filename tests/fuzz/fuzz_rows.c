@@ -39,8 +39,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size < 2)
         return 0;
     struct esdb_text text = {(const char *)data + 1, size - 1};
-    struct es_dialect dialect = {
-        .encoding = (enum fmt_encoding)(*data & 3), .is_exact = *data & 4, .is_ragged = *data & 16};
+    struct es_dialect dialect = {.encoding = (enum fmt_encoding)(*data & 3),
+                                 .is_exact = *data & 4,
+                                 .is_ragged = *data & 16,
+                                 .has_backslashes = *data & 64,
+                                 .has_loose_quotes = *data & 128};
     enum esdb_import_form form = *data & 8 ? ESDB_IMPORT_TSV : ESDB_IMPORT_CSV;
 
     parse(text, form, &dialect, size);
