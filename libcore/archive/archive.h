@@ -49,6 +49,10 @@ struct esdb_archive {
     struct esdb_codec codec;   /* of new archives */
     void (*saved)(void *context, struct esdb_text stream_id, const char *key); /* may be NULL */
     void *context;
+    const char *half; /* name of a file while it is written */
+    /* Only for the target of a continuous backup, which has other keys and no lock, and whose objects fit in memory. */
+    const struct es_command_limits *target;
+    const char *listed; /* keys outside this folder need not be listed; may be NULL */
 };
 
 /* The stream of a manifest or an entry. */
@@ -88,16 +92,6 @@ int es_archive_reach_own(esdb *db, esdb_archive **opened, struct esdb_error *err
 int es_archive_make(esdb_archive *a, struct esdb_error *err);
 /* Lets other processes change the folder. It cannot be used until es_archive_make() has locked it again. */
 void es_archive_unlock(esdb_archive *a);
-
-/* What places share with the targets of continuous backups. `where` is "exec:CMD". ESDB_ENOTFOUND, for a key that does
- * not exist, is not recorded in err. `folder` (NULL: none) tells the command that only those keys are wanted. */
-struct es_command_limits;
-int es_place_run(const char *where, const struct es_command_limits *limits, const char *verb, const char *key, int in,
-                 int out, struct esdb_error *err);
-int es_place_list(const char *where, const struct es_command_limits *limits, const char *folder,
-                  int (*fn)(void *context, const char *key), void *context, struct esdb_error *err);
-int es_place_put_file(const esdb *db, int folder, const char *temporary, const char *name, int fd, uint64_t len);
-
 /* Calls fn for every name, in no particular order. Not all of them need be keys. */
 int es_archive_keys(esdb_archive *a, int (*fn)(void *context, const char *key), void *context, struct esdb_error *err);
 

@@ -18,7 +18,6 @@
 #define LIST_MAX (256u << 20) /* maximum size of a command's list */
 #define EXEC "exec:"
 #define RCLONE "esdb-rclone"
-#define HALF ".new"
 #define POLL_MS 20 /* interval for retrying the lock */
 
 static int fail_here(const esdb_archive *a, const char *key, int code, struct esdb_error *err) {
@@ -131,6 +130,7 @@ int esdb_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive 
     }
     a->db = db;
     a->own = !where;
+    a->half = ".new";
     a->dir = -1;
     a->writable = flags & ESDB_APPEND;
     if (fmt_begins(a->where, EXEC))
@@ -202,38 +202,34 @@ const char *esdb_archive_where(const esdb_archive *a) {
 
 /* ---- commands ---- */
 
-int es_place_run(const char *where, const struct es_command_limits *limits, const char *verb, const char *key, int in,
-                 int out, struct esdb_error *err) {
+/* Runs the command. Returns 0, ESDB_ENOTFOUND (exit status 4 or `missing`), or another error. */
+static int run(esdb_archive *a, const char *verb, const char *key, int in, int out, int missing,
+               struct esdb_error *err) {
     char helper[PATH_MAX];
-    bool is_ours = fmt_begins(where, EXEC RCLONE " ") && es_find_helper(RCLONE, "", helper, sizeof helper, NULL) == 0;
-    const char *command = where + strlen(is_ours ? EXEC RCLONE : EXEC);
-    int status, rc = es_run_command(is_ours ? helper : NULL, command, limits, verb, key, in, out, &status);
+    bool is_ours = fmt_begins(a->command, RCLONE " ") && es_find_helper(RCLONE, "", helper, sizeof helper, NULL) == 0;
+    const char *command = a->command + (is_ours ? strlen(RCLONE) : 0);
+    int status, rc = es_run_command(is_ours ? helper : NULL, command, a->target, verb, key, in, out, &status);
     if (rc == -ETIMEDOUT)
-        return es_fail(err, ESDB_EUNAVAILABLE, "%s: %s did not finish in time", where, verb);
+        return es_fail(err, ESDB_EUNAVAILABLE, "%s: %s did not finish in time", a->where, verb);
     if (rc < 0)
-        return es_fail(err, rc, "%s %s", where, verb);
+        return es_fail(err, rc, "%s %s", a->where, verb);
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
         return 0;
     if (WIFEXITED(status) && strcmp(verb, "put") != 0 && strcmp(verb, "list") != 0 &&
-        (WEXITSTATUS(status) == 4 || (WEXITSTATUS(status) == 1 && strcmp(verb, "exists") == 0)))
-        return ESDB_ENOTFOUND;
+        (WEXITSTATUS(status) == 4 || WEXITSTATUS(status) == missing))
+        return fail_missing(a, key, err);
     if (WIFEXITED(status))
-        return es_fail(err, ESDB_EUNAVAILABLE, "%s: %s %s exited with status %d", where, verb, key ? key : "",
+        return es_fail(err, ESDB_EUNAVAILABLE, "%s: %s %s exited with status %d", a->where, verb, key ? key : "",
                        WEXITSTATUS(status));
-    return es_fail(err, ESDB_EUNAVAILABLE, "%s: %s %s was killed by signal %d", where, verb, key ? key : "",
+    return es_fail(err, ESDB_EUNAVAILABLE, "%s: %s %s was killed by signal %d", a->where, verb, key ? key : "",
                    WTERMSIG(status));
 }
 
-static int run(esdb_archive *a, const char *verb, const char *key, int in, int out, struct esdb_error *err) {
-    int rc = es_place_run(a->where, NULL, verb, key, in, out, err);
-    return rc == ESDB_ENOTFOUND ? fail_missing(a, key, err) : rc;
-}
-
 static int run_into_scratch(esdb_archive *a, const char *verb, const char *key, int *fd, struct esdb_error *err) {
-    int file = es_scratch_file();
+    int file = a->target ? es_memory_file("esdb-object") : es_scratch_file();
     if (file < 0)
         return es_fail(err, file, "a temporary file");
-    int rc = run(a, verb, key, -1, file, err);
+    int rc = run(a, verb, key, -1, file, -1, err);
     if (rc < 0)
         es_close(&file);
     *fd = file;
@@ -250,13 +246,13 @@ int es_archive_entry_parse(const char *key, struct es_archive_entry *out, struct
 }
 
 /* Nothing but a valid key is ever used as a path. */
-static int check_key(const char *key, struct esdb_error *err) {
+static int check_key(const esdb_archive *a, const char *key, struct esdb_error *err) {
     struct es_archive_entry e;
-    return es_archive_entry_parse(key, &e, err);
+    return a->target ? 0 : es_archive_entry_parse(key, &e, err);
 }
 
 int es_archive_get(esdb_archive *a, const char *key, int *fd, struct esdb_error *err) {
-    int rc = check_key(key, err);
+    int rc = check_key(a, key, err);
     if (rc < 0)
         return rc;
     if (a->command)
@@ -273,9 +269,9 @@ int es_archive_get(esdb_archive *a, const char *key, int *fd, struct esdb_error 
 }
 
 int es_archive_find(esdb_archive *a, const char *key, struct esdb_error *err) {
-    int fd, rc = check_key(key, err);
+    int fd, rc = check_key(a, key, err);
     if (rc == 0 && a->command)
-        return run(a, "exists", key, -1, -1, err);
+        return run(a, "exists", key, -1, -1, 1, err);
     if (rc == 0)
         rc = es_archive_get(a, key, &fd, err);
     if (rc == 0)
@@ -298,34 +294,35 @@ static int open_key_folder(const esdb_archive *a, const char *key, bool make, co
     return dir;
 }
 
-int es_place_put_file(const esdb *db, int folder, const char *temporary, const char *name, int fd, uint64_t len) {
-    int rc = es_unlinkat(folder, temporary); /* left by an interrupted process */
+/* Writes a file into an open folder. */
+static int put_file(const esdb_archive *a, int folder, const char *name, int fd, uint64_t len) {
+    int rc = es_unlinkat(folder, a->half); /* left by an interrupted process */
     if (rc < 0 && rc != -ENOENT)
         return rc;
-    int file = es_openat(folder, temporary, O_WRONLY | O_CREAT | O_EXCL, 0600);
+    int file = es_openat(folder, a->half, O_WRONLY | O_CREAT | O_EXCL, 0600);
     if (file < 0)
         return file;
-    es_adopt_file(db, file);
+    es_adopt_file(a->db, file);
     rc = es_copy_bytes(fd, file, len);
     if (rc == 0)
         rc = es_fsync(file);
     es_drop_cache(file); /* so that reading it back reads the disk */
     es_close(&file);
-    return es_replace(folder, -1, temporary, name, ES_SYNC_NAME, rc);
+    return es_replace(folder, -1, a->half, name, ES_SYNC_NAME, rc);
 }
 
 int es_archive_put(esdb_archive *a, const char *key, int fd, uint64_t len, struct esdb_error *err) {
-    int rc = check_key(key, err);
+    int rc = check_key(a, key, err);
     if (rc < 0)
         return rc;
     if (a->command)
-        return run(a, "put", key, fd, -1, err);
+        return run(a, "put", key, fd, -1, -1, err);
     rc = es_archive_make(a, err);
     if (rc < 0)
         return rc;
     const char *name;
     int folder = open_key_folder(a, key, true, &name);
-    rc = folder < 0 ? folder : es_place_put_file(a->db, folder, HALF, name, fd, len);
+    rc = folder < 0 ? folder : put_file(a, folder, name, fd, len);
     es_close(&folder);
     return rc < 0 ? fail_here(a, key, rc, err) : 0;
 }
@@ -346,23 +343,26 @@ static void remove_empty(const esdb_archive *a, const char *key) {
 
 int es_archive_remove(esdb_archive *a, const char *key, struct esdb_error *err) {
     const char *name;
-    int rc = check_key(key, err);
+    int rc = check_key(a, key, err);
     if (rc < 0)
         return rc;
     if (a->command) {
-        rc = es_archive_find(a, key, err);
-        return rc == 0 ? run(a, "delete", key, -1, -1, err) : rc;
+        rc = a->target ? 0 : es_archive_find(a, key, err);
+        return rc == 0 ? run(a, "delete", key, -1, -1, -1, err) : rc;
     }
     int folder = open_key_folder(a, key, false, &name);
     rc = folder < 0 ? folder : es_unlinkat(folder, name);
-    if (rc == 0)
+    if (rc == 0 && a->target) /* what comes back there is deleted again, so it needs no sync */
+        es_unlinkat(folder, a->half);
+    else if (rc == 0)
         rc = es_fsync(folder);
     es_close(&folder);
     if (rc == -ENOENT || rc == -ENOTDIR)
         return fail_missing(a, key, err);
     if (rc < 0)
         return fail_here(a, key, rc, err);
-    remove_empty(a, key);
+    if (!a->target)
+        remove_empty(a, key);
     return 0;
 }
 
@@ -387,7 +387,7 @@ static int on_file(void *context, const char *name) {
 static void remove_half(const esdb_archive *a, const char *path) {
     int folder = a->writable ? es_opendirat(a->dir, path) : -1;
     if (folder >= 0)
-        es_unlinkat(folder, HALF);
+        es_unlinkat(folder, a->half);
     es_close(&folder);
 }
 
@@ -395,7 +395,8 @@ static void remove_half(const esdb_archive *a, const char *path) {
 static int on_folder(void *context, const char *name) {
     struct walk *w = context;
     size_t was = strlen(w->path), len = strlen(name);
-    if (was + len + 2 > sizeof w->path || name[0] == '.' || len == 0)
+    if (was + len + 2 > sizeof w->path || name[0] == '.' || len == 0 ||
+        (w->a->listed && strcmp(name, w->a->listed) != 0))
         return 0;
     snprintf(w->path + was, sizeof w->path - was, "%s%s", was ? "/" : "", name);
     remove_half(w->a, w->path);
@@ -404,36 +405,32 @@ static int on_folder(void *context, const char *name) {
     return rc == -ENOTDIR || rc == -ENOENT ? 0 : rc; /* not a folder, or removed meanwhile */
 }
 
-int es_place_list(const char *where, const struct es_command_limits *limits, const char *folder,
-                  int (*fn)(void *context, const char *key), void *context, struct esdb_error *err) {
+static int list_command(struct walk *w, struct esdb_error *err) {
     struct stat st = {0};
-    int fd = es_scratch_file();
-    int rc = fd < 0 ? es_fail(err, fd, "a temporary file") : es_place_run(where, limits, "list", folder, -1, fd, err);
-    if (rc < 0) {
-        es_close(&fd);
+    int fd, rc = run_into_scratch(w->a, "list", w->a->listed, &fd, err);
+    if (rc < 0)
         return rc;
-    }
     rc = es_fstat(fd, &st);
     char *text = rc == 0 && (uint64_t)st.st_size < LIST_MAX ? malloc((size_t)st.st_size + 1) : NULL;
     ssize_t len = text ? es_pread(fd, text, (size_t)st.st_size, 0) : -ENOMEM;
     es_close(&fd);
     if (len < 0) {
         free(text);
-        return es_fail(err, (int)len, "%s: its list", where);
+        return es_fail(err, (int)len, "%s: its list", w->a->where);
     }
     text[len] = '\0';
     for (char *at = text, *end; rc == 0 && (end = memchr(at, '\n', (size_t)(text + len - at))); at = end + 1) {
         *end = '\0';
-        rc = fn(context, at);
+        rc = w->fn(w->context, at);
     }
     free(text);
-    return rc < 0 ? es_fail(err, rc, "%s", where) : 0;
+    return rc < 0 ? es_fail(err, rc, "%s", w->a->where) : 0;
 }
 
 int es_archive_keys(esdb_archive *a, int (*fn)(void *context, const char *key), void *context, struct esdb_error *err) {
     struct walk w = {.a = a, .fn = fn, .context = context};
     if (a->command)
-        return es_place_list(a->where, NULL, NULL, fn, context, err);
+        return list_command(&w, err);
     int rc = a->dir < 0 ? 0 : es_list_dir(a->dir, ".", on_folder, &w);
     if (rc == -ELOOP)
         return es_fail(err, ESDB_EDENIED, "%s: contains a symbolic link in place of a stream's directory", a->where);

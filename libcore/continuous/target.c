@@ -124,13 +124,6 @@ bool es_target_is_command(const char *where) {
     return fmt_begins(where, "exec:");
 }
 
-/* A directory is found by its path each time, so that nothing is written to one that was moved or unmounted. */
-static int open_folder(const char *where, const char *name) {
-    int top = es_open_directory(where), fd = top < 0 ? top : es_opendirat(top, name);
-    es_close(&top);
-    return fd;
-}
-
 bool es_target_is_directory(const char *where) {
     int top = es_open_directory(where);
     struct stat st;
@@ -139,48 +132,61 @@ bool es_target_is_directory(const char *where) {
     return is;
 }
 
-static bool is_folder(const char *folder, const char *name) {
-    return !folder[0] && (strcmp(name, RECENT) == 0 || strcmp(name, PIECES) == 0);
-}
-
-static int make_folder(const struct es_new_directory *n, const esdb *db, const char *name) {
-    int fd = es_new_directory_folder(n, name), rc = fd < 0 ? fd : es_adopt_directory(db, fd);
-    es_close(&fd);
-    return rc;
+static bool is_pieces(const char *folder, const char *name) {
+    return !folder[0] && strcmp(name, PIECES) == 0;
 }
 
 int es_target_make(const struct es_target *t, const esdb *db, struct esdb_error *err) {
     struct es_new_directory n;
     if (es_target_is_command(t->where) || es_target_is_directory(t->where))
         return 0;
-    int rc = es_new_directory_begin(&n, t->where, db->uid, is_folder, err);
+    int rc = es_new_directory_begin(&n, t->where, db->uid, is_pieces, err);
     if (rc == 0)
         rc = es_new_directory_is_free(&n, err);
-    if (rc == 0)
-        rc = make_folder(&n, db, RECENT);
-    if (rc == 0)
-        rc = make_folder(&n, db, PIECES);
+    int pieces = rc < 0 ? rc : es_new_directory_folder(&n, PIECES);
+    rc = pieces < 0 ? pieces : es_adopt_directory(db, pieces);
+    es_close(&pieces);
     if (rc == 0)
         rc = es_adopt_directory(db, n.dir);
     if (rc == 0)
         rc = es_new_directory_commit(&n, false, err);
-    if (rc == 0)
-        return 0;
-    es_new_directory_abort(&n);
-    return es_fail(err, rc, "%s", t->where);
+    if (rc < 0)
+        es_new_directory_abort(&n);
+    return rc < 0 ? es_fail(err, rc, "%s", t->where) : 0;
 }
 
-struct listing {
-    const char *prefix;
-    struct es_buffer *out;
+/* The target as a place of archives, for one request. */
+struct request {
+    esdb_archive place;
+    char key[ES_KEY_ROOM], half[ES_NAME_SIZE];
+    struct esdb_error why;
 };
 
-static int add_listed(void *context, const char *name) {
-    const struct listing *l = context;
-    char key[ES_KEY_ROOM];
+/* A directory is found by its path each time, so that nothing is written to one that was moved or unmounted. */
+static int begin(struct request *r, const struct es_target *t, const struct es_object *o) {
+    *r = (struct request){
+        .place = {.where = (char *)(uintptr_t)t->where, .dir = -1, .half = r->half, .target = &t->limits}};
+    es_object_key(o, r->key);
+    snprintf(r->half, sizeof r->half, ".new-%" PRIx64, o->history);
+    if (es_target_is_command(t->where)) {
+        r->place.command = strchr(r->place.where, ':') + 1;
+        return 0;
+    }
+    r->place.dir = es_open_directory(t->where);
+    if (r->place.dir < 0 || es_fstatat(r->place.dir, PIECES, &(struct stat){0}) < 0)
+        return es_fail(&r->why, ESDB_EUNAVAILABLE, "%s: is gone; bring it back, or restart to begin anew", t->where);
+    return 0;
+}
+
+/* Returns 1 for an object that is not there. */
+static int finish(struct request *r, int rc, struct esdb_error *err) {
+    es_close(&r->place.dir);
+    return rc == ESDB_ENOTFOUND ? 1 : es_pass_on(err, rc, &r->why);
+}
+
+static int add_listed(void *listing, const char *key) {
     struct es_object o;
-    snprintf(key, sizeof key, "%s%s", l->prefix, name);
-    return es_object_parse(key, &o) ? es_buffer_add(l->out, &o, sizeof o) : 0;
+    return es_object_parse(key, &o) ? es_buffer_add(listing, &o, sizeof o) : 0;
 }
 
 /* A key that is listed twice must not count once as needed and once as garbage. */
@@ -196,48 +202,27 @@ static void sort(struct es_buffer *listing) {
 }
 
 int es_target_list(const struct es_target *t, bool only_recent, struct es_buffer *out, struct esdb_error *err) {
-    int rc;
+    struct request r;
+    int rc = begin(&r, t, &(struct es_object){0});
+    r.place.listed = only_recent ? RECENT : NULL;
     es_buffer_clear(out);
-    if (es_target_is_command(t->where)) {
-        rc = es_place_list(t->where, &t->limits, only_recent ? RECENT : NULL, add_listed, &(struct listing){"", out},
-                           err);
-    } else {
-        int top = es_open_directory(t->where);
-        rc = top < 0 ? top : es_list_dir(top, RECENT, add_listed, &(struct listing){RECENT "/", out});
-        if (rc == 0 && !only_recent)
-            rc = es_list_dir(top, PIECES, add_listed, &(struct listing){PIECES "/", out});
-        es_close(&top);
-    }
+    if (rc == 0)
+        rc = es_archive_keys(&r.place, add_listed, out, &r.why);
     sort(out);
-    return rc < 0 ? es_fail(err, rc, "%s", t->where) : 0;
+    return finish(&r, rc, err);
 }
 
 /* ---- single objects ---- */
 
-/* Opens the folder of an object to change it, and removes what an interrupted put of that history has left there. */
-static int open_to_change(const struct es_target *t, const struct es_object *o, char temporary[ES_NAME_SIZE]) {
-    int folder = open_folder(t->where, folder_of(o));
-    snprintf(temporary, ES_NAME_SIZE, ".new-%" PRIx64, o->history);
-    if (folder >= 0)
-        es_unlinkat(folder, temporary);
-    return folder;
-}
-
-static int store(const struct es_target *t, const esdb *db, const struct es_object *o, int fd, uint64_t len,
+static int store(const struct es_target *t, esdb *db, const struct es_object *o, int fd, uint64_t len,
                  struct esdb_error *err) {
-    char key[ES_KEY_ROOM], temporary[ES_NAME_SIZE];
-    es_object_key(o, key);
-    if (es_target_is_command(t->where))
-        return es_place_run(t->where, &t->limits, "put", key, fd, -1, err);
-    int folder = open_to_change(t, o, temporary);
-    if (folder == -ENOENT)
-        return es_fail(err, ESDB_EUNAVAILABLE, "%s: is gone; bring it back, or restart to begin anew", t->where);
-    int rc = folder < 0 ? folder : es_place_put_file(db, folder, temporary, strchr(key, '/') + 1, fd, len);
-    es_close(&folder);
-    return rc;
+    struct request r;
+    int rc = begin(&r, t, o);
+    r.place.db = db;
+    return finish(&r, rc < 0 ? rc : es_archive_put(&r.place, r.key, fd, len, &r.why), err);
 }
 
-int es_target_put(const struct es_target *t, const esdb *db, struct es_object *o, int fd, struct esdb_error *err) {
+int es_target_put(const struct es_target *t, esdb *db, struct es_object *o, int fd, struct esdb_error *err) {
     struct esdb_error why = {0};
     struct block *b = malloc(sizeof *b);
     int encoded = b ? es_memory_file("esdb-object") : -ENOMEM;
@@ -251,36 +236,25 @@ int es_target_put(const struct es_target *t, const esdb *db, struct es_object *o
     return rc < 0 ? es_fail(err, ESDB_EUNAVAILABLE, "reading back: %s", why.text) : 0;
 }
 
-/* Returns a descriptor. ESDB_ENOTFOUND is not recorded in err. */
-static int open_object(const struct es_target *t, const char *key, struct esdb_error *err) {
-    if (es_target_is_command(t->where)) {
-        int fd = es_memory_file("esdb-object"),
-            rc = fd < 0 ? fd : es_place_run(t->where, &t->limits, "get", key, -1, fd, err);
-        if (rc < 0)
-            es_close(&fd);
-        return rc < 0 ? rc : fd;
-    }
-    int top = es_open_directory(t->where), fd = top < 0 ? top : es_openat(top, key, O_RDONLY, 0);
-    bool is_missing = top >= 0 && fd == -ENOENT;
-    es_close(&top);
-    return is_missing ? ESDB_ENOTFOUND : fd;
-}
-
-static int get(const struct es_target *t, const struct es_object *o, const char *key, int fd, struct esdb_error *err) {
+static int get(const struct es_target *t, const struct es_object *o, int fd, struct esdb_error *err) {
+    struct request r;
     struct block *b = malloc(sizeof *b);
-    int from = b ? open_object(t, key, err) : -ENOMEM, rc = from < 0 ? from : decode(o, from, fd, b);
+    int from = -1, rc = begin(&r, t, o);
+    rc = finish(&r, rc < 0 ? rc : es_archive_get(&r.place, r.key, &from, &r.why), err);
+    if (rc == 0)
+        rc = b ? decode(o, from, fd, b) : -ENOMEM;
     es_close(&from);
     free(b);
-    return rc;
+    return rc == 1 ? ESDB_ENOTFOUND : rc;
 }
 
 int es_target_get(const struct es_target *t, const struct es_object *o, int fd, struct esdb_error *err) {
     char key[ES_KEY_ROOM];
     es_object_key(o, key);
-    int rc = get(t, o, key, fd, err);
+    int rc = get(t, o, fd, err);
     while (rc == ESDB_ECORRUPT && t->waits && o->kind != ES_PIECE && es_clock_us() - o->stamp_us < PUT_US) {
         es_sleep_ms(LOOK_AGAIN_MS);
-        rc = get(t, o, key, fd, err);
+        rc = get(t, o, fd, err);
     }
     if (rc == ESDB_ENOTFOUND || rc == ESDB_ECORRUPT)
         return es_fail(err, ESDB_ECORRUPT, "%s: %s is %s", t->where, key,
@@ -289,28 +263,16 @@ int es_target_get(const struct es_target *t, const struct es_object *o, int fd, 
 }
 
 int es_target_has(const struct es_target *t, const struct es_object *o, struct esdb_error *err) {
-    char key[ES_KEY_ROOM];
-    int rc;
-    es_object_key(o, key);
-    if (es_target_is_command(t->where)) {
-        rc = es_place_run(t->where, &t->limits, "exists", key, -1, -1, err);
-    } else {
-        int fd = open_object(t, key, err);
-        rc = fd < 0 ? fd : 0;
-        es_close(&fd);
-    }
-    return rc == 0 || rc == ESDB_ENOTFOUND ? rc == 0 : es_fail(err, rc, "%s/%s", t->where, key);
+    struct request r;
+    int rc = begin(&r, t, o);
+    rc = finish(&r, rc < 0 ? rc : es_archive_find(&r.place, r.key, &r.why), err);
+    return rc < 0 ? rc : !rc;
 }
 
 int es_target_delete(const struct es_target *t, const struct es_object *o, struct esdb_error *err) {
-    char key[ES_KEY_ROOM], temporary[ES_NAME_SIZE];
-    struct esdb_error why = {0};
-    es_object_key(o, key);
-    if (es_target_is_command(t->where)) {
-        int rc = es_place_run(t->where, &t->limits, "delete", key, -1, -1, &why);
-        return rc == 0 || rc == ESDB_ENOTFOUND || es_target_has(t, o, NULL) == 0 ? 0 : es_pass_on(err, rc, &why);
-    }
-    int folder = open_to_change(t, o, temporary), rc = folder < 0 ? folder : es_unlinkat(folder, strchr(key, '/') + 1);
-    es_close(&folder);
-    return rc == 0 || rc == -ENOENT ? 0 : es_fail(err, rc, "%s: deleting %s", t->where, key);
+    struct request r;
+    int rc = begin(&r, t, o);
+    if (rc == 0)
+        rc = es_archive_remove(&r.place, r.key, &r.why);
+    return finish(&r, rc == ESDB_ENOTFOUND || (rc < 0 && es_target_has(t, o, NULL) == 0) ? 0 : rc, err);
 }

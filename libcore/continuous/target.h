@@ -42,7 +42,7 @@ int es_target_make(const struct es_target *t, const esdb *db, struct esdb_error 
 int es_target_list(const struct es_target *t, bool only_recent, struct es_buffer *out, struct esdb_error *err);
 
 /* Stores the bytes of fd that o->offset and o->size name, sets o->hash, and reads the object back. */
-int es_target_put(const struct es_target *t, const esdb *db, struct es_object *o, int fd, struct esdb_error *err);
+int es_target_put(const struct es_target *t, esdb *db, struct es_object *o, int fd, struct esdb_error *err);
 
 /* Writes the content to fd at o->offset; -1: only checks it. ESDB_ECORRUPT: it is missing or damaged, and a part may
  * have been written. Several threads may call this. */

@@ -116,8 +116,8 @@ static int print(const struct es_target_manifest *m, const struct es_saved_state
     return es_buffer_check(b);
 }
 
-int es_target_manifest_put(const struct es_target *t, const esdb *db, struct es_target_manifest *m,
-                           struct es_object key, const struct es_saved_state *now, struct esdb_error *err) {
+int es_target_manifest_put(const struct es_target *t, esdb *db, struct es_target_manifest *m, struct es_object key,
+                           const struct es_saved_state *now, struct esdb_error *err) {
     struct es_buffer text = {0};
     int fd = es_memory_file("esdb-manifest"), rc = fd < 0 ? fd : print(m, now, &text);
     if (rc == 0)

@@ -60,8 +60,8 @@ int es_saved_extend(struct es_target_manifest *m, const struct es_object *run);
 bool es_saved_expire(struct es_target_manifest *m, uint64_t until_us);
 
 /* Stores the manifest as `key`, with `now` as its state. Both are taken over on success. */
-int es_target_manifest_put(const struct es_target *t, const esdb *db, struct es_target_manifest *m,
-                           struct es_object key, const struct es_saved_state *now, struct esdb_error *err);
+int es_target_manifest_put(const struct es_target *t, esdb *db, struct es_target_manifest *m, struct es_object key,
+                           const struct es_saved_state *now, struct esdb_error *err);
 
 /* Reads the newest intact manifest of a history, and the listed runs that continue it up to frame `until`. Returns 1,
  * with the reason in err, if the listing shows that there was more. ESDB_ECORRUPT: none is intact. Release *m in any case. */
