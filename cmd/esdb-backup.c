@@ -8,7 +8,7 @@
 #include "cmd/options/limit.h"
 
 #define KEEP_MS (7 * 86400000ull)
-#define TIMEOUT_MS 120000 /* for an object of 16 MiB */
+#define TIMEOUT_MS 120000 /* for an object of 8 MiB */
 
 static const struct es_option options[] = {
     {0, "copy", NULL, .help = "copy all files instead of using hard links or reflinks"},
@@ -92,7 +92,7 @@ struct request {
     struct esdb_restore_options to;
     struct cmd_progress progress;
     bool list, forget;
-    struct es_continuous continuous; /* target NULL: the backup is an ordinary one */
+    struct es_target continuous; /* target NULL: the backup is an ordinary one */
 };
 
 static void show_progress(void *context, uint64_t done, uint64_t total) {
@@ -102,7 +102,7 @@ static void show_progress(void *context, uint64_t done, uint64_t total) {
 static int finish(struct request *q, int rc, const struct esdb_backup_result *r, const struct esdb_error *err) {
     cmd_progress_end(&q->progress);
     if (rc != 0)
-        return q->salvage || q->continuous.target ? cmd_report(rc, err) : cmd_backup_report(rc, err);
+        return q->salvage || q->continuous.where ? cmd_report(rc, err) : cmd_backup_report(rc, err);
     if (!q->quiet)
         cmd_backup_summary(r, q->restore, q->json);
     return 0;
@@ -171,15 +171,15 @@ static int restore(struct request *q, const char *backup, const char *target) {
     struct esdb_error err = {0};
     q->to.copy = q->copy;
     cmd_progress_begin(&q->progress, "restored");
-    int rc = q->continuous.target ? es_continuous_restore(&q->continuous, target, &q->to, NULL, &r, &err)
-                                  : esdb_restore(backup, target, &q->to, &r, &err);
+    int rc = q->continuous.where ? es_continuous_restore(&q->continuous, target, &q->to, NULL, &r, &err)
+                                 : esdb_restore(backup, target, &q->to, &r, &err);
     bool lacks_records = rc == ESDB_EINCOMPLETE; /* the store is there all the same */
     int status = finish(q, lacks_records ? 0 : rc, &r, &err);
     if (status == 0 && !q->to.erasures)
         cmd_backup_tell_erasures(target, !q->quiet && !q->json);
     if (status == 0 && !q->to.erasures)
         status = check_revocations(target);
-    if (status == 0 && q->has_to && !q->continuous.target)
+    if (status == 0 && q->has_to && !q->continuous.where)
         status = check_restored(backup, r.end_position);
     return status == 0 && lacks_records ? cmd_report(rc, &err) : status;
 }
@@ -199,8 +199,8 @@ static int salvage(struct request *q, const char *damaged, const char *target) {
     uint64_t losses = 0;
     const struct esdb_verify_options o = {.finding = show_loss, .context = &losses};
     cmd_progress_begin(&q->progress, "restored");
-    int rc = q->continuous.target ? es_continuous_restore(&q->continuous, target, &q->to, &o, &r, &err)
-                                  : esdb_salvage(damaged, target, q->to.erasures, &o, &r, &err);
+    int rc = q->continuous.where ? es_continuous_restore(&q->continuous, target, &q->to, &o, &r, &err)
+                                 : esdb_salvage(damaged, target, q->to.erasures, &o, &r, &err);
     losses += rc == ESDB_EINCOMPLETE;
     int status = finish(q, rc == ESDB_EINCOMPLETE ? 0 : rc, &r, &err);
     if (status == 0 && !q->to.erasures)
@@ -256,26 +256,26 @@ static uint64_t parse_history(const char *text) {
 
 /* A single operand is a directory, even if it is named list or forget. */
 static void parse_continuous(struct request *q, const struct cmd_args *args) {
-    struct es_continuous *c = &q->continuous;
+    struct es_target *t = &q->continuous;
     q->list = args->count > 1 && strcmp(args->operands[0], "list") == 0;
     q->forget = args->count > 1 && strcmp(args->operands[0], "forget") == 0;
     const char *target = args->count > 0 ? args->operands[args->count > 1] : "";
-    *c = (struct es_continuous){.limits.stop = &cmd_stopped, .progress = show_progress, .context = &q->progress};
+    *t = (struct es_target){.limits.stop = &cmd_stopped, .progress = show_progress, .context = &q->progress};
     if (q->list || q->forget || cmd_has("follow") || ((q->restore || q->verify) && es_is_continuous(target)))
-        c->target = target;
+        t->where = target;
     else if (args->count == 1 && es_is_continuous(target) && (strchr(target, ' ') || !fmt_begins(target, "exec:")))
         cmd_usage_error("%s: is the target of a continuous backup; use --follow, or --follow --once", target);
-    if (c->target && (strcmp(target, "exec:") == 0 || (!fmt_begins(target, "exec:") && strstr(target, "://"))))
+    if (t->where && (strcmp(target, "exec:") == 0 || (!fmt_begins(target, "exec:") && strstr(target, "://"))))
         cmd_usage_error("%s: unsupported target; use a directory, or 'exec:esdb-rclone REMOTE:PATH'", target);
     bool is_absent = target[0] && !fmt_begins(target, "exec:") && stat(target, &(struct stat){0}) < 0;
-    if (is_absent && c->target && target[strcspn(target, ":/")] == ':')
+    if (is_absent && t->where && target[strcspn(target, ":/")] == ':')
         cmd_usage_error("%s: write 'exec:esdb-rclone %s' for a remote, or ./%s for a directory", target, target,
                         target);
     if (is_absent && q->verify && cmd_store_given())
         cmd_usage_error("%s: no such backup", target);
-    c->limits.timeout_ms = cmd_milliseconds_in("timeout", 1, 86400000, TIMEOUT_MS, "from 1ms to 24h");
-    c->keep_us = cmd_has("keep") ? cmd_age("keep") : KEEP_MS * 1000;
-    c->history = parse_history(q->forget && args->count == 3 ? args->operands[2] : cmd_text("history"));
+    t->limits.timeout_ms = cmd_milliseconds_in("timeout", 1, 86400000, TIMEOUT_MS, "from 1ms to 24h");
+    t->keep_us = cmd_has("keep") ? cmd_age("keep") : KEEP_MS * 1000;
+    t->history = parse_history(q->forget && args->count == 3 ? args->operands[2] : cmd_text("history"));
 }
 
 static void allow_only(const char *what, const char *allowed) {
@@ -311,7 +311,7 @@ static void check_continuous(const struct request *q, const struct cmd_args *arg
     cmd_refuse_both("once", "interval");
     if (cmd_has("history") && cmd_store_given())
         cmd_usage_error("--history cannot be used with --store");
-    if (cmd_has("timeout") && !fmt_begins(q->continuous.target, "exec:"))
+    if (cmd_has("timeout") && !fmt_begins(q->continuous.where, "exec:"))
         cmd_usage_error("--timeout requires a target of the form exec:CMD");
 }
 
@@ -357,7 +357,7 @@ int main(int argc, char **argv) {
     cmd_begin(&tool, &args, argc, argv);
     parse(&q, &args);
     parse_continuous(&q, &args);
-    (q.continuous.target || cmd_has("check") ? check_continuous : check)(&q, &args);
+    (q.continuous.where || cmd_has("check") ? check_continuous : check)(&q, &args);
     if (q.restore || q.verify)
         check_not_a_file(args.operands[q.restore ? 1 : 0]);
     if (q.tar)
@@ -370,7 +370,7 @@ int main(int argc, char **argv) {
         status = cmd_backup_list(&q.continuous);
     else if (q.forget)
         status = cmd_backup_forget(&q.continuous);
-    else if (q.continuous.target)
+    else if (q.continuous.where)
         status = (q.verify ? cmd_backup_drill : cmd_backup_follow)(&q.continuous);
     else if (q.verify)
         status = cmd_backup_verify(args.operands[0], q.json, q.quiet);

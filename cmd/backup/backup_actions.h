@@ -9,11 +9,11 @@
 /* The actions of esdb-backup. Each returns the exit status. */
 int cmd_backup_verify(const char *backup, bool json, bool quiet);
 
-/* c->context is a struct cmd_progress. */
-int cmd_backup_follow(const struct es_continuous *c);
-int cmd_backup_list(const struct es_continuous *c);
-int cmd_backup_forget(const struct es_continuous *c);
-int cmd_backup_drill(const struct es_continuous *c);
+/* t->context is a struct cmd_progress. */
+int cmd_backup_follow(const struct es_target *t);
+int cmd_backup_list(const struct es_target *t);
+int cmd_backup_forget(const struct es_target *t);
+int cmd_backup_drill(const struct es_target *t);
 int cmd_backup_check_age(uint64_t age_us);
 
 /* file: a path, or "-". name: of the directory in the archive; NULL: the store's name. codec NULL: not compressed. */

@@ -14,7 +14,7 @@ static void put_time(const char *before, uint64_t epoch_us) {
         cmd_out_printf(cmd_stdout(), "%s%.*s", before, (int)cmd_put_time(time, epoch_us), time);
 }
 
-static struct es_buffer *record_of(const struct es_continuous_history *h) {
+static struct es_buffer *record_of(const struct es_history *h) {
     struct es_buffer *b = cmd_record();
     es_put_formatted(b, "history", "%" PRIx64, h->id);
     es_put_formatted(b, "incarnation", "%016" PRIx64, h->incarnation);
@@ -25,7 +25,7 @@ static struct es_buffer *record_of(const struct es_continuous_history *h) {
     return b;
 }
 
-static void print_summary(const char *what, const struct es_continuous_history *h) {
+static void print_summary(const char *what, const struct es_history *h) {
     if (cmd_has("quiet"))
         return;
     if (cmd_has("json")) {
@@ -40,9 +40,9 @@ static void print_summary(const char *what, const struct es_continuous_history *
     cmd_out_text(cmd_stdout(), "\n");
 }
 
-static int conclude(const struct es_continuous *c, int rc, const char *what, const struct es_continuous_history *h,
+static int conclude(const struct es_target *t, int rc, const char *what, const struct es_history *h,
                     const struct esdb_error *err) {
-    cmd_progress_end(c->context);
+    cmd_progress_end(t->context);
     if (rc == 0)
         print_summary(what, h);
     return cmd_report(rc, err);
@@ -55,7 +55,7 @@ static void sleep_until(uint64_t ms) {
         poll(NULL, 0, (int)(ms - now < 1000 ? ms - now : 1000));
 }
 
-static int send_all(struct es_backup_follower *f, struct es_continuous_history *h, struct esdb_error *err) {
+static int send_all(struct es_backup_follower *f, struct es_history *h, struct esdb_error *err) {
     int rc = es_backup_follower_send(f, h, err);
     for (uint64_t pause = 1; rc == 1 && !cmd_stopped; pause += pause < LOOK_AGAIN_MS ? pause : 0) {
         sleep_until(es_monotonic_ms() + pause);
@@ -64,16 +64,16 @@ static int send_all(struct es_backup_follower *f, struct es_continuous_history *
     return rc == 1 ? -EINTR : rc;
 }
 
-static int follow(struct es_backup_follower *f, const struct es_continuous *c, uint64_t interval_ms) {
-    struct es_continuous_history h = {0}, shown = {0};
+static int follow(struct es_backup_follower *f, const struct es_target *t, uint64_t interval_ms) {
+    struct es_history h = {0}, shown = {0};
     struct esdb_error err = {0};
     uint64_t retry_ms = 0;
     cmd_notify("READY=1");
     while (!cmd_stopped) {
         uint64_t next = es_monotonic_ms() + interval_ms;
-        cmd_progress_begin(c->context, "backed up");
+        cmd_progress_begin(t->context, "backed up");
         int rc = send_all(f, &h, &err);
-        cmd_progress_end(c->context);
+        cmd_progress_end(t->context);
         if (rc == ESDB_EUSAGE || rc == ESDB_ECONFLICT || rc == ESDB_ECORRUPT ||
             (!shown.id && (rc == -EACCES || rc == -EROFS)))
             return cmd_report(rc, &err);
@@ -94,23 +94,23 @@ static int follow(struct es_backup_follower *f, const struct es_continuous *c, u
         sleep_until(next);
     }
     if (!shown.id || retry_ms) {
-        cmd_message("stopped before %s was up to date", c->target);
+        cmd_message("stopped before %s was up to date", t->where);
         return ES_EXIT_UNAVAILABLE;
     }
     cmd_stopped = 0;                /* a second signal ends this too */
     int rc = send_all(f, &h, &err); /* may only complete what the signal has interrupted */
-    return conclude(c, rc < 0 ? rc : send_all(f, &h, &err), "backed up", &h, &err);
+    return conclude(t, rc < 0 ? rc : send_all(f, &h, &err), "backed up", &h, &err);
 }
 
-static int follow_once(struct es_backup_follower *f, const struct es_continuous *c) {
-    struct es_continuous_history h = {0};
+static int follow_once(struct es_backup_follower *f, const struct es_target *t) {
+    struct es_history h = {0};
     struct esdb_error err = {0};
-    cmd_progress_begin(c->context, "backed up");
-    int status = conclude(c, send_all(f, &h, &err), "backed up", &h, &err);
+    cmd_progress_begin(t->context, "backed up");
+    int status = conclude(t, send_all(f, &h, &err), "backed up", &h, &err);
     return status != 0 ? status : cmd_report(es_backup_follower_tidy(f, UINT64_MAX, &err), &err);
 }
 
-int cmd_backup_follow(const struct es_continuous *c) {
+int cmd_backup_follow(const struct es_target *t) {
     uint64_t interval_ms = cmd_milliseconds_in("interval", 1, 3600000, 1000, "from 1ms to 1h");
     const char *path;
     esdb *db;
@@ -121,18 +121,18 @@ int cmd_backup_follow(const struct es_continuous *c) {
         return status;
     cmd_backup_begin(db, true);
     esdb_close(db);
-    struct es_backup_follower *f = es_backup_follower_new(path, c);
+    struct es_backup_follower *f = es_backup_follower_new(path, t);
     if (!f)
         return cmd_report(-ENOMEM, &(struct esdb_error){0});
     cmd_catch_signals();
-    status = cmd_has("once") ? follow_once(f, c) : follow(f, c, interval_ms);
+    status = cmd_has("once") ? follow_once(f, t) : follow(f, t, interval_ms);
     es_backup_follower_free(f);
     return status;
 }
 
 /* ---- the target ---- */
 
-static void print_history(const struct es_continuous_history *h) {
+static void print_history(const struct es_history *h) {
     struct cmd_out *out = cmd_stdout();
     if (cmd_has("json")) {
         struct es_buffer *b = record_of(h);
@@ -158,32 +158,32 @@ static void print_history(const struct es_continuous_history *h) {
     cmd_out_text(out, h->is_complete ? "\n" : ": cannot be restored, objects are missing\n");
 }
 
-int cmd_backup_list(const struct es_continuous *c) {
+int cmd_backup_list(const struct es_target *t) {
     struct es_buffer all = {0};
     struct esdb_error err = {0};
-    int rc = es_continuous_list(c, &all, &err);
-    for (size_t at = 0; at < all.len; at += sizeof(struct es_continuous_history))
+    int rc = es_continuous_list(t, &all, &err);
+    for (size_t at = 0; at < all.len; at += sizeof(struct es_history))
         print_history((const void *)(all.at + at));
     es_buffer_release(&all);
     return cmd_report(rc, &err);
 }
 
-int cmd_backup_forget(const struct es_continuous *c) {
-    struct es_continuous_history h;
+int cmd_backup_forget(const struct es_target *t) {
+    struct es_history h;
     struct esdb_error err = {0};
-    cmd_progress_begin(c->context, "deleted");
-    return conclude(c, es_continuous_forget(c, &h, &err), "forgotten", &h, &err);
+    cmd_progress_begin(t->context, "deleted");
+    return conclude(t, es_continuous_forget(t, &h, &err), "forgotten", &h, &err);
 }
 
-int cmd_backup_drill(const struct es_continuous *c) {
-    struct es_continuous_history h;
+int cmd_backup_drill(const struct es_target *t) {
+    struct es_history h;
     struct esdb_error err = {0};
     esdb *db = NULL;
     int status = cmd_store_given() ? cmd_open_store(ESDB_READ, &db) : 0;
     if (status != 0)
         return status;
-    cmd_progress_begin(c->context, "verified");
-    status = conclude(c, es_continuous_verify(c, db, &h, &err), "ok", &h, &err);
+    cmd_progress_begin(t->context, "verified");
+    status = conclude(t, es_continuous_verify(t, db, &h, &err), "ok", &h, &err);
     if (status == ES_EXIT_DAMAGED)
         cmd_message("to mend it from the store, delete any damaged objects, and start --follow again");
     esdb_close(db);

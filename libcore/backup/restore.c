@@ -15,11 +15,13 @@
 #include "libcore/backup/restore.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "format/bookkeeping.h"
 #include "format/checksum.h"
+#include "libcore/archive/archive.h"
 #include "libcore/backup/lost_records.h"
 #include "libcore/backup/salvage.h"
 #include "libcore/files/file_names.h"
@@ -51,6 +53,7 @@ struct restore {
     struct es_settings settings; /* of the new store */
     struct es_log_end end;
     uint64_t lost_records;
+    esdb_archive *archives, *new_archives;
     struct esdb_error *err;
 };
 
@@ -345,6 +348,28 @@ static int compact_log(esdb *db, struct esdb_error *err) {
     return rc == ESDB_EINCOMPLETE ? 0 : es_pass_on(err, rc, &why);
 }
 
+static int take_archive(void *context, const char *key) {
+    struct restore *x = context;
+    struct stat st;
+    int fd = es_openat_stat(x->archives->dir, key, O_RDONLY, 0, &st);
+    int rc = fd < 0 ? fd : es_archive_put(x->new_archives, key, fd, (uint64_t)st.st_size, x->err);
+    es_close(&fd);
+    if (rc == 0 && x->cuts && es_archive_is_foreign(x->new_archives, key)) /* no erasure would reach it */
+        rc = es_archive_remove(x->new_archives, key, x->err);
+    return rc;
+}
+
+static int take_archives(struct restore *x, esdb *db) {
+    int rc = esdb_archive_open(x->from, NULL, ESDB_READ, &x->archives, x->err);
+    if (rc == 0)
+        rc = esdb_archive_open(db, NULL, ESDB_APPEND, &x->new_archives, x->err);
+    if (rc == 0)
+        rc = es_archive_keys(x->archives, take_archive, x, x->err);
+    esdb_archive_close(x->new_archives);
+    esdb_archive_close(x->archives);
+    return rc;
+}
+
 /* Applies the erasures and revocations that were recorded later, in the rest of the backup or in another store. */
 static int erase_again(struct restore *x) {
     bool changed = false;
@@ -353,7 +378,7 @@ static int erase_again(struct restore *x) {
     if (rc < 0)
         return rc;
     if (x->fetched)
-        rc = x->fetched->add_archives(x->fetched->context, db, x->cuts, x->err);
+        rc = take_archives(x, db);
     if (rc == 0 && x->cuts)
         rc = take_decisions(x, x->from, db, &changed);
     if (rc == 0 && x->cuts)

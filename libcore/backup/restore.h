@@ -6,8 +6,6 @@
 
 struct es_fetched {
     const char *newer; /* a later state, whose erasures and revocations apply; NULL: none */
-    int (*add_archives)(void *context, esdb *db, bool is_cut, struct esdb_error *err); /* before any is applied */
-    void *context;
 };
 
 /* As esdb_restore(), or as esdb_salvage() if there are `losses`, but takes sealed segments to be checked and durable.

@@ -14,7 +14,7 @@ struct stored {
     struct es_backup_record record;
     uint64_t check;
 };
-static_assert(sizeof(struct stored) == 64, "TARGET.md section 6");
+static_assert(sizeof(struct stored) == 56, "TARGET.md section 6");
 
 int es_record_name(const char *target, char out[ES_NAME_SIZE]) {
     char *place = es_archive_canonical(target);

@@ -8,9 +8,9 @@
 
 struct es_backup_record {
     uint64_t history;
-    uint64_t number, stamp_us; /* of the newest manifest that may exist */
+    uint64_t manifest; /* the newest one that may exist */
     /* What is known to be backed up: all that was committed at success_us. */
-    uint64_t confirmed_number, index, position, success_us;
+    uint64_t confirmed, index, position, success_us;
 };
 
 /* The name of a continuous backup's record. It does not reveal the command, which may hold a secret. 0 or -ENOMEM. */

@@ -6,35 +6,35 @@
 
 #include "format/checksum.h"
 #include "libcore/archive/archive.h"
+#include "libcore/backup/backup_source.h"
 #include "libcore/index/directory_units.h"
-#include "libcore/log/read_horizon.h"
 #include "libcore/os/calls.h"
 
-#define PIECE_MAX (16u << 20) /* is held in memory, and delays the next run */
+#define OBJECT_MAX (8u << 20) /* is held in memory, up to three times */
 #define RUNS_MAX 100u
-#define SMALL_MAX 32u        /* small pieces of a segment */
-#define FILES_PER_CALL 1000u /* a store with more is not searched for changes in every call */
-#define PASSES_MAX 20
+#define RUN_BYTES_MAX (16u << 20) /* merging them delays the next run */
+#define PARTS_PER_PASS 4000u      /* a store with more is not searched for changes in every pass */
 #define MAPPED_MAX (4u << 20)
 
-/* One comparison of the store's files with the manifest. */
+/* One look at the store's files. */
 struct pass {
     struct es_sender *s;
-    struct es_target_manifest *m;
     esdb *db;
     esdb_archive *archives;
-    struct es_saved_state state; /* taken before any file is looked at */
-    size_t sorted;               /* files of the manifest; the others are new */
-    bool is_overtaken;           /* a file may reflect decisions after that state */
+    struct es_target_manifest found; /* its state is taken before any file is looked at */
+    uint64_t files, rewrites; /* sums of the identities of all files; of those that may reflect later decisions */
     struct esdb_error *err;
 };
 
 /* An open file of the store. */
 struct source {
+    char path[FMT_ARCHIVE_KEY_ROOM + 16];
     int fd;
     uint64_t size, identity;
     uint64_t segment; /* 0: it is none, and the rest is zero */
+    uint64_t next;    /* the segment after it; 0: none, and `end` is set */
     struct es_log_end begin, end;
+    bool is_checked;
 };
 
 struct es_object es_sender_key(struct es_sender *s, enum es_object_kind kind, struct es_log_end end) {
@@ -47,7 +47,7 @@ struct es_object es_sender_key(struct es_sender *s, enum es_object_kind kind, st
 
 /* ---- checking ---- */
 
-/* Checks the frames from the offset `from` (0: the first) up to f->end. Returns 1 if they are intact but lead elsewhere. */
+/* Checks the frames from the offset `from` (0: the first) up to f->end. ES_OTHER_HISTORY: they lead elsewhere. */
 static int check_frames(esdb *db, const struct source *f, uint64_t from, struct esdb_error *err) {
     struct es_segment_file file;
     struct fmt_frame frame;
@@ -75,210 +75,158 @@ static int check_frames(esdb *db, const struct source *f, uint64_t from, struct 
         return es_fail_offset(err, w.newer ? ESDB_EUSAGE : ESDB_ECORRUPT, db, f->segment, w.fault_offset, "%s",
                               w.fault);
     bool is_in_hole = w.index > f->end.index + 1; /* which does not tell the checksums of its frames */
-    return step == FMT_END || (!is_in_hole && ES_CHAIN(w.prev_checksum) != ES_CHAIN(f->end.checksum));
+    bool is_same = is_in_hole || ES_CHAIN(w.prev_checksum) == ES_CHAIN(f->end.checksum);
+    return step == FMT_OK && is_same ? 0 : ES_OTHER_HISTORY;
 }
 
-static int open_segment(esdb *db, uint64_t name, struct source *f, bool *is_rewritten, struct esdb_error *err) {
+static int open_segment(struct pass *p, uint64_t name, struct source *f) {
     struct fmt_segment h;
     struct stat st;
     *f = (struct source){.fd = -1, .segment = name};
-    int rc = es_segment_open_file(db, name, O_RDONLY, &f->fd, &st, err);
+    es_segment_path(name, ES_NAME_LOG, f->path);
+    int rc = es_segment_open_file(p->db, name, O_RDONLY, &f->fd, &st, p->err);
     if (rc == 0)
-        rc = es_segment_read_header(db, f->fd, name, &h, err);
+        rc = es_segment_read_header(p->db, f->fd, name, &h, p->err);
     if (rc < 0)
         return rc;
     f->size = (uint64_t)st.st_size;
-    f->identity = fmt_fold(fmt_fold(h.prev_checksum, h.created_us), h.rewritten_us);
+    f->identity = fmt_checksum((uint64_t[]){name, h.prev_checksum, h.created_us, h.rewritten_us}, sizeof(uint64_t[4]));
     f->begin = es_log_end_of(&h);
-    *is_rewritten = h.rewritten_us != 0;
+    p->rewrites += h.rewritten_us ? f->identity : 0;
     return 0;
 }
 
-int es_log_continues(esdb *db, const struct es_saved_state *s, struct esdb_error *err) {
+int es_log_continues(esdb *db, const struct es_state *s, struct esdb_error *err) {
     struct es_horizon h;
     struct source f;
-    bool is_rewritten;
     int rc = es_horizon_all(db, &h, err);
     if (rc < 0)
         return rc;
     if (h.index < s->end.index && db->settings.replicated)
         return es_fail(err, ESDB_EUNAVAILABLE, "%s: this node is behind its backup", db->path);
     if (h.index < s->end.index || es_segment_stat(db, s->segment, ES_NAME_LOG, NULL) == -ENOENT)
-        return 0;
-    rc = open_segment(db, s->segment, &f, &is_rewritten, err);
+        return ES_OTHER_HISTORY;
+    rc = open_segment(&(struct pass){.db = db, .err = err}, s->segment, &f);
     f.end = s->end;
     if (rc == 0)
         rc = check_frames(db, &f, 0, err);
     es_close(&f.fd);
-    return rc < 0 ? rc : rc == 0;
+    return rc;
 }
 
-/* ---- sending ---- */
+/* Returns whether the log is still the one that was sent, as far as a single frame tells. */
+static bool goes_on(struct pass *p) {
+    const struct es_state *was = &p->s->manifest.now;
+    struct es_segment *seg;
+    struct fmt_frame next;
+    if (p->found.now.end.index <= was->end.index)
+        return ES_CHAIN(p->found.now.end.checksum) == ES_CHAIN(was->end.checksum);
+    return es_segment_open(p->db, was->segment, &seg, NULL) == 0 && es_segment_frame(p->db, seg, was->offset, &next) &&
+           ES_CHAIN(next.prev_checksum) == ES_CHAIN(was->end.checksum);
+}
 
-/* Sends a file from an offset on, in parts of equal size, and adds their keys to `out`. */
-static int send_from(struct pass *p, const struct source *f, uint64_t from, enum es_object_kind kind,
-                     struct es_buffer *out) {
+/* ---- pieces ---- */
+
+static int by_place(const void *a, const void *b) {
+    const struct es_file_part *x = a, *y = b;
+    if (x->file != y->file)
+        return x->file < y->file ? -1 : 1;
+    return (x->object.offset > y->object.offset) - (x->object.offset < y->object.offset);
+}
+
+static void sort_known(struct es_sender *s) {
+    if (s->sorted < s->known.len / sizeof(struct es_file_part))
+        qsort(s->known.at, s->known.len / sizeof(struct es_file_part), sizeof(struct es_file_part), by_place);
+    s->sorted = s->known.len / sizeof(struct es_file_part);
+}
+
+static struct es_file_part *known_at(const struct es_sender *s, uint64_t file, uint64_t offset) {
+    const struct es_file_part wanted = {.object.offset = offset, .file = file};
+    return s->sorted ? bsearch(&wanted, s->known.at, s->sorted, sizeof wanted, by_place) : NULL;
+}
+
+int es_sender_know(struct es_sender *s, const struct es_target_manifest *m) {
+    es_buffer_clear(&s->known);
+    for (ES_EACH(es_file_part, p, m->parts))
+        if (p->last == ES_STILL_THERE && p->object.kind == ES_PIECE)
+            es_buffer_add(&s->known, p, sizeof *p);
+    s->sorted = 0;
+    sort_known(s);
+    return es_buffer_check(&s->known);
+}
+
+/* Sends as much of a file, from that offset on, as an object holds. */
+static int send_object(struct pass *p, struct source *f, uint64_t at, enum es_object_kind kind, struct es_object *o) {
     struct es_sender *s = p->s;
-    int rc = f->segment ? check_frames(p->db, f, from, p->err) : 0;
-    if (rc == 1)
+    size_t size = f->size - at < OBJECT_MAX ? f->size - at : OBJECT_MAX;
+    es_buffer_clear(&s->content);
+    int rc = *s->target->limits.stop ? -EINTR : es_buffer_reserve(&s->content, size);
+    if (rc == 0 && f->next)
+        rc = es_log_end_before(p->db, f->next, &f->end, p->err);
+    if (rc == 0 && f->segment && !f->is_checked)
+        rc = check_frames(p->db, f, at, p->err);
+    if (rc == ES_OTHER_HISTORY)
         return es_fail_segment(p->err, ESDB_ECORRUPT, p->db, f->segment, 0, "the frames after it are missing");
-    for (uint64_t parts = (f->size - from + PIECE_MAX - 1) / PIECE_MAX; rc == 0 && parts > 0; parts--) {
-        struct es_object o = es_sender_key(s, kind, kind == ES_RUN ? f->end : f->begin);
-        o.offset = from;
-        o.size = (f->size - from) / parts;
-        from += o.size;
-        rc = *s->target.limits.stop ? -EINTR : es_target_put(&s->target, p->db, &o, f->fd, p->err);
+    ssize_t n = rc < 0 ? rc : es_pread(f->fd, s->content.at, size, at);
+    if (n != (ssize_t)size)
+        return es_fail(p->err, n < 0 ? (int)n : -ESTALE, "%s/%s", p->db->path, f->path);
+    f->is_checked = true;
+    *o = es_sender_key(s, kind, kind == ES_RUN ? f->end : f->begin);
+    o->offset = at;
+    s->content.len = size;
+    s->sent += size;
+    s->target->progress(s->target->context, s->sent, 0);
+    return es_target_put(s->target, p->db, o, &s->content, p->err);
+}
+
+/* A piece can reach too far if it was sent before the zeros of its segment were cut off. A small one is merged with
+ * what follows when that is four times as much; so a segment has at most 128 large ones, and 60 others. */
+static bool stays(const struct pass *p, const struct source *f, const struct es_object *o) {
+    bool is_large = o->size >= p->db->settings.user.segment_size / 128;
+    return !o->fault && o->offset + o->size <= f->size && (is_large || f->size - o->offset <= 5 * o->size);
+}
+
+/* Adds the pieces of a file to p->found, and sends those that are not known. */
+static int take_file(struct pass *p, struct source *f) {
+    struct es_file_part *known = known_at(p->s, f->identity, 0);
+    struct es_file_part part = {.file = f->identity, known ? known->first : p->s->manifest.now.id + 1, ES_STILL_THERE};
+    int rc = 0;
+    es_file_part_classify(&part, f->path);
+    p->files += f->identity + f->size;
+    for (uint64_t at = 0; rc == 0 && at < f->size; at += part.object.size) {
+        known = known_at(p->s, f->identity, at);
+        if (known && stays(p, f, &known->object))
+            part = *known;
+        else
+            rc = send_object(p, f, at, ES_PIECE, &part.object);
+        if (rc == 0 && known)
+            *known = part;
+        else if (rc == 0)
+            rc = es_buffer_add(&p->s->known, &part, sizeof part);
         if (rc == 0)
-            rc = es_buffer_add(out, &o, sizeof o);
-        s->sent += o.size;
-        s->progress(s->context, s->sent, 0);
+            rc = es_file_part_add(&p->found, part, f->path);
     }
     return rc;
 }
 
-static size_t before_runs(const struct es_saved_file *saved) {
-    size_t n = ES_OBJECTS(saved->pieces);
-    while (n > 0 && ES_OBJECT(saved->pieces, n - 1)->kind == ES_RUN)
-        n--;
-    return n;
-}
-
-static uint64_t offset_of(const struct es_saved_file *saved, size_t nth) {
-    return nth < ES_OBJECTS(saved->pieces) ? ES_OBJECT(saved->pieces, nth)->offset : es_saved_size(saved);
-}
-
-/* Returns how many pieces stay. Runs never do; small pieces are merged when they are many, or large enough together. */
-static size_t pieces_to_keep(const struct pass *p, const struct es_saved_file *saved, const struct source *f) {
-    uint64_t small = p->db->settings.user.segment_size / 128; /* at most half of PIECE_MAX: it begins with a frame */
-    size_t pieces = before_runs(saved), large = pieces;
-    if (saved->is_lost || es_saved_size(saved) > f->size) /* it was sent before its zeros were cut off */
-        return 0;
-    while (large > 0 && ES_OBJECT(saved->pieces, large - 1)->size < small)
-        large--;
-    return pieces - large >= SMALL_MAX || f->size - offset_of(saved, large) >= small ? large : pieces;
-}
-
-static bool is_complete(const struct es_saved_file *saved, const struct source *f) {
-    return !saved->is_lost && es_saved_size(saved) == f->size && before_runs(saved) == ES_OBJECTS(saved->pieces);
-}
-
-static int send_pieces(struct pass *p, struct es_saved_file *saved, const struct source *f) {
-    struct es_buffer pieces = {0};
-    if (is_complete(saved, f))
-        return 0;
-    size_t keep = pieces_to_keep(p, saved, f);
-    p->s->needs_manifest = true;
-    int rc = es_buffer_add(&pieces, saved->pieces.at, keep * sizeof(struct es_object));
-    if (rc == 0)
-        rc = send_from(p, f, offset_of(saved, keep), ES_PIECE, &pieces);
-    es_buffer_release(rc == 0 ? &saved->pieces : &pieces);
-    if (rc == 0) {
-        saved->pieces = pieces;
-        saved->is_lost = false;
-    }
-    return rc;
-}
-
-static int send_active(struct pass *p, struct es_saved_file *saved, const struct source *f) {
-    struct es_buffer run = {0};
-    size_t pieces = before_runs(saved);
-    if (p->s->needs_manifest || ES_OBJECTS(saved->pieces) - pieces >= RUNS_MAX ||
-        f->size - offset_of(saved, pieces) > PIECE_MAX)
-        return send_pieces(p, saved, f);
-    if (f->size == p->m->now.offset)
-        return 0;
-    int rc = send_from(p, f, p->m->now.offset, ES_RUN, &run);
-    if (rc == 0)
-        rc = es_saved_extend(p->m, ES_OBJECT(run, 0));
-    es_buffer_release(&run);
-    p->s->needs_manifest = rc < 0; /* half of it may be there */
-    return rc;
-}
-
-/* ---- comparing ---- */
-
-static int by_path(const void *a, const void *b) {
-    const struct es_saved_file *x = a, *y = b;
-    int order = strcmp(x->path, y->path);
-    return order ? order : (x->last > y->last) - (x->last < y->last);
-}
-
-/* For a version that the store no longer has. The last state that had it is kept. */
-static int retire(struct pass *p, struct es_saved_file *f) {
-    struct es_saved_state was = p->m->now;
-    bool is_kept = ES_PASTS(p->m) > 0 && ES_PAST(p->m, ES_PASTS(p->m) - 1)->number == was.number;
-    was.replaced_us = es_clock_us();
-    if (f->kind != ES_FILE_DERIVED && es_state_has(&was, f) && !is_kept &&
-        es_buffer_add(&p->m->past, &was, sizeof was) < 0)
-        return -ENOMEM;
-    f->last = was.number;
-    p->s->needs_manifest = true;
-    p->is_overtaken |= f->kind != ES_FILE_DERIVED;
-    return 0;
-}
-
-/* Finds or adds that version of a file. NULL: no memory. */
-static struct es_saved_file *version_of(struct pass *p, char *path, uint64_t identity) {
-    const struct es_saved_file wanted = {.path = path, .last = ES_STILL_THERE};
-    struct es_saved_file *f = p->sorted ? bsearch(&wanted, p->m->files.at, p->sorted, sizeof *f, by_path) : NULL;
-    if (f && f->identity != identity && retire(p, f) < 0)
-        return NULL;
-    if (!f || f->identity != identity) {
-        f = es_saved_add(p->m, path, identity, p->m->now.number + 1);
-        p->s->needs_manifest = true;
-    }
-    if (f)
-        f->is_seen = true;
-    return f;
-}
-
-/* next 0: it is the active one. */
-static int compare_segment(struct pass *p, struct source *f, bool is_rewritten, uint64_t next) {
-    char path[ES_NAME_SIZE];
-    size_t known = ES_FILES(p->m);
-    es_segment_path(f->segment, ES_NAME_LOG, path);
-    struct es_saved_file *saved = version_of(p, path, f->identity);
-    if (!saved)
-        return -ENOMEM;
-    p->is_overtaken |= is_rewritten && ES_FILES(p->m) > known;
-    if (next == 0) {
-        f->size = p->state.offset;
-        f->end = p->state.end;
-        return p->is_overtaken ? 0 : send_active(p, saved, f);
-    }
-    int rc = is_complete(saved, f) ? 0 : es_log_end_before(p->db, next, &f->end, p->err);
-    return rc < 0 ? rc : send_pieces(p, saved, f);
-}
-
-static int visit_segment(struct pass *p, uint64_t name, uint64_t next) {
-    struct source f;
-    bool is_rewritten = false;
-    int rc = open_segment(p->db, name, &f, &is_rewritten, p->err);
-    if (rc == 0)
-        rc = compare_segment(p, &f, is_rewritten, next);
-    es_close(&f.fd);
-    return rc;
-}
+/* ---- the files of the store ---- */
 
 /* A file that is only ever replaced whole. */
 static int visit_file(struct pass *p, int dir, const char *folder, const char *name) {
-    char path[FMT_ARCHIVE_KEY_ROOM + 16];
-    struct stat st;
-    snprintf(path, sizeof path, "%s/%s", folder, name);
-    if (es_file_kind_of(path) == ES_FILE_UNKNOWN)
-        return 0;
-    struct source f = {.fd = es_openat(dir, name, O_RDONLY, 0)};
+    struct source f = {0};
+    struct es_file_part kind;
+    struct stat st = {0};
+    snprintf(f.path, sizeof f.path, "%s/%s", folder, name);
+    f.fd = es_file_part_classify(&kind, f.path) ? es_openat(dir, name, O_RDONLY, 0) : -ENOENT;
     if (f.fd < 0)
-        return f.fd == -ENOENT ? 0 : es_fail_open(p->err, f.fd, p->db->path, path);
+        return f.fd == -ENOENT ? 0 : es_fail_open(p->err, f.fd, p->db->path, f.path);
     int rc = es_fstat_with_times(f.fd, &st);
-    if (rc == 0) {
-        size_t known = ES_FILES(p->m);
-        f.size = (uint64_t)st.st_size;
-        f.identity = fmt_fold(fmt_fold(fmt_checksum(&st.st_mtim, sizeof st.st_mtim), st.st_ino), f.size);
-        struct es_saved_file *saved = version_of(p, path, f.identity);
-        p->is_overtaken |= saved && saved->kind == ES_FILE_ARCHIVE && ES_FILES(p->m) > known;
-        rc = saved ? send_pieces(p, saved, &f) : -ENOMEM;
-    }
+    f.size = (uint64_t)st.st_size;
+    f.identity = fmt_fold(fmt_fold(fmt_checksum(&st.st_mtim, sizeof st.st_mtim), st.st_ino), f.size);
+    f.identity = fmt_fold(f.identity, fmt_checksum(f.path, strlen(f.path)));
+    p->rewrites += kind.is_derived ? 0 : f.identity;
+    if (rc == 0)
+        rc = take_file(p, &f);
     es_close(&f.fd);
     return rc;
 }
@@ -286,9 +234,8 @@ static int visit_file(struct pass *p, int dir, const char *folder, const char *n
 static int visit_table(void *context, const char *name) {
     struct pass *p = context;
     uint64_t first, last;
-    return es_table_name_parse(name, &first, &last) && last < p->state.segment
-               ? visit_file(p, p->db->tables, "tables", name)
-               : 0;
+    bool is_of_sealed = es_table_name_parse(name, &first, &last) && last < p->found.now.segment;
+    return is_of_sealed ? visit_file(p, p->db->tables, "tables", name) : 0;
 }
 
 static int visit_archive(void *context, const char *key) {
@@ -296,30 +243,29 @@ static int visit_archive(void *context, const char *key) {
     return visit_file(p, p->archives->dir, ES_ARCHIVE_FOLDER, key);
 }
 
-static int visit_sealed(struct pass *p) {
+static int visit_sealed(struct pass *p, uint64_t name, uint64_t next) {
     char index[ES_NAME_SIZE];
-    uint64_t *names = NULL;
-    size_t count = 0;
-    int rc = es_segment_list_until(p->db, p->state.segment, &names, &count, p->err);
-    if (rc == 0 && (count == 0 || names[0] != 1))
-        rc = es_fail_at(p->err, ESDB_ECORRUPT, "log", 0, "%s/log: a segment is missing", p->db->path);
-    for (size_t i = 0; rc == 0 && i + 1 < count; i++) {
-        es_segment_name(names[i], ES_NAME_INDEX, index);
-        rc = visit_segment(p, names[i], names[i + 1]);
-        if (rc == 0)
-            rc = visit_file(p, p->db->log, "log", index);
-    }
-    free(names);
-    return rc;
+    struct source f;
+    int rc = open_segment(p, name, &f);
+    f.next = next;
+    if (rc == 0)
+        rc = take_file(p, &f);
+    es_close(&f.fd);
+    es_segment_name(name, ES_NAME_INDEX, index);
+    return rc < 0 ? rc : visit_file(p, p->db->log, "log", index);
 }
 
 /* Everything but the active segment. */
 static int visit_others(struct pass *p) {
-    char active[ES_NAME_SIZE];
-    es_segment_path(p->state.segment, ES_NAME_LOG, active);
-    for (size_t i = 0; i < ES_FILES(p->m); i++)
-        ES_FILE(p->m, i)->is_seen = strcmp(ES_FILE(p->m, i)->path, active) == 0;
-    int rc = visit_sealed(p);
+    uint64_t *names = NULL;
+    size_t count = 0;
+    sort_known(p->s);
+    int rc = es_segment_list_until(p->db, p->found.now.segment, &names, &count, p->err);
+    if (rc == 0 && (count == 0 || names[0] != 1))
+        rc = es_fail_at(p->err, ESDB_ECORRUPT, "log", 0, "%s/log: a segment is missing", p->db->path);
+    for (size_t i = 0; rc == 0 && i + 1 < count; i++)
+        rc = visit_sealed(p, names[i], names[i + 1]);
+    free(names);
     if (rc == 0 && p->db->tables >= 0)
         rc = es_list_dir(p->db->tables, ".", visit_table, p);
     if (rc == 0)
@@ -327,54 +273,104 @@ static int visit_others(struct pass *p) {
     if (rc == 0)
         rc = es_archive_keys(p->archives, visit_archive, p, p->err);
     esdb_archive_close(p->archives);
-    for (size_t i = 0; rc == 0 && i < ES_FILES(p->m); i++) {
-        struct es_saved_file *f = ES_FILE(p->m, i);
-        if (f->is_seen || f->last != ES_STILL_THERE)
+    p->s->needs_manifest |= rc < 0 || p->files != p->s->files;
+    if (rc < 0)
+        return rc;
+    bool is_overtaken = p->rewrites != p->s->rewrites;
+    p->s->files = p->files;
+    p->s->rewrites = p->rewrites;
+    return is_overtaken ? ES_AGAIN : 0;
+}
+
+/* ---- a manifest, or a run ---- */
+
+static bool has_expired(const struct es_sender *s, const struct es_state *past) {
+    uint64_t now = es_clock_us();
+    return past->replaced_us <= (now > s->target->keep_us ? now - s->target->keep_us : 0);
+}
+
+/* Fills *next with what was found, after the states that are kept and the files that only they have. */
+static int compose(struct pass *p, struct es_target_manifest *next) {
+    const struct es_target_manifest *m = &p->s->manifest;
+    struct es_state was = m->now;
+    int rc = es_sender_know(p->s, &p->found);
+    for (ES_EACH(es_state, s, m->past))
+        if (!has_expired(p->s, s))
+            es_buffer_add(&next->past, s, sizeof *s);
+    for (ES_EACH(es_file_part, old, m->parts)) {
+        struct es_file_part part = *old;
+        if (rc < 0 || part.is_derived || (part.last == ES_STILL_THERE && known_at(p->s, part.file, 0)))
             continue;
-        if (f->kind == ES_FILE_SEGMENT)
-            return es_fail_at(p->err, ESDB_ECORRUPT, f->path, 0, "%s/%s: is missing", p->db->path, f->path);
-        rc = retire(p, f);
+        if (part.segment && es_segment_stat(p->db, part.segment, ES_NAME_LOG, NULL) == -ENOENT)
+            return es_fail_segment(p->err, ESDB_ECORRUPT, p->db, part.segment, 0, "is missing");
+        bool is_kept = part.last == ES_STILL_THERE && p->s->target->keep_us > 0;
+        if (is_kept) /* it has just been rewritten or removed */
+            was.replaced_us = es_clock_us();
+        part.last = part.last == ES_STILL_THERE ? was.id : part.last;
+        for (ES_EACH(es_state, s, next->past))
+            is_kept |= ES_STATE_HAS(s, &part);
+        rc = is_kept ? es_file_part_add(next, part, ES_PATH(m, old)) : 0;
     }
+    if (was.replaced_us)
+        es_buffer_add(&next->past, &was, sizeof was);
+    for (ES_EACH(es_file_part, part, p->found.parts))
+        rc = rc < 0 ? rc : es_file_part_add(next, *part, ES_PATH(&p->found, part));
+    next->now = p->found.now;
+    return rc < 0 ? rc : es_buffer_check(&next->past);
+}
+
+static bool run_will_do(const struct es_sender *s, const struct source *active, const char *settings) {
+    const struct es_target_manifest *m = &s->manifest;
+    const struct es_file_part *piece = ES_LAST_PART(m);
+    while (piece->object.kind == ES_RUN)
+        piece--;
+    for (ES_EACH(es_state, past, m->past))
+        if (has_expired(s, past))
+            return false;
+    return piece->file == active->identity && strcmp(settings, m->settings) == 0 &&
+           ES_LAST_PART(m) - piece < RUNS_MAX &&
+           active->size - piece->object.offset - piece->object.size <= RUN_BYTES_MAX &&
+           active->size - m->now.offset <= OBJECT_MAX;
+}
+
+static int make_pass(struct pass *p, struct source *active, struct es_target_manifest *next) {
+    struct es_sender *s = p->s;
+    struct es_object run;
+    s->needs_manifest = s->needs_manifest || !run_will_do(s, active, next->settings);
+    int rc = s->needs_manifest || s->passes++ % (1 + s->sorted / PARTS_PER_PASS) == 0 ? visit_others(p) : 0;
+    if (rc == 0 && s->needs_manifest) {
+        rc = take_file(p, active);
+        return rc < 0 ? rc : compose(p, next);
+    }
+    if (rc != 0 || active->size == s->manifest.now.offset)
+        return rc;
+    rc = send_object(p, active, s->manifest.now.offset, ES_RUN, &run);
+    if (rc == 0)
+        rc = es_file_part_add_run(&s->manifest, &run);
+    s->needs_manifest = rc < 0; /* half of it may be there */
     return rc;
 }
 
-/* Returns whether the log is still the one that was sent, as far as a single frame tells. */
-static bool goes_on(struct pass *p) {
-    const struct es_saved_state *was = &p->m->now;
-    struct es_segment *seg;
-    struct fmt_frame next;
-    if (p->state.end.index <= was->end.index)
-        return ES_CHAIN(p->state.end.checksum) == ES_CHAIN(was->end.checksum);
-    return es_segment_open(p->db, was->segment, &seg, NULL) == 0 && es_segment_frame(p->db, seg, was->offset, &next) &&
-           ES_CHAIN(next.prev_checksum) == ES_CHAIN(was->end.checksum);
-}
-
-static int make_pass(struct pass *p) {
-    struct es_horizon h;
-    int rc = es_horizon_all(p->db, &h, p->err);
-    if (rc < 0)
+int es_send(struct es_sender *s, esdb *db, struct es_target_manifest *next, struct esdb_error *err) {
+    struct pass p = {s, db, .err = err};
+    struct source active;
+    struct es_horizon h = {0};
+    struct stat st;
+    int rc = es_horizon_all(db, &h, err);
+    p.found.now =
+        (struct es_state){.segment = h.segment, h.end_offset, {h.index, h.end_position, h.checksum, h.last_epoch_us}};
+    if (rc == 0 && s->manifest.now.id && !goes_on(&p))
+        rc = es_log_continues(db, &s->manifest.now, err);
+    if (rc != 0)
         return rc;
-    p->state = (struct es_saved_state){
-        .segment = h.segment, .offset = h.end_offset, .end = {h.index, h.end_position, h.checksum, h.last_epoch_us}};
-    rc = p->m->now.number == 0 || goes_on(p) ? 1 : es_log_continues(p->db, &p->m->now, p->err);
-    if (rc <= 0)
-        return rc < 0 ? rc : ES_OTHER_HISTORY;
-    p->sorted = ES_FILES(p->m);
-    if (p->sorted)
-        qsort(p->m->files.at, p->sorted, sizeof(struct es_saved_file), by_path);
-    bool looks =
-        p->s->needs_manifest || h.segment != p->m->now.segment || p->s->calls++ % (1 + p->sorted / FILES_PER_CALL) == 0;
-    rc = looks ? visit_others(p) : 0;
-    return rc < 0 ? rc : visit_segment(p, h.segment, 0);
-}
-
-int es_send(struct es_sender *s, esdb *db, struct es_saved_state *out, struct esdb_error *err) {
-    for (int i = 0; i < PASSES_MAX; i++) {
-        struct pass p = {.s = s, .m = &s->manifest, .db = db, .err = err};
-        int rc = make_pass(&p);
-        *out = p.state;
-        if (rc != 0 || !p.is_overtaken)
-            return rc;
-    }
-    return es_fail(err, ESDB_EUNAVAILABLE, "%s: is being compacted; try again", db->path);
+    next->mode = es_fstat(db->dir, &st) == 0 ? st.st_mode & 07777 : 0700;
+    es_backup_settings(&(struct es_backup_source){.db = db}, next->settings, sizeof next->settings);
+    rc = open_segment(&p, h.segment, &active);
+    active.size = h.end_offset;
+    active.end = p.found.now.end;
+    if (rc == 0)
+        rc = make_pass(&p, &active, next);
+    es_close(&active.fd);
+    es_target_manifest_release(&p.found);
+    return rc;
 }

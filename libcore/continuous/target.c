@@ -1,6 +1,5 @@
 #include "libcore/continuous/target.h"
 
-#include <fcntl.h>
 #include <inttypes.h>
 #include <lz4.h>
 #include <stdio.h>
@@ -11,8 +10,6 @@
 #include "libcore/files/new_directory.h"
 #include "libcore/os/calls.h"
 
-#define BLOCK (256u << 10) /* stays in the processor's cache */
-#define STORED_MAX LZ4_COMPRESSBOUND(BLOCK)
 #define PUT_US 5000000u /* how long a reader takes half an object to be in transit */
 #define LOOK_AGAIN_MS 200
 #define RECENT "recent"
@@ -20,37 +17,28 @@
 #define HEX "%" PRIx64 "-"
 #define FIELDS HEX HEX HEX HEX HEX HEX HEX HEX HEX HEX HEX "%" PRIx64
 
-struct block {
-    char plain[BLOCK];
-    unsigned char stored[4 + STORED_MAX];
-};
-
 /* ---- keys ---- */
 
-static const char *folder_of(const struct es_object *o) {
-    return o->kind == ES_PIECE ? PIECES : RECENT;
-}
-
-void es_object_key(const struct es_object *o, char out[ES_KEY_ROOM]) {
-    snprintf(out, ES_KEY_ROOM, "%s/" FIELDS, folder_of(o), o->store, o->incarnation, o->history, o->stamp_us, o->number,
-             o->offset, o->size, o->end.index, o->end.position, o->end.last_epoch_us, ES_CHAIN(o->end.checksum),
-             o->hash);
+const char *es_object_key(const struct es_object *o, char out[ES_KEY_ROOM]) {
+    snprintf(out, ES_KEY_ROOM, "%s/" FIELDS, o->kind == ES_PIECE ? PIECES : RECENT, o->store, o->incarnation,
+             o->history, o->stamp_us, o->manifest, o->offset, o->size, o->end.index, o->end.position,
+             o->end.last_epoch_us, ES_CHAIN(o->end.checksum), o->hash);
+    return out;
 }
 
 bool es_object_parse(const char *key, struct es_object *out) {
     struct es_object o = {.kind = ES_PIECE};
     char again[ES_KEY_ROOM];
-    if (sscanf(key, "%*6[a-z]/" FIELDS, &o.store, &o.incarnation, &o.history, &o.stamp_us, &o.number, &o.offset,
+    if (sscanf(key, "%*6[a-z]/" FIELDS, &o.store, &o.incarnation, &o.history, &o.stamp_us, &o.manifest, &o.offset,
                &o.size, &o.end.index, &o.end.position, &o.end.last_epoch_us, &o.end.checksum, &o.hash) != 12)
         return false;
     if (fmt_begins(key, RECENT))
         o.kind = o.offset == 0 ? ES_MANIFEST : ES_RUN;
-    es_object_key(&o, again);
     *out = o;
-    return strcmp(key, again) == 0;
+    return strcmp(key, es_object_key(&o, again)) == 0 && o.size <= LZ4_MAX_INPUT_SIZE;
 }
 
-int es_object_compare(const void *a, const void *b) {
+static int compare(const void *a, const void *b) {
     const struct es_object *x = a, *y = b;
     const uint64_t left[] = {x->history, x->kind, x->stamp_us, x->hash},
                    right[] = {y->history, y->kind, y->stamp_us, y->hash};
@@ -58,64 +46,6 @@ int es_object_compare(const void *a, const void *b) {
         if (left[i] != right[i])
             return left[i] < right[i] ? -1 : 1;
     return 0;
-}
-
-/* The hash begins with the rest of the key, so that a renamed object is a damaged one. */
-static uint64_t first_hash(struct es_object o) {
-    char key[ES_KEY_ROOM];
-    o.hash = 0;
-    es_object_key(&o, key);
-    return fmt_checksum(key, strlen(key));
-}
-
-/* ---- contents ---- */
-
-/* Returns the size of the object. */
-static ssize_t encode(struct es_object *o, int from, int to, struct block *b) {
-    size_t at = 0;
-    o->hash = first_hash(*o);
-    for (uint64_t done = 0; done < o->size; done += BLOCK) {
-        size_t want = o->size - done < BLOCK ? o->size - done : BLOCK;
-        ssize_t n = es_pread(from, b->plain, want, o->offset + done);
-        if (n != (ssize_t)want)
-            return n < 0 ? n : -ESTALE;
-        uint32_t len = (uint32_t)LZ4_compress_default(b->plain, (char *)b->stored + 4, (int)want, STORED_MAX);
-        fmt_put32(b->stored, len);
-        o->hash = fmt_fold(o->hash, fmt_checksum(b->stored + 4, len));
-        int rc = es_pwrite(to, b->stored, 4 + len, at);
-        if (rc < 0)
-            return rc;
-        at += 4 + len;
-    }
-    return (ssize_t)at;
-}
-
-static int read_exactly(int fd, void *out, size_t len, uint64_t *at) {
-    ssize_t n = es_pread(fd, out, len, *at);
-    *at += len;
-    if (n < 0)
-        return (int)n;
-    return (size_t)n == len ? 0 : ESDB_ECORRUPT;
-}
-
-static int decode(const struct es_object *o, int from, int to, struct block *b) {
-    uint64_t at = 0, hash = first_hash(*o);
-    for (uint64_t done = 0; done < o->size; done += BLOCK) {
-        size_t want = o->size - done < BLOCK ? o->size - done : BLOCK;
-        int rc = read_exactly(from, b->stored, 4, &at);
-        if (rc < 0)
-            return rc;
-        uint32_t len = fmt_get32(b->stored);
-        rc = len > STORED_MAX ? ESDB_ECORRUPT : read_exactly(from, b->stored, len, &at);
-        if (rc == 0 && LZ4_decompress_safe((char *)b->stored, b->plain, (int)len, BLOCK) != (int)want)
-            rc = ESDB_ECORRUPT;
-        if (rc == 0 && to >= 0)
-            rc = es_pwrite(to, b->plain, want, o->offset + done);
-        if (rc < 0)
-            return rc;
-        hash = fmt_fold(hash, fmt_checksum(b->stored, len));
-    }
-    return hash == o->hash && es_pread(from, b->stored, 1, at) == 0 ? 0 : ESDB_ECORRUPT;
 }
 
 /* ---- the place ---- */
@@ -178,10 +108,9 @@ static int begin(struct request *r, const struct es_target *t, const struct es_o
     return 0;
 }
 
-/* Returns 1 for an object that is not there. */
 static int finish(struct request *r, int rc, struct esdb_error *err) {
     es_close(&r->place.dir);
-    return rc == ESDB_ENOTFOUND ? 1 : es_pass_on(err, rc, &r->why);
+    return rc == ESDB_ENOTFOUND ? ES_MISSING : es_pass_on(err, rc, &r->why);
 }
 
 static int add_listed(void *listing, const char *key) {
@@ -194,9 +123,9 @@ static void sort(struct es_buffer *listing) {
     struct es_object *all = (void *)listing->at;
     size_t count = listing->len / sizeof *all, kept = 0;
     if (count > 0)
-        qsort(all, count, sizeof *all, es_object_compare);
+        qsort(all, count, sizeof *all, compare);
     for (size_t i = 0; i < count; i++)
-        if (kept == 0 || es_object_compare(&all[kept - 1], &all[i]) != 0)
+        if (kept == 0 || compare(&all[kept - 1], &all[i]) != 0)
             all[kept++] = all[i];
     listing->len = kept * sizeof *all;
 }
@@ -214,59 +143,84 @@ int es_target_list(const struct es_target *t, bool only_recent, struct es_buffer
 
 /* ---- single objects ---- */
 
-static int store(const struct es_target *t, esdb *db, const struct es_object *o, int fd, uint64_t len,
+/* Covers the rest of the key, so that a renamed object is a damaged one. */
+static uint64_t hash_of(struct es_object o, const char *stored, size_t len) {
+    char key[ES_KEY_ROOM];
+    o.hash = 0;
+    es_object_key(&o, key);
+    return fmt_fold(fmt_checksum(key, strlen(key)), fmt_checksum(stored, len));
+}
+
+static int store(const struct es_target *t, esdb *db, struct es_object *o, const char *stored, size_t len,
                  struct esdb_error *err) {
     struct request r;
-    int rc = begin(&r, t, o);
+    o->hash = hash_of(*o, stored, len);
+    int fd = es_memory_file("esdb-object"), rc = begin(&r, t, o);
     r.place.db = db;
-    return finish(&r, rc < 0 ? rc : es_archive_put(&r.place, r.key, fd, len, &r.why), err);
-}
-
-int es_target_put(const struct es_target *t, esdb *db, struct es_object *o, int fd, struct esdb_error *err) {
-    struct esdb_error why = {0};
-    struct block *b = malloc(sizeof *b);
-    int encoded = b ? es_memory_file("esdb-object") : -ENOMEM;
-    ssize_t len = encoded < 0 ? encoded : encode(o, fd, encoded, b);
-    int rc = len < 0 ? (int)len : store(t, db, o, encoded, (uint64_t)len, err);
-    es_close(&encoded);
-    free(b);
-    if (rc < 0)
-        return es_fail(err, rc, "%s: storing an object", t->where);
-    rc = es_target_get(t, o, -1, &why);
-    return rc < 0 ? es_fail(err, ESDB_EUNAVAILABLE, "reading back: %s", why.text) : 0;
-}
-
-static int get(const struct es_target *t, const struct es_object *o, int fd, struct esdb_error *err) {
-    struct request r;
-    struct block *b = malloc(sizeof *b);
-    int from = -1, rc = begin(&r, t, o);
-    rc = finish(&r, rc < 0 ? rc : es_archive_get(&r.place, r.key, &from, &r.why), err);
     if (rc == 0)
-        rc = b ? decode(o, from, fd, b) : -ENOMEM;
-    es_close(&from);
-    free(b);
-    return rc == 1 ? ESDB_ENOTFOUND : rc;
+        rc = fd < 0 ? fd : es_pwrite(fd, stored, len, 0);
+    if (rc == 0)
+        rc = es_archive_put(&r.place, r.key, fd, len, &r.why);
+    es_close(&fd);
+    return finish(&r, rc, err);
 }
 
-int es_target_get(const struct es_target *t, const struct es_object *o, int fd, struct esdb_error *err) {
-    char key[ES_KEY_ROOM];
-    es_object_key(o, key);
-    int rc = get(t, o, fd, err);
-    while (rc == ESDB_ECORRUPT && t->waits && o->kind != ES_PIECE && es_clock_us() - o->stamp_us < PUT_US) {
-        es_sleep_ms(LOOK_AGAIN_MS);
-        rc = get(t, o, fd, err);
+/* In both directions, the compressed bytes follow the content in the buffer. */
+int es_target_put(const struct es_target *t, esdb *db, struct es_object *o, struct es_buffer *b,
+                  struct esdb_error *err) {
+    int room = LZ4_compressBound((int)b->len);
+    if (es_buffer_reserve(b, (size_t)room) < 0)
+        return -ENOMEM;
+    o->size = b->len;
+    int len = LZ4_compress_default(b->chars, b->chars + b->len, (int)b->len, room);
+    int rc = store(t, db, o, b->chars + b->len, (size_t)len, err);
+    if (rc == 0)
+        rc = es_target_get(t, o, false, b, err);
+    return o->fault ? es_fail(err, ESDB_EUNAVAILABLE, "%s: reading back: an object is %s", t->where, o->fault) : rc;
+}
+
+static int decode(struct es_object *o, int fd, struct es_buffer *b) {
+    size_t room = (size_t)LZ4_compressBound((int)o->size) + 1;
+    ssize_t len = es_buffer_reserve(b, o->size + room) < 0 ? -ENOMEM : es_pread(fd, b->chars + o->size, room, 0);
+    if (len < 0)
+        return (int)len;
+    if (hash_of(*o, b->chars + o->size, (size_t)len) == o->hash &&
+        LZ4_decompress_safe(b->chars + o->size, b->chars, (int)len, (int)o->size) == (int)o->size)
+        b->len = o->size;
+    else
+        o->fault = "damaged or incomplete";
+    b->chars[b->len] = '\0';
+    return 0;
+}
+
+int es_target_get(const struct es_target *t, struct es_object *o, bool waits, struct es_buffer *b,
+                  struct esdb_error *err) {
+    for (;; es_sleep_ms(LOOK_AGAIN_MS)) {
+        struct request r;
+        int fd = -1, rc = begin(&r, t, o);
+        rc = finish(&r, rc < 0 ? rc : es_archive_get(&r.place, r.key, &fd, &r.why), err);
+        o->fault = rc == ES_MISSING ? "missing" : NULL;
+        es_buffer_clear(b);
+        if (rc == 0)
+            rc = decode(o, fd, b);
+        es_close(&fd);
+        bool may_be_in_transit = r.place.command && o->kind != ES_PIECE && es_clock_us() - o->stamp_us < PUT_US;
+        if (rc != 0 || !o->fault || !waits || !may_be_in_transit)
+            return rc < 0 ? es_fail(err, rc, "%s: fetching %s", t->where, r.key) : 0;
     }
-    if (rc == ESDB_ENOTFOUND || rc == ESDB_ECORRUPT)
-        return es_fail(err, ESDB_ECORRUPT, "%s: %s is %s", t->where, key,
-                       rc == ESDB_ENOTFOUND ? "missing" : "damaged or incomplete");
-    return rc < 0 ? es_fail(err, rc, "%s: fetching %s", t->where, key) : 0;
 }
 
-int es_target_has(const struct es_target *t, const struct es_object *o, struct esdb_error *err) {
+int es_target_find(const struct es_target *t, struct es_buffer listing, const struct es_object *o,
+                   struct esdb_error *err) {
+    struct es_object *listed = listing.len ? bsearch(o, listing.at, listing.len / sizeof *o, sizeof *o, compare) : NULL;
+    if (listed) {
+        listed->is_needed = true;
+        return 0;
+    }
     struct request r;
     int rc = begin(&r, t, o);
     rc = finish(&r, rc < 0 ? rc : es_archive_find(&r.place, r.key, &r.why), err);
-    return rc < 0 ? rc : !rc;
+    return rc == 0 && o->kind != ES_PIECE ? ES_UNLISTED : rc; /* a restore finds a piece without a listing */
 }
 
 int es_target_delete(const struct es_target *t, const struct es_object *o, struct esdb_error *err) {
@@ -274,5 +228,6 @@ int es_target_delete(const struct es_target *t, const struct es_object *o, struc
     int rc = begin(&r, t, o);
     if (rc == 0)
         rc = es_archive_remove(&r.place, r.key, &r.why);
-    return finish(&r, rc == ESDB_ENOTFOUND || (rc < 0 && es_target_has(t, o, NULL) == 0) ? 0 : rc, err);
+    bool is_gone = rc == 0 || rc == ESDB_ENOTFOUND || es_target_find(t, (struct es_buffer){0}, o, NULL) == ES_MISSING;
+    return finish(&r, is_gone ? 0 : rc, err);
 }

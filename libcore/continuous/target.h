@@ -8,29 +8,32 @@
 #define ES_KEY_ROOM 224
 #define ES_CHAIN(checksum) ((checksum)&UINT32_MAX) /* what a key has of a frame's checksum */
 
-/* The elements of an es_buffer. */
-#define ES_COUNT(buffer, type) ((buffer).len / sizeof(type))
-#define ES_AT(buffer, type, i) ((type *)(void *)(buffer).at + (i))
-
-enum es_object_kind { ES_MANIFEST, ES_RUN, ES_PIECE };
-
-/* What a key says. */
-struct es_object {
-    enum es_object_kind kind;
-    uint64_t store, incarnation, history, stamp_us, number, offset, size;
-    struct es_log_end end;
-    uint64_t hash;
-};
+/* for (ES_EACH(tag, p, b)) visits the structures in an es_buffer. */
+/* clang-format off */
+#define ES_EACH(tag, p, b) struct tag *p = (void *)(b).at; p && (unsigned char *)p < (b).at + (b).len; p++
+/* clang-format on */
 
 struct es_target {
-    const char *where; /* borrowed */
+    const char *where; /* a directory, or "exec:CMD"; borrowed */
     struct es_command_limits limits;
-    bool waits; /* for a damaged object that is so new that its put may still be running */
+    uint64_t history;                                               /* to restore, verify or forget; 0: the newest */
+    uint64_t keep_us;                                               /* for a follower */
+    void (*progress)(void *context, uint64_t done, uint64_t total); /* in bytes; total 0: unknown */
+    void *context;
 };
 
-void es_object_key(const struct es_object *o, char out[ES_KEY_ROOM]);
+/* What a key says, and what we have found out. */
+struct es_object {
+    enum es_object_kind { ES_MANIFEST, ES_RUN, ES_PIECE } kind;
+    uint64_t store, incarnation, history, stamp_us, manifest, offset, size;
+    struct es_log_end end;
+    uint64_t hash;
+    const char *fault; /* NULL, or what is wrong with it */
+    bool is_needed;
+};
+
+const char *es_object_key(const struct es_object *o, char out[ES_KEY_ROOM]); /* returns out */
 bool es_object_parse(const char *key, struct es_object *out);
-int es_object_compare(const void *a, const void *b); /* by history, kind and stamp */
 
 bool es_target_is_command(const char *where);
 bool es_target_is_directory(const char *where); /* one that es_target_make() has made */
@@ -38,18 +41,24 @@ bool es_target_is_directory(const char *where); /* one that es_target_make() has
 /* Creates a directory target unless it exists. ESDB_EUSAGE: something else is there. */
 int es_target_make(const struct es_target *t, const esdb *db, struct esdb_error *err);
 
-/* Replaces the contents of `out` with struct es_object, sorted. `only_recent`: pieces may be left out. */
+/* Fills `out` with struct es_object, by history, kind and stamp. `only_recent`: pieces may be left out. */
 int es_target_list(const struct es_target *t, bool only_recent, struct es_buffer *out, struct esdb_error *err);
 
-/* Stores the bytes of fd that o->offset and o->size name, sets o->hash, and reads the object back. */
-int es_target_put(const struct es_target *t, esdb *db, struct es_object *o, int fd, struct esdb_error *err);
+/* Returns 0 if the object is there. Marks it in the listing; if it is not in that, asks the target. */
+enum { ES_MISSING = 1, ES_UNLISTED };
+int es_target_find(const struct es_target *t, struct es_buffer listing, const struct es_object *o,
+                   struct esdb_error *err);
 
-/* Writes the content to fd at o->offset; -1: only checks it. ESDB_ECORRUPT: it is missing or damaged, and a part may
- * have been written. Several threads may call this. */
-int es_target_get(const struct es_target *t, const struct es_object *o, int fd, struct esdb_error *err);
+/* Stores the contents of b, sets o->size and o->hash, and reads the object back. */
+int es_target_put(const struct es_target *t, esdb *db, struct es_object *o, struct es_buffer *b,
+                  struct esdb_error *err);
 
-int es_target_has(const struct es_target *t, const struct es_object *o, struct esdb_error *err); /* 1, 0 or an error */
+/* Fills b with the content and a NUL after it, or sets o->fault, which is no error. `waits`: for a put that may still
+ * be running. Several threads may call this. */
+int es_target_get(const struct es_target *t, struct es_object *o, bool waits, struct es_buffer *b,
+                  struct esdb_error *err);
+
 int es_target_delete(const struct es_target *t, const struct es_object *o,
-                     struct esdb_error *err); /* also if it is gone */
+                     struct esdb_error *err); /* or finds it gone */
 
 #endif

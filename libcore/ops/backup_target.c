@@ -9,21 +9,18 @@
 #include "libcore/backup/restore.h"
 #include "libcore/continuous/backup_record.h"
 #include "libcore/continuous/fetch.h"
-#include "libcore/files/file_names.h"
 #include "libcore/files/new_directory.h"
 #include "libcore/ops/continuous_backup.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
 
 #define ATTEMPTS 10 /* a follower may delete what it has merged while we read */
-#define HISTORIES(r) ES_COUNT((r)->histories, struct es_continuous_history)
-#define HISTORY(r, i) ES_AT((r)->histories, struct es_continuous_history, i)
 
 struct reading {
-    struct es_fetch f;
+    const struct es_target *t;
     struct es_buffer listing, histories;
-    struct es_continuous_history chosen;
-    struct es_saved_state state;       /* to restore */
+    struct es_history *newest, chosen;
+    struct es_target_manifest m;
     struct es_new_directory stages[2]; /* for the newest state, and for an earlier one */
     char paths[2][PATH_MAX];
     size_t staged;
@@ -38,11 +35,10 @@ bool es_is_continuous(const char *target) {
 /* ---- histories ---- */
 
 static int sum_up(struct reading *r) {
-    struct es_continuous_history h = {0};
-    for (size_t i = 0; i < ES_OBJECTS(r->listing); i++) {
-        const struct es_object *o = ES_OBJECT(r->listing, i);
+    struct es_history h = {0};
+    for (ES_EACH(es_object, o, r->listing)) {
         if (o->history != h.id)
-            h = (struct es_continuous_history){.id = o->history, .incarnation = o->incarnation};
+            h = (struct es_history){.id = o->history, .incarnation = o->incarnation};
         h.objects++;
         h.bytes += o->size;
         h.is_complete |= o->kind != ES_PIECE;
@@ -51,13 +47,13 @@ static int sum_up(struct reading *r) {
             h.end_position = o->end.position;
             h.last_epoch_us = o->end.last_epoch_us;
         }
-        if (i + 1 == ES_OBJECTS(r->listing) || o[1].history != h.id)
+        if ((unsigned char *)(o + 1) == r->listing.at + r->listing.len || o[1].history != h.id)
             es_buffer_add(&r->histories, &h, sizeof h);
     }
     return es_buffer_check(&r->histories);
 }
 
-static bool is_further(const struct es_continuous_history *a, const struct es_continuous_history *b) {
+static bool is_further(const struct es_history *a, const struct es_history *b) {
     if (a->is_complete != b->is_complete)
         return a->is_complete;
     if (a->last_epoch_us != b->last_epoch_us)
@@ -65,43 +61,31 @@ static bool is_further(const struct es_continuous_history *a, const struct es_co
     return a->end_position != b->end_position ? a->end_position > b->end_position : a->written_us > b->written_us;
 }
 
-/* Of the incarnation that was written last, the history that has got furthest. */
-static struct es_continuous_history *newest_of(const struct reading *r) {
-    struct es_continuous_history *best = HISTORY(r, 0);
-    for (size_t i = 0; i < HISTORIES(r); i++)
-        if (HISTORY(r, i)->written_us > best->written_us)
-            best = HISTORY(r, i);
-    for (size_t i = 0; i < HISTORIES(r); i++)
-        if (HISTORY(r, i)->incarnation == best->incarnation && is_further(HISTORY(r, i), best))
-            best = HISTORY(r, i);
-    return best;
-}
-
 static int by_time(const void *a, const void *b) {
-    const struct es_continuous_history *x = a, *y = b;
+    const struct es_history *x = a, *y = b;
     return (x->written_us > y->written_us) - (x->written_us < y->written_us);
 }
 
 /* Call finish() in any case. */
-static int begin(struct reading *r, const struct es_continuous *c, uint64_t history, struct esdb_error *err) {
-    *r = (struct reading){
-        .f = {{c->target, c->limits, es_target_is_command(c->target)}, .progress = c->progress, .context = c->context},
-        .err = err};
-    if (!es_is_continuous(c->target))
-        return es_fail(err, ESDB_EUSAGE, "%s: is not the target of a continuous backup", c->target);
-    int rc = es_target_list(&r->f.target, false, &r->listing, err);
+static int begin(struct reading *r, const struct es_target *t, uint64_t history, struct esdb_error *err) {
+    *r = (struct reading){t, .err = err};
+    if (!es_is_continuous(t->where))
+        return es_fail(err, ESDB_EUSAGE, "%s: is not the target of a continuous backup", t->where);
+    int rc = es_target_list(t, false, &r->listing, err);
     if (rc == 0)
         rc = sum_up(r);
-    if (rc < 0)
-        return rc;
-    if (HISTORIES(r) == 0)
-        return es_fail(err, ESDB_ENOTFOUND, "%s: holds no backup", c->target);
-    qsort(r->histories.at, HISTORIES(r), sizeof(struct es_continuous_history), by_time);
-    newest_of(r)->is_newest = true;
-    for (size_t i = 0; i < HISTORIES(r); i++)
-        if (history ? HISTORY(r, i)->id == history : HISTORY(r, i)->is_newest)
-            r->chosen = *HISTORY(r, i);
-    return r->chosen.id ? 0 : es_fail(err, ESDB_ENOTFOUND, "%s: has no history %" PRIx64, c->target, history);
+    if (rc < 0 || r->histories.len == 0)
+        return rc < 0 ? rc : es_fail(err, ESDB_ENOTFOUND, "%s: holds no backup", t->where);
+    qsort(r->histories.at, r->histories.len / sizeof r->chosen, sizeof r->chosen, by_time);
+    r->newest = (void *)(r->histories.at + r->histories.len - sizeof r->chosen);
+    for (ES_EACH(es_history, h, r->histories)) /* of the incarnation that was written last, the furthest */
+        if (h->incarnation == r->newest->incarnation && is_further(h, r->newest))
+            r->newest = h;
+    r->newest->is_newest = true;
+    for (ES_EACH(es_history, h, r->histories))
+        if (history ? h->id == history : h->is_newest)
+            r->chosen = *h;
+    return r->chosen.id ? 0 : es_fail(err, ESDB_ENOTFOUND, "%s: has no history %" PRIx64, t->where, history);
 }
 
 static void unstage(struct reading *r) {
@@ -109,86 +93,79 @@ static void unstage(struct reading *r) {
         es_new_directory_abort(&r->stages[--r->staged]);
 }
 
+static void tell_fault(const struct reading *r, const struct es_object *o, const char *what) {
+    char key[ES_KEY_ROOM];
+    if (o->fault)
+        es_notice("%s: %s is %s (%s)", r->t->where, es_object_key(o, key), o->fault, what);
+}
+
 static int finish(struct reading *r, int rc) {
-    for (size_t at = 0; at < r->f.damage.len;) {
-        const char *line = r->f.damage.chars + at, *end = memchr(line, '\n', r->f.damage.len - at);
-        es_notice("%.*s", (int)(end - line), line);
-        at += (size_t)(end - line) + 1;
-    }
+    for (ES_EACH(es_object, o, r->listing))
+        tell_fault(r, o, "a manifest");
+    for (ES_EACH(es_file_part, p, r->m.parts))
+        tell_fault(r, &p->object, ES_PATH(&r->m, p));
     unstage(r);
-    es_target_manifest_release(&r->f.manifest);
-    es_buffer_release(&r->f.damage);
+    es_target_manifest_release(&r->m);
     es_buffer_release(&r->listing);
     es_buffer_release(&r->histories);
     return rc;
 }
 
-/* Returns 0 also after damage, which is noted. */
 static int read_manifest(struct reading *r, uint64_t history) {
-    struct esdb_error why = {0};
-    int rc = es_target_manifest_get(&r->f.target, r->listing, history, UINT64_MAX, &r->f.manifest, &why);
-    r->f.is_short = rc == 1;
-    if (rc == ESDB_ECORRUPT)
-        es_target_manifest_release(&r->f.manifest);
-    r->state = r->f.manifest.now;
-    return rc == 1 || rc == ESDB_ECORRUPT ? es_buffer_printf(&r->f.damage, "%s\n", why.text)
-                                          : es_pass_on(r->err, rc, &why);
+    return es_target_manifest_get(r->t, r->listing, history, UINT64_MAX, &r->m, r->err);
 }
 
-static struct es_continuous_history ending_at(struct es_continuous_history h, const struct es_saved_state *s) {
+/* Returns 0 if all objects of a state's log are there. */
+static int find_log(struct reading *r, const struct es_state *s) {
+    for (ES_EACH(es_file_part, p, r->m.parts)) {
+        int rc = p->segment && ES_STATE_HAS(s, p) ? es_target_find(r->t, r->listing, &p->object, r->err) : 0;
+        if (rc < 0 || rc == ES_MISSING)
+            return rc;
+    }
+    return s->id ? 0 : ES_MISSING;
+}
+
+static int add_state(struct reading *r, struct es_history h, const struct es_state *s, struct es_buffer *out) {
+    int rc = find_log(r, s);
+    h.is_complete = rc == 0;
     h.end_position = s->end.position;
     h.last_epoch_us = s->end.last_epoch_us;
     h.replaced_us = s->replaced_us;
-    return h;
+    return rc < 0 ? rc : es_buffer_add(out, &h, sizeof h);
 }
 
-/* Returns 1 if all objects of a state's log are there. */
-static int has_log(struct reading *r, const struct es_saved_state *s) {
-    int rc = s->number != 0;
-    for (size_t i = 0; rc == 1 && i < ES_FILES(&r->f.manifest); i++) {
-        const struct es_saved_file *f = ES_FILE(&r->f.manifest, i);
-        for (size_t k = 0; rc == 1 && f->kind == ES_FILE_SEGMENT && es_state_has(s, f) && k < ES_OBJECTS(f->pieces);
-             k++)
-            if (!bsearch(ES_OBJECT(f->pieces, k), r->listing.at, ES_OBJECTS(r->listing), sizeof(struct es_object),
-                         es_object_compare))
-                rc = es_target_has(&r->f.target, ES_OBJECT(f->pieces, k), r->err);
-    }
-    return rc;
-}
-
-int es_continuous_list(const struct es_continuous *c, struct es_buffer *out, struct esdb_error *err) {
+int es_continuous_list(const struct es_target *t, struct es_buffer *out, struct esdb_error *err) {
     struct reading r;
-    int rc = begin(&r, c, 0, err);
-    for (size_t i = 0; rc == 0 && i < HISTORIES(&r); i++) {
-        rc = read_manifest(&r, HISTORY(&r, i)->id);
-        for (size_t pasts = ES_PASTS(&r.f.manifest), k = 0; rc == 0 && k <= pasts; k++) {
-            const struct es_saved_state *s = k ? ES_PAST(&r.f.manifest, pasts - k) : &r.state;
-            struct es_continuous_history h = ending_at(*HISTORY(&r, i), s);
-            rc = has_log(&r, s);
-            h.is_complete = rc == 1;
-            if (rc >= 0)
-                rc = es_buffer_add(out, &h, sizeof h);
-        }
+    int rc = begin(&r, t, 0, err);
+    for (ES_EACH(es_history, h, r.histories)) {
+        if (rc == 0)
+            rc = read_manifest(&r, h->id);
+        if (rc == 0)
+            rc = add_state(&r, *h, &r.m.now, out);
+        if (rc == 0 && r.m.is_short)
+            es_notice("%s: history %" PRIx64 " has lost some of its latest objects", t->where, h->id);
+        const struct es_state *past = (void *)r.m.past.at;
+        for (size_t i = r.m.past.len / sizeof *past; rc == 0 && i-- > 0;)
+            rc = add_state(&r, *h, &past[i], out);
     }
     return finish(&r, rc);
 }
 
-int es_continuous_forget(const struct es_continuous *c, struct es_continuous_history *out, struct esdb_error *err) {
+int es_continuous_forget(const struct es_target *t, struct es_history *out, struct esdb_error *err) {
     struct reading r;
-    int rc = begin(&r, c, c->history, err);
+    uint64_t done = 0;
+    int rc = begin(&r, t, t->history, err);
     if (rc == 0)
-        rc = read_manifest(&r, newest_of(&r)->id);
-    bool is_replaced = rc == 0 && !r.chosen.is_newest && has_log(&r, &r.state) == 1;
-    if (rc == 0 && r.chosen.is_complete && !is_replaced)
+        rc = read_manifest(&r, r.newest->id);
+    if (rc == 0 && r.chosen.is_complete && (r.chosen.is_newest || find_log(&r, &r.m.now) != 0))
         rc = es_fail(err, ESDB_ECONFLICT, "%s: history %" PRIx64 " cannot be forgotten before a newer one is complete",
-                     c->target, c->history);
-    for (size_t i = 0; rc == 0 && i < ES_OBJECTS(r.listing); i++) {
-        if (ES_OBJECT(r.listing, i)->history != r.chosen.id)
-            continue;
-        rc = es_target_delete(&r.f.target, ES_OBJECT(r.listing, i), err);
-        r.f.bytes += ES_OBJECT(r.listing, i)->size;
-        c->progress(c->context, r.f.bytes, r.chosen.bytes);
-    }
+                     t->where, t->history);
+    for (ES_EACH(es_object, o, r.listing))
+        if (rc == 0 && o->history == r.chosen.id) {
+            rc = es_target_delete(t, o, err);
+            done += o->size;
+            t->progress(t->context, done, r.chosen.bytes);
+        }
     *out = r.chosen;
     return finish(&r, rc);
 }
@@ -199,85 +176,102 @@ static int fail_after(struct reading *r, int code, const char *what, struct es_l
     char when[32] = "";
     struct tm tm;
     if (end.position == 0)
-        return es_fail(r->err, code, "%s: %s its beginning%s", r->f.target.where, what, advice);
+        return es_fail(r->err, code, "%s: %s its beginning%s", r->t->where, what, advice);
     if (gmtime_r(&(time_t){(time_t)(end.last_epoch_us / 1000000)}, &tm))
         strftime(when, sizeof when, "%FT%TZ", &tm);
-    return es_fail(r->err, code, "%s: %s position %" PRIu64 " (%s)%s", r->f.target.where, what, end.position - 1, when,
+    return es_fail(r->err, code, "%s: %s position %" PRIu64 " (%s)%s", r->t->where, what, end.position - 1, when,
                    advice);
 }
 
-static int refuse_gap(struct reading *r) {
-    return r->f.has_gap ? fail_after(r, ESDB_ECORRUPT, "has a gap after", r->f.intact,
-                                     "; restore --salvage recovers the intact events")
-                        : 0;
+static bool is_damaged(const struct reading *r, bool derived_files_count) {
+    for (ES_EACH(es_file_part, p, r->m.parts))
+        if (p->object.fault && (derived_files_count || !p->is_derived))
+            return true;
+    return r->m.is_short || !r->m.now.id;
 }
 
-/* Fetches r->state into a hidden directory beside `directory`. */
-static int stage(struct reading *r, const char *directory) {
+/* Damage to the runs after the manifest is no gap: the log ends before it. */
+static int refuse_gap(struct reading *r) {
+    const struct es_file_part *head = NULL, *gap = NULL; /* first parts of files */
+    for (ES_EACH(es_file_part, p, r->m.parts)) {
+        head = p->object.offset == 0 ? p : head;
+        if (p->object.fault && p->segment && p->object.manifest != r->m.now.id && (!gap || p->segment < gap->segment))
+            gap = head;
+    }
+    const char *advice = "; restore --salvage recovers the intact events";
+    return gap ? fail_after(r, ESDB_ECORRUPT, "has a gap after", gap->object.end, advice) : 0;
+}
+
+/* Fetches a state into a hidden directory beside `directory`. */
+static int stage(struct reading *r, struct es_state *state, const char *directory) {
     size_t n = r->staged++, len = strlen(directory);
     while (len > 1 && directory[len - 1] == '/')
         len--;
     snprintf(r->paths[n], PATH_MAX, "%.*s.%s", (int)len, directory, n ? "earlier" : "fetched");
-    int rc = es_new_directory_begin(&r->stages[n], r->paths[n], es_uid(), es_is_store_file, r->err);
-    return rc < 0 ? rc : es_fetch_state(&r->f, &r->state, r->stages[n].dir, n ? r->stages[0].dir : -1, r->err);
+    int rc = es_new_directory_begin(&r->stages[n], r->paths[n], es_uid(), es_is_restored_file, r->err);
+    return rc < 0 ? rc : es_fetch(r->t, &r->m, state, r->stages[n].dir, n ? r->stages[0].dir : -1, r->err);
 }
 
-static uint64_t newest_manifest(const struct reading *r) {
-    uint64_t number = 0;
-    for (size_t i = 0; i < ES_OBJECTS(r->listing); i++)
-        if (ES_OBJECT(r->listing, i)->history == r->chosen.id && ES_OBJECT(r->listing, i)->kind == ES_MANIFEST)
-            number = ES_OBJECT(r->listing, i)->number;
-    return number;
+/* Lists the target again, and returns 1 if it has a new manifest. */
+static int has_advanced(struct reading *r) {
+    struct es_buffer listings[2] = {r->listing};
+    uint64_t newest[2] = {0};
+    int rc = es_target_list(r->t, true, &listings[1], r->err);
+    for (int i = 0; i < 2; i++)
+        for (ES_EACH(es_object, o, listings[i]))
+            newest[i] = o->history == r->chosen.id && o->kind == ES_MANIFEST ? o->stamp_us : newest[i];
+    bool differs = newest[0] != newest[1];
+    r->listing = listings[differs];
+    es_buffer_release(&listings[!differs]);
+    return rc < 0 ? rc : differs;
 }
 
 /* Fetches the newest state; directory NULL: only reads. Damage counts if no new manifest explains it. */
 static int fetch_newest(struct reading *r, const char *directory) {
-    if (HISTORIES(r) > 1)
-        es_notice("%s: reading history %" PRIx64 "; 'esdb-backup list' shows the others", r->f.target.where,
-                  r->chosen.id);
+    if (r->histories.len > sizeof r->chosen)
+        es_notice("%s: reading history %" PRIx64 "; 'esdb-backup list' shows the others", r->t->where, r->chosen.id);
+    for (ES_EACH(es_history, h, r->histories))
+        if (!h->is_complete && h->written_us > r->chosen.written_us)
+            es_notice("warning: %s: history %" PRIx64 " is newer, but has no manifest", r->t->where, h->id);
     for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
-        uint64_t number = newest_manifest(r);
         unstage(r);
-        r->f.damage.len = r->f.objects = r->f.bytes = 0;
-        r->f.has_gap = false;
         int rc = read_manifest(r, r->chosen.id);
-        if (rc == 0 && r->state.number)
-            rc = directory ? stage(r, directory) : es_fetch_state(&r->f, &r->state, -1, -1, r->err);
-        if (rc < 0 || r->f.damage.len == 0)
+        if (rc == 0 && r->m.now.id)
+            rc = directory ? stage(r, &r->m.now, directory) : es_fetch(r->t, &r->m, &r->m.now, -1, -1, r->err);
+        if (rc == 0 && is_damaged(r, true))
+            rc = has_advanced(r);
+        if (rc == 0 && !r->m.now.id)
+            return es_fail(r->err, ESDB_ECORRUPT,
+                           "%s: history %" PRIx64 " cannot be restored: its manifest is lost, damaged or not sent yet",
+                           r->t->where, r->chosen.id);
+        if (rc <= 0)
             return rc;
-        rc = es_target_list(&r->f.target, true, &r->listing, r->err);
-        if (rc < 0)
-            return rc;
-        if (newest_manifest(r) == number)
-            return r->state.number ? 0
-                                   : es_fail(r->err, ESDB_ECORRUPT, "%s: history %" PRIx64 " is unfinished or damaged",
-                                             r->f.target.where, r->chosen.id);
     }
     return es_fail(r->err, ESDB_EUNAVAILABLE,
                    "%s: is damaged, or changes faster than it can be read; stop its follower and try again",
-                   r->f.target.where);
+                   r->t->where);
 }
 
-int es_continuous_verify(const struct es_continuous *c, esdb *db, struct es_continuous_history *out,
-                         struct esdb_error *err) {
-    struct es_backup_record record = {.history = c->history};
+int es_continuous_verify(const struct es_target *t, esdb *db, struct es_history *out, struct esdb_error *err) {
+    struct es_backup_record record = {.history = t->history};
     char name[ES_NAME_SIZE];
     struct reading r;
-    if (db && (es_record_name(c->target, name) < 0 || !es_record_read(db, name, &record)))
+    if (db && (es_record_name(t->where, name) < 0 || !es_record_read(db, name, &record)))
         return es_fail(err, ESDB_ENOTFOUND,
                        "%s: has no record of a backup to %s; without -S, the target alone is verified", db->path,
-                       c->target);
-    int rc = begin(&r, c, record.history, err);
+                       t->where);
+    int rc = begin(&r, t, record.history, err);
     if (rc == 0)
         rc = fetch_newest(&r, NULL);
     if (rc == 0)
         rc = refuse_gap(&r);
-    if (rc == 0 && r.f.damage.len > 0)
-        rc = fail_after(&r, ESDB_ECORRUPT, "is damaged; its log can be restored up to", r.state.end, "");
-    if (rc == 0 && (r.state.end.index < record.index || r.state.number < record.confirmed_number))
-        rc = fail_after(&r, ESDB_ECORRUPT, "has lost its newest objects, and ends at", r.state.end, "");
-    *out = ending_at(r.chosen, &r.state);
-    out->bytes = r.f.bytes;
+    if (rc == 0 && is_damaged(&r, true))
+        rc = fail_after(&r, ESDB_ECORRUPT, "is damaged; its log can be restored up to", r.m.now.end, "");
+    if (rc == 0 && (r.m.now.end.index < record.index || r.m.now.id < record.confirmed))
+        rc = fail_after(&r, ESDB_ECORRUPT, "has lost its newest objects, and ends at", r.m.now.end, "");
+    *out = r.chosen;
+    out->end_position = r.m.now.end.position;
+    out->last_epoch_us = r.m.now.end.last_epoch_us;
     return finish(&r, rc);
 }
 
@@ -291,20 +285,12 @@ static int go_back(struct reading *r, const char *directory, const struct esdb_r
     if (db)
         rc = esdb_position_at(db, o->until_us + 1, &stop, r->err);
     esdb_close(db);
-    for (size_t i = 0; rc == 0 && i < ES_PASTS(&r->f.manifest); i++) {
-        const struct es_saved_state *s = ES_PAST(&r->f.manifest, i);
-        if (s->end.position >= stop || s->end.last_epoch_us > o->until_us) {
-            r->state = *s;
-            rc = stage(r, directory);
+    for (ES_EACH(es_state, s, r->m.past))
+        if (rc == 0 && (s->end.position >= stop || s->end.last_epoch_us > o->until_us)) {
+            rc = stage(r, s, directory);
             return rc < 0 ? rc : refuse_gap(r);
         }
-    }
     return rc;
-}
-
-static int add_archives(void *context, esdb *db, bool is_cut, struct esdb_error *err) {
-    struct reading *r = context;
-    return es_fetch_archives(&r->f, &r->state, is_cut, db, err);
 }
 
 /* Finds out before the download whether the destination will do. */
@@ -320,27 +306,27 @@ static int check_destination(const char *directory, struct esdb_error *err) {
 static int restore_staged(struct reading *r, const char *directory, const struct esdb_restore_options *o,
                           const struct esdb_verify_options *losses, struct esdb_backup_result *out) {
     const char *staged = r->stages[r->staged - 1].temporary;
-    const struct es_fetched fetched = {r->staged > 1 ? r->stages[0].temporary : NULL, add_archives, r};
+    const struct es_fetched fetched = {r->staged > 1 ? r->stages[0].temporary : NULL};
     struct esdb_error why = {0};
     int rc = es_restore_fetched(staged, directory, o, losses, &fetched, out, &why);
     if (rc < 0 && strncmp(why.text, staged, strlen(staged)) == 0) {
-        es_fail(r->err, ESDB_EUSAGE, "%s%s", r->f.target.where, why.text + strlen(staged));
+        es_fail(r->err, ESDB_EUSAGE, "%s%s", r->t->where, why.text + strlen(staged));
         r->err->code = rc;
     }
     out->copied = out->segments;
     out->linked = out->cloned = 0;
     out->new_bytes = out->bytes;
-    if (rc == 0 && (r->f.is_short || r->f.has_gap))
+    if (rc == 0 && is_damaged(r, false))
         return fail_after(r, ESDB_EINCOMPLETE, "is incomplete; restored up to",
                           (struct es_log_end){.position = out->end_position, .last_epoch_us = out->last_epoch_us}, "");
     return es_pass_on(r->err, rc, &why);
 }
 
-int es_continuous_restore(const struct es_continuous *c, const char *directory, const struct esdb_restore_options *o,
+int es_continuous_restore(const struct es_target *t, const char *directory, const struct esdb_restore_options *o,
                           const struct esdb_verify_options *losses, struct esdb_backup_result *out,
                           struct esdb_error *err) {
     struct reading r;
-    int rc = begin(&r, c, c->history, err);
+    int rc = begin(&r, t, t->history, err);
     if (rc == 0)
         rc = check_destination(directory, err);
     if (rc == 0)

@@ -2,21 +2,10 @@
 #ifndef ES_OPS_CONTINUOUS_BACKUP_H
 #define ES_OPS_CONTINUOUS_BACKUP_H
 
-#include "libcore/base/buffer.h"
-#include "libcore/esdb.h"
-#include "libcore/os/archive_calls.h"
-
-struct es_continuous {
-    const char *target; /* a directory, or "exec:CMD" */
-    struct es_command_limits limits;
-    uint64_t history;                                               /* to restore, verify or forget; 0: the newest */
-    uint64_t keep_us;                                               /* for a follower */
-    void (*progress)(void *context, uint64_t done, uint64_t total); /* in bytes; total 0: unknown */
-    void *context;
-};
+#include "libcore/continuous/target.h"
 
 /* A history at a target. */
-struct es_continuous_history {
+struct es_history {
     uint64_t id, incarnation, written_us;
     uint64_t end_position, last_epoch_us;
     uint64_t objects, bytes; /* uncompressed */
@@ -31,33 +20,32 @@ struct es_continuous_history {
 struct es_backup_follower;
 
 /* Borrows both arguments. NULL: no memory. */
-struct es_backup_follower *es_backup_follower_new(const char *store, const struct es_continuous *c);
+struct es_backup_follower *es_backup_follower_new(const char *store, const struct es_target *t);
 void es_backup_follower_free(struct es_backup_follower *f);
 
 /* Backs up what is committed. Returns 1 if the target does not show it yet: call again. Errors may pass, except for
  * ESDB_EUSAGE, ESDB_ECONFLICT (the target is another store's, or has its follower) and ESDB_ECORRUPT (of the store). */
-int es_backup_follower_send(struct es_backup_follower *f, struct es_continuous_history *out, struct esdb_error *err);
+int es_backup_follower_send(struct es_backup_follower *f, struct es_history *out, struct esdb_error *err);
 
-/* Deletes objects that are no longer needed: a few, and more until es_monotonic_ms() reaches the deadline. */
+/* After a success, deletes unneeded objects: a few, and more until es_monotonic_ms() reaches the deadline. */
 int es_backup_follower_tidy(struct es_backup_follower *f, uint64_t deadline, struct esdb_error *err);
 
 /* ---- backup_target.c: each missing or damaged object is named in a notice ---- */
 
 bool es_is_continuous(const char *target);
 
-/* Adds struct es_continuous_history to `out`: each history, followed by its earlier states. */
-int es_continuous_list(const struct es_continuous *c, struct es_buffer *out, struct esdb_error *err);
+/* Adds struct es_history to `out`: each history, followed by its earlier states. */
+int es_continuous_list(const struct es_target *t, struct es_buffer *out, struct esdb_error *err);
 
 /* As esdb_restore(), or as esdb_salvage() if there are `losses`. After ESDB_EINCOMPLETE the store exists. */
-int es_continuous_restore(const struct es_continuous *c, const char *directory, const struct esdb_restore_options *o,
+int es_continuous_restore(const struct es_target *t, const char *directory, const struct esdb_restore_options *o,
                           const struct esdb_verify_options *losses, struct esdb_backup_result *out,
                           struct esdb_error *err);
 
 /* Reads every object of a history. With a store, checks its history, which must have all that was reported to it. */
-int es_continuous_verify(const struct es_continuous *c, esdb *db, struct es_continuous_history *out,
-                         struct esdb_error *err);
+int es_continuous_verify(const struct es_target *t, esdb *db, struct es_history *out, struct esdb_error *err);
 
 /* ESDB_ECONFLICT: it is the newest one. */
-int es_continuous_forget(const struct es_continuous *c, struct es_continuous_history *out, struct esdb_error *err);
+int es_continuous_forget(const struct es_target *t, struct es_history *out, struct esdb_error *err);
 
 #endif
