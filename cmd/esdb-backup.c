@@ -84,15 +84,16 @@ static const struct cmd_tool tool = {
                 CMD_STATUS(9) | CMD_STATUS(6) | CMD_STATUS(7),
 };
 
+enum action { RESTORE, LIST, FORGET, CHECK, VERIFY, FOLLOW, TAR, BACK_UP };
+
 /* The parsed command line. */
 struct request {
-    bool copy, verify, quiet, json, restore, has_to, salvage, compress;
+    enum action action;
+    bool quiet, json, salvage, compress, is_continuous;
     struct esdb_codec codec;
-    const char *tar, *name;
-    struct esdb_restore_options to;
+    const char *tar;
     struct cmd_progress progress;
-    bool list, forget;
-    struct es_target continuous; /* target NULL: the backup is an ordinary one */
+    struct es_target backup; /* of either kind */
 };
 
 static void show_progress(void *context, uint64_t done, uint64_t total) {
@@ -102,14 +103,14 @@ static void show_progress(void *context, uint64_t done, uint64_t total) {
 static int finish(struct request *q, int rc, const struct esdb_backup_result *r, const struct esdb_error *err) {
     cmd_progress_end(&q->progress);
     if (rc != 0)
-        return q->salvage || q->continuous.where ? cmd_report(rc, err) : cmd_backup_report(rc, err);
+        return q->salvage || q->is_continuous ? cmd_report(rc, err) : cmd_backup_report(rc, err);
     if (!q->quiet)
-        cmd_backup_summary(r, q->restore, q->json);
+        cmd_backup_summary(r, q->action == RESTORE, q->json);
     return 0;
 }
 
 static int back_up(struct request *q, const char *target) {
-    struct esdb_backup_options o = {.copy = q->copy, .progress = show_progress, .context = &q->progress};
+    struct esdb_backup_options o = {.copy = cmd_has("copy"), .progress = show_progress, .context = &q->progress};
     struct esdb_backup_result r = {0};
     struct esdb_error err = {0};
     esdb *db;
@@ -125,21 +126,6 @@ static int back_up(struct request *q, const char *target) {
     status = finish(q, rc, &r, &err);
     cmd_leave_store(db);
     return status;
-}
-
-/* Returns 9 after a message if the store had more events at that time, which retention has also removed from the
- * backup. */
-static int check_restored(const char *backup, uint64_t end_position) {
-    struct esdb_error err = {0};
-    esdb *db;
-    int rc = esdb_open(backup, ESDB_READ, &db, &err);
-    if (rc == 0) {
-        rc = esdb_restorable(db, end_position, &err);
-        esdb_close(db);
-    }
-    if (rc == 1)
-        cmd_message("--to: restored without some events: %s", err.text);
-    return rc == 1 ? ES_EXIT_INCOMPLETE : cmd_report(rc, &err);
 }
 
 static int is_trusted_issuer(void *context, const struct esdb_access_entry *e) {
@@ -166,24 +152,6 @@ static int check_revocations(const char *target) {
     return rc < 0 ? cmd_report(rc, &err) : 0;
 }
 
-static int restore(struct request *q, const char *backup, const char *target) {
-    struct esdb_backup_result r = {0};
-    struct esdb_error err = {0};
-    q->to.copy = q->copy;
-    cmd_progress_begin(&q->progress, "restored");
-    int rc = q->continuous.where ? es_continuous_restore(&q->continuous, target, &q->to, NULL, &r, &err)
-                                 : esdb_restore(backup, target, &q->to, &r, &err);
-    bool lacks_records = rc == ESDB_EINCOMPLETE; /* the store is there all the same */
-    int status = finish(q, lacks_records ? 0 : rc, &r, &err);
-    if (status == 0 && !q->to.erasures)
-        cmd_backup_tell_erasures(target, !q->quiet && !q->json);
-    if (status == 0 && !q->to.erasures)
-        status = check_revocations(target);
-    if (status == 0 && q->has_to && !q->continuous.where)
-        status = check_restored(backup, r.end_position);
-    return status == 0 && lacks_records ? cmd_report(rc, &err) : status;
-}
-
 static int show_loss(void *context, const struct esdb_finding *f) {
     ++*(uint64_t *)context;
     if (f->file[0])
@@ -193,18 +161,24 @@ static int show_loss(void *context, const struct esdb_finding *f) {
     return 0;
 }
 
-static int salvage(struct request *q, const char *damaged, const char *target) {
+static int restore(struct request *q, const char *target) {
     struct esdb_backup_result r = {0};
     struct esdb_error err = {0};
     uint64_t losses = 0;
-    const struct esdb_verify_options o = {.finding = show_loss, .context = &losses};
+    const struct cmd_limit to = cmd_limit("to");
+    const struct esdb_verify_options salvage = {.finding = show_loss, .context = &losses};
+    const struct es_restoring how = {.o = {cmd_has("copy"), to.position, to.until_us, cmd_text("erasures")},
+                                     .salvage = q->salvage ? &salvage : NULL,
+                                     .checks_past = true};
     cmd_progress_begin(&q->progress, "restored");
-    int rc = q->continuous.where ? es_continuous_restore(&q->continuous, target, &q->to, &o, &r, &err)
-                                 : esdb_salvage(damaged, target, q->to.erasures, &o, &r, &err);
-    losses += rc == ESDB_EINCOMPLETE;
-    int status = finish(q, rc == ESDB_EINCOMPLETE ? 0 : rc, &r, &err);
-    if (status == 0 && !q->to.erasures)
+    int rc = es_restore_from(&q->backup, target, &how, &r, &err);
+    int status = finish(q, rc == ESDB_EINCOMPLETE ? 0 : rc, &r, &err); /* the store is there all the same */
+    if (status == 0 && !how.o.erasures)
         cmd_backup_tell_erasures(target, !q->quiet && !q->json);
+    if (status == 0 && !how.o.erasures && !q->salvage)
+        status = check_revocations(target);
+    if (status == 0)
+        status = cmd_report(rc, &err);
     return status == 0 && losses > 0 ? ES_EXIT_INCOMPLETE : status;
 }
 
@@ -222,30 +196,63 @@ static void apply_suffix(struct request *q) {
                     is_lz4 ? "lz4" : "zstd");
 }
 
-static void check_not_a_file(const char *backup) {
-    struct stat st;
-    if (stat(backup, &st) == 0 && S_ISREG(st.st_mode))
-        cmd_usage_error("%s: not a directory; extract a tar archive first, with tar -xf", backup);
+/* Returns the action. Rejects the options and operands that it does not take. */
+static enum action check_form(const struct cmd_args *args, bool is_continuous) {
+    const char *word = args->count > 0 ? args->operands[0] : "";
+    const bool restores = strcmp(word, "restore") == 0;
+    const struct form {
+        bool applies;
+        enum action action;
+        int operands;
+        const char *name, *usage, *options, *if_continuous, *if_ordinary;
+    } forms[] = {
+        {restores && cmd_has("salvage"), RESTORE, 3, "--salvage", "DAMAGED and TARGET", "salvage erasures quiet json",
+         "history", ""},
+        {restores, RESTORE, 3, "restore", "BACKUP and TARGET", "to erasures quiet json", "history", "copy"},
+        /* A single operand is a directory, even if it is named list or forget. */
+        {args->count > 1 && strcmp(word, "list") == 0, LIST, 2, "list", "one TARGET", "json", "", ""},
+        {args->count > 1 && strcmp(word, "forget") == 0, FORGET, 3, "forget", "TARGET and HISTORY", "quiet json", "",
+         ""},
+        {cmd_has("check"), CHECK, 0, "--check", "no TARGET", "check quiet store", "", ""},
+        {cmd_has("verify"), VERIFY, 1, "--verify", "one BACKUP", "verify quiet json", "history store", ""},
+        {cmd_has("follow"), FOLLOW, 1, "--follow", "one TARGET", "follow once interval keep quiet json store", "", ""},
+        {cmd_has("tar"), TAR, 0, "--tar", "no TARGET", "tar name compress quiet json store", "", ""},
+        {true, BACK_UP, 1, "an ordinary backup", "one TARGET", "copy quiet json store", "", ""},
+    };
+    const struct form *form = forms;
+    while (!form->applies)
+        form++;
+    if (args->count == 2 && strcmp(word, "verify") == 0)
+        cmd_usage_error("unknown action 'verify'; use --verify BACKUP");
+    if (args->count != form->operands)
+        cmd_usage_error("%s takes %s", form->name, form->usage);
+    for (const struct es_option_group *g = groups; g->title; g++)
+        for (const struct es_option *o = g->options; o->name; o++) {
+            if (!cmd_was_given(o->name) || es_has_word(form->options, o->name) || es_has_word("color timeout", o->name))
+                continue;
+            if (!es_has_word(form->if_continuous, o->name) && !es_has_word(form->if_ordinary, o->name))
+                cmd_usage_error("--%s cannot be used with %s", o->name, form->name);
+            if (es_has_word(form->if_continuous, o->name) != is_continuous)
+                cmd_usage_error("%s: --%s requires %s backup", form->name, o->name,
+                                is_continuous ? "an ordinary" : "a continuous");
+        }
+    return form->action;
 }
 
-static void parse(struct request *q, const struct cmd_args *args) {
-    q->copy = cmd_has("copy");
-    q->salvage = cmd_has("salvage");
-    q->verify = cmd_has("verify");
-    q->quiet = cmd_has("quiet");
-    q->json = cmd_has("json");
-    q->tar = cmd_text("tar");
-    q->name = cmd_text("name");
-    q->compress = cmd_has("compress");
-    for (const struct cmd_given *g = cmd_first("compress"); g; g = cmd_next(g))
-        if (g->operand_after && esdb_codec_parse(g->operand_after, &q->codec, NULL) == 0)
-            cmd_usage_error("--compress: write --compress=%s", g->operand_after);
-    q->codec = cmd_codec("compress");
-    struct cmd_limit to = cmd_limit("to");
-    q->to = (struct esdb_restore_options){.to_position = to.position, .until_us = to.until_us};
-    q->to.erasures = cmd_text("erasures");
-    q->has_to = cmd_has("to");
-    q->restore = args->count > 0 && strcmp(args->operands[0], "restore") == 0;
+/* Points out operands that were probably meant as something else. */
+static void check_place(const struct request *q) {
+    const char *where = q->backup.where;
+    struct stat st;
+    bool exists = stat(where, &st) == 0, is_command = fmt_begins(where, "exec:");
+    if ((q->action == RESTORE || q->action == VERIFY) && exists && S_ISREG(st.st_mode))
+        cmd_usage_error("%s: not a directory; extract a tar archive first, with tar -xf", where);
+    if (q->action == BACK_UP && q->is_continuous && (strchr(where, ' ') || !is_command))
+        cmd_usage_error("%s: is the target of a continuous backup; use --follow, or --follow --once", where);
+    bool is_remote = !exists && (is_command ? strcmp(where, "exec:") == 0 : where[strcspn(where, ":/")] == ':');
+    if (is_remote && q->action != BACK_UP)
+        cmd_usage_error("%s: write 'exec:esdb-rclone REMOTE:PATH' for a remote, or ./%s for a directory", where, where);
+    if (cmd_has("timeout") && (!is_command || !q->is_continuous || q->action == BACK_UP))
+        cmd_usage_error("--timeout requires a continuous backup at exec:CMD");
 }
 
 static uint64_t parse_history(const char *text) {
@@ -254,99 +261,32 @@ static uint64_t parse_history(const char *text) {
     return text ? strtoull(text, NULL, 16) : 0;
 }
 
-/* A single operand is a directory, even if it is named list or forget. */
-static void parse_continuous(struct request *q, const struct cmd_args *args) {
-    struct es_target *t = &q->continuous;
-    q->list = args->count > 1 && strcmp(args->operands[0], "list") == 0;
-    q->forget = args->count > 1 && strcmp(args->operands[0], "forget") == 0;
-    const char *target = args->count > 0 ? args->operands[args->count > 1] : "";
-    *t = (struct es_target){.limits.stop = &cmd_stopped, .progress = show_progress, .context = &q->progress};
-    if (q->list || q->forget || cmd_has("follow") || ((q->restore || q->verify) && es_is_continuous(target)))
-        t->where = target;
-    else if (args->count == 1 && es_is_continuous(target) && (strchr(target, ' ') || !fmt_begins(target, "exec:")))
-        cmd_usage_error("%s: is the target of a continuous backup; use --follow, or --follow --once", target);
-    if (t->where && (strcmp(target, "exec:") == 0 || (!fmt_begins(target, "exec:") && strstr(target, "://"))))
-        cmd_usage_error("%s: unsupported target; use a directory, or 'exec:esdb-rclone REMOTE:PATH'", target);
-    bool is_absent = target[0] && !fmt_begins(target, "exec:") && stat(target, &(struct stat){0}) < 0;
-    if (is_absent && t->where && target[strcspn(target, ":/")] == ':')
-        cmd_usage_error("%s: write 'exec:esdb-rclone %s' for a remote, or ./%s for a directory", target, target,
-                        target);
-    if (is_absent && q->verify && cmd_store_given())
-        cmd_usage_error("%s: no such backup", target);
-    t->limits.timeout_ms = cmd_milliseconds_in("timeout", 1, 86400000, TIMEOUT_MS, "from 1ms to 24h");
-    t->keep_us = cmd_has("keep") ? cmd_age("keep") : KEEP_MS * 1000;
-    t->history = parse_history(q->forget && args->count == 3 ? args->operands[2] : cmd_text("history"));
-}
-
-static void allow_only(const char *what, const char *allowed) {
-    for (const struct es_option_group *g = groups; g->title; g++)
-        for (const struct es_option *o = g->options; o->name; o++)
-            if (cmd_was_given(o->name) && !es_has_word(allowed, o->name) && strcmp(o->name, "color") != 0)
-                cmd_usage_error("--%s cannot be used with %s", o->name, what);
-}
-
-static void check_continuous(const struct request *q, const struct cmd_args *args) {
-    const struct {
-        bool applies;
-        int operands;
-        const char *name, *usage, *options;
-    } forms[] =
-        {
-            {cmd_has("check"), 0, "--check", "no TARGET", "check quiet store"},
-            {q->list, 2, "list", "one TARGET", "json timeout"},
-            {q->forget, 3, "forget", "TARGET and HISTORY", "quiet json timeout"},
-            {q->restore && q->salvage, 3, "--salvage", "DAMAGED and TARGET",
-             "salvage erasures quiet json timeout history"},
-            {q->restore, 3, "restore from such a target", "BACKUP and TARGET",
-             "to erasures quiet json timeout history"},
-            {q->verify, 1, "--verify", "one BACKUP", "verify quiet json timeout history store"},
-            {true, 1, "--follow", "one TARGET", "follow once interval keep quiet json timeout store"},
-        },
-      *form = forms;
-    while (!form->applies)
-        form++;
-    if (args->count != form->operands)
-        cmd_usage_error("%s: expected %s", form->name, form->usage);
-    allow_only(form->name, form->options);
-    cmd_refuse_both("once", "interval");
-    if (cmd_has("history") && cmd_store_given())
-        cmd_usage_error("--history cannot be used with --store");
-    if (cmd_has("timeout") && !fmt_begins(q->continuous.where, "exec:"))
-        cmd_usage_error("--timeout requires a target of the form exec:CMD");
-}
-
-/* Rejects invalid combinations of options and operands. */
-static void check(const struct request *q, const struct cmd_args *args) {
-    static const char *const not_for_restore[] = {"tar", "name", "verify", "store"};
-    if (cmd_first_of(continuous_options))
-        cmd_usage_error("%s can only be used with a continuous backup (--follow)",
-                        cmd_first_of(continuous_options)->option);
-    if (q->restore && args->count != 3)
-        cmd_usage_error("restore: expected BACKUP and TARGET");
-    for (size_t i = 0; q->restore && i < sizeof not_for_restore / sizeof *not_for_restore; i++)
-        if (cmd_was_given(not_for_restore[i]))
-            cmd_usage_error("--%s cannot be used with restore", not_for_restore[i]);
-    if (!q->restore && cmd_first_of(restore_options))
-        cmd_usage_error("%s can only be used with restore", cmd_first_of(restore_options)->option);
-    if (q->salvage && (q->has_to || q->copy))
-        cmd_usage_error("--salvage cannot be used with --to or --copy");
-    if (q->verify && (q->tar || q->name || q->copy || cmd_store_given()))
-        cmd_usage_error("--verify can only be combined with --json and --quiet");
-    if (q->verify && args->count != 1)
-        cmd_usage_error("--verify: missing BACKUP");
-    if (q->tar && args->count > 0)
-        cmd_usage_error("--tar and TARGET are mutually exclusive");
-    if (q->tar && q->copy)
-        cmd_usage_error("--copy cannot be used with --tar");
-    cmd_require("name", "tar");
+static void parse(struct request *q, const struct cmd_args *args) {
+    struct es_target *t = &q->backup;
+    q->salvage = cmd_has("salvage");
+    q->quiet = cmd_has("quiet");
+    q->json = cmd_has("json");
+    q->tar = cmd_text("tar");
+    q->compress = cmd_has("compress");
+    for (const struct cmd_given *g = cmd_first("compress"); g; g = cmd_next(g))
+        if (g->operand_after && esdb_codec_parse(g->operand_after, &q->codec, NULL) == 0)
+            cmd_usage_error("--compress: write --compress=%s", g->operand_after);
+    q->codec = cmd_codec("compress");
     if (q->compress && !q->tar)
         cmd_usage_error("--compress requires --tar; a directory has the segments as they are in the store");
-    if (!q->tar && args->count == 0)
-        cmd_usage_error("missing TARGET");
-    if (args->count == 2 && strcmp(args->operands[0], "verify") == 0)
-        cmd_usage_error("unknown action 'verify'; use --verify BACKUP");
-    if (!q->restore && !q->verify && args->count > 1)
-        cmd_usage_error("only one TARGET is allowed (for a backup named 'restore', use ./restore)");
+    cmd_require("name", "tar");
+    cmd_refuse_both("once", "interval");
+    cmd_refuse_both("history", "store");
+    *t = (struct es_target){.limits.stop = &cmd_stopped, .progress = show_progress, .context = &q->progress};
+    t->where = args->count > 0 ? args->operands[args->count > 1] : "";
+    q->is_continuous = es_is_continuous(t->where);
+    q->action = check_form(args, q->is_continuous);
+    t->limits.timeout_ms = cmd_milliseconds_in("timeout", 1, 86400000, TIMEOUT_MS, "from 1ms to 24h");
+    t->keep_us = cmd_has("keep") ? cmd_age("keep") : KEEP_MS * 1000;
+    t->history = parse_history(q->action == FORGET ? args->operands[2] : cmd_text("history"));
+    check_place(q);
+    if (q->tar)
+        apply_suffix(q);
 }
 
 int main(int argc, char **argv) {
@@ -356,27 +296,21 @@ int main(int argc, char **argv) {
 
     cmd_begin(&tool, &args, argc, argv);
     parse(&q, &args);
-    parse_continuous(&q, &args);
-    (q.continuous.where || cmd_has("check") ? check_continuous : check)(&q, &args);
-    if (q.restore || q.verify)
-        check_not_a_file(args.operands[q.restore ? 1 : 0]);
-    if (q.tar)
-        apply_suffix(&q);
-    if (q.restore)
-        status = (q.salvage ? salvage : restore)(&q, args.operands[1], args.operands[2]);
-    else if (cmd_has("check"))
+    if (q.action == RESTORE)
+        status = restore(&q, args.operands[2]);
+    else if (q.action == CHECK)
         status = cmd_backup_check_age(cmd_value("check", es_parse_age, 0));
-    else if (q.list)
-        status = cmd_backup_list(&q.continuous);
-    else if (q.forget)
-        status = cmd_backup_forget(&q.continuous);
-    else if (q.continuous.where)
-        status = (q.verify ? cmd_backup_drill : cmd_backup_follow)(&q.continuous);
-    else if (q.verify)
-        status = cmd_backup_verify(args.operands[0], q.json, q.quiet);
-    else if (q.tar)
-        status = cmd_backup_tar(q.tar, q.name, q.compress ? &q.codec : NULL, q.json, q.quiet);
+    else if (q.action == LIST)
+        status = cmd_backup_list(&q.backup);
+    else if (q.action == FORGET)
+        status = cmd_backup_forget(&q.backup);
+    else if (q.action == FOLLOW)
+        status = cmd_backup_follow(&q.backup);
+    else if (q.action == VERIFY)
+        status = q.is_continuous ? cmd_backup_drill(&q.backup) : cmd_backup_verify(q.backup.where, q.json, q.quiet);
+    else if (q.action == TAR)
+        status = cmd_backup_tar(q.tar, cmd_text("name"), q.compress ? &q.codec : NULL, q.json, q.quiet);
     else
-        status = back_up(&q, args.operands[0]);
+        status = back_up(&q, q.backup.where);
     return cmd_finish(status);
 }

@@ -1,6 +1,5 @@
 /* backup_continuous.c: esdb-backup --follow, list, forget and --check, and --verify of such a target. */
 #include <inttypes.h>
-#include <poll.h>
 
 #include "cmd/backup/backup_actions.h"
 #include "cmd/process/notify.h"
@@ -52,7 +51,7 @@ static int conclude(const struct es_target *t, int rc, const char *what, const s
 
 static void sleep_until(uint64_t ms) {
     for (uint64_t now = es_monotonic_ms(); now < ms && !cmd_stopped; now = es_monotonic_ms())
-        poll(NULL, 0, (int)(ms - now < 1000 ? ms - now : 1000));
+        es_sleep_ms((int)(ms - now < 1000 ? ms - now : 1000));
 }
 
 static int send_all(struct es_backup_follower *f, struct es_history *h, struct esdb_error *err) {

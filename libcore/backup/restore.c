@@ -35,11 +35,11 @@
 #include "libcore/retention/replay_erasures.h"
 #include "libcore/token/access.h"
 
+#define LACKS_EVENTS "--to: restored without some events: %s"
+
 struct restore {
     esdb *from;
-    const struct esdb_restore_options *o;
-    const struct esdb_verify_options *salvage; /* receives the losses; NULL: damage is an error */
-    const struct es_fetched *fetched;          /* NULL: an ordinary backup */
+    struct es_restoring how;
     struct esdb_backup_result r;
     struct es_horizon visible;
     uint64_t stop; /* position after the last wanted event */
@@ -65,16 +65,16 @@ static int fail(struct restore *x, int rc, const char *what) {
 
 static int find_stop(struct restore *x) {
     uint64_t stop = x->visible.end_position, by_time = UINT64_MAX;
-    if (x->o->to_position != UINT64_MAX && x->o->to_position >= stop)
+    if (x->how.o.to_position != UINT64_MAX && x->how.o.to_position >= stop)
         return es_fail(x->err, ESDB_ENOTFOUND, "%s: has no position %llu, it ends before %llu", x->from->path,
-                       (unsigned long long)x->o->to_position, (unsigned long long)stop);
-    if (x->o->until_us < UINT64_MAX) {
-        int rc = esdb_position_at(x->from, x->o->until_us + 1, &by_time, x->err);
+                       (unsigned long long)x->how.o.to_position, (unsigned long long)stop);
+    if (x->how.o.until_us < UINT64_MAX) {
+        int rc = esdb_position_at(x->from, x->how.o.until_us + 1, &by_time, x->err);
         if (rc < 0)
             return rc;
     }
-    if (x->o->to_position != UINT64_MAX)
-        stop = x->o->to_position + 1;
+    if (x->how.o.to_position != UINT64_MAX)
+        stop = x->how.o.to_position + 1;
     x->stop = by_time < stop ? by_time : stop;
     x->cuts = x->stop < x->visible.end_position;
     return 0;
@@ -253,20 +253,20 @@ static int restore_sealed(struct restore *x, uint64_t name, uint64_t next) {
     struct es_backup_segment s = {0};
     enum es_taken how;
     es_segment_name(name, ES_NAME_LOG, file);
-    int rc = es_take_file(x->from, x->from->log, file, x->log, x->o->copy, &how);
+    int rc = es_take_file(x->from, x->from->log, file, x->log, x->how.o.copy, &how);
     if (rc < 0)
         return fail(x, rc, file);
-    if (x->fetched)
+    if (x->how.is_fetched)
         rc = pass_checked(x, file, next, &s);
     else
         rc = es_check_segment_file(x->log, x->from->path, x->settings.user.store_id, name, NULL, &x->end, &s, x->err);
     if (rc < 0)
         return rc;
     const struct es_backup_segment *was = x->has_manifest ? es_manifest_find(&x->manifest, name) : NULL;
-    if (x->has_manifest && !x->fetched && (!was || was->digest != s.digest || was->size != s.size))
+    if (x->has_manifest && !x->how.is_fetched && (!was || was->digest != s.digest || was->size != s.size))
         return es_fail_at(x->err, ESDB_ECORRUPT, file, 0, "%s/log/%s: differs from what was backed up", x->from->path,
                           file);
-    es_take_index(x->from, x->from->log, name, x->log, x->o->copy);
+    es_take_index(x->from, x->from->log, name, x->log, x->how.o.copy);
     es_count_segment(&x->r, how, s.size);
     return 0;
 }
@@ -330,12 +330,13 @@ static int tell_lost(void *context, const struct esdb_finding *f) {
 static int replace_lost_records(struct restore *x) {
     const struct esdb_verify_options told = {.finding = tell_lost, .context = x};
     esdb *db;
-    if (!x->cuts && !x->salvage)
+    if (!x->cuts && !x->how.salvage)
         return 0;
     int rc = esdb_open(x->place.temporary, ESDB_APPEND, &db, x->err);
     if (rc < 0)
         return rc;
-    rc = es_lost_records_replace(x->from, db, &x->end, x->salvage != NULL, x->salvage ? x->salvage : &told, x->err);
+    rc = es_lost_records_replace(x->from, db, &x->end, x->how.salvage != NULL, x->how.salvage ? x->how.salvage : &told,
+                                 x->err);
     esdb_close(db);
     return rc;
 }
@@ -377,16 +378,16 @@ static int erase_again(struct restore *x) {
     int rc = esdb_open(x->place.temporary, ESDB_APPEND, &db, x->err);
     if (rc < 0)
         return rc;
-    if (x->fetched)
+    if (x->how.is_fetched)
         rc = take_archives(x, db);
     if (rc == 0 && x->cuts)
         rc = take_decisions(x, x->from, db, &changed);
     if (rc == 0 && x->cuts)
         rc = es_truncations_take(x->from, db, x->stop, x->err);
-    if (rc == 0 && x->fetched && x->fetched->newer)
-        rc = take_decisions_at(x, x->fetched->newer, db, &changed);
-    if (rc == 0 && x->o->erasures)
-        rc = take_decisions_at(x, x->o->erasures, db, &changed);
+    if (rc == 0 && x->how.newer)
+        rc = take_decisions_at(x, x->how.newer, db, &changed);
+    if (rc == 0 && x->how.o.erasures)
+        rc = take_decisions_at(x, x->how.o.erasures, db, &changed);
     if (rc == 0 && changed)
         rc = compact_log(db, x->err);
     if (rc == 0 && changed)
@@ -397,14 +398,14 @@ static int erase_again(struct restore *x) {
 
 static int copy_log(struct restore *x) {
     int rc = 0;
-    if (x->salvage)
-        return es_salvage(x->from, x->manifest.end_position, x->log, x->salvage, &x->end, &x->r, x->err);
+    if (x->how.salvage)
+        return es_salvage(x->from, x->manifest.end_position, x->log, x->how.salvage, &x->end, &x->r, x->err);
     for (size_t i = 0; rc == 0 && i < x->last; i++)
         rc = restore_sealed(x, x->names[i], x->names[i + 1]);
     if (rc == 0)
         rc = restore_last(x);
     if (rc == 0)
-        es_take_tables(x->from, x->tables, x->names[x->last], x->o->copy);
+        es_take_tables(x->from, x->tables, x->names[x->last], x->how.o.copy);
     return rc;
 }
 
@@ -476,7 +477,7 @@ static int restore(struct restore *x, const char *backup, const char *target, st
     if (rc < 0)
         return rc;
     x->has_manifest = x->from->settings.backup;
-    if (!x->salvage)
+    if (!x->how.salvage)
         rc = choose_end(x);
     else if (x->has_manifest) /* only tells where the log ended, so salvaging can do without it */
         (void)es_manifest_load(x->from->dir, backup, &x->manifest, NULL);
@@ -485,7 +486,8 @@ static int restore(struct restore *x, const char *backup, const char *target, st
     if (rc == 0)
         rc = into_place(x, target);
     struct esdb_error why = {0};
-    bool lacks_events = rc == 0 && x->fetched && x->cuts && esdb_restorable(x->from, x->end.position, &why) != 0;
+    if (rc == 0 && x->how.checks_past && x->cuts)
+        rc = es_pass_on(x->err, esdb_restorable(x->from, x->end.position, &why), &why);
     esdb_close(x->from);
     free(x->names);
     es_manifest_release(&x->manifest);
@@ -494,29 +496,27 @@ static int restore(struct restore *x, const char *backup, const char *target, st
     x->r.end_position = x->end.position;
     x->r.last_epoch_us = x->end.last_epoch_us;
     *out = x->r;
-    if (lacks_events)
-        return es_fail(x->err, ESDB_EINCOMPLETE, "%s: restored without some events: %s", target, why.text);
+    if (rc == 1 && x->lost_records == 0)
+        return es_fail(x->err, ESDB_EINCOMPLETE, LACKS_EVENTS, why.text);
+    if (rc == 1)
+        es_notice(LACKS_EVENTS, why.text);
     if (x->lost_records > 0)
         return es_fail(x->err, ESDB_EINCOMPLETE, "%s: restored without the records of %llu system stream%s", target,
                        (unsigned long long)x->lost_records, x->lost_records == 1 ? "" : "s");
     return 0;
 }
 
-int esdb_restore(const char *backup, const char *target, const struct esdb_restore_options *o,
-                 struct esdb_backup_result *out, struct esdb_error *err) {
-    return restore(&(struct restore){.o = o, .err = err, .log = -1, .tables = -1}, backup, target, out);
+int es_restore(const char *backup, const char *target, const struct es_restoring *how, struct esdb_backup_result *out,
+               struct esdb_error *err) {
+    return restore(&(struct restore){.how = *how, .err = err, .log = -1, .tables = -1}, backup, target, out);
 }
 
-int es_restore_fetched(const char *backup, const char *target, const struct esdb_restore_options *o,
-                       const struct esdb_verify_options *losses, const struct es_fetched *fetched,
-                       struct esdb_backup_result *out, struct esdb_error *err) {
-    struct restore x = {.o = o, .salvage = losses, .fetched = fetched, .err = err, .log = -1, .tables = -1};
-    return restore(&x, backup, target, out);
+int esdb_restore(const char *backup, const char *target, const struct esdb_restore_options *o,
+                 struct esdb_backup_result *out, struct esdb_error *err) {
+    return es_restore(backup, target, &(struct es_restoring){.o = *o}, out, err);
 }
 
 int esdb_salvage(const char *damaged, const char *target, const char *erasures,
                  const struct esdb_verify_options *losses, struct esdb_backup_result *out, struct esdb_error *err) {
-    const struct esdb_restore_options o = {.erasures = erasures};
-    struct restore x = {.o = &o, .salvage = losses, .err = err, .log = -1, .tables = -1};
-    return restore(&x, damaged, target, out);
+    return es_restore(damaged, target, &(struct es_restoring){.o.erasures = erasures, .salvage = losses}, out, err);
 }

@@ -1,18 +1,19 @@
-/* restore.h: restores from a backup that was just fetched from the target of a continuous one. */
+/* restore.h: every kind of restore, with the choices that the public functions lack. */
 #ifndef ES_BACKUP_RESTORE_H
 #define ES_BACKUP_RESTORE_H
 
 #include "libcore/esdb.h"
 
-struct es_fetched {
-    const char *newer; /* a later state, whose erasures and revocations apply; NULL: none */
+struct es_restoring {
+    struct esdb_restore_options o;
+    const struct esdb_verify_options *salvage; /* receives the losses; NULL: damage is an error */
+    bool checks_past;  /* ESDB_EINCOMPLETE also if events that the store had at that end were removed since */
+    bool is_fetched;   /* from a continuous backup: it has archives, and its sealed segments are checked and durable */
+    const char *newer; /* a later state of that, whose erasures and revocations apply; NULL: none */
 };
 
-/* As esdb_restore(), or as esdb_salvage() if there are `losses`, but takes sealed segments to be checked and durable.
- * ESDB_EINCOMPLETE also if retention has removed events that the store had at that end. */
-int es_restore_fetched(const char *backup, const char *target, const struct esdb_restore_options *o,
-                       const struct esdb_verify_options *losses, const struct es_fetched *fetched,
-                       struct esdb_backup_result *out, struct esdb_error *err);
+int es_restore(const char *backup, const char *target, const struct es_restoring *how, struct esdb_backup_result *out,
+               struct esdb_error *err);
 
 bool es_is_restored_file(const char *folder, const char *name); /* es_is_store_file(), and archives */
 

@@ -264,13 +264,10 @@ int es_backup_follower_send(struct es_backup_follower *f, struct es_history *out
     if (rc < 0 && es_check_directory(db, NULL) < 0)
         rc = ES_AGAIN;
     esdb_close(db);
-    *out = (struct es_history){f->record.history,
-                               f->s.last.incarnation,
-                               f->s.last.stamp_us,
-                               f->record.position,
-                               f->s.manifest.now.end.last_epoch_us,
-                               .bytes = f->s.sent,
-                               .record = f->name};
+    const struct es_log_end *end = &f->s.manifest.now.end;
+    *out = (struct es_history){f->record.history, f->s.last.incarnation,         f->s.last.stamp_us,
+                               .record = f->name, .end_position = end->position, .last_epoch_us = end->last_epoch_us,
+                               .bytes = f->s.sent};
     return rc < 0 ? es_fail(err, es_pass_on(err, rc, &why), "%s", f->s.target->where) : rc;
 }
 

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "libcore/backup/restore.h"
 #include "libcore/continuous/backup_record.h"
 #include "libcore/continuous/fetch.h"
 #include "libcore/files/new_directory.h"
@@ -303,12 +302,13 @@ static int check_destination(const char *directory, struct esdb_error *err) {
     return rc;
 }
 
-static int restore_staged(struct reading *r, const char *directory, const struct esdb_restore_options *o,
-                          const struct esdb_verify_options *losses, struct esdb_backup_result *out) {
+static int restore_staged(struct reading *r, const char *directory, struct es_restoring how,
+                          struct esdb_backup_result *out) {
     const char *staged = r->stages[r->staged - 1].temporary;
-    const struct es_fetched fetched = {r->staged > 1 ? r->stages[0].temporary : NULL};
     struct esdb_error why = {0};
-    int rc = es_restore_fetched(staged, directory, o, losses, &fetched, out, &why);
+    how.is_fetched = true;
+    how.newer = r->staged > 1 ? r->stages[0].temporary : NULL;
+    int rc = es_restore(staged, directory, &how, out, &why);
     if (rc < 0 && strncmp(why.text, staged, strlen(staged)) == 0) {
         es_fail(r->err, ESDB_EUSAGE, "%s%s", r->t->where, why.text + strlen(staged));
         r->err->code = rc;
@@ -322,18 +322,19 @@ static int restore_staged(struct reading *r, const char *directory, const struct
     return es_pass_on(r->err, rc, &why);
 }
 
-int es_continuous_restore(const struct es_target *t, const char *directory, const struct esdb_restore_options *o,
-                          const struct esdb_verify_options *losses, struct esdb_backup_result *out,
-                          struct esdb_error *err) {
+int es_restore_from(const struct es_target *t, const char *directory, const struct es_restoring *how,
+                    struct esdb_backup_result *out, struct esdb_error *err) {
     struct reading r;
+    if (!es_is_continuous(t->where))
+        return es_restore(t->where, directory, how, out, err);
     int rc = begin(&r, t, t->history, err);
     if (rc == 0)
         rc = check_destination(directory, err);
     if (rc == 0)
         rc = fetch_newest(&r, directory);
-    if (rc == 0 && !losses)
+    if (rc == 0 && !how->salvage)
         rc = refuse_gap(&r);
     if (rc == 0)
-        rc = go_back(&r, directory, o);
-    return finish(&r, rc < 0 ? rc : restore_staged(&r, directory, o, losses, out));
+        rc = go_back(&r, directory, &how->o);
+    return finish(&r, rc < 0 ? rc : restore_staged(&r, directory, *how, out));
 }

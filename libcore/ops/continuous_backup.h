@@ -2,6 +2,7 @@
 #ifndef ES_OPS_CONTINUOUS_BACKUP_H
 #define ES_OPS_CONTINUOUS_BACKUP_H
 
+#include "libcore/backup/restore.h"
 #include "libcore/continuous/target.h"
 
 /* A history at a target. */
@@ -37,10 +38,9 @@ bool es_is_continuous(const char *target);
 /* Adds struct es_history to `out`: each history, followed by its earlier states. */
 int es_continuous_list(const struct es_target *t, struct es_buffer *out, struct esdb_error *err);
 
-/* As esdb_restore(), or as esdb_salvage() if there are `losses`. After ESDB_EINCOMPLETE the store exists. */
-int es_continuous_restore(const struct es_target *t, const char *directory, const struct esdb_restore_options *o,
-                          const struct esdb_verify_options *losses, struct esdb_backup_result *out,
-                          struct esdb_error *err);
+/* t->where may also be an ordinary backup, or a store. After ESDB_EINCOMPLETE the new store exists. */
+int es_restore_from(const struct es_target *t, const char *directory, const struct es_restoring *how,
+                    struct esdb_backup_result *out, struct esdb_error *err);
 
 /* Reads every object of a history. With a store, checks its history, which must have all that was reported to it. */
 int es_continuous_verify(const struct es_target *t, esdb *db, struct es_history *out, struct esdb_error *err);
