@@ -25,6 +25,7 @@ static const struct es_option options[] = {
 static const struct es_option restore_options[] = {
     {0, "to", "WHEN", .help = "restore up to a TIME, or up to the event at pos:N; default: everything"},
     {0, "erasures", "STORE", .help = "reapply the erasures and revocations that STORE has recorded since"},
+    {0, "no-erasures", NULL, "with --to: do not reapply later erasures and revocations", .flags = ES_NEWER},
     {0, "salvage", NULL, "recover the intact events of a damaged backup or store", .flags = ES_NEWER},
     {0},
 };
@@ -169,11 +170,12 @@ static int restore(struct request *q, const char *target) {
     const struct esdb_verify_options salvage = {.finding = show_loss, .context = &losses};
     const struct es_restoring how = {.o = {cmd_has("copy"), to.position, to.until_us, cmd_text("erasures")},
                                      .salvage = q->salvage ? &salvage : NULL,
-                                     .checks_past = true};
+                                     .checks_past = true,
+                                     .skips_erasures = cmd_has("no-erasures")};
     cmd_progress_begin(&q->progress, "restored");
     int rc = es_restore_from(&q->backup, target, &how, &r, &err);
     int status = finish(q, rc == ESDB_EINCOMPLETE ? 0 : rc, &r, &err); /* the store is there all the same */
-    if (status == 0 && !how.o.erasures)
+    if (status == 0 && !how.o.erasures && !how.skips_erasures)
         cmd_backup_tell_erasures(target, !q->quiet && !q->json);
     if (status == 0 && !how.o.erasures && !q->salvage)
         status = check_revocations(target);
@@ -208,7 +210,7 @@ static enum action check_form(const struct cmd_args *args, bool is_continuous) {
     } forms[] = {
         {restores && cmd_has("salvage"), RESTORE, 3, "--salvage", "DAMAGED and TARGET", "salvage erasures quiet json",
          "history", ""},
-        {restores, RESTORE, 3, "restore", "BACKUP and TARGET", "to erasures quiet json", "history", "copy"},
+        {restores, RESTORE, 3, "restore", "BACKUP and TARGET", "to erasures quiet json", "history no-erasures", "copy"},
         /* A single operand is a directory, even if it is named list or forget. */
         {args->count > 1 && strcmp(word, "list") == 0, LIST, 2, "list", "one TARGET", "json", "", ""},
         {args->count > 1 && strcmp(word, "forget") == 0, FORGET, 3, "forget", "TARGET and HISTORY", "quiet json", "",
@@ -275,6 +277,8 @@ static void parse(struct request *q, const struct cmd_args *args) {
     if (q->compress && !q->tar)
         cmd_usage_error("--compress requires --tar; a directory has the segments as they are in the store");
     cmd_require("name", "tar");
+    cmd_require("no-erasures", "to");
+    cmd_refuse_both("no-erasures", "erasures");
     cmd_refuse_both("once", "interval");
     cmd_refuse_both("history", "store");
     *t = (struct es_target){.limits.stop = &cmd_stopped, .progress = show_progress, .context = &q->progress};

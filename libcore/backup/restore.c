@@ -77,6 +77,10 @@ static int find_stop(struct restore *x) {
         stop = x->how.o.to_position + 1;
     x->stop = by_time < stop ? by_time : stop;
     x->cuts = x->stop < x->visible.end_position;
+    if (x->cuts && x->stop == 0 && x->how.is_fetched)
+        return es_fail(x->err, ESDB_ENOTFOUND, "%s: its first event is later than that time", x->from->path);
+    if (x->cuts && x->stop == 0)
+        es_notice("warning: %s: its first event is later than that time, so the new store is empty", x->from->path);
     return 0;
 }
 
@@ -380,11 +384,11 @@ static int erase_again(struct restore *x) {
         return rc;
     if (x->how.is_fetched)
         rc = take_archives(x, db);
-    if (rc == 0 && x->cuts)
+    if (rc == 0 && x->cuts && !x->how.skips_erasures)
         rc = take_decisions(x, x->from, db, &changed);
     if (rc == 0 && x->cuts)
         rc = es_truncations_take(x->from, db, x->stop, x->err);
-    if (rc == 0 && x->how.newer)
+    if (rc == 0 && x->how.newer && !x->how.skips_erasures)
         rc = take_decisions_at(x, x->how.newer, db, &changed);
     if (rc == 0 && x->how.o.erasures)
         rc = take_decisions_at(x, x->how.o.erasures, db, &changed);
@@ -472,6 +476,16 @@ static int choose_end(struct restore *x) {
     return rc == 0 ? find_last(x) : rc;
 }
 
+/* Returns 1, with the reason, if the backup no longer has all events that were wanted. */
+static int check_past(const struct restore *x, struct esdb_error *why) {
+    struct esdb_query q;
+    esdb_query_init(&q);
+    q.flags = ESDB_ALL;
+    q.as_of = x->end.position - 1;
+    return x->how.skips_erasures ? esdb_past_is_whole(x->from, &q, why)
+                                 : esdb_restorable(x->from, x->end.position, why);
+}
+
 static int restore(struct restore *x, const char *backup, const char *target, struct esdb_backup_result *out) {
     int rc = esdb_open(backup, ESDB_READ, &x->from, x->err);
     if (rc < 0)
@@ -487,7 +501,7 @@ static int restore(struct restore *x, const char *backup, const char *target, st
         rc = into_place(x, target);
     struct esdb_error why = {0};
     if (rc == 0 && x->how.checks_past && x->cuts)
-        rc = es_pass_on(x->err, esdb_restorable(x->from, x->end.position, &why), &why);
+        rc = es_pass_on(x->err, check_past(x, &why), &why);
     esdb_close(x->from);
     free(x->names);
     es_manifest_release(&x->manifest);

@@ -74,6 +74,11 @@ newest() {
     assert_equal "$(esdb-read -S earlier --all --count) $(esdb-read -S seven --all --count)" '900 7'
     run_split esdb-backup restore --to pos:903 t none
     assert_message 4 'esdb-backup: t: has no position 903, it ends before 903'
+    run_split esdb-backup restore --to 2001-01-01 t none
+    assert_message 4 'esdb-backup: t: its first event is later than that time'
+    [ ! -e none ]
+    run_split esdb-backup restore -q --to 2001-01-01 shop empty
+    assert_message 0 'esdb-backup: warning: shop: its first event is later than that time, so the new store is empty'
     assert_equal "$(find . -name '*.esdb-new')" ''
 }
 
@@ -222,6 +227,59 @@ newest() {
     grep -rq ZXJKVWPY t
     once --keep 0 t
     run -1 grep -rq ZXJKVWPY t unarchived archived
+}
+
+@test "--no-erasures undoes an erasure, or says that it is too late" {
+    once t
+    cp -a shop before
+    esdb-scavenge -q --erase "$(esdb-read a -n 1 | jq -r .event_id)"
+    once t
+    restores before --to pos:899 --no-erasures
+    once --keep 0 t
+    run -9 esdb-backup restore --to pos:899 --no-erasures t late
+    esdb-verify -q late
+    assert_equal "$(esdb-read -S late a --count)" 899
+    run -2 esdb-backup restore --no-erasures t none
+    run -2 esdb-backup restore --to pos:1 --no-erasures --erasures shop t none
+}
+
+@test "a lost manifest is reported, and sent again" {
+    follow t
+    rm t/recent/*
+    wait_for 60 esdb-backup --verify t
+    grep 'has lost the manifest; sending it again' said
+    stop
+    rm t/recent/*
+    run -5 esdb-backup restore t none
+    assert_output --partial 'cannot be restored: its manifest is lost'
+    rm -r t shop/backup-state
+    follow "$remote"
+    rm t/recent/*
+    add 1
+    stop
+    restores shop
+}
+
+@test "a piece that is sent again also mends the states from before a scavenge" {
+    once t
+    cp -a shop before
+    local pieces=(t/pieces/*)
+    erase_line() { esdb-scavenge -q --erase "$(esdb-read a | jq -r .event_id | sed -n "$1")"; }
+    erase_line 900p
+    once t
+    rm "${pieces[0]}"
+    once t
+    erase_line 1p
+    once t
+    restores before --to pos:899 --no-erasures
+}
+
+@test "a running follower sends a changed store.yaml" {
+    follow t
+    sed -i 's/^segment_size:.*/segment_size: 131072/' shop/store.yaml
+    stop
+    restores shop
+    grep 'segment_size: 131072' back/store.yaml
 }
 
 @test "half an object is sent again, and an idle store costs no request" {
