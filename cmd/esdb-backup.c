@@ -284,6 +284,8 @@ static void parse(struct request *q, const struct cmd_args *args) {
     *t = (struct es_target){.limits.stop = &cmd_stopped, .progress = show_progress, .context = &q->progress};
     t->where = args->count > 0 ? args->operands[args->count > 1] : "";
     q->is_continuous = es_is_continuous(t->where);
+    if (cmd_has("verify") && cmd_store_given() && args->count == 1 && !q->is_continuous)
+        cmd_usage_error("%s: no continuous backup is there; an ordinary one is verified without --store", t->where);
     q->action = check_form(args, q->is_continuous);
     t->limits.timeout_ms = cmd_milliseconds_in("timeout", 1, 86400000, TIMEOUT_MS, "from 1ms to 24h");
     t->keep_us = cmd_has("keep") ? cmd_age("keep") : KEEP_MS * 1000;

@@ -46,8 +46,10 @@ static void *work(void *context) {
         int rc = es_target_get(j->t, &p->object, true, &b, &w->why);
         if (rc == 0 && j->dir >= 0)
             rc = write_at(j->dir, ES_PATH(j->m, p), b.at, b.len, p->object.offset, p->segment != j->state->segment);
-        if (rc < 0)
-            j->has_failed = es_fail(&w->why, rc, "restoring %s", ES_PATH(j->m, p)) < 0;
+        if (rc < 0) {
+            es_fail(&w->why, rc, "restoring %s", ES_PATH(j->m, p));
+            j->has_failed = true;
+        }
         j->done += p->object.size;
         if (!w->has_thread)
             j->t->progress(j->t->context, j->done, j->total);

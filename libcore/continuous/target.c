@@ -10,6 +10,7 @@
 #include "libcore/files/new_directory.h"
 #include "libcore/os/calls.h"
 
+#define ACCELERATION 4  /* of LZ4: writers need the processor, and objects are only 4 % larger */
 #define PUT_US 5000000u /* how long a reader takes half an object to be in transit */
 #define LOOK_AGAIN_MS 200
 #define RECENT "recent"
@@ -133,9 +134,12 @@ static void sort(struct es_buffer *listing) {
 int es_target_list(const struct es_target *t, bool only_recent, struct es_buffer *out, struct esdb_error *err) {
     struct request r;
     int rc = begin(&r, t, &(struct es_object){0});
-    r.place.listed = only_recent ? RECENT : NULL;
+    r.place.listed = only_recent || !r.place.command ? RECENT : NULL;
     es_buffer_clear(out);
     if (rc == 0)
+        rc = es_archive_keys(&r.place, add_listed, out, &r.why);
+    r.place.listed = PIECES; /* a directory may have other folders, which cannot be read */
+    if (rc == 0 && !only_recent && !r.place.command)
         rc = es_archive_keys(&r.place, add_listed, out, &r.why);
     sort(out);
     return finish(&r, rc, err);
@@ -172,7 +176,7 @@ int es_target_put(const struct es_target *t, esdb *db, struct es_object *o, stru
     if (es_buffer_reserve(b, (size_t)room) < 0)
         return -ENOMEM;
     o->size = b->len;
-    int len = LZ4_compress_default(b->chars, b->chars + b->len, (int)b->len, room);
+    int len = LZ4_compress_fast(b->chars, b->chars + b->len, (int)b->len, room, ACCELERATION);
     int rc = store(t, db, o, b->chars + b->len, (size_t)len, err);
     if (rc == 0)
         rc = es_target_get(t, o, false, b, err);

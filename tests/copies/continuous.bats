@@ -63,6 +63,7 @@ newest() {
 # bats test_tags=quick
 @test "a target alone gives the store back, whole or up to a position or time" {
     once t
+    ln -s /nowhere t/foreign
     restores shop
     assert_equal "$(stat -c %a back back/log/*01.log)" "$(stat -c %a shop shop/log/*01.log)"
     local time
