@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/filter/path.h"
+#include "libcore/base/path.h"
 #include "libcore/filter/predicate_eval.h"
 
 #define ROOM (16u << 10) /* for the values that a filter makes */

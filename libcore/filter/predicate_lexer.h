@@ -4,6 +4,7 @@
 
 #include "format/event.h"
 #include "format/text/compare.h"
+#include "libcore/base/path.h"
 #include "libcore/esdb.h"
 
 enum es_token_kind {
@@ -47,11 +48,6 @@ struct es_lexer {
     const char *start, *at, *end;
     char *room; /* for the text of strings; never longer than the expression */
 };
-
-/* Returns whether a name may contain the character. */
-static inline bool es_is_name(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || fmt_is_digit(c) || c == '_';
-}
 
 /* Reads the next token. After ES_TOKEN_OTHER, further tokens are meaningless. */
 void es_lexer_next(struct es_lexer *l, struct es_token *out);

@@ -2,7 +2,7 @@
 #ifndef ES_REQUEST_COLUMNS_H
 #define ES_REQUEST_COLUMNS_H
 
-#include "libcore/filter/path.h"
+#include "libcore/base/path.h"
 
 #define ES_FIELD_TIME ES_FIELDS /* as path.field; the tool formats it */
 

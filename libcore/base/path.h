@@ -1,8 +1,13 @@
 /* path.h: paths to one value of an event or an object, as in .data.items[0].price. */
-#ifndef ES_FILTER_PATH_H
-#define ES_FILTER_PATH_H
+#ifndef ES_BASE_PATH_H
+#define ES_BASE_PATH_H
 
 #include "libcore/base/json_value.h"
+
+/* Returns whether a name may contain the character. */
+static inline bool es_is_name(char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || fmt_is_digit(c) || c == '_';
+}
 
 enum es_path_syntax {
     ES_PATH_JQ,    /* .name, ."any name", ["any name"] and [number]; no escapes */

@@ -1,8 +1,7 @@
-#include "libcore/filter/path.h"
+#include "libcore/base/path.h"
 
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
-#include "libcore/filter/predicate_lexer.h"
 
 #define INDEX_DIGITS_MAX 9u
 
