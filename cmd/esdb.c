@@ -25,6 +25,7 @@ static const struct {
     {"Processing", "snapshot", "save and load states of streams"},
     {"Processing", "link", "derive streams from other streams"},
     {"Processing", "schema", "give event types versions, upgrade steps and checks"},
+    {"Processing", "crypt", "encrypt personal data, and forget it"},
     {"Maintenance", "stat", "show a summary of a store"},
     {"Maintenance", "verify", "verify, repair and rebuild a store"},
     {"Maintenance", "backup", "make and restore backups of a store in use"},

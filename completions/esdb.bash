@@ -116,6 +116,8 @@ _esdb_operand() {
         *) compgen -f -- "$cur" ;;
         esac ;;
     esdb-token:*) compgen -f -- "$cur" ;;
+    esdb-crypt:0) compgen -W 'keygen encrypt decrypt destroy list rotate' -- "$cur" ;;
+    esdb-crypt:1) [[ " ${COMP_WORDS[*]} " != *' rotate '* ]] || compgen -f -- "$cur" ;;
     esdb-bench:0) compgen -W 'append read tail floor' -- "$cur" ;;
     esdb-bench:*) ;;
     esdb-snapshot:0) compgen -W 'save load list exists delete prune' -- "$cur" ;;
@@ -129,7 +131,7 @@ _esdb_operand() {
 
 _esdb() {
     local cur=${COMP_WORDS[COMP_CWORD]} tool=${COMP_WORDS[0]##*/} first=1 i nth=0 short long argument option=
-    local tools='init append read tail sub stream trace snapshot fold link schema scavenge archive stat verify backup diff dump bench raftd cluster httpd token config'
+    local tools='init append read tail sub stream trace snapshot fold link schema crypt scavenge archive stat verify backup diff dump bench raftd cluster httpd token config'
     local -A takes=() requires=()
     local options=() found=()
     COMPREPLY=()
@@ -200,4 +202,4 @@ _esdb() {
     if declare -F __ltrim_colon_completions >/dev/null; then __ltrim_colon_completions "$cur"; fi
 }
 
-complete -F _esdb esdb esdb-init esdb-append esdb-read esdb-tail esdb-sub esdb-stream esdb-trace esdb-snapshot esdb-fold esdb-link esdb-schema esdb-scavenge esdb-archive esdb-stat esdb-verify esdb-backup esdb-diff esdb-dump esdb-bench esdb-raftd esdb-cluster esdb-httpd esdb-token esdb-config
+complete -F _esdb esdb esdb-init esdb-append esdb-read esdb-tail esdb-sub esdb-stream esdb-trace esdb-snapshot esdb-fold esdb-link esdb-schema esdb-crypt esdb-scavenge esdb-archive esdb-stat esdb-verify esdb-backup esdb-diff esdb-dump esdb-bench esdb-raftd esdb-cluster esdb-httpd esdb-token esdb-config

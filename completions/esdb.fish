@@ -2,7 +2,7 @@
 
 if not set -q __esdb_completed
     set -g __esdb_completed yes
-    set -l tools init append read tail sub stream trace snapshot fold link schema scavenge archive stat verify backup diff dump bench raftd cluster httpd token config
+    set -l tools init append read tail sub stream trace snapshot fold link schema crypt scavenge archive stat verify backup diff dump bench raftd cluster httpd token config
 
     # The store that the command line names, as arguments.
     function __esdb_store
@@ -118,7 +118,7 @@ if not set -q __esdb_completed
     complete -c esdb -n __fish_use_subcommand -a "$tools help"
     complete -c esdb -n '__fish_seen_subcommand_from help' -a "$tools"
     for tool in $tools
-        contains -- $tool backup config diff dump init schema stat token verify; or complete -c esdb-$tool -f
+        contains -- $tool backup config crypt diff dump init schema stat token verify; or complete -c esdb-$tool -f
         for line in (esdb-$tool --help=options 2>/dev/null)
             set -l field (string split \t -- $line)
             set -l option
@@ -150,6 +150,7 @@ if not set -q __esdb_completed
     complete -c esdb-link -a '(__esdb_listed esdb-link name)'
     complete -c esdb-schema -n __fish_use_subcommand -a 'register list get version check upcast test unregister enforce'
     complete -c esdb-schema -a '(__esdb_listed esdb-schema event_type)'
+    complete -c esdb-crypt -n __fish_use_subcommand -a 'keygen encrypt decrypt destroy list rotate'
     complete -c esdb-token -n __fish_use_subcommand -a 'keygen issue delegate inspect verify trust revoke revocations'
     complete -c esdb-config -n __fish_use_subcommand -a 'show get check'
     complete -c esdb-config -n '__fish_seen_subcommand_from get' -a '(__esdb_keys)'

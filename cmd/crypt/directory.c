@@ -1,0 +1,320 @@
+#include "cmd/crypt/directory.h"
+
+#include <assert.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "format/text/hex.h"
+#include "libcore/os/calls.h"
+#include "libcore/os/replace.h"
+
+#define ROOT "root-1" /* another format would have another name */
+#define TEMPORARY "new"
+#define FILE_ROOM 512u
+
+static struct {
+    const char *path;
+    int live, destroyed, lock;
+    unsigned char master[CRYPT_KEY_SIZE];
+    struct {
+        unsigned char naming_key[CRYPT_KEY_SIZE];
+        unsigned char old_master[CRYPT_KEY_SIZE]; /* zeros, except during a rotation */
+        char counter[32];                         /* its random name ties the tombstones to these keys */
+    } root;
+    struct stat root_seen, destroyed_seen, counter_seen;
+    uint64_t generation;
+    bool needs_sync;
+} dir = {.live = -1, .destroyed = -1, .lock = -1};
+
+__attribute__((noreturn)) static void fail(int status, const char *path, const char *why) {
+    cmd_message("%s: %s", path, why);
+    exit(cmd_finish(status));
+}
+
+static int must(int rc, const char *path) {
+    if (rc < 0)
+        fail(esdb_exit_status(rc), path, strerror(-rc));
+    return rc;
+}
+
+/* The result is valid until the next call. */
+static const char *path_of(const char *folder, const char *name) {
+    static char path[PATH_MAX];
+    if (snprintf(path, sizeof path, "%s/%s/%s", dir.path, folder, name) >= PATH_MAX)
+        must(-ENAMETOOLONG, dir.path);
+    return path;
+}
+
+/* ---- master keys ---- */
+
+static void read_master(const char *path, unsigned char key[CRYPT_KEY_SIZE]) {
+    char text[2 * CRYPT_KEY_SIZE + 3] = "";
+    struct stat st;
+    FILE *file = fopen(path, "re"); /* it may be a pipe from a password manager */
+    if (!file)
+        fail(errno == ENOENT ? ES_EXIT_USAGE : esdb_exit_status(-errno), path, strerror(errno));
+    must(es_fstat(fileno(file), &st), path);
+    if (st.st_mode & (st.st_uid == 0 ? 037 : 077)) /* root may share it with a group */
+        fail(ES_EXIT_DENIED, path, "other users can access this key file; use chmod 600");
+    size_t len = fread(text, 1, sizeof text - 1, file);
+    fclose(file);
+    if (len > 0 && text[len - 1] == '\n')
+        len--;
+    if (len != 2 * CRYPT_KEY_SIZE || !fmt_hex_parse(text, CRYPT_KEY_SIZE, key) || sodium_is_zero(key, CRYPT_KEY_SIZE))
+        fail(ES_EXIT_USAGE, path, "not a master key, which is 64 random hexadecimal digits");
+}
+
+/* Creates the file unless it exists. An interrupted run may have left it empty, or not synced. */
+static void provide_master(const char *path) {
+    struct stat st;
+    bool exists = stat(path, &st) == 0;
+    if (exists && !S_ISREG(st.st_mode))
+        return;
+    bool is_new = !exists || st.st_size == 0;
+    int fd = open(path, is_new ? O_WRONLY | O_CREAT | O_APPEND : O_RDONLY, 0600);
+    must(fd < 0 ? -errno : 0, path);
+    if (is_new) {
+        unsigned char key[CRYPT_KEY_SIZE];
+        char text[2 * sizeof key + 1];
+        randombytes_buf(key, sizeof key);
+        fmt_hex_print(key, sizeof key, text);
+        text[sizeof text - 1] = '\n';
+        must(es_set_mode(fd, 0600), path);
+        must(es_pwrite(fd, text, sizeof text, 0), path);
+    }
+    must(es_fsync(fd), path);
+    must(es_sync_parent(path), path);
+    es_close(&fd);
+}
+
+/* ---- files ---- */
+
+/* The file takes after its folder, so that what root writes stays usable for the application. */
+static int create_file(int folder, const char *name) {
+    struct stat st;
+    assert(dir.lock >= 0);
+    const char *path = path_of(folder == dir.live ? "live" : "destroyed", name);
+    must(es_fstat(folder, &st), path);
+    int fd = must(es_openat(folder, name, O_WRONLY | O_CREAT | O_EXCL, 0600), path);
+    must(es_set_mode(fd, st.st_mode & 0660), path);
+    if (es_uid() == 0)
+        must(es_set_owner(fd, st.st_uid, st.st_gid), path);
+    return fd;
+}
+
+static void remove_file(const char *name) {
+    int rc = es_unlinkat(dir.live, name);
+    must(rc == -ENOENT ? 0 : rc, path_of("live", name));
+}
+
+static bool is_rotating(void) {
+    return !sodium_is_zero(dir.root.old_master, CRYPT_KEY_SIZE);
+}
+
+static bool unwrap(const unsigned char *file, const char *name, const unsigned char *key, void *out, size_t size) {
+    return crypto_aead_xchacha20poly1305_ietf_decrypt(out, NULL, NULL, file + CRYPT_NONCE_SIZE, size + CRYPT_TAG_SIZE,
+                                                      (const void *)name, strlen(name), file, key) == 0;
+}
+
+int cmd_crypt_read(const char *name, void *out, size_t size) {
+    unsigned char file[FILE_ROOM];
+    int fd = es_openat(dir.live, name, O_RDONLY, 0);
+    if (fd == -ENOENT)
+        return ESDB_ENOTFOUND;
+    int len = must(fd < 0 ? fd : (int)es_pread(fd, file, sizeof file, 0), path_of("live", name));
+    es_close(&fd);
+    dir.needs_sync = true;
+    if ((size_t)len != CRYPT_NONCE_SIZE + size + CRYPT_TAG_SIZE)
+        return ESDB_ECORRUPT;
+    if (unwrap(file, name, dir.master, out, size))
+        return 0;
+    return is_rotating() && unwrap(file, name, dir.root.old_master, out, size) ? 0 : ESDB_ECORRUPT;
+}
+
+void cmd_crypt_write(const char *name, const void *plain, size_t size) {
+    unsigned char file[FILE_ROOM];
+    size_t len = CRYPT_NONCE_SIZE + size + CRYPT_TAG_SIZE;
+    assert(len < sizeof file);
+    randombytes_buf(file, CRYPT_NONCE_SIZE);
+    crypto_aead_xchacha20poly1305_ietf_encrypt(file + CRYPT_NONCE_SIZE, NULL, plain, size, (const void *)name,
+                                               strlen(name), NULL, file, dir.master);
+    remove_file(TEMPORARY);
+    int fd = create_file(dir.live, TEMPORARY);
+    must(es_replace(dir.live, fd, TEMPORARY, name, ES_SYNC_CONTENT, es_pwrite(fd, file, len, 0)),
+         path_of("live", name));
+    es_close(&fd);
+    dir.needs_sync = true;
+}
+
+void cmd_crypt_sync(void) {
+    if (dir.needs_sync)
+        must(es_fsync(dir.live), path_of("live", ""));
+    dir.needs_sync = false;
+}
+
+void cmd_crypt_hash(struct esdb_text subject, unsigned char hash[CRYPT_HASH_SIZE]) {
+    crypto_generichash(hash, CRYPT_HASH_SIZE, (const void *)subject.at, subject.len, dir.root.naming_key,
+                       CRYPT_KEY_SIZE);
+}
+
+static int add_name(void *names, const char *name) {
+    size_t digits = strspn(name, "0123456789abcdef");
+    return digits == 2 * CRYPT_HASH_SIZE && !name[digits] ? es_buffer_add(names, name, CRYPT_NAME_ROOM) : 0;
+}
+
+void cmd_crypt_names(struct es_buffer *names) {
+    cmd_crypt_lock();
+    must(es_list_dir(dir.live, ".", add_name, names), dir.path);
+    cmd_crypt_unlock();
+}
+
+/* ---- tombstones: they and their counter have no data, so a full disk rarely prevents one ---- */
+
+bool cmd_crypt_has_tombstone(const char *name) {
+    struct stat st;
+    int rc = es_fstatat(dir.destroyed, name, &st);
+    return rc != -ENOENT && must(rc, path_of("destroyed", name)) == 0;
+}
+
+static void write_tombstone(const char *name) {
+    if (!cmd_crypt_has_tombstone(name)) {
+        int fd = create_file(dir.destroyed, name);
+        must(es_fsync(fd), path_of("destroyed", name));
+        es_close(&fd);
+    }
+    must(es_fsync(dir.destroyed), path_of("destroyed", ""));
+}
+
+void cmd_crypt_bury(const char *name) {
+    write_tombstone(name);
+    const char *counter = path_of("destroyed", dir.root.counter); /* the folder's times are too coarse to rely on */
+    must(truncate(counter, dir.counter_seen.st_size + 1) < 0 ? -errno : 0, counter);
+    remove_file(name);
+    remove_file(TEMPORARY); /* an interrupted rotation may have left the key there */
+    must(es_fsync(dir.live), path_of("live", ""));
+}
+
+/* ---- the whole directory ---- */
+
+static void open_folder(const char *folder, int *fd) {
+    es_close(fd);
+    *fd = must(es_open_directory(path_of(folder, "")), path_of(folder, ""));
+}
+
+static bool read_root(void) {
+    open_folder("live", &dir.live);
+    sodium_memzero(&dir.root, sizeof dir.root);
+    return cmd_crypt_read(ROOT, &dir.root, sizeof dir.root) == 0;
+}
+
+static void write_root(void) {
+    cmd_crypt_sync();
+    cmd_crypt_write(ROOT, &dir.root, sizeof dir.root);
+    cmd_crypt_sync();
+}
+
+static bool has_changed(const char *path, struct stat *seen, const char *if_missing) {
+    struct stat was = *seen;
+    int rc = stat(path, seen) < 0 ? -errno : 0;
+    if (rc == -ENOENT)
+        fail(ES_EXIT_USAGE, dir.path, if_missing);
+    must(rc, path);
+    return seen->st_ino != was.st_ino || seen->st_size != was.st_size ||
+           memcmp(&seen->st_ctim, &was.st_ctim, sizeof was.st_ctim) != 0;
+}
+
+uint64_t cmd_crypt_refresh(void) {
+    static const char lost[] = "destroyed/ is missing or belongs to other keys; restore its newest copy";
+    if (has_changed(path_of("live", ROOT), &dir.root_seen, "not a key directory (esdb-crypt keygen creates one)")) {
+        if (!read_root())
+            fail(ES_EXIT_DENIED, dir.path, "wrong master key: it may have been rotated, or live/" ROOT " is damaged");
+        dir.generation++;
+    }
+    bool has_counted = has_changed(path_of("destroyed", dir.root.counter), &dir.counter_seen, lost);
+    if (has_changed(path_of("destroyed", ""), &dir.destroyed_seen, lost) || has_counted) {
+        open_folder("destroyed", &dir.destroyed);
+        dir.generation++;
+    }
+    return dir.generation;
+}
+
+static void take_lock(void) {
+    assert(dir.lock < 0);
+    dir.lock = must(es_open_directory(dir.path), dir.path);
+    must(flock(dir.lock, LOCK_EX) < 0 ? -errno : 0, dir.path);
+}
+
+void cmd_crypt_lock(void) {
+    take_lock();
+    cmd_crypt_refresh();
+}
+
+void cmd_crypt_unlock(void) {
+    es_close(&dir.lock);
+}
+
+static void make_folder(const char *path) {
+    int rc = es_mkdir(path, 0700);
+    must(rc == 0 || rc == -EEXIST ? es_sync_parent(path) : rc, path);
+}
+
+void cmd_crypt_create(const char *path, const char *master_file) {
+    static struct es_buffer names;
+    dir.path = path;
+    make_folder(path);
+    take_lock();
+    make_folder(path_of("live", ""));
+    make_folder(path_of("destroyed", ""));
+    open_folder("live", &dir.live);
+    open_folder("destroyed", &dir.destroyed);
+    must(es_list_dir(dir.live, ".", add_name, &names), path);
+    must(es_list_dir(dir.destroyed, ".", add_name, &names), path);
+    if (names.len > 0 || access(path_of("live", ROOT), F_OK) == 0)
+        fail(ES_EXIT_USAGE, path, "already a key directory; keys are never overwritten");
+    provide_master(master_file);
+    read_master(master_file, dir.master);
+    randombytes_buf(dir.root.naming_key, CRYPT_KEY_SIZE);
+    snprintf(dir.root.counter, sizeof dir.root.counter, "counter-%08x%08x", randombytes_random(), randombytes_random());
+    write_tombstone(dir.root.counter);
+    write_root();
+    cmd_crypt_unlock();
+}
+
+void cmd_crypt_open(const char *path, const char *master_file) {
+    dir.path = path;
+    read_master(master_file, dir.master);
+    cmd_crypt_refresh();
+    if (is_rotating())
+        cmd_message("%s: a rotation is unfinished; if it was interrupted, repeat that command", path);
+}
+
+void cmd_crypt_begin_rotation(const char *path, const char *old_file, const char *new_file) {
+    unsigned char old_key[CRYPT_KEY_SIZE], new_key[CRYPT_KEY_SIZE];
+    dir.path = path;
+    read_master(old_file, old_key);
+    take_lock();
+    provide_master(new_file);
+    read_master(new_file, new_key);
+    if (sodium_memcmp(old_key, new_key, CRYPT_KEY_SIZE) == 0)
+        fail(ES_EXIT_USAGE, new_file, "the new master key is the same as the old one");
+    memcpy(dir.master, new_key, CRYPT_KEY_SIZE);
+    if (!read_root()) /* otherwise, an earlier run has handed it over */
+        memcpy(dir.master, old_key, CRYPT_KEY_SIZE);
+    cmd_crypt_refresh();
+    if (is_rotating() && sodium_memcmp(dir.root.old_master, old_key, CRYPT_KEY_SIZE) != 0)
+        fail(ES_EXIT_CONFLICT, path, "another rotation is unfinished; repeat that command first");
+    memcpy(dir.root.old_master, old_key, CRYPT_KEY_SIZE);
+    memcpy(dir.master, new_key, CRYPT_KEY_SIZE);
+    write_root();
+    cmd_crypt_unlock();
+}
+
+void cmd_crypt_end_rotation(void) {
+    cmd_crypt_lock();
+    sodium_memzero(dir.root.old_master, CRYPT_KEY_SIZE);
+    write_root();
+    cmd_crypt_unlock();
+}

@@ -1,0 +1,114 @@
+/* keys.c: the life of a subject's key. */
+#include <assert.h>
+
+#include "cmd/crypt/crypt.h"
+#include "format/checksum.h"
+#include "format/text/hex.h"
+#include "libcore/base/hash_index.h"
+
+#define CACHED_MAX (1u << 20) /* about 100 MiB */
+
+struct key_file {
+    struct crypt_key key;
+    char subject[CRYPT_SUBJECT_MAX + 1];
+};
+static_assert(sizeof(struct key_file) == 344, "as in esdb-crypt(1)");
+
+static struct es_buffer cached; /* of struct crypt_key */
+static struct es_hash_index by_hash;
+
+/* Looks for the tombstone last, since destroying writes it first. */
+static int load(const char *name, struct key_file *out) {
+    int rc = cmd_crypt_read(name, out, sizeof *out);
+    if (rc == ESDB_ECORRUPT)
+        cmd_crypt_refresh(); /* exits if a rotation is the reason */
+    return cmd_crypt_has_tombstone(name) ? CRYPT_DESTROYED : rc;
+}
+
+static const char *state_of(int rc) {
+    if (rc == 0 || rc == CRYPT_DESTROYED)
+        return rc == 0 ? "live" : "destroyed";
+    return rc == ESDB_ENOTFOUND ? "missing" : "damaged";
+}
+
+static int create(const char *name, struct esdb_text subject, struct key_file *out) {
+    cmd_crypt_lock();
+    int rc = load(name, out); /* another process may have been faster */
+    if (rc == ESDB_ENOTFOUND) {
+        memset(out, 0, sizeof *out);
+        randombytes_buf(&out->key, sizeof out->key);
+        fmt_hex_parse(name, CRYPT_HASH_SIZE, out->key.id);
+        memcpy(out->subject, subject.at, subject.len);
+        cmd_crypt_write(name, out, sizeof *out);
+        rc = 0;
+    }
+    cmd_crypt_unlock();
+    return rc;
+}
+
+int cmd_crypt_key(const unsigned char *hash, struct esdb_text subject, struct crypt_key *out, struct esdb_error *err) {
+    uint32_t slot = fmt_get32(hash), number = 0;
+    for (uint32_t at = slot; es_hash_index_next(&by_hash, slot, &at, &number);) {
+        memcpy(out, cached.at + number * sizeof *out, sizeof *out);
+        if (memcmp(out->id, hash, CRYPT_HASH_SIZE) == 0)
+            return 0;
+    }
+    char name[CRYPT_NAME_ROOM];
+    struct key_file file;
+    fmt_hex_print(hash, CRYPT_HASH_SIZE, name);
+    int rc = load(name, &file);
+    if (rc == ESDB_ENOTFOUND && subject.at)
+        rc = create(name, subject, &file);
+    if (rc < 0)
+        return es_fail(err, rc, "key %s is %s", name, state_of(rc));
+    *out = file.key;
+    if (by_hash.count < CACHED_MAX && es_hash_index_reserve(&by_hash) == 0 &&
+        es_buffer_add(&cached, out, sizeof *out) == 0)
+        es_hash_index_add(&by_hash, slot, by_hash.count);
+    return 0;
+}
+
+void cmd_crypt_forget_stale_keys(void) {
+    static uint64_t generation;
+    uint64_t current = cmd_crypt_refresh();
+    if (current != generation && cached.len > 0) {
+        sodium_memzero(cached.at, cached.len);
+        es_buffer_clear(&cached);
+        es_hash_index_clear(&by_hash);
+    }
+    generation = current;
+}
+
+int cmd_crypt_list(const char *name, const char *subject) {
+    struct key_file file;
+    int rc = load(name, &file);
+    struct es_buffer *record = cmd_record();
+    es_put_string(record, "subject", rc == 0 ? file.subject : subject);
+    es_put_string(record, "key", name);
+    es_put_string(record, "state", state_of(rc));
+    cmd_print_record(record);
+    return rc == CRYPT_DESTROYED ? 0 : rc;
+}
+
+int cmd_crypt_destroy(const char *name, const char *subject) {
+    struct key_file file;
+    cmd_crypt_lock();
+    if (cmd_has("force") || load(name, &file) != ESDB_ENOTFOUND)
+        cmd_crypt_bury(name);
+    else
+        cmd_message("%s: no such subject; if a backup may have its key, use --force", subject);
+    cmd_crypt_unlock();
+    return cmd_crypt_list(name, subject);
+}
+
+int cmd_crypt_rewrap(const char *name, const char *subject) {
+    struct key_file file;
+    cmd_crypt_lock();
+    int rc = load(name, &file);
+    if (rc == 0)
+        cmd_crypt_write(name, &file, sizeof file);
+    if (rc == CRYPT_DESTROYED && cmd_crypt_read(name, &file, sizeof file) != ESDB_ENOTFOUND) /* it was restored */
+        cmd_crypt_bury(name);
+    cmd_crypt_unlock();
+    return rc == ESDB_ECORRUPT ? cmd_crypt_list(name, subject) : 0;
+}
