@@ -30,6 +30,7 @@ static const struct {
     {"Maintenance", "verify", "verify, repair and rebuild a store"},
     {"Maintenance", "backup", "make and restore backups of a store in use"},
     {"Maintenance", "diff", "compare the events of two stores"},
+    {"Maintenance", "proof", "prove that the history was not changed"},
     {"Maintenance", "scavenge", "remove old events and reclaim their space"},
     {"Maintenance", "archive", "read and restore archived events"},
     {"Servers", "httpd", "serve stores over HTTP"},

@@ -122,6 +122,8 @@ _esdb_operand() {
     esdb-bench:*) ;;
     esdb-snapshot:0) compgen -W 'save load list exists delete prune' -- "$cur" ;;
     esdb-backup:0) compgen -W 'restore list forget' -- "$cur"; compgen -d -- "$cur" ;;
+    esdb-proof:0) compgen -W 'start checkpoint verify prove check' -- "$cur" ;;
+    esdb-proof:*) compgen -f -- "$cur" ;;
     esdb-backup:* | esdb-diff:*) compgen -d -- "$cur" ;;
     esdb-append:0 | esdb-snapshot:1 | esdb-scavenge:* | esdb-fold:* | esdb-read:* | esdb-tail:* | esdb-stream:*) _esdb_streams "$cur" ;;
     esdb-dump:*) compgen -f -- "$cur" ;;
@@ -131,7 +133,7 @@ _esdb_operand() {
 
 _esdb() {
     local cur=${COMP_WORDS[COMP_CWORD]} tool=${COMP_WORDS[0]##*/} first=1 i nth=0 short long argument option=
-    local tools='init append read tail sub stream trace snapshot fold link schema crypt scavenge archive stat verify backup diff dump bench raftd cluster httpd token config'
+    local tools='init append read tail sub stream trace snapshot fold link schema crypt scavenge archive stat verify backup diff proof dump bench raftd cluster httpd token config'
     local -A takes=() requires=()
     local options=() found=()
     COMPREPLY=()
@@ -202,4 +204,4 @@ _esdb() {
     if declare -F __ltrim_colon_completions >/dev/null; then __ltrim_colon_completions "$cur"; fi
 }
 
-complete -F _esdb esdb esdb-init esdb-append esdb-read esdb-tail esdb-sub esdb-stream esdb-trace esdb-snapshot esdb-fold esdb-link esdb-schema esdb-crypt esdb-scavenge esdb-archive esdb-stat esdb-verify esdb-backup esdb-diff esdb-dump esdb-bench esdb-raftd esdb-cluster esdb-httpd esdb-token esdb-config
+complete -F _esdb esdb esdb-init esdb-append esdb-read esdb-tail esdb-sub esdb-stream esdb-trace esdb-snapshot esdb-fold esdb-link esdb-schema esdb-crypt esdb-scavenge esdb-archive esdb-stat esdb-verify esdb-backup esdb-diff esdb-proof esdb-dump esdb-bench esdb-raftd esdb-cluster esdb-httpd esdb-token esdb-config

@@ -2,7 +2,7 @@
 
 if not set -q __esdb_completed
     set -g __esdb_completed yes
-    set -l tools init append read tail sub stream trace snapshot fold link schema crypt scavenge archive stat verify backup diff dump bench raftd cluster httpd token config
+    set -l tools init append read tail sub stream trace snapshot fold link schema crypt scavenge archive stat verify backup diff proof dump bench raftd cluster httpd token config
 
     # The store that the command line names, as arguments.
     function __esdb_store
@@ -118,7 +118,7 @@ if not set -q __esdb_completed
     complete -c esdb -n __fish_use_subcommand -a "$tools help"
     complete -c esdb -n '__fish_seen_subcommand_from help' -a "$tools"
     for tool in $tools
-        contains -- $tool backup config crypt diff dump init schema stat token verify; or complete -c esdb-$tool -f
+        contains -- $tool backup config crypt diff dump init proof schema stat token verify; or complete -c esdb-$tool -f
         for line in (esdb-$tool --help=options 2>/dev/null)
             set -l field (string split \t -- $line)
             set -l option
@@ -141,6 +141,7 @@ if not set -q __esdb_completed
     complete -c esdb-sub -n __fish_use_subcommand -a 'create list info lag check exists ack seek remove parked'
     complete -c esdb-sub -n '__fish_seen_subcommand_from parked' -a 'list show retry drop'
     complete -c esdb-sub -a '(__esdb_listed esdb-sub name)'
+    complete -c esdb-proof -n __fish_use_subcommand -a 'start checkpoint verify prove check'
     complete -c esdb-archive -n __fish_use_subcommand -a 'list read verify restore exists delete parse-key'
     complete -c esdb-archive -a '(__esdb_archives)'
     complete -c esdb-snapshot -n __fish_use_subcommand -a 'save load list exists delete prune'

@@ -46,11 +46,17 @@ struct fmt_frame fmt_frame_after(const struct fmt_mark *m, uint64_t term, uint64
                               .payload_checksum = fmt_checksum("", 0)};
 }
 
+uint8_t fmt_frame_stored_kind(const struct fmt_frame *f) {
+    if (!fmt_frame_is_hole(f) || !f->has_entries)
+        return f->kind;
+    return f->kind == FMT_FRAME_HOLE ? FMT_FRAME_HOLE_WITH_ENTRIES : FMT_FRAME_THINNED_WITH_ENTRIES;
+}
+
 void fmt_frame_encode(struct fmt_frame *f, unsigned char *out) {
     f->header_len = FMT_FRAME_HEADER_SIZE;
     fmt_put32(out + AT_MAGIC, FMT_FRAME_MAGIC);
     fmt_put16(out + AT_HEADER_LEN, f->header_len);
-    out[AT_KIND] = f->kind;
+    out[AT_KIND] = fmt_frame_stored_kind(f);
     out[AT_FLAGS] = f->flags;
     fmt_put32(out + AT_FRAME_LEN, f->frame_len);
     fmt_put32(out + AT_COUNT, f->count);
@@ -119,6 +125,9 @@ const char *fmt_frame_decode(const unsigned char *at, size_t room, struct fmt_fr
     };
     if (fmt_checksum(at, AT_CHECKSUM) != f.checksum)
         return "frame header checksum is wrong";
+    f.has_entries = f.kind == FMT_FRAME_HOLE_WITH_ENTRIES || f.kind == FMT_FRAME_THINNED_WITH_ENTRIES;
+    if (f.has_entries)
+        f.kind = f.kind == FMT_FRAME_HOLE_WITH_ENTRIES ? FMT_FRAME_HOLE : FMT_FRAME_THINNED;
     const char *wrong = check_lengths(&f);
     if (wrong)
         return wrong;
@@ -137,6 +146,15 @@ static const char *check_hole(const struct fmt_frame *f, const unsigned char *fr
     fmt_hole_decode(frame + f->header_len, h);
     if (h->last_index < f->index || h->end_position < f->first_position || h->last_term < f->term)
         return "hole ends before it begins";
+    const struct esdb_text entries = fmt_frame_entries(f, frame);
+    if (entries.len % FMT_KEPT_ENTRY_SIZE != 0)
+        return "an entry is incomplete";
+    for (uint64_t at = 0, least = f->first_position; at < entries.len; at += FMT_KEPT_ENTRY_SIZE) {
+        const uint64_t position = fmt_get64(entries.at + at);
+        if (position < least || position >= h->end_position)
+            return "entries are out of order";
+        least = position + 1;
+    }
     return NULL;
 }
 
@@ -153,10 +171,23 @@ void fmt_thinned_run(unsigned char *payload, uint32_t i, uint32_t first, uint32_
     fmt_put32(payload + AT_RUNS + i * (size_t)8 + 4, ordinal);
 }
 
-uint64_t fmt_thinned_head_seal(const struct fmt_hole *h, uint32_t runs, unsigned char *payload) {
-    size_t size = fmt_thinned_head_size(runs);
+struct esdb_text fmt_frame_entries(const struct fmt_frame *f, const unsigned char *frame) {
+    if (!f->has_entries)
+        return (struct esdb_text){0};
+    const char *rest = (const char *)frame + f->header_len + FMT_HOLE_SIZE;
+    if (f->kind == FMT_FRAME_HOLE)
+        return (struct esdb_text){rest, f->frame_len - f->header_len - FMT_HOLE_SIZE};
+    return (struct esdb_text){rest + 8 + fmt_get32(rest) * (size_t)8, fmt_get32(rest + 4)};
+}
+
+uint64_t fmt_thinned_head_seal(const struct fmt_hole *h, uint32_t runs, struct esdb_text entries,
+                               unsigned char *payload) {
+    size_t size = fmt_thinned_head_size(runs) + entries.len;
     fmt_hole_encode(h, payload);
-    fmt_put64(payload + FMT_HOLE_SIZE, runs);
+    fmt_put32(payload + FMT_HOLE_SIZE, runs);
+    fmt_put32(payload + FMT_HOLE_SIZE + 4, (uint32_t)entries.len);
+    if (entries.len > 0)
+        memcpy(payload + size - 8 - entries.len, entries.at, entries.len);
     uint64_t checksum = fmt_checksum(payload, size - 8);
     fmt_put64(payload + size - 8, checksum);
     return checksum;
@@ -201,8 +232,8 @@ const char *fmt_frame_find_events(const struct fmt_frame *f, const unsigned char
     if (f->kind == FMT_FRAME_EVENTS)
         return NULL;
     const unsigned char *payload = frame + f->header_len;
-    uint64_t runs = fmt_get64(payload + FMT_HOLE_SIZE);
-    size_t size = runs <= f->count ? fmt_thinned_head_size((uint32_t)runs) : 0;
+    uint64_t runs = f->has_entries ? fmt_get32(payload + FMT_HOLE_SIZE) : fmt_get64(payload + FMT_HOLE_SIZE);
+    size_t size = runs <= f->count ? fmt_thinned_head_size((uint32_t)runs) + fmt_frame_entries(f, frame).len : 0;
     if (runs == 0 || size == 0 || size > f->frame_len - f->header_len)
         return "number of runs is out of range";
     out->chain = fmt_get64(payload + size - 8);

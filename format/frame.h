@@ -27,6 +27,7 @@
 #include <stdint.h>
 
 #include "format/limits.h"
+#include "libcore/esdb/text.h"
 
 #define FMT_FRAME_HEADER_SIZE 112u
 #define FMT_FRAME_MAGIC 0x31465345u
@@ -38,6 +39,9 @@ enum fmt_frame_kind {
     FMT_FRAME_HOLE = 4,          /* replaces frames removed by retention; see struct fmt_hole */
     FMT_FRAME_THINNED = 129,     /* a hole that retains some of the events: struct fmt_frame_events */
 };
+/* The same two with the entries of removed events (entry.h). Only the bytes have these numbers: see has_entries. */
+enum { FMT_FRAME_HOLE_WITH_ENTRIES = 130, FMT_FRAME_THINNED_WITH_ENTRIES = 131 };
+#define FMT_KEPT_ENTRY_SIZE 56u
 #define FMT_FRAME_KIND_REFUSE 128u /* unknown kinds from here on make the store unreadable */
 #define FMT_FRAME_ROLLS 0x01u      /* the segment ends after this frame */
 #define FMT_FRAME_WHOLE 0x02u      /* it has an event of a stream with FMT_PART_OF_FRAME; older writers do not set it */
@@ -60,6 +64,7 @@ struct fmt_frame {
     uint64_t checksum;
     uint64_t synced_index; /* 0 if its own checksum is wrong, and it proves nothing */
     bool synced_intact;
+    bool has_entries; /* of a hole or a thinned frame */
 };
 
 /* Payload of a hole frame, 48 bytes. index, term and first_position in its header are those of the first removed frame.
@@ -81,6 +86,9 @@ struct fmt_mark;
  * payload_checksum. */
 struct fmt_frame fmt_frame_after(const struct fmt_mark *m, uint64_t term, uint64_t incarnation,
                                  uint64_t committed_index, uint64_t clock_us);
+
+/* Returns the number that is stored as its kind. */
+uint8_t fmt_frame_stored_kind(const struct fmt_frame *f);
 
 /* Encodes f into out (FMT_FRAME_HEADER_SIZE bytes) and sets f->checksum and f->header_len. */
 void fmt_frame_encode(struct fmt_frame *f, unsigned char *out);
@@ -142,7 +150,12 @@ size_t fmt_thinned_head_size(uint32_t runs);
 /* Writes that part. Each run is set by fmt_thinned_run(), before or after. fmt_thinned_head_seal() comes last and returns
  * the checksum. */
 void fmt_thinned_run(unsigned char *payload, uint32_t i, uint32_t first, uint32_t ordinal);
-uint64_t fmt_thinned_head_seal(const struct fmt_hole *h, uint32_t runs, unsigned char *payload);
+uint64_t fmt_thinned_head_seal(const struct fmt_hole *h, uint32_t runs, struct esdb_text entries,
+                               unsigned char *payload);
+
+/* Returns the entries of a frame that was verified: struct fmt_kept_entry, by position. In a thinned frame they follow the
+ * runs, and add to fmt_thinned_head_size(). */
+struct esdb_text fmt_frame_entries(const struct fmt_frame *f, const unsigned char *frame);
 
 /* Decodes the payload of a hole frame that was verified by fmt_frame_check(). */
 void fmt_hole_decode(const unsigned char *payload, struct fmt_hole *out);

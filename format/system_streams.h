@@ -42,6 +42,8 @@
 #define FMT_ARCHIVES_STREAM "$archives"
 #define FMT_REMOVED_IDS_STREAM "$removed-ids"
 #define FMT_TOKENS_STREAM "$tokens"
+#define FMT_PROOFS_STREAM "$proofs"
+#define FMT_CHECKPOINTS_STREAM "$checkpoints"
 #define FMT_CLUSTER_STREAM "$cluster"
 
 /* ---- names ---- */
@@ -71,6 +73,11 @@ static inline bool fmt_is_meta(struct esdb_text name) {
 
 static inline bool fmt_is_link_stream(struct esdb_text name) {
     return fmt_name_has_prefix(name, FMT_LINK_PREFIX);
+}
+
+static inline bool fmt_has_wildcards(struct esdb_text pattern) {
+    return memchr(pattern.at, '*', pattern.len) || memchr(pattern.at, '?', pattern.len) ||
+           memchr(pattern.at, '\\', pattern.len);
 }
 
 /* ---- the table ---- */

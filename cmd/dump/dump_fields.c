@@ -111,7 +111,9 @@ const char *cmd_dump_frame_kind(uint8_t kind) {
                                         [FMT_FRAME_BARRIER] = "barrier",
                                         [FMT_FRAME_CONFIGURATION] = "configuration",
                                         [FMT_FRAME_HOLE] = "hole",
-                                        [FMT_FRAME_THINNED] = "thinned"};
+                                        [FMT_FRAME_THINNED] = "thinned",
+                                        [FMT_FRAME_HOLE_WITH_ENTRIES] = "hole",
+                                        [FMT_FRAME_THINNED_WITH_ENTRIES] = "thinned"};
     return kind < sizeof names / sizeof *names && names[kind] ? names[kind] : "unknown";
 }
 

@@ -139,7 +139,7 @@ static void put_frame(struct dump *d, size_t offset, const struct fmt_frame *f, 
     cmd_dump_begin(d, offset, f->frame_len, "frame");
     cmd_dump_word(d, "kind", cmd_dump_frame_kind(f->kind));
     if (d->json)
-        cmd_dump_number(d, "kind_number", f->kind);
+        cmd_dump_number(d, "kind_number", fmt_frame_stored_kind(f));
     cmd_dump_number(d, "index", f->index);
     cmd_dump_number(d, "term", f->term);
     cmd_dump_number(d, "position", f->first_position);
@@ -177,7 +177,12 @@ static void annotate_frame(struct dump *d, size_t offset, const struct fmt_frame
     struct fmt_frame_events events;
     if (f->kind == FMT_FRAME_THINNED && !fmt_frame_find_events(f, d->base + offset, &events))
         cmd_dump_raw_fields(d, offset + f->header_len + FMT_HOLE_SIZE, events.at - f->header_len - FMT_HOLE_SIZE,
-                            "runs", "original places of the remaining events, and a checksum");
+                            "runs",
+                            f->has_entries ? "places of the remaining events, entries of the others, a checksum"
+                                           : "original places of the remaining events, and a checksum");
+    if (f->kind == FMT_FRAME_HOLE && f->has_entries)
+        cmd_dump_raw_fields(d, offset + f->header_len + FMT_HOLE_SIZE, fmt_frame_entries(f, d->base + offset).len,
+                            "entries", "of removed events, for proofs");
     if (fmt_frame_has_events(f))
         put_events(d, offset, f);
     else if (f->kind != FMT_FRAME_HOLE)

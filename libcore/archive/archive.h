@@ -30,6 +30,7 @@
 
 #define ES_ARCHIVE_FOLDER "archive" /* in the store */
 #define ES_ARCHIVE_EVENTS "events.jsonl"
+#define ES_ARCHIVE_SALTS "salts"
 #define ES_ARCHIVE_MANIFEST "manifest.json"
 #define ES_ARCHIVE_SIZE (256u << 20)    /* size of lines at which an archive is finished and another one begins */
 #define ES_ARCHIVE_LINE_MAX (32u << 20) /* an event of 16 MiB in base64 */
@@ -109,6 +110,9 @@ struct es_archive_manifest {
     uint64_t incarnation;    /* of the last event, as returned by esdb_fork_of */
     uint64_t history;        /* es_archive_history_at() its last position; 0: not named. It is in the tar header */
     struct es_buffer erased; /* JSON objects, separated by commas: events that were erased from the archive */
+    char salts_digest[33];   /* "": it has no salts */
+    struct es_buffer salts;
+    const unsigned char *salt; /* of the event that an es_archive_take is given; NULL: none */
 };
 void es_archive_manifest_release(struct es_archive_manifest *m);
 /* Returns whether the manifest lists the version as erased. */
@@ -127,7 +131,9 @@ struct es_archive_draft {
     struct es_buffer line;
 };
 int es_draft_begin(struct es_archive_draft *d, const esdb *db, struct esdb_text stream, struct esdb_error *err);
-int es_draft_add(struct es_archive_draft *d, const struct esdb_event *e, struct esdb_error *err);
+/* salt: NULL for all events, or for none. */
+int es_draft_add(struct es_archive_draft *d, const struct esdb_event *e, const unsigned char *salt,
+                 struct esdb_error *err);
 void es_draft_release(struct es_archive_draft *d);
 
 /* Writes the archive under its key, unless an equal one exists, and reads it back. `instead`: key of the archive from

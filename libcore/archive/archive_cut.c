@@ -7,6 +7,7 @@
 #include "libcore/index/tombstones.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
+#include "libcore/store/store.h"
 
 /* Returns the next event of the cursor that was not erased. */
 static int next_event(esdb_cursor *c, struct esdb_text erased, struct esdb_event *e, struct esdb_error *err) {
@@ -37,12 +38,15 @@ static int save(esdb_archive *a, struct es_archive_draft *d, struct esdb_error *
 static int cut(esdb_archive *a, struct esdb_text stream, esdb_cursor *c, struct esdb_text erased,
                struct esdb_error *err) {
     struct esdb_event e;
-    int rc = next_event(c, erased, &e, err);
+    bool has_proofs;
+    int rc = es_has_proofs(a->db, &has_proofs, err);
+    if (rc == 0)
+        rc = next_event(c, erased, &e, err);
     while (rc == 0) {
         struct es_archive_draft d;
         rc = es_draft_begin(&d, a->db, stream, err);
         while (rc == 0 && d.manifest.size < ES_ARCHIVE_SIZE) {
-            rc = es_draft_add(&d, &e, err);
+            rc = es_draft_add(&d, &e, has_proofs ? es_cursor_salt(c) : NULL, err);
             if (rc == 0)
                 rc = next_event(c, erased, &e, err);
         }

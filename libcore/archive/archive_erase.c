@@ -30,7 +30,8 @@ struct erasing {
     const struct es_tombstones *tombstones; /* likewise, to the copies of a link; borrowed */
     struct esdb_text source, reason;
     struct es_archive_draft draft;
-    struct es_buffer events; /* struct found */
+    const struct es_archive_manifest *old; /* from which the draft is being made */
+    struct es_buffer events;               /* struct found */
 };
 
 static const struct found *found(const struct erasing *x, size_t *count) {
@@ -74,7 +75,7 @@ static int look(void *context, const struct esdb_event *e, struct esdb_text line
 static int keep(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
     struct erasing *x = context;
     (void)line;
-    return wanted(x, e) ? 0 : es_draft_add(&x->draft, e, err);
+    return wanted(x, e) ? 0 : es_draft_add(&x->draft, e, x->old->salt, err);
 }
 
 /* Lists the erased events in a manifest, after those that the old one lists. */
@@ -114,7 +115,9 @@ static int rewrite(struct erasing *x, const struct es_archive_entry *entry, stru
     struct es_archive_manifest *m = &x->draft.manifest;
     int rc = es_draft_begin(&x->draft, x->a->db, ES_ARCHIVE_STREAM(entry), err);
     if (rc == 0) {
+        x->old = &was;
         rc = es_archive_load(x->a, entry->key, keep, x, &was, err);
+        x->old = NULL;
         m->has_incarnation = keeps_incarnation(x->a->db, &was, m->last_position);
         m->incarnation = was.incarnation;
         m->history = history_after(x->a->db, &was, m->last_position);

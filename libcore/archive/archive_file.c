@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "format/event.h"
 #include "format/text/hex.h"
 #include "libcore/append/remote_healing.h"
 #include "libcore/archive/archive.h"
@@ -62,9 +63,9 @@ void es_scratch_release(struct es_scratch *s) {
 
 /* ---- drafts ---- */
 
-static void put_digest(XXH3_state_t *hash, char out[33]) {
+static void put_digest(XXH128_hash_t hash, char out[33]) {
     XXH128_canonical_t digest;
-    XXH128_canonicalFromHash(&digest, XXH3_128bits_digest(hash));
+    XXH128_canonicalFromHash(&digest, hash);
     fmt_hex_print(digest.digest, sizeof digest.digest, out);
 }
 
@@ -92,7 +93,8 @@ int es_draft_begin(struct es_archive_draft *d, const esdb *db, struct esdb_text 
     return 0;
 }
 
-int es_draft_add(struct es_archive_draft *d, const struct esdb_event *e, struct esdb_error *err) {
+int es_draft_add(struct es_archive_draft *d, const struct esdb_event *e, const unsigned char *salt,
+                 struct esdb_error *err) {
     struct es_archive_manifest *m = &d->manifest;
     struct es_event_room room = {0};
     struct esdb_event valid = *e;
@@ -100,6 +102,8 @@ int es_draft_add(struct es_archive_draft *d, const struct esdb_event *e, struct 
     int rc = es_event_mend(&valid, &room);
     if (rc == 0)
         rc = es_event_json(&valid, &d->line);
+    if (rc == 0 && salt)
+        rc = es_buffer_add(&m->salts, salt, FMT_SALT_SIZE);
     es_event_room_release(&room);
     if (rc < 0)
         return es_fail(err, -ENOMEM, "an archive");
@@ -141,8 +145,8 @@ struct packing {
     struct es_buffer manifest;
     struct es_tar_member member;
     unsigned char *chunk; /* owned */
-    enum { MANIFEST, MANIFEST_DATA, EVENTS, EVENTS_DATA, ENDED } step;
-    uint64_t at; /* offset in the lines */
+    enum { MANIFEST, MANIFEST_DATA, SALTS, SALTS_DATA, EVENTS, EVENTS_DATA, ENDED } step;
+    uint64_t at, salts_at; /* offsets in the lines and the salts */
     struct es_scratch tar;
 };
 
@@ -158,6 +162,9 @@ static int next_part(void *context, struct es_tar_message *m, const void **bytes
     uint64_t left = p->draft->lines.len - p->at;
     *m = (struct es_tar_message){ES_TAR_MEMBER, sizeof p->member};
     *bytes = &p->member;
+    const struct es_buffer *salts = &p->draft->manifest.salts;
+    if (p->step == SALTS && salts->len == 0)
+        p->step = EVENTS;
     switch (p->step) {
     case MANIFEST:
         announce(p, ES_ARCHIVE_MANIFEST, p->manifest.len);
@@ -165,6 +172,17 @@ static int next_part(void *context, struct es_tar_message *m, const void **bytes
     case MANIFEST_DATA:
         *m = (struct es_tar_message){ES_TAR_DATA, (uint32_t)p->manifest.len};
         *bytes = p->manifest.at;
+        break;
+    case SALTS:
+        announce(p, ES_ARCHIVE_SALTS, salts->len);
+        break;
+    case SALTS_DATA:
+        left = salts->len - p->salts_at;
+        *m = (struct es_tar_message){ES_TAR_DATA, left < CHUNK_SIZE ? (uint32_t)left : CHUNK_SIZE};
+        *bytes = salts->at + p->salts_at;
+        p->salts_at += m->len;
+        if (left > m->len)
+            return 0;
         break;
     case EVENTS:
         announce(p, ES_ARCHIVE_EVENTS, p->draft->lines.len);
@@ -228,6 +246,8 @@ static int compare(esdb_archive *a, const char *key, const struct es_archive_man
         return es_pass_on(err, rc, &why);
     if (foreign)
         return es_fail(err, ESDB_ECONFLICT, "%s/%s: already exists, and belongs to another store", a->where, key);
+    if (*same && m->salts_digest[0] && !there.salts_digest[0]) /* from before proofs began, and to be replaced */
+        return ESDB_ENOTFOUND;
     return *same ? 0 : es_fail(err, ESDB_ECONFLICT, "%s/%s: already exists with different events", a->where, key);
 }
 
@@ -279,7 +299,10 @@ int es_draft_save(struct es_archive_draft *d, esdb_archive *a, const char *inste
     bool same = false;
     assert(m->count > 0 && m->size == d->lines.len);
     fmt_archive_key(ES_ARCHIVE_STREAM(m), m->from, m->to, key);
-    put_digest(d->hash, m->digest);
+    put_digest(XXH3_128bits_digest(d->hash), m->digest);
+    assert(m->salts.len == 0 || m->salts.len == m->count * FMT_SALT_SIZE);
+    if (m->salts.len > 0)
+        put_digest(XXH3_128bits(m->salts.at, m->salts.len), m->salts_digest);
     int rc = instead && strcmp(instead, key) == 0 ? ESDB_ENOTFOUND : compare(a, key, m, &same, &why);
     if (rc == ESDB_ENOTFOUND || rc == ESDB_ECORRUPT)
         rc = pack_and_put(&p, a, key, rc == ESDB_ECORRUPT && !same, err);
@@ -301,7 +324,7 @@ struct unpacking {
     es_archive_take take;
     void *context;
     struct es_archive_manifest *m;
-    enum { NOTHING, IN_MANIFEST, IN_EVENTS } step;
+    enum { NOTHING, IN_MANIFEST, IN_SALTS, IN_EVENTS } step;
     uint64_t left;         /* remaining bytes of the member */
     struct es_buffer text; /* the manifest, or an incomplete line */
     struct es_buffer room;
@@ -324,18 +347,29 @@ static int next_packed(void *context, struct es_tar_message *m, const void **byt
     return 0;
 }
 
+static int on_salts(struct unpacking *u, const struct es_tar_member *member, struct esdb_error *err) {
+    if (strncmp(member->name, ES_ARCHIVE_SALTS, sizeof member->name) != 0 ||
+        u->m->count > ES_ARCHIVE_SIZE_MAX / FMT_EVENT_HEADER_SIZE || member->size != u->m->count * FMT_SALT_SIZE)
+        return bad(u, "its salts do not match the manifest", err);
+    u->left = member->size;
+    u->step = IN_SALTS;
+    return 0;
+}
+
 static int on_member(struct unpacking *u, const struct es_tar_member *member, struct esdb_error *err) {
     static const char *const names[] = {ES_ARCHIVE_MANIFEST, ES_ARCHIVE_EVENTS};
+    if (u->step == IN_MANIFEST && u->m->salts_digest[0])
+        return on_salts(u, member, err);
     if (u->left > 0 || u->step == IN_EVENTS || !memchr(member->name, '\0', sizeof member->name) ||
-        strcmp(member->name, names[u->step == IN_MANIFEST]) != 0)
+        strcmp(member->name, names[u->step != NOTHING]) != 0)
         return es_fail(err, ESDB_ECORRUPT,
                        "%s: holds '%.60s' where it must hold " ES_ARCHIVE_MANIFEST ", then " ES_ARCHIVE_EVENTS, u->name,
                        member->name);
     if (u->step == NOTHING && (member->size == 0 || member->size > ES_ARCHIVE_MANIFEST_MAX))
         return bad(u, "its manifest is empty or too large", err);
-    if (u->step == IN_MANIFEST && member->size != u->m->size)
+    if (u->step != NOTHING && member->size != u->m->size)
         return bad(u, "the size of its events does not match the manifest", err);
-    if (u->step == IN_MANIFEST && (member->size == 0 || member->size > ES_ARCHIVE_SIZE_MAX))
+    if (u->step != NOTHING && (member->size == 0 || member->size > ES_ARCHIVE_SIZE_MAX))
         return bad(u, "its events are too large", err);
     if (u->step == NOTHING)
         u->m->history = parse_group(member->group);
@@ -375,6 +409,7 @@ static int on_line(struct unpacking *u, struct esdb_text line, struct esdb_error
         wrong = "an event is outside the versions in its name";
     if (wrong)
         return bad(u, wrong, err);
+    u->m->salt = s->count < u->m->salts.len / FMT_SALT_SIZE ? u->m->salts.at + s->count * FMT_SALT_SIZE : NULL;
     count_event(s, &e);
     return u->take ? u->take(u->context, &e, line, err) : 0;
 }
@@ -413,9 +448,9 @@ static int take_unpacked(void *context, uint32_t kind, const void *bytes, size_t
     u->left -= len;
     if (u->step == IN_EVENTS)
         return on_events(u, bytes, len, err);
-    if (es_buffer_add(&u->text, bytes, len) < 0)
+    if (es_buffer_add(u->step == IN_SALTS ? &u->m->salts : &u->text, bytes, len) < 0)
         return es_fail(err, -ENOMEM, "%s", u->name);
-    return u->left == 0 ? on_manifest(u, err) : 0;
+    return u->left == 0 && u->step != IN_SALTS ? on_manifest(u, err) : 0;
 }
 
 /* Checks the totals after everything was read. */
@@ -425,7 +460,11 @@ static int check_end(struct unpacking *u, struct esdb_error *err) {
         return bad(u, "it lacks " ES_ARCHIVE_MANIFEST " or " ES_ARCHIVE_EVENTS, err);
     if (u->left > 0 || u->text.len > 0)
         return bad(u, "its events are truncated", err);
-    put_digest(u->hash, u->seen.digest);
+    if (m->salts.len > 0)
+        put_digest(XXH3_128bits(m->salts.at, m->salts.len), u->seen.salts_digest);
+    if (strcmp(s->salts_digest, m->salts_digest) != 0)
+        return bad(u, "the hash of its salts does not match the manifest", err);
+    put_digest(XXH3_128bits_digest(u->hash), u->seen.digest);
     if (memcmp(s->digest, m->digest, sizeof s->digest) != 0)
         return bad(u, "the hash of its events does not match the manifest", err);
     if (s->count != m->count || s->from != m->from || s->to != m->to || s->first_position != m->first_position ||

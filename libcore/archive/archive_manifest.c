@@ -8,6 +8,7 @@
 
 void es_archive_manifest_release(struct es_archive_manifest *m) {
     es_buffer_release(&m->erased);
+    es_buffer_release(&m->salts);
 }
 
 bool es_archive_has_erased(const struct es_archive_manifest *m, uint64_t version) {
@@ -18,7 +19,7 @@ bool es_archive_has_erased(const struct es_archive_manifest *m, uint64_t version
 
 int es_archive_manifest_print(const struct es_archive_manifest *m, struct es_buffer *out) {
     es_put_object(out, NULL);
-    es_put_number(out, "archive", 1);
+    es_put_number(out, "archive", m->salts_digest[0] ? 2 : 1);
     es_put_text(out, "stream_id", ES_ARCHIVE_STREAM(m));
     es_put_number(out, "from", m->from);
     es_put_number(out, "to", m->to);
@@ -37,6 +38,8 @@ int es_archive_manifest_print(const struct es_archive_manifest *m, struct es_buf
     es_put_string(out, "xxh128", m->digest);
     es_put_end(out);
     es_put_array_end(out);
+    if (m->salts_digest[0])
+        es_put_string(out, "salts_xxh128", m->salts_digest);
     es_put_array(out, "erased");
     es_buffer_add_text(out, es_buffer_text(&m->erased));
     es_put_array_end(out);
@@ -83,7 +86,7 @@ static const char *take(struct esdb_text all, struct es_archive_manifest *m) {
     size_t len;
     if (!number(all, "archive", &version))
         return "its manifest is invalid";
-    if (version != 1)
+    if (version != 1 && version != 2)
         return "written by a newer version of esdb-archive";
     if (!string(all, "stream_id", name, sizeof name, &m->stream_len) || !number(all, "from", &m->from) ||
         !number(all, "to", &m->to) || !number(all, "count", &m->count) ||
@@ -91,6 +94,8 @@ static const char *take(struct esdb_text all, struct es_archive_manifest *m) {
         !number(all, "first_epoch_us", &m->first_epoch_us) || !number(all, "last_epoch_us", &m->last_epoch_us) ||
         !string(all, "store_id", id, sizeof id, &len) || !es_uuid_parse(id, m->store_id) || !take_file(all, m) ||
         !fmt_json_find(all, "erased", &erased) || erased.at[0] != '[')
+        return "its manifest is incomplete";
+    if (version == 2 && !string(all, "salts_xxh128", m->salts_digest, sizeof m->salts_digest, &len))
         return "its manifest is incomplete";
     memcpy(m->stream, name, m->stream_len);
     m->has_incarnation = number(all, "incarnation", &m->incarnation);

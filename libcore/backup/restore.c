@@ -33,6 +33,7 @@
 #include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
 #include "libcore/retention/replay_erasures.h"
+#include "libcore/store/store.h"
 #include "libcore/token/access.h"
 
 #define LACKS_EVENTS "--to: restored without some events: %s"
@@ -290,6 +291,7 @@ static int write_settings(struct restore *x) {
 /* Opens the store as its first writer would: creates head, makes the end durable, and builds missing indexes. */
 static int open_once(struct restore *x) {
     struct es_tail tail = {0};
+    bool has_proofs;
     esdb *db;
     int rc = esdb_open(x->place.temporary, ESDB_APPEND, &db, x->err);
     if (rc < 0)
@@ -306,6 +308,8 @@ static int open_once(struct restore *x) {
         rc = fail(x, ESDB_ECORRUPT, "the restored store ends at an unexpected position");
     if (rc == 0)
         rc = esdb_seal(db, x->err);
+    if (rc == 0) /* the settings of a backup may be older than its log */
+        rc = es_has_proofs(db, &has_proofs, x->err);
     esdb_close(db);
     return rc;
 }

@@ -26,6 +26,7 @@
 #include "format/bookkeeping.h"
 #include "format/bytes.h"
 #include "format/checksum.h"
+#include "format/entry.h"
 #include "format/snapshot_record.h"
 #include "format/system_streams.h"
 #include "libcore/base/hash_index.h"
@@ -179,6 +180,13 @@ static struct loss *loss_of(const struct salvage *s, size_t gap) {
     return &ITEMS(s->losses, struct loss)[ITEMS(s->gaps, size_t)[gap]];
 }
 
+/* With proofs, an entry without a digest tells lost positions from those that never had an entry. */
+static int skip_lost(struct salvage *s, uint64_t count) {
+    const struct fmt_kept_entry mark = {s->writer->end.position + s->writer->count, {.version = FMT_ENTRY_PERMANENT}};
+    const size_t len = s->from->settings.features_required & ES_FEATURE_PROOFS ? sizeof mark : 0;
+    return es_salvage_skip(s->writer, count, 0, (struct esdb_text){(const char *)&mark, len});
+}
+
 static int fill_gap(struct salvage *s, size_t gap, bool first) {
     const struct versions *b = ITEMS(s->blanks, struct versions);
     int rc = gap < COUNT(s->gaps, size_t) ? 0 : -ESTALE;
@@ -186,7 +194,7 @@ static int fill_gap(struct salvage *s, size_t gap, bool first) {
         for (uint64_t version = b[*i].from; rc == 0 && version < b[*i].before; version++)
             rc = es_salvage_put_blank(s->writer, name_of(s, b[*i].stream), version);
     if (rc == 0 && first && loss_of(s, gap)->count != UNKNOWN)
-        rc = es_salvage_skip(s->writer, loss_of(s, gap)->unused, 0);
+        rc = skip_lost(s, loss_of(s, gap)->unused);
     return rc;
 }
 
@@ -244,15 +252,17 @@ static int on_event(struct salvage *s, struct stream *stream, const unsigned cha
 }
 
 /* Passes over positions that compaction has removed. */
-static int on_removed(struct salvage *s, uint64_t end_position, uint64_t epoch_us) {
+static int on_removed(struct salvage *s, uint64_t end_position, uint64_t epoch_us, struct esdb_text *entries) {
     uint64_t count = end_position - s->pass.position;
+    (void)fmt_entries_take(entries, s->pass.position);
     s->pass.position = end_position;
-    return s->writer ? es_salvage_skip(s->writer, count, epoch_us) : 0;
+    return s->writer ? es_salvage_skip(s->writer, count, epoch_us, fmt_entries_take(entries, end_position)) : 0;
 }
 
 static int on_intact_frame(struct salvage *s, const struct fmt_frame *f, const unsigned char *frame) {
     struct fmt_frame_events events = {0};
     struct fmt_hole hole;
+    struct esdb_text entries = fmt_frame_entries(f, frame);
     int rc = 0;
     if (fmt_frame_has_events(f))
         (void)fmt_frame_find_events(f, frame, &events);
@@ -262,7 +272,7 @@ static int on_intact_frame(struct salvage *s, const struct fmt_frame *f, const u
         struct stream *stream = find_stream(s, e.stream_id);
         if (stream && stream->intact_index < f->index)
             stream->intact_index = f->index;
-        rc = on_removed(s, f->first_position + fmt_frame_ordinal(&events, i), 0);
+        rc = on_removed(s, f->first_position + fmt_frame_ordinal(&events, i), 0, &entries);
         if (rc == 0)
             rc = on_event(s, stream, frame + events.at, &e);
         events.at += e.event_len;
@@ -272,7 +282,7 @@ static int on_intact_frame(struct salvage *s, const struct fmt_frame *f, const u
     fmt_hole_decode(frame + f->header_len, &hole);
     s->pass.index = hole.last_index;
     s->pass.checksum = hole.carried_checksum;
-    return on_removed(s, hole.end_position, hole.last_epoch_us);
+    return on_removed(s, hole.end_position, hole.last_epoch_us, &entries);
 }
 
 /* Takes the event at the walk's offset if it is intact and in order; otherwise skips 8 bytes. */

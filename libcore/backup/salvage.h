@@ -36,8 +36,8 @@ struct es_salvage_writer {
 int es_salvage_put(struct es_salvage_writer *w, const unsigned char *bytes, const struct fmt_event *e);
 /* Adds an invisible event that keeps the versions of a stream consecutive. */
 int es_salvage_put_blank(struct es_salvage_writer *w, struct esdb_text stream, uint64_t version);
-/* Skips `count` positions, the last of which has at least the time epoch_us. */
-int es_salvage_skip(struct es_salvage_writer *w, uint64_t count, uint64_t epoch_us);
+/* Skips `count` positions, the last of which has at least the time epoch_us. `entries`: those that are kept for them. */
+int es_salvage_skip(struct es_salvage_writer *w, uint64_t count, uint64_t epoch_us, struct esdb_text entries);
 int es_salvage_end_frame(struct es_salvage_writer *w);
 int es_salvage_end_segment(struct es_salvage_writer *w);
 /* Ends the log with an empty segment, because only sealed segments may contain holes. */

@@ -98,8 +98,9 @@ int es_salvage_put_blank(struct es_salvage_writer *w, struct esdb_text stream, u
     return rc == 0 ? es_salvage_put(w, bytes, &e) : rc;
 }
 
-int es_salvage_skip(struct es_salvage_writer *w, uint64_t count, uint64_t epoch_us) {
-    unsigned char payload[FMT_HOLE_SIZE];
+int es_salvage_skip(struct es_salvage_writer *w, uint64_t count, uint64_t epoch_us, struct esdb_text entries) {
+    unsigned char head[FMT_HOLE_SIZE];
+    struct es_buffer payload = {0};
     int rc = count > 0 ? es_salvage_end_frame(w) : 0;
     if (rc < 0 || count == 0)
         return rc;
@@ -112,10 +113,14 @@ int es_salvage_skip(struct es_salvage_writer *w, uint64_t count, uint64_t epoch_
                                   .carried_checksum = fmt_fold(w->end.checksum, count),
                                   .decision_index = f.index,
                                   .last_epoch_us = w->epoch_us};
-    fmt_hole_encode(&hole, payload);
+    fmt_hole_encode(&hole, head);
+    es_buffer_add(&payload, head, sizeof head);
+    es_buffer_add_text(&payload, entries);
+    f.has_entries = entries.len > 0;
     f.kind = FMT_FRAME_HOLE;
-    f.payload_checksum = fmt_checksum(payload, sizeof payload);
-    rc = put_frame(w, &f, payload, sizeof payload, count);
+    f.payload_checksum = fmt_checksum(payload.at, payload.len);
+    rc = payload.failed ? -ENOMEM : put_frame(w, &f, payload.at, payload.len, count);
+    es_buffer_release(&payload);
     w->end.checksum = hole.carried_checksum;
     return rc;
 }

@@ -141,3 +141,25 @@ int es_settings_create(esdb *db, struct esdb_error *err) {
     int rc = es_create_file(db, db->dir, "store.yaml", text, es_settings_print(&db->settings, text, sizeof text));
     return rc < 0 ? es_fail(err, rc, "%s", db->path) : 0;
 }
+
+/* The settings are read while the temporary file keeps out other writers, so that no change of theirs is undone. */
+static int fill_with_proofs(void *context, int fd) {
+    const esdb *db = context;
+    struct es_settings now;
+    char text[1024];
+    int rc = es_settings_load(db->dir, db->path, &now, NULL);
+    if (rc < 0)
+        return rc;
+    now.features_required |= ES_FEATURE_PROOFS;
+    return es_pwrite(fd, text, es_settings_print(&now, text, sizeof text), 0);
+}
+
+int es_settings_require_proofs(esdb *db, struct esdb_error *err) {
+    if (db->settings.features_required & ES_FEATURE_PROOFS)
+        return 0;
+    int rc = es_create_durably(db, db->dir, "store.yaml", fill_with_proofs, db);
+    if (rc < 0)
+        return es_fail(err, rc, "%s: rewriting store.yaml", db->path);
+    db->settings.features_required |= ES_FEATURE_PROOFS;
+    return 0;
+}

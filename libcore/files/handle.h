@@ -161,6 +161,9 @@ static inline bool es_may_recover(const esdb *db) {
 /* Append lock held: writes store.yaml from db->settings, durably. */
 int es_settings_create(esdb *db, struct esdb_error *err);
 
+/* Adds ES_FEATURE_PROOFS to store.yaml, unless it is there. Needs no lock. */
+int es_settings_require_proofs(esdb *db, struct esdb_error *err);
+
 /* Removes the read permission of those who may not write: every process that can open the lock file can lock it. */
 mode_t es_writers_only(mode_t mode);
 void es_adopt_lock_file(const esdb *db, int fd);

@@ -4,6 +4,8 @@
 
 #include "libcore/esdb.h"
 
+#define ES_FEATURE_PROOFS UINT64_C(8) /* required: compaction keeps entries, and archives keep salts */
+
 struct es_settings {
     struct esdb_settings user;
     uint64_t incarnation; /* 48 bits; a new one for every fork of history */

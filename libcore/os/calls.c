@@ -115,6 +115,11 @@ int es_open_directory(const char *path) {
     return result(open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 }
 
+int es_open_input(const char *path) {
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+    return fd < 0 ? -errno : fd;
+}
+
 int es_dup(int fd) {
     return result(fcntl(fd, F_DUPFD_CLOEXEC, 0));
 }

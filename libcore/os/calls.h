@@ -39,6 +39,7 @@ int es_openat(int dir, const char *path, int flags, mode_t mode);
 int es_openat_stat(int dir, const char *path, int flags, mode_t mode, struct stat *out); /* *out as for es_fstat */
 int es_opendirat(int dir, const char *path);                                             /* a directory, to read */
 int es_open_directory(const char *path); /* follows links: the user named the path */
+int es_open_input(const char *path);     /* likewise, a file or a pipe to read */
 int es_dup(int fd);
 int es_mkdir(const char *path, mode_t mode);
 void es_close(int *fd); /* closes and sets -1; -1 is fine */

@@ -480,10 +480,15 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
         if (!wanted(c, &e, position))
             continue;
         es_event_show(&e, position, out);
+        c->salt = e.salt;
         *verdict = c->scan.chunk ? c->scan.kept.verdict : es_filter_judge(&c->filter, out);
         if (*verdict != ES_VERDICT_NO)
             return 0;
     }
+}
+
+const unsigned char *es_cursor_salt(const esdb_cursor *c) {
+    return c->salt;
 }
 
 static int next_stored(struct esdb_cursor *c, struct esdb_event *out, struct esdb_error *err) {

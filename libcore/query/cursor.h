@@ -67,7 +67,8 @@ struct esdb_cursor {
     struct es_scan scan;
     struct es_back_scan back;
     struct es_select select;
-    uint64_t given_position; /* of the last event returned, if events are queued in select */
+    const unsigned char *salt; /* es_cursor_salt() */
+    uint64_t given_position;   /* of the last event returned, if events are queued in select */
     struct es_cursor_removals removals;
     struct es_erasure_watch erasures;
     struct es_frame_at frame; /* of the last bookmark */

@@ -11,6 +11,9 @@
 /* Returns the flags for a cursor that reads an event of this one again. */
 unsigned es_cursor_flags_again(const esdb_cursor *c);
 
+/* Returns the salt of the event that was just returned, valid as long as that. Not with `select`, upcasting or threads. */
+const unsigned char *es_cursor_salt(const esdb_cursor *c);
+
 /* No ESDB_EINCOMPLETE when retention overtakes a scan: for readers that use only some of the streams they select. */
 #define ES_MAY_SKIP (1u << 30)
 

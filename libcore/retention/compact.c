@@ -166,6 +166,8 @@ static int look(struct es_compaction *c, bool may_roll, struct esdb_error *err) 
         rc = es_view_open(c->db, c->visible.segment, c->visible.end_position, &c->active, err);
     if (rc == 0)
         rc = load_tombstones(c, err);
+    if (rc == 0)
+        rc = es_has_proofs(c->db, &c->has_proofs, err);
     if (rc == 0 && may_roll)
         rc = es_compaction_must_roll(c, &roll, err);
     if (rc < 0 || !roll)

@@ -4,6 +4,48 @@
 #include "format/checksum.h"
 #include "libcore/os/clock.h"
 
+#define RUN_ENTRIES_MAX (1u << 20) /* bytes of entries at which another hole begins */
+#define GROWTH_MAX \
+    (128u << 10) /* beyond the largest frame, for which readers have room: a digest can outweigh its event */
+
+/* ---- entries for proofs ---- */
+
+/* Finds the entry of an event that is removed or emptied. Returns 1 if it needs one. */
+static int find_entry(struct es_frame_compactor *t, const struct fmt_event *e, uint64_t position,
+                      struct fmt_entry *out) {
+    struct es_slot s;
+    if (!t->c->has_proofs)
+        return 0;
+    es_slot_of(e, position, &s);
+    *out = s.entry;
+    if (s.has_entry && s.is_present && es_digest(&t->preimage, &s.event, e->salt, out) < 0)
+        return -ENOMEM;
+    return s.has_entry;
+}
+
+/* Merges the entries that the frame has with those of the events that it loses now. */
+static int gather_entries(struct es_frame_compactor *t, const struct fmt_frame *f,
+                          const struct fmt_frame_events *events) {
+    const unsigned char *frame = t->w.base + t->w.offset;
+    struct esdb_text old = fmt_frame_entries(f, frame);
+    size_t at = events->at;
+    t->entries.len = 0;
+    for (uint32_t i = 0; t->c->has_proofs && i < f->count; i++) {
+        struct fmt_kept_entry kept = {.position = f->first_position + fmt_frame_ordinal(events, i)};
+        struct fmt_event e;
+        (void)fmt_event_decode(frame + at, f->frame_len - at, &e);
+        at += e.event_len;
+        int rc = t->fates.at[i] == ES_REMOVE ? find_entry(t, &e, kept.position, &kept.entry) : 0;
+        if (rc < 0)
+            return rc;
+        es_buffer_add_text(&t->entries, fmt_entries_take(&old, kept.position));
+        if (rc > 0)
+            es_buffer_add(&t->entries, &kept, sizeof kept);
+    }
+    es_buffer_add_text(&t->entries, old);
+    return es_buffer_check(&t->entries);
+}
+
 /* ---- runs of frames without events ---- */
 
 /* Returns the values that the frame after `f` continues and chains to. */
@@ -21,17 +63,23 @@ static struct fmt_hole hole_of(const struct es_frame_compactor *t, const struct 
 
 static int put_hole(struct es_frame_compactor *t) {
     struct es_thin_run *r = &t->run;
-    unsigned char bytes[FMT_FRAME_HEADER_SIZE + FMT_HOLE_SIZE];
+    unsigned char bytes[FMT_FRAME_HEADER_SIZE + FMT_HOLE_SIZE] = {0};
     struct fmt_frame f = r->first;
     fmt_hole_encode(&r->hole, bytes + FMT_FRAME_HEADER_SIZE);
+    t->frame.len = 0;
+    es_buffer_add(&t->frame, bytes, sizeof bytes);
+    es_buffer_add_text(&t->frame, es_buffer_text(&t->run_entries));
+    if (t->frame.failed)
+        return -ENOMEM;
     f.kind = FMT_FRAME_HOLE;
+    f.has_entries = t->run_entries.len > 0;
     f.flags = r->flags;
     f.count = 0;
-    f.frame_len = sizeof bytes;
+    f.frame_len = (uint32_t)t->frame.len;
     f.last_epoch_us = r->hole.last_epoch_us;
-    f.payload_checksum = fmt_checksum(bytes + FMT_FRAME_HEADER_SIZE, FMT_HOLE_SIZE);
-    fmt_frame_encode(&f, bytes);
-    return t->put(t->context, bytes, sizeof bytes);
+    f.payload_checksum = fmt_checksum(t->frame.at + FMT_FRAME_HEADER_SIZE, t->frame.len - FMT_FRAME_HEADER_SIZE);
+    fmt_frame_encode(&f, t->frame.at);
+    return t->put(t->context, t->frame.at, t->frame.len);
 }
 
 /* Writes the current run. A single hole or barrier is copied unchanged, so that compacting again changes nothing. */
@@ -46,10 +94,12 @@ static int end_run(struct es_frame_compactor *t) {
     return t->put(t->context, t->w.base + r.from, r.to - r.from);
 }
 
-static void add_to_run(struct es_frame_compactor *t, const struct fmt_frame *f) {
+static int add_to_run(struct es_frame_compactor *t, const struct fmt_frame *f) {
     struct es_thin_run *r = &t->run;
-    if (r->frames == 0)
+    if (r->frames == 0) {
         *r = (struct es_thin_run){.first = *f, .from = t->w.offset};
+        t->run_entries.len = 0;
+    }
     assert(r->frames == 0 || r->to == t->w.offset); /* a run has no gaps */
     r->frames++;
     r->holes += f->kind == FMT_FRAME_HOLE;
@@ -57,15 +107,24 @@ static void add_to_run(struct es_frame_compactor *t, const struct fmt_frame *f) 
     r->hole = hole_of(t, f);
     r->flags = f->flags;
     r->to = t->w.offset + f->frame_len;
+    return es_buffer_add_text(&t->run_entries, es_buffer_text(&t->entries));
 }
 
 /* ---- frames with remaining events ---- */
 
-static int add_blank(struct es_buffer *out, const struct fmt_event *e) {
+static int add_blank(struct es_frame_compactor *t, const struct fmt_event *e, uint64_t position) {
     static const unsigned char no_salt[FMT_SALT_SIZE];
     struct fmt_event blank = {.salt = no_salt, .flags = FMT_EVENT_ERASED, .stream_id = e->stream_id};
+    struct es_buffer *out = &t->frame;
+    struct fmt_entry entry;
+    int rc = find_entry(t, e, position, &entry);
+    if (rc > 0) {
+        blank.flags |= FMT_EVENT_HAS_DATA | FMT_EVENT_BINARY;
+        blank.data = (struct esdb_text){(const char *)entry.digest, sizeof entry.digest};
+    }
     size_t size = fmt_event_size(&blank);
-    int rc = es_buffer_reserve(out, size);
+    if (rc >= 0)
+        rc = es_buffer_reserve(out, size);
     if (rc < 0)
         return rc;
     fmt_event_encode(&blank, out->at + out->len);
@@ -105,7 +164,7 @@ static int add_events(struct es_frame_compactor *t, const struct fmt_frame *f, c
             n++;
         }
         if (t->fates.at[i] == ES_BLANK)
-            rc = add_blank(&t->frame, &e);
+            rc = add_blank(t, &e, f->first_position + fmt_frame_ordinal(events, i));
         else if (t->fates.at[i] == ES_KEEP)
             rc = es_buffer_add(&t->frame, frame + at, e.event_len);
         at += e.event_len;
@@ -116,7 +175,7 @@ static int add_events(struct es_frame_compactor *t, const struct fmt_frame *f, c
 static int put_thinned(struct es_frame_compactor *t, const struct fmt_frame *f, const struct fmt_frame_events *events,
                        uint32_t kept) {
     uint32_t runs = count_runs(t, f, events);
-    size_t first = FMT_FRAME_HEADER_SIZE + fmt_thinned_head_size(runs); /* header, hole and runs precede the events */
+    size_t first = FMT_FRAME_HEADER_SIZE + fmt_thinned_head_size(runs) + t->entries.len; /* of the events */
     assert(0 < runs && runs <= kept && kept <= f->count);
     assert(t->run.frames == 0); /* frames stay in order */
     t->frame.len = 0;
@@ -127,12 +186,15 @@ static int put_thinned(struct es_frame_compactor *t, const struct fmt_frame *f, 
     rc = add_events(t, f, events);
     if (rc < 0)
         return rc;
+    if (t->frame.len > FMT_FRAME_SIZE_MAX + GROWTH_MAX)
+        return -EFBIG;
     struct fmt_hole h = hole_of(t, f);
-    uint64_t fold = fmt_thinned_head_seal(&h, runs, t->frame.at + FMT_FRAME_HEADER_SIZE);
+    uint64_t fold = fmt_thinned_head_seal(&h, runs, es_buffer_text(&t->entries), t->frame.at + FMT_FRAME_HEADER_SIZE);
     for (size_t p = first; p < t->frame.len; p += fmt_event_len(t->frame.at + p))
         fold = fmt_fold(fold, fmt_get64(t->frame.at + p));
     struct fmt_frame out = *f;
     out.kind = FMT_FRAME_THINNED;
+    out.has_entries = t->entries.len > 0;
     out.count = kept;
     out.frame_len = (uint32_t)t->frame.len;
     out.payload_checksum = fold;
@@ -173,7 +235,7 @@ static int ask(struct es_frame_compactor *t, const struct fmt_frame *f, const st
 
 static int take_frame(struct es_frame_compactor *t, const struct fmt_frame *f) {
     const unsigned char *frame = t->w.base + t->w.offset;
-    struct fmt_frame_events events;
+    struct fmt_frame_events events = {0};
     uint32_t kept = 0;
     bool whole = true;
     int rc = 0;
@@ -183,15 +245,17 @@ static int take_frame(struct es_frame_compactor *t, const struct fmt_frame *f) {
         rc = ask(t, f, &events, &kept, &whole);
         is_empty = rc == 0 && kept == 0;
     }
-    if (is_empty) {
-        add_to_run(t, f);
-        return 0;
-    }
-    if (rc == 0)
+    if (rc == 0 && (is_empty || !whole))
+        rc = gather_entries(t, f, &events);
+    const bool is_full = t->entries.len > 0 && t->run_entries.len + t->entries.len > RUN_ENTRIES_MAX;
+    if (rc == 0 && (!is_empty || is_full))
         rc = end_run(t);
-    if (rc == 0)
-        rc = whole ? t->put(t->context, frame, f->frame_len) : put_thinned(t, f, &events, kept);
-    return rc;
+    if (rc != 0)
+        return rc;
+    fmt_walk_need(&t->w, t->w.offset, f->frame_len); /* copying a large hole may have displaced it */
+    if (is_empty)
+        return add_to_run(t, f);
+    return whole ? t->put(t->context, frame, f->frame_len) : put_thinned(t, f, &events, kept);
 }
 
 int es_thin(struct es_frame_compactor *t, struct es_segment_file *old, uint64_t next, struct esdb_error *err) {
@@ -227,4 +291,7 @@ void es_thin_release(struct es_frame_compactor *t) {
     es_leaving_ids_release(&t->ids);
     es_buffer_release(&t->fates);
     es_buffer_release(&t->frame);
+    es_buffer_release(&t->entries);
+    es_buffer_release(&t->run_entries);
+    es_preimages_release(&t->preimage);
 }

@@ -3,6 +3,7 @@
 #ifndef ES_RETENTION_COMPACT_FRAMES_H
 #define ES_RETENTION_COMPACT_FRAMES_H
 
+#include "libcore/proof/slots.h"
 #include "libcore/retention/compact_choice.h"
 #include "libcore/retention/compact_ids.h"
 
@@ -16,6 +17,8 @@ struct es_frame_compactor {
     uint64_t events;   /* removed or blanked */
     struct fmt_walk w; /* at the end: the state that the next segment continues */
     struct es_buffer fates, frame;
+    struct es_buffer entries, run_entries; /* struct fmt_kept_entry: of the current frame, and of the run */
+    struct es_preimages preimage;
     struct es_thin_run {
         unsigned frames, holes;
         bool removed; /* at least one frame had events, so the run becomes a hole */

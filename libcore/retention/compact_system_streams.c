@@ -235,18 +235,13 @@ void es_superseded_release(struct es_superseded *s) {
     *s = (struct es_superseded){0};
 }
 
-static bool has_wildcards(struct esdb_text pattern) {
-    return memchr(pattern.at, '*', pattern.len) || memchr(pattern.at, '?', pattern.len) ||
-           memchr(pattern.at, '\\', pattern.len);
-}
-
 bool es_is_about_closed(const struct es_tombstones *tombstones, bool with_meta, struct esdb_text name) {
     const struct fmt_system_stream *row = fmt_system_stream_of(name);
     if (!row || row->owner != FMT_OWNER_STREAM)
         return false;
     struct esdb_text owner = fmt_system_stream_owner(row, name);
     bool is_policy = fmt_name_has_prefix(name, FMT_POLICY_PREFIX);
-    if (is_policy && has_wildcards(owner)) /* it also applies to other streams */
+    if (is_policy && fmt_has_wildcards(owner)) /* it also applies to other streams */
         return false;
     if (fmt_is_system(owner))
         return is_policy && es_is_about_closed(tombstones, false, owner);

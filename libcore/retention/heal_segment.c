@@ -92,7 +92,9 @@ static int begin(struct es_compaction *c, struct esdb_error *err) {
         rc = es_horizon(c->db, &c->visible, err);
     if (rc < 0)
         return rc;
-    rc = es_tombstones_open(c->db, c->visible.end_position, &c->tombstones, &c->problem);
+    rc = es_has_proofs(c->db, &c->has_proofs, &c->problem);
+    if (rc == 0)
+        rc = es_tombstones_open(c->db, c->visible.end_position, &c->tombstones, &c->problem);
     if (rc == -EIO || rc == ESDB_ECORRUPT) {
         c->tombstones = calloc(1, sizeof *c->tombstones);
         rc = c->tombstones ? 0 : -ENOMEM;

@@ -4,11 +4,13 @@
 #include "libcore/retention/replay_erasures.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
 #include "format/system_streams.h"
 #include "format/tombstone_record.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/proof/ledger.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
@@ -104,6 +106,76 @@ static int begin_removed_streams(esdb *from, esdb *to, uint64_t end, struct esdb
     return rc;
 }
 
+/* ---- with proofs, every entry that stands in for an event needs its decision ---- */
+
+struct decided {
+    uint64_t hash;
+    const struct es_tombstones_entry *later; /* in the backup */
+    uint64_t before;                         /* the version after the last entry that it covers; 0: none */
+};
+
+static int by_hash(const void *a, const void *b) {
+    const struct decided *x = a, *y = b;
+    return (x->hash > y->hash) - (x->hash < y->hash);
+}
+
+static int note_entry(void *context, const struct es_slot *s) {
+    const struct es_buffer *list = context;
+    const struct decided key = {.hash = s->entry.stream};
+    if (s->is_present || !s->has_entry)
+        return 0;
+    struct decided *d = bsearch(&key, list->at, list->len / sizeof key, sizeof key, by_hash);
+    if (d && (d->later->first_version == UINT64_MAX || s->entry.version < d->later->truncated_before))
+        d->before = s->entry.version + 1;
+    return 0;
+}
+
+/* The name may be "$closed:HASH". */
+static int decide_again(esdb *db, struct esdb_text name, const struct decided *d, struct esdb_error *err) {
+    const bool closes = d->later->first_version == UINT64_MAX;
+    struct es_stream_tombstones now;
+    struct esdb_receipt receipt;
+    int64_t last = -1;
+    esdb_batch *b = NULL;
+    int rc = es_tombstones_of(db, name, UINT64_MAX, &now, err);
+    if (rc < 0 || now.closed || (!closes && now.truncated_before >= d->before))
+        return rc;
+    if (!closes) {
+        rc = es_stream_version_before(db, name, UINT64_MAX, &last, err);
+        if (rc == 0 && last < 0)
+            return begin_after(db, name, d->before - 1, err);
+        now.truncated_before = d->before;
+    }
+    if (rc == 0)
+        rc = esdb_batch_open(&b);
+    if (rc == 0)
+        rc = es_tombstone_add(b, name, closes ? FMT_TOMBSTONE_CLOSED : FMT_TOMBSTONE_TRUNCATED, &now, 0, err);
+    if (rc == 0)
+        rc = esdb_append(db, b, 0, &receipt, err);
+    esdb_batch_close(b);
+    return rc;
+}
+
+static int cover_entries(const struct es_tombstones *later, esdb *to, uint64_t end, struct esdb_error *err) {
+    struct es_buffer list = {0};
+    for (size_t i = 0; i < later->slots; i++) {
+        struct decided d = {.later = &later->slot[i]};
+        if (d.later->name_len && es_subject_hash(es_tombstones_name(later, d.later), &d.hash))
+            es_buffer_add(&list, &d, sizeof d);
+    }
+    struct decided *all = (struct decided *)(void *)list.at;
+    int rc = es_buffer_check(&list);
+    if (rc == 0 && all) {
+        qsort(all, list.len / sizeof *all, sizeof *all, by_hash);
+        rc = es_slots_each(to, 0, end, note_entry, &list, err);
+    }
+    for (size_t i = 0; rc == 0 && all && i < list.len / sizeof *all; i++)
+        if (all[i].before > 0)
+            rc = decide_again(to, es_tombstones_name(later, all[i].later), &all[i], err);
+    es_buffer_release(&list);
+    return rc;
+}
+
 int es_truncations_take(esdb *from, esdb *to, uint64_t end, struct esdb_error *err) {
     struct es_buffer list = {0};
     struct es_tombstones *tombstones = NULL;
@@ -118,6 +190,10 @@ int es_truncations_take(esdb *from, esdb *to, uint64_t end, struct esdb_error *e
         rc = es_streams_truncate(to, (struct es_truncation *)(void *)list.at, list.len / sizeof(struct es_truncation),
                                  err);
     es_buffer_release(&list);
+    if (rc == 0)
+        rc = begin_removed_streams(from, to, end, err);
+    if (rc == 0 && to->settings.features_required & ES_FEATURE_PROOFS)
+        rc = cover_entries(tombstones, to, end, err);
     es_tombstones_close(tombstones);
-    return rc == 0 ? begin_removed_streams(from, to, end, err) : rc;
+    return rc;
 }

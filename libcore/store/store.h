@@ -17,6 +17,10 @@ int es_open_bare(const char *path, const struct esdb_settings *settings, esdb **
 /* Appends a single event, whatever the version of its stream. */
 int es_append_one(esdb *db, const struct esdb_new_event *e, unsigned flags, struct esdb_error *err);
 
+/* For whoever is about to remove events by the tombstones that are visible by now: sets *out if proofs were requested.
+ * A node learns that from its log, and store.yaml then follows if it can be written. */
+int es_has_proofs(esdb *db, bool *out, struct esdb_error *err);
+
 /* Erases events in quarantine too: overwrites those that `goes` selects. In a file with such an event, or with `text`,
  * also overwrites everything else but complete events and headers of frames. Adds the number of erased events to
  * *count. Needs no lock. */

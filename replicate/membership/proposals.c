@@ -213,7 +213,7 @@ static int revoke_invitation(const struct rd_members *m, const char *name, struc
     return check_available(m, a);
 }
 
-static int check_upgraded(const struct rd_members *m, const char *name, struct answer *a) {
+static int check_upgraded(const struct rd_members *m, const char *name, unsigned version, struct answer *a) {
     size_t peer = rd_book_find(&m->book, name);
     if (peer == m->book.self || rd_is_removed(m, name))
         return 0;
@@ -221,23 +221,30 @@ static int check_upgraded(const struct rd_members *m, const char *name, struct a
         return refuse(a, ESDB_EUNAVAILABLE,
                       "%s is not responding, so its version is unknown; start it, or run esdb-cluster remove %s", name,
                       name);
-    if (rd_net_version(m->net, peer) < RD_VERSION_MEMBERS)
+    if (rd_net_version(m->net, peer) < version)
         return refuse(a, ESDB_EUNAVAILABLE, "%s runs an earlier version; upgrade it and restart its esdb-raftd first",
                       name);
     return 0;
 }
 
-static int finalize(const struct rd_members *m, struct answer *a) {
+static int check_all_upgraded(const struct rd_members *m, unsigned version, struct answer *a) {
     const struct rep_server *s;
-    struct rd_roster roster;
     size_t count = rep_members(m->host->driver, &s);
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < count; i++)
+        rc = check_upgraded(m, s[i].address, version, a);
+    for (size_t i = 0; rc == 0 && i < m->book.count; i++)
+        rc = check_upgraded(m, m->book.nodes[i].name, version, a);
+    return rc;
+}
+
+static int finalize(const struct rd_members *m, struct answer *a) {
+    struct rd_roster roster;
     int rc = check_formed(m, a);
     if (m->roster.finalized)
         return 0;
-    for (size_t i = 0; rc == 0 && i < count; i++)
-        rc = check_upgraded(m, s[i].address, a);
-    for (size_t i = 0; rc == 0 && i < m->book.count; i++)
-        rc = check_upgraded(m, m->book.nodes[i].name, a);
+    if (rc == 0)
+        rc = check_all_upgraded(m, RD_VERSION_MEMBERS, a);
     rd_contacts_full_roster(m, &roster);
     propose(m, "ClusterFinalized", roster.records, roster.count, a);
     return rc < 0 ? rc : check_available(m, a);
@@ -261,6 +268,8 @@ static int answer_proposal(struct rd_members *m, const char *arguments, struct a
         return replace(m, word[1], word[2], strtoull(word[3], NULL, 10), a);
     if (n == 2 && strcmp(word[0], "revoke") == 0)
         return revoke_invitation(m, word[1], a);
+    if (n == 1 && strcmp(word[0], "proofs") == 0)
+        return check_all_upgraded(m, RD_VERSION_UPKEEP, a);
     return n == 1 && strcmp(word[0], "finalize") == 0 ? finalize(m, a) : refuse_request(a);
 }
 

@@ -1,8 +1,9 @@
-/* service.c: the routes about the server and its stores: /health, /stat, /cluster, /openapi.json. */
+/* service.c: the routes about the server and its stores: /health, /stat, /cluster, /checkpoint, /openapi.json. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcore/ops/proofs.h"
 #include "serve/http/server.h"
 #include "serve/rest/openapi.h"
 #include "serve/runner/tool.h"
@@ -90,6 +91,10 @@ static void identify(struct http_request *r) {
     es_buffer_add_string(&r->out, "}\n");
 }
 
+static void give_checkpoint(struct http_request *r) {
+    sv_ok(r, es_proofs_newest(r->db, &r->out, sv_error()));
+}
+
 const struct http_route sv_service_routes[] = {
     {"GET", "/health", "checkHealth", "Check that the store can be used through this node", .begin = health,
      .is_public = true, .gives = HTTP_JSON, .negotiates = true},
@@ -100,6 +105,8 @@ const struct http_route sv_service_routes[] = {
     {"GET", "/openapi.json", "getOpenApi", "Get this description", .begin = sv_openapi, .is_public = true,
      .gives = HTTP_JSON},
     {"GET", "/stat", "getStat", "Get a summary of the store", "esdb-stat --json", sv_run_tool, .gives = HTTP_JSON},
+    {"GET", "/checkpoint", "getCheckpoint", "Get the newest signed checkpoint of esdb-proof", "esdb-stat",
+     give_checkpoint, HTTP_WORKER, .gives = HTTP_TEXT},
     {"GET", "/cluster", "getCluster", "Get the status of a replicated store's nodes", "esdb-cluster status --json",
      sv_run_tool, .gives = HTTP_JSON},
     {0},

@@ -114,7 +114,7 @@ CASES = {
     "other-count": (with_manifest(b'"count":10', b'"count":11'), "do not match the manifest"),
     "wrong-hash": (lambda m, e: pack(member("manifest.json", re.sub(rb'("xxh128":")..', rb"\g<1>zz", m)),
                                      member("events.jsonl", e)), "the hash"),
-    "newer": (with_manifest(b'"archive":1', b'"archive":2'), "newer version"),
+    "newer": (with_manifest(b'"archive":1', b'"archive":3'), "newer version"),
     "manifest-with-spaces": (with_manifest(b',"to"', b', "to"'), "not compact JSON"),
     "manifest-with-more": (with_manifest(b'}\n', b',"x":1}\n'), "not in canonical form"),
     "manifest-no-json": (lambda m, e: pack(member("manifest.json", b"[" * 1000), member("events.jsonl", e)), "not compact JSON"),

@@ -1,0 +1,246 @@
+#include "libcore/proof/signed_note.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "format/text/base64.h"
+#include "format/text/utf8.h"
+#include "libcore/base/error.h"
+#include "libcore/base/number.h"
+#include "libcore/token/key_file.h"
+
+#define PROOF_HEADER "c2sp.org/tlog-proof@v1"
+#define DASH "\xe2\x80\x94 "
+#define STORE_PART (FMT_LEN("esdb/") + 36 + 1) /* of an origin */
+#define KEY_ID_SIZE 4
+#define SIGNATURES_MAX 100
+
+/* ---- paths: RFC 6962, sections 2.1.1 and 2.1.2 ---- */
+
+struct es_hash es_node_hash(const struct es_hash *left, const struct es_hash *right) {
+    unsigned char input[1 + 2 * FMT_HASH_SIZE] = {ES_NODE_PREFIX};
+    struct es_hash out;
+    memcpy(mempcpy(input + 1, left, FMT_HASH_SIZE), right, FMT_HASH_SIZE);
+    crypto_hash_sha256(out.bytes, input, sizeof input);
+    return out;
+}
+
+size_t es_proof_path(const struct es_proof *p, struct es_span out[ES_PATH_MAX]) {
+    const uint64_t leaf = p->kind == ES_INCLUSION ? p->number : p->number - 1;
+    uint64_t from = 0, to = p->checkpoint.size;
+    size_t count = 0;
+    assert(leaf < to);
+    while (p->kind == ES_INCLUSION ? to - from > 1 : to > p->number) {
+        const uint64_t middle = from + es_left_size(to - from);
+        if (leaf < middle) {
+            out[count++] = (struct es_span){middle, to};
+            to = middle;
+        } else {
+            out[count++] = (struct es_span){from, middle};
+            from = middle;
+        }
+    }
+    if (p->kind == ES_CONSISTENCY && from > 0) /* otherwise this node is the old root */
+        out[count++] = (struct es_span){from, to};
+    return count;
+}
+
+/* Climbs from a node to the root. *old becomes the root of the tree that ends with that node. */
+static bool reaches_root(const struct es_proof *p, struct es_hash node, struct es_hash *old) {
+    struct es_span path[ES_PATH_MAX];
+    if (es_proof_path(p, path) != p->count)
+        return false;
+    *old = node;
+    for (size_t i = 0; i < p->count; i++) {
+        const uint64_t end = path[p->count - 1 - i].to;
+        if (p->kind == ES_CONSISTENCY && end == p->number) {
+            node = *old = p->hashes[i];
+        } else if (end <= p->number) {
+            node = es_node_hash(&p->hashes[i], &node);
+            *old = es_node_hash(&p->hashes[i], old);
+        } else {
+            node = es_node_hash(&node, &p->hashes[i]);
+        }
+    }
+    return es_hash_equal(&node, &p->checkpoint.root);
+}
+
+bool es_proof_includes(const struct es_proof *p, const struct fmt_entry *entry) {
+    unsigned char input[1 + sizeof *entry] = {ES_LEAF_PREFIX};
+    struct es_hash leaf, old;
+    memcpy(input + 1, entry, sizeof *entry);
+    crypto_hash_sha256(leaf.bytes, input, sizeof input);
+    return reaches_root(p, leaf, &old);
+}
+
+bool es_proof_extends(const struct es_proof *p, const struct es_checkpoint *old) {
+    struct es_hash root;
+    return es_origins_share_store(old->origin, p->checkpoint.origin) && old->size == p->number &&
+           reaches_root(p, old->root, &root) && es_hash_equal(&root, &old->root);
+}
+
+/* ---- writing ---- */
+
+void es_origin_print(const struct es_settings *s, char out[ES_ORIGIN_ROOM]) {
+    char id[37];
+    es_uuid_print(s->user.store_id, id);
+    snprintf(out, ES_ORIGIN_ROOM, "esdb/%s/%012" PRIx64, id, s->incarnation);
+}
+
+bool es_origins_share_store(const char *a, const char *b) {
+    return strncmp(a, b, STORE_PART) == 0;
+}
+
+static void add_base64(struct es_buffer *out, const void *bytes, size_t len, const char *after) {
+    if (es_buffer_reserve(out, fmt_base64_encoded_size(len)) == 0)
+        out->len += fmt_base64_encode(bytes, len, out->chars + out->len);
+    es_buffer_add_string(out, after);
+}
+
+struct verifier {
+    unsigned char key[1 + ES_PUBLIC_KEY_SIZE]; /* after its type, which is 1 for Ed25519 */
+    unsigned char id[FMT_HASH_SIZE];           /* of which KEY_ID_SIZE bytes count */
+};
+
+static struct verifier verifier_of(const struct es_checkpoint *c, const char *did) {
+    struct verifier v = {.key = {1}};
+    char input[ES_ORIGIN_ROOM + sizeof v.key];
+    (void)es_did_parse(did, v.key + 1);
+    const size_t len = (size_t)snprintf(input, sizeof input, "%s\n", c->origin);
+    memcpy(input + len, v.key, sizeof v.key);
+    crypto_hash_sha256(v.id, (unsigned char *)input, len + sizeof v.key);
+    return v;
+}
+
+void es_verifier_key_print(const struct es_checkpoint *c, const char *did, struct es_buffer *out) {
+    const struct verifier v = verifier_of(c, did);
+    es_buffer_printf(out, "%s+%02x%02x%02x%02x+", c->origin, v.id[0], v.id[1], v.id[2], v.id[3]);
+    add_base64(out, v.key, sizeof v.key, "");
+}
+
+void es_checkpoint_sign(const struct es_checkpoint *c, const esdb_key *key, struct es_buffer *out) {
+    unsigned char signature[KEY_ID_SIZE + crypto_sign_BYTES];
+    const struct verifier v = verifier_of(c, key->did);
+    assert(out->len == 0);
+    es_buffer_printf(out, "%s\n%" PRIu64 "\n", c->origin, c->size);
+    add_base64(out, &c->root, sizeof c->root, "\n");
+    memcpy(signature, v.id, KEY_ID_SIZE);
+    crypto_sign_detached(signature + KEY_ID_SIZE, NULL, out->at, out->len, key->secret);
+    es_buffer_printf(out, "\n" DASH "%s ", c->origin);
+    add_base64(out, signature, sizeof signature, "\n");
+}
+
+void es_proof_print(const struct es_proof *p, struct esdb_text extra, struct es_buffer *out) {
+    if (p->kind == ES_INCLUSION) {
+        es_buffer_add_string(out, PROOF_HEADER "\nextra ");
+        add_base64(out, extra.at, extra.len, "\n");
+    }
+    es_buffer_printf(out, "%s %" PRIu64 "\n", p->kind == ES_INCLUSION ? "index" : "old", p->number);
+    for (size_t i = 0; i < p->count; i++)
+        add_base64(out, &p->hashes[i], FMT_HASH_SIZE, "\n");
+    es_buffer_add_string(out, "\n");
+    es_buffer_add_text(out, p->checkpoint.note);
+}
+
+/* ---- reading ---- */
+
+struct lines {
+    struct esdb_text rest, line;
+    unsigned number;
+};
+
+/* Takes a complete line that begins with the prefix, and sets l->line to what follows that. */
+static bool take(struct lines *l, const char *prefix) {
+    size_t len = 0;
+    l->number++;
+    while (len < l->rest.len && (unsigned char)l->rest.at[len] >= ' ')
+        len++;
+    if (len == l->rest.len || l->rest.at[len] != '\n' || !fmt_utf8_valid(l->rest.at, len, NULL))
+        return false;
+    l->line = (struct esdb_text){l->rest.at, len};
+    l->rest = (struct esdb_text){l->rest.at + len + 1, l->rest.len - len - 1};
+    return fmt_text_skip(&l->line, prefix);
+}
+
+static bool take_number(struct lines *l, const char *prefix, uint64_t *out) {
+    return take(l, prefix) && es_digits_parse(l->line, out) && (l->line.at[0] != '0' || l->line.len == 1);
+}
+
+static bool decode(struct esdb_text text, void *out, size_t size) {
+    unsigned char room[KEY_ID_SIZE + crypto_sign_BYTES + 2];
+    size_t len;
+    if (text.len != fmt_base64_encoded_size(size) || fmt_base64_decode(text.at, text.len, room, &len, NULL) != 0)
+        return false;
+    memcpy(out, room, size);
+    return len == size;
+}
+
+/* These return what was expected instead of the current line, or NULL. */
+static const char *parse_checkpoint(struct lines *l, struct es_checkpoint *c) {
+    c->note = l->rest;
+    if (!take(l, "") || !fmt_text_begins(l->line, "esdb/") || l->line.len >= sizeof c->origin)
+        return "esdb/STORE_ID/INCARNATION and a line feed";
+    memcpy(c->origin, l->line.at, l->line.len);
+    if (!take_number(l, "", &c->size) || c->size == 0)
+        return "the number of events";
+    if (!take(l, "") || !decode(l->line, &c->root, sizeof c->root))
+        return "a hash";
+    c->signed_len = c->note.len - l->rest.len;
+    if (!take(l, "") || l->line.len > 0)
+        return "an empty line";
+    for (int i = 0; i < SIGNATURES_MAX && take(l, DASH); i++)
+        if (l->rest.len == 0)
+            return NULL;
+    return "a signature and a line feed";
+}
+
+static const char *parse_path(struct lines *l, struct es_proof *p) {
+    if (fmt_text_skip(&l->rest, PROOF_HEADER "\n")) {
+        p->kind = ES_INCLUSION;
+        l->number++;
+        if (!take(l, "extra "))
+            return "'extra' and the event";
+        p->extra = l->line;
+        if (!take_number(l, "index ", &p->number))
+            return "'index' and a position";
+    } else if (fmt_text_begins(l->rest, "old ")) {
+        p->kind = ES_CONSISTENCY;
+        if (!take_number(l, "old ", &p->number) || p->number == 0)
+            return "'old' and a number of events";
+    } else {
+        return NULL;
+    }
+    while (take(l, "")) {
+        if (l->line.len == 0)
+            return NULL;
+        if (p->count == ES_PATH_MAX || !decode(l->line, &p->hashes[p->count++], FMT_HASH_SIZE))
+            break;
+    }
+    return "a hash or an empty line";
+}
+
+int es_proof_parse(const char *name, struct esdb_text text, struct es_proof *out, struct esdb_error *err) {
+    struct lines l = {.rest = text};
+    *out = (struct es_proof){0};
+    const char *expected = parse_path(&l, out);
+    if (!expected)
+        expected = parse_checkpoint(&l, &out->checkpoint);
+    if (expected)
+        return es_fail(err, ESDB_ECORRUPT, "%s, line %u: expected %s", name, l.number, expected);
+    if (out->number > out->checkpoint.size - (out->kind == ES_INCLUSION))
+        return es_fail(err, ESDB_ECORRUPT, "%s: %" PRIu64 " is beyond its checkpoint", name, out->number);
+    return 0;
+}
+
+/* Signatures of other keys, such as those of witnesses, are ignored. */
+bool es_checkpoint_is_signed_by(const struct es_checkpoint *c, const char *did) {
+    struct lines l = {.rest = {c->note.at + c->signed_len + 1, c->note.len - c->signed_len - 1}};
+    unsigned char signature[KEY_ID_SIZE + crypto_sign_BYTES];
+    const struct verifier v = verifier_of(c, did);
+    const unsigned char *text = (const unsigned char *)c->note.at;
+    while (take(&l, DASH))
+        if (fmt_text_skip(&l.line, c->origin) && fmt_text_skip(&l.line, " ") &&
+            decode(l.line, signature, sizeof signature) && memcmp(signature, v.id, KEY_ID_SIZE) == 0)
+            return crypto_sign_verify_detached(signature + KEY_ID_SIZE, text, c->signed_len, v.key + 1) == 0;
+    return false;
+}

@@ -1,0 +1,147 @@
+#include "libcore/proof/slots.h"
+
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdlib.h>
+
+#include "format/text/hex.h"
+
+int es_preimage_add(struct es_preimages *p, const struct esdb_event *e, const unsigned char *salt) {
+    char start[ES_PREIMAGE_LINE_AT];
+    struct esdb_event valid = *e;
+    fmt_hex_print(salt, FMT_SALT_SIZE, start);
+    start[sizeof start - 1] = ' ';
+    if (es_event_mend(&valid, &p->room) < 0 || es_buffer_add(&p->text, start, sizeof start) < 0)
+        return -ENOMEM;
+    p->mended = valid.binary != e->binary || valid.data.len != e->data.len || valid.metadata.len != e->metadata.len;
+    return es_event_json(&valid, &p->text);
+}
+
+int es_digest(struct es_preimages *p, const struct esdb_event *e, const unsigned char *salt, struct fmt_entry *out) {
+    p->text.len = 0;
+    int rc = es_preimage_add(p, e, salt);
+    if (rc == 0)
+        crypto_hash_sha256(out->digest, p->text.at, p->text.len);
+    return rc;
+}
+
+void es_preimages_release(struct es_preimages *p) {
+    es_buffer_release(&p->text);
+    es_event_room_release(&p->room);
+}
+
+void es_slot_of(const struct fmt_event *e, uint64_t position, struct es_slot *out) {
+    out->position = position;
+    out->stored = e;
+    out->is_present = !(e->flags & FMT_EVENT_ERASED);
+    out->has_entry = fmt_entry_begin(e->stream_id, e->version, &out->entry);
+    es_event_show(e, position, &out->event);
+    if (!out->is_present && e->data.len == FMT_HASH_SIZE)
+        memcpy(out->entry.digest, e->data.at, FMT_HASH_SIZE);
+}
+
+struct visit {
+    esdb *db;
+    struct es_horizon visible;
+    uint64_t next, end; /* positions */
+    es_slot_visitor *fn;
+    void *context;
+    struct es_reader reader;
+    struct fmt_walk w;
+    struct esdb_error *err;
+};
+
+static int visit_removed(struct visit *v, struct esdb_text *entries, uint64_t before) {
+    int rc = 0;
+    for (; rc == 0 && v->next < before && v->next < v->end; v->next++) {
+        (void)fmt_entries_take(entries, v->next);
+        const struct esdb_text kept = fmt_entries_take(entries, v->next + 1);
+        struct es_slot s = {.position = v->next, .has_entry = kept.len > 0};
+        if (s.has_entry)
+            memcpy(&s.entry, kept.at + offsetof(struct fmt_kept_entry, entry), sizeof s.entry);
+        rc = v->fn(v->context, &s);
+    }
+    return rc;
+}
+
+/* The frame was checked, and the walk has passed it. */
+static int visit_frame(struct visit *v, const struct fmt_frame *f, const unsigned char *frame) {
+    struct esdb_text entries = fmt_frame_entries(f, frame);
+    struct fmt_frame_events events = {0};
+    int rc = 0;
+    if (fmt_frame_has_events(f))
+        (void)fmt_frame_find_events(f, frame, &events);
+    for (uint32_t i = 0; rc == 0 && i < f->count; i++) {
+        const uint64_t position = f->first_position + fmt_frame_ordinal(&events, i);
+        rc = visit_removed(v, &entries, position);
+        if (rc == 0 && position == v->next && position < v->end) {
+            struct fmt_event e;
+            struct es_slot s;
+            (void)fmt_event_decode(frame + events.at, f->frame_len - events.at, &e);
+            es_slot_of(&e, v->next++, &s);
+            rc = v->fn(v->context, &s);
+        }
+        events.at += fmt_event_len(frame + events.at);
+    }
+    return rc == 0 ? visit_removed(v, &entries, v->w.position) : rc;
+}
+
+/* Skips to the frame of the next position, if the index knows it. */
+static void seek(struct visit *v, struct es_segment *seg) {
+    struct es_view view;
+    struct fmt_frame f;
+    uint64_t offset, ordinal = v->next - seg->header.first_position;
+    if (ordinal > 0 && es_view_visible(v->db, &v->visible, seg->name, &view, NULL) == 0 && ordinal < view.events &&
+        es_view_frame(&view, (uint32_t)ordinal, &offset, NULL) == 0 && es_segment_frame(v->db, seg, offset, &f) &&
+        f.first_position <= v->next)
+        fmt_walk_resume(&v->w, offset, &f);
+}
+
+static int visit_segment(struct visit *v, struct es_segment *seg) {
+    const struct fmt_segment *h = &seg->header;
+    struct fmt_walk *w = &v->w;
+    struct fmt_frame f;
+    const bool continues = h->first_position == w->position && h->last_epoch_us == w->last_epoch_us;
+    if (h->first_position > v->next || (w->index > 0 && !continues))
+        return es_fail_segment(v->err, ESDB_ECORRUPT, v->db, seg->name, 0, "does not continue the previous segment");
+    int rc = es_segment_read_walk(seg, &v->reader, w);
+    if (rc == 0)
+        seek(v, seg);
+    while (rc == 0 && v->next < v->end && fmt_walk_peek(w, &f) == FMT_OK && fmt_walk_check(w, &f) == FMT_OK) {
+        const unsigned char *frame = w->base + w->offset;
+        fmt_walk_pass(w, &f);
+        if (w->position - h->first_position > FMT_SEGMENT_FILE_MAX / FMT_EVENT_HEADER_SIZE)
+            return es_fail_segment(v->err, ESDB_ECORRUPT, v->db, seg->name, 0, "has a hole that is too large");
+        rc = visit_frame(v, &f, frame);
+    }
+    if (rc == 0 && w->fault)
+        rc = es_fail_offset(v->err, w->newer ? ESDB_EUSAGE : ESDB_ECORRUPT, v->db, seg->name, w->fault_offset, "%s",
+                            w->fault);
+    return es_reader_result(&v->reader, rc, v->err);
+}
+
+int es_slots_each(esdb *db, uint64_t from, uint64_t end, es_slot_visitor *fn, void *context, struct esdb_error *err) {
+    struct visit v = {.db = db, .next = from, .end = end, .fn = fn, .context = context, .err = err};
+    uint64_t *names = NULL;
+    size_t count = 0;
+    int rc = es_horizon(db, &v.visible, err);
+    if (rc == 0)
+        rc = es_segment_list_until(db, v.visible.segment, &names, &count, err);
+    const size_t before = from > 0 ? es_segments_until(db, names, count, from) : 0;
+    db->borrowers++;
+    for (size_t i = before > 0 ? before - 1 : 0; rc == 0 && i < count && v.next < end; i++) {
+        const bool was_open = es_segment_is_open(db, names[i]);
+        struct es_segment *seg;
+        rc = es_segment_get_current(db, names[i], &seg, err);
+        if (rc == 0)
+            rc = visit_segment(&v, seg);
+        if (!was_open && i + 1 < count)
+            es_segment_close(db, names[i]);
+    }
+    db->borrowers--;
+    es_reader_close(&v.reader);
+    free(names);
+    if (rc == 0 && v.next < end)
+        return es_fail(err, ESDB_ECORRUPT, "%s: the log lacks position %" PRIu64, db->path, v.next);
+    return rc < 0 ? es_fail(err, rc, "%s", db->path) : 0;
+}

@@ -1,0 +1,37 @@
+/* slots.h: what the log has at each position: an event, the entry of a removed one, or nothing. */
+#ifndef ES_PROOF_SLOTS_H
+#define ES_PROOF_SLOTS_H
+
+#include "format/entry.h"
+#include "libcore/base/event_json.h"
+#include "libcore/index/segment_view.h"
+
+/* The texts whose hashes are digests: salt, a space, and the event's line. All zero: empty. */
+struct es_preimages {
+    struct es_buffer text;
+    struct es_event_room room;
+    bool mended; /* the last event was not stored as compact JSON: es_event_mend() */
+};
+#define ES_PREIMAGE_LINE_AT (2 * FMT_SALT_SIZE + 1)
+
+/* These return 0 or -ENOMEM. The second leaves only this event's text in p. */
+int es_preimage_add(struct es_preimages *p, const struct esdb_event *e, const unsigned char *salt);
+int es_digest(struct es_preimages *p, const struct esdb_event *e, const unsigned char *salt, struct fmt_entry *out);
+void es_preimages_release(struct es_preimages *p);
+
+struct es_slot {
+    uint64_t position;
+    const struct fmt_event *stored; /* NULL: removed */
+    bool is_present; /* stored, and not emptied. Then `event` is set, and the digest is yet to be computed */
+    bool has_entry;
+    struct esdb_event event;
+    struct fmt_entry entry;
+};
+
+void es_slot_of(const struct fmt_event *e, uint64_t position, struct es_slot *out);
+
+/* Calls fn for the committed positions from .. end - 1, until it fails. From position 0, no index is used. */
+typedef int es_slot_visitor(void *context, const struct es_slot *s);
+int es_slots_each(esdb *db, uint64_t from, uint64_t end, es_slot_visitor *fn, void *context, struct esdb_error *err);
+
+#endif

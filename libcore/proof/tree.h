@@ -1,0 +1,44 @@
+/* tree.h: the Merkle tree of RFC 6962 over the entries of all positions. Only the nodes above blocks of leaves are kept;
+ * lower ones are computed from the log when they are needed. */
+#ifndef ES_PROOF_TREE_H
+#define ES_PROOF_TREE_H
+
+#include "libcore/proof/sha256.h"
+#include "libcore/proof/signed_note.h"
+#include "libcore/proof/start.h"
+
+#define ES_TREE_BLOCK 1024u
+#define ES_TREE_LEVELS 55
+
+struct es_tree {
+    esdb *db;
+    struct es_proof_start start;
+    struct es_buffer level[ES_TREE_LEVELS]; /* struct es_hash: the roots of 2^N blocks each */
+    size_t cached;                          /* blocks that the file has */
+    uint64_t first, count;                  /* the positions of `entries`, which are part of one block */
+    struct fmt_entry entries[ES_TREE_BLOCK];
+    struct es_preimages pending; /* whose digests are still missing from them */
+    struct es_sha256_job jobs[ES_TREE_BLOCK];
+    size_t job_count;
+    unsigned char inputs[ES_TREE_BLOCK][1 + 2 * FMT_HASH_SIZE];
+    struct es_hash nodes[ES_TREE_BLOCK];
+};
+
+/* Returns an empty tree, which knows no start. NULL: out of memory. */
+struct es_tree *es_tree_new(esdb *db);
+void es_tree_free(struct es_tree *t); /* NULL is allowed */
+
+/* An es_slot_visitor that adds the next leaf, or the first of any block. */
+int es_tree_add(void *tree, const struct es_slot *s);
+
+/* The cache only saves time, so failures are none. */
+void es_tree_load(struct es_tree *t);
+void es_tree_save(struct es_tree *t);
+
+/* Computes the root of the leaves from .. to - 1, which must be a node of some tree. */
+int es_tree_hash(struct es_tree *t, uint64_t from, uint64_t to, struct es_hash *out, struct esdb_error *err);
+
+/* Computes the hashes of a proof whose kind, number and checkpoint are set. */
+int es_tree_prove(struct es_tree *t, struct es_proof *p, struct esdb_error *err);
+
+#endif
