@@ -305,7 +305,7 @@ SUBJOBS := -j$(shell nproc 2>/dev/null || echo 2)
 SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 
 DEPS := deps-build deps-test deps-interop deps-lint deps-bench deps-bench-peers deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-wheel deps-deb deps-packages deps-cross
-.PHONY: demo demo-cluster quick check interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-decisions bench-programs bench-backup bench-cluster torture fuzz fuzz-build coverage fresh-machine format
+.PHONY: demo demo-cluster quick check interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-proof bench-decisions bench-programs bench-backup bench-cluster torture fuzz fuzz-build coverage fresh-machine format
 .PHONY: start-order wheel deb dist image image-full check-packages check-cross install install-debug uninstall clean help $(DEPS)
 
 # Tests, benchmarks and demonstrations never read the configuration of the machine or of its user.
@@ -348,7 +348,7 @@ lint: deps-build deps-test deps-lint
 
 bench-ds: deps-interop
 bench-peers: deps-bench-peers
-bench bench-peers bench-growth bench-http bench-ds bench-links bench-decisions bench-programs bench-backup: deps-build deps-bench
+bench bench-peers bench-growth bench-http bench-ds bench-links bench-proof bench-decisions bench-programs bench-backup: deps-build deps-bench
 	+@$(SUBMAKE) all helpers
 	@tests/bench/$(if $(filter bench,$@),run,$(@:bench-%=%))
 

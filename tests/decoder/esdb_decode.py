@@ -49,7 +49,7 @@ def read_settings(store):
             settings[match[1]] = match[2].strip("\"'")
     number = {k: int(settings.get(k, "0"), 0)
               for k in ("format", "features_required", "incarnation", "segment_size")}
-    if number["format"] > KNOWN_VERSION or number["features_required"] != 0:
+    if number["format"] > KNOWN_VERSION or number["features_required"] not in (0, 8):
         raise Newer(f"store.yaml: the store has format {number['format']}")
     if not number["format"] or not number["incarnation"] or not 1 << 16 <= number["segment_size"] <= 1 << 30:
         raise ValueError("store.yaml: a setting is missing or out of range")
@@ -101,9 +101,11 @@ class Frame:
          self.first_position, self.committed_index, self.incarnation, _, self.last_epoch_us, self.prev_checksum,
          self.payload_checksum, self.checksum, self.synced_index, synced_checksum) = self.FORMAT.unpack_from(b, at)
         self.at = at
+        self.has_entries, self.entries = self.kind in (130, 131), b""  # section 14
+        self.kind = {130: HOLE, 131: THINNED}.get(self.kind, self.kind)
         self.has_events = self.kind in (EVENTS, THINNED)
         least, payload = {HOLE: 48, THINNED: 72}.get(self.kind, 0), self.frame_len - self.header_len
-        most = (64 << 20) + (72 if self.kind == THINNED else 0)
+        most = (64 << 20) + (64 + 8 * self.count if self.kind == THINNED else 0)
         require((magic == b"ESF1", "invalid frame magic"),
                 (checksum(b[at:at + 88]) == self.checksum, "frame header checksum is wrong"),
                 (self.header_len >= 112 and self.header_len % 8 == 0, "frame header length is out of range"),
@@ -126,6 +128,7 @@ class Frame:
             if checksum(b[at:end]) != self.payload_checksum:
                 faults.append((at, "payload checksum is wrong"))
             elif self.kind == HOLE:
+                self.entries = b[at + 48:end] if self.has_entries else b""
                 faults += self.check_hole(b)
             return faults, events
         chain, ordinals = 0, range(self.count)
@@ -161,8 +164,9 @@ class Frame:
     def thinned_head(self, b):
         """What stands before the events that are left: faults, their ordinals, where they begin."""
         start = self.at + self.header_len
-        runs = r64(b, start + 48)
-        at = start + 56 + 8 * runs + 8
+        runs, entries_len = struct.unpack_from("<II", b, start + 48) if self.has_entries else (r64(b, start + 48), 0)
+        at = start + 56 + 8 * runs + entries_len + 8
+        self.entries = b[at - 8 - entries_len:at - 8]
         if not 1 <= runs <= self.count or at > self.at + self.frame_len:
             return [(start, "number of runs is out of range")], [], at
         if checksum(b[start:at - 8]) != r64(b, at - 8):
@@ -181,7 +185,7 @@ class Event:
 
     def __init__(self, b, at, end):
         require((end - at >= 64, "truncated event header"))
-        (self.checksum, _, self.version, self.epoch_us, self.event_len, data_len, metadata_len, header_len, self.flags,
+        (self.checksum, self.salt, self.version, self.epoch_us, self.event_len, data_len, metadata_len, header_len, self.flags,
          stream_len, type_len, id_len, data_type_len, metadata_type_len, _) = self.FORMAT.unpack_from(b, at)
         self.at, parts = at, []
         lengths = (stream_len, type_len, id_len, data_type_len, metadata_type_len, data_len, metadata_len)

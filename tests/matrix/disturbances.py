@@ -110,6 +110,19 @@ class EraseArchived(Scavenge):
             self.world.run('esdb-scavenge', '-q', '--erase', event_id)
 
 
+class EraseWithProofs(EraseArchived):
+    """Removed events leave their entries, in frames of other kinds."""
+    name = 'erase with proofs'
+    is_slow = is_last = True
+
+    def strike(self, read, unread, consumers):
+        world = self.world
+        world.run('esdb-proof', 'start')
+        checkpoint = world.run('esdb-proof', 'checkpoint', '--key', 'key').stdout
+        super().strike(read, unread, consumers)
+        world.run('esdb-proof', 'verify', '--signer', world.issuer, '-', text=checkpoint)
+
+
 class EraseArchivedElsewhere(Disturbance):
     """One node archives, another erases, and the third is read."""
     name = 'erase archived elsewhere'
@@ -521,5 +534,5 @@ class RevokedToken(Disturbance):
 
 ALL = [Disturbance, Scavenge, Erase, EraseByAddress, EraseArchived, EraseArchivedElsewhere, EraseCopied, EraseInBacklog,
        ScavengeCopies, ScavengeInBacklog, LateRepeat, HardDelete, Undelete, Restore, RestoreInsideFrame, ClockBehind,
-       EraseAndTell, HardDeleteAndTell,
+       EraseAndTell, HardDeleteAndTell, EraseWithProofs,
        OlderCopy, OtherStore, Rejoin, Heal, HealFromCompacted, SchemaChange, FailingFilter, LinkRedefined, RevokedToken, NameTaken]

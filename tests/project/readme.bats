@@ -14,6 +14,7 @@ load ../lib/pages
 @test "docs/state.md runs and prints what it shows" { run_page docs/state.md; }
 @test "docs/retention.md runs and prints what it shows" { run_page docs/retention.md; }
 @test "docs/backup.md runs and prints what it shows" { run_page docs/backup.md; }
+@test "docs/proof.md runs and prints what it shows" { run_page docs/proof.md; }
 @test "docs/store.md runs and prints what it shows" { run_page docs/store.md; }
 @test "docs/projections.md runs and prints what it shows" { run_page docs/projections.md; }
 @test "docs/logs.md runs and prints what it shows" { run_page docs/logs.md; }
