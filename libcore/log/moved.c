@@ -192,3 +192,9 @@ void es_end_appending(const esdb *db) {
     if (db->head)
         atomic_compare_exchange_strong(&db->head->appender, &own, 0);
 }
+
+void es_forget_other_appender(const esdb *db) {
+    assert(db->holds_append);
+    if (db->head->appender != own_word(db))
+        db->head->appender = 0;
+}

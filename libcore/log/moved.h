@@ -38,4 +38,7 @@ bool es_time_to_look(esdb *db);
 int es_begin_appending(esdb *db, struct esdb_error *err);
 void es_end_appending(const esdb *db);
 
+/* For a head page of another boot or place: whoever was appending there is not appending here. */
+void es_forget_other_appender(const esdb *db);
+
 #endif

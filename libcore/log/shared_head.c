@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "format/checksum.h"
+#include "libcore/log/moved.h"
 #include "libcore/os/calls.h"
 
 int es_head_open(esdb *db, struct esdb_error *err) {
@@ -307,6 +308,8 @@ int es_head_renew(esdb *db, const struct fmt_mark *appended, uint64_t committed,
     int rc = es_random(&chance, sizeof chance);
     if (rc < 0)
         return es_fail(err, rc, "%s/head: getting random numbers", db->path);
+    if (!es_head_in_place(db) || es_head_state(db) == ESDB_HEAD_STALE)
+        es_forget_other_appender(db);
     memcpy(h->magic, FMT_HEAD_MAGIC, sizeof h->magic);
     h->version = FMT_HEAD_VERSION;
     h->zero = 0;

@@ -86,6 +86,22 @@ assert_ends() {
     assert_equal "$(esdb-read -S away --all --count)" 1
 }
 
+@test "a copy that was made during an append does not wait for that appender" {
+    esdb-init original
+    esdb-append -q -S original -t A --no-data a
+    cp -a original copy
+    # Any valid word, here the generation, stands for the inode of the original's lock file. Its holder still runs.
+    python3 - $$ <<'PY'
+import sys
+with open('copy/head', 'r+b') as head:
+    word = head.read()[64:72]
+    head.seek(288)
+    head.write(word + int(sys.argv[1]).to_bytes(4, sys.byteorder))
+PY
+    run -0 esdb-read -S copy a
+    esdb-append -q -S copy -t B --no-data a
+}
+
 @test "a producer whose lock file was removed stops, and others continue" {
     new_store s
     producer s
