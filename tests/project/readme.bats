@@ -161,7 +161,7 @@ bars_of() {
 
 @test "docs/performance.md has the rows of the benchmarks, with their bars" {
     local script section row borrowed='^\(expect-64:etcd\|http-stream\) '
-    for script in run:bench peers:bench-peers cluster:bench-cluster http:bench-http programs:bench-programs; do
+    for script in run:bench peers:bench-peers cluster:bench-cluster http:bench-http programs:bench-programs backup:bench-backup proof:bench-proof; do
         section=${script#*:} script=${script%:*}
         bars_of "$script" | grep -v "$borrowed" >bars
         [ "$script" != peers ] || { bars_of cluster && bars_of http; } | grep "$borrowed" >>bars
