@@ -1,4 +1,6 @@
 /* esdb-crypt: encrypts fields of JSON lines with a key for each subject, and destroys such keys. */
+#include <signal.h>
+
 #include "cmd/crypt/crypt.h"
 #include "cmd/options/action.h"
 #include "format/text/hex.h"
@@ -46,6 +48,8 @@ static int visit_keys(crypt_visit *visit, char **subjects, int count) {
         cmd_crypt_names(&names);
     for (int i = 0; i < count; i++) {
         unsigned char hash[CRYPT_HASH_SIZE];
+        if (!cmd_crypt_is_subject(fmt_text(subjects[i])))
+            cmd_usage_error("subject number %d must have " CRYPT_SUBJECT_RULE, i + 1);
         cmd_crypt_hash(fmt_text(subjects[i]), hash);
         fmt_hex_print(hash, sizeof hash, cmd_crypt_room(&names, CRYPT_NAME_ROOM));
         names.len += CRYPT_NAME_ROOM;
@@ -71,8 +75,14 @@ static int run(enum action action, char **operands, int count) {
         return status;
     }
     cmd_crypt_open(keys, master);
-    if (action == LIST || action == DESTROY)
-        return visit_keys(action == LIST ? cmd_crypt_list : cmd_crypt_destroy, operands, count);
+    if (action == DESTROY) { /* all of them before any is listed, since the reader may leave */
+        signal(SIGPIPE, SIG_IGN);
+        int status = visit_keys(cmd_crypt_destroy, operands, count);
+        visit_keys(cmd_crypt_list, operands, count);
+        return status;
+    }
+    if (action == LIST)
+        return visit_keys(cmd_crypt_list, operands, count);
     return cmd_crypt_filter(action == ENCRYPT ? cmd_crypt_encrypt : cmd_crypt_decrypt);
 }
 

@@ -8,12 +8,15 @@
 #include "libcore/base/error.h"
 
 #define CRYPT_SUBJECT_MAX 255u
+#define CRYPT_SUBJECT_RULE "1 to 255 bytes, with no CR, LF, tab or byte order mark, and no space at either end"
 #define CRYPT_ID_SIZE (CRYPT_HASH_SIZE + 8u) /* the rest is random, and tells a lost key from its successor */
 #define CRYPT_DESTROYED ESDB_ECONFLICT
 
 struct crypt_key {
     unsigned char id[CRYPT_ID_SIZE], cipher_key[CRYPT_KEY_SIZE], nonce_key[CRYPT_KEY_SIZE];
 };
+
+bool cmd_crypt_is_subject(struct esdb_text text);
 
 /* Finds a key, or creates it if the subject is given. Returns 0, CRYPT_DESTROYED, ESDB_ECORRUPT or ESDB_ENOTFOUND. */
 int cmd_crypt_key(const unsigned char *hash, struct esdb_text subject, struct crypt_key *out, struct esdb_error *err);
@@ -29,6 +32,7 @@ crypt_edit cmd_crypt_encrypt, cmd_crypt_decrypt;
 int cmd_crypt_filter(crypt_edit *edit); /* returns an exit status */
 
 void cmd_crypt_take_fields(void); /* from the options, for cmd_crypt_encrypt */
+void cmd_crypt_warn_of_unmatched(void);
 void cmd_crypt_seal(const struct crypt_key *key, const char *path, struct esdb_text event_id, struct esdb_text value,
                     struct es_buffer *out);
 

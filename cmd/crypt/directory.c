@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <sys/file.h>
@@ -50,9 +51,20 @@ static const char *path_of(const char *folder, const char *name) {
 
 /* ---- master keys ---- */
 
+static void check_master_path(const char *path) {
+    char copy[PATH_MAX], real[PATH_MAX], keys[PATH_MAX];
+    if (strcmp(path, "-") == 0 || strspn(path, "0123456789abcdefABCDEF") >= 2 * CRYPT_KEY_SIZE)
+        fail(ES_EXIT_USAGE, "master key", "give the name of its file, not - or the key itself");
+    snprintf(copy, sizeof copy, "%s", path);
+    bool is_resolved = realpath(dir.path, keys) && (realpath(path, real) || realpath(dirname(copy), real));
+    if (is_resolved && strncmp(real, keys, strlen(keys)) == 0 && (real[strlen(keys)] == '/' || !real[strlen(keys)]))
+        fail(ES_EXIT_USAGE, path, "the master key must be outside the key directory");
+}
+
 static void read_master(const char *path, unsigned char key[CRYPT_KEY_SIZE]) {
-    char text[2 * CRYPT_KEY_SIZE + 3] = "";
+    char text[2 * CRYPT_KEY_SIZE + 4] = "";
     struct stat st;
+    check_master_path(path);
     FILE *file = fopen(path, "re"); /* it may be a pipe from a password manager */
     if (!file)
         fail(errno == ENOENT ? ES_EXIT_USAGE : esdb_exit_status(-errno), path, strerror(errno));
@@ -63,6 +75,8 @@ static void read_master(const char *path, unsigned char key[CRYPT_KEY_SIZE]) {
     fclose(file);
     if (len > 0 && text[len - 1] == '\n')
         len--;
+    if (len > 0 && text[len - 1] == '\r')
+        len--;
     if (len != 2 * CRYPT_KEY_SIZE || !fmt_hex_parse(text, CRYPT_KEY_SIZE, key) || sodium_is_zero(key, CRYPT_KEY_SIZE))
         fail(ES_EXIT_USAGE, path, "not a master key, which is 64 random hexadecimal digits");
 }
@@ -70,6 +84,7 @@ static void read_master(const char *path, unsigned char key[CRYPT_KEY_SIZE]) {
 /* Creates the file unless it exists. An interrupted run may have left it empty, or not synced. */
 static void provide_master(const char *path) {
     struct stat st;
+    check_master_path(path);
     bool exists = stat(path, &st) == 0;
     if (exists && !S_ISREG(st.st_mode))
         return;
@@ -230,7 +245,8 @@ uint64_t cmd_crypt_refresh(void) {
     static const char lost[] = "destroyed/ is missing or belongs to other keys; restore its newest copy";
     if (has_changed(path_of("live", ROOT), &dir.root_seen, "not a key directory (esdb-crypt keygen creates one)")) {
         if (!read_root())
-            fail(ES_EXIT_DENIED, dir.path, "wrong master key: it may have been rotated, or live/" ROOT " is damaged");
+            fail(ES_EXIT_DENIED, dir.path,
+                 "wrong master key: it may have been rotated, or live/" ROOT " is damaged or older");
         dir.generation++;
     }
     bool has_counted = has_changed(path_of("destroyed", dir.root.counter), &dir.counter_seen, lost);
@@ -292,20 +308,25 @@ void cmd_crypt_open(const char *path, const char *master_file) {
 }
 
 void cmd_crypt_begin_rotation(const char *path, const char *old_file, const char *new_file) {
-    unsigned char old_key[CRYPT_KEY_SIZE], new_key[CRYPT_KEY_SIZE];
+    unsigned char old_key[CRYPT_KEY_SIZE], new_key[CRYPT_KEY_SIZE] = {0};
+    struct stat st;
     dir.path = path;
     read_master(old_file, old_key);
     take_lock();
-    provide_master(new_file);
-    read_master(new_file, new_key);
+    bool has_key = stat(new_file, &st) == 0 && (st.st_size > 0 || !S_ISREG(st.st_mode));
+    if (has_key)
+        read_master(new_file, new_key);
     if (sodium_memcmp(old_key, new_key, CRYPT_KEY_SIZE) == 0)
         fail(ES_EXIT_USAGE, new_file, "the new master key is the same as the old one");
     memcpy(dir.master, new_key, CRYPT_KEY_SIZE);
-    if (!read_root()) /* otherwise, an earlier run has handed it over */
+    if (!has_key || !read_root()) /* otherwise, an earlier run has handed it over */
         memcpy(dir.master, old_key, CRYPT_KEY_SIZE);
     cmd_crypt_refresh();
     if (is_rotating() && sodium_memcmp(dir.root.old_master, old_key, CRYPT_KEY_SIZE) != 0)
         fail(ES_EXIT_CONFLICT, path, "another rotation is unfinished; repeat that command first");
+    provide_master(new_file); /* only now, so that a refusal leaves no file */
+    if (!has_key)
+        read_master(new_file, new_key);
     memcpy(dir.root.old_master, old_key, CRYPT_KEY_SIZE);
     memcpy(dir.master, new_key, CRYPT_KEY_SIZE);
     write_root();

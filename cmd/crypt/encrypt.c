@@ -4,7 +4,7 @@
 
 struct field {
     const char *path, *subject_path;
-    bool is_optional;
+    bool is_optional, was_present, was_absent;
     struct esdb_text value, subject; /* in the current line */
 };
 
@@ -20,7 +20,8 @@ void cmd_crypt_take_fields(void) {
             continue;
         for (struct esdb_text rest = fmt_text(g->value); rest.len > 0 || !*g->value;)
             if (!es_path_next(&rest, ES_PATH_JQ, &step))
-                cmd_usage_error("%s: '%s' is not a path such as .data.user or .data.cards[0]", g->option, g->value);
+                cmd_usage_error("%s: '%s' is not a path such as .data.user, .cards[0] or .\"e-mail\"", g->option,
+                                g->value);
         bool is_field = strcmp(g->row->name, "subject") != 0;
         if (is_field ? !subject : subject && !has_field)
             break;
@@ -35,6 +36,12 @@ void cmd_crypt_take_fields(void) {
     }
     if (!has_field)
         cmd_usage_error("encrypt: give each --subject PATH, followed by its fields: --field PATH");
+}
+
+void cmd_crypt_warn_of_unmatched(void) {
+    for (size_t i = 0; i < field_count; i++)
+        if (fields[i].was_absent && !fields[i].was_present)
+            cmd_message("warning: --optional %s matched no line, and encrypted nothing", fields[i].path);
 }
 
 /* Replaces *value by its part, which may be absent. Refuses what could hide plaintext from the path. */
@@ -68,19 +75,27 @@ static struct esdb_text name_in(struct esdb_text value, char room[CRYPT_SUBJECT_
     return value.len > CRYPT_SUBJECT_MAX || memchr(value.at, 0, value.len) ? FMT_TEXT("") : value;
 }
 
+/* Returns 1, an error, or 0 for a null that has no key and stays as it is. */
 static int encrypt_field(const struct field *f, struct esdb_text line, struct es_buffer *out, struct esdb_error *err) {
     char room[CRYPT_SUBJECT_MAX];
     struct esdb_text subject = name_in(f->subject, room);
     unsigned char hash[CRYPT_HASH_SIZE];
     struct crypt_key key;
-    if (subject.len == 0)
-        return es_fail(err, ESDB_EINVALID, "no subject at %s: it must be an integer, or text of 1 to 255 bytes",
+    bool is_null = *f->value.at == 'n';
+    if (is_null && (!f->subject.at || *f->subject.at == 'n'))
+        return 0;
+    if (!cmd_crypt_is_subject(subject))
+        return es_fail(err, ESDB_EINVALID, "no subject at %s: it must be an integer, or text of " CRYPT_SUBJECT_RULE,
                        f->subject_path);
     cmd_crypt_hash(subject, hash);
     int rc = cmd_crypt_key(hash, subject, &key, err);
+    if (rc == CRYPT_DESTROYED) {
+        err->code = 0;
+        return is_null ? 0 : es_fail(err, rc, "the key of the subject at %s was destroyed", f->subject_path);
+    }
     if (rc == 0)
         cmd_crypt_seal(&key, f->path, name_in(fmt_json_get(line, "event_id"), room), f->value, out);
-    return rc;
+    return rc < 0 ? rc : 1;
 }
 
 static int line_order(const void *a, const void *b) {
@@ -94,8 +109,12 @@ int cmd_crypt_encrypt(struct esdb_text line, struct es_buffer *out, struct esdb_
         f->value = f->subject = line;
         if (find(&f->value, f->path, err) < 0 || find(&f->subject, f->subject_path, err) < 0)
             return err->code;
+        if (!f->subject.at && !f->is_optional)
+            return es_fail(err, ESDB_EINVALID, "no subject at %s", f->subject_path);
         if (!f->value.at && !f->is_optional)
-            return es_fail(err, ESDB_EINVALID, "no field at %s (--optional allows that)", f->path);
+            return es_fail(err, ESDB_EINVALID, "no field at %s (if only some lines have it, use --optional)", f->path);
+        f->was_present |= f->value.at != NULL;
+        f->was_absent |= f->value.at == NULL;
     }
     qsort(fields, field_count, sizeof *fields, line_order);
     for (const struct field *f = fields; f < fields + field_count; f++) {
@@ -104,8 +123,11 @@ int cmd_crypt_encrypt(struct esdb_text line, struct es_buffer *out, struct esdb_
         if (f->value.at < done)
             return es_fail(err, ESDB_EUSAGE, "%s overlaps another field", f->path);
         es_buffer_add(out, done, (size_t)(f->value.at - done));
-        if (encrypt_field(f, line, out, err) < 0)
-            return err->code;
+        int rc = encrypt_field(f, line, out, err);
+        if (rc < 0)
+            return rc;
+        if (rc == 0)
+            es_buffer_add(out, f->value.at, f->value.len);
         done = f->value.at + f->value.len;
     }
     es_buffer_add(out, done, (size_t)(line.at + line.len - done));

@@ -3,10 +3,12 @@
 
 #include "cmd/crypt/crypt.h"
 #include "format/checksum.h"
+#include "format/text/encoding.h"
 #include "format/text/hex.h"
 #include "libcore/base/hash_index.h"
 
 #define CACHED_MAX (1u << 20) /* about 100 MiB */
+#define REPAIR "; if it was restored from before a rotation, use rotate --master OLD NEW"
 
 struct key_file {
     struct crypt_key key;
@@ -16,6 +18,14 @@ static_assert(sizeof(struct key_file) == 344, "as in esdb-crypt(1)");
 
 static struct es_buffer cached; /* of struct crypt_key */
 static struct es_hash_index by_hash;
+
+/* An invisible character would make another subject, which an erasure would miss. */
+bool cmd_crypt_is_subject(struct esdb_text text) {
+    for (size_t i = 0; i < text.len; i++)
+        if (strchr("\r\n\t", text.at[i]) || fmt_bom(text.at + i, text.len - i))
+            return false;
+    return text.len > 0 && text.len <= CRYPT_SUBJECT_MAX && text.at[0] != ' ' && text.at[text.len - 1] != ' ';
+}
 
 /* Looks for the tombstone last, since destroying writes it first. */
 static int load(const char *name, struct key_file *out) {
@@ -60,7 +70,7 @@ int cmd_crypt_key(const unsigned char *hash, struct esdb_text subject, struct cr
     if (rc == ESDB_ENOTFOUND && subject.at)
         rc = create(name, subject, &file);
     if (rc < 0)
-        return es_fail(err, rc, "key %s is %s", name, state_of(rc));
+        return es_fail(err, rc, "key %s is %s%s", name, state_of(rc), rc == ESDB_ECORRUPT ? REPAIR : "");
     *out = file.key;
     if (by_hash.count < CACHED_MAX && es_hash_index_reserve(&by_hash) == 0 &&
         es_buffer_add(&cached, out, sizeof *out) == 0)
@@ -93,12 +103,13 @@ int cmd_crypt_list(const char *name, const char *subject) {
 int cmd_crypt_destroy(const char *name, const char *subject) {
     struct key_file file;
     cmd_crypt_lock();
-    if (cmd_has("force") || load(name, &file) != ESDB_ENOTFOUND)
+    bool buries = cmd_has("force") || load(name, &file) != ESDB_ENOTFOUND;
+    if (buries)
         cmd_crypt_bury(name);
     else
         cmd_message("%s: no such subject; if a backup may have its key, use --force", subject);
     cmd_crypt_unlock();
-    return cmd_crypt_list(name, subject);
+    return buries ? 0 : ESDB_ENOTFOUND;
 }
 
 int cmd_crypt_rewrap(const char *name, const char *subject) {

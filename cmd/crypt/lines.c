@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "cmd/crypt/crypt.h"
+#include "format/text/encoding.h"
 #include "format/text/json.h"
 
 #define READ_SIZE (256u << 10)
@@ -26,7 +27,8 @@ static int edit_line(struct esdb_text line, crypt_edit *edit, struct esdb_error 
     if (strspn(line.at, " \t\r") == line.len)
         return 0;
     if (fmt_json_scan(line.at, line.len, &value, &why) != FMT_JSON_OK && !is_event(line))
-        return es_fail(err, ESDB_EINVALID, "byte %zu: %s", why.offset + 1, why.what);
+        return es_fail(err, ESDB_EINVALID, "byte %zu: %s (each line must be JSON, as from jq -c)", why.offset + 1,
+                       why.what);
     stripped.len = 0;
     stripped.len = fmt_json_strip(&value, cmd_crypt_room(&stripped, value.len));
     size_t before = output.len;
@@ -86,7 +88,8 @@ int cmd_crypt_filter(crypt_edit *edit) {
         cmd_crypt_forget_stale_keys();
         struct esdb_text rest = es_buffer_text(&input), line;
         for (; rc == 0 && take_line(&rest, &line); number++) {
-            rc = edit_line(line, edit, &err);
+            size_t bom = number == 1 ? fmt_bom(line.at, line.len) : 0;
+            rc = edit_line((struct esdb_text){line.at + bom, line.len - bom}, edit, &err);
             if (err.code != 0) {
                 cmd_message("line %zu: %s", number, err.text);
                 status = MAX(status, esdb_exit_status(err.code));
@@ -100,5 +103,6 @@ int cmd_crypt_filter(crypt_edit *edit) {
         if (print_output() != 0)
             return ES_EXIT_SYSTEM;
     }
+    cmd_crypt_warn_of_unmatched();
     return status;
 }

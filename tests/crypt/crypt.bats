@@ -66,11 +66,79 @@ ended_with() {
 
 @test "an optional field may be absent, but not hidden or without a subject" {
     set -- esdb-crypt encrypt --subject .u --optional .a.b
-    run -0 "$@" <<<$'{}\n{"a":null}'
+    run -0 --separate-stderr "$@" <<<$'{}\n{"a":null}'
     assert_output $'{}\n{"a":null}'
+    assert_regex "$stderr" 'warning: --optional .a.b matched no line'
+    for good in '' $'{}\n{"u":null,"a":{"b":null}}\n{"a":{"b":null}}\n{}'; do
+        run -0 "$@" <<<"$good"
+        assert_output "$good"
+    done
     for bad in '{"a":{"b":1}}' '{"u":1,"a":[{"b":1}]}' '{"u":1,"a":{"b":1},"a":{}}'; do
         run -8 "$@" <<<"$bad"
     done
+}
+
+@test "a subject with invisible characters is refused before any key is destroyed" {
+    lines_for 'a b' | encrypt
+    for bad in 'a\r' 'a\nb' '\ta' $'\xef\xbb\xbfa' ' a' 'a ' ''; do
+        run -8 encrypt < <(lines_for "$bad")
+        run -2 esdb-crypt list "$(printf %b "$bad")"
+        run -2 esdb-crypt destroy --force 'a b' "$(printf %b "$bad")"
+    done
+    lines_for 'a b' | encrypt
+}
+
+@test "input may begin with a byte order mark, and messages point to the mistake" {
+    assert_equal "$(encrypt <<<$'\xef\xbb\xbf{"u":1,"v":2}' | decrypt)" '{"u":1,"v":2}'
+    run -8 encrypt <<<'{"data":{"u":1,"v":2}}'
+    assert_output 'esdb-crypt: line 1: no subject at .u'
+    run -8 encrypt <<<$'{\n}'
+    assert_output --partial 'jq -c'
+    run -2 encrypt --field .e-mail </dev/null
+    assert_output --partial '."e-mail"'
+}
+
+@test "destroy finishes without a reader, and only null passes afterwards" {
+    lines_for ann bob | encrypt
+    # shellcheck disable=SC2046
+    esdb-crypt destroy ann $(seq 1500) bob 2>&1 | head -n 1 || true
+    assert_equal "$(ls k/live)" root-1
+    run -0 encrypt <<<'{"u":"bob","v":null}'
+    assert_output '{"u":"bob","v":null}'
+    run -3 encrypt < <(lines_for bob)
+    assert_output --partial 'subject at .u'
+}
+
+@test "rotate repairs what was restored from before a rotation" {
+    lines_for ann | encrypt >out
+    tar -cf old.tar k/live
+    mv master old
+    esdb-crypt rotate --master old master
+    rm "k/live/$(key_of ann)"
+    tar --skip-old-files -xf old.tar
+    run -5 decrypt <out
+    assert_output --partial 'rotate --master OLD NEW'
+    for _ in 'a key' 'the root too'; do
+        esdb-crypt rotate --master old master
+        assert_equal "$(decrypt <out)" "$(lines_for ann)"
+        tar -xf old.tar
+    done
+}
+
+@test "a refused master key is neither created nor printed" {
+    ln -s k/live link
+    for file in - k/m link/m "$(cat master)"; do
+        run -2 esdb-crypt rotate "$file"
+        assert_not_exists "./$file"
+    done
+    run -2 esdb-crypt list --master "$(cat master)"
+    refute_output --partial "$(cat master)"
+    run -2 esdb-crypt keygen --keys k2 --master k2/m
+    cp -p master k/m
+    run -2 esdb-crypt list --master k/m
+    run -7 esdb-crypt rotate --master <(printf %064d 1) k.key
+    assert_not_exists k.key
+    esdb-crypt rotate --master <(sed 's/$/\r/' master) k.key
 }
 
 @test "all spellings of a key or a subject are one" {

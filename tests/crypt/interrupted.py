@@ -73,6 +73,7 @@ def after_rotate(_):
     assert results[0].stdout + results[1].stdout == OLD
     if "unfinished" in results[1].stderr:
         run("rotate", "--master", "w/next", "w/third", statuses=(3,))
+        assert not os.path.exists("w/third")
     run("rotate", "w/next", strace=[])
     result = run("decrypt", "--master", "w/next", text=sealed)
     assert (result.stdout, result.stderr) == (OLD, "")
