@@ -60,6 +60,11 @@ static bool is_further(const struct es_history *a, const struct es_history *b) {
     return a->end_position != b->end_position ? a->end_position > b->end_position : a->written_us > b->written_us;
 }
 
+/* The newest history may come from a trial restore, while this is the one of the live store. */
+static bool has_later_events(const struct es_history *h, const struct es_history *newest) {
+    return h->is_complete && h->last_epoch_us > newest->last_epoch_us;
+}
+
 static int by_time(const void *a, const void *b) {
     const struct es_history *x = a, *y = b;
     return (x->written_us > y->written_us) - (x->written_us < y->written_us);
@@ -159,6 +164,10 @@ int es_continuous_forget(const struct es_target *t, struct es_history *out, stru
     if (rc == 0 && r.chosen.is_complete && (r.chosen.is_newest || find_log(&r, &r.m.now) != 0))
         rc = es_fail(err, ESDB_ECONFLICT, "%s: history %" PRIx64 " cannot be forgotten before a newer one is complete",
                      t->where, t->history);
+    if (rc == 0 && has_later_events(&r.chosen, r.newest))
+        rc = es_fail(err, ESDB_ECONFLICT,
+                     "%s: history %" PRIx64 " cannot be forgotten before the newest has a later event", t->where,
+                     t->history);
     for (ES_EACH(es_object, o, r.listing))
         if (rc == 0 && o->history == r.chosen.id) {
             rc = es_target_delete(t, o, err);
@@ -232,6 +241,9 @@ static int fetch_newest(struct reading *r, const char *directory) {
     for (ES_EACH(es_history, h, r->histories))
         if (!h->is_complete && h->written_us > r->chosen.written_us)
             es_notice("warning: %s: history %" PRIx64 " is newer, but has no manifest", r->t->where, h->id);
+        else if (!r->t->history && r->chosen.is_newest && has_later_events(h, r->newest))
+            es_notice("warning: %s: another history has later events; --history %" PRIx64 " reads it", r->t->where,
+                      h->id);
     for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
         unstage(r);
         int rc = read_manifest(r, r->chosen.id);

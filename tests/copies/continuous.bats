@@ -100,6 +100,19 @@ newest() {
     restores shop
 }
 
+@test "a trial restore that was backed up by mistake does not displace the live history in silence" {
+    local live
+    esdb-append -q -t Late --no-data a
+    once t
+    live=$(newest)
+    esdb-backup restore -q --to pos:99 t trial
+    once -S trial t
+    run -0 esdb-backup restore -q t restored
+    assert_output --partial "another history has later events; --history $live reads it"
+    run -3 esdb-backup forget t "$live"
+    restores shop --history "$live"
+}
+
 @test "known failure: a gap that shows only on the day of the restore" {
     follow t
     add 3
