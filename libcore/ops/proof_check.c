@@ -14,6 +14,19 @@
 
 #define FILE_MAX (2 * ES_ARCHIVE_LINE_MAX) /* the largest event in base64 */
 
+/* Undoes what mail and editors do: a byte order mark, CRLF, and another number of line feeds at the end. */
+static int restore_lines(struct es_buffer *b) {
+    struct esdb_text text = es_buffer_text(b);
+    fmt_text_skip(&text, "\xef\xbb\xbf");
+    b->len = 0;
+    for (size_t i = 0; i < text.len; i++)
+        if (text.at[i] != '\r' || (i + 1 < text.len && text.at[i + 1] != '\n'))
+            b->chars[b->len++] = text.at[i];
+    while (b->len > 0 && b->chars[b->len - 1] == '\n')
+        b->len--;
+    return b->len > 0 ? es_buffer_add(b, "\n", 1) : 0;
+}
+
 int es_proof_file_read(struct es_proof_file *f, struct esdb_error *err) {
     int fd = strcmp(f->name, "-") == 0 ? es_dup(STDIN_FILENO) : es_open_input(f->name);
     int rc = fd < 0 ? fd : 0;
@@ -23,6 +36,8 @@ int es_proof_file_read(struct es_proof_file *f, struct esdb_error *err) {
         rc = len < 0 ? (int)len : es_buffer_add(&f->text, part, (size_t)len);
     }
     es_close(&fd);
+    if (rc == 0)
+        rc = restore_lines(&f->text);
     return rc < 0 ? es_fail(err, rc, "%s", f->name) : 0;
 }
 

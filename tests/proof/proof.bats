@@ -232,3 +232,12 @@ scavenge() { esdb-scavenge -q --no-require-snapshot "$@"; }
     run -2 esdb-proof prove e0
     assert_output --partial 'pos:0 or pos:6'
 }
+
+@test "a checkpoint that mail or an editor has saved raises no alarm" {
+    begin 3
+    { printf '\357\273\277' && sed 's/$/\r/' c1; } >windows
+    printf %s "$(<c1)" >short
+    printf '%s\n\n' "$(<c1)" >long
+    run -0 verify windows short long
+    assert_equal "$(grep -c '"result":"ok"' <<<"$output")" 3
+}
