@@ -250,6 +250,8 @@ static void check_place(const struct request *q) {
         cmd_usage_error("%s: not a directory; extract a tar archive first, with tar -xf", where);
     if (q->action == BACK_UP && q->is_continuous && (strchr(where, ' ') || !is_command))
         cmd_usage_error("%s: is the target of a continuous backup; use --follow, or --follow --once", where);
+    if (q->action == BACK_UP && (strcmp(where, "list") == 0 || strcmp(where, "forget") == 0))
+        cmd_message("warning: making a backup in ./%s; the action '%s' takes a TARGET", where, where);
     bool is_remote = !exists && (is_command ? strcmp(where, "exec:") == 0 : where[strcspn(where, ":/")] == ':');
     if (is_remote && q->action != BACK_UP)
         cmd_usage_error("%s: write 'exec:esdb-rclone REMOTE:PATH' for a remote, or ./%s for a directory", where, where);

@@ -10,7 +10,7 @@
 int cmd_backup_verify(const char *backup, bool json, bool quiet);
 
 /* t->context is a struct cmd_progress. */
-int cmd_backup_follow(const struct es_target *t);
+int cmd_backup_follow(struct es_target *t);
 int cmd_backup_list(const struct es_target *t);
 int cmd_backup_forget(const struct es_target *t);
 int cmd_backup_drill(const struct es_target *t);

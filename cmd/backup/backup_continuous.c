@@ -1,5 +1,6 @@
 /* backup_continuous.c: esdb-backup --follow, list, forget and --check, and --verify of such a target. */
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "cmd/backup/backup_actions.h"
 #include "cmd/process/notify.h"
@@ -60,10 +61,12 @@ static int send_all(struct es_backup_follower *f, struct es_history *h, struct e
         sleep_until(es_monotonic_ms() + pause);
         rc = es_backup_follower_send(f, h, err);
     }
+    if (rc < 0 && h->record && h->record[0])
+        snprintf(err->text + strlen(err->text), sizeof err->text - strlen(err->text), " (%s)", h->record);
     return rc == 1 ? -EINTR : rc;
 }
 
-static int follow(struct es_backup_follower *f, const struct es_target *t, uint64_t interval_ms) {
+static int follow(struct es_backup_follower *f, struct es_target *t, uint64_t interval_ms) {
     struct es_history h = {0}, shown = {0};
     struct esdb_error err = {0};
     uint64_t retry_ms = 0;
@@ -98,6 +101,7 @@ static int follow(struct es_backup_follower *f, const struct es_target *t, uint6
     }
     cmd_stopped = 0;                /* a second signal ends this too */
     int rc = send_all(f, &h, &err); /* may only complete what the signal has interrupted */
+    t->is_last_pass = true;
     return conclude(t, rc < 0 ? rc : send_all(f, &h, &err), "backed up", &h, &err);
 }
 
@@ -109,7 +113,7 @@ static int follow_once(struct es_backup_follower *f, const struct es_target *t) 
     return status != 0 ? status : cmd_report(es_backup_follower_tidy(f, UINT64_MAX, &err), &err);
 }
 
-int cmd_backup_follow(const struct es_target *t) {
+int cmd_backup_follow(struct es_target *t) {
     uint64_t interval_ms = cmd_milliseconds_in("interval", 1, 3600000, 1000, "from 1ms to 1h");
     const char *path;
     esdb *db;

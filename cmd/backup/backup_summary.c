@@ -49,9 +49,9 @@ void cmd_backup_summary(const struct esdb_backup_result *r, bool is_restore, boo
         print_record(r);
         return;
     }
-    cmd_out_printf(out, "%s: %" PRIu64 " positions in %" PRIu64 " segment%s, %" PRIu64 " bytes (",
-                   is_restore ? "restored" : "backed up", r->end_position, r->segments, r->segments == 1 ? "" : "s",
-                   r->bytes);
+    cmd_out_printf(out, "%s: %" PRIu64 " position%s in %" PRIu64 " segment%s, %" PRIu64 " bytes (",
+                   is_restore ? "restored" : "backed up", r->end_position, r->end_position == 1 ? "" : "s", r->segments,
+                   r->segments == 1 ? "" : "s", r->bytes);
     const struct {
         uint64_t n;
         const char *how;

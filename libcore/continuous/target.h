@@ -20,6 +20,7 @@ struct es_target {
     uint64_t keep_us;                                               /* for a follower */
     void (*progress)(void *context, uint64_t done, uint64_t total); /* in bytes; total 0: unknown */
     void *context;
+    bool is_last_pass; /* a follower looks at the target even if nothing is new */
 };
 
 /* What a key says, and what we have found out. */

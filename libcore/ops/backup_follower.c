@@ -180,7 +180,7 @@ static int send_new(struct es_backup_follower *f, esdb *db, struct esdb_error *e
     if (rc == ES_AGAIN && ++f->overtaken % PASSES_MAX == 0)
         return es_fail(err, ESDB_EUNAVAILABLE, "%s: is being compacted; try again", db->path);
     bool looking_is_free = !es_target_is_command(f->s.target->where);
-    if (rc == 0 && (f->s.last.stamp_us != before || looking_is_free))
+    if (rc == 0 && (f->s.last.stamp_us != before || looking_is_free || f->s.target->is_last_pass))
         f->waiting_ms = es_monotonic_ms();
     return rc;
 }

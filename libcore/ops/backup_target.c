@@ -52,17 +52,15 @@ static int sum_up(struct reading *r) {
     return es_buffer_check(&r->histories);
 }
 
+static bool has_later_events(const struct es_history *a, const struct es_history *b) {
+    return a->last_epoch_us != b->last_epoch_us ? a->last_epoch_us > b->last_epoch_us
+                                                : a->end_position > b->end_position;
+}
+
 static bool is_further(const struct es_history *a, const struct es_history *b) {
     if (a->is_complete != b->is_complete)
         return a->is_complete;
-    if (a->last_epoch_us != b->last_epoch_us)
-        return a->last_epoch_us > b->last_epoch_us;
-    return a->end_position != b->end_position ? a->end_position > b->end_position : a->written_us > b->written_us;
-}
-
-/* The newest history may come from a trial restore, while this is the one of the live store. */
-static bool has_later_events(const struct es_history *h, const struct es_history *newest) {
-    return h->is_complete && h->last_epoch_us > newest->last_epoch_us;
+    return has_later_events(a, b) || (!has_later_events(b, a) && a->written_us > b->written_us);
 }
 
 static int by_time(const void *a, const void *b) {
@@ -166,8 +164,11 @@ int es_continuous_forget(const struct es_target *t, struct es_history *out, stru
                      t->where, t->history);
     if (rc == 0 && has_later_events(&r.chosen, r.newest))
         rc = es_fail(err, ESDB_ECONFLICT,
-                     "%s: history %" PRIx64 " cannot be forgotten before the newest has a later event", t->where,
+                     "%s: history %" PRIx64 " cannot be forgotten while it has later events than the newest", t->where,
                      t->history);
+    if (rc == 0)
+        es_notice("warning: if a store still uses history %" PRIx64 ", it loses its backup: restart its follower",
+                  t->history);
     for (ES_EACH(es_object, o, r.listing))
         if (rc == 0 && o->history == r.chosen.id) {
             rc = es_target_delete(t, o, err);
@@ -241,9 +242,8 @@ static int fetch_newest(struct reading *r, const char *directory) {
     for (ES_EACH(es_history, h, r->histories))
         if (!h->is_complete && h->written_us > r->chosen.written_us)
             es_notice("warning: %s: history %" PRIx64 " is newer, but has no manifest", r->t->where, h->id);
-        else if (!r->t->history && r->chosen.is_newest && has_later_events(h, r->newest))
-            es_notice("warning: %s: another history has later events; --history %" PRIx64 " reads it", r->t->where,
-                      h->id);
+        else if (directory && !r->t->history && has_later_events(h, &r->chosen))
+            es_notice("warning: %s: history %" PRIx64 " has later events; --history restores it", r->t->where, h->id);
     for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
         unstage(r);
         int rc = read_manifest(r, r->chosen.id);
@@ -328,6 +328,8 @@ static int restore_staged(struct reading *r, const char *directory, struct es_re
     out->copied = out->segments;
     out->linked = out->cloned = 0;
     out->new_bytes = out->bytes;
+    if (rc == 0 && how.salvage && is_damaged(r, false))
+        return es_fail(r->err, ESDB_EINCOMPLETE, "%s: is incomplete; restored what could be salvaged", r->t->where);
     if (rc == 0 && is_damaged(r, false))
         return fail_after(r, ESDB_EINCOMPLETE, "is incomplete; restored up to",
                           (struct es_log_end){.position = out->end_position, .last_epoch_us = out->last_epoch_us}, "");

@@ -100,17 +100,22 @@ newest() {
     restores shop
 }
 
-@test "a trial restore that was backed up by mistake does not displace the live history in silence" {
+@test "the history of a drill does not displace the live one in silence" {
+    follow "$remote"
     local live
-    esdb-append -q -t Late --no-data a
-    once t
     live=$(newest)
-    esdb-backup restore -q --to pos:99 t trial
-    once -S trial t
-    run -0 esdb-backup restore -q t restored
-    assert_output --partial "another history has later events; --history $live reads it"
+    run -0 esdb-backup restore --to pos:0 t drill
+    assert_output --partial '1 position in'
+    once -S drill t
+    run -0 esdb-backup restore t short
+    assert_output --partial "warning: t: history $live has later events"
     run -3 esdb-backup forget t "$live"
-    restores shop --history "$live"
+    events 1 b | esdb-append -q -S drill
+    once -S drill t
+    run -0 esdb-backup forget t "$live"
+    assert_output --partial 'restart its follower'
+    stop
+    restores shop
 }
 
 @test "known failure: a gap that shows only on the day of the restore" {
@@ -138,6 +143,7 @@ newest() {
     [ ! -e none ]
     esdb-backup list t | grep 'cannot be restored'
     run -9 esdb-backup restore --salvage t rest
+    assert_output --partial 'restored what could be salvaged'
     assert_equal "$(esdb-read -S rest b --count)" 1
     once t
     restores shop
@@ -161,7 +167,9 @@ newest() {
     assert_output --partial 'list did not finish in time'
     esdb-backup --check 60m
     run -6 once exec:false
+    local name=${output##*(}
     run -9 esdb-backup --check 1d
+    assert_output --partial "too old: ${name%)}"
 }
 
 @test "known failure: retention that deletes what a restore needs" {
@@ -305,7 +313,7 @@ newest() {
     add 3
     rm t.calls
     stop
-    run ! grep -s 'put\|get\|list' t.calls
+    assert_equal "$(grep 'put\|get\|list' t.calls)" list # before the last report
     restores shop
 }
 
@@ -342,6 +350,8 @@ newest() {
         esdb-backup --verify "$name"
         esdb-backup restore -q "$name" "$name.store"
     done
+    run -0 esdb-backup list
+    assert_output --partial 'warning: making a backup in ./list'
     run -0 esdb-backup --check 1h
     assert_output --regexp '^ok: ordinary, last success [0-9]+ s ago, lag 0$'
     once t
