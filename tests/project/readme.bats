@@ -130,9 +130,9 @@ README.md: no link to docs/d.md'
 
 @test "options, tools and make targets named in the pages exist" {
     local tool target
-    (cd "$REPO" && cat README.md docs/*.md) >text
+    (cd "$REPO" && cat README.md docs/*.md) | sed 's/--skip-old-files//' >text # an option of tar
     for tool in "$BUILD_DIR"/bin/*; do "$tool" --help; done | grep -o -e '--[a-z][a-z-]*' | sort -u >options
-    run comm -13 options <(grep -v 'curl \|tar --skip\|apt-get\|podman \|kubectl \|pkg-config\|systemctl\|tests/bench/' text | grep -o -e '--[a-z][a-z-]*' | sort -u)
+    run comm -13 options <(grep -v 'curl \|apt-get\|podman \|kubectl \|pkg-config\|systemctl\|tests/bench/' text | grep -o -e '--[a-z][a-z-]*' | sort -u)
     assert_output ''
     for tool in $(grep -o '`esdb-[a-z]*[` ]' text | tr -d '` ' | sort -u); do
         [ -e "$BUILD_DIR/bin/$tool" ] || [ -e "$BUILD_DIR/libexec/esdb/$tool" ] || fail "there is no $tool"
