@@ -45,7 +45,7 @@ int es_restore_from(const struct es_target *t, const char *directory, const stru
 /* Reads every object of a history. With a store, checks its history, which must have all that was reported to it. */
 int es_continuous_verify(const struct es_target *t, esdb *db, struct es_history *out, struct esdb_error *err);
 
-/* ESDB_ECONFLICT: it is the newest one. */
+/* ESDB_ECONFLICT: it is the newest one, or that is incomplete or ends earlier. */
 int es_continuous_forget(const struct es_target *t, struct es_history *out, struct esdb_error *err);
 
 #endif
