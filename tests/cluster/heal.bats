@@ -33,6 +33,11 @@ has_healed() {
     [ "$(grep -c ': healed log/' "$1.log")" -ge "$2" ] && [ -z "$(find "$1/log" -name '*.healed')" ]
 }
 
+# A node builds them in the background.
+has_derived_files() {
+    [[ $(esdb-verify -q -S "$1" 2>&1) != *derived:* ]]
+}
+
 is_sound() {
     run esdb-verify -q -S "$1"
     assert_success
@@ -176,6 +181,7 @@ is_sound() {
     flip "$(segment a 5)" 5000
     start_node c
     wait_for 30 grep -q 'installed fetched frames' c.log
+    wait_for 30 has_derived_files c
     is_sound c
     assert_equal "$(esdb-read -S c old --count)" 990
 }
