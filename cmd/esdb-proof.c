@@ -129,16 +129,6 @@ static void print_finding(const char *result, const char *text, struct esdb_text
     cmd_print_record(record);
 }
 
-/* They may come from anybody, so a terminal gets no control characters. */
-static void print_lines(struct esdb_text text) {
-    for (size_t at = 0, end = 0; end < text.len; end++)
-        if (text.at[end] == '\n') {
-            cmd_out_stored_json(cmd_stdout(), (struct esdb_text){text.at + at, end - at});
-            cmd_out_text(cmd_stdout(), "\n");
-            at = end + 1;
-        }
-}
-
 static int act(esdb *db, struct esdb_error *err) {
     struct es_audit audit = {request.files, request.count, request.signers, NULL, print_finding};
     const struct es_proof_file *old = request.old.name ? &request.old : NULL;
@@ -175,7 +165,7 @@ int main(int argc, char **argv) {
     if (rc == 0)
         rc = act(db, &err);
     if (rc == 0)
-        print_lines(cmd_buffer_text(&request.out));
+        cmd_out_stored_lines(cmd_stdout(), cmd_buffer_text(&request.out));
     cmd_out_flush(cmd_stdout());
     esdb_close(db);
     return cmd_finish(cmd_report(rc, &err));

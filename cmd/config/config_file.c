@@ -15,6 +15,7 @@
 #include "cmd/config/addresses.h"
 #include "format/limits.h"
 #include "libcore/base/yaml_reader.h"
+#include "libcore/files/input.h"
 
 #define PROBLEMS_MAX 100 /* of the kind that makes a file unusable; then parsing stops */
 
@@ -395,20 +396,15 @@ void cmd_config_read_file(struct cmd_config_source *s, bool is_required) {
             add_problem(s, s->path, strerror(errno));
         return;
     }
-    char *text = cmd_grow(NULL, FMT_SETTINGS_SIZE_MAX + 1);
-    size_t len = 0;
-    ssize_t n;
-    do {
-        n = read(fd, text + len, FMT_SETTINGS_SIZE_MAX + 1 - len);
-        len += n > 0 ? (size_t)n : 0;
-    } while ((n > 0 && len <= FMT_SETTINGS_SIZE_MAX) || (n < 0 && errno == EINTR));
-    s->is_unreadable = n < 0;
-    if (n < 0)
-        add_problem(s, s->path, strerror(errno));
-    else if (len > 0)
-        cmd_config_parse(s, text, len);
+    struct es_buffer text = {0};
+    int rc = es_read_all(fd, FMT_SETTINGS_SIZE_MAX, &text);
+    s->is_unreadable = rc < 0 && rc != -EFBIG; /* the parser names the limit */
+    if (s->is_unreadable)
+        add_problem(s, s->path, strerror(-rc));
+    else if (text.len > 0)
+        cmd_config_parse(s, text.chars, text.len);
     close(fd);
-    free(text);
+    es_buffer_release(&text);
 }
 
 void cmd_config_read_environment(struct cmd_config_source *s) {

@@ -1,15 +1,10 @@
 /* lines.c: the loop of both filters. All that one read brings is printed before the next, once its keys are durable. */
-#include <poll.h>
-#include <unistd.h>
-
+#include "cmd/common/event_file.h"
 #include "cmd/crypt/crypt.h"
-#include "format/text/encoding.h"
-#include "format/text/json.h"
 
-#define READ_SIZE (256u << 10)
 #define LINE_SIZE_MAX (128u << 20) /* twice the largest state of a fold */
 
-static struct es_buffer input, stripped, output;
+static struct es_buffer stripped, output;
 
 /* An event may be nested one level deeper than other JSON, since the limit applies to its data. */
 static bool is_event(struct esdb_text line) {
@@ -24,7 +19,9 @@ static int edit_line(struct esdb_text line, crypt_edit *edit, struct esdb_error 
     struct fmt_json_error why;
     if (line.len > LINE_SIZE_MAX)
         return es_fail(err, ESDB_EINVALID, "longer than 128 MiB");
-    if (strspn(line.at, " \t\r") == line.len)
+    while (line.len > 0 && memchr(" \t\r", line.at[line.len - 1], 3))
+        line.len--;
+    if (line.len == 0)
         return 0;
     if (fmt_json_scan(line.at, line.len, &value, &why) != FMT_JSON_OK && !is_event(line))
         return es_fail(err, ESDB_EINVALID, "byte %zu: %s (each line must be JSON, as from jq -c)", why.offset + 1,
@@ -40,69 +37,30 @@ static int edit_line(struct esdb_text line, crypt_edit *edit, struct esdb_error 
     return rc;
 }
 
-/* Reads until there is a newline, which it adds to the last line and to one that is too long. Returns 0, ESDB_END or -errno. */
-static int read_lines(void) {
-    for (;;) {
-        char *at = cmd_crypt_room(&input, READ_SIZE);
-        poll(&(struct pollfd){STDIN_FILENO, POLLIN, 0}, 1, -1); /* it may be non-blocking */
-        ssize_t n = read(STDIN_FILENO, at, READ_SIZE);
-        if (n < 0)
-            return -errno;
-        if (n == 0 || input.len > LINE_SIZE_MAX) {
-            input.chars[input.len++] = '\n';
-            return ESDB_END;
-        }
-        input.len += (size_t)n;
-        if (memchr(at, '\n', (size_t)n))
-            return 0;
-    }
-}
-
-/* Removes the first line from a text. False: it has no newline. */
-static bool take_line(struct esdb_text *text, struct esdb_text *line) {
-    const char *end = memchr(text->at, '\n', text->len);
-    if (end) {
-        *line = (struct esdb_text){text->at, (size_t)(end - text->at)};
-        *text = (struct esdb_text){end + 1, text->len - line->len - 1};
-    }
-    return end != NULL;
-}
-
-static int print_output(void) {
-    for (struct esdb_text rest = cmd_buffer_text(&output), line; take_line(&rest, &line);) {
-        cmd_out_stored_json(cmd_stdout(), line);
-        cmd_out_add(cmd_stdout(), "\n", 1);
-    }
-    es_buffer_clear(&output);
-    return cmd_out_flush(cmd_stdout());
-}
-
 int cmd_crypt_filter(crypt_edit *edit) {
     struct esdb_error err = {0};
-    size_t number = 1;
-    int status = 0;
-    for (int reading = 0, rc = 0; reading != ESDB_END && rc == 0;) {
-        reading = read_lines();
-        if (reading < 0)
-            return cmd_report(es_fail(&err, reading, "standard input"), &err);
+    struct cmd_event_file input;
+    int status = cmd_event_file_open(&input, "-");
+    for (int rc = 0; !input.ended && rc == 0;) {
+        struct esdb_text line;
+        if (cmd_event_file_read(&input) != 0)
+            exit(cmd_finish(ES_EXIT_SYSTEM));
         cmd_crypt_forget_stale_keys();
-        struct esdb_text rest = es_buffer_text(&input), line;
-        for (; rc == 0 && take_line(&rest, &line); number++) {
-            size_t bom = number == 1 ? fmt_bom(line.at, line.len) : 0;
-            rc = edit_line((struct esdb_text){line.at + bom, line.len - bom}, edit, &err);
-            if (err.code != 0) {
-                cmd_message("line %zu: %s", number, err.text);
-                status = MAX(status, esdb_exit_status(err.code));
-                err.code = 0;
-            }
+        while (rc == 0 && cmd_event_file_line(&input, LINE_SIZE_MAX, &line)) {
+            rc = edit_line(line, edit, &err);
+            if (err.code != 0)
+                cmd_message("line %llu: %s", (unsigned long long)input.line - 1, err.text);
+            status = MAX(status, esdb_exit_status(err.code));
+            err.code = 0;
         }
-        memmove(input.at, rest.at, rest.len);
-        input.len = rest.len;
         if (edit == cmd_crypt_encrypt)
             cmd_crypt_sync();
-        if (print_output() != 0)
-            return ES_EXIT_SYSTEM;
+        cmd_out_stored_lines(cmd_stdout(), cmd_buffer_text(&output));
+        es_buffer_clear(&output);
+        if (cmd_out_flush(cmd_stdout()) != 0)
+            exit(cmd_finish(ES_EXIT_SYSTEM));
     }
+    cmd_event_file_close(&input);
     cmd_crypt_warn_of_unmatched();
     return status;
 }

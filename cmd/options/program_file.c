@@ -7,6 +7,7 @@
 #include "cmd/options/arguments.h"
 #include "format/text/encoding.h"
 #include "format/text/utf8.h"
+#include "libcore/files/input.h"
 
 #define PROGRAM_MAX (1u << 20) /* maximum that the helper accepts */
 
@@ -25,20 +26,16 @@ static size_t clean(char *text, size_t len) {
 
 char *cmd_read_program(struct cmd_given *g) {
     int fd = open(g->value, O_RDONLY | O_CLOEXEC);
-    char *text = cmd_alloc(PROGRAM_MAX + 2);
+    struct es_buffer file = {0};
+    int rc = fd < 0 ? -errno : es_read_all(fd, PROGRAM_MAX, &file);
+    char *text = file.chars;
     const char *encoding;
-    size_t len = 0, bad, line, column;
-    ssize_t n = fd;
+    size_t len = file.len, bad, line, column;
 
-    while (n >= 0 && len <= PROGRAM_MAX && (n = read(fd, text + len, PROGRAM_MAX + 1 - len)) != 0)
-        if (n > 0)
-            len += (size_t)n;
-        else if (errno == EINTR)
-            n = 0;
-    if (n < 0)
-        cmd_usage_error("%s: %s: %s", g->option, g->value, strerror(errno));
+    if (rc != 0 && rc != -EFBIG)
+        cmd_usage_error("%s: %s: %s", g->option, g->value, strerror(-rc));
     close(fd);
-    if (len > PROGRAM_MAX)
+    if (rc == -EFBIG)
         cmd_usage_error("%s: %s: is larger than %u KiB", g->option, g->value, PROGRAM_MAX >> 10);
     if ((encoding = fmt_wide_encoding(text, len)))
         cmd_usage_error("%s: %s: is " FMT_WIDE_TEXT, g->option, g->value, encoding, encoding);

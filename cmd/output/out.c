@@ -349,6 +349,16 @@ void cmd_out_stored_json(struct cmd_out *out, struct esdb_text json) {
     cmd_out_add(out, json.at + done, json.len - done);
 }
 
+void cmd_out_stored_lines(struct cmd_out *out, struct esdb_text lines) {
+    for (const char *end = memchr(lines.at, '\n', lines.len); end; end = memchr(lines.at, '\n', lines.len)) {
+        const size_t len = (size_t)(end - lines.at);
+
+        cmd_out_stored_json(out, (struct esdb_text){lines.at, len});
+        cmd_out_add(out, "\n", 1);
+        lines = (struct esdb_text){end + 1, lines.len - len - 1};
+    }
+}
+
 struct es_buffer *cmd_record(void) {
     static struct es_buffer record;
 

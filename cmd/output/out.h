@@ -37,6 +37,7 @@ void cmd_out_printf(struct cmd_out *out, const char *format, ...) __attribute__(
 void cmd_out_json(struct cmd_out *out, struct esdb_text text);
 /* Prints JSON as it is stored; at a terminal with the same escapes. */
 void cmd_out_stored_json(struct cmd_out *out, struct esdb_text json);
+void cmd_out_stored_lines(struct cmd_out *out, struct esdb_text lines); /* only those that end with a newline */
 /* A line of JSON: cmd_record() opens an object, whose members the caller adds with es_put_...(); cmd_print_record()
  * closes it and prints it to stdout, or as a row of CSV (records.h). There is one such buffer, which the next call
  * reuses. Exits 1 without memory. */

@@ -1,6 +1,5 @@
 /* scavenge_run.c: plans, archives, truncates and compacts. */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,29 +10,20 @@
 #include "cmd/select/link_option.h"
 #include "cmd/select/query_options.h"
 #include "format/text/encoding.h"
+#include "libcore/files/input.h"
 #include "libcore/ops/erasing.h"
 #include "serve/wire/run_protocol.h"
-
-/* Reads a whole file, or stdin. Exits 1 after a message if that fails. */
-static struct esdb_text read_file(const char *name) {
-    int fd = strcmp(name, "-") == 0 ? 0 : open(name, O_RDONLY | O_CLOEXEC);
-    struct es_buffer b = {0};
-    ssize_t n = fd < 0 ? -1 : 1;
-    while (n > 0 && es_buffer_reserve(&b, 1u << 16) == 0 && (n = read(fd, b.at + b.len, b.room - b.len)) > 0)
-        b.len += (size_t)n;
-    if (n != 0) {
-        cmd_message("%s: %s", name, strerror(b.failed ? ENOMEM : errno));
-        exit(ES_EXIT_SYSTEM);
-    }
-    if (fd > 0)
-        close(fd);
-    return es_buffer_text(&b);
-}
 
 static int make_plan(esdb *db, const struct cmd_scavenge_request *q, esdb_plan **out, struct esdb_error *err) {
     if (!q->apply)
         return esdb_plan_make(db, &q->r, out, err);
-    struct esdb_text json = read_file(q->apply);
+    struct es_buffer file = {0};
+    const int error = -es_read_input(q->apply, SIZE_MAX, &file);
+    if (error) {
+        cmd_message("%s: %s", q->apply, strerror(error));
+        exit(ES_EXIT_SYSTEM);
+    }
+    struct esdb_text json = es_buffer_text(&file);
     const char *encoding = fmt_wide_encoding(json.at, json.len);
     if (encoding) {
         cmd_message("%s: is " FMT_WIDE_TEXT, q->apply, encoding, encoding);
@@ -41,7 +31,7 @@ static int make_plan(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *
     }
     size_t bom = fmt_bom(json.at, json.len);
     int rc = esdb_plan_read(db, (struct esdb_text){json.at + bom, json.len - bom}, out, err);
-    free((char *)json.at);
+    es_buffer_release(&file);
     return rc;
 }
 

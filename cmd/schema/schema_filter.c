@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "cmd/common/cmd.h"
+#include "cmd/common/event_file.h"
 #include "cmd/process/served.h"
 #include "cmd/remote/remote_run.h"
-#include "cmd/schema/event_file.h"
 #include "cmd/schema/schema_input.h"
 #include "libcore/base/json_object.h"
 

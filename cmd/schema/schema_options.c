@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "cmd/common/cmd.h"
-#include "cmd/schema/event_file.h"
+#include "cmd/common/event_file.h"
 
 /* Owned, including the texts of steps and examples. */
 static struct esdb_text steps[ESDB_SCHEMA_VERSION_MAX], *former_types, *examples;

@@ -13,6 +13,7 @@
 #include "format/text/encoding.h"
 #include "format/text/json.h"
 #include "libcore/base/json_object.h"
+#include "libcore/files/input.h"
 
 /* ---- saving ---- */
 
@@ -20,17 +21,12 @@
 static int read_state(struct es_buffer *input) {
     if (isatty(0))
         cmd_message("reading the state from the terminal; press Ctrl-D to end");
-    for (ssize_t n = 1; n != 0 && input->len <= FMT_SNAPSHOT_STATE_MAX;) {
-        if (es_buffer_reserve(input, 64u << 10) != 0)
-            return cmd_report(-ENOMEM, &(struct esdb_error){0});
-        n = read(0, input->at + input->len, input->room - input->len);
-        if (n < 0 && errno != EINTR) {
-            cmd_message("standard input: %s", strerror(errno));
-            return ES_EXIT_SYSTEM;
-        }
-        input->len += n > 0 ? (size_t)n : 0;
+    int rc = es_read_all(STDIN_FILENO, FMT_SNAPSHOT_STATE_MAX, input);
+    if (rc < 0 && rc != -EFBIG) {
+        cmd_message("standard input: %s", strerror(-rc));
+        return ES_EXIT_SYSTEM;
     }
-    return input->len > FMT_SNAPSHOT_STATE_MAX ? 0 : cmd_served_check_input(input->len); /* the rest was not read */
+    return rc == -EFBIG ? 0 : cmd_served_check_input(input->len); /* the rest was not read */
 }
 
 static void place_of(const char *at, size_t offset, uint64_t *line, uint64_t *byte) {

@@ -1,13 +1,11 @@
 /* proof_check.c: checks checkpoints and proofs without a store; see proofs.h. */
 #include <sodium.h>
-#include <unistd.h>
 
 #include "format/text/base64.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/json_object.h"
+#include "libcore/files/input.h"
 #include "libcore/ops/proofs.h"
-#include "libcore/os/calls.h"
-#include "libcore/os/child.h"
 #include "libcore/proof/tree.h"
 #include "libcore/token/did_key.h"
 #include "libcore/token/jwt.h"
@@ -28,14 +26,7 @@ static int restore_lines(struct es_buffer *b) {
 }
 
 int es_proof_file_read(struct es_proof_file *f, struct esdb_error *err) {
-    int fd = strcmp(f->name, "-") == 0 ? es_dup(STDIN_FILENO) : es_open_input(f->name);
-    int rc = fd < 0 ? fd : 0;
-    for (ssize_t len = 1; rc == 0 && len > 0;) {
-        char part[4096];
-        len = f->text.len > FILE_MAX ? -EFBIG : es_pipe_read(fd, part, sizeof part);
-        rc = len < 0 ? (int)len : es_buffer_add(&f->text, part, (size_t)len);
-    }
-    es_close(&fd);
+    int rc = es_read_input(f->name, FILE_MAX, &f->text);
     if (rc == 0)
         rc = restore_lines(&f->text);
     return rc < 0 ? es_fail(err, rc, "%s", f->name) : 0;

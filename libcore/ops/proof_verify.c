@@ -179,8 +179,8 @@ static int check_archived(struct audit *a, const struct es_slot *s) {
     int matches = 0;
     while (a->next_archived < a->archived.len / sizeof *all && all[a->next_archived].position == s->position) {
         const struct archived *x = &all[a->next_archived++];
-        struct fmt_entry entry = s->entry;
-        if (s->is_present && es_digest(&a->scratch, &s->event, s->stored->salt, &entry) < 0)
+        struct fmt_entry entry;
+        if (es_slot_entry(s, &a->scratch, &entry) < 0)
             return -ENOMEM;
         if (!fmt_entry_has_digest(&x->entry) && s->position < a->tree->start.position)
             report_at(a, UNVERIFIABLE, s->position, "has no salt in the archive ", x->key);

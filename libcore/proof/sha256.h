@@ -1,5 +1,5 @@
-/* sha256.h: SHA-256 (FIPS 180-4) of many messages at once, one in each lane of the processor's vectors. That is several
- * times as fast as libsodium, which is the better choice for a single message. */
+/* sha256.h: SHA-256 (FIPS 180-4) of many messages at once, one in each lane of the processor's vectors. On a processor
+ * without SHA instructions, a checkpoint takes 3.5 times as long with nettle or libsodium. The latter hashes single messages. */
 #ifndef ES_PROOF_SHA256_H
 #define ES_PROOF_SHA256_H
 

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "format/text/hex.h"
 
@@ -40,6 +41,37 @@ void es_slot_of(const struct fmt_event *e, uint64_t position, struct es_slot *ou
         memcpy(out->entry.digest, e->data.at, FMT_HASH_SIZE);
 }
 
+int es_frame_slots(const struct fmt_frame *f, const unsigned char *frame, uint64_t from, uint64_t end,
+                   es_slot_visitor *fn, void *context) {
+    struct esdb_text entries = fmt_frame_entries(f, frame);
+    struct fmt_frame_events events = {0};
+    uint32_t nth = 0;
+    int rc = 0;
+    if (fmt_frame_has_events(f))
+        (void)fmt_frame_find_events(f, frame, &events);
+    for (uint64_t position = f->first_position; rc == 0 && position < end; position++) {
+        const struct esdb_text kept = fmt_entries_take(&entries, position + 1);
+        struct es_slot s = {.position = position, .nth = nth, .has_entry = kept.len > 0};
+        struct fmt_event e;
+        if (nth < f->count && position == f->first_position + fmt_frame_ordinal(&events, nth)) {
+            (void)fmt_event_decode(frame + events.at, f->frame_len - events.at, &e);
+            es_slot_of(&e, position, &s);
+            events.at += e.event_len;
+            nth++;
+        } else if (s.has_entry) {
+            memcpy(&s.entry, kept.at + offsetof(struct fmt_kept_entry, entry), sizeof s.entry);
+        }
+        if (position >= from)
+            rc = fn(context, &s);
+    }
+    return rc;
+}
+
+int es_slot_entry(const struct es_slot *s, struct es_preimages *scratch, struct fmt_entry *out) {
+    *out = s->entry;
+    return s->has_entry && s->is_present ? es_digest(scratch, &s->event, s->stored->salt, out) : 0;
+}
+
 struct visit {
     esdb *db;
     struct es_horizon visible;
@@ -50,41 +82,6 @@ struct visit {
     struct fmt_walk w;
     struct esdb_error *err;
 };
-
-static int visit_removed(struct visit *v, struct esdb_text *entries, uint64_t before) {
-    int rc = 0;
-    for (; rc == 0 && v->next < before && v->next < v->end; v->next++) {
-        (void)fmt_entries_take(entries, v->next);
-        const struct esdb_text kept = fmt_entries_take(entries, v->next + 1);
-        struct es_slot s = {.position = v->next, .has_entry = kept.len > 0};
-        if (s.has_entry)
-            memcpy(&s.entry, kept.at + offsetof(struct fmt_kept_entry, entry), sizeof s.entry);
-        rc = v->fn(v->context, &s);
-    }
-    return rc;
-}
-
-/* The frame was checked, and the walk has passed it. */
-static int visit_frame(struct visit *v, const struct fmt_frame *f, const unsigned char *frame) {
-    struct esdb_text entries = fmt_frame_entries(f, frame);
-    struct fmt_frame_events events = {0};
-    int rc = 0;
-    if (fmt_frame_has_events(f))
-        (void)fmt_frame_find_events(f, frame, &events);
-    for (uint32_t i = 0; rc == 0 && i < f->count; i++) {
-        const uint64_t position = f->first_position + fmt_frame_ordinal(&events, i);
-        rc = visit_removed(v, &entries, position);
-        if (rc == 0 && position == v->next && position < v->end) {
-            struct fmt_event e;
-            struct es_slot s;
-            (void)fmt_event_decode(frame + events.at, f->frame_len - events.at, &e);
-            es_slot_of(&e, v->next++, &s);
-            rc = v->fn(v->context, &s);
-        }
-        events.at += fmt_event_len(frame + events.at);
-    }
-    return rc == 0 ? visit_removed(v, &entries, v->w.position) : rc;
-}
 
 /* Skips to the frame of the next position, if the index knows it. */
 static void seek(struct visit *v, struct es_segment *seg) {
@@ -112,7 +109,8 @@ static int visit_segment(struct visit *v, struct es_segment *seg) {
         fmt_walk_pass(w, &f);
         if (w->position - h->first_position > FMT_SEGMENT_FILE_MAX / FMT_EVENT_HEADER_SIZE)
             return es_fail_segment(v->err, ESDB_ECORRUPT, v->db, seg->name, 0, "has a hole that is too large");
-        rc = visit_frame(v, &f, frame);
+        rc = es_frame_slots(&f, frame, v->next, MIN(w->position, v->end), v->fn, v->context);
+        v->next = MAX(v->next, w->position);
     }
     if (rc == 0 && w->fault)
         rc = es_fail_offset(v->err, w->newer ? ESDB_EUSAGE : ESDB_ECORRUPT, v->db, seg->name, w->fault_offset, "%s",

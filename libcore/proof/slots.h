@@ -22,6 +22,7 @@ void es_preimages_release(struct es_preimages *p);
 struct es_slot {
     uint64_t position;
     const struct fmt_event *stored; /* NULL: removed */
+    uint32_t nth;                   /* of those that its frame stores */
     bool is_present; /* stored, and not emptied. Then `event` is set, and the digest is yet to be computed */
     bool has_entry;
     struct esdb_event event;
@@ -29,9 +30,13 @@ struct es_slot {
 };
 
 void es_slot_of(const struct fmt_event *e, uint64_t position, struct es_slot *out);
+int es_slot_entry(const struct es_slot *s, struct es_preimages *scratch, struct fmt_entry *out); /* with its digest */
 
 /* Calls fn for the committed positions from .. end - 1, until it fails. From position 0, no index is used. */
 typedef int es_slot_visitor(void *context, const struct es_slot *s);
 int es_slots_each(esdb *db, uint64_t from, uint64_t end, es_slot_visitor *fn, void *context, struct esdb_error *err);
+/* The same within one frame that was checked, and which `end` must not exceed. */
+int es_frame_slots(const struct fmt_frame *f, const unsigned char *frame, uint64_t from, uint64_t end,
+                   es_slot_visitor *fn, void *context);
 
 #endif

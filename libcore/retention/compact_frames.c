@@ -8,42 +8,14 @@
 #define GROWTH_MAX \
     (128u << 10) /* beyond the largest frame, for which readers have room: a digest can outweigh its event */
 
-/* ---- entries for proofs ---- */
-
-/* Finds the entry of an event that is removed or emptied. Returns 1 if it needs one. */
-static int find_entry(struct es_frame_compactor *t, const struct fmt_event *e, uint64_t position,
-                      struct fmt_entry *out) {
-    struct es_slot s;
-    if (!t->c->has_proofs)
+/* Collects the entries that a frame has, and those of the events that it loses now. */
+static int keep_entry(void *context, const struct es_slot *s) {
+    struct es_frame_compactor *t = context;
+    struct fmt_kept_entry kept = {.position = s->position};
+    if (!s->has_entry || (s->stored && t->fates.at[s->nth] != ES_REMOVE))
         return 0;
-    es_slot_of(e, position, &s);
-    *out = s.entry;
-    if (s.has_entry && s.is_present && es_digest(&t->preimage, &s.event, e->salt, out) < 0)
-        return -ENOMEM;
-    return s.has_entry;
-}
-
-/* Merges the entries that the frame has with those of the events that it loses now. */
-static int gather_entries(struct es_frame_compactor *t, const struct fmt_frame *f,
-                          const struct fmt_frame_events *events) {
-    const unsigned char *frame = t->w.base + t->w.offset;
-    struct esdb_text old = fmt_frame_entries(f, frame);
-    size_t at = events->at;
-    t->entries.len = 0;
-    for (uint32_t i = 0; t->c->has_proofs && i < f->count; i++) {
-        struct fmt_kept_entry kept = {.position = f->first_position + fmt_frame_ordinal(events, i)};
-        struct fmt_event e;
-        (void)fmt_event_decode(frame + at, f->frame_len - at, &e);
-        at += e.event_len;
-        int rc = t->fates.at[i] == ES_REMOVE ? find_entry(t, &e, kept.position, &kept.entry) : 0;
-        if (rc < 0)
-            return rc;
-        es_buffer_add_text(&t->entries, fmt_entries_take(&old, kept.position));
-        if (rc > 0)
-            es_buffer_add(&t->entries, &kept, sizeof kept);
-    }
-    es_buffer_add_text(&t->entries, old);
-    return es_buffer_check(&t->entries);
+    int rc = es_slot_entry(s, &t->preimage, &kept.entry);
+    return rc == 0 ? es_buffer_add(&t->entries, &kept, sizeof kept) : rc;
 }
 
 /* ---- runs of frames without events ---- */
@@ -117,13 +89,16 @@ static int add_blank(struct es_frame_compactor *t, const struct fmt_event *e, ui
     struct fmt_event blank = {.salt = no_salt, .flags = FMT_EVENT_ERASED, .stream_id = e->stream_id};
     struct es_buffer *out = &t->frame;
     struct fmt_entry entry;
-    int rc = find_entry(t, e, position, &entry);
-    if (rc > 0) {
+    struct es_slot s;
+    int rc = 0;
+    es_slot_of(e, position, &s);
+    if (t->c->has_proofs && s.has_entry) {
+        rc = es_slot_entry(&s, &t->preimage, &entry);
         blank.flags |= FMT_EVENT_HAS_DATA | FMT_EVENT_BINARY;
         blank.data = (struct esdb_text){(const char *)entry.digest, sizeof entry.digest};
     }
     size_t size = fmt_event_size(&blank);
-    if (rc >= 0)
+    if (rc == 0)
         rc = es_buffer_reserve(out, size);
     if (rc < 0)
         return rc;
@@ -245,8 +220,9 @@ static int take_frame(struct es_frame_compactor *t, const struct fmt_frame *f) {
         rc = ask(t, f, &events, &kept, &whole);
         is_empty = rc == 0 && kept == 0;
     }
-    if (rc == 0 && (is_empty || !whole))
-        rc = gather_entries(t, f, &events);
+    t->entries.len = 0;
+    if (rc == 0 && (is_empty || !whole) && (t->c->has_proofs || f->has_entries))
+        rc = es_frame_slots(f, frame, 0, hole_of(t, f).end_position, keep_entry, t);
     const bool is_full = t->entries.len > 0 && t->run_entries.len + t->entries.len > RUN_ENTRIES_MAX;
     if (rc == 0 && (!is_empty || is_full))
         rc = end_run(t);

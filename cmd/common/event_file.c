@@ -1,5 +1,5 @@
 /* event_file.c: see event_file.h. */
-#include "cmd/schema/event_file.h"
+#include "cmd/common/event_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -38,7 +38,7 @@ static bool is_ready(int fd, int timeout_ms) {
 int cmd_event_file_read(struct cmd_event_file *f) {
     size_t kept = f->end - f->begin;
 
-    if (kept > 0)
+    if (f->begin > 0)
         memmove(f->at, f->at + f->begin, kept);
     f->begin = 0;
     f->end = kept;
@@ -90,4 +90,18 @@ int cmd_event_file_next(struct cmd_event_file *f, struct fmt_envelope *out, uint
     *line = f->line;
     pass(f, out->whole.len);
     return FMT_JSON_OK;
+}
+
+bool cmd_event_file_line(struct cmd_event_file *f, size_t max, struct esdb_text *out) {
+    const size_t left = f->end - f->begin;
+    const char *at = f->at + f->begin, *newline = memchr(at + f->searched, '\n', left - f->searched);
+    const bool is_complete = newline || left > max || (f->ended && left > 0);
+
+    f->searched = is_complete ? 0 : left;
+    if (!is_complete)
+        return false;
+    const size_t len = newline ? (size_t)(newline - at) : left, bom = f->line++ == 1 ? fmt_bom(at, len) : 0;
+    *out = (struct esdb_text){at + bom, len - bom};
+    f->begin += newline ? len + 1 : len;
+    return true;
 }
