@@ -138,13 +138,11 @@ static int act(esdb *db, struct esdb_error *err) {
         return es_proofs_sign(db, cmd_text("key"), cmd_has("new-history"), &request.out, err);
     if (request.action == CHECK)
         return es_proof_check(request.files, old, request.signers, &request.out, err);
-    if (old)
-        return es_prove_extension(db, old, &request.checkpoint, &request.out, err);
     int rc = esdb_archive_open(db, cmd_archive_where("archive"), ESDB_READ, &audit.archives, err);
     if (rc == 0 && request.action == VERIFY)
         rc = es_proofs_verify(db, &audit, err);
     else if (rc == 0)
-        rc = es_prove_event(db, audit.archives, &request.event, &request.checkpoint, &request.out, err);
+        rc = es_prove(audit.archives, &request.event, old, &request.checkpoint, &request.out, err);
     esdb_archive_close(audit.archives);
     return rc;
 }

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "cmd/common/cmd.h"
+#include "libcore/base/number.h"
 
 void *cmd_bench_shared(size_t size) {
     void *at = mmap(NULL, size ? size : 1, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
@@ -21,13 +22,8 @@ void *cmd_bench_shared(size_t size) {
     return at;
 }
 
-static int compare(const void *a, const void *b) {
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 void cmd_bench_sort(uint64_t *at, uint64_t count) {
-    qsort(at, count, sizeof *at, compare);
+    qsort(at, count, sizeof *at, es_by_number);
 }
 
 uint64_t cmd_bench_percentile(const struct bench_result *r, double share) {

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cmd/trace/trace_draw.h"
+#include "libcore/base/number.h"
 
 /* ---- printing events ---- */
 
@@ -193,12 +194,6 @@ static int print_in_order(struct cmd_trace_request *r, const esdb_trace *t, cons
     return print_list(r, l);
 }
 
-static int compare_positions(const void *a, const void *b) {
-    const uint64_t *x = a, *y = b;
-
-    return (*x > *y) - (*x < *y);
-}
-
 /* Prints the events of the roots, of the leaves, or else of all nodes but that of `id`, in order of position. */
 static int print_nodes(struct cmd_trace_request *r, const esdb_trace *t, const char *id) {
     const int64_t start = esdb_trace_find(t, fmt_text(id));
@@ -217,7 +212,7 @@ static int print_nodes(struct cmd_trace_request *r, const esdb_trace *t, const c
         if (is_wanted)
             add_node(&l, n);
     }
-    qsort(l.at, l.count, sizeof *l.at, compare_positions);
+    qsort(l.at, l.count, sizeof *l.at, es_by_number);
     return print_list(r, l);
 }
 

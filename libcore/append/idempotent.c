@@ -9,6 +9,7 @@
 #include "format/system_streams.h"
 #include "libcore/append/append.h"
 #include "libcore/append/removed_ids.h"
+#include "libcore/base/number.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
@@ -150,11 +151,6 @@ static bool begins_anew(const struct es_batch_stream *s) {
     return s->expects && s->expected == ESDB_NO_STREAM;
 }
 
-static int compare_hashes(const void *a, const void *b) {
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return x < y ? -1 : x > y;
-}
-
 /* Refuses a batch with duplicate ids, in one stream or anywhere. Compares 64-bit hashes. */
 static int refuse_twins(const esdb_batch *b, bool anywhere, bool by_source, struct esdb_error *err) {
     uint32_t count = esdb_batch_count(b);
@@ -169,7 +165,7 @@ static int refuse_twins(const esdb_batch *b, bool anywhere, bool by_source, stru
         if (by_source)
             hash[i] = fmt_fold(hash[i], fmt_checksum(source_of(&event).at, source_of(&event).len));
     }
-    qsort(hash, count, sizeof *hash, compare_hashes);
+    qsort(hash, count, sizeof *hash, es_by_number);
     bool twins = false;
     for (uint32_t i = 1; i < count; i++)
         twins |= hash[i] == hash[i - 1];

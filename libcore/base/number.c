@@ -233,3 +233,8 @@ bool es_uuid_parse(const char *text, unsigned char out[16]) {
         memcpy(out, id, sizeof id);
     return *text == '\0';
 }
+
+int es_by_number(const void *a, const void *b) {
+    const uint64_t *x = a, *y = b;
+    return (*x > *y) - (*x < *y);
+}

@@ -32,6 +32,9 @@ int es_number_compare(struct esdb_text a, struct esdb_text b);
  * most 2^53, or when they are far from each other. */
 bool es_number_certain(struct esdb_text a, struct esdb_text b);
 
+/* For qsort() and bsearch(): the order of uint64_t, or of structures by such a first member. */
+int es_by_number(const void *a, const void *b);
+
 /* 16 bytes <-> 8-4-4-4-12 hexadecimal digits. */
 void es_uuid_print(const unsigned char id[16], char out[37]);
 bool es_uuid_parse(const char *text, unsigned char out[16]);

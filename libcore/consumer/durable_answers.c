@@ -26,12 +26,6 @@ struct es_answers {
     char warnings[WARNINGS_SIZE]; /* lines that were not collected yet */
 };
 
-static int order(const void *a, const void *b) {
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-
-    return (x > y) - (x < y);
-}
-
 static uint64_t recorded_lane_start(const struct es_answers *a, uint32_t lane) {
     return a->until > 0 && a->lane_starts ? a->lane_starts[lane] : UINT64_MAX;
 }
@@ -41,7 +35,7 @@ static enum es_recorded recall(void *context, uint64_t position, uint32_t lane) 
 
     if (position >= a->until || position >= recorded_lane_start(a, lane))
         return ES_NOT_RECORDED;
-    if (a->open.len > 0 && bsearch(&position, a->open.at, a->open.len / sizeof position, sizeof position, order))
+    if (a->open.len > 0 && bsearch(&position, a->open.at, a->open.len / sizeof position, sizeof position, es_by_number))
         return ES_RECORDED_OPEN;
     return ES_RECORDED_SETTLED;
 }
@@ -165,7 +159,7 @@ static void put_open(const struct es_answers *a, struct es_buffer *b) {
     size_t count = list.len / sizeof *open;
 
     if (count > 0 && a->t->flight.is_unordered)
-        qsort(open, count, sizeof *open, order);
+        qsort(open, count, sizeof *open, es_by_number);
     es_put_array(b, "open");
     for (size_t i = 0; i < count; last = open[i++])
         es_put_number(b, NULL, open[i] - last);

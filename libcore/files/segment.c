@@ -9,6 +9,7 @@
 
 #include "format/bytes.h"
 #include "format/text/hex.h"
+#include "libcore/base/number.h"
 #include "libcore/files/damage_report.h"
 #include "libcore/files/table_file.h"
 #include "libcore/os/calls.h"
@@ -76,11 +77,6 @@ static int add_name(void *names, const char *text) {
     return is_segment ? es_buffer_add(names, &name, sizeof name) : 0;
 }
 
-static int compare_names(const void *a, const void *b) {
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return x < y ? -1 : x > y;
-}
-
 int es_segment_list(const esdb *db, uint64_t **out, size_t *count, struct esdb_error *err) {
     struct es_buffer n = {0};
     int rc = es_list_dir(db->dir, "log", add_name, &n);
@@ -91,7 +87,7 @@ int es_segment_list(const esdb *db, uint64_t **out, size_t *count, struct esdb_e
     *out = (uint64_t *)(void *)n.at;
     *count = n.len / sizeof **out;
     if (*count > 0)
-        qsort(*out, *count, sizeof **out, compare_names);
+        qsort(*out, *count, sizeof **out, es_by_number);
     return 0;
 }
 

@@ -171,29 +171,6 @@ int es_proofs_sign(esdb *db, const char *key_file, bool new_history, struct es_b
 
 /* ---- proofs ---- */
 
-static int begin_proof(esdb *db, const struct es_proof_file *f, struct es_proof *p, struct es_tree **t,
-                       struct esdb_error *err) {
-    char origin[ES_ORIGIN_ROOM];
-    es_origin_print(&db->settings, origin);
-    int rc = es_proof_parse(f->name, es_buffer_text(&f->text), p, err);
-    if (rc == 0 && !es_origins_share_store(origin, p->checkpoint.origin))
-        return es_fail(err, ESDB_ECORRUPT, "%s: is of another store than %s", f->name, db->path);
-    return rc == 0 ? open_tree(db, true, t, err) : rc;
-}
-
-int es_prove_extension(esdb *db, const struct es_proof_file *old, const struct es_proof_file *checkpoint,
-                       struct es_buffer *out, struct esdb_error *err) {
-    struct es_tree *t = NULL;
-    struct es_proof p;
-    int rc = begin_proof(db, checkpoint, &p, &t, err);
-    if (rc == 0)
-        rc = extend(t, old, &p, "see esdb-proof verify", err);
-    if (rc == 0)
-        es_proof_print(&p, (struct esdb_text){0}, out);
-    es_tree_free(t);
-    return rc;
-}
-
 struct found {
     unsigned count;
     uint64_t position, version;
@@ -201,6 +178,7 @@ struct found {
     bool has_entry;
     struct fmt_entry entry;
     struct es_preimages preimage; /* empty: its salt was not found */
+    struct es_buffer extra;       /* of its proof */
     esdb_archive *archives;
     struct es_archive_manifest manifest;
     struct esdb_error *err;
@@ -264,8 +242,12 @@ static int find_in_archives(struct esdb_query q, struct found *f) {
     return rc < 0 ? rc : esdb_archive_list(f->archives, NULL, find_salt, f, f->err);
 }
 
-static int include(struct es_tree *t, const struct found *f, struct es_proof *p, struct es_buffer *out) {
-    struct es_buffer extra = {0};
+static int include(struct es_tree *t, const struct esdb_query *q, struct found *f, struct es_proof *p) {
+    int rc = find_in_log(t->db, q, f);
+    if (rc == 0 && f->count == 0)
+        rc = find_in_archives(*q, f);
+    if (rc < 0)
+        return rc;
     p->kind = ES_INCLUSION;
     p->number = f->position;
     if (!f->has_entry)
@@ -274,33 +256,33 @@ static int include(struct es_tree *t, const struct found *f, struct es_proof *p,
         return es_fail(f->err, ESDB_EINCOMPLETE, "position %" PRIu64 " was archived before proofs began", f->position);
     if (f->position >= p->checkpoint.size)
         return es_fail(f->err, ESDB_ENOTFOUND, "position %" PRIu64 " is newer than the checkpoint", f->position);
-    int rc = es_tree_prove(t, p, f->err);
+    rc = es_tree_prove(t, p, f->err);
     if (rc < 0)
         return rc;
     if (!es_proof_includes(p, &f->entry))
         return es_fail(f->err, ESDB_ECORRUPT, "%s: does not match the checkpoint; see esdb-proof verify", t->db->path);
-    es_buffer_add(&extra, &f->entry.stream, sizeof f->entry.stream);
-    es_buffer_add(&extra, &f->entry.version, sizeof f->entry.version);
-    es_buffer_add_text(&extra, es_buffer_text(&f->preimage.text));
-    es_proof_print(p, es_buffer_text(&extra), out);
-    out->failed |= extra.failed;
-    es_buffer_release(&extra);
-    return 0;
+    es_buffer_add(&f->extra, (const char *)&f->entry + FMT_HASH_SIZE, sizeof f->entry - FMT_HASH_SIZE);
+    es_buffer_add_text(&f->extra, es_buffer_text(&f->preimage.text));
+    return es_buffer_check(&f->extra);
 }
 
-int es_prove_event(esdb *db, esdb_archive *archives, const struct esdb_query *q, const struct es_proof_file *checkpoint,
-                   struct es_buffer *out, struct esdb_error *err) {
+int es_prove(esdb_archive *archives, const struct esdb_query *q, const struct es_proof_file *old,
+             const struct es_proof_file *checkpoint, struct es_buffer *out, struct esdb_error *err) {
+    esdb *db = archives->db;
     struct found f = {.archives = archives, .err = err};
     struct es_tree *t = NULL;
     struct es_proof p;
-    int rc = begin_proof(db, checkpoint, &p, &t, err);
+    int rc = es_proof_parse(checkpoint->name, es_buffer_text(&checkpoint->text), &p, err);
     if (rc == 0)
-        rc = find_in_log(db, q, &f);
-    if (rc == 0 && f.count == 0)
-        rc = find_in_archives(*q, &f);
+        rc = es_checkpoint_belongs(db, &p.checkpoint, checkpoint->name, err);
     if (rc == 0)
-        rc = include(t, &f, &p, out);
+        rc = open_tree(db, true, &t, err);
+    if (rc == 0)
+        rc = old ? extend(t, old, &p, "see esdb-proof verify", err) : include(t, q, &f, &p);
+    if (rc == 0)
+        es_proof_print(&p, es_buffer_text(&f.extra), out);
     es_preimages_release(&f.preimage);
+    es_buffer_release(&f.extra);
     es_tree_free(t);
     return rc;
 }

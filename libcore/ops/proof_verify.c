@@ -11,6 +11,7 @@
 
 #include "format/checksum.h"
 #include "libcore/archive/archive.h"
+#include "libcore/base/number.h"
 #include "libcore/ops/proofs.h"
 #include "libcore/os/calls.h"
 #include "libcore/proof/ledger.h"
@@ -25,7 +26,7 @@ struct named_checkpoint {
 };
 
 struct archived {
-    uint64_t position;
+    uint64_t position;      /* first, for es_by_number() */
     struct fmt_entry entry; /* without a digest if there is no salt */
     const char *key;
 };
@@ -74,25 +75,20 @@ static void report_at(struct audit *a, enum result r, uint64_t position, const c
 
 /* ---- checkpoints ---- */
 
-static int by_size(const void *a, const void *b) {
-    const struct named_checkpoint *x = a, *y = b;
-    return (x->c.size > y->c.size) - (x->c.size < y->c.size);
-}
-
 static int take_checkpoints(struct audit *a) {
     for (size_t i = 0; i < a->o->count; i++) {
         const struct es_proof_file *f = &a->o->checkpoints[i];
         struct es_proof p;
         int rc = es_proof_trust(f, a->o->signers, &p, a->err);
+        if (rc >= 0)
+            rc = es_checkpoint_belongs(a->db, &p.checkpoint, f->name, a->err);
         if (rc < 0)
             return rc;
         if (p.kind != ES_CHECKPOINT_ALONE)
             return es_fail(a->err, ESDB_EUSAGE, "%s: is a proof, not a checkpoint; use esdb-proof check", f->name);
-        if (!es_origins_share_store(a->origin, p.checkpoint.origin))
-            return es_fail(a->err, ESDB_ECORRUPT, "%s: is of another store than %s", f->name, a->db->path);
         a->checkpoints[i] = (struct named_checkpoint){p.checkpoint, f->name};
     }
-    qsort(a->checkpoints, a->o->count, sizeof *a->checkpoints, by_size);
+    qsort(a->checkpoints, a->o->count, sizeof *a->checkpoints, es_by_number);
     return 0;
 }
 
@@ -151,11 +147,6 @@ static void sift_archive(struct audit *a, const struct es_archive_entry *archive
     a->archived.len = i * sizeof *x;
 }
 
-static int by_position(const void *a, const void *b) {
-    const struct archived *x = a, *y = b;
-    return (x->position > y->position) - (x->position < y->position);
-}
-
 static int read_archives(struct audit *a) {
     size_t count = 0;
     int rc = es_archive_entries(a->o->archives, NULL, &a->archives, &count, a->err);
@@ -169,7 +160,7 @@ static int read_archives(struct audit *a) {
             sift_archive(a, &a->archives[i], first, owner == ES_ARCHIVE_OWN);
     }
     if (a->archived.len > 0)
-        qsort(a->archived.at, a->archived.len / sizeof(struct archived), sizeof(struct archived), by_position);
+        qsort(a->archived.at, a->archived.len / sizeof(struct archived), sizeof(struct archived), es_by_number);
     return rc;
 }
 

@@ -24,11 +24,9 @@ int es_proofs_sign(esdb *db, const char *key_file, bool new_history, struct es_b
 /* Gives the checkpoint that was recorded last. ESDB_ENOTFOUND: there is none. */
 int es_proofs_newest(esdb *db, struct es_buffer *out, struct esdb_error *err);
 
-/* Prove that a checkpoint includes the only event that q selects, in the log or else in the archives; that it extends another. */
-int es_prove_event(esdb *db, esdb_archive *archives, const struct esdb_query *q, const struct es_proof_file *checkpoint,
-                   struct es_buffer *out, struct esdb_error *err);
-int es_prove_extension(esdb *db, const struct es_proof_file *old, const struct es_proof_file *checkpoint,
-                       struct es_buffer *out, struct esdb_error *err);
+/* Proves that a checkpoint extends `old` or, if that is NULL, includes the only event that q selects, in the log or else in the archives. */
+int es_prove(esdb_archive *archives, const struct esdb_query *q, const struct es_proof_file *old,
+             const struct es_proof_file *checkpoint, struct es_buffer *out, struct esdb_error *err);
 
 /* Parses a file, which one of the signers, a list of did:key that ends with NULL, must have signed. Returns that one's index. */
 struct es_proof;

@@ -75,7 +75,7 @@ bool es_proof_includes(const struct es_proof *p, const struct fmt_entry *entry) 
 
 bool es_proof_extends(const struct es_proof *p, const struct es_checkpoint *old) {
     struct es_hash root;
-    return es_origins_share_store(old->origin, p->checkpoint.origin) && old->size == p->number &&
+    return strncmp(old->origin, p->checkpoint.origin, STORE_PART) == 0 && old->size == p->number &&
            reaches_root(p, old->root, &root) && es_hash_equal(&root, &old->root);
 }
 
@@ -87,8 +87,12 @@ void es_origin_print(const struct es_settings *s, char out[ES_ORIGIN_ROOM]) {
     snprintf(out, ES_ORIGIN_ROOM, "esdb/%s/%012" PRIx64, id, s->incarnation);
 }
 
-bool es_origins_share_store(const char *a, const char *b) {
-    return strncmp(a, b, STORE_PART) == 0;
+int es_checkpoint_belongs(const esdb *db, const struct es_checkpoint *c, const char *name, struct esdb_error *err) {
+    char origin[ES_ORIGIN_ROOM];
+    es_origin_print(&db->settings, origin);
+    if (strncmp(origin, c->origin, STORE_PART) != 0)
+        return es_fail(err, ESDB_ECORRUPT, "%s: is of another store than %s", name, db->path);
+    return 0;
 }
 
 static void add_base64(struct es_buffer *out, const void *bytes, size_t len, const char *after) {

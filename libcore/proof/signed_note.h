@@ -5,7 +5,7 @@
 
 #include "format/entry.h"
 #include "libcore/base/buffer.h"
-#include "libcore/files/settings.h"
+#include "libcore/files/handle.h"
 
 #define ES_ORIGIN_ROOM 64
 #define ES_PATH_MAX 65
@@ -26,8 +26,8 @@ static inline uint64_t es_left_size(uint64_t count) {
 }
 
 struct es_checkpoint {
+    uint64_t size; /* never 0; first, for es_by_number() */
     char origin[ES_ORIGIN_ROOM];
-    uint64_t size; /* never 0 */
     struct es_hash root;
     struct esdb_text note; /* borrowed: all of its text */
     size_t signed_len;
@@ -43,7 +43,7 @@ struct es_proof {
 };
 
 void es_origin_print(const struct es_settings *s, char out[ES_ORIGIN_ROOM]);
-bool es_origins_share_store(const char *a, const char *b);
+int es_checkpoint_belongs(const esdb *db, const struct es_checkpoint *c, const char *name, struct esdb_error *err);
 
 /* These add text to a buffer, which the caller checks. */
 void es_checkpoint_sign(const struct es_checkpoint *c, const esdb_key *key, struct es_buffer *out);

@@ -4,10 +4,12 @@
 #include <stdlib.h>
 
 #include "format/checksum.h"
+#include "libcore/files/input.h"
 #include "libcore/os/calls.h"
 
 #define PENDING_MAX (128u << 10) /* bytes that stay in the processor's cache */
 #define CACHE_FILE "tree"
+#define CACHE_MAX UINT32_MAX /* bytes, for 68 billion events */
 
 struct es_tree *es_tree_new(esdb *db) {
     struct es_tree *t = calloc(1, sizeof *t);
@@ -16,22 +18,22 @@ struct es_tree *es_tree_new(esdb *db) {
     return t;
 }
 
-static void forget_levels(struct es_tree *t) {
-    for (int i = 0; i < ES_TREE_LEVELS; i++)
-        es_buffer_release(&t->level[i]);
-}
-
 void es_tree_free(struct es_tree *t) {
     if (!t)
         return;
-    forget_levels(t);
+    es_buffer_release(&t->upper);
     es_buffer_release(&t->start.exempt);
     es_preimages_release(&t->pending);
     free(t);
 }
 
-static size_t block_count(const struct es_tree *t) {
-    return t->level[0].len / FMT_HASH_SIZE;
+static size_t upper_count(size_t blocks) {
+    return 2 * blocks - (size_t)__builtin_popcountll(blocks);
+}
+
+/* Returns the root of the `count` blocks before `end`; a power of two. */
+static const struct es_hash *upper_node(const struct es_tree *t, size_t end, size_t count) {
+    return (const struct es_hash *)t->upper.at + upper_count(end - 1) + __builtin_ctzll(count);
 }
 
 /* ---- the current block ---- */
@@ -69,11 +71,12 @@ static struct es_hash hash_entries(struct es_tree *t, size_t from, size_t count)
 
 static int add_block(struct es_tree *t) {
     struct es_hash node = hash_entries(t, 0, ES_TREE_BLOCK);
-    for (struct es_buffer *level = t->level;; level++) {
-        int rc = es_buffer_add(level, &node, sizeof node);
-        if (rc < 0 || level->len % (2 * sizeof node) != 0)
+    t->blocks++;
+    for (size_t count = 1;; count *= 2) {
+        int rc = es_buffer_add(&t->upper, &node, sizeof node);
+        if (rc < 0 || t->blocks % (2 * count) != 0)
             return rc;
-        node = es_node_hash((const struct es_hash *)(level->at + level->len) - 2, &node);
+        node = es_node_hash(upper_node(t, t->blocks - count, count), &node);
     }
 }
 
@@ -97,7 +100,7 @@ int es_tree_add(void *tree, const struct es_slot *s) {
     }
     if (t->pending.text.len > PENDING_MAX)
         finish_digests(t);
-    return t->count == ES_TREE_BLOCK && t->first / ES_TREE_BLOCK == block_count(t) ? add_block(t) : 0;
+    return t->count == ES_TREE_BLOCK && t->first / ES_TREE_BLOCK == t->blocks ? add_block(t) : 0;
 }
 
 /* ---- nodes ---- */
@@ -106,8 +109,8 @@ int es_tree_hash(struct es_tree *t, uint64_t from, uint64_t to, struct es_hash *
     const uint64_t count = to - from;
     int rc = 0;
     assert(from < to);
-    if (block_count(t) < to / ES_TREE_BLOCK)
-        rc = es_slots_each(t->db, block_count(t) * ES_TREE_BLOCK, to, es_tree_add, t, err);
+    if (t->blocks < to / ES_TREE_BLOCK)
+        rc = es_slots_each(t->db, t->blocks * ES_TREE_BLOCK, to, es_tree_add, t, err);
     else if (count < ES_TREE_BLOCK && (from < t->first || to > t->first + t->count))
         rc = es_slots_each(t->db, from - from % ES_TREE_BLOCK, to, es_tree_add, t, err);
     if (rc < 0)
@@ -115,7 +118,7 @@ int es_tree_hash(struct es_tree *t, uint64_t from, uint64_t to, struct es_hash *
     if (count < ES_TREE_BLOCK) {
         *out = hash_entries(t, from - t->first, count);
     } else if ((count & (count - 1)) == 0) {
-        *out = ((const struct es_hash *)t->level[__builtin_ctzll(count / ES_TREE_BLOCK)].at)[from / count];
+        *out = *upper_node(t, to / ES_TREE_BLOCK, count / ES_TREE_BLOCK);
     } else {
         struct es_hash left, right;
         rc = es_tree_hash(t, from, from + es_left_size(count), &left, err);
@@ -136,56 +139,34 @@ int es_tree_prove(struct es_tree *t, struct es_proof *p, struct esdb_error *err)
     return rc;
 }
 
-/* ---- the cache: this header, and the levels from the lowest up ---- */
+/* ---- the cache: the upper nodes, and this ---- */
 
-struct header {
-    uint64_t checksum, start;
+struct trailer {
+    uint64_t start;
     struct esdb_bookmark end; /* of the last block */
+    uint64_t checksum;        /* of the nodes */
 };
 
-static uint64_t checksum_of(const struct es_tree *t, const struct header *h) {
-    uint64_t sum = fmt_checksum(&h->end, sizeof h->end);
-    for (const struct es_buffer *level = t->level; level->len > 0; level++)
-        sum = fmt_fold(sum, fmt_checksum(level->at, level->len));
-    return sum;
-}
-
-static bool read_cache(struct es_tree *t, int fd) {
-    struct header h;
-    uint64_t end, at = sizeof h;
-    if (es_pread(fd, &h, sizeof h, 0) != sizeof h || esdb_end_position(t->db, &end, NULL) < 0 || h.end.position > end)
-        return false;
-    for (size_t i = 0, count = h.end.position / ES_TREE_BLOCK; count > 0; i++, count /= 2) {
-        const size_t len = count * FMT_HASH_SIZE;
-        if (es_buffer_reserve(&t->level[i], len) < 0 || es_pread(fd, t->level[i].at, len, at) != (ssize_t)len)
-            return false;
-        t->level[i].len = len;
-        at += len;
-    }
-    return h.checksum == checksum_of(t, &h) && h.start == t->start.position &&
-           memchr(h.end.history, '\0', ESDB_HISTORY_SIZE) && esdb_bookmark_check(t->db, &h.end, NULL) == 0;
-}
-
 void es_tree_load(struct es_tree *t) {
+    struct trailer last;
     int fd = es_openat(t->db->tables, CACHE_FILE, O_RDONLY, 0);
-    if (fd < 0)
-        return;
-    if (!read_cache(t, fd))
-        forget_levels(t);
-    t->cached = block_count(t);
+    if (fd >= 0 && es_read_all(fd, CACHE_MAX, &t->upper) == 0 && t->upper.len > sizeof last) {
+        const size_t len = t->upper.len - sizeof last;
+        memcpy(&last, t->upper.at + len, sizeof last);
+        if (len == upper_count(last.end.position / ES_TREE_BLOCK) * FMT_HASH_SIZE && last.start == t->start.position &&
+            last.checksum == fmt_checksum(t->upper.at, len) && memchr(last.end.history, '\0', ESDB_HISTORY_SIZE) &&
+            esdb_bookmark_check(t->db, &last.end, NULL) == 0)
+            t->blocks = t->cached = last.end.position / ES_TREE_BLOCK;
+    }
+    t->upper.len = upper_count(t->blocks) * FMT_HASH_SIZE;
     es_close(&fd);
 }
 
 void es_tree_save(struct es_tree *t) {
-    struct header h = {.start = t->start.position};
-    struct es_buffer file = {0};
-    if (block_count(t) == t->cached || esdb_bookmark_make(t->db, block_count(t) * ES_TREE_BLOCK, &h.end, NULL) < 0)
+    struct trailer last = {.start = t->start.position, .checksum = fmt_checksum(t->upper.at, t->upper.len)};
+    if (t->blocks == t->cached || esdb_bookmark_make(t->db, t->blocks * ES_TREE_BLOCK, &last.end, NULL) < 0 ||
+        es_buffer_add(&t->upper, &last, sizeof last) < 0)
         return;
-    h.checksum = checksum_of(t, &h);
-    es_buffer_add(&file, &h, sizeof h);
-    for (int i = 0; i < ES_TREE_LEVELS; i++)
-        es_buffer_add_text(&file, es_buffer_text(&t->level[i]));
-    if (!file.failed)
-        (void)es_create_file(t->db, t->db->tables, CACHE_FILE, file.at, file.len);
-    es_buffer_release(&file);
+    (void)es_create_file(t->db, t->db->tables, CACHE_FILE, t->upper.at, t->upper.len);
+    t->upper.len -= sizeof last;
 }

@@ -8,14 +8,15 @@
 #include "libcore/proof/start.h"
 
 #define ES_TREE_BLOCK 1024u
-#define ES_TREE_LEVELS 55
 
 struct es_tree {
     esdb *db;
     struct es_proof_start start;
-    struct es_buffer level[ES_TREE_LEVELS]; /* struct es_hash: the roots of 2^N blocks each */
-    size_t cached;                          /* blocks that the file has */
-    uint64_t first, count;                  /* the positions of `entries`, which are part of one block */
+    struct es_buffer
+        upper; /* struct es_hash: the root of each block, and then those of the subtrees that end with it */
+    size_t blocks;
+    size_t cached;         /* blocks that the file has */
+    uint64_t first, count; /* the positions of `entries`, which are part of one block */
     struct fmt_entry entries[ES_TREE_BLOCK];
     struct es_preimages pending; /* whose digests are still missing from them */
     struct es_sha256_job jobs[ES_TREE_BLOCK];
@@ -24,9 +25,8 @@ struct es_tree {
     struct es_hash nodes[ES_TREE_BLOCK];
 };
 
-/* Returns an empty tree, which knows no start. NULL: out of memory. */
-struct es_tree *es_tree_new(esdb *db);
-void es_tree_free(struct es_tree *t); /* NULL is allowed */
+struct es_tree *es_tree_new(esdb *db); /* NULL: out of memory */
+void es_tree_free(struct es_tree *t);  /* NULL is allowed */
 
 /* An es_slot_visitor that adds the next leaf, or the first of any block. */
 int es_tree_add(void *tree, const struct es_slot *s);

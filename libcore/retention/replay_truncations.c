@@ -8,6 +8,7 @@
 
 #include "format/system_streams.h"
 #include "format/tombstone_record.h"
+#include "libcore/base/number.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/proof/ledger.h"
@@ -109,22 +110,17 @@ static int begin_removed_streams(esdb *from, esdb *to, uint64_t end, struct esdb
 /* ---- with proofs, every entry that stands in for an event needs its decision ---- */
 
 struct decided {
-    uint64_t hash;
+    uint64_t hash;                           /* first, for es_by_number() */
     const struct es_tombstones_entry *later; /* in the backup */
     uint64_t before;                         /* the version after the last entry that it covers; 0: none */
 };
-
-static int by_hash(const void *a, const void *b) {
-    const struct decided *x = a, *y = b;
-    return (x->hash > y->hash) - (x->hash < y->hash);
-}
 
 static int note_entry(void *context, const struct es_slot *s) {
     const struct es_buffer *list = context;
     const struct decided key = {.hash = s->entry.stream};
     if (s->is_present || !s->has_entry)
         return 0;
-    struct decided *d = bsearch(&key, list->at, list->len / sizeof key, sizeof key, by_hash);
+    struct decided *d = bsearch(&key, list->at, list->len / sizeof key, sizeof key, es_by_number);
     if (d && (d->later->first_version == UINT64_MAX || s->entry.version < d->later->truncated_before))
         d->before = s->entry.version + 1;
     return 0;
@@ -166,7 +162,7 @@ static int cover_entries(const struct es_tombstones *later, esdb *to, uint64_t e
     struct decided *all = (struct decided *)(void *)list.at;
     int rc = es_buffer_check(&list);
     if (rc == 0 && all) {
-        qsort(all, list.len / sizeof *all, sizeof *all, by_hash);
+        qsort(all, list.len / sizeof *all, sizeof *all, es_by_number);
         rc = es_slots_each(to, 0, end, note_entry, &list, err);
     }
     for (size_t i = 0; rc == 0 && all && i < list.len / sizeof *all; i++)
