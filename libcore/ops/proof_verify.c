@@ -14,6 +14,7 @@
 #include "libcore/base/number.h"
 #include "libcore/ops/proofs.h"
 #include "libcore/os/calls.h"
+#include "libcore/proof/indexes.h"
 #include "libcore/proof/ledger.h"
 #include "libcore/proof/tree.h"
 #include "libcore/query/one_event.h"
@@ -321,6 +322,28 @@ static int take_finding(void *context, const struct esdb_finding *f) {
     return 0;
 }
 
+static int check_indexes(struct audit *a) {
+    struct esdb_error why = {0};
+    int rc = es_indexes_check(a->db, &why);
+    if (rc != ESDB_ECORRUPT)
+        return es_pass_on(a->err, rc, &why);
+    report(a, TAMPERED, "%s", why.text);
+    return 0;
+}
+
+/* No alarm: a backup or a node may lack archives, and the decisions to remove their events are listed. */
+static int note_missing_archive(struct audit *a) {
+    struct esdb_error why = {0};
+    struct esdb_query all;
+    esdb_query_init(&all);
+    all.flags = ESDB_ALL;
+    int rc = esdb_archive_is_whole(a->o->archives, &all, &why);
+    if (rc != 1)
+        return es_pass_on(a->err, rc, &why);
+    report(a, NOTE, "%s", why.text);
+    return 0;
+}
+
 static int run(struct audit *a) {
     const struct esdb_verify_options findings = {.finding = take_finding, .context = a};
     struct esdb_verify_result totals;
@@ -337,6 +360,10 @@ static int run(struct audit *a) {
         rc = es_slots_each(a->db, 0, a->end, examine, a, a->err);
     while (rc == 0 && a->next_checkpoint < a->o->count)
         judge_checkpoint(a, &a->checkpoints[a->next_checkpoint++], NULL);
+    if (rc == 0)
+        rc = check_indexes(a);
+    if (rc == 0)
+        rc = note_missing_archive(a);
     for (size_t i = 0; rc == 0 && es_ledger_at(&a->ledger, i); i++)
         rc = check_stream(a, es_ledger_at(&a->ledger, i));
     if (rc == 0)

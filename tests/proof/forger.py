@@ -42,6 +42,13 @@ def write(path, data):
         file.write(data)
 
 
+def alter_table(path, at, bits):
+    table, block = bytearray(read(path)), at - at % 4096
+    table[at] ^= bits
+    table[block + 4088:block + 4096] = u64(checksum(table[block:block + 4088]))
+    write(path, table)
+
+
 def run(command, text=None, statuses=(0,)):
     done = subprocess.run(command.split(), input=text, capture_output=True, text=True, timeout=120)
     assert done.returncode in statuses, f"{command}: status {done.returncode}\n{done.stdout}{done.stderr}"
@@ -103,7 +110,7 @@ class Forger:
                            e.flags, len(e.stream_id), len(e.event_type), len(e.event_id)) + body
         return u64(checksum(rest)) + rest
 
-    def save(self):
+    def save(self, rolls=True):
         index, position, chain, time = 1, 0, 0, 0
 
         def header():
@@ -117,7 +124,7 @@ class Forger:
                 kind, payload, time = 1, self.encode(slot), slot.epoch_us
             else:
                 kind, payload = 130, u64(index, 1, position + 1, index, index, time) + (u64(position) + slot if slot else b"")
-            head = b"ESF1" + struct.pack("<HBBII", 112, kind, index == len(self.slots), 112 + len(payload), kind == 1)
+            head = b"ESF1" + struct.pack("<HBBII", 112, kind, rolls and index == len(self.slots), 112 + len(payload), kind == 1)
             head += u64(index, 1, position, index - 1, self.incarnation, time, time, chain, checksum(payload[:8] if kind == 1 else payload))
             own = checksum(head)
             out += head + u64(own, index - 1, checksum(u64(index - 1), own)) + payload
@@ -229,11 +236,45 @@ class Forger:
     def index(self):
         shutil.copytree("shop", "forged", copy_function=shutil.copyfile, ignore=shutil.ignore_patterns("*.live", "head"))
         path = min(glob.glob("forged/log/*.idx"))
-        table = bytearray(read(path))
-        at = self.rng.randrange(4096, len(table), 4096)
-        table[at + 8 + self.rng.randrange(32)] ^= 1 << self.rng.randrange(8)
-        table[at + 4088:at + 4096] = u64(checksum(table[at:at + 4088]))
-        write(path, table)
+        block = self.rng.randrange(4096, os.path.getsize(path), 4096)
+        alter_table(path, block + 8 + self.rng.randrange(32), 1 << self.rng.randrange(8))
+
+    def newest(self):
+        """Gives the newest segment an index file, as if it were sealed, in which one key has another hash."""
+        self.save(rolls=False)
+        run("esdb-verify -q --rebuild forged")
+        for path in glob.glob(max(glob.glob("forged/log/*.log")).replace(".log", ".*")) + ["forged/head"]:
+            os.remove(path)
+        path, = glob.glob("forged/log/*.idx")
+        n = self.pick()
+        at = read(path).index(struct.pack("<II", checksum(self.slots[n].event_id, 1) >> 32, n))
+        alter_table(path, at, 1)
+
+    def directory(self):
+        """Says that a segment has other versions of a stream, so that a reader from a version misses it."""
+        self.save()
+        run("esdb-append -S forged -q --batch 1 later", ('{"event_type":"T","data":"%s"}\n' % ("x" * 60000)) * 9)
+        run("esdb-verify -q --rebuild forged")
+        path, = glob.glob("forged/tables/*.tbl")
+        version = self.rng.randrange(1, 5)
+        alter_table(path, read(path).index(u64(len(self.slots) + 1 + version, version)) + 8, 64)
+
+    def live(self):
+        """Hides an id from the live index, or moves an event to another frame."""
+        self.save()
+        run("esdb-append -S forged -q --batch 1 later", "".join(f'{{"event_type":"T","event_id":"x{n}"}}\n' for n in range(9)))
+        path, = glob.glob("forged/log/*.live")
+        index, n = bytearray(read(path)), self.rng.randrange(8)
+        if self.rng.random() < 0.5:
+            buckets, = struct.unpack_from("<Q", index, 64)
+            bucket = checksum(b"x%d" % n, 1) % buckets
+            m = 0x9e3779b97f4a7c15 * (2 * (bucket + 2**40) + 0xff51afd7ed558ccd) % 2**64
+            struct.pack_into("<II", index, len(index) - 8 * (buckets - bucket), 0, (m ^ m >> 32) * 0xbf58476d1ce4e5b9 % 2**64 >> 32 | 2**31)
+        else:
+            at = 4096 + 40 * n
+            struct.pack_into("<I", index, at + 24, n + 1)
+            struct.pack_into("<I", index, at + 28, checksum(index[at:at + 28], n) % 2**32)
+        write(path, index)
 
     def head(self):
         """Tells readers that there are no tombstones."""
@@ -245,7 +286,7 @@ class Forger:
             file.write(u64((m ^ m >> 29) * 0xbf58476d1ce4e5b9 % 2**64 >> 48 << 48))
 
 
-CHANGES = "value swap cut drop add schema deletion incarnate hole blame shift remove preempt blank space revive index head".split()
+CHANGES = "value swap cut drop add schema deletion incarnate hole blame shift remove preempt blank space revive index newest directory live head".split()
 
 if __name__ == "__main__":
     if sys.argv[1] == "shop":

@@ -31,7 +31,7 @@ check() { esdb-proof check --signer "$(<did)" "$@"; }
 scavenge() { esdb-scavenge -q --no-require-snapshot "$@"; }
 
 @test "each kind of forgery is found, and honest operations raise no alarm" {
-    SEED=1 "$REPO/tests/proof/torture.py" 36 8
+    SEED=1 "$REPO/tests/proof/torture.py" 42 8
 }
 
 @test "an edit that esdb-verify misses is placed between two checkpoints, and is not signed" {
@@ -140,6 +140,9 @@ scavenge() { esdb-scavenge -q --no-require-snapshot "$@"; }
     sed -i 's/"archive":2/"archive":1/; s/"salts_xxh128":"[^"]*",//' manifest.json
     tar -c --format ustar manifest.json events.jsonl | zstd -q -f -o books/archive/s-0/0-7.archive
     run -9 verify c1
+    rm books/archive/s-0/0-7.archive
+    run -0 verify c1
+    assert_output --partial 's-0: versions 0..7 were archived, but are not in'
 }
 
 @test "a restore fails later checkpoints, and what a salvage has lost is unverifiable" {
