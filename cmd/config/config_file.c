@@ -15,7 +15,6 @@
 #include "cmd/config/addresses.h"
 #include "format/limits.h"
 #include "libcore/base/yaml_reader.h"
-#include "libcore/files/input.h"
 
 #define PROBLEMS_MAX 100 /* of the kind that makes a file unusable; then parsing stops */
 

@@ -7,7 +7,6 @@
 #include "cmd/options/arguments.h"
 #include "format/text/encoding.h"
 #include "format/text/utf8.h"
-#include "libcore/files/input.h"
 
 #define PROGRAM_MAX (1u << 20) /* maximum that the helper accepts */
 

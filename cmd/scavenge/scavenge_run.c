@@ -10,7 +10,6 @@
 #include "cmd/select/link_option.h"
 #include "cmd/select/query_options.h"
 #include "format/text/encoding.h"
-#include "libcore/files/input.h"
 #include "libcore/ops/erasing.h"
 #include "serve/wire/run_protocol.h"
 

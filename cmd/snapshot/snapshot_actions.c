@@ -13,7 +13,6 @@
 #include "format/text/encoding.h"
 #include "format/text/json.h"
 #include "libcore/base/json_object.h"
-#include "libcore/files/input.h"
 
 /* ---- saving ---- */
 

@@ -53,6 +53,11 @@ int es_buffer_add_string(struct es_buffer *b, const char *string);
 __attribute__((format(printf, 2, 3))) int es_buffer_printf(struct es_buffer *b, const char *format, ...);
 __attribute__((format(printf, 2, 0))) int es_buffer_vprintf(struct es_buffer *b, const char *format, va_list args);
 
+/* These fill an empty buffer with all of a file or a pipe, and leave room for a NUL. They return 0 or -errno;
+ * -EFBIG as soon as it has more than max bytes. */
+int es_read_all(int fd, size_t max, struct es_buffer *out);
+int es_read_input(const char *path, size_t max, struct es_buffer *out); /* "-" is standard input */
+
 /* Returns -ENOMEM if anything could not be added since the buffer was cleared, otherwise 0. */
 static inline int es_buffer_check(const struct es_buffer *b) {
     return b->failed ? -ENOMEM : 0;

@@ -4,7 +4,6 @@
 #include "format/text/base64.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/json_object.h"
-#include "libcore/files/input.h"
 #include "libcore/ops/proofs.h"
 #include "libcore/proof/tree.h"
 #include "libcore/token/did_key.h"

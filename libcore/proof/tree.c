@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "format/checksum.h"
-#include "libcore/files/input.h"
 #include "libcore/os/calls.h"
 
 #define PENDING_MAX (128u << 10) /* bytes that stay in the processor's cache */
