@@ -25,6 +25,7 @@
 #include "format/system_streams.h"
 #include "format/text/compare.h"
 #include "libcore/index/bookmark.h"
+#include "libcore/store/store.h"
 #include "replicate/membership/members.h"
 
 #define EVERY_MS 200u
@@ -126,6 +127,8 @@ bool rd_cluster_events_read(struct rd_members *m) {
     while ((rc = esdb_cursor_next(c, &e, NULL)) == 0 && take_event(m, &e, &changed))
         continue;
     esdb_cursor_close(c);
+    if (!w->has_proofs) /* this also closes the node's store to earlier versions */
+        (void)es_has_proofs(w->db, &w->has_proofs, NULL);
     if (changed && m->net)
         rd_contacts_changed(m);
     return rc == ESDB_END;

@@ -115,6 +115,8 @@ const char *rd_members_introduced(struct rd_members *m, const struct rd_message 
                "--rejoin). " ES_REJOIN_CONDITION;
     if (m->roster.finalized && version < RD_VERSION_MEMBERS)
         return "runs an earlier version, but the upgrade was finalized (install this version of esdb-raftd there)";
+    if (m->cluster.has_proofs && version < RD_VERSION_UPKEEP)
+        return "runs an earlier version, but proofs are turned on (install this version of esdb-raftd there)";
     *p = (struct rd_peer){
         .incarnation = incarnation, .heard = es_monotonic_ms(), .version = version, .told_removed = p->told_removed};
     if (incarnation != 0 && (m->host->log ? incarnation != own.incarnation : incarnation == m->roster.supersedes))

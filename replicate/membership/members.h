@@ -59,6 +59,7 @@ struct rd_cluster_events {
     bool fork_recorded;          /* the position at which this history was restored is in the log */
     bool recovery_recorded;      /* the roster that --recover left is in the log */
     bool inherits_removal;       /* an earlier incarnation has removed a node with this one's name */
+    bool has_proofs;             /* the log says that they were turned on */
     uint64_t writing_until;      /* an event is being written */
 };
 

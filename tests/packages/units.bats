@@ -21,7 +21,7 @@ passed() {
 # finds INSTANCE DIRECTORY [VARIABLE...]: in the environment of each unit, and with those of a drop-in, tools use that store.
 finds() {
     local kind variables
-    for kind in backup link scavenge; do
+    for kind in backup link proof scavenge; do
         mapfile -t variables < <(passed "$kind" "$1" Environment)
         run -0 env "${variables[@]}" "${@:3}" esdb-stat --json
         assert_equal "$(jq -r .store_id <<<"$output")" "$(esdb-stat --json -S "$2" | jq -r .store_id)"

@@ -191,9 +191,9 @@ scavenge() { esdb-scavenge -q --no-require-snapshot "$@"; }
     esdb-proof start
     esdb-token keygen key >did
     sign >c1
+    wait_for 30 grep -x 'features_required: 0x8' b/store.yaml
     sign -S b | cmp - c1
     esdb-scavenge -S b -q --erase e1
-    grep -x 'features_required: 0x8' b/store.yaml
     kill_node b
     flip b/log/0000000000000001.log 5000
     start_node b
