@@ -225,19 +225,24 @@ static_libs = $(patsubst %,-l:lib%.a,$(filter-out m,$(1))) $(patsubst %,-l%,$(fi
 $(addprefix $(BUILD)/bin/,$(DYNAMIC_TOOLS)): $(BUILD)/bin/%: $(COMPILED)/obj/cmd/%.o $(CMD_LIB) $(STATIC_LIB)
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -pie -o $@ \
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -pie -Wl,--gc-sections -o $@ \
 	    $(filter %.o,$^) $(CMD_LIB) $(call replicate_libs,$*) $(STATIC_LIB) $(call static_libs,$(LIBS_lib) $(LIBS_$*)) \
 	    $(addprefix -l,$(SHARED_LIBS_$*))
 
-# All other tools are one program, and links to it.
+# All other tools are one program, and links to it. Relocating the tables of them all is a tenth of a short run, so the
+# two that scripts start for each event have a smaller one.
 STATIC_TOOLS := $(filter-out $(DYNAMIC_TOOLS),$(notdir $(TOOLS)))
 TOOL_LIBS := $(LIBS_lib) $(sort $(foreach tool,$(STATIC_TOOLS),$(LIBS_$(tool))))
-$(BUILD)/bin/esdb: $(STATIC_TOOLS:%=$(COMPILED)/obj/cmd/%.o) $(CMD_LIB) $(STATIC_LIB) packaging/multicall.c packaging/start.ld
-	@mkdir -p $(@D)
+$(BUILD)/bin/esdb: $(STATIC_TOOLS:%=$(COMPILED)/obj/cmd/%.o)
+$(BUILD)/bin/esdb-append: $(call obj,cmd/esdb.c cmd/esdb-append.c cmd/esdb-read.c)
+$(BUILD)/bin/esdb $(BUILD)/bin/esdb-append: $(CMD_LIB) $(STATIC_LIB) packaging/multicall.c packaging/start.ld
+	@mkdir -p $(@D) && rm -f $@
 	$(call say,LD,$@)
 	$(Q)packaging/link-multicall $@ '$(filter %.o,$^)' '$(CC)' $(CPPFLAGS_ALL) $(CFLAGS_ALL) $(LDFLAGS_ALL) $(LINK_TOOL) $(START_ORDER) \
-	    $(CMD_LIB) $(STATIC_LIB) $(call static_libs,$(TOOL_LIBS))
-$(addprefix $(BUILD)/bin/,$(filter-out esdb,$(STATIC_TOOLS))): $(BUILD)/bin/esdb
+	    -Wl,--gc-sections $(CMD_LIB) $(STATIC_LIB) $(call static_libs,$(TOOL_LIBS))
+$(BUILD)/bin/esdb-read: $(BUILD)/bin/esdb-append
+	@ln -sf esdb-append $@
+$(addprefix $(BUILD)/bin/,$(filter-out esdb esdb-append esdb-read,$(STATIC_TOOLS))): $(BUILD)/bin/esdb
 	@ln -sf esdb $@
 
 # Locked in with a limit on memory, which no sanitizer and no coverage counter survives: built plainly in every variant.

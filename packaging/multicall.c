@@ -1,4 +1,4 @@
-/* The main function of the one program that contains all static tools, and runs the one that it is called as. The tools
+/* The main function of a program that contains several static tools, and runs the one that it is called as. The tools
  * share most of their code, so this takes a fifteenth of the space.
  *
  * packaging/link-multicall renames each tool's main and defines TOOLS as a list of TOOL(name, function). */

@@ -194,10 +194,10 @@ SECTIONS { .text.start : {
 .text.*) *libc.a:pthread_mutex_conf.o(.text .text.*) *libc.a:pthread_mutex_destroy.o(.text .text.*) *libc.a:pthread_mutex_init.o(.text .text.*)
 *libc.a:pthread_mutex_lock.o(.text .text.*) *libc.a:pthread_mutex_unlock.o(.text .text.*) *libc.a:pthread_once.o(.text .text.*) *libc.a:pwrite64.o(.text
 .text.*) *libc.a:rawmemchr.o(.text .text.*) *libc.a:read.o(.text .text.*) *libc.a:register-atfork.o(.text .text.*) *libc.a:sbrk.o(.text
-.text.*) *libc.a:secure-getenv.o(.text .text.*) *libc.a:setenv.o(.text .text.*) *libc.a:setjmp.o(.text .text.*) *libc.a:sigaction.o(.text .text.*)
-*libc.a:sigjmp.o(.text .text.*) *libc.a:snprintf_chk.o(.text .text.*) *libc.a:stat64.o(.text .text.*) *libc.a:statx.o(.text .text.*) *libc.a:stpcpy.o(.text
-.text.*) *libc.a:strcasecmp.o(.text .text.*) *libc.a:strcasecmp_l.o(.text .text.*) *libc.a:strcat.o(.text .text.*) *libc.a:strchr-avx2.o(.text
-.text.*) *libc.a:strchr.o(.text .text.*) *libc.a:strchrnul-avx2.o(.text .text.*) *libc.a:strchrnul.o(.text .text.*) *libc.a:strcmp-avx2.o(.text .text.*)
+.text.*) *libc.a:secure-getenv.o(.text .text.*) *libc.a:setenv.o(.text .text.*) *libc.a:setjmp.o(.text .text.*) *libc.a:sigaction.o(.text
+.text.*) *libc.a:sigjmp.o(.text .text.*) *libc.a:snprintf_chk.o(.text .text.*) *libc.a:stat64.o(.text .text.*) *libc.a:statx.o(.text .text.*)
+*libc.a:stpcpy.o(.text .text.*) *libc.a:strcasecmp.o(.text .text.*) *libc.a:strcasecmp_l.o(.text .text.*) *libc.a:strchr-avx2.o(.text .text.*)
+*libc.a:strchr.o(.text .text.*) *libc.a:strchrnul-avx2.o(.text .text.*) *libc.a:strchrnul.o(.text .text.*) *libc.a:strcmp-avx2.o(.text .text.*)
 *libc.a:strcmp.o(.text .text.*) *libc.a:strcpy.o(.text .text.*) *libc.a:strcspn-sse4.o(.text .text.*) *libc.a:strcspn.o(.text .text.*) *libc.a:strdup.o(.text
 .text.*) *libc.a:strlen-avx2.o(.text .text.*) *libc.a:strlen.o(.text .text.*) *libc.a:strncase.o(.text .text.*) *libc.a:strncase_l.o(.text .text.*)
 *libc.a:strncmp-avx2.o(.text .text.*) *libc.a:strncmp.o(.text .text.*) *libc.a:strncpy.o(.text .text.*) *libc.a:strnlen.o(.text .text.*) *libc.a:strops.o(.text
@@ -205,6 +205,6 @@ SECTIONS { .text.start : {
 *libc.a:strsep.o(.text .text.*) *libc.a:strspn-sse4.o(.text .text.*) *libc.a:strspn.o(.text .text.*) *libc.a:strstr-sse2-unaligned.o(.text .text.*)
 *libc.a:strstr.o(.text .text.*) *libc.a:strtoul.o(.text .text.*) *libc.a:strtoul_l.o(.text .text.*) *libc.a:syscall.o(.text .text.*) *libc.a:tcgetattr.o(.text
 .text.*) *libc.a:vasprintf.o(.text .text.*) *libc.a:vfprintf-internal.o(.text .text.*) *libc.a:vsnprintf.o(.text .text.*) *libc.a:wcschr.o(.text .text.*)
-*libc.a:wcscpy.o(.text .text.*) *libc.a:wcslen.o(.text .text.*) *libc.a:wcsnlen.o(.text .text.*) *libc.a:wmemchr.o(.text .text.*) *libc.a:wmemcmp.o(.text
-.text.*) *libc.a:wmemset.o(.text .text.*) *libc.a:write.o(.text .text.*)
+*libc.a:wcslen.o(.text .text.*) *libc.a:wcsnlen.o(.text .text.*) *libc.a:wmemchr.o(.text .text.*) *libc.a:wmemset.o(.text .text.*) *libc.a:write.o(.text
+.text.*)
 } } INSERT BEFORE .text;
