@@ -12,6 +12,7 @@ static const struct es_option options[] = {
     {0, "field", "PATH", "encrypt this value; repeatable", .actions = "encrypt"},
     {0, "optional", "PATH", "the same for a value that may be absent", .actions = "encrypt"},
     {0, "force", NULL, "with destroy: even if the subject has no key here", .actions = "destroy"},
+    {0, "json", NULL, "print JSON objects, even on a terminal", .actions = "list, destroy and rotate"},
     {0},
 };
 static const struct es_option_group groups[] = {{"Options", options}, {0}};
@@ -20,6 +21,7 @@ static const struct cmd_tool tool = {
     .synopsis = "keygen | rotate NEW_MASTER\nencrypt --subject PATH --field PATH... | decrypt\ndestroy SUBJECT... | "
                 "list [SUBJECT...]",
     .summary = "encrypt personal data, and forget it by destroying its key",
+    .main_options = "keys master subject field optional force",
     .examples = "esdb-crypt encrypt --subject .data.user --field .data.email <in | esdb-append\n"
                 "esdb-read --all | esdb-crypt decrypt\n"
                 "esdb-crypt destroy u-7",

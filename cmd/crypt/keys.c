@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "cmd/crypt/crypt.h"
+#include "cmd/output/text_table.h"
 #include "format/checksum.h"
 #include "format/text/encoding.h"
 #include "format/text/hex.h"
@@ -89,14 +90,25 @@ void cmd_crypt_forget_stale_keys(void) {
     generation = current;
 }
 
+static void print_key(const char *subject, const char *name, const char *state) {
+    static const struct cmd_table_column columns[] = {
+        {.title = "SUBJECT", .most = CRYPT_SUBJECT_MAX}, {.title = "STATE"}, {.title = "KEY"}};
+    if (cmd_stdout()->terminal && !cmd_has("json")) {
+        const struct esdb_text row[] = {fmt_text(subject ? subject : "-"), fmt_text(state), fmt_text(name)};
+        cmd_table_row(cmd_stdout(), columns, 3, row, '\n');
+        return;
+    }
+    struct es_buffer *record = cmd_record();
+    es_put_string(record, "subject", subject);
+    es_put_string(record, "key", name);
+    es_put_string(record, "state", state);
+    cmd_print_record(record);
+}
+
 int cmd_crypt_list(const char *name, const char *subject) {
     struct key_file file;
     int rc = load(name, &file);
-    struct es_buffer *record = cmd_record();
-    es_put_string(record, "subject", rc == 0 ? file.subject : subject);
-    es_put_string(record, "key", name);
-    es_put_string(record, "state", state_of(rc));
-    cmd_print_record(record);
+    print_key(rc == 0 ? file.subject : subject, name, state_of(rc));
     return rc == CRYPT_DESTROYED ? 0 : rc;
 }
 

@@ -148,6 +148,16 @@ ended_with() {
     assert_output --regexp '^\{"subject":"7","key":"[0-9a-f]{32}","state":"live"\}$'
 }
 
+@test "list is a table at a terminal, where a subject stays text" {
+    lines_for 'a\u001b[2J' | encrypt
+    run -0 script -qec 'NO_COLOR=1 esdb-crypt list' /dev/null </dev/null
+    assert_line --index 0 --regexp '^SUBJECT +STATE +KEY'
+    assert_line --index 1 --regexp '^a.*2J +live +[0-9a-f]{32}'
+    refute_output --partial $'\e'
+    run -0 script -qec 'esdb-crypt list --json' /dev/null </dev/null
+    assert_output --partial '"state":"live"}'
+}
+
 @test "each field goes with its own subject, which may itself be encrypted" {
     encrypt --field .u --subject '.p[1]' --field '."a b"[0]' <<<'{"a b":[1,2],"u":"ann","p":[0,"bob"],"v":3}' >out
     esdb-crypt destroy ann
