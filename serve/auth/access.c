@@ -24,7 +24,7 @@ struct http_grants {
 };
 
 static void drop_grants(struct http_grants *g) {
-    assert(!sv_is_on_worker());
+    assert(!sv_this_worker());
     if (!g || --g->users > 0)
         return;
     esdb_token_free(g->token);

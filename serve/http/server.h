@@ -3,10 +3,11 @@
  *   loop.c        the event loop, signals, starting and ending     listen.c     listening sockets
  *   connection.c  callbacks of libmicrohttpd                       daemons.c    its daemons, and TLS
  *   steps.c       carries out what a step has asked for            stores.c     the stores that are served
- *   workers.c     threads, their handles, the shared sync          routes.c     finds the route
+ *   workers.c     threads, their jobs, the shared sync             routes.c     finds the route
  *   waiting.c     timers, and waiting for events                   answer.c     headers, problems
  *   lists.c       JSON lines as an array                           closing.c    resets, and lingering after a close
  *   access_log.c, log_file.c, stamp.c   who did what: see audit.h  standby.c    covers for the event loop
+ *   handles.c     the open stores of a worker
  *   request_head.c, response_head.c   what HTTP, its limits and proxies demand of every route
  *
  * Unless noted otherwise, everything here is for the event loop only. */
@@ -299,6 +300,15 @@ int sv_run_with_standby(void (*run)(void));
 void sv_leave_loop(void); /* from here on, the caller is not the event loop */
 void sv_enter_loop(void); /* waits until it is again; anything may have happened there */
 
+/* ---- handles.c: on a worker ---- */
+
+/* Sets x->handle and r->db, from the worker's own handles or a new one. False: the answer is a problem. */
+bool sv_open_handle(struct http_exchange *x, struct http_handle **own);
+void sv_drop_handle(struct http_handle *h); /* NULL is allowed */
+
+/* Whatever is appended to the handle until its guard is removed depends on the request's token, which must have been checked. */
+void sv_guard_appends(struct http_exchange *x);
+
 /* ---- workers.c ---- */
 
 bool sv_do_kept_job(void); /* before each wait; returns whether sv_submit() had kept one */
@@ -306,7 +316,7 @@ struct http_pool *sv_start_pool(unsigned threads, unsigned jobs_at_once); /* NUL
 void sv_stop_pool(struct http_pool *p);
 int sv_start_workers(void);
 void sv_stop_workers(void);
-bool sv_is_on_worker(void); /* for all threads */
+struct http_worker *sv_this_worker(void); /* for all threads; NULL: none */
 void sv_submit(struct http_exchange *x);
 void sv_collect(void); /* proceeds with the exchanges whose steps have returned */
 

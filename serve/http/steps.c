@@ -78,7 +78,7 @@ void sv_on_loop(struct http_request *r, http_step *then) {
 void sv_begin_route(struct http_request *r) {
     const struct http_route *route = r->route;
 
-    assert(!sv_is_on_worker());
+    assert(!sv_this_worker());
     if (route->collects_body && !r->body_ended)
         sv_read_body(r, sv_begin_route);
     else if (route->thread == HTTP_LOOP)
@@ -344,7 +344,7 @@ static bool is_incomplete(const struct http_exchange *x) {
 }
 
 void sv_proceed(struct http_exchange *x) {
-    assert(!sv_is_on_worker() && x->state != HTTP_WAITING && x->state != HTTP_ENDED);
+    assert(!sv_this_worker() && x->state != HTTP_WAITING && x->state != HTTP_ENDED);
     if (x->r.is_array && x->state != HTTP_BLOCKED && !x->is_releasing)
         sv_make_array(x);
     if (!x->has_begun && !x->is_gone && !is_incomplete(x))

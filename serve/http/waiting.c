@@ -47,7 +47,7 @@ static void sift(struct http_exchange *x, size_t at) {
 }
 
 void sv_set_timer(struct http_exchange *x, uint64_t due_ms) {
-    assert(!sv_is_on_worker() && x->timer == 0);
+    assert(!sv_this_worker() && x->timer == 0);
     if (++heap_count >= heap_room)
         heap = sv_grow(heap, (heap_room = 2 * heap_room + 64) * sizeof(struct http_exchange *));
     x->due_ms = due_ms;

@@ -7,14 +7,11 @@
  * loop's thread keeps its jobs, and does them in the place of an idle worker, while standby.c covers for it. */
 #include <assert.h>
 #include <errno.h>
-#include <limits.h>
 #include <pthread.h>
-#include <sys/stat.h>
 #include <time.h>
 
 #include "libcore/append/remote.h"
 #include "libcore/append/store_clock.h"
-#include "libcore/ops/own_node.h"
 #include "serve/http/audit.h"
 #include "serve/http/server.h"
 
@@ -22,8 +19,7 @@
 #define HOLDERS 4   /* of subscriptions */
 #define LONE_JOBS 8 /* in a row from one connection: it has the server to itself */
 #define TASK_MS 250
-#define NODE_CHECK_MS 100 /* a busy client does not cost the daemon a question for each request */
-#define IMPORT_EVENTS 64  /* the library defers indexing from this size of a frame on */
+#define IMPORT_EVENTS 64 /* the library defers indexing from this size of a frame on */
 
 struct queue {
     struct http_exchange *first, *last;
@@ -75,153 +71,6 @@ static struct http_exchange *pop(struct queue *q) {
     return x;
 }
 
-/* ---- handles ---- */
-
-static void drop_handle(struct http_handle *h) {
-    if (!h || --h->users > 0)
-        return;
-    esdb_access_close(h->access);
-    esdb_close(h->db);
-    free(h->scans);
-    free(h);
-}
-
-static bool refuse_replaced(struct http_exchange *x) {
-    const struct http_served *s = sv_served(x);
-
-    if (s->inode == 0)
-        return sv_unavailable(&x->r, "%s: the store's directory was moved or removed", s->store.path);
-    return sv_unavailable(&x->r, "%s: the store was replaced during the request", s->store.path);
-}
-
-static int check_token(const struct es_guard *g, esdb *db, struct esdb_error *err) {
-    (void)db;
-    return sv_guard->check_token(g->context, err);
-}
-
-/* Whatever is appended to the handle until its guard is removed depends on the request's token, which must have been checked. */
-static void guard_appends(struct http_exchange *x) {
-    x->handle->guard.context = &x->r;
-    es_set_guard(x->handle->db, x->grants ? &x->handle->guard : NULL);
-}
-
-/* Replaces this worker's handle of the request's store. False: the answer is a problem. */
-static bool reopen(struct http_exchange *x) {
-    struct http_served *s = sv_served(x);
-    struct http_handle h = {.worker = self, .users = 1, .guard = {.version = ESDB_NO_STREAM, .check = check_token}};
-    struct esdb_error err = {0};
-    int rc;
-
-    sv_notice_replacement(s); /* one that is over is no reason to refuse */
-    h.generation = s->generation;
-    h.view = s->replacements;
-    rc = sv_open_store(s, &h.db, &err);
-    sv_notice_replacement(s); /* otherwise it is not known which directory was opened */
-    if (h.view != s->replacements || s->inode == 0) {
-        esdb_close(h.db);
-        return refuse_replaced(x);
-    }
-    if (rc != 0)
-        return sv_unavailable(&x->r, "%s", err.text);
-    drop_handle(self->handles[s->index]);
-    self->handles[s->index] = memcpy(sv_alloc(sizeof h), &h, sizeof h);
-    return true;
-}
-
-/* The open segments are looked at only when log/ has changed. */
-static bool holds_replaced_segment(struct http_handle *h) {
-    char path[PATH_MAX];
-    struct stat st;
-
-    if (!es_is_node(h->db))
-        return false;
-    snprintf(path, sizeof path, "%s/log", esdb_path(h->db));
-    if (stat(path, &st) != 0)
-        return false;
-
-    uint64_t changed_ns = (uint64_t)st.st_mtim.tv_sec * 1000000000u + (uint64_t)st.st_mtim.tv_nsec;
-
-    if (changed_ns != h->log_seen_ns && es_holds_replaced_segment(h->db))
-        return true;
-    h->log_seen_ns = changed_ns;
-    return false;
-}
-
-/* Sets x->handle and r->db. False: the answer is a problem. */
-static bool open_handle(struct http_exchange *x) {
-    struct http_served *s = sv_served(x);
-    struct http_handle *h = x->pinned ? x->pinned : self->handles[s->index];
-
-    if (!x->pinned && (!h || h->generation != s->generation || holds_replaced_segment(h))) {
-        if (!reopen(x))
-            return false;
-        h = self->handles[s->index];
-    }
-    /* What was checked of links and subscriptions holds for one directory, whatever the bookmark says. */
-    if (x->view != 0 && x->view != h->view && (!x->r.has_bookmark || x->sources))
-        return refuse_replaced(x);
-    x->view = h->view;
-    x->handle = h;
-    x->r.db = h->db;
-    return true;
-}
-
-bool sv_check_place(struct http_request *r) {
-    struct http_exchange *x = sv_exchange(r);
-
-    sv_notice_replacement(sv_served(x));
-    return x->view == sv_served(x)->replacements || refuse_replaced(x);
-}
-
-bool sv_confirm(struct http_request *r) {
-    return sv_ok(r, esdb_confirm(r->db, HTTP_LOCK_MS, sv_error()));
-}
-
-bool sv_check_node(struct http_request *r) {
-    struct http_handle *h = sv_exchange(r)->handle;
-    struct esdb_error *err = sv_error();
-
-    if (es_monotonic_ms() - h->node_checked_ms < NODE_CHECK_MS)
-        return true;
-    if (es_check_node(r->db, ES_NODE_SILENCE_MS, err) != 0)
-        return sv_unavailable(r, "%s; nothing was written", err->text);
-    h->node_checked_ms = es_monotonic_ms();
-    return true;
-}
-
-bool sv_find_end(struct http_request *r, uint64_t *end, const char *stream, int64_t *version) {
-    return sv_ok(r, esdb_end_position(r->db, end, sv_error())) &&
-           (!stream || sv_ok(r, esdb_stream_version_at(r->db, fmt_text(stream), *end, version, sv_error())));
-}
-
-void sv_pin(struct http_request *r) {
-    struct http_exchange *x = sv_exchange(r);
-
-    assert(self && x->handle->worker == self);
-    if (!x->pinned)
-        x->handle->users++;
-    x->pinned = x->handle;
-}
-
-void sv_unpin(struct http_request *r) {
-    struct http_exchange *x = sv_exchange(r);
-
-    assert(!x->pinned || x->pinned->worker == self);
-    esdb_cursor_close(r->cursor);
-    r->cursor = NULL;
-    drop_handle(x->pinned);
-    x->pinned = NULL;
-}
-
-bool sv_open_cursor(struct http_request *r, const struct esdb_query *q, const struct esdb_bookmark *from,
-                    unsigned flags) {
-    assert(!r->cursor);
-    if (!sv_ok(r, esdb_cursor_resume(r->db, q, from, flags, &r->cursor, sv_error())))
-        return false;
-    sv_pin(r);
-    return true;
-}
-
 /* ---- jobs ---- */
 
 /* Whatever was read from a store leaves through here. The checks come after the reading, so they know of every revocation and
@@ -253,12 +102,12 @@ static void run_admitted(struct http_exchange *x) {
     struct http_handle *h = x->handle;
 
     h->users++; /* the step may unpin it */
-    guard_appends(x);
+    sv_guard_appends(x);
     x->next.step(&x->r);
     es_set_guard(h->db, NULL);
     if ((x->grants || x->sources) && has_output(x))
         check_output(x, headers, members);
-    drop_handle(h);
+    sv_drop_handle(h);
 }
 
 static void run_step(struct http_exchange *x) {
@@ -266,7 +115,7 @@ static void run_step(struct http_exchange *x) {
     x->next.kind = HTTP_DONE;
     if (x->view == 0)
         sv_notice_replacement(sv_served(x));
-    if (open_handle(x)) {
+    if (sv_open_handle(x, self->handles)) {
         if (x->is_releasing)
             x->next.step(&x->r);
         else if (sv_guard->is_still_admitted(&x->r))
@@ -282,12 +131,12 @@ static bool write_batch(struct http_exchange *x) {
     unsigned flags = (x->next.flags & ~(HTTP_CHECK_ALL | HTTP_ABANDON)) | ESDB_NO_WAIT;
     uint64_t now = es_monotonic_ms();
 
-    if (!open_handle(x) || !sv_guard->is_still_admitted(&x->r))
+    if (!sv_open_handle(x, self->handles) || !sv_guard->is_still_admitted(&x->r))
         return false;
     esdb_set_lock_timeout(r->db, x->due_ms > now ? (int)(x->due_ms - now) : 0);
     esdb_set_checking(r->db, x->next.flags & HTTP_CHECK_ALL);
     es_set_patience(r->db, x->next.flags & HTTP_ABANDON ? ES_GIVES_UP : ES_WAITS);
-    guard_appends(x);
+    sv_guard_appends(x);
     r->appended->rc = esdb_append(r->db, x->next.batch, flags, &r->appended->receipt, &r->appended->err);
     es_set_guard(r->db, NULL);
     es_set_patience(r->db, ES_WAITS);
@@ -348,7 +197,7 @@ static void append_all(const struct queue *jobs, unsigned count) {
     for (struct http_exchange *x = jobs->first; x; x = x->queued) {
         if (x->r.appended) {
             commit_batch(x);
-            drop_handle(x->handle);
+            sv_drop_handle(x->handle);
         }
         x->r.appended = NULL;
         x->r.db = NULL;
@@ -391,8 +240,8 @@ void sv_collect(void) {
 
 /* ---- threads ---- */
 
-bool sv_is_on_worker(void) {
-    return self != NULL;
+struct http_worker *sv_this_worker(void) {
+    return self;
 }
 
 void sv_set_periodic(bool (*task)(bool is_last)) {
@@ -477,7 +326,7 @@ static void *work(void *context) {
     if (self->task)
         self->task(true);
     for (size_t i = 0; i < HTTP_STORES_MAX; i++)
-        drop_handle(self->handles[i]);
+        sv_drop_handle(self->handles[i]);
     return NULL;
 }
 

@@ -37,7 +37,7 @@ void sv_end_child(struct http_request *r) {
     struct http_child *c = r->state;
 
     if (c->pid > 0) {
-        assert(sv_is_on_worker());
+        assert(sv_this_worker());
         kill(c->pid, SIGKILL);
         waitpid(c->pid, NULL, 0);
         c->pid = 0;

@@ -1,4 +1,4 @@
 # what: the server keeps answering from a store that was replaced
-# file: serve/http/workers.c
+# file: serve/http/handles.c
 # row: matrix whole
 s/!h \|\| h->generation != s->generation \|\|/!h ||/

@@ -1,0 +1,154 @@
+/* handles.c: the open stores of a worker. A request sees one store, the one at its path when it arrived. */
+#include <assert.h>
+#include <limits.h>
+#include <sys/stat.h>
+
+#include "libcore/append/remote.h"
+#include "libcore/ops/own_node.h"
+#include "serve/http/server.h"
+
+#define NODE_CHECK_MS 100 /* a busy client does not cost the daemon a question for each request */
+
+void sv_drop_handle(struct http_handle *h) {
+    if (!h || --h->users > 0)
+        return;
+    esdb_access_close(h->access);
+    esdb_close(h->db);
+    free(h->scans);
+    free(h);
+}
+
+static bool refuse_replaced(struct http_exchange *x) {
+    const struct http_served *s = sv_served(x);
+
+    if (s->inode == 0)
+        return sv_unavailable(&x->r, "%s: the store's directory was moved or removed", s->store.path);
+    return sv_unavailable(&x->r, "%s: the store was replaced during the request", s->store.path);
+}
+
+static int check_token(const struct es_guard *g, esdb *db, struct esdb_error *err) {
+    (void)db;
+    return sv_guard->check_token(g->context, err);
+}
+
+void sv_guard_appends(struct http_exchange *x) {
+    x->handle->guard.context = &x->r;
+    es_set_guard(x->handle->db, x->grants ? &x->handle->guard : NULL);
+}
+
+/* Replaces this worker's handle of the request's store. False: the answer is a problem. */
+static bool reopen(struct http_exchange *x, struct http_handle **own) {
+    struct http_served *s = sv_served(x);
+    struct http_handle h = {
+        .worker = sv_this_worker(), .users = 1, .guard = {.version = ESDB_NO_STREAM, .check = check_token}};
+    struct esdb_error err = {0};
+    int rc;
+
+    sv_notice_replacement(s); /* one that is over is no reason to refuse */
+    h.generation = s->generation;
+    h.view = s->replacements;
+    rc = sv_open_store(s, &h.db, &err);
+    sv_notice_replacement(s); /* otherwise it is not known which directory was opened */
+    if (h.view != s->replacements || s->inode == 0) {
+        esdb_close(h.db);
+        return refuse_replaced(x);
+    }
+    if (rc != 0)
+        return sv_unavailable(&x->r, "%s", err.text);
+    sv_drop_handle(own[s->index]);
+    own[s->index] = memcpy(sv_alloc(sizeof h), &h, sizeof h);
+    return true;
+}
+
+/* The open segments are looked at only when log/ has changed. */
+static bool holds_replaced_segment(struct http_handle *h) {
+    char path[PATH_MAX];
+    struct stat st;
+
+    if (!es_is_node(h->db))
+        return false;
+    snprintf(path, sizeof path, "%s/log", esdb_path(h->db));
+    if (stat(path, &st) != 0)
+        return false;
+
+    uint64_t changed_ns = (uint64_t)st.st_mtim.tv_sec * 1000000000u + (uint64_t)st.st_mtim.tv_nsec;
+
+    if (changed_ns != h->log_seen_ns && es_holds_replaced_segment(h->db))
+        return true;
+    h->log_seen_ns = changed_ns;
+    return false;
+}
+
+bool sv_open_handle(struct http_exchange *x, struct http_handle **own) {
+    struct http_served *s = sv_served(x);
+    struct http_handle *h = x->pinned ? x->pinned : own[s->index];
+
+    if (!x->pinned && (!h || h->generation != s->generation || holds_replaced_segment(h))) {
+        if (!reopen(x, own))
+            return false;
+        h = own[s->index];
+    }
+    /* What was checked of links and subscriptions holds for one directory, whatever the bookmark says. */
+    if (x->view != 0 && x->view != h->view && (!x->r.has_bookmark || x->sources))
+        return refuse_replaced(x);
+    x->view = h->view;
+    x->handle = h;
+    x->r.db = h->db;
+    return true;
+}
+
+bool sv_check_place(struct http_request *r) {
+    struct http_exchange *x = sv_exchange(r);
+
+    sv_notice_replacement(sv_served(x));
+    return x->view == sv_served(x)->replacements || refuse_replaced(x);
+}
+
+bool sv_confirm(struct http_request *r) {
+    return sv_ok(r, esdb_confirm(r->db, HTTP_LOCK_MS, sv_error()));
+}
+
+bool sv_check_node(struct http_request *r) {
+    struct http_handle *h = sv_exchange(r)->handle;
+    struct esdb_error *err = sv_error();
+
+    if (es_monotonic_ms() - h->node_checked_ms < NODE_CHECK_MS)
+        return true;
+    if (es_check_node(r->db, ES_NODE_SILENCE_MS, err) != 0)
+        return sv_unavailable(r, "%s; nothing was written", err->text);
+    h->node_checked_ms = es_monotonic_ms();
+    return true;
+}
+
+bool sv_find_end(struct http_request *r, uint64_t *end, const char *stream, int64_t *version) {
+    return sv_ok(r, esdb_end_position(r->db, end, sv_error())) &&
+           (!stream || sv_ok(r, esdb_stream_version_at(r->db, fmt_text(stream), *end, version, sv_error())));
+}
+
+void sv_pin(struct http_request *r) {
+    struct http_exchange *x = sv_exchange(r);
+
+    assert(x->handle->worker == sv_this_worker());
+    if (!x->pinned)
+        x->handle->users++;
+    x->pinned = x->handle;
+}
+
+void sv_unpin(struct http_request *r) {
+    struct http_exchange *x = sv_exchange(r);
+
+    assert(!x->pinned || x->pinned->worker == sv_this_worker());
+    esdb_cursor_close(r->cursor);
+    r->cursor = NULL;
+    sv_drop_handle(x->pinned);
+    x->pinned = NULL;
+}
+
+bool sv_open_cursor(struct http_request *r, const struct esdb_query *q, const struct esdb_bookmark *from,
+                    unsigned flags) {
+    assert(!r->cursor);
+    if (!sv_ok(r, esdb_cursor_resume(r->db, q, from, flags, &r->cursor, sv_error())))
+        return false;
+    sv_pin(r);
+    return true;
+}
