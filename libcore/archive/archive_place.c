@@ -219,10 +219,10 @@ static int run(esdb_archive *a, const char *verb, const char *key, int in, int o
         (WEXITSTATUS(status) == 4 || WEXITSTATUS(status) == missing))
         return fail_missing(a, key, err);
     if (WIFEXITED(status))
-        return es_fail(err, ESDB_EUNAVAILABLE, "%s: %s %s exited with status %d", a->where, verb, key ? key : "",
-                       WEXITSTATUS(status));
-    return es_fail(err, ESDB_EUNAVAILABLE, "%s: %s %s was killed by signal %d", a->where, verb, key ? key : "",
-                   WTERMSIG(status));
+        return es_fail(err, ESDB_EUNAVAILABLE, "%s: %s%s%s exited with status %d", a->where, verb, key ? " " : "",
+                       key ? key : "", WEXITSTATUS(status));
+    return es_fail(err, ESDB_EUNAVAILABLE, "%s: %s%s%s was killed by signal %d", a->where, verb, key ? " " : "",
+                   key ? key : "", WTERMSIG(status));
 }
 
 static int run_into_scratch(esdb_archive *a, const char *verb, const char *key, int *fd, struct esdb_error *err) {

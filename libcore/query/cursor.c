@@ -488,6 +488,7 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
 }
 
 const unsigned char *es_cursor_salt(const esdb_cursor *c) {
+    assert(!c->upcaster && !c->filter.program.at && !c->scan.ahead);
     return c->salt;
 }
 

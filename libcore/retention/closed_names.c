@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "libcore/base/json_object.h"
 #include "libcore/base/pool.h"
 #include "libcore/query/erasure_notice.h"
 #include "libcore/retention/retention.h"
@@ -24,9 +25,10 @@ static int list_closed(const struct es_tombstones *tombstones, struct es_pool *m
 static int make_metadata(const struct es_holds *holds, struct esdb_text name, uint64_t closed_at,
                          struct es_pool *memory, struct esdb_text *out) {
     struct es_buffer json = {0};
-    es_buffer_printf(&json, "{\"" ES_CLOSED_AT_KEY "\":%llu", (unsigned long long)closed_at);
+    es_put_object(&json, NULL);
+    es_put_number(&json, ES_CLOSED_AT_KEY, closed_at);
     es_holds_rule_out(holds, name, closed_at, &json);
-    es_buffer_add_string(&json, "}");
+    es_put_end(&json);
     *out = es_buffer_text(&json);
     int rc = es_buffer_check(&json);
     if (rc == 0)

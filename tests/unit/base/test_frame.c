@@ -435,24 +435,17 @@ static void the_next_frame_continues_the_one_before_in_every_member(void **state
     (void)state;
     const struct fmt_mark m = {1, 2, 3, 4, 5, 6, 7, 0};
     struct fmt_frame f = fmt_frame_after(&m, 8, 9, 10, 11);
-    struct fmt_frame expected = {FMT_FRAME_BARRIER,
-                                 0,
-                                 0,
-                                 FMT_FRAME_HEADER_SIZE,
-                                 0,
-                                 2,
-                                 8,
-                                 5,
-                                 10,
-                                 9,
-                                 11,
-                                 6,
-                                 7,
-                                 fmt_checksum("", 0),
-                                 0,
-                                 0,
-                                 false,
-                                 false};
+    struct fmt_frame expected = {.kind = FMT_FRAME_BARRIER,
+                                 .frame_len = FMT_FRAME_HEADER_SIZE,
+                                 .index = 2,
+                                 .term = 8,
+                                 .first_position = 5,
+                                 .committed_index = 10,
+                                 .incarnation = 9,
+                                 .clock_us = 11,
+                                 .last_epoch_us = 6,
+                                 .prev_checksum = 7,
+                                 .payload_checksum = fmt_checksum("", 0)};
     unsigned char is[FMT_FRAME_HEADER_SIZE], should[FMT_FRAME_HEADER_SIZE];
     fmt_frame_encode(&f, is);
     fmt_frame_encode(&expected, should);
