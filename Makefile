@@ -240,8 +240,9 @@ $(BUILD)/bin/esdb $(BUILD)/bin/esdb-append: $(CMD_LIB) $(STATIC_LIB) packaging/m
 	$(call say,LD,$@)
 	$(Q)packaging/link-multicall $@ '$(filter %.o,$^)' '$(CC)' $(CPPFLAGS_ALL) $(CFLAGS_ALL) $(LDFLAGS_ALL) $(LINK_TOOL) $(START_ORDER) \
 	    -Wl,--gc-sections $(CMD_LIB) $(STATIC_LIB) $(call static_libs,$(TOOL_LIBS))
+# A hard link: whoever resolved a symbolic one would append instead of reading.
 $(BUILD)/bin/esdb-read: $(BUILD)/bin/esdb-append
-	@ln -sf esdb-append $@
+	@ln -f $< $@
 $(addprefix $(BUILD)/bin/,$(filter-out esdb esdb-append esdb-read,$(STATIC_TOOLS))): $(BUILD)/bin/esdb
 	@ln -sf esdb $@
 
