@@ -53,10 +53,31 @@ struct audit {
     uint64_t sum;
     struct es_buffer members; /* of the next finding */
     uint64_t counts[RESULTS];
-    bool root_differs;
+    bool root_differs, is_overtaken;
     struct esdb_error *err;
 };
 
+static int note_tombstone(void *found, const struct esdb_event *e) {
+    (void)e;
+    *(bool *)found = true;
+    return ESDB_END;
+}
+
+/* Returns whether a tombstone was appended, or a compaction is at work, of which the first walk knew nothing. */
+static bool was_overtaken(const struct audit *a) {
+    struct esdb_query q = es_erasures_query(a->end);
+    esdb *db = NULL; /* the audit's is in the middle of a walk */
+    int lock = es_openat(a->db->dir, "lock", O_RDONLY, 0);
+    bool found = lock >= 0 && es_is_locked(lock, ES_LOCK_COMPACTION);
+    es_close(&lock);
+    q.type_count = 0;
+    if (!found && esdb_open(a->db->path, ESDB_EXAMINE, &db, NULL) == 0)
+        (void)es_each_event(db, &q, note_tombstone, &found, NULL);
+    esdb_close(db);
+    return found;
+}
+
+/* Accuses nobody of what a scavenge may have done meanwhile, which never changes a root. */
 __attribute__((format(printf, 3, 4))) static void report(struct audit *a, enum result r, const char *format, ...) {
     static const char *const words[RESULTS] = {"ok", "note", "removal", "unverifiable", "tampered"};
     char text[2048];
@@ -64,8 +85,12 @@ __attribute__((format(printf, 3, 4))) static void report(struct audit *a, enum r
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    a->counts[r]++;
-    a->o->report(words[r], text, a->members.failed ? fmt_text(NULL) : es_buffer_text(&a->members));
+    if (r >= UNVERIFIABLE && a->counts[r] == 0 && !a->root_differs && (a->is_overtaken || was_overtaken(a))) {
+        a->is_overtaken = true;
+    } else {
+        a->counts[r]++;
+        a->o->report(words[r], text, a->members.failed ? fmt_text(NULL) : es_buffer_text(&a->members));
+    }
     a->members.len = 0;
 }
 
@@ -140,7 +165,13 @@ static void sift_archive(struct audit *a, const struct es_archive_entry *archive
         while (version < x[i].entry.version && a->ledger.tombstones &&
                es_tombstones_erased(a->ledger.tombstones, ES_ARCHIVE_STREAM(archive), version))
             version++;
-        if (is_own && version < x[i].entry.version)
+        if (!is_own || version >= x[i].entry.version)
+            continue;
+        if (es_archive_has_erased(&a->manifest, version))
+            report(a, UNVERIFIABLE,
+                   "%s: says that version %" PRIu64 " was erased, which only a newer copy of the store can confirm",
+                   archive->key, version);
+        else
             report(a, TAMPERED, "%s: lacks version %" PRIu64 ", which was not erased", archive->key, version);
     }
     if (i * sizeof *x < a->archived.len)
@@ -154,11 +185,14 @@ static int read_archives(struct audit *a) {
     for (size_t i = 0; rc == 0 && i < count; i++) {
         const size_t first = a->archived.len / sizeof(struct archived);
         enum es_archive_owner owner;
+        struct esdb_error why = {0};
         a->key = a->archives[i].key;
-        rc = es_archive_load_own(a->o->archives, a->key, take_archived, a, &a->manifest, &owner, a->err);
-        es_archive_manifest_release(&a->manifest);
+        rc = es_archive_load_own(a->o->archives, a->key, take_archived, a, &a->manifest, &owner, &why);
         if (rc == 0)
             sift_archive(a, &a->archives[i], first, owner == ES_ARCHIVE_OWN);
+        es_archive_manifest_release(&a->manifest);
+        a->is_overtaken |= rc == ESDB_ENOTFOUND; /* an erasure has given it another key */
+        rc = rc == ESDB_ENOTFOUND ? 0 : es_pass_on(a->err, rc, &why);
     }
     if (a->archived.len > 0)
         qsort(a->archived.at, a->archived.len / sizeof(struct archived), sizeof(struct archived), es_by_number);
@@ -371,20 +405,9 @@ static int run(struct audit *a) {
     return rc == 0 ? es_buffer_check(&a->members) : rc;
 }
 
-/* Returns whether a tombstone was appended, or a compaction is at work, of which the first walk knew nothing. */
-static bool was_overtaken(struct audit *a) {
-    struct esdb_query q = es_erasures_query(a->end);
-    int lock = es_openat(a->db->dir, "lock", O_RDONLY, 0);
-    const bool is_compacting = lock >= 0 && es_is_locked(lock, ES_LOCK_COMPACTION);
-    es_close(&lock);
-    q.type_count = 0;
-    a->sum = 0;
-    return is_compacting || (es_each_event(a->db, &q, add_to_sum, a, NULL) == 0 && a->sum != 0);
-}
-
 static int conclude(struct audit *a) {
     const char *path = a->db->path;
-    if (a->counts[TAMPERED] > 0 && !a->root_differs && was_overtaken(a))
+    if (a->counts[TAMPERED] == 0 && a->is_overtaken)
         return es_fail(a->err, ESDB_EUNAVAILABLE, "%s: events were removed meanwhile; try again, or verify a copy",
                        path);
     if (a->counts[TAMPERED] > 0)

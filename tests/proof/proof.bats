@@ -145,6 +145,29 @@ scavenge() { esdb-scavenge -q --no-require-snapshot "$@"; }
     assert_output --partial 's-0: versions 0..7 were archived, but are not in'
 }
 
+@test "an archive that knows a later erasure than the store is unverifiable, not tampered with" {
+    begin 30
+    scavenge --archive --keep 2 s-0
+    esdb-backup -q backup
+    esdb-scavenge -q --erase e3
+    run -9 verify -S backup --archive books/archive c1
+    assert_output --partial 's-0/0-7.archive: says that version 1 was erased'
+}
+
+@test "a scavenge that overtakes an audit causes no accusation" {
+    begin 30
+    cat >place <<'SH'
+#!/bin/sh
+[ "$1" = list ] || exit 4
+[ -n "$GONE" ] && echo "$GONE" || esdb-scavenge -q --no-require-snapshot --keep 1 s-0
+SH
+    chmod +x place
+    run -6 verify --archive "exec:$PWD/place" c1
+    refute_output --partial tampered
+    GONE=s-0/0-7.archive run -6 verify --archive "exec:$PWD/place" c1
+    verify c1
+}
+
 @test "a restore fails later checkpoints, and what a salvage has lost is unverifiable" {
     begin 30
     fill 33 900
