@@ -85,7 +85,8 @@ __attribute__((format(printf, 3, 4))) static void report(struct audit *a, enum r
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    if (r >= UNVERIFIABLE && a->counts[r] == 0 && !a->root_differs && (a->is_overtaken || was_overtaken(a))) {
+    const bool is_first_alarm = (r == TAMPERED || r == UNVERIFIABLE) && a->counts[r] == 0;
+    if (is_first_alarm && !a->root_differs && (a->is_overtaken || was_overtaken(a))) {
         a->is_overtaken = true;
     } else {
         a->counts[r]++;

@@ -119,7 +119,7 @@ static int check_keys(struct es_view *live, const struct key *k, const struct ke
 int es_indexes_check(esdb *db, struct esdb_error *err) {
     struct es_buffer keys = {0};
     struct es_horizon visible;
-    struct es_view v;
+    struct es_view v = {0};
     db->borrowers++;
     int rc = es_horizon(db, &visible, err);
     if (rc == 0)
