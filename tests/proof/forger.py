@@ -46,6 +46,7 @@ def alter_table(path, at, bits):
     table, block = bytearray(read(path)), at - at % 4096
     table[at] ^= bits
     table[block + 4088:block + 4096] = u64(checksum(table[block:block + 4088]))
+    os.chmod(path, 0o644)  # tables are read-only
     write(path, table)
 
 
