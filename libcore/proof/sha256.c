@@ -60,11 +60,16 @@ __attribute__((target("avx2"))) static void compress_avx2(words state[8], words 
 __attribute__((target("avx512vl"))) static void compress_avx512(words state[8], words w[64]) {
     compress(state, w);
 }
+
+/* glibc 2.36 computes CPU_FEATURE_ACTIVE(AVX512VL) with 1 << 31, which is undefined. */
+static bool has_avx512vl(void) {
+    return __x86_get_cpuid_feature_leaf(CPUID_INDEX_7)->active_array[cpuid_register_index_ebx] >> 31;
+}
 #endif
 
 static void compress_fastest(words state[8], words w[64]) {
 #ifdef CPU_FEATURE_ACTIVE
-    if (CPU_FEATURE_ACTIVE(AVX512VL))
+    if (has_avx512vl())
         compress_avx512(state, w);
     else if (CPU_FEATURE_ACTIVE(AVX2))
         compress_avx2(state, w);
