@@ -150,7 +150,8 @@ all: lib sqlite tools
 lib: $(STATIC_LIB) $(if $(findstring fuzzer,$(SANITIZE)),,$(BUILD)/libesdb.so) $(BUILD)/esdb.pc
 sqlite: $(BUILD)/esdb.so
 tools: $(TOOLS) $(LIBEXECS) $(BUILD)/libexec/esdb/esdb-rclone
-unit: $(UNIT_TESTS)
+UNIT_WANTED := $(UNIT_TESTS)
+unit: $(UNIT_WANTED)
 helpers: $(HELPERS) $(SHIMS) $(SIM)
 fuzzers: $(FUZZERS)
 lib sqlite tools unit helpers fuzzers:
@@ -311,7 +312,7 @@ SUBJOBS := -j$(shell nproc 2>/dev/null || echo 2)
 SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 
 DEPS := deps-build deps-test deps-interop deps-lint deps-bench deps-bench-peers deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-wheel deps-deb deps-packages deps-cross
-.PHONY: demo demo-cluster quick check interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-proof bench-decisions bench-programs bench-backup bench-cluster torture fuzz fuzz-build coverage fresh-machine format
+.PHONY: demo demo-cluster quick check check-build interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-proof bench-decisions bench-programs bench-backup bench-cluster torture fuzz fuzz-build coverage fresh-machine format
 .PHONY: start-order wheel deb dist image image-full check-packages check-cross install install-debug uninstall clean help $(DEPS)
 
 # Tests, benchmarks and demonstrations never read the configuration of the machine or of its user.
@@ -333,9 +334,12 @@ demo-cluster: deps-build
 	@scripts/demo-cluster.sh
 
 # TESTS="tests/append/append.bats tests/unit/base/test_json.c" runs some files only, FILTER=REGEX some tests; scripts/check has more.
-quick check: deps-build deps-test
-	+@$(SUBMAKE) all unit helpers
-	@TESTS='$(TESTS)' FILTER='$(FILTER)' QUICK=$(if $(filter quick,$@),1) scripts/check
+CHECK = TESTS='$(TESTS)' FILTER='$(FILTER)' scripts/check
+quick check: check-build
+	@QUICK=$(if $(filter quick,$@),1) $(CHECK)
+
+check-build: deps-build deps-test
+	+@programs=$$($(CHECK) --programs) && $(SUBMAKE) all helpers unit UNIT_WANTED="$$programs"
 
 # Against other implementations, which come from the npm registry, and through proxies. The answers that the tests
 # get are recorded, and tests/http/npm/run compares them with /openapi.json.
