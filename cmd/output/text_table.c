@@ -22,6 +22,7 @@ static struct {
     char end;
     unsigned terminal; /* its width in columns */
     bool is_begun;     /* the titles were printed, and the widths are fixed */
+    struct cell titles[CMD_TABLE_COLUMNS_MAX];
     struct cell rows[KEPT_ROWS][CMD_TABLE_COLUMNS_MAX];
     int row_count;
 } table;
@@ -120,15 +121,11 @@ static void print_row(struct cmd_out *out, const struct cell *cells) {
 }
 
 static void print_titles(struct cmd_out *out) {
-    struct cell titles[CMD_TABLE_COLUMNS_MAX];
-
-    for (int i = 0; i < table.count; i++)
-        titles[i] = make_cell(fmt_text(table.columns[i].title));
     cmd_out_color(out, CMD_DIM);
-    print_row(out, titles);
+    print_row(out, table.titles);
     cmd_out_color(out, CMD_PLAIN);
     for (int i = 0; i < table.count; i++)
-        free(titles[i].at);
+        free(table.titles[i].at);
 }
 
 /* Prints the rows that were held back. */
@@ -143,7 +140,7 @@ static void begin(struct cmd_out *out) {
             if (used > table.columns[i].width)
                 table.columns[i].width = used;
         }
-    if (table.columns[0].title)
+    if (table.titles[0].at)
         print_titles(out);
     for (int r = 0; r < table.row_count; r++) {
         print_row(out, table.rows[r]);
@@ -159,9 +156,12 @@ void cmd_table_row(struct cmd_out *out, const struct cmd_table_column *columns, 
 
     if (table.count == 0) {
         memcpy(table.columns, columns, (size_t)count * sizeof *columns);
-        for (int i = 0; i < count; i++)
-            if (columns[i].title && strlen(columns[i].title) > table.columns[i].width)
-                table.columns[i].width = (unsigned)strlen(columns[i].title);
+        for (int i = 0; columns[0].title && i < count; i++) {
+            table.titles[i] = make_cell(fmt_text(columns[i].title));
+            table.columns[i].title = NULL;
+            if (table.titles[i].len > table.columns[i].width)
+                table.columns[i].width = (unsigned)table.titles[i].len;
+        }
         table.count = count;
         table.end = end;
         table.terminal = out->width;

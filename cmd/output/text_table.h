@@ -17,7 +17,7 @@ struct cmd_table_column {
 };
 
 /* Prints a row, and the titles before the first one. There is one table per process. `columns` and `end`, which ends a
- * row, are those of the first row. */
+ * row, are those of the first row. All texts are copied. */
 void cmd_table_row(struct cmd_out *out, const struct cmd_table_column *columns, int count,
                    const struct esdb_text *texts, char end);
 

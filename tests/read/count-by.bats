@@ -67,7 +67,7 @@ END
 
 @test "a terminal gets a table of the groups" {
     sales
-    NO_COLOR=1 PAGER=cat run script -qec 'stty cols 80; esdb-read --all --count-by type --sum .data.total' /dev/null </dev/null
+    MALLOC_PERTURB_=85 NO_COLOR=1 PAGER=cat run script -qec 'stty cols 80; esdb-read --all --count-by type --sum .data.total' /dev/null </dev/null
     assert_line --index 0 --regexp '^count +sum +type'
     assert_line --index 1 --regexp '^ 1333 .* Paid'
 }
