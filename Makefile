@@ -3,7 +3,8 @@
 #   make            libesdb.a, libesdb.so, esdb.so, all tools   -> build/
 #   make demo       installs what is missing, builds, shows esdb at work on real input
 #   make quick      the most telling tests, in a minute
-#   make check      all tests; last line "N passed, N failed"
+#   make check      tests of every tool and subject, in about five minutes; last line "N passed, N failed"
+#   make check-all  all tests
 #   make help       every target and variable
 
 .DEFAULT_GOAL := all
@@ -312,11 +313,11 @@ SUBJOBS := -j$(shell nproc 2>/dev/null || echo 2)
 SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 
 DEPS := deps-build deps-test deps-interop deps-lint deps-bench deps-bench-peers deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-wheel deps-deb deps-packages deps-cross
-.PHONY: demo demo-cluster quick check check-build interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-proof bench-decisions bench-programs bench-backup bench-cluster torture fuzz fuzz-build coverage fresh-machine format
+.PHONY: demo demo-cluster quick check check-all soak check-build interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-proof bench-decisions bench-programs bench-backup bench-cluster torture fuzz fuzz-build coverage fresh-machine format
 .PHONY: start-order wheel deb dist image image-full check-packages check-cross install install-debug uninstall clean help $(DEPS)
 
 # Tests, benchmarks and demonstrations never read the configuration of the machine or of its user.
-ISOLATED := demo demo-cluster quick check interop lint torture coverage bench $(addprefix bench-,peers growth http ds links decisions programs backup cluster)
+ISOLATED := demo demo-cluster quick check check-all interop lint torture coverage bench $(addprefix bench-,peers growth http ds links decisions programs backup cluster)
 $(ISOLATED): export ESDB_CONFIG := /dev/null
 $(ISOLATED): export ESDB_CONFIG_SYSTEM := /nonexistent/esdb/config.yaml
 
@@ -334,9 +335,16 @@ demo-cluster: deps-build
 	@scripts/demo-cluster.sh
 
 # TESTS="tests/append/append.bats tests/unit/base/test_json.c" runs some files only, FILTER=REGEX some tests; scripts/check has more.
-CHECK = TESTS='$(TESTS)' FILTER='$(FILTER)' scripts/check
-quick check: check-build
-	@QUICK=$(if $(filter quick,$@),1) $(CHECK)
+CHECK = PART='$(PART)' TESTS='$(TESTS)' FILTER='$(FILTER)' scripts/check
+quick: PART = quick
+check: PART = $(if $(TESTS)$(FILTER)$(filter 1,$(ROOT)),all,basic)
+check-all: PART = all
+quick check check-all: check-build
+	@$(CHECK)
+
+# New seeds, all sanitizers and all torture rows: about an hour.
+soak:
+	@scripts/soak
 
 check-build: deps-build deps-test
 	+@programs=$$($(CHECK) --programs) && $(SUBMAKE) all helpers unit UNIT_WANTED="$$programs"
@@ -367,10 +375,10 @@ bench-cluster: deps-build deps-bench-cluster
 	+@$(SUBMAKE) all helpers
 	@tests/bench/cluster
 
-# BOUNDED=1: the part that continuous integration runs.
+# BOUNDED=1 makes each row shorter, and ROWS="backup archive" runs only some rows.
 torture: deps-build deps-test deps-torture
 	+@$(SUBMAKE) all helpers
-	@BOUNDED='$(BOUNDED)' tests/faults/run
+	@BOUNDED='$(BOUNDED)' tests/faults/run $(ROWS)
 
 # FUZZ_SECONDS each target (60), two at a time.
 fuzz: fuzz-build

@@ -321,4 +321,4 @@ if [ -n "${DEMO_DIR:-}" ]; then
 else
     say 'The demo files are removed; DEMO_DIR=some/where make demo keeps them.'
 fi
-say 'Next: make check runs all tests; README.md and docs/ describe the tools.'
+say 'Next: make check runs the tests; README.md and docs/ describe the tools.'

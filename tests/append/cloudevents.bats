@@ -71,9 +71,7 @@ EVENT
 }
 
 @test "random metadata round-trips" {
-    seed=${SEED:-${RUN_SEED:-$RANDOM}}
-    echo "SEED=$seed"
-    awk -v seed="$seed" 'BEGIN {
+    awk -v seed="$SEED" 'BEGIN {
         srand(seed)
         n = split("a b source type data correlation_id correlationid actor_id esdbmetadata x_y Z dataschema subject id", keys, " ")
         m = split("\"s\"|\"\"|1|-2147483648|2147483648|0.5|true|false|null|[]|{\"k\":1}|\"esdb:q\"|\"/p?q#r\"|\"a b\"|\"\\u0041\"|\"\\ud800\"|\"\\\\\\\"\"|\"\303\274\"|1e2|-0", values, "|")

@@ -278,7 +278,7 @@ spoil() {
 @test "--rejoin on a full disk leaves the store in place, and says what to do" {
     found a
     kill_node a
-    run env ASAN_OPTIONS=detect_leaks=0 timeout 30 strace -o /dev/null -e inject=pwrite64:error=ENOSPC \
+    run env ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 timeout 30 strace -o /dev/null -e inject=pwrite64:error=ENOSPC \
         esdb-raftd -c a.yaml --rejoin
     assert_failure 1
     assert_output --partial 'free space without deleting a store'
@@ -288,11 +288,11 @@ spoil() {
 @test "--bootstrap never makes a standalone store, which would acknowledge appends" {
     cluster_configure a b
     for when in 1 2 3; do
-        run -137 env ASAN_OPTIONS=detect_leaks=0 timeout 30 strace -o /dev/null -e 'trace=/^rename' \
+        run -137 env ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 timeout 30 strace -o /dev/null -e 'trace=/^rename' \
             -e "inject=/^rename:signal=KILL:when=$when" esdb-raftd -c a.yaml --bootstrap
         assert_file_not_exists a/store.yaml
     done
-    run -137 env ASAN_OPTIONS=detect_leaks=0 timeout 30 strace -o /dev/null -P "$(pwd -P)/a/raft/state" \
+    run -137 env ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 timeout 30 strace -o /dev/null -P "$(pwd -P)/a/raft/state" \
         -e 'inject=/^pwrite:signal=KILL' esdb-raftd -c a.yaml --bootstrap
     assert_file_contains a/store.yaml '^replicated: yes'
     start_node a --bootstrap

@@ -157,7 +157,7 @@ interrupt() {
     [ "$1" = rename ] || only=(-P "$(pwd -P)/a/raft/state")
     rm -rf a
     cp -a before a
-    run env ASAN_OPTIONS=detect_leaks=0 timeout 30 strace -o /dev/null "${only[@]}" -e "trace=/^$1" \
+    run env ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 timeout 30 strace -o /dev/null "${only[@]}" -e "trace=/^$1" \
         -e "inject=/^$1:signal=KILL:when=$2" esdb-raftd -c a.yaml --recover --without b,c
     assert_failure 137
 }

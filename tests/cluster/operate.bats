@@ -261,7 +261,7 @@ while True:
     strace -o /dev/null true || skip 'needs strace'
     cluster_configure a
     start_manager
-    NOTIFY_SOCKET=$PWD/manager ASAN_OPTIONS=detect_leaks=0 strace -D -o /dev/null -e trace=rt_sigaction \
+    NOTIFY_SOCKET=$PWD/manager ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 strace -D -o /dev/null -e trace=rt_sigaction \
         -e inject=rt_sigaction:delay_enter=100000 esdb-raftd -c a.yaml --bootstrap 2>a.log 3>&- 4>&- &
     node_pid[a]=$!
     wait_for 30 grep -q 'READY=1' told

@@ -245,7 +245,7 @@ rejoined_in() {
     move_to disk
     sed -i '/^peers:/,$d' b.yaml # it has only the address book of the old store
     until compgen -G 'disk/.damaged-*'; do # each run gets one entry further
-        run env ASAN_OPTIONS=detect_leaks=0 timeout 30 strace -o /dev/null -e trace=/^rename \
+        run env ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 timeout 30 strace -o /dev/null -e trace=/^rename \
             -e "inject=/^rename:signal=KILL:when=$((2 + ${#option[@]}))" esdb-raftd -c b.yaml "${option[@]}"
         assert_failure 137
         option=()

@@ -89,7 +89,6 @@ is_sound() {
 }
 
 @test "random damage: every event that esdb-read still shows is salvaged with its version, and nothing is invented" {
-    RANDOM=${SEED:-1}
     jq -c 'del(.position)' all.jsonl | sort >known
     for round in $(seq "${ROUNDS:-8}"); do
         cp -r shop "d$round"

@@ -97,7 +97,8 @@ def faults_of(words):
                 yield f"{call}:signal=KILL:when={n}", -9
 
 
-os.environ.update(ESDB_CRYPT_KEYS="w/k", ESDB_CRYPT_MASTER="w/master", ASAN_OPTIONS="detect_leaks=0:exitcode=99")
+os.environ.update(ESDB_CRYPT_KEYS="w/k", ESDB_CRYPT_MASTER="w/master")
+os.environ["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":detect_leaks=0:exitcode=99"
 with tempfile.TemporaryDirectory() as work:
     os.chdir(work)
     os.mkdir("w")

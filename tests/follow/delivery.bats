@@ -154,7 +154,7 @@ esdb-tail: try 'esdb-tail --help'"
 }
 
 @test "an event of 10 MiB, and binary data" {
-    { printf '{"stream_id":"s","event_type":"T","data_base64":"'; head -c 10000000 /dev/urandom | base64 -w0; echo '"}'; } |
+    { printf '{"stream_id":"s","event_type":"T","data_base64":"'; noise 10000000 | base64 -w0; echo '"}'; } |
         esdb-append -q
     printf '\0\1\377' | esdb-append -q --raw s --type B
     esdb-read --all >expected

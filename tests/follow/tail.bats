@@ -235,7 +235,7 @@ esdb-tail: try 'esdb-tail --help'"
 @test "--cursor-file: is synced before it is renamed, and a FIFO in its place is refused" {
     command -v strace >/dev/null || skip 'needs strace'
     events 3 s | esdb-append -q
-    ASAN_OPTIONS=detect_leaks=0 strace -f -o calls -e trace=fdatasync,rename,renameat,renameat2 esdb-tail s --until-end --cursor-file c
+    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 strace -f -o calls -e trace=fdatasync,rename,renameat,renameat2 esdb-tail s --until-end --cursor-file c
     assert_equal "$(grep -oE 'fdatasync|rename' calls | tail -n 2 | xargs)" 'fdatasync rename'
     for name in d e.tmp; do
         mkfifo $name

@@ -270,7 +270,7 @@ def make_fixed_streams(url):
 
 
 def main(url, count, *clients):
-    seed = os.environ.get("SEED") or os.environ.get("RUN_SEED") or random.randrange(1 << 31)
+    seed = os.environ.get("SEED", "1")
     print(f"SEED={seed}, libmicrohttpd {MHD.MHD_get_version().decode()}")
     tags = make_fixed_streams(url)
     with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:

@@ -9,7 +9,7 @@ free_port() {
     local number lock
     mkdir -p "${TMPDIR:-/tmp}/esdb-test-ports.$UID"
     while :; do
-        number=$((16000 + RANDOM % 16000))
+        number=$((16000 + SRANDOM % 16000))
         exec {lock}>"${TMPDIR:-/tmp}/esdb-test-ports.$UID/$number"
         if flock -n "$lock" && ! (exec 3<>"/dev/tcp/127.0.0.1/$number") 2>/dev/null; then
             break

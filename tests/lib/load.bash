@@ -46,11 +46,20 @@ unset PREFIX LIBDIR LIBEXECDIR DESTDIR
 # A sanitizer report must not look like one of esdb's own exit statuses.
 export ASAN_OPTIONS="exitcode=99:detect_leaks=1${ASAN_OPTIONS:+:$ASAN_OPTIONS}"
 export UBSAN_OPTIONS="halt_on_error=1:print_stacktrace=1:exitcode=99${UBSAN_OPTIONS:+:$UBSAN_OPTIONS}"
+export TSAN_OPTIONS="exitcode=99${TSAN_OPTIONS:+:$TSAN_OPTIONS}"
+# Under scripts/with-sanitizer-reports, a report's file is named after the test that started the process.
+if [ -n "${SANITIZER_REPORTS:-}" ]; then
+    _log_path=":log_path='$SANITIZER_REPORTS/test-${BATS_TEST_NUMBER:-0}'"
+    ASAN_OPTIONS+=$_log_path UBSAN_OPTIONS+=$_log_path TSAN_OPTIONS+=$_log_path
+fi
+# Whatever a test draws at random comes from this seed.
+export SEED=${SEED:-1}
 
 esdb_setup() {
     # bats notes the place of every command, for its reports. Leave out its own libraries earlier than it would.
     trap '[[ $BASH_SOURCE == "$BATS_ROOT"/lib* ]] || bats_debug_trap "$BASH_SOURCE"' DEBUG
     unset ESDB_STORE
+    RANDOM=$SEED
     cd "$BATS_TEST_TMPDIR" || return 1
 }
 
@@ -79,6 +88,11 @@ events() {
         for (i = first; i < first + n; i++)
             printf "{\"stream_id\":\"%s\",\"event_type\":\"%s\",\"data\":{\"n\":%d}}\n", s, i % 2 ? "Odd" : "Even", i
     }'
+}
+
+# noise N: prints N bytes that cannot be compressed. The same N and seed give the same bytes.
+noise() {
+    python3 -IS -c 'import random, sys; sys.stdout.buffer.write(random.Random(str(sys.argv)).randbytes(int(sys.argv[1])))' "$1" "$SEED"
 }
 
 # new_store [NAME [ARGUMENT…]]: creates a store and makes it the default one.

@@ -87,7 +87,7 @@ run_examples() {
     fixture
     while IFS= read -r command <&3; do
         case $command in
-        *'tail -F'* | *esdb-tail*) [[ $command == *--until-end* || $command == *--once* ]] || command="ASAN_OPTIONS=detect_leaks=0 timeout -k 10 2 bash -c $(printf %q "$command") || [ \$? = 124 ]" ;;
+        *'tail -F'* | *esdb-tail*) [[ $command == *--until-end* || $command == *--once* ]] || command="ASAN_OPTIONS=\$ASAN_OPTIONS:detect_leaks=0 timeout -k 10 2 bash -c $(printf %q "$command") || [ \$? = 124 ]" ;;
         esac
         run timeout 60 bash -c "set -o pipefail; $command" </dev/null
         [ "$status" -eq 0 ] || fail "$1: $command: status $status: $output"

@@ -28,6 +28,7 @@ finds() {
     done
 }
 
+# bats test_tags=quick
 @test "an instance with a hyphen is the store of that name" {
     mkdir -p my/shop # not a store
     finds my-shop srv/named

@@ -20,19 +20,18 @@ mapped() {
 }
 
 # bats test_tags=quick
-@test "the tests that the map and the durations name exist" {
+@test "the tests that the map and the lists name exist" {
     local pattern
     while read -r pattern; do
         compgen -G "$pattern" >/dev/null || fail "there is no $pattern"
-    done < <(mapped 2 | sed 's|^|tests/unit/|'; mapped 3 | sed 's|^|tests/|'; awk '!/^#/ { print $2 }' tests/durations)
+    done < <(mapped 2 | sed 's|^|tests/unit/|'; mapped 3 | sed 's|^|tests/|'; grep -h -v '^#' tests/lists/* | grep -o 'tests/[^ ]*')
 }
 
 # bats test_tags=quick
 @test "each subject has a quick test, and no quick test needs root" {
     local folder
     for folder in $(dirname tests/*/*.bats | sort -u); do
-        [[ $folder == tests/matrix || $folder == tests/packages ]] || grep -q -x '# bats test_tags=quick' "$folder"/*.bats ||
-            fail "$folder has no quick test"
+        grep -q -x '# bats test_tags=quick' "$folder"/*.bats || fail "$folder has no quick test"
     done
     run awk '
         tagged && !/^@test / { print FILENAME ":" FNR ": no test follows the tag" }
@@ -49,10 +48,7 @@ mapped() {
     SHARD=7/6 run -2 scripts/shard </dev/null
 }
 
-@test "the seed is that of the sources unless it is given, and decides the order" {
-    unset RUN_SEED
-    assert_regex "$(scripts/seed)" '^[1-9][0-9]*$'
-    assert_equal "$(scripts/seed)" "$(scripts/seed)"
+@test "the seed decides the order" {
     assert_equal "$(seq 20 | RUN_SEED=1 scripts/shuffle)" "$(seq 20 | RUN_SEED=1 scripts/shuffle)"
     assert_not_equal "$(seq 20 | RUN_SEED=1 scripts/shuffle)" "$(seq 20 | RUN_SEED=2 scripts/shuffle)"
 }

@@ -31,7 +31,7 @@ check() { esdb-proof check --signer "$(<did)" "$@"; }
 scavenge() { esdb-scavenge -q --no-require-snapshot "$@"; }
 
 @test "each kind of forgery is found, and honest operations raise no alarm" {
-    SEED=1 "$REPO/tests/proof/torture.py" 42 8
+    "$REPO/tests/proof/torture.py" 42 8
 }
 
 @test "an edit that esdb-verify misses is placed between two checkpoints, and is not signed" {

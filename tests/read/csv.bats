@@ -65,7 +65,7 @@ END
 }
 
 @test "random values are the same for Python's csv, and after --exact for esdb-append" {
-    run python3 "$BATS_TEST_DIRNAME/csv_round_trip.py" "${SEED:-${RUN_SEED:-$RANDOM}}"
+    run python3 "$BATS_TEST_DIRNAME/csv_round_trip.py" "$SEED"
     assert_success
 }
 

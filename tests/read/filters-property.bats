@@ -11,8 +11,7 @@ reference() {
 }
 
 @test "results of every filter equal a brute-force reference, on random stores with deletions and truncations" {
-    echo "# SEED=${SEED:-1}" >&3
-    reference --stores "${STORES:-1}" --queries 100 "${SEED:-1}"
+    reference --stores "${STORES:-1}" --queries 100 "$SEED"
     # All ways of finding events were tried.
     for way in 'path streams' 'path scan' 'path backward scan' 'path keys event_id' 'path keys event_type' 'path keys tags' \
         'path keys correlation_id' 'select native' 'select jq' 'status 4' 'status 8' 'esdb-tail'; do

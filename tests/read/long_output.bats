@@ -37,7 +37,7 @@ pausing() {
     [ "$(nproc)" -gt 1 ] || skip 'needs two processors'
     strace -o /dev/null true || skip 'needs strace'
     writers() { grep 'write(1,' calls | cut -d ' ' -f 1 | sort -u | wc -l; }
-    export ASAN_OPTIONS=detect_leaks=0
+    export ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0
     strace -f -o calls -e trace=write esdb-read s >file
     assert_equal "$(writers)" 2
     strace -f -o calls -e trace=write esdb-read s >file 2>&1

@@ -321,7 +321,7 @@ COMMANDS
 }
 
 @test "a large event is printed whole" {
-    head -c 12000000 /dev/urandom >big
+    noise 12000000 >big
     esdb-append -q --raw -t R s <big
     run cmp big <(esdb-read s --output data -0 | head -c 12000000)
     assert_success

@@ -5,11 +5,8 @@ load ../lib/load
 # Segments of 3 MiB, with large frames and small ones, escapes, members of the wrong type, and hidden events.
 setup() {
     esdb_setup
-    seed=${SEED:-${RUN_SEED:-$RANDOM}}
-    echo "SEED=$seed"
-    RANDOM=$seed
     new_store store --durability none --segment-size 3M 2>/dev/null
-    awk -v seed="$seed" 'BEGIN { srand(seed % 1000000); for (i = 0; i < 30000; i++) {
+    awk -v seed="$SEED" 'BEGIN { srand(seed % 1000000); for (i = 0; i < 30000; i++) {
         r = rand()
         note = r < 0.01 ? "\"a gate\"" : r < 0.02 ? "\"a g\\u0061te\"" : r < 0.0202 ? 7 : "\"a door\""
         printf "{\"stream_id\":\"s-%d\",\"event_type\":\"T%d\",", i % 50, i % 3
@@ -55,8 +52,9 @@ all_agree() {
 
 @test "threads change nothing on a damaged store" {
     for file in store/log/*.log; do
-        flip "$file" $(((RANDOM * 32768 + RANDOM) % 2000000))
-        flip "$file" $(((RANDOM * 32768 + RANDOM) % $(stat -c %s "$file")))
+        size=$(stat -c %s "$file")
+        flip "$file" $(((RANDOM * 32768 + RANDOM) % (size * 2 / 3)))
+        flip "$file" $(((RANDOM * 32768 + RANDOM) % size))
     done
     run -5 esdb-read --all --count --threads 8 --select '.data.note == "absent"'
     all_agree

@@ -43,7 +43,7 @@ balance() {
     run_split unless_it_hangs esdb-tail -S "$FRONT" --name n s --exec -- echo '{version}'
     assert_equal "$status $output" '6 '
     [[ ${stderr##*$'\n'} == "esdb-tail: $FRONT: requests do not reach the server that runs this tool; a load balancer must"* ]]
-    head -c 1010000 /dev/urandom >state
+    noise 1010000 >state
     esdb-snapshot -S "$FRONT" save s --raw --version 2 <state
     esdb-snapshot load s | cmp - state
 }

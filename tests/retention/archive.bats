@@ -646,7 +646,7 @@ SCRIPT
     scavenge --before-version 2 --all
     esdb-read --with-archive --all | jq -r 'select(.version>0).event_id' >ids
     mapfile -t options < <(sed 's/^/--erase=/' ids)
-    ASAN_OPTIONS=detect_leaks=0 strace -f -qq -e trace=execve -o calls esdb-scavenge -q "${options[@]}"
+    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 strace -f -qq -e trace=execve -o calls esdb-scavenge -q "${options[@]}"
     assert_equal "$(esdb-read --with-archive --all | versions)" '0 0 0 '
     [ "$(grep -c esdb-tar calls)" -le 12 ] # two an archive to read it, two to write it anew
     run_split esdb-scavenge -q "${options[0]}" --erase none
@@ -818,7 +818,7 @@ hostile_setup() {
     name=gzip && gzip <good.tar >bad/victim/0-9.archive && refused 'Unrecognized|not a tar'
     name=nothing && : >bad/victim/0-9.archive && refused 'Unrecognized|lacks|not a tar'
     name=zeros && head -c 100000 /dev/zero >bad/victim/0-9.archive && refused 'cannot be unpacked|not a tar'
-    name=random && head -c 100000 /dev/urandom >bad/victim/0-9.archive && refused 'cannot be unpacked|not a tar'
+    name=random && noise 100000 >bad/victim/0-9.archive && refused 'cannot be unpacked|not a tar'
     name='twice compressed' && zstd -q <good >bad/victim/0-9.archive && refused 'not a tar'
     name='huge window' && zstd -q --ultra --long=31 <good.tar >bad/victim/0-9.archive && refused 'cannot be unpacked|not a tar'
     size=$(stat -c %s good)

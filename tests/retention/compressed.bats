@@ -110,7 +110,7 @@ largest_packed() {
     events 10 a | esdb-append -q
     run esdb-scavenge --compress --json
     assert_equal "$(jq .compressed <<<"$output")" 0
-    head -c 900000 /dev/urandom | base64 -w 700 | jq -Rc '{event_type:"R",data_base64:.,data_content_type:"x/y"}' |
+    noise 900000 | base64 -w 700 | jq -Rc '{event_type:"R",data_base64:.,data_content_type:"x/y"}' |
         jq -c '.data_base64 |= .[0:700]' | esdb-append -q --batch 20 r
     sha256sum store/log/*.log >sums
     esdb-read --all >want

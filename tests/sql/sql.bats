@@ -50,16 +50,15 @@ mailer|{"streams":["a"]}|0|0|3|0
 }
 
 @test "random statements give the same rows as on ordinary tables" {
-    local seed=${SEED:-${RUN_SEED:-$RANDOM}} option
-    echo "SEED=$seed"
+    local option
     new_store s --segment-size 64K
-    /usr/bin/python3 "$REPO/tests/sql/conditions.py" events "$seed" | esdb-append -q --preserve --batch 7
+    /usr/bin/python3 "$REPO/tests/sql/conditions.py" events "$SEED" | esdb-append -q --preserve --batch 7
     esdb-stream delete ab
     esdb-scavenge -q --erase id-40 --erase id-41
     esdb-stream list >streams.jsonl
     for option in '' system erasures; do
         esdb-read --all ${option:+--$option} >events.jsonl
-        "$WITH_EXTENSION" /usr/bin/python3 "$REPO/tests/sql/conditions.py" compare "$seed$option" s "${STATEMENTS:-500}" "$option"
+        "$WITH_EXTENSION" /usr/bin/python3 "$REPO/tests/sql/conditions.py" compare "$SEED$option" s "${STATEMENTS:-500}" "$option"
     done
 }
 

@@ -259,6 +259,7 @@ frame_at() {
     events 500 s | esdb-append -q --batch 50
     python3 - many/log/0000000000000001.log many/log/0000000000000001.idx many/log/*.live many/head <<'PY'
 import os, random, sys
+random.seed(os.environ["SEED"])
 for path in filter(os.path.exists, sys.argv[1:]):
     good = open(path, "rb").read()
     for n in range(8):

@@ -108,7 +108,7 @@ loaded() {
 @test "snapshots of a fresh store: the second reader and esdb-snapshot find the same, at every position" {
     new_store
     events 9 'näme *' | esdb-append -q
-    { printf "\0"; head -c 1999 /dev/urandom; } | esdb-snapshot save -q --version 1 'näme *'
+    { printf "\0"; noise 1999; } | esdb-snapshot save -q --version 1 'näme *'
     head -c 700000 /dev/zero | esdb-snapshot save -q --version 2 -m 'ke"y=ä' 'näme *'
     seq 2000 | jq -sc '{list: .}' | esdb-snapshot save -q --version 3 'näme *'
     echo '[1.50, "\ud800"]' | esdb-snapshot save -q --version 4 'näme *'
@@ -287,7 +287,7 @@ same() {
     new_store store --segment-size 128K
     local n
     for n in 0 1 2 3 4 7 8 9 15 16 17 31 32 33 64 127 128 129 130 160 239 240 241 255 256 1023 1024 1025 4096 66000 300000; do
-        { printf '\377'; head -c "$n" /dev/urandom; } | esdb-append -q --raw -t Blob "blob-$n"
+        { printf '\377'; noise "$n"; } | esdb-append -q --raw -t Blob "blob-$n"
     done
     same 31
 }

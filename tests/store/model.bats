@@ -10,7 +10,7 @@ check() {
 }
 
 @test "answers about random histories of a store equal those of a model" {
-    check --stores "${STORES:-12}" "${SEED:-1}"
+    check --stores "${STORES:-12}" "$SEED"
     assert_success
     assert_line --partial 'all answers are right'
 }

@@ -390,10 +390,8 @@ now_us() {
 }
 
 @test "visible events of a random store match the independent decoder" {
-    seed=${SEED:-${RUN_SEED:-$RANDOM}}
-    echo "SEED=$seed"
     new_store random --segment-size 64K
-    awk -v seed="$seed" 'BEGIN {
+    awk -v seed="$SEED" 'BEGIN {
         srand(seed)
         for (i = 0; i < 120; i++) {
             s = "s-" int(rand() * 8); r = rand()

@@ -143,7 +143,7 @@ esdb-snapshot: try 'esdb-snapshot --help'"
 }
 
 @test "arbitrary bytes are kept exactly, and compressed when that helps" {
-    head -c 100000 /dev/urandom >random
+    noise 100000 >random
     yes 'all work and no play' | head -c 1000000 >dull
     esdb-snapshot save -q --version 1 orders-1 <random
     esdb-snapshot save -q --version 2 orders-1 <dull
@@ -184,7 +184,8 @@ esdb-snapshot: try 'esdb-snapshot --help'"
     run_split bash -c 'head -c 100000000 /dev/zero | esdb-snapshot save --version 1 orders-1'
     assert_message 8 'esdb-snapshot: the state is larger than 64 MiB: nothing was saved'
     # The first byte tells bytes from JSON.
-    run_split bash -c '{ printf "\\0"; head -c 19999999 /dev/urandom; } | esdb-snapshot save --version 1 orders-1'
+    noise 19999999 >incompressible
+    run_split bash -c '{ printf "\\0"; cat incompressible; } | esdb-snapshot save --version 1 orders-1'
     assert_equal "$status" 8
     assert_equal "$output" ''
     [[ $stderr =~ ^'esdb-snapshot: orders-1: the state has 20000000 bytes, '[0-9]+' compressed; the maximum for an event is 16 MiB'$ ]]

@@ -183,7 +183,7 @@ names() {
     seq 1 20000 | awk '{printf "{\"stream_id\":\"z-%d\",\"event_type\":\"T\"}\n", $1}' | esdb-append -q
     esdb-stream list >pipe &
     reader=$!
-    run timeout 5 head -n 1 pipe
+    run unless_it_hangs head -n 1 pipe
     assert_output --partial 'a*b'
     wait "$reader" || true
 }

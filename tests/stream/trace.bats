@@ -579,11 +579,9 @@ esdb-trace: try 'esdb-trace --help'"
 }
 
 @test "random graphs: every answer is that of a brute-force reference" {
-    seed=${SEED:-${RUN_SEED:-$RANDOM$RANDOM}}
-    echo "# SEED=$seed" >&3
     for round in 1 2 3 4; do
         new_store "random-$round" --segment-size 64K
-        run timeout 300 python3 "$REPO/tests/lib/trace_reference.py" "$((seed + round))"
+        run timeout 300 python3 "$REPO/tests/lib/trace_reference.py" "$((SEED + round))"
         assert_success
     done
 }

@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
-#include <time.h>
 #include <unistd.h>
 
 /* NULL if it is unset or empty. */
@@ -15,8 +14,8 @@ static const char *setting(const char *name) {
 }
 
 uint64_t test_choose_seed(void) {
-    const char *text = setting("SEED") ? setting("SEED") : setting("RUN_SEED");
-    uint64_t seed = text ? strtoull(text, NULL, 10) : (uint64_t)time(NULL) * 2654435761u + (uint64_t)getpid();
+    const char *text = setting("SEED");
+    uint64_t seed = text ? strtoull(text, NULL, 10) : 1;
 
     printf("SEED=%" PRIu64 "\n", seed);
     fflush(stdout);

@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-/* The seed of a program's random tests, which it also prints: $SEED, or else $RUN_SEED, or else one by chance. */
+/* The seed of a program's random tests, which it also prints: $SEED, or else 1. */
 uint64_t test_choose_seed(void);
 
 /* True in "make quick". */

@@ -1,5 +1,5 @@
 /* Compares native predicates with libjq, which is linked into this test only, on random expressions and events.
- * SEED=N sets the seed and SEED=random picks one; PAIRS=N sets the number of comparisons. */
+ * SEED=N sets the seed; PAIRS=N sets the number of comparisons. */
 #include <jq.h>
 #include <jv.h>
 
@@ -8,7 +8,6 @@
 
 #include "libcore/filter/predicate.h"
 
-#define DEFAULT_SEED "20261123"
 #define DEFAULT_PAIRS 120000u
 #define EXPRESSIONS 25 /* compiled into one program: libjq takes 17 ms for any */
 #define EVENTS 40
@@ -442,12 +441,7 @@ int main(void) {
         cmocka_unit_test(every_two_values_are_compared_as_in_libjq),
         cmocka_unit_test(mistakes_are_those_of_libjq),
     };
-    const char *seed = getenv("SEED");
 
-    if (!seed)
-        setenv("SEED", DEFAULT_SEED, 1);
-    else if (strcmp(seed, "random") == 0)
-        unsetenv("SEED");
     test_seed();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

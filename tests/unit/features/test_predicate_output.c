@@ -1,5 +1,5 @@
 /* Compares the outputs of native programs with those of libjq, byte for byte, on random programs and events.
- * SEED=N sets the seed and SEED=random picks one; PAIRS=N sets the number of comparisons. */
+ * SEED=N sets the seed; PAIRS=N sets the number of comparisons. */
 #include <jq.h>
 #include <jv.h>
 
@@ -10,7 +10,6 @@
 #include "libcore/base/event_json.h"
 #include "libcore/filter/predicate.h"
 
-#define DEFAULT_SEED "20261226"
 #define DEFAULT_PAIRS 24000u
 #define PROGRAMS 50 /* compiled into one: libjq takes long for any */
 #define EVENTS 80
@@ -399,12 +398,7 @@ int main(void) {
         cmocka_unit_test(outputs_stay_in_their_room),
         cmocka_unit_test(mistakes_are_those_of_libjq),
     };
-    const char *seed = getenv("SEED");
 
-    if (!seed)
-        setenv("SEED", DEFAULT_SEED, 1);
-    else if (strcmp(seed, "random") == 0)
-        unsetenv("SEED");
     test_seed();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
