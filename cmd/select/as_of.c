@@ -138,6 +138,8 @@ int cmd_check_streams(esdb *db, const struct esdb_query *q, const char *text) {
             else
                 cmd_message("%s", err.text);
             suggest(name);
+            if (name.len < q->streams[i].len)
+                cmd_message("a backslash escapes the next character; if it is part of the name, use --literal");
             status = ES_EXIT_NOT_FOUND;
         } else if (rc != 0 && status == 0) {
             status = cmd_report(rc, &err);

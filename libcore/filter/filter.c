@@ -50,14 +50,26 @@ static int copy_where(struct es_filter *f, const struct esdb_query *q) {
     return 0;
 }
 
+static int add_type(struct es_filter *f, struct esdb_text type, bool as_is) {
+    int rc = es_pattern_init(&f->types[f->type_count], type, as_is);
+    if (rc == 0)
+        f->type_count++;
+    return rc;
+}
+
+/* Every type selects itself. As a pattern, a type with a backslash does not match its own spelling, so it is also added as a name. */
 static int copy_types(struct es_filter *f, const struct esdb_query *q) {
-    f->types = calloc(q->type_count + 1, sizeof *f->types);
+    f->types = calloc(2 * q->type_count + 1, sizeof *f->types);
     if (!f->types)
         return -ENOMEM;
-    for (; f->type_count < q->type_count; f->type_count++)
-        if (es_pattern_init(&f->types[f->type_count], q->types[f->type_count], false) < 0)
-            return -ENOMEM;
-    return 0;
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < q->type_count; i++) {
+        struct esdb_text type = q->types[i];
+        rc = add_type(f, type, false);
+        if (rc == 0 && type.len > 0 && memchr(type.at, '\\', type.len))
+            rc = add_type(f, type, true);
+    }
+    return rc;
 }
 
 static int compile_select(struct es_filter *f, struct esdb_text program, struct esdb_error *err) {
