@@ -28,7 +28,8 @@ one() { for type in "$@"; do printf '{"event_type":"%s"}\n' "$type"; done; }
     assert_line --index 0 --regexp '^\{"event_id":"[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}"\}$'
     refute_line --index 1 "${lines[0]}"
     for t in $(esdb-read s | jq .epoch_us); do
-        [ "$t" -ge "$before" ] && [ "$t" -le "$after" ]
+        assert [ "$t" -ge "$before" ]
+        assert [ "$t" -le "$after" ]
     done
 }
 
@@ -500,7 +501,7 @@ import() {
     awk '{ printf "{\"specversion\":\"1.0\",\"id\":\"%d\",\"source\":\"/x\",\"type\":\"T\",\"subject\":\"cloudevents\",\"data\":%d}\n", NR, NR }' in >cloudevents
     local form killed=0
     for form in json one-line lines cloudevents; do
-        [ "$form" = one-line ] && sed -i 's/"json"/"one-line"/' in
+        if [ "$form" = one-line ]; then sed -i 's/"json"/"one-line"/' in; fi
         for _ in 1 2 3 4 5 6; do
             import "$form" "0.$((RANDOM % 3))$((RANDOM % 10))" || killed=$((killed + 1))
         done
@@ -513,7 +514,8 @@ import() {
     assert_output ''
     run diff <(esdb-read lines --output data) in
     assert_output ''
-    assert_equal "$(esdb-read cloudevents --output data | awk '$1 != NR' | lines_of)" 0
+    esdb-read cloudevents --output data >numbers
+    assert_prints_nothing awk '$1 != NR' numbers
     esdb-verify
 }
 

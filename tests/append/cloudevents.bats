@@ -85,7 +85,7 @@ EVENT
     }' | esdb-append -q
     esdb-read --all --output cloudevents >out
     esdb-append -q -S copy --preserve <out
-    run same copy
+    run -0 same copy
     assert_output ''
     assert_equal "$(jq -c 'select(.source | test("^[!-~]+$") | not)' out)" ''
 }
@@ -221,7 +221,7 @@ esdb-read: try 'esdb-read --help'"
     varied | esdb-append -q --preserve
     { events 300 a; events 300 b; } | esdb-append -q --batch 7
     esdb-read --all --output json | esdb-append -q -S copy --preserve
-    run same copy
+    run -0 same copy
     assert_output ''
     run esdb-verify -S copy
     assert_success
@@ -234,7 +234,7 @@ esdb-read: try 'esdb-read --help'"
     assert_equal "$(esdb-read --all --count)" 6
     assert_equal "$(esdb-read --all --system --count)" 7
     esdb-read --all --system | esdb-append -q -S copy --preserve --system
-    run same copy
+    run -0 same copy
     assert_output ''
     esdb-init plain
     run_split bash -c 'esdb-read --all --system | esdb-append -q -S plain --preserve'

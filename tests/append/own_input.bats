@@ -149,7 +149,8 @@ esdb-append: [0-9]+ events written, up to line ([0-9]+); continue with line"
         assert_equal "$(esdb-read "cut-${tool%% *}" --count)" "${BASH_REMATCH[1]}"
     done
     gzip -c <in | esdb-append -q --raw -t A raw
-    assert_equal "$(esdb-read raw --output data | head -c -1 | gunzip | cmp - in)" ''
+    esdb-read raw --output data >packed
+    head -c -1 packed | gunzip | cmp - in
 }
 
 @test "a writer that waits for its receipt gets it before the linger time" {

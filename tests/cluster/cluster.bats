@@ -597,7 +597,8 @@ sealed() {
 @test "appends of many clients share frames, and each receipt names its own events" {
     cluster_start a b
     local i refused pids=() nodes=(a b)
-    esdb-append -q -S a -t T --no-data gone && esdb-stream delete -S a --hard --confirm=gone gone
+    esdb-append -q -S a -t T --no-data gone
+    esdb-stream delete -S a --hard --confirm=gone gone
     for i in {1..20}; do esdb-append -S a --timeout 30s -t T --no-data gone 2>/dev/null || echo $?; done >statuses &
     refused=$!
     for i in {1..12}; do

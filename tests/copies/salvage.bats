@@ -107,7 +107,10 @@ is_sound() {
         esdb-read -S "r$round" --all | jq -c 'del(.position)' | sort >saved
         assert_equal "$(comm -13 known saved)" ''
         [ "$status" = 9 ] || cmp known saved
-        assert_equal "$( (esdb-read -S "d$round" --all 2>/dev/null || true) | jq -c 'del(.position)' | sort | comm -23 - saved)" ''
+        run_split esdb-read -S "d$round" --all
+        assert_regex "$status" '^[025]$'
+        jq -c 'del(.position)' <<<"$output" | sort >readable
+        assert_prints_nothing comm -23 readable saved
         esdb-verify "r$round"
     done
 }

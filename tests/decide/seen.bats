@@ -41,8 +41,10 @@ decides() {
 }
 
 @test "each of several conditions counts, in one file or in several" {
-    see a && mv seen a.seen
-    see b && jq . seen >b.seen
+    see a
+    mv seen a.seen
+    see b
+    jq . seen >b.seen
     cat a.seen b.seen >both
     decides 0 both
     add b T
@@ -54,8 +56,10 @@ decides() {
 
 @test "filters that are not recorded cause more conflicts, never fewer" {
     add s A
-    see s -v -t A && mv seen inverted
-    see s --select '.data.n > 1' --to 0 -n 1 && mv seen narrowed
+    see s -v -t A
+    mv seen inverted
+    see s --select '.data.n > 1' --to 0 -n 1
+    mv seen narrowed
     add s B
     decides 3 inverted
     decides 3 narrowed
@@ -68,10 +72,14 @@ decides() {
 @test "an old condition is checked in closed segments, by name, by key and by scanning" {
     local name
     for name in named tagged typed pattern; do add "$name-1" Old --tag old; done
-    see named-1 && mv seen named
-    see --all --tag new && mv seen tagged
-    see --all -t New && mv seen typed
-    see --regex '^pattern-' && mv seen pattern
+    see named-1
+    mv seen named
+    see --all --tag new
+    mv seen tagged
+    see --all -t New
+    mv seen typed
+    see --regex '^pattern-'
+    mv seen pattern
     events 1500 filler | esdb-append -q --batch 200
     for name in named tagged typed pattern; do decides 0 "$name"; done
     add named-1 T
@@ -92,7 +100,8 @@ decides() {
     add other A
     for change in 'esdb-stream delete s' 'esdb-stream undelete s' 'esdb-stream truncate --before 1 s' \
         'esdb-scavenge --erase second'; do
-        see other && mv seen other.seen
+        see other
+        mv seen other.seen
         see s -t A
         $change >/dev/null
         decides 3
@@ -133,7 +142,8 @@ decides() {
 
 @test "a condition of another store or history is refused" {
     add s A
-    see s && mv seen early
+    see s
+    mv seen early
     esdb-backup -q backup
     add s B
     see s

@@ -52,9 +52,11 @@ follow_during() {
     copy_everywhere
     park alert --system '$parked:m' '$snapshot:a' '$fold:p'
     esdb-stream delete --hard --confirm a a
-    assert_equal "$(esdb-read --all --system | grep -c secret-a.1)" 0
-    assert_equal "$(esdb-read --system '$parked:m' '$snapshot:a' '$fold:p' '$parked:alert' | grep -c secret-a.1)" 0
-    assert_equal "$(esdb-sub parked list alert)" ''
+    run -0 esdb-read --all --system
+    refute_output --partial secret-a.1
+    run -0 esdb-read --system '$parked:m' '$snapshot:a' '$fold:p' '$parked:alert'
+    refute_output --partial secret-a.1
+    assert_prints_nothing esdb-sub parked list alert
 }
 
 @test "copies of copies go with the event, and no others" {
@@ -93,7 +95,8 @@ hold_during() {
     put b b.1
     put a a.2
     esdb-tail --name m a b --once --park stream --retries 0 --exec -- sh -c \
-        'case $ESDB_EVENT_ID in a.1) exit 1 ;; b.1) '"$1"' >&2 ;; *) echo $ESDB_EVENT_ID ;; esac' 2>/dev/null || true
+        'case $ESDB_EVENT_ID in a.1) exit 1 ;; b.1) '"$1"' >&2 ;; *) echo $ESDB_EVENT_ID ;; esac' 2>/dev/null ||
+        [ $? -eq 123 ] # an event was parked
 }
 
 @test "--park stream: dropping the only parked event frees its stream" {
@@ -105,7 +108,7 @@ hold_during() {
 }
 
 @test "--park stream: erasing another event does not" {
-    assert_equal "$(hold_during 'esdb-scavenge -q --erase first.1')" ''
+    assert_prints_nothing hold_during 'esdb-scavenge -q --erase first.1'
 }
 
 @test "waiting events that retention removes together get one warning" {

@@ -112,7 +112,8 @@ close_stream() {
 @test "a partition does not miss the name of a stream of another one" {
     part() { esdb-tail --name model --erasures 'person-*' --once --partition "$1/2"; }
     for k in 1 2; do
-        [ -z "$(part "$k")" ] || own=$k
+        part "$k" >delivered
+        [ ! -s delivered ] || own=$k
     done
     close_stream
     part "$own"

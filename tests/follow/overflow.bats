@@ -189,7 +189,8 @@ slow_member() {
         wait "$reader"
         assert_equal "$(of_group .delivered)" "$(lines_of out)"
         [ "$(lines_of out)" -lt 2500 ]
-        assert_equal "$({ dropped_of_parts; jq .position out; } | sort -n | uniq -d | wc -l)" 0
+        { dropped_of_parts; jq .position out; } >accounted
+        assert_equal "$(sort -n accounted | uniq -d)" ''
         assert_equal "$({ dropped_of_parts; jq .position out; } | sort -n | uniq | wc -l)" 3000
         [ "$(of_group .warned)" -ge 1 ]
         grep -q 'dropped: more than 5 waited' errors

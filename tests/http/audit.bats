@@ -255,7 +255,9 @@ steady() {
     TOKEN='' expect 200 GET /metrics
     grep -qx 'esdb_subscription_lag_events{subscription="mailer"} 1' body
     grep -qx 'esdb_subscriptions_measured 1' body
-    assert_equal "$(comm -23 <({ esdb-stat --prometheus && esdb-stat --memory --prometheus; } | steady) <(steady <body))" ''
+    esdb-stat --prometheus >printed
+    esdb-stat --memory --prometheus >>printed
+    assert_prints_nothing comm -23 <(steady <printed) <(steady <body)
     assert_equal "$(grep '^# TYPE' body | sort | uniq -d)" ''
     TOKEN=$(esdb-token issue --key admin.key --allow store/read=store --allow subscription/read=other)
     expect 200 GET /metrics

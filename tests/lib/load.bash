@@ -25,6 +25,7 @@ _esdb_load_library() {
 _esdb_load_library bats-support
 _esdb_load_library bats-assert
 _esdb_load_library bats-file
+source "${BASH_SOURCE[0]%/*}/assertions.bash"
 
 # The top of the source tree, and the build directory of the variant under test (absolute).
 REPO=${BATS_TEST_DIRNAME%/*}

@@ -179,7 +179,7 @@ reasons() {
     esdb-link create l s --jq .
     esdb-link run --once
     esdb-link delete l
-    assert_equal "$(esdb-link list)" ''
+    assert_prints_nothing esdb-link list
     assert_equal "$(copies l)" '0 1'
     run -4 esdb-link delete l
     run -3 esdb-link create l s --jq .
@@ -217,7 +217,8 @@ reasons() {
     flip "$log" "$(grep -abo HERE "$log" | cut -d : -f 1)"
     run -5 esdb-link run --once
     assert_output --regexp '^esdb-link: l: '
-    assert_equal "$(copies l)" ''
+    run_split -4 esdb-read '$link:l'
+    assert_output ''
     assert_equal "$(copies later)" 7
 }
 

@@ -35,7 +35,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(positions --regex '^order-[12]$')" '0 1 2 4 7'
     assert_equal "$(positions --regex 'r-1$' '^c.*2')" '0 2 3 6 7'
     assert_equal "$(positions --regex 'order-1')" '0 2 5 7'
-    assert_equal "$(positions --regex '^nothing$')" ''
+    assert_prints_nothing positions --regex '^nothing$'
     run_split esdb-read --regex '('
     assert_equal "$status" 2
     assert_regex "$stderr" '\('
@@ -61,15 +61,18 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
 
 @test "a pattern does not match across a trailing newline" {
     esdb-append -q a <<<'{"event_type":"T","event_id":"i","metadata":{"k":"v\n","tags":["t\n"]},"data":{"s":"v\n"}}'
-    for newline in a '?' '*a'; do
-        run_split esdb-read "$newline"$'\n'
-        assert_equal "$output" ''
-        run_split esdb-stream list "$newline"$'\n'
-        assert_equal "$output" ''
-    done
-    assert_equal "$(positions --regex $'^a\n$')$(positions a -t $'T\n')$(positions a -t $'?\n')$(positions --id $'i\n')" ''
-    assert_equal "$(positions a --where k=v)$(positions a --tag t)" ''
-    assert_equal "$(positions a --match '{"data":{"s":"v"}}')$(positions a --select '.data.s == "v"')" ''
+    run_split -4 esdb-read $'a\n'
+    assert_output ''
+    for pattern in '?' '*a'; do assert_prints_nothing esdb-read "$pattern"$'\n'; done
+    for pattern in a '?' '*a'; do assert_prints_nothing esdb-stream list "$pattern"$'\n'; done
+    assert_prints_nothing positions --regex $'^a\n$'
+    assert_prints_nothing positions a -t $'T\n'
+    assert_prints_nothing positions a -t $'?\n'
+    assert_prints_nothing positions --id $'i\n'
+    assert_prints_nothing positions a --where k=v
+    assert_prints_nothing positions a --tag t
+    assert_prints_nothing positions a --match '{"data":{"s":"v"}}'
+    assert_prints_nothing positions a --select '.data.s == "v"'
     assert_equal "$(positions a --where k=$'v\n' --tag $'t\n' --match '{"data":{"s":"v\n"}}')" '0'
     for field in stream_id event_type event_id; do
         run_split esdb-append -q <<<"$(jq -c --arg f "$field" '{stream_id:"s",event_type:"T"} | .[$f] = "a\n"' <<<null)"
@@ -113,8 +116,8 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(positions --all --where gone=null)" '3'
     assert_equal "$(positions --all --where shop=no=rth)" '5'
     assert_equal "$(positions --all --where shop=north --where n=7)" '0'
-    assert_equal "$(positions --all --where shop=north --where n=8)" ''
-    assert_equal "$(positions --all --where absent=null)" ''
+    assert_prints_nothing positions --all --where shop=north --where n=8
+    assert_prints_nothing positions --all --where absent=null
 }
 
 @test "--tag: any of them, --all-tags: all of them" {
@@ -122,7 +125,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(positions --all --tag new)" '0 5'
     assert_equal "$(positions --all --tag new --tag web)" '0 1 5'
     assert_equal "$(positions --all --tag new --tag web --all-tags)" '0'
-    assert_equal "$(positions --all --tag ne)" ''
+    assert_prints_nothing positions --all --tag ne
 }
 
 @test "--id: in the whole store, in a stream, several" {
@@ -130,7 +133,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(positions --id e3)" '3'
     assert_equal "$(positions --id e5 --id e1 --id nowhere)" '1 5'
     assert_equal "$(positions order-1 --id e1 --id e2)" '2'
-    assert_equal "$(positions --id nowhere)" ''
+    assert_prints_nothing positions --id nowhere
     run esdb-read --id nowhere --exit-status
     assert_failure 4
 }

@@ -32,7 +32,8 @@ END
     assert_line --index 1 --partial '{"by":"a\u001b[31mnn"}'
     run python3 -c 'import sys, unicodedata
 for line in sys.stdin: print(sum(2 if unicodedata.east_asian_width(c) == "W" else 1 for c in line.rstrip("\n")))' <<<"${lines[0]}"
-    assert [ "$output" -ge 89 ] && assert [ "$output" -le 90 ]
+    assert [ "$output" -ge 89 ]
+    assert [ "$output" -le 90 ]
     run at_terminal 80 'esdb-tail --all --until-end'
     assert_line --index 0 --partial '0  2023-11-15 03:43:20  order-1 '
 }

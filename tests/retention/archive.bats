@@ -483,7 +483,7 @@ SCRIPT
     nothing_half
     # all of an archive
     esdb-archive read a | jq -r .event_id | while read -r id; do esdb-scavenge -q --erase "$id" || exit 1; done
-    assert_equal "$(keys)" ''
+    assert_prints_nothing keys
 }
 
 @test "an archive with a gap is restored with a gap" {
@@ -576,7 +576,8 @@ SCRIPT
     wait
     esdb-archive restore -q --new-times --into b "$(keys)"
     assert_equal "$(esdb-read b | versions)" '8 9 10 11 '
-    assert_equal "$(esdb-read 'b*' | jq -r .event_id | sort -u | comm -12 - <(head -n 8 ids | sort))" ''
+    esdb-read 'b*' >left
+    assert_prints_nothing comm -12 <(jq -r .event_id left | sort -u) <(head -n 8 ids | sort)
 }
 
 @test "erasing an event that is only archived is recorded in the store, so that no copy restores it" {
@@ -733,7 +734,7 @@ SCRIPT
     assert_equal "$(esdb-read --all --system | grep -c '"event_type":"$archive-place"')" 1
     # the store's own folder is looked at in any case
     esdb-scavenge -q --archive=away --erase "$(esdb-archive read a | jq -r .event_id)"
-    assert_equal "$(keys)" ''
+    assert_prints_nothing keys
     run -4 esdb-scavenge -q --archive=store/archive --erase "$(esdb-archive read --archive away a | head -n 1 | jq -r .event_id)"
     assert_output --partial 'not examined: archives in'
     run_split esdb-scavenge -q --archive=away --erase "$(esdb-archive read --archive away a | head -n 1 | jq -r .event_id)"
@@ -777,7 +778,8 @@ refused() {
         [ "${#stderr_lines[@]}" -eq 1 ] || { echo "$name: $stderr"; return 1; }
     done
     run_split esdb-archive read victim --archive bad -S clean
-    [ "$status" -eq 5 ] && [ "$output" = '' ]
+    assert [ "$status" -eq 5 ]
+    assert [ "$output" = '' ]
 }
 
 nothing_is_written() {

@@ -81,7 +81,7 @@ system() {
     assert_equal "$(versions a)" '3 4 5 '
     assert_equal "$(versions b)" '0 1 '
     scavenge --keep 0 b
-    assert_equal "$(versions b)" ''
+    assert_prints_nothing versions b
 }
 
 @test "combined, the stricter protection wins" {
@@ -98,7 +98,7 @@ system() {
     fill 20 a b
     cp -r store before
     scavenge --before-version 1000 a
-    assert_equal "$(versions a)" ''
+    assert_prints_nothing versions a
     assert_equal "$(esdb-stream version a)" 19
     assert_equal "$(esdb-stream info a | jq -c '[.count,.first_version,.last_version]')" '[0,20,19]'
     run esdb-stream exists a
@@ -426,7 +426,7 @@ system() {
         esdb-append -q
     fill 40 a b
     esdb-scavenge --no-compact --erase leak-77 --reason 'asked for'
-    run_split esdb-read --id leak-77
+    run_split -0 esdb-read --id leak-77
     assert_equal "$output" ''
     assert_equal "$(versions a | wc -w)" 80
     assert_equal "$(esdb-read --all --count)" 160
@@ -481,7 +481,7 @@ system() {
     assert_output 0
     # the list is changed as before when its newest record is gone
     esdb-sub parked drop pk "$(esdb-sub parked list pk --json | jq .position)" >/dev/null
-    assert_equal "$(esdb-sub parked list pk --json)" ''
+    assert_prints_nothing esdb-sub parked list pk --json
     decoded
     esdb-verify -q
 }

@@ -39,7 +39,8 @@ position_time() {
     assert_failure 9
     assert_equal "$stderr" 'esdb-read: --as-of: a: some events of that time have since been removed'
     left=$(wc -l <<<"$output") # 50, and what is in the segment that is written to
-    [ "$left" -ge 50 ] && [ "$left" -lt 200 ]
+    assert [ "$left" -ge 50 ]
+    assert [ "$left" -lt 200 ]
     run esdb-read --all --as-of "pos:$at" --count
     assert_failure 9
     run_split esdb-read a --as-of pos:99

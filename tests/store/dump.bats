@@ -248,7 +248,7 @@ frame_at() {
         [ "$status" -eq "$wanted" ] || fail "$name: status $status: $output"
         assert_output --regexp "  $what +"
         [ "$what" = damage ] || refute_output --partial '  damage '
-        [ "$what" = end ] && refute_output --partial '  torn '
+        if [ "$what" = end ]; then refute_output --partial '  torn '; fi
         count=$((count + 1))
     done
     [ "$count" -gt 0 ] || skip 'there are no golden stores'

@@ -38,7 +38,8 @@ golden() {
 
     said "$want/expected.read" err esdb-read -S store --all --system || return 1
     if grep -qx 'status 2' "$want/expected.read"; then # refused: maybe before all was printed; nothing is changed
-        cmp out <(head -c "$(wc -c <out)" "$want/expected.jsonl") && sums log/ | diff -u <(grep store/log/ before) -
+        cmp out <(head -c "$(wc -c <out)" "$want/expected.jsonl") || return 1
+        sums log/ | diff -u <(grep store/log/ before) -
     else
         cmp out "$want/expected.jsonl" || return 1
         sums log/ | grep -v '\.live$' | diff -u <(grep 'store/log/' before) - # reading changes nothing

@@ -354,7 +354,9 @@ now_us() {
     at=$(esdb-read '$meta:busy' -r -n 1 | jq .position)
     before=$(esdb-read -a --system | jq -s "map(select(.position < $at and .stream_id == \"busy\")) | length")
     assert_equal "$before" 0
-    assert_equal "$(esdb-read busy 2>/dev/null | jq -s "map(select(.version < $gone)) | length")" 0
+    run_split esdb-read busy
+    assert_regex "$status" '^[04]$' # 4 if the last deletion came after the last append
+    assert_prints_nothing jq "select(.version < $gone)" <<<"$output"
     esdb-stream undelete busy
     assert_equal "$(esdb-read busy | jq -s 'map(.version) == [range(240)]')" true
     run esdb-verify

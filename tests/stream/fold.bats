@@ -320,7 +320,7 @@ put() {
     assert_output '{}'
     run esdb-fold --exit-status 'no*'
     assert_failure 4
-    run esdb-fold --per-stream 'no*'
+    run -0 esdb-fold --per-stream 'no*'
     assert_output ''
 }
 

@@ -43,7 +43,7 @@ versions() {
     run bash -c 'echo "[1, 2]" | esdb-snapshot save --version 9 orders-1'
     assert_success
     assert_equal "$(jq -c 'del(.epoch_us)' <<<"$output")" '{"stream_id":"orders-1","version":9,"position":10,"size":5}'
-    run save 9
+    run -0 save 9
     assert_output ''
 }
 
@@ -241,9 +241,9 @@ esdb-snapshot: try 'esdb-snapshot --help'"
     save 2
     esdb-snapshot delete -q orders-1
     save 3
-    assert_equal "$(versions --as-of pos:9)" ''
+    assert_prints_nothing versions --as-of pos:9
     assert_equal "$(versions --as-of pos:10)" '2 '
-    assert_equal "$(versions --as-of pos:11)" ''
+    assert_prints_nothing versions --as-of pos:11
     assert_equal "$(versions --as-of pos:12)" '3 '
     run esdb-snapshot load --as-of pos:10 orders-1
     assert_output '{"v":2}'
@@ -298,7 +298,7 @@ esdb-snapshot: try 'esdb-snapshot --help'"
     wait $! || status=$?
     assert_equal "$status" 3
     assert_equal "$(cat said)" 'esdb-snapshot: a: an event was erased in the meantime; the state was not saved'
-    run_split esdb-snapshot list a
+    run_split -0 esdb-snapshot list a
     assert_output ''
     echo 1 | esdb-snapshot save -q --version 3 a
 }
@@ -375,6 +375,8 @@ forged() {
         runs=$n
         [ "$status" -ne 0 ] || break
     done
-    [ "$runs" -gt 20 ] && [ "$status" -eq 0 ] && [ "$news" -gt 1 ]
+    assert [ "$runs" -gt 20 ]
+    assert [ "$status" -eq 0 ]
+    assert [ "$news" -gt 1 ]
     esdb-verify >/dev/null
 }

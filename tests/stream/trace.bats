@@ -469,7 +469,7 @@ esdb-trace: placed is not a known cause of orphan'
     order
     for command in effects\ --all graph chain; do
         id=placed
-        [ "$command" = chain ] && id=closed
+        if [ "$command" = chain ]; then id=closed; fi
         # shellcheck disable=SC2086
         run_split esdb-trace $command $id --max 3
         assert_failure 2

@@ -190,16 +190,23 @@ esdb-token: use a shorter --ttl, or run: esdb-token trust --max-ttl 30d $admin"
     local token secret
     token=$(issue --allow '*=*') secret=$(sed -n 2p admin.key)
     {
-        misused 'other users can see arguments' verify "$token" && echo "$stderr"
-        misused 'other users can see arguments' inspect "Bearer $token" && echo "$stderr"
-        misused 'missing action' "$token" && echo "$stderr"
-        misused 'an issuer must be' trust "$token" && echo "$stderr"
-        misused 'not its contents' issue --key "$secret" && echo "$stderr"
-        ESDB_KEY_FILE=$(<admin.key) misused 'not its contents' issue && echo "$stderr"
+        misused 'other users can see arguments' verify "$token"
+        echo "$stderr"
+        misused 'other users can see arguments' inspect "Bearer $token"
+        echo "$stderr"
+        misused 'missing action' "$token"
+        echo "$stderr"
+        misused 'an issuer must be' trust "$token"
+        echo "$stderr"
+        misused 'not its contents' issue --key "$secret"
+        echo "$stderr"
+        ESDB_KEY_FILE=$(<admin.key) misused 'not its contents' issue
+        echo "$stderr"
         esdb-token inspect admin.key
         esdb-token verify --json <<<"$token"
         esdb-token revoke "$token"
-        run -7 esdb-token verify <<<"$token" && echo "$output"
+        run -7 esdb-token verify <<<"$token"
+        echo "$output"
     } >said
     run -1 grep -rlF -e "${token##*.}" -e "$secret" said store
 }
