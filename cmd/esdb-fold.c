@@ -143,8 +143,6 @@ static void check_selection(const struct cmd_fold_request *r) {
         cmd_usage_error("--seen with --name needs the streams and filters of the projection");
     if (r->name && r->query.from_position > 0)
         cmd_usage_error("--name folds all events: it cannot be used with a link that was created with --from");
-    if (r->query.flags & ESDB_UPCAST && r->with_archive)
-        cmd_usage_error("--upcast cannot be used with --with-archive");
 }
 
 int main(int argc, char **argv) {

@@ -130,8 +130,6 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
     if (first || a->any)
         q->limit = 1;
     cmd_select(q, args->operands, args->count);
-    if (a->with_archive && q->flags & ESDB_UPCAST)
-        cmd_usage_error("--upcast cannot be used with --with-archive; pipe the events into esdb-schema upcast");
 }
 
 static void explain_json(const struct esdb_explain *x, uint64_t us) {

@@ -37,6 +37,7 @@ struct esdb_archive_cursor {
     struct es_stream_filter streams;
     struct es_filter filter;
     struct es_select select;
+    esdb_upcaster *upcaster;                /* with ESDB_UPCAST; it applies the filters on content. Owned */
     struct es_erasure_watch erasures;       /* since opening */
     struct es_stream_tombstones tombstones; /* of the stream whose archive is being read */
     struct es_tombstones *all_tombstones;   /* for the sources of copies; owned; NULL: not needed yet */
@@ -177,6 +178,25 @@ static bool is_reverse(const esdb_archive_cursor *c) {
     return c->q.flags & ESDB_REVERSE;
 }
 
+/* With ESDB_UPCAST, c->filter gets only those filters that apply to events as they are stored. */
+static int open_filters(esdb_archive_cursor *c, esdb *db, struct esdb_error *err) {
+    struct esdb_query stored = c->q;
+    int rc = es_stream_filter_init(&c->streams, &c->q, err);
+    if (rc == 0 && c->q.flags & ESDB_UPCAST) {
+        struct esdb_query unlimited = c->q; /* this cursor counts the events itself, and does not pause in archives */
+        unlimited.limit = UINT64_MAX;
+        unlimited.step_max = 0;
+        rc = esdb_upcaster_open(db, &unlimited, &stored, &c->upcaster, err);
+    }
+    if (rc == 0)
+        rc = es_filter_init(&c->filter, &stored, err);
+    es_select_init(&c->select, &c->filter, c->q.select_timeout_ms);
+    c->select.reports = c->q.flags & ES_REPORTS_SELECT;
+    if (rc == 0 && c->filter.program.at && c->filter.asks_always)
+        rc = es_select_start(&c->select, err);
+    return rc;
+}
+
 int esdb_archive_cursor_open(esdb_archive *a, const struct esdb_query *q, esdb_archive_cursor **out,
                              struct esdb_error *err) {
     if (q->flags & ESDB_WITH_ERASURES)
@@ -188,12 +208,7 @@ int esdb_archive_cursor_open(esdb_archive *a, const struct esdb_query *q, esdb_a
     c->q = *q;
     c->lines = (struct es_scratch)ES_SCRATCH_NONE;
     c->left = q->limit;
-    int rc = es_stream_filter_init(&c->streams, q, err);
-    if (rc == 0)
-        rc = es_filter_init(&c->filter, q, err);
-    es_select_init(&c->select, &c->filter, q->select_timeout_ms);
-    if (rc == 0 && c->filter.program.at && c->filter.asks_always)
-        rc = es_select_start(&c->select, err);
+    int rc = open_filters(c, a->db, err);
     if (rc == 0)
         rc = esdb_end_position(a->db, &end, err);
     es_erasure_watch_init(&c->erasures, a->db, end);
@@ -215,6 +230,7 @@ void esdb_archive_cursor_close(esdb_archive_cursor *c) {
         return;
     es_erasure_watch_release(&c->erasures);
     es_tombstones_close(c->all_tombstones);
+    esdb_upcaster_close(c->upcaster);
     es_select_release(&c->select);
     es_filter_release(&c->filter);
     es_stream_filter_release(&c->streams);
@@ -239,7 +255,9 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
     return 0;
 }
 
-static int next_archived(esdb_archive_cursor *c, struct esdb_event *out, struct esdb_error *err) {
+/* Implements esdb_event_source. */
+static int next_as_stored(void *context, struct esdb_event *out, struct esdb_error *err) {
+    esdb_archive_cursor *c = context;
     enum es_verdict verdict = ES_VERDICT_YES;
     bool waiting = es_select_waiting(&c->select);
     int rc = waiting ? 0 : next_candidate(c, out, &verdict, err);
@@ -255,17 +273,22 @@ static int next_archived(esdb_archive_cursor *c, struct esdb_event *out, struct 
     return rc;
 }
 
+static int next_archived(esdb_archive_cursor *c, struct esdb_event *out, struct esdb_error *err) {
+    if (c->upcaster)
+        return esdb_upcaster_next(c->upcaster, next_as_stored, c, out, err);
+    return next_as_stored(c, out, err);
+}
+
 /* ---- together with the store's events ---- */
 
 int esdb_archive_cursor_merge(esdb_archive *a, const struct esdb_query *q, esdb_cursor *stored,
                               esdb_archive_cursor **out, struct esdb_error *err) {
     struct esdb_query shown = *q;
-    shown.flags |= ESDB_AS_SHOWN;
+    shown.flags |= ESDB_AS_SHOWN | (stored->flags & ES_REPORTS_SELECT);
     int rc = esdb_archive_cursor_open(a, &shown, out, err);
     if (rc == 0) {
         (*out)->stored = stored;
         (*out)->location = a;
-        (*out)->select.reports = stored->flags & ES_REPORTS_SELECT;
     }
     return rc;
 }
@@ -294,8 +317,11 @@ static struct source *choose(esdb_archive_cursor *c) {
 
 static int next_merged(esdb_archive_cursor *c, struct esdb_event *out, struct esdb_error *err) {
     int rc = fetch(c, &c->log, err);
-    if (rc == 0)
-        rc = fetch(c, &c->archives, err);
+    if (rc != 0)
+        return rc;
+    rc = fetch(c, &c->archives, err);
+    if (rc == ESDB_EINVALID) /* a fold must know which archived event it skips */
+        *out = c->archives.event;
     if (rc != 0)
         return rc;
     struct source *s = choose(c);
@@ -346,5 +372,8 @@ int esdb_archive_cursor_next(esdb_archive_cursor *c, struct esdb_event *out, str
 
 void esdb_archive_cursor_explain(const esdb_archive_cursor *c, struct esdb_explain *out) {
     *out = (struct esdb_explain){.path = "archives", .key = "", .select = ""};
-    es_select_explain(&c->select, out);
+    if (c->upcaster)
+        esdb_upcaster_explain(c->upcaster, out);
+    else
+        es_select_explain(&c->select, out);
 }

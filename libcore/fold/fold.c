@@ -162,6 +162,12 @@ uint64_t es_fold_first_needed(const esdb_fold *f, struct esdb_text stream) {
     return n == UINT32_MAX ? 0 : f->state[n].begin;
 }
 
+void es_fold_note_skipped(esdb_fold *f, struct esdb_text stream, uint64_t version) {
+    uint32_t n = find_state(f, stream, (uint32_t)fmt_checksum(stream.at, stream.len));
+    if (n != UINT32_MAX && f->state[n].missing > 0 && version < f->state[n].lacks)
+        f->state[n].missing--;
+}
+
 uint32_t es_fold_state_of(esdb_fold *f, struct esdb_text stream) {
     uint32_t hash = (uint32_t)fmt_checksum(stream.at, stream.len);
     uint32_t n = find_state(f, stream, hash);

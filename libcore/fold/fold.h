@@ -118,6 +118,9 @@ struct esdb_text es_fold_name(const esdb_fold *f, const struct es_fold_state *s)
 /* Returns the first version of a stream that no snapshot has contributed. */
 uint64_t es_fold_first_needed(const esdb_fold *f, struct esdb_text stream);
 
+/* Records that an archived event was found but cannot be upcast, so that it does not count as missing. */
+void es_fold_note_skipped(esdb_fold *f, struct esdb_text stream, uint64_t version);
+
 /* Forgets all states. No event may be waiting for jq, and no result may have been asked for. */
 void es_fold_clear(esdb_fold *f);
 

@@ -173,10 +173,12 @@ static int take_event(esdb_fold *f, const struct esdb_event *e, struct esdb_erro
 static int fold_events(esdb_fold *f, const struct esdb_query *q, esdb_cursor *stored, void *merged,
                        struct esdb_error *err) {
     struct esdb_error why = {0};
-    struct esdb_event e;
+    struct esdb_event e = {.position = UINT64_MAX};
     int rc = 0;
     for (uint64_t n = 1; rc == 0; n++) {
         rc = merged ? f->archive.next(merged, &e, &why) : esdb_cursor_next(stored, &e, &why);
+        if (rc == ESDB_EINVALID && merged && e.position == why.offset)
+            es_fold_note_skipped(f, fmt_text(why.stream_id), e.version);
         if (rc == ESDB_ESELECT || rc == ESDB_EINVALID) {
             rc = es_fold_skip(f, why.text, err);
             why = (struct esdb_error){0};
