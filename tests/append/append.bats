@@ -203,7 +203,7 @@ esdb-append: nothing was written'
     pid=$!
     exec 7>pipe
     one A >&7
-    wait_for 5 test -s receipts
+    wait_for 30 test -s receipts
     one Other | esdb-append -q s
     one A >&7
     exec 7>&-

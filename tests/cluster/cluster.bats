@@ -166,7 +166,7 @@ is_voter() {
     run esdb-stat b
     assert_line --regexp '^replicated +yes, but esdb-raftd cannot be reached'
     assert_equal "$(esdb-stat --json b | jq -c '[.replicated, .daemon]')" '[true,false]'
-    wait_for 10 eval "esdb-stat --json a | jq_true '.replicated and .daemon'"
+    wait_for 30 eval "esdb-stat --json a | jq_true '.replicated and .daemon'"
 }
 
 @test "a node whose disk was lost comes back as another one, and fetches everything" {

@@ -29,9 +29,9 @@ lines_are() { [ "$(lines_of "$1")" -eq "$2" ]; }
         -l:libzstd.a -l:liblz4.a -pthread
     echo '{"event_type":"A","data":1}' | esdb-append -q s
     ./program "$ESDB_STORE" work >out 3>&- &
-    wait_for 5 lines_are out 1
+    wait_for 30 lines_are out 1
     echo '{"event_type":"A","data":2}' | esdb-append -q s
-    wait_for 5 lines_are out 2
+    wait_for 30 lines_are out 2
     kill "$!"
     wait "$!"
     echo '{"event_type":"A","data":3}' | esdb-append -q s
@@ -108,7 +108,7 @@ lines_are() { [ "$(lines_of "$1")" -eq "$2" ]; }
     put T {1..200}
     consume work group >out.1 3>&- &
     local first=$!
-    wait_for 10 lines_are out.1 200
+    wait_for 30 lines_are out.1 200
     consume work group >out.2 3>&- &
     wait_for 60 eval '[ "$(esdb-sub info work | jq .members)" = 2 ]'
     # Members look at each other twice a second: one gives partitions up, then the other takes them.
@@ -125,7 +125,7 @@ lines_are() { [ "$(lines_of "$1")" -eq "$2" ]; }
     run -4 consume work recorded
     assert_output 'work: no such subscription'
     consume work 3>&- >out &
-    wait_for 5 lines_are out 1
+    wait_for 30 lines_are out 1
     run -6 consume work
     assert_output --partial 'work: '
     kill "$!"

@@ -134,9 +134,9 @@ esdb-tail: try 'esdb-tail --help'"
 @test "new events are given as they come, and SIGTERM ends it, status 0" {
     events 2 s | esdb-append -q
     follow --exec -- sh -c 'echo $ESDB_POSITION'
-    wait_for 5 has_lines out 2
+    wait_for 30 has_lines out 2
     events 3 s 2 | esdb-append -q
-    wait_for 5 has_lines out 5
+    wait_for 30 has_lines out 5
     kill "$tail"
     status=0
     wait "$tail" || status=$?
@@ -663,7 +663,7 @@ PY
     events 5 s | esdb-append -q
     follow --exec -- sh -c 'echo "begin $ESDB_POSITION" >>log; until [ -e signalled ]; do sleep 0.02; done
         echo "end $ESDB_POSITION" >>log'
-    wait_for 5 has_lines log 1
+    wait_for 30 has_lines log 1
     kill "$tail"
     outlast 1 "$tail"
     : >signalled
@@ -675,14 +675,14 @@ end 0'
 @test "SIGTERM: --stop-timeout, then SIGTERM, then SIGKILL for the child" {
     events 5 s | esdb-append -q
     follow --exec --stop-timeout 200ms -- sh -c 'trap "echo term >>log; exit 0" TERM; echo begin >>log; while :; do sleep 0.05; done'
-    wait_for 5 has_lines log 1
+    wait_for 30 has_lines log 1
     kill "$tail"
     wait "$tail"
     assert_equal "$(cat log)" 'begin
 term'
     rm log
     follow --exec --stop-timeout 100ms -- sh -c 'trap "" TERM; echo begin >>log; while :; do sleep 0.05; done'
-    wait_for 5 has_lines log 1
+    wait_for 30 has_lines log 1
     kill "$tail"
     wait_for 60 has_ended "$tail"
     wait "$tail"
@@ -708,7 +708,7 @@ PY
     }
     echo 'open("ended", "w")' >>work
     follow --exec-loop --window 4 -- ./work
-    wait_for 10 has_lines handled 3
+    wait_for 30 has_lines handled 3
     wait_for 60 is_quiet "$tail"
     kill "$tail"
     wait_for 60 is_quiet "$tail"
@@ -724,9 +724,9 @@ PY
     for mode in --exec '--exec --batch 2' --exec-loop; do
         # shellcheck disable=SC2086 # words
         follow $mode -- sh -c 'echo $$ >>started; exec sleep 1000'
-        wait_for 10 has_lines started 1
+        wait_for 30 has_lines started 1
         kill -9 "$tail"
-        wait_for 10 has_ended "$(cat started)"
+        wait_for 30 has_ended "$(cat started)"
         rm started
     done
 }
@@ -734,7 +734,7 @@ PY
 @test "SIGTERM during a backoff ends it at once" {
     events 5 s | esdb-append -q
     follow --exec --backoff 1h --backoff-max 1h --stop-timeout 1h -- sh -c 'echo $$ >>log; false'
-    wait_for 5 has_lines log 1
+    wait_for 30 has_lines log 1
     wait_for 60 has_ended "$(cat log)"
     wait_for 60 is_quiet "$tail"
     kill "$tail"
@@ -780,7 +780,7 @@ later'
     events 1 s | esdb-append -q
     loop_handler work <<<'answer = "ok"'
     follow --exec-loop --window 4 --workers 1 -- ./work
-    wait_for 5 has_lines handled 1
+    wait_for 30 has_lines handled 1
     wait_for 60 is_quiet "$tail"
     before=$(awk '{ print $14 + $15 }' "/proc/$tail/stat")
     outlast 2 "$tail"

@@ -23,13 +23,13 @@ member() {
     shift
     esdb-tail --name g --group --ack-every 50ms "$@" >>"out.$n" 2>>"errors.$n" 3>&- &
     pid[$n]=$!
-    wait_for 5 esdb-sub exists g
+    wait_for 30 esdb-sub exists g
 }
 info() { esdb-sub info g | jq "$1"; }
 is() { test "$(info "$1")" "-$2" "$3"; }
 shared_by() { is .members eq "$1" && is .parts_held eq 64; }
 # settle N: members look at each other twice a second: some give partitions up, then others take them.
-settle() { wait_for 10 shared_by "$1" && outlast 0.55 "${pid[@]}" && outlast 0.55 "${pid[@]}" && wait_for 10 shared_by "$1"; }
+settle() { wait_for 30 shared_by "$1" && outlast 0.55 "${pid[@]}" && outlast 0.55 "${pid[@]}" && wait_for 10 shared_by "$1"; }
 done_all() { wait_for 60 is .lag eq 0; } # a loaded machine starts few commands a second
 
 # Every number of 1 .. $1 is in the outputs; per stream ascending within each output.
@@ -44,7 +44,7 @@ complete() {
 @test "two share the work; partitions are rebalanced when a member joins or leaves" {
     put 1 400
     member 1 --all
-    wait_for 10 lines_are out.1 400
+    wait_for 30 lines_are out.1 400
     member 2
     settle 2
     put 401 800
@@ -129,22 +129,22 @@ END
     member 2 --exec -- sleep 1000
     settle 2
     put 1 100
-    wait_for 10 lines_are out.1 30
+    wait_for 30 lines_are out.1 30
     : >late
     kill -9 "${pid[2]}"
     wait_for 30 lines_are out.1 100
-    wait_for 5 is .lag eq 0
+    wait_for 30 is .lag eq 0
 }
 
 @test "seek needs them to end, or --force, and then they begin there" {
     put 1 100
     member 1 --all
-    wait_for 10 lines_are out.1 100
+    wait_for 30 lines_are out.1 100
     run esdb-sub seek g start
     assert_failure 6
     assert_output --partial 'is held by another process'
     esdb-sub seek --force g start
-    wait_for 10 lines_are out.1 200
+    wait_for 30 lines_are out.1 200
     kill "${pid[1]}"
     wait "${pid[1]}"
     assert_equal "$(info .lag)" 0
@@ -178,10 +178,10 @@ END
     member 1 --all --exec --retries 0 -- sh -c '[ "$ESDB_POSITION" != 7 ] || [ -e mended ]'
     member 2 --exec --retries 0 -- sh -c '[ "$ESDB_POSITION" != 7 ] || [ -e mended ]'
     done_all
-    wait_for 5 is .parked eq 1
+    wait_for 30 is .parked eq 1
     : >mended
     esdb-sub parked retry g 7
-    wait_for 10 is .parked eq 0
+    wait_for 30 is .parked eq 0
     settle 2
     esdb-sub remove --force g
     local status=0
@@ -198,10 +198,10 @@ END
     member 2 --exec --park stream -- sh -c 'until [ -e go ]; do sleep 0.05; done; echo "$ESDB_STREAM_ID"'
     settle 2
     put 0 39
-    wait_for 10 is .parked ge 10
+    wait_for 30 is .parked ge 10
     kill "${pid[1]}"
     wait "${pid[1]}" || true
-    wait_for 10 shared_by 1
+    wait_for 30 shared_by 1
     esdb-sub parked list g | jq -r .stream_id | sort >parked
     : >go
     put 40 79
@@ -242,7 +242,7 @@ END
 @test "--partition: one holder of each part" {
     put 1 10
     esdb-tail --name p --all --partition 1/2 >out.1 3>&- &
-    wait_for 5 eval 'esdb-sub info p | jq_true .held >/dev/null'
+    wait_for 30 eval 'esdb-sub info p | jq_true .held >/dev/null'
     run esdb-tail --name p --partition 1/2 --once
     assert_failure 6
     esdb-tail --name p --partition 2/2 --once

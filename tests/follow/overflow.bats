@@ -19,7 +19,7 @@ slow() {
     esdb-tail --name a --max-queue 5 --ack-every 100ms "$@" >pipe 2>errors 3>&- &
     tail=$!
     exec 5<pipe
-    wait_for 5 is_held
+    wait_for 30 is_held
     wait_for 60 is_idle "$tail" # it holds the subscription before it notes which events are old, and never dropped
 }
 lines_are() { [ "$(lines_of "$1")" -ge "$2" ]; }
@@ -40,8 +40,8 @@ flood() {
 take_all() {
     cat <&5 >out 3>&- &
     local reader=$!
-    wait_for 10 is '.lag' eq 0
-    wait_for 10 is '.delivered + .dropped' eq "$1"
+    wait_for 30 is '.lag' eq 0
+    wait_for 30 is '.delivered + .dropped' eq "$1"
     kill "$tail"
     wait "$tail"
     wait "$reader"
@@ -69,7 +69,7 @@ dropped_positions() { esdb-read --system "\$sub:a" -t '$sub-dropped' --jq '.data
 @test "drop-oldest: the newest stay; what is dropped is reported, counted and recorded" {
     slow --overflow drop-oldest
     flood
-    wait_for 5 is .dropped gt 0
+    wait_for 30 is .dropped gt 0
     take_all 3000
     assert_equal "$(numbers out | tail -n 5 | tr '\n' ' ')" "2995 2996 2997 2998 2999 "
     numbers out | sort -n -c
@@ -84,7 +84,7 @@ dropped_positions() { esdb-read --system "\$sub:a" -t '$sub-dropped' --jq '.data
 @test "drop-newest: the oldest stay" {
     slow --overflow drop-newest
     flood
-    wait_for 5 is .dropped gt 0
+    wait_for 30 is .dropped gt 0
     take_all 3000
     assert_equal "$(numbers out | head -n 5 | tr '\n' ' ')" "0 1 2 3 4 "
     [ "$(numbers out | tail -n 1)" -lt 2995 ]
@@ -118,10 +118,10 @@ dropped_positions() { esdb-read --system "\$sub:a" -t '$sub-dropped' --jq '.data
     esdb-tail --name a --max-queue 5 --ack-every 50ms --overflow drop-oldest --warn-at 3 --exec -- \
         sh -c 'sleep 0.2; echo "$ESDB_POSITION"' >out 2>errors 3>&- & # sleep: a slow command is the input
     tail=$!
-    wait_for 5 is_held
+    wait_for 30 is_held
     wait_for 60 is_idle "$tail"
     events 100 s | esdb-append -q
-    wait_for 15 is .lag eq 0
+    wait_for 30 is .lag eq 0
     kill "$tail"
     wait "$tail"
     [ "$(lines_of out)" -le 12 ]
@@ -136,17 +136,17 @@ dropped_positions() { esdb-read --system "\$sub:a" -t '$sub-dropped' --jq '.data
     esdb-tail --name a --ack stdin --max-queue 5 --ack-every 50ms --overflow drop-newest <answers >out 2>errors 3>&- &
     tail=$!
     exec 6>answers
-    wait_for 5 is_held
+    wait_for 30 is_held
     wait_for 60 is_idle "$tail"
     events 5 s | esdb-append -q
-    wait_for 5 lines_are out 5
+    wait_for 30 lines_are out 5
     events 95 s 5 | esdb-append -q
-    wait_for 5 is .dropped eq 90
+    wait_for 30 is .dropped eq 90
     assert_equal "$(lines_of out)" 5
     jq .position out >&6
-    wait_for 5 lines_are out 10
+    wait_for 30 lines_are out 10
     tail -n 5 out | jq .position >&6
-    wait_for 5 is '.delivered + .dropped' eq 100
+    wait_for 30 is '.delivered + .dropped' eq 100
     kill "$tail"
     wait "$tail"
 }

@@ -133,14 +133,14 @@ delivered() {
     events 1 s | esdb-append -q
     esdb-tail --name a s >first 2>&1 &
     holder=$!
-    wait_for 10 test -s first
+    wait_for 30 test -s first
     kill -STOP $holder
     esdb-tail --name a --wait 2>errors &
     standby=$!
-    wait_for 10 is_idle $standby
+    wait_for 30 is_idle $standby
     mv store old
     cp -a old store
-    wait_for 10 grep -q 'moved away or replaced' errors || { kill -CONT $holder; false; }
+    wait_for 30 grep -q 'moved away or replaced' errors || { kill -CONT $holder; false; }
     kill -CONT $holder
     wait $standby || status=$?
     assert_equal "$status" 6

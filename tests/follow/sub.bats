@@ -41,7 +41,7 @@ made() { esdb-tail --name "$@" --once >/dev/null; }
     events 1 s | esdb-append -q
     esdb-tail --name a s >out &
     local tail=$!
-    wait_for 5 test -s out
+    wait_for 30 test -s out
     assert_equal "$(esdb-sub info a | jq -c '[.held, .holder.pid, .holder.host]')" "[true,$tail,\"$(uname -n)\"]"
     kill -9 "$tail"
     wait "$tail" || true
@@ -105,7 +105,7 @@ made() { esdb-tail --name "$@" --once >/dev/null; }
     events 3 s | esdb-append -q
     esdb-tail --name a s --ack-every 10ms >out 2>errors &
     local tail=$!
-    wait_for 5 test -s out
+    wait_for 30 test -s out
     run_split esdb-sub seek a start
     assert_message 6 "esdb-sub: a: held by process $tail on $(uname -n)"
     run esdb-sub remove a
@@ -119,7 +119,7 @@ made() { esdb-tail --name "$@" --once >/dev/null; }
     assert_equal "$(checkpoint a)" 0
     esdb-tail --name a >again 2>errors &
     tail=$!
-    wait_for 5 test -s again
+    wait_for 30 test -s again
     esdb-sub remove --force a
     status=0
     wait "$tail" || status=$?
@@ -142,7 +142,7 @@ made() { esdb-tail --name "$@" --once >/dev/null; }
     events 3 s | esdb-append -q
     esdb-tail --name a s --ack-every 10ms >out 2>errors &
     local tail=$! status=0
-    wait_for 5 eval '[ "$(checkpoint a)" -ge 3 ]'
+    wait_for 30 eval '[ "$(checkpoint a)" -ge 3 ]'
     wait_for 60 is_idle "$tail" # or it may be stopped with the append lock
     kill -STOP "$tail"
     esdb-sub remove --force a

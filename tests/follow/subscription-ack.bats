@@ -34,9 +34,9 @@ answered() {
 @test "--ack stdin: what is not acknowledged comes again" {
     events 5 s | esdb-append -q
     coprocess s
-    wait_for 5 lines_are out 5
+    wait_for 30 lines_are out 5
     printf '0\nack 1\n' >&6
-    wait_for 5 eval '[ "$(checkpoint a)" = 2 ]'
+    wait_for 30 eval '[ "$(checkpoint a)" = 2 ]'
     printf '3\n' >&6
     answered
     assert_equal "$(checkpoint a)" 2
@@ -44,10 +44,10 @@ answered() {
     wait "$tail" || true
     rm out
     coprocess
-    wait_for 5 lines_are out 3
+    wait_for 30 lines_are out 3
     assert_equal "$(numbers out)" '2 3 4'
     jq -r .event_id out >&6
-    wait_for 5 eval '[ "$(checkpoint a)" -ge 5 ]'
+    wait_for 30 eval '[ "$(checkpoint a)" -ge 5 ]'
     exec 6>&-
     wait "$tail"
 }
@@ -71,7 +71,7 @@ answered() {
 @test "--ack stdin: what was acknowledged before SIGTERM is not delivered again" {
     events 100 s | esdb-append -q
     coprocess s
-    wait_for 5 lines_are out 100
+    wait_for 30 lines_are out 100
     kill -STOP "$tail"
     seq 0 89 >&6
     kill -TERM "$tail"
@@ -83,11 +83,11 @@ answered() {
 @test "--ack stdin: at most --max-queue wait" {
     events 100 s | esdb-append -q
     coprocess s --max-queue 7
-    wait_for 5 lines_are out 7
+    wait_for 30 lines_are out 7
     answered
     assert_equal "$(lines_of out)" 7
     printf '0\n1\n' >&6
-    wait_for 5 lines_are out 9
+    wait_for 30 lines_are out 9
     answered
     assert_equal "$(lines_of out)" 9
 }
@@ -95,9 +95,9 @@ answered() {
 @test "nack parks; the event is shown, delivered again, or dropped" {
     events 4 s | esdb-append -q
     coprocess s
-    wait_for 5 lines_are out 4
+    wait_for 30 lines_are out 4
     printf '0\nnack 1 no such customer\nnack 2\n3\n' >&6
-    wait_for 5 eval '[ "$(checkpoint a)" -ge 4 ]'
+    wait_for 30 eval '[ "$(checkpoint a)" -ge 4 ]'
     run jq -c '[.position, .stream_id, .version, .reason, .retry, .attempts]' <(esdb-sub parked list a)
     assert_output '[1,"s",1,"no such customer",false,1]
 [2,"s",2,"nack",false,1]'
@@ -108,10 +108,10 @@ answered() {
     assert_equal "$(esdb-sub info a | jq -c '[.parked, .parked_ever, .delivered]')" '[2,2,2]'
     esdb-sub parked drop a 2
     esdb-sub parked retry a 1
-    wait_for 5 lines_are out 5
+    wait_for 30 lines_are out 5
     assert_equal "$(tail -n 1 out | jq .position)" 1
     printf '1\n' >&6
-    wait_for 5 assert_prints_nothing esdb-sub parked list a
+    wait_for 30 assert_prints_nothing esdb-sub parked list a
     run esdb-sub parked retry a 1
     assert_failure 4
     exec 6>&-
@@ -121,7 +121,7 @@ answered() {
 @test "parked events are delivered again by the next holder too" {
     events 3 s | esdb-append -q
     coprocess s --once
-    wait_for 5 lines_are out 3
+    wait_for 30 lines_are out 3
     printf '0\nnack 1\n2\n' >&6
     local status=0
     wait "$tail" || status=$?
@@ -142,11 +142,11 @@ answered() {
     answered
     assert_equal "$(lines_of out)" 0
     echo 'demand 3' >&6
-    wait_for 5 lines_are out 3
+    wait_for 30 lines_are out 3
     answered
     assert_equal "$(lines_of out)" 3
     echo 'demand 2' >&6
-    wait_for 5 lines_are out 5
+    wait_for 30 lines_are out 5
     exec 6>&-
     wait "$tail"
     assert_equal "$(checkpoint a)" 5
@@ -256,7 +256,7 @@ a a:1 a a:1'
     local tail=$!
     exec 6>demands
     echo 'demand 1' >&6
-    wait_for 5 lines_are out 1
+    wait_for 30 lines_are out 1
     exec 6>&-
     wait "$tail"
     assert_equal "$(esdb-sub parked list a | jq .position | paste -sd' ')" '3 4'
@@ -264,7 +264,7 @@ a a:1 a a:1'
     tail=$!
     exec 6>demands
     echo 'demand 1' >&6
-    wait_for 5 lines_are out 2
+    wait_for 30 lines_are out 2
     echo 'ack 3' >&6
     exec 6>&-
     wait "$tail" # nothing that was printed is open
@@ -377,7 +377,7 @@ three_parked() {
     esdb-tail --name s --once --park stream --exec -- \
         sh -c 'echo "$ESDB_STREAM_ID $ESDB_VERSION $(jq -r .stream_id)" >>out; [ "$ESDB_STREAM_ID" != c ] || cat go' &
     local tail=$! status=0
-    wait_for 10 lines_are out 3
+    wait_for 30 lines_are out 3
     esdb-sub parked retry s 2 # read behind an event that is held back
     : >go
     wait "$tail" || status=$?

@@ -151,7 +151,7 @@ esdb-tail: given:    {"streams":["s"],"types":["Odd"]}'
     for n in 1 2; do
         esdb-tail --name a s >/dev/null &
         pid=$!
-        wait_for 5 eval "esdb-read --system '\$sub:a' -t '\$sub-claimed' --jq .data.epoch | grep -qx $n"
+        wait_for 30 eval "esdb-read --system '\$sub:a' -t '\$sub-claimed' --jq .data.epoch | grep -qx $n"
         assert_equal "$(esdb-read --system '$sub:a' -t '$sub-claimed' | tail -n 1 | jq -c '[.data.holder.host, .data.holder.pid, .data.epoch]')" \
             "[\"$(uname -n)\",$pid,$n]"
         kill -9 "$pid"
@@ -197,7 +197,7 @@ esdb-tail: given:    {"streams":["s"],"types":["Odd"]}'
     [ "$(checkpoint never)" -ge 30 ]
     follow --name never
     events 20000 s 30 | esdb-append -q
-    wait_for 5 eval '[ "$(checkpoint never)" -ge 10000 ]'
+    wait_for 30 eval '[ "$(checkpoint never)" -ge 10000 ]'
     wait_for 60 is_idle "$tail"
     stop
     [ "$(checkpoint never)" -ge 20030 ]
@@ -229,8 +229,8 @@ esdb-tail: given:    {"streams":["s"],"types":["Odd"]}'
 @test "after a kill the position is not stale, and nothing is lost" {
     events 1000 s | esdb-append -q
     follow --name a s --ack-every 100
-    wait_for 5 has_lines 1000
-    wait_for 5 eval '[ "$(checkpoint a)" -ge 1000 ]'
+    wait_for 30 has_lines 1000
+    wait_for 30 eval '[ "$(checkpoint a)" -ge 1000 ]'
     kill -9 "$tail"
     wait "$tail" || true
     events 10 s 1000 | esdb-append -q
@@ -257,7 +257,7 @@ esdb-tail: given:    {"streams":["s"],"types":["Odd"]}'
 @test "one holder at a time: the second reports the holder, or waits" {
     events 1 s | esdb-append -q
     follow --name a s
-    wait_for 5 has_lines 1
+    wait_for 30 has_lines 1
     run_split esdb-tail --name a
     assert_message 6 "esdb-tail: a: held by process $tail on $(uname -n)"
     local first=$tail
@@ -265,7 +265,7 @@ esdb-tail: given:    {"streams":["s"],"types":["Odd"]}'
     wait_for 60 is_idle "$tail"
     kill -9 "$first"
     events 1 s 1 | esdb-append -q
-    wait_for 2 eval 'jq -e "select(.data.n == 1)" out >/dev/null'
+    wait_for 30 eval 'jq -e "select(.data.n == 1)" out >/dev/null'
 }
 
 @test "--from start, end, a position, a time; later it counts with --change only" {

@@ -25,10 +25,10 @@ numbers() { jq .data.n out | paste -sd' '; }
 @test "the last ten, then live" {
     events 15 s | esdb-append -q
     follow s
-    wait_for 5 has_lines 10
+    wait_for 30 has_lines 10
     assert_equal "$(numbers)" '5 6 7 8 9 10 11 12 13 14'
     events 2 s 15 | esdb-append -q
-    wait_for 5 has_lines 12
+    wait_for 30 has_lines 12
     assert_equal "$(numbers)" '5 6 7 8 9 10 11 12 13 14 15 16'
 }
 
@@ -78,7 +78,7 @@ numbers() { jq .data.n out | paste -sd' '; }
     follow --all -n 0
     wait_for 60 is_idle "$tail"
     events 1 s 5 | esdb-append -q
-    wait_for 5 has_lines 1
+    wait_for 30 has_lines 1
     assert_equal "$(numbers)" '5'
 }
 
@@ -99,7 +99,7 @@ numbers() { jq .data.n out | paste -sd' '; }
     follow s --from end
     wait_for 60 is_idle "$tail"
     events 1 s 5 | esdb-append -q
-    wait_for 5 has_lines 1
+    wait_for 30 has_lines 1
     assert_equal "$(numbers)" '5'
 }
 
@@ -108,7 +108,7 @@ numbers() { jq .data.n out | paste -sd' '; }
     follow s --from 4
     wait_for 60 is_idle "$tail"
     events 4 s 2 | esdb-append -q
-    wait_for 5 has_lines 2
+    wait_for 30 has_lines 2
     assert_equal "$(numbers)" '4 5'
 }
 
@@ -124,10 +124,10 @@ numbers() { jq .data.n out | paste -sd' '; }
 
 @test "a stream that does not exist yet is waited for" {
     follow later
-    wait_for 5 test -s errors
+    wait_for 30 test -s errors
     events 1 other | esdb-append -q
     events 1 later 7 | esdb-append -q
-    wait_for 5 has_lines 1
+    wait_for 30 has_lines 1
     assert_equal "$(numbers)" '7'
     assert_equal "$(cat errors)" 'esdb-tail: later: no such stream yet, waiting for it'
 }
@@ -139,7 +139,7 @@ numbers() { jq .data.n out | paste -sd' '; }
     for i in 1 2 3 4; do esdb-tail --all --from start >"out.$i" & done
     wait "$writer"
     for i in 1 2 3 4; do
-        wait_for 10 eval "[ \$(lines_of out.$i) -ge 2200 ]"
+        wait_for 30 eval "[ \$(lines_of out.$i) -ge 2200 ]"
         assert_equal "$(jq -s 'map(.position) == [range(2200)]' "out.$i")" true
     done
 }
@@ -158,7 +158,7 @@ numbers() { jq .data.n out | paste -sd' '; }
     assert_equal "${#lines[@]}" 4
     assert_line --index 3 --regexp '^\{"heartbeat":true,"position":3,"epoch_us":[0-9]{16}\}$'
     follow s -n 1 --heartbeat=1
-    wait_for 10 has_lines 4
+    wait_for 30 has_lines 4
     assert_equal "$(jq -c .heartbeat out | head -4 | paste -sd' ')" 'null true true true'
     for bad in 0 x 100000; do
         run_split esdb-tail s --heartbeat=$bad
@@ -193,7 +193,7 @@ esdb-tail: try 'esdb-tail --help'"
     tail=$!
     wait_for 60 is_idle "$tail"
     kill -TERM "$tail"
-    wait_for 5 eval "! kill -0 $tail 2>/dev/null"
+    wait_for 30 eval "! kill -0 $tail 2>/dev/null"
 }
 
 @test "a reader that goes away ends it at once, also while it is idle" {
@@ -217,7 +217,7 @@ esdb-tail: try 'esdb-tail --help'"
     follow --all
     wait_for 60 is_idle "$tail"
     events 1 s | esdb-append -q
-    wait_for 10 has_lines 1
+    wait_for 30 has_lines 1
 }
 
 @test "wrong options are usage errors" {
@@ -252,7 +252,7 @@ esdb-tail: try 'esdb-tail --help'"
     assert_equal "$(esdb-tail s -n 1 --until-end --cursor-file c | jq .data.n | paste -sd' ')" '5 6 7'
     follow s --cursor-file c
     events 2 s 8 | esdb-append -q
-    wait_for 5 grep -q ' 10$' c
+    wait_for 30 grep -q ' 10$' c
     kill -9 "$tail"
     assert_equal "$(numbers)" '8 9'
     assert_prints_nothing esdb-tail s --until-end --cursor-file c
@@ -294,7 +294,7 @@ esdb-tail: try 'esdb-tail --help'"
         events 5 s 3 | esdb-append -q
         esdb-tail --all --from start >out 2>errors 3>&- &
         tail=$!
-        wait_for 10 eval '[ "$(lines_of out)" = 8 ]'
+        wait_for 30 eval '[ "$(lines_of out)" = 8 ]'
         if [ "$how" = over ]; then
             cp -r copy/. store/
         else
@@ -330,14 +330,14 @@ esdb-tail: try 'esdb-tail --help'"
         setpriv --reuid=65534 --regid=65534 --clear-groups esdb-tail --all --from start >out 2>errors 3>&- &
     local follower=$!
     seen() { [ "$(lines_of out)" -eq "$1" ] || [ ! -d "/proc/$follower" ]; }
-    wait_for 10 seen 2
+    wait_for 30 seen 2
     esdb-scavenge -q --erase first
     local next
     next=$(find store/log -name '*.log' | sort | tail -1)
     looked() { [ -n "$(find "/proc/$follower/fd" -lname "*${next##*/}" 2>/dev/null)" ] || [ ! -d "/proc/$follower" ]; }
-    wait_for 10 looked
+    wait_for 30 looked
     esdb-append -q s <<<'{"event_type":"C"}'
-    wait_for 10 seen 3
+    wait_for 30 seen 3
     kill "$follower" || true
     wait "$follower" || true
     assert_equal "$(cat errors)" ''

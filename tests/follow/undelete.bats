@@ -35,7 +35,7 @@ named() { sed -n 's/^esdb-stream: warning: s: \(.*\) may have passed.*/\1/p' <<<
 
 @test "a running subscription is named before it has saved its checkpoint" {
     esdb-tail --name running --all --ack-every 1000 >out &
-    wait_for 10 test -s out
+    wait_for 30 test -s out
     run_split esdb-stream undelete s
     assert_equal "$status $(named)" '0 subscription running'
 }

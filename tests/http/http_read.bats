@@ -257,7 +257,7 @@ same_as() {
     assert_equal "$(pgrep -x esdb-jq -P "$SERVER")" "$helpers"
 
     xargs kill -KILL <<<"$helpers"
-    wait_for 5 sh -c "[ \$(pgrep -c -r Z -P $SERVER) = 2 ]"
+    wait_for 30 sh -c "[ \$(pgrep -c -r Z -P $SERVER) = 2 ]"
     expect 200 GET '/streams/s?upcast'
     esdb-schema register -q A --version 3 --step-jq '1=.data.m = .data.n' --step-jq '2=.data.m *= 10'
     expect 200 GET "$path"

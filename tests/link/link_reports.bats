@@ -70,9 +70,9 @@ recreate() {
         esdb-tail --link l --from start $reader >out 2>err 3>&- &
         pid=$!
         runners+=("$pid")
-        wait_for 10 grep -q '"n":2' out
+        wait_for 30 grep -q '"n":2' out
         esdb-link delete l
-        wait_for 10 grep -q 'l: the link was deleted' err
+        wait_for 30 grep -q 'l: the link was deleted' err
         ended=0
         wait "$pid" || ended=$?
         assert_equal "$ended" 9

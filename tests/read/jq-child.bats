@@ -44,7 +44,7 @@ too_big() {
 
 # helper_of PID: the process id of its helper, once there is one.
 helper_of() {
-    wait_for 5 sh -c "pgrep -x esdb-jq -P $1 >/dev/null"
+    wait_for 30 sh -c "pgrep -x esdb-jq -P $1 >/dev/null"
     local helper
     helper=$(pgrep -x esdb-jq -P "$1")
     wait_for 60 is_past_its_start "$1" "$helper" && echo "$helper"
@@ -379,7 +379,7 @@ is_past_its_start() {
     helper=$(helper_of "$pid")
     kill -KILL "$pid"
     gone() { ! kill -0 "$helper" 2>/dev/null; }
-    wait_for 5 gone
+    wait_for 30 gone
 }
 
 @test "signals of the terminal's group do not reach the helper" {

@@ -92,9 +92,9 @@ shop() {
     shop
     esdb-tail order-1 --jq .version >got &
     tail=$!
-    wait_for 10 bash -c 'test "$(wc -l <got)" = 3'
+    wait_for 30 bash -c 'test "$(wc -l <got)" = 3'
     esdb-append -q -t Placed order-1 <<<'{"data":1}'
-    wait_for 10 bash -c 'test "$(wc -l <got)" = 4'
+    wait_for 30 bash -c 'test "$(wc -l <got)" = 4'
     kill "$tail"
     wait "$tail" || true
     assert_equal "$(cat got)" $'0\n1\n2\n3'

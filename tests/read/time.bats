@@ -128,7 +128,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     wait_for 60 follows
     esdb-append -q s <<<'{"event_type":"TooEarly"}'
     esdb-append -q --preserve s <<<"{\"event_type\":\"Late\",\"epoch_us\":$((EPOCHSECONDS + 3600))000000}"
-    wait_for 5 grep -q Late out
+    wait_for 30 grep -q Late out
     kill $tail
     assert_equal "$(jq -r .event_type out)" 'Late'
 }

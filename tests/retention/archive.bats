@@ -816,19 +816,19 @@ hostile_setup() {
 
 @test "other formats, and truncated or modified archives, are refused" {
     hostile_setup
-    name='plain tar' && cp good.tar bad/victim/0-9.archive && refused 'not a tar compressed by zstd|Unrecognized'
-    name=gzip && gzip <good.tar >bad/victim/0-9.archive && refused 'Unrecognized|not a tar'
-    name=nothing && : >bad/victim/0-9.archive && refused 'Unrecognized|lacks|not a tar'
-    name=zeros && head -c 100000 /dev/zero >bad/victim/0-9.archive && refused 'cannot be unpacked|not a tar'
-    name=random && noise 100000 >bad/victim/0-9.archive && refused 'cannot be unpacked|not a tar'
-    name='twice compressed' && zstd -q <good >bad/victim/0-9.archive && refused 'not a tar'
-    name='huge window' && zstd -q --ultra --long=31 <good.tar >bad/victim/0-9.archive && refused 'cannot be unpacked|not a tar'
+    name='plain tar'; cp good.tar bad/victim/0-9.archive; refused 'not a tar compressed by zstd|Unrecognized'
+    name=gzip; gzip <good.tar >bad/victim/0-9.archive; refused 'Unrecognized|not a tar'
+    name=nothing; : >bad/victim/0-9.archive; refused 'Unrecognized|lacks|not a tar'
+    name=zeros; head -c 100000 /dev/zero >bad/victim/0-9.archive; refused 'cannot be unpacked|not a tar'
+    name=random; noise 100000 >bad/victim/0-9.archive; refused 'cannot be unpacked|not a tar'
+    name='twice compressed'; zstd -q <good >bad/victim/0-9.archive; refused 'not a tar'
+    name='huge window'; zstd -q --ultra --long=31 <good.tar >bad/victim/0-9.archive; refused 'cannot be unpacked|not a tar'
     size=$(stat -c %s good)
     for name in 0 1 10 100 $((size / 2)) $((size - 100)) $((size - 4)) $((size - 1)); do
         head -c "$name" good >bad/victim/0-9.archive
         refused .
     done
-    name='more behind it' && { cat good && echo x; } >bad/victim/0-9.archive && refused .
+    name='more behind it'; { cat good && echo x; } >bad/victim/0-9.archive; refused .
     for name in 20 $((size / 3)) $((size / 2)) $((size - 30)); do
         cp good bad/victim/0-9.archive
         printf '\377\376\375' | dd of=bad/victim/0-9.archive bs=1 seek="$name" conv=notrunc status=none

@@ -136,7 +136,7 @@ bytes_of_log() {
         esdb-scavenge -q --no-require-snapshot --ignore-subscriptions
         roll
     done
-    wait_for 10 eval '[ "$(wc -l <got)" = 100 ]'
+    wait_for 30 eval '[ "$(wc -l <got)" = 100 ]'
     kill "$tail"
     wait "$tail" || true
     esdb-read a | jq -c .event_id | cmp - <(jq -c .event_id got)

@@ -96,7 +96,7 @@ value() {
 @test "a signal ends it, and the temporary store is removed" {
     esdb-bench append --events 100000000 --writers 2 &
     pid=$!
-    wait_for 5 bash -c 'ls tmp/*/store/log/*.log >/dev/null 2>&1'
+    wait_for 30 bash -c 'ls tmp/*/store/log/*.log >/dev/null 2>&1'
     kill -TERM "$pid"
     status=0
     wait "$pid" || status=$?

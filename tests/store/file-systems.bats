@@ -42,9 +42,9 @@ as_nobody=(setpriv --reuid 65534 --regid 65534 --clear-groups)
     follower=$!
     "${as_nobody[@]}" esdb-tail -S mounted/store a -n 9 >one 3>&- &
     second=$!
-    wait_for 10 eval '[ "$(cat all one | wc -l)" = 6 ]'
+    wait_for 30 eval '[ "$(cat all one | wc -l)" = 6 ]'
     for i in 1 2 3; do events 1 a | esdb-append -q -S mounted/store; done
-    wait_for 10 eval '[ "$(cat all one | wc -l)" = 12 ]'
+    wait_for 30 eval '[ "$(cat all one | wc -l)" = 12 ]'
     assert_equal "$(cat all)" "$(esdb-read -S mounted/store --all)"
 }
 

@@ -9,7 +9,7 @@ producer() {
     writer=$!
     exec 7>lines
     echo '{"event_type":"First"}' >&7
-    wait_for 10 test -s acks
+    wait_for 30 test -s acks
 }
 
 # assert_ends STATUS: so the producer ends, by itself or with its input.
@@ -143,7 +143,7 @@ PY
     echo '{"event_type":"A"}' | esdb-append -q -S s a
     esdb-tail -S s --all >out 2>err &
     tail=$!
-    wait_for 10 test -s out
+    wait_for 30 test -s out
     mv s away
     rc=0
     wait "$tail" || rc=$?

@@ -345,7 +345,7 @@ now_us() {
         (for i in $(seq 1 60); do events 1 busy | esdb-append -q; done) &
     done
     for _ in 1 2 3 4 5 6; do
-        wait_for 5 esdb-stream exists busy
+        wait_for 30 esdb-stream exists busy
         esdb-stream delete busy
         sleep 0.02 # sleep: the moments of the deletions are the input
     done

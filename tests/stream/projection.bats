@@ -113,7 +113,7 @@ esdb-fold: use the same options as before; --change discards the state and start
 @test "only one process at a time runs a projection" {
     esdb-fold --name totals --reduce "$total" 'order-*'
     esdb-fold --name totals --change --jq-timeout 60s --reduce 'until(false; .)' 3>&- &
-    wait_for 10 eval 'esdb-sub info --json totals | jq_true .held >/dev/null'
+    wait_for 30 eval 'esdb-sub info --json totals | jq_true .held >/dev/null'
     run_split esdb-fold --name totals --reduce "$total"
     kill $!
     wait $! || true

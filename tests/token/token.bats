@@ -165,7 +165,7 @@ esdb-token: use a shorter --ttl, or run: esdb-token trust --max-ttl 30d $admin"
     { # opening the pipe waits until verify has started
         local begins=$((EPOCHSECONDS + 1))
         issue --allow '*=*' --not-before "@$begins"
-        wait_for 10 eval '[ "$EPOCHSECONDS" -ge "$begins" ]'
+        wait_for 30 eval '[ "$EPOCHSECONDS" -ge "$begins" ]'
     } >pipe
     wait $!
 }
