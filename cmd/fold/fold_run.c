@@ -57,7 +57,7 @@ static int report_skipped(const esdb_fold *fold) {
 static const char *other_remedy(const struct cmd_fold_request *r) {
     if (r->options.flags & ESDB_FOLD_ALL_EVENTS)
         return "snapshots need the grant snapshot/read; ";
-    return r->archive || r->query.flags & ESDB_UPCAST ? "" : "--with-archive includes archives; ";
+    return r->archive ? "" : "--with-archive includes archives; ";
 }
 
 static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *fold) {
