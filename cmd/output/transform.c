@@ -1,16 +1,18 @@
 /* transform.c: --jq: passes events through a jq program before they are printed. See events.h. */
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "cmd/options/parser.h"
 #include "cmd/output/transform.h"
-#include "libcore/ops/jq_transform.h"
 #include "libcore/request/common_options.h"
+
+#define REASON_MAX 255 /* bytes of jq's message, which may quote a whole event */
 
 static const char *program;
 static uint64_t timeout_ms;
 static esdb_jq *jq; /* stopped but not closed: threads may run ahead with it */
-static bool is_running;
+static bool is_running, reports_failures;
 static int status; /* exit status of the tool, because of the program */
 static void (*on_nothing)(void *context, uint64_t position);
 static void *on_nothing_context;
@@ -75,6 +77,42 @@ void cmd_transform_begin(void) {
     cmd_before_finish = finish;
 }
 
+void cmd_transform_keep_failures(void) {
+    if (is_running)
+        es_jq_keep_failed(jq);
+}
+
+void cmd_transform_report_failures(void) {
+    cmd_transform_keep_failures();
+    reports_failures = true;
+}
+
+int cmd_transform_pass_failures(cmd_failure_handler handle, void *context) {
+    struct es_jq_failed_event failed;
+
+    while (is_running && es_jq_oldest_failed(jq, &failed)) {
+        int len = failed.reason.len < REASON_MAX ? (int)failed.reason.len : REASON_MAX;
+        char reason[2 * REASON_MAX];
+
+        snprintf(reason, sizeof reason, "--jq: the program failed at position %" PRIu64 "%s%.*s", failed.event.position,
+                 len > 0 ? ": " : "", len, failed.reason.at);
+        failed.reason = fmt_text(reason);
+
+        int rc = handle(context, &failed);
+
+        if (rc != 0)
+            return rc;
+        es_jq_drop_oldest_failed(jq);
+    }
+    return 0;
+}
+
+static int report_failure(void *out, const struct es_jq_failed_event *failed) {
+    cmd_out_flush(out);
+    cmd_message("%.*s", (int)failed->reason.len, failed->reason.at);
+    return 0;
+}
+
 static void take(struct cmd_out *out, bool all) {
     struct esdb_error err = {0};
     const uint64_t *silent;
@@ -88,6 +126,8 @@ static void take(struct cmd_out *out, bool all) {
     cmd_print_lines(out, text);
     for (size_t n = esdb_jq_without_output(jq, &silent); on_nothing && n > 0; n--)
         on_nothing(on_nothing_context, *silent++);
+    if (reports_failures)
+        cmd_transform_pass_failures(report_failure, out);
 }
 
 void cmd_print_on_nothing(void (*fn)(void *context, uint64_t position), void *context) {

@@ -35,6 +35,9 @@ struct tail {
     bool stands_by;   /* and that another process holds the subscription */
     bool may_leave;   /* a thread watches the node: cmd_tail_leave_with_node() */
     uint64_t printed; /* events not written out yet: at most --max-queue */
+    uint64_t demand;  /* events that --pull may still print */
+
+    struct es_follower *follower; /* borrowed, once it delivers */
 };
 
 /* ---- the options of --exec (exec_options.c) ---- */
@@ -83,7 +86,7 @@ int cmd_tail_named(esdb *db, struct tail *t);
 int cmd_tail_run_commands(const struct tail *t, struct es_follower *f);
 
 /* Follows the subscription with --ack stdin or --pull. Returns whether standard input has ended. */
-bool cmd_tail_read_answers(const struct tail *t, struct es_follower *f);
+bool cmd_tail_read_answers(struct tail *t, struct es_follower *f);
 
 /* ---- the node, in a replicated store (tail_node.c) ---- */
 

@@ -15,21 +15,20 @@
 #define CLIENT 1
 
 struct acked {
-    const struct tail *t;
+    struct tail *t;
     struct es_follower *f;
-    uint64_t demand;
     char line[LINE_MAX_LEN];
     size_t line_len;
     bool skips, ended;
 };
 
-/* Settles an event for which --jq has printed nothing: it cannot be acknowledged, and does not count towards the
- * demand. */
+/* Settles an event for which --jq has printed nothing, without failing: it cannot be acknowledged, and does not count
+ * towards the demand. */
 static void settle_unprinted(void *context, uint64_t position) {
     struct acked *a = context;
 
-    if (es_follower_answer(a->f, CLIENT, position, ESDB_HANDLED, NULL) && a->t->pull && a->demand < UINT64_MAX)
-        a->demand++;
+    if (es_follower_answer(a->f, CLIENT, position, ESDB_HANDLED, NULL) && a->t->pull && a->t->demand < UINT64_MAX)
+        a->t->demand++;
 }
 
 /* ---- lines from stdin ---- */
@@ -64,8 +63,8 @@ static void take_demand(struct acked *a, struct esdb_text rest) {
 
     if (!es_digits_parse(word, &n))
         cmd_message("standard input: 'demand %.*s' is not a number", (int)word.len, word.at);
-    else if (__builtin_add_overflow(a->demand, n, &a->demand))
-        a->demand = UINT64_MAX;
+    else if (__builtin_add_overflow(a->t->demand, n, &a->t->demand))
+        a->t->demand = UINT64_MAX;
 }
 
 static void take_line(struct acked *a, struct esdb_text line) {
@@ -127,14 +126,14 @@ static bool has_failed(const struct acked *a) {
 }
 
 static bool wants_more(const struct acked *a) {
-    return !a->t->pull || a->demand > 0;
+    return !a->t->pull || a->t->demand > 0;
 }
 
 static void print_more(struct acked *a) {
     struct es_taken taken;
 
     while (!cmd_stopped && wants_more(a) && es_follower_take(a->f, CLIENT, false, &taken)) {
-        a->demand -= a->t->pull;
+        a->t->demand -= a->t->pull;
         cmd_print_event(cmd_stdout(), &taken.event);
     }
     es_follower_write_out(a->f, !a->t->acks_by_stdin);
@@ -150,7 +149,7 @@ static void wait_for_more(struct acked *a) {
         take_input(a);
 }
 
-bool cmd_tail_read_answers(const struct tail *t, struct es_follower *f) {
+bool cmd_tail_read_answers(struct tail *t, struct es_follower *f) {
     struct acked a = {.t = t, .f = f};
 
     cmd_print_on_nothing(settle_unprinted, &a);

@@ -2,6 +2,7 @@
  * tail.h. */
 #include <poll.h>
 
+#include "cmd/output/transform.h"
 #include "cmd/process/served.h"
 #include "cmd/select/as_of.h"
 #include "cmd/select/link_option.h"
@@ -24,12 +25,12 @@ static void get_stuck(struct tail *t, esdb *db, esdb_cursor *cursor, int rc) {
 
 /* Handles a report or an error of the cursor. Returns true if reading continues after it. */
 static bool go_on(struct tail *t, esdb *db, esdb_cursor *cursor, int rc, struct esdb_error *err) {
-    if (rc != ESDB_ESELECT || !t->has_failed_select) {
+    if (rc != ESDB_ESELECT || !t->until_end) {
         cmd_print_flush(cmd_stdout());
         cmd_out_flush(cmd_stdout());
     }
-    if (rc == ESDB_ESELECT) { /* summed up at the end; a follower may never get there, so it names the first at once */
-        if (!t->has_failed_select && !t->until_end)
+    if (rc == ESDB_ESELECT) { /* summed up at the end; a follower may never get there, so it names each at once */
+        if (!t->until_end)
             cmd_message("%s", err->text);
         t->has_failed_select = true;
     } else if (rc == ESDB_EINCOMPLETE && t->has_cursor) {
@@ -160,6 +161,8 @@ static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
     struct esdb_event e;
     int rc;
 
+    if (!t->until_end)
+        cmd_transform_report_failures();
     wait_for_memory(db, cursor);
     while (!cmd_stopped && !out->failed) {
         while ((rc = esdb_cursor_next(cursor, &e, &err)) == 0) {

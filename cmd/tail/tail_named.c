@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <stdlib.h>
 
+#include "cmd/output/transform.h"
 #include "cmd/process/notify.h"
 #include "cmd/process/served.h"
 #include "cmd/select/as_of.h"
@@ -51,11 +52,25 @@ static void stand_by(void *context, int *timeout_ms) {
 
 /* ---- printing ---- */
 
-static int write_out(void *context) {
-    struct tail *t = context;
-
+static int write_printed(struct tail *t) {
     t->printed = 0;
     return cmd_print_written() == 0 ? 0 : ES_NOT_WRITTEN;
+}
+
+static int park_failed(void *context, const struct es_jq_failed_event *failed) {
+    struct tail *t = context;
+    int rc = es_follower_park_unprinted(t->follower, &failed->event, failed->reason);
+
+    if (rc == 0 && t->pull && !failed->has_output && t->demand < UINT64_MAX)
+        t->demand++;
+    return rc;
+}
+
+/* Runs before every checkpoint, which therefore passes only events that were written or parked. */
+static int write_out(void *context) {
+    int rc = write_printed(context);
+
+    return rc != 0 ? rc : cmd_transform_pass_failures(park_failed, context);
 }
 
 static int print(void *context, const struct esdb_event *e) {
@@ -65,7 +80,7 @@ static int print(void *context, const struct esdb_event *e) {
     cmd_tail_send_history(t->db, e->position);
     cmd_print_event(out, e);
     if (t->o.has_queue_max && ++t->printed >= t->o.queue.max)
-        write_out(t);
+        write_printed(t);
     return out->failed ? ES_NOT_WRITTEN : 0;
 }
 
@@ -94,6 +109,8 @@ static int deliver(struct tail *t, struct es_follower *f) {
     bool input_has_ended = false;
     int of_commands = 0;
 
+    t->follower = f;
+    cmd_transform_keep_failures();
     if (t->executes)
         of_commands = cmd_tail_run_commands(t, f);
     else if (t->acks_by_stdin || t->pull)

@@ -154,17 +154,17 @@ int es_consumer_finished(struct es_consumer *c) {
 
 /* ---- the checkpoint ---- */
 
-/* Streams of subscriptions do not count, or each checkpoint would cause the next one. */
-static bool is_own(struct esdb_text stream_id) {
+bool es_is_progress_stream(struct esdb_text stream_id) {
     return fmt_name_has_prefix(stream_id, FMT_SUB_PREFIX) || fmt_name_has_prefix(stream_id, FMT_SUB_PART_PREFIX) ||
            fmt_name_has_prefix(stream_id, FMT_SUB_ACKS_PREFIX);
 }
 
+/* Streams of subscriptions do not count, or each checkpoint would cause the next one. */
 void es_consumer_settle(struct es_consumer *c, struct esdb_text stream_id, uint64_t position) {
     c->settled++;
     if (c->group)
-        es_group_settle(c, stream_id, position, !is_own(stream_id));
-    if (!is_own(stream_id) && c->unsaved++ == 0)
+        es_group_settle(c, stream_id, position, !es_is_progress_stream(stream_id));
+    if (!es_is_progress_stream(stream_id) && c->unsaved++ == 0)
         c->since_ms = es_monotonic_ms();
 }
 

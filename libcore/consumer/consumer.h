@@ -117,6 +117,8 @@ bool es_consumer_again(struct es_consumer *c);
  * finished when its members have settled everything before `until`. */
 int es_consumer_finished(struct es_consumer *c);
 
+/* Returns whether subscriptions record their progress in this stream. */
+bool es_is_progress_stream(struct esdb_text stream_id);
 /* Records that an event is settled: handled or parked. */
 void es_consumer_settle(struct es_consumer *c, struct esdb_text stream_id, uint64_t position);
 /* Returns the counters for events of this stream since the checkpoint; the caller increments them. */
@@ -168,6 +170,11 @@ int es_consumer_miss(struct es_consumer *c, struct esdb_text stream_id, uint64_t
 int es_consumer_record_parked(struct es_consumer *c, const struct esdb_parked *p);
 /* Likewise for an event whose delivery has failed, which counts in `parked`. Without a checkpoint, only reports it. */
 int es_consumer_park(struct es_consumer *c, const struct esdb_parked *p);
+/* Like es_consumer_record_parked(), for an event on which a jq program has failed before anybody could handle it. ESDB_END also
+ * means that it is only reported, because it is a record that parking it would bring about again. */
+int es_consumer_park_undelivered(struct es_consumer *c, const struct esdb_event *e, struct esdb_text reason);
+/* Likewise for an event that es_consumer_print() has already counted and settled. Never returns ESDB_END. */
+int es_consumer_park_unprinted(struct es_consumer *c, const struct esdb_event *e, struct esdb_text reason);
 /* Records that a parked event was delivered again and is settled. */
 int es_consumer_retried(struct es_consumer *c, uint64_t position);
 /* Calls give() for each parked event that must be delivered again and is not in flight. An event that no longer exists

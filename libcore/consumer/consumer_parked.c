@@ -52,6 +52,43 @@ int es_consumer_park(struct es_consumer *c, const struct esdb_parked *p) {
     return rc;
 }
 
+/* Parking writes such records. A program that fails on one would fail on the next, too, until the disk is full. */
+static bool follows_from_parking(const struct es_consumer *c, struct esdb_text stream_id) {
+    char room[FMT_NAME_ROOM];
+
+    return es_is_progress_stream(stream_id) ||
+           fmt_text_equal(stream_id, fmt_name_join(room, FMT_PARKED_PREFIX, es_consumer_name(c)));
+}
+
+int es_consumer_park_undelivered(struct es_consumer *c, const struct esdb_event *e, struct esdb_text reason) {
+    struct esdb_parked p = {.position = e->position,
+                            .version = e->version,
+                            .epoch_us = e->epoch_us,
+                            .stream_id = e->stream_id,
+                            .event_type = e->event_type,
+                            .event_id = e->event_id,
+                            .reason = reason,
+                            .exit_status = -1};
+
+    if (is_retry(c, e->position) || !follows_from_parking(c, e->stream_id))
+        return es_consumer_record_parked(c, &p);
+    es_consumer_tell(c, "position %llu (%.*s) is skipped: %.*s", (unsigned long long)e->position, (int)e->stream_id.len,
+                     e->stream_id.at, (int)reason.len, reason.at);
+    return ESDB_END;
+}
+
+int es_consumer_park_unprinted(struct es_consumer *c, const struct esdb_event *e, struct esdb_text reason) {
+    struct esdb_subscription_counts *counts = es_consumer_counts(c, e->stream_id);
+    bool was_counted = !is_retry(c, e->position);
+    int rc = es_consumer_park_undelivered(c, e, reason);
+
+    if (rc < 0)
+        return rc;
+    if (was_counted && counts->delivered > 0) /* a record of dropped events may have taken the count along */
+        counts->delivered--;
+    return 0;
+}
+
 int es_consumer_retried(struct es_consumer *c, uint64_t position) {
     int rc = esdb_parked_mark(c->db, es_consumer_name(c), position, ESDB_PARKED_DONE, &c->err);
 

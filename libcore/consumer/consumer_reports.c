@@ -3,7 +3,7 @@
  *
  *                            with a checkpoint                  without
  *   removed by retention     a warning, once                    a message
- *   the selector fails       the event is parked                counted
+ *   the selector fails       the event is parked                counted; a message unless `once`
  *   cannot be upcast         stops before the event             a message
  *   damage                   stops before it                    a message */
 #include "libcore/consumer/consumer.h"
@@ -139,23 +139,14 @@ int es_consumer_read(struct es_consumer *c, struct esdb_event *e) {
 }
 
 int es_consumer_pass_unselected(struct es_consumer *c, const struct esdb_event *e) {
-    struct esdb_parked p = {.position = e->position,
-                            .version = e->version,
-                            .epoch_us = e->epoch_us,
-                            .stream_id = e->stream_id,
-                            .event_type = e->event_type,
-                            .event_id = e->event_id,
-                            .reason = fmt_text(c->failed_select.text),
-                            .exit_status = -1};
-
     c->unselected++;
     if (!c->sub) { /* a follower may never get to the summary at its end */
-        if (c->unselected == 1 && !c->o->once)
+        if (!c->o->once)
             es_consumer_say(c, "%s", c->failed_select.text);
         return ES_UNSELECTED;
     }
 
-    int rc = es_consumer_record_parked(c, &p);
+    int rc = es_consumer_park_undelivered(c, e, fmt_text(c->failed_select.text));
 
     if (rc < 0) {
         es_fail(&c->err, rc, "%s", c->o->name);

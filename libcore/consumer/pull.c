@@ -153,6 +153,19 @@ int es_pull_answer(struct esdb_consumer *t, struct es_delivery *d, enum esdb_han
     return rc;
 }
 
+int es_pull_park_unprinted(struct esdb_consumer *t, const struct esdb_event *e, struct esdb_text reason) {
+    int rc = es_consumer_park_undelivered(&t->c, e, reason);
+
+    if (rc < 0)
+        return rc;
+    for (struct es_delivery *d = t->flight.oldest; d; d = d->newer)
+        if (d->client && d->position == e->position) {
+            settle(t, d, false);
+            break;
+        }
+    return 0;
+}
+
 void es_pull_retry_batch(struct esdb_consumer *t, struct es_delivery *d, uint64_t batch) {
     d->batch = batch;
     d->alone = d->attempts > t->c.o->retries;

@@ -72,6 +72,9 @@ int es_pull_count_erasures(struct esdb_consumer *t, uint64_t *out);
 int es_pull_answer(struct esdb_consumer *t, struct es_delivery *d, enum esdb_handled said,
                    const struct es_failure *why);
 
+/* Parks and settles an event that a client has taken and could not print. See es_consumer_park_undelivered(). */
+int es_pull_park_unprinted(struct esdb_consumer *t, const struct esdb_event *e, struct esdb_text reason);
+
 /* An attempt at a batch failed: the same batch is retried and, after the last retry, each event alone. */
 void es_pull_retry_batch(struct esdb_consumer *t, struct es_delivery *d, uint64_t batch);
 

@@ -54,6 +54,11 @@ struct es_follower_state es_follower_state(const struct es_follower *f);
  * read, and does not count. Returns 0, or a failure of its own. */
 int es_follower_save_last(struct es_follower *f, struct esdb_error *err);
 
+/* For the write_out() hook: parks an event that was given to the program, which then could not print it. Like an event on which
+ * the selector fails, it counts neither as delivered nor in `parked` of the state. The hook must return an error of this
+ * function, and try the event again when it is next called. */
+int es_follower_park_unprinted(struct es_follower *f, const struct esdb_event *e, struct esdb_text reason);
+
 /* ---- until it is stopped, fails or, with `once`, is finished ---- */
 
 void es_follower_print(struct es_follower *f, const struct es_printer *p);

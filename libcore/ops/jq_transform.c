@@ -2,6 +2,7 @@
  * only when an event needs it. The outputs of later events then wait in the queue, as notes, to keep their order. */
 #include "libcore/ops/jq_transform.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -10,7 +11,7 @@
 #include "libcore/base/error.h"
 #include "libcore/base/event_json.h"
 #include "libcore/base/pool.h"
-#include "libcore/filter/jq_queue.h"
+#include "libcore/filter/jq_filter.h"
 #include "libcore/filter/predicate.h"
 
 #define ROOM_PER_BYTE 16     /* of an event: enough for outputs that are four times as large */
@@ -28,6 +29,14 @@ struct esdb_jq {
     struct es_buffer output;         /* output not taken yet, or what was last taken: see `taken` */
     struct es_buffer silent;         /* u64 positions of events without output, likewise */
     bool taken;
+    bool keeps_failed;       /* then the note of an entry with a line is its event, from es_event_save() */
+    struct es_buffer failed; /* for each failure: struct failed_header, the reason, that note */
+    size_t dropped;          /* bytes at the beginning of `failed` */
+};
+
+struct failed_header {
+    size_t reason_len;
+    bool has_output;
 };
 
 /* Only libjq checks arguments, and explains syntax errors. */
@@ -63,6 +72,7 @@ void esdb_jq_close(esdb_jq *t) {
     es_buffer_release(&t->room);
     es_buffer_release(&t->output);
     es_buffer_release(&t->silent);
+    es_buffer_release(&t->failed);
     free(t);
 }
 
@@ -110,6 +120,53 @@ static struct esdb_text evaluate(struct esdb_jq *t, const struct esdb_event *e) 
     return es_jq_at_once(t, e, t->room.chars, size);
 }
 
+/* ---- events on which the program has failed ---- */
+
+void es_jq_keep_failed(esdb_jq *t) {
+    assert(es_jq_is_idle(t));
+    t->keeps_failed = true;
+}
+
+static void save_without_contents(struct esdb_event e, struct es_buffer *notes) {
+    e.data = e.metadata = (struct esdb_text){NULL, 0};
+    es_event_save(&e, notes);
+}
+
+static int add_failed(struct esdb_jq *t, const struct es_jq_reply *r) {
+    struct failed_header header = {.reason_len = r->failure.len, .has_output = r->output.len > 0};
+    es_buffer_add(&t->failed, &header, sizeof header);
+    es_buffer_add_text(&t->failed, r->failure);
+    es_buffer_add_text(&t->failed, r->note);
+    return es_buffer_check(&t->failed);
+}
+
+/* Returns the offset of the next one. */
+static size_t read_oldest_failed(const struct esdb_jq *t, struct es_jq_failed_event *out) {
+    assert(t->dropped < t->failed.len);
+    const char *at = t->failed.chars + t->dropped;
+    struct failed_header header;
+    memcpy(&header, at, sizeof header);
+    at += sizeof header;
+    out->reason = (struct esdb_text){at, header.reason_len};
+    out->has_output = header.has_output;
+    at = es_event_restore(at + header.reason_len, &out->event);
+    return (size_t)(at - t->failed.chars);
+}
+
+bool es_jq_oldest_failed(const esdb_jq *t, struct es_jq_failed_event *out) {
+    if (t->failed.len == 0)
+        return false;
+    read_oldest_failed(t, out);
+    return true;
+}
+
+void es_jq_drop_oldest_failed(esdb_jq *t) {
+    struct es_jq_failed_event oldest;
+    t->dropped = read_oldest_failed(t, &oldest);
+    if (t->dropped == t->failed.len)
+        t->dropped = t->failed.len = 0;
+}
+
 /* ---- events in order ---- */
 
 bool es_jq_is_idle(const esdb_jq *t) {
@@ -127,8 +184,11 @@ static int keep(void *context, const struct es_jq_reply *r, struct esdb_error *e
     struct esdb_jq *t = context;
     clear_taken(t);
     struct esdb_text lines = r->was_asked ? r->output : r->note;
-    int rc = lines.len > 0 ? es_buffer_add_text(&t->output, lines)
-                           : es_buffer_add(&t->silent, &r->position, sizeof r->position);
+    int rc = es_buffer_add_text(&t->output, lines);
+    if (rc == 0 && t->keeps_failed && r->verdict == ES_JQ_FAILED)
+        rc = add_failed(t, r);
+    else if (rc == 0 && lines.len == 0)
+        rc = es_buffer_add(&t->silent, &r->position, sizeof r->position);
     return rc < 0 ? es_fail(err, rc, "jq") : 0;
 }
 
@@ -148,6 +208,8 @@ int esdb_jq_put(esdb_jq *t, const struct esdb_event *e, struct esdb_error *err) 
         es_buffer_add_text(&batch->notes, lines);
     else
         es_event_json(e, &batch->lines);
+    if (!lines.at && t->keeps_failed)
+        save_without_contents(*e, &batch->notes);
     int rc = es_jq_queue_add(&t->queue, e->position, err);
     t->waiting++;
     return rc < 0 ? rc : run(t, t->waiting == WAITING_MAX || batch->notes.len > NOTES_MAX, err);
