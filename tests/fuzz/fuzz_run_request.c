@@ -7,7 +7,7 @@
 #include "serve/http/parameters.c"
 #include "serve/tools/run_request.c"
 #include "serve/wire/packets.c"
-#include "tests/fuzz/tool_memory.h"
+#include "tests/fuzz/lib/tool_memory.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -12,7 +12,7 @@
 #include "cmd/remote/remote_run.c"
 #undef take_packet
 #include "cmd/tail/tail_caller.c"
-#include "tests/fuzz/tool_memory.h"
+#include "tests/fuzz/lib/tool_memory.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
