@@ -49,6 +49,7 @@ LIBS_esdb-httpd := z
 LIBS_esdb-jq := jq
 LIBS_esdb-tar := archive
 # Peers that tests compare with: linked as they come.
+LIBS_fuzz_decompress := z
 LIBS_fuzz_json := jq
 LIBS_test_predicate_jq := jq
 LIBS_test_predicate_output := jq
