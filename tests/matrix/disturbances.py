@@ -22,6 +22,7 @@ class Disturbance:
     is_last = False  # the store is of no use for further rounds
     tells = frozenset()  # statuses that report it. Any other one is a false alarm
     restarts = False  # statuses 6 and 10 are no false alarms either
+    midway = frozenset()  # statuses of a command that starts between two of its steps. They do not count as a report
 
     def __init__(self, world):
         self.world = world
@@ -33,6 +34,7 @@ class Disturbance:
         self.kept = []  # of both histories
         self.damaged = None  # an event that was unreadable for a while
         self.exposed = []  # consumers that may have met it, and report that
+        self.racing = []  # sessions that were started together with it
         self.message = ''  # of the command, which may name consumers
 
     @staticmethod
@@ -306,6 +308,7 @@ class Undelete(Disturbance):
 class Replacement(Disturbance):
     """The directory gives way to one that lacks events which the consumers have read."""
     tells = {9}
+    midway = {2}  # no such store
     restarts = True
 
     @staticmethod
@@ -406,6 +409,7 @@ class OtherStore(Replacement):
 class Rejoin(Disturbance):
     name = 'rejoin'
     lease = '2s'  # the new node waits for that of the old one
+    midway = {2}  # no such store
     clustered = restarts = is_last = True
 
     def strike(self, read, unread, consumers):
@@ -499,6 +503,7 @@ class LinkRedefined(Disturbance):
     name = 'link redefined'
     selection = {'link': 'feed'}
     tells = {7, 9}
+    midway = {4}  # no such link
     is_last = True
 
     @staticmethod

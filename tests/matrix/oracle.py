@@ -23,6 +23,16 @@ def due_reports(consumer, disturbance):
     return due
 
 
+def excused_reports(consumer, disturbance):
+    """The statuses that are no false alarms, although they do not report the disturbance."""
+    of_other_sessions = {consumer.status(session) for session in consumer.sessions if session not in disturbance.racing}
+    has_raced = any(session in disturbance.racing for session in consumer.sessions)
+    excused = {6, 10} if disturbance.restarts else set()
+    if has_raced:
+        excused |= disturbance.midway - of_other_sessions
+    return excused
+
+
 def judge(consumer, disturbance, wanted, before, was_held):
     """Returns what is wrong. wanted: the selected events that it lacked when the round began, in order. before: what it had got
     when the disturbance began. was_held: it got nothing while that lasted."""
@@ -36,7 +46,7 @@ def judge(consumer, disturbance, wanted, before, was_held):
     has_stopped = consumer.last_status() in due
     wrong = []
 
-    if alarms := reports - due - ({6, 10} if disturbance.restarts else set()):
+    if alarms := reports - due - excused_reports(consumer, disturbance):
         wrong.append(f'false alarm: status {sorted(alarms)}')
 
     if consumer.keeps == 'bookmark' and disturbance.lost & set(before):
