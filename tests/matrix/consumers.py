@@ -10,7 +10,7 @@ import re
 import shutil
 import urllib.parse
 
-from world import BUILD, Process, ids_in
+from world import BUILD, Process, children, ids_in
 
 HANDLER = 'cat; case $ESDB_EVENT_ID in *gate*) flock -s gate true ;; esac'
 LOOP = 'while read -r e; do printf "%s\\n" "$e" >>"$OUT"; case $e in *gate*) flock -s gate true ;; esac; echo ok; done'
@@ -66,6 +66,10 @@ class Consumer:
 
     def runs(self):
         return self.sessions[-1].runs()
+
+    def is_ready(self):
+        """Whether all its processes have finished starting, once it has delivered events."""
+        return True
 
     def poll(self):
         """Lets a consumer without a process of its own do some work."""
@@ -291,6 +295,14 @@ class Group(Exec):
         both = 'trap \'kill $a $b\' TERM; "$@" & a=$!; "$@" & b=$!; for _ in 1 2; do wait $a; x=$?; wait $b; y=$?; done; exit $((x > y ? x : y))'
         return ['bash', '-c', both, 'group', *super().command(follows)] if follows else super().command(follows)
 
+    def members(self):
+        return json.loads(self.world.run('esdb-sub', 'info', '--json', self.id).stdout)['members']
+
+    def is_ready(self):
+        """One member may deliver all events before the other has opened the store or catches SIGTERM. In a cluster, a member may
+        also have lost its lease and ended."""
+        return not self.runs() or self.members() == len(children(self.sessions[-1].child.pid))
+
 
 class LibraryConsumer(LibraryCursor, NamedTail):
     name = 'library consumer'
@@ -430,8 +442,9 @@ class Projection(Consumer):
     def command(self, follows):
         return ['esdb-fold', '--name', self.id, *self.options(), '--reduce', '.all += [{text: $event.data.text}]']
 
-    def freeze(self):
-        self.wait()
+    def stop(self):
+        """It ends by itself, and SIGTERM would kill it between its output and its exit."""
+        return self.wait()
 
     def delivered(self):
         return ids_in(self.sessions[-1].text('out'))

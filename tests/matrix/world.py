@@ -39,14 +39,17 @@ def wait_for(what):
     return True
 
 
+def children(pid):
+    found = []
+    for path in glob.glob(f'/proc/{pid}/task/*/children'):
+        with contextlib.suppress(OSError), open(path) as file:
+            found += map(int, file.read().split())
+    return found
+
+
 def family(pid):
     """A process and its descendants."""
-    found = [pid]
-    for path in glob.glob(f'/proc/{pid}/task/*/children'):
-        with contextlib.suppress(OSError), open(path) as children:
-            for child in children.read().split():
-                found += family(int(child))
-    return found
+    return [pid] + [descendant for child in children(pid) for descendant in family(child)]
 
 
 def is_still(pid):
