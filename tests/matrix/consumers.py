@@ -437,6 +437,8 @@ class Projection(Consumer):
     keeps = 'state'
 
     def create(self):
+        if self.sessions:  # the racing one may have found the new store, and hold the name there
+            self.wait()
         self.world.run(*self.command(False), ok=(0, 4))
 
     def command(self, follows):
