@@ -120,7 +120,7 @@ static int spawn(struct http_child *c, const int fds[4]) {
     if (rc != 0)
         return rc;
     c->pid = pid;
-#ifndef __SANITIZE_ADDRESS__
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__) /* they reserve terabytes */
     prlimit(pid, RLIMIT_DATA, &(struct rlimit){MEMORY_MAX, MEMORY_MAX}, NULL);
 #endif
     return 0;

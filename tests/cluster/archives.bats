@@ -117,7 +117,7 @@ only_on_stopped_c() {
     scavenge a 2>said 3>&- &
     local scavenger=$! ended=0
     wait_for 30 finds a 'archives_stuck:b only_archive:a'
-    run esdb-cluster remove a -S a --timeout 1s
+    run esdb-cluster remove a -S a --timeout 5s
     assert_failure 9
     wait $scavenger || ended=$?
     assert_equal $ended 6

@@ -115,7 +115,7 @@ held() {
     tail_on c on_c
     wait_for 30 has_ids on_c 1 1
     cut_off=$tail
-    tail_on b on_b --wait
+    tail_on b on_b --wait --lease 30s
     kill -STOP "${node_pid[c]}"
     for ((i = 2; i < 40; i++)); do
         append a "$i"

@@ -29,6 +29,7 @@ agree() {
     local one
     one=$(outcome "$@" --threads 1)
     assert_equal "$(outcome "$@" --threads 8)" "$one"
+    [ "${SANITIZE:-}" != thread ] || return 0 # ThreadSanitizer does not start under any such limit
     assert_equal "$(ulimit -v $((1 << 46)) && outcome "$@")" "$one"
 }
 
