@@ -1,0 +1,113 @@
+#!/usr/bin/env bats
+# Uploads through esdb-rclone that fail or are interrupted, against rclone's SFTP server on loopback.
+load ../../lib/load
+
+place='exec:esdb-rclone far:archives'
+archive=served/archives/a/0-998.archive
+
+setup() {
+    esdb_setup
+    mkdir served
+    export RCLONE_CONFIG=$PWD/rclone.conf RCLONE_CACHE_DIR=$BATS_FILE_TMPDIR/cache
+    server=''
+    serve unlimited
+    new_store
+    noise e | esdb-append -q a
+}
+
+teardown() {
+    kill "$server"
+    wait "$server" || true
+}
+
+# noise PREFIX: a thousand events that do not compress to less than 64 KiB.
+noise() {
+    awk -v prefix="$1" 'BEGIN {
+        srand(1)
+        for (i = 0; i < 1000; i++) {
+            printf "{\"event_id\":\"%s%d\",\"event_type\":\"A\",\"data\":\"", prefix, i
+            for (k = 0; k < 60; k++) printf "%06x", int(rand() * 16777216)
+            print "\"}"
+        }
+    }'
+}
+
+# serve KIB: starts the server again, which cannot make a file larger than that.
+serve() {
+    if [ -n "$server" ]; then
+        kill "$server"
+        wait "$server" || true
+    fi
+    : >server.log
+    (
+        trap '' XFSZ
+        ulimit -f "$1"
+        exec rclone serve sftp --addr 127.0.0.1:0 --authorized-keys '' --user u --pass p --dir-cache-time 0s served
+    ) 2>server.log 3>&- &
+    server=$!
+    wait_for 60 grep -q 'listening on' server.log
+    printf '[far]\ntype = sftp\nhost = 127.0.0.1\nport = %s\nuser = u\npass = %s\n' \
+        "$(sed -n 's/.*listening on 127.0.0.1:\([0-9]*\).*/\1/p' server.log)" "$(rclone obscure p)" >rclone.conf
+}
+
+archive_events() {
+    esdb-scavenge -q --keep 1 --no-require-snapshot --archive="$place" a
+}
+
+assert_events() {
+    esdb-read --with-archive="$place" a >events.jsonl
+    assert_equal "$(lines_of events.jsonl)" "$1"
+}
+
+erase_fails_then_succeeds() {
+    serve 64
+    run ! esdb-scavenge -q --erase e500 --archive="$place"
+    cmp before "$archive"
+    serve unlimited
+    esdb-scavenge -q --erase e500 --archive="$place"
+    assert_events 999
+    run -1 cmp -s before "$archive"
+    assert_equal "$(find served -type f)" "$archive"
+}
+
+@test "an erasure whose upload fails leaves the archive as it was" {
+    archive_events
+    cp "$archive" before
+    erase_fails_then_succeeds
+}
+
+@test "a replacement whose move was interrupted is the archive, and survives a failed upload" {
+    archive_events
+    cp "$archive" before
+    mv "$archive" "$archive.new"
+    assert_events 1000
+    erase_fails_then_succeeds
+}
+
+@test "an incomplete replacement is not read, and replacements are deleted with their archive" {
+    archive_events
+    cp "$archive" before
+    head -c 1000 before >"$archive.new"
+    assert_events 1000
+    esdb-archive delete --archive "$place" a/0-998.archive
+    run -0 find served -type f
+    assert_output ''
+    cp before "$archive.new"
+    esdb-archive delete --archive "$place" a/0-998.archive
+    run -0 find served -type f
+    assert_output ''
+}
+
+@test "failed uploads of a continuous backup change none of its objects and manifests" {
+    local target='exec:esdb-rclone far:backup'
+    esdb-backup -q --follow --once "$target"
+    esdb-read a >before
+    find served -type f -exec sha256sum {} + >sums
+    noise f | esdb-append -q a
+    esdb-scavenge -q --erase e500
+    serve 64
+    run -6 esdb-backup -q --follow --once --keep 0 "$target"
+    sha256sum -c --quiet sums
+    esdb-backup restore -q "$target" back
+    esdb-read -S back a | cmp - before
+}
