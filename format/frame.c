@@ -80,9 +80,8 @@ void fmt_frame_encode(struct fmt_frame *f, unsigned char *out) {
 static const char *check_lengths(const struct fmt_frame *f) {
     if (f->header_len < FMT_FRAME_HEADER_SIZE || f->header_len % 8 != 0)
         return "frame header length is out of range";
-    size_t more =
-        f->kind == FMT_FRAME_THINNED && f->count <= FMT_FRAME_EVENTS_MAX ? fmt_thinned_head_size(f->count) : 0;
-    if (f->frame_len < f->header_len || f->frame_len % 8 != 0 || f->frame_len > FMT_FRAME_SIZE_MAX + more)
+    size_t most = f->kind == FMT_FRAME_THINNED ? FMT_THINNED_SIZE_MAX(f->count) : FMT_FRAME_SIZE_MAX;
+    if (f->frame_len < f->header_len || f->frame_len % 8 != 0 || f->frame_len > most)
         return "frame length is out of range";
     uint32_t payload = f->frame_len - f->header_len;
     if (f->count > FMT_FRAME_EVENTS_MAX || f->count > payload / FMT_EVENT_HEADER_SIZE)

@@ -247,7 +247,7 @@ void cmd_dump_live_index(struct dump *d) {
     } else {
         put_live_header(d, &h, intact);
     }
-    if (!intact || h.capacity > FMT_SEGMENT_FILE_MAX / 8 || h.key_capacity > FMT_SEGMENT_FILE_MAX / 8 ||
+    if (!intact || h.capacity > FMT_SEGMENT_APPENDED_MAX / 8 || h.key_capacity > FMT_SEGMENT_APPENDED_MAX / 8 ||
         fmt_live_size(h.capacity, h.key_capacity) > d->size) {
         cmd_dump_damage(d, 0, 80, intact ? "truncated live index" : "the live index header's checksum is wrong");
         return;

@@ -80,6 +80,11 @@ int es_salvage_end_log(struct es_salvage_writer *w) {
 }
 
 int es_salvage_put(struct es_salvage_writer *w, const unsigned char *bytes, const struct fmt_event *e) {
+    /* The events of a thinned frame can be too large for one plain frame. */
+    bool is_full = FMT_FRAME_HEADER_SIZE + w->events.len + e->event_len > FMT_FRAME_SIZE_MAX;
+    int rc = is_full ? es_salvage_end_frame(w) : 0;
+    if (rc < 0)
+        return rc;
     w->count++;
     w->chain = fmt_fold(w->chain, e->checksum);
     w->epoch_us = e->epoch_us;

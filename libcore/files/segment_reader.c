@@ -17,7 +17,7 @@
 static _Atomic(void *) spare;
 
 int es_reader_grow(struct es_reader *r, size_t size) {
-    size_t need = (size < FMT_FRAME_SIZE_MAX ? size : FMT_FRAME_SIZE_MAX) + STEP_MAX, room = ROOM_MIN;
+    size_t need = (size < FMT_STORED_FRAME_MAX ? size : FMT_STORED_FRAME_MAX) + STEP_MAX, room = ROOM_MIN;
     r->size = size;
     if (need <= r->room)
         return 0;

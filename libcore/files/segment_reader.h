@@ -29,7 +29,7 @@ int es_reader_set(struct es_reader *r, uint64_t segment, int fd, size_t size);
 int es_reader_grow(struct es_reader *r, size_t size);
 void es_reader_close(struct es_reader *r); /* {0} is allowed */
 
-/* For fmt_walk.need, whose context is the struct es_reader. At most FMT_FRAME_SIZE_MAX bytes at a time; bytes beyond
+/* For fmt_walk.need, whose context is the struct es_reader. At most FMT_STORED_FRAME_MAX bytes at a time; bytes beyond
  * the file are zeros. */
 const unsigned char *es_reader_need(void *context, size_t from, size_t to);
 

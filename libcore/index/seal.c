@@ -14,7 +14,7 @@
 
 /* No segment contains more events, even counting those that retention has removed. This bounds memory use if position
  * numbers are damaged. */
-#define EVENTS_MAX (FMT_SEGMENT_FILE_MAX / FMT_EVENT_HEADER_SIZE)
+#define EVENTS_MAX (FMT_SEGMENT_APPENDED_MAX / FMT_EVENT_HEADER_SIZE)
 #define NO_STREAM UINT32_MAX
 #define KEY_PARTS 16u /* by the highest bits of the hash; sorting needs a second copy of one part only */
 

@@ -56,7 +56,7 @@ static bool damage_is_gone(esdb *db, struct es_segment *s) {
     for (uint32_t i = 0; es_index_damage(&s->index.table, i, &d) == 0; i++) {
         if (d.offset >= s->size || es_segment_map(db, s, NULL) < 0)
             continue;
-        size_t rest = (size_t)(s->size - d.offset), room = rest < FMT_FRAME_SIZE_MAX ? rest : FMT_FRAME_SIZE_MAX;
+        size_t rest = (size_t)(s->size - d.offset), room = rest < FMT_STORED_FRAME_MAX ? rest : FMT_STORED_FRAME_MAX;
         es_segment_need(s, d.offset, room);
         const unsigned char *at = s->map + d.offset;
         if ((!fmt_event_decode(at, room, &e) && fmt_event_intact(at, &e)) ||

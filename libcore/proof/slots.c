@@ -107,7 +107,7 @@ static int visit_segment(struct visit *v, struct es_segment *seg) {
     while (rc == 0 && v->next < v->end && fmt_walk_peek(w, &f) == FMT_OK && fmt_walk_check(w, &f) == FMT_OK) {
         const unsigned char *frame = w->base + w->offset;
         fmt_walk_pass(w, &f);
-        if (w->position - h->first_position > FMT_SEGMENT_FILE_MAX / FMT_EVENT_HEADER_SIZE)
+        if (w->position - h->first_position > FMT_SEGMENT_APPENDED_MAX / FMT_EVENT_HEADER_SIZE)
             return es_fail_segment(v->err, ESDB_ECORRUPT, v->db, seg->name, 0, "has a hole that is too large");
         rc = es_frame_slots(&f, frame, v->next, MIN(w->position, v->end), v->fn, v->context);
         v->next = MAX(v->next, w->position);

@@ -5,8 +5,6 @@
 #include "libcore/os/clock.h"
 
 #define RUN_ENTRIES_MAX (1u << 20) /* bytes of entries at which another hole begins */
-#define GROWTH_MAX \
-    (128u << 10) /* beyond the largest frame, for which readers have room: a digest can outweigh its event */
 
 /* Collects the entries that a frame has, and those of the events that it loses now. */
 static int keep_entry(void *context, const struct es_slot *s) {
@@ -161,7 +159,7 @@ static int put_thinned(struct es_frame_compactor *t, const struct fmt_frame *f, 
     rc = add_events(t, f, events);
     if (rc < 0)
         return rc;
-    if (t->frame.len > FMT_FRAME_SIZE_MAX + GROWTH_MAX)
+    if (t->frame.len > FMT_THINNED_SIZE_MAX(kept)) /* only a frame that esdb did not write */
         return -EFBIG;
     struct fmt_hole h = hole_of(t, f);
     uint64_t fold = fmt_thinned_head_seal(&h, runs, es_buffer_text(&t->entries), t->frame.at + FMT_FRAME_HEADER_SIZE);

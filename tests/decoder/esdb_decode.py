@@ -76,9 +76,9 @@ class Segment:
         require((128 <= self.header_len <= 4096 and self.header_len % 8 == 0, "segment header length is out of range"),
                 (not self.compressed or self.block_size in [1 << n for n in range(14, 21)],
                  "size of compressed blocks is out of range"),
-                (not self.compressed or self.header_len < self.content_size <= 1088 << 20,
+                (not self.compressed or self.header_len < self.content_size <= 1792 << 20,
                  "size before compression is out of range"),
-                (not self.compressed or self.header_len <= self.table_offset <= 1088 << 20,
+                (not self.compressed or self.header_len <= self.table_offset <= 1792 << 20,
                  "table of compressed blocks is out of range"),
                 (self.first_index == name != 0, "segment header does not match the file name"),
                 (owner == store_id, "segment belongs to another store"))
@@ -105,7 +105,7 @@ class Frame:
         self.kind = {130: HOLE, 131: THINNED}.get(self.kind, self.kind)
         self.has_events = self.kind in (EVENTS, THINNED)
         least, payload = {HOLE: 48, THINNED: 72}.get(self.kind, 0), self.frame_len - self.header_len
-        most = (64 << 20) + (64 + 8 * self.count if self.kind == THINNED else 0)
+        most = (64 << 20) + (72 + 32 * self.count if self.kind == THINNED else 0)
         require((magic == b"ESF1", "invalid frame magic"),
                 (checksum(b[at:at + 88]) == self.checksum, "frame header checksum is wrong"),
                 (self.header_len >= 112 and self.header_len % 8 == 0, "frame header length is out of range"),
