@@ -7,7 +7,9 @@
  * a node of a replicated store), ESDB_ECORRUPT. */
 ESDB_API int esdb_create_from_log(const char *path, const struct esdb_settings *settings, struct esdb_error *err);
 
-/* Rebuilds all indexes and tables from the log. db must be open with ESDB_APPEND, without open cursors or lists. */
+/* Rebuilds all indexes and tables from the log. db must be open with ESDB_APPEND, without open cursors or lists. The
+ * index and the table of a damaged sealed segment are kept. ESDB_ECORRUPT: the header of a segment or the active segment is
+ * damaged, and nothing was changed. */
 ESDB_API int esdb_rebuild(esdb *db, struct esdb_error *err);
 
 /* Repairs a store after an I/O error: reads the log back from disk, truncates what never became durable, syncs the

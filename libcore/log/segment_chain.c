@@ -121,3 +121,19 @@ int es_check_chain(esdb *db, struct esdb_error *err) {
     free(names);
     return rc;
 }
+
+int es_check_sealed(esdb *db, uint64_t name, bool *is_intact, struct esdb_error *err) {
+    struct es_segment *seg;
+    struct es_tail_scan s;
+    const bool was_open = es_segment_is_open(db, name);
+    int rc = es_segment_open(db, name, &seg, err);
+    if (rc == 0)
+        rc = es_segment_grow(db, seg, err);
+    if (rc == 0)
+        rc = es_scan_tail_unlocked(db, seg, &s, err);
+    if (rc == 0)
+        *is_intact = s.rest_end == s.end.end_offset && s.end.index >= name && !is_missing(db, s.end.index + 1);
+    if (!was_open)
+        es_segment_close(db, name);
+    return rc;
+}

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "format/system_streams.h"
+#include "libcore/append/roll.h"
 #include "libcore/append/store_clock.h"
 #include "libcore/archive/archive_cluster.h"
 #include "libcore/files/segment.h"
@@ -13,6 +14,7 @@
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/lock.h"
+#include "libcore/log/segment_chain.h"
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
@@ -39,9 +41,12 @@ int es_oldest_version(esdb *db, struct esdb_text stream, unsigned flags, uint64_
 bool es_index_delete(esdb *db, uint64_t segment) {
     char index[ES_NAME_SIZE];
     assert(db->holds_compaction);
+    bool is_intact = db->settings.replicated; /* a node gets a damaged segment from its peers again */
+    if (!is_intact && es_has_index(db, segment))
+        (void)es_check_sealed(db, segment, &is_intact, NULL);
     es_segment_name(segment, ES_NAME_INDEX, index);
     es_segment_drop(db, segment);
-    return es_unlinkat(db->log, index) == 0;
+    return is_intact && es_unlinkat(db->log, index) == 0;
 }
 
 /* ---- how far a stream can be truncated ---- */

@@ -62,7 +62,8 @@ void es_plan_complete(esdb_plan *p);
 /* Finds the oldest version of a stream that a query with these flags gives. ESDB_END: none. */
 int es_oldest_version(esdb *db, struct esdb_text stream, unsigned flags, uint64_t *out, struct esdb_error *err);
 
-/* On a full disk: deletes the index of a sealed segment, which compaction rebuilds. Returns whether there was one. */
+/* On a full disk: deletes the index of a sealed segment, which compaction rebuilds. That of a damaged segment cannot
+ * be rebuilt, and stays. Returns whether one was deleted. */
 bool es_index_delete(esdb *db, uint64_t segment);
 
 /* ---- policies (policy.c) ---- */

@@ -1,6 +1,7 @@
 /* repair.c: esdb_rebuild and esdb_repair. FORMAT.md section 11. */
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "libcore/append/remote_healing.h"
 #include "libcore/append/roll.h"
@@ -8,11 +9,13 @@
 #include "libcore/files/file_names.h"
 #include "libcore/files/header_repair.h"
 #include "libcore/index/directory.h"
+#include "libcore/index/directory_units.h"
 #include "libcore/index/live.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/recover.h"
+#include "libcore/log/segment_chain.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
 
@@ -23,43 +26,95 @@ static int remove_file(int dir, const char *name) {
     return rc == -ENOENT ? 0 : rc;
 }
 
-static int remove_index(void *context, const char *name) {
-    return es_is_index_file(name) ? remove_file(*(const int *)context, name) : 0;
+struct rebuild {
+    esdb *db;
+    uint64_t *names; /* owned; the sealed segments, then the active one */
+    size_t sealed;
+    bool *is_intact; /* owned; for each sealed segment */
+};
+
+/* Finds the segments, and which of them are damaged. */
+static int examine_log(struct rebuild *r, struct esdb_error *err) {
+    size_t count;
+    int rc = es_segment_list(r->db, &r->names, &count, err);
+    if (rc < 0)
+        return rc;
+    r->sealed = count > 0 ? count - 1 : 0;
+    r->is_intact = calloc(r->sealed + 1, sizeof *r->is_intact);
+    if (!r->is_intact)
+        return es_fail(err, -ENOMEM, "%s", r->db->path);
+    for (size_t i = 0; rc == 0 && i < r->sealed; i++)
+        rc = es_check_sealed(r->db, r->names[i], &r->is_intact[i], err);
+    return rc;
+}
+
+static bool is_sealed_index(const struct rebuild *r, const char *name) {
+    char index[ES_NAME_SIZE];
+    uint64_t segment;
+    if (!es_index_parse(name, &segment))
+        return false;
+    size_t i = es_segments_before(r->names, r->sealed, segment);
+    if (i == r->sealed)
+        return false;
+    es_segment_name(r->names[i], ES_NAME_INDEX, index);
+    return strcmp(name, index) == 0;
+}
+
+static bool covers_damage(const struct rebuild *r, const char *table) {
+    uint64_t first, last;
+    if (!es_table_name_parse(table, &first, &last))
+        return false;
+    for (size_t i = es_segments_before(r->names, r->sealed, first); i < r->sealed && r->names[i] <= last; i++)
+        if (!r->is_intact[i])
+            return true;
+    return false;
+}
+
+static int remove_other_index(void *context, const char *name) {
+    const struct rebuild *r = context;
+    return es_is_index_file(name) && !is_sealed_index(r, name) ? remove_file(r->db->log, name) : 0;
 }
 
 static int remove_table(void *context, const char *name) {
-    return es_is_table_file(name) ? remove_file(*(const int *)context, name) : 0;
+    const struct rebuild *r = context;
+    return es_is_table_file(name) && !covers_damage(r, name) ? remove_file(r->db->tables, name) : 0;
 }
 
-/* Removes all derived files and builds them again. Append and compaction lock held. */
-static int rebuild_all(esdb *db, struct esdb_error *err) {
-    assert(db->holds_append);
-    uint64_t *names;
-    size_t count;
-    int rc = es_list_dir(db->dir, "log", remove_index, &db->log);
+/* The index of a sealed segment stays until its replacement is complete. */
+static int rebuild_indexes(struct rebuild *r, struct esdb_error *err) {
+    esdb *db = r->db;
+    int rc = es_list_dir(db->dir, "log", remove_other_index, r);
     if (rc == 0)
-        rc = es_list_dir(db->dir, "tables", remove_table, &db->tables);
+        rc = es_list_dir(db->dir, "tables", remove_table, r);
     if (rc < 0)
         return es_fail(err, rc, "%s: removing derived files", db->path);
+    for (size_t i = 0; rc == 0 && i < r->sealed; i++)
+        if (r->is_intact[i] || !es_has_index(db, r->names[i]))
+            rc = es_seal(db, r->names[i], err);
+    if (rc == 0 && r->sealed > 0)
+        es_directory_tidy(db, r->names[r->sealed]);
+    return rc;
+}
+
+/* Builds all derived files again, except those that a damaged log cannot give back (see es_check_sealed). If a segment's
+ * header or the active segment is damaged, it fails before it has changed anything. Append and compaction lock held. */
+static int rebuild_all(esdb *db, struct esdb_error *err) {
+    assert(db->holds_append);
+    struct rebuild r = {.db = db};
+    struct es_tail tail;
     es_live_close(db);
-    es_segments_close(db); /* their indexes are gone */
-    es_head_invalidate(db);
-    rc = es_rebuild(db, err);
+    es_segments_close(db); /* their indexes will be replaced */
+    int rc = examine_log(&r, err);
     if (rc == 0)
-        rc = es_segment_list(db, &names, &count, err);
-    if (rc < 0)
-        return rc;
-    for (size_t i = 0; rc == 0 && i + 1 < count; i++)
-        rc = es_seal(db, names[i], err);
-    if (rc == 0 && count)
-        es_directory_tidy(db, names[count - 1]);
-    free(names);
-    if (rc == 0) {
-        struct es_tail tail;
+        rc = es_rebuild(db, err);
+    if (rc == 0)
+        rc = rebuild_indexes(&r, err);
+    if (rc == 0)
         rc = es_tail_load(db, &tail, err);
-        if (rc == 0)
-            rc = es_live_prepare(db, &tail, 0, 0, true, err);
-    }
+    if (rc == 0)
+        rc = es_live_prepare(db, &tail, 0, 0, true, err);
+    free(r.is_intact);
+    free(r.names);
     return rc;
 }
 

@@ -16,6 +16,7 @@
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/log/recover.h"
+#include "libcore/log/segment_chain.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/log/tail_scan.h"
 #include "libcore/os/calls.h"
@@ -445,6 +446,13 @@ static const char *index_remedy(const struct check *c) {
     return "run esdb-verify --rebuild while esdb-raftd is stopped";
 }
 
+/* A rebuild does not replace the index of a damaged segment. */
+static const char *wrong_index_remedy(const struct check *c) {
+    if (!c->db->settings.replicated && c->r.damaged > 0)
+        return "run esdb-verify --rebuild once the log is restored";
+    return index_remedy(c);
+}
+
 /* Checks that the index of a sealed segment equals, byte for byte, one that is built from the segment now. */
 static int check_index(struct check *c, uint64_t name) {
     char file[ES_NAME_SIZE], path[ES_NAME_SIZE];
@@ -459,7 +467,7 @@ static int check_index(struct check *c, uint64_t name) {
     if (rc < 0 && rc != ESDB_ECORRUPT && rc != -EINVAL && rc != -ELOOP)
         return es_fail_at(c->err, rc, path, 0, "%s/%s", c->db->path, path);
     if (rc < 0)
-        return find(c, ESDB_FINDING_DERIVED, path, 0, "is damaged (%s)", index_remedy(c));
+        return find(c, ESDB_FINDING_DERIVED, path, 0, "is damaged (%s)", wrong_index_remedy(c));
     uint32_t bad = 0;
     const char *wrong = fmt_table_verify(&t.table, &bad);
     rc = es_segment_get(c->db, name, &s, c->err);
@@ -467,10 +475,14 @@ static int check_index(struct check *c, uint64_t name) {
         rc = es_seal_segment(s, UINT64_MAX, compare_block, &x, NULL);
     if (rc < 0 && rc != ESDB_ECORRUPT)
         es_fail(c->err, rc, "%s", path);
-    if (rc == 0 && !wrong && x.differs)
+    bool is_intact = true; /* if the segment is not, the difference is no fault of its index */
+    if (rc == 0 && x.differs && c->r.damaged > 0)
+        rc = es_check_sealed(c->db, name, &is_intact, c->err);
+    if (rc == 0 && !wrong && x.differs && is_intact)
         wrong = "does not match the log";
     if (rc == 0 && wrong)
-        rc = find(c, ESDB_FINDING_DERIVED, path, (uint64_t)bad * FMT_BLOCK_SIZE, "%s (%s)", wrong, index_remedy(c));
+        rc = find(c, ESDB_FINDING_DERIVED, path, (uint64_t)bad * FMT_BLOCK_SIZE, "%s (%s)", wrong,
+                  wrong_index_remedy(c));
     else if (rc == ESDB_ECORRUPT)
         rc = 0;
     es_table_close(&t);

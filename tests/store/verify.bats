@@ -324,6 +324,7 @@ copied_with_damage() {
     chmod u+w "$log"
     cp "$log" kept
     printf X | dd of="$log" bs=1 seek=2000 conv=notrunc status=none
+    rm -f "${log%.log}.idx"
     run_split esdb-verify --rebuild s
     assert_equal "$status" 5
     run_split bash -c 'echo "{\"event_type\":\"A\"}" | esdb-append -S s new'
