@@ -109,7 +109,10 @@ static int by_policy(struct es_superseded *s, esdb *db, struct esdb_text stream,
         es_store_clock_read(&clock, db, true);
         s->now_us = es_store_clock_reached(&clock);
     }
-    rc = es_policy_cut(db, p, stream, (uint64_t)last + 1, s->now_us, before, err);
+    /* These streams have no tombstones, so every version counts. */
+    const struct esdb_stream_info all = {
+        .stream_id = stream, .last_version = (uint64_t)last, .count = (uint64_t)last + 1};
+    rc = es_policy_cut(db, p, &all, s->now_us, before, err);
     if (*before > (uint64_t)last)
         *before = (uint64_t)last;
     return rc;

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "format/limits.h"
 #include "format/system_streams.h"
@@ -96,19 +97,42 @@ int es_policies(esdb *db, struct esdb_policy **out, size_t *count, struct es_buf
 
 /* ---- applying ---- */
 
-int es_policy_cut(esdb *db, const struct esdb_policy *p, struct esdb_text stream, uint64_t next, uint64_t now_us,
+static int note_version(void *version, const struct esdb_event *e) {
+    *(uint64_t *)version = e->version;
+    return 0;
+}
+
+int es_count_cut(esdb *db, const struct esdb_stream_info *s, uint64_t keep, uint64_t *before, struct esdb_error *err) {
+    const uint64_t next = s->last_version + 1;
+    const bool has_erased = s->count < next - s->first_version;
+    *before = 0;
+    if (keep > s->count)
+        return 0;
+    if (keep == 0 || !has_erased) {
+        *before = next - keep;
+        return 0;
+    }
+    /* Only a cursor knows all that is hidden, because the copies of a link vanish with their sources. */
+    struct esdb_query q = es_stream_query(&s->stream_id, ESDB_WITH_SYSTEM | ESDB_REVERSE);
+    q.to_version = s->last_version;
+    q.limit = keep;
+    return es_each_event(db, &q, note_version, before, err);
+}
+
+int es_policy_cut(esdb *db, const struct esdb_policy *p, const struct esdb_stream_info *s, uint64_t now_us,
                   uint64_t *before, struct esdb_error *err) {
-    uint64_t position;
+    const uint64_t next = s->last_version + 1;
+    uint64_t position, by_count = 0;
     int64_t too_old = -1;
     int rc = 0;
     if (p->max_age_us && p->max_age_us < now_us) {
         rc = esdb_position_at(db, now_us - p->max_age_us, &position, err);
         if (rc == 0)
-            rc = es_stream_version_before(db, stream, position, &too_old, err);
+            rc = es_stream_version_before(db, s->stream_id, position, &too_old, err);
     }
-    *before = rc == 0 ? (uint64_t)(too_old + 1) : 0;
-    if (p->max_count && next > p->max_count && next - p->max_count > *before)
-        *before = next - p->max_count;
+    if (rc == 0 && p->max_count)
+        rc = es_count_cut(db, s, p->max_count, &by_count, err);
+    *before = rc == 0 ? MAX((uint64_t)(too_old + 1), by_count) : 0;
     if (*before > next)
         *before = next;
     return rc;

@@ -81,14 +81,13 @@ static int first_from(struct maker *m, struct esdb_text stream, uint64_t positio
 
 /* Applies the rules of the call: an event can go only if every rule allows it. */
 static int by_rules(struct maker *m, const struct esdb_stream_info *s, uint64_t *before, struct esdb_error *err) {
-    uint64_t next = s->last_version + 1, by_time = next;
+    uint64_t next = s->last_version + 1, by_time = next, by_count = next;
     int rc = 0;
     if (m->r->before_us)
         rc = first_from(m, s->stream_id, m->before_position, &by_time, err);
-    *before = at_most(by_time, m->r->before_version);
-    if (m->r->keep != UINT64_MAX)
-        *before = at_most(*before, next > m->r->keep ? next - m->r->keep : 0);
-    *before = at_most(*before, next);
+    if (rc == 0 && m->r->keep != UINT64_MAX)
+        rc = es_count_cut(m->db, s, m->r->keep, &by_count, err);
+    *before = at_most(at_most(by_time, by_count), m->r->before_version);
     return rc;
 }
 
@@ -98,7 +97,7 @@ static int by_policy(struct maker *m, const struct esdb_stream_info *s, uint64_t
     *before = 0;
     if (p && p->max_age_us && m->now_us == 0)
         m->now_us = es_store_now_for_ages(m->db);
-    return p ? es_policy_cut(m->db, p, s->stream_id, s->last_version + 1, m->now_us, before, err) : 0;
+    return p ? es_policy_cut(m->db, p, s, m->now_us, before, err) : 0;
 }
 
 /* Returns whether a policy may remove events of the stream if it never had a snapshot, as is usual for logs. */

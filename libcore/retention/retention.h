@@ -75,8 +75,12 @@ int es_policies(esdb *db, struct esdb_policy **out, size_t *count, struct es_buf
 /* Returns the policy that applies to a stream; NULL: none. */
 const struct esdb_policy *es_policy_of(const struct esdb_policy *list, size_t count, struct esdb_text stream);
 
-/* Finds the first version that exceeds neither limit of a policy, in a stream whose next version is `next`. */
-int es_policy_cut(esdb *db, const struct esdb_policy *p, struct esdb_text stream, uint64_t next, uint64_t now_us,
+/* Finds the version before which a stream can be cut so that its newest `keep` events remain. Erased events do not count.
+ * Of *s, only the name, the versions and the count are used. */
+int es_count_cut(esdb *db, const struct esdb_stream_info *s, uint64_t keep, uint64_t *before, struct esdb_error *err);
+
+/* Likewise finds the first version that exceeds neither limit of a policy. */
+int es_policy_cut(esdb *db, const struct esdb_policy *p, const struct esdb_stream_info *s, uint64_t now_us,
                   uint64_t *before, struct esdb_error *err);
 
 /* ---- cut_sizes.c ---- */

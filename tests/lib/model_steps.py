@@ -116,7 +116,9 @@ class Scavenge:
     def apply(self, model: Model, new: list[Event]) -> None:
         told = {e.stream.removeprefix("$meta:"): [e] for e in new}
         for stream in self.streams or sorted({e.stream for e in model.events if not e.stream.startswith("$")}):
-            life, before = model.life(stream), model.next_version(stream) - self.keep
+            life, after = model.life(stream), model.next_version(stream)
+            cuts = [after, *(v for v in reversed(range(after)) if not life.hides(v))]  # which leave 0, 1, 2, ... events
+            before = cuts[self.keep] if self.keep < len(cuts) else 0
             if model.exists(stream) and before > life.first:
                 if self.archive:
                     model.archived |= {(stream, v) for v in range(life.truncated, before) if v not in life.erased}  # deleted ones too
