@@ -180,6 +180,8 @@ $(COMPILED)/obj/libcore/base/helper.o: CPPFLAGS_ALL += -DESDB_LIBEXECDIR='"$(LIB
 # The inner loops of sanitized tests are in format/: it stays optimized even if CFLAGS has -O0, to compile the rest faster.
 $(call obj,$(FORMAT_SRC)): private CFLAGS_ALL += $(if $(SANITIZE),-O1)
 
+$(call obj,format/checksum_avx2.c): private CFLAGS_ALL += $(if $(filter x86_64-%,$(MACHINE)),-mavx2)
+
 # The assembler includes these files, so the compiler does not list them as dependencies.
 $(call obj,serve/page/page.c): $(filter-out %.c,$(wildcard serve/page/*))
 $(call obj,serve/rest/openapi.c): $(wildcard serve/rest/openapi_*.json)

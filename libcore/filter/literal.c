@@ -1,6 +1,6 @@
 #include "libcore/filter/literal.h"
 
-#include "format/checksum.h"
+#include "format/processor.h"
 #include "format/text/json_path.h"
 #include "libcore/filter/predicate_node.h"
 
@@ -17,7 +17,7 @@ struct es_literal *es_literals_add(struct es_literals *all, bool in_metadata, st
         return NULL;
     struct es_literal *l = &all->at[all->count++];
     size_t len = text.len < ES_LITERAL_MAX - 2 ? text.len : ES_LITERAL_MAX - 2;
-    *l = (struct es_literal){.in_metadata = in_metadata, .is_wide = fmt_checksum_can_be_wide()};
+    *l = (struct es_literal){.in_metadata = in_metadata, .is_wide = fmt_has_avx2()};
     if (quotes > 0 && len == text.len)
         l->text[l->len++] = '"';
     memcpy(l->text + l->len, text.at + text.len - len, len);
