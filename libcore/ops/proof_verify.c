@@ -286,7 +286,7 @@ static int examine(void *context, const struct es_slot *s) {
     struct audit *a = context;
     const int matches = check_archived(a, s);
     int rc = matches < 0 ? matches : es_tree_add(a->tree, s);
-    if (rc == 0 && a->tree->pending.mended) /* only older versions wrote such events */
+    if (rc == 0 && a->tree->preimage.mended) /* only older versions wrote such events */
         report_at(a, s->position < a->tree->start.position ? NOTE : TAMPERED, s->position, "is not compact JSON", "");
     if (rc == 0 && s->has_entry)
         rc = account(a, s, matches > 0);

@@ -17,6 +17,14 @@
 
 /* ---- paths: RFC 6962, sections 2.1.1 and 2.1.2 ---- */
 
+struct es_hash es_leaf_hash(const struct fmt_entry *entry) {
+    unsigned char input[1 + sizeof *entry] = {ES_LEAF_PREFIX};
+    struct es_hash out;
+    memcpy(input + 1, entry, sizeof *entry);
+    crypto_hash_sha256(out.bytes, input, sizeof input);
+    return out;
+}
+
 struct es_hash es_node_hash(const struct es_hash *left, const struct es_hash *right) {
     unsigned char input[1 + 2 * FMT_HASH_SIZE] = {ES_NODE_PREFIX};
     struct es_hash out;
@@ -66,11 +74,8 @@ static bool reaches_root(const struct es_proof *p, struct es_hash node, struct e
 }
 
 bool es_proof_includes(const struct es_proof *p, const struct fmt_entry *entry) {
-    unsigned char input[1 + sizeof *entry] = {ES_LEAF_PREFIX};
-    struct es_hash leaf, old;
-    memcpy(input + 1, entry, sizeof *entry);
-    crypto_hash_sha256(leaf.bytes, input, sizeof input);
-    return reaches_root(p, leaf, &old);
+    struct es_hash old;
+    return reaches_root(p, es_leaf_hash(entry), &old);
 }
 
 bool es_proof_extends(const struct es_proof *p, const struct es_checkpoint *old) {

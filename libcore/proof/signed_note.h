@@ -14,6 +14,7 @@ enum { ES_LEAF_PREFIX = 0, ES_NODE_PREFIX = 1 };
 struct es_hash {
     unsigned char bytes[FMT_HASH_SIZE];
 };
+struct es_hash es_leaf_hash(const struct fmt_entry *entry);
 struct es_hash es_node_hash(const struct es_hash *left, const struct es_hash *right);
 
 static inline bool es_hash_equal(const struct es_hash *a, const struct es_hash *b) {

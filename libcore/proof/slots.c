@@ -7,7 +7,7 @@
 
 #include "format/text/hex.h"
 
-int es_preimage_add(struct es_preimages *p, const struct esdb_event *e, const unsigned char *salt) {
+static int add_preimage(struct es_preimages *p, const struct esdb_event *e, const unsigned char *salt) {
     char start[ES_PREIMAGE_LINE_AT];
     struct esdb_event valid = *e;
     fmt_hex_print(salt, FMT_SALT_SIZE, start);
@@ -20,7 +20,7 @@ int es_preimage_add(struct es_preimages *p, const struct esdb_event *e, const un
 
 int es_digest(struct es_preimages *p, const struct esdb_event *e, const unsigned char *salt, struct fmt_entry *out) {
     p->text.len = 0;
-    int rc = es_preimage_add(p, e, salt);
+    int rc = add_preimage(p, e, salt);
     if (rc == 0)
         crypto_hash_sha256(out->digest, p->text.at, p->text.len);
     return rc;

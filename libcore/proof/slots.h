@@ -14,8 +14,7 @@ struct es_preimages {
 };
 #define ES_PREIMAGE_LINE_AT (2 * FMT_SALT_SIZE + 1)
 
-/* These return 0 or -ENOMEM. The second leaves only this event's text in p. */
-int es_preimage_add(struct es_preimages *p, const struct esdb_event *e, const unsigned char *salt);
+/* Sets out->digest, and leaves this event's text in p. Returns 0 or -ENOMEM. */
 int es_digest(struct es_preimages *p, const struct esdb_event *e, const unsigned char *salt, struct fmt_entry *out);
 void es_preimages_release(struct es_preimages *p);
 

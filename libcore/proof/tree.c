@@ -6,7 +6,6 @@
 #include "format/checksum.h"
 #include "libcore/os/calls.h"
 
-#define PENDING_MAX (128u << 10) /* bytes that stay in the processor's cache */
 #define CACHE_FILE "tree"
 #define CACHE_MAX UINT32_MAX /* bytes, for 68 billion events */
 
@@ -22,7 +21,7 @@ void es_tree_free(struct es_tree *t) {
         return;
     es_buffer_release(&t->upper);
     es_buffer_release(&t->start.exempt);
-    es_preimages_release(&t->pending);
+    es_preimages_release(&t->preimage);
     free(t);
 }
 
@@ -37,35 +36,15 @@ static const struct es_hash *upper_node(const struct es_tree *t, size_t end, siz
 
 /* ---- the current block ---- */
 
-static void finish_digests(struct es_tree *t) {
-    for (size_t i = 0, at = 0; i < t->job_count; i++) {
-        t->jobs[i].at = t->pending.text.at + at;
-        at += t->jobs[i].len;
-    }
-    es_sha256_many(t->jobs, t->job_count);
-    t->job_count = t->pending.text.len = 0;
-}
-
-/* Sets the first nodes to the hashes of a byte followed by each of the items. */
-static void hash_each(struct es_tree *t, unsigned char prefix, const void *items, size_t size, size_t count) {
-    for (size_t i = 0; i < count; i++) {
-        t->inputs[i][0] = prefix;
-        memcpy(t->inputs[i] + 1, (const char *)items + i * size, size);
-        t->jobs[i] = (struct es_sha256_job){t->inputs[i], 1 + size, t->nodes[i].bytes};
-    }
-    es_sha256_many(t->jobs, count);
-}
-
-static struct es_hash hash_entries(struct es_tree *t, size_t from, size_t count) {
+/* Returns the root of `count` entries of the current block (RFC 6962, section 2.1). */
+static struct es_hash hash_entries(const struct es_tree *t, size_t from, size_t count) {
     assert(count > 0 && from + count <= t->count);
-    finish_digests(t);
-    hash_each(t, ES_LEAF_PREFIX, t->entries + from, sizeof *t->entries, count);
-    for (; count > 1; count = (count + 1) / 2) {
-        hash_each(t, ES_NODE_PREFIX, t->nodes, 2 * FMT_HASH_SIZE, count / 2);
-        if (count % 2 == 1)
-            t->nodes[count / 2] = t->nodes[count - 1];
-    }
-    return t->nodes[0];
+    if (count == 1)
+        return es_leaf_hash(&t->entries[from]);
+    const size_t left_count = es_left_size(count);
+    const struct es_hash left = hash_entries(t, from, left_count);
+    const struct es_hash right = hash_entries(t, from + left_count, count - left_count);
+    return es_node_hash(&left, &right);
 }
 
 static int add_block(struct es_tree *t) {
@@ -83,22 +62,16 @@ int es_tree_add(void *tree, const struct es_slot *s) {
     struct es_tree *t = tree;
     if (s->position % ES_TREE_BLOCK == 0) {
         t->first = s->position;
-        t->count = t->job_count = t->pending.text.len = 0;
+        t->count = 0;
     }
     assert(s->position == t->first + t->count);
     struct fmt_entry *entry = &t->entries[t->count++];
     const bool counts = s->has_entry && (s->is_present || fmt_entry_has_digest(&s->entry)) &&
                         !es_start_exempts(&t->start, s->position, &s->entry);
     *entry = counts ? s->entry : (struct fmt_entry){0};
-    t->pending.mended = false;
-    if (counts && s->is_present) {
-        const size_t before = t->pending.text.len;
-        if (es_preimage_add(&t->pending, &s->event, s->stored->salt) < 0)
-            return -ENOMEM;
-        t->jobs[t->job_count++] = (struct es_sha256_job){NULL, t->pending.text.len - before, entry->digest};
-    }
-    if (t->pending.text.len > PENDING_MAX)
-        finish_digests(t);
+    t->preimage.mended = false;
+    if (counts && s->is_present && es_digest(&t->preimage, &s->event, s->stored->salt, entry) < 0)
+        return -ENOMEM;
     return t->count == ES_TREE_BLOCK && t->first / ES_TREE_BLOCK == t->blocks ? add_block(t) : 0;
 }
 

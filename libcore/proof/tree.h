@@ -3,7 +3,6 @@
 #ifndef ES_PROOF_TREE_H
 #define ES_PROOF_TREE_H
 
-#include "libcore/proof/sha256.h"
 #include "libcore/proof/signed_note.h"
 #include "libcore/proof/start.h"
 
@@ -18,11 +17,7 @@ struct es_tree {
     size_t cached;         /* blocks that the file has */
     uint64_t first, count; /* the positions of `entries`, which are part of one block */
     struct fmt_entry entries[ES_TREE_BLOCK];
-    struct es_preimages pending; /* whose digests are still missing from them */
-    struct es_sha256_job jobs[ES_TREE_BLOCK];
-    size_t job_count;
-    unsigned char inputs[ES_TREE_BLOCK][1 + 2 * FMT_HASH_SIZE];
-    struct es_hash nodes[ES_TREE_BLOCK];
+    struct es_preimages preimage; /* of the newest leaf */
 };
 
 struct es_tree *es_tree_new(esdb *db); /* NULL: out of memory */

@@ -1,29 +1,13 @@
-/* Entries of proofs, and their hash. */
+/* Entries of proofs. */
 #include <setjmp.h>
-#include <sodium.h>
 #include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
 
 #include <cmocka.h>
 
 #include "format/entry.h"
 #include "format/system_streams.h"
-#include "libcore/proof/sha256.h"
-
-static void messages_of_all_lengths_hash_as_with_libsodium(void **state) {
-    enum { COUNT = 601 };
-    static unsigned char bytes[2 * COUNT], out[COUNT][FMT_HASH_SIZE], expected[FMT_HASH_SIZE];
-    struct es_sha256_job jobs[COUNT];
-    (void)state;
-    for (size_t i = 0; i < sizeof bytes; i++)
-        bytes[i] = (unsigned char)(i * 31 + i / 7);
-    for (size_t i = 0; i < COUNT; i++)
-        jobs[i] = (struct es_sha256_job){bytes + i, i * 157 % COUNT, out[i]};
-    es_sha256_many(jobs, COUNT);
-    for (size_t i = 0; i < COUNT; i++) {
-        crypto_hash_sha256(expected, jobs[i].at, jobs[i].len);
-        assert_memory_equal(out[i], expected, sizeof expected);
-    }
-}
 
 static void a_system_stream_is_proven_unless_its_events_go_without_a_tombstone(void **state) {
     (void)state;
@@ -38,7 +22,6 @@ static void a_system_stream_is_proven_unless_its_events_go_without_a_tombstone(v
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(messages_of_all_lengths_hash_as_with_libsodium),
         cmocka_unit_test(a_system_stream_is_proven_unless_its_events_go_without_a_tombstone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
