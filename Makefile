@@ -89,7 +89,8 @@ $(error esdb is 64-bit only, and little-endian: it cannot be built for $(MACHINE
 endif
 # Sanitized builds take half the time with -O1 and line tables only, which is all that their reports need.
 OPT := $(if $(COVERAGE),-O0 -g,$(if $(SANITIZE),-O1 -g1,-O2 -g))
-WARN := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wvla -Werror
+# Every new compiler has new warnings, which must not stop a user's build. CI sets WERROR=1.
+WARN := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wvla $(if $(filter 1,$(WERROR)),-Werror)
 CPPFLAGS_ALL := -D_GNU_SOURCE -I. -include format/banned.h $(CPPFLAGS)
 CFLAGS_ALL := -std=c11 $(OPT) $(WARN) -fvisibility=hidden -fPIC -pthread
 LDFLAGS_ALL := -pthread $(LDFLAGS)
