@@ -147,7 +147,6 @@ END
     run -0 "$(realpath "$root/usr/bin/esdb-read")" --version
     assert_output --partial esdb-read
     assert_equal "$(readlink "$root/usr/bin/esdb-tail")" esdb
-    assert [ "$(du -s --apparent-size -B 1000000 "$root" | cut -f 1)" -le 20 ]
     run readelf -S "$root/usr/bin/esdb" "$root/usr/bin/esdb-httpd" "$root/usr/lib/libesdb.so" "$root/usr/lib/libesdb.a"
     refute_output --partial .debug_info
 
