@@ -19,6 +19,7 @@
 
 #include "libcore/consumer/command_worker.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/child.h"
 #include "libcore/os/spawn.h"
 
 enum {
@@ -140,8 +141,11 @@ static bool read_stderr(const struct es_commands *s, struct es_worker *w, size_t
 static int open_stderr(struct es_worker *w) {
     if (w->err[0] >= 0)
         return 0;
-    if (pipe2(w->err, O_CLOEXEC) != 0)
-        return errno;
+
+    int rc = -es_pipe(w->err);
+
+    if (rc != 0)
+        return rc;
     fcntl(w->err[0], F_SETFL, O_NONBLOCK);
     return 0;
 }
@@ -155,11 +159,12 @@ static int make_stdin(const struct es_buffer *lines, int *out) {
         *out = es_memory_file("events");
         return *out < 0 ? -*out : -es_pwrite(*out, lines->at, lines->len, 0);
     }
-    if (pipe2(fds, O_CLOEXEC) != 0)
-        return errno;
 
-    int rc = write(fds[1], lines->at, lines->len) < 0 ? errno : 0;
+    int rc = -es_pipe(fds);
 
+    if (rc != 0)
+        return rc;
+    rc = write(fds[1], lines->at, lines->len) < 0 ? errno : 0;
     close(fds[1]);
     *out = fds[0];
     return rc;
@@ -167,10 +172,10 @@ static int make_stdin(const struct es_buffer *lines, int *out) {
 
 static int start_loop(struct es_commands *s, struct es_worker *w) {
     int to[2] = {-1, -1}, from[2] = {-1, -1};
-    int rc = 0;
+    int rc = -es_pipe(to);
 
-    if (pipe2(to, O_CLOEXEC) != 0 || pipe2(from, O_CLOEXEC) != 0)
-        rc = errno;
+    if (rc == 0)
+        rc = -es_pipe(from);
     if (rc == 0)
         rc = es_command_spawn(s, w, (int[]){to[0], from[1], w->err[1]});
     es_close(&to[0]);

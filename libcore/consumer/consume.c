@@ -9,6 +9,7 @@
 #include "libcore/base/error.h"
 #include "libcore/consumer/pull.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/descriptors.h"
 
 enum {
     SAVE_EVENTS = 10000, /* a checkpoint costs as much as a few hundred events */
@@ -108,8 +109,8 @@ int esdb_consumer_fd(esdb_consumer *t, struct esdb_error *err) {
 
     if (rc != 0)
         return es_fail(err, rc, "%s", t->options.name);
-    t->timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
-    t->fd = epoll_create1(EPOLL_CLOEXEC);
+    t->timer = es_above_stdio(timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK));
+    t->fd = es_above_stdio(epoll_create1(EPOLL_CLOEXEC));
     if (t->timer >= 0 && t->fd >= 0 && watch(t->fd, t->timer) == 0 && watch(t->fd, es_waker_fd(t->waker)) == 0) {
         set_timer(t, 0);
         return t->fd;

@@ -7,6 +7,7 @@
 
 #include "libcore/consumer/store_waker.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/descriptors.h"
 #include "libcore/os/thread.h"
 
 enum { SLICE_MS = 1000, AGAIN_MS = 10 };
@@ -82,7 +83,7 @@ int es_waker_start(const esdb *db, struct es_waker **out) {
 
     int rc = esdb_open(esdb_path(db), ESDB_READ, &w->db, NULL);
 
-    if (rc == 0 && (w->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) < 0)
+    if (rc == 0 && (w->fd = es_above_stdio(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK))) < 0)
         rc = -errno;
     if (rc != 0 || (rc = es_thread_start(&w->thread, run, w)) != 0) {
         release(w);

@@ -10,6 +10,7 @@
 #include "libcore/base/number.h"
 #include "libcore/ops/proofs.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/descriptors.h"
 #include "libcore/os/replace.h"
 #include "libcore/proof/tree.h"
 #include "libcore/query/hidden.h"
@@ -103,7 +104,7 @@ struct signing {
 static int remember(const char *path, struct esdb_text note, struct esdb_error *err) {
     char temporary[PATH_MAX + 80];
     snprintf(temporary, sizeof temporary, "%s.XXXXXX", path);
-    int fd = mkostemp(temporary, O_CLOEXEC);
+    int fd = es_above_stdio(mkostemp(temporary, O_CLOEXEC));
     int rc = fd < 0 ? -errno : es_replace_by_text(fd, temporary, path, note, ES_SYNC_CONTENT | ES_SYNC_NAME);
     return rc < 0 ? es_fail(err, rc, "%s", path) : 0;
 }

@@ -9,11 +9,12 @@
 
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
+#include "libcore/os/descriptors.h"
 #include "libcore/os/spawn.h"
 
 static int scratch_in(const char *folder) {
     char path[4096];
-    int fd = open(folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    int fd = es_above_stdio(open(folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
     if (fd >= 0)
         return fd;
     if (errno != EOPNOTSUPP && errno != EISDIR && errno != EINVAL)
@@ -24,6 +25,7 @@ static int scratch_in(const char *folder) {
     fd = mkostemp(path, O_CLOEXEC);
     if (fd >= 0)
         unlink(path);
+    fd = es_above_stdio(fd);
     return fd < 0 ? -errno : fd;
 }
 
@@ -41,8 +43,8 @@ int es_open_trusted(int dir, const char *name) {
     int fd = es_opendirat(dir, name);
     if (fd != -ELOOP)
         return fd;
-    int link =
-        openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC); /* whose it is, and where it leads: of the same one */
+    /* The link is opened so that its owner and its target are those of the same link. */
+    int link = es_above_stdio(openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC));
     if (link < 0)
         return -errno;
     int rc = es_fstat(link, &st);
@@ -55,7 +57,7 @@ int es_open_trusted(int dir, const char *name) {
     if (rc < 0)
         return rc;
     target[len] = '\0';
-    fd = openat(dir, target, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    fd = es_above_stdio(openat(dir, target, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     return fd < 0 ? -errno : fd;
 }
 

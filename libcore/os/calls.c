@@ -21,6 +21,7 @@
 
 #include "format/text/hex.h"
 #include "libcore/os/chacha20.h"
+#include "libcore/os/descriptors.h"
 
 /* ---- the table ---- */
 
@@ -79,11 +80,16 @@ static int result(long rc) {
 /* ---- files ---- */
 
 static int open_retrying(int dir, const char *path, int flags, mode_t mode) {
+    struct es_stdio_guard guard = {0};
     int fd, tries = 0;
+    if ((flags & O_ACCMODE) != O_RDONLY)
+        es_stdio_guard_init(&guard);
     do /* EAGAIN: somebody renamed things while the kernel looked (openat2(2)) */
         fd = es_os.openat(dir, path, flags | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, mode);
     while (fd < 0 && (errno == EINTR || (errno == EAGAIN && ++tries < 100)));
-    return result(fd);
+    fd = result(es_above_stdio(fd));
+    es_stdio_guard_release(&guard);
+    return fd;
 }
 
 int es_openat_stat(int dir, const char *path, int flags, mode_t mode, struct stat *out) {
@@ -112,16 +118,16 @@ int es_opendirat(int dir, const char *path) {
 }
 
 int es_open_directory(const char *path) {
-    return result(open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    return result(es_above_stdio(open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)));
 }
 
 int es_open_input(const char *path) {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+    int fd = es_above_stdio(open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY));
     return fd < 0 ? -errno : fd;
 }
 
 int es_dup(int fd) {
-    return result(fcntl(fd, F_DUPFD_CLOEXEC, 0));
+    return result(fcntl(fd, F_DUPFD_CLOEXEC, ES_STDIO_COUNT));
 }
 
 int es_mkdir(const char *path, mode_t mode) {
@@ -284,7 +290,7 @@ int es_map_memory(size_t len, bool large, void **out) {
 }
 
 int es_memory_file(const char *name) {
-    return result(memfd_create(name, MFD_CLOEXEC));
+    return result(es_above_stdio(memfd_create(name, MFD_CLOEXEC)));
 }
 
 void es_munmap(void *at, size_t len) {
@@ -499,7 +505,7 @@ int es_random(void *buf, size_t len) {
 
 int es_boot_id(unsigned char out[16]) {
     char text[64];
-    int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+    int fd = es_above_stdio(open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC));
     if (fd < 0)
         return -errno;
     ssize_t n = read(fd, text, sizeof text);

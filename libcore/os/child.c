@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "libcore/os/calls.h"
+#include "libcore/os/descriptors.h"
 #include "libcore/os/spawn.h"
 
 #define SOCKET_ROOM (1 << 20) /* the kernel gives what it may: usually 208 KiB of payload and as much for its books */
@@ -42,9 +43,12 @@ int es_process_start(const char *path, struct es_process *out) {
     pid_t pid;
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
         return -errno;
+    int rc = es_pair_above_stdio(pair);
+    if (rc < 0)
+        return rc;
     setsockopt(pair[0], SOL_SOCKET, SO_SNDBUF, &room, sizeof room); /* failing costs speed only */
     setsockopt(pair[1], SOL_SOCKET, SO_SNDBUF, &room, sizeof room);
-    int rc = spawn(path, pair[1], &pid);
+    rc = spawn(path, pair[1], &pid);
     es_close(&pair[1]);
     if (rc < 0) {
         es_close(&pair[0]);
@@ -52,7 +56,7 @@ int es_process_start(const char *path, struct es_process *out) {
     }
     fcntl(pair[0], F_SETFL, O_RDWR | O_NONBLOCK);
 #ifdef SYS_pidfd_open
-    int pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
+    int pidfd = es_above_stdio((int)syscall(SYS_pidfd_open, pid, 0));
 #else
     int pidfd = -1;
 #endif
@@ -118,7 +122,7 @@ void es_command_kill(pid_t pid) {
 /* ---- talking ---- */
 
 int es_pipe(int fds[2]) {
-    return pipe2(fds, O_CLOEXEC) == 0 ? 0 : -errno;
+    return pipe2(fds, O_CLOEXEC) == 0 ? es_pair_above_stdio(fds) : -errno;
 }
 
 ssize_t es_pipe_read(int fd, void *buf, size_t len) {

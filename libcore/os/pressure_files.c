@@ -4,6 +4,8 @@
 #include <limits.h>
 #include <unistd.h>
 
+#include "libcore/os/descriptors.h"
+
 #define TEXT_ROOM 8192                /* memory.stat has about 2 KiB */
 #define UNLIMITED (UINT64_C(1) << 62) /* version 1 writes "no limit" as a number above this */
 
@@ -34,7 +36,7 @@ static bool read_text(const char *directory, const char *name, char text[TEXT_RO
     char path[PATH_MAX];
     size_t len = 0;
     ssize_t n = snprintf(path, sizeof path, "%s/%s", directory, name);
-    int fd = n > 0 && (size_t)n < sizeof path ? open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK) : -1;
+    int fd = n > 0 && (size_t)n < sizeof path ? es_above_stdio(open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)) : -1;
     if (fd < 0)
         return false;
     while ((n = read(fd, text + len, TEXT_ROOM - 1 - len)) > 0)

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "libcore/os/calls.h"
+#include "libcore/os/descriptors.h"
 
 int es_connect_local(int dir, const char *name) {
     struct sockaddr_un a = {.sun_family = AF_UNIX};
@@ -14,7 +15,7 @@ int es_connect_local(int dir, const char *name) {
     int n = snprintf(a.sun_path, sizeof a.sun_path, "/proc/self/fd/%d/%s", dir, name);
     if (n < 0 || (size_t)n >= sizeof a.sun_path)
         return -ENAMETOOLONG;
-    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    int fd = es_above_stdio(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     if (fd < 0)
         return -errno;
     if (connect(fd, (struct sockaddr *)&a, sizeof a) < 0) {

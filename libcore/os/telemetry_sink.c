@@ -16,6 +16,7 @@
 
 #include "format/text/compare.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/descriptors.h"
 
 #define DIRECT_LINES 16u
 #define TICK_MS 50u
@@ -61,7 +62,7 @@ static int connect_as(int type) {
     if (len >= sizeof a.sun_path)
         return -ENAMETOOLONG;
     memcpy(a.sun_path, out.path, len);
-    int fd = socket(AF_UNIX, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    int fd = es_above_stdio(socket(AF_UNIX, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     if (fd >= 0 && connect(fd, (struct sockaddr *)&a, sizeof a) == 0)
         return fd;
     int rc = -errno;
@@ -71,7 +72,7 @@ static int connect_as(int type) {
 }
 
 static int open_file(const char *path, int flags) {
-    int fd = open(path, flags | O_WRONLY | O_APPEND | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, 0666);
+    int fd = es_above_stdio(open(path, flags | O_WRONLY | O_APPEND | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, 0666));
     return fd < 0 ? -errno : fd;
 }
 
@@ -79,9 +80,9 @@ static int open_file(const char *path, int flags) {
 static int open_stderr(void) {
     struct stat st;
     if (fcntl(STDERR_FILENO, F_GETFD) != 0 || fstat(STDERR_FILENO, &st) != 0)
-        return -EBADF; /* it was closed; with close-on-exec, it may be a file of a store by now */
+        return -EBADF; /* it was closed; with close-on-exec, it may be another file of the program by now */
     int fd = S_ISFIFO(st.st_mode) || S_ISCHR(st.st_mode) ? open_file("/proc/self/fd/2", 0) : -1;
-    if (fd < 0 && (fd = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 3)) < 0)
+    if (fd < 0 && (fd = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, ES_STDIO_COUNT)) < 0)
         return -errno;
     return fd;
 }
@@ -138,7 +139,7 @@ static bool ends_torn(const struct channel *c) {
     char last;
     if (fstat(c->fd, &st) != 0 || st.st_size == 0)
         return false;
-    int fd = open(out.path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    int fd = es_above_stdio(open(out.path, O_RDONLY | O_NONBLOCK | O_CLOEXEC));
     if (fd < 0)
         return false;
     /* The size may be that of a write in progress; unlike fstat(), SEEK_HOLE waits for it. */
