@@ -12,6 +12,10 @@
  *  - Random access maps parts of the log into memory: a failing disk, or another program that truncates a segment, can
  *    then raise SIGBUS.
  *  - Pointers in a struct esdb_event are valid until the next call on the cursor that returned it.
+ *  - A handle keeps files open, so the disk space of those that compaction has replaced becomes free only when the handle is
+ *    next used to read, append or wait. A cursor keeps the segments that it is reading. A lookup or a list of streams keeps
+ *    all files of its handle until it is closed.
+ *  - The library's descriptors are never 0, 1 or 2, even if the program has closed those.
  *
  * Functions return 0 on success and a negative code on failure: -errno from a system call, or a value of enum
  * esdb_code. Iterators return ESDB_END when there is nothing left. Output parameters are written only on success. A

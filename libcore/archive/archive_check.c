@@ -95,7 +95,10 @@ static int check_removal(void *context, const struct es_removal *r, struct esdb_
     uint64_t hidden = larger(then.deleted_before, then.archived_from);
     uint64_t first = larger(larger(r->first_version, c->q->from_version), hidden);
     uint64_t last = r->last_version < c->q->to_version ? r->last_version : c->q->to_version;
-    if (!find_missing(c, r->stream, now.erased, &first, &last))
+    c->a->db->borrowers++; /* now.erased points into the log */
+    bool is_missing = find_missing(c, r->stream, now.erased, &first, &last);
+    c->a->db->borrowers--;
+    if (!is_missing)
         return 0;
     return es_fail_stream(err, ESDB_EINCOMPLETE, r->stream,
                           "versions %" PRIu64 "..%" PRIu64 " were archived, but are not in %s", first, last,

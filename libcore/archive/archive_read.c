@@ -40,11 +40,12 @@ struct esdb_archive_cursor {
     esdb_upcaster *upcaster;                /* with ESDB_UPCAST; it applies the filters on content. Owned */
     struct es_erasure_watch erasures;       /* since opening */
     struct es_stream_tombstones tombstones; /* of the stream whose archive is being read */
-    struct es_tombstones *all_tombstones;   /* for the sources of copies; owned; NULL: not needed yet */
-    uint64_t first_version;                 /* of that stream: older events were already hidden at as_of */
-    struct es_buffer origins;               /* of the store */
-    uint64_t origin;                        /* name of that stream in them */
-    bool never_cut;                         /* the archive being read contains events that this store has not removed */
+    struct es_buffer erased; /* a copy of tombstones.erased, whose segment may be closed between two calls */
+    struct es_tombstones *all_tombstones; /* for the sources of copies; owned; NULL: not needed yet */
+    uint64_t first_version;               /* of that stream: older events were already hidden at as_of */
+    struct es_buffer origins;             /* of the store */
+    uint64_t origin;                      /* name of that stream in them */
+    bool never_cut;                       /* the archive being read contains events that this store has not removed */
     char other[WHERE_ROOM + FMT_ARCHIVE_KEY_ROOM]; /* the first archive with events of another history; "": none */
     struct es_scratch lines;
     struct es_buffer places; /* struct place */
@@ -96,6 +97,10 @@ static int load_tombstones(esdb_archive_cursor *c, esdb *db, struct esdb_text st
         fmt_is_link_stream(stream) && !c->all_tombstones ? es_link_open_tombstones(db, &c->all_tombstones, err) : 0;
     if (rc == 0)
         rc = es_tombstones_of(db, stream, UINT64_MAX, &c->tombstones, err);
+    es_buffer_clear(&c->erased);
+    if (rc == 0 && es_buffer_add_text(&c->erased, c->tombstones.erased) < 0)
+        rc = es_fail(err, -ENOMEM, "%s", db->path);
+    c->tombstones.erased = es_buffer_text(&c->erased);
     c->first_version = 0;
     c->origin = es_origin_name(db->settings.user.store_id, stream);
     if (rc < 0 || !(c->q.flags & ESDB_AS_SHOWN))
@@ -229,6 +234,7 @@ void esdb_archive_cursor_close(esdb_archive_cursor *c) {
     if (!c)
         return;
     es_erasure_watch_release(&c->erasures);
+    es_buffer_release(&c->erased);
     es_tombstones_close(c->all_tombstones);
     esdb_upcaster_close(c->upcaster);
     es_select_release(&c->select);

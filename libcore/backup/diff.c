@@ -162,9 +162,11 @@ static int has_scavenged(struct diff *d, int i, const struct fmt_event *e, bool 
     struct es_stream_tombstones t;
     int64_t last = -1;
     es_tombstones_find(d->tombstones[i], e->stream_id, &t);
+    d->db[i]->borrowers++; /* the scan of this side is not a cursor, and must keep its segment */
     int rc = row && row->keeps != FMT_KEEPS_ALL
                  ? esdb_stream_version_at(d->db[i], e->stream_id, UINT64_MAX, &last, d->err)
                  : 0;
+    d->db[i]->borrowers--;
     *out = e->version < t.truncated_before || last > (int64_t)e->version;
     return rc;
 }

@@ -351,7 +351,7 @@ static bool one_round(struct es_commands *s) {
     if (s->source)
         return wait_for_source(s);
     if (any_at_work(s)) {
-        if (s->rc == 0 && (rc = es_pull_maintain(s->t, &timeout_ms)) != 0)
+        if (s->rc == 0 && (rc = es_pull_rest(s->t, &timeout_ms)) != 0)
             es_commands_stop(s, 0, rc);
         wait_for_answers(s, timeout_ms);
         return true;

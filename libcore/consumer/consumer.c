@@ -9,6 +9,7 @@
 
 #include "format/system_streams.h"
 #include "libcore/base/error.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/log/moved.h"
 #include "libcore/observe/pressure_level.h"
 #include "libcore/os/calls.h"
@@ -200,6 +201,7 @@ int es_consumer_save_when_due(struct es_consumer *c, uint64_t position, int *tim
     bool full, dropped = es_queue_dropped(c, &full);
     int rc = es_consumer_check_store(c);
 
+    es_release_replaced(c->db);
     check_memory(c);
     if (rc != 0 || !c->sub)
         return rc;

@@ -1,6 +1,7 @@
 /* consumer_print.c: the loop for events that are processed once printed. The checkpoint advances after the lines before it
  * were written out. Nothing is in flight, so that an event costs no allocation and no look at the clock. */
 #include "libcore/consumer/consumer.h"
+#include "libcore/query/cursor.h"
 
 #define ATOMIC_WRITE 4096 /* bytes that a pipe accepts at once if it accepts any */
 #define CLOCK_EVENTS 64   /* between two checks of the clock */
@@ -81,6 +82,9 @@ static int idle(struct printing *s) {
         es_consumer_nap(timeout_ms);
         return 0;
     }
+    /* With a queue, only the scout follows the log. */
+    if (es_consumer_cursor(c) != c->cursor && (rc = es_cursor_renew(c->cursor, &c->err)) != 0)
+        return rc;
     if ((rc = esdb_cursor_wait(es_consumer_cursor(c), timeout_ms, &c->err)) != 0)
         return rc;
     es_consumer_more(c);

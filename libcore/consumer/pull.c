@@ -5,6 +5,7 @@
 
 #include "libcore/base/error.h"
 #include "libcore/os/calls.h"
+#include "libcore/query/cursor.h"
 
 enum { AHEAD_MAX = 1000 /* events in flight that wait because other clients hold events of their streams */ };
 
@@ -224,6 +225,15 @@ int es_pull_maintain(struct esdb_consumer *t, int *timeout_ms) {
     if (t->lease.sub)
         es_wait_at_most(timeout_ms, es_lease_renewal_ms(&t->lease));
     return 0;
+}
+
+int es_pull_rest(struct esdb_consumer *t, int *timeout_ms) {
+    /* A cursor that is waited on leaves a closed segment by itself. */
+    bool is_followed = t->at_end && es_consumer_cursor(&t->c) == t->c.cursor;
+    int rc = t->c.cursor && !is_followed ? es_cursor_renew(t->c.cursor, &t->c.err) : 0;
+
+    es_rereader_rest(&t->again);
+    return rc != 0 ? rc : es_pull_maintain(t, timeout_ms);
 }
 
 /* ---- taking ---- */
@@ -486,7 +496,7 @@ int es_pull_wait(struct esdb_consumer *t, int timeout_ms) {
 
     if (es_consumer_stopped(c))
         return ESDB_END;
-    if ((rc = es_pull_maintain(t, &timeout_ms)) != 0)
+    if ((rc = es_pull_rest(t, &timeout_ms)) != 0)
         return rc;
     if ((rc = es_pull_finished(t)) != 0)
         return rc < 0 ? rc : ESDB_END;

@@ -86,6 +86,8 @@ int es_pull_wait(struct esdb_consumer *t, int timeout_ms);
 
 /* Does what is due: expired leases, retries, the checkpoint. Lowers *timeout_ms to the time until the next of them. */
 int es_pull_maintain(struct esdb_consumer *t, int *timeout_ms);
+/* The same before waiting. It also lets go of replaced segments, so the event that was taken last becomes invalid. */
+int es_pull_rest(struct esdb_consumer *t, int *timeout_ms);
 /* The number of events that were read and are not settled. */
 uint64_t es_pull_unsettled(const struct esdb_consumer *t);
 /* True if events must be answered before more can be taken. */

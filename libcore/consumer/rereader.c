@@ -1,5 +1,6 @@
 #include "libcore/consumer/rereader.h"
 
+#include "libcore/index/replaced_files.h"
 #include "libcore/os/clock.h"
 #include "libcore/query/hidden.h"
 
@@ -71,4 +72,9 @@ int es_reread(struct es_rereader *r, struct es_consumer *c, uint64_t position, s
 void es_rereader_release(struct es_rereader *r) {
     esdb_cursor_close(r->cursor);
     *r = (struct es_rereader){0};
+}
+
+void es_rereader_rest(struct es_rereader *r) {
+    if (r->cursor && es_monotonic_ms() - r->opened_ms >= ES_RELEASE_MS)
+        es_rereader_release(r);
 }

@@ -19,4 +19,7 @@ struct es_rereader {
 int es_reread(struct es_rereader *r, struct es_consumer *c, uint64_t position, struct esdb_event *e);
 void es_rereader_release(struct es_rereader *r);
 
+/* Before waiting: closes an old cursor, which would keep its segment open after compaction. Its last event becomes invalid. */
+void es_rereader_rest(struct es_rereader *r);
+
 #endif

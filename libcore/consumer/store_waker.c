@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "libcore/consumer/store_waker.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/descriptors.h"
 #include "libcore/os/thread.h"
@@ -59,7 +60,8 @@ static void *run(void *context) {
         uint64_t position = w->position;
 
         if (!w->armed) {
-            pthread_cond_wait(&w->work, &w->mutex);
+            if (es_thread_wait(&w->work, &w->mutex, es_monotonic_ms() + ES_RELEASE_MS) != 0)
+                es_release_replaced(w->db);
             continue;
         }
         pthread_mutex_unlock(&w->mutex);

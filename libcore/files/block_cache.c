@@ -132,6 +132,8 @@ int es_table_open_cached(struct es_block_cache **cache, int dir, const char *nam
         return fd;
     int rc = *cache && es_keeps_descriptor(fd, (*cache)->files) ? begin(*cache, &fd, (uint64_t)st.st_size, out)
                                                                 : es_table_map(fd, (uint64_t)st.st_size, out);
+    if (rc == 0)
+        out->inode = st.st_ino;
     es_close(&fd);
     return rc;
 }

@@ -83,6 +83,15 @@ struct es_lock_path {
     ino_t inode;
 };
 
+/* The state of es_release_replaced(): index/replaced_files.h. */
+struct es_replaced {
+    struct es_borrower *borrowers; /* those that can tell which segments they need, as a list; borrowed */
+    unsigned borrower_count;
+    uint64_t quiet_until_ms;    /* the next check comes after this time */
+    uint64_t log_us, tables_us; /* the times of the two folders at the last check */
+    bool is_complete;           /* there is nothing to release until one of these times changes */
+};
+
 #define ES_SEGMENT_CHAINS 256u /* open segments are hashed by name: there may be thousands */
 
 /* What appends and esdb_confirm() do while this node of a cluster lacks its daemon or its leader: append/remote.h. */
@@ -116,6 +125,7 @@ struct esdb {
 
     struct es_active active;
     struct es_live live;
+    struct es_replaced replaced;
     struct es_segment *segments[ES_SEGMENT_CHAINS]; /* open for reading: segment.h */
     unsigned segment_files;                         /* how many of them have a descriptor */
     bool suspects;                                  /* an opened index lists damage, or lacks its next segment */

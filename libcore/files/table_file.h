@@ -21,6 +21,7 @@ struct es_table {
     struct es_buffer image;         /* owned; empty when it is mapped */
     unsigned char *verified;        /* owned; the bitmap of table */
     struct es_table_blocks *blocks; /* owned; NULL unless it is read block by block */
+    ino_t inode;                    /* of the file that es_table_open_cached() opened; otherwise 0 */
 };
 
 /* Maps the file `name` in dir. The caller closes *out. Returns 0, -ENOENT, other -errno, or ESDB_ECORRUPT if the header

@@ -11,8 +11,10 @@
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
 #include "libcore/import/sealer.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
+#include "libcore/os/thread.h"
 
 #define QUEUE_FRAMES 12
 #define QUEUE_BYTES (10u << 20)    /* what is parsed during a sync */
@@ -263,7 +265,8 @@ static int take(struct es_pipeline *p, struct queued *out) {
         if (!p->pending.any)
             p->hurry = p->busy = false;
         if (!p->pending.any && !p->unindexed) {
-            pthread_cond_wait(&p->work, &p->mutex);
+            if (es_thread_wait(&p->work, &p->mutex, es_monotonic_ms() + ES_RELEASE_MS) != 0)
+                es_release_replaced(p->db);
         } else if (pthread_cond_timedwait(&p->work, &p->mutex, &until) == ETIMEDOUT && p->count == 0) {
             answer = 0;
             break;
@@ -354,6 +357,8 @@ int es_pipeline_submit(struct es_pipeline *p, struct es_frame *frame, bool full)
 int es_pipeline_pause(struct es_pipeline *p, bool *busy) {
     if (!p->has_thread) {
         commit(p);
+        if (p->db)
+            es_release_replaced(p->db);
     } else {
         pthread_mutex_lock(&p->mutex);
         p->hurry = p->busy;

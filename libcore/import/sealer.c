@@ -3,6 +3,9 @@
 #include <pthread.h>
 #include <stdlib.h>
 
+#include "libcore/index/replaced_files.h"
+#include "libcore/os/thread.h"
+
 struct es_sealer {
     esdb *db; /* a separate handle, because each thread needs its own */
     pthread_t thread;
@@ -19,7 +22,8 @@ static void *run(void *context) {
     while (!closing) {
         pthread_mutex_lock(&s->mutex);
         while (!s->poked && !s->closing)
-            pthread_cond_wait(&s->work, &s->mutex);
+            if (es_thread_wait(&s->work, &s->mutex, es_monotonic_ms() + ES_RELEASE_MS) != 0)
+                es_release_replaced(s->db);
         s->poked = false;
         closing = s->closing;
         pthread_mutex_unlock(&s->mutex);

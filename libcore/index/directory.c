@@ -140,6 +140,15 @@ void es_directory_rest(struct es_directory *d) {
             d->unit[i].table = NULL;
 }
 
+bool es_directory_is_outdated(const struct es_directory *d) {
+    for (const struct es_table_box *box = d->boxes; box; box = box->next) {
+        struct stat st;
+        if (es_fstatat(d->dir, box->name, &st) < 0 || st.st_ino != box->table.inode)
+            return true;
+    }
+    return false;
+}
+
 /* ---- opening and repairing a unit ---- */
 
 /* Checks that a table matches its name and was built from this log. */
@@ -155,12 +164,11 @@ static bool belongs(const struct es_directory *d, const struct es_unit *u, const
 }
 
 static int open_table(struct es_directory *d, struct es_unit *u) {
-    char name[ES_TABLE_NAME_MAX];
     struct es_table_box *box = calloc(1, sizeof *box);
     if (!box)
         return -ENOMEM;
-    es_table_name(d, u, name);
-    int rc = es_table_open_cached(d->src.block_cache, d->dir, name, &box->table);
+    es_table_name(d, u, box->name);
+    int rc = es_table_open_cached(d->src.block_cache, d->dir, box->name, &box->table);
     if (rc == 0 && !belongs(d, u, &box->table.table.header)) {
         es_table_close(&box->table);
         rc = ESDB_ECORRUPT;

@@ -64,6 +64,9 @@ const uint64_t *es_directory_sealed(const struct es_directory *d, size_t *count)
 /* Releases the segments' indexes; the next look-up requests them from the source again. No walk may be open. */
 void es_directory_rest(struct es_directory *d); /* NULL is allowed */
 
+/* Returns whether one of its open tables was replaced or deleted. */
+bool es_directory_is_outdated(const struct es_directory *d);
+
 /* Finds the newest place of a stream. ESDB_ENOTFOUND; ESDB_ECORRUPT: an index is damaged and cannot be rebuilt;
  * -errno. */
 int es_directory_last(struct es_directory *d, struct esdb_text stream, struct es_place *out, struct esdb_error *err);

@@ -20,6 +20,7 @@ struct es_unit {
 struct es_table_box {
     struct es_table_box *next;
     struct es_table table;
+    char name[ES_TABLE_NAME_MAX];
 };
 
 struct es_directory {

@@ -190,7 +190,7 @@ void es_follower_write_out(struct es_follower *f, bool settles) {
 }
 
 int es_follower_prepare_wait(struct es_follower *f, bool wants_more, int *timeout_ms) {
-    if (f->failure != 0 || note(f, es_pull_maintain(&f->t, timeout_ms)) != 0 || !wants_more || !has_room(f))
+    if (f->failure != 0 || note(f, es_pull_rest(&f->t, timeout_ms)) != 0 || !wants_more || !has_room(f))
         return -1;
     if (!f->t.at_end)
         *timeout_ms = 0;

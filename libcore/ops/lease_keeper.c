@@ -1,5 +1,6 @@
 #include "libcore/ops/lease_keeper.h"
 
+#include "libcore/index/replaced_files.h"
 #include "libcore/os/calls.h"
 #include "libcore/subscription/subscription.h"
 
@@ -38,6 +39,7 @@ static void *run(void *context) {
         es_futex_wait(&k->is_closing, 0, UINT32_MAX, tick_ms);
         if (k->is_closing || k->is_over)
             return NULL;
+        es_release_replaced(k->db);
         look(k);
     }
 }

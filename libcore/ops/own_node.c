@@ -17,7 +17,7 @@ int es_own_node_check(esdb *db, bool has_others, struct esdb_error *err) {
 }
 
 bool es_holds_replaced_segment(const esdb *db) {
-    for (size_t i = 0; i < ES_SEGMENT_CHAINS && es_is_node(db); i++)
+    for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
         for (const struct es_segment *s = db->segments[i]; s; s = s->next)
             if (es_segment_is_replaced(db, s))
                 return true;

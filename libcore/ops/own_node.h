@@ -10,7 +10,7 @@ bool es_is_node(const esdb *db); /* otherwise the store is a standalone one */
  * client could use another node, so a silent daemon is given less time. */
 int es_own_node_check(esdb *db, bool has_others, struct esdb_error *err);
 
-/* Returns whether the handle of a node has a segment open that healing or compaction has replaced. It would report the
+/* Returns whether the handle has a segment open that healing or compaction has replaced. On a node, it would report the
  * old file's damage. Costs a system call for each open segment. */
 bool es_holds_replaced_segment(const esdb *db);
 

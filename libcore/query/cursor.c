@@ -139,6 +139,7 @@ static int begin(struct esdb_cursor *c, struct esdb_error *err) {
     if (rc < 0)
         return rc;
     c->removals.checked = c->removals.examined = v.end_position;
+    c->removals.log_us = c->db->replaced.log_us;
     es_erasure_watch_init(&c->erasures, c->db, v.end_position);
     rc = bound_by_time(c, &v, err);
     c->seen = c->from_position;
@@ -189,6 +190,22 @@ static void end_span(struct esdb_cursor *c) {
     free((char *)c->span.stream.at);
 }
 
+/* A cursor needs the segments that it is reading, into which its last event may point. It also needs the segment of its
+ * horizon, because the horizon's offset is valid only in that very file. */
+static bool needs_segment(const void *context, const struct es_segment *s) {
+    const struct esdb_cursor *c = context;
+    if (c->scan.db && !c->scan.seg) /* after damage, the scan's buffers and threads may refer to any earlier segment */
+        return true;
+    if (s == c->scan.seg || s->name == c->scan.visible.segment)
+        return true;
+    if (c->state == SCAN) /* it is finished with the indexes */
+        return false;
+    for (size_t i = 0; i < c->merge.room; i++)
+        if (s == c->merge.reader[i].view.seg)
+            return true;
+    return s == c->keys.view.seg || s == c->back.view.seg || s->name == c->back.visible.segment;
+}
+
 int es_cursor_open(esdb *db, const struct esdb_query *q, const struct es_upcasting *upcasting, esdb_cursor **out,
                    struct esdb_error *err) {
     assert(upcasting || !(q->flags & ESDB_UPCAST));
@@ -212,7 +229,8 @@ int es_cursor_open(esdb *db, const struct esdb_query *q, const struct es_upcasti
                               .explain = {.path = "", .key = "", .select = ""}};
     if (db->borrowers == 0)
         es_close_healed(db);
-    db->borrowers++;
+    c->borrower = (struct es_borrower){.needs = needs_segment, .context = c};
+    es_borrower_add(db, &c->borrower);
     start_span(c, q);
     int rc = q->flags & ESDB_UPCAST ? open_upcasting(c, q, err) : open_stored(c, q, err);
     if (rc < 0) {
@@ -227,6 +245,7 @@ int es_cursor_open(esdb *db, const struct esdb_query *q, const struct es_upcasti
 static void release_plan(struct esdb_cursor *c) {
     es_tombstones_close(c->tombstones);
     es_tombstones_close(c->present);
+    c->tombstones = c->present = NULL;
     es_merge_release(&c->merge);
     es_key_scan_release(&c->keys);
     es_scan_release(&c->scan);
@@ -236,7 +255,7 @@ static void release_plan(struct esdb_cursor *c) {
 void esdb_cursor_close(esdb_cursor *c) {
     if (!c)
         return;
-    c->db->borrowers--;
+    es_borrower_remove(c->db, &c->borrower);
     end_span(c);
     if (c->stored && c->failure < 0) /* it has the span */
         c->stored->failure = c->failure;
@@ -294,18 +313,42 @@ static int check_since_bookmark(struct esdb_cursor *c, struct esdb_error *err) {
  * segment, or in a merge an emptied event or the end of its notices. A merge also notices by itself that versions are missing. */
 static int check_since_opening(struct esdb_cursor *c, bool is_in_doubt, struct esdb_error *err) {
     struct es_cursor_removals *r = &c->removals;
-    uint64_t rewritten = c->scan.rewritten + c->keys.rewritten + c->back.rewritten, end;
+    uint64_t rewritten = c->scan.rewritten + c->keys.rewritten + c->back.rewritten;
+    struct es_horizon v;
     if (rewritten == r->rewritten && !(is_in_doubt && c->state == MERGE))
         return 0;
     r->rewritten = rewritten;
     if (c->flags & ES_MAY_SKIP)
         return 0;
-    int rc = esdb_end_position(c->db, &end, err);
+    int rc = es_horizon(c->db, &v, err);
     if (rc == 0)
-        rc = check_removals(c, r->examined, end, err);
+        rc = check_removals(c, r->examined, v.end_position, err);
     if (rc == 0)
-        r->examined = end;
+        r->examined = v.end_position;
     return rc;
+}
+
+/* A merge cannot notice that versions are missing before its first event. They may be if the handle has released segments since
+ * the cursor made its plan. */
+static bool may_lack_beginning(const struct esdb_cursor *c) {
+    return c->explain.events_read == c->removals.read_before && c->removals.log_us != c->db->replaced.log_us;
+}
+
+/* Plans for the events that are left. The removals up to the horizon have been dealt with. */
+static int plan_again(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
+    enter(c, PLAN);
+    release_plan(c);
+    c->from_position = c->seen;
+    int rc = choose(c, v, err);
+    if (rc < 0) {
+        enter(c, DONE);
+        return rc;
+    }
+    c->removals.examined = v->end_position;
+    c->removals.rewritten = 0;
+    c->removals.log_us = c->db->replaced.log_us;
+    c->removals.read_before = c->explain.events_read;
+    return 0;
 }
 
 /* After such a report, a cursor that resumes plans again for what is left; any other one ends. */
@@ -315,22 +358,45 @@ static int pass_gap(struct esdb_cursor *c, struct esdb_error *err) {
     enter(c, DONE);
     if (!c->removals.resumes || c->flags & ESDB_REVERSE)
         return ESDB_EINCOMPLETE;
-    enter(c, PLAN);
-    release_plan(c);
-    c->tombstones = c->present = NULL;
-    c->from_position = c->seen;
     int rc = es_horizon(c->db, &v, &why);
     if (rc == 0)
-        rc = choose(c, &v, &why);
-    if (rc == 0) {
-        c->removals.examined = v.end_position;
-        c->removals.rewritten = 0;
+        rc = plan_again(c, &v, &why);
+    if (rc == 0)
         return ESDB_EINCOMPLETE;
-    }
-    enter(c, DONE);
     if (err)
         *err = why;
     return rc;
+}
+
+static bool needs_outdated_segment(const struct esdb_cursor *c, const struct es_horizon *v) {
+    for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
+        for (const struct es_segment *s = c->db->segments[i]; s; s = s->next)
+            if (s->name < v->segment && needs_segment(c, s) && es_segment_is_outdated(c->db, s))
+                return true;
+    return false;
+}
+
+/* The new plan may cover more events, so the caller must read to the end before it calls esdb_cursor_wait(). */
+int es_cursor_renew(esdb_cursor *c, struct esdb_error *err) {
+    struct es_horizon v;
+    if (c->upcaster)
+        return esdb_cursor_position(c) == esdb_cursor_position(c->stored) ? es_cursor_renew(c->stored, err) : 0;
+    bool can_plan = c->removals.resumes && !c->removals.is_pending && c->state != DONE && !(c->flags & ESDB_REVERSE) &&
+                    !es_select_waiting(&c->select);
+    if (!can_plan || c->renewed_us == c->db->replaced.log_us)
+        return 0;
+    c->renewed_us = c->db->replaced.log_us;
+    int rc = es_horizon(c->db, &v, err);
+    if (rc < 0 || !needs_outdated_segment(c, &v))
+        return rc;
+    if (check_removals(c, c->removals.examined, v.end_position, NULL) != 0)
+        return 0; /* it reads on in the old file, and reports what is missing after that */
+    enter(c, DONE);
+    release_plan(c);
+    c->scan.visible = v;                /* the only segment that it needs now */
+    c->db->replaced.quiet_until_ms = 1; /* at once, or the new plan would use the old files again */
+    es_release_replaced(c->db);
+    return plan_again(c, &v, err);
 }
 
 /* ---- reading ---- */
@@ -447,7 +513,7 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
         int rc = step(c, &e, &position, err);
         if (rc >= 0) {
             bool is_in_doubt = rc == 0 ? e.flags & FMT_EVENT_ERASED : c->flags & ESDB_WITH_ERASURES;
-            int removed = check_since_opening(c, is_in_doubt, err);
+            int removed = check_since_opening(c, is_in_doubt || may_lack_beginning(c), err);
             rc = removed < 0 ? removed : rc;
         }
         if (rc == ESDB_EINCOMPLETE)
@@ -537,6 +603,11 @@ int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *
         rc = next_visible(c, out, err);
     if (rc < 0)
         c->failure = rc;
+    if (rc == ESDB_END) {
+        if (c->was_at_end) /* the caller follows the log, perhaps without esdb_cursor_wait() */
+            es_release_replaced(c->db);
+        c->was_at_end = true;
+    }
     if (rc != 0)
         return rc;
     c->explain.events++;

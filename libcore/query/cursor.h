@@ -6,6 +6,7 @@
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/bookmark.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/erasure_watch.h"
 #include "libcore/query/key_scan.h"
@@ -26,11 +27,13 @@ enum es_cursor_state { PLAN, MERGE, KEYS, SCAN, BACK, DONE };
 
 /* What a cursor knows of retention. Positions are those of the records of removals (removals.h). */
 struct es_cursor_removals {
-    bool resumes;       /* esdb_cursor_resume(): reading continues after a report */
-    bool is_pending;    /* those from `checked` up to `examined` have yet to be looked at */
-    uint64_t checked;   /* for bookmarks */
-    uint64_t examined;  /* none before this position concerns the events that are still to be read */
-    uint64_t rewritten; /* segments that the cursor had met when it last looked */
+    bool resumes;         /* esdb_cursor_resume(): reading continues after a report */
+    bool is_pending;      /* those from `checked` up to `examined` have yet to be looked at */
+    uint64_t checked;     /* for bookmarks */
+    uint64_t examined;    /* none before this position concerns the events that are still to be read */
+    uint64_t rewritten;   /* segments that the cursor had met when it last looked */
+    uint64_t log_us;      /* es_replaced.log_us when the cursor made its plan */
+    uint64_t read_before; /* explain.events_read at that time */
 };
 
 /* The functions esdb_upcaster_*(). Schemas are read with cursors, so it is the caller who brings them. */
@@ -45,6 +48,9 @@ struct es_upcasting {
 
 struct esdb_cursor {
     esdb *db;
+    struct es_borrower borrower;
+    uint64_t renewed_us; /* es_replaced.log_us at the last es_cursor_renew() */
+    bool was_at_end;     /* esdb_cursor_next() has returned ESDB_END */
     const struct es_upcasting *upcasting;
     esdb_upcaster *upcaster; /* ESDB_UPCAST: reads `stored`, which does all but `left` and `erasures`. Both owned */
     esdb_cursor *stored;
@@ -76,5 +82,9 @@ struct esdb_cursor {
     struct esdb_span span; /* owns its stream */
     int failure;           /* the last error, for the span */
 };
+
+/* For a cursor that may not be read for a long time: moves it from replaced segments to their new files, unless events that it
+ * has yet to read were removed. Its last event becomes invalid. */
+int es_cursor_renew(esdb_cursor *c, struct esdb_error *err);
 
 #endif

@@ -1,6 +1,7 @@
 /* cursor_wait.c: waits for new events, and notices meanwhile if the store is replaced. */
 #include <errno.h>
 
+#include "libcore/index/replaced_files.h"
 #include "libcore/log/moved.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
@@ -60,10 +61,11 @@ int esdb_cursor_wait(esdb_cursor *c, int timeout_ms, struct esdb_error *err) {
         const struct fmt_head *head = c->db->head;
         uint32_t wake = head ? head->wake : 0;
         bool sure = es_head_valid(c->db); /* else frames that may not be durable are not shown for a while */
+        es_release_replaced(c->db);
         int rc = es_horizon(c->db, &v, err);
         if (rc < 0)
             return rc;
-        if (v.index > c->scan.visible.index)
+        if (es_scan_is_behind(&c->scan, &v))
             return 0;
         if (es_time_to_look(c->db)) {
             es_head_look_again(c->db); /* the file may be another one by now */
@@ -83,6 +85,7 @@ int esdb_wait_position(esdb *db, uint64_t position, int timeout_ms, struct esdb_
         struct es_horizon v;
         const struct fmt_head *head = db->head;
         uint32_t wake = head ? head->wake : 0;
+        es_release_replaced(db);
         int rc = es_horizon(db, &v, err);
         if (rc < 0 || v.end_position > position)
             return rc;
@@ -101,6 +104,7 @@ int esdb_wait_position(esdb *db, uint64_t position, int timeout_ms, struct esdb_
 
 int esdb_end_position(esdb *db, uint64_t *out, struct esdb_error *err) {
     struct es_horizon v;
+    es_release_replaced(db);
     int rc = es_horizon(db, &v, err);
     if (rc == 0)
         *out = v.end_position;

@@ -6,6 +6,7 @@
 #include "format/checksum.h"
 #include "format/limits.h"
 #include "format/system_streams.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/os/memory_budget.h"
 #include "libcore/query/hidden.h"
 
@@ -67,6 +68,7 @@ int esdb_lookup_open(esdb *db, unsigned flags, esdb_lookup **out, struct esdb_er
         return es_fail(err, -ENOMEM, "%s", db->path);
     l->db = db;
     l->flags = flags & ESDB_WITH_SYSTEM;
+    es_release_replaced(db);
     db->borrowers++;
     int rc = es_horizon(db, &l->visible, err);
     if (rc == 0)

@@ -295,13 +295,18 @@ static bool is_lost(struct es_scan *s) {
     return lost;
 }
 
+bool es_scan_is_behind(const struct es_scan *s, const struct es_horizon *v) {
+    return v->index > s->visible.index ||
+           (v->index == s->visible.index && v->segment == v->index + 1 && v->segment > s->visible.segment);
+}
+
 /* Everything visible was read: checks whether there is more by now. */
 static int look_again(struct es_scan *s, struct esdb_error *err) {
     struct es_horizon v;
     int rc = es_horizon(s->db, &v, err);
     if (rc < 0)
         return rc;
-    if (v.index <= s->visible.index)
+    if (!es_scan_is_behind(s, &v))
         return ESDB_END;
     s->visible = v;
     rc = es_segment_grow(s->db, s->seg, err);

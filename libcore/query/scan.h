@@ -48,6 +48,9 @@ void es_scan_release(struct es_scan *s); /* also after es_scan_init has failed, 
  * points into the log and is valid until the next call or until the scan is released. */
 int es_scan_next(struct es_scan *s, struct fmt_event *out, uint64_t *position, struct esdb_error *err);
 
+/* Returns whether the scan can advance with this horizon: to new frames, or from a closed segment to the empty next one. */
+bool es_scan_is_behind(const struct es_scan *s, const struct es_horizon *v);
+
 /* Backwards, through the indexes. */
 struct es_back_scan {
     esdb *db;

@@ -7,6 +7,7 @@
 #include "libcore/index/active_streams.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/point_read.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/one_event.h"
@@ -175,6 +176,7 @@ static int describe(struct whereabouts *w, struct esdb_stream_info *out, struct 
 int esdb_stream_info(esdb *db, struct esdb_text stream_id, struct esdb_stream_info *out, struct esdb_error *err) {
     struct whereabouts w = {.db = db, .stream = stream_id};
     struct esdb_stream_info info = {.stream_id = stream_id};
+    es_release_replaced(db);
     int rc = find_places(&w, UINT64_MAX, err);
     if (rc == 0) {
         rc = describe(&w, &info, err);
@@ -223,6 +225,7 @@ int esdb_stream_version_at(esdb *db, struct esdb_text stream_id, uint64_t end_po
                            struct esdb_error *err) {
     struct es_stream_tombstones tombstones;
     int64_t last;
+    es_release_replaced(db);
     int rc = es_stream_version_before(db, stream_id, end_position, &last, err);
     if (rc == 0)
         rc = es_tombstones_of(db, stream_id, end_position, &tombstones, err);
@@ -271,6 +274,7 @@ int esdb_stream_list_open(esdb *db, struct esdb_text pattern, unsigned flags, es
     if (!l)
         return es_fail(err, -ENOMEM, "%s", db->path);
     l->db = db;
+    es_release_replaced(db);
     db->borrowers++;
     l->with_system = flags & ESDB_WITH_SYSTEM || (!(flags & ESDB_REGEX) && fmt_is_system(pattern));
     struct esdb_query names = {.flags = ESDB_WITH_SYSTEM, .streams = &pattern, .stream_count = pattern.at != NULL};

@@ -106,6 +106,9 @@ struct es_replica_syncer;
 int es_replica_syncer_open(struct es_replica *r, struct es_replica_syncer **out, struct esdb_error *err);
 void es_replica_syncer_close(struct es_replica_syncer *s);
 
+/* es_close_replaced() for the files of the syncer. es_replica_sync() must not be running. */
+void es_replica_syncer_close_replaced(struct es_replica_syncer *s, unsigned turn);
+
 /* Makes everything durable that was appended before the call; *upto is its newest frame. */
 int es_replica_sync(struct es_replica_syncer *s, uint64_t *upto, struct esdb_error *err);
 

@@ -41,6 +41,10 @@ void es_replica_syncer_close(struct es_replica_syncer *s) {
     free(s);
 }
 
+void es_replica_syncer_close_replaced(struct es_replica_syncer *s, unsigned turn) {
+    es_close_replaced(s->db, turn);
+}
+
 int es_replica_sync(struct es_replica_syncer *s, uint64_t *upto, struct esdb_error *err) {
     int rc = es_lock_sync(s->db, err);
     if (rc < 0)

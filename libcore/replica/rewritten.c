@@ -1,6 +1,7 @@
 /* rewritten.c: segments that esdb-scavenge rewrites while the node runs. It replaces the file of a closed segment at any
  * time and without notice. A mapping continues to show the old file; a segment that is opened later shows the new one,
  * in which frames may have moved, or have been replaced by holes. */
+#include "libcore/index/replaced_files.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/version_cache.h"
 #include "libcore/replica/replica_internal.h"
@@ -59,10 +60,12 @@ int es_replica_locate(struct es_replica *r, uint64_t index, struct es_segment **
 
 static bool close_before(esdb *db, unsigned turn, uint64_t name) {
     bool any = false;
+    if (turn % ES_REPLACED_TURNS == 0)
+        es_release_unborrowed(db);
     for (size_t i = turn % ES_REPLACED_TURNS; i < ES_SEGMENT_CHAINS; i += ES_REPLACED_TURNS)
         for (struct es_segment *seg = db->segments[i], *next; seg; seg = next) {
             next = seg->next;
-            if (seg->name >= name || seg->name == db->active.name || !es_segment_is_replaced(db, seg))
+            if (seg->name >= name || seg->name == db->active.name || !es_segment_is_outdated(db, seg))
                 continue;
             es_version_cache_release(db);
             es_segment_drop(db, seg->name);

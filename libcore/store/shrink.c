@@ -3,6 +3,7 @@
 
 #include "libcore/files/segment.h"
 #include "libcore/filter/jq_idle.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/version_cache.h"
 #include "libcore/observe/pressure_level.h"
@@ -21,6 +22,7 @@ void esdb_shrink(esdb *db) {
     bool any_compressed = false;
     es_jq_idle_end_all();
     es_version_cache_release(db);
+    es_release_replaced(db);
     es_segments_rest(db, is_needed);
     for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
         for (const struct es_segment *s = db->segments[i]; s; s = s->next) {
@@ -47,6 +49,7 @@ bool esdb_memory_tend(esdb *db, uint64_t position, uint64_t *next_ms) {
     uint64_t now = es_coarse_ms();
     if (now < *next_ms)
         return false;
+    es_release_replaced(db);
     if (esdb_memory_level(NULL) != ESDB_MEMORY_NORMAL)
         esdb_shrink(db);
     bool pauses = esdb_memory_defers() && is_far_behind(db, position);

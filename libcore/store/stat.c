@@ -3,6 +3,7 @@
 
 #include "format/text/compare.h"
 #include "libcore/files/segment.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/log/recover.h"
 #include "libcore/log/shared_head.h"
@@ -84,6 +85,7 @@ int esdb_stat(esdb *db, struct esdb_stat *out, struct esdb_error *err) {
         .incarnation = db->settings.incarnation, .created_us = db->settings.created_us, .settings = db->settings.user};
     memcpy(s.store_id, db->settings.user.store_id, sizeof s.store_id);
     s.head = es_head_state(db);
+    es_release_replaced(db);
     int rc = es_horizon(db, &v, err);
     if (rc < 0)
         return rc;

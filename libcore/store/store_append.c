@@ -6,6 +6,7 @@
  * never gets beyond the first attempt. */
 #include "format/system_streams.h"
 #include "libcore/append/append.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 #include "libcore/schema/schema.h"
@@ -132,6 +133,7 @@ static int append_guarded(esdb *db, esdb_batch *b, unsigned flags, struct esdb_r
 }
 
 int esdb_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
+    es_release_replaced(db);
     return es_append_in_span(db->guard ? append_guarded : append, db, b, flags, out, err);
 }
 

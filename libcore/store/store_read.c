@@ -1,5 +1,6 @@
 /* store_read.c: the ways to begin reading, all of which may upcast: a cursor, and the condition on what it has read. */
 #include "libcore/append/condition.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/log/moved.h"
 #include "libcore/query/cursor.h"
 #include "libcore/query/hidden.h"
@@ -8,6 +9,7 @@
 int esdb_cursor_open(esdb *db, const struct esdb_query *q, esdb_cursor **out, struct esdb_error *err) {
     static const struct es_upcasting upcasting = {esdb_upcaster_open, esdb_upcaster_read, esdb_upcaster_position,
                                                   esdb_upcaster_explain, esdb_upcaster_close};
+    es_release_replaced(db);
     return es_cursor_open(db, q, &upcasting, out, err);
 }
 

@@ -13,6 +13,7 @@
 #include "libcore/base/number.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/index/link_stream.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/erased_event.h"
@@ -210,6 +211,8 @@ static int carry_out(const struct change *c, esdb_batch *b, struct esdb_receipt 
     uint64_t deadline = es_monotonic_ms() + (uint64_t)c->db->lock_timeout_ms;
     struct state s;
     struct fmt_tombstone l;
+    es_release_replaced(c->db);
+    c->db->borrowers++; /* s.tombstones.erased points into the log, and is used again after a conflict */
     int rc = look(c, &s, err);
     for (unsigned flags = ESDB_USE_RESERVE; rc == 0;) {
         struct esdb_error why = {0};
@@ -235,6 +238,7 @@ static int carry_out(const struct change *c, esdb_batch *b, struct esdb_receipt 
             rc = 0;
         }
     }
+    c->db->borrowers--;
     return rc;
 }
 

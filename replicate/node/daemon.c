@@ -289,7 +289,7 @@ static void housekeeping(uv_timer_t *timer) {
         rd_hand_over_tick(&d->members);
     if (d->host.stopping)
         return;
-    rd_log_close_replaced(d->host.log, first_needed(&d->members), d->members.cluster.db, d->host.sealing);
+    rd_log_close_replaced(d->host.log, first_needed(&d->members), d->members.cluster.db, d->host.sealing, d->syncing);
     rd_wall_clocks_tick(&d->requests.clocks);
     if (d->host.stopping)
         return;

@@ -359,12 +359,14 @@ uint64_t rd_log_compacted(const struct rd_log *l) {
     return es_replica_compacted(l->replica);
 }
 
-void rd_log_close_replaced(struct rd_log *l, uint64_t needed, esdb *reader, bool sealing) {
+void rd_log_close_replaced(struct rd_log *l, uint64_t needed, esdb *reader, bool sealing, bool syncing) {
     es_replica_close_replaced(l->replica, ++l->turn, needed);
     if (reader)
         es_close_replaced(reader, l->turn);
     if (!sealing && l->sealer)
         es_close_replaced(l->sealer, l->turn);
+    if (!syncing)
+        es_replica_syncer_close_replaced(l->syncer, l->turn);
 }
 
 void rd_log_close_sealed(struct rd_log *l, uint64_t needed, esdb *reader, bool sealing) {

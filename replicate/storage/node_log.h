@@ -52,8 +52,9 @@ void rd_log_repeat_sealed(struct rd_log *l); /* makes it report the newest one a
 /* Returns the newest frame that was found to be compacted; rd_log_read cannot return it. 0: none. */
 uint64_t rd_log_compacted(const struct rd_log *l);
 /* Called periodically: closes the files that esdb-scavenge has replaced, those of the log only if they precede frame
- * `needed`. reader: another handle of this thread, or NULL. sealing: rd_log_seal may be running. */
-void rd_log_close_replaced(struct rd_log *l, uint64_t needed, esdb *reader, bool sealing);
+ * `needed`. reader: another handle of this thread, or NULL. sealing: rd_log_seal may be running; syncing: so may
+ * rd_log_sync. */
+void rd_log_close_replaced(struct rd_log *l, uint64_t needed, esdb *reader, bool sealing, bool syncing);
 /* On a full disk: closes all that esdb-scavenge may delete, since it needs the space of one file to rewrite the next. */
 void rd_log_close_sealed(struct rd_log *l, uint64_t needed, esdb *reader, bool sealing);
 

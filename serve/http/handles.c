@@ -4,6 +4,8 @@
 #include <sys/stat.h>
 
 #include "libcore/append/remote.h"
+#include "libcore/index/replaced_files.h"
+#include "libcore/log/moved.h"
 #include "libcore/ops/own_node.h"
 #include "serve/http/server.h"
 
@@ -65,8 +67,6 @@ static bool holds_replaced_segment(struct http_handle *h) {
     char path[PATH_MAX];
     struct stat st;
 
-    if (!es_is_node(h->db))
-        return false;
     snprintf(path, sizeof path, "%s/log", esdb_path(h->db));
     if (stat(path, &st) != 0)
         return false;
@@ -79,11 +79,22 @@ static bool holds_replaced_segment(struct http_handle *h) {
     return false;
 }
 
+void sv_release_replaced(struct http_handle **own) {
+    struct http_handle *h = *own;
+
+    es_release_replaced(h->db);
+    /* The cursor of h->access advances only with a request, so it may still be in a replaced segment. */
+    if (h->users == 1 && (es_check_directory(h->db, NULL) != 0 || holds_replaced_segment(h))) {
+        sv_drop_handle(h);
+        *own = NULL;
+    }
+}
+
 bool sv_open_handle(struct http_exchange *x, struct http_handle **own) {
     struct http_served *s = sv_served(x);
     struct http_handle *h = x->pinned ? x->pinned : own[s->index];
 
-    if (!x->pinned && (!h || h->generation != s->generation || holds_replaced_segment(h))) {
+    if (!x->pinned && (!h || h->generation != s->generation || (es_is_node(h->db) && holds_replaced_segment(h)))) {
         if (!reopen(x, own))
             return false;
         h = own[s->index];

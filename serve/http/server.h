@@ -305,6 +305,8 @@ void sv_enter_loop(void); /* waits until it is again; anything may have happened
 /* Sets x->handle and r->db, from the worker's own handles or a new one. False: the answer is a problem. */
 bool sv_open_handle(struct http_exchange *x, struct http_handle **own);
 void sv_drop_handle(struct http_handle *h); /* NULL is allowed */
+/* Between jobs: closes the files of a worker's handle that were replaced or deleted. May drop it and set *own to NULL. */
+void sv_release_replaced(struct http_handle **own);
 
 /* Whatever is appended to the handle until its guard is removed depends on the request's token, which must have been checked. */
 void sv_guard_appends(struct http_exchange *x);

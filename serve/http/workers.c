@@ -8,10 +8,11 @@
 #include <assert.h>
 #include <errno.h>
 #include <pthread.h>
-#include <time.h>
 
 #include "libcore/append/remote.h"
 #include "libcore/append/store_clock.h"
+#include "libcore/index/replaced_files.h"
+#include "libcore/os/thread.h"
 #include "serve/http/audit.h"
 #include "serve/http/server.h"
 
@@ -35,7 +36,7 @@ struct http_worker {
     struct http_handle *handles[HTTP_STORES_MAX];
     bool (*task)(bool is_last);
     uint64_t task_ms;
-    uint64_t memory_ms; /* when to look at memory pressure again */
+    uint64_t tend_ms; /* when tend_handles() is due again */
 };
 
 struct http_pool {
@@ -261,9 +262,8 @@ static struct http_worker *call_worker(struct http_pool *p) {
     return NULL;
 }
 
-/* Waits for jobs, or for the time of the periodic task. Returns their number; -1: the pool is closing. */
+/* Waits for jobs, or until periodic work is due. Returns their number; -1: the pool is closing. */
 static int take(struct http_worker *w, struct queue *jobs) {
-    struct timespec until = {(time_t)(w->task_ms / 1000), (long)(w->task_ms % 1000) * 1000000};
     struct http_pool *p = w->pool;
     struct http_worker *next;
     struct http_exchange *x;
@@ -272,7 +272,7 @@ static int take(struct http_worker *w, struct queue *jobs) {
     pthread_mutex_lock(&p->mutex);
     while (w->is_borrowed || (!w->own.first && !p->shared.first && !p->is_closing && rc == 0)) {
         w->is_idle = !w->is_borrowed;
-        rc = w->task ? pthread_cond_timedwait(&w->work, &p->mutex, &until) : pthread_cond_wait(&w->work, &p->mutex);
+        rc = es_thread_wait(&w->work, &p->mutex, w->task ? w->task_ms : es_monotonic_ms() + ES_RELEASE_MS);
         if (p->called == w)
             p->called = NULL;
     }
@@ -295,11 +295,14 @@ static int take(struct http_worker *w, struct queue *jobs) {
     return count;
 }
 
-/* Shrinks the caches of this worker's handles under memory pressure. */
-static void shrink_caches(void) {
-    if (es_monotonic_ms() < self->memory_ms)
+/* Closes the replaced files of this worker's handles, and shrinks their caches under memory pressure. */
+static void tend_handles(void) {
+    if (es_monotonic_ms() < self->tend_ms)
         return;
-    self->memory_ms = es_monotonic_ms() + 1000;
+    self->tend_ms = es_monotonic_ms() + 1000;
+    for (size_t i = 0; i < HTTP_STORES_MAX; i++)
+        if (self->handles[i])
+            sv_release_replaced(&self->handles[i]);
     for (size_t i = 0; esdb_memory_level(NULL) != ESDB_MEMORY_NORMAL && i < HTTP_STORES_MAX; i++)
         if (self->handles[i])
             esdb_shrink(self->handles[i]->db);
@@ -317,7 +320,7 @@ static void *work(void *context) {
             do_jobs(&jobs, (unsigned)count);
             give_back(&jobs);
         }
-        shrink_caches();
+        tend_handles();
         if (self->task && es_monotonic_ms() >= self->task_ms) {
             self->task = self->task(false) ? self->task : NULL;
             self->task_ms = es_monotonic_ms() + TASK_MS;
@@ -379,7 +382,7 @@ bool sv_do_kept_job(void) {
     self = borrowed;
     sv_leave_loop();
     do_jobs(&jobs, 1);
-    shrink_caches();
+    tend_handles();
     end_borrowing(self);
     self = NULL;
     give_back(&jobs);
@@ -414,23 +417,19 @@ void sv_submit(struct http_exchange *x) {
 
 struct http_pool *sv_start_pool(unsigned threads, unsigned jobs_at_once) {
     struct http_pool *p = sv_alloc(sizeof *p + threads * sizeof *p->workers);
-    pthread_condattr_t attr;
     int rc = 0;
 
     pthread_mutex_init(&p->mutex, NULL);
-    pthread_condattr_init(&attr);
-    pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
     p->jobs_at_once = jobs_at_once;
     while (p->count < threads && rc == 0) {
         struct http_worker *w = &p->workers[p->count];
 
         w->pool = p;
-        pthread_cond_init(&w->work, &attr);
+        pthread_cond_init(&w->work, NULL);
         rc = pthread_create(&w->thread, NULL, work, w);
         if (rc == 0)
             p->count++;
     }
-    pthread_condattr_destroy(&attr);
     if (rc == 0)
         return p;
     sv_options.message("cannot start a thread: %s", strerror(rc));

@@ -2,7 +2,9 @@
 
 import os
 import threading
+import weakref
 from ctypes import c_void_p
+from typing import Any
 
 from . import _native as c
 from ._errors import Closed, Unavailable, call
@@ -18,6 +20,7 @@ class Handle:
 
     def __init__(self, pool: "Pool") -> None:
         self.pool, self.pid = pool, os.getpid()
+        self.log_changed_ns = 0  # the time of log/ when the handle was last borrowed
         self.db, self.batch = c_void_p(), c_void_p()
         with lock:
             call(c.open, c.string(pool.path), pool.flags, self.db)
@@ -45,11 +48,13 @@ class Handle:
 
 
 class Pool:
-    """The handles of one store. Borrowing takes no lock: list.pop() and list.append() are atomic."""
+    """The handles of one store. Borrowing rarely takes a lock: pop(), append() and remove() of a list are atomic."""
 
     def __init__(self, path: str, flags: int, timeout_ms: int) -> None:
         self.path, self.flags, self.timeout_ms = path, flags, timeout_ms
         self.is_closed = False
+        self.sources: weakref.WeakSet[Any] = weakref.WeakSet()  # readers and subscriptions; guarded by `lock`
+        self.log_changed_ns = 0  # when they last released their files
         self.idle = [Handle(self)]
         self.directory = os.stat(path)
 
@@ -58,7 +63,34 @@ class Pool:
             raise Closed(f"{self.path}: the store is closed")
         if not os.path.samestat(os.stat(self.path), self.directory):  # old and new handles would answer from different stores
             raise Unavailable(f"{self.path}: the store was replaced; open it again")
-        return self._pop() or Handle(self)
+        log_changed_ns = self._log_changed_ns()
+        handle = self._pop() or Handle(self)
+        handle.log_changed_ns = log_changed_ns
+        self._close_outdated(log_changed_ns)
+        if log_changed_ns != self.log_changed_ns:
+            self.log_changed_ns = log_changed_ns
+            with lock:
+                sources = list(self.sources)
+            for source in sources:
+                source._release_replaced()
+        return handle
+
+    def _log_changed_ns(self) -> int:
+        try:
+            return os.stat(self.path + "/log").st_ctime_ns
+        except OSError:
+            return 0  # the library reports what is wrong
+
+    def _close_outdated(self, log_changed_ns: int) -> None:
+        """A handle releases replaced files when it is used, but a spare one may never be used again."""
+        for spare in self.idle.copy():
+            if spare.log_changed_ns == log_changed_ns:
+                continue
+            try:
+                self.idle.remove(spare)
+            except ValueError:
+                continue  # another thread has taken it
+            spare.close()
 
     def take_back(self, handle: Handle) -> None:
         if len(self.idle) < IDLE_MAX:

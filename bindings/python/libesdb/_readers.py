@@ -4,8 +4,8 @@ import json
 import threading
 from abc import abstractmethod
 from collections.abc import Iterator
-from contextlib import contextmanager
-from ctypes import c_void_p, create_string_buffer
+from contextlib import contextmanager, suppress
+from ctypes import c_uint64, c_void_p, create_string_buffer
 from typing import Any, Self
 
 from . import _native as c
@@ -55,6 +55,16 @@ class Source(Iterator[Event]):
                 self._is_in_use = False
                 if self._is_closed:
                     self.close()
+
+    def _release_replaced(self) -> None:
+        """Calls the library with a handle that is not in use, which makes it close the files that compaction has replaced."""
+        if self._handle.is_inherited() or not self._lock.acquire(blocking=False):
+            return
+        try:
+            with suppress(Closed, UsageError), self._use():
+                c.end_position(self._handle.db, c_uint64(), None)
+        finally:
+            self._lock.release()
 
     def __next__(self) -> Event:
         while True:

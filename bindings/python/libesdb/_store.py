@@ -23,7 +23,6 @@ class Store:
     def __init__(self, path: str | os.PathLike[str], *, readonly: bool = False, timeout: float = 5) -> None:
         self.path = os.fspath(path) if os.path.isabs(path) else os.path.join(os.getcwd(), path)
         self._pool = Pool(self.path, c.READ if readonly else c.APPEND, c.number(round(timeout * 1000), most=2**31 - 1))
-        self._sources: weakref.WeakSet[Source] = weakref.WeakSet()
         weakref.finalize(self, self._pool.close).atexit = False
 
     @classmethod
@@ -40,7 +39,7 @@ class Store:
         """Also closes the readers and subscriptions. Other calls that are under way finish."""
         self._pool.close()
         with lock:
-            sources = list(self._sources)
+            sources = list(self._pool.sources)
         for source in sources:
             source.close()
 
@@ -185,5 +184,5 @@ class Store:
 
     def _track(self, source: S) -> S:
         with lock:
-            self._sources.add(source)
+            self._pool.sources.add(source)
         return source
