@@ -20,7 +20,6 @@
 #include <unistd.h>
 
 #include "format/text/hex.h"
-#include "libcore/os/chacha20.h"
 #include "libcore/os/descriptors.h"
 
 /* ---- the table ---- */
@@ -479,9 +478,7 @@ bool es_is_locked(int fd, uint64_t byte) {
 
 /* ---- chance, identity ---- */
 
-#define EXPANDED_MIN 1024u /* for fewer bytes, the system call itself takes most of the time */
-
-static int ask_kernel(void *buf, size_t len) {
+int es_random(void *buf, size_t len) {
     size_t done = 0;
     while (done < len) {
         ssize_t n = TEMP_FAILURE_RETRY(getrandom((char *)buf + done, len - done, 0));
@@ -490,17 +487,6 @@ static int ask_kernel(void *buf, size_t len) {
         done += (size_t)n;
     }
     return 0;
-}
-
-/* Each call has a key of its own, so there is no state that a forked child could share. */
-int es_random(void *buf, size_t len) {
-    unsigned char key[ES_CHACHA20_KEY_SIZE];
-    if (len < EXPANDED_MIN || len % ES_CHACHA20_STEP != 0)
-        return ask_kernel(buf, len);
-    int rc = ask_kernel(key, sizeof key);
-    if (rc == 0)
-        es_chacha20_expand(key, buf, len);
-    return rc;
 }
 
 int es_boot_id(unsigned char out[16]) {
