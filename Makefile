@@ -20,7 +20,7 @@ VERSION := $(or $(VERSION),0.1.0)
 SOVERSION := 0
 
 FORMAT_SRC := $(wildcard format/*.c format/*/*.c)
-LIBCORE_SRC := $(wildcard libcore/*/*.c)
+LIBCORE_SRC := $(wildcard libcore/*/*.c libcore/*/*/*.c)
 TOOL_SRC := $(wildcard cmd/esdb.c cmd/esdb-*.c)
 REPLICATE_SRC := $(wildcard replicate/*/*.c)
 SERVE_SRC := $(wildcard serve/*.c serve/*/*.c)

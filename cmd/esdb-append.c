@@ -9,8 +9,8 @@
 #include "cmd/append/append_remote.h"
 #include "cmd/append/event_options.h"
 #include "cmd/config/addresses.h"
-#include "libcore/ops/importing.h"
-#include "libcore/request/append_options.h"
+#include "libcore/import/importing.h"
+#include "libcore/options/append_options.h"
 
 static const struct cmd_tool tool = {
     .name = "esdb-append",

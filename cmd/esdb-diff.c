@@ -3,7 +3,7 @@
 
 #include "cmd/common/cmd.h"
 #include "cmd/options/limit.h"
-#include "libcore/ops/comparing.h"
+#include "libcore/backup/comparing.h"
 
 static const struct es_option options[] = {
     {0, "to", "WHEN", "compare up to a TIME, or up to the event at pos:N; default: everything", .flags = ES_NEWER},

@@ -5,7 +5,7 @@
 #include "cmd/fold/fold_run.h"
 #include "cmd/select/archive_option.h"
 #include "cmd/select/seen_option.h"
-#include "libcore/request/tools.h"
+#include "libcore/options/tools.h"
 
 static const struct cmd_tool tool = {
     .name = "esdb-fold",

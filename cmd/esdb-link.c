@@ -6,7 +6,7 @@
 #include "cmd/common/cmd.h"
 #include "cmd/link/link_actions.h"
 #include "cmd/options/action.h"
-#include "libcore/request/tools.h"
+#include "libcore/options/tools.h"
 
 #define DAY_MS 86400000u
 

@@ -2,7 +2,7 @@
 #include "cmd/common/cmd.h"
 #include "cmd/options/action.h"
 #include "cmd/select/archive_option.h"
-#include "libcore/ops/proofs.h"
+#include "libcore/proof/proofs.h"
 
 static const struct es_option options[] = {
     {0, "key", "FILE", "sign with this key file, from esdb-token keygen", .actions = "checkpoint"},

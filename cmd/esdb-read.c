@@ -15,7 +15,7 @@
 #include "cmd/select/link_option.h"
 #include "cmd/select/seen_option.h"
 #include "libcore/ops/scanning.h"
-#include "libcore/request/tools.h"
+#include "libcore/options/tools.h"
 
 static const struct cmd_tool tool = {
     .name = "esdb-read",

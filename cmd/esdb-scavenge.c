@@ -12,8 +12,8 @@
 #include "cmd/select/link_option.h"
 #include "cmd/select/query_options.h"
 #include "format/system_streams.h"
-#include "libcore/ops/leader_time.h"
-#include "libcore/request/tools.h"
+#include "libcore/append/leader_time.h"
+#include "libcore/options/tools.h"
 
 static const struct cmd_tool tool = {
     .name = "esdb-scavenge",

@@ -6,7 +6,7 @@
 #include "cmd/process/served.h"
 #include "cmd/schema/schema_input.h"
 #include "cmd/schema/schema_options.h"
-#include "libcore/request/tools.h"
+#include "libcore/options/tools.h"
 
 static const struct cmd_tool tool = {
     .name = "esdb-schema",

@@ -8,8 +8,8 @@
 #include "cmd/snapshot/snapshot_actions.h"
 #include "format/text/utf8.h"
 #include "libcore/base/json_object.h"
-#include "libcore/request/tools.h"
-#include "libcore/request/value.h"
+#include "libcore/options/tools.h"
+#include "libcore/options/value.h"
 
 static const struct cmd_tool tool = {
     .name = "esdb-snapshot",

@@ -5,7 +5,7 @@
 #include "cmd/common/cmd.h"
 #include "cmd/options/memory_settings.h"
 #include "cmd/stat/stat_sample.h"
-#include "libcore/request/tools.h"
+#include "libcore/options/tools.h"
 
 #define INTERVAL_MS 2000
 #define INTERVAL_MIN_MS 100

@@ -5,7 +5,7 @@
 #include "cmd/options/action.h"
 #include "cmd/select/link_option.h"
 #include "cmd/stream/stream_actions.h"
-#include "libcore/request/tools.h"
+#include "libcore/options/tools.h"
 
 static const struct cmd_tool tool = {
     .name = "esdb-stream",

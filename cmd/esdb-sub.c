@@ -4,7 +4,7 @@
 
 #include "cmd/options/action.h"
 #include "cmd/sub/sub.h"
-#include "libcore/request/tools.h"
+#include "libcore/options/tools.h"
 
 static const struct cmd_tool tool = {
     .name = "esdb-sub",

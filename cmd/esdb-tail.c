@@ -6,7 +6,7 @@
 #include "cmd/process/served.h"
 #include "cmd/select/link_option.h"
 #include "cmd/tail/tail.h"
-#include "libcore/request/tools.h"
+#include "libcore/options/tools.h"
 
 #define HEARTBEAT_MS 10000
 #define STOP_TIMEOUT_MS 10000

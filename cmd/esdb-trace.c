@@ -5,7 +5,7 @@
 #include "cmd/common/cmd.h"
 #include "cmd/options/action.h"
 #include "cmd/trace/trace_run.h"
-#include "libcore/request/tools.h"
+#include "libcore/options/tools.h"
 
 static const struct cmd_tool tool = {
     .name = "esdb-trace",

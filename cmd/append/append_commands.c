@@ -11,7 +11,7 @@
 #include "cmd/append/append_remote.h"
 #include "format/limits.h"
 #include "libcore/base/error.h"
-#include "libcore/request/append_command.h"
+#include "libcore/options/append_command.h"
 
 #define LINE_BYTES_MAX FMT_FRAME_SIZE_MAX
 #define READ_BYTES (64u << 10) /* the capacity of a pipe */

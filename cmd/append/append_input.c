@@ -15,7 +15,7 @@
 #include "cmd/append/coprocess.h"
 #include "cmd/append/decompress.h"
 #include "cmd/common/cmd.h"
-#include "libcore/ops/importing.h"
+#include "libcore/import/importing.h"
 
 #define RECEIPTS_SHOWN 10u /* at a terminal; after that, progress is shown */
 #define TOGETHER_MS 1      /* if a program writes several events within this time, they share a frame */

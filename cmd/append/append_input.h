@@ -4,7 +4,7 @@
 
 #include "cmd/common/cmd.h"
 #include "libcore/base/buffer.h"
-#include "libcore/ops/importing.h"
+#include "libcore/import/importing.h"
 
 struct cmd_append {
     struct esdb_import_options import; /* cmd_append() sets receipts, tell and context */

@@ -17,7 +17,7 @@
 
 #include "cmd/remote/remote_http.h"
 #include "format/text/json.h"
-#include "libcore/ops/importing.h"
+#include "libcore/import/importing.h"
 #include "serve/wire/run_protocol.h"
 
 #define GRACE_MS 10000 /* the server's own time-out comes first, and reports the reason */

@@ -3,7 +3,7 @@
 #define CMD_APPEND_REMOTE_H
 
 #include "cmd/common/cmd.h"
-#include "libcore/ops/importing.h"
+#include "libcore/import/importing.h"
 
 /* Call once, before the others. timeout_ms: for each frame, and for trying again after a failure. */
 void cmd_remote_store_open(uint64_t timeout_ms, bool checks_all);

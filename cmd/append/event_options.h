@@ -3,7 +3,7 @@
 #define CMD_APPEND_EVENT_OPTIONS_H
 
 #include "cmd/common/cmd.h"
-#include "libcore/request/append_options.h"
+#include "libcore/options/append_options.h"
 
 /* Zero-initialized. */
 struct cmd_event_options {

@@ -3,7 +3,7 @@
 #define CMD_BACKUP_ACTIONS_H
 
 #include "cmd/common/cmd.h"
-#include "libcore/ops/continuous_backup.h"
+#include "libcore/backup/continuous/continuous_backup.h"
 #include "libcore/ops/store_figures.h"
 
 /* The actions of esdb-backup. Each returns the exit status. */

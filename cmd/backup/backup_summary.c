@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "cmd/backup/backup_actions.h"
-#include "libcore/ops/comparing.h"
+#include "libcore/backup/comparing.h"
 
 #define CONFIRM_MS 5000
 

@@ -26,7 +26,7 @@
 #include "cmd/process/progress.h"
 #include "cmd/select/as_of.h"
 #include "cmd/select/query_options.h"
-#include "libcore/request/common_options.h"
+#include "libcore/options/common_options.h"
 
 /* Exit statuses that a tool can have: bit N for status N; those from 123 on use the upper bits. */
 #define CMD_STATUS_BIT(n) ((n) < 123 ? (n) : (n)-123 + 27)

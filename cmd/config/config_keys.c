@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "cmd/config/spelling.h"
-#include "libcore/request/common_options.h"
-#include "libcore/request/value.h"
+#include "libcore/options/common_options.h"
+#include "libcore/options/value.h"
 
 #define HOUR_MS 3600000
 

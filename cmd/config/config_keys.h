@@ -4,7 +4,7 @@
 #define CMD_CONFIG_CONFIG_KEYS_H
 
 #include "cmd/process/process.h"
-#include "libcore/request/option.h"
+#include "libcore/options/option.h"
 
 enum cmd_key_kind {
     CMD_KEY_TEXT,

@@ -1,6 +1,6 @@
 /* encrypt.c: finds the fields of a line and their subjects. Messages never quote the input. */
 #include "cmd/crypt/crypt.h"
-#include "libcore/base/path.h"
+#include "libcore/filter/native/path.h"
 
 struct field {
     const char *path, *subject_path;

@@ -1,4 +1,4 @@
-/* esdb-jq: runs a jq program on JSON texts for its only client, libcore/filter/jq_child.c (protocol: jq_wire.h). It is
+/* esdb-jq: runs a jq program on JSON texts for its only client, libcore/filter/libjq/jq_child.c (protocol: jq_wire.h). It is
  * the only program that links libjq. Nothing here is trusted: libjq aborts when allocation fails, and programs can crash
  * it or loop forever. The process is therefore sandboxed (sandbox.c) before the program is even compiled.
  *
@@ -18,7 +18,7 @@
 
 #include "cmd/helpers/sandbox.h"
 #include "cmd/helpers/socket.h"
-#include "libcore/filter/jq_wire.h"
+#include "libcore/filter/libjq/jq_wire.h"
 
 #define COMPILE_MS 5000u /* processor time that a program may take to compile */
 

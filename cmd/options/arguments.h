@@ -1,12 +1,12 @@
 /* arguments.h: what the command line and the configuration say about an option, which is named as in its row: "limit".
  *
  * It is a mistake, and asserted, to ask for an option that the tool does not have. Of a repeated option the last value counts,
- * but all are checked: the functions exit 2, naming the option, if one is invalid. libcore/request/value.h describes the forms. */
+ * but all are checked: the functions exit 2, naming the option, if one is invalid. libcore/options/value.h describes the forms. */
 #ifndef CMD_OPTIONS_ARGUMENTS_H
 #define CMD_OPTIONS_ARGUMENTS_H
 
 #include "cmd/options/parser.h"
-#include "libcore/request/value.h"
+#include "libcore/options/value.h"
 
 /* The uses of an option, in order. NULL: none. */
 struct cmd_given *cmd_first(const char *name);

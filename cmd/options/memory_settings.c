@@ -4,7 +4,7 @@
 #include "cmd/config/config.h"
 #include "cmd/options/arguments.h"
 #include "libcore/base/error.h"
-#include "libcore/ops/memory_watch.h"
+#include "libcore/observe/pressure_level.h"
 
 /* Returns the value in the first usable source that has one, or NULL. */
 static const char *text(const struct cmd_config *c, const char *key) {
@@ -54,7 +54,9 @@ static int apply(const struct cmd_config *c, struct esdb_error *err) {
     struct esdb_memory_settings s;
     bool is_on = take_settings(c, &s);
 
-    return es_memory_watch_every(is_on ? &s : NULL, setting(c, "memory.interval", es_parse_duration, 0), err);
+    uint64_t interval_ms = setting(c, "memory.interval", es_parse_duration, ES_PRESSURE_LOOK_MS);
+
+    return es_pressure_watch(is_on ? &s : NULL, interval_ms, err);
 }
 
 void cmd_watch_memory(void) {

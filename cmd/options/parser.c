@@ -5,7 +5,7 @@
 #include <getopt.h>
 #include <stdio.h>
 
-#include "libcore/request/common_options.h"
+#include "libcore/options/common_options.h"
 
 const struct es_option cmd_help_options[] = {
     {'h', NULL, NULL, "print a short help", .id = CMD_OPT_HELP},

@@ -1,9 +1,9 @@
-/* parser.h: splits a command line into options and operands, by the rows of libcore/request/option.h. */
+/* parser.h: splits a command line into options and operands, by the rows of libcore/options/option.h. */
 #ifndef CMD_OPTIONS_PARSER_H
 #define CMD_OPTIONS_PARSER_H
 
 #include "cmd/process/process.h"
-#include "libcore/request/option.h"
+#include "libcore/options/option.h"
 
 struct cmd_args {
     char **operands; /* the arguments that are not options */

@@ -12,8 +12,8 @@
 #include "cmd/output/text_table.h"
 #include "cmd/output/transform.h"
 #include "format/text/json.h"
-#include "libcore/request/columns.h"
-#include "libcore/request/common_options.h"
+#include "libcore/options/columns.h"
+#include "libcore/options/common_options.h"
 
 #define TIME ES_FIELD_TIME
 

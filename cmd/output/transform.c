@@ -5,7 +5,7 @@
 
 #include "cmd/options/parser.h"
 #include "cmd/output/transform.h"
-#include "libcore/request/common_options.h"
+#include "libcore/options/common_options.h"
 
 #define REASON_MAX 255 /* bytes of jq's message, which may quote a whole event */
 

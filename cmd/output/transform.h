@@ -3,7 +3,7 @@
 #define CMD_OUTPUT_TRANSFORM_H
 
 #include "cmd/output/events.h"
-#include "libcore/ops/jq_transform.h"
+#include "libcore/filter/jq_transform.h"
 
 void cmd_transform_option(struct cmd_given *g);
 

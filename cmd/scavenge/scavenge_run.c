@@ -10,7 +10,7 @@
 #include "cmd/select/link_option.h"
 #include "cmd/select/query_options.h"
 #include "format/text/encoding.h"
-#include "libcore/ops/erasing.h"
+#include "libcore/retention/erase_selected.h"
 #include "serve/wire/run_protocol.h"
 
 static int make_plan(esdb *db, const struct cmd_scavenge_request *q, esdb_plan **out, struct esdb_error *err) {

@@ -11,7 +11,7 @@
 #include "cmd/process/served.h"
 #include "cmd/select/consistency.h"
 #include "libcore/ops/reader_checks.h"
-#include "libcore/request/selection.h"
+#include "libcore/options/selection.h"
 
 /* They last as long as the process. The store has a handle of its own, because tools choose their events before they open it. */
 static esdb *db;

@@ -1,9 +1,9 @@
-/* query_options.h: the options that select events (libcore/request/selection.h), for a tool. */
+/* query_options.h: the options that select events (libcore/options/selection.h), for a tool. */
 #ifndef CMD_SELECT_QUERY_OPTIONS_H
 #define CMD_SELECT_QUERY_OPTIONS_H
 
 #include "cmd/options/arguments.h"
-#include "libcore/request/selection.h"
+#include "libcore/options/selection.h"
 
 /* Takes an option if it is of these groups. */
 void cmd_selection_option(struct cmd_given *g);

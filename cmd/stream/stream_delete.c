@@ -3,7 +3,7 @@
 
 #include "cmd/process/served.h"
 #include "cmd/stream/stream_actions.h"
-#include "libcore/ops/undeleting.h"
+#include "libcore/link/undelete.h"
 
 /* From the preconditions of a route. */
 static int64_t expected_by_route(void) {
@@ -18,7 +18,7 @@ int cmd_stream_change(esdb *db, const struct cmd_stream_request *r, const char *
     if (r->action == DELETE)
         rc = esdb_stream_delete(db, name, r->expected, r->hard, NULL, &err);
     else if (r->action == UNDELETE)
-        rc = es_undelete_expecting(db, name, expected_by_route(), &err);
+        rc = es_stream_undelete_if(db, name, expected_by_route(), NULL, &err);
     else
         rc = esdb_stream_truncate(db, name, r->before, NULL, &err);
     return rc != 0 ? cmd_report(rc, &err) : 0;

@@ -3,7 +3,7 @@
 
 #include "cmd/process/served.h"
 #include "cmd/tail/tail.h"
-#include "libcore/request/tools.h"
+#include "libcore/options/tools.h"
 
 enum {
     BATCH_MAX = 65536,

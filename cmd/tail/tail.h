@@ -4,7 +4,7 @@
 
 #include "cmd/common/cmd.h"
 #include "cmd/select/link_option.h"
-#include "libcore/ops/follower.h"
+#include "libcore/consumer/follower.h"
 
 /* The parsed command line, and how far following has come. */
 struct tail {

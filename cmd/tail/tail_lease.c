@@ -1,4 +1,4 @@
-/* tail_lease.c: ends the tool in time if the lease of its subscription cannot be renewed (ops/lease_keeper.h), or if the process
+/* tail_lease.c: ends the tool in time if the lease of its subscription cannot be renewed (subscription/lease_keeper.h), or if the process
  * was suspended for too long. A timer first stops the delivery, as SIGTERM does; a process that is still blocked in printing
  * shortly before the lease ends is terminated by _exit(). */
 #include <errno.h>
@@ -11,7 +11,7 @@
 #include "cmd/process/served.h"
 #include "cmd/tail/tail.h"
 #include "libcore/base/error.h"
-#include "libcore/ops/lease_keeper.h"
+#include "libcore/subscription/lease_keeper.h"
 
 static struct es_lease_keeper keeper = {.soft_ms = UINT64_MAX, .hard_ms = UINT64_MAX};
 static timer_t timer;

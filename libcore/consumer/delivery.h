@@ -1,5 +1,5 @@
 /* delivery.h: what a program tells a consumer, and hears from it, beyond esdb/consume.h. The tools get it
- * through ops/follower.h. */
+ * through consumer/follower.h. */
 #ifndef ES_CONSUMER_DELIVERY_H
 #define ES_CONSUMER_DELIVERY_H
 
@@ -93,7 +93,7 @@ struct es_taken {
     uint64_t fork;  /* see esdb_fork_of() */
 };
 
-/* Stands in for a consumer that is in another process. The functions correspond to those of ops/follower.h. */
+/* Stands in for a consumer that is in another process. The functions correspond to those of consumer/follower.h. */
 struct es_event_source {
     void *context;
     /* most: how many events the worker has room for; 0: only one that was fetched with its earlier ones. */

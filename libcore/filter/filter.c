@@ -5,7 +5,8 @@
 #include <string.h>
 
 #include "format/event_keys.h"
-#include "libcore/filter/predicate.h"
+#include "libcore/filter/native/literal.h"
+#include "libcore/filter/native/predicate.h"
 #include "libcore/filter/union.h"
 
 /* ---- parts of a query ---- */
@@ -314,4 +315,17 @@ int es_filter_keys(const struct es_filter *f, uint64_t **hashes, size_t *count, 
         return rc;
     *name = "event_type";
     return f->type_count > 0 ? hash_types(f, hashes, count) : 0;
+}
+
+bool es_filter_literal(const struct es_filter *f, struct esdb_text sample, struct es_literal *out) {
+    struct es_literals all = {.count = 0};
+    if (f->invert)
+        return false;
+    if (f->match)
+        es_predicate_literals(f->match, &all);
+    if (f->select)
+        es_predicate_literals(f->select, &all);
+    for (size_t i = 0; i < f->where_values.count; i++)
+        es_literals_add(&all, true, f->where_values.at[i], 0);
+    return es_literals_choose(&all, sample, out);
 }

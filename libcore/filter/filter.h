@@ -7,6 +7,7 @@
 #include "libcore/base/pool.h"
 #include "libcore/esdb.h"
 
+struct es_literal;
 struct es_predicate;
 
 /* Copied strings of a query. */
@@ -53,5 +54,8 @@ static inline bool es_filter_decide(const struct es_filter *f, bool yes) {
 /* Returns hashes of keys (format/event_keys.h), one of which an event must have to pass: *hashes is the caller's,
  * *count > 0, *name is the name of the index. *count 0: any event may pass. -ENOMEM. */
 int es_filter_keys(const struct es_filter *f, uint64_t **hashes, size_t *count, const char **name);
+
+/* Chooses a text that every matching event contains, the rarest in a sample of the log. False: there is none. */
+bool es_filter_literal(const struct es_filter *f, struct esdb_text sample, struct es_literal *out);
 
 #endif

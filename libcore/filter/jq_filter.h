@@ -5,7 +5,7 @@
 
 #include "libcore/base/error.h"
 #include "libcore/filter/filter.h"
-#include "libcore/filter/jq_queue.h"
+#include "libcore/filter/libjq/jq_queue.h"
 
 struct es_select {
     const struct es_filter *filter; /* borrowed */

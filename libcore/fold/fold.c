@@ -9,7 +9,7 @@
 #include "format/text/json.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
-#include "libcore/filter/predicate.h"
+#include "libcore/filter/native/predicate.h"
 #include "libcore/os/memory_budget.h"
 
 /* ---- opening ---- */

@@ -13,8 +13,8 @@
 
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
-#include "libcore/base/path.h"
-#include "libcore/filter/jq_queue.h"
+#include "libcore/filter/libjq/jq_queue.h"
+#include "libcore/filter/native/path.h"
 #include "libcore/fold/tagged.h"
 #include "libcore/query/preparer.h"
 

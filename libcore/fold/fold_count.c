@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "libcore/base/event_json.h"
-#include "libcore/filter/predicate.h"
+#include "libcore/filter/native/predicate.h"
 #include "libcore/fold/fold.h"
 
 /* What an answer needs of its event. */

@@ -3,7 +3,7 @@
 
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
-#include "libcore/base/path.h"
+#include "libcore/filter/native/path.h"
 #include "libcore/import/event_time.h"
 
 #define METADATA "metadata."

@@ -6,7 +6,7 @@
 #ifndef ES_LINK_PROGRAM_H
 #define ES_LINK_PROGRAM_H
 
-#include "libcore/filter/jq_queue.h"
+#include "libcore/filter/libjq/jq_queue.h"
 #include "libcore/link/link.h"
 
 #define ES_LINK_REASON_SIZE 512u

@@ -15,7 +15,8 @@ enum esdb_memory_level es_pressure_level(const struct esdb_memory_settings *s, c
  * always critical must still deliver its events and erase what it has to. */
 bool es_pressure_defers(const struct esdb_memory_settings *s, uint64_t critical_ms);
 
-/* esdb_memory_watch() with the time between two measurements. s NULL turns watching off. */
+/* esdb_memory_watch() with the time between two measurements. s NULL turns watching off. After success, the strings of
+ * earlier settings are no longer used; after an error, those settings stay in effect. */
 int es_pressure_watch(const struct esdb_memory_settings *s, uint64_t interval_ms, struct esdb_error *err);
 
 /* Sleeps while esdb_memory_defers(), after a notice. */

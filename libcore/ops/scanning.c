@@ -1,8 +1,8 @@
 #include "libcore/ops/scanning.h"
 
 #include "libcore/base/event_json.h"
+#include "libcore/filter/jq_transform.h"
 #include "libcore/fold/fold.h"
-#include "libcore/ops/jq_transform.h"
 #include "libcore/query/cursor.h"
 
 #define FEW_EVENTS 65536u

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "format/text/compare.h"
-#include "libcore/continuous/backup_record.h"
+#include "libcore/backup/continuous/backup_record.h"
 #include "libcore/os/calls.h"
 
 #define ORDINARY "ordinary"

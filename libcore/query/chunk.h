@@ -8,7 +8,8 @@
 
 #include "libcore/base/buffer.h"
 #include "libcore/files/segment.h"
-#include "libcore/filter/literal.h"
+#include "libcore/filter/filter.h"
+#include "libcore/filter/native/literal.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/query/preparer.h"
 

@@ -105,7 +105,7 @@ static void begin(struct es_read_ahead *a, struct esdb_text sample) {
     a->slot_count = a->threads == 1 ? 1 : a->threads * (size_t)SLOTS_EACH;
     if (!(a->slots = calloc(a->slot_count, sizeof *a->slots)) || !(a->workers = calloc(a->threads, sizeof *a->workers)))
         return;
-    es_literal_choose(&a->sieve.filter, sample, &a->sieve.literal);
+    es_filter_literal(&a->sieve.filter, sample, &a->sieve.literal);
     for (a->started = 1; a->started < a->threads; a->started++) {
         struct worker *w = &a->workers[a->started];
         w->shared = a;

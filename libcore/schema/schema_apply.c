@@ -11,7 +11,7 @@
 #include "libcore/base/event_json.h"
 #include "libcore/base/number.h"
 #include "libcore/batch/batch.h"
-#include "libcore/filter/jq_child.h"
+#include "libcore/filter/libjq/jq_child.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/observe/spans.h"
 #include "libcore/schema/large_numbers.h"

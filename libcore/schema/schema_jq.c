@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "libcore/base/json_writer.h"
-#include "libcore/filter/jq_queue.h"
+#include "libcore/filter/libjq/jq_queue.h"
 #include "libcore/schema/schema.h"
 
 /* jq 1.6 lets `try` catch the errors of what follows it, unless it is enclosed in an array. */

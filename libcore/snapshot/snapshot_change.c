@@ -142,7 +142,7 @@ static int save(esdb *db, struct esdb_text stream, struct fmt_snapshot *s, const
     int rc;
     do {
         struct es_snapshot_walk w;
-        struct removals now;
+        struct removals now = {0};
         rc = check_version(db, stream, s->version, &now, err);
         if (rc == 0)
             rc = check_state(db, stream, s->sources, then, &now, err);

@@ -12,7 +12,7 @@
 #include "libcore/files/compressed_segment.h"
 #include "libcore/files/damage_report.h"
 #include "libcore/files/table_file.h"
-#include "libcore/filter/jq_idle.h"
+#include "libcore/filter/libjq/jq_idle.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/version_cache.h"
 #include "libcore/log/live_handle.h"

@@ -2,7 +2,7 @@
 #include <malloc.h>
 
 #include "libcore/files/segment.h"
-#include "libcore/filter/jq_idle.h"
+#include "libcore/filter/libjq/jq_idle.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/version_cache.h"

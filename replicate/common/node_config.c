@@ -15,8 +15,8 @@
 #include "libcore/base/number.h"
 #include "libcore/base/yaml_reader.h"
 #include "libcore/files/settings.h"
+#include "libcore/options/value.h"
 #include "libcore/os/calls.h"
-#include "libcore/request/value.h"
 
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 

@@ -10,7 +10,7 @@
 #include <strings.h>
 
 #include "format/system_streams.h"
-#include "libcore/request/tools.h"
+#include "libcore/options/tools.h"
 #include "serve/auth/rules.h"
 #include "serve/auth/sources.h"
 #include "serve/http/audit.h"

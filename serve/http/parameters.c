@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <strings.h>
 
-#include "libcore/request/value.h"
+#include "libcore/options/value.h"
 #include "serve/http/server.h"
 
 /* ---- the rows of a route ---- */

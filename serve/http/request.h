@@ -33,8 +33,8 @@
 #include "libcore/base/number.h"
 #include "libcore/base/status.h"
 #include "libcore/esdb.h"
+#include "libcore/options/option.h"
 #include "libcore/os/clock.h"
-#include "libcore/request/option.h"
 #include "serve/http/syntax.h"
 
 #define HTTP_BODY_MAX (64u << 20)   /* of a frame */
@@ -56,7 +56,7 @@ typedef void http_step(struct http_request *r);
 
 /* ---- routes ---- */
 
-/* Query parameters are rows of libcore/request/option.h with the flag ES_REST: those of the route's tool, or its own. A switch is
+/* Query parameters are rows of libcore/options/option.h with the flag ES_REST: those of the route's tool, or its own. A switch is
  * given as NAME, NAME=true or NAME=false. */
 struct http_parameters {
     const struct es_option *table; /* NULL ends the list */
@@ -273,7 +273,7 @@ bool sv_problem(struct http_request *r, unsigned status, int exit_status, const 
 bool sv_fail(struct http_request *r, int code, const struct esdb_error *err);
 
 /* For a call whose failure ends the request: sv_ok(r, esdb_end_position(r->db, &end, sv_error())). sv_error() empties and returns
- * the error of this thread, which the other two report unless rc is 0. The last is for a parser of libcore/request/, and accepts
+ * the error of this thread, which the other two report unless rc is 0. The last is for a parser of libcore/options/, and accepts
  * ESDB_END. */
 struct esdb_error *sv_error(void);
 bool sv_ok(struct http_request *r, int rc);

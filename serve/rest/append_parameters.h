@@ -2,7 +2,7 @@
 #ifndef SV_REST_APPEND_PARAMETERS_H
 #define SV_REST_APPEND_PARAMETERS_H
 
-#include "libcore/request/append_options.h"
+#include "libcore/options/append_options.h"
 #include "serve/rest/expect.h"
 
 #define HTTP_APPENDING                                                                                          \

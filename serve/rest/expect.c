@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "format/system_streams.h"
-#include "libcore/request/value.h"
+#include "libcore/options/value.h"
 #include "serve/auth/access.h"
 #include "serve/auth/rules.h"
 

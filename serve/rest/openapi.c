@@ -21,7 +21,7 @@
 
 #include "format/text/json.h"
 #include "format/text/json_path.h"
-#include "libcore/request/common_options.h"
+#include "libcore/options/common_options.h"
 #include "serve/auth/rules.h"
 #include "serve/http/embed.h"
 #include "serve/http/server.h"

@@ -1,9 +1,9 @@
-/* query.h: the parameters that select events (libcore/request/selection.h). */
+/* query.h: the parameters that select events (libcore/options/selection.h). */
 #ifndef SV_REST_QUERY_H
 #define SV_REST_QUERY_H
 
-#include "libcore/request/tools.h"
-#include "libcore/request/value.h"
+#include "libcore/options/tools.h"
+#include "libcore/options/value.h"
 #include "serve/http/request.h"
 
 #define HTTP_STREAMS HTTP_ALL(es_stream_operands), HTTP_SOME(es_selection_options, "all link literal regex")

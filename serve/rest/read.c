@@ -4,7 +4,7 @@
 
 #include "libcore/base/pattern.h"
 #include "libcore/ops/reader_checks.h"
-#include "libcore/request/value.h"
+#include "libcore/options/value.h"
 #include "serve/rest/consistency.h"
 #include "serve/rest/seen.h"
 #include "serve/rest/stream_tag.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/ops/proofs.h"
+#include "libcore/proof/proofs.h"
 #include "serve/http/server.h"
 #include "serve/rest/openapi.h"
 #include "serve/runner/tool.h"

@@ -2,7 +2,7 @@
 #include "serve/rest/stream_tag.h"
 
 #include "format/system_streams.h"
-#include "libcore/request/value.h"
+#include "libcore/options/value.h"
 #include "serve/http/bookmarks.h"
 #include "serve/http/server.h"
 #include "serve/rest/consistency.h"

@@ -1,7 +1,7 @@
 /* limits.c: what a client may demand of the tools that the server runs for it. See child.h. */
 #include <pthread.h>
 
-#include "libcore/request/value.h"
+#include "libcore/options/value.h"
 #include "serve/auth/access.h"
 #include "serve/http/server.h"
 #include "serve/runner/child.h"

@@ -1,7 +1,7 @@
 /* run_request.c: see run_request.h. */
 #include "serve/tools/run_request.h"
 
-#include "libcore/request/tools.h"
+#include "libcore/options/tools.h"
 #include "serve/auth/rules.h"
 
 #define WORDS_MAX 4096
@@ -102,7 +102,7 @@ static bool refuse_option(struct http_request *r, const char *name) {
     return sv_invalid(r, "--%.100s cannot be used with an address: %s", name, why);
 }
 
-/* An option is refused unless its row says that it may be used by address (libcore/request/option.h). */
+/* An option is refused unless its row says that it may be used by address (libcore/options/option.h). */
 bool sv_allow_run(struct http_request *r, const char *tool, const struct run_request *q) {
     const struct es_option_group *options = es_served_tool(tool);
     size_t names = 0, links = 0;

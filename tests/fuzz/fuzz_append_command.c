@@ -2,7 +2,7 @@
 #include <assert.h>
 
 #include "format/text/compare.h"
-#include "libcore/request/append_command.h"
+#include "libcore/options/append_command.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

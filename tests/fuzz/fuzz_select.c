@@ -7,7 +7,7 @@
 
 #include "format/text/json.h"
 #include "libcore/esdb.h"
-#include "libcore/filter/predicate.h"
+#include "libcore/filter/native/predicate.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

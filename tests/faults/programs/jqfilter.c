@@ -1,5 +1,5 @@
 /*
- * jqfilter: filters JSON lines through libcore/filter/jq_child.h, for tests and measurements.
+ * jqfilter: filters JSON lines through libcore/filter/libjq/jq_child.h, for tests and measurements.
  *
  *   jqfilter [options] PROGRAM <LINES      prints the lines that pass, as `jq -c 'select(PROGRAM)'`
  *
@@ -19,7 +19,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "libcore/filter/jq_child.h"
+#include "libcore/filter/libjq/jq_child.h"
 
 #define KEPT (ES_JQ_IN_FLIGHT + 1)
 

@@ -1,5 +1,5 @@
 /*
- * jqliar: simulates a compromised jq helper, for the tests of libcore/filter/jq_child.c. It sends READY and gives an
+ * jqliar: simulates a compromised jq helper, for the tests of libcore/filter/libjq/jq_child.c. It sends READY and gives an
  * invalid reply to the first batch; the name of the directory it is started from selects which
  * ("…/verdict/esdb-jq"). The parent must reject the reply, and must not crash or hang.
  */
@@ -9,7 +9,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#include "libcore/filter/jq_wire.h"
+#include "libcore/filter/libjq/jq_wire.h"
 
 static void get(void *to, size_t len) {
     for (size_t done = 0; done < len;) {

@@ -2,7 +2,8 @@
 #include "tests/unit/store_fixture.h"
 
 #include "format/checksum.h"
-#include "libcore/filter/literal.h"
+#include "libcore/filter/filter.h"
+#include "libcore/filter/native/literal.h"
 #include "libcore/index/segment_view.h"
 #include "tests/unit/predicate_gen.h"
 
@@ -88,7 +89,7 @@ static void only_events_that_do_not_pass_are_excluded(void **state) {
         *(text[0] == '{' ? &q.match : &q.select) = test_text(text);
         q.flags = test_below(10) ? 0 : ESDB_INVERT;
         assert_int_equal(es_filter_init(&f, &q, NULL), 0);
-        for (int i = es_literal_choose(&f, make_json(&data), &usual) ? 1000 : 0; i > 0; i--) {
+        for (int i = es_filter_literal(&f, make_json(&data), &usual) ? 1000 : 0; i > 0; i--) {
             struct fmt_event e = {.flags = FMT_EVENT_HAS_DATA | FMT_EVENT_HAS_METADATA,
                                   .data = make_json(&data),
                                   .metadata = make_json(&metadata)};

@@ -11,7 +11,7 @@
 #include <sys/time.h>
 #include <time.h>
 
-#include "libcore/filter/jq_child.h"
+#include "libcore/filter/libjq/jq_child.h"
 
 static struct es_jq *open_jq(const char *program, const struct es_jq_options *o) {
     struct esdb_error err = {0};

@@ -2,8 +2,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "libcore/filter/jq_child.h"
-#include "libcore/filter/jq_idle.h"
+#include "libcore/filter/libjq/jq_child.h"
+#include "libcore/filter/libjq/jq_idle.h"
 #include "tests/unit/store_fixture.h"
 
 static const struct es_jq_options options = {.transform = true, .stays_compiled = true, .timeout_ms = 60000};

@@ -3,7 +3,7 @@
 #include "tests/unit/store_fixture.h"
 
 #include "libcore/base/number.h"
-#include "libcore/filter/predicate.h"
+#include "libcore/filter/native/predicate.h"
 
 static struct esdb_event event_of(const char *data) {
     return (struct esdb_event){

@@ -6,7 +6,7 @@
 #include "tests/unit/predicate_gen.h"
 #include "tests/unit/store_fixture.h"
 
-#include "libcore/filter/predicate.h"
+#include "libcore/filter/native/predicate.h"
 
 #define DEFAULT_PAIRS 120000u
 #define EXPRESSIONS 25 /* compiled into one program: libjq takes 17 ms for any */

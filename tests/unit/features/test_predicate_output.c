@@ -8,7 +8,7 @@
 
 #include "format/text/compare.h"
 #include "libcore/base/event_json.h"
-#include "libcore/filter/predicate.h"
+#include "libcore/filter/native/predicate.h"
 
 #define DEFAULT_PAIRS 24000u
 #define PROGRAMS 50 /* compiled into one: libjq takes long for any */

@@ -5,7 +5,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "libcore/ops/follower.h"
+#include "libcore/consumer/follower.h"
 
 /* Replaces the C library's. The monotonic clock stands still, except for ten seconds when each of two files appears. */
 int clock_gettime(clockid_t which, struct timespec *out) {

@@ -1,0 +1,33 @@
+/* sender.h: checks the files of a store, and sends what a manifest lacks of them. TARGET.md section 4. */
+#ifndef ES_BACKUP_CONTINUOUS_SENDER_H
+#define ES_BACKUP_CONTINUOUS_SENDER_H
+
+#include "libcore/backup/continuous/target_manifest.h"
+
+enum { ES_AGAIN = 1, ES_OTHER_HISTORY };
+
+struct es_sender {
+    const struct es_target *target;
+    struct es_object last;              /* the latest key */
+    struct es_target_manifest manifest; /* the latest one that was stored, with its runs */
+    bool needs_manifest;                /* no run may be sent before the next one */
+    struct es_buffer known, content;    /* struct es_file_part: pieces that it may name; room for one object */
+    size_t sorted;                      /* of the known ones */
+    uint64_t files, rewrites;           /* as the last pass found them */
+    uint64_t passes, sent;              /* bytes of the store's files */
+};
+
+/* Returns the key of a new object, without offset, size and hash. No key is ever used twice. */
+struct es_object es_sender_key(struct es_sender *s, enum es_object_kind kind, struct es_log_end end);
+
+/* Forgets all pieces but those of the newest state of m. One with a fault will be sent again. 0 or -ENOMEM. */
+int es_sender_know(struct es_sender *s, const struct es_target_manifest *m);
+
+/* Sends what is new as a run; or as pieces, sets needs_manifest, and fills *next but for its key and id. Release that in
+ * any case. ES_AGAIN: compaction has overtaken us. ES_OTHER_HISTORY: the log does not continue what was sent. */
+int es_send(struct es_sender *s, esdb *db, struct es_target_manifest *next, struct esdb_error *err);
+
+/* Returns 0 if the store's log is, or continues, that of the state; ES_OTHER_HISTORY; or an error. */
+int es_log_continues(esdb *db, const struct es_state *s, struct esdb_error *err);
+
+#endif

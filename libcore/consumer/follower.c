@@ -1,0 +1,219 @@
+#include "libcore/consumer/follower.h"
+
+#include <stdlib.h>
+
+#include "libcore/base/error.h"
+#include "libcore/base/status.h"
+#include "libcore/consumer/commands.h"
+
+struct es_follower {
+    struct esdb_consumer t;
+    const struct es_follower_options *o;
+    const struct es_delivery *last; /* for es_follower_take(); NULL: there was an answer since */
+    bool prints, is_stuck;
+    int failure;
+    struct esdb_error err;
+};
+
+static bool has_commands(const struct es_follower *f) {
+    return f->o->command.mode != ES_COMMAND_NONE;
+}
+
+/* Keeps the first failure. Returns rc. */
+static int note(struct es_follower *f, int rc) {
+    es_consumer_result(&f->t.c, rc, f->failure == 0 ? &f->err : NULL);
+    if (rc < 0 && f->failure == 0) {
+        bool is_at_event = rc == f->t.c.stuck.code && (rc == ESDB_ECORRUPT || rc == ESDB_EINVALID);
+
+        f->failure = rc;
+        f->is_stuck = is_at_event || (rc == ESDB_ECORRUPT && !f->prints); /* as in an event that is read again */
+    }
+    return rc;
+}
+
+static struct esdb_consumer consumer_for(esdb *db, const struct es_follower_options *o) {
+    return (struct esdb_consumer){.c = {.db = db,
+                                        .o = &o->consume,
+                                        .queueing = o->queue,
+                                        .hooks = o->hooks,
+                                        .given_up = o->given_up,
+                                        .cursor = o->cursor},
+                                  .max = o->queue.max,
+                                  .backoff_max_ms = o->backoff_max_ms,
+                                  .holds_streams = o->holds_streams,
+                                  .is_verbose = o->is_verbose};
+}
+
+struct es_follower *es_follower_open(esdb *db, const struct es_follower_options *o) {
+    struct es_follower *f = malloc(sizeof *f);
+
+    if (!f)
+        return NULL;
+    *f = (struct es_follower){.t = consumer_for(db, o), .o = o};
+    if (has_commands(f))
+        f->t.max = es_command_in_flight(&o->command, o->has_queue_max ? o->queue.max : 0);
+    note(f, es_pull_open(&f->t, has_commands(f) ? es_command_lanes(&o->command) : 0));
+    return f;
+}
+
+void es_follower_close(struct es_follower *f) {
+    if (f->o->cursor)
+        f->t.c.cursor = NULL;
+    es_pull_close(&f->t);
+    free(f);
+}
+
+struct es_follower_state es_follower_state(const struct es_follower *f) {
+    const struct es_consumer *c = &f->t.c;
+
+    return (struct es_follower_state){.failure = f->failure,
+                                      .err = &f->err,
+                                      .is_stuck = f->is_stuck,
+                                      .refusal = c->refusal,
+                                      .sub = c->sub,
+                                      .cursor = c->cursor,
+                                      .selector = c->selector,
+                                      .position = f->o->cursor ? es_pull_position(&f->t) : 0,
+                                      .settled = c->settled,
+                                      .parked = c->parked,
+                                      .unselected = c->unselected,
+                                      .unanswered = f->t.flight.count - f->t.flight.waiting,
+                                      .passed_code = c->passed_code};
+}
+
+int es_follower_save_last(struct es_follower *f, struct esdb_error *err) {
+    struct es_consumer *c = &f->t.c;
+    int status = esdb_exit_status(f->failure);
+
+    if (status == ES_EXIT_UNAVAILABLE || status == ES_EXIT_NOT_FOUND) /* it was taken over, or removed */
+        return 0;
+    if (f->prints && status == ES_EXIT_INCOMPLETE)
+        return es_consumer_result(c, es_consumer_save_written(c), err);
+    if (f->prints && status != 0 && status != ES_EXIT_DAMAGED && status != ES_EXIT_INVALID)
+        return 0;
+    return es_consumer_result(c, es_consumer_save(c, es_pull_position(&f->t)), err);
+}
+
+int es_follower_park_unprinted(struct es_follower *f, const struct esdb_event *e, struct esdb_text reason) {
+    f->last = NULL;
+    return f->prints ? es_consumer_park_unprinted(&f->t.c, e, reason) : es_pull_park_unprinted(&f->t, e, reason);
+}
+
+/* ---- whole loops ---- */
+
+void es_follower_print(struct es_follower *f, const struct es_printer *p) {
+    f->prints = true;
+    note(f, es_consumer_print(&f->t.c, p));
+}
+
+int es_follower_check_command(const struct es_follower_options *o) {
+    struct esdb_consumer t = consumer_for(NULL, o);
+
+    return es_commands_check(&t, &o->command);
+}
+
+int es_follower_run_commands(struct es_follower *f) {
+    int status;
+
+    note(f, es_commands_run(&f->t, &f->o->command, NULL, &status));
+    return status;
+}
+
+int es_follower_run_commands_for(const struct es_follower_options *o, const struct es_event_source *source, int *rc) {
+    struct esdb_consumer t = consumer_for(NULL, o);
+    int status = 0;
+
+    if ((*rc = es_in_flight_init(&t.flight, 0)) == 0)
+        *rc = es_commands_run(&t, &o->command, source, &status);
+    es_in_flight_release(&t.flight);
+    return status;
+}
+
+/* ---- the program's own loop ---- */
+
+/* Without commands there is no order to keep, so that an event that waits can be taken at once. */
+static bool has_room(const struct es_follower *f) {
+    return !es_pull_is_full(&f->t) || (f->t.flight.waiting > 0 && !has_commands(f));
+}
+
+bool es_follower_take(struct es_follower *f, uint64_t client, bool joins, struct es_taken *out) {
+    struct es_consumer *c = &f->t.c;
+    struct es_delivery *d;
+
+    if (f->failure != 0 || (!has_commands(f) && !has_room(f)) ||
+        note(f, es_pull_take(&f->t, client, UINT64_MAX, joins ? f->last : NULL, &d, &out->event)) != 0)
+        return false;
+    f->last = d;
+    out->attempts = d->attempts;
+    out->batch = d->batch;
+    out->fork = 0;
+    return !has_commands(f) || !c->sub || note(f, esdb_fork_of(c->db, d->position, &out->fork, &c->err)) == 0;
+}
+
+static struct es_delivery *to_answer(struct es_follower *f, uint64_t client, uint64_t position) {
+    f->last = NULL;
+    return client ? es_in_flight_find(&f->t.flight, client, position) : NULL;
+}
+
+bool es_follower_answer(struct es_follower *f, uint64_t client, uint64_t position, enum esdb_handled said,
+                        const struct es_failure *why) {
+    struct es_delivery *d = to_answer(f, client, position);
+
+    if (!d)
+        return false;
+    note(f, es_pull_answer(&f->t, d, said, why));
+    return true;
+}
+
+void es_follower_retry_batch(struct es_follower *f, uint64_t client, uint64_t position, uint64_t batch) {
+    struct es_delivery *d = to_answer(f, client, position);
+
+    if (d)
+        es_pull_retry_batch(&f->t, d, batch);
+}
+
+uint64_t es_follower_find(const struct es_follower *f, uint64_t position, struct esdb_text event_id) {
+    for (const struct es_delivery *d = f->t.flight.oldest; d; d = d->newer)
+        if (d->client && (d->position == position || fmt_text_equal(d->event_id, event_id)))
+            return d->position;
+    return UINT64_MAX;
+}
+
+void es_follower_write_out(struct es_follower *f, bool settles) {
+    note(f, es_consumer_write_out(&f->t.c));
+    f->last = NULL;
+    for (struct es_delivery *d = f->t.flight.oldest, *newer; d && settles && f->failure == 0; d = newer) {
+        newer = d->newer;
+        if (d->client)
+            note(f, es_pull_answer(&f->t, d, ESDB_HANDLED, NULL));
+    }
+}
+
+int es_follower_prepare_wait(struct es_follower *f, bool wants_more, int *timeout_ms) {
+    if (f->failure != 0 || note(f, es_pull_rest(&f->t, timeout_ms)) != 0 || !wants_more || !has_room(f))
+        return -1;
+    if (!f->t.at_end)
+        *timeout_ms = 0;
+    if (!f->t.at_end || f->o->consume.once)
+        return -1;
+
+    int fd = es_pull_watch(&f->t);
+
+    if (fd < 0 && !has_commands(f)) /* those make do with polling */
+        note(f, es_fail(&f->t.c.err, fd, "cannot wait for events"));
+    return fd < 0 ? -1 : fd;
+}
+
+bool es_follower_is_finished(struct es_follower *f) {
+    if (f->failure != 0 || f->t.flight.count > 0)
+        return false;
+    return note(f, has_commands(f) ? es_pull_wait(&f->t, 0) : es_pull_finished(&f->t)) > 0;
+}
+
+uint64_t es_follower_count_erasures(struct es_follower *f) {
+    uint64_t count = f->t.erasures.count;
+
+    if (f->failure == 0)
+        note(f, es_pull_count_erasures(&f->t, &count));
+    return count;
+}

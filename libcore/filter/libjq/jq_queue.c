@@ -1,0 +1,246 @@
+#include "libcore/filter/libjq/jq_queue.h"
+
+#include <assert.h>
+#include <stdio.h>
+
+#include "format/text/compare.h"
+#include "libcore/base/error.h"
+
+/* Its line and its note begin where those of the previous entry end. */
+struct entry {
+    uint64_t position;
+    size_t line_end, note_end;
+};
+
+static size_t entry_count(const struct es_jq_entries *b) {
+    return b->entries.len / sizeof(struct entry);
+}
+
+static struct entry entry_at(const struct es_jq_entries *b, size_t i) {
+    return ((const struct entry *)(const void *)b->entries.at)[i];
+}
+
+static struct entry entry_before(const struct es_jq_entries *b, size_t i) {
+    return i > 0 ? entry_at(b, i - 1) : (struct entry){0};
+}
+
+static bool has_line(const struct es_jq_entries *b, size_t i) {
+    return entry_at(b, i).line_end > entry_before(b, i).line_end;
+}
+
+static struct esdb_text part_of(const struct es_buffer *b, size_t begin, size_t end) {
+    return (struct esdb_text){b->at ? b->chars + begin : NULL, end - begin};
+}
+
+/* ---- jq ---- */
+
+int es_jq_queue_start(struct es_jq_queue *q, struct esdb_error *err) {
+    return q->jq ? 0 : es_jq_open(q->program, &q->options, &q->jq, err);
+}
+
+static void stop(struct es_jq_queue *q) {
+    es_jq_close(q->jq);
+    q->jq = NULL;
+}
+
+static void release_entries(struct es_jq_entries *b) {
+    es_buffer_release(&b->lines);
+    es_buffer_release(&b->notes);
+    es_buffer_release(&b->entries);
+}
+
+void es_jq_queue_release(struct es_jq_queue *q) {
+    stop(q);
+    release_entries(&q->open);
+    for (unsigned i = 0; i < ES_JQ_IN_FLIGHT; i++)
+        release_entries(&q->sent[i]);
+    es_buffer_release(&q->copy);
+    *q = (struct es_jq_queue){.program = q->program, .options = q->options, .retry = q->retry};
+}
+
+static int has_failed(const struct es_jq_queue *q, struct esdb_error *err) {
+    return es_fail(err, q->failed, "the jq program has already failed");
+}
+
+/* Returns whether a line may be to blame for an error of jq, and is to be looked for. */
+static bool is_crash(const struct es_jq_queue *q, int rc) {
+    return q->retry != ES_JQ_NO_RETRY && (rc == ESDB_EUSAGE || rc == ESDB_EDENIED || rc == ESDB_EINVALID);
+}
+
+static int go_one_by_one(struct es_jq_queue *q) {
+    assert(q->given == 0); /* no answer of a batch is given twice */
+    stop(q);
+    q->is_one_by_one = true;
+    return 0;
+}
+
+/* ---- sending ---- */
+
+int es_jq_queue_add(struct es_jq_queue *q, uint64_t position, struct esdb_error *err) {
+    struct es_jq_entries *b = &q->open;
+    struct entry e = {position, b->lines.len, b->notes.len};
+    if (b->lines.failed || b->notes.failed || es_buffer_add(&b->entries, &e, sizeof e) < 0)
+        return q->failed = es_fail(err, -ENOMEM, "events for jq");
+    b->asked += has_line(b, entry_count(b) - 1);
+    return 0;
+}
+
+bool es_jq_queue_has_room(const struct es_jq_queue *q) {
+    if (q->count == 0)
+        return true;
+    return q->count < ES_JQ_IN_FLIGHT && q->given == 0 && q->sent[q->first].asked > 0 && !q->is_one_by_one;
+}
+
+/* es_jq_send() keeps the buffer that it is given. */
+static int send_copy(struct es_jq_queue *q, struct esdb_text lines, uint32_t count, struct esdb_error *err) {
+    es_buffer_clear(&q->copy);
+    if (es_buffer_add_text(&q->copy, lines) < 0)
+        return es_fail(err, -ENOMEM, "events for jq");
+    return es_jq_send(q->jq, &q->copy, count, err);
+}
+
+static int send_lines(struct es_jq_queue *q, struct es_jq_entries *b, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    int rc = es_jq_queue_start(q, err);
+    if (rc < 0)
+        return rc;
+    if (q->retry == ES_JQ_NO_RETRY)
+        return es_jq_send(q->jq, &b->lines, b->asked, err);
+    if (q->count == 1 && b->asked == 1) { /* a second try would be the same */
+        q->is_one_by_one = true;
+        return 0;
+    }
+    rc = send_copy(q, es_buffer_text(&b->lines), b->asked, &why);
+    return is_crash(q, rc) ? go_one_by_one(q) : es_pass_on(err, rc, &why);
+}
+
+int es_jq_queue_send(struct es_jq_queue *q, struct esdb_error *err) {
+    assert(es_jq_queue_has_room(q));
+    if (q->failed)
+        return has_failed(q, err);
+    if (entry_count(&q->open) == 0)
+        return 0;
+    struct es_jq_entries *b = &q->sent[(q->first + q->count) % ES_JQ_IN_FLIGHT], spare = *b;
+    *b = q->open;
+    spare.lines.len = spare.notes.len = spare.entries.len = spare.asked = 0;
+    q->open = spare;
+    q->count++;
+    q->asked += b->asked;
+    if (b->asked > 0)
+        q->failed = send_lines(q, b, err);
+    return q->failed;
+}
+
+/* ---- receiving ---- */
+
+static void count_failures(struct es_jq_queue *q, const struct es_jq_entries *b) {
+    const struct es_jq_results *r = &q->results;
+    if (r->failed > 0 && q->failures.count == 0) {
+        for (size_t i = 0, lines = 0; lines <= r->first_failed; i++) {
+            q->failures.position = entry_at(b, i).position;
+            lines += has_line(b, i);
+        }
+        snprintf(q->failures.text, sizeof q->failures.text, "%.*s", (int)r->failure.len, r->failure.at);
+    }
+    q->failures.count += r->failed;
+}
+
+static int receive_batch(struct es_jq_queue *q, const struct es_jq_entries *b, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    int rc = es_jq_receive(q->jq, &q->results, &why);
+    if (is_crash(q, rc) || (rc == 0 && q->retry == ES_JQ_RETRY_FAILURES && q->results.failed > 1))
+        return go_one_by_one(q);
+    if (rc < 0)
+        return es_pass_on(err, rc, &why);
+    assert(rc == 0 && q->results.count == b->asked); /* jq_child.c refuses other answers */
+    q->result = 0;
+    count_failures(q, b);
+    return 0;
+}
+
+/* Moves the next result to *out. */
+static void take_result(struct es_jq_queue *q, struct es_jq_reply *out) {
+    struct es_jq_results *r = &q->results;
+    uint32_t i = q->result++;
+    out->verdict = r->verdict[i];
+    if (out->verdict == ES_JQ_FAILED && i == r->first_failed)
+        out->failure = r->failure;
+    const char *end = r->output.at;
+    out->output_count = r->output_count ? r->output_count[i] : 0;
+    for (uint32_t n = 0; n < out->output_count; n++)
+        end = (const char *)rawmemchr(end, '\n') + 1;
+    out->output = (struct esdb_text){r->output.at, (size_t)(end - r->output.at)};
+    r->output = (struct esdb_text){end, r->output.len - out->output.len};
+}
+
+static int ask_alone(struct es_jq_queue *q, struct esdb_text line, struct es_jq_reply *out, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    int rc = es_jq_queue_start(q, err);
+    if (rc < 0)
+        return rc;
+    rc = send_copy(q, line, 1, &why);
+    if (rc == 0)
+        rc = es_jq_receive(q->jq, &q->results, &why);
+    out->was_alone = true;
+    q->result = 0;
+    if (rc == 0)
+        take_result(q, out);
+    if (!is_crash(q, rc))
+        return es_pass_on(err, rc, &why);
+    stop(q);
+    snprintf(q->crash, sizeof q->crash, "%s", why.text);
+    out->has_crashed = true;
+    out->verdict = ES_JQ_FAILED;
+    out->failure = fmt_text(q->crash);
+    return 0;
+}
+
+static int give(struct es_jq_queue *q, const struct es_jq_entries *b, struct es_jq_reply *out, struct esdb_error *err) {
+    int rc = q->given == 0 && b->asked > 0 && !q->is_one_by_one ? receive_batch(q, b, err) : 0;
+    if (rc < 0)
+        return rc;
+    struct entry before = entry_before(b, q->given), e = entry_at(b, q->given);
+    q->given++;
+    *out = (struct es_jq_reply){.position = e.position,
+                                .note = part_of(&b->notes, before.note_end, e.note_end),
+                                .was_asked = e.line_end > before.line_end};
+    if (out->was_asked && q->is_one_by_one)
+        return ask_alone(q, part_of(&b->lines, before.line_end, e.line_end), out, err);
+    if (out->was_asked)
+        take_result(q, out);
+    return 0;
+}
+
+int es_jq_queue_next(struct es_jq_queue *q, struct es_jq_reply *out, struct esdb_error *err) {
+    assert(!es_jq_queue_is_empty(q));
+    if (q->failed)
+        return has_failed(q, err);
+    if (q->given < entry_count(&q->sent[q->first]))
+        return q->failed = give(q, &q->sent[q->first], out, err);
+    q->given = 0;
+    q->first = (q->first + 1) % ES_JQ_IN_FLIGHT;
+    if (--q->count == 0)
+        q->is_one_by_one = false;
+    return ESDB_END;
+}
+
+static int take_next(struct es_jq_queue *q, es_jq_take take, void *context, struct esdb_error *err) {
+    struct es_jq_reply reply;
+    int rc = es_jq_queue_next(q, &reply, err);
+    if (rc != 0)
+        return rc == ESDB_END ? 0 : rc;
+    return take(context, &reply, err);
+}
+
+int es_jq_queue_run(struct es_jq_queue *q, bool all, es_jq_take take, void *context, struct esdb_error *err) {
+    int rc = 0;
+    if (!all && !es_jq_queue_is_full(q))
+        return 0;
+    while (rc == 0 && !es_jq_queue_has_room(q))
+        rc = take_next(q, take, context, err);
+    if (rc == 0)
+        rc = es_jq_queue_send(q, err);
+    while (rc == 0 && all && q->count > 0)
+        rc = take_next(q, take, context, err);
+    return rc;
+}

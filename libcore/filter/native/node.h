@@ -1,0 +1,100 @@
+/* node.h: a compiled predicate. */
+#ifndef ES_FILTER_NATIVE_NODE_H
+#define ES_FILTER_NATIVE_NODE_H
+
+#include "libcore/base/pool.h"
+#include "libcore/filter/native/json_value.h"
+#include "libcore/filter/native/predicate.h"
+
+/* In groups, which plan.c tells apart by their order. */
+enum es_node_kind {
+    ES_NODE_LITERAL, /* those that cannot fail, unless a child does */
+    ES_NODE_DOT,
+    ES_NODE_FIELD, /* a field of the event, when `.` is known to be the event */
+    ES_NODE_PIPE,  /* child | child->next */
+    ES_NODE_AND,   /* children */
+    ES_NODE_OR,
+    ES_NODE_COMPARE, /* child, child->next */
+    ES_NODE_ALTERNATIVE,
+    ES_NODE_NOT,
+    ES_NODE_TYPE,
+    ES_NODE_SELECT, /* child; those that may have no output */
+    ES_NODE_EMPTY,
+    ES_NODE_IN,  /* children: literals; those that read all of `.` */
+    ES_NODE_HAS, /* value.text */
+    ES_NODE_LENGTH,
+    ES_NODE_STARTSWITH, /* value.text */
+    ES_NODE_ENDSWITH,
+    ES_NODE_CONTAINS,
+    ES_NODE_TEST,
+    ES_NODE_MEMBER,     /* child[value.text]; those that parse, from here on */
+    ES_NODE_INDEX,      /* child[value.integer] */
+    ES_NODE_COMMA,      /* children; build.c from here on */
+    ES_NODE_ITERATE,    /* child[] */
+    ES_NODE_ARITHMETIC, /* child, child->next */
+    ES_NODE_ANY,        /* any(child; child->next) */
+    ES_NODE_ALL,
+    ES_NODE_DOWNCASE,
+    ES_NODE_UPCASE,
+    ES_NODE_ARRAY,  /* [child] */
+    ES_NODE_OBJECT, /* children, each with a key */
+    ES_NODE_STRING, /* children: its literal and interpolated pieces */
+    ES_NODE_CSV,    /* of `.`, or of [child] if there is one */
+    ES_NODE_TSV,
+};
+
+/* The orders for which a comparison is true: bits 1 << enum es_order. */
+enum {
+    ES_COMPARE_EQ = 1 << ES_EQUAL,
+    ES_COMPARE_NE = 1 << ES_LESS | 1 << ES_GREATER,
+    ES_COMPARE_LT = 1 << ES_LESS,
+    ES_COMPARE_LE = 1 << ES_LESS | 1 << ES_EQUAL,
+    ES_COMPARE_GT = 1 << ES_GREATER,
+    ES_COMPARE_GE = 1 << ES_GREATER | 1 << ES_EQUAL,
+};
+
+/* When a node may fail or have no output: bits. */
+enum {
+    ES_FAILS_BY_DATA = 1,     /* if data is neither an object, null nor absent */
+    ES_FAILS_BY_METADATA = 2, /* the same for metadata */
+    ES_FAILS = 4,             /* in other cases */
+};
+
+struct es_node {
+    enum es_node_kind kind;
+    unsigned char compare;      /* ES_COMPARE_... */
+    unsigned char fails;        /* ES_FAILS_... */
+    unsigned char fails_before; /* for a child of AND, OR: the same for those before it */
+    bool parses;                /* false: only uses fields of the event that need no parsing */
+    bool optional;              /* a path with `?`: no output instead of a failure */
+    bool early;                 /* a child of AND, OR: worth evaluating before earlier ones */
+    bool has_early;             /* one of its children is */
+    bool is_searched;           /* == or != of a member of data or metadata, and a string */
+    bool many;                  /* it may have several outputs */
+    char sign;                  /* ES_NODE_ARITHMETIC: one of + - * / % */
+    struct esdb_text key;       /* a child of ES_NODE_OBJECT; it needs no escapes */
+    enum es_field field;        /* ES_NODE_FIELD */
+    struct es_node *child, *next;
+    struct es_value value;
+};
+
+struct es_match; /* a node of match.c */
+
+struct es_predicate {
+    struct es_pool memory;  /* of all that follows */
+    struct es_match *match; /* the root of --match; NULL: --select */
+    struct es_node *root;   /* --select */
+    size_t node_count;
+};
+
+/* Determines whether each node parses and when it can fail. Returns 0, or ESDB_END: it may be so expensive that jq, which
+ * has a timeout, should evaluate it. */
+int es_predicate_plan(struct es_predicate *p);
+
+/* Ends a compilation whose result so far is rc: hands p over, or closes it. */
+int es_predicate_finish(struct es_predicate *p, int rc, struct es_predicate **out);
+
+/* match.c */
+bool es_match_eval(const struct es_match *root, const struct esdb_event *e);
+
+#endif

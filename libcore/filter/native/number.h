@@ -1,0 +1,22 @@
+/* number.h: numbers as libjq computes and prints them.
+ *
+ * All versions compute with doubles, and print the results with the fewest digits that identify them. They differ in a
+ * number that passes through unchanged: jq 1.6 prints 12.50 as 12.5, later versions keep its digits. Numbers that jq
+ * would print with an exponent are left to it. */
+#ifndef ES_FILTER_NATIVE_NUMBER_H
+#define ES_FILTER_NATIVE_NUMBER_H
+
+#include "libcore/filter/native/json_value.h"
+#include "libcore/filter/native/predicate.h"
+
+#define ES_DOUBLE_ROOM 32u
+
+/* Returns the text that jq prints for a number; it may be in `room`. Absent: jq must tell. If that is only because
+ * *numbers is ES_NUMBERS_UNKNOWN, that becomes ES_NUMBERS_WANTED. */
+struct esdb_text es_number_as_printed(const struct es_value *v, enum es_numbers *numbers, char room[ES_DOUBLE_ROOM]);
+
+/* Applies one of + - * / % to two numbers. Returns the text of the result, in `room`. Absent: jq must tell. */
+struct esdb_text es_number_compute(const struct es_value *a, char sign, const struct es_value *b,
+                                   char room[ES_DOUBLE_ROOM]);
+
+#endif

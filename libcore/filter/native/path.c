@@ -1,0 +1,92 @@
+#include "libcore/filter/native/path.h"
+
+#include "libcore/base/error.h"
+#include "libcore/base/number.h"
+
+#define INDEX_DIGITS_MAX 9u
+
+/* Removes the first bytes of a text, and returns them. */
+static struct esdb_text take(struct esdb_text *text, size_t len) {
+    *text = (struct esdb_text){text->at + len, text->len - len};
+    return (struct esdb_text){text->at - len, len};
+}
+
+/* Returns the length up to the first `sign`, or the end. */
+static size_t span_to(struct esdb_text text, char sign) {
+    const char *found = memchr(text.at, sign, text.len);
+    return found ? (size_t)(found - text.at) : text.len;
+}
+
+static bool take_name(struct esdb_text *path, enum es_path_syntax syntax, struct esdb_text *out) {
+    if (fmt_text_skip(path, "\"")) {
+        *out = take(path, span_to(*path, '"'));
+        return fmt_text_skip(path, "\"") && (syntax == ES_PATH_JQ ? !memchr(out->at, '\\', out->len) : out->len > 0);
+    }
+    size_t len = syntax == ES_PATH_NAMES ? span_to(*path, '.') : 0;
+    while (len < path->len && (es_is_name(path->at[len]) || (unsigned char)path->at[len] >= 0x80))
+        len++;
+    *out = take(path, len);
+    return len > 0 && (syntax == ES_PATH_NAMES || !fmt_is_digit(*out->at));
+}
+
+bool es_path_next(struct esdb_text *path, enum es_path_syntax syntax, struct es_path_step *out) {
+    *out = (struct es_path_step){0};
+    if (fmt_text_skip(path, "."))
+        return take_name(path, syntax, &out->name);
+    if (syntax != ES_PATH_JQ || !fmt_text_skip(path, "["))
+        return false;
+    if (fmt_text_begins(*path, "\""))
+        return take_name(path, syntax, &out->name) && fmt_text_skip(path, "]");
+    struct esdb_text digits = take(path, span_to(*path, ']'));
+    return digits.len <= INDEX_DIGITS_MAX && es_digits_parse(digits, &out->index) && fmt_text_skip(path, "]");
+}
+
+static int wrong(struct esdb_text text, size_t at, const char *what, struct esdb_error *err) {
+    return es_fail(err, ESDB_EUSAGE, "the path '%.*s': byte %zu: %s", text.len > 200 ? 200 : (int)text.len, text.at,
+                   at + 1, what);
+}
+
+int es_path_parse(struct esdb_text text, struct es_path *out, struct esdb_error *err) {
+    struct esdb_text rest = text;
+    struct es_path_step step;
+    if (text.len < 2 || text.at[0] != '.')
+        return wrong(text, 0, "must start with '.' and a field of the event, such as .data.total", err);
+    if (!es_path_next(&rest, ES_PATH_JQ, &step))
+        return wrong(text, 1, "expected the name of an event field", err);
+    struct es_path p = {.field = es_field_by_name(step.name)};
+    if (p.field == ES_FIELDS)
+        return wrong(text, 1, "unknown event field; use e.g. .data", err);
+    while (rest.len > 0) {
+        size_t begin = text.len - rest.len;
+        if (!es_path_next(&rest, ES_PATH_JQ, &step))
+            return wrong(text, begin, "expected .name, .\"name\" or [number]", err);
+        if (p.count == ES_PATH_STEPS_MAX)
+            return wrong(text, begin, "too many steps", err);
+        p.step[p.count++] = step;
+    }
+    *out = p;
+    return 0;
+}
+
+bool es_array_element(struct esdb_text array, uint64_t index, struct esdb_text *out) {
+    struct fmt_json_walk w;
+    fmt_json_walk_init(&w, array);
+    while (fmt_json_element(&w, out))
+        if (index-- == 0)
+            return true;
+    return false;
+}
+
+bool es_path_find(const struct es_path *p, const struct esdb_event *e, struct es_value *out) {
+    if (!es_value_of_field(e, p->field, out))
+        return false;
+    for (const struct es_path_step *s = p->step; s < p->step + p->count; s++) {
+        struct esdb_text value;
+        if (out->kind != (s->name.at ? ES_OBJECT : ES_ARRAY))
+            return false;
+        if (s->name.at ? !fmt_json_member(out->text, s->name, &value) : !es_array_element(out->text, s->index, &value))
+            return false;
+        es_value_of_json(value, out);
+    }
+    return true;
+}

@@ -1,0 +1,120 @@
+/* plan.c: determines whether each node parses JSON, and when it can fail.
+ *
+ * jq stops at the first false operand of `and`, so it ignores failures of later operands but not of earlier ones. A
+ * cheap operand can therefore be evaluated first only if those before it cannot fail for the event. Common paths like
+ * .data.name fail only if data is neither an object nor null, which is easy to check. */
+#include "libcore/filter/native/node.h"
+
+/* What is known about `.` at a node. */
+enum input { IS_EVENT, IS_STRING, IS_ANY };
+
+#define WALKS_MAX 256 /* each may parse up to 16 MiB of JSON, and nothing else limits the time per event */
+
+struct planner {
+    unsigned walks; /* number of nodes that access data or metadata */
+    size_t nodes;
+};
+
+/* Returns the possible type of a planned node's value. */
+static enum input kind_of(const struct es_node *n, enum input input) {
+    if (n->kind == ES_NODE_DOT)
+        return input;
+    if (n->kind == ES_NODE_TYPE || (n->kind == ES_NODE_LITERAL && n->value.kind == ES_STRING))
+        return IS_STRING;
+    if (n->kind == ES_NODE_FIELD &&
+        (n->field == ES_FIELD_STREAM_ID || n->field == ES_FIELD_EVENT_TYPE || n->field == ES_FIELD_EVENT_ID))
+        return IS_STRING;
+    return IS_ANY;
+}
+
+/* Returns what is known about `.` at a child of n, once those before it are planned. */
+static enum input input_of(const struct es_node *n, const struct es_node *part, enum input input) {
+    if (part != n->child && n->kind == ES_NODE_PIPE)
+        return kind_of(n->child, input);
+    return part != n->child && (n->kind == ES_NODE_ANY || n->kind == ES_NODE_ALL) ? IS_ANY : input;
+}
+
+/* Returns whether a node is .data.name or .metadata.name. */
+static bool is_top_member(const struct es_node *n) {
+    return n->kind == ES_NODE_MEMBER && n->child->kind == ES_NODE_FIELD &&
+           (n->child->field == ES_FIELD_DATA || n->child->field == ES_FIELD_METADATA);
+}
+
+/* Returns when a node may fail although its children do not. */
+static unsigned own_failures(const struct es_node *n, enum input input) {
+    if (n->kind < ES_NODE_SELECT || n->kind == ES_NODE_IN)
+        return 0;
+    if (n->kind >= ES_NODE_HAS && n->kind <= ES_NODE_TEST)
+        return input == (n->kind == ES_NODE_HAS ? IS_EVENT : IS_STRING) ? 0 : ES_FAILS;
+    if (!is_top_member(n) || n->optional)
+        return ES_FAILS;
+    return n->child->field == ES_FIELD_DATA ? ES_FAILS_BY_DATA : ES_FAILS_BY_METADATA;
+}
+
+/* A step from the event itself is a field, or null if events have no such field. */
+static void make_field(struct es_node *n) {
+    n->field = es_field_by_name(n->value.text);
+    n->kind = ES_NODE_FIELD;
+    n->child = NULL;
+}
+
+/* `[a, b] | @csv` needs no array. */
+static void join_row(struct es_node *n) {
+    const struct es_node *array = n->child, *format = array->next;
+
+    if (array->kind == ES_NODE_ARRAY && (format->kind == ES_NODE_CSV || format->kind == ES_NODE_TSV)) {
+        n->kind = format->kind;
+        n->child = array->child;
+    }
+}
+
+/* Where a node gets several outputs otherwise, jq does the event. */
+static bool has_many_outputs(const struct es_node *n) {
+    switch (n->kind) {
+    case ES_NODE_COMMA:
+    case ES_NODE_ITERATE:
+        return true;
+    case ES_NODE_PIPE:
+        return n->child->many || n->child->next->many;
+    case ES_NODE_MEMBER:
+    case ES_NODE_INDEX:
+    case ES_NODE_COMPARE:
+    case ES_NODE_ARITHMETIC:
+    case ES_NODE_SELECT:
+        return n->child->many;
+    default:
+        return false;
+    }
+}
+
+static void plan(struct planner *s, struct es_node *n, enum input input) {
+    if (n->kind == ES_NODE_PIPE)
+        join_row(n);
+    if (n->kind == ES_NODE_MEMBER && n->child->kind == ES_NODE_DOT && input == IS_EVENT)
+        make_field(n);
+    for (struct es_node *part = n->child; part; part = part->next) {
+        plan(s, part, input_of(n, part, input));
+        part->fails_before = n->fails;
+        n->fails |= part->fails;
+        part->early = n->parses && !part->parses && !(n->fails & ES_FAILS);
+        n->has_early |= part->early;
+        n->parses |= part->parses;
+    }
+    n->fails |= own_failures(n, input);
+    n->parses |= n->kind >= ES_NODE_MEMBER;
+    s->walks += n->kind >= ES_NODE_IN || (n->kind == ES_NODE_COMPARE && n->child->next->kind != ES_NODE_LITERAL);
+    if (n->compare == ES_COMPARE_EQ || n->compare == ES_COMPARE_NE)
+        n->is_searched = is_top_member(n->child) && n->child->next->kind == ES_NODE_LITERAL &&
+                         n->child->next->value.kind == ES_STRING;
+    n->many = has_many_outputs(n);
+    s->walks += n->many; /* also bounds the use of the stack */
+    s->nodes++;
+}
+
+int es_predicate_plan(struct es_predicate *p) {
+    struct planner s = {0};
+
+    plan(&s, p->root, IS_EVENT);
+    p->node_count = s.nodes;
+    return s.walks <= WALKS_MAX ? 0 : ESDB_END;
+}

@@ -1,0 +1,285 @@
+#include "libcore/filter/native/predicate.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "libcore/filter/native/eval.h"
+#include "libcore/filter/native/path.h"
+
+#define ROOM (16u << 10) /* for the values that a filter makes */
+
+static enum es_kind of_bool(bool is_true) {
+    return is_true ? ES_TRUE : ES_FALSE;
+}
+
+/* ---- paths ---- */
+
+/* Replaces an object by one of its members; the last of duplicates wins. False: there is none, and *v is null. */
+static bool take_member(const struct es_run *r, struct esdb_text key, struct es_value *v) {
+    const struct esdb_event *e = v->event;
+    struct esdb_text found = {NULL, 0};
+    bool is_known = !e && v->text.at == r->data.object;
+
+    v->event = NULL;
+    if (e)
+        return es_value_of_field(e, es_field_by_name(key), v);
+    for (size_t i = is_known ? r->data.count : 0; i > 0 && !found.at; i--)
+        if (fmt_text_equal(r->data.member[i - 1].key, key))
+            found = r->data.member[i - 1].value;
+    v->kind = ES_NULL;
+    if (is_known ? !found.at : !fmt_json_member(v->text, key, &found))
+        return false;
+    es_value_of_json(found, v);
+    v->printed = is_known && r->data.printed;
+    return true;
+}
+
+/* Replaces an array by one of its elements, or by null. A negative index counts from the end. */
+static void take_element(int64_t index, struct es_value *v) {
+    struct esdb_text found;
+
+    if (index < 0)
+        index += (int64_t)fmt_json_count(v->text);
+    v->kind = ES_NULL;
+    if (index >= 0 && es_array_element(v->text, (uint64_t)index, &found))
+        es_value_of_json(found, v);
+}
+
+/* ---- functions of `.` ---- */
+
+static enum es_kind has_text(const struct es_node *n, const struct es_value *v) {
+    char room[ES_TEXT_ROOM];
+    struct esdb_text text, part = n->value.text;
+
+    if (v->kind != ES_STRING || !es_value_text(v, room, &text))
+        return ES_UNSURE;
+    if (n->kind == ES_NODE_STARTSWITH)
+        return of_bool(text.len >= part.len && memcmp(text.at, part.at, part.len) == 0);
+    if (n->kind == ES_NODE_ENDSWITH)
+        return of_bool(text.len >= part.len && memcmp(text.at + text.len - part.len, part.at, part.len) == 0);
+    if (n->kind == ES_NODE_CONTAINS && text.len > 0 && memchr(text.at, '\0', text.len))
+        return ES_UNSURE; /* jq 1.6 takes it for the end */
+    return of_bool(fmt_text_find(text, part) != NULL);
+}
+
+/* `orders`: ES_COMPARE_... */
+static enum es_kind compare(const struct es_value *a, unsigned orders, const struct es_value *b) {
+    enum es_order o = es_value_order(a, b);
+
+    return o == ES_ORDER_UNSURE ? ES_UNSURE : of_bool(orders >> o & 1);
+}
+
+static enum es_kind is_in(const struct es_node *n, const struct es_value *v) {
+    enum es_kind found = ES_FALSE;
+
+    for (const struct es_node *part = n->child; part && found == ES_FALSE; part = part->next)
+        found = compare(v, ES_COMPARE_EQ, &part->value);
+    return found;
+}
+
+static struct es_value type_of(const struct es_value *v) {
+    static const char *const names[] = {"null", "boolean", "boolean", "number", "string", "array", "object"};
+
+    return (struct es_value){.kind = ES_STRING, .text = fmt_text(names[v->kind])};
+}
+
+/* Returns jq's length of a value. -1: it has none, or jq must tell. */
+static int64_t length_of(const struct es_value *v) {
+    char room[ES_TEXT_ROOM];
+    struct esdb_text text;
+    int64_t n = 0;
+
+    switch (v->kind) {
+    case ES_NULL:
+        return 0;
+    case ES_NUMBER:
+        return v->small ? llabs(v->integer) : -1; /* jq 1.6 converts it to a double */
+    case ES_STRING:
+        if (!es_value_text(v, room, &text))
+            return -1;
+        for (size_t i = 0; i < text.len; i++)
+            n += ((unsigned char)text.at[i] & 0xc0) != 0x80;
+        return n;
+    case ES_ARRAY:
+        return (int64_t)fmt_json_count(v->text);
+    case ES_OBJECT:
+        return es_value_member_count(v);
+    default:
+        return -1;
+    }
+}
+
+/* Replaces *v by what a function makes of it. Not inlined, since its room for texts would be in each level of es_eval(). */
+static __attribute__((noinline)) void call(const struct es_run *r, const struct es_node *n, struct es_value *v) {
+    if (n->kind == ES_NODE_NOT) {
+        v->kind = of_bool(v->kind <= ES_FALSE);
+    } else if (n->kind == ES_NODE_TYPE) {
+        *v = type_of(v);
+    } else if (n->kind == ES_NODE_LENGTH) {
+        int64_t length = length_of(v);
+
+        *v = (struct es_value){.kind = length < 0 ? ES_UNSURE : ES_NUMBER, .small = true, .integer = length};
+    } else if (n->kind == ES_NODE_HAS) {
+        v->kind = v->kind == ES_OBJECT ? of_bool(take_member(r, n->value.text, v)) : ES_UNSURE;
+    } else {
+        v->kind = n->kind == ES_NODE_IN ? is_in(n, v) : has_text(n, v);
+    }
+}
+
+/* ---- operators ---- */
+
+/* Returns whether no operand before this one can fail for the event. */
+static inline bool cannot_fail(unsigned fails, const struct esdb_event *e) {
+    if ((fails & ES_FAILS_BY_DATA) && e->data.at && !e->binary && *e->data.at != '{' && *e->data.at != 'n')
+        return false;
+    if ((fails & ES_FAILS_BY_METADATA) && e->metadata.at && *e->metadata.at != '{' && *e->metadata.at != 'n')
+        return false;
+    return !(fails & ES_FAILS);
+}
+
+/* Returns ES_TRUE if the output of n is neither false nor null; otherwise ES_FALSE, ES_EMPTY or ES_UNSURE. */
+static enum es_kind truth(struct es_run *r, const struct es_node *n, const struct es_value *input) {
+    struct es_value v;
+
+    es_eval(r, n, input, &v);
+    return v.kind >= ES_EMPTY ? v.kind : of_bool(v.kind > ES_FALSE);
+}
+
+/* `and`: the first operand that is not true decides. `or` is the same with false. */
+static enum es_kind chain(struct es_run *r, const struct es_node *n, const struct es_value *input) {
+    enum es_kind go_on = of_bool(n->kind == ES_NODE_AND), decisive = of_bool(n->kind != ES_NODE_AND), t = go_on;
+
+    for (const struct es_node *part = n->child; part && n->has_early; part = part->next)
+        if (part->early && cannot_fail(part->fails_before, r->event) && truth(r, part, input) == decisive)
+            return decisive;
+    for (const struct es_node *part = n->child; part && t == go_on; part = part->next)
+        t = truth(r, part, input);
+    return t;
+}
+
+void es_eval_step(struct es_run *r, const struct es_node *n, struct es_value *v, const struct es_value *right) {
+    if (n->kind == ES_NODE_COMPARE)
+        v->kind = compare(v, n->compare, right);
+    else if (n->kind == ES_NODE_ARITHMETIC)
+        es_eval_arithmetic(r, n, v, right);
+    else if (n->kind == ES_NODE_MEMBER && v->kind == ES_OBJECT)
+        take_member(r, n->value.text, v);
+    else if (n->kind == ES_NODE_INDEX && v->kind == ES_ARRAY)
+        take_element(n->value.integer, v);
+    else if (v->kind != ES_NULL)
+        v->kind = n->optional ? ES_EMPTY : ES_UNSURE;
+}
+
+/* Decides `.data.name == "literal"` for most events without parsing, also where literal.c cannot, as in `or`. */
+static bool is_surely_not_equal(const struct es_node *n, const struct esdb_event *e) {
+    bool in_data = n->child->child->field == ES_FIELD_DATA;
+    struct esdb_text json = in_data ? e->data : e->metadata;
+
+    return json.len > 0 && *json.at == '{' && !(in_data && e->binary) &&
+           !fmt_text_find(json, n->child->next->value.text) && !memchr(json.at, '\\', json.len);
+}
+
+/* Evaluates the operands of a step, and then that. */
+static void eval_operator(struct es_run *r, const struct es_node *n, const struct es_value *input,
+                          struct es_value *out) {
+    const struct es_node *second = n->child->next;
+    struct es_value computed;
+    const struct es_value *right = second && second->kind == ES_NODE_LITERAL ? &second->value : NULL;
+
+    es_eval(r, n->child, input, out);
+    if (second && !right) {
+        es_eval(r, second, input, &computed);
+        right = &computed;
+    }
+    if (right && right->kind >= ES_EMPTY && right->kind > out->kind)
+        out->kind = right->kind;
+    if (out->kind < ES_EMPTY)
+        es_eval_step(r, n, out, right);
+}
+
+void es_eval(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_value *out) {
+    struct es_value v;
+
+    switch (n->many ? ES_NODE_COMMA : n->kind) {
+    case ES_NODE_LITERAL:
+        *out = n->value;
+        break;
+    case ES_NODE_DOT:
+        *out = *input;
+        break;
+    case ES_NODE_FIELD:
+        es_value_of_field(r->event, n->field, out);
+        if (n->field == ES_FIELD_DATA && r->data.object)
+            out->printed = r->data.printed;
+        break;
+    case ES_NODE_MEMBER:
+    case ES_NODE_INDEX:
+    case ES_NODE_COMPARE:
+    case ES_NODE_ARITHMETIC:
+        if (n->is_searched && is_surely_not_equal(n, r->event))
+            out->kind = of_bool(n->compare == ES_COMPARE_NE);
+        else
+            eval_operator(r, n, input, out);
+        break;
+    case ES_NODE_AND:
+    case ES_NODE_OR:
+        out->kind = chain(r, n, input);
+        break;
+    case ES_NODE_ALTERNATIVE:
+        es_eval(r, n->child, input, out);
+        if (out->kind < ES_TRUE || out->kind == ES_EMPTY)
+            es_eval(r, n->child->next, input, out);
+        break;
+    case ES_NODE_SELECT:
+        v.kind = truth(r, n->child, input);
+        *out = *input;
+        if (v.kind != ES_TRUE)
+            out->kind = v.kind == ES_UNSURE ? ES_UNSURE : ES_EMPTY;
+        break;
+    case ES_NODE_EMPTY:
+        out->kind = ES_EMPTY;
+        break;
+    case ES_NODE_PIPE:
+        es_eval(r, n->child, input, &v);
+        out->kind = v.kind;
+        if (v.kind < ES_EMPTY)
+            es_eval(r, n->child->next, &v, out);
+        break;
+    default:
+        if (n->many || n->kind >= ES_NODE_COMMA) {
+            es_eval_build(r, n, input, out);
+        } else {
+            *out = *input;
+            call(r, n, out);
+        }
+    }
+}
+
+/* ---- interface ---- */
+
+int es_predicate_eval(const struct es_predicate *p, const struct esdb_event *e) {
+    if (p->match)
+        return es_match_eval(p->match, e) ? ES_PREDICATE_YES : ES_PREDICATE_NO;
+
+    char room[ROOM];
+    enum es_numbers numbers = ES_NUMBERS_OTHER;
+    struct es_run r;
+    struct es_value event = es_run_init(&r, p, e, (struct es_printer){room, room + sizeof room, &numbers});
+    enum es_kind t = p->root->many ? es_eval_quantifier(&r, p->root, NULL, true, &event) : truth(&r, p->root, &event);
+
+    return t == ES_UNSURE ? ES_PREDICATE_ASK : t == ES_TRUE;
+}
+
+int es_predicate_finish(struct es_predicate *p, int rc, struct es_predicate **out) {
+    if (rc == 0)
+        *out = p;
+    else
+        es_predicate_close(p);
+    return rc;
+}
+
+void es_predicate_close(struct es_predicate *p) {
+    if (p)
+        es_pool_release(&p->memory);
+    free(p);
+}

@@ -1,0 +1,43 @@
+/* importing.h: what esdb-append needs besides esdb/imports.h: --caused-by, --sort, dialects, and a store at an address. */
+#ifndef ES_IMPORT_IMPORTING_H
+#define ES_IMPORT_IMPORTING_H
+
+#include "libcore/base/buffer.h"
+#include "libcore/import/dialect.h"
+#include "libcore/import/remote_store.h"
+#include "libcore/import/sorter.h"
+
+/* Makes an event invalid if its causation_id differs from the one in the options. `is_gone`: the store lacks that event, so
+ * only the repetition of an earlier append succeeds. Call before the first input. */
+void es_import_require_cause(esdb_import *i, bool is_gone);
+
+/* Call before the first input. */
+void es_import_set_dialect(esdb_import *i, const struct es_dialect *dialect);
+
+/* ESDB_EUSAGE: an import with these options cannot be sorted. `by`: as in struct es_sorting. */
+int es_import_check_sorting(const struct esdb_import_options *o, struct esdb_text by, struct esdb_error *err);
+
+/* Orders the events by their times, and appends none before the input has ended. Call it after that check, and before the first
+ * input. */
+void es_import_sort(esdb_import *i, const struct es_sorting *sorting);
+
+/* Returns whether an event so far was older than the one before it, in an import that does not sort. */
+bool es_import_is_unsorted(esdb_import *i);
+
+/* Returns the end of the advice to continue with line N; a constant. */
+const char *es_import_continuing_needs(esdb_import *i);
+
+/* Like esdb_import_open(). ESDB_EUSAGE: the options need system streams, or set the times of events. */
+int es_import_open_remote(const struct es_remote_store *store, const struct esdb_import_options *o, esdb_import **out,
+                          struct esdb_error *err);
+
+/* Adds the request that appends a batch to `out`. Of the flags, only those of idempotence are sent. 0 or -ENOMEM. */
+int es_remote_request(const esdb_batch *b, unsigned flags, uint32_t timeout_ms, struct es_buffer *out);
+
+/* Decodes its answer, and returns as esdb_append(). ESDB_EUNKNOWN also if it is malformed. */
+int es_remote_answer(struct esdb_text answer, esdb_batch *b, struct esdb_receipt *out, struct esdb_error *err);
+
+/* Returns whether all ids of a batch are new ones, so that sending it with ESDB_IDEMPOTENT finds only itself. */
+bool es_remote_may_repeat(const esdb_batch *b);
+
+#endif

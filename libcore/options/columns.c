@@ -1,0 +1,100 @@
+/* columns.c: see columns.h. */
+#include "libcore/options/columns.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "format/text/utf8.h"
+#include "libcore/base/error.h"
+
+#define COLUMNS_MAX 1000u /* bounds what a request can cost for each event */
+
+static const char *name_of(enum es_field f) {
+    return f == ES_FIELD_TIME ? "time" : es_field_name(f).at;
+}
+
+/* For an unknown field, suggests a similar one, such as event_type for "type". */
+static int find_field(struct esdb_text name, enum es_field *out, struct esdb_error *err) {
+    int len = (int)name.len;
+
+    for (*out = 0; *out <= ES_FIELD_TIME; ++*out)
+        if (fmt_text_is(name, name_of(*out)))
+            return 0;
+    for (enum es_field f = 0; f <= ES_FIELD_TIME; f++)
+        if (len > 1 && memmem(name_of(f), strlen(name_of(f)), name.at, name.len))
+            return es_fail(err, ESDB_EUSAGE, "there is no field '%.*s'; did you mean %s?", len, name.at, name_of(f));
+    return es_fail(err, ESDB_EUSAGE, "there is no field '%.*s'; a member of the data is data.%.*s", len, name.at, len,
+                   name.at);
+}
+
+/* Names need no quotes unless the path has an index, so that an imported column like Order Date is given as it is. */
+static int parse_column(struct es_event_column *c, const char *name, struct esdb_error *err) {
+    size_t len = strcspn(name, ".[");
+    enum es_path_syntax syntax = strchr(name, '[') ? ES_PATH_JQ : ES_PATH_NAMES;
+    struct esdb_text rest = fmt_text(name + len);
+    struct es_path *p = &c->path;
+    int rc = find_field((struct esdb_text){name, len}, &p->field, err);
+
+    if (rc != 0)
+        return rc;
+    c->name = fmt_text(name);
+    if (!fmt_utf8_valid(name, c->name.len, NULL))
+        return es_fail(err, ESDB_EUSAGE, "a name is not UTF-8");
+    if (rest.len > 0 && p->field != ES_FIELD_DATA && p->field != ES_FIELD_METADATA)
+        return es_fail(err, ESDB_EUSAGE, "%s: only data and metadata have members", name);
+    for (p->count = 0; rest.len > 0; p->count++)
+        if (p->count == ES_PATH_STEPS_MAX || !es_path_next(&rest, syntax, &p->step[p->count]))
+            return es_fail(err, ESDB_EUSAGE, "'%s' is not a path like data.city, data.\"a, b\" or data.items[0].sku",
+                           name);
+    return 0;
+}
+
+static int add_column(struct es_event_columns *c, const char *name, struct esdb_error *err) {
+    for (int i = 0; i < c->count; i++)
+        if (fmt_text_is(c->at[i].name, name))
+            return es_fail(err, ESDB_EUSAGE, "%s appears twice", name);
+    return parse_column(&c->at[c->count++], name, err);
+}
+
+/* Ends the first name with a NUL. Returns the next one, or NULL. */
+static char *split(char *at) {
+    for (bool is_quoted = false; *at != '\0'; at++) {
+        is_quoted ^= *at == '"';
+        if (*at == ',' && !is_quoted) {
+            *at = '\0';
+            return at + 1;
+        }
+    }
+    return NULL;
+}
+
+int es_columns_parse(struct es_event_columns *c, const char *list, struct esdb_error *err) {
+    size_t most = 1;
+    int rc = 0;
+
+    es_columns_release(c);
+    for (const char *at = list; *at != '\0'; at++)
+        most += *at == ',';
+    if (most > COLUMNS_MAX)
+        return es_fail(err, ESDB_EUSAGE, "there are more than %u names", COLUMNS_MAX);
+    c->text = strdup(list);
+    c->at = calloc(most, sizeof *c->at);
+    if (!c->text || !c->at)
+        return es_fail(err, -ENOMEM, "the fields");
+    for (char *name = c->text, *next; name && rc == 0; name = next) {
+        next = split(name);
+        rc = add_column(c, *name == '.' ? name + 1 : name, err); /* jq's dot is optional */
+    }
+    return rc;
+}
+
+void es_columns_release(struct es_event_columns *c) {
+    free(c->at);
+    free(c->text);
+    *c = (struct es_event_columns){0};
+}
+
+bool es_column_value(const struct es_event_column *c, const struct esdb_event *e, struct es_value *out) {
+    return es_path_find(&c->path, e, out);
+}

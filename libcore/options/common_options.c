@@ -1,0 +1,56 @@
+/* common_options.c: see common_options.h. */
+#include "libcore/options/common_options.h"
+
+#include <stddef.h>
+
+const struct es_option es_color_options[] = {
+    {0, "color", "WHEN", "auto (at a terminal, unless $NO_COLOR is set), always, never", ES_OPT_COLOR,
+     .flags = ES_BY_ADDRESS},
+    {0},
+};
+
+const struct es_option es_output_options[] = {
+    {0, "output", "FORMAT", "json (default), data (the data alone), table (columns), csv, tsv, cloudevents",
+     ES_OPT_OUTPUT, .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "json (default), data, table or cloudevents"},
+    ES_EXACT_OPTION(NULL),
+    {0, "json", NULL, "same as --output json, even on a terminal", ES_OPT_JSON, .flags = ES_BY_ADDRESS},
+    {0, "fields", "NAMES", "print only these fields, in this order, like event_type,data", ES_OPT_FIELDS,
+     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "only these members, separated by commas"},
+    {0, "jq", "PROGRAM", "print the output of this jq program for each event", ES_OPT_JQ,
+     .flags = ES_REMOTE | ES_BY_TOOL | ES_ONCE, .rest_help = "what this jq program makes of each event"},
+    {0, "jq-file", "FILE", "read the program of --jq from FILE", ES_OPT_JQ_FILE, .flags = ES_ONCE},
+    {0, "jq-timeout", "TIME", "CPU time limit per batch of events; default 1s", ES_OPT_JQ_TIMEOUT,
+     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "processor time for a batch of events; default 1s"},
+    {'R', "raw-output", NULL, "with --jq: print strings without quotes", ES_OPT_RAW_OUTPUT,
+     .flags = ES_REMOTE | ES_BY_TOOL | ES_NEWER, .rest_help = "with jq: strings without their quotes"},
+    {'0', "null", NULL, "end each item with a NUL character instead of a newline", ES_OPT_NULL,
+     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "end each item with NUL instead of a newline"},
+    {0, "color", "WHEN", "auto (at a terminal, unless $NO_COLOR is set), always, never", ES_OPT_COLOR,
+     .flags = ES_BY_ADDRESS},
+    {0},
+};
+
+const struct es_option es_table_options[] = {ES_TABLE_OPTIONS(NULL), {0}};
+
+const struct es_option es_store_options[] = {
+    {'S', "store", "STORE", "the store: a directory, or a name from config.yaml; default $ESDB_STORE", ES_OPT_STORE,
+     .flags = ES_ON_CLIENT},
+    {0},
+};
+
+#define CONSISTENT                                                                                                  \
+    {                                                                                                               \
+        0, "consistent", NULL, "include everything committed on any node; requires a majority",                     \
+            .flags = ES_REMOTE, .rest_help = "in a cluster: with everything that was committed anywhere before now" \
+    }
+
+const struct es_option es_consistent_option[] = {CONSISTENT, {0}};
+
+const struct es_option es_consistency_options[] = {
+    CONSISTENT,
+    {0, "wait-for", "pos:N", "wait until this node has position N, as given in a receipt", .flags = ES_REMOTE,
+     .rest_help = "wait until the event at this position is here", .rest_argument = "POSITION"},
+    {0, "timeout", "TIME", "how long --consistent and --wait-for wait before exit status 6; default 5s",
+     .flags = ES_REMOTE, .rest_help = "how long to wait for these; default 5s"},
+    {0},
+};

@@ -1,0 +1,75 @@
+/* fold_options.c: the options of esdb-fold. */
+#include "libcore/options/tools.h"
+
+const struct es_option es_fold_how_options[] = {
+    {0, "right", NULL, "fold the newest event first, so the oldest plain value wins", .flags = ES_REMOTE,
+     .rest_help = "newest event first"},
+    {0, "init", "JSON", "the initial state; default: {}, or null with --reduce", .flags = ES_REMOTE | ES_ONCE,
+     .rest_help = "the state to begin with"},
+    {0, "deep", NULL, "merge nested objects instead of replacing them", .flags = ES_REMOTE,
+     .rest_help = "fold nested objects member by member"},
+    {0, "no-finalize", NULL, "print the state with its tags, for --merge", .flags = ES_REMOTE,
+     .rest_help = "keep the tags of the state"},
+    {0, "skip-invalid", NULL, "skip events that cannot be folded, then exit 8", .flags = ES_REMOTE,
+     .rest_help = "leave out events that cannot be folded"},
+    {0, "per-stream", NULL, "one state per stream, with stream_id, version and events", .flags = ES_REMOTE,
+     .rest_help = "a line for each stream, with its version and state"},
+    {0, "absent", "JSON", "the state of a stream that does not exist, at version -1; else exit 4", .flags = ES_REMOTE,
+     .rest_help = "the state of a stream that does not exist"},
+    {0, "with-archive", "[WHERE]", "include archived events, from a directory, exec:CMD or file:URL",
+     .flags = ES_BARE_BY_ADDRESS | ES_NEWER},
+    {0, "exit-status", NULL, "exit with status 4 if there was nothing to fold", .flags = ES_REMOTE,
+     .rest_help = "404 if there was nothing to fold"},
+    {0, "seen", "FILE", "record in FILE what was read, for esdb-append --seen",
+     .flags = ES_ON_CLIENT | ES_ONCE | ES_NEWER},
+    {0},
+};
+
+const struct es_option es_fold_instead_options[] = {
+    {0, "reduce", "PROGRAM", "a jq program: . and $state are the state, $event the event", .flags = ES_REMOTE,
+     .rest_help = "a jq program: . is the state, $event the event"},
+    {0, "reduce-file", "FILE", "the same, with the program in this file", .flags = ES_NEWER},
+    {0, "sum", "PATH", "sum the numbers at a path such as .data.total", .flags = ES_REMOTE,
+     .rest_help = "the sum of the numbers there"},
+    {0, "count", "EXPR", "count the events for which this jq expression is true", .flags = ES_REMOTE,
+     .rest_help = "the number of events for which this jq expression is true"},
+    {0, "stats", NULL, "counts of events, types and members of the data", .flags = ES_REMOTE},
+    {0, "merge", NULL, .help = "merge tagged states from standard input, one per line"},
+    {0, "finalize-only", NULL, .help = "remove the tags from states on standard input, one per line"},
+    {0, "jq-timeout", "TIME", "processor time for a batch of events; default 1s", .flags = ES_REMOTE},
+    {0},
+};
+
+const struct es_option es_fold_named_options[] = {
+    {0, "name", "NAME", "store the state under this name; the next run folds only new events", .flags = ES_BY_ADDRESS},
+    {0, "change", NULL, "with --name: start over, with other streams or another program", .flags = ES_REMOTE,
+     .rest_help = "begin again, with other streams or another program"},
+    {0},
+};
+
+const struct es_option es_fold_snapshot_options[] = {
+    {0, "upto", "VERSION", "fold up to this version of the stream, inclusive", .flags = ES_REMOTE,
+     .rest_help = "fold up to this version, inclusive", .rest_argument = "N"},
+    {0, "save-snapshot", "[N]", "save the state if at least N events (default 1) follow the last snapshot",
+     .flags = ES_REMOTE | ES_REQUIRED, .rest_help = "save the state if at least N events came after the last snapshot",
+     .rest_argument = "N"},
+    {0, "no-snapshot", NULL, "ignore snapshots and fold all events", .flags = ES_REMOTE,
+     .rest_help = "fold all events, from the first one on"},
+    {0},
+};
+
+const struct es_option_group es_fold_groups[] = {
+    {"Folding", es_fold_how_options},
+    {"Instead of tagged values", es_fold_instead_options},
+    {"Projections: one state of many streams", es_fold_named_options},
+    {"Snapshots", es_fold_snapshot_options},
+    ES_GROUP_SELECTION,
+    ES_GROUP_FILTER,
+    ES_GROUP_UPCAST,
+    ES_GROUP_TIME,
+    ES_GROUP_FRESH,
+    ES_GROUP_STORE,
+    ES_GROUP_COLOR,
+    {"Tables", es_table_options},
+    {0},
+};

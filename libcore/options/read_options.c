@@ -1,0 +1,55 @@
+/* read_options.c: the options of esdb-read. */
+#include "libcore/options/tools.h"
+
+const struct es_option es_read_range_options[] = {
+    {0, "from", "POSITION", "from this position on", .flags = ES_REMOTE,
+     .rest_help = "from this position on; when following also start, end or a time"},
+    {0, "to", "POSITION", "up to this position, inclusive", .flags = ES_REMOTE},
+    {0, "versions", "A..B", "only these versions of each stream, inclusive; A.., ..B, N", .flags = ES_REMOTE,
+     .rest_help = "only these versions of each stream, inclusive; also A.., ..B, N"},
+    {'n', "limit", "N", "print at most N events", .flags = ES_REMOTE, .rest_help = "at most N events"},
+    {0, "with-archive", "[WHERE]", "include archived events, from a directory, exec:CMD or file:URL",
+     .flags = ES_BARE_BY_ADDRESS},
+    {0, "first", NULL, "print only the first event, like -n 1", .flags = ES_REMOTE,
+     .rest_help = "the first event only"},
+    {'r', "reverse", NULL, "newest first", .flags = ES_REMOTE},
+    {0},
+};
+
+const struct es_option es_read_result_options[] = {
+    {0, "count", NULL, "print the number of events only", .flags = ES_REMOTE | ES_BY_TOOL,
+     .rest_help = "the number of events only"},
+    {0, "count-by", "KEYS",
+     "count by type, stream, category, minute, hour, day, week, month, year or a path like .data.city; or by several: "
+     "day,type",
+     .flags = ES_REMOTE | ES_BY_TOOL | ES_NEWER | ES_ONCE,
+     .rest_help = "count by type, stream, category, day, hour, month, year, or a path"},
+    {0, "sum", "PATH", "with --count-by: also add up the numbers at PATH, like .data.total",
+     .flags = ES_REMOTE | ES_BY_TOOL | ES_ONCE, .rest_help = "with count-by: also the sum of the numbers there"},
+    {0, "any", NULL, "print nothing; exit with status 0 if an event matches, otherwise 4",
+     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "no events; 404 if none matches"},
+    {0, "exit-status", NULL, "exit with status 4 if nothing matched", .flags = ES_REMOTE | ES_BY_TOOL,
+     .rest_help = "404 if nothing matched"},
+    {0, "seen", "FILE", "record in FILE what was read, for esdb-append --seen",
+     .flags = ES_ON_CLIENT | ES_ONCE | ES_NEWER},
+    {0, "no-pager", NULL, "do not use $PAGER on a terminal", .flags = ES_ON_CLIENT | ES_NEWER},
+    {0, "threads", "N", "scan with up to N threads (default: one per core)", .flags = ES_ON_CLIENT | ES_NEWER},
+    {0, "explain", "[FORM]", "report on stderr how the events were found: text (default) or json",
+     .flags = ES_REMOTE | ES_BY_TOOL,
+     .rest_help = "how the events were found, in the header Esdb-Message: text or json"},
+    {0},
+};
+
+const struct es_option_group es_read_groups[] = {
+    ES_GROUP_SELECTION,
+    ES_GROUP_FILTER,
+    ES_GROUP_UPCAST,
+    ES_GROUP_ERASURES,
+    ES_GROUP_TIME,
+    {"Ranges", es_read_range_options},
+    {"Results", es_read_result_options},
+    ES_GROUP_OUTPUT,
+    ES_GROUP_FRESH,
+    ES_GROUP_STORE,
+    {0},
+};

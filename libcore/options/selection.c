@@ -1,0 +1,306 @@
+/* selection.c: see selection.h. */
+#include "libcore/options/selection.h"
+
+#include "format/text/compare.h"
+#include "libcore/base/error.h"
+#include "libcore/filter/union.h"
+
+#define AS_OF                                                                                                       \
+    {                                                                                                               \
+        0, "as-of", "WHEN", "read the store as it was at a TIME, or when pos:N was its newest event", ES_OPT_AS_OF, \
+            .flags = ES_REMOTE | ES_BY_TOOL,                                                                        \
+            .rest_help = "the store as it was at a time, or when pos:N was its newest event"                        \
+    }
+
+const struct es_option es_selection_options[] = {
+    {'a', "all", NULL, "select all streams", ES_OPT_ALL, .flags = ES_REMOTE, .rest_help = "all streams"},
+    {0, "link", "NAME", "select the events of this link (esdb-link)", ES_OPT_LINK,
+     .flags = ES_REMOTE | ES_ONCE | ES_NEWER, .rest_help = "the events of this link, instead of streams"},
+    {0, "system", NULL, "let --all and patterns match system streams ($...)", .id = ES_OPT_SYSTEM},
+    {0, "literal", NULL, "take stream names literally: *, ? and \\ are ordinary characters", ES_OPT_LITERAL,
+     .flags = ES_REMOTE, .rest_help = "stream names are not patterns"},
+    {0, "regex", NULL, "stream names are POSIX extended regular expressions", ES_OPT_REGEX,
+     .flags = ES_REMOTE | ES_BY_TOOL},
+    {0, "partition", "K/N", "only streams in partition K of N; see esdb-stream partition", ES_OPT_PARTITION,
+     .flags = ES_REMOTE, .rest_help = "only streams of partition K of N"},
+    {0},
+};
+
+const struct es_option es_filter_options[] = {
+    {'t', "type", "TYPE", "only events of this type or pattern; if repeated, any must match", ES_OPT_TYPE,
+     .flags = ES_REMOTE | ES_REPEATS, .rest_help = "of this event type, or pattern; several: any of them"},
+    {0, "where", "KEY=VALUE", "only events with this metadata member; if repeated, all must match", ES_OPT_WHERE,
+     .flags = ES_REMOTE | ES_REPEATS, .rest_help = "with this member in the metadata; several: all of them"},
+    {0, "tag", "TAG", "only events with TAG in metadata.tags; if repeated, any must match", ES_OPT_TAG,
+     .flags = ES_REMOTE | ES_REPEATS, .rest_help = "with this element of metadata.tags; several: any of them"},
+    {0, "all-tags", NULL, "require all tags instead of any", ES_OPT_ALL_TAGS, .flags = ES_REMOTE,
+     .rest_help = "require all tags"},
+    /* Not a parameter, since HTTP clients reorder those: `match` has "$or". */
+    {0, "union", NULL, "begin another set of --type, --tag and --all-tags; any set must match", ES_OPT_UNION,
+     .flags = ES_BY_ADDRESS | ES_NEWEST},
+    {0, "id", "EVENT_ID", "only events with this id; repeatable; needs neither STREAM nor --all", ES_OPT_ID,
+     .flags = ES_REMOTE | ES_REPEATS, .rest_help = "with this event id; several: any of them"},
+    {0, "match", "JSON", "only events that contain this JSON, like {\"data\":{\"total\":{\"$gt\":100}}}", ES_OPT_MATCH,
+     .flags = ES_REMOTE | ES_ONCE, .rest_help = "that contain this JSON"},
+    {0, "select", "EXPR", "only events for which this jq expression is true, like '.data.total > 100'", ES_OPT_SELECT,
+     .flags = ES_REMOTE | ES_BY_TOOL | ES_ONCE, .rest_help = "for which this jq expression is true"},
+    {0, "select-file", "FILE", "read the expression of --select from FILE", ES_OPT_SELECT_FILE, .flags = ES_ONCE},
+    {0, "select-timeout", "TIME", "CPU time limit per batch of events; default 1s", ES_OPT_SELECT_TIMEOUT,
+     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "processor time for a batch of events; default 1s"},
+    {'v', "invert-match", NULL, "only events that do not pass these filters", ES_OPT_INVERT, .flags = ES_REMOTE},
+    {0},
+};
+
+const struct es_option es_time_options[] = {
+    {0, "since", "TIME", "from this time on: 2025-11-23T15:04, @SECONDS, -2h, yesterday", ES_OPT_SINCE,
+     .flags = ES_REMOTE, .rest_help = "from this time on: 2025-11-23T15:04Z, @SECONDS, -2h"},
+    {0, "until", "TIME", "up to this time, inclusive; a date alone means 00:00 of that day", ES_OPT_UNTIL,
+     .flags = ES_REMOTE, .rest_help = "up to this time, inclusive"},
+    AS_OF,
+    {0},
+};
+
+const struct es_option es_upcast_options[] = {
+    {0, "upcast", NULL, "events in their current version (esdb-schema); filters see the result", ES_OPT_UPCAST,
+     .flags = ES_REMOTE | ES_NEWER,
+     .rest_help = "events in the current version of their schemas; filters see the result"},
+    {0},
+};
+
+const struct es_option es_erasure_options[] = {
+    {0, "erasures", NULL, "include notices of erasures ($event-erased) and permanent deletions ($stream-closed)",
+     ES_OPT_ERASURES, .flags = ES_REMOTE | ES_NEWER},
+    {0},
+};
+
+const struct es_option es_as_of_options[] = {AS_OF, {0}};
+
+const struct es_option es_stream_operands[] = {
+    {0, "stream", "PATTERN", "name or pattern of streams; default: all", ES_OPT_STREAM,
+     .flags = ES_REST | ES_REPEATS | ES_OPERAND},
+    {0},
+};
+
+static int set_flag(struct es_selection *s, unsigned flag) {
+    s->q.flags |= flag;
+    return 0;
+}
+
+static int set_text(const char *value, const char *what, struct esdb_text *out, struct esdb_error *err) {
+    *out = fmt_text(value);
+    return out->len > 0 ? 0 : es_fail(err, ESDB_EUSAGE, "the %s is empty", what);
+}
+
+static int add_text(const char *value, const char *what, struct es_buffer *list, const struct esdb_text **texts,
+                    size_t *count, struct esdb_error *err) {
+    struct esdb_text text;
+    int rc = set_text(value, what, &text, err);
+
+    if (rc != 0)
+        return rc;
+    if (es_buffer_add(list, &text, sizeof text) != 0)
+        return es_fail(err, -ENOMEM, "the %s", what);
+    *texts = (const void *)list->at;
+    ++*count;
+    return 0;
+}
+
+static int add_where(struct es_selection *s, const char *value, struct esdb_error *err) {
+    struct esdb_where where;
+    int rc = es_parse_pair(value, &where.key, &where.value, err);
+
+    if (rc != 0)
+        return rc;
+    if (es_buffer_add(&s->wheres, &where, sizeof where) != 0)
+        return es_fail(err, -ENOMEM, "the condition");
+    s->q.where = (const void *)s->wheres.at;
+    s->q.where_count++;
+    return 0;
+}
+
+static int set_timeout(struct esdb_query *q, const char *value, struct esdb_error *err) {
+    uint64_t ms;
+    int rc = es_parse_duration(value, &ms, err);
+
+    if (rc != 0)
+        return rc;
+    q->select_timeout_ms = (uint32_t)ms;
+    return ms > 0 ? 0 : es_fail(err, ESDB_EUSAGE, "must be longer than 0");
+}
+
+static int set_as_of(struct es_selection *s, const char *value, struct esdb_error *err) {
+    bool is_position;
+    uint64_t n;
+    int rc = es_parse_position_or_time(value, &is_position, &n, err);
+
+    if (rc != 0)
+        return rc;
+    s->has_as_of_time = !is_position;
+    if (is_position)
+        s->q.as_of = n;
+    else
+        s->as_of_us = n;
+    return 0;
+}
+
+/* Moves the types and tags that were taken so far into the union. A set requires all of its tags, so without --all-tags
+ * each tag gets its own. */
+static int end_set(struct es_selection *s, struct esdb_error *err) {
+    struct esdb_query *q = &s->q;
+    struct esdb_text types = es_buffer_text(&s->types), tags = es_buffer_text(&s->tags);
+    bool is_one_set = q->flags & ESDB_ALL_TAGS || q->tag_count == 0;
+    size_t count = is_one_set ? 1 : q->tag_count;
+
+    if (q->type_count == 0 && q->tag_count == 0)
+        return es_fail(err, ESDB_EUSAGE, "each side of --union needs --type or --tag");
+    if (q->flags & ESDB_ALL_TAGS && q->tag_count == 0)
+        return es_fail(err, ESDB_EUSAGE, "--all-tags needs --tag on the same side of --union");
+    if (es_pool_keep(&s->memory, &types) != 0 || es_pool_keep(&s->memory, &tags) != 0)
+        return es_fail(err, -ENOMEM, "the filters");
+
+    struct es_event_set set = {
+        .types = (const void *)types.at, .type_count = q->type_count, .tag_count = is_one_set ? q->tag_count : 1};
+
+    for (size_t i = 0; i < count; i++) {
+        set.tags = (const struct esdb_text *)(const void *)tags.at + i;
+        if (es_buffer_add(&s->sets, &set, sizeof set) != 0)
+            return es_fail(err, -ENOMEM, "the filters");
+    }
+    es_buffer_clear(&s->types);
+    es_buffer_clear(&s->tags);
+    q->type_count = q->tag_count = 0;
+    q->flags &= ~(unsigned)ESDB_ALL_TAGS;
+    return 0;
+}
+
+/* Ends the last set, and moves the union into `match`. */
+static int end_union(struct es_selection *s, struct esdb_error *err) {
+    struct es_union u;
+    int rc = es_union_parse(&s->memory, s->q.match, &u, err);
+
+    if (rc == 0)
+        rc = end_set(s, err);
+    if (rc != 0)
+        return rc;
+    if (u.count > 0)
+        return es_fail(err, ESDB_EUSAGE, "--union and $or in --match are mutually exclusive");
+    u.sets = (void *)s->sets.at;
+    u.count = s->sets.len / sizeof *u.sets;
+    rc = es_union_write(&s->memory, &u, &s->q.match, err);
+    es_buffer_clear(&s->sets);
+    return rc;
+}
+
+int es_selection_take(struct es_selection *s, int id, const char *value, struct esdb_error *err) {
+    struct esdb_query *q = &s->q;
+
+    switch (id) {
+    case ES_OPT_STREAM:
+        return add_text(value, "name", &s->streams, &q->streams, &q->stream_count, err);
+    case ES_OPT_ALL:
+        return set_flag(s, ESDB_ALL);
+    case ES_OPT_LINK:
+        s->link = value;
+        return set_text(value, "name", &(struct esdb_text){0}, err);
+    case ES_OPT_SYSTEM:
+        return set_flag(s, ESDB_WITH_SYSTEM);
+    case ES_OPT_LITERAL:
+        return set_flag(s, ESDB_LITERAL);
+    case ES_OPT_REGEX:
+        return set_flag(s, ESDB_REGEX);
+    case ES_OPT_PARTITION:
+        return es_parse_partition(value, q, err);
+    case ES_OPT_TYPE:
+        return add_text(value, "event type", &s->types, &q->types, &q->type_count, err);
+    case ES_OPT_WHERE:
+        return add_where(s, value, err);
+    case ES_OPT_TAG:
+        return add_text(value, "tag", &s->tags, &q->tags, &q->tag_count, err);
+    case ES_OPT_ALL_TAGS:
+        return set_flag(s, ESDB_ALL_TAGS);
+    case ES_OPT_UNION:
+        return end_set(s, err);
+    case ES_OPT_ID:
+        return add_text(value, "event id", &s->ids, &q->ids, &q->id_count, err);
+    case ES_OPT_MATCH:
+        return set_text(value, "JSON", &q->match, err);
+    case ES_OPT_SELECT:
+        return set_text(value, "expression", &q->select, err);
+    case ES_OPT_SELECT_TIMEOUT:
+        return set_timeout(q, value, err);
+    case ES_OPT_INVERT:
+        return set_flag(s, ESDB_INVERT);
+    case ES_OPT_UPCAST:
+        return set_flag(s, ESDB_UPCAST);
+    case ES_OPT_ERASURES:
+        return set_flag(s, ESDB_WITH_ERASURES);
+    case ES_OPT_SINCE:
+        return es_parse_time(value, &q->since_us, err);
+    case ES_OPT_UNTIL:
+        return es_parse_time(value, &q->until_us, err);
+    case ES_OPT_AS_OF:
+        return set_as_of(s, value, err);
+    default:
+        return ESDB_END;
+    }
+}
+
+/* Returns which options contradict each other, or lack the option that they apply to; NULL: none. */
+static const char *contradiction(const struct esdb_query *q) {
+    if (q->stream_count > 0 && q->flags & ESDB_ALL)
+        return "--all and a stream's name are mutually exclusive";
+    if (q->flags & ESDB_REGEX && q->flags & ESDB_LITERAL)
+        return "--regex and --literal are mutually exclusive";
+    if (q->flags & ESDB_REGEX && q->stream_count == 0)
+        return "--regex needs a STREAM: the expression";
+    if (q->flags & ESDB_ALL_TAGS && q->tag_count == 0)
+        return "--all-tags needs --tag";
+    if (q->select_timeout_ms > 0 && !q->select.at)
+        return "--select-timeout needs --select or --select-file";
+    if (q->flags & ESDB_INVERT && !esdb_query_has_filter(q))
+        return "-v needs a filter: --type, --where, --tag, --id, --match or --select";
+    return q->since_us > q->until_us ? "--since is after --until" : NULL;
+}
+
+int es_selection_finish(struct es_selection *s, struct esdb_query *q, struct esdb_error *err) {
+    int rc = s->sets.len > 0 ? end_union(s, err) : 0;
+
+    if (rc != 0)
+        return rc;
+
+    const char *why = contradiction(&s->q);
+    struct esdb_query own = *q;
+
+    if (why)
+        return es_fail(err, ESDB_EUSAGE, "%s", why);
+    *q = s->q;
+    q->flags = (q->flags & ~(unsigned)ESDB_ALL) | own.flags;
+    if (q->stream_count == 0 && !s->link)
+        q->flags |= ESDB_ALL;
+    q->from_position = own.from_position;
+    q->to_position = own.to_position;
+    q->from_version = own.from_version;
+    q->to_version = own.to_version;
+    q->limit = own.limit;
+    q->step_max = own.step_max;
+    return 0;
+}
+
+void es_selection_release(struct es_selection *s) {
+    es_buffer_release(&s->streams);
+    es_buffer_release(&s->types);
+    es_buffer_release(&s->tags);
+    es_buffer_release(&s->ids);
+    es_buffer_release(&s->wheres);
+    es_buffer_release(&s->sets);
+    es_pool_release(&s->memory);
+}
+
+int es_find_from(esdb *db, const struct es_from *from, uint64_t *position, struct esdb_error *err) {
+    if (from->epoch_us > 0)
+        return esdb_position_at(db, from->epoch_us, position, err);
+    if (from->position == ESDB_FROM_END)
+        return esdb_end_position(db, position, err);
+    *position = from->position;
+    return 0;
+}

@@ -1,0 +1,84 @@
+/* selection.h: the options that select events: streams, filters and times, for the tools and for the REST routes.
+ *
+ * A new one is an id here, and a row and a case of es_selection_take() in selection.c. */
+#ifndef ES_OPTIONS_SELECTION_H
+#define ES_OPTIONS_SELECTION_H
+
+#include "libcore/base/buffer.h"
+#include "libcore/base/pool.h"
+#include "libcore/esdb.h"
+#include "libcore/options/option.h"
+#include "libcore/options/value.h"
+
+enum {
+    ES_OPT_STREAM = 2100,
+    ES_OPT_ALL,
+    ES_OPT_LINK,
+    ES_OPT_SYSTEM,
+    ES_OPT_LITERAL,
+    ES_OPT_REGEX,
+    ES_OPT_PARTITION,
+    ES_OPT_TYPE,
+    ES_OPT_WHERE,
+    ES_OPT_TAG,
+    ES_OPT_ALL_TAGS,
+    ES_OPT_ID,
+    ES_OPT_MATCH,
+    ES_OPT_SELECT,
+    ES_OPT_SELECT_FILE,
+    ES_OPT_SELECT_TIMEOUT,
+    ES_OPT_INVERT,
+    ES_OPT_UPCAST,
+    ES_OPT_SINCE,
+    ES_OPT_UNTIL,
+    ES_OPT_AS_OF,
+    ES_OPT_UNION,
+    ES_OPT_ERASURES
+};
+
+extern const struct es_option es_selection_options[], es_filter_options[], es_upcast_options[], es_time_options[];
+extern const struct es_option es_erasure_options[];
+extern const struct es_option es_as_of_options[];   /* --as-of alone */
+extern const struct es_option es_stream_operands[]; /* the operands of a tool, as a parameter */
+
+#define ES_GROUP_SELECTION \
+    { "Streams", es_selection_options }
+#define ES_GROUP_FILTER \
+    { "Filters (an event must pass each kind that is given)", es_filter_options }
+#define ES_GROUP_UPCAST \
+    { "Schemas", es_upcast_options }
+#define ES_GROUP_ERASURES \
+    { "Read models", es_erasure_options }
+#define ES_GROUP_TIME \
+    { "Time", es_time_options }
+
+/* What was taken so far. It borrows the values. */
+struct es_selection {
+    struct esdb_query q;
+    const char *link; /* NULL: none */
+    bool has_as_of_time;
+    uint64_t as_of_us;                                  /* only the store can turn it into q.as_of */
+    struct es_buffer streams, types, tags, ids, wheres; /* the arrays of q */
+    struct es_buffer sets;                              /* struct es_event_set: those that --union has ended */
+    struct es_pool memory;                              /* of their lists, and of the `match` that has them */
+};
+
+#define ES_SELECTION_INIT                                   \
+    {                                                       \
+        .q = {.until_us = UINT64_MAX, .as_of = UINT64_MAX } \
+    }
+
+/* Takes an option; `value` is NULL for a switch. Errors as in value.h. ESDB_END: the id is none of the above, or --select-file,
+ * whose text the caller passes as --select. */
+int es_selection_take(struct es_selection *s, int id, const char *value, struct esdb_error *err);
+
+/* Completes `q`, whose ranges and limits stay, and which then refers to `s`. Without streams and a link, it selects all streams.
+ * ESDB_EUSAGE: options contradict each other. */
+int es_selection_finish(struct es_selection *s, struct esdb_query *q, struct esdb_error *err);
+
+void es_selection_release(struct es_selection *s);
+
+/* Finds the position that a beginning stands for now. 0 or a code. */
+int es_find_from(esdb *db, const struct es_from *from, uint64_t *position, struct esdb_error *err);
+
+#endif

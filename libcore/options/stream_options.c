@@ -1,0 +1,80 @@
+/* stream_options.c: the options of esdb-stream. */
+#include "libcore/options/tools.h"
+
+const struct es_option es_stream_list_options[] = {
+    {0, "system", NULL, "include system streams ($...)", .actions = "list"},
+    {0, "literal", NULL, "take PATTERN literally: *, ? and \\ are ordinary characters", .flags = ES_REMOTE,
+     .rest_help = "stream names are not patterns", .actions = "list"},
+    {0, "regex", NULL, "stream names are POSIX extended regular expressions", .flags = ES_REMOTE | ES_NEWER,
+     .actions = "list"},
+    {0, "count", NULL, "print the number of streams only", .flags = ES_REMOTE,
+     .rest_help = "the number of streams only", .actions = "list"},
+    {0, "exit-status", NULL, "exit with status 4 if nothing matched", .flags = ES_REMOTE,
+     .rest_help = "404 if nothing matched", .actions = "list"},
+    {0},
+};
+
+static const struct es_option options[] = {
+    {0, "json", NULL, "print JSON objects, one per line, even on a terminal", .flags = ES_BY_ADDRESS,
+     .actions = "list, info, set, partition and hash"},
+    {0},
+};
+
+static const struct es_option link_options[] = {
+    {0, "link", "NAME", "instead of STREAM: the stream of this link (esdb-link)", .flags = ES_BY_ADDRESS | ES_NEWER,
+     .actions = "info and version and exists and set"},
+    {0},
+};
+
+const struct es_option es_stream_version_options[] = {
+    {0, "at", "TIME", "print the version at that time; -1: the stream did not exist", .flags = ES_REMOTE,
+     .rest_help = "the version at that time; -1: no stream", .actions = "version"},
+    {0},
+};
+
+const struct es_option es_stream_delete_options[] = {
+    {'e', "expect", "VERSION", "delete only if the stream is at this version: N, exists or any", .flags = ES_REMOTE,
+     .rest_help = "only if the stream is at this version: N, exists or any", .actions = "delete"},
+    {0, "hard", NULL, "delete permanently: the name cannot be reused", .flags = ES_REMOTE,
+     .rest_help = "permanently: the name cannot be reused", .actions = "delete"},
+    {0, "confirm", "STREAM", "with --hard: repeat the name of the stream", .flags = ES_REMOTE,
+     .rest_help = "with hard: the name of the stream again", .actions = "delete"},
+    {0},
+};
+
+const struct es_option es_stream_truncate_options[] = {
+    {0, "before", "VERSION", "the first version to keep", .flags = ES_REMOTE | ES_REQUIRED, .rest_argument = "N",
+     .actions = "truncate"},
+    {0},
+};
+
+const struct es_option es_stream_set_options[] = {
+    {0, "max-age", "AGE", "older events may be removed: 90d, 12h; 0: no limit", .flags = ES_REMOTE, .actions = "set"},
+    {0, "max-count", "N", "all but the newest N events may be removed; 0: no limit", .flags = ES_REMOTE,
+     .actions = "set"},
+    {0, "update", NULL, "keep the limit that is not given, instead of dropping it", .flags = ES_REMOTE,
+     .rest_help = "keep the limit that is not given", .actions = "set"},
+    {0},
+};
+
+static const struct es_option hash_options[] = {
+    {0, "seed", "N", "the seed of xxh64 and xxh3; default 0, which partitions use", .flags = ES_ON_CLIENT | ES_NEWER,
+     .actions = "hash"},
+    {0},
+};
+
+static const struct es_option table_options[] = {ES_TABLE_OPTIONS("list and set"), {0}};
+
+const struct es_option_group es_stream_groups[] = {{"Options for list", es_stream_list_options},
+                                                   {"Options for list, info, set, partition and hash", options},
+                                                   {"Options for info, version and exists", link_options},
+                                                   {"Options for version", es_stream_version_options},
+                                                   {"Options for delete", es_stream_delete_options},
+                                                   {"Options for truncate", es_stream_truncate_options},
+                                                   {"Options for set", es_stream_set_options},
+                                                   {"Options for hash", hash_options},
+                                                   ES_GROUP_FRESH,
+                                                   ES_GROUP_STORE,
+                                                   ES_GROUP_COLOR,
+                                                   {"Options for list, and for set without a PATTERN", table_options},
+                                                   {0}};

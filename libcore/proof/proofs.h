@@ -1,0 +1,52 @@
+/* proofs.h: the operations of esdb-proof. They write their text to an empty buffer, which the caller checks. ESDB_ECORRUPT:
+ * something was altered. */
+#ifndef ES_PROOF_PROOFS_H
+#define ES_PROOF_PROOFS_H
+
+#include "libcore/base/buffer.h"
+#include "libcore/esdb.h"
+
+/* A checkpoint or a proof. The name is for messages. */
+struct es_proof_file {
+    const char *name;
+    struct es_buffer text;
+};
+
+/* Reads the file of that name; "-" is standard input. The caller releases the text in any case. */
+int es_proof_file_read(struct es_proof_file *f, struct esdb_error *err);
+
+/* Turns proofs on, unless they are. */
+int es_proofs_start(esdb *db, struct esdb_error *err);
+
+/* Signs a checkpoint of all committed events, and records it beside the key and in the store. */
+int es_proofs_sign(esdb *db, const char *key_file, bool new_history, struct es_buffer *out, struct esdb_error *err);
+
+/* Gives the checkpoint that was recorded last. ESDB_ENOTFOUND: there is none. */
+int es_proofs_newest(esdb *db, struct es_buffer *out, struct esdb_error *err);
+
+/* Proves that a checkpoint extends `old` or, if that is NULL, includes the only event that q selects, in the log or else in the archives. */
+int es_prove(esdb_archive *archives, const struct esdb_query *q, const struct es_proof_file *old,
+             const struct es_proof_file *checkpoint, struct es_buffer *out, struct esdb_error *err);
+
+/* Parses a file, which one of the signers, a list of did:key that ends with NULL, must have signed. Returns that one's index. */
+struct es_proof;
+int es_proof_trust(const struct es_proof_file *f, const char *const *signers, struct es_proof *out,
+                   struct esdb_error *err);
+
+/* Checks a file of any kind, and gives a line of JSON: the event, or else the checkpoint. old: NULL, or what it must extend. */
+int es_proof_check(const struct es_proof_file *f, const struct es_proof_file *old, const char *const *signers,
+                   struct es_buffer *out, struct esdb_error *err);
+
+struct es_audit {
+    const struct es_proof_file *checkpoints;
+    size_t count;
+    const char *const *signers;
+    esdb_archive *archives;
+    /* Receives each finding, and further members of a JSON object. esdb-proof(1) has the results. */
+    void (*report)(const char *result, const char *text, struct esdb_text members);
+};
+
+/* Compares a store with checkpoints. ESDB_EINCOMPLETE: something cannot be verified. ESDB_EUNAVAILABLE: events were removed meanwhile. */
+int es_proofs_verify(esdb *db, const struct es_audit *a, struct esdb_error *err);
+
+#endif

@@ -1,0 +1,133 @@
+/* erase_selected.c: see erase_selected.h. */
+#include "libcore/retention/erase_selected.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "libcore/archive/archive_cluster.h"
+#include "libcore/index/tombstones.h"
+#include "libcore/query/hidden.h"
+#include "libcore/retention/erase.h"
+
+static int add(struct es_erasing *x, esdb *db, const struct esdb_event *e, struct esdb_error *err) {
+    struct esdb_event kept = {.position = e->position,
+                              .version = e->version,
+                              .epoch_us = e->epoch_us,
+                              .stream_id = e->stream_id,
+                              .event_type = e->event_type,
+                              .event_id = e->event_id};
+    bool is_gone;
+    int rc = es_version_is_gone(db, e->stream_id, e->version, &is_gone, err);
+    if (rc < 0 || is_gone)
+        return rc;
+    if (es_pool_keep(&x->texts, &kept.stream_id) < 0 || es_pool_keep(&x->texts, &kept.event_type) < 0 ||
+        es_pool_keep(&x->texts, &kept.event_id) < 0 || es_buffer_add(&x->list, &kept, sizeof kept) < 0)
+        return es_fail(err, -ENOMEM, "the events to erase");
+    return 0;
+}
+
+static int find_logged(struct es_erasing *x, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
+    struct esdb_event e;
+    esdb_cursor *c = NULL;
+    int rc = esdb_cursor_resume(db, q, NULL, 0, &c, err);
+    while (rc == 0) {
+        rc = esdb_cursor_next(c, &e, err);
+        if (rc == 0)
+            rc = add(x, db, &e, err);
+    }
+    esdb_cursor_close(c);
+    return rc < 0 ? rc : 0;
+}
+
+static int find_archived(struct es_erasing *x, esdb_archive *a, const struct esdb_query *q, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    struct esdb_event e;
+    esdb_archive_cursor *c = NULL;
+    int rc = esdb_archive_cursor_open(a, q, &c, &why);
+    while (rc == 0) {
+        rc = esdb_archive_cursor_next(c, &e, &why);
+        if (rc == 0)
+            rc = add(x, a->db, &e, &why);
+    }
+    esdb_archive_cursor_close(c);
+    if (rc == ESDB_EHISTORY) /* their versions mean other events here */
+        x->gap = why;
+    return rc == ESDB_END || rc == ESDB_EHISTORY ? 0 : es_pass_on(err, rc, &why);
+}
+
+static int by_position(const void *a, const void *b) {
+    const struct esdb_event *x = a, *y = b;
+    return (x->position > y->position) - (x->position < y->position);
+}
+
+/* Until compaction, the log has archived events too. */
+static void sort(struct es_erasing *x) {
+    const size_t found = x->list.len / sizeof *x->events;
+    x->events = (struct esdb_event *)(void *)x->list.at;
+    if (found > 0)
+        qsort(x->events, found, sizeof *x->events, by_position);
+    for (size_t i = 0; i < found; i++)
+        if (x->count == 0 || x->events[i].position != x->events[x->count - 1].position)
+            x->events[x->count++] = x->events[i];
+}
+
+static bool selects_type(const struct esdb_query *q, struct esdb_text type) {
+    for (size_t i = 0; i < q->type_count; i++)
+        if (esdb_pattern_match(q->types[i], type))
+            return true;
+    return false;
+}
+
+static void warn_if_left_out(const struct esdb_query *q, const struct esdb_schema *def) {
+    for (size_t i = 0; i < def->former_type_count; i++) {
+        const struct esdb_text former = def->former_types[i];
+        if (selects_type(q, def->event_type) && !selects_type(q, former))
+            es_notice("warning: events stored as %.*s, a former type of %.*s, are not selected; add it with --type",
+                      (int)former.len, former.at, (int)def->event_type.len, def->event_type.at);
+    }
+}
+
+/* Filters see events as stored. Unreadable schemas must not prevent an erasure. */
+static void warn_of_former_types(esdb *db, const struct esdb_query *q) {
+    struct esdb_error why = {0};
+    esdb_schemas *schemas;
+    if (esdb_schemas_open(db, UINT64_MAX, &schemas, &why) < 0) {
+        es_notice("warning: cannot look for former types: %s", why.text);
+        return;
+    }
+    for (size_t i = 0; esdb_schemas_at(schemas, i); i++)
+        warn_if_left_out(q, esdb_schemas_at(schemas, i));
+    esdb_schemas_close(schemas);
+}
+
+/* The log comes first, because events move from there to the archives. */
+int es_erasing_find(struct es_erasing *x, esdb *db, const struct esdb_query *q, esdb_archive *other,
+                    struct esdb_error *err) {
+    struct esdb_query hidden_too = *q;
+    esdb_archive *own = NULL;
+    hidden_too.flags |= ES_WITH_HIDDEN;
+    if (q->type_count > 0)
+        warn_of_former_types(db, q);
+    int rc = find_logged(x, db, &hidden_too, err);
+    if (rc == 0 && db->flags & ESDB_APPEND)
+        (void)es_archives_gather(db, &x->gap);
+    if (rc == 0)
+        rc = esdb_archive_open(db, NULL, ESDB_READ, &own, err);
+    if (rc == 0)
+        rc = find_archived(x, own, &hidden_too, err);
+    esdb_archive_close(own);
+    if (rc == 0 && other)
+        rc = find_archived(x, other, &hidden_too, err);
+    if (rc == 0)
+        sort(x);
+    return rc;
+}
+
+int es_erasing_apply(struct es_erasing *x, esdb *db, struct esdb_text reason, struct esdb_error *err) {
+    return es_events_erase(db, x->events, x->count, reason, &x->erased, err);
+}
+
+void es_erasing_release(struct es_erasing *x) {
+    es_buffer_release(&x->list);
+    es_pool_release(&x->texts);
+}

@@ -1,0 +1,29 @@
+/* erase_selected.h: esdb-scavenge --erase-selected. Events are taken by stream and version, since others may have the same ids. */
+#ifndef ES_RETENTION_ERASE_SELECTED_H
+#define ES_RETENTION_ERASE_SELECTED_H
+
+#include "libcore/base/buffer.h"
+#include "libcore/base/pool.h"
+#include "libcore/esdb.h"
+
+/* Begins as all zeros. */
+struct es_erasing {
+    struct esdb_event *events; /* in order of position; without data and metadata */
+    size_t count;
+    size_t erased;         /* so many of them, from the first on */
+    struct esdb_error gap; /* why there may be more; code 0: there are not */
+    struct es_buffer list;
+    struct es_pool texts;
+};
+
+/* Finds the selected events, deleted and truncated ones too, in the log, in the store's own archives and in `other`, which may
+ * be NULL. Erases nothing. */
+int es_erasing_find(struct es_erasing *x, esdb *db, const struct esdb_query *q, esdb_archive *other,
+                    struct esdb_error *err);
+
+/* Erases them, from the locations that are open for writing too. The caller reports the others: esdb_archive_places(). */
+int es_erasing_apply(struct es_erasing *x, esdb *db, struct esdb_text reason, struct esdb_error *err);
+
+void es_erasing_release(struct es_erasing *x);
+
+#endif
