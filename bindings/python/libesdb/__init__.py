@@ -7,7 +7,7 @@ from ._readers import Reader, Subscription
 from ._store import Store
 from ._values import Event, NewEvent, Query, Receipt, State
 
-__version__ = "0.3.0"
+__version__ = "0.4.0"
 __all__ = ["ANY", "EXISTS", "NO_STREAM", "Event", "NewEvent", "Query", "Reader", "Receipt", "State", "Store", "Subscription",
            "Closed", "Conflict", "Corrupt", "Denied", "Error", "Incomplete", "Invalid", "NotFound", "OtherHistory",
            "OutcomeUnknown", "Poisoned", "SystemFailure", "Unavailable", "UsageError"]
