@@ -1,31 +1,40 @@
 #!/usr/bin/env bats
 # shellcheck disable=SC2154 # run_split sets stderr
-# What version 0.2.0 has stored and handed out keeps working: see README.md.
+# What a release has stored and handed out keeps working: see README.md.
 load ../lib/load
 load ../lib/http
+load released
 
-OLD=$REPO/tests/compat/0.2.0
-
-setup() {
-    esdb_setup
-    cp -R "$OLD/shop" "$OLD/backup" "$OLD/marks" .
-    chmod -R go-w shop backup
-    export ESDB_STORE=$PWD/shop
+# for_each_release FUNCTION: calls it in a fresh copy of the files of each release.
+for_each_release() {
+    local version
+    for version in 0.2.0 0.3.0; do
+        echo "with the files of $version:"
+        mkdir "$BATS_TEST_TMPDIR/$version"
+        cd "$BATS_TEST_TMPDIR/$version" || return 1
+        copy_released "$version" shop backup marks expected.answers
+        "$1"
+        stop_server
+    done
 }
 
 note() {
     esdb-append -q -t Noted -d "n=$2" -d text=new "$1" --event-id "new-$2"
 }
 
-# bats test_tags=quick
-@test "0.2.0: its store gives the same answers, also after a scavenge" {
+compare_answers() {
     run -0 esdb-verify -q
-    "$OLD/answers" | diff "$OLD/expected.answers" -
+    answers shop | diff expected.answers -
     esdb-scavenge -q
-    "$OLD/answers" | sed 1,3d | grep -v checkpoint | diff <(sed 1,3d "$OLD/expected.answers" | grep -v checkpoint) -
+    answers shop | sed 1,3d | grep -v checkpoint | diff <(sed 1,3d expected.answers | grep -v checkpoint) -
 }
 
-@test "0.2.0: its backup verifies, is restored, and is continued" {
+# bats test_tags=quick
+@test "each release: its store gives the same answers, also after a scavenge" {
+    for_each_release compare_answers
+}
+
+use_backup() {
     esdb-backup -q --verify backup
     esdb-backup restore -q backup restored
     esdb-diff -q restored shop
@@ -34,8 +43,11 @@ note() {
     esdb-diff -q backup shop
 }
 
-# bats test_tags=quick
-@test "0.2.0: subscriptions, links, projections and imports continue where they were" {
+@test "each release: its backup verifies, is restored, and is continued" {
+    for_each_release use_backup
+}
+
+continue_readers() {
     note order-3 5
     for name in mailer 'shared --group'; do
         # shellcheck disable=SC2086 # with its option
@@ -51,20 +63,33 @@ note() {
     assert_equal "$(esdb-read bills --count)" 1
 }
 
-@test "0.2.0: its projections and subscriptions keep their names, even once a state is blanked" {
+# bats test_tags=quick
+@test "each release: subscriptions, links, projections and imports continue where they were" {
+    for_each_release continue_readers
+}
+
+keep_names() {
     run -3 esdb-fold --name unused --sum .data.n
     run -3 esdb-tail --name total --once
     esdb-scavenge -q --erase secret-1
     run -3 esdb-sub seek total end
 }
 
-@test "0.2.0: an erasure reaches what it has derived" {
+@test "each release: its projections and subscriptions keep their names, even once a state is blanked" {
+    for_each_release keep_names
+}
+
+erase_derived() {
     esdb-scavenge -q --erase secret-1
     assert_equal "$(esdb-fold --name total --sum .data.n) $(esdb-fold --name of-link --sum .data.n)" '3 3'
     assert_equal "$(esdb-read --link large --count)" 2
 }
 
-@test "0.2.0: its cursor file, condition and plan are accepted" {
+@test "each release: an erasure reaches what it has derived" {
+    for_each_release erase_derived
+}
+
+accept_files() {
     esdb-scavenge -q --apply marks/plan
     assert_equal "$(esdb-read kept --count)" 190
     esdb-append -q --seen marks/seen -t Noted -d n=9 order-1
@@ -73,7 +98,11 @@ note() {
     assert_equal "$status $output $stderr" '0 9 '
 }
 
-@test "0.2.0: its ETag, event id, offset, producer and Idempotency-Key are accepted" {
+@test "each release: its cursor file, condition and plan are accepted" {
+    for_each_release accept_files
+}
+
+accept_http_marks() {
     start_server
     expect 200 POST /streams/order-1 -H "If-Match: $(<marks/etag)" -d '{"event_type":"Paid"}'
     expect 412 POST /streams/order-1 -H "If-Match: $(<marks/etag)" -d '{"event_type":"Paid"}'
@@ -88,7 +117,11 @@ note() {
     assert_equal "$(esdb-read cart --count)" 1
 }
 
-@test "0.2.0: its marks are refused by another history" {
+@test "each release: its ETag, event id, offset, producer and Idempotency-Key are accepted" {
+    for_each_release accept_http_marks
+}
+
+refuse_marks() {
     rm -rf shop
     run esdb-backup restore -q --to pos:231 backup shop
     for n in 1 2 3; do note order-1 "$n"; done
@@ -97,4 +130,8 @@ note() {
     run -9 esdb-append -q --seen marks/seen -t Noted --no-data order-1
     start_server
     expect 409 GET '/streams/order-1?until-end' -H 'Accept: text/event-stream' -H "Last-Event-ID: $(<marks/event-id)"
+}
+
+@test "each release: its marks are refused by another history" {
+    for_each_release refuse_marks
 }

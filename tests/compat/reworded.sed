@@ -1,4 +1,4 @@
-# Lines of --help in 0.2.0/offers.txt that have changed, because their option can do more.
+# Lines of --help in */offers.txt that have changed, because their option can do more.
 s/table (columns), cloudevents$/table (columns), csv, tsv, cloudevents/
 s/category, hour, day, month, year or a path like/category, minute, hour, day, week, month, year or a path like/
 s/into the next; one for each$/into the next/

@@ -60,18 +60,18 @@ setup() {
 }
 
 @test "today's esdb.h keeps every structure, number and function of the released ones" {
-    python3 "$REPO/tests/lib/interface.py" "$REPO/tests/compat/esdb-0.1.0.h" >released
-    python3 "$REPO/tests/lib/interface.py" "$REPO/tests/compat/0.2.0/esdb.h" >>released
+    for header in "$REPO"/tests/compat/{esdb-0.1.0.h,*/esdb.h}; do
+        python3 "$REPO/tests/lib/interface.py" "$header"
+    done >released
     python3 "$REPO/tests/lib/interface.py" "$REPO/libcore/esdb.h" >today
     [ "$(lines_of released)" -gt 500 ]
     run grep -v -x -F -f today released
     assert_output ''
 }
 
-@test "a program compiled with the released esdb.h runs with today's library" {
+@test "a program compiled with a released esdb.h runs with today's library" {
     skip_if_variant
     cat >program.c <<'END'
-#include "compat/esdb-0.1.0.h"
 #include <stdio.h>
 #include <string.h>
 #define TEXT(s) ((struct esdb_text){s, sizeof(s) - 1})
@@ -102,10 +102,13 @@ int main(void) {
     return rc != 0;
 }
 END
-    gcc -I"$REPO/tests" program.c -o program "$BUILD_DIR/libesdb.so"
-    LD_LIBRARY_PATH=$BUILD_DIR run ./program
-    assert_success
-    assert_output '{"n":1} 1'
+    for header in "$REPO"/tests/compat/{esdb-0.1.0.h,*/esdb.h}; do
+        gcc -include "$header" program.c -o program "$BUILD_DIR/libesdb.so"
+        LD_LIBRARY_PATH=$BUILD_DIR run ./program
+        assert_success
+        assert_output '{"n":1} 1'
+        rm -rf old
+    done
 }
 
 @test "an unsafe string function is a compile error" {

@@ -1,0 +1,17 @@
+# shellcheck shell=bash
+# The common beginning of make-shop and make-books. It puts the released tools in $1 on PATH, and enters the folder of their version.
+# Ids, times and salts differ on every run, so each script is run once for a release, and fails if its files exist already.
+set -eu
+bin=$(cd "${1:?usage: $0 BIN}" && pwd)
+export PATH=$bin:$PATH ESDB_CONFIG=/dev/null no_proxy='*'
+version=$("$bin/esdb" --version)
+cd "$(dirname "$0")/${version#esdb }" || exit 2
+
+# finish_store STORE ANSWERS: removes the files that only running tools need, and saves what the tools answer about the rest.
+finish_store() {
+    chmod -R u+w "$1"
+    rm -f "$1"/{head,lock,requests} "$1"/log/*.live
+    cp -R "$1" copy
+    ESDB_STORE=$PWD/copy ../answers "$1" >"$2"
+    rm -rf copy
+}
