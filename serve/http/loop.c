@@ -142,8 +142,6 @@ static void run(void) {
         if (stop_ms != 0 && sv_counts.exchanges == 0)
             return;
         sv_options.notify_alive(&timeout_ms);
-        if (sv_do_kept_job())
-            timeout_ms = 0;
         wait_for_something(timeout_ms);
     }
 }
@@ -200,8 +198,10 @@ int sv_run(const struct http_options *options, const struct http_guard *guard) {
     keep_memory_of_answers();
     sv_options.notify("STATUS=starting"); /* takes its socket out of the environment before there are threads */
     if ((status = open_loop()) == 0 && (status = sv_load_stores()) == 0 && (status = sv_start_workers()) == 0 &&
-        (status = sv_open_log()) == 0 && (status = sv_listen()) == 0)
-        status = sv_run_with_standby(run);
+        (status = sv_open_log()) == 0 && (status = sv_listen()) == 0) {
+        sv_options.notify("READY=1\nSTATUS=serving");
+        run();
+    }
     sv_stop_daemons();
     sv_remove_sockets();
     sv_stop_workers();

@@ -3,8 +3,7 @@
  * Threads. One thread, the event loop, owns all sockets, libmicrohttpd and the timers; it never touches a store. Fixed
  * pools of workers do, each with handles of its own: readers, a writer for each store, and those that hold
  * subscriptions. Whatever may take unbounded time or memory (folds, traces, jq, regular expressions) is done by the
- * tool itself, in a child process. Event loop and worker are roles: the loop's thread may leave it to act as a worker
- * (workers.c), so only steps of sv_work_on() may keep anything in thread-local variables.
+ * tool itself, in a child process.
  *
  * Steps. A request is handled in short steps and belongs to one thread at a time, so routes need no locks. The first
  * step is `begin`. Steps on the event loop must not block. A step may name one successor:

@@ -6,8 +6,7 @@
  *   workers.c     threads, their jobs, the shared sync             routes.c     finds the route
  *   waiting.c     timers, and waiting for events                   answer.c     headers, problems
  *   lists.c       JSON lines as an array                           closing.c    resets, and lingering after a close
- *   access_log.c, log_file.c, stamp.c   who did what: see audit.h  standby.c    covers for the event loop
- *   handles.c     the open stores of a worker
+ *   access_log.c, log_file.c, stamp.c   who did what: see audit.h  handles.c    the open stores of a worker
  *   request_head.c, response_head.c   what HTTP, its limits and proxies demand of every route
  *
  * Unless noted otherwise, everything here is for the event loop only. */
@@ -293,13 +292,6 @@ void sv_watch_lingering(int fd); /* or sv_drain_lingering() */
 void sv_unwatch(int fd);
 void sv_wake_loop(void); /* for all threads */
 
-/* ---- standby.c ---- */
-
-/* Has two threads call `run`, one at a time, until it has returned in both. Returns an exit status. */
-int sv_run_with_standby(void (*run)(void));
-void sv_leave_loop(void); /* from here on, the caller is not the event loop */
-void sv_enter_loop(void); /* waits until it is again; anything may have happened there */
-
 /* ---- handles.c: on a worker ---- */
 
 /* Sets x->handle and r->db, from the worker's own handles or a new one. False: the answer is a problem. */
@@ -313,7 +305,6 @@ void sv_guard_appends(struct http_exchange *x);
 
 /* ---- workers.c ---- */
 
-bool sv_do_kept_job(void); /* before each wait; returns whether sv_submit() had kept one */
 struct http_pool *sv_start_pool(unsigned threads, unsigned jobs_at_once); /* NULL after a message */
 void sv_stop_pool(struct http_pool *p);
 int sv_start_workers(void);

@@ -1,10 +1,7 @@
 /* workers.c: the threads that use stores. See request.h.
  *
  * A pool has a queue that any of its workers may take from, and each worker has one for requests that need this very
- * worker. A writer takes all that is queued at once, appends each batch without waiting, and syncs once.
- *
- * A client that has the server to itself would spend a tenth of its time on waking a worker and then the event loop. So the
- * loop's thread keeps its jobs, and does them in the place of an idle worker, while standby.c covers for it. */
+ * worker. A writer takes all that is queued at once, appends each batch without waiting, and syncs once. */
 #include <assert.h>
 #include <errno.h>
 #include <pthread.h>
@@ -16,9 +13,8 @@
 #include "serve/http/audit.h"
 #include "serve/http/server.h"
 
-#define READERS 8   /* more than processors, since they also wait for the disk, for jq and for a cluster's leader */
-#define HOLDERS 4   /* of subscriptions */
-#define LONE_JOBS 8 /* in a row from one connection: it has the server to itself */
+#define READERS 8 /* more than processors, since they also wait for the disk, for jq and for a cluster's leader */
+#define HOLDERS 4 /* of subscriptions */
 #define TASK_MS 250
 #define IMPORT_EVENTS 64 /* the library defers indexing from this size of a frame on */
 
@@ -32,7 +28,6 @@ struct http_worker {
     pthread_cond_t work;
     struct queue own;
     bool is_idle;
-    bool is_borrowed; /* for a kept job: its own thread must wait */
     struct http_handle *handles[HTTP_STORES_MAX];
     bool (*task)(bool is_last);
     uint64_t task_ms;
@@ -53,10 +48,6 @@ static _Thread_local struct http_worker *self;
 
 static pthread_mutex_t returned_mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct queue returned;
-
-/* These belong to the event loop. */
-static struct http_exchange *kept;
-static struct http_worker *borrowed;
 
 static void push(struct queue *q, struct http_exchange *x) {
     x->queued = NULL;
@@ -270,8 +261,8 @@ static int take(struct http_worker *w, struct queue *jobs) {
     int count = 0, rc = 0;
 
     pthread_mutex_lock(&p->mutex);
-    while (w->is_borrowed || (!w->own.first && !p->shared.first && !p->is_closing && rc == 0)) {
-        w->is_idle = !w->is_borrowed;
+    while (!w->own.first && !p->shared.first && !p->is_closing && rc == 0) {
+        w->is_idle = true;
         rc = es_thread_wait(&w->work, &p->mutex, w->task ? w->task_ms : es_monotonic_ms() + ES_RELEASE_MS);
         if (p->called == w)
             p->called = NULL;
@@ -338,58 +329,6 @@ void sv_work_on(struct http_request *r, const char *name, http_step *then) {
     sv_exchange(r)->next.worker = &holders->workers[sv_hash(HTTP_HASH_START, name, strlen(name)) % HOLDERS];
 }
 
-/* Counts the job. Long bodies and answers are left to workers, so that the event loop transfers them meanwhile. */
-static bool is_worth_keeping(const struct http_exchange *x) {
-    static uintptr_t last_peer;
-    static uint64_t in_a_row;
-
-    in_a_row = (uintptr_t)x->peer == last_peer ? in_a_row + 1 : 0;
-    last_peer = (uintptr_t)x->peer;
-    return in_a_row >= LONE_JOBS && sv_counts.exchanges == sv_counts.waiting + 1 && x->body_size <= HTTP_PART_SIZE &&
-           !x->streams && !sv_is_stopping;
-}
-
-static bool keep(struct http_exchange *x, struct http_worker *w) {
-    assert(!kept);
-    pthread_mutex_lock(&w->pool->mutex);
-    if (w->is_idle) {
-        assert(!w->task);
-        w->is_idle = false;
-        w->is_borrowed = true;
-        borrowed = w;
-        kept = x;
-    }
-    pthread_mutex_unlock(&w->pool->mutex);
-    return kept != NULL;
-}
-
-static void end_borrowing(struct http_worker *w) {
-    pthread_mutex_lock(&w->pool->mutex);
-    w->is_borrowed = false;
-    w->is_idle = !w->own.first && !w->pool->shared.first;
-    if (!w->is_idle)
-        pthread_cond_signal(&w->work);
-    pthread_mutex_unlock(&w->pool->mutex);
-}
-
-bool sv_do_kept_job(void) {
-    struct queue jobs = {0};
-
-    if (!kept)
-        return false;
-    push(&jobs, kept);
-    kept = NULL;
-    self = borrowed;
-    sv_leave_loop();
-    do_jobs(&jobs, 1);
-    tend_handles();
-    end_borrowing(self);
-    self = NULL;
-    give_back(&jobs);
-    sv_enter_loop();
-    return true;
-}
-
 void sv_submit(struct http_exchange *x) {
     struct http_worker *w = x->pinned ? x->pinned->worker : x->next.worker;
     struct http_pool *p = w ? w->pool : readers;
@@ -400,8 +339,6 @@ void sv_submit(struct http_exchange *x) {
         p = sv_writers_of(sv_served(x));
         x->due_ms = es_monotonic_ms() + (uint64_t)x->next.timeout_ms;
     }
-    if (is_worth_keeping(x) && !w && keep(x, &p->workers[0]))
-        return;
     pthread_mutex_lock(&p->mutex);
     push(w ? &w->own : &p->shared, x);
     if (!w)
