@@ -4,7 +4,6 @@
  * for each piece of the body, and at its end; an answer can only be queued in the first or the last of these calls.
  * Whenever there is nothing to give it, the connection is suspended. */
 #include <assert.h>
-#include <dlfcn.h>
 #include <inttypes.h>
 #include <microhttpd.h>
 #include <netinet/in.h>
@@ -22,6 +21,7 @@
 #define DRAIN_MAX (1u << 20)    /* a refused body up to this size is read, to keep the connection */
 #define DISCARD_MS 5000         /* how long the rest of a body is read after a failure */
 #define FLUSH_MS 5000           /* how long a reset waits for a client to take the problem document */
+#define REFUSAL_MS 1000         /* how long libmicrohttpd gets to send a refusal of its own */
 #define BLOCK_SIZE (16u << 10)  /* of a long answer in HTTP/1.0 */
 #define HEAD_ONLY (1 << 4)      /* MHD_RF_HEAD_ONLY_RESPONSE, which the library may have though its header has not */
 
@@ -64,7 +64,8 @@ static bool delays_reset(struct http_exchange *x) {
     return es_monotonic_ms() - x->flushing_ms < FLUSH_MS;
 }
 
-/* The room for a chunk is most of a connection's memory, and an idle follower needs only its beginning. */
+/* The buffer that on_send() may fill is large, and an idle follower needs only its beginning. Giving back the whole pages
+ * inside it has the same effect for libmicrohttpd as filling them with zeros. */
 static void give_back_pages(char *room, size_t size) {
     size_t page = (size_t)getpagesize(), before = -(uintptr_t)room % page;
 
@@ -77,6 +78,8 @@ static ssize_t on_send(void *context, uint64_t offset, char *out, size_t room) {
     size_t len = x->is_gone ? 0 : sv_send(x, out, room);
 
     (void)offset;
+    if (len > BLOCK_SIZE) /* there are pages to give back again */
+        x->has_idled = false;
     if (len > 0)
         return (ssize_t)len;
     if (x->is_gone)
@@ -154,7 +157,6 @@ void sv_respond(struct http_exchange *x) {
     if (r->status == 0)
         r->status = !x->streams && r->out.len == 0 && !r->type ? 204 : 200;
     x->sent_status = r->status;
-    x->response_head_size = sv_response_head_size(x);
     x->response = new_response(x);
     if (x->response)
         add_headers(x);
@@ -170,28 +172,15 @@ static enum MHD_Result print_header(void *text, enum MHD_ValueKind kind, const c
     return MHD_YES;
 }
 
-/* False: the socket does not take it all at once. GnuTLS is there whenever libmicrohttpd has a session of it. */
-static bool send_bytes(const struct http_exchange *x, struct esdb_text rest) {
-    ssize_t (*send_record)(void *session, const void *bytes, size_t len), len;
-
-    if (!x->peer->is_tls)
-        return send(x->peer->fd, rest.at, rest.len, MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)rest.len;
-    void *session = MHD_get_connection_info(x->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION)->tls_session;
-
-    *(void **)&send_record = dlsym(RTLD_DEFAULT, "gnutls_record_send");
-    while (send_record && rest.len > 0 && (len = send_record(session, rest.at, rest.len)) > 0)
-        rest = (struct esdb_text){rest.at + len, rest.len - (size_t)len};
-    return rest.len == 0;
-}
-
-/* Where libmicrohttpd would close the connection without a word, this writes the answer first. */
+/* Ends a connection whose refused body does not end. libmicrohttpd takes no answer in the middle of a body, so the problem
+ * document is written to the socket. With TLS, only the library can write, and the client gets no answer. */
 static enum MHD_Result answer_and_close(struct http_exchange *x) {
     struct es_buffer text = {0};
     time_t now = time(NULL);
     char date[32];
     struct tm tm;
 
-    if (x->streams)
+    if (x->streams || x->peer->is_tls)
         return MHD_NO;
     if (strftime(date, sizeof date, "%a, %d %b %Y %H:%M:%S GMT", gmtime_r(&now, &tm)) > 0)
         MHD_add_response_header(x->response, "Date", date);
@@ -202,22 +191,13 @@ static enum MHD_Result answer_and_close(struct http_exchange *x) {
         es_buffer_printf(&text, "Content-Length: %zu\r\n", x->r.out.len);
     es_buffer_add_string(&text, "\r\n");
     es_buffer_add(&text, x->r.out.at, sv_has_body(x) ? x->r.out.len : 0);
-    x->is_sent_directly = !text.failed && send_bytes(x, es_buffer_text(&text));
+    if (!text.failed)
+        x->is_sent_directly = send(x->peer->fd, text.at, text.len, MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)text.len;
     es_buffer_release(&text);
     return MHD_NO;
 }
 
-/* libmicrohttpd makes the head of the answer in what the request has left of the connection's memory. For a read, sv_fit_head()
- * has seen to that, unless the next requests were sent ahead; and a read can be repeated. */
-static bool may_lack_room(const struct http_exchange *x) {
-    if (x->head_size > HTTP_HEAD_MAX)
-        return true;
-    return x->response_head_size > x->certain_room && !x->streams && strcmp(x->method, "GET") != 0;
-}
-
 static enum MHD_Result queue_response(struct http_exchange *x) {
-    if (may_lack_room(x))
-        return answer_and_close(x);
     if (x->is_http_1_0 && x->streams && sv_has_body(x))
         sv_reset_on_close(x->peer, true);
     enum MHD_Result result = MHD_queue_response(x->connection, x->sent_status, x->response);
@@ -240,15 +220,9 @@ static const struct sockaddr *client_of(struct MHD_Connection *connection) {
 /* The only place where the target is still as the client sent it. */
 static void *on_target(void *context, const char *target, struct MHD_Connection *connection) {
     struct http_exchange *x = sv_new(target ? target : "");
-    char *query = target ? strchr(target, '?') : NULL;
 
     (void)context;
     x->connection = connection;
-    sv_hide_cookies(x, target);
-    /* libmicrohttpd goes on to parse the query in this buffer. It takes a list entry for each parameter out of
-     * the connection's memory, and does not answer when that runs out. The exchange has its own copy, so it is left nothing to parse. */
-    if (query)
-        query[1] = '\0';
     x->peer = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
     x->peer->exchange = x;
     if (sv_options.access_log)
@@ -281,7 +255,7 @@ static enum MHD_Result after_headers(struct http_exchange *x) {
     if (x->state != HTTP_READING && x->body_size > 0) {
         if (!x->response)
             return suspend(x);
-        if (x->body_size > DRAIN_MAX || sv_header(&x->r, "Expect") || x->head_size > HTTP_HEAD_MAX)
+        if (x->body_size > DRAIN_MAX || sv_header(&x->r, "Expect"))
             return queue_response(x);
     }
     x->is_past_headers = true;
@@ -313,8 +287,6 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
         return after_headers(x);
     if (*len > 0)
         return on_piece(x, bytes, len);
-    if (!x->is_received && x->body_size == UINT64_MAX)
-        sv_measure_head(x); /* with the trailers */
     if (!x->is_received)
         sv_receive(x, NULL, 0);
     return x->response ? queue_response(x) : suspend(x);
@@ -379,10 +351,21 @@ static void on_connection(void *is_tls, struct MHD_Connection *connection, void 
     }
 }
 
+/* When libmicrohttpd 0.9.75 has no memory for the parameters of a URL, it queues a refusal but never sends it. */
+static bool is_refusal_stuck(const struct http_peer *peer, uint64_t now_ms) {
+    const struct http_exchange *x = peer->exchange;
+
+    if (!x || x->state != HTTP_NEW || now_ms < x->began_ms + REFUSAL_MS)
+        return false;
+    return MHD_get_connection_info(x->connection, MHD_CONNECTION_INFO_HTTP_STATUS) != NULL;
+}
+
 /* The time-out of libmicrohttpd restarts with every byte, so it does not stop a client that sends its headers slowly. */
 void sv_close_idle(uint64_t now_ms) {
     for (struct http_peer *peer = LIST_FIRST(&peers); peer; peer = LIST_NEXT(peer, link)) {
-        if (peer->idle_ms != 0 && now_ms > peer->idle_ms + sv_options.timeout_ms)
+        bool is_late = peer->idle_ms != 0 && now_ms > peer->idle_ms + sv_options.timeout_ms;
+
+        if (is_late || is_refusal_stuck(peer, now_ms))
             shutdown(peer->fd, SHUT_RDWR);
         else if (peer->resets && peer->exchange && peer->exchange->flushing_ms != 0)
             sv_resume(peer->exchange);
@@ -401,7 +384,7 @@ struct MHD_Daemon *sv_new_daemon(int fd, const char *cert, const char *key) {
                             on_request, NULL, MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_URI_LOG_CALLBACK, on_target,
                             NULL, MHD_OPTION_NOTIFY_COMPLETED, on_completed, NULL, MHD_OPTION_NOTIFY_CONNECTION,
                             on_connection, cert, MHD_OPTION_CONNECTION_LIMIT, sv_options.connections_max,
-                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HTTP_POOL_SIZE, MHD_OPTION_CONNECTION_TIMEOUT,
-                            (sv_options.timeout_ms + 999) / 1000, MHD_OPTION_ARRAY, cert ? tls : tls + 3,
-                            MHD_OPTION_END);
+                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HTTP_CONNECTION_MEMORY,
+                            MHD_OPTION_CONNECTION_TIMEOUT, (sv_options.timeout_ms + 999) / 1000, MHD_OPTION_ARRAY,
+                            cert ? tls : tls + 3, MHD_OPTION_END);
 }

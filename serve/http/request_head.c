@@ -1,51 +1,59 @@
 /* request_head.c: takes the head of a request over from libmicrohttpd, and checks it against RFC 9112 and the limits. The versions
  * of the library differ in what they check themselves. See server.h. */
+#include <assert.h>
 #include <microhttpd.h>
 #include <strings.h>
 
 #include "serve/http/server.h"
 
-/* How libmicrohttpd uses the memory of a connection, besides for the text of the head. */
-#define ENTRY_SIZE 64                        /* for each header and trailer */
-#define FIRST_READ (HTTP_POOL_SIZE * 9 / 16) /* it reads this much at once, whatever the size of the head */
-#define READ_AHEAD 1536                      /* and this much beyond a larger one */
+/* Each header and trailer counts this much besides its text, so that the limit on their size also limits their number. */
+#define FIELD_SURCHARGE 64
+#define HEADERS_MAX (HTTP_HEAD_MAX / FIELD_SURCHARGE)
 
-/* ---- cookies ---- */
+/* ---- the limits ---- */
 
-static const char no_cookies[] = "Cookie"; /* known by its address */
-
-/* The library splits a copy of the first Cookie header, for which a large one leaves no room; so an empty one comes first. Since
- * 1.0, it reuses its buffer from the end of the last header's value. In case no other follows, this one is therefore the end of the
- * request line: after the target, a NUL and the version. */
-void sv_hide_cookies(struct http_exchange *x, const char *target) {
-    const char *empty = MHD_get_version()[0] == '0' ? "" : strchr(strchr(target, '\0') + 1, '\0');
-
-    MHD_set_connection_value(x->connection, MHD_HEADER_KIND, no_cookies, empty);
+static size_t count_values(const struct http_exchange *x, enum MHD_ValueKind kind) {
+    return (size_t)MHD_get_connection_values(x->connection, kind, NULL, NULL);
 }
 
-/* ---- the size ---- */
+static size_t measure_head(const struct http_exchange *x) {
+    size_t text = MHD_get_connection_info(x->connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
 
-static enum MHD_Result count_entry(void *context, enum MHD_ValueKind kind, const char *name, const char *value) {
+    return text + FIELD_SURCHARGE * count_values(x, MHD_HEADER_KIND);
+}
+
+static bool check_limits(struct http_exchange *x) {
+    struct http_request *r = &x->r;
+    size_t pairs = count_values(x, MHD_GET_ARGUMENT_KIND) + count_values(x, MHD_COOKIE_KIND);
+
+    if (strlen(x->raw_target) > HTTP_TARGET_MAX)
+        return sv_problem(r, 414, ES_EXIT_USAGE, "the URL is longer than %u bytes", HTTP_TARGET_MAX);
+    if (x->head_size > HTTP_HEAD_MAX)
+        return sv_problem(r, 431, ES_EXIT_USAGE, "the URL and the headers take %zu bytes; the limit is %u",
+                          x->head_size, HTTP_HEAD_MAX);
+    if (pairs > HTTP_PAIRS_MAX)
+        return sv_problem(r, 431, ES_EXIT_USAGE, "the request has %zu parameters and cookies; the limit is %d", pairs,
+                          HTTP_PAIRS_MAX);
+    return true;
+}
+
+static enum MHD_Result add_trailer_size(void *context, enum MHD_ValueKind kind, const char *name, const char *value) {
     size_t *size = context;
 
-    if (name != no_cookies)
-        *size += ENTRY_SIZE;
-    if (value && kind == MHD_FOOTER_KIND)
-        *size += strlen(name) + strlen(value) + 4;
+    (void)kind;
+    *size += FIELD_SURCHARGE + strlen(name) + strlen(": \r\n") + (value ? strlen(value) : 0);
     return MHD_YES;
 }
 
-static size_t room_after(size_t used) {
-    return used < HTTP_CONNECTION_MEMORY ? HTTP_CONNECTION_MEMORY - used : 0;
-}
+bool sv_check_trailers(struct http_exchange *x) {
+    size_t size = x->head_size;
 
-size_t sv_measure_head(struct http_exchange *x) {
-    size_t text = MHD_get_connection_info(x->connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
-    size_t entries = 0;
-
-    MHD_get_connection_values(x->connection, MHD_HEADER_KIND | MHD_FOOTER_KIND, count_entry, &entries);
-    x->certain_room = room_after(entries + (text + READ_AHEAD > FIRST_READ ? text + READ_AHEAD : FIRST_READ));
-    return text + entries;
+    assert(x->connection && x->is_received);
+    MHD_get_connection_values(x->connection, MHD_FOOTER_KIND, add_trailer_size, &size);
+    if (size <= HTTP_HEAD_MAX)
+        return true;
+    return sv_problem(&x->r, 431, ES_EXIT_USAGE,
+                      "the URL, the headers and the trailers take %zu bytes; the limit is %u", size, HTTP_HEAD_MAX);
 }
 
 /* ---- headers ---- */
@@ -80,21 +88,22 @@ static bool consists_of(const char *text, const char *punctuation) {
 
 struct copy {
     struct http_exchange *x;
+    size_t count;
     bool is_malformed;
 };
 
+/* Stops at a number of headers that check_limits() refuses, because each one is compared with all before it. */
 static enum MHD_Result copy_header(void *context, enum MHD_ValueKind kind, const char *name, const char *value) {
     struct esdb_text text = fmt_text(value ? value : "");
     struct copy *copy = context;
 
     (void)kind;
-    if (name == no_cookies)
-        return MHD_YES;
     while (text.len > 0 && (text.at[text.len - 1] == ' ' || text.at[text.len - 1] == '\t'))
         text.len--;
     copy->is_malformed |= *name == '\0' || !consists_of(name, "-!#$%&'*+.^_`|~") || strchr(text.at, '\r');
     add_header(copy->x, name, text);
-    return MHD_YES;
+    copy->count++;
+    return copy->count < HEADERS_MAX ? MHD_YES : MHD_NO;
 }
 
 static bool take_body_size(struct http_exchange *x) {
@@ -106,10 +115,15 @@ static bool take_body_size(struct http_exchange *x) {
     return !length || (es_digits_parse(fmt_text(length), &x->body_size) && x->body_size != UINT64_MAX);
 }
 
-/* A proxy might see the end of this request elsewhere than the server does (RFC 9112, section 6.3), so it is the last. */
-static bool refuse_framing(struct http_exchange *x, const char *why) {
+/* The answer will be sent without reading the body, and the connection closed after it. */
+static void make_last_request(struct http_exchange *x) {
     x->body_size = UINT64_MAX;
     sv_set_header(&x->r, "Connection", "close");
+}
+
+/* A proxy might see the end of this request elsewhere than the server does (RFC 9112, section 6.3), so it is the last. */
+static bool refuse_framing(struct http_exchange *x, const char *why) {
+    make_last_request(x);
     return sv_invalid(&x->r, "%s", why);
 }
 
@@ -157,21 +171,18 @@ static const char *static_method(const char *method) {
 
 bool sv_take_head(struct http_exchange *x, const char *method, const char *version) {
     struct http_request *r = &x->r;
-    struct copy copy = {x, false};
+    struct copy copy = {.x = x};
 
     x->method = static_method(method);
     r->is_head = strcmp(method, "HEAD") == 0;
     x->is_http_1_0 = strcmp(version, MHD_HTTP_VERSION_1_0) == 0;
-    x->head_size = sv_measure_head(x);
+    x->head_size = measure_head(x);
     MHD_get_connection_values(x->connection, MHD_HEADER_KIND, copy_header, &copy);
     if (!take_body_size(x))
         return refuse_framing(x, "a body needs either one Content-Length, or Transfer-Encoding: chunked in HTTP/1.1");
     if (copy.is_malformed)
         return refuse_framing(x, "a header is malformed; its name must be one word, directly before the colon");
-    if (strlen(x->raw_target) > HTTP_TARGET_MAX)
-        return sv_problem(r, 414, ES_EXIT_USAGE, "the URL is longer than %u bytes", HTTP_TARGET_MAX);
-    if (x->head_size > HTTP_HEAD_MAX)
-        return sv_problem(r, 431, ES_EXIT_USAGE, "the URL and the headers take %zu bytes; the limit is %u",
-                          x->head_size, HTTP_HEAD_MAX);
-    return sv_check_buffer(r, &x->request_headers) && check_host(x);
+    if (x->head_size > HTTP_HEAD_MAX) /* not all of its headers may have been checked */
+        make_last_request(x);
+    return check_limits(x) && sv_check_buffer(r, &x->request_headers) && check_host(x);
 }

@@ -29,7 +29,7 @@ void sv_remove_header(struct es_buffer *headers, const char *name) {
     headers->len = kept;
 }
 
-size_t sv_response_head_size(const struct http_exchange *x) {
+static size_t response_head_size(const struct http_exchange *x) {
     return OWN_HEADERS + x->response_headers.len + (x->r.type ? strlen(x->r.type) : 0);
 }
 
@@ -47,8 +47,8 @@ static void discard_output(struct http_request *r) {
 /* Warnings do not count, since they can be cut. */
 static void check_size(struct http_exchange *x) {
     const struct es_buffer *headers = &x->response_headers;
-    size_t max = x->is_http_1_0 ? PROXY_HEAD_MAX : HTTP_CONNECTION_MEMORY - x->head_size;
-    size_t size = sv_response_head_size(x) + WARNING_MIN, longest = 0;
+    size_t max = x->is_http_1_0 ? PROXY_HEAD_MAX : HTTP_HEADS_MAX - x->head_size;
+    size_t size = response_head_size(x) + WARNING_MIN, longest = 0;
     char culprit[HTTP_WORD_ROOM];
 
     if (size <= max || x->head_size > HTTP_HEAD_MAX)
@@ -114,7 +114,7 @@ static void join_warnings(struct http_exchange *x) {
         es_buffer_add(headers, HTTP_WARNINGS, sizeof HTTP_WARNINGS);
         es_put_text(headers, NULL, es_buffer_text(&lines));
         es_buffer_add(headers, "", 1);
-        if (headers->len - before <= WARNING_MIN || sv_response_head_size(x) <= PROXY_HEAD_MAX)
+        if (headers->len - before <= WARNING_MIN || response_head_size(x) <= PROXY_HEAD_MAX)
             break;
         lines.len = lines.len * 3 / 4;
         while (lines.len > 1 && (lines.at[lines.len] & 0xc0) == 0x80) /* inside a character */

@@ -22,10 +22,15 @@
 
 #define HTTP_STORES_MAX 1024
 
-/* libmicrohttpd keeps the heads of a request and of its answer in one piece of memory, and later each chunk. */
-#define HTTP_HEAD_MAX (16u << 10) /* of a request, with 8 KiB of token */
-#define HTTP_CONNECTION_MEMORY (HTTP_HEAD_MAX + (4u << 10))
-#define HTTP_POOL_SIZE (HTTP_CONNECTION_MEMORY + 256) /* with room for sv_hide_cookies() */
+#define HTTP_HEAD_MAX (16u << 10)                   /* of a request, with 8 KiB of token */
+#define HTTP_HEADS_MAX (HTTP_HEAD_MAX + (4u << 10)) /* of a request and its answer together */
+#define HTTP_PAIRS_MAX 1400                         /* parameters and cookies; a URL full of "&tag=a" has fewer */
+
+/* libmicrohttpd has a fixed amount of memory for each connection, in which it parses the request and makes the head of the answer.
+ * If that runs out, it refuses the request or closes the connection, which must not happen after a change has been made. So it gets
+ * more than a request within the limits above needs, and the server refuses all others before they have any effect.
+ * tests/http/protocol.bats sends a request that reaches all limits at once. */
+#define HTTP_CONNECTION_MEMORY (128u << 10)
 
 #define HTTP_WARNINGS "Esdb-Message"
 
@@ -158,8 +163,6 @@ struct http_exchange {
     unsigned sent_status;
     bool is_suspended, is_past_headers, is_received, is_gone, is_watched, is_releasing, may_be_slow, has_idled;
     bool has_appended, is_sent_directly; /* the second: the whole answer, past libmicrohttpd */
-    size_t certain_room;                 /* for the head of the answer, even if libmicrohttpd has read ahead */
-    size_t response_head_size;           /* at most */
     uint64_t flushing_ms;                /* since when a reset has been put off; 0: it is not */
     struct es_buffer incoming, sending;
     struct {
@@ -244,14 +247,10 @@ void sv_allow_slow_client(struct http_exchange *x, bool must_answer);
 
 /* Sets method, headers and the size of the body. False: the answer is a problem. */
 bool sv_take_head(struct http_exchange *x, const char *method, const char *version);
-size_t sv_measure_head(struct http_exchange *x); /* also sets certain_room */
-
-/* Before the headers arrive: keeps libmicrohttpd from parsing cookies. `target` is its own, and still unchanged. */
-void sv_hide_cookies(struct http_exchange *x, const char *target);
+bool sv_check_trailers(struct http_exchange *x); /* once the body has ended. False: the answer is a problem */
 
 /* After each step until the answer has begun. It may replace the answer by a problem, but never that of a change. */
 void sv_fit_head(struct http_exchange *x);
-size_t sv_response_head_size(const struct http_exchange *x);
 bool sv_has_body(const struct http_exchange *x); /* the answer */
 void sv_remove_header(struct es_buffer *headers, const char *name);
 

@@ -237,7 +237,7 @@ static void deliver_body(struct http_exchange *x) {
     x->next.kind = HTTP_DONE;
     if (x->expires_ms && es_monotonic_ms() >= x->expires_ms)
         sv_problem(&x->r, 401, ES_EXIT_DENIED, "the token has expired");
-    else if (sv_check_buffer(&x->r, &x->r.body))
+    else if (sv_check_buffer(&x->r, &x->r.body) && (!x->is_received || sv_check_trailers(x)))
         x->next.step(&x->r);
     sv_proceed(x);
 }

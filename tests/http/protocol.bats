@@ -23,7 +23,7 @@ try() {
 }
 
 # bats test_tags=connection
-@test "an append with headers of any size is answered, and only stored if the answer says so" {
+@test "an append with headers near or over the limit is answered, and only stored if the answer says so" {
     start_server
     try limits 48
     stop_server
@@ -32,6 +32,25 @@ try() {
     start_server --tls-cert cert.pem --tls-key key.pem
     expect 431 GET /health -k -H "X: $(printf %020100d 0)"
     assert_output --partial 'the limit is 16384'
+}
+
+# bats test_tags=connection
+@test "a request that reaches all limits at once is answered" {
+    start_server
+    try all-limits
+}
+
+# bats test_tags=connection
+@test "a request far beyond the limits is refused or cut off, and stores nothing" {
+    start_server --timeout 1h --access-log access.log
+    try far-beyond
+    stop_server
+}
+
+# bats test_tags=connection
+@test "a client whose refused body never ends is told why" {
+    start_server
+    try endless-body
 }
 
 # bats test_tags=connection

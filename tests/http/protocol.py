@@ -1,6 +1,7 @@
 """protocol.py CASE URL [ARGUMENT...]: the cases of protocol.bats, which need the bytes of a connection."""
 import json
 import os
+import select
 import signal
 import socket
 import ssl
@@ -9,6 +10,7 @@ import sys
 
 CASE, URL, *ARGUMENTS = sys.argv[1:]
 EVENT = '{"event_type":"A"}'
+CONNECTION_MEMORY = 128 << 10
 
 
 class Connection:
@@ -78,7 +80,7 @@ def heads():
 
 
 def limits(step):
-    """From well within the limit to beyond the memory of a connection."""
+    """From well within the limit to well beyond it."""
     answered = 0
     for size in range(15900, 21000, int(step)):
         status = ask("POST /streams/s", "X: " + "x" * size, body=EVENT)
@@ -91,14 +93,72 @@ def limits(step):
             answered += status == 200
     for size in range(19000, 20500, int(step)):
         trailer = f"{len(EVENT):x}\r\n{EVENT}\r\n0\r\nX: {'x' * size}\r\n\r\n"
-        answered += ask("POST /streams/s", "Transfer-Encoding: chunked", body=trailer) == 200
+        assert ask("POST /streams/s", "Transfer-Encoding: chunked", body=trailer) == 431
     for size in (8193, 17000, 20300, 100000):
-        assert ask("POST /streams/s?" + "x" * size, body=EVENT) in ((414,) if size != 20300 else (414, 431))
+        assert ask("POST /streams/s?" + "x" * size, body=EVENT) == 414
     assert count("s") == answered
 
 
+def all_limits():
+    """The largest head, with the most parameters and cookies, leaves room for the largest head of an answer."""
+    maps = "".join(f"&map=metadata.k{i}=.%22{'%01' * 235}%22" for i in range(4))
+    line = f"POST /streams/s?type=A{maps}"
+    cookies = "Cookie: " + "c=y; " * 1394 + "last=" + "y" * 6100
+    c = Connection()
+    assert c.ask(line, cookies, body='{"n":1}') == 200, c.json()
+    assert len(c.head) > 3000
+    assert ask(line, cookies + "y" * 200, body='{"n":1}') == 431
+    c = Connection()
+    assert c.ask(line, cookies + "; c=y", body='{"n":1}') == 431 and "1401 parameters" in c.json()["detail"]
+    chunks = f"{len(EVENT):x}\r\n{EVENT}\r\n0\r\nX: {'x' * 16000}\r\n\r\n"
+    assert ask("POST /streams/s", "Transfer-Encoding: chunked", body=chunks) == 200
+    assert count("s") == 2
+
+
+def expect_refusals(requests):
+    """Each request gets a status of 4xx or none, and its connection ends."""
+    connections = []
+    for request in requests:
+        connections.append(Connection())
+        connections[-1].socket.sendall(request.encode())
+    for c, request in zip(connections, requests):
+        answer, _ = c.rest()
+        assert answer == b"" or answer.startswith(b"HTTP/1.1 4"), (request[:60], len(request), answer)
+        assert b"HTTP/1.1 2" not in answer, (request[:60], len(request), answer)
+    assert ask("GET /health") == 200
+
+
+def far_beyond():
+    """Around the sizes at which libmicrohttpd runs out of memory. Each body is a request, which must not be taken for one."""
+    inner = f"POST /streams/s HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(EVENT)}\r\n\r\n{EVENT}"
+
+    def post(query="", headers="", trailers=None):
+        head = f"POST /streams/s?raw&type=A{query} HTTP/1.1\r\nHost: localhost\r\n{headers}"
+        if trailers:
+            return f"{head}Transfer-Encoding: chunked\r\n\r\n1\r\nx\r\n0\r\n{trailers}\r\n"
+        return f"{head}Content-Length: {len(inner)}\r\n\r\n{inner}"
+
+    texts = ["x" * size for size in range(CONNECTION_MEMORY - 1500, CONNECTION_MEMORY + 100, 40)]
+    expect_refusals([post(query=f"&x={text}") for text in texts])
+    expect_refusals([post(headers=f"X: {text}\r\n") for text in texts])
+    expect_refusals([post(headers=f"Cookie: c={text[::2]}\r\n") for text in texts])
+    expect_refusals([post(headers="Connection: close\r\n", trailers=f"X: {text}\r\n") for text in texts])
+    expect_refusals([post(headers="X: y\r\n" * many) for many in (300, *range(1850, 1880), 9000)])
+    expect_refusals([post(headers="Cookie: " + "c=12345678; " * many + "c=y\r\n") for many in (*range(1470, 1500), 9000)])
+    expect_refusals([post(query="&x=123456789" * many) for many in (*range(1700, 1730), 9000)])
+    assert count("s") == 0
+
+
+def endless_body():
+    c = Connection()
+    c.socket.sendall(b"POST /streams/s?batch=1 HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n")
+    while not select.select([c.socket], [], [], 0.1)[0]:
+        c.socket.sendall(b"4\r\nbad\n\r\n")
+    answer, _ = c.rest()
+    assert answer.startswith(b"HTTP/1.1 400") and b'"exit_status":8' in answer, answer
+
+
 def no_headers():
-    """At some of these sizes, libmicrohttpd 1.0 moves its buffer to the end of the last header."""
     assert ask("GET /health", version="1.0", host=None) == 200
     for size in range(8200, 19000, 300):
         assert ask("GET /health?" + "x" * size, version="1.0", host=None) == 414, size
@@ -176,4 +236,5 @@ def syntax():
 
 
 {"heads": heads, "limits": limits, "refused-bodies": refused_bodies, "cuts": cuts, "unix": unix,
+ "all-limits": all_limits, "far-beyond": far_beyond, "endless-body": endless_body,
  "no-headers": no_headers, "large-heads": large_heads, "long-warnings": long_warnings, "syntax": syntax}[CASE](*ARGUMENTS)

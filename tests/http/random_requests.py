@@ -91,15 +91,8 @@ class Generator:
             Request("POST", "/nothing", (404,), {}, body),
             Request("PATCH", path, (405,), {}, body),
             Request("POST", path + "?type=" + "t" * 8200, (414,), {}, body),
-            Request("POST", path, (431,), {"X-Padding": "p" * self.oversize()}, body),
+            Request("POST", path, (431,), {"X-Padding": "p" * self.rng.randrange(16400, 24000)}, body),
         ])
-
-    def oversize(self):
-        """Version 0.9.75 garbles its own 431 for a head that all but fills a connection's memory; see esdb-httpd(8)."""
-        while True:
-            size = self.rng.randrange(16400, 24000)
-            if not (CLOSES_WITHOUT_LENGTH and 19000 < size < 20400):
-                return size
 
     def read(self):
         _, path, ids = self.stream()

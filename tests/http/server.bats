@@ -180,7 +180,7 @@ A='{"event_type":"A"}'
 
 @test "a request with more parameters than libmicrohttpd can hold does not keep the server from ending" {
     start_server
-    curl -gs -m 1 -o /dev/null "$URL/events?limit=1$(printf '&stream=a%d*' $(seq 250))" || true
+    curl -gs -m 1 -o /dev/null "$URL/events?limit=1$(printf '&a=%.0s' $(seq 3000))" || true
     expect 200 GET /health
     stop_server
 }
@@ -226,7 +226,7 @@ A='{"event_type":"A"}'
     assert_equal "$(esdb-read --all --system --count)" "$before"
 }
 
-@test "a request is answered however many parameters its URL has" {
+@test "a request with hundreds of parameters is answered" {
     events 1 a7 | esdb-append -q
     start_server
     expect 200 GET "/events?limit=1$(printf '&stream=a%d*' $(seq 250))"
