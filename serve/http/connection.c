@@ -217,11 +217,30 @@ static const struct sockaddr *client_of(struct MHD_Connection *connection) {
     return info ? info->client_addr : NULL;
 }
 
+/* Works around a fault of libmicrohttpd 1.0 with which any client could crash the server. If a request has no headers and ends near
+ * the end of the library's buffer, get_req_headers() moves the bytes that follow it behind the value of the last parameter. That
+ * value is NULL if the parameter has no "=".
+ *
+ * The documented interface cannot refuse a request before then. So, as the one exception to using only that interface, such a query
+ * is emptied in the library's buffer before it is parsed. The exchange has its own copy. */
+static void avoid_null_parameter(const char *target) {
+    char *query = strchr((char *)target, '?');
+
+    if (!query || strncmp(MHD_get_version(), "1.0.", strlen("1.0.")) != 0)
+        return;
+    const char *last_separator = strrchr(query, '&');
+
+    if (!strchr(last_separator ? last_separator : query, '='))
+        query[1] = '\0';
+}
+
 /* The only place where the target is still as the client sent it. */
 static void *on_target(void *context, const char *target, struct MHD_Connection *connection) {
     struct http_exchange *x = sv_new(target ? target : "");
 
     (void)context;
+    if (target)
+        avoid_null_parameter(target);
     x->connection = connection;
     x->peer = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
     x->peer->exchange = x;

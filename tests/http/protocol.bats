@@ -60,7 +60,13 @@ try() {
     expect 200 GET /streams/short -H "Cookie: $(printf 'c%d=y; ' {1..1000})"
     expect 431 GET /streams/short -H "Cookie: a=$(printf %017000d 0)"
     assert_json .status 431
+}
+
+# bats test_tags=connection
+@test "a request without headers does no harm, however long its first line is" {
+    start_server
     try no-headers
+    stop_server
 }
 
 # bats test_tags=connection

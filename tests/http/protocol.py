@@ -162,6 +162,11 @@ def no_headers():
     assert ask("GET /health", version="1.0", host=None) == 200
     for size in range(8200, 19000, 300):
         assert ask("GET /health?" + "x" * size, version="1.0", host=None) == 414, size
+    # These end near the end of libmicrohttpd's buffer; see avoid_null_parameter() in serve/http/connection.c.
+    sizes = [CONNECTION_MEMORY // 2 - 500, *range(CONNECTION_MEMORY - 2000, CONNECTION_MEMORY, 200)]
+    for query in ("", "?", "?a", "?a&", "?a=1&b", "?a=1&&", "?a&b=", "?a=1"):
+        expect_refusals([f"GET /{'x' * size}{query} HTTP/1.0\r\n\r\nmore" for size in sizes])
+        expect_refusals([f"{'X' * size} /{query} HTTP/1.0\r\n\r\nmore" for size in sizes])
 
 
 def refused_bodies():
