@@ -116,9 +116,6 @@ CFLAGS_ALL += $(CFLAGS)
 # A static program starts in three quarters of the time (p50 of posix_spawn and wait: static-pie 444 µs, dynamic 589 µs;
 # without PIE 438 µs, which is not worth giving up address randomization). Sanitizers need the dynamic libc.
 LINK_TOOL := $(if $(SANITIZE)$(COVERAGE)$(filter 0,$(STATIC)),-pie,-static-pie)
-# Most of a start is page faults, so the code that it runs is kept together ("make start-order" finds it anew), and
-# small variables apart from large ones.
-START_ORDER := $(if $(findstring static,$(LINK_TOOL)),-T packaging/start.ld -Wl$(comma)--sort-section=alignment)
 
 # A line a step; V=1 shows the commands.
 Q := $(if $(V),,@)
@@ -235,22 +232,16 @@ $(addprefix $(BUILD)/bin/,$(DYNAMIC_TOOLS)): $(BUILD)/bin/%: $(COMPILED)/obj/cmd
 	    $(filter %.o,$^) $(CMD_LIB) $(call replicate_libs,$*) $(STATIC_LIB) $(call static_libs,$(LIBS_lib) $(LIBS_$*)) \
 	    $(addprefix -l,$(SHARED_LIBS_$*))
 
-# All other tools are one program, and links to it. Relocating the tables of them all is a tenth of a short run, so the
-# two that scripts start for each event have a smaller one.
+# Each of the other tools is a static program. The linker takes from the archives only what that tool uses.
 STATIC_TOOLS := $(filter-out $(DYNAMIC_TOOLS),$(notdir $(TOOLS)))
 TOOL_LIBS := $(LIBS_lib) $(sort $(foreach tool,$(STATIC_TOOLS),$(LIBS_$(tool))))
-$(BUILD)/bin/esdb: $(STATIC_TOOLS:%=$(COMPILED)/obj/cmd/%.o)
-$(BUILD)/bin/esdb-append: $(call obj,cmd/esdb.c cmd/esdb-append.c cmd/esdb-read.c)
-$(BUILD)/bin/esdb $(BUILD)/bin/esdb-append: $(CMD_LIB) $(STATIC_LIB) packaging/multicall.c packaging/start.ld
+$(addprefix $(BUILD)/bin/,$(STATIC_TOOLS)): $(BUILD)/bin/%: $(COMPILED)/obj/cmd/%.o $(CMD_LIB) $(STATIC_LIB)
 	@mkdir -p $(@D) && rm -f $@
 	$(call say,LD,$@)
-	$(Q)packaging/link-multicall $@ '$(filter %.o,$^)' '$(CC)' $(CPPFLAGS_ALL) $(CFLAGS_ALL) $(LDFLAGS_ALL) $(LINK_TOOL) $(START_ORDER) \
-	    -Wl,--gc-sections $(CMD_LIB) $(STATIC_LIB) $(call static_libs,$(TOOL_LIBS))
-# A hard link: whoever resolved a symbolic one would append instead of reading.
-$(BUILD)/bin/esdb-read: $(BUILD)/bin/esdb-append
-	@ln -f $< $@
-$(addprefix $(BUILD)/bin/,$(filter-out esdb esdb-append esdb-read,$(STATIC_TOOLS))): $(BUILD)/bin/esdb
-	@ln -sf esdb $@
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) $(LINK_TOOL) -Wl,--gc-sections -o $@ $< $(CMD_LIB) $(STATIC_LIB) $(call static_libs,$(TOOL_LIBS))
+
+# In a build directory of version 0.3, most tools are symbolic links to esdb, which make would take to be up to date.
+$(shell find $(BUILD)/bin -type l 2>/dev/null): force
 
 # Locked in with a limit on memory, which no sanitizer and no coverage counter survives: built plainly in every variant.
 LIBEXEC_FLAGS = $(filter-out -fsanitize% -fno-sanitize% --coverage,$(CFLAGS_ALL))
@@ -318,7 +309,7 @@ SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 
 DEPS := deps-build deps-test deps-interop deps-lint deps-bench deps-bench-peers deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-wheel deps-deb deps-packages deps-cross
 .PHONY: demo demo-cluster quick check check-all soak check-build interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-proof bench-decisions bench-programs bench-backup bench-cluster torture fuzz fuzz-build coverage fresh-machine format
-.PHONY: start-order wheel deb dist image image-full check-packages check-cross install install-debug uninstall clean help $(DEPS)
+.PHONY: wheel deb dist image image-full check-packages check-cross install install-debug uninstall clean help $(DEPS)
 
 # Tests, benchmarks and demonstrations never read the configuration of the machine or of its user.
 ISOLATED := demo demo-cluster quick check check-all interop lint torture coverage bench $(addprefix bench-,peers growth http ds links decisions programs backup cluster)
@@ -398,9 +389,6 @@ coverage: deps-build deps-test deps-coverage
 # Rewrites the C files in the project's format.
 format: deps-lint
 	@scripts/lint --fix-format
-
-start-order: all
-	@packaging/start-order >$(BUILD)/start.ld && mv $(BUILD)/start.ld packaging/start.ld
 
 # Packages go to $(OUT).
 OUT := $(BUILD)/packages

@@ -48,7 +48,7 @@ maintainer() {
     cmp first/* second/*
 }
 
-@test "make image is reproducible, and its one program is every static tool" {
+@test "make image is reproducible, and holds every static tool" {
     skip_if_variant
     local manifest config layer tool
     package image first
@@ -63,10 +63,9 @@ maintainer() {
     assert_equal "$(jq '.layers[0].size' "$manifest")" "$(stat -c %s "$layer")"
     assert_equal "$(jq -r '.rootfs.diff_ids[0]' "$config")" "sha256:$(zcat "$layer" | sha256sum | cut -c 1-64)"
     assert_equal "$(jq -r '.[0].Layers[0]' layout/manifest.json)" "${layer#layout/}"
-    [ "$(stat -c %s "$layer")" -lt 4000000 ]
 
     tar -x -p -C root -f "$layer"
-    assert_equal "$(find root -type f -perm /111)" "root$(jq -r '.config.Entrypoint[0]' "$config")"
+    assert_file_executable "root$(jq -r '.config.Entrypoint[0]' "$config")"
     assert_equal "$(stat -c %a "root$(jq -r .config.WorkingDir "$config")")" 1777
     for tool in "$BUILD_DIR"/bin/*; do
         readelf -d "$tool" | grep -q NEEDED || assert_equal "$("root/usr/bin/${tool##*/}" --version)" "$("$tool" --version)"

@@ -149,7 +149,8 @@ END
 
     run -0 "$(realpath "$root/usr/bin/esdb-read")" --version
     assert_output --partial esdb-read
-    assert_equal "$(readlink "$root/usr/bin/esdb-tail")" esdb
+    run -0 find "$root/usr/bin" -type l
+    assert_output ''
     run readelf -S "$root/usr/bin/esdb" "$root/usr/bin/esdb-httpd" "$root/usr/lib/libesdb.so" "$root/usr/lib/libesdb.a"
     refute_output --partial .debug_info
 
