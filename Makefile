@@ -171,8 +171,8 @@ $(COMPILED)/obj/%.o: %.c $(COMPILED)/flags
 	$(call say,CC,$@)
 	$(Q)$(CC) $(CPPFLAGS_ALL) $(CFLAGS_ALL) -MMD -MP -c -o $@ $<
 
-# Tools find their helpers beside themselves; programs that use the library elsewhere, where it was to be installed when it
-# was compiled (make PREFIX=... all install), or through $ESDB_LIBEXEC. Another PREFIX at installation compiles nothing anew.
+# The tools and the shared library find the helpers beside themselves, so installing with another PREFIX compiles nothing
+# anew. This place is for programs that are linked with libesdb.a.
 $(COMPILED)/obj/libcore/base/helper.o: CPPFLAGS_ALL += -DESDB_LIBEXECDIR='"$(LIBEXECDIR)"'
 
 # The inner loops of sanitized tests are in format/: it stays optimized even if CFLAGS has -O0, to compile the rest faster.

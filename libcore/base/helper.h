@@ -1,6 +1,6 @@
-/* helper.h: where the helper executables are: in $ESDB_LIBEXEC when that is set, else in ../libexec/esdb beside the running
- * program's folder (an installation, or a build tree), else where this library was configured to be installed, else
- * where the packages install them. */
+/* helper.h: finds the helper executables. If $ESDB_LIBEXEC is set, they must be there. Otherwise the search goes through
+ * libexec/esdb of the installation or build directory that libesdb.so was loaded from, that of the running program,
+ * the place that was configured when the library was compiled, and the place where the packages install them. */
 #ifndef ES_BASE_HELPER_H
 #define ES_BASE_HELPER_H
 

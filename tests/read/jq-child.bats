@@ -463,7 +463,7 @@ is_past_its_start() {
     run_split alone/bin/jqfilter . <<<1
     if [ "$status" != 0 ]; then # esdb may be installed on this machine
         assert_equal "$status" 2
-        assert_regex "$stderr" 'need the helper esdb-jq, which is neither in \.\./libexec/esdb relative to this program nor in /.* \(set \$ESDB_LIBEXEC to its directory\)'
+        assert_regex "$stderr" 'need the helper esdb-jq, which is neither in \.\./libexec/esdb relative to this program or to libesdb\.so nor in /.* \(set \$ESDB_LIBEXEC to its directory\)'
     fi
 }
 

@@ -6,7 +6,7 @@ load ../lib/pages
 
 setup() {
     esdb_setup
-    export ESDB_LIBEXEC=$BUILD_DIR/libexec/esdb WITH_EXTENSION=$REPO/tests/sql/with-extension
+    export WITH_EXTENSION=$REPO/tests/sql/with-extension
     if is_variant && [[ ${CC:-} == *clang* ]]; then skip "clang's sanitizers cannot be loaded into sqlite3"; fi
 }
 
