@@ -131,7 +131,9 @@ DESTDIR ?=
 
 obj = $(patsubst %.c,$(COMPILED)/obj/%.o,$(1))
 LIB_OBJ := $(call obj,$(FORMAT_SRC) $(LIBCORE_SRC))
-CMD_OBJ := $(call obj,$(CMD_SRC) $(SERVE_SRC))
+# Of serve/, the tools need only the protocol that they speak with the server.
+CMD_OBJ := $(call obj,$(CMD_SRC) $(filter serve/wire/%,$(SERVE_SRC)))
+SERVER_OBJ := $(call obj,$(filter-out serve/wire/%,$(SERVE_SRC)))
 REPLICATE_LIB := $(BUILD)/libreplicate.a
 CMD_LIB := $(BUILD)/libcmd.a # an archive, so that each tool gets only what it uses
 TOOLS := $(patsubst cmd/%.c,$(BUILD)/bin/%,$(TOOL_SRC))
@@ -145,14 +147,35 @@ ALL_OBJ := $(call obj,$(FORMAT_SRC) $(LIBCORE_SRC) $(REPLICATE_SRC) $(SERVE_SRC)
 STATIC_LIB := $(BUILD)/libesdb.a
 SHARED_LIB := $(BUILD)/libesdb.so.$(VERSION)
 
-.PHONY: all lib sqlite tools unit helpers fuzzers
-all: lib sqlite tools
+# ---- optional parts: each is left out where its library is missing. No other part is compiled differently for that ----
+
+PROBE = $(CC) $(CPPFLAGS) $(CFLAGS) -w -x c /dev/null -o /dev/null
+succeeds = $(shell { $(1); } >/dev/null 2>&1 && echo yes)
+HAS_RAFT := $(call succeeds,$(PKG_CONFIG) --atleast-version=0.22 raft && \
+    $(PROBE) -include raft.h -include uv.h -shared $(LDFLAGS) $(LIBS_replicate:%=-l:lib%.a))
+HAS_MICROHTTPD := $(call succeeds,$(PROBE) -E -include microhttpd.h)
+HAS_SQLITE := $(call succeeds,$(PROBE) -E -include sqlite3ext.h)
+LEFT_OUT := $(strip $(if $(HAS_RAFT),,esdb-raftd) $(if $(HAS_MICROHTTPD),,esdb-httpd) $(if $(HAS_SQLITE),,esdb.so))
+NOT_BUILT := $(filter $(addprefix %/,$(LEFT_OUT) $(if $(HAS_RAFT),,$(REPLICATED) sim)),$(TOOLS) $(BUILD)/esdb.so $(UNIT_TESTS) $(SIM))
+buildable = $(filter-out $(NOT_BUILT),$(1))
+
+.PHONY: all complete nothing-left-out lib sqlite tools unit helpers fuzzers
+# What an earlier build made of these parts is removed, so that no outdated program is tested or installed.
+all: lib tools $(call buildable,$(BUILD)/esdb.so)
+	@rm -f $(NOT_BUILT)
+	@scripts/left-out $(LEFT_OUT)
+
+# For CI and packages, where a missing library is an error.
+complete: nothing-left-out all
+nothing-left-out:
+	@scripts/left-out --refuse $(LEFT_OUT)
+
 lib: $(STATIC_LIB) $(if $(findstring fuzzer,$(SANITIZE)),,$(BUILD)/libesdb.so) $(BUILD)/esdb.pc
 sqlite: $(BUILD)/esdb.so
-tools: $(TOOLS) $(LIBEXECS) $(BUILD)/libexec/esdb/esdb-rclone
+tools: $(call buildable,$(TOOLS)) $(LIBEXECS) $(BUILD)/libexec/esdb/esdb-rclone
 UNIT_WANTED := $(UNIT_TESTS)
-unit: $(UNIT_WANTED)
-helpers: $(HELPERS) $(SHIMS) $(SIM)
+unit: $(call buildable,$(UNIT_WANTED))
+helpers: $(HELPERS) $(SHIMS) $(call buildable,$(SIM))
 fuzzers: $(FUZZERS)
 lib sqlite tools unit helpers fuzzers:
 	@:
@@ -225,6 +248,7 @@ $(BUILD)/esdb.so: $(call obj,$(SQLITE_SRC)) $(BUILD)/libesdb.so
 replicate_libs = $(if $(filter $(1),$(REPLICATED)),$(REPLICATE_LIB) $(STATIC_LIB) $(call static_libs,$(LIBS_replicate)) -ldl)
 static_libs = $(patsubst %,-l:lib%.a,$(filter-out m,$(1))) $(patsubst %,-l%,$(filter m,$(1)))
 
+$(BUILD)/bin/esdb-httpd: $(SERVER_OBJ)
 $(addprefix $(BUILD)/bin/,$(DYNAMIC_TOOLS)): $(BUILD)/bin/%: $(COMPILED)/obj/cmd/%.o $(CMD_LIB) $(STATIC_LIB)
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
@@ -320,13 +344,19 @@ $(ISOLATED): export ESDB_CONFIG_SYSTEM := /nonexistent/esdb/config.yaml
 $(DEPS): deps-%:
 	@scripts/deps $*
 
-demo: deps-build
+# Installs what every build needs, and those optional libraries that apt's present sources offer.
+.PHONY: deps-available
+deps-available:
+	@scripts/deps base
+	@scripts/deps --if-available optional
+
+demo: deps-available
 	+@$(SUBMAKE) all
 	@scripts/demo.sh
 
 # Three nodes of one store on loopback; the leader is killed, appends go on.
 demo-cluster: deps-build
-	+@$(SUBMAKE) all
+	+@$(SUBMAKE) all $(BUILD)/bin/esdb-raftd
 	@scripts/demo-cluster.sh
 
 # TESTS="tests/append/append.bats tests/unit/base/test_json.c" runs some files only, FILTER=REGEX some tests; scripts/check has more.
@@ -341,7 +371,7 @@ quick check check-all: check-build
 soak:
 	@scripts/soak
 
-check-build: deps-build deps-test
+check-build: deps-available deps-test
 	+@programs=$$($(CHECK) --programs) && $(SUBMAKE) all helpers unit UNIT_WANTED="$$programs"
 
 # Against other implementations, which come from the npm registry, and through proxies. The answers that the tests
@@ -400,11 +430,11 @@ wheel: deps-wheel
 	@$(PACKAGING) packaging/wheel
 
 deb: deps-build deps-wheel deps-deb
-	+@$(SUBMAKE) all
+	+@$(SUBMAKE) complete
 	@$(PACKAGING) packaging/deb
 
 image image-full: deps-build
-	+@$(SUBMAKE) all
+	+@$(SUBMAKE) complete
 	@$(PACKAGING) packaging/image $(@:image%=esdb%)
 
 # lintian on the Debian packages; the images in a container runtime.

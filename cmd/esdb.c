@@ -106,6 +106,11 @@ static const struct {
 };
 
 static int unknown(const char *name) {
+    for (size_t i = 0; i < TOOLS; i++)
+        if (strcmp(name, tools[i].name) == 0) {
+            cmd_message("esdb-%s is not installed: it is neither beside esdb nor in $PATH", name);
+            return cmd_finish(ES_EXIT_USAGE);
+        }
     for (size_t i = 0; i < sizeof elsewhere / sizeof *elsewhere; i++)
         if (strcmp(name, elsewhere[i].word) == 0) {
             cmd_message("unknown tool '%s'; here that is: esdb %s", name, elsewhere[i].here);

@@ -228,6 +228,7 @@ esdb: 'esdb help' lists the tools"
 }
 
 @test "esdb help lists every tool that is built, and no other" {
+    needs_built esdb-raftd esdb-httpd
     esdb help | sed -n 's/^  \([a-z]*\) .*/\1/p' | sort >listed
     for tool in "$BUILD_DIR"/bin/esdb-*; do echo "${tool##*/esdb-}"; done | sort >built
     run diff listed built

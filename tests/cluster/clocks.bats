@@ -143,6 +143,7 @@ ds() {
 }
 
 @test "the lifetimes of /ds are measured on the leader's clock" {
+    needs_built esdb-httpd
     cluster_start a
     mkfifo address
     with_clock server esdb-httpd -S a --listen 127.0.0.1:0 >address 2>server.log 3>&- &

@@ -89,6 +89,7 @@ incarnation() {
 }
 
 @test "nodes that lost their disks found no second cluster while one with the store is down" {
+    needs_built esdb-raftd
     share_secret a b c
     found_together a b c
     before=$(incarnation c)
@@ -103,6 +104,7 @@ incarnation() {
 }
 
 @test "the secret lets a node return without disk and key, and a new one join through one member" {
+    needs_built esdb-raftd
     share_secret a b c
     found_together a b c
     put a 1
@@ -120,6 +122,7 @@ incarnation() {
 }
 
 @test "--recover finds a node that has moved, and one that came back with another key" {
+    needs_built esdb-raftd
     share_secret a b c
     found_together a b c
     wait_for 30 test -e a/raft/book
@@ -187,6 +190,7 @@ discovery: {static: [127.0.0.1:${node_port[b]}]}" | tee -a a.copy >>b.yaml
 }
 
 @test "a second node with the name of a running one is ignored" {
+    needs_built esdb-raftd
     share_secret a b
     found_together a b
     seeds=127.0.0.1:${node_port[a]} share_secret twin
@@ -214,6 +218,7 @@ discovery: {static: [127.0.0.1:${node_port[b]}]}" | tee -a a.copy >>b.yaml
 }
 
 @test "strangers and replays are counted, and only a fresh announcement is accepted" {
+    needs_built esdb-raftd
     share_secret a
     free_port metrics
     free_port unused

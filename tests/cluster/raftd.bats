@@ -4,6 +4,7 @@ load ../lib/load
 load ../lib/cluster
 
 @test "keygen: a file that only its owner reads, the public key on stdout, never over another" {
+    needs_built esdb-raftd
     run esdb-raftd --keygen node.key
     assert_success
     assert_output --regexp '^[A-Za-z0-9+/]{43}=$'
@@ -99,6 +100,7 @@ print(open(sys.argv[1], "rb").read().count(seed))' "$core"
 }
 
 @test "options that do not go together" {
+    needs_built esdb-raftd
     run esdb-raftd
     assert_failure 2
     assert_output --partial 'missing --config'

@@ -7,6 +7,7 @@ load ../lib/load
 
 setup() {
     esdb_setup
+    needs_built esdb-raftd
     sim=$BUILD_DIR/sim/sim
     [ -x "$sim" ] || skip 'make helpers builds what this needs'
     shm=/dev/shm

@@ -26,6 +26,7 @@ setup() {
 }
 
 @test "esdb-httpd prints its routes although the configuration is invalid" {
+    needs_built esdb-httpd
     echo 'httpd: {timeout: soon}' >config.yaml
     ESDB_CONFIG=config.yaml run -0 esdb-httpd --routes
     ESDB_CONFIG=config.yaml run -2 esdb-read s

@@ -255,6 +255,7 @@ serve() {
 }
 
 @test "the server takes its options from its section, and serves only the user's stores" {
+    needs_built esdb-httpd
     esdb-init mine
     esdb-init other
     system "stores: {other: $PWD/other}\nhttpd: {listen: [unix:a, unix:b], read_only: true}"
@@ -272,6 +273,7 @@ serve() {
 }
 
 @test "a daemon's own objection names the line, and --keygen ignores raftd.config" {
+    needs_built esdb-raftd esdb-httpd
     new_store
     user "httpd:\n  allow_origin: [https://a.example, b]\nraftd: {config: $PWD/node.yaml}"
     run esdb-httpd --listen unix:a

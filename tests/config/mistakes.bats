@@ -32,6 +32,7 @@ esdb-scavenge: warning: archiving removed events in the store, in case that file
 }
 
 @test "esdb-httpd does not start while it cannot read a file that may make it read-only" {
+    needs_built esdb-httpd
     mkdir "$FILE"
     run_split timeout 20 esdb-httpd --listen 127.0.0.1:0
     assert_equal "$status ${stderr%%$'\n'*}" "2 esdb-httpd: $FILE: Is a directory"

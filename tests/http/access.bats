@@ -194,6 +194,7 @@ PYTHON
 }
 
 @test "other addresses than loopback need TLS" {
+    needs_built esdb-httpd
     run_split esdb-httpd --listen 192.0.2.1:0
     assert_equal "$status" 2
     assert_regex "$stderr" 'only served with --tls-cert'

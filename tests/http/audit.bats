@@ -79,6 +79,7 @@ has_lines() {
 
 # bats test_tags=connection
 @test "a run is not incomplete because its client leaves as soon as it has the exit status" {
+    needs_built esdb-httpd
     events 5 s | esdb-append -q
     mkfifo pipe
     # The server pauses after each send, so that the client is gone before the last chunk.
@@ -175,6 +176,7 @@ has_lines() {
 
 # bats test_tags=connection
 @test "a reader that stalls holds up no request, and each line that is lost is counted" {
+    needs_built esdb-httpd
     mkfifo pipe
     esdb-httpd --listen 127.0.0.1:0 --access-log - >pipe 2>server.err 3>&- &
     SERVER=$!
@@ -268,6 +270,7 @@ steady() {
 
 # bats test_tags=connection
 @test "/metrics is answered even if subscriptions cannot be measured" {
+    needs_built esdb-httpd
     esdb-sub create mailer 'order-*'
     mkdir bin
     cp "$(command -v esdb-httpd)" bin

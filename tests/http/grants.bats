@@ -30,6 +30,7 @@ fill_store() {
 }
 
 @test "the table has every route" {
+    needs_built esdb-httpd
     esdb-httpd --routes | sed -nE '/^[A-Z]+ \//{/^POST \/tools\/(\{tool\}|esdb-append)/d; s/\{[a-z.]+\}/[^\/?]+/g; p}' >routes
     assert [ "$(lines_of routes)" -gt 60 ]
     while read -r route; do

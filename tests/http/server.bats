@@ -33,6 +33,7 @@ A='{"event_type":"A"}'
 
 # bats test_tags=connection
 @test "systemd passes the socket, and is told when the server is ready and when it stops" {
+    needs_built esdb-httpd
     /usr/bin/python3 "$REPO/tests/http/clients.py" systemd
 }
 

@@ -27,6 +27,7 @@ start_server() {
 # With RECORD_DIR, the answers to tests/http are kept there, for tests/http/npm/run. /openapi.json describes neither /ds nor /tools.
 start_one_server() {
     local preload=()
+    needs_built esdb-httpd
     if [[ -n ${RECORD_DIR:-} && $BATS_TEST_DIRNAME == "$REPO"/tests/http* ]]; then
         # LD_PRELOAD cannot name a path with a space.
         [ -e "$BATS_TEST_TMPDIR/recordshim.so" ] || cp "$BUILD_DIR/faults/recordshim.so" "$BATS_TEST_TMPDIR"

@@ -194,6 +194,15 @@ needs_root() {
     [ "$(id -u)" -eq 0 ] || skip 'needs root'
 }
 
+# needs_built PART…: skips the test if the build left out one of these optional parts: esdb-raftd, esdb-httpd or esdb.so.
+# The functions that start a server, configure a cluster or run a page call it themselves.
+needs_built() {
+    local part
+    for part; do
+        [ -e "$BUILD_DIR/bin/$part" ] || [ -e "$BUILD_DIR/$part" ] || skip "the build left out $part"
+    done
+}
+
 # Makes the test's directory readable by all users; bats creates its parent directories as private.
 open_to_others() {
     chmod go+x "$BATS_RUN_TMPDIR" "$BATS_SUITE_TMPDIR" "$BATS_FILE_TMPDIR" "${BATS_TEST_TMPDIR%/*}" &&

@@ -33,6 +33,12 @@ matches() {
     done 3<"$1" 4<"$2"
 }
 
+# needs_daemons_of COMMANDS: skips the test if they use a daemon that the build left out.
+needs_daemons_of() {
+    [[ $1 != *esdb?raftd* ]] || needs_built esdb-raftd
+    [[ $1 != *esdb?httpd* ]] || needs_built esdb-httpd
+}
+
 # Runs the tested blocks of a page in a directory of its own and compares what they print. Process starts are most of the
 # cost: the blocks of a page share one shell, as somebody at a keyboard would give them; it stops at the first that fails.
 run_page() {
@@ -40,6 +46,7 @@ run_page() {
     mkdir blocks work
     (cd blocks && split_blocks "$1")
     assert_exists blocks/01.sh
+    needs_daemons_of "$(cat blocks/*.sh)"
     cat >session <<'SESSION'
 set -m
 set -o pipefail
@@ -84,6 +91,7 @@ examples() {
 # looked for, because timeout's signal to the whole process group would end LeakSanitizer's helper and hang the tool.
 run_examples() {
     local command count=0
+    needs_daemons_of "$(examples "$1")"
     fixture
     while IFS= read -r command <&3; do
         case $command in

@@ -49,6 +49,7 @@ maintainer() {
 }
 
 @test "make image is reproducible, and holds every static tool" {
+    needs_built esdb-raftd esdb-httpd esdb.so
     skip_if_variant
     local manifest config layer tool
     package image first

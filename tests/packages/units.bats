@@ -30,6 +30,7 @@ finds() {
 
 # bats test_tags=quick
 @test "an instance with a hyphen is the store of that name" {
+    needs_built esdb-raftd esdb-httpd
     mkdir -p my/shop # not a store
     finds my-shop srv/named
     assert_regex "$(passed httpd my-shop 'Command Line')" ' -S my-shop '
@@ -55,12 +56,14 @@ finds() {
 }
 
 @test "a unit whose tool ends its own children sends SIGTERM to the tool alone" {
+    needs_built esdb-httpd
     for kind in tail tail-once link httpd; do
         assert_equal "$kind: $(passed $kind x KillMode | head -n 1)" "$kind: mixed"
     done
 }
 
 @test "a program that a unit runs is a tool, or its package depends on it" {
+    needs_built esdb-raftd esdb-httpd
     local unit program package
     for unit in "$REPO"/packaging/systemd/*.service; do
         package=$(grep -Eo 'esdb-(httpd|raftd)@' <<<"${unit##*/}" || echo esdb)

@@ -39,6 +39,7 @@ assert_as_released() {
 }
 
 @test "installing over the units of 0.1 keeps their directives, in later upgrades too" {
+    needs_built esdb-raftd esdb-httpd
     mkdir -p $units
     awk -v units=$units '{ file = units "/" $1; sub(/^[^ ]* /, ""); print >file }' "$released"
     run installer install
@@ -53,6 +54,7 @@ assert_as_released() {
 }
 
 @test "settings for the units of 0.1 keep working if it was uninstalled first" {
+    needs_built esdb-raftd esdb-httpd
     add_drop_in
     installer install
     assert_as_released

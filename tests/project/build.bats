@@ -151,7 +151,7 @@ END
     assert_output --partial esdb-read
     run -0 find "$root/usr/bin" -type l
     assert_output ''
-    run readelf -S "$root/usr/bin/esdb" "$root/usr/bin/esdb-httpd" "$root/usr/lib/libesdb.so" "$root/usr/lib/libesdb.a"
+    run readelf -S "$root"/usr/bin/* "$root/usr/lib/libesdb.so" "$root/usr/lib/libesdb.a"
     refute_output --partial .debug_info
 
     make -C "$REPO" install-debug DESTDIR="$root" PREFIX=/usr >/dev/null
@@ -205,8 +205,40 @@ END
     assert_file_exist 'a copy/build/libesdb.so'
 }
 
+# Makes the optional libraries unusable: libraft is too old, and the other two headers do not compile.
+hide_optional_libraries() {
+    mkdir hidden
+    printf 'Name: raft\nDescription: old\nVersion: 0.15.0\n' >hidden/raft.pc
+    echo '#error missing' | tee hidden/microhttpd.h >hidden/sqlite3ext.h
+    export PKG_CONFIG_PATH=$PWD/hidden C_INCLUDE_PATH=$PWD/hidden
+}
+
+@test "without the optional libraries, make install does the rest and says what it left out, and make complete fails" {
+    skip_if_variant
+    mkdir -p copy/build
+    cp -a "$REPO"/{Makefile,format,libcore,serve,replicate,bindings,cmd,scripts,packaging,man,completions} copy/
+    cp -a "$BUILD_DIR"/{obj,flags,bin,lib*} copy/build/
+    rm -rf copy/build/obj/{replicate,bindings,serve/http}
+    hide_optional_libraries
+
+    run -0 make -C copy install PREFIX="$PWD/prefix"
+    refute_line --regexp '^  CC '
+    assert_line --regexp '^  esdb-raftd, .* needs libraft 0.22'
+    assert_line --regexp '^  esdb-httpd, .* needs libmicrohttpd'
+    assert_line --regexp "^  esdb.so, .* needs SQLite's headers"
+    assert_output --partial "'make deps-build' installs them"
+    run -0 find prefix/bin prefix/lib -name '*raftd*' -o -name '*httpd*' -o -name '*sqlite*' -o -name esdb.so
+    assert_output ''
+    prefix/bin/esdb init shop
+    run_split env PATH=/nonexistent prefix/bin/esdb raftd
+    assert_message 2 'esdb: esdb-raftd is not installed: it is neither beside esdb nor in $PATH'
+
+    run -2 make -C copy complete
+    assert_line --partial 'This target needs all of esdb'
+}
+
 @test "installing dependencies says nothing and asks for nothing when all are there" {
-    run scripts_deps build test
+    run scripts_deps base test
     assert_success
     assert_output ''
 }

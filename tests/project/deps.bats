@@ -92,3 +92,36 @@ Signed-By:
     PKG_CONFIG_PATH=$PWD/pc run make -C "$REPO" raft-version
     assert_success
 }
+
+# fake_debian RAFT-VERSION [STATUS]: a machine without the optional libraries. Its apt offers that libraft, and apt-get
+# only notes its arguments in the file asked, and exits with STATUS.
+fake_debian() {
+    mkdir fake
+    ln -s /bin/false fake/cc
+    ln -s /bin/false fake/pkg-config
+    ln -s /bin/false fake/dpkg-query
+    ln -s /usr/bin/env fake/sudo
+    printf '#!/bin/sh\necho "$2 | %s | http://mirror.example/debian stable/main amd64 Packages"\n' "$1" >fake/apt-cache
+    printf '#!/bin/sh\necho "$*" >>"%s/asked"\nexit %s\n' "$PWD" "${2:-0}" >fake/apt-get
+    chmod +x fake/apt-*
+    command -v dpkg >/dev/null || skip 'needs dpkg'
+    export PATH=$PWD/fake:$PATH CC=cc
+    unset MAKELEVEL MAKEFLAGS
+}
+
+@test "the demo installs the optional libraries that apt offers, and adds no source for libraft" {
+    fake_debian 0.15.0-1
+    run -0 make -n -C "$REPO" demo SUBMAKE=true
+    assert_equal "$(grep scripts/deps <<<"$output")" $'scripts/deps base\nscripts/deps --if-available optional'
+    run -0 "$REPO/scripts/deps" --if-available optional
+    refute_output --partial backports
+    assert_equal "$(sed 's/.* --no-install-recommends //' asked)" 'libmicrohttpd-dev libsqlite3-dev'
+}
+
+@test "an optional library that cannot be installed stops only make deps-build" {
+    fake_debian 0.22.1-1 100
+    run -0 "$REPO/scripts/deps" --if-available optional
+    assert_line --partial 'could not install: libraft-dev/stable libuv1-dev libmicrohttpd-dev libsqlite3-dev'
+    run -2 make -C "$REPO" deps-build
+    assert_line --regexp 'could not install: .* libraft-dev/stable libuv1-dev libmicrohttpd-dev libsqlite3-dev'
+}

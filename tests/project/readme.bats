@@ -50,6 +50,7 @@ make check'
 }
 
 @test "README.md names every tool, and no other" {
+    needs_built esdb-raftd esdb-httpd
     sed -n '/^## Tools/,/^## /s/^| `\(esdb[a-z-]*\)` |.*/\1/p' "$REPO/README.md" | sort >named
     (cd "$BUILD_DIR/bin" && ls -1) | sort >built
     run diff named built
@@ -129,6 +130,7 @@ README.md: no link to docs/d.md'
 }
 
 @test "options, tools and make targets named in the pages exist" {
+    needs_built esdb-raftd esdb-httpd
     local tool target
     (cd "$REPO" && cat README.md docs/*.md) | sed 's/--skip-old-files//' >text # an option of tar
     for tool in "$BUILD_DIR"/bin/*; do "$tool" --help; done | grep -o -e '--[a-z][a-z-]*' | sort -u >options
@@ -198,6 +200,7 @@ END
 }
 
 @test "the list of peers in docs/replication.md is valid" {
+    needs_built esdb-raftd
     local node
     printf 'node: a\nstore: orders\nstore_id: 0190d3a8-6e4b-7c1f-9a3e-0123456789ab\nkey_file: orders.key\nlisten: 0.0.0.0:7411\n' >orders.yaml
     sed -n '/^```yaml$/,/^```$/{/^```/!p}' "$REPO/docs/replication.md" >>orders.yaml

@@ -45,6 +45,18 @@ check() {
     assert_equal "$(sed -n 's/\.c 1 all$/.c/p' <<<"$output" | sort)" "$(printf '%s\n' tests/unit/*/test_*.c | sort)"
 }
 
+@test "tests of a part that the build left out are skipped, and counted" {
+    add_test listed.bats a true
+    add_test listed.bats b 'needs_built esdb-raftd; false'
+    mkdir tests/unit/cluster
+    mv tests/unit/base/test_none.c tests/unit/cluster/
+    run -0 check UNIT=1
+    assert_line 'skipped for lack of esdb-raftd: 2'
+    assert_line --partial 'needs libraft 0.22'
+    assert_equal "${lines[-2]}" '2 skipped'
+    assert_equal "${lines[-1]}" '1 passed, 0 failed'
+}
+
 @test "a failure prints what the test saw, and the command that repeats it" {
     add_test listed.bats a 'run -0 sh -c "expr 6000 + 54; false"'
     run -1 check SEED=5

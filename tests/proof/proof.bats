@@ -31,6 +31,7 @@ check() { esdb-proof check --signer "$(<did)" "$@"; }
 scavenge() { esdb-scavenge -q --no-require-snapshot "$@"; }
 
 @test "each kind of forgery is found, and honest operations raise no alarm" {
+    needs_built esdb-raftd
     "$REPO/tests/proof/torture.py" 42 8
 }
 

@@ -36,6 +36,7 @@ help_examples() {
 }
 
 @test "the tools know all options in the examples of their help" {
+    needs_built esdb-raftd esdb-httpd
     for tool in "$BUILD_DIR"/bin/esdb-*; do help_examples "$tool" --help; done |
         grep -oP "esdb-[a-z]+( +('[^']*'|(?!-- )[^ '|&<>()])+)*" | sed 's/$/ -h/' >commands
     [ "$(lines_of commands)" -gt 100 ]

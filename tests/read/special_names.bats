@@ -68,6 +68,7 @@ selects() {
 }
 
 @test "Python selects a type with backslashes, and SQL compares it exactly" {
+    needs_built esdb.so
     skip_if_variant
     add "$TYPE" 'App\\Seat\\Reserved'
     run -0 "$REPO/tests/python/bin/python3" -c 'import sys; from libesdb import Query, Store

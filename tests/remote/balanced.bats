@@ -25,6 +25,7 @@ balance() {
 
 # bats test_tags=connection
 @test "subscriptions work when requests go to the servers in turn" {
+    needs_built esdb-httpd
     events 3 s | esdb-append -q
     two_servers
     balance turns "$FIRST" "$SECOND"
@@ -37,6 +38,7 @@ balance() {
 
 # bats test_tags=connection
 @test "a tool whose requests never reach its run says so" {
+    needs_built esdb-httpd
     events 3 s | esdb-append -q
     two_servers
     balance apart "$FIRST" "$SECOND"
@@ -50,6 +52,7 @@ balance() {
 
 # bats test_tags=connection
 @test "a server tells a run that has ended from one of another server" {
+    needs_built esdb-httpd
     local id
     two_servers
     URL=$FIRST expect 200 POST /tools/esdb-stat -d ''
@@ -60,6 +63,7 @@ balance() {
 
 # bats test_tags=connection
 @test "imports and states of any size pass a limit of 1 MiB" {
+    needs_built esdb-httpd
     two_servers
     balance turns "$FIRST" "$SECOND"
     { seq -f '%02000g' 700; seq -f '%0900000g' 2; seq 3; } >input
@@ -72,6 +76,7 @@ balance() {
 
 # bats test_tags=connection
 @test "what cannot be sent in parts is refused with the cause, and with what was written" {
+    needs_built esdb-httpd
     two_servers
     balance turns "$FIRST"
     { seq 2; seq -f '%01100000g' 1; seq 2; } >input
@@ -105,6 +110,7 @@ balance() {
 
 # bats test_tags=connection
 @test "http:// for a server that speaks TLS says so, and the reverse" {
+    needs_built esdb-httpd
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2 -subj /CN=test -keyout tls.key \
         -out tls.pem 2>/dev/null
     listen SECURE esdb-httpd --listen 127.0.0.1:0 --tls-cert tls.pem --tls-key tls.key
@@ -118,6 +124,7 @@ balance() {
 
 # bats test_tags=connection
 @test "random: spreads clients over a list, whose order otherwise holds" {
+    needs_built esdb-httpd
     two_servers
     for _ in 1 2 3 4; do esdb-append -S "$FIRST,$SECOND" -q -t A --no-data s; done
     [ ! -s SECOND.err ]

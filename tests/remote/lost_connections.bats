@@ -130,6 +130,7 @@ is_caught_up() {
 }
 
 @test "subscriptions and imports end when the next address has an older copy" {
+    needs_built esdb-httpd
     local name pids=() statuses=()
     events 2 s | esdb-append -q
     for name in printing running; do esdb-sub create $name s; done

@@ -256,6 +256,7 @@ start_server_with_delays() {
 }
 
 @test "what a subscription parks or selects after the checks is not shown" {
+    needs_built esdb-httpd
     trust
     esdb-append -q -t A -d pin=1234 secret
     esdb-append -q -t A -d pin=none public

@@ -6,6 +6,7 @@ load ../lib/pages
 
 setup() {
     esdb_setup
+    needs_built esdb.so
     export WITH_EXTENSION=$REPO/tests/sql/with-extension
     if is_variant && [[ ${CC:-} == *clang* ]]; then skip "clang's sanitizers cannot be loaded into sqlite3"; fi
 }
