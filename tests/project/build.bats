@@ -191,6 +191,44 @@ END
     ./static
 }
 
+# install_with_schema LIBDIR: installs in "a prefix", and makes a store whose one event is upgraded by a program for libjq.
+# The installed helper notes that it was started, because this machine may have another one in /usr/local.
+install_with_schema() {
+    local helper="$PWD/a prefix/libexec/esdb/esdb-jq"
+    make -C "$REPO" install PREFIX="$PWD/a prefix" LIBDIR="$PWD/a prefix/$1" >/dev/null
+    mv "$helper" "$helper.real"
+    printf '#!/bin/sh\n: >"%s/started"\nexec "$0.real"\n' "$PWD" >"$helper"
+    chmod +x "$helper"
+    new_store
+    esdb-append -q -t Named -d name=abba s
+    esdb-schema register -q Named --version 2 --step-jq '1=.data.name |= gsub("b+"; "h")'
+    unset ESDB_LIBEXEC
+}
+
+@test "Python runs jq programs with the helper of any PREFIX, even after it has changed its directory" {
+    skip_if_variant
+    install_with_schema lib
+    ESDB_LIBRARY='a prefix/lib/libesdb.so.0' PYTHONPATH=$REPO/bindings/python run -0 /usr/bin/python3 -B -c '
+import os, libesdb
+os.chdir("/")
+with libesdb.Store(os.environ["ESDB_STORE"]) as store:
+    print(*[event.data["name"] for event in store.read(libesdb.Query("s", upcast=True))])'
+    assert_output aha
+    assert_file_exist started
+}
+
+@test "SQLite runs jq programs with the helper of a PREFIX with a multiarch LIBDIR, and in the build directory" {
+    skip_if_variant
+    needs_built esdb.so
+    install_with_schema lib/x86_64-linux-gnu
+    for folder in 'a prefix/lib/x86_64-linux-gnu' "$BUILD_DIR"; do
+        run -0 sqlite3 -batch -init /dev/null :memory: ".load '$folder/esdb'" \
+            "SELECT data FROM esdb_events('store', NULL, NULL, 'upcast')"
+        assert_output '{"name":"aha"}'
+    done
+    assert_file_exist started
+}
+
 @test "a checkout in a path with a space builds" {
     skip_if_variant
     mkdir -p 'a copy/build'

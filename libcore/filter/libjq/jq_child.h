@@ -17,8 +17,7 @@
  *                      layer, may be missing)
  *   -ENOMEM, -errno    of starting the helper
  *
- * The helper is searched in $ESDB_LIBEXEC if set, otherwise in ../libexec/esdb relative to the running program's
- * directory (an installation or build tree), otherwise in the directory configured when this library was built.
+ * libcore/base/helper.h says where the helper is searched.
  *
  * A handle may be used by one thread at a time, not necessarily the one that opened it. The helpers exit with the
  * process. They get its time zone (TZ or that of the system) and nothing else from its environment.
