@@ -118,6 +118,7 @@ if not set -q __esdb_completed
     complete -c esdb -n __fish_use_subcommand -a "$tools help"
     complete -c esdb -n '__fish_seen_subcommand_from help' -a "$tools"
     for tool in $tools
+        command -q esdb-$tool; or continue # the daemons are optional
         contains -- $tool backup config crypt diff dump init proof schema stat token verify; or complete -c esdb-$tool -f
         for line in (esdb-$tool --help=options 2>/dev/null)
             set -l field (string split \t -- $line)

@@ -121,7 +121,7 @@ fake_debian() {
 @test "an optional library that cannot be installed stops only make deps-build" {
     fake_debian 0.22.1-1 100
     run -0 "$REPO/scripts/deps" --if-available optional
-    assert_line --partial 'could not install: libraft-dev/stable libuv1-dev libmicrohttpd-dev libsqlite3-dev'
+    assert_line --regexp 'could not install: +libraft-dev/stable libuv1-dev libmicrohttpd-dev libsqlite3-dev'
     run -2 make -C "$REPO" deps-build
     assert_line --regexp 'could not install: .* libraft-dev/stable libuv1-dev libmicrohttpd-dev libsqlite3-dev'
 }

@@ -25,6 +25,7 @@ help_examples() {
 }
 
 @test "every option that a tool names for its -h is there" {
+    needs_built esdb-raftd esdb-httpd
     for source in "$REPO"/cmd/esdb-*.c; do
         tool=${source##*/}
         "${tool%.c}" -h >short
