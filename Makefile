@@ -278,6 +278,13 @@ $(LIBEXECS): $(BUILD)/libexec/esdb/%: $(COMPILED)/obj/cmd/helpers/%.o $(call obj
 $(BUILD)/libexec/esdb/esdb-rclone: cmd/helpers/esdb-rclone
 	$(Q)install -D $< $@
 
+# For the portable archive: a launcher for the programs of bin/, and one for those of libexec/esdb/.
+LAUNCHERS := $(BUILD)/launchers/bin $(BUILD)/launchers/libexec
+$(LAUNCHERS): $(BUILD)/launchers/%: packaging/launcher.c $(COMPILED)/flags
+	@mkdir -p $(@D)
+	$(call say,CC,$@)
+	$(Q)$(CC) $(CPPFLAGS_ALL) -DTO_ROOT='"$(if $(filter bin,$*),..,../..)"' $(LIBEXEC_FLAGS) $(LDFLAGS_ALL) -static-pie -o $@ $<
+
 # A test program's source is found by its name, in whichever folder it is.
 test_obj = $(call obj,$(filter %/$(notdir $(1)).c,$(UNIT_SRC) $(HELPER_SRC) $(SHIM_SRC)))
 .SECONDEXPANSION:
@@ -331,9 +338,9 @@ SUBJOBS := -j$(shell nproc 2>/dev/null || echo 2)
 # A run of make inside make that may use all cores even when the outer one does not.
 SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 
-DEPS := deps-build deps-test deps-interop deps-lint deps-bench deps-bench-peers deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-wheel deps-deb deps-packages deps-cross
+DEPS := deps-build deps-test deps-root deps-interop deps-lint deps-bench deps-bench-peers deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-wheel deps-deb deps-packages deps-cross
 .PHONY: demo demo-cluster quick check check-all soak check-build interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-proof bench-decisions bench-programs bench-backup bench-cluster torture fuzz fuzz-build coverage fresh-machine format
-.PHONY: wheel deb dist image image-full check-packages check-cross install install-debug uninstall clean help $(DEPS)
+.PHONY: wheel deb dist portable image image-full check-packages check-cross install install-debug uninstall clean help $(DEPS)
 
 # Tests, benchmarks and demonstrations never read the configuration of the machine or of its user.
 ISOLATED := demo demo-cluster quick check check-all interop lint torture coverage bench $(addprefix bench-,peers growth http ds links decisions programs backup cluster)
@@ -371,7 +378,7 @@ quick check check-all: check-build
 soak:
 	@scripts/soak
 
-check-build: deps-available deps-test
+check-build: deps-available deps-test $(if $(filter 1,$(ROOT)),deps-root)
 	+@programs=$$($(CHECK) --programs) && $(SUBMAKE) all helpers unit UNIT_WANTED="$$programs"
 
 # Against other implementations, which come from the npm registry, and through proxies. The answers that the tests
@@ -436,6 +443,10 @@ deb: deps-build deps-wheel deps-deb
 image image-full: deps-build
 	+@$(SUBMAKE) complete
 	@$(PACKAGING) packaging/image $(@:image%=esdb%)
+
+portable: deps-build
+	+@$(SUBMAKE) complete $(LAUNCHERS)
+	@$(PACKAGING) packaging/portable
 
 # lintian on the Debian packages; the images in a container runtime.
 check-packages: deps-packages deb image image-full

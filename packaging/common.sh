@@ -44,6 +44,33 @@ needed_libraries() {
     binutils readelf -d "$1" | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p'
 }
 
+# find_libraries FILE: enters the shared libraries that it needs, and theirs, into $libraries, which maps names to paths.
+declare -A libraries=()
+find_libraries() {
+    local name file
+    for name in $(needed_libraries "$1"); do
+        [ -z "${libraries[$name]:-}" ] || continue
+        # A cross compiler brings a libc of its own, which may be older than the one that the other libraries need.
+        file=/usr/lib/$($CC -print-multiarch)/$name
+        [ -e "$file" ] || file=$(realpath "$(dirname "$($CC -print-file-name="$name")")")/$name
+        [ -e "$file" ] || die "$1 needs $name, which $CC does not find"
+        libraries[$name]=$file
+        find_libraries "$file"
+    done
+}
+
+# The path of a program's dynamic loader; nothing for a static program.
+interpreter_of() {
+    binutils readelf -l "$1" | sed -n 's/.*program interpreter: \(.*\)\]/\1/p'
+}
+
+# copy_program FROM TO: without symbols and without the build ID, which depends on the directory of the build.
+copy_program() {
+    mkdir -p "${2%/*}"
+    binutils strip --remove-section=.note.gnu.build-id -o "$2" "$1"
+    chmod 755 "$2"
+}
+
 # The file names of the archives that are linked into the programs. xxHash is compiled in from its header.
 static_archives() {
     # shellcheck disable=SC2086 # a list of names

@@ -2,14 +2,7 @@
 # The source archive, the image of the tools, and the Debian packages' maintainer scripts. What takes longer is left to
 # "make check-packages" and "make fresh-machine".
 load ../lib/load
-
-# package TARGET DIRECTORY: without the variables that make exports to the tests, but with those of its command line.
-package() {
-    local flags=
-    [[ ${MAKEFLAGS:-} != *' -- '* ]] || flags=" -- ${MAKEFLAGS#* -- }"
-    env -u BUILD -u VERSION -u SOVERSION -u MAKELEVEL -u TOOLS -u LIBEXECS MAKEFLAGS="$flags" \
-        make -s -C "${source:-$REPO}" -o deps-build "$1" OUT="$PWD/$2" >/dev/null
-}
+load ../lib/package
 
 # blob DIGEST: the path of a blob of the unpacked image, whose contents must have that digest.
 blob() {
