@@ -159,7 +159,7 @@ LEFT_OUT := $(strip $(if $(HAS_RAFT),,esdb-raftd) $(if $(HAS_MICROHTTPD),,esdb-h
 NOT_BUILT := $(filter $(addprefix %/,$(LEFT_OUT) $(if $(HAS_RAFT),,$(REPLICATED) sim)),$(TOOLS) $(BUILD)/esdb.so $(UNIT_TESTS) $(SIM))
 buildable = $(filter-out $(NOT_BUILT),$(1))
 
-.PHONY: all complete nothing-left-out lib sqlite tools unit helpers fuzzers
+.PHONY: all complete nothing-left-out lib sqlite tools unit helpers fuzzers launchers
 # What an earlier build made of these parts is removed, so that no outdated program is tested or installed.
 all: lib tools $(call buildable,$(BUILD)/esdb.so)
 	@rm -f $(NOT_BUILT)
@@ -177,7 +177,7 @@ UNIT_WANTED := $(UNIT_TESTS)
 unit: $(call buildable,$(UNIT_WANTED))
 helpers: $(HELPERS) $(SHIMS) $(call buildable,$(SIM))
 fuzzers: $(FUZZERS)
-lib sqlite tools unit helpers fuzzers:
+lib sqlite tools unit helpers fuzzers launchers:
 	@:
 
 # ---- rules, one a kind of file --------------------------------------------------------------------------------------
@@ -280,6 +280,7 @@ $(BUILD)/libexec/esdb/esdb-rclone: cmd/helpers/esdb-rclone
 
 # For the portable archive: a launcher for the programs of bin/, and one for those of libexec/esdb/.
 LAUNCHERS := $(BUILD)/launchers/bin $(BUILD)/launchers/libexec
+launchers: $(LAUNCHERS)
 $(LAUNCHERS): $(BUILD)/launchers/%: packaging/launcher.c $(COMPILED)/flags
 	@mkdir -p $(@D)
 	$(call say,CC,$@)
@@ -445,7 +446,7 @@ image image-full: deps-build
 	@$(PACKAGING) packaging/image $(@:image%=esdb%)
 
 portable: deps-build
-	+@$(SUBMAKE) complete $(LAUNCHERS)
+	+@$(SUBMAKE) complete launchers
 	@$(PACKAGING) packaging/portable
 
 # lintian on the Debian packages; the images in a container runtime.
