@@ -1,17 +1,25 @@
-/* backup_continuous.c: esdb-backup --follow, list, forget and --check, and --verify of such a target. */
+/* backup_continuous.c: esdb-backup --follow, list, forget and --check, and --verify of such a target.
+ *
+ * The library makes one pass at a time, and a pass may be repeated after any failure. This file only decides when the
+ * next pass begins, which failures end the tool, and what is printed. After a signal it makes a last pass, so that
+ * status 0 means that everything committed before the signal is backed up. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "cmd/backup/backup_actions.h"
 #include "cmd/process/notify.h"
 
 #define LOOK_AGAIN_MS 200u  /* for what is not listed yet */
 #define RETRY_MAX_MS 30000u /* the pause doubles with each failure */
+#define SLEEP_MAX_MS 1000u  /* a signal that comes just before a sleep is noticed after it */
 
 static void put_time(const char *before, uint64_t epoch_us) {
+    if (epoch_us == 0)
+        return;
     char time[CMD_TIME_ROOM];
-    if (epoch_us)
-        cmd_out_printf(cmd_stdout(), "%s%.*s", before, (int)cmd_put_time(time, epoch_us), time);
+    int len = (int)cmd_put_time(time, epoch_us);
+    cmd_out_printf(cmd_stdout(), "%s%.*s", before, len, time);
 }
 
 static struct es_buffer *record_of(const struct es_history *h) {
@@ -52,65 +60,98 @@ static int conclude(const struct es_target *t, int rc, const char *what, const s
 
 static void sleep_until(uint64_t ms) {
     for (uint64_t now = es_monotonic_ms(); now < ms && !cmd_stopped; now = es_monotonic_ms())
-        es_sleep_ms((int)(ms - now < 1000 ? ms - now : 1000));
+        es_sleep_ms((int)MIN(ms - now, SLEEP_MAX_MS));
 }
 
+/* Repeats the pass until the target shows all of it. Returns -EINTR if a signal comes first. */
 static int send_all(struct es_backup_follower *f, struct es_history *h, struct esdb_error *err) {
+    uint64_t pause_ms = 1;
     int rc = es_backup_follower_send(f, h, err);
-    for (uint64_t pause = 1; rc == 1 && !cmd_stopped; pause += pause < LOOK_AGAIN_MS ? pause : 0) {
-        sleep_until(es_monotonic_ms() + pause);
+    while (rc == 1) {
+        if (cmd_stopped)
+            return -EINTR;
+        sleep_until(es_monotonic_ms() + pause_ms);
+        if (pause_ms < LOOK_AGAIN_MS)
+            pause_ms *= 2;
         rc = es_backup_follower_send(f, h, err);
     }
-    if (rc < 0 && h->record && h->record[0])
-        snprintf(err->text + strlen(err->text), sizeof err->text - strlen(err->text), " (%s)", h->record);
-    return rc == 1 ? -EINTR : rc;
+    if (rc < 0 && h->record && h->record[0]) {
+        size_t len = strlen(err->text);
+        snprintf(err->text + len, sizeof err->text - len, " (%s)", h->record);
+    }
+    return rc;
+}
+
+/* Missing permissions are taken for a mistake in the setup, unless the backup has worked before. */
+static bool is_permanent_failure(int rc, bool has_succeeded) {
+    if (rc == ESDB_EUSAGE || rc == ESDB_ECONFLICT || rc == ESDB_ECORRUPT)
+        return true;
+    return !has_succeeded && (rc == -EACCES || rc == -EROFS);
+}
+
+/* People are told of a new history and of the end of failures. Programs are also told whenever something was sent. */
+static bool should_print(const struct es_history *h, const struct es_history *previous, bool was_failing) {
+    if (h->id != previous->id || was_failing)
+        return true;
+    return cmd_has("json") && h->written_us != previous->written_us;
+}
+
+static int make_last_pass(struct es_backup_follower *f, struct es_target *t, struct es_history *h) {
+    struct esdb_error err = {0};
+    cmd_stopped = 0;               /* a second signal ends this too */
+    int rc = send_all(f, h, &err); /* may only complete what the signal has interrupted */
+    t->is_last_pass = true;
+    if (rc >= 0)
+        rc = send_all(f, h, &err);
+    return conclude(t, rc, "backed up", h, &err);
 }
 
 static int follow(struct es_backup_follower *f, struct es_target *t, uint64_t interval_ms) {
-    struct es_history h = {0}, shown = {0};
-    struct esdb_error err = {0};
-    uint64_t retry_ms = 0;
+    struct es_history h = {0};
+    struct es_history last_success = {0};
+    uint64_t retry_ms = 0; /* 0: the latest pass has not failed */
     cmd_notify("READY=1");
     while (!cmd_stopped) {
-        uint64_t next = es_monotonic_ms() + interval_ms;
+        struct esdb_error err = {0};
+        uint64_t next_pass_ms = es_monotonic_ms() + interval_ms;
         cmd_progress_begin(t->context, "backed up");
         int rc = send_all(f, &h, &err);
         cmd_progress_end(t->context);
-        if (rc == ESDB_EUSAGE || rc == ESDB_ECONFLICT || rc == ESDB_ECORRUPT ||
-            (!shown.id && (rc == -EACCES || rc == -EROFS)))
+        if (is_permanent_failure(rc, last_success.id != 0))
             return cmd_report(rc, &err);
+
         if (rc == 0) {
-            if (h.id != shown.id || retry_ms || (cmd_has("json") && h.written_us != shown.written_us))
+            if (should_print(&h, &last_success, retry_ms != 0))
                 print_summary("backed up", &h);
             cmd_out_flush(cmd_stdout());
-            shown = h;
+            last_success = h;
             retry_ms = 0;
-            rc = es_backup_follower_tidy(f, next, &err);
+            rc = es_backup_follower_tidy(f, next_pass_ms, &err);
         } else if (!cmd_stopped) {
-            retry_ms = 2 * retry_ms + interval_ms < RETRY_MAX_MS ? 2 * retry_ms + interval_ms : RETRY_MAX_MS;
-            next = es_monotonic_ms() + retry_ms;
+            retry_ms = MIN(2 * retry_ms + interval_ms, RETRY_MAX_MS);
+            next_pass_ms = es_monotonic_ms() + retry_ms;
         }
         if (rc < 0 && !cmd_stopped)
             cmd_message("%s; trying again", err.text);
-        err = (struct esdb_error){0};
-        sleep_until(next);
+        sleep_until(next_pass_ms);
     }
-    if (!shown.id || retry_ms) {
+    if (!last_success.id || retry_ms) {
         cmd_message("stopped before %s was up to date", t->where);
         return ES_EXIT_UNAVAILABLE;
     }
-    cmd_stopped = 0;                /* a second signal ends this too */
-    int rc = send_all(f, &h, &err); /* may only complete what the signal has interrupted */
-    t->is_last_pass = true;
-    return conclude(t, rc < 0 ? rc : send_all(f, &h, &err), "backed up", &h, &err);
+    return make_last_pass(f, t, &h);
 }
 
 static int follow_once(struct es_backup_follower *f, const struct es_target *t) {
     struct es_history h = {0};
     struct esdb_error err = {0};
     cmd_progress_begin(t->context, "backed up");
-    int status = conclude(t, send_all(f, &h, &err), "backed up", &h, &err);
-    return status != 0 ? status : cmd_report(es_backup_follower_tidy(f, UINT64_MAX, &err), &err);
+    int rc = send_all(f, &h, &err);
+    int status = conclude(t, rc, "backed up", &h, &err);
+    if (status != 0)
+        return status;
+    rc = es_backup_follower_tidy(f, UINT64_MAX, &err);
+    return cmd_report(rc, &err);
 }
 
 int cmd_backup_follow(struct es_target *t) {
@@ -165,8 +206,8 @@ int cmd_backup_list(const struct es_target *t) {
     struct es_buffer all = {0};
     struct esdb_error err = {0};
     int rc = es_continuous_list(t, &all, &err);
-    for (size_t at = 0; at < all.len; at += sizeof(struct es_history))
-        print_history((const void *)(all.at + at));
+    for (ES_EACH(es_history, h, all))
+        print_history(h);
     es_buffer_release(&all);
     return cmd_report(rc, &err);
 }
@@ -175,18 +216,22 @@ int cmd_backup_forget(const struct es_target *t) {
     struct es_history h;
     struct esdb_error err = {0};
     cmd_progress_begin(t->context, "deleted");
-    return conclude(t, es_continuous_forget(t, &h, &err), "forgotten", &h, &err);
+    int rc = es_continuous_forget(t, &h, &err);
+    return conclude(t, rc, "forgotten", &h, &err);
 }
 
 int cmd_backup_drill(const struct es_target *t) {
     struct es_history h;
     struct esdb_error err = {0};
     esdb *db = NULL;
-    int status = cmd_store_given() ? cmd_open_store(ESDB_READ, &db) : 0;
-    if (status != 0)
-        return status;
+    if (cmd_store_given()) {
+        int status = cmd_open_store(ESDB_READ, &db);
+        if (status != 0)
+            return status;
+    }
     cmd_progress_begin(t->context, "verified");
-    status = conclude(t, es_continuous_verify(t, db, &h, &err), "ok", &h, &err);
+    int rc = es_continuous_verify(t, db, &h, &err);
+    int status = conclude(t, rc, "ok", &h, &err);
     if (status == ES_EXIT_DAMAGED)
         cmd_message("to mend it from the store, delete any damaged objects, and start --follow again");
     esdb_close(db);
@@ -202,7 +247,8 @@ int cmd_backup_check_age(uint64_t age_us) {
     int status = cmd_open_store(ESDB_READ, &db);
     if (status != 0)
         return status;
-    status = cmd_report(es_store_figures_take(db, &f, &err), &err);
+    int rc = es_store_figures_take(db, &f, &err);
+    status = cmd_report(rc, &err);
     cmd_leave_store(db);
     if (status != 0)
         return status;
@@ -213,7 +259,7 @@ int cmd_backup_check_age(uint64_t age_us) {
     for (size_t i = 0; i < f.backup_count; i++) {
         const struct es_backup_figures *b = &f.backups[i];
         bool is_old = b->success_us == 0 || b->age_us > age_us;
-        if (!b->is_continuous && f.backup_count > 1)
+        if (!b->is_continuous && f.backup_count > 1) /* an ordinary backup counts only if there is no other */
             continue;
         if (is_old)
             status = ES_EXIT_INCOMPLETE;

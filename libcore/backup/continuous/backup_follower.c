@@ -2,7 +2,11 @@
  *
  *   attach    lock the store's record; continue its history if target and log agree with it, else begin one
  *   send      a run; or pieces and a manifest
- *   confirm   wait until the target lists all of it. Only then is it reported, and may anything be deleted */
+ *   confirm   wait until the target lists all of it. Only then is it reported, and may anything be deleted
+ *
+ * The follower may die at any moment, because it overwrites no object, and deletes only what a confirmed manifest does
+ * not name. The stamp of a manifest is durable in the record before the manifest is stored. A later follower can
+ * therefore outrank it, and knows that a manifest with a higher stamp than the record's is someone else's. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -14,8 +18,8 @@
 #include "libcore/os/calls.h"
 
 #define DELETIONS_MIN 2 /* for each run that is sent, so that they keep up */
-#define LOSSES_MAX 3
-#define PASSES_MAX 20
+#define LOSSES_MAX 3    /* times in a row that lost objects are sent again without an error */
+#define PASSES_MAX 20   /* that compaction overtakes before this is reported */
 
 struct es_backup_follower {
     const char *store;
@@ -24,17 +28,19 @@ struct es_backup_follower {
     int lock;                /* its descriptor; -1: none */
     struct es_backup_record record;
     bool is_attached;
-    unsigned losses, overtaken;   /* how often, since the last success */
-    uint64_t sent_us;             /* what was committed then has been sent */
-    uint64_t waiting_ms;          /* since when that is not confirmed; 0: it is */
-    struct es_buffer all, recent; /* listings: after the latest manifest, and run */
-    size_t tidied;                /* objects of `all` */
+    unsigned losses;         /* how often the target has lost objects since the last success */
+    unsigned overtaken;      /* how often compaction has overtaken a pass since then */
+    uint64_t sent_us;        /* what was committed then has been sent */
+    uint64_t waiting_ms;     /* since when that is not confirmed; 0: it is */
+    struct es_buffer all;    /* the whole listing, taken on attaching and after each manifest */
+    struct es_buffer recent; /* the listing of manifests and runs, taken after each run */
+    size_t tidied;           /* how many objects of `all` were deleted or found to stay */
 };
 
 struct es_backup_follower *es_backup_follower_new(const char *store, const struct es_target *t) {
     struct es_backup_follower *f = malloc(sizeof *f);
     if (f)
-        *f = (struct es_backup_follower){store, .s.target = t, .lock = -1};
+        *f = (struct es_backup_follower){.store = store, .s.target = t, .lock = -1};
     return f;
 }
 
@@ -49,10 +55,13 @@ void es_backup_follower_free(struct es_backup_follower *f) {
 }
 
 static int save_record(struct es_backup_follower *f, esdb *db, bool durably, struct esdb_error *err) {
+    assert(f->lock >= 0);
     int rc = es_record_write(db, f->lock, &f->record);
     if (rc == 0 && durably)
         rc = es_fsync(f->lock);
-    return rc < 0 ? es_fail(err, rc, "%s/" ES_RECORD_FOLDER "/%s", db->path, f->name) : 0;
+    if (rc < 0)
+        return es_fail(err, rc, "%s/" ES_RECORD_FOLDER "/%s", db->path, f->name);
+    return 0;
 }
 
 /* ---- attaching ---- */
@@ -63,9 +72,13 @@ static int begin_history(struct es_backup_follower *f, esdb *db, struct esdb_err
     if (rc < 0)
         return rc;
     es_target_manifest_release(&f->s.manifest);
-    f->record = (struct es_backup_record){.history = chance | 1u << 31};
-    f->s.last.history = f->record.history;
-    f->s.last.manifest = f->waiting_ms = f->s.known.len = f->s.sorted = 0;
+    const uint32_t history = chance | (1u << 31); /* never 0, and always eight digits */
+    f->record = (struct es_backup_record){.history = history};
+    f->waiting_ms = 0;
+    f->s.last.history = history;
+    f->s.last.manifest = 0;
+    f->s.known.len = 0;
+    f->s.sorted = 0;
     f->s.needs_manifest = true;
     if (f->all.len > 0)
         es_notice("%s: beginning history %" PRIx64
@@ -76,29 +89,43 @@ static int begin_history(struct es_backup_follower *f, esdb *db, struct esdb_err
 
 /* Returns whether a twin has written to this history: the store's disk was cloned, or rolled back. */
 static bool has_twin(const struct es_backup_follower *f, struct es_buffer listing) {
-    for (ES_EACH(es_object, o, listing))
-        if (o->history == f->record.history && (o->manifest > f->record.manifest || o->stamp_us > f->s.last.stamp_us))
+    for (ES_EACH(es_object, o, listing)) {
+        bool is_newer_than_ours = o->manifest > f->record.manifest || o->stamp_us > f->s.last.stamp_us;
+        if (o->history == f->record.history && is_newer_than_ours)
             return true;
+    }
     return false;
 }
 
-/* ES_OTHER_HISTORY: that of the record cannot be continued. */
+/* Returns the state of the manifest with the end of its last listed run, whether that was confirmed or not. */
+static struct es_state furthest_state(const struct es_backup_follower *f) {
+    struct es_state furthest = f->s.manifest.now;
+    for (ES_EACH(es_object, o, f->all))
+        if (o->history == f->record.history && o->kind == ES_RUN && o->manifest == furthest.id)
+            furthest.end = o->end;
+    return furthest;
+}
+
+/* Takes up the history that the record names. Returns ES_OTHER_HISTORY if it cannot be continued. */
 static int resume(struct es_backup_follower *f, esdb *db, struct esdb_error *err) {
     struct es_target_manifest *m = &f->s.manifest;
     if (f->record.history == 0 || has_twin(f, f->all))
         return ES_OTHER_HISTORY;
     int rc = es_target_manifest_get(f->s.target, f->all, f->record.history, f->record.index, m, err);
-    if (rc == 0 && m->now.id < f->record.confirmed) {
+    if (rc != 0)
+        return rc;
+    if (m->now.id < f->record.confirmed) {
         es_notice("warning: %s: has lost the backup that was there; sending everything again", f->s.target->where);
         return ES_OTHER_HISTORY;
     }
-    struct es_state furthest = m->now; /* unconfirmed runs will be deleted, so the log must have their frames too */
-    for (ES_EACH(es_object, o, f->all))
-        if (o->history == f->record.history && o->kind == ES_RUN && o->manifest == m->now.id)
-            furthest.end = o->end;
-    if (rc == 0 && m->now.id)
+    if (m->now.id) {
+        /* Unconfirmed runs will be deleted, so the log must have their frames too. */
+        const struct es_state furthest = furthest_state(f);
         rc = es_log_continues(db, &furthest, err);
-    return rc == 0 ? es_sender_know(&f->s, m) : rc;
+        if (rc != 0)
+            return rc;
+    }
+    return es_sender_know(&f->s, m);
 }
 
 static int lock_record(struct es_backup_follower *f, esdb *db, struct esdb_error *err) {
@@ -155,7 +182,12 @@ static int send_manifest(struct es_backup_follower *f, esdb *db, struct es_targe
                          struct esdb_error *err) {
     const struct es_target_manifest before = f->s.manifest;
     next->key = es_sender_key(&f->s, ES_MANIFEST, next->now.end);
-    next->now.id = next->key.manifest = f->s.last.manifest = f->record.manifest = next->key.stamp_us;
+    const uint64_t id = next->key.stamp_us;
+    next->key.manifest = id;
+    next->now.id = id;
+    f->s.last.manifest = id;
+    f->record.manifest = id;
+
     int rc = save_record(f, db, true, err);
     if (rc == 0)
         rc = es_target_manifest_print(next, &f->s.content);
@@ -170,22 +202,47 @@ static int send_manifest(struct es_backup_follower *f, esdb *db, struct es_targe
 }
 
 static int send_new(struct es_backup_follower *f, esdb *db, struct esdb_error *err) {
-    struct es_target_manifest next = {0};
-    uint64_t before = f->s.last.stamp_us;
+    assert(f->is_attached && !f->waiting_ms);
+    assert(f->record.history != 0 && f->s.last.history == f->record.history);
+    const uint64_t previous_stamp_us = f->s.last.stamp_us;
     f->sent_us = es_clock_us();
+
+    struct es_target_manifest next = {0};
     int rc = es_send(&f->s, db, &next, err);
     if (rc == 0 && f->s.needs_manifest)
         rc = send_manifest(f, db, &next, err);
     es_target_manifest_release(&next);
-    if (rc == ES_AGAIN && ++f->overtaken % PASSES_MAX == 0)
-        return es_fail(err, ESDB_EUNAVAILABLE, "%s: is being compacted; try again", db->path);
+    if (rc == ES_AGAIN) {
+        f->overtaken++;
+        if (f->overtaken % PASSES_MAX == 0)
+            return es_fail(err, ESDB_EUNAVAILABLE, "%s: is being compacted; try again", db->path);
+    }
+    if (rc != 0)
+        return rc;
+
+    bool has_sent = f->s.last.stamp_us != previous_stamp_us;
     bool looking_is_free = !es_target_is_command(f->s.target->where);
-    if (rc == 0 && (f->s.last.stamp_us != before || looking_is_free || f->s.target->is_last_pass))
+    if (has_sent || looking_is_free || f->s.target->is_last_pass)
         f->waiting_ms = es_monotonic_ms();
-    return rc;
+    return 0;
 }
 
 /* ---- confirming ---- */
+
+/* A part of a file that the store still has will be sent again. Any other is gone, with the states that need it. */
+static void note_lost_part(struct es_sender *s, struct es_file_part *p) {
+    struct es_target_manifest *m = &s->manifest;
+    const bool is_in_store = p->last == ES_STILL_THERE;
+    p->object.fault = "missing";
+    s->needs_manifest = true;
+    es_notice("%s: has lost a part of %s; %s", s->target->where, ES_PATH(m, p),
+              is_in_store ? "sending it again" : "a state from before a scavenge is gone");
+    if (is_in_store)
+        return;
+    for (ES_EACH(es_state, past, m->past))
+        if (ES_STATE_HAS(past, p))
+            past->replaced_us = 0; /* so long ago that the next manifest drops it */
+}
 
 /* Returns 0 if a restore finds all that it needs. If something is lost, sets needs_manifest. */
 static int find_all(struct es_sender *s, struct es_buffer listing, bool with_pieces, struct esdb_error *err) {
@@ -194,46 +251,77 @@ static int find_all(struct es_sender *s, struct es_buffer listing, bool with_pie
     s->needs_manifest = result == ES_MISSING;
     if (result == ES_MISSING)
         es_notice("%s: has lost the manifest; sending it again", s->target->where);
+
     for (ES_EACH(es_file_part, p, m->parts)) {
-        bool looks = result >= 0 && (with_pieces || p->object.kind == ES_RUN);
-        int rc = looks ? es_target_find(s->target, listing, &p->object, err) : 0;
-        result = rc == 0 ? result : rc;
-        if (rc != ES_MISSING)
+        if (result < 0)
+            break;
+        if (!with_pieces && p->object.kind != ES_RUN)
             continue;
-        p->object.fault = "missing";
-        s->needs_manifest = true;
-        es_notice("%s: has lost a part of %s; %s", s->target->where, ES_PATH(m, p),
-                  p->last == ES_STILL_THERE ? "sending it again" : "a state from before a scavenge is gone");
-        for (ES_EACH(es_state, past, m->past))
-            if (p->last != ES_STILL_THERE && ES_STATE_HAS(past, p))
-                past->replaced_us = 0; /* long ago */
+        int rc = es_target_find(s->target, listing, &p->object, err);
+        if (rc == ES_MISSING)
+            note_lost_part(s, p);
+        if (rc != 0)
+            result = rc;
     }
-    return s->needs_manifest && es_sender_know(s, m) < 0 ? -ENOMEM : result;
+    if (s->needs_manifest && es_sender_know(s, m) < 0)
+        return -ENOMEM;
+    return result;
 }
 
+/* Returns 0 if the target shows all that was sent, and ES_AGAIN if something is late or must be sent again. */
 static int confirm(struct es_backup_follower *f, struct esdb_error *err) {
+    assert(f->waiting_ms && !f->s.needs_manifest);
     const struct es_target *t = f->s.target;
-    bool is_new = f->record.confirmed != f->s.manifest.now.id;
-    struct es_buffer *listing = is_new ? &f->all : &f->recent;
-    f->tidied = is_new ? 0 : f->tidied;
-    int rc = es_target_list(t, !is_new, listing, err);
-    if (rc < 0 || has_twin(f, *listing))
-        return rc < 0 ? rc : ES_OTHER_HISTORY;
-    rc = find_all(&f->s, *listing, is_new, err);
-    if (rc == 0 || f->s.needs_manifest)
+    const bool is_new_manifest = f->record.confirmed != f->s.manifest.now.id;
+    struct es_buffer *listing = is_new_manifest ? &f->all : &f->recent;
+    if (is_new_manifest)
+        f->tidied = 0;
+    int rc = es_target_list(t, !is_new_manifest, listing, err);
+    if (rc < 0)
+        return rc;
+    if (has_twin(f, *listing))
+        return ES_OTHER_HISTORY;
+
+    rc = find_all(&f->s, *listing, is_new_manifest, err);
+    const bool has_lost_objects = f->s.needs_manifest;
+    if (rc == 0 || has_lost_objects)
         f->waiting_ms = 0;
-    if (rc > 0 && f->waiting_ms && es_monotonic_ms() - f->waiting_ms > t->limits.timeout_ms)
+    if (rc <= 0)
+        return rc;
+
+    if (has_lost_objects) {
+        f->losses++;
+        if (f->losses > LOSSES_MAX)
+            return es_fail(err, ESDB_EUNAVAILABLE, "%s: keeps losing what it has stored", t->where);
+    } else if (es_monotonic_ms() - f->waiting_ms > t->limits.timeout_ms) {
         return es_fail(err, ESDB_EUNAVAILABLE, "%s: does not list what it has stored", t->where);
-    if (rc > 0 && f->s.needs_manifest && ++f->losses > LOSSES_MAX)
-        return es_fail(err, ESDB_EUNAVAILABLE, "%s: keeps losing what it has stored", t->where);
-    return rc > 0 ? ES_AGAIN : rc;
+    }
+    return ES_AGAIN;
+}
+
+static int record_success(struct es_backup_follower *f, esdb *db, struct esdb_error *err) {
+    assert(!f->waiting_ms && !f->s.needs_manifest);
+    const struct es_state *now = &f->s.manifest.now;
+    f->losses = 0;
+    f->overtaken = 0;
+    f->record.confirmed = now->id;
+    f->record.index = now->end.index;
+    f->record.position = now->end.position;
+    f->record.success_us = f->sent_us;
+    return save_record(f, db, false, err);
+}
+
+/* Since the last pass, the store may have been replaced, or the record removed. */
+static bool is_still_attached(const struct es_backup_follower *f, const esdb *db) {
+    if (!f->is_attached || db->settings.incarnation != f->s.last.incarnation)
+        return false;
+    return es_record_is_at(db, f->name, f->lock);
 }
 
 static int advance(struct es_backup_follower *f, esdb *db, struct esdb_error *err) {
-    const struct es_state *now = &f->s.manifest.now;
-    bool is_same =
-        f->is_attached && db->settings.incarnation == f->s.last.incarnation && es_record_is_at(db, f->name, f->lock);
-    int rc = is_same ? 0 : attach(f, db, err);
+    int rc = 0;
+    if (!is_still_attached(f, db))
+        rc = attach(f, db, err);
     if (rc == 0 && !f->waiting_ms)
         rc = send_new(f, db, err);
     if (rc == 0 && f->waiting_ms)
@@ -245,12 +333,7 @@ static int advance(struct es_backup_follower *f, esdb *db, struct esdb_error *er
     }
     if (rc != 0)
         return rc;
-    f->losses = f->overtaken = 0;
-    f->record.confirmed = now->id;
-    f->record.index = now->end.index;
-    f->record.position = now->end.position;
-    f->record.success_us = f->sent_us;
-    return save_record(f, db, false, err);
+    return record_success(f, db, err);
 }
 
 /* The store is opened anew each time: it may have been replaced, and no file that compaction has removed stays open. */
@@ -264,23 +347,39 @@ int es_backup_follower_send(struct es_backup_follower *f, struct es_history *out
     if (rc < 0 && es_check_directory(db, NULL) < 0)
         rc = ES_AGAIN;
     esdb_close(db);
+
     const struct es_log_end *end = &f->s.manifest.now.end;
-    *out = (struct es_history){f->record.history, f->s.last.incarnation,         f->s.last.stamp_us,
-                               .record = f->name, .end_position = end->position, .last_epoch_us = end->last_epoch_us,
-                               .bytes = f->s.sent};
-    return rc < 0 ? es_fail(err, es_pass_on(err, rc, &why), "%s", f->s.target->where) : rc;
+    *out = (struct es_history){
+        .id = f->record.history,
+        .incarnation = f->s.last.incarnation,
+        .written_us = f->s.last.stamp_us,
+        .end_position = end->position,
+        .last_epoch_us = end->last_epoch_us,
+        .bytes = f->s.sent,
+        .record = f->name,
+    };
+    if (rc >= 0)
+        return rc;
+    es_pass_on(err, rc, &why);
+    return es_fail(err, rc, "%s", f->s.target->where); /* in case no cause was recorded */
 }
 
+/* Manifests come first in a listing, so an old manifest is deleted before the objects that it needs. */
 int es_backup_follower_tidy(struct es_backup_follower *f, uint64_t deadline, struct esdb_error *err) {
-    const struct es_object *all = (void *)f->all.at; /* manifests come first */
     assert(!f->s.needs_manifest && f->record.confirmed == f->s.manifest.now.id);
-    for (int n = 0; f->tidied < f->all.len / sizeof *all && (n < DELETIONS_MIN || es_monotonic_ms() < deadline);
-         f->tidied++) {
-        bool is_garbage = all[f->tidied].history == f->record.history && !all[f->tidied].is_needed;
-        int rc = is_garbage ? es_target_delete(f->s.target, &all[f->tidied], err) : 0;
+    const struct es_object *all = (void *)f->all.at;
+    const size_t count = f->all.len / sizeof *all;
+    int deleted = 0;
+    for (; f->tidied < count; f->tidied++) {
+        if (deleted >= DELETIONS_MIN && es_monotonic_ms() >= deadline)
+            break;
+        const struct es_object *o = &all[f->tidied];
+        if (o->history != f->record.history || o->is_needed)
+            continue;
+        int rc = es_target_delete(f->s.target, o, err);
         if (rc < 0)
             return rc;
-        n += is_garbage;
+        deleted++;
     }
     return 0;
 }

@@ -1,3 +1,16 @@
+/* backup_record.c: the file in which a store remembers how far a backup has come.
+ *
+ *    0  u64  history
+ *    8  u64  manifest     stamp of the newest manifest that may exist
+ *   16  u64  confirmed    stamp of the newest manifest that is known to exist
+ *   24  u64  index        the last frame that is confirmed
+ *   32  u64  position     the position after that frame
+ *   40  u64  success_us   everything that was committed at this time is confirmed
+ *   48  u64  check        covers bytes 0 .. 48, the incarnation, and the inode of the store's directory
+ *
+ * The holder of the lock overwrites the record in place. That is safe because a record with a wrong check counts as
+ * absent, and a follower without a record begins a new history. Since the check covers the inode, a copy of the store
+ * has no valid record, and never writes to the history of the original. */
 #include "libcore/backup/continuous/backup_record.h"
 
 #include <fcntl.h>
@@ -8,7 +21,7 @@
 #include "libcore/archive/archive.h"
 #include "libcore/os/calls.h"
 
-#define READS 3 /* one may meet a write */
+#define READS 3 /* readers take no lock, so a read may see half of a write */
 
 struct stored {
     struct es_backup_record record;
@@ -26,49 +39,72 @@ int es_record_name(const char *target, char out[ES_NAME_SIZE]) {
 }
 
 int es_record_lock(const esdb *db, const char *name) {
-    int folder = -1, rc = es_make_folder(db, ES_RECORD_FOLDER, &folder);
-    int fd = rc < 0 ? rc : es_openat(folder, name, O_RDWR | O_CREAT, 0600);
+    int folder = -1;
+    int rc = es_make_folder(db, ES_RECORD_FOLDER, &folder);
+    if (rc < 0) {
+        es_close(&folder);
+        return rc;
+    }
+    int fd = es_openat(folder, name, O_RDWR | O_CREAT, 0600);
     es_close(&folder);
     if (fd < 0)
         return fd;
+
     es_adopt_file(db, fd);
     rc = es_try_lock(fd, 0);
-    if (rc < 0)
+    if (rc < 0) {
         es_close(&fd);
-    return rc < 0 ? rc : fd;
+        return rc;
+    }
+    return fd;
 }
 
 static int open_record(const esdb *db, const char *name) {
-    int folder = es_opendirat(db->dir, ES_RECORD_FOLDER),
-        fd = folder < 0 ? folder : es_openat(folder, name, O_RDONLY, 0);
+    int folder = es_opendirat(db->dir, ES_RECORD_FOLDER);
+    if (folder < 0)
+        return folder;
+    int fd = es_openat(folder, name, O_RDONLY, 0);
     es_close(&folder);
     return fd;
 }
 
 bool es_record_is_at(const esdb *db, const char *name, int fd) {
-    struct stat a, b;
-    int there = open_record(db, name);
-    bool is = es_fstat(there, &a) == 0 && es_fstat(fd, &b) == 0 && a.st_dev == b.st_dev && a.st_ino == b.st_ino;
-    es_close(&there);
-    return is;
+    struct stat named, held;
+    int named_fd = open_record(db, name);
+    bool both_exist = es_fstat(named_fd, &named) == 0 && es_fstat(fd, &held) == 0;
+    es_close(&named_fd);
+    return both_exist && named.st_dev == held.st_dev && named.st_ino == held.st_ino;
 }
 
 static uint64_t check_of(const esdb *db, const struct es_backup_record *r) {
-    return fmt_fold(fmt_fold(fmt_checksum(r, sizeof *r), db->settings.incarnation), db->inode);
+    uint64_t check = fmt_checksum(r, sizeof *r);
+    check = fmt_fold(check, db->settings.incarnation);
+    return fmt_fold(check, db->inode);
+}
+
+static bool read_valid(const esdb *db, int fd, struct es_backup_record *out) {
+    for (int attempt = 0; attempt < READS; attempt++) {
+        struct stored s;
+        ssize_t len = es_pread(fd, &s, sizeof s, 0);
+        if (len == (ssize_t)sizeof s && s.check == check_of(db, &s.record)) {
+            *out = s.record;
+            return true;
+        }
+    }
+    return false;
 }
 
 bool es_record_read(const esdb *db, const char *name, struct es_backup_record *out) {
-    struct stored s;
-    bool is_valid = false;
+    *out = (struct es_backup_record){0};
     int fd = open_record(db, name);
-    for (int i = 0; fd >= 0 && !is_valid && i < READS; i++)
-        is_valid = es_pread(fd, &s, sizeof s, 0) == (ssize_t)sizeof s && s.check == check_of(db, &s.record);
+    if (fd < 0)
+        return false;
+    bool is_valid = read_valid(db, fd, out);
     es_close(&fd);
-    *out = is_valid ? s.record : (struct es_backup_record){0};
     return is_valid;
 }
 
 int es_record_write(const esdb *db, int fd, const struct es_backup_record *r) {
-    const struct stored s = {*r, check_of(db, r)};
+    const struct stored s = {.record = *r, .check = check_of(db, r)};
     return es_pwrite(fd, &s, sizeof s, 0);
 }

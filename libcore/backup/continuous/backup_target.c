@@ -1,6 +1,11 @@
 /* backup_target.c: lists, restores, verifies and forgets the histories at a target. TARGET.md section 5.
  *
- * A restore makes an ordinary backup of the newest state beside its destination, and restores from that by hard links. */
+ * A restore makes an ordinary backup of the newest state beside its destination, and restores from that by hard links.
+ * If an earlier state is wanted, it fetches that too; the newest one then tells what was erased since.
+ *
+ * Readers take no lock, so a follower may delete an object that they are about to fetch. It does so only after a newer
+ * manifest is listed. A reader that misses something therefore lists the target again: with a new manifest it starts
+ * over, and without one the damage is real. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,14 +20,19 @@
 
 #define ATTEMPTS 10 /* a follower may delete what it has merged while we read */
 
+/* The states that a restore fetches, in this order. */
+enum { STAGE_NEWEST, STAGE_EARLIER, STAGES };
+
 struct reading {
     const struct es_target *t;
-    struct es_buffer listing, histories;
-    struct es_history *newest, chosen;
+    struct es_buffer listing;   /* struct es_object */
+    struct es_buffer histories; /* struct es_history, in the order in which they were last written */
+    struct es_history *newest;  /* in `histories` */
+    struct es_history chosen;
     struct es_target_manifest m;
-    struct es_new_directory stages[2]; /* for the newest state, and for an earlier one */
-    char paths[2][PATH_MAX];
-    size_t staged;
+    struct es_new_directory stages[STAGES];
+    char paths[STAGES][PATH_MAX];
+    size_t staged; /* how many stages were begun */
     struct esdb_error *err;
 };
 
@@ -33,34 +43,52 @@ bool es_is_continuous(const char *target) {
 
 /* ---- histories ---- */
 
+static void count_object(struct es_history *h, const struct es_object *o) {
+    h->objects++;
+    h->bytes += o->size;
+    if (o->stamp_us > h->written_us)
+        h->written_us = o->stamp_us;
+    if (o->kind == ES_PIECE)
+        return;
+    h->is_complete = true;
+    if (o->end.position >= h->end_position) {
+        h->end_position = o->end.position;
+        h->last_epoch_us = o->end.last_epoch_us;
+    }
+}
+
+/* Describes each history from the keys of its objects, which are next to each other in the listing. */
 static int sum_up(struct reading *r) {
+    const struct es_object *all = (void *)r->listing.at;
+    const size_t count = r->listing.len / sizeof *all;
     struct es_history h = {0};
-    for (ES_EACH(es_object, o, r->listing)) {
+    for (size_t i = 0; i < count; i++) {
+        const struct es_object *o = &all[i];
+        assert(o->history >= h.id); /* es_target_list() has sorted them */
         if (o->history != h.id)
             h = (struct es_history){.id = o->history, .incarnation = o->incarnation};
-        h.objects++;
-        h.bytes += o->size;
-        h.is_complete |= o->kind != ES_PIECE;
-        h.written_us = o->stamp_us > h.written_us ? o->stamp_us : h.written_us;
-        if (o->kind != ES_PIECE && o->end.position >= h.end_position) {
-            h.end_position = o->end.position;
-            h.last_epoch_us = o->end.last_epoch_us;
-        }
-        if ((unsigned char *)(o + 1) == r->listing.at + r->listing.len || o[1].history != h.id)
+        count_object(&h, o);
+        bool is_last_of_history = i + 1 == count || all[i + 1].history != h.id;
+        if (is_last_of_history)
             es_buffer_add(&r->histories, &h, sizeof h);
     }
     return es_buffer_check(&r->histories);
 }
 
 static bool has_later_events(const struct es_history *a, const struct es_history *b) {
-    return a->last_epoch_us != b->last_epoch_us ? a->last_epoch_us > b->last_epoch_us
-                                                : a->end_position > b->end_position;
+    if (a->last_epoch_us != b->last_epoch_us)
+        return a->last_epoch_us > b->last_epoch_us;
+    return a->end_position > b->end_position;
 }
 
 static bool is_further(const struct es_history *a, const struct es_history *b) {
     if (a->is_complete != b->is_complete)
         return a->is_complete;
-    return has_later_events(a, b) || (!has_later_events(b, a) && a->written_us > b->written_us);
+    if (has_later_events(a, b))
+        return true;
+    if (has_later_events(b, a))
+        return false;
+    return a->written_us > b->written_us;
 }
 
 static int by_time(const void *a, const void *b) {
@@ -68,26 +96,40 @@ static int by_time(const void *a, const void *b) {
     return (x->written_us > y->written_us) - (x->written_us < y->written_us);
 }
 
-/* Call finish() in any case. */
+/* Sorts the histories. The newest is the furthest one of the incarnation that was written last. */
+static void find_newest(struct reading *r) {
+    struct es_history *all = (void *)r->histories.at;
+    const size_t count = r->histories.len / sizeof *all;
+    assert(count > 0);
+    qsort(all, count, sizeof *all, by_time);
+    r->newest = &all[count - 1];
+    for (ES_EACH(es_history, h, r->histories))
+        if (h->incarnation == r->newest->incarnation && is_further(h, r->newest))
+            r->newest = h;
+    r->newest->is_newest = true;
+}
+
+/* Lists the target and chooses a history; 0 means the newest. Call finish() in any case. */
 static int begin(struct reading *r, const struct es_target *t, uint64_t history, struct esdb_error *err) {
-    *r = (struct reading){t, .err = err};
+    *r = (struct reading){.t = t, .err = err};
     if (!es_is_continuous(t->where))
         return es_fail(err, ESDB_EUSAGE, "%s: is not the target of a continuous backup", t->where);
     int rc = es_target_list(t, false, &r->listing, err);
     if (rc == 0)
         rc = sum_up(r);
-    if (rc < 0 || r->histories.len == 0)
-        return rc < 0 ? rc : es_fail(err, ESDB_ENOTFOUND, "%s: holds no backup", t->where);
-    qsort(r->histories.at, r->histories.len / sizeof r->chosen, sizeof r->chosen, by_time);
-    r->newest = (void *)(r->histories.at + r->histories.len - sizeof r->chosen);
-    for (ES_EACH(es_history, h, r->histories)) /* of the incarnation that was written last, the furthest */
-        if (h->incarnation == r->newest->incarnation && is_further(h, r->newest))
-            r->newest = h;
-    r->newest->is_newest = true;
+    if (rc < 0)
+        return rc;
+    if (r->histories.len == 0)
+        return es_fail(err, ESDB_ENOTFOUND, "%s: holds no backup", t->where);
+
+    find_newest(r);
+    const uint64_t wanted = history ? history : r->newest->id;
     for (ES_EACH(es_history, h, r->histories))
-        if (history ? h->id == history : h->is_newest)
+        if (h->id == wanted)
             r->chosen = *h;
-    return r->chosen.id ? 0 : es_fail(err, ESDB_ENOTFOUND, "%s: has no history %" PRIx64, t->where, history);
+    if (!r->chosen.id)
+        return es_fail(err, ESDB_ENOTFOUND, "%s: has no history %" PRIx64, t->where, history);
+    return 0;
 }
 
 static void unstage(struct reading *r) {
@@ -120,7 +162,9 @@ static int read_manifest(struct reading *r, uint64_t history) {
 /* Returns 0 if all objects of a state's log are there. */
 static int find_log(struct reading *r, const struct es_state *s) {
     for (ES_EACH(es_file_part, p, r->m.parts)) {
-        int rc = p->segment && ES_STATE_HAS(s, p) ? es_target_find(r->t, r->listing, &p->object, r->err) : 0;
+        if (!p->segment || !ES_STATE_HAS(s, p))
+            continue;
+        int rc = es_target_find(r->t, r->listing, &p->object, r->err);
         if (rc < 0 || rc == ES_MISSING)
             return rc;
     }
@@ -129,52 +173,84 @@ static int find_log(struct reading *r, const struct es_state *s) {
 
 static int add_state(struct reading *r, struct es_history h, const struct es_state *s, struct es_buffer *out) {
     int rc = find_log(r, s);
+    if (rc < 0)
+        return rc;
     h.is_complete = rc == 0;
     h.end_position = s->end.position;
     h.last_epoch_us = s->end.last_epoch_us;
     h.replaced_us = s->replaced_us;
-    return rc < 0 ? rc : es_buffer_add(out, &h, sizeof h);
+    return es_buffer_add(out, &h, sizeof h);
+}
+
+/* Adds the states of a history, the newest first. */
+static int add_history(struct reading *r, const struct es_history *h, struct es_buffer *out) {
+    int rc = read_manifest(r, h->id);
+    if (rc == 0)
+        rc = add_state(r, *h, &r->m.now, out);
+    if (rc != 0)
+        return rc;
+    if (r->m.is_short)
+        es_notice("%s: history %" PRIx64 " has lost some of its latest objects", r->t->where, h->id);
+
+    const struct es_state *past = (void *)r->m.past.at;
+    for (size_t i = r->m.past.len / sizeof *past; rc == 0 && i > 0; i--)
+        rc = add_state(r, *h, &past[i - 1], out);
+    return rc;
 }
 
 int es_continuous_list(const struct es_target *t, struct es_buffer *out, struct esdb_error *err) {
     struct reading r;
     int rc = begin(&r, t, 0, err);
-    for (ES_EACH(es_history, h, r.histories)) {
+    for (ES_EACH(es_history, h, r.histories))
         if (rc == 0)
-            rc = read_manifest(&r, h->id);
-        if (rc == 0)
-            rc = add_state(&r, *h, &r.m.now, out);
-        if (rc == 0 && r.m.is_short)
-            es_notice("%s: history %" PRIx64 " has lost some of its latest objects", t->where, h->id);
-        const struct es_state *past = (void *)r.m.past.at;
-        for (size_t i = r.m.past.len / sizeof *past; rc == 0 && i-- > 0;)
-            rc = add_state(&r, *h, &past[i], out);
-    }
+            rc = add_history(&r, h, out);
     return finish(&r, rc);
+}
+
+/* Refuses to forget the chosen history unless the newest one can take its place. */
+static int check_superseded(struct reading *r) {
+    const struct es_target *t = r->t;
+    int rc = read_manifest(r, r->newest->id);
+    if (rc != 0)
+        return rc;
+    if (r->chosen.is_complete) {
+        bool has_successor = !r->chosen.is_newest && find_log(r, &r->m.now) == 0;
+        if (!has_successor)
+            return es_fail(r->err, ESDB_ECONFLICT,
+                           "%s: history %" PRIx64 " cannot be forgotten before a newer one is complete", t->where,
+                           t->history);
+    }
+    if (has_later_events(&r->chosen, r->newest))
+        return es_fail(r->err, ESDB_ECONFLICT,
+                       "%s: history %" PRIx64 " cannot be forgotten while it has later events than the newest",
+                       t->where, t->history);
+    return 0;
+}
+
+static int delete_chosen(struct reading *r) {
+    const struct es_target *t = r->t;
+    es_notice("warning: if a store still uses history %" PRIx64 ", it loses its backup: restart its follower",
+              t->history);
+    uint64_t done = 0;
+    for (ES_EACH(es_object, o, r->listing)) {
+        if (o->history != r->chosen.id)
+            continue;
+        int rc = es_target_delete(t, o, r->err);
+        done += o->size;
+        t->progress(t->context, done, r->chosen.bytes);
+        if (rc != 0)
+            return rc;
+    }
+    return 0;
 }
 
 int es_continuous_forget(const struct es_target *t, struct es_history *out, struct esdb_error *err) {
     struct reading r;
-    uint64_t done = 0;
     int rc = begin(&r, t, t->history, err);
     if (rc == 0)
-        rc = read_manifest(&r, r.newest->id);
-    if (rc == 0 && r.chosen.is_complete && (r.chosen.is_newest || find_log(&r, &r.m.now) != 0))
-        rc = es_fail(err, ESDB_ECONFLICT, "%s: history %" PRIx64 " cannot be forgotten before a newer one is complete",
-                     t->where, t->history);
-    if (rc == 0 && has_later_events(&r.chosen, r.newest))
-        rc = es_fail(err, ESDB_ECONFLICT,
-                     "%s: history %" PRIx64 " cannot be forgotten while it has later events than the newest", t->where,
-                     t->history);
+        rc = check_superseded(&r);
     if (rc == 0)
-        es_notice("warning: if a store still uses history %" PRIx64 ", it loses its backup: restart its follower",
-                  t->history);
-    for (ES_EACH(es_object, o, r.listing))
-        if (rc == 0 && o->history == r.chosen.id) {
-            rc = es_target_delete(t, o, err);
-            done += o->size;
-            t->progress(t->context, done, r.chosen.bytes);
-        }
+        rc = delete_chosen(&r);
     *out = r.chosen;
     return finish(&r, rc);
 }
@@ -186,7 +262,8 @@ static int fail_after(struct reading *r, int code, const char *what, struct es_l
     struct tm tm;
     if (end.position == 0)
         return es_fail(r->err, code, "%s: %s its beginning%s", r->t->where, what, advice);
-    if (gmtime_r(&(time_t){(time_t)(end.last_epoch_us / 1000000)}, &tm))
+    const time_t seconds = (time_t)(end.last_epoch_us / 1000000);
+    if (gmtime_r(&seconds, &tm))
         strftime(when, sizeof when, "%FT%TZ", &tm);
     return es_fail(r->err, code, "%s: %s position %" PRIu64 " (%s)%s", r->t->where, what, end.position - 1, when,
                    advice);
@@ -201,54 +278,93 @@ static bool is_damaged(const struct reading *r, bool derived_files_count) {
 
 /* Damage to the runs after the manifest is no gap: the log ends before it. */
 static int refuse_gap(struct reading *r) {
-    const struct es_file_part *head = NULL, *gap = NULL; /* first parts of files */
+    const struct es_file_part *head = NULL; /* the first part of the current file */
+    const struct es_file_part *gap = NULL;  /* that of the earliest damaged segment */
     for (ES_EACH(es_file_part, p, r->m.parts)) {
-        head = p->object.offset == 0 ? p : head;
-        if (p->object.fault && p->segment && p->object.manifest != r->m.now.id && (!gap || p->segment < gap->segment))
+        if (p->object.offset == 0)
+            head = p;
+        bool is_after_manifest = p->object.manifest == r->m.now.id;
+        if (!p->object.fault || !p->segment || is_after_manifest)
+            continue;
+        if (!gap || p->segment < gap->segment)
             gap = head;
     }
+    if (!gap)
+        return 0;
     const char *advice = "; restore --salvage recovers the intact events";
-    return gap ? fail_after(r, ESDB_ECORRUPT, "has a gap after", gap->object.end, advice) : 0;
+    return fail_after(r, ESDB_ECORRUPT, "has a gap after", gap->object.end, advice);
 }
 
 /* Fetches a state into a hidden directory beside `directory`. */
 static int stage(struct reading *r, struct es_state *state, const char *directory) {
-    size_t n = r->staged++, len = strlen(directory);
+    const bool is_earlier = state != &r->m.now;
+    assert(r->staged == (is_earlier ? STAGE_EARLIER : STAGE_NEWEST));
+    struct es_new_directory *hidden = &r->stages[r->staged];
+    char *path = r->paths[r->staged];
+    r->staged++;
+
+    size_t len = strlen(directory);
     while (len > 1 && directory[len - 1] == '/')
         len--;
-    snprintf(r->paths[n], PATH_MAX, "%.*s.%s", (int)len, directory, n ? "earlier" : "fetched");
-    int rc = es_new_directory_begin(&r->stages[n], r->paths[n], es_uid(), es_is_restored_file, r->err);
-    return rc < 0 ? rc : es_fetch(r->t, &r->m, state, r->stages[n].dir, n ? r->stages[0].dir : -1, r->err);
+    snprintf(path, PATH_MAX, "%.*s.%s", (int)len, directory, is_earlier ? "earlier" : "fetched");
+    int rc = es_new_directory_begin(hidden, path, es_uid(), es_is_restored_file, r->err);
+    if (rc < 0)
+        return rc;
+    int newest = is_earlier ? r->stages[STAGE_NEWEST].dir : -1;
+    return es_fetch(r->t, &r->m, state, hidden->dir, newest, r->err);
 }
 
-/* Lists the target again, and returns 1 if it has a new manifest. */
+/* Returns 0 if the history has no manifest. */
+static uint64_t newest_manifest_stamp(struct es_buffer listing, uint64_t history) {
+    uint64_t stamp_us = 0;
+    for (ES_EACH(es_object, o, listing))
+        if (o->history == history && o->kind == ES_MANIFEST)
+            stamp_us = o->stamp_us;
+    return stamp_us;
+}
+
+/* Lists the target again. If it has a new manifest, keeps the new listing and returns 1. */
 static int has_advanced(struct reading *r) {
-    struct es_buffer listings[2] = {r->listing};
-    uint64_t newest[2] = {0};
-    int rc = es_target_list(r->t, true, &listings[1], r->err);
-    for (int i = 0; i < 2; i++)
-        for (ES_EACH(es_object, o, listings[i]))
-            newest[i] = o->history == r->chosen.id && o->kind == ES_MANIFEST ? o->stamp_us : newest[i];
-    bool differs = newest[0] != newest[1];
-    r->listing = listings[differs];
-    es_buffer_release(&listings[!differs]);
+    struct es_buffer fresh = {0};
+    int rc = es_target_list(r->t, true, &fresh, r->err);
+    bool differs = newest_manifest_stamp(fresh, r->chosen.id) != newest_manifest_stamp(r->listing, r->chosen.id);
+    if (differs) {
+        es_buffer_release(&r->listing);
+        r->listing = fresh;
+    } else {
+        es_buffer_release(&fresh);
+    }
     return rc < 0 ? rc : differs;
+}
+
+static void tell_of_other_histories(const struct reading *r, bool is_restoring) {
+    const size_t count = r->histories.len / sizeof(struct es_history);
+    if (count > 1)
+        es_notice("%s: reading history %" PRIx64 "; 'esdb-backup list' shows the others", r->t->where, r->chosen.id);
+    for (ES_EACH(es_history, h, r->histories)) {
+        if (!h->is_complete && h->written_us > r->chosen.written_us)
+            es_notice("warning: %s: history %" PRIx64 " is newer, but has no manifest", r->t->where, h->id);
+        else if (is_restoring && !r->t->history && has_later_events(h, &r->chosen))
+            es_notice("warning: %s: history %" PRIx64 " has later events; --history restores it", r->t->where, h->id);
+    }
+}
+
+/* Missing and damaged objects are no error here; is_damaged() tells of them. */
+static int fetch_once(struct reading *r, const char *directory) {
+    unstage(r);
+    int rc = read_manifest(r, r->chosen.id);
+    if (rc != 0 || !r->m.now.id)
+        return rc;
+    if (directory)
+        return stage(r, &r->m.now, directory);
+    return es_fetch(r->t, &r->m, &r->m.now, -1, -1, r->err);
 }
 
 /* Fetches the newest state; directory NULL: only reads. Damage counts if no new manifest explains it. */
 static int fetch_newest(struct reading *r, const char *directory) {
-    if (r->histories.len > sizeof r->chosen)
-        es_notice("%s: reading history %" PRIx64 "; 'esdb-backup list' shows the others", r->t->where, r->chosen.id);
-    for (ES_EACH(es_history, h, r->histories))
-        if (!h->is_complete && h->written_us > r->chosen.written_us)
-            es_notice("warning: %s: history %" PRIx64 " is newer, but has no manifest", r->t->where, h->id);
-        else if (directory && !r->t->history && has_later_events(h, &r->chosen))
-            es_notice("warning: %s: history %" PRIx64 " has later events; --history restores it", r->t->where, h->id);
+    tell_of_other_histories(r, directory != NULL);
     for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
-        unstage(r);
-        int rc = read_manifest(r, r->chosen.id);
-        if (rc == 0 && r->m.now.id)
-            rc = directory ? stage(r, &r->m.now, directory) : es_fetch(r->t, &r->m, &r->m.now, -1, -1, r->err);
+        int rc = fetch_once(r, directory);
         if (rc == 0 && is_damaged(r, true))
             rc = has_advanced(r);
         if (rc == 0 && !r->m.now.id)
@@ -288,20 +404,36 @@ int es_continuous_verify(const struct es_target *t, esdb *db, struct es_history 
 
 /* ---- restoring ---- */
 
+/* Finds the first position that a restore leaves out. UINT64_MAX: it has no limit. */
+static int find_stop(struct reading *r, const struct esdb_restore_options *o, uint64_t *stop) {
+    *stop = o->to_position == UINT64_MAX ? UINT64_MAX : o->to_position + 1;
+    if (o->until_us == UINT64_MAX)
+        return 0;
+    esdb *db = NULL;
+    int rc = esdb_open(r->stages[STAGE_NEWEST].temporary, ESDB_READ, &db, r->err);
+    if (rc != 0)
+        return rc;
+    rc = esdb_position_at(db, o->until_us + 1, stop, r->err);
+    esdb_close(db);
+    return rc;
+}
+
 /* Turns to the oldest state that has all wanted positions, because scavenges have taken the least from it. */
 static int go_back(struct reading *r, const char *directory, const struct esdb_restore_options *o) {
-    uint64_t stop = o->to_position == UINT64_MAX ? UINT64_MAX : o->to_position + 1;
-    esdb *db = NULL;
-    int rc = o->until_us == UINT64_MAX ? 0 : esdb_open(r->stages[0].temporary, ESDB_READ, &db, r->err);
-    if (db)
-        rc = esdb_position_at(db, o->until_us + 1, &stop, r->err);
-    esdb_close(db);
-    for (ES_EACH(es_state, s, r->m.past))
-        if (rc == 0 && (s->end.position >= stop || s->end.last_epoch_us > o->until_us)) {
-            rc = stage(r, s, directory);
-            return rc < 0 ? rc : refuse_gap(r);
-        }
-    return rc;
+    uint64_t stop;
+    int rc = find_stop(r, o, &stop);
+    if (rc != 0)
+        return rc;
+    for (ES_EACH(es_state, s, r->m.past)) {
+        bool has_all_wanted = s->end.position >= stop || s->end.last_epoch_us > o->until_us;
+        if (!has_all_wanted)
+            continue;
+        rc = stage(r, s, directory);
+        if (rc < 0)
+            return rc;
+        return refuse_gap(r);
+    }
+    return 0;
 }
 
 /* Finds out before the download whether the destination will do. */
@@ -316,24 +448,32 @@ static int check_destination(const char *directory, struct esdb_error *err) {
 
 static int restore_staged(struct reading *r, const char *directory, struct es_restoring how,
                           struct esdb_backup_result *out) {
-    const char *staged = r->stages[r->staged - 1].temporary;
+    assert(r->staged > 0);
+    const size_t last_stage = r->staged - 1;
+    const char *staged = r->stages[last_stage].temporary;
     struct esdb_error why = {0};
     how.is_fetched = true;
-    how.newer = r->staged > 1 ? r->stages[0].temporary : NULL;
+    how.newer = last_stage == STAGE_EARLIER ? r->stages[STAGE_NEWEST].temporary : NULL;
     int rc = es_restore(staged, directory, &how, out, &why);
+
+    /* The user knows nothing of the hidden directory, so the message and the figures speak of the target. */
     if (rc < 0 && strncmp(why.text, staged, strlen(staged)) == 0) {
         es_fail(r->err, ESDB_EUSAGE, "%s%s", r->t->where, why.text + strlen(staged));
-        r->err->code = rc;
+        r->err->code = rc; /* es_fail() would have added the text of an errno a second time */
     }
     out->copied = out->segments;
-    out->linked = out->cloned = 0;
+    out->linked = 0;
+    out->cloned = 0;
     out->new_bytes = out->bytes;
-    if (rc == 0 && how.salvage && is_damaged(r, false))
+    if (rc != 0)
+        return es_pass_on(r->err, rc, &why);
+
+    if (!is_damaged(r, false))
+        return 0;
+    if (how.salvage)
         return es_fail(r->err, ESDB_EINCOMPLETE, "%s: is incomplete; restored what could be salvaged", r->t->where);
-    if (rc == 0 && is_damaged(r, false))
-        return fail_after(r, ESDB_EINCOMPLETE, "is incomplete; restored up to",
-                          (struct es_log_end){.position = out->end_position, .last_epoch_us = out->last_epoch_us}, "");
-    return es_pass_on(r->err, rc, &why);
+    const struct es_log_end end = {.position = out->end_position, .last_epoch_us = out->last_epoch_us};
+    return fail_after(r, ESDB_EINCOMPLETE, "is incomplete; restored up to", end, "");
 }
 
 int es_restore_from(const struct es_target *t, const char *directory, const struct es_restoring *how,
@@ -350,5 +490,7 @@ int es_restore_from(const struct es_target *t, const char *directory, const stru
         rc = refuse_gap(&r);
     if (rc == 0)
         rc = go_back(&r, directory, &how->o);
-    return finish(&r, rc < 0 ? rc : restore_staged(&r, directory, *how, out));
+    if (rc >= 0)
+        rc = restore_staged(&r, directory, *how, out);
+    return finish(&r, rc);
 }

@@ -1,3 +1,8 @@
+/* fetch.c: turns one state of a manifest into an ordinary backup.
+ *
+ * Every part says where in its file it belongs, so several threads can fetch and write parts in any order. Each part
+ * has exactly one thread, which only notes in it whether the object is missing or damaged. What that means for the
+ * files and for the end of the log is decided after all threads have ended. */
 #include "libcore/backup/continuous/fetch.h"
 
 #include <fcntl.h>
@@ -12,10 +17,11 @@ struct job {
     const struct es_target *t;
     struct es_target_manifest *m;
     struct es_state *state;
-    int dir;
-    struct es_file_part **wanted;
-    uint64_t count, total;
-    _Atomic uint64_t done;
+    int dir;                      /* -1: the objects are only read */
+    struct es_file_part **wanted; /* in the order of the manifest; owned */
+    uint64_t count;               /* of wanted parts */
+    uint64_t total;               /* their bytes */
+    _Atomic uint64_t done;        /* bytes that were fetched */
     _Atomic bool has_failed;
 };
 
@@ -29,40 +35,58 @@ struct worker {
 };
 
 static int write_at(int dir, const char *path, const void *bytes, size_t len, uint64_t offset, bool is_synced_later) {
-    int fd = es_openat(dir, path, O_WRONLY | O_CREAT, 0600), rc = fd < 0 ? fd : es_pwrite(fd, bytes, len, offset);
+    int fd = es_openat(dir, path, O_WRONLY | O_CREAT, 0600);
+    if (fd < 0)
+        return fd;
+    int rc = es_pwrite(fd, bytes, len, offset);
     if (rc == 0 && is_synced_later)
         es_write_ahead(fd, offset, len);
     es_close(&fd);
     return rc;
 }
 
+/* A restore copies the last segment and links the other files, so only those need to be synced here. */
+static bool is_in_last_segment(const struct job *j, const struct es_file_part *p) {
+    return p->segment == j->state->segment;
+}
+
+static int fetch_part(const struct job *j, struct es_file_part *p, struct es_buffer *content, struct esdb_error *err) {
+    const char *path = ES_PATH(j->m, p);
+    int rc = es_target_get(j->t, &p->object, true, content, err);
+    if (rc == 0 && j->dir >= 0)
+        rc = write_at(j->dir, path, content->at, content->len, p->object.offset, !is_in_last_segment(j, p));
+    if (rc < 0)
+        return es_fail(err, rc, "restoring %s", path);
+    return 0;
+}
+
 /* Goes backwards, to get the runs before a follower merges them. */
 static void *work(void *context) {
     struct worker *w = context;
     struct job *j = w->j;
-    struct es_buffer b = {0};
-    for (size_t i = j->count * (w->nth + 1) / THREADS; i-- > j->count * w->nth / THREADS && !j->has_failed;) {
-        struct es_file_part *p = j->wanted[i];
-        int rc = es_target_get(j->t, &p->object, true, &b, &w->why);
-        if (rc == 0 && j->dir >= 0)
-            rc = write_at(j->dir, ES_PATH(j->m, p), b.at, b.len, p->object.offset, p->segment != j->state->segment);
-        if (rc < 0) {
-            es_fail(&w->why, rc, "restoring %s", ES_PATH(j->m, p));
+    const size_t first = j->count * w->nth / THREADS;
+    const size_t end = j->count * (w->nth + 1) / THREADS;
+    assert(end <= j->count);
+
+    struct es_buffer content = {0};
+    for (size_t i = end; i > first && !j->has_failed; i--) {
+        struct es_file_part *p = j->wanted[i - 1];
+        if (fetch_part(j, p, &content, &w->why) < 0)
             j->has_failed = true;
-        }
         j->done += p->object.size;
-        if (!w->has_thread)
+        if (!w->has_thread) /* only the caller's thread may call back */
             j->t->progress(j->t->context, j->done, j->total);
     }
-    es_buffer_release(&b);
+    es_buffer_release(&content);
     return NULL;
 }
 
+/* The caller's thread does the work of worker 0, and of any worker whose thread cannot be started. */
 static int get_all(struct job *j, struct esdb_error *err) {
     struct worker all[THREADS];
     int rc = 0;
     for (size_t i = THREADS; i-- > 0;) {
-        all[i] = (struct worker){j, i, .has_thread = true};
+        all[i] = (struct worker){.j = j, .nth = i, .has_thread = true};
         if (i == 0 || es_thread_start(&all[i].thread, work, &all[i]) != 0) {
             all[i].has_thread = false;
             work(&all[i]);
@@ -77,29 +101,89 @@ static int get_all(struct job *j, struct esdb_error *err) {
     return rc;
 }
 
-/* Makes the folders of a part's file, and returns whether it must be fetched. Failures show when it is written. */
-static bool prepare(const struct job *j, const struct es_file_part *p, int newest) {
-    char *path = ES_PATH(j->m, p);
+/* A failure shows when the file is written. */
+static void make_folders_of(int dir, char *path) {
     for (char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
-        es_mkdirat(j->dir, path, 0700);
+        es_mkdirat(dir, path, 0700);
         *slash = '/';
     }
-    if (p->segment == j->state->segment)
+}
+
+/* Makes the folders of a part's file, and links the file if it can. Returns whether the part must be fetched. */
+static bool prepare(const struct job *j, const struct es_file_part *p, int newest) {
+    if (j->dir < 0)
+        return true;
+    if (!ES_STATE_HAS(j->state, p))
+        return false;
+
+    char *path = ES_PATH(j->m, p);
+    make_folders_of(j->dir, path);
+    if (is_in_last_segment(j, p))
         return p->object.offset < j->state->offset;
-    int rc = newest >= 0 && p->last == ES_STILL_THERE ? es_linkat(newest, path, j->dir, path) : -ENOENT;
-    return rc < 0 && rc != -EEXIST;
+    if (newest < 0 || p->last != ES_STILL_THERE)
+        return true;
+    int rc = es_linkat(newest, path, j->dir, path);
+    return rc < 0 && rc != -EEXIST; /* it exists if it was linked for an earlier part */
+}
+
+static int choose_parts(struct job *j, int newest) {
+    size_t part_count = j->m->parts.len / sizeof(struct es_file_part);
+    j->wanted = calloc(part_count, sizeof *j->wanted);
+    if (!j->wanted)
+        return -ENOMEM;
+    for (ES_EACH(es_file_part, p, j->m->parts)) {
+        if (prepare(j, p, newest)) {
+            j->wanted[j->count++] = p;
+            j->total += p->object.size;
+        }
+    }
+    return 0;
+}
+
+/* Runs hold whole frames, so the log before the first damaged run is a valid, shorter log. */
+static void end_before_damaged_runs(struct es_target_manifest *m) {
+    for (const struct es_file_part *p = ES_LAST_PART(m); p->object.kind == ES_RUN; p--) {
+        if (!p->object.fault)
+            continue;
+        const struct es_object *previous = &p[-1].object; /* a run never begins a file */
+        m->now.offset = p->object.offset;
+        m->now.end = previous->kind == ES_RUN ? previous->end : m->key.end;
+    }
 }
 
 static int finish_file(const struct job *j, const struct es_file_part *p, bool is_damaged) {
+    const char *path = ES_PATH(j->m, p);
     if (is_damaged && !p->segment)
-        return es_unlinkat(j->dir, ES_PATH(j->m, p));
-    int fd = es_openat(j->dir, ES_PATH(j->m, p), O_WRONLY, 0);
-    int rc = fd < 0 ? fd : es_set_mode(fd, 0400 | (j->m->mode & 0044));
-    if (rc == 0) /* a restore copies the last segment, and links the others */
-        rc = p->segment == j->state->segment ? es_ftruncate(fd, j->state->offset) : es_fsync(fd);
+        return es_unlinkat(j->dir, path);
+
+    int fd = es_openat(j->dir, path, O_WRONLY, 0);
+    if (fd < 0)
+        return fd;
+    int rc = es_set_mode(fd, 0400 | (j->m->mode & 0044));
+    if (rc == 0 && is_in_last_segment(j, p))
+        rc = es_ftruncate(fd, j->state->offset);
+    else if (rc == 0)
+        rc = es_fsync(fd);
     es_close(&fd);
     return rc;
+}
+
+/* Goes backwards, so that it has seen all parts of a file when it reaches the first. */
+static int finish_files(const struct job *j) {
+    const struct es_file_part *damaged = NULL;
+    for (size_t i = j->count; i > 0; i--) {
+        const struct es_file_part *p = j->wanted[i - 1];
+        if (p->object.fault)
+            damaged = p;
+        if (p->object.offset != 0)
+            continue;
+        bool is_damaged = damaged && damaged->file == p->file;
+        int rc = finish_file(j, p, is_damaged);
+        if (rc != 0)
+            return rc;
+    }
+    return 0;
 }
 
 /* Its backup.manifest only says where the log ends: the hashes of the objects have vouched for the files. */
@@ -115,31 +199,27 @@ static int make_backup(const struct job *j) {
     if (rc == 0)
         rc = write_at(j->dir, "store.yaml", j->m->settings, strlen(j->m->settings), 0, false);
     es_buffer_release(&text);
-    return rc == 0 ? es_set_mode(j->dir, 0700 | (j->m->mode & 07777)) : rc;
+    if (rc != 0)
+        return rc;
+    return es_set_mode(j->dir, 0700 | (j->m->mode & 07777));
 }
 
 int es_fetch(const struct es_target *t, struct es_target_manifest *m, struct es_state *state, int dir, int newest,
              struct esdb_error *err) {
-    struct job j = {t, m, state, dir, .wanted = calloc(m->parts.len / sizeof(struct es_file_part), sizeof *j.wanted)};
-    for (ES_EACH(es_file_part, p, m->parts))
-        if (j.wanted && (dir < 0 || (ES_STATE_HAS(state, p) && prepare(&j, p, newest)))) {
-            j.wanted[j.count++] = p;
-            j.total += p->object.size;
-        }
-    int rc = j.wanted ? get_all(&j, err) : -ENOMEM;
-    for (const struct es_file_part *p = ES_LAST_PART(m); state == &m->now && p->object.kind == ES_RUN; p--)
-        if (p->object.fault) {
-            state->offset = p->object.offset;
-            state->end = p[-1].object.kind == ES_RUN ? p[-1].object.end : m->key.end;
-        }
-    const struct es_file_part *damaged = NULL;
-    for (size_t i = j.count; rc == 0 && dir >= 0 && i-- > 0;) {
-        damaged = j.wanted[i]->object.fault ? j.wanted[i] : damaged;
-        if (j.wanted[i]->object.offset == 0)
-            rc = finish_file(&j, j.wanted[i], damaged && damaged->file == j.wanted[i]->file);
-    }
+    assert(m->parts.len > 0); /* the parser refuses a manifest without parts */
+    assert(newest < 0 || state != &m->now);
+    struct job j = {.t = t, .m = m, .state = state, .dir = dir};
+    int rc = choose_parts(&j, newest);
+    if (rc == 0)
+        rc = get_all(&j, err);
+    if (state == &m->now)
+        end_before_damaged_runs(m);
+    if (rc == 0 && dir >= 0)
+        rc = finish_files(&j);
     free(j.wanted);
     if (rc == 0 && dir >= 0)
         rc = make_backup(&j);
-    return rc < 0 ? es_fail(err, rc, "restoring from %s", t->where) : 0;
+    if (rc < 0)
+        return es_fail(err, rc, "restoring from %s", t->where);
+    return 0;
 }

@@ -1,3 +1,12 @@
+/* sender.c: one pass over the files of a store, which sends what the target lacks.
+ *
+ * A file of the store either grows at its end or is replaced whole. Each version of a file gets a number, its identity,
+ * so a piece that was sent for an identity and an offset stays valid. If only the active segment has grown, the pass
+ * sends the new frames as a run. Otherwise it sends the missing pieces and composes a new manifest.
+ *
+ * Writers and compaction go on meanwhile. The pass therefore fixes the end of the log first, and looks at the files
+ * afterwards. A rewritten segment or an archive that it has not seen before may reflect a decision that lies beyond
+ * that end, so the pass then starts over. The pieces that it has sent are not sent again. */
 #include "libcore/backup/continuous/sender.h"
 
 #include <fcntl.h>
@@ -14,7 +23,9 @@
 #define RUNS_MAX 100u
 #define RUN_BYTES_MAX (16u << 20) /* merging them delays the next run */
 #define PARTS_PER_PASS 4000u      /* a store with more is not searched for changes in every pass */
-#define MAPPED_MAX (4u << 20)
+#define MAPPED_MAX (4u << 20)     /* of a segment stay in memory while it is checked */
+#define LARGE_PIECES_MAX 128u     /* in one segment */
+#define MERGE_FACTOR 4u           /* a small piece is merged once more than so many times its size follows it */
 
 /* One look at the store's files. */
 struct pass {
@@ -22,7 +33,8 @@ struct pass {
     esdb *db;
     esdb_archive *archives;
     struct es_target_manifest found; /* its state is taken before any file is looked at */
-    uint64_t files, rewrites; /* sums of the identities of all files; of those that may reflect later decisions */
+    uint64_t files;                  /* the sum of the identities and sizes of all files */
+    uint64_t rewrites;               /* the sum of the identities of those that may reflect later decisions */
     struct esdb_error *err;
 };
 
@@ -39,7 +51,10 @@ struct source {
 
 struct es_object es_sender_key(struct es_sender *s, enum es_object_kind kind, struct es_log_end end) {
     uint64_t now = es_clock_us();
-    s->last.stamp_us = now > s->last.stamp_us ? now : s->last.stamp_us + 1;
+    if (now > s->last.stamp_us)
+        s->last.stamp_us = now;
+    else
+        s->last.stamp_us++;
     s->last.kind = kind;
     s->last.end = end;
     return s->last;
@@ -47,36 +62,64 @@ struct es_object es_sender_key(struct es_sender *s, enum es_object_kind kind, st
 
 /* ---- checking ---- */
 
+/* Checks frames until the one with that index is passed. Returns FMT_OK, or what has stopped the walk. */
+static int walk_through(const struct es_segment_file *file, struct fmt_walk *w, uint64_t last_index) {
+    size_t forgotten = w->offset;
+    int step = FMT_OK;
+    while (step == FMT_OK && w->index <= last_index) {
+        struct fmt_frame frame;
+        step = fmt_walk_peek(w, &frame);
+        if (step == FMT_OK)
+            step = fmt_walk_check(w, &frame);
+        if (step == FMT_OK)
+            fmt_walk_pass(w, &frame);
+        if (w->offset - forgotten > MAPPED_MAX) {
+            es_forget_pages(file->map, 0, file->map_len);
+            forgotten = w->offset;
+        }
+    }
+    return step;
+}
+
+/* Moves a walk forward if a frame begins at that offset of the file. */
+static void skip_to(const struct es_segment_file *file, struct fmt_walk *w, uint64_t offset) {
+    if (offset <= w->offset || file->memory)
+        return;
+    struct fmt_frame frame;
+    bool is_frame = !fmt_frame_decode(w->base + offset, w->size - offset, &frame);
+    if (is_frame)
+        fmt_walk_resume(w, offset, &frame);
+}
+
 /* Checks the frames from the offset `from` (0: the first) up to f->end. ES_OTHER_HISTORY: they lead elsewhere. */
 static int check_frames(esdb *db, const struct source *f, uint64_t from, struct esdb_error *err) {
     struct es_segment_file file;
-    struct fmt_frame frame;
-    struct fmt_walk w;
     const char *wrong;
-    int step = FMT_OK, rc = es_segment_file_open(f->fd, f->size, &file, &wrong);
+    int rc = es_segment_file_open(f->fd, f->size, &file, &wrong);
     if (rc < 0)
         return es_fail_segment(err, rc, db, f->segment, 0, "%s", wrong ? wrong : "reading");
+
+    struct fmt_walk w;
     es_segment_file_walk(&file, &w);
-    if (from > w.offset && !file.memory && !fmt_frame_decode(w.base + from, w.size - from, &frame))
-        fmt_walk_resume(&w, from, &frame);
-    for (size_t forgotten = w.offset; step == FMT_OK && w.index <= f->end.index;) {
-        step = fmt_walk_peek(&w, &frame);
-        if (step == FMT_OK)
-            step = fmt_walk_check(&w, &frame);
-        if (step == FMT_OK)
-            fmt_walk_pass(&w, &frame);
-        if (w.offset - forgotten > MAPPED_MAX) {
-            es_forget_pages(file.map, 0, file.map_len);
-            forgotten = w.offset;
-        }
-    }
+    skip_to(&file, &w, from);
+    int step = walk_through(&file, &w, f->end.index);
     es_segment_file_close(&file);
-    if (step == FMT_BAD)
-        return es_fail_offset(err, w.newer ? ESDB_EUSAGE : ESDB_ECORRUPT, db, f->segment, w.fault_offset, "%s",
-                              w.fault);
+
+    if (step == FMT_BAD) {
+        int code = w.newer ? ESDB_EUSAGE : ESDB_ECORRUPT;
+        return es_fail_offset(err, code, db, f->segment, w.fault_offset, "%s", w.fault);
+    }
+    if (step != FMT_OK)
+        return ES_OTHER_HISTORY;
     bool is_in_hole = w.index > f->end.index + 1; /* which does not tell the checksums of its frames */
     bool is_same = is_in_hole || ES_CHAIN(w.prev_checksum) == ES_CHAIN(f->end.checksum);
-    return step == FMT_OK && is_same ? 0 : ES_OTHER_HISTORY;
+    return is_same ? 0 : ES_OTHER_HISTORY;
+}
+
+/* It stays the same while a segment grows, and changes when the segment is rewritten. */
+static uint64_t identity_of_segment(uint64_t name, const struct fmt_segment *header) {
+    const uint64_t fields[] = {name, header->prev_checksum, header->created_us, header->rewritten_us};
+    return fmt_checksum(fields, sizeof fields);
 }
 
 static int open_segment(struct pass *p, uint64_t name, struct source *f) {
@@ -90,9 +133,10 @@ static int open_segment(struct pass *p, uint64_t name, struct source *f) {
     if (rc < 0)
         return rc;
     f->size = (uint64_t)st.st_size;
-    f->identity = fmt_checksum((uint64_t[]){name, h.prev_checksum, h.created_us, h.rewritten_us}, sizeof(uint64_t[4]));
+    f->identity = identity_of_segment(name, &h);
     f->begin = es_log_end_of(&h);
-    p->rewrites += h.rewritten_us ? f->identity : 0;
+    if (h.rewritten_us)
+        p->rewrites += f->identity;
     return 0;
 }
 
@@ -106,7 +150,9 @@ int es_log_continues(esdb *db, const struct es_state *s, struct esdb_error *err)
         return es_fail(err, ESDB_EUNAVAILABLE, "%s: this node is behind its backup", db->path);
     if (h.index < s->end.index || es_segment_stat(db, s->segment, ES_NAME_LOG, NULL) == -ENOENT)
         return ES_OTHER_HISTORY;
-    rc = open_segment(&(struct pass){.db = db, .err = err}, s->segment, &f);
+
+    struct pass p = {.db = db, .err = err};
+    rc = open_segment(&p, s->segment, &f);
     f.end = s->end;
     if (rc == 0)
         rc = check_frames(db, &f, 0, err);
@@ -121,8 +167,11 @@ static bool goes_on(struct pass *p) {
     struct fmt_frame next;
     if (p->found.now.end.index <= was->end.index)
         return ES_CHAIN(p->found.now.end.checksum) == ES_CHAIN(was->end.checksum);
-    return es_segment_open(p->db, was->segment, &seg, NULL) == 0 && es_segment_frame(p->db, seg, was->offset, &next) &&
-           ES_CHAIN(next.prev_checksum) == ES_CHAIN(was->end.checksum);
+    if (es_segment_open(p->db, was->segment, &seg, NULL) != 0)
+        return false;
+    if (!es_segment_frame(p->db, seg, was->offset, &next))
+        return false;
+    return ES_CHAIN(next.prev_checksum) == ES_CHAIN(was->end.checksum);
 }
 
 /* ---- pieces ---- */
@@ -135,14 +184,18 @@ static int by_place(const void *a, const void *b) {
 }
 
 static void sort_known(struct es_sender *s) {
-    if (s->sorted < s->known.len / sizeof(struct es_file_part))
-        qsort(s->known.at, s->known.len / sizeof(struct es_file_part), sizeof(struct es_file_part), by_place);
-    s->sorted = s->known.len / sizeof(struct es_file_part);
+    size_t count = s->known.len / sizeof(struct es_file_part);
+    assert(s->sorted <= count);
+    if (s->sorted < count)
+        qsort(s->known.at, count, sizeof(struct es_file_part), by_place);
+    s->sorted = count;
 }
 
 static struct es_file_part *known_at(const struct es_sender *s, uint64_t file, uint64_t offset) {
     const struct es_file_part wanted = {.object.offset = offset, .file = file};
-    return s->sorted ? bsearch(&wanted, s->known.at, s->sorted, sizeof wanted, by_place) : NULL;
+    if (s->sorted == 0)
+        return NULL;
+    return bsearch(&wanted, s->known.at, s->sorted, sizeof wanted, by_place);
 }
 
 int es_sender_know(struct es_sender *s, const struct es_target_manifest *m) {
@@ -155,76 +208,136 @@ int es_sender_know(struct es_sender *s, const struct es_target_manifest *m) {
     return es_buffer_check(&s->known);
 }
 
-/* Sends as much of a file, from that offset on, as an object holds. */
-static int send_object(struct pass *p, struct source *f, uint64_t at, enum es_object_kind kind, struct es_object *o) {
-    struct es_sender *s = p->s;
-    size_t size = f->size - at < OBJECT_MAX ? f->size - at : OBJECT_MAX;
-    es_buffer_clear(&s->content);
-    int rc = *s->target->limits.stop ? -EINTR : es_buffer_reserve(&s->content, size);
-    if (rc == 0 && f->next)
+/* Checks a segment from that offset to its end, once, so that damage is never sent. */
+static int check_source(struct pass *p, struct source *f, uint64_t at) {
+    int rc = 0;
+    if (f->next)
         rc = es_log_end_before(p->db, f->next, &f->end, p->err);
     if (rc == 0 && f->segment && !f->is_checked)
         rc = check_frames(p->db, f, at, p->err);
     if (rc == ES_OTHER_HISTORY)
         return es_fail_segment(p->err, ESDB_ECORRUPT, p->db, f->segment, 0, "the frames after it are missing");
-    ssize_t n = rc < 0 ? rc : es_pread(f->fd, s->content.at, size, at);
-    if (n != (ssize_t)size)
-        return es_fail(p->err, n < 0 ? (int)n : -ESTALE, "%s/%s", p->db->path, f->path);
+    return rc;
+}
+
+/* Reads checked bytes of a file into the sender's buffer. */
+static int read_content(struct pass *p, struct source *f, uint64_t at, size_t size) {
+    struct es_buffer *content = &p->s->content;
+    es_buffer_clear(content);
+    if (*p->s->target->limits.stop)
+        return -EINTR;
+    int rc = es_buffer_reserve(content, size);
+    if (rc == 0)
+        rc = check_source(p, f, at);
+    if (rc < 0)
+        return rc;
+
+    ssize_t len = es_pread(f->fd, content->at, size, at);
+    if (len < 0)
+        return (int)len;
+    if ((size_t)len != size)
+        return -ESTALE;
     f->is_checked = true;
+    content->len = size;
+    return 0;
+}
+
+/* Sends as much of a file, from that offset on, as an object holds. */
+static int send_object(struct pass *p, struct source *f, uint64_t at, enum es_object_kind kind, struct es_object *o) {
+    assert(kind != ES_MANIFEST && at < f->size);
+    struct es_sender *s = p->s;
+    const uint64_t left = f->size - at;
+    const size_t size = left < OBJECT_MAX ? left : OBJECT_MAX;
+    assert(kind != ES_RUN || size == left); /* the key of a run says that it reaches f->end */
+    int rc = read_content(p, f, at, size);
+    if (rc < 0)
+        return es_fail(p->err, rc, "%s/%s", p->db->path, f->path);
+
     *o = es_sender_key(s, kind, kind == ES_RUN ? f->end : f->begin);
     o->offset = at;
-    s->content.len = size;
     s->sent += size;
     s->target->progress(s->target->context, s->sent, 0);
     return es_target_put(s->target, p->db, o, &s->content, p->err);
 }
 
-/* A piece can reach too far if it was sent before the zeros of its segment were cut off. A small one is merged with
- * what follows when that is four times as much; so a segment has at most 128 large ones, and 60 others. */
-static bool stays(const struct pass *p, const struct source *f, const struct es_object *o) {
-    bool is_large = o->size >= p->db->settings.user.segment_size / 128;
-    return !o->fault && o->offset + o->size <= f->size && (is_large || f->size - o->offset <= 5 * o->size);
+/* Returns whether the next manifest can name a piece that was sent earlier. Small pieces are merged with what follows
+ * them, so that a segment has at most 60 of them beside its large ones. */
+static bool can_reuse(const struct pass *p, const struct source *f, const struct es_object *piece) {
+    if (piece->fault)
+        return false;
+    const uint64_t end = piece->offset + piece->size;
+    if (end > f->size) /* it was sent before the zeros of its segment were cut off */
+        return false;
+    bool is_large = piece->size >= p->db->settings.user.segment_size / LARGE_PIECES_MAX;
+    return is_large || f->size - end <= MERGE_FACTOR * piece->size;
+}
+
+/* Makes *part the piece at that offset of the file: a known one, or one that is sent now and known afterwards. */
+static int take_piece(struct pass *p, struct source *f, uint64_t at, struct es_file_part *part) {
+    struct es_file_part *known = known_at(p->s, f->identity, at);
+    if (known && can_reuse(p, f, &known->object)) {
+        *part = *known;
+        return 0;
+    }
+    int rc = send_object(p, f, at, ES_PIECE, &part->object);
+    if (rc != 0)
+        return rc;
+    if (!known)
+        return es_buffer_add(&p->s->known, part, sizeof *part);
+    *known = *part;
+    return 0;
 }
 
 /* Adds the pieces of a file to p->found, and sends those that are not known. */
 static int take_file(struct pass *p, struct source *f) {
-    struct es_file_part *known = known_at(p->s, f->identity, 0);
-    struct es_file_part part = {.file = f->identity, known ? known->first : p->s->manifest.now.id + 1, ES_STILL_THERE};
-    int rc = 0;
+    const struct es_file_part *known = known_at(p->s, f->identity, 0);
+    const uint64_t after_latest_state = p->s->manifest.now.id + 1;
+    struct es_file_part part = {
+        .file = f->identity,
+        .first = known ? known->first : after_latest_state,
+        .last = ES_STILL_THERE,
+    };
     es_file_part_classify(&part, f->path);
     p->files += f->identity + f->size;
-    for (uint64_t at = 0; rc == 0 && at < f->size; at += part.object.size) {
-        known = known_at(p->s, f->identity, at);
-        if (known && stays(p, f, &known->object))
-            part = *known;
-        else
-            rc = send_object(p, f, at, ES_PIECE, &part.object);
-        if (rc == 0 && known)
-            *known = part;
-        else if (rc == 0)
-            rc = es_buffer_add(&p->s->known, &part, sizeof part);
+
+    for (uint64_t at = 0; at < f->size; at += part.object.size) {
+        int rc = take_piece(p, f, at, &part);
         if (rc == 0)
             rc = es_file_part_add(&p->found, part, f->path);
+        if (rc != 0)
+            return rc;
     }
-    return rc;
+    return 0;
 }
 
 /* ---- the files of the store ---- */
 
-/* A file that is only ever replaced whole. */
+static uint64_t identity_of_file(const char *path, const struct stat *st) {
+    uint64_t identity = fmt_checksum(&st->st_mtim, sizeof st->st_mtim);
+    identity = fmt_fold(identity, st->st_ino);
+    identity = fmt_fold(identity, (uint64_t)st->st_size);
+    return fmt_fold(identity, fmt_checksum(path, strlen(path)));
+}
+
+/* Takes a file that is only ever replaced whole, unless it is gone or does not belong in a backup. */
 static int visit_file(struct pass *p, int dir, const char *folder, const char *name) {
     struct source f = {0};
     struct es_file_part kind;
-    struct stat st = {0};
     snprintf(f.path, sizeof f.path, "%s/%s", folder, name);
-    f.fd = es_file_part_classify(&kind, f.path) ? es_openat(dir, name, O_RDONLY, 0) : -ENOENT;
+    if (!es_file_part_classify(&kind, f.path))
+        return 0;
+    f.fd = es_openat(dir, name, O_RDONLY, 0);
+    if (f.fd == -ENOENT)
+        return 0;
     if (f.fd < 0)
-        return f.fd == -ENOENT ? 0 : es_fail_open(p->err, f.fd, p->db->path, f.path);
+        return es_fail_open(p->err, f.fd, p->db->path, f.path);
+
+    struct stat st = {0};
     int rc = es_fstat_with_times(f.fd, &st);
     f.size = (uint64_t)st.st_size;
-    f.identity = fmt_fold(fmt_fold(fmt_checksum(&st.st_mtim, sizeof st.st_mtim), st.st_ino), f.size);
-    f.identity = fmt_fold(f.identity, fmt_checksum(f.path, strlen(f.path)));
-    p->rewrites += kind.is_derived ? 0 : f.identity;
+    f.identity = identity_of_file(f.path, &st);
+    if (!kind.is_derived)
+        p->rewrites += f.identity;
     if (rc == 0)
         rc = take_file(p, &f);
     es_close(&f.fd);
@@ -235,7 +348,9 @@ static int visit_table(void *context, const char *name) {
     struct pass *p = context;
     uint64_t first, last;
     bool is_of_sealed = es_table_name_parse(name, &first, &last) && last < p->found.now.segment;
-    return is_of_sealed ? visit_file(p, p->db->tables, "tables", name) : 0;
+    if (!is_of_sealed)
+        return 0;
+    return visit_file(p, p->db->tables, "tables", name);
 }
 
 static int visit_archive(void *context, const char *key) {
@@ -251,34 +366,51 @@ static int visit_sealed(struct pass *p, uint64_t name, uint64_t next) {
     if (rc == 0)
         rc = take_file(p, &f);
     es_close(&f.fd);
+    if (rc < 0)
+        return rc;
     es_segment_name(name, ES_NAME_INDEX, index);
-    return rc < 0 ? rc : visit_file(p, p->db->log, "log", index);
+    return visit_file(p, p->db->log, "log", index);
 }
 
-/* Everything but the active segment. */
-static int visit_others(struct pass *p) {
+static int visit_sealed_segments(struct pass *p) {
     uint64_t *names = NULL;
     size_t count = 0;
-    sort_known(p->s);
     int rc = es_segment_list_until(p->db, p->found.now.segment, &names, &count, p->err);
     if (rc == 0 && (count == 0 || names[0] != 1))
         rc = es_fail_at(p->err, ESDB_ECORRUPT, "log", 0, "%s/log: a segment is missing", p->db->path);
     for (size_t i = 0; rc == 0 && i + 1 < count; i++)
         rc = visit_sealed(p, names[i], names[i + 1]);
     free(names);
-    if (rc == 0 && p->db->tables >= 0)
-        rc = es_list_dir(p->db->tables, ".", visit_table, p);
-    if (rc == 0)
-        rc = esdb_archive_open(p->db, NULL, ESDB_READ, &p->archives, p->err);
+    return rc;
+}
+
+static int visit_archives(struct pass *p) {
+    int rc = esdb_archive_open(p->db, NULL, ESDB_READ, &p->archives, p->err);
     if (rc == 0)
         rc = es_archive_keys(p->archives, visit_archive, p, p->err);
     esdb_archive_close(p->archives);
-    p->s->needs_manifest |= rc < 0 || p->files != p->s->files;
+    return rc;
+}
+
+/* Takes every file but the active segment, and sets needs_manifest if one has changed. Returns ES_AGAIN if compaction
+ * may have overtaken the pass. */
+static int visit_sealed_files(struct pass *p) {
+    struct es_sender *s = p->s;
+    assert(p->found.parts.len == 0); /* the active segment must come last */
+    sort_known(s);
+    int rc = visit_sealed_segments(p);
+    if (rc == 0 && p->db->tables >= 0)
+        rc = es_list_dir(p->db->tables, ".", visit_table, p);
+    if (rc == 0)
+        rc = visit_archives(p);
+    if (rc < 0 || p->files != s->files)
+        s->needs_manifest = true;
     if (rc < 0)
         return rc;
-    bool is_overtaken = p->rewrites != p->s->rewrites;
-    p->s->files = p->files;
-    p->s->rewrites = p->rewrites;
+
+    bool is_overtaken = p->rewrites != s->rewrites;
+    s->files = p->files;
+    s->rewrites = p->rewrites;
     return is_overtaken ? ES_AGAIN : 0;
 }
 
@@ -286,85 +418,169 @@ static int visit_others(struct pass *p) {
 
 static bool has_expired(const struct es_sender *s, const struct es_state *past) {
     uint64_t now = es_clock_us();
-    return past->replaced_us <= (now > s->target->keep_us ? now - s->target->keep_us : 0);
+    uint64_t kept_since_us = now > s->target->keep_us ? now - s->target->keep_us : 0;
+    return past->replaced_us <= kept_since_us;
 }
 
-/* Fills *next with what was found, after the states that are kept and the files that only they have. */
+static bool is_in_past_state(const struct es_target_manifest *m, const struct es_file_part *part) {
+    for (ES_EACH(es_state, state, m->past))
+        if (ES_STATE_HAS(state, part))
+            return true;
+    return false;
+}
+
+/* Adds a part of the previous manifest to *next if its file has left the store, but a state that is kept needs it. If
+ * that state is the previous one, sets its replaced_us. */
+static int carry_over(struct pass *p, struct es_file_part part, struct es_state *previous,
+                      struct es_target_manifest *next) {
+    const struct es_sender *s = p->s;
+    const bool was_in_store = part.last == ES_STILL_THERE;
+    if (part.is_derived)
+        return 0;
+    if (was_in_store && known_at(s, part.file, 0)) /* this pass has found it again */
+        return 0;
+    if (part.segment && es_segment_stat(p->db, part.segment, ES_NAME_LOG, NULL) == -ENOENT)
+        return es_fail_segment(p->err, ESDB_ECORRUPT, p->db, part.segment, 0, "is missing");
+
+    if (was_in_store) /* it has just been rewritten or removed */
+        part.last = previous->id;
+    const bool keeps_previous = was_in_store && s->target->keep_us > 0;
+    if (keeps_previous)
+        previous->replaced_us = es_clock_us();
+    if (!keeps_previous && !is_in_past_state(next, &part))
+        return 0;
+    return es_file_part_add(next, part, ES_PATH(&s->manifest, &part));
+}
+
+/* Fills *next with the earlier states that are kept, the files that only they have, and then what the pass found. */
 static int compose(struct pass *p, struct es_target_manifest *next) {
+    assert(next->past.len == 0 && next->parts.len == 0);
     const struct es_target_manifest *m = &p->s->manifest;
-    struct es_state was = m->now;
     int rc = es_sender_know(p->s, &p->found);
-    for (ES_EACH(es_state, s, m->past))
-        if (!has_expired(p->s, s))
-            es_buffer_add(&next->past, s, sizeof *s);
-    for (ES_EACH(es_file_part, old, m->parts)) {
-        struct es_file_part part = *old;
-        if (rc < 0 || part.is_derived || (part.last == ES_STILL_THERE && known_at(p->s, part.file, 0)))
-            continue;
-        if (part.segment && es_segment_stat(p->db, part.segment, ES_NAME_LOG, NULL) == -ENOENT)
-            return es_fail_segment(p->err, ESDB_ECORRUPT, p->db, part.segment, 0, "is missing");
-        bool is_kept = part.last == ES_STILL_THERE && p->s->target->keep_us > 0;
-        if (is_kept) /* it has just been rewritten or removed */
-            was.replaced_us = es_clock_us();
-        part.last = part.last == ES_STILL_THERE ? was.id : part.last;
-        for (ES_EACH(es_state, s, next->past))
-            is_kept |= ES_STATE_HAS(s, &part);
-        rc = is_kept ? es_file_part_add(next, part, ES_PATH(m, old)) : 0;
+    if (rc < 0)
+        return rc;
+
+    for (ES_EACH(es_state, state, m->past))
+        if (!has_expired(p->s, state))
+            es_buffer_add(&next->past, state, sizeof *state);
+    struct es_state previous = m->now;
+    for (ES_EACH(es_file_part, part, m->parts)) {
+        rc = carry_over(p, *part, &previous, next);
+        if (rc < 0)
+            return rc;
     }
-    if (was.replaced_us)
-        es_buffer_add(&next->past, &was, sizeof was);
-    for (ES_EACH(es_file_part, part, p->found.parts))
-        rc = rc < 0 ? rc : es_file_part_add(next, *part, ES_PATH(&p->found, part));
+    if (previous.replaced_us)
+        es_buffer_add(&next->past, &previous, sizeof previous);
+
+    for (ES_EACH(es_file_part, part, p->found.parts)) {
+        rc = es_file_part_add(next, *part, ES_PATH(&p->found, part));
+        if (rc < 0)
+            return rc;
+    }
     next->now = p->found.now;
-    return rc < 0 ? rc : es_buffer_check(&next->past);
+    return es_buffer_check(&next->past);
 }
 
+/* Returns whether one more run can bring the latest manifest up to date, provided that no sealed file has changed. */
 static bool run_will_do(const struct es_sender *s, const struct source *active, const char *settings) {
     const struct es_target_manifest *m = &s->manifest;
-    const struct es_file_part *piece = ES_LAST_PART(m);
-    while (piece->object.kind == ES_RUN)
-        piece--;
     for (ES_EACH(es_state, past, m->past))
         if (has_expired(s, past))
             return false;
-    return piece->file == active->identity && strcmp(settings, m->settings) == 0 &&
-           ES_LAST_PART(m) - piece < RUNS_MAX &&
-           active->size - piece->object.offset - piece->object.size <= RUN_BYTES_MAX &&
-           active->size - m->now.offset <= OBJECT_MAX;
+
+    const struct es_file_part *last_piece = ES_LAST_PART(m);
+    size_t runs = 0;
+    while (last_piece->object.kind == ES_RUN) {
+        last_piece--;
+        runs++;
+    }
+    if (last_piece->file != active->identity || strcmp(settings, m->settings) != 0)
+        return false;
+
+    const uint64_t pieces_end = last_piece->object.offset + last_piece->object.size;
+    const uint64_t bytes_in_runs = active->size - pieces_end;
+    const uint64_t new_bytes = active->size - m->now.offset;
+    return runs < RUNS_MAX && bytes_in_runs <= RUN_BYTES_MAX && new_bytes <= OBJECT_MAX;
+}
+
+/* Sealed files rarely change, and looking at them takes longer the more there are. Unless a manifest needs them, a
+ * large store therefore looks only every few passes. */
+static bool should_visit_sealed_files(const struct es_sender *s) {
+    const uint64_t passes_per_visit = 1 + s->sorted / PARTS_PER_PASS;
+    return s->needs_manifest || s->passes % passes_per_visit == 0;
+}
+
+static int send_run(struct pass *p, struct source *active) {
+    struct es_sender *s = p->s;
+    assert(!s->needs_manifest);
+    if (active->size == s->manifest.now.offset)
+        return 0;
+    struct es_object run;
+    int rc = send_object(p, active, s->manifest.now.offset, ES_RUN, &run);
+    if (rc == 0)
+        rc = es_file_part_add_run(&s->manifest, &run);
+    if (rc < 0) /* half of it may be there, and would end the log for a reader */
+        s->needs_manifest = true;
+    return rc;
 }
 
 static int make_pass(struct pass *p, struct source *active, struct es_target_manifest *next) {
     struct es_sender *s = p->s;
-    struct es_object run;
-    s->needs_manifest = s->needs_manifest || !run_will_do(s, active, next->settings);
-    int rc = s->needs_manifest || s->passes++ % (1 + s->sorted / PARTS_PER_PASS) == 0 ? visit_others(p) : 0;
-    if (rc == 0 && s->needs_manifest) {
-        rc = take_file(p, active);
-        return rc < 0 ? rc : compose(p, next);
+    if (!s->needs_manifest && !run_will_do(s, active, next->settings))
+        s->needs_manifest = true;
+
+    const bool visits_sealed_files = should_visit_sealed_files(s);
+    if (!s->needs_manifest)
+        s->passes++;
+    if (visits_sealed_files) {
+        int rc = visit_sealed_files(p);
+        if (rc != 0)
+            return rc;
     }
-    if (rc != 0 || active->size == s->manifest.now.offset)
+    if (!s->needs_manifest)
+        return send_run(p, active);
+
+    assert(visits_sealed_files); /* a manifest names all files */
+    int rc = take_file(p, active);
+    if (rc < 0)
         return rc;
-    rc = send_object(p, active, s->manifest.now.offset, ES_RUN, &run);
-    if (rc == 0)
-        rc = es_file_part_add_run(&s->manifest, &run);
-    s->needs_manifest = rc < 0; /* half of it may be there */
-    return rc;
+    return compose(p, next);
+}
+
+static struct es_state state_at(const struct es_horizon *h) {
+    return (struct es_state){
+        .segment = h->segment,
+        .offset = h->end_offset,
+        .end.index = h->index,
+        .end.position = h->end_position,
+        .end.checksum = h->checksum,
+        .end.last_epoch_us = h->last_epoch_us,
+    };
+}
+
+static uint64_t mode_of_store(const esdb *db) {
+    struct stat st;
+    if (es_fstat(db->dir, &st) != 0)
+        return 0700;
+    return st.st_mode & 07777;
 }
 
 int es_send(struct es_sender *s, esdb *db, struct es_target_manifest *next, struct esdb_error *err) {
-    struct pass p = {s, db, .err = err};
-    struct source active;
     struct es_horizon h = {0};
-    struct stat st;
     int rc = es_horizon_all(db, &h, err);
-    p.found.now =
-        (struct es_state){.segment = h.segment, h.end_offset, {h.index, h.end_position, h.checksum, h.last_epoch_us}};
-    if (rc == 0 && s->manifest.now.id && !goes_on(&p))
-        rc = es_log_continues(db, &s->manifest.now, err);
     if (rc != 0)
         return rc;
-    next->mode = es_fstat(db->dir, &st) == 0 ? st.st_mode & 07777 : 0700;
+    struct pass p = {.s = s, .db = db, .found.now = state_at(&h), .err = err};
+    if (s->manifest.now.id && !goes_on(&p)) {
+        rc = es_log_continues(db, &s->manifest.now, err);
+        if (rc != 0)
+            return rc;
+    }
+
+    next->mode = mode_of_store(db);
     es_backup_settings(&(struct es_backup_source){.db = db}, next->settings, sizeof next->settings);
+
+    struct source active;
     rc = open_segment(&p, h.segment, &active);
     active.size = h.end_offset;
     active.end = p.found.now.end;

@@ -4,17 +4,22 @@
 
 #include "libcore/backup/continuous/target_manifest.h"
 
-enum { ES_AGAIN = 1, ES_OTHER_HISTORY };
+enum {
+    ES_AGAIN = 1,     /* nothing is wrong, but the work needs another pass */
+    ES_OTHER_HISTORY, /* the history at the target cannot be continued */
+};
 
 struct es_sender {
     const struct es_target *target;
     struct es_object last;              /* the latest key */
     struct es_target_manifest manifest; /* the latest one that was stored, with its runs */
     bool needs_manifest;                /* no run may be sent before the next one */
-    struct es_buffer known, content;    /* struct es_file_part: pieces that it may name; room for one object */
-    size_t sorted;                      /* of the known ones */
-    uint64_t files, rewrites;           /* as the last pass found them */
-    uint64_t passes, sent;              /* bytes of the store's files */
+    struct es_buffer known;             /* struct es_file_part: stored pieces, which the next manifest may name */
+    struct es_buffer content;           /* room for one object */
+    size_t sorted;                      /* how many of the known pieces are sorted; only those can be looked up */
+    uint64_t files, rewrites;           /* the sums of the last pass that looked at all files */
+    uint64_t passes;                    /* how many have begun without needing a manifest */
+    uint64_t sent;                      /* bytes of the store's files */
 };
 
 /* Returns the key of a new object, without offset, size and hash. No key is ever used twice. */

@@ -26,11 +26,16 @@ struct es_target {
 /* What a key says, and what we have found out. */
 struct es_object {
     enum es_object_kind { ES_MANIFEST, ES_RUN, ES_PIECE } kind;
-    uint64_t store, incarnation, history, stamp_us, manifest, offset, size;
-    struct es_log_end end;
-    uint64_t hash;
-    const char *fault; /* NULL, or what is wrong with it */
-    bool is_needed;
+    uint64_t store; /* checksum of the store's id */
+    uint64_t incarnation;
+    uint64_t history;
+    uint64_t stamp_us;     /* rises with each object of a history */
+    uint64_t manifest;     /* stamp of the latest manifest; a manifest has its own here */
+    uint64_t offset, size; /* of the content in its file */
+    struct es_log_end end; /* the log after a manifest or a run, or before the segment of a piece */
+    uint64_t hash;         /* of the rest of the key and the stored bytes */
+    const char *fault;     /* NULL, or what is wrong with it */
+    bool is_needed;        /* in a listing: es_target_find() was asked for it */
 };
 
 const char *es_object_key(const struct es_object *o, char out[ES_KEY_ROOM]); /* returns out */
@@ -45,8 +50,13 @@ int es_target_make(const struct es_target *t, const esdb *db, struct esdb_error 
 /* Fills `out` with struct es_object, by history, kind and stamp. `only_recent`: pieces may be left out. */
 int es_target_list(const struct es_target *t, bool only_recent, struct es_buffer *out, struct esdb_error *err);
 
-/* Returns 0 if the object is there. Marks it in the listing; if it is not in that, asks the target. */
-enum { ES_MISSING = 1, ES_UNLISTED };
+enum {
+    ES_MISSING = 1, /* the target does not have the object */
+    ES_UNLISTED,    /* it has the manifest or run, but does not list it yet, so a restore would not see it */
+};
+
+/* Marks an object as needed in the listing, or asks the target for it if it is not listed. Returns 0 if a restore would
+ * find it, ES_MISSING, ES_UNLISTED or an error. */
 int es_target_find(const struct es_target *t, struct es_buffer listing, const struct es_object *o,
                    struct esdb_error *err);
 
@@ -59,7 +69,7 @@ int es_target_put(const struct es_target *t, esdb *db, struct es_object *o, stru
 int es_target_get(const struct es_target *t, struct es_object *o, bool waits, struct es_buffer *b,
                   struct esdb_error *err);
 
-int es_target_delete(const struct es_target *t, const struct es_object *o,
-                     struct esdb_error *err); /* or finds it gone */
+/* Also succeeds if the object is gone already. */
+int es_target_delete(const struct es_target *t, const struct es_object *o, struct esdb_error *err);
 
 #endif

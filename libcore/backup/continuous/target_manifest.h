@@ -4,7 +4,7 @@
 
 #include "libcore/backup/continuous/target.h"
 
-#define ES_STILL_THERE UINT64_MAX
+#define ES_STILL_THERE UINT64_MAX /* as the last state of a part: the store still has this version of the file */
 
 /* An object as a part of a file. */
 struct es_file_part {
@@ -16,8 +16,10 @@ struct es_file_part {
     bool is_derived;
 };
 
+/* The files that the store had at one instant. */
 struct es_state {
-    uint64_t id, replaced_us;
+    uint64_t id;              /* the stamp of the manifest that introduced it */
+    uint64_t replaced_us;     /* when one of its files was found rewritten or removed; 0: it is the newest state */
     uint64_t segment, offset; /* where its log ends */
     struct es_log_end end;
 };
