@@ -2,6 +2,7 @@
 #ifndef CMD_CRYPT_CRYPT_H
 #define CMD_CRYPT_CRYPT_H
 
+#include <assert.h>
 #include <sys/param.h>
 
 #include "cmd/crypt/directory.h"
@@ -13,7 +14,9 @@
 #define CRYPT_DESTROYED ESDB_ECONFLICT
 
 struct crypt_key {
-    unsigned char id[CRYPT_ID_SIZE], cipher_key[CRYPT_KEY_SIZE], nonce_key[CRYPT_KEY_SIZE];
+    unsigned char id[CRYPT_ID_SIZE];          /* begins with the hash of the subject */
+    unsigned char cipher_key[CRYPT_KEY_SIZE]; /* encrypts values */
+    unsigned char nonce_key[CRYPT_KEY_SIZE];  /* derives their nonces */
 };
 
 bool cmd_crypt_is_subject(struct esdb_text text);
@@ -39,7 +42,8 @@ void cmd_crypt_seal(const struct crypt_key *key, const char *path, struct esdb_t
 /* Returns room after the contents of a buffer, or exits. */
 static inline void *cmd_crypt_room(struct es_buffer *b, size_t size) {
     es_buffer_reserve(b, size);
-    return b->at + cmd_buffer_text(b).len;
+    struct esdb_text contents = cmd_buffer_text(b); /* exits if there was no memory */
+    return b->at + contents.len;
 }
 
 #endif

@@ -1,3 +1,15 @@
+/* directory.c: the files of a key directory.
+ *
+ *   live/root-1           the naming key, the old master key during a rotation, and the name of the counter
+ *   live/HASH             the key of a subject
+ *   destroyed/HASH        its tombstone, an empty file
+ *   destroyed/counter-*   grows with each destruction, which tells running filters to read their keys again
+ *
+ * A file in live/ is a nonce, the content encrypted with the master key, and a tag that also covers the file's name.
+ * It is replaced by a rename, so readers need no lock.
+ *
+ * A rotation first rewrites the root with the new master key, and keeps the old one inside it. From then on the new key
+ * opens every file, whether it was rewritten yet or not, so a rotation can be interrupted and repeated. */
 #include "cmd/crypt/directory.h"
 
 #include <assert.h>
@@ -29,6 +41,7 @@ static struct {
     uint64_t generation;
     bool needs_sync;
 } dir = {.live = -1, .destroyed = -1, .lock = -1};
+static_assert(sizeof dir.root == 96, "as in esdb-crypt(1)");
 
 __attribute__((noreturn)) static void fail(int status, const char *path, const char *why) {
     cmd_message("%s: %s", path, why);
@@ -41,6 +54,11 @@ static int must(int rc, const char *path) {
     return rc;
 }
 
+/* The same as must(), for a function that returns -1 and sets errno. */
+static int must_errno(int result, const char *path) {
+    return must(result < 0 ? -errno : result, path);
+}
+
 /* The result is valid until the next call. */
 static const char *path_of(const char *folder, const char *name) {
     static char path[PATH_MAX];
@@ -51,13 +69,26 @@ static const char *path_of(const char *folder, const char *name) {
 
 /* ---- master keys ---- */
 
+/* A file that does not exist yet is judged by its folder. */
+static bool is_in_key_directory(const char *path) {
+    char keys[PATH_MAX], real[PATH_MAX];
+    if (!realpath(dir.path, keys))
+        return false;
+    if (!realpath(path, real)) {
+        char copy[PATH_MAX];
+        snprintf(copy, sizeof copy, "%s", path);
+        if (!realpath(dirname(copy), real))
+            return false;
+    }
+    const size_t len = strlen(keys);
+    return strncmp(real, keys, len) == 0 && (real[len] == '/' || real[len] == '\0');
+}
+
 static void check_master_path(const char *path) {
-    char copy[PATH_MAX], real[PATH_MAX], keys[PATH_MAX];
-    if (strcmp(path, "-") == 0 || strspn(path, "0123456789abcdefABCDEF") >= 2 * CRYPT_KEY_SIZE)
+    bool looks_like_key = strspn(path, "0123456789abcdefABCDEF") >= 2 * CRYPT_KEY_SIZE;
+    if (strcmp(path, "-") == 0 || looks_like_key)
         fail(ES_EXIT_USAGE, "master key", "give the name of its file, not - or the key itself");
-    snprintf(copy, sizeof copy, "%s", path);
-    bool is_resolved = realpath(dir.path, keys) && (realpath(path, real) || realpath(dirname(copy), real));
-    if (is_resolved && strncmp(real, keys, strlen(keys)) == 0 && (real[strlen(keys)] == '/' || !real[strlen(keys)]))
+    if (is_in_key_directory(path))
         fail(ES_EXIT_USAGE, path, "the master key must be outside the key directory");
 }
 
@@ -69,7 +100,8 @@ static void read_master(const char *path, unsigned char key[CRYPT_KEY_SIZE]) {
     if (!file)
         fail(errno == ENOENT ? ES_EXIT_USAGE : esdb_exit_status(-errno), path, strerror(errno));
     must(es_fstat(fileno(file), &st), path);
-    if (st.st_mode & (st.st_uid == 0 ? 037 : 077)) /* root may share it with a group */
+    const mode_t forbidden = st.st_uid == 0 ? 037 : 077; /* root may let a group read it */
+    if (st.st_mode & forbidden)
         fail(ES_EXIT_DENIED, path, "other users can access this key file; use chmod 600");
     size_t len = fread(text, 1, sizeof text - 1, file);
     fclose(file);
@@ -77,7 +109,8 @@ static void read_master(const char *path, unsigned char key[CRYPT_KEY_SIZE]) {
         len--;
     if (len > 0 && text[len - 1] == '\r')
         len--;
-    if (len != 2 * CRYPT_KEY_SIZE || !fmt_hex_parse(text, CRYPT_KEY_SIZE, key) || sodium_is_zero(key, CRYPT_KEY_SIZE))
+    bool is_parsed = len == 2 * CRYPT_KEY_SIZE && fmt_hex_parse(text, CRYPT_KEY_SIZE, key);
+    if (!is_parsed || sodium_is_zero(key, CRYPT_KEY_SIZE)) /* in the root, zeros stand for no key */
         fail(ES_EXIT_USAGE, path, "not a master key, which is 64 random hexadecimal digits");
 }
 
@@ -89,8 +122,8 @@ static void provide_master(const char *path) {
     if (exists && !S_ISREG(st.st_mode))
         return;
     bool is_new = !exists || st.st_size == 0;
-    int fd = open(path, is_new ? O_WRONLY | O_CREAT | O_APPEND : O_RDONLY, 0600);
-    must(fd < 0 ? -errno : 0, path);
+    int flags = is_new ? O_WRONLY | O_CREAT | O_APPEND : O_RDONLY;
+    int fd = must_errno(open(path, flags, 0600), path);
     if (is_new) {
         unsigned char key[CRYPT_KEY_SIZE];
         char text[2 * sizeof key + 1];
@@ -121,8 +154,10 @@ static int create_file(int folder, const char *name) {
 }
 
 static void remove_file(const char *name) {
+    assert(dir.lock >= 0);
     int rc = es_unlinkat(dir.live, name);
-    must(rc == -ENOENT ? 0 : rc, path_of("live", name));
+    if (rc != -ENOENT)
+        must(rc, path_of("live", name));
 }
 
 static bool is_rotating(void) {
@@ -130,36 +165,48 @@ static bool is_rotating(void) {
 }
 
 static bool unwrap(const unsigned char *file, const char *name, const unsigned char *key, void *out, size_t size) {
-    return crypto_aead_xchacha20poly1305_ietf_decrypt(out, NULL, NULL, file + CRYPT_NONCE_SIZE, size + CRYPT_TAG_SIZE,
-                                                      (const void *)name, strlen(name), file, key) == 0;
+    const unsigned char *nonce = file;
+    const unsigned char *encrypted = file + CRYPT_NONCE_SIZE;
+    int rc = crypto_aead_xchacha20poly1305_ietf_decrypt(out, NULL, NULL, encrypted, size + CRYPT_TAG_SIZE,
+                                                        (const void *)name, strlen(name), nonce, key);
+    return rc == 0;
 }
 
 int cmd_crypt_read(const char *name, void *out, size_t size) {
     unsigned char file[FILE_ROOM];
+    const size_t expected_len = CRYPT_NONCE_SIZE + size + CRYPT_TAG_SIZE;
+    assert(expected_len < sizeof file); /* so that a longer file is noticed */
     int fd = es_openat(dir.live, name, O_RDONLY, 0);
     if (fd == -ENOENT)
         return ESDB_ENOTFOUND;
-    int len = must(fd < 0 ? fd : (int)es_pread(fd, file, sizeof file, 0), path_of("live", name));
+    const char *path = path_of("live", name);
+    must(fd, path);
+    int len = must((int)es_pread(fd, file, sizeof file, 0), path);
     es_close(&fd);
     dir.needs_sync = true;
-    if ((size_t)len != CRYPT_NONCE_SIZE + size + CRYPT_TAG_SIZE)
+
+    if ((size_t)len != expected_len)
         return ESDB_ECORRUPT;
     if (unwrap(file, name, dir.master, out, size))
         return 0;
-    return is_rotating() && unwrap(file, name, dir.root.old_master, out, size) ? 0 : ESDB_ECORRUPT;
+    if (is_rotating() && unwrap(file, name, dir.root.old_master, out, size))
+        return 0;
+    return ESDB_ECORRUPT;
 }
 
 void cmd_crypt_write(const char *name, const void *plain, size_t size) {
     unsigned char file[FILE_ROOM];
     size_t len = CRYPT_NONCE_SIZE + size + CRYPT_TAG_SIZE;
     assert(len < sizeof file);
+    assert(!sodium_is_zero(dir.master, CRYPT_KEY_SIZE)); /* it comes from read_master() */
     randombytes_buf(file, CRYPT_NONCE_SIZE);
     crypto_aead_xchacha20poly1305_ietf_encrypt(file + CRYPT_NONCE_SIZE, NULL, plain, size, (const void *)name,
                                                strlen(name), NULL, file, dir.master);
     remove_file(TEMPORARY);
     int fd = create_file(dir.live, TEMPORARY);
-    must(es_replace(dir.live, fd, TEMPORARY, name, ES_SYNC_CONTENT, es_pwrite(fd, file, len, 0)),
-         path_of("live", name));
+    int rc = es_pwrite(fd, file, len, 0);
+    rc = es_replace(dir.live, fd, TEMPORARY, name, ES_SYNC_CONTENT, rc);
+    must(rc, path_of("live", name));
     es_close(&fd);
     dir.needs_sync = true;
 }
@@ -177,7 +224,10 @@ void cmd_crypt_hash(struct esdb_text subject, unsigned char hash[CRYPT_HASH_SIZE
 
 static int add_name(void *names, const char *name) {
     size_t digits = strspn(name, "0123456789abcdef");
-    return digits == 2 * CRYPT_HASH_SIZE && !name[digits] ? es_buffer_add(names, name, CRYPT_NAME_ROOM) : 0;
+    bool is_hash = digits == 2 * CRYPT_HASH_SIZE && name[digits] == '\0';
+    if (!is_hash)
+        return 0;
+    return es_buffer_add(names, name, CRYPT_NAME_ROOM);
 }
 
 void cmd_crypt_names(struct es_buffer *names) {
@@ -191,7 +241,10 @@ void cmd_crypt_names(struct es_buffer *names) {
 bool cmd_crypt_has_tombstone(const char *name) {
     struct stat st;
     int rc = es_fstatat(dir.destroyed, name, &st);
-    return rc != -ENOENT && must(rc, path_of("destroyed", name)) == 0;
+    if (rc == -ENOENT)
+        return false;
+    must(rc, path_of("destroyed", name));
+    return true;
 }
 
 static void write_tombstone(const char *name) {
@@ -204,9 +257,10 @@ static void write_tombstone(const char *name) {
 }
 
 void cmd_crypt_bury(const char *name) {
+    assert(dir.lock >= 0); /* so nobody has changed the counter since it was seen */
     write_tombstone(name);
     const char *counter = path_of("destroyed", dir.root.counter); /* the folder's times are too coarse to rely on */
-    must(truncate(counter, dir.counter_seen.st_size + 1) < 0 ? -errno : 0, counter);
+    must_errno(truncate(counter, dir.counter_seen.st_size + 1), counter);
     remove_file(name);
     remove_file(TEMPORARY); /* an interrupted rotation may have left the key there */
     must(es_fsync(dir.live), path_of("live", ""));
@@ -216,7 +270,8 @@ void cmd_crypt_bury(const char *name) {
 
 static void open_folder(const char *folder, int *fd) {
     es_close(fd);
-    *fd = must(es_open_directory(path_of(folder, "")), path_of(folder, ""));
+    const char *path = path_of(folder, "");
+    *fd = must(es_open_directory(path), path);
 }
 
 static bool read_root(void) {
@@ -225,6 +280,7 @@ static bool read_root(void) {
     return cmd_crypt_read(ROOT, &dir.root, sizeof dir.root) == 0;
 }
 
+/* The first sync makes the rewritten keys durable before the root forgets the old master key. */
 static void write_root(void) {
     cmd_crypt_sync();
     cmd_crypt_write(ROOT, &dir.root, sizeof dir.root);
@@ -250,7 +306,8 @@ uint64_t cmd_crypt_refresh(void) {
         dir.generation++;
     }
     bool has_counted = has_changed(path_of("destroyed", dir.root.counter), &dir.counter_seen, lost);
-    if (has_changed(path_of("destroyed", ""), &dir.destroyed_seen, lost) || has_counted) {
+    bool has_folder_changed = has_changed(path_of("destroyed", ""), &dir.destroyed_seen, lost);
+    if (has_counted || has_folder_changed) {
         open_folder("destroyed", &dir.destroyed);
         dir.generation++;
     }
@@ -260,7 +317,7 @@ uint64_t cmd_crypt_refresh(void) {
 static void take_lock(void) {
     assert(dir.lock < 0);
     dir.lock = must(es_open_directory(dir.path), dir.path);
-    must(flock(dir.lock, LOCK_EX) < 0 ? -errno : 0, dir.path);
+    must_errno(flock(dir.lock, LOCK_EX), dir.path);
 }
 
 void cmd_crypt_lock(void) {
@@ -269,12 +326,15 @@ void cmd_crypt_lock(void) {
 }
 
 void cmd_crypt_unlock(void) {
+    assert(dir.lock >= 0);
     es_close(&dir.lock);
 }
 
 static void make_folder(const char *path) {
     int rc = es_mkdir(path, 0700);
-    must(rc == 0 || rc == -EEXIST ? es_sync_parent(path) : rc, path);
+    if (rc != -EEXIST)
+        must(rc, path);
+    must(es_sync_parent(path), path);
 }
 
 void cmd_crypt_create(const char *path, const char *master_file) {
@@ -318,12 +378,16 @@ void cmd_crypt_begin_rotation(const char *path, const char *old_file, const char
         read_master(new_file, new_key);
     if (sodium_memcmp(old_key, new_key, CRYPT_KEY_SIZE) == 0)
         fail(ES_EXIT_USAGE, new_file, "the new master key is the same as the old one");
+
+    /* If the new key opens the root, an earlier run has handed the directory over already. */
     memcpy(dir.master, new_key, CRYPT_KEY_SIZE);
-    if (!has_key || !read_root()) /* otherwise, an earlier run has handed it over */
+    bool is_handed_over = has_key && read_root();
+    if (!is_handed_over)
         memcpy(dir.master, old_key, CRYPT_KEY_SIZE);
     cmd_crypt_refresh();
     if (is_rotating() && sodium_memcmp(dir.root.old_master, old_key, CRYPT_KEY_SIZE) != 0)
         fail(ES_EXIT_CONFLICT, path, "another rotation is unfinished; repeat that command first");
+
     provide_master(new_file); /* only now, so that a refusal leaves no file */
     if (!has_key)
         read_master(new_file, new_key);

@@ -1,40 +1,63 @@
-/* encrypt.c: finds the fields of a line and their subjects. Messages never quote the input. */
+/* encrypt.c: finds the fields of a line and their subjects, and replaces the fields by ciphertext.
+ *
+ * Destroying a key erases nothing that was stored as plaintext. So a line is refused whenever a field could be missed:
+ * if it is absent without --optional, or its path leads through a duplicate key or a value of another type. For the
+ * same reason, messages never quote the input. All paths are looked up in the unchanged line, so a field can also serve
+ * as a subject. */
 #include "cmd/crypt/crypt.h"
 #include "libcore/filter/native/path.h"
 
 struct field {
     const char *path, *subject_path;
-    bool is_optional, was_present, was_absent;
+    bool is_optional;
+    bool was_present, was_absent;    /* in any line so far */
     struct esdb_text value, subject; /* in the current line */
 };
 
 static struct field *fields;
 static size_t field_count;
 
-void cmd_crypt_take_fields(void) {
-    const char *subject = NULL;
-    bool has_field = false;
-    for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next) {
+static void check_path(const struct cmd_given *g) {
+    struct esdb_text rest = fmt_text(g->value);
+    do {
         struct es_path_step step;
-        if (!es_has_word("subject field optional", g->row->name))
+        if (!es_path_next(&rest, ES_PATH_JQ, &step))
+            cmd_usage_error("%s: '%s' is not a path such as .data.user, .cards[0] or .\"e-mail\"", g->option, g->value);
+    } while (rest.len > 0);
+}
+
+static void add_field(const char *path, const char *subject_path, bool is_optional) {
+    fields = cmd_grow(fields, (field_count + 1) * sizeof *fields);
+    fields[field_count] = (struct field){.path = path, .subject_path = subject_path, .is_optional = is_optional};
+    field_count++;
+}
+
+/* Returns whether every subject is followed by a field, and every field follows a subject. */
+static bool read_field_options(void) {
+    const char *subject = NULL;
+    bool has_field = false; /* of that subject */
+    for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next) {
+        const char *option = g->row->name;
+        if (!es_has_word("subject field optional", option))
             continue;
-        for (struct esdb_text rest = fmt_text(g->value); rest.len > 0 || !*g->value;)
-            if (!es_path_next(&rest, ES_PATH_JQ, &step))
-                cmd_usage_error("%s: '%s' is not a path such as .data.user, .cards[0] or .\"e-mail\"", g->option,
-                                g->value);
-        bool is_field = strcmp(g->row->name, "subject") != 0;
-        if (is_field ? !subject : subject && !has_field)
-            break;
-        has_field = is_field;
-        if (is_field) {
-            fields = cmd_grow(fields, ++field_count * sizeof *fields);
-            fields[field_count - 1] =
-                (struct field){g->value, subject, .is_optional = strcmp(g->row->name, "optional") == 0};
-        } else {
+        check_path(g);
+        if (strcmp(option, "subject") == 0) {
+            if (subject && !has_field)
+                return false;
             subject = g->value;
+            has_field = false;
+        } else {
+            if (!subject)
+                return false;
+            add_field(g->value, subject, strcmp(option, "optional") == 0);
+            has_field = true;
         }
     }
-    if (!has_field)
+    return has_field;
+}
+
+void cmd_crypt_take_fields(void) {
+    if (!read_field_options())
         cmd_usage_error("encrypt: give each --subject PATH, followed by its fields: --field PATH");
 }
 
@@ -44,79 +67,135 @@ void cmd_crypt_warn_of_unmatched(void) {
             cmd_message("warning: --optional %s matched no line, and encrypted nothing", fields[i].path);
 }
 
-/* Replaces *value by its part, which may be absent. Refuses what could hide plaintext from the path. */
-static int find(struct esdb_text *value, const char *path, struct esdb_error *err) {
-    struct es_path_step step;
-    for (struct esdb_text rest = fmt_text(path); value->at && es_path_next(&rest, ES_PATH_JQ, &step);) {
-        struct esdb_text key, part, found = {0};
-        struct fmt_json_walk walk;
-        if (*value->at != 'n' && *value->at != (step.name.at ? '{' : '['))
-            return es_fail(err, ESDB_EINVALID, "%s leads through a value of another type", path);
-        if (!step.name.at && es_array_element(*value, step.index, &part))
-            found = part;
-        for (fmt_json_walk_init(&walk, *value); step.name.at && fmt_json_next_member(&walk, &key, &part);) {
-            if (!fmt_json_string_equal(key, step.name))
-                continue;
-            if (found.at)
-                return es_fail(err, ESDB_EINVALID, "%s leads through a duplicate key", path);
-            found = part;
-        }
-        *value = found;
+static bool is_null(struct esdb_text value) {
+    return *value.at == 'n';
+}
+
+/* Sets *out to the value of a member, or to no text if it is absent. Returns false if the name occurs twice. */
+static bool find_only_member(struct esdb_text object, struct esdb_text name, struct esdb_text *out) {
+    struct fmt_json_walk walk;
+    struct esdb_text key, value;
+    *out = (struct esdb_text){0};
+    fmt_json_walk_init(&walk, object);
+    while (fmt_json_next_member(&walk, &key, &value)) {
+        if (!fmt_json_string_equal(key, name))
+            continue;
+        if (out->at)
+            return false;
+        *out = value;
     }
+    return true;
+}
+
+/* Sets *out to the value at a path, or to no text if it is absent. Refuses what could hide plaintext from the path. */
+static int find(struct esdb_text line, const char *path, struct esdb_text *out, struct esdb_error *err) {
+    struct esdb_text value = line;
+    struct esdb_text rest = fmt_text(path);
+    struct es_path_step step;
+    while (value.at && es_path_next(&rest, ES_PATH_JQ, &step)) {
+        const struct esdb_text parent = value;
+        const bool wants_member = step.name.at != NULL;
+        const char bracket = wants_member ? '{' : '[';
+        if (!is_null(parent) && *parent.at != bracket)
+            return es_fail(err, ESDB_EINVALID, "%s leads through a value of another type", path);
+        if (wants_member) {
+            if (!find_only_member(parent, step.name, &value))
+                return es_fail(err, ESDB_EINVALID, "%s leads through a duplicate key", path);
+        } else if (!es_array_element(parent, step.index, &value)) {
+            value = (struct esdb_text){0};
+        }
+    }
+    *out = value;
+    return 0;
+}
+
+/* Sets the value and the subject that a field has in this line. */
+static int locate_field(struct field *f, struct esdb_text line, struct esdb_error *err) {
+    int rc = find(line, f->path, &f->value, err);
+    if (rc == 0)
+        rc = find(line, f->subject_path, &f->subject, err);
+    if (rc < 0)
+        return rc;
+    if (!f->subject.at && !f->is_optional)
+        return es_fail(err, ESDB_EINVALID, "no subject at %s", f->subject_path);
+    if (!f->value.at && !f->is_optional)
+        return es_fail(err, ESDB_EINVALID, "no field at %s (if only some lines have it, use --optional)", f->path);
+    if (f->value.at)
+        f->was_present = true;
+    else
+        f->was_absent = true;
     return 0;
 }
 
 /* Returns the one spelling of a string or an integer; an empty text for any other value. */
 static struct esdb_text name_in(struct esdb_text value, char room[CRYPT_SUBJECT_MAX]) {
-    if (value.at && *value.at == '"' && !fmt_json_has_lone_surrogate(value))
-        value = (struct esdb_text){room, fmt_json_decode(value, room, CRYPT_SUBJECT_MAX)};
-    else if (!value.at || strspn(value.at, "-0123456789") < value.len)
+    if (!value.at)
         return FMT_TEXT("");
-    return value.len > CRYPT_SUBJECT_MAX || memchr(value.at, 0, value.len) ? FMT_TEXT("") : value;
+    const bool is_string = *value.at == '"' && !fmt_json_has_lone_surrogate(value);
+    const bool is_integer = strspn(value.at, "-0123456789") >= value.len;
+    if (!is_string && !is_integer)
+        return FMT_TEXT("");
+
+    struct esdb_text name = value;
+    if (is_string) {
+        name.at = room;
+        name.len = fmt_json_decode(value, room, CRYPT_SUBJECT_MAX);
+    }
+    if (name.len > CRYPT_SUBJECT_MAX || memchr(name.at, '\0', name.len))
+        return FMT_TEXT("");
+    return name;
 }
 
-/* Returns 1, an error, or 0 for a null that has no key and stays as it is. */
+/* Adds the ciphertext of a field. A null stays as it is if it has no subject, or if its key was destroyed. */
 static int encrypt_field(const struct field *f, struct esdb_text line, struct es_buffer *out, struct esdb_error *err) {
-    char room[CRYPT_SUBJECT_MAX];
-    struct esdb_text subject = name_in(f->subject, room);
-    unsigned char hash[CRYPT_HASH_SIZE];
-    struct crypt_key key;
-    bool is_null = *f->value.at == 'n';
-    if (is_null && (!f->subject.at || *f->subject.at == 'n'))
+    const bool has_subject = f->subject.at && !is_null(f->subject);
+    if (is_null(f->value) && !has_subject) {
+        es_buffer_add_text(out, f->value);
         return 0;
+    }
+    char subject_room[CRYPT_SUBJECT_MAX];
+    const struct esdb_text subject = name_in(f->subject, subject_room);
     if (!cmd_crypt_is_subject(subject))
         return es_fail(err, ESDB_EINVALID, "no subject at %s: it must be an integer, or text of " CRYPT_SUBJECT_RULE,
                        f->subject_path);
+
+    unsigned char hash[CRYPT_HASH_SIZE];
+    struct crypt_key key;
     cmd_crypt_hash(subject, hash);
     int rc = cmd_crypt_key(hash, subject, &key, err);
     if (rc == CRYPT_DESTROYED) {
-        err->code = 0;
-        return is_null ? 0 : es_fail(err, rc, "the key of the subject at %s was destroyed", f->subject_path);
+        err->code = 0; /* drops the message that names the key */
+        if (!is_null(f->value))
+            return es_fail(err, rc, "the key of the subject at %s was destroyed", f->subject_path);
+        es_buffer_add_text(out, f->value);
+        return 0;
     }
-    if (rc == 0)
-        cmd_crypt_seal(&key, f->path, name_in(fmt_json_get(line, "event_id"), room), f->value, out);
-    return rc < 0 ? rc : 1;
+    if (rc < 0)
+        return rc;
+
+    char id_room[CRYPT_SUBJECT_MAX];
+    const struct esdb_text event_id = name_in(fmt_json_get(line, "event_id"), id_room);
+    cmd_crypt_seal(&key, f->path, event_id, f->value, out);
+    return 0;
 }
 
 static int line_order(const void *a, const void *b) {
     const struct field *x = a, *y = b;
-    return ((uintptr_t)x->value.at > (uintptr_t)y->value.at) - ((uintptr_t)x->value.at < (uintptr_t)y->value.at);
+    const uintptr_t left = (uintptr_t)x->value.at;
+    const uintptr_t right = (uintptr_t)y->value.at;
+    return (left > right) - (left < right);
 }
 
 int cmd_crypt_encrypt(struct esdb_text line, struct es_buffer *out, struct esdb_error *err) {
-    const char *done = line.at;
+    assert(field_count > 0); /* otherwise every line would pass as plaintext */
     for (struct field *f = fields; f < fields + field_count; f++) {
-        f->value = f->subject = line;
-        if (find(&f->value, f->path, err) < 0 || find(&f->subject, f->subject_path, err) < 0)
-            return err->code;
-        if (!f->subject.at && !f->is_optional)
-            return es_fail(err, ESDB_EINVALID, "no subject at %s", f->subject_path);
-        if (!f->value.at && !f->is_optional)
-            return es_fail(err, ESDB_EINVALID, "no field at %s (if only some lines have it, use --optional)", f->path);
-        f->was_present |= f->value.at != NULL;
-        f->was_absent |= f->value.at == NULL;
+        int rc = locate_field(f, line, err);
+        if (rc < 0)
+            return rc;
     }
     qsort(fields, field_count, sizeof *fields, line_order);
+
+    const char *done = line.at; /* the input before this is in `out` */
     for (const struct field *f = fields; f < fields + field_count; f++) {
         if (!f->value.at)
             continue;
@@ -126,8 +205,6 @@ int cmd_crypt_encrypt(struct esdb_text line, struct es_buffer *out, struct esdb_
         int rc = encrypt_field(f, line, out, err);
         if (rc < 0)
             return rc;
-        if (rc == 0)
-            es_buffer_add(out, f->value.at, f->value.len);
         done = f->value.at + f->value.len;
     }
     es_buffer_add(out, done, (size_t)(line.at + line.len - done));

@@ -1,4 +1,12 @@
-/* keys.c: the life of a subject's key. */
+/* keys.c: the life of a subject's key.
+ *
+ *   missing --first encryption--> live --destroy--> destroyed
+ *      |                                                ^
+ *      +--------------- destroy --force ----------------+
+ *
+ * A key is created under the directory's lock, so all processes agree on it. A tombstone is never removed and outranks
+ * the key's file, so a key stays destroyed even if that file is restored from a backup. Only live keys are cached, and
+ * the whole cache is dropped when a key was destroyed or the master key has changed. */
 #include <assert.h>
 
 #include "cmd/crypt/crypt.h"
@@ -22,10 +30,14 @@ static struct es_hash_index by_hash;
 
 /* An invisible character would make another subject, which an erasure would miss. */
 bool cmd_crypt_is_subject(struct esdb_text text) {
+    if (text.len == 0 || text.len > CRYPT_SUBJECT_MAX)
+        return false;
+    if (text.at[0] == ' ' || text.at[text.len - 1] == ' ')
+        return false;
     for (size_t i = 0; i < text.len; i++)
         if (strchr("\r\n\t", text.at[i]) || fmt_bom(text.at + i, text.len - i))
             return false;
-    return text.len > 0 && text.len <= CRYPT_SUBJECT_MAX && text.at[0] != ' ' && text.at[text.len - 1] != ' ';
+    return true;
 }
 
 /* Looks for the tombstone last, since destroying writes it first. */
@@ -37,12 +49,20 @@ static int load(const char *name, struct key_file *out) {
 }
 
 static const char *state_of(int rc) {
-    if (rc == 0 || rc == CRYPT_DESTROYED)
-        return rc == 0 ? "live" : "destroyed";
-    return rc == ESDB_ENOTFOUND ? "missing" : "damaged";
+    switch (rc) {
+    case 0:
+        return "live";
+    case CRYPT_DESTROYED:
+        return "destroyed";
+    case ESDB_ENOTFOUND:
+        return "missing";
+    default:
+        return "damaged";
+    }
 }
 
 static int create(const char *name, struct esdb_text subject, struct key_file *out) {
+    assert(cmd_crypt_is_subject(subject)); /* so it fits into the file */
     cmd_crypt_lock();
     int rc = load(name, out); /* another process may have been faster */
     if (rc == ESDB_ENOTFOUND) {
@@ -57,13 +77,34 @@ static int create(const char *name, struct esdb_text subject, struct key_file *o
     return rc;
 }
 
-int cmd_crypt_key(const unsigned char *hash, struct esdb_text subject, struct crypt_key *out, struct esdb_error *err) {
-    uint32_t slot = fmt_get32(hash), number = 0;
-    for (uint32_t at = slot; es_hash_index_next(&by_hash, slot, &at, &number);) {
-        memcpy(out, cached.at + number * sizeof *out, sizeof *out);
-        if (memcmp(out->id, hash, CRYPT_HASH_SIZE) == 0)
-            return 0;
+static bool find_cached(const unsigned char *hash, struct crypt_key *out) {
+    const struct crypt_key *keys = (void *)cached.at;
+    const uint32_t slot = fmt_get32(hash);
+    uint32_t at = slot;
+    uint32_t number = 0;
+    while (es_hash_index_next(&by_hash, slot, &at, &number)) {
+        if (memcmp(keys[number].id, hash, CRYPT_HASH_SIZE) == 0) {
+            *out = keys[number];
+            return true;
+        }
     }
+    return false;
+}
+
+/* A key for which there is no room is read from its file each time. */
+static void add_to_cache(const unsigned char *hash, const struct crypt_key *key) {
+    assert(cached.len == by_hash.count * sizeof *key);
+    if (by_hash.count >= CACHED_MAX || es_hash_index_reserve(&by_hash) != 0)
+        return;
+    if (es_buffer_add(&cached, key, sizeof *key) != 0)
+        return;
+    es_hash_index_add(&by_hash, fmt_get32(hash), by_hash.count);
+}
+
+int cmd_crypt_key(const unsigned char *hash, struct esdb_text subject, struct crypt_key *out, struct esdb_error *err) {
+    if (find_cached(hash, out))
+        return 0;
+
     char name[CRYPT_NAME_ROOM];
     struct key_file file;
     fmt_hex_print(hash, CRYPT_HASH_SIZE, name);
@@ -72,10 +113,8 @@ int cmd_crypt_key(const unsigned char *hash, struct esdb_text subject, struct cr
         rc = create(name, subject, &file);
     if (rc < 0)
         return es_fail(err, rc, "key %s is %s%s", name, state_of(rc), rc == ESDB_ECORRUPT ? REPAIR : "");
+    add_to_cache(hash, &file.key);
     *out = file.key;
-    if (by_hash.count < CACHED_MAX && es_hash_index_reserve(&by_hash) == 0 &&
-        es_buffer_add(&cached, out, sizeof *out) == 0)
-        es_hash_index_add(&by_hash, slot, by_hash.count);
     return 0;
 }
 
@@ -130,8 +169,13 @@ int cmd_crypt_rewrap(const char *name, const char *subject) {
     int rc = load(name, &file);
     if (rc == 0)
         cmd_crypt_write(name, &file, sizeof file);
-    if (rc == CRYPT_DESTROYED && cmd_crypt_read(name, &file, sizeof file) != ESDB_ENOTFOUND) /* it was restored */
-        cmd_crypt_bury(name);
+    if (rc == CRYPT_DESTROYED) {
+        bool was_restored = cmd_crypt_read(name, &file, sizeof file) != ESDB_ENOTFOUND;
+        if (was_restored)
+            cmd_crypt_bury(name);
+    }
     cmd_crypt_unlock();
-    return rc == ESDB_ECORRUPT ? cmd_crypt_list(name, subject) : 0;
+    if (rc == ESDB_ECORRUPT)
+        return cmd_crypt_list(name, subject);
+    return 0;
 }

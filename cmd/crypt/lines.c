@@ -1,4 +1,7 @@
-/* lines.c: the loop of both filters. All that one read brings is printed before the next, once its keys are durable. */
+/* lines.c: the loop of both filters, which handles all the lines that one read brings before it reads again.
+ *
+ * After each read it checks whether keys were destroyed, so a destroyed key is not used for any line that arrives
+ * later. Before it prints ciphertext, it makes the keys durable, so a crash cannot leave ciphertext without its key. */
 #include "cmd/common/event_file.h"
 #include "cmd/crypt/crypt.h"
 
@@ -15,7 +18,8 @@ static bool is_event(struct esdb_text line) {
 }
 
 static int edit_line(struct esdb_text line, crypt_edit *edit, struct esdb_error *err) {
-    struct fmt_json_value value = {line.at, line.len, '{', true};
+    /* This stands if only is_event() accepts the line. */
+    struct fmt_json_value value = {.at = line.at, .len = line.len, .kind = '{', .has_space = true};
     struct fmt_json_error why;
     if (line.len > LINE_SIZE_MAX)
         return es_fail(err, ESDB_EINVALID, "longer than 128 MiB");
@@ -26,8 +30,11 @@ static int edit_line(struct esdb_text line, crypt_edit *edit, struct esdb_error 
     if (fmt_json_scan(line.at, line.len, &value, &why) != FMT_JSON_OK && !is_event(line))
         return es_fail(err, ESDB_EINVALID, "byte %zu: %s (each line must be JSON, as from jq -c)", why.offset + 1,
                        why.what);
+
     stripped.len = 0;
-    stripped.len = fmt_json_strip(&value, cmd_crypt_room(&stripped, value.len));
+    char *room = cmd_crypt_room(&stripped, value.len);
+    stripped.len = fmt_json_strip(&value, room);
+
     size_t before = output.len;
     int rc = edit(es_buffer_text(&stripped), &output, err);
     if (output.len - before > LINE_SIZE_MAX)
@@ -37,28 +44,42 @@ static int edit_line(struct esdb_text line, crypt_edit *edit, struct esdb_error 
     return rc;
 }
 
-int cmd_crypt_filter(crypt_edit *edit) {
+/* Edits the whole lines that were read, and raises *status for each error. Returns false if one ends the filter. */
+static bool edit_lines(struct cmd_event_file *input, crypt_edit *edit, int *status) {
     struct esdb_error err = {0};
+    struct esdb_text line;
+    while (cmd_event_file_line(input, LINE_SIZE_MAX, &line)) {
+        int rc = edit_line(line, edit, &err);
+        if (err.code != 0) {
+            cmd_message("line %llu: %s", (unsigned long long)input->line - 1, err.text);
+            *status = MAX(*status, esdb_exit_status(err.code));
+            err.code = 0;
+        }
+        if (rc != 0)
+            return false;
+    }
+    return true;
+}
+
+static void print_output(void) {
+    cmd_out_stored_lines(cmd_stdout(), cmd_buffer_text(&output));
+    es_buffer_clear(&output);
+    if (cmd_out_flush(cmd_stdout()) != 0)
+        exit(cmd_finish(ES_EXIT_SYSTEM));
+}
+
+int cmd_crypt_filter(crypt_edit *edit) {
     struct cmd_event_file input;
     int status = cmd_event_file_open(&input, "-");
-    for (int rc = 0; !input.ended && rc == 0;) {
-        struct esdb_text line;
+    bool goes_on = true;
+    while (goes_on && !input.ended) {
         if (cmd_event_file_read(&input) != 0)
             exit(cmd_finish(ES_EXIT_SYSTEM));
         cmd_crypt_forget_stale_keys();
-        while (rc == 0 && cmd_event_file_line(&input, LINE_SIZE_MAX, &line)) {
-            rc = edit_line(line, edit, &err);
-            if (err.code != 0)
-                cmd_message("line %llu: %s", (unsigned long long)input.line - 1, err.text);
-            status = MAX(status, esdb_exit_status(err.code));
-            err.code = 0;
-        }
+        goes_on = edit_lines(&input, edit, &status);
         if (edit == cmd_crypt_encrypt)
             cmd_crypt_sync();
-        cmd_out_stored_lines(cmd_stdout(), cmd_buffer_text(&output));
-        es_buffer_clear(&output);
-        if (cmd_out_flush(cmd_stdout()) != 0)
-            exit(cmd_finish(ES_EXIT_SYSTEM));
+        print_output();
     }
     cmd_event_file_close(&input);
     cmd_crypt_warn_of_unmatched();
