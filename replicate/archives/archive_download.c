@@ -24,6 +24,7 @@ void rd_download_close(struct rd_download *d) {
 }
 
 void rd_download_release(struct rd_download *d) {
+    assert(d->state == RD_DOWNLOAD_IDLE); /* no thread is waiting for an answer */
     uv_cond_destroy(&d->answered);
     uv_mutex_destroy(&d->lock);
     es_buffer_release(&d->bytes);
@@ -72,6 +73,7 @@ void rd_download_take(struct rd_download *d, size_t peer, const struct rd_archiv
 static bool get_chunk(struct rd_download *d, size_t peer, const char *key, uint64_t offset) {
     const uint64_t deadline = es_monotonic_ms() + ANSWER_MS;
     uv_mutex_lock(&d->lock);
+    assert(d->state == RD_DOWNLOAD_IDLE); /* there is one request at a time */
     d->peer = peer;
     d->request.number++;
     d->request.offset = offset;
@@ -115,6 +117,8 @@ bool rd_download_stops(struct rd_download *d) {
 
 void rd_download_end_round(struct rd_download *d) {
     uv_mutex_lock(&d->lock);
+    assert(d->state == RD_DOWNLOAD_IDLE);
+    assert(!d->has_ended); /* the event loop saw the previous round end before it began this one */
     es_buffer_release(&d->bytes);
     d->has_ended = true;
     if (!d->stops)

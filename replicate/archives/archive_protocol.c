@@ -1,5 +1,7 @@
 #include "replicate/archives/archive_protocol.h"
 
+#include <assert.h>
+
 #include "format/event.h"
 
 #define STATUS_HEAD 36u
@@ -78,6 +80,7 @@ const char *rd_ask_archive_decode(const unsigned char *bytes, size_t len, struct
 }
 
 void rd_archive_chunk_encode(const struct rd_archive_chunk *m, struct es_buffer *out) {
+    assert(m->bytes.len <= RD_ARCHIVE_CHUNK_BYTES && m->bytes.len <= m->size); /* or the peer would refuse it */
     unsigned char head[CHUNK_HEAD];
     rd_put_head(head, RD_ARCHIVE_CHUNK, sizeof head + m->bytes.len, m->number);
     fmt_put64(head + 16, m->size);

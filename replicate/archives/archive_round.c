@@ -90,6 +90,7 @@ static bool recall(const struct rd_round *r, const esdb_archive *own, const char
 }
 
 static void tend(struct work *w, const struct es_archive_entry *e, struct file *f) {
+    assert(w->rules.db); /* the erasures and deletions are loaded */
     struct rd_round *r = w->round;
     struct esdb_error why = {0};
     const uint64_t erased = es_archive_count_erased(&w->rules, e), now = es_monotonic_ms();
@@ -220,6 +221,8 @@ static int add_to_copy(void *context, struct esdb_text bytes, uint64_t size, str
 }
 
 static int copy(struct work *w, size_t peer, const struct es_archive_entry *e, struct esdb_error *err) {
+    assert(w->round->may_copy); /* a node that is behind could bring erased events back */
+    assert(w->round->peers[peer].is_source && peer != w->round->self);
     struct copy c = {w->db, ES_SCRATCH_NONE};
     struct file *replaced = find_file(w->round, e->key);
     int rc = rd_download(w->round->download, peer, e->key, add_to_copy, &c, err);
@@ -261,6 +264,7 @@ static bool is_wanted(const struct work *w, const struct rd_round_peer *p, const
 
 /* Adds the keys of the copies to `copied`. */
 static void copy_lacking(struct work *w, size_t peer, const struct es_coverage *have, struct es_buffer *copied) {
+    assert(w->rules.db);
     struct rd_round_peer *p = &w->round->peers[peer];
     struct esdb_text keys = es_buffer_text(&p->list.keys);
     struct es_archive_entry e;
@@ -328,6 +332,7 @@ static uint64_t mix(uint64_t hash, uint64_t value) {
 
 /* Returns a hash of what a judgement mostly depends on. */
 static uint64_t make_census(const struct work *w, struct es_census *out) {
+    assert(out->count == 0);
     const struct rd_round *r = w->round;
     uint64_t hash = w->rules.notes.count;
     for (const struct rd_round_peer *p = r->peers; p < r->peers + r->count; p++) {
@@ -418,6 +423,7 @@ static void check_completeness(struct work *w) {
     for (size_t i = 0; i < r->count && c->why.code == 0; i++) {
         if (!r->peers[i].is_member)
             continue;
+        assert(n < census.nodes + census.count); /* the census has the members, in the same order */
         if (n->state != ES_CENSUS_OLDER && (n->votes || i == r->self) && check_node(w, &census, n, &c->why) < 0)
             c->node = i;
         n++;
@@ -441,6 +447,7 @@ static void maintain(struct work *w) {
 }
 
 void rd_round_run(struct rd_round *r) {
+    assert(r->self < r->count && r->count <= REP_SERVERS_MAX);
     struct work w = {.round = r};
     r->failure = r->untended = (struct esdb_error){0};
     r->copied = r->changed = 0;

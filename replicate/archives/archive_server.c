@@ -34,6 +34,7 @@ static int open_archive(const char *store, const char *key, struct stat *out) {
 
 static void read_work(uv_work_t *work) {
     struct rd_archive_server *s = work->data;
+    assert(s->now.key[0]); /* requests for the key list are never queued */
     struct rd_archive_chunk chunk = {.number = s->now.number};
     struct stat st = {0};
     char *bytes = malloc(RD_ARCHIVE_CHUNK_BYTES);
@@ -52,6 +53,7 @@ static void read_work(uv_work_t *work) {
 static void read_done(uv_work_t *work, int status) {
     struct rd_archive_server *s = work->data;
     (void)status;
+    assert(s->working);
     s->working = false;
     if (s->members->host->stopping)
         return;
@@ -100,6 +102,7 @@ static void serve_list(const struct rd_archive_server *s, size_t peer, const str
 
 void rd_archive_server_add(struct rd_archive_server *s, size_t peer, const struct rd_ask_archive *request,
                            const struct rd_key_list *own) {
+    assert(peer < REP_SERVERS_MAX);
     if (!request->key[0]) {
         serve_list(s, peer, request, own);
         return;

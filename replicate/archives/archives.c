@@ -124,6 +124,7 @@ static void send_statuses(struct rd_archives *a) {
 /* ---- the result of a round ---- */
 
 static void copy_list(struct rd_key_list *to, const struct rd_key_list *from) {
+    assert((from->digest == 0) == (from->keys.len == 0)); /* we compute the digests, also of the peers' lists */
     if (to->digest == from->digest)
         return;
     es_buffer_clear(&to->keys);
@@ -183,6 +184,7 @@ static void report(struct rd_archives *a) {
 }
 
 static void end_round(struct rd_archives *a) {
+    assert(a->running);
     const struct rd_round *r = &a->round;
     struct rd_archive_status *status = &own(a)->status;
     const uint64_t now = es_monotonic_ms(), rest = (now - a->began_at) * REST_FACTOR;
@@ -217,6 +219,7 @@ static void run_round(void *round) {
 }
 
 static void begin_round(struct rd_archives *a) {
+    assert(!a->running); /* otherwise a->round belongs to the thread */
     const struct rd_members *m = a->members;
     struct rd_round *r = &a->round;
     r->count = m->book.count;

@@ -2,6 +2,8 @@
 #ifndef RD_ARCHIVES_INTERNAL_H
 #define RD_ARCHIVES_INTERNAL_H
 
+#include <assert.h>
+
 #include "libcore/archive/archive_cluster.h"
 #include "replicate/archives/archives.h"
 
