@@ -1,5 +1,6 @@
 #include "libcore/proof/indexes.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "format/event_keys.h"
@@ -23,7 +24,9 @@ static int check_place(esdb *db, struct esdb_text stream, const struct es_place 
         return rc;
     const bool covers = p->first_version <= s.first_version && s.first_version + s.count <= p->first_version + p->count;
     const bool is_older = p->rewritten_us < v.seg->header.rewritten_us;
-    return covers && (is_older || p->count == s.count) ? 0 : differs(&v, "a table of streams", err);
+    if (!covers || (!is_older && p->count != s.count))
+        return differs(&v, "a table of streams", err);
+    return 0;
 }
 
 static int check_directory(esdb *db, uint64_t active, struct esdb_error *err) {
@@ -47,11 +50,15 @@ static int check_directory(esdb *db, uint64_t active, struct esdb_error *err) {
 static int check_file(struct es_view *v, struct esdb_error *err) {
     struct es_segment *seg = v->seg;
     int rc = es_segment_index(v->db, seg, v->end_position, err);
-    if (rc < 0 || (seg->index.image.at && !seg->spoiled))
+    if (rc < 0)
+        return rc;
+    const bool is_from_log = seg->index.image.at && !seg->spoiled;
+    if (is_from_log)
         return rc;
     rc = es_segment_reindex(v->db, seg, UINT64_MAX, err);
     if (rc < 0)
         return rc;
+
     struct es_table file;
     char name[ES_NAME_SIZE];
     es_segment_name(seg->name, ES_NAME_INDEX, name);
@@ -70,46 +77,84 @@ struct key {
 
 static int by_hash_and_ordinal(const void *a, const void *b) {
     const struct key *x = a, *y = b;
-    return x->hash != y->hash ? es_by_number(&x->hash, &y->hash) : es_by_number(&x->ordinal, &y->ordinal);
+    if (x->hash != y->hash)
+        return es_by_number(&x->hash, &y->hash);
+    return es_by_number(&x->ordinal, &y->ordinal);
+}
+
+static int collect_keys(struct es_view *v, uint32_t ordinal, struct es_buffer *keys, struct esdb_error *err) {
+    struct fmt_event e;
+    int rc = es_view_event(v, ordinal, &e, err);
+    if (rc != 0)
+        return rc;
+
+    struct fmt_event_keys walk;
+    struct key k = {.ordinal = ordinal};
+    fmt_event_keys_begin(&walk, &e);
+    while (rc == 0 && fmt_event_keys_next(&walk, &k.hash))
+        rc = es_buffer_add(keys, &k, sizeof k);
+    return rc;
+}
+
+/* The offsets of an event and of its frame in their segment. */
+struct location {
+    uint64_t event, frame;
+};
+
+static int locate(struct es_view *v, uint32_t ordinal, struct location *out, struct esdb_error *err) {
+    int rc = es_view_offset(v, ordinal, &out->event, err);
+    if (rc != 0)
+        return rc;
+    return es_view_frame(v, ordinal, &out->frame, err);
 }
 
 /* Checks where the live index has an event, and adds its keys to the list. */
 static int check_event(struct es_view *live, uint32_t ordinal, struct es_buffer *keys, struct esdb_error *err) {
-    struct es_view views[2] = {*live, *live};
-    uint64_t offsets[2], frames[2];
-    struct fmt_event e;
-    struct fmt_event_keys walk;
-    struct key k = {.ordinal = ordinal};
-    views[1].live = false;
-    int rc = es_view_event(&views[1], ordinal, &e, err);
-    for (fmt_event_keys_begin(&walk, &e); rc == 0 && fmt_event_keys_next(&walk, &k.hash);)
-        rc = es_buffer_add(keys, &k, sizeof k);
-    for (int i = 0; rc == 0 && i < 2; i++) {
-        rc = es_view_offset(&views[i], ordinal, &offsets[i], err);
-        if (rc == 0)
-            rc = es_view_frame(&views[i], ordinal, &frames[i], err);
-    }
+    assert(live->live && ordinal < live->events);
+    struct es_view tested = *live;
+    struct es_view rebuilt = *live;
+    rebuilt.live = false; /* so it uses the index that check_file() has left */
+
+    struct location claimed, actual;
+    int rc = collect_keys(&rebuilt, ordinal, keys, err);
+    if (rc == 0)
+        rc = locate(&tested, ordinal, &claimed, err);
+    if (rc == 0)
+        rc = locate(&rebuilt, ordinal, &actual, err);
+    if (rc != 0)
+        return rc;
+
     /* Having met damage, a view goes on without the live index, which other readers still trust. */
-    if (rc == 0 && (!views[0].live || offsets[0] != offsets[1] || frames[0] != frames[1]))
+    if (!tested.live || claimed.event != actual.event || claimed.frame != actual.frame)
         return differs(live, "the live index", err);
-    return rc;
+    return 0;
 }
 
-/* A look-up may give other events too, which readers pass over, but all in order. */
+static bool ascends(const uint32_t *ordinals, size_t count) {
+    for (size_t i = 1; i < count; i++)
+        if (ordinals[i - 1] > ordinals[i])
+            return false;
+    return true;
+}
+
+/* Checks that the live index finds each of the sorted keys. A look-up may give other events too, which readers pass
+ * over, but all must be in order. */
 static int check_keys(struct es_view *live, const struct key *k, const struct key *end, struct esdb_error *err) {
     struct es_buffer found = {0};
     int rc = 0;
     while (rc == 0 && k < end) {
         const uint64_t hash = k->hash;
         rc = es_view_keys(live, hash, &found, err);
+        if (rc != 0)
+            break;
         const uint32_t *ordinals = (const uint32_t *)(void *)found.at;
-        bool ascends = true;
-        for (size_t i = 0; i < found.len / sizeof *ordinals; i++) {
-            ascends = ascends && (i == 0 || ordinals[i - 1] <= ordinals[i]);
+        const size_t count = found.len / sizeof *ordinals;
+        for (size_t i = 0; i < count; i++) {
             while (k < end && k->hash == hash && k->ordinal == ordinals[i])
                 k++;
         }
-        if (rc == 0 && (!live->live || !ascends || (k < end && k->hash == hash)))
+        const bool misses_event = k < end && k->hash == hash;
+        if (!live->live || !ascends(ordinals, count) || misses_event)
             rc = differs(live, "the live index", err);
     }
     es_buffer_release(&found);
@@ -131,8 +176,10 @@ int es_indexes_check(esdb *db, struct esdb_error *err) {
     for (uint32_t ordinal = 0; rc == 0 && v.live && ordinal < v.events; ordinal++)
         rc = check_event(&v, ordinal, &keys, err);
     if (rc == 0 && keys.len > 0) {
-        qsort(keys.at, keys.len / sizeof(struct key), sizeof(struct key), by_hash_and_ordinal);
-        rc = check_keys(&v, (const void *)keys.at, (const void *)(keys.at + keys.len), err);
+        struct key *all = (struct key *)(void *)keys.at;
+        const size_t count = keys.len / sizeof *all;
+        qsort(all, count, sizeof *all, by_hash_and_ordinal);
+        rc = check_keys(&v, all, all + count, err);
     }
     db->borrowers--;
     es_buffer_release(&keys);

@@ -1,5 +1,8 @@
-/* indexes.h: compares with the log those indexes of which esdb_verify() checks at most the checksums, which a forger can
- * make too: the tables of the stream directory, and both forms of the newest segment's index. */
+/* indexes.h: checks that the indexes agree with the log.
+ *
+ * Readers find events through indexes, so a forged index could hide an event although the log matches its checkpoint.
+ * Of some indexes, esdb_verify() checks at most the checksums, which a forger can compute too. Those are compared with
+ * the log here: the tables of the stream directory, and both the file and the live index of the newest segment. */
 #ifndef ES_PROOF_INDEXES_H
 #define ES_PROOF_INDEXES_H
 

@@ -1,5 +1,6 @@
 #include "libcore/proof/ledger.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "format/checksum.h"
@@ -8,9 +9,12 @@
 #include "libcore/base/number.h"
 
 bool es_subject_hash(struct esdb_text name, uint64_t *out) {
+    const char *closed_prefix = &FMT_CLOSED_PREFIX[FMT_LEN(FMT_META_PREFIX)];
     *out = fmt_checksum(name.at, name.len);
-    if (!fmt_text_skip(&name, &FMT_CLOSED_PREFIX[FMT_LEN(FMT_META_PREFIX)]))
+    if (!fmt_text_skip(&name, closed_prefix))
         return !fmt_is_system(name);
+
+    /* The name was forgotten. What remains is its hash, with the most significant digit first. */
     if (name.len != 2 * sizeof *out || !fmt_hex_parse(name.at, sizeof *out, out))
         return false;
     *out = __builtin_bswap64(*out);
@@ -18,24 +22,32 @@ bool es_subject_hash(struct esdb_text name, uint64_t *out) {
 }
 
 struct es_ledger_stream *es_ledger_at(const struct es_ledger *l, size_t nth) {
-    return nth < l->by_hash.count ? (struct es_ledger_stream *)(void *)l->streams.at + nth : NULL;
+    struct es_ledger_stream *streams = (struct es_ledger_stream *)(void *)l->streams.at;
+    assert(l->streams.len == l->by_hash.count * sizeof *streams);
+    return nth < l->by_hash.count ? &streams[nth] : NULL;
 }
 
 struct es_ledger_stream *es_ledger_find(const struct es_ledger *l, uint64_t hash) {
-    uint32_t at = (uint32_t)hash, nth;
-    while (es_hash_index_next(&l->by_hash, (uint32_t)hash, &at, &nth))
-        if (es_ledger_at(l, nth)->hash == hash)
-            return es_ledger_at(l, nth);
+    uint32_t at = (uint32_t)hash;
+    uint32_t nth;
+    while (es_hash_index_next(&l->by_hash, (uint32_t)hash, &at, &nth)) {
+        struct es_ledger_stream *s = es_ledger_at(l, nth);
+        if (s->hash == hash)
+            return s;
+    }
     return NULL;
 }
 
+/* Adds a stream unless it is known. Its name may be absent, and be given by a later call. */
 static int add_stream(struct es_ledger *l, uint64_t hash, struct esdb_text name, struct esdb_error *err) {
-    struct es_ledger_stream *s = es_ledger_find(l, hash), new = {.hash = hash};
+    struct es_ledger_stream *s = es_ledger_find(l, hash);
     if (!s) {
+        const struct es_ledger_stream new = {.hash = hash};
         if (es_hash_index_reserve(&l->by_hash) < 0 || es_buffer_add(&l->streams, &new, sizeof new) < 0)
             return -ENOMEM;
         es_hash_index_add(&l->by_hash, (uint32_t)hash, l->by_hash.count);
         s = es_ledger_find(l, hash);
+        assert(s);
     }
     if (!name.at || fmt_text_equal(s->name, name))
         return 0;
@@ -48,36 +60,53 @@ static int add_stream(struct es_ledger *l, uint64_t hash, struct esdb_text name,
 static int add_decision(struct es_ledger *l, const struct esdb_event *e, const struct fmt_tombstone *t,
                         struct es_decision **list) {
     struct es_decision *d = es_pool_alloc(&l->memory, sizeof *d);
-    struct fmt_json_value value;
-    struct fmt_json_error wrong;
     if (!d)
         return -ENOMEM;
     *d = (struct es_decision){.older = *list, .state = *t, .position = e->position, .epoch_us = e->epoch_us};
     *list = d;
+
+    struct fmt_json_value value;
+    struct fmt_json_error wrong;
     if (fmt_json_scan(e->data.at, e->data.len, &value, &wrong) != FMT_JSON_OK || value.has_space)
         return 0;
     (void)es_json_number(e->data, "version", &d->erased_version);
-    return fmt_json_find(e->data, "reason", &d->reason) ? es_pool_keep(&l->memory, &d->reason) : 0;
+    if (!fmt_json_find(e->data, "reason", &d->reason))
+        return 0;
+    return es_pool_keep(&l->memory, &d->reason);
 }
 
-int es_ledger_take(struct es_ledger *l, const struct es_slot *s, struct esdb_error *err) {
-    struct esdb_text name = s->event.stream_id;
+/* Takes an event of "$meta:NAME", and ignores it unless it is a tombstone of a user's stream. */
+static int take_tombstone(struct es_ledger *l, const struct es_slot *s, struct esdb_text name, struct esdb_error *err) {
     struct fmt_tombstone t;
     uint64_t hash;
-    int rc = add_stream(l, fmt_checksum(name.at, name.len), name, err);
-    if (rc < 0 || !fmt_text_skip(&name, FMT_META_PREFIX) || !fmt_tombstone_decode(s->stored, &t) ||
-        !es_subject_hash(name, &hash))
-        return rc;
-    const bool is_hashed = fmt_is_system(name);
-    if (is_hashed && t.kind != FMT_TOMBSTONE_CLOSED)
+    if (!fmt_tombstone_decode(s->stored, &t) || !es_subject_hash(name, &hash))
+        return 0;
+    const bool is_forgotten = fmt_is_system(name);
+    if (is_forgotten && t.kind != FMT_TOMBSTONE_CLOSED)
         return es_fail_stream(err, ESDB_ECORRUPT, s->event.stream_id, "has a tombstone that closes nothing");
+
     if (!l->tombstones)
         l->tombstones = calloc(1, sizeof *l->tombstones);
     if (!l->tombstones || es_tombstones_take(l->tombstones, s->stored) < 0)
         return -ENOMEM;
-    rc = add_stream(l, hash, is_hashed ? fmt_text(NULL) : name, err);
+
+    int rc = add_stream(l, hash, is_forgotten ? fmt_text(NULL) : name, err);
+    if (rc < 0)
+        return rc;
     struct es_ledger_stream *subject = es_ledger_find(l, hash);
-    return rc < 0 ? rc : add_decision(l, &s->event, &t, is_hashed ? &subject->forgotten : &subject->newest);
+    struct es_decision **list = is_forgotten ? &subject->forgotten : &subject->newest;
+    return add_decision(l, &s->event, &t, list);
+}
+
+int es_ledger_take(struct es_ledger *l, const struct es_slot *s, struct esdb_error *err) {
+    assert(s->is_present);
+    struct esdb_text name = s->event.stream_id;
+    int rc = add_stream(l, fmt_checksum(name.at, name.len), name, err);
+    if (rc < 0)
+        return rc;
+    if (!fmt_text_skip(&name, FMT_META_PREFIX))
+        return 0;
+    return take_tombstone(l, s, name, err);
 }
 
 void es_ledger_release(struct es_ledger *l) {
@@ -87,7 +116,7 @@ void es_ledger_release(struct es_ledger *l) {
     es_pool_release(&l->memory);
 }
 
-/* A stream may have thousands, so the last answer is tried first. */
+/* Returns the first truncation that covered a version. A stream may have thousands, so the last answer is tried first. */
 static struct es_decision *find_truncation(struct es_ledger_stream *s, uint64_t version) {
     if (s->last_truncation && version < s->last_truncation->state.truncated_before)
         return s->last_truncation;
@@ -96,7 +125,7 @@ static struct es_decision *find_truncation(struct es_ledger_stream *s, uint64_t 
     return s->last_truncation;
 }
 
-/* One that was restored from an archive names no version. */
+/* Returns the erasure of a version, or else the newest decision: an erasure restored from an archive names no version. */
 static struct es_decision *find_erasure(const struct es_ledger_stream *s, uint64_t version) {
     for (struct es_decision *d = s->newest; d; d = d->older)
         if (d->state.kind == FMT_TOMBSTONE_ERASED && d->erased_version == version)
@@ -104,24 +133,36 @@ static struct es_decision *find_erasure(const struct es_ledger_stream *s, uint64
     return s->newest;
 }
 
+/* Returns the decision since which a version has been softly deleted, or NULL if it is not deleted now. */
+static struct es_decision *find_deletion(const struct es_ledger_stream *s, uint64_t version) {
+    struct es_decision *oldest = NULL;
+    for (struct es_decision *d = s->newest; d && version < d->state.deleted_before; d = d->older)
+        oldest = d;
+    return oldest;
+}
+
 /* The newest tombstone says whether an event is hidden (FORMAT.md, L1), and the older ones since when. */
 struct es_decision *es_ledger_cover(const struct es_ledger *l, const struct es_slot *slot, bool *is_final) {
+    assert(slot->has_entry);
     const uint64_t version = slot->entry.version;
-    struct es_ledger_stream *s = version == FMT_ENTRY_PERMANENT ? NULL : es_ledger_find(l, slot->entry.stream);
-    struct es_decision *d = s ? s->newest : NULL;
     *is_final = true;
-    if (s && s->forgotten && (!d || !slot->is_present))
+    if (version == FMT_ENTRY_PERMANENT)
+        return NULL;
+    struct es_ledger_stream *s = es_ledger_find(l, slot->entry.stream);
+    if (!s)
+        return NULL;
+    if (s->forgotten && (!s->newest || !slot->is_present))
         return s->forgotten;
-    if (!d || d->state.kind == FMT_TOMBSTONE_CLOSED)
-        return d;
+    if (!s->newest)
+        return NULL;
+
+    assert(l->tombstones);
+    if (s->newest->state.kind == FMT_TOMBSTONE_CLOSED)
+        return s->newest;
     if (es_tombstones_erased(l->tombstones, s->name, version))
         return find_erasure(s, version);
-    if (version < d->state.truncated_before)
+    if (version < s->newest->state.truncated_before)
         return find_truncation(s, version);
     *is_final = false;
-    if (version >= d->state.deleted_before)
-        return NULL;
-    while (d->older && version < d->older->state.deleted_before)
-        d = d->older;
-    return d;
+    return find_deletion(s, version);
 }

@@ -1,4 +1,8 @@
-/* ledger.h: all streams and tombstones, as a walk over the log finds them, and which tombstone covers an event. */
+/* ledger.h: all streams and tombstones, as a walk over the log finds them, and which tombstone covers an event.
+ *
+ * Replacing an event by its entry changes no root, so the tree alone cannot tell retention from tampering. But every
+ * proper removal follows a tombstone, which is in the tree too and is called a decision here. The entry has the hash of
+ * the stream's name and the version, which are enough to find that decision after the event is gone. */
 #ifndef ES_PROOF_LEDGER_H
 #define ES_PROOF_LEDGER_H
 
@@ -13,7 +17,9 @@ struct es_decision {
     uint64_t position, epoch_us, erased_version;
     struct esdb_text reason; /* JSON; may be absent */
     /* for the caller: the events that it covers */
-    uint64_t hidden, removed, archived, first_version, last_version, first_position, last_position;
+    uint64_t hidden, removed, archived;
+    uint64_t first_version, last_version;
+    uint64_t first_position, last_position;
 };
 
 struct es_ledger_stream {

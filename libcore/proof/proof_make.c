@@ -1,4 +1,10 @@
-/* proof_make.c: turns proofs on, signs checkpoints, and makes proofs; see proofs.h. */
+/* proof_make.c: turns proofs on, signs checkpoints, and makes proofs; see proofs.h.
+ *
+ * A key must not sign two histories of one store by accident. Its last checkpoint is therefore kept beside the key file,
+ * where a restore of the store does not change it, and the next one must extend it. That file is durable before anybody
+ * sees the new checkpoint, and a lock on the key file keeps a second signer out. If there is no checkpoint to extend,
+ * nothing vouches for the cache of the tree, so the whole log is read. */
+#include <assert.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -43,15 +49,18 @@ int es_proofs_start(esdb *db, struct esdb_error *err) {
 
 /* The caller frees *out in any case. */
 static int open_tree(esdb *db, bool uses_cache, struct es_tree **out, struct esdb_error *err) {
-    *out = es_tree_new(db);
-    if (!*out)
+    struct es_tree *t = es_tree_new(db);
+    *out = t;
+    if (!t)
         return es_fail(err, -ENOMEM, "%s", db->path);
-    int rc = es_start_load(db, &(*out)->start, err);
-    if (rc == 0 && (*out)->start.position == 0)
+    int rc = es_start_load(db, &t->start, err);
+    if (rc != 0)
+        return rc;
+    if (t->start.position == 0)
         return es_fail(err, ESDB_EUSAGE, "%s: proofs are not turned on; run esdb-proof start", db->path);
-    if (rc == 0 && uses_cache)
-        es_tree_load(*out);
-    return rc;
+    if (uses_cache)
+        es_tree_load(t);
+    return 0;
 }
 
 /* Completes a proof that has its checkpoint. It is checked as an outsider would, so a forged cache proves nothing. */
@@ -59,20 +68,25 @@ static int extend(struct es_tree *t, const struct es_proof_file *f, struct es_pr
                   struct esdb_error *err) {
     struct es_proof old;
     int rc = es_proof_parse(f->name, es_buffer_text(&f->text), &old, err);
+    if (rc != 0)
+        return rc;
+
     p->kind = ES_CONSISTENCY;
     p->number = old.checkpoint.size;
-    const bool is_older = p->number <= p->checkpoint.size;
-    if (rc == 0 && is_older)
+    if (p->number <= p->checkpoint.size) {
         rc = es_tree_prove(t, p, err);
-    if (rc == 0 && !(is_older && es_proof_extends(p, &old.checkpoint)))
-        return es_fail(err, ESDB_ECORRUPT, "%s: its first %" PRIu64 " events do not extend the %" PRIu64 " of %s; %s",
-                       t->db->path, p->checkpoint.size, p->number, f->name, advice);
-    return rc;
+        if (rc != 0)
+            return rc;
+        if (es_proof_extends(p, &old.checkpoint))
+            return 0;
+    }
+    return es_fail(err, ESDB_ECORRUPT, "%s: its first %" PRIu64 " events do not extend the %" PRIu64 " of %s; %s",
+                   t->db->path, p->checkpoint.size, p->number, f->name, advice);
 }
 
 /* ---- checkpoints ---- */
 
-/* *end: the position after its event. Without one, the outputs are unchanged. */
+/* Gives the store's newest checkpoint and the position after its event. If there is none, the outputs are unchanged. */
 static int read_newest(esdb *db, struct es_buffer *out, uint64_t *end, struct esdb_error *err) {
     struct esdb_event e;
     esdb_cursor *c;
@@ -105,63 +119,101 @@ static int remember(const char *path, struct esdb_text note, struct esdb_error *
     char temporary[PATH_MAX + 80];
     snprintf(temporary, sizeof temporary, "%s.XXXXXX", path);
     int fd = es_above_stdio(mkostemp(temporary, O_CLOEXEC));
-    int rc = fd < 0 ? -errno : es_replace_by_text(fd, temporary, path, note, ES_SYNC_CONTENT | ES_SYNC_NAME);
+    if (fd < 0)
+        return es_fail(err, -errno, "%s", path);
+    int rc = es_replace_by_text(fd, temporary, path, note, ES_SYNC_CONTENT | ES_SYNC_NAME);
     return rc < 0 ? es_fail(err, rc, "%s", path) : 0;
 }
 
+/* Records a signed checkpoint beside the key, and then in the store unless it is the newest one there already. */
+static int record(esdb *db, const struct signing *s, struct esdb_text note, struct esdb_error *err) {
+    int rc = remember(s->last.name, note, err);
+    if (rc != 0)
+        return rc;
+    if (fmt_text_equal(note, es_buffer_text(&s->newest)))
+        return 0;
+    const struct esdb_new_event e = {
+        .stream_id = FMT_TEXT(FMT_CHECKPOINTS_STREAM),
+        .event_type = FMT_TEXT("$checkpoint-signed"),
+        .data = note,
+        .binary = true,
+        .system = true,
+    };
+    return es_append_one(db, &e, ESDB_USE_RESERVE, err);
+}
+
 static int sign(esdb *db, struct signing *s, struct es_buffer *out, struct esdb_error *err) {
-    struct es_proof p = {0};
-    struct es_checkpoint *c = &p.checkpoint;
+    assert(s->has_last || s->tree->cached == 0);
     struct es_horizon visible;
-    uint64_t recorded = 0;
-    int rc = read_newest(db, &s->newest, &recorded, err);
+    uint64_t record_end = 0;
+    int rc = read_newest(db, &s->newest, &record_end, err);
     if (rc == 0)
         rc = es_horizon_all(db, &visible, err);
     if (rc != 0)
         return rc;
-    /* The record of a checkpoint alone is no reason for another. */
-    c->size = recorded == visible.end_position ? recorded - 1 : visible.end_position;
+
+    struct es_proof p = {0};
+    struct es_checkpoint *c = &p.checkpoint;
+    c->size = visible.end_position;
+    if (record_end == visible.end_position) /* the record of a checkpoint alone is no reason for another */
+        c->size--;
     es_origin_print(&db->settings, c->origin);
     rc = es_tree_hash(s->tree, 0, c->size, &c->root, err);
     if (rc == 0 && s->has_last)
         rc = extend(s->tree, &s->last, &p, "if the store was restored on purpose, use --new-history", err);
     if (rc < 0)
         return rc;
+
     es_checkpoint_sign(c, s->key, out);
-    const struct esdb_new_event e = {.stream_id = FMT_TEXT(FMT_CHECKPOINTS_STREAM),
-                                     .event_type = FMT_TEXT("$checkpoint-signed"),
-                                     .data = es_buffer_text(out),
-                                     .binary = true,
-                                     .system = true};
-    rc = out->failed ? -ENOMEM : remember(s->last.name, e.data, err);
-    if (rc == 0 && !fmt_text_equal(e.data, es_buffer_text(&s->newest)))
-        rc = es_append_one(db, &e, ESDB_USE_RESERVE, err);
+    rc = es_buffer_check(out);
+    if (rc == 0)
+        rc = record(db, s, es_buffer_text(out), err);
     es_tree_save(s->tree);
     return rc;
 }
 
-int es_proofs_sign(esdb *db, const char *key_file, bool new_history, struct es_buffer *out, struct esdb_error *err) {
-    char path[PATH_MAX + 64], id[37];
-    struct signing s = {.last.name = path};
+/* The caller closes *fd in any case, which releases the lock. */
+static int lock_key(const char *key_file, int *fd, struct esdb_error *err) {
+    *fd = es_open_input(key_file);
+    int rc = *fd;
+    if (*fd >= 0)
+        rc = es_lock_directory(*fd);
+    if (rc == -EAGAIN)
+        return es_fail(err, ESDB_EUNAVAILABLE, "%s: another process is signing with it; try again", key_file);
+    return rc;
+}
+
+/* Only a missing file means that the key has signed nothing yet. One that cannot be read is an error. */
+static int read_last(struct signing *s, struct esdb_error *err) {
     struct stat st;
+    if (es_fstatat(AT_FDCWD, s->last.name, &st) == -ENOENT)
+        return 0;
+    s->has_last = true;
+    return es_proof_file_read(&s->last, err);
+}
+
+int es_proofs_sign(esdb *db, const char *key_file, bool new_history, struct es_buffer *out, struct esdb_error *err) {
+    char id[37];
+    char path[PATH_MAX + 64];
     es_uuid_print(db->settings.user.store_id, id);
     snprintf(path, sizeof path, "%s.%s.checkpoint", key_file, id);
+
+    struct signing s = {.last.name = path};
     int rc = esdb_key_open(key_file, &s.key, err);
     if (rc < 0)
         return rc;
-    int lock = es_open_input(key_file);
-    rc = lock < 0 ? lock : es_lock_directory(lock);
-    if (rc == -EAGAIN)
-        rc = es_fail(err, ESDB_EUNAVAILABLE, "%s: another process is signing with it; try again", key_file);
-    s.has_last = !new_history && es_fstatat(AT_FDCWD, path, &st) != -ENOENT;
-    if (rc == 0 && s.has_last)
-        rc = es_proof_file_read(&s.last, err);
+
+    int lock;
+    rc = lock_key(key_file, &lock, err);
+    if (rc == 0 && !new_history)
+        rc = read_last(&s, err);
     if (rc == 0)
         rc = check_may_sign(db, err);
     if (rc == 0)
         rc = open_tree(db, s.has_last, &s.tree, err);
     if (rc == 0)
         rc = sign(db, &s, out, err);
+
     es_tree_free(s.tree);
     es_buffer_release(&s.last.text);
     es_buffer_release(&s.newest);
@@ -172,8 +224,9 @@ int es_proofs_sign(esdb *db, const char *key_file, bool new_history, struct es_b
 
 /* ---- proofs ---- */
 
+/* The search for the event that is to be proven. */
 struct found {
-    unsigned count;
+    bool has_event;
     uint64_t position, version;
     char stream[FMT_NAME_ROOM];
     bool has_entry;
@@ -186,15 +239,18 @@ struct found {
 };
 
 static int take_found(struct found *f, const struct esdb_event *e, const unsigned char *salt) {
-    if (f->count++ > 0)
+    if (f->has_event)
         return es_fail(f->err, ESDB_EUSAGE,
                        "several events have this id; choose one, such as pos:%" PRIu64 " or pos:%" PRIu64, f->position,
                        e->position);
+    f->has_event = true;
     f->position = e->position;
     f->version = e->version;
     fmt_name_join(f->stream, "", e->stream_id);
     f->has_entry = fmt_entry_begin(e->stream_id, e->version, &f->entry);
-    return salt ? es_digest(&f->preimage, e, salt, &f->entry) : 0;
+    if (!salt)
+        return 0;
+    return es_digest(&f->preimage, e, salt, &f->entry);
 }
 
 static int find_in_log(esdb *db, const struct esdb_query *q, struct found *f) {
@@ -212,8 +268,11 @@ static int find_in_log(esdb *db, const struct esdb_query *q, struct found *f) {
 
 static int take_salt(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
     struct found *f = context;
-    (void)line, (void)err;
-    return e->position == f->position && f->manifest.salt ? es_digest(&f->preimage, e, f->manifest.salt, &f->entry) : 0;
+    (void)line;
+    (void)err;
+    if (e->position != f->position || !f->manifest.salt)
+        return 0;
+    return es_digest(&f->preimage, e, f->manifest.salt, &f->entry);
 }
 
 static int find_salt(void *context, const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {
@@ -226,7 +285,7 @@ static int find_salt(void *context, const char *key, struct esdb_text stream, ui
     return rc;
 }
 
-/* The cursor decides what may be shown. */
+/* The cursor decides what may be shown. It gives no salt, so the event's archive is then read again for that. */
 static int find_in_archives(struct esdb_query q, struct found *f) {
     esdb_archive_cursor *c = NULL;
     q.flags |= ESDB_AS_SHOWN;
@@ -238,31 +297,39 @@ static int find_in_archives(struct esdb_query q, struct found *f) {
             rc = take_found(f, &e, NULL);
     }
     esdb_archive_cursor_close(c);
-    if (rc >= 0 && f->count == 0)
+    if (rc < 0)
+        return rc;
+    if (!f->has_event)
         return es_fail(f->err, ESDB_ENOTFOUND, "no such event in %s or %s", f->archives->db->path, f->archives->where);
-    return rc < 0 ? rc : esdb_archive_list(f->archives, NULL, find_salt, f, f->err);
+    return esdb_archive_list(f->archives, NULL, find_salt, f, f->err);
 }
 
+/* Completes an inclusion proof that has its checkpoint, and leaves the proof's extra data in f. */
 static int include(struct es_tree *t, const struct esdb_query *q, struct found *f, struct es_proof *p) {
     int rc = find_in_log(t->db, q, f);
-    if (rc == 0 && f->count == 0)
+    if (rc == 0 && !f->has_event)
         rc = find_in_archives(*q, f);
     if (rc < 0)
         return rc;
-    p->kind = ES_INCLUSION;
-    p->number = f->position;
+    assert(f->has_event);
+
     if (!f->has_entry)
         return es_fail(f->err, ESDB_EUSAGE, "%s: proofs do not cover this kind of system stream", f->stream);
     if (f->preimage.text.len == 0 || es_start_exempts(&t->start, f->position, &f->entry))
         return es_fail(f->err, ESDB_EINCOMPLETE, "position %" PRIu64 " was archived before proofs began", f->position);
     if (f->position >= p->checkpoint.size)
         return es_fail(f->err, ESDB_ENOTFOUND, "position %" PRIu64 " is newer than the checkpoint", f->position);
+
+    p->kind = ES_INCLUSION;
+    p->number = f->position;
     rc = es_tree_prove(t, p, f->err);
     if (rc < 0)
         return rc;
     if (!es_proof_includes(p, &f->entry))
         return es_fail(f->err, ESDB_ECORRUPT, "%s: does not match the checkpoint; see esdb-proof verify", t->db->path);
-    es_buffer_add(&f->extra, (const char *)&f->entry + FMT_HASH_SIZE, sizeof f->entry - FMT_HASH_SIZE);
+
+    es_buffer_add(&f->extra, &f->entry.stream, sizeof f->entry.stream);
+    es_buffer_add(&f->extra, &f->entry.version, sizeof f->entry.version);
     es_buffer_add_text(&f->extra, es_buffer_text(&f->preimage.text));
     return es_buffer_check(&f->extra);
 }
@@ -278,8 +345,10 @@ int es_prove(esdb_archive *archives, const struct esdb_query *q, const struct es
         rc = es_checkpoint_belongs(db, &p.checkpoint, checkpoint->name, err);
     if (rc == 0)
         rc = open_tree(db, true, &t, err);
-    if (rc == 0)
-        rc = old ? extend(t, old, &p, "see esdb-proof verify", err) : include(t, q, &f, &p);
+    if (rc == 0 && old)
+        rc = extend(t, old, &p, "see esdb-proof verify", err);
+    else if (rc == 0)
+        rc = include(t, q, &f, &p);
     if (rc == 0)
         es_proof_print(&p, es_buffer_text(&f.extra), out);
     es_preimages_release(&f.preimage);

@@ -1,5 +1,10 @@
-/* proofs.h: the operations of esdb-proof. They write their text to an empty buffer, which the caller checks. ESDB_ECORRUPT:
- * something was altered. */
+/* proofs.h: the operations of esdb-proof. FORMAT.md, "Proofs".
+ *
+ * A checkpoint is the signed root of a tree of hashes over the log. Whoever keeps one outside the store can find out
+ * later whether the events before it were altered, because any other events would give another root.
+ *
+ * The functions write their text to an empty buffer, which the caller checks. They fail with ESDB_ECORRUPT if something
+ * was altered. */
 #ifndef ES_PROOF_PROOFS_H
 #define ES_PROOF_PROOFS_H
 
@@ -24,16 +29,20 @@ int es_proofs_sign(esdb *db, const char *key_file, bool new_history, struct es_b
 /* Gives the checkpoint that was recorded last. ESDB_ENOTFOUND: there is none. */
 int es_proofs_newest(esdb *db, struct es_buffer *out, struct esdb_error *err);
 
-/* Proves that a checkpoint extends `old` or, if that is NULL, includes the only event that q selects, in the log or else in the archives. */
+/* Proves that a checkpoint extends `old`. If `old` is NULL, it proves instead that the checkpoint includes the only event
+ * that q selects, which is looked for in the log and then in the archives. */
 int es_prove(esdb_archive *archives, const struct esdb_query *q, const struct es_proof_file *old,
              const struct es_proof_file *checkpoint, struct es_buffer *out, struct esdb_error *err);
 
-/* Parses a file, which one of the signers, a list of did:key that ends with NULL, must have signed. Returns that one's index. */
 struct es_proof;
+
+/* Parses a file that one of the signers must have signed, and returns the index of that signer. `signers` is a list of
+ * did:key that ends with NULL. *out borrows the file's text. */
 int es_proof_trust(const struct es_proof_file *f, const char *const *signers, struct es_proof *out,
                    struct esdb_error *err);
 
-/* Checks a file of any kind, and gives a line of JSON: the event, or else the checkpoint. old: NULL, or what it must extend. */
+/* Checks a file of any kind, and gives a line of JSON: the event of an inclusion proof, or else the checkpoint. Unless
+ * `old` is NULL, the file must prove that its checkpoint extends that one. */
 int es_proof_check(const struct es_proof_file *f, const struct es_proof_file *old, const char *const *signers,
                    struct es_buffer *out, struct esdb_error *err);
 
@@ -46,7 +55,8 @@ struct es_audit {
     void (*report)(const char *result, const char *text, struct esdb_text members);
 };
 
-/* Compares a store with checkpoints. ESDB_EINCOMPLETE: something cannot be verified. ESDB_EUNAVAILABLE: events were removed meanwhile. */
+/* Compares a store with checkpoints. Fails with ESDB_EINCOMPLETE if something cannot be verified, and with
+ * ESDB_EUNAVAILABLE if events were removed meanwhile. */
 int es_proofs_verify(esdb *db, const struct es_audit *a, struct esdb_error *err);
 
 #endif

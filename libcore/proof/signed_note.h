@@ -1,7 +1,21 @@
 /* signed_note.h: checkpoints and proofs as text, and all that can be checked without a store. The formats are C2SP's
- * signed-note, tlog-checkpoint and tlog-proof; a consistency proof is the request add-checkpoint of tlog-witness. */
+ * signed-note, tlog-checkpoint and tlog-proof; a consistency proof is the request add-checkpoint of tlog-witness.
+ *
+ *   a checkpoint                     an inclusion proof        a consistency proof
+ *
+ *   esdb/STORE_ID/INCARNATION        c2sp.org/tlog-proof@v1    old SIZE
+ *   SIZE                             extra EVENT               a line for each hash
+ *   ROOT                             index POSITION            an empty line
+ *   an empty line                    a line for each hash      a checkpoint
+ *   a line for each signature        an empty line
+ *                                    a checkpoint
+ *
+ * Only the first three lines of a checkpoint are signed. The rest of a proof needs no signature: its number and the size
+ * of the tree determine which node each hash stands for, and only the true hashes lead to the signed root. */
 #ifndef ES_PROOF_SIGNED_NOTE_H
 #define ES_PROOF_SIGNED_NOTE_H
+
+#include <assert.h>
 
 #include "format/entry.h"
 #include "libcore/base/buffer.h"
@@ -23,6 +37,7 @@ static inline bool es_hash_equal(const struct es_hash *a, const struct es_hash *
 
 /* Returns how many of at least two leaves are in the left half: the largest power of two below their number. */
 static inline uint64_t es_left_size(uint64_t count) {
+    assert(count >= 2);
     return UINT64_C(1) << (63 - __builtin_clzll(count - 1));
 }
 
@@ -31,7 +46,7 @@ struct es_checkpoint {
     char origin[ES_ORIGIN_ROOM];
     struct es_hash root;
     struct esdb_text note; /* borrowed: all of its text */
-    size_t signed_len;
+    size_t signed_len;     /* of the first three lines */
 };
 
 struct es_proof {
@@ -44,6 +59,8 @@ struct es_proof {
 };
 
 void es_origin_print(const struct es_settings *s, char out[ES_ORIGIN_ROOM]);
+
+/* Fails with ESDB_ECORRUPT unless the checkpoint is of this store, in whatever incarnation. `name` is for the message. */
 int es_checkpoint_belongs(const esdb *db, const struct es_checkpoint *c, const char *name, struct esdb_error *err);
 
 /* These add text to a buffer, which the caller checks. */

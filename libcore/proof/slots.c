@@ -1,5 +1,6 @@
 #include "libcore/proof/slots.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdlib.h>
@@ -7,13 +8,20 @@
 
 #include "format/text/hex.h"
 
+/* No segment ever had more events. Without this limit, a forged hole could keep a walk busy for years. */
+#define SEGMENT_POSITIONS_MAX (FMT_SEGMENT_APPENDED_MAX / FMT_EVENT_HEADER_SIZE)
+
 static int add_preimage(struct es_preimages *p, const struct esdb_event *e, const unsigned char *salt) {
-    char start[ES_PREIMAGE_LINE_AT];
     struct esdb_event valid = *e;
-    fmt_hex_print(salt, FMT_SALT_SIZE, start);
-    start[sizeof start - 1] = ' ';
-    if (es_event_mend(&valid, &p->room) < 0 || es_buffer_add(&p->text, start, sizeof start) < 0)
+    if (es_event_mend(&valid, &p->room) < 0)
         return -ENOMEM;
+
+    char prefix[ES_PREIMAGE_LINE_AT];
+    fmt_hex_print(salt, FMT_SALT_SIZE, prefix);
+    prefix[sizeof prefix - 1] = ' ';
+    if (es_buffer_add(&p->text, prefix, sizeof prefix) < 0)
+        return -ENOMEM;
+
     p->mended = valid.binary != e->binary || valid.data.len != e->data.len || valid.metadata.len != e->metadata.len;
     return es_event_json(&valid, &p->text);
 }
@@ -53,7 +61,8 @@ int es_frame_slots(const struct fmt_frame *f, const unsigned char *frame, uint64
         const struct esdb_text kept = fmt_entries_take(&entries, position + 1);
         struct es_slot s = {.position = position, .nth = nth, .has_entry = kept.len > 0};
         struct fmt_event e;
-        if (nth < f->count && position == f->first_position + fmt_frame_ordinal(&events, nth)) {
+        const bool is_stored = nth < f->count && position == f->first_position + fmt_frame_ordinal(&events, nth);
+        if (is_stored) {
             (void)fmt_event_decode(frame + events.at, f->frame_len - events.at, &e);
             es_slot_of(&e, position, &s);
             events.at += e.event_len;
@@ -69,7 +78,10 @@ int es_frame_slots(const struct fmt_frame *f, const unsigned char *frame, uint64
 
 int es_slot_entry(const struct es_slot *s, struct es_preimages *scratch, struct fmt_entry *out) {
     *out = s->entry;
-    return s->has_entry && s->is_present ? es_digest(scratch, &s->event, s->stored->salt, out) : 0;
+    if (!s->has_entry || !s->is_present)
+        return 0;
+    assert(s->stored);
+    return es_digest(scratch, &s->event, s->stored->salt, out);
 }
 
 struct visit {
@@ -79,43 +91,61 @@ struct visit {
     es_slot_visitor *fn;
     void *context;
     struct es_reader reader;
-    struct fmt_walk w;
+    struct fmt_walk walk;
     struct esdb_error *err;
 };
 
 /* Skips to the frame of the next position, if the index knows it. */
 static void seek(struct visit *v, struct es_segment *seg) {
+    const uint64_t ordinal = v->next - seg->header.first_position;
+    if (ordinal == 0)
+        return;
     struct es_view view;
+    if (es_view_visible(v->db, &v->visible, seg->name, &view, NULL) != 0 || ordinal >= view.events)
+        return;
+    uint64_t offset;
+    if (es_view_frame(&view, (uint32_t)ordinal, &offset, NULL) != 0)
+        return;
     struct fmt_frame f;
-    uint64_t offset, ordinal = v->next - seg->header.first_position;
-    if (ordinal > 0 && es_view_visible(v->db, &v->visible, seg->name, &view, NULL) == 0 && ordinal < view.events &&
-        es_view_frame(&view, (uint32_t)ordinal, &offset, NULL) == 0 && es_segment_frame(v->db, seg, offset, &f) &&
-        f.first_position <= v->next)
-        fmt_walk_resume(&v->w, offset, &f);
+    if (es_segment_frame(v->db, seg, offset, &f) && f.first_position <= v->next)
+        fmt_walk_resume(&v->walk, offset, &f);
 }
 
 static int visit_segment(struct visit *v, struct es_segment *seg) {
     const struct fmt_segment *h = &seg->header;
-    struct fmt_walk *w = &v->w;
-    struct fmt_frame f;
+    struct fmt_walk *w = &v->walk;
+    const bool follows_another = w->index > 0;
     const bool continues = h->first_position == w->position && h->last_epoch_us == w->last_epoch_us;
-    if (h->first_position > v->next || (w->index > 0 && !continues))
+    if (h->first_position > v->next || (follows_another && !continues))
         return es_fail_segment(v->err, ESDB_ECORRUPT, v->db, seg->name, 0, "does not continue the previous segment");
+
     int rc = es_segment_read_walk(seg, &v->reader, w);
     if (rc == 0)
         seek(v, seg);
-    while (rc == 0 && v->next < v->end && fmt_walk_peek(w, &f) == FMT_OK && fmt_walk_check(w, &f) == FMT_OK) {
+    while (rc == 0 && v->next < v->end) {
+        struct fmt_frame f;
+        if (fmt_walk_peek(w, &f) != FMT_OK || fmt_walk_check(w, &f) != FMT_OK)
+            break;
         const unsigned char *frame = w->base + w->offset;
         fmt_walk_pass(w, &f);
-        if (w->position - h->first_position > FMT_SEGMENT_APPENDED_MAX / FMT_EVENT_HEADER_SIZE)
+        if (w->position - h->first_position > SEGMENT_POSITIONS_MAX)
             return es_fail_segment(v->err, ESDB_ECORRUPT, v->db, seg->name, 0, "has a hole that is too large");
         rc = es_frame_slots(&f, frame, v->next, MIN(w->position, v->end), v->fn, v->context);
         v->next = MAX(v->next, w->position);
     }
-    if (rc == 0 && w->fault)
-        rc = es_fail_offset(v->err, w->newer ? ESDB_EUSAGE : ESDB_ECORRUPT, v->db, seg->name, w->fault_offset, "%s",
-                            w->fault);
+    if (rc == 0 && w->fault) {
+        const int code = w->newer ? ESDB_EUSAGE : ESDB_ECORRUPT;
+        rc = es_fail_offset(v->err, code, v->db, seg->name, w->fault_offset, "%s", w->fault);
+    }
     return es_reader_result(&v->reader, rc, v->err);
+}
+
+/* Returns the index in `names` of the segment at which a walk from this position begins. */
+static size_t first_segment(esdb *db, const uint64_t *names, size_t count, uint64_t from) {
+    if (from == 0)
+        return 0;
+    const size_t begun = es_segments_until(db, names, count, from);
+    return begun > 0 ? begun - 1 : 0;
 }
 
 int es_slots_each(esdb *db, uint64_t from, uint64_t end, es_slot_visitor *fn, void *context, struct esdb_error *err) {
@@ -125,9 +155,10 @@ int es_slots_each(esdb *db, uint64_t from, uint64_t end, es_slot_visitor *fn, vo
     int rc = es_horizon(db, &v.visible, err);
     if (rc == 0)
         rc = es_segment_list_until(db, v.visible.segment, &names, &count, err);
-    const size_t before = from > 0 ? es_segments_until(db, names, count, from) : 0;
+    const size_t first = first_segment(db, names, count, from);
+
     db->borrowers++;
-    for (size_t i = before > 0 ? before - 1 : 0; rc == 0 && i < count && v.next < end; i++) {
+    for (size_t i = first; rc == 0 && i < count && v.next < end; i++) {
         const bool was_open = es_segment_is_open(db, names[i]);
         struct es_segment *seg;
         rc = es_segment_get_current(db, names[i], &seg, err);
@@ -139,6 +170,7 @@ int es_slots_each(esdb *db, uint64_t from, uint64_t end, es_slot_visitor *fn, vo
     db->borrowers--;
     es_reader_close(&v.reader);
     free(names);
+
     if (rc == 0 && v.next < end)
         return es_fail(err, ESDB_ECORRUPT, "%s: the log lacks position %" PRIu64, db->path, v.next);
     return rc < 0 ? es_fail(err, rc, "%s", db->path) : 0;

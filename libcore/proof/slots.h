@@ -1,4 +1,14 @@
-/* slots.h: what the log has at each position: an event, the entry of a removed one, or nothing. */
+/* slots.h: what the log has at each position: an event, the entry of a removed one, or nothing.
+ *
+ * Compaction leaves behind the digest of each event that it removes or empties. A position therefore has the same entry
+ * before and after, and signed checkpoints stay valid.
+ *
+ *   the event is   stored   is_present   its digest is
+ *   intact         set      true         computed from the event by es_slot_entry()
+ *   emptied        set      false        the data of the emptied event
+ *   removed        NULL     false        in the list of entries that its frame keeps
+ *
+ * There is no entry if proofs do not cover the event's stream, or if it was removed before they were turned on. */
 #ifndef ES_PROOF_SLOTS_H
 #define ES_PROOF_SLOTS_H
 
@@ -28,8 +38,11 @@ struct es_slot {
     struct fmt_entry entry;
 };
 
+/* Describes a stored event, which *out borrows. out->nth is left as it is. */
 void es_slot_of(const struct fmt_event *e, uint64_t position, struct es_slot *out);
-int es_slot_entry(const struct es_slot *s, struct es_preimages *scratch, struct fmt_entry *out); /* with its digest */
+
+/* Gives the entry of a slot together with its digest. Returns 0 or -ENOMEM. */
+int es_slot_entry(const struct es_slot *s, struct es_preimages *scratch, struct fmt_entry *out);
 
 /* Calls fn for the committed positions from .. end - 1, until it fails. From position 0, no index is used. */
 typedef int es_slot_visitor(void *context, const struct es_slot *s);

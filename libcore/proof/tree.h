@@ -1,5 +1,14 @@
-/* tree.h: the Merkle tree of RFC 6962 over the entries of all positions. Only the nodes above blocks of leaves are kept;
- * lower ones are computed from the log when they are needed. */
+/* tree.h: the Merkle tree of RFC 6962 over the entries of all positions.
+ *
+ * The log only grows, and removing an event keeps its entry, so a complete subtree never changes. The leaves are
+ * therefore divided into blocks, and only the nodes from the roots of complete blocks upwards are kept. Lower nodes are
+ * computed from the log when they are needed, which takes reading one block.
+ *
+ * `upper` has the nodes in the order in which they became complete, so it only grows too. With five blocks:
+ *
+ *            6
+ *        2       5
+ *      0   1   3   4   7      the roots of the blocks */
 #ifndef ES_PROOF_TREE_H
 #define ES_PROOF_TREE_H
 
@@ -11,11 +20,10 @@
 struct es_tree {
     esdb *db;
     struct es_proof_start start;
-    struct es_buffer
-        upper; /* struct es_hash: the root of each block, and then those of the subtrees that end with it */
-    size_t blocks;
-    size_t cached;         /* blocks that the file has */
-    uint64_t first, count; /* the positions of `entries`, which are part of one block */
+    struct es_buffer upper; /* struct es_hash, in the order shown above */
+    size_t blocks;          /* that `upper` covers */
+    size_t cached;          /* blocks that the file has */
+    uint64_t first, count;  /* the positions of `entries`, which are part of one block */
     struct fmt_entry entries[ES_TREE_BLOCK];
     struct es_preimages preimage; /* of the newest leaf */
 };
@@ -26,7 +34,7 @@ void es_tree_free(struct es_tree *t);  /* NULL is allowed */
 /* An es_slot_visitor that adds the next leaf, or the first of any block. */
 int es_tree_add(void *tree, const struct es_slot *s);
 
-/* The cache only saves time, so failures are none. */
+/* Read the cache into a tree that has no leaves yet, and write it. It only saves time, so failures are ignored. */
 void es_tree_load(struct es_tree *t);
 void es_tree_save(struct es_tree *t);
 
