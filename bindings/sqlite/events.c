@@ -1,6 +1,10 @@
-/* events.c: esdb_events(store, since, until, options). */
+/* events.c: esdb_events(store, since, until, options).
+ *
+ * Each round of a statement is one query of the library. It ends at the bookmark `until`, or else where the log ended
+ * when the store was opened, so events that are appended meanwhile do not appear in later rounds of a join. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "bindings/sqlite/table.h"
 
@@ -37,7 +41,8 @@ static bool has(const struct sql_cursor *c, enum sql_argument a) {
 static int take_bookmark(struct sql_cursor *c, enum sql_argument a, struct esdb_bookmark *out, struct esdb_error *err) {
     if (!has(c, a))
         return 0;
-    int rc = esdb_bookmark_parse((struct esdb_text){c->arguments[a], strlen(c->arguments[a])}, out, err);
+    const struct esdb_text text = {.at = c->arguments[a], .len = strlen(c->arguments[a])};
+    int rc = esdb_bookmark_parse(text, out, err);
     if (rc == 0)
         rc = esdb_bookmark_check(c->db, out, err);
     if (rc == 0 && out->position > c->end) /* it was made after the store was opened, or on another node */
@@ -47,27 +52,24 @@ static int take_bookmark(struct sql_cursor *c, enum sql_argument a, struct esdb_
     return rc;
 }
 
-static int begin(struct sql_cursor *c, struct esdb_error *err) {
-    struct events *s = c->state;
+/* Replaces their names by the empty one, which no stream has. Shortening the list to nothing would select all streams. */
+static void exclude_system_streams(struct sql_wanted *streams) {
+    for (size_t i = 0; i < streams->count; i++)
+        if (sql_names_system_stream(streams->texts[i]))
+            streams->texts[i].len = 0;
+}
+
+/* Returns the query for the wanted events before position `end`. It borrows the cursor's texts. */
+static struct esdb_query make_query(const struct sql_cursor *c, unsigned flags, uint64_t end) {
     const struct sql_wanted *w = c->wanted;
-    struct esdb_bookmark since = {0}, until = {.position = c->end};
+    assert(w[POSITION].from < end);
     struct esdb_query q;
-    int rc = has(c, SQL_OPTIONS) ? parse_options(s, c->arguments[SQL_OPTIONS], err) : 0;
-    if (rc == 0)
-        rc = take_bookmark(c, SQL_SINCE, &since, err);
-    if (rc == 0)
-        rc = take_bookmark(c, SQL_UNTIL, &until, err);
-    if (rc == 0 && has(c, SQL_UNTIL) && until.position < since.position)
-        rc = SQL_FAIL(err, ESDB_EUSAGE, "the second bookmark is before the first");
-    c->wants_nothing |= until.position <= since.position || until.position <= w[POSITION].from;
-    if (rc < 0 || c->wants_nothing)
-        return rc;
-    /* The library shows a system stream to whoever names it, but a condition must not add rows to a table. */
-    for (size_t i = 0; i < w[STREAM].count && !(s->flags & ESDB_WITH_SYSTEM); i++)
-        if (w[STREAM].texts[i].len > 0 && w[STREAM].texts[i].at[0] == '$')
-            w[STREAM].texts[i].len = 0; /* the name of no stream */
     esdb_query_init(&q);
-    q.flags = s->flags | (w[STREAM].count == 0 ? ESDB_ALL : 0) | (c->is_reversed ? ESDB_REVERSE : 0);
+    q.flags = flags;
+    if (w[STREAM].count == 0)
+        q.flags |= ESDB_ALL;
+    if (c->is_reversed)
+        q.flags |= ESDB_REVERSE;
     q.streams = w[STREAM].texts;
     q.stream_count = w[STREAM].count;
     q.types = w[TYPE].texts;
@@ -75,12 +77,41 @@ static int begin(struct sql_cursor *c, struct esdb_error *err) {
     q.ids = w[ID].texts;
     q.id_count = w[ID].count;
     q.from_position = w[POSITION].from;
-    q.to_position = w[POSITION].to < until.position ? w[POSITION].to : until.position - 1;
+    q.to_position = MIN(w[POSITION].to, end - 1);
     q.from_version = w[VERSION].from;
     q.to_version = w[VERSION].to;
     q.since_us = w[EPOCH_US].from;
     q.until_us = w[EPOCH_US].to;
-    return esdb_cursor_resume(c->db, &q, has(c, SQL_SINCE) ? &since : NULL, s->ignore, &s->cursor, err);
+    return q;
+}
+
+static int begin(struct sql_cursor *c, struct esdb_error *err) {
+    struct events *s = c->state;
+    assert(!s->cursor);
+    struct esdb_bookmark since = {0};
+    struct esdb_bookmark until = {.position = c->end};
+    int rc = 0;
+    if (has(c, SQL_OPTIONS))
+        rc = parse_options(s, c->arguments[SQL_OPTIONS], err);
+    if (rc == 0)
+        rc = take_bookmark(c, SQL_SINCE, &since, err);
+    if (rc == 0)
+        rc = take_bookmark(c, SQL_UNTIL, &until, err);
+    if (rc < 0)
+        return rc;
+    if (has(c, SQL_UNTIL) && until.position < since.position)
+        return SQL_FAIL(err, ESDB_EUSAGE, "the second bookmark is before the first");
+
+    if (until.position <= since.position || until.position <= c->wanted[POSITION].from)
+        c->wants_nothing = true;
+    if (c->wants_nothing)
+        return 0;
+
+    if (!(s->flags & ESDB_WITH_SYSTEM))
+        exclude_system_streams(&c->wanted[STREAM]);
+    const struct esdb_query q = make_query(c, s->flags, until.position);
+    const struct esdb_bookmark *after = has(c, SQL_SINCE) ? &since : NULL;
+    return esdb_cursor_resume(c->db, &q, after, s->ignore, &s->cursor, err);
 }
 
 static int next(struct sql_cursor *c, struct esdb_error *err) {
@@ -89,20 +120,49 @@ static int next(struct sql_cursor *c, struct esdb_error *err) {
 }
 
 static int column(struct sql_cursor *c, int n, sqlite3_context *out) {
-    const struct esdb_event *e = &((struct events *)c->state)->event;
-    const uint64_t *numbers[COLUMNS] = {[POSITION] = &e->position, [VERSION] = &e->version, [EPOCH_US] = &e->epoch_us};
-    const struct esdb_text *names[] = {[STREAM] = &e->stream_id, [ID] = &e->event_id, [TYPE] = &e->event_type};
-    const struct esdb_text *contents[] = {&e->data, &e->metadata, &e->data_content_type, &e->metadata_content_type};
-    if (n < DATA)
-        return numbers[n] ? SQL_INTEGER(out, *numbers[n]) : SQL_TEXT(out, *names[n]);
-    if (n != DATA || !e->binary)
-        return SQL_TEXT(out, *contents[n - DATA]);
-    sqlite3_result_blob(out, e->data.at, (int)e->data.len, SQLITE_TRANSIENT);
+    const struct events *s = c->state;
+    const struct esdb_event *e = &s->event;
+    switch (n) {
+    case POSITION:
+        sql_result_integer(out, e->position);
+        break;
+    case STREAM:
+        sql_result_text(out, e->stream_id);
+        break;
+    case VERSION:
+        sql_result_integer(out, e->version);
+        break;
+    case ID:
+        sql_result_text(out, e->event_id);
+        break;
+    case TYPE:
+        sql_result_text(out, e->event_type);
+        break;
+    case EPOCH_US:
+        sql_result_integer(out, e->epoch_us);
+        break;
+    case DATA:
+        if (e->binary)
+            sqlite3_result_blob(out, e->data.at, (int)e->data.len, SQLITE_TRANSIENT);
+        else
+            sql_result_text(out, e->data);
+        break;
+    case METADATA:
+        sql_result_text(out, e->metadata);
+        break;
+    case DATA_TYPE:
+        sql_result_text(out, e->data_content_type);
+        break;
+    case METADATA_TYPE:
+        sql_result_text(out, e->metadata_content_type);
+        break;
+    }
     return 0;
 }
 
 static void release(void *state) {
-    esdb_cursor_close(((struct events *)state)->cursor);
+    struct events *s = state;
+    esdb_cursor_close(s->cursor);
 }
 
 const struct sql_table sql_events = {
@@ -112,11 +172,12 @@ const struct sql_table sql_events = {
               "esdb_store HIDDEN, esdb_since HIDDEN, esdb_until HIDDEN, esdb_options HIDDEN,"
               "PRIMARY KEY(position, esdb_store)) WITHOUT ROWID",
     .column_count = COLUMNS,
-    .keys = {[POSITION] = {SQL_NUMBER, 1e-7, true},
-             [STREAM] = {SQL_PATTERN, 1e-5, false},
-             [VERSION] = {SQL_NUMBER, 0.4, false},
-             [ID] = {SQL_NAME, 1e-6, false},
-             [TYPE] = {SQL_PATTERN, 0.1, false},
-             [EPOCH_US] = {SQL_NUMBER, 1e-5, true}},
+    .keys = {[POSITION] = {.kind = SQL_NUMBER, .share = 1e-7, .ascends = true},
+             [STREAM] = {.kind = SQL_PATTERN, .share = 1e-5},
+             [VERSION] = {.kind = SQL_NUMBER, .share = 0.4},
+             [ID] = {.kind = SQL_NAME, .share = 1e-6},
+             [TYPE] = {.kind = SQL_PATTERN, .share = 0.1},
+             [EPOCH_US] = {.kind = SQL_NUMBER, .share = 1e-5, .ascends = true}},
     .state_size = sizeof(struct events),
-    .methods = {begin, next, column, release}};
+    .methods = {.begin = begin, .next = next, .column = column, .release = release},
+};

@@ -1,7 +1,13 @@
-/* lists.c: esdb_streams(store), esdb_subscriptions(store) and esdb_end(store). */
+/* lists.c: esdb_streams(store), esdb_subscriptions(store) and esdb_end(store).
+ *
+ * A list is opened when its first row is asked for, so a round whose conditions exclude every row reads nothing. */
 #include <stdlib.h>
 
 #include "bindings/sqlite/table.h"
+
+/* ---- esdb_streams ---- */
+
+enum { STREAM, COUNT, FIRST_VERSION, LAST_VERSION, STREAM_COLUMNS };
 
 struct streams {
     esdb_stream_list *list;
@@ -10,31 +16,55 @@ struct streams {
 
 static int next_stream(struct sql_cursor *c, struct esdb_error *err) {
     struct streams *s = c->state;
-    struct esdb_text pattern = c->wanted[0].count == 1 ? c->wanted[0].texts[0] : (struct esdb_text){0};
-    if (pattern.len > 0 && pattern.at[0] == '$') /* system streams are not in this table, even by name */
-        return ESDB_END;
-    int rc = s->list ? 0 : esdb_stream_list_open(c->db, pattern, 0, &s->list, err);
-    return rc == 0 ? esdb_stream_list_next(s->list, &s->info, err) : rc;
+    if (!s->list) {
+        /* The library takes one pattern. If several are wanted, SQLite picks them from all streams. */
+        struct esdb_text pattern = {0};
+        if (c->wanted[STREAM].count == 1)
+            pattern = c->wanted[STREAM].texts[0];
+        if (sql_names_system_stream(pattern))
+            return ESDB_END;
+        int rc = esdb_stream_list_open(c->db, pattern, 0, &s->list, err);
+        if (rc != 0)
+            return rc;
+    }
+    return esdb_stream_list_next(s->list, &s->info, err);
 }
 
 static int stream_column(struct sql_cursor *c, int n, sqlite3_context *out) {
-    const struct esdb_stream_info *i = &((struct streams *)c->state)->info;
-    const uint64_t numbers[] = {i->count, i->first_version, i->last_version};
-    return n == 0 ? SQL_TEXT(out, i->stream_id) : SQL_INTEGER(out, numbers[n - 1]);
+    const struct streams *s = c->state;
+    switch (n) {
+    case STREAM:
+        sql_result_text(out, s->info.stream_id);
+        break;
+    case COUNT:
+        sql_result_integer(out, s->info.count);
+        break;
+    case FIRST_VERSION:
+        sql_result_integer(out, s->info.first_version);
+        break;
+    case LAST_VERSION:
+        sql_result_integer(out, s->info.last_version);
+        break;
+    }
+    return 0;
 }
 
 static void release_streams(void *state) {
-    esdb_stream_list_close(((struct streams *)state)->list);
+    struct streams *s = state;
+    esdb_stream_list_close(s->list);
 }
 
 const struct sql_table sql_streams = {
     .name = "esdb_streams",
     .schema = "CREATE TABLE x(stream_id TEXT, count INTEGER, first_version INTEGER, last_version INTEGER,"
               "esdb_store HIDDEN, PRIMARY KEY(stream_id, esdb_store)) WITHOUT ROWID",
-    .column_count = 4,
-    .keys = {{SQL_PATTERN, 1e-5, false}},
+    .column_count = STREAM_COLUMNS,
+    .keys = {[STREAM] = {.kind = SQL_PATTERN, .share = 1e-5}},
     .state_size = sizeof(struct streams),
-    .methods = {NULL, next_stream, stream_column, release_streams}};
+    .methods = {.next = next_stream, .column = stream_column, .release = release_streams},
+};
+
+/* ---- esdb_subscriptions ---- */
 
 enum { NAME, SELECTOR, CHECKPOINT, HELD, LAG, PARKED, SUBSCRIPTION_COLUMNS };
 
@@ -46,39 +76,71 @@ struct subscriptions {
 
 static int next_subscription(struct sql_cursor *c, struct esdb_error *err) {
     struct subscriptions *s = c->state;
-    int rc = s->names ? 0 : esdb_subscription_names(c->db, &s->names, &s->count, err);
+    if (!s->names) {
+        int rc = esdb_subscription_names(c->db, &s->names, &s->count, err);
+        if (rc < 0)
+            return rc;
+    }
     esdb_subscription_close(s->current);
     s->current = NULL;
-    while (rc == 0 && s->taken < s->count) {
-        int opened = esdb_subscription_open(c->db, s->names[s->taken++], 0, &s->current, err);
-        if (opened != ESDB_ENOTFOUND)
-            return opened;
+    while (s->taken < s->count) {
+        const struct esdb_text name = s->names[s->taken++];
+        int rc = esdb_subscription_open(c->db, name, 0, &s->current, err);
+        if (rc != ESDB_ENOTFOUND)
+            return rc;
         *err = (struct esdb_error){0}; /* it was removed meanwhile */
     }
-    return rc < 0 ? rc : ESDB_END;
+    return ESDB_END;
+}
+
+static int lag_column(esdb_subscription *subscription, sqlite3_context *out, struct esdb_error *err) {
+    struct esdb_subscription_lag lag = {0};
+    int rc = esdb_subscription_lag(subscription, UINT64_MAX, &lag, err);
+    if (lag.damage.code == ESDB_ECORRUPT)
+        return SQL_FAIL(err, ESDB_ECORRUPT, "%s", lag.damage.text);
+    if (rc < 0)
+        return rc;
+    sql_result_integer(out, lag.events);
+    return 0;
+}
+
+static int parked_column(esdb *db, struct esdb_text name, sqlite3_context *out, struct esdb_error *err) {
+    struct esdb_parked_entry *entries = NULL;
+    size_t count = 0;
+    int rc = esdb_parked_list(db, name, &entries, &count, err);
+    free(entries);
+    if (rc < 0)
+        return rc;
+    sql_result_integer(out, count);
+    return 0;
 }
 
 /* Lag and parked events take reading, so they are counted only for a statement that asks for them. */
 static int subscription_column(struct sql_cursor *c, int n, sqlite3_context *out) {
     struct subscriptions *s = c->state;
     struct esdb_subscription_info info;
-    struct esdb_subscription_lag lag = {0};
-    struct esdb_parked_entry *entries = NULL;
-    size_t parked = 0;
     int rc = esdb_subscription_info(s->current, &info, &c->err);
-    if (rc == 0 && n == LAG)
-        rc = esdb_subscription_lag(s->current, UINT64_MAX, &lag, &c->err);
-    if (rc == 0 && n == PARKED)
-        rc = esdb_parked_list(c->db, info.name, &entries, &parked, &c->err);
-    free(entries);
-    if (lag.damage.code == ESDB_ECORRUPT)
-        rc = SQL_FAIL(&c->err, ESDB_ECORRUPT, "%s", lag.damage.text);
     if (rc < 0)
         return rc;
-    const struct esdb_text texts[] = {[NAME] = info.name, [SELECTOR] = info.selector};
-    const uint64_t numbers[] = {
-        [CHECKPOINT] = info.position, [HELD] = info.held, [LAG] = lag.events, [PARKED] = parked};
-    return n < CHECKPOINT ? SQL_TEXT(out, texts[n]) : SQL_INTEGER(out, numbers[n]);
+    switch (n) {
+    case NAME:
+        sql_result_text(out, info.name);
+        break;
+    case SELECTOR:
+        sql_result_text(out, info.selector);
+        break;
+    case CHECKPOINT:
+        sql_result_integer(out, info.position);
+        break;
+    case HELD:
+        sql_result_integer(out, info.held);
+        break;
+    case LAG:
+        return lag_column(s->current, out, &c->err);
+    case PARKED:
+        return parked_column(c->db, info.name, out, &c->err);
+    }
+    return 0;
 }
 
 static void release_subscriptions(void *state) {
@@ -93,7 +155,12 @@ const struct sql_table sql_subscriptions = {
               "esdb_store HIDDEN, PRIMARY KEY(name, esdb_store)) WITHOUT ROWID",
     .column_count = SUBSCRIPTION_COLUMNS,
     .state_size = sizeof(struct subscriptions),
-    .methods = {NULL, next_subscription, subscription_column, release_subscriptions}};
+    .methods = {.next = next_subscription, .column = subscription_column, .release = release_subscriptions},
+};
+
+/* ---- esdb_end ---- */
+
+enum { POSITION, BOOKMARK, END_COLUMNS };
 
 static int next_end(struct sql_cursor *c, struct esdb_error *err) {
     c->wants_nothing = true; /* after this row */
@@ -101,14 +168,20 @@ static int next_end(struct sql_cursor *c, struct esdb_error *err) {
 }
 
 static int end_column(struct sql_cursor *c, int n, sqlite3_context *out) {
+    if (n == POSITION) {
+        sql_result_integer(out, c->end);
+        return 0;
+    }
     char text[ESDB_BOOKMARK_SIZE];
-    struct esdb_text bookmark = {text, esdb_bookmark_print(c->state, text)};
-    return n == 0 ? SQL_INTEGER(out, c->end) : SQL_TEXT(out, bookmark);
+    const size_t len = esdb_bookmark_print(c->state, text);
+    sql_result_text(out, (struct esdb_text){.at = text, .len = len});
+    return 0;
 }
 
 const struct sql_table sql_end = {
     .name = "esdb_end",
     .schema = "CREATE TABLE x(position INTEGER, bookmark TEXT, esdb_store HIDDEN PRIMARY KEY) WITHOUT ROWID",
-    .column_count = 2,
+    .column_count = END_COLUMNS,
     .state_size = sizeof(struct esdb_bookmark),
-    .methods = {NULL, next_end, end_column, NULL}};
+    .methods = {.next = next_end, .column = end_column},
+};

@@ -1,99 +1,191 @@
 /* plan.c: turns the conditions of a statement into ranges, names and patterns.
  *
- * A plan has two characters for each value that SQLite will pass: 'a' plus the column, and an enum comparison.
+ * SQLite asks for a plan when it prepares a statement, and passes the values when it runs it. In between it keeps the
+ * plan as a string, with a step of two characters for each value: 'a' plus the column, and an enum comparison. In
+ * esdb_events, for example, "k=a>" stands for the path of the store and a lower bound of the position.
  *
  * GLOB 'a*' is used through the range that SQLite derives from it, 'a' <= x < 'b'. The operator itself is not safe: SQLite
  * also offers it from the ON clause of a LEFT JOIN to the left table, whose rows must all be kept. */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "bindings/sqlite/table.h"
 
 enum comparison { NONE, EQUAL = '=', IN = ':', ABOVE = '>', FROM = '[', BELOW = '<', UP_TO = ']' };
 
-#define OP(name) SQLITE_INDEX_CONSTRAINT_##name
-#define ROWS 1e7 /* assumed of any table */
+#define STEP_LEN 2
 
-static enum comparison comparison_of(const struct sql_key *key, sqlite3_index_info *info, int i) {
-    static const enum comparison bounds[256] = {[OP(GT)] = ABOVE, [OP(GE)] = FROM, [OP(LT)] = BELOW, [OP(LE)] = UP_TO};
-    int op = info->aConstraint[i].op;
-    bool is_equal = op == OP(EQ) || op == OP(IS), is_list = sqlite3_vtab_in(info, i, -1);
-    if (key->kind == SQL_NUMBER) /* a list of numbers takes a read for each, which only pays if reads can seek */
-        return is_equal && (key->ascends || !is_list) ? EQUAL : bounds[op];
-    if (sqlite3_stricmp(sqlite3_vtab_collation(info, i), "BINARY") != 0)
+/* These are guesses, from which SQLite chooses the order of joins. */
+#define ROWS 1e7        /* of any table */
+#define RANGE_SHARE 0.5 /* of the rows that are within a range */
+#define START_COST 10   /* of a round, in rows */
+
+/* ---- making a plan ---- */
+
+static enum comparison comparison_of_operator(int op) {
+    switch (op) {
+    case SQLITE_INDEX_CONSTRAINT_EQ:
+    case SQLITE_INDEX_CONSTRAINT_IS:
+        return EQUAL;
+    case SQLITE_INDEX_CONSTRAINT_GT:
+        return ABOVE;
+    case SQLITE_INDEX_CONSTRAINT_GE:
+        return FROM;
+    case SQLITE_INDEX_CONSTRAINT_LT:
+        return BELOW;
+    case SQLITE_INDEX_CONSTRAINT_LE:
+        return UP_TO;
+    default:
         return NONE;
-    if (is_list)
-        return IN;
-    return is_equal ? EQUAL : bounds[op];
+    }
 }
 
+/* Returns how condition i can narrow a column, or NONE. */
+static enum comparison comparison_of(sqlite3_index_info *info, int i, int column, const struct sql_key *key) {
+    const struct sqlite3_index_constraint *condition = &info->aConstraint[i];
+    if (condition->iColumn != column || !condition->usable)
+        return NONE;
+    const enum comparison how = comparison_of_operator(condition->op);
+    const bool is_list = sqlite3_vtab_in(info, i, -1);
+    if (key->kind == SQL_NUMBER) {
+        /* A list of numbers takes a read for each, which only pays if reads can seek. */
+        if (how == EQUAL && is_list && !key->ascends)
+            return NONE;
+        return how;
+    }
+    if (sqlite3_stricmp(sqlite3_vtab_collation(info, i), "BINARY") != 0)
+        return NONE;
+    return is_list ? IN : how;
+}
+
+/* Adds condition i to the plan, which has room for each condition once. */
 static void use(sqlite3_index_info *info, int i, enum comparison how) {
-    size_t len = strlen(info->idxStr);
-    sqlite3_snprintf(3, info->idxStr + len, "%c%c", 'a' + info->aConstraint[i].iColumn, how);
-    info->aConstraintUsage[i].argvIndex = (int)len / 2 + 1;
+    const int steps = (int)strlen(info->idxStr) / STEP_LEN;
+    assert(how != NONE && steps < info->nConstraint);
+    char *step = info->idxStr + steps * STEP_LEN;
+    step[0] = (char)('a' + info->aConstraint[i].iColumn);
+    step[1] = (char)how;
+    step[STEP_LEN] = '\0';
+    info->aConstraintUsage[i].argvIndex = steps + 1;
     sqlite3_vtab_in(info, i, how == IN);
 }
 
-/* Uses all conditions on a number, or the best one on a text. Returns the share of the work that is left. */
-static double plan_key(sqlite3_index_info *info, int column, const struct sql_key *key) {
-    int equal = -1, from = -1, below = -1;
-    size_t before = strlen(info->idxStr);
+/* Uses all conditions on a number. Returns the share of the work that is left. */
+static double plan_number(sqlite3_index_info *info, int column, const struct sql_key *key) {
+    bool has_value = false;
+    bool has_bound = false;
     for (int i = 0; i < info->nConstraint; i++) {
-        bool applies = info->aConstraint[i].iColumn == column && info->aConstraint[i].usable;
-        enum comparison how = applies ? comparison_of(key, info, i) : NONE;
-        if (how != NONE && key->kind == SQL_NUMBER)
-            use(info, i, how);
-        equal = how == EQUAL || (how == IN && equal < 0) ? i : equal;
-        from = how == FROM ? i : from;
-        below = how == BELOW ? i : below;
+        const enum comparison how = comparison_of(info, i, column, key);
+        if (how == NONE)
+            continue;
+        use(info, i, how);
+        if (how == EQUAL)
+            has_value = true;
+        else
+            has_bound = true;
     }
-    if (key->kind != SQL_NUMBER && equal >= 0) {
-        use(info, equal, comparison_of(key, info, equal));
-    } else if (key->kind == SQL_PATTERN && from >= 0 && below >= 0) {
-        use(info, from, FROM);
-        use(info, below, BELOW);
-    }
-    double share = equal >= 0 ? key->share : 0.5;
-    return info->idxStr[before] ? share : 1;
+    if (has_value)
+        return key->share;
+    return has_bound ? RANGE_SHARE : 1;
 }
 
+/* Uses the best condition on a text: a value, or else a list, or else a range. Returns the share likewise. */
+static double plan_text(sqlite3_index_info *info, int column, const struct sql_key *key) {
+    int equal = -1, list = -1, from = -1, below = -1;
+    for (int i = 0; i < info->nConstraint; i++) {
+        const enum comparison how = comparison_of(info, i, column, key);
+        if (how == EQUAL)
+            equal = i;
+        else if (how == IN && list < 0)
+            list = i;
+        else if (how == FROM)
+            from = i;
+        else if (how == BELOW)
+            below = i;
+    }
+    if (equal >= 0) {
+        use(info, equal, EQUAL);
+        return key->share;
+    }
+    if (list >= 0) {
+        use(info, list, IN);
+        return key->share;
+    }
+    if (key->kind == SQL_PATTERN && from >= 0 && below >= 0) {
+        use(info, from, FROM);
+        use(info, below, BELOW);
+        return RANGE_SHARE;
+    }
+    return 1;
+}
+
+/* Returns the estimated number of rows. */
+static double plan_keys(const struct sql_table *t, sqlite3_index_info *info) {
+    double rows = ROWS;
+    for (int column = 0; column < SQL_KEYS_MAX && t->keys[column].kind != SQL_NO_KEY; column++) {
+        const struct sql_key *key = &t->keys[column];
+        if (key->kind == SQL_NUMBER)
+            rows *= plan_number(info, column, key);
+        else
+            rows *= plan_text(info, column, key);
+    }
+    return rows;
+}
+
+/* SQLite offers the arguments as conditions on the hidden columns. Notes in `has` which of them are given. */
+static void plan_arguments(const struct sql_table *t, sqlite3_index_info *info, bool has[SQL_ARGUMENTS_MAX]) {
+    for (int i = 0; i < info->nConstraint; i++) {
+        const int argument = info->aConstraint[i].iColumn - t->column_count;
+        if (argument < 0 || info->aConstraint[i].op != SQLITE_INDEX_CONSTRAINT_EQ)
+            continue;
+        assert(argument < SQL_ARGUMENTS_MAX);
+        if (has[argument])
+            continue;
+        use(info, i, EQUAL);
+        info->aConstraintUsage[i].omit = true;
+        has[argument] = true;
+    }
+}
+
+/* Returns whether the table can give its rows in the order that the statement asks for. */
 static bool is_ordered(const struct sql_table *t, const sqlite3_index_info *info, bool can_reverse) {
+    if (info->nOrderBy == 0)
+        return false;
     for (int i = 0; i < info->nOrderBy; i++) {
-        struct sqlite3_index_orderby by = info->aOrderBy[i];
-        if (by.iColumn >= SQL_KEYS_MAX || !t->keys[by.iColumn].ascends || by.desc != info->aOrderBy[0].desc)
+        const struct sqlite3_index_orderby by = info->aOrderBy[i];
+        const bool ascends = by.iColumn < SQL_KEYS_MAX && t->keys[by.iColumn].ascends;
+        if (!ascends || by.desc != info->aOrderBy[0].desc)
             return false;
     }
-    return info->nOrderBy > 0 && (can_reverse || !info->aOrderBy[0].desc);
+    return can_reverse || !info->aOrderBy[0].desc;
 }
 
 int sql_plan(const struct sql_table *t, sqlite3_index_info *info) {
-    bool has[SQL_ARGUMENTS_MAX] = {0};
     for (int i = 0; i < info->nConstraint; i++)
         if (info->aConstraint[i].iColumn >= t->column_count && !info->aConstraint[i].usable)
             return SQLITE_CONSTRAINT; /* an argument comes from a table that must be read first */
-    info->idxStr = sqlite3_malloc(2 * info->nConstraint + 1);
+
+    info->idxStr = sqlite3_malloc(STEP_LEN * info->nConstraint + 1);
     if (!info->idxStr)
         return SQLITE_NOMEM;
     info->idxStr[0] = '\0';
-    for (int i = 0; i < info->nConstraint; i++) {
-        int a = info->aConstraint[i].iColumn - t->column_count;
-        if (a >= 0 && !has[a] && info->aConstraint[i].op == OP(EQ)) {
-            use(info, i, EQUAL);
-            info->aConstraintUsage[i].omit = true;
-            has[a] = true;
-        }
-    }
-    double rows = ROWS;
-    for (int column = 0; column < SQL_KEYS_MAX && t->keys[column].kind != SQL_NO_KEY; column++)
-        rows *= plan_key(info, column, &t->keys[column]);
     info->needToFreeIdxStr = true;
+
+    bool has[SQL_ARGUMENTS_MAX] = {0};
+    plan_arguments(t, info, has);
+    const double rows = plan_keys(t, info);
     info->estimatedRows = (sqlite3_int64)rows + 1;
     if (has[SQL_STORE]) /* otherwise the cost stays huge: SQLite also asks about each side of an OR, without arguments */
-        info->estimatedCost = rows + 10;
-    info->orderByConsumed = is_ordered(t, info, !has[SQL_SINCE]);
-    info->idxNum = info->orderByConsumed && info->aOrderBy[0].desc;
+        info->estimatedCost = rows + START_COST;
+
+    const bool can_reverse = !has[SQL_SINCE];
+    info->orderByConsumed = is_ordered(t, info, can_reverse);
+    info->idxNum = info->orderByConsumed && info->aOrderBy[0].desc; /* becomes the cursor's is_reversed */
     return SQLITE_OK;
 }
+
+/* ---- applying a plan ---- */
 
 static void want_any(struct sql_wanted *w) {
     for (size_t i = 0; i < w->count; i++)
@@ -106,16 +198,25 @@ static int narrow_number(struct sql_cursor *c, struct sql_wanted *w, enum compar
     sqlite3_value *value = sqlite3_value_dup(given); /* asking for its numeric type converts it */
     if (!value)
         return SQLITE_NOMEM;
-    int type = sqlite3_value_numeric_type(value);
-    int64_t n = type == SQLITE_TEXT || type == SQLITE_BLOB ? INT64_MAX : sqlite3_value_int64(value);
+    const int type = sqlite3_value_numeric_type(value);
+    const bool is_above_all_numbers = type == SQLITE_TEXT || type == SQLITE_BLOB; /* in SQLite's order */
+    const int64_t n = is_above_all_numbers ? INT64_MAX : sqlite3_value_int64(value);
     sqlite3_value_free(value);
-    bool is_lower = how != BELOW && how != UP_TO, is_upper = how != ABOVE && how != FROM;
-    int excluded = type == SQLITE_INTEGER && (how == ABOVE || how == BELOW);
-    if (is_lower && n >= 0 && (uint64_t)n + excluded > w->from)
-        w->from = (uint64_t)n + excluded;
-    if (is_upper && n >= excluded && (uint64_t)n - excluded < w->to)
-        w->to = (uint64_t)n - excluded;
-    c->wants_nothing |= type == SQLITE_NULL || (is_upper && n < excluded) || w->from > w->to;
+
+    /* Only an integer can be left out of the range itself: of x < 3.5, n is 3, which matches. */
+    const bool excludes_n = type == SQLITE_INTEGER && (how == ABOVE || how == BELOW);
+    const int margin = excludes_n ? 1 : 0;
+    const bool is_lower_bound = how == EQUAL || how == ABOVE || how == FROM;
+    const bool is_upper_bound = how == EQUAL || how == BELOW || how == UP_TO;
+    assert(is_lower_bound || is_upper_bound);
+    if (is_lower_bound && n >= 0)
+        w->from = MAX(w->from, (uint64_t)n + margin);
+    if (is_upper_bound && n >= margin)
+        w->to = MIN(w->to, (uint64_t)n - margin);
+
+    const bool wants_negative = is_upper_bound && n < margin;
+    if (type == SQLITE_NULL || wants_negative || w->from > w->to)
+        c->wants_nothing = true;
     return SQLITE_OK;
 }
 
@@ -123,21 +224,30 @@ static int narrow_number(struct sql_cursor *c, struct sql_wanted *w, enum compar
 static bool is_prefix(sqlite3_value *a, sqlite3_value *b) {
     if (sqlite3_value_type(a) != SQLITE_TEXT || sqlite3_value_type(b) != SQLITE_TEXT)
         return false;
-    const unsigned char *x = sqlite3_value_text(a), *y = sqlite3_value_text(b);
-    int n = sqlite3_value_bytes(a) - 1;
-    return x && y && n >= 0 && sqlite3_value_bytes(b) == n + 1 && memcmp(x, y, (size_t)n) == 0 && y[n] == x[n] + 1;
+    const unsigned char *from = sqlite3_value_text(a);
+    const unsigned char *below = sqlite3_value_text(b);
+    const int len = sqlite3_value_bytes(a);
+    if (!from || !below || len == 0 || sqlite3_value_bytes(b) != len)
+        return false;
+    const size_t last = (size_t)len - 1;
+    return memcmp(from, below, last) == 0 && below[last] == from[last] + 1;
 }
 
+/* Adds a name, or a pattern that matches only this text or, with FROM, all that begin with it. */
 static int add_text(struct sql_wanted *w, const struct sql_key *key, enum comparison how, sqlite3_value *value) {
     const char *text = (const char *)sqlite3_value_text(value);
-    struct esdb_text *texts = text ? reallocarray(w->texts, w->count + 1, sizeof *texts) : NULL;
+    if (!text)
+        return SQLITE_NOMEM;
+    struct esdb_text *texts = reallocarray(w->texts, w->count + 1, sizeof *texts);
     if (!texts)
         return SQLITE_NOMEM;
     w->texts = texts;
-    size_t len = (size_t)sqlite3_value_bytes(value), n = 0;
-    char *copy = malloc(2 * len + 1);
+
+    const size_t len = (size_t)sqlite3_value_bytes(value);
+    char *copy = malloc(2 * len + 1); /* a backslash for each byte, and a star */
     if (!copy)
         return SQLITE_NOMEM;
+    size_t n = 0;
     for (size_t i = 0; i < len; i++) {
         if (key->kind == SQL_PATTERN && strchr("\\*?", text[i]))
             copy[n++] = '\\';
@@ -145,7 +255,7 @@ static int add_text(struct sql_wanted *w, const struct sql_key *key, enum compar
     }
     if (how == FROM)
         copy[n++] = '*';
-    texts[w->count++] = (struct esdb_text){copy, n};
+    texts[w->count++] = (struct esdb_text){.at = copy, .len = n};
     return SQLITE_OK;
 }
 
@@ -153,7 +263,9 @@ static int add_text(struct sql_wanted *w, const struct sql_key *key, enum compar
 static int narrow_text(struct sql_cursor *c, int column, enum comparison how, sqlite3_value *given) {
     struct sql_wanted *w = &c->wanted[column];
     sqlite3_value *value = given;
-    int rc = how == IN ? sqlite3_vtab_in_first(given, &value) : SQLITE_OK;
+    int rc = SQLITE_OK;
+    if (how == IN)
+        rc = sqlite3_vtab_in_first(given, &value);
     while (rc == SQLITE_OK) {
         if (sqlite3_value_type(value) == SQLITE_TEXT) {
             rc = add_text(w, &c->table->keys[column], how, value);
@@ -161,32 +273,53 @@ static int narrow_text(struct sql_cursor *c, int column, enum comparison how, sq
             want_any(w);
             return SQLITE_OK;
         }
-        if (rc == SQLITE_OK)
-            rc = how == IN ? sqlite3_vtab_in_next(given, &value) : SQLITE_DONE;
+        if (rc != SQLITE_OK || how != IN)
+            break;
+        rc = sqlite3_vtab_in_next(given, &value);
     }
-    c->wants_nothing |= w->count == 0;
+    if (w->count == 0)
+        c->wants_nothing = true;
     return rc == SQLITE_DONE ? SQLITE_OK : rc;
 }
 
 static int keep_argument(char **out, sqlite3_value *value) {
+    assert(!*out);
     const char *text = (const char *)sqlite3_value_text(value);
-    if (text && strlen(text) != (size_t)sqlite3_value_bytes(value))
+    if (!text)
+        return sqlite3_value_type(value) == SQLITE_NULL ? SQLITE_OK : SQLITE_NOMEM;
+    const bool contains_nul = strlen(text) != (size_t)sqlite3_value_bytes(value);
+    if (contains_nul)
         return SQLITE_MISMATCH;
-    *out = text ? strdup(text) : NULL;
-    return *out || sqlite3_value_type(value) == SQLITE_NULL ? SQLITE_OK : SQLITE_NOMEM;
+    *out = strdup(text);
+    return *out ? SQLITE_OK : SQLITE_NOMEM;
+}
+
+/* `values` begins with the value of this step. */
+static int apply_step(struct sql_cursor *c, const char *step, sqlite3_value **values) {
+    const int column = step[0] - 'a';
+    const enum comparison how = (enum comparison)step[1];
+    if (column >= c->table->column_count)
+        return keep_argument(&c->arguments[column - c->table->column_count], values[0]);
+
+    assert(column < SQL_KEYS_MAX);
+    if (c->table->keys[column].kind == SQL_NUMBER)
+        return narrow_number(c, &c->wanted[column], how, values[0]);
+
+    /* A range of texts has two steps. The first deals with both, and narrows only if they describe a prefix. */
+    if (how == BELOW)
+        return SQLITE_OK;
+    if (how == FROM) {
+        assert(step[STEP_LEN + 1] == BELOW);
+        if (!is_prefix(values[0], values[1]))
+            return SQLITE_OK;
+    }
+    return narrow_text(c, column, how, values[0]);
 }
 
 int sql_plan_apply(struct sql_cursor *c, const char *plan, int count, sqlite3_value **values) {
     int rc = SQLITE_OK;
-    for (int i = 0; rc == SQLITE_OK && i < count; i++, plan += 2) {
-        int column = plan[0] - 'a';
-        if (column >= c->table->column_count)
-            rc = keep_argument(&c->arguments[column - c->table->column_count], values[i]);
-        else if (c->table->keys[column].kind == SQL_NUMBER)
-            rc = narrow_number(c, &c->wanted[column], plan[1], values[i]);
-        else if (plan[1] == FROM ? is_prefix(values[i], values[i + 1]) : plan[1] != BELOW)
-            rc = narrow_text(c, column, plan[1], values[i]);
-    }
+    for (int i = 0; rc == SQLITE_OK && i < count; i++)
+        rc = apply_step(c, &plan[i * STEP_LEN], &values[i]);
     return rc;
 }
 

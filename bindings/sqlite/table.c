@@ -1,10 +1,19 @@
-/* table.c: the entry point, and the methods that SQLite calls on a virtual table. */
+/* table.c: the entry point, and the methods that SQLite calls on a virtual table.
+ *
+ *   open_cursor --> filter --> has_ended, column, next, ... --> close_cursor
+ *                     ^                    |
+ *                     +--------------------+ the next round of a join
+ *
+ * Each round begins with a cleared state. The store stays open as long as its path is the same, so that all rounds stop
+ * at the same end of the log. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "bindings/sqlite/table.h"
 
 SQLITE_EXTENSION_INIT1
+
+#define OLDEST_SQLITE 3040000 /* 3.40.0 */
 
 struct connected {
     sqlite3_vtab base;
@@ -21,9 +30,12 @@ static int report(struct sql_cursor *c, int rc) {
     return SQLITE_ERROR;
 }
 
-static int connect_table(sqlite3 *db, void *table, int argc, const char *const *argv, sqlite3_vtab **out, char **why) {
-    (void)argc, (void)argv, (void)why;
-    int rc = sqlite3_declare_vtab(db, ((const struct sql_table *)table)->schema);
+static int connect_table(sqlite3 *db, void *data, int argc, const char *const *argv, sqlite3_vtab **out, char **why) {
+    const struct sql_table *table = data;
+    (void)argc;
+    (void)argv;
+    (void)why;
+    int rc = sqlite3_declare_vtab(db, table->schema);
     if (rc == SQLITE_OK) /* the views and triggers of a database file must not read its user's stores */
         rc = sqlite3_vtab_config(db, SQLITE_VTAB_DIRECTONLY);
     if (rc != SQLITE_OK)
@@ -79,12 +91,19 @@ static int open_store(struct sql_cursor *c, struct esdb_error *err) {
     esdb_close(c->db);
     c->db = NULL;
     int rc = esdb_open(path, ESDB_READ, &c->db, err);
-    return rc == 0 ? esdb_end_position(c->db, &c->end, err) : rc;
+    if (rc != 0)
+        return rc;
+    return esdb_end_position(c->db, &c->end, err);
 }
 
 static int next(sqlite3_vtab_cursor *base) {
     struct sql_cursor *c = (struct sql_cursor *)base;
-    int rc = c->wants_nothing ? ESDB_END : c->table->methods.next(c, &c->err);
+    if (c->wants_nothing) {
+        c->has_ended = true;
+        return SQLITE_OK;
+    }
+    assert(c->db);
+    int rc = c->table->methods.next(c, &c->err);
     c->has_ended = rc != 0;
     return report(c, rc);
 }
@@ -99,22 +118,30 @@ static int filter(sqlite3_vtab_cursor *base, int is_reversed, const char *plan, 
     int rc = open_store(c, &c->err);
     if (rc == 0 && c->table->methods.begin)
         rc = c->table->methods.begin(c, &c->err);
-    return rc == 0 ? next(base) : report(c, rc);
+    if (rc != 0)
+        return report(c, rc);
+    return next(base);
 }
 
 static int has_ended(sqlite3_vtab_cursor *base) {
     return ((struct sql_cursor *)base)->has_ended;
 }
 
+static int argument_column(struct sql_cursor *c, int nth, sqlite3_context *out) {
+    assert(nth < SQL_ARGUMENTS_MAX);
+    if (!c->arguments[nth]) /* beyond 16 conditions SQLite tests arguments again, and NULL would drop every row */
+        return SQL_FAIL(&c->err, ESDB_EUSAGE, "this statement needs a value for argument %d; '' means none", nth + 1);
+    sqlite3_result_text(out, c->arguments[nth], -1, SQLITE_TRANSIENT);
+    return 0;
+}
+
 static int column(sqlite3_vtab_cursor *base, sqlite3_context *out, int n) {
     struct sql_cursor *c = (struct sql_cursor *)base;
-    int a = n - c->table->column_count, rc = 0;
-    if (a < 0)
+    int rc;
+    if (n < c->table->column_count)
         rc = c->table->methods.column(c, n, out);
-    else if (c->arguments[a])
-        sqlite3_result_text(out, c->arguments[a], -1, SQLITE_TRANSIENT);
-    else /* beyond 16 conditions SQLite tests arguments again, and NULL would drop every row */
-        rc = SQL_FAIL(&c->err, ESDB_EUSAGE, "this statement needs a value for argument %d; '' means none", a + 1);
+    else
+        rc = argument_column(c, n - c->table->column_count, out);
     return report(c, rc);
 }
 
@@ -131,7 +158,7 @@ int sqlite3_extension_init(sqlite3 *db, char **why, const sqlite3_api_routines *
                                           .xEof = has_ended,
                                           .xColumn = column};
     SQLITE_EXTENSION_INIT2(api)
-    if (sqlite3_libversion_number() < 3040000) {
+    if (sqlite3_libversion_number() < OLDEST_SQLITE) {
         *why = sqlite3_mprintf("esdb needs SQLite 3.40 or newer, not %s", sqlite3_libversion());
         return SQLITE_ERROR;
     }

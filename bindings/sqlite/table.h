@@ -7,6 +7,7 @@
 
 #include "libcore/esdb.h"
 
+#include <assert.h>
 #include <sqlite3ext.h>
 SQLITE_EXTENSION_INIT3
 
@@ -34,7 +35,8 @@ struct sql_cursor {
     uint64_t end;                       /* of the log when db was opened: every round of a join stops there */
     char *arguments[SQL_ARGUMENTS_MAX]; /* owned; NULL: not given */
     struct sql_wanted wanted[SQL_KEYS_MAX];
-    bool wants_nothing, is_reversed, has_ended;
+    bool wants_nothing; /* no further row can match */
+    bool is_reversed, has_ended;
     void *state; /* the table's; zeros before `begin` */
     struct esdb_error err;
 };
@@ -59,9 +61,22 @@ int sql_plan(const struct sql_table *t, sqlite3_index_info *info);
 int sql_plan_apply(struct sql_cursor *c, const char *plan, int count, sqlite3_value **values);
 void sql_plan_clear(struct sql_cursor *c);
 
+/* Sets the text of an error, and evaluates to its code. */
 #define SQL_FAIL(err, code, ...) (sqlite3_snprintf(sizeof((err)->text), (err)->text, __VA_ARGS__), (code))
-/* Set the value of a column, and are 0. An empty text is NULL. */
-#define SQL_TEXT(out, t) (sqlite3_result_text(out, (t).len > 0 ? (t).at : NULL, (int)(t).len, SQLITE_TRANSIENT), 0)
-#define SQL_INTEGER(out, n) (sqlite3_result_int64(out, (sqlite3_int64)(n)), 0)
+
+/* Sets the value of a column to a copy of the text, or to NULL if the text is empty. */
+static inline void sql_result_text(sqlite3_context *out, struct esdb_text text) {
+    const char *at = text.len > 0 ? text.at : NULL;
+    sqlite3_result_text(out, at, (int)text.len, SQLITE_TRANSIENT);
+}
+
+static inline void sql_result_integer(sqlite3_context *out, uint64_t n) {
+    sqlite3_result_int64(out, (sqlite3_int64)n);
+}
+
+/* The library shows a system stream to whoever names it, but a condition must not add rows to a table. */
+static inline bool sql_names_system_stream(struct esdb_text pattern) {
+    return pattern.len > 0 && pattern.at[0] == '$';
+}
 
 #endif
