@@ -1,13 +1,51 @@
 """The esdb event store, through its shared library. Begin with Store."""
 
-from ._errors import (Closed, Conflict, Corrupt, Denied, Error, Incomplete, Invalid, NotFound, OtherHistory, OutcomeUnknown,
-                      Poisoned, SystemFailure, Unavailable, UsageError)
+from ._errors import (
+    Closed,
+    Conflict,
+    Corrupt,
+    Denied,
+    Error,
+    Incomplete,
+    Invalid,
+    NotFound,
+    OtherHistory,
+    OutcomeUnknown,
+    Poisoned,
+    SystemFailure,
+    Unavailable,
+    UsageError,
+)
 from ._native import ANY, EXISTS, NO_STREAM
 from ._readers import Reader, Subscription
 from ._store import Store
 from ._values import Event, NewEvent, Query, Receipt, State
 
 __version__ = "0.4.0"
-__all__ = ["ANY", "EXISTS", "NO_STREAM", "Event", "NewEvent", "Query", "Reader", "Receipt", "State", "Store", "Subscription",
-           "Closed", "Conflict", "Corrupt", "Denied", "Error", "Incomplete", "Invalid", "NotFound", "OtherHistory",
-           "OutcomeUnknown", "Poisoned", "SystemFailure", "Unavailable", "UsageError"]
+__all__ = [
+    "ANY",
+    "EXISTS",
+    "NO_STREAM",
+    "Event",
+    "NewEvent",
+    "Query",
+    "Reader",
+    "Receipt",
+    "State",
+    "Store",
+    "Subscription",
+    "Closed",
+    "Conflict",
+    "Corrupt",
+    "Denied",
+    "Error",
+    "Incomplete",
+    "Invalid",
+    "NotFound",
+    "OtherHistory",
+    "OutcomeUnknown",
+    "Poisoned",
+    "SystemFailure",
+    "Unavailable",
+    "UsageError",
+]

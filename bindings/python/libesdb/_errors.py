@@ -66,8 +66,18 @@ class OutcomeUnknown(Error):
 
 
 _BY_CODE: dict[int, type[Error]] = {c.EPOISONED: Poisoned, c.EHISTORY: OtherHistory}
-_BY_STATUS: dict[int, type[Error]] = {1: SystemFailure, 2: UsageError, 3: Conflict, 4: NotFound, 5: Corrupt, 6: Unavailable,
-                                      7: Denied, 8: Invalid, 9: Incomplete, 10: OutcomeUnknown}
+_BY_STATUS: dict[int, type[Error]] = {
+    1: SystemFailure,
+    2: UsageError,
+    3: Conflict,
+    4: NotFound,
+    5: Corrupt,
+    6: Unavailable,
+    7: Denied,
+    8: Invalid,
+    9: Incomplete,
+    10: OutcomeUnknown,
+}
 
 
 def call(function: Any, *arguments: Any) -> int:
@@ -82,12 +92,20 @@ def call(function: Any, *arguments: Any) -> int:
 def _exception(code: int, cause: Any) -> Error:
     kind = _BY_CODE.get(code) or _BY_STATUS[c.exit_status(code)]
     message = (cause.text or c.strerror(code)).decode(errors="replace")
-    error = kind(-code, message) if kind is SystemFailure else kind(message)
+    if kind is SystemFailure:
+        error = kind(-code, message)  # the code is -errno
+    else:
+        error = kind(message)
     error.stream_id = cause.stream_id.decode(errors="replace")
     if isinstance(error, Conflict):
-        error.expected, error.actual = cause.expected, cause.actual
+        error.expected = cause.expected
+        error.actual = cause.actual
     return error
 
 
-warn = c.Tell(lambda context, text: logging.getLogger("libesdb").warning("%s", text.decode(errors="replace")))
+def _log_warning(context: int | None, text: bytes) -> None:
+    logging.getLogger("libesdb").warning("%s", text.decode(errors="replace"))
+
+
+warn = c.Tell(_log_warning)  # the library keeps the pointer, so this object must stay alive
 c.on_notice(warn, None)

@@ -1,4 +1,13 @@
-"""A handle of the library serves one thread of one process. So each operation, reader and subscription borrows its own."""
+"""The library's handles, and a pool of them for each Store.
+
+A handle serves one thread of one process, so each operation, reader and subscription borrows its own:
+
+    opened --> borrowed --take_back()--> idle --> closed
+                   ^                       |
+                   +-------borrow()--------+
+
+After a fork, the handles still belong to the parent. The child never uses them, and opens new ones.
+"""
 
 import os
 import threading
@@ -19,9 +28,11 @@ class Handle:
     """An esdb * with a batch. Leaving `with` returns it to its pool."""
 
     def __init__(self, pool: "Pool") -> None:
-        self.pool, self.pid = pool, os.getpid()
+        self.pool = pool
+        self.pid = os.getpid()
         self.log_changed_ns = 0  # the time of log/ when the handle was last borrowed
-        self.db, self.batch = c_void_p(), c_void_p()
+        self.db = c_void_p()
+        self.batch = c_void_p()
         with lock:
             call(c.open, c.string(pool.path), pool.flags, self.db)
             if c.batch_open(self.batch) < 0:
@@ -34,11 +45,12 @@ class Handle:
         return self.pid != os.getpid()  # also where a server forks in C, without Python's hooks
 
     def close(self) -> None:
-        if not self.is_inherited():
-            with lock:
-                _open.remove(self)
-                c.batch_close(self.batch)
-                c.close(self.db)
+        if self.is_inherited():
+            return
+        with lock:
+            _open.remove(self)
+            c.batch_close(self.batch)
+            c.close(self.db)
 
     def __enter__(self) -> "Handle":
         return self
@@ -51,7 +63,9 @@ class Pool:
     """The handles of one store. Borrowing rarely takes a lock: pop(), append() and remove() of a list are atomic."""
 
     def __init__(self, path: str, flags: int, timeout_ms: int) -> None:
-        self.path, self.flags, self.timeout_ms = path, flags, timeout_ms
+        self.path = path
+        self.flags = flags
+        self.timeout_ms = timeout_ms
         self.is_closed = False
         self.sources: weakref.WeakSet[Any] = weakref.WeakSet()  # readers and subscriptions; guarded by `lock`
         self.log_changed_ns = 0  # when they last released their files
@@ -61,19 +75,26 @@ class Pool:
     def borrow(self) -> Handle:
         if self.is_closed:
             raise Closed(f"{self.path}: the store is closed")
-        if not os.path.samestat(os.stat(self.path), self.directory):  # old and new handles would answer from different stores
+        is_replaced = not os.path.samestat(os.stat(self.path), self.directory)
+        if is_replaced:  # old and new handles would answer from different stores
             raise Unavailable(f"{self.path}: the store was replaced; open it again")
+
         log_changed_ns = self._log_changed_ns()
-        handle = self._pop() or Handle(self)
+        handle = self._pop()
+        if handle is None:
+            handle = Handle(self)
         handle.log_changed_ns = log_changed_ns
         self._close_outdated(log_changed_ns)
         if log_changed_ns != self.log_changed_ns:
             self.log_changed_ns = log_changed_ns
-            with lock:
-                sources = list(self.sources)
-            for source in sources:
+            for source in self.list_sources():
                 source._release_replaced()
         return handle
+
+    def list_sources(self) -> list[Any]:
+        """A copy of `sources`, which the caller can go through without holding the lock."""
+        with lock:
+            return list(self.sources)
 
     def _log_changed_ns(self) -> int:
         try:
@@ -93,11 +114,12 @@ class Pool:
             spare.close()
 
     def take_back(self, handle: Handle) -> None:
+        assert handle.pool is self
         if len(self.idle) < IDLE_MAX:
             self.idle.append(handle)
         else:
             handle.close()
-        if self.is_closed:
+        if self.is_closed:  # tested last, because another thread may close the pool at any moment
             self.close()
 
     def close(self) -> None:
@@ -106,18 +128,19 @@ class Pool:
             handle.close()
 
     def _pop(self) -> Handle | None:
-        try:
-            while True:
+        while True:
+            try:
                 handle = self.idle.pop()
-                if not handle.is_inherited():
-                    return handle
-        except IndexError:
-            return None
+            except IndexError:
+                return None
+            if not handle.is_inherited():
+                return handle
 
 
 def _abandon_inherited() -> None:
     while _open:
-        c.abandon(_open.pop().db)
+        handle = _open.pop()
+        c.abandon(handle.db)
     lock.release()
 
 

@@ -1,4 +1,7 @@
-"""esdb.h for ctypes, without the prefixes of its names. The tests compare these declarations with the header."""
+"""esdb.h for ctypes, without the prefixes of its names.
+
+ctypes cannot notice a wrong declaration, so the tests compare each constant, structure and function with the header.
+"""
 
 import ctypes
 import operator
@@ -8,17 +11,52 @@ from ctypes import POINTER as P
 from ctypes import c_bool, c_char, c_char_p, c_int, c_int64, c_size_t, c_ubyte, c_uint, c_uint32, c_uint64, c_void_p
 from typing import Any
 
-END, PAUSED = 1, 2
-EPOISONED, EHISTORY = -10009, -10010
-ANY, NO_STREAM, EXISTS = -2, -1, -4
-READ, APPEND = 0, 1
-DURABLE, NOT_DURABLE = 0, 1
+UINT64_MAX = 2**64 - 1
+
+# Results
+END = 1
+PAUSED = 2
+EPOISONED = -10009
+EHISTORY = -10010
+
+# Expected versions
+ANY = -2
+NO_STREAM = -1
+EXISTS = -4
+
+# Ways to open a store
+READ = 0
+APPEND = 1
+
+# Durability
+DURABLE = 0
+NOT_DURABLE = 1
+
+# Flags of an append
 IDEMPOTENT = 1
-ALL, REVERSE, LITERAL, ALL_TAGS, UPCAST, WITH_ERASURES = 1, 2, 8, 64, 256, 2048
-FOLD_TAGGED, FOLD_REDUCE, FOLD_WILL_SAVE = 0, 1, 32
-HANDLED, FAILED, REFUSED = 0, 1, 3
-HISTORY_SIZE, BOOKMARK_SIZE = 96, 144
-UINT64_MAX = FROM_END = 2**64 - 1
+
+# Flags of a query
+ALL = 1
+REVERSE = 2
+LITERAL = 8
+ALL_TAGS = 64
+UPCAST = 256
+WITH_ERASURES = 2048
+
+# Two kinds of fold, and a flag
+FOLD_TAGGED = 0
+FOLD_REDUCE = 1
+FOLD_WILL_SAVE = 32
+
+# Where a consumer begins, and its answers
+FROM_END = UINT64_MAX
+HANDLED = 0
+FAILED = 1
+REFUSED = 3
+
+# Sizes in bytes
+HISTORY_SIZE = 96
+BOOKMARK_SIZE = 144
 
 
 def struct(name: str, /, **fields: Any) -> Any:
@@ -26,36 +64,192 @@ def struct(name: str, /, **fields: Any) -> Any:
 
 
 Tell = ctypes.CFUNCTYPE(None, c_void_p, c_char_p)
-Text = struct("text", at=c_char_p, len=c_size_t)
-Error = struct("error", code=c_int, text=c_char * 512, file=c_char * 64, offset=c_uint64, stream_id=c_char * 256,
-               expected=c_int64, actual=c_int64)
-Settings = struct("settings", segment_size=c_uint64, durability=c_uint, shared_group=c_bool, store_id=c_ubyte * 16)
-Event = struct("event", position=c_uint64, version=c_uint64, epoch_us=c_uint64, stream_id=Text, event_type=Text, event_id=Text,
-               data=Text, metadata=Text, data_content_type=Text, metadata_content_type=Text, binary=c_bool)
-NewEvent = struct("new_event", stream_id=Text, event_type=Text, event_id=Text, data=Text, metadata=Text, data_content_type=Text,
-                  metadata_content_type=Text, binary=c_bool, system=c_bool, epoch_us=c_uint64)
-ReceiptStream = struct("receipt_stream", stream_id=Text, first_version=c_uint64, last_version=c_uint64)
-Receipt = struct("receipt", frame_index=c_uint64, generation=c_uint64, first_position=c_uint64, last_position=c_uint64,
-                 epoch_us=c_uint64, count=c_uint32, existed=c_bool, stream_count=c_size_t, streams=P(ReceiptStream))
-Query = struct("query", flags=c_uint, streams=P(Text), stream_count=c_size_t, types=P(Text), type_count=c_size_t,
-               from_position=c_uint64, to_position=c_uint64, from_version=c_uint64, to_version=c_uint64, limit=c_uint64,
-               since_us=c_uint64, until_us=c_uint64, as_of=c_uint64, partition=c_uint32, partitions=c_uint32, ids=P(Text),
-               id_count=c_size_t, where=c_void_p, where_count=c_size_t, tags=P(Text), tag_count=c_size_t, match=Text, select=Text,
-               select_timeout_ms=c_uint32, step_max=c_uint64)
-Bookmark = struct("bookmark", position=c_uint64, checked=c_uint64, history=c_char * HISTORY_SIZE)
-ConsumeOptions = struct("consume_options", name=c_char_p, query=P(Query), from_position=c_uint64, from_us=c_uint64, change=c_bool,
-                        seek=c_bool, group=c_bool, wait=c_bool, once=c_bool, partition=c_uint32, partitions=c_uint32,
-                        lease_ms=c_uint64, save_events=c_uint64, save_ms=c_uint64, retries=c_uint32, backoff_ms=c_uint64,
-                        stop=c_void_p, tell=Tell, tell_context=c_void_p)
-FoldOptions = struct("fold_options", kind=c_uint, flags=c_uint, program=Text, init=Text, timeout_ms=c_uint32, timeout_option=c_char_p)
-FoldResult = struct("fold_result", stream_id=Text, version=c_int64, snapshot_version=c_int64, events=c_uint64, state=Text)
-NewSnapshot = struct("new_snapshot", version=c_uint64, state=Text, json=c_bool, metadata=Text)
-Snapshot = struct("snapshot", version=c_uint64, position=c_uint64, epoch_us=c_uint64, size=c_uint64, stored_size=c_uint64,
-                  json=c_bool, metadata=Text, state=Text, memory=c_void_p)
-SnapshotQuery = struct("snapshot_query", min_version=c_uint64, max_version=c_uint64, as_of=c_uint64, no_state=c_bool)
 
-_advice = ("libesdb needs the C library of esdb 0.3 or newer: install the Debian packages libesdb0 and esdb, or run 'make install' "
-           "and 'ldconfig' in esdb's source, or set ESDB_LIBRARY to the path of libesdb.so.0")
+Text = struct(
+    "text",
+    at=c_char_p,
+    len=c_size_t,
+)
+
+Error = struct(
+    "error",
+    code=c_int,
+    text=c_char * 512,
+    file=c_char * 64,
+    offset=c_uint64,
+    stream_id=c_char * 256,
+    expected=c_int64,
+    actual=c_int64,
+)
+
+Settings = struct(
+    "settings",
+    segment_size=c_uint64,
+    durability=c_uint,
+    shared_group=c_bool,
+    store_id=c_ubyte * 16,
+)
+
+Event = struct(
+    "event",
+    position=c_uint64,
+    version=c_uint64,
+    epoch_us=c_uint64,
+    stream_id=Text,
+    event_type=Text,
+    event_id=Text,
+    data=Text,
+    metadata=Text,
+    data_content_type=Text,
+    metadata_content_type=Text,
+    binary=c_bool,
+)
+
+NewEvent = struct(
+    "new_event",
+    stream_id=Text,
+    event_type=Text,
+    event_id=Text,
+    data=Text,
+    metadata=Text,
+    data_content_type=Text,
+    metadata_content_type=Text,
+    binary=c_bool,
+    system=c_bool,
+    epoch_us=c_uint64,
+)
+
+ReceiptStream = struct(
+    "receipt_stream",
+    stream_id=Text,
+    first_version=c_uint64,
+    last_version=c_uint64,
+)
+
+Receipt = struct(
+    "receipt",
+    frame_index=c_uint64,
+    generation=c_uint64,
+    first_position=c_uint64,
+    last_position=c_uint64,
+    epoch_us=c_uint64,
+    count=c_uint32,
+    existed=c_bool,
+    stream_count=c_size_t,
+    streams=P(ReceiptStream),
+)
+
+Query = struct(
+    "query",
+    flags=c_uint,
+    streams=P(Text),
+    stream_count=c_size_t,
+    types=P(Text),
+    type_count=c_size_t,
+    from_position=c_uint64,
+    to_position=c_uint64,
+    from_version=c_uint64,
+    to_version=c_uint64,
+    limit=c_uint64,
+    since_us=c_uint64,
+    until_us=c_uint64,
+    as_of=c_uint64,
+    partition=c_uint32,
+    partitions=c_uint32,
+    ids=P(Text),
+    id_count=c_size_t,
+    where=c_void_p,
+    where_count=c_size_t,
+    tags=P(Text),
+    tag_count=c_size_t,
+    match=Text,
+    select=Text,
+    select_timeout_ms=c_uint32,
+    step_max=c_uint64,
+)
+
+Bookmark = struct(
+    "bookmark",
+    position=c_uint64,
+    checked=c_uint64,
+    history=c_char * HISTORY_SIZE,
+)
+
+ConsumeOptions = struct(
+    "consume_options",
+    name=c_char_p,
+    query=P(Query),
+    from_position=c_uint64,
+    from_us=c_uint64,
+    change=c_bool,
+    seek=c_bool,
+    group=c_bool,
+    wait=c_bool,
+    once=c_bool,
+    partition=c_uint32,
+    partitions=c_uint32,
+    lease_ms=c_uint64,
+    save_events=c_uint64,
+    save_ms=c_uint64,
+    retries=c_uint32,
+    backoff_ms=c_uint64,
+    stop=c_void_p,
+    tell=Tell,
+    tell_context=c_void_p,
+)
+
+FoldOptions = struct(
+    "fold_options",
+    kind=c_uint,
+    flags=c_uint,
+    program=Text,
+    init=Text,
+    timeout_ms=c_uint32,
+    timeout_option=c_char_p,
+)
+
+FoldResult = struct(
+    "fold_result",
+    stream_id=Text,
+    version=c_int64,
+    snapshot_version=c_int64,
+    events=c_uint64,
+    state=Text,
+)
+
+NewSnapshot = struct(
+    "new_snapshot",
+    version=c_uint64,
+    state=Text,
+    json=c_bool,
+    metadata=Text,
+)
+
+Snapshot = struct(
+    "snapshot",
+    version=c_uint64,
+    position=c_uint64,
+    epoch_us=c_uint64,
+    size=c_uint64,
+    stored_size=c_uint64,
+    json=c_bool,
+    metadata=Text,
+    state=Text,
+    memory=c_void_p,
+)
+
+SnapshotQuery = struct(
+    "snapshot_query",
+    min_version=c_uint64,
+    max_version=c_uint64,
+    as_of=c_uint64,
+    no_state=c_bool,
+)
+
+_advice = (
+    "libesdb needs the C library of esdb 0.3 or newer: install the Debian packages libesdb0 and esdb, "
+    "or run 'make install' and 'ldconfig' in esdb's source, or set ESDB_LIBRARY to the path of libesdb.so.0"
+)
 try:
     _library = ctypes.CDLL(os.environ.get("ESDB_LIBRARY") or "libesdb.so.0")
 except OSError as cause:
@@ -67,19 +261,22 @@ def function(name: str, result: Any, *arguments: Any) -> Any:
         found = _library[f"esdb_{name}"]
     except AttributeError as cause:
         raise ImportError(f"{cause}. {_advice}") from None
-    found.restype, found.argtypes = result, arguments
+    found.restype = result
+    found.argtypes = arguments
     return found
 
 
 strerror = function("strerror", c_char_p, c_int)
 exit_status = function("exit_status", c_int, c_int)
 on_notice = function("on_notice", None, Tell, c_void_p)
+
 create = function("create", c_int, c_char_p, P(Settings), P(Error))
 open = function("open", c_int, c_char_p, c_uint, P(c_void_p), P(Error))
 close = function("close", None, c_void_p)
 abandon = function("abandon", None, c_void_p)
 set_lock_timeout = function("set_lock_timeout", None, c_void_p, c_int)
 end_position = function("end_position", c_int, c_void_p, P(c_uint64), P(Error))
+
 batch_open = function("batch_open", c_int, P(c_void_p))
 batch_close = function("batch_close", None, c_void_p)
 batch_clear = function("batch_clear", None, c_void_p)
@@ -88,10 +285,12 @@ batch_expect = function("batch_expect", c_int, c_void_p, Text, c_int64, P(Error)
 batch_expect_seen = function("batch_expect_seen", c_int, c_void_p, Text, P(Error))
 append = function("append", c_int, c_void_p, c_void_p, c_uint, P(Receipt), P(Error))
 seen = function("seen", c_int, c_void_p, P(Query), P(c_char_p), P(Error))
+
 stream_load = function("stream_load", c_int, c_void_p, Text, c_uint64, c_uint, P(c_char_p), P(c_int64), P(Error))
 stream_delete = function("stream_delete", c_int, c_void_p, Text, c_int64, c_bool, P(Receipt), P(Error))
 event_json_room = function("event_json_room", c_size_t, P(Event))
 event_json = function("event_json", c_size_t, P(Event), c_char_p)
+
 query_init = function("query_init", None, P(Query))
 cursor_resume = function("cursor_resume", c_int, c_void_p, P(Query), P(Bookmark), c_uint, P(c_void_p), P(Error))
 cursor_next = function("cursor_next", c_int, c_void_p, P(Event), P(Error))
@@ -100,23 +299,29 @@ cursor_bookmark = function("cursor_bookmark", None, c_void_p, P(Bookmark))
 cursor_close = function("cursor_close", None, c_void_p)
 bookmark_parse = function("bookmark_parse", c_int, Text, P(Bookmark), P(Error))
 bookmark_print = function("bookmark_print", c_size_t, P(Bookmark), c_char_p)
+
 consume_options_init = function("consume_options_init", None, P(ConsumeOptions))
 consumer_open = function("consumer_open", c_int, c_void_p, P(ConsumeOptions), P(c_void_p), P(Error))
 consumer_take = function("consumer_take", c_int, c_void_p, c_uint64, c_uint64, P(Event), P(Error))
 consumer_answer = function("consumer_answer", c_int, c_void_p, c_uint64, c_uint64, c_uint, c_char_p, P(Error))
 consumer_wait = function("consumer_wait", c_int, c_void_p, c_int, P(Error))
 consumer_close = function("consumer_close", c_int, c_void_p, P(Error))
+
 fold_open = function("fold_open", c_int, P(FoldOptions), P(c_void_p), P(Error))
 fold_read = function("fold_read", c_int, c_void_p, c_void_p, P(Query), P(Error))
 fold_next = function("fold_next", c_int, c_void_p, P(FoldResult), P(Error))
 fold_save = function("fold_save", c_int, c_void_p, c_void_p, c_uint64, P(Error))
 fold_close = function("fold_close", None, c_void_p)
+
 snapshot_save_of = function("snapshot_save_of", c_int, c_void_p, Text, P(NewSnapshot), c_uint64, P(Receipt), P(Error))
 snapshot_load = function("snapshot_load", c_int, c_void_p, Text, P(SnapshotQuery), P(Snapshot), P(Error))
 snapshot_release = function("snapshot_release", None, P(Snapshot))
+
 event_erase_all = function("event_erase_all", c_int, c_void_p, P(Text), c_size_t, Text, Text, P(c_uint64), P(Error))
+
 _free = ctypes.CDLL(None).free
-_free.restype, _free.argtypes = None, [c_void_p]
+_free.restype = None
+_free.argtypes = [c_void_p]
 
 
 def text(value: str) -> Any:
@@ -128,8 +333,11 @@ def text(value: str) -> Any:
 
 def texts(values: str | Iterable[str]) -> tuple[Any, int]:
     """An array and its length. A string is one element."""
-    elements = [text(value) for value in ([values] if isinstance(values, str) else values)]
-    return (Text * len(elements))(*elements), len(elements)
+    if isinstance(values, str):
+        values = [values]
+    elements = [text(value) for value in values]
+    array_type = Text * len(elements)
+    return array_type(*elements), len(elements)
 
 
 def string(value: str) -> bytes:

@@ -1,4 +1,9 @@
-"""Iterators over events. They fetch one at a time, so that none is delivered after it was erased."""
+"""Iterators over events. They fetch one at a time, so that none is delivered after it was erased.
+
+Only one call at a time may use a cursor or consumer. A lock keeps other threads out. A signal handler runs in the
+thread that may hold this lock, so the lock is reentrant, and `_is_in_use` tells the handler that it has interrupted a
+call. close() then only marks the iterator as closed, and the interrupted call releases it when it ends.
+"""
 
 import json
 import threading
@@ -14,17 +19,22 @@ from ._handles import Handle
 from ._values import Event, decode_event
 
 WAIT_MS = 200  # how long stop() and close() may go unnoticed
-CLIENT = 1
+STEP_MAX = 100_000  # a long search returns now and then, so that signals are handled
+CLIENT = 1  # a consumer can serve several clients, but here it has only one
 
 
 class Source(Iterator[Event]):
     """Owns a cursor or consumer, and keeps its handle until it is closed."""
 
     def __init__(self, handle: Handle, opener: Any, *arguments: Any) -> None:
-        self._handle, self._native, self._event = handle, c_void_p(), c.Event()
+        self._handle = handle
+        self._native = c_void_p()
+        self._event = c.Event()
         self._arguments = arguments  # the library borrows them
         self._lock = threading.RLock()
-        self._is_stopped = self._is_closed = self._is_in_use = False
+        self._is_stopped = False
+        self._is_closed = False
+        self._is_in_use = False
         try:
             call(opener, handle.db, *arguments, self._native)
         except Error:
@@ -57,8 +67,10 @@ class Source(Iterator[Event]):
                     self.close()
 
     def _release_replaced(self) -> None:
-        """Calls the library with a handle that is not in use, which makes it close the files that compaction has replaced."""
-        if self._handle.is_inherited() or not self._lock.acquire(blocking=False):
+        """Unless the handle is in use, calls the library, which then closes the files that compaction has replaced."""
+        if self._handle.is_inherited():
+            return
+        if not self._lock.acquire(blocking=False):
             return
         try:
             with suppress(Closed, UsageError), self._use():
@@ -66,13 +78,18 @@ class Source(Iterator[Event]):
         finally:
             self._lock.release()
 
+    def _copy_event(self) -> Event:
+        assert self._is_in_use  # the event points into the library's memory
+        line = create_string_buffer(c.event_json_room(self._event))
+        length = c.event_json(self._event, line)
+        members = json.loads(line.raw[:length].decode())
+        return decode_event(members)
+
     def __next__(self) -> Event:
         while True:
             with self._use():
                 if self._advance():
-                    line = create_string_buffer(c.event_json_room(self._event))
-                    length = c.event_json(self._event, line)
-                    return decode_event(json.loads(line.raw[:length].decode()))
+                    return self._copy_event()
             if self._is_stopped:
                 raise StopIteration
 
@@ -86,10 +103,11 @@ class Source(Iterator[Event]):
         if self._handle.is_inherited():
             return
         with self._lock:
-            if self._native and not self._is_in_use:
-                native, self._native = self._native, c_void_p()
-                with self._handle:
-                    self._release(native)
+            if not self._native or self._is_in_use:
+                return
+            native, self._native = self._native, c_void_p()
+            with self._handle:
+                self._release(native)
 
     def __enter__(self) -> Self:
         return self
@@ -104,8 +122,9 @@ class Reader(Source):
     """From Store.read() and Store.follow(). After Incomplete, Invalid or Corrupt it can go on with the next event."""
 
     def __init__(self, handle: Handle, query: Any, bookmark: Any, follows: bool) -> None:
-        self._follows, self._is_reversed = follows, query.flags & c.REVERSE
-        query.step_max = 100_000  # a long search returns now and then, for signals
+        self._follows = follows
+        self._is_reversed = query.flags & c.REVERSE
+        query.step_max = STEP_MAX
         super().__init__(handle, c.cursor_resume, query, bookmark, 0)
 
     @property
@@ -113,7 +132,8 @@ class Reader(Source):
         """The place after the events that were returned, for the argument `after`."""
         if self._is_reversed:
             raise UsageError("reading backwards has no bookmark")
-        bookmark, word = c.Bookmark(), create_string_buffer(c.BOOKMARK_SIZE)
+        bookmark = c.Bookmark()
+        word = create_string_buffer(c.BOOKMARK_SIZE)
         with self._use():
             c.cursor_bookmark(self._native, bookmark)
         c.bookmark_print(bookmark, word)
@@ -129,9 +149,10 @@ class Reader(Source):
             elif code == c.END:
                 self.stop()
             return code == 0
-        except Error as error:
-            if not isinstance(error, (Incomplete, Invalid, Corrupt)):
-                self.close()
+        except (Incomplete, Invalid, Corrupt):
+            raise  # the cursor can go on
+        except Error:
+            self.close()
             raise
 
     def _release(self, native: c_void_p) -> None:
@@ -139,7 +160,9 @@ class Reader(Source):
 
 
 class Subscription(Source):
-    """From Store.subscribe(). Asking for the next event acknowledges the current one; leaving the loop early does not."""
+    """From Store.subscribe().
+
+    Asking for the next event acknowledges the current one; leaving the loop early does not."""
     _is_unanswered = False
 
     def ack(self) -> None:
@@ -148,11 +171,15 @@ class Subscription(Source):
             self._answer(c.HANDLED, None)
 
     def fail(self, reason: str, *, retry: bool = True) -> None:
-        """Has the current event delivered again after a delay. After the last retry, or without `retry`, it is parked."""
+        """Has the current event delivered again after a delay.
+
+        After the last retry, or without `retry`, it is parked."""
         with self._use():
-            self._answer(c.FAILED if retry else c.REFUSED, c.string(reason))
+            answer = c.FAILED if retry else c.REFUSED
+            self._answer(answer, c.string(reason))
 
     def _answer(self, answer: int, reason: bytes | None) -> None:
+        assert self._is_in_use
         if not self._is_unanswered:
             raise UsageError("there is no event to answer")
         call(c.consumer_answer, self._native, CLIENT, self._event.position, answer, reason)
@@ -163,10 +190,14 @@ class Subscription(Source):
             self._answer(c.HANDLED, None)
         if self._is_stopped:
             return False
-        self._is_unanswered = call(c.consumer_take, self._native, CLIENT, c.UINT64_MAX, self._event) == 0
-        if not self._is_unanswered and call(c.consumer_wait, self._native, WAIT_MS) == c.END:
+        code = call(c.consumer_take, self._native, CLIENT, c.UINT64_MAX, self._event)
+        if code == 0:
+            self._is_unanswered = True
+            return True
+        code = call(c.consumer_wait, self._native, WAIT_MS)
+        if code == c.END:
             self.stop()
-        return self._is_unanswered
+        return False
 
     def _release(self, native: c_void_p) -> None:
         call(c.consumer_close, native)

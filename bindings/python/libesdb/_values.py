@@ -1,4 +1,8 @@
-"""What goes into a store and comes out of it."""
+"""What goes into a store and comes out of it.
+
+The library only borrows the texts in a structure. ctypes keeps whatever is assigned to a field alive as long as the
+structure itself, so only a copy of a structure needs care: see encode_query().
+"""
 
 import binascii
 import json
@@ -15,7 +19,9 @@ _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",",
 
 @dataclass
 class NewEvent:
-    """An event to append. `data` is bytes or, like `metadata`, whatever json.dumps() takes. The default id is a UUID."""
+    """An event to append.
+
+    `data` is bytes or, like `metadata`, whatever json.dumps() takes. The default id is a UUID."""
     event_type: str
     data: Any = None
     metadata: Any = None
@@ -40,7 +46,8 @@ class Event:
 
 @dataclass
 class Receipt:
-    """Of an append: the position of its last event (-1: it had none), each stream's last version, and whether it was a repeat."""
+    """Of an append: the position of its last event (-1: it had none), each stream's last version, and whether
+    it was a repeat."""
     position: int
     versions: dict[str, int]
     existed: bool
@@ -57,15 +64,18 @@ def json_text(value: Any) -> Any:
 
 
 def json_or_bytes(value: Any) -> Any:
-    return c.Text(value, len(value)) if isinstance(value, bytes) else json_text(value)
+    if isinstance(value, bytes):
+        return c.Text(at=value, len=len(value))
+    return json_text(value)
 
 
 def encode_event(stream: str, event: NewEvent) -> Any:
     if not isinstance(event, NewEvent):
         raise TypeError(f"expected a NewEvent, not {type(event).__name__}")
-    new = c.NewEvent(c.text(stream), c.text(event.event_type))
+    new = c.NewEvent(stream_id=c.text(stream), event_type=c.text(event.event_type))
     if event.data is not None:
-        new.data, new.binary = json_or_bytes(event.data), isinstance(event.data, bytes)
+        new.data = json_or_bytes(event.data)
+        new.binary = isinstance(event.data, bytes)
     if event.metadata is not None:
         new.metadata = json_text(event.metadata)
     if event.event_id is not None:
@@ -84,17 +94,37 @@ def decode_event(members: dict[str, Any]) -> Event:
 
 
 class Query:
-    """Selects the events that meet all arguments. They mean what the options of esdb-read(1) mean, and `streams` None is --all.
+    """Selects the events that meet all arguments.
+
+    They mean what the options of esdb-read(1) mean, and `streams` None is --all.
 
     `any_of` is a union of sets such as {"types": [...], "tags": [...]}: any of a set's types, with all of its tags."""
 
-    def __init__(self, streams: Names = None, *, types: Names = None, tags: Names = None, ids: Names = None,
-                 any_of: Sequence[Mapping[str, Sequence[str]]] | None = None, match: Mapping[str, Any] | None = None,
-                 select: str | None = None, all_tags: bool = False, literal: bool = False, upcast: bool = False,
-                 erasures: bool = False) -> None:
-        q = self._native = c.Query()
+    def __init__(
+        self,
+        streams: Names = None,
+        *,
+        types: Names = None,
+        tags: Names = None,
+        ids: Names = None,
+        any_of: Sequence[Mapping[str, Sequence[str]]] | None = None,
+        match: Mapping[str, Any] | None = None,
+        select: str | None = None,
+        all_tags: bool = False,
+        literal: bool = False,
+        upcast: bool = False,
+        erasures: bool = False,
+    ) -> None:
+        q = c.Query()
+        self._native = q
         c.query_init(q)
-        flags = {c.ALL: streams is None, c.ALL_TAGS: all_tags, c.LITERAL: literal, c.UPCAST: upcast, c.WITH_ERASURES: erasures}
+        flags = {
+            c.ALL: streams is None,
+            c.ALL_TAGS: all_tags,
+            c.LITERAL: literal,
+            c.UPCAST: upcast,
+            c.WITH_ERASURES: erasures,
+        }
         q.flags = sum(flag for flag, is_set in flags.items() if is_set)
         q.streams, q.stream_count = _names("streams", streams)
         q.types, q.type_count = _names("types", types)
