@@ -119,6 +119,18 @@ static void suggest(struct esdb_text name) {
         cmd_message("for an event type, use --all --type %.*s", (int)name.len - 4, name.at + 4);
 }
 
+/* A backslash before an ordinary character was probably meant as a part of the name. */
+static bool has_needless_escape(struct esdb_text pattern) {
+    for (size_t i = 0; i + 1 < pattern.len; i++) {
+        if (pattern.at[i] != '\\')
+            continue;
+        i++;
+        if (!strchr("*?\\", pattern.at[i]))
+            return true;
+    }
+    return false;
+}
+
 int cmd_check_streams(esdb *db, const struct esdb_query *q, const char *text) {
     int status = 0;
 
@@ -138,7 +150,7 @@ int cmd_check_streams(esdb *db, const struct esdb_query *q, const char *text) {
             else
                 cmd_message("%s", err.text);
             suggest(name);
-            if (name.len < q->streams[i].len)
+            if (has_needless_escape(q->streams[i]))
                 cmd_message("a backslash escapes the next character; if it is part of the name, use --literal");
             status = ES_EXIT_NOT_FOUND;
         } else if (rc != 0 && status == 0) {
