@@ -104,6 +104,8 @@ ifneq ($(SANITIZE),)
   CFLAGS_ALL += -fsanitize=$(SANITIZE) -fno-sanitize-recover=all -fno-omit-frame-pointer
   # gcc's range analysis gives false warnings on instrumented code.
   CFLAGS_ALL += $(if $(findstring gcc,$(CC)),-Wno-format-truncation -Wno-maybe-uninitialized -Wno-stringop-overflow)
+  # Even with -O0, drop unused static functions. Otherwise each object has all of xxHash, and a tool starts half as fast.
+  CFLAGS_ALL += $(if $(findstring gcc,$(CC)),-ftoplevel-reorder)
 else ifneq ($(COVERAGE),)
   CFLAGS_ALL += --coverage
 else
