@@ -52,12 +52,10 @@ int es_consumer_park(struct es_consumer *c, const struct esdb_parked *p) {
     return rc;
 }
 
-/* Parking writes such records. A program that fails on one would fail on the next, too, until the disk is full. */
-static bool follows_from_parking(const struct es_consumer *c, struct esdb_text stream_id) {
-    char room[FMT_NAME_ROOM];
-
-    return es_is_progress_stream(stream_id) ||
-           fmt_text_equal(stream_id, fmt_name_join(room, FMT_PARKED_PREFIX, es_consumer_name(c)));
+/* Parking writes such records. A program that fails on one would fail on the next, too, until the disk is full. The records of
+ * other subscriptions count as well, because two of them could park each other's. */
+static bool follows_from_parking(struct esdb_text stream_id) {
+    return es_is_progress_stream(stream_id) || fmt_name_has_prefix(stream_id, FMT_PARKED_PREFIX);
 }
 
 int es_consumer_park_undelivered(struct es_consumer *c, const struct esdb_event *e, struct esdb_text reason) {
@@ -70,7 +68,7 @@ int es_consumer_park_undelivered(struct es_consumer *c, const struct esdb_event 
                             .reason = reason,
                             .exit_status = -1};
 
-    if (is_retry(c, e->position) || !follows_from_parking(c, e->stream_id))
+    if (is_retry(c, e->position) || !follows_from_parking(e->stream_id))
         return es_consumer_record_parked(c, &p);
     es_consumer_tell(c, "position %llu (%.*s) is skipped: %.*s", (unsigned long long)e->position, (int)e->stream_id.len,
                      e->stream_id.at, (int)reason.len, reason.at);

@@ -140,3 +140,13 @@ every_follower_reports_each() {
         assert_equal "$(parked a)" '[0]'
     done
 }
+
+@test "two subscriptions to system streams do not park each other's parked records" {
+    new_store other
+    esdb-append -q -t T --no-data a
+    for name in x y x y; do
+        run -8 esdb-tail --all --system --name "$name" --once --select '.data.n * 2 > 1'
+    done
+    run -0 esdb-read '$parked:*' --system --count
+    assert_output 2
+}
