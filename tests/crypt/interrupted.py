@@ -98,7 +98,8 @@ def faults_of(words):
 
 
 os.environ.update(ESDB_CRYPT_KEYS="w/k", ESDB_CRYPT_MASTER="w/master")
-os.environ["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":detect_leaks=0:exitcode=99"
+# With a log_path, a sanitizer calls mkdir itself and would get the injected errors. Every exit status is checked here anyway.
+os.environ.update(ASAN_OPTIONS="detect_leaks=0:exitcode=99", UBSAN_OPTIONS="exitcode=99")
 with tempfile.TemporaryDirectory() as work:
     os.chdir(work)
     os.mkdir("w")
