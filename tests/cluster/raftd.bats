@@ -86,6 +86,7 @@ load ../lib/cluster
     (
         ulimit -c unlimited
         cd cores
+        export ASAN_OPTIONS=$ASAN_OPTIONS:handle_abort=0 # this abort is no fault
         exec esdb-raftd -c ../a.yaml --bootstrap 2>../a.log 3>&- 4>&-
     ) &
     node_pid[a]=$!

@@ -31,20 +31,28 @@ copy_everywhere() {
     assert_equal "$(esdb-read --all --system | grep -c secret-a.1)" 6
 }
 
-# follow_during COMMAND: it runs while the first event is handled.
+# follow_during COMMAND: it runs while two followers have not yet reached the copies. One waits for its handler, and may go on in
+# the compacted segment. The other waits for its pipe, and goes on in the old segment, which has the old records of $sub:m too.
 follow_during() {
-    esdb-tail --all --system --from start --until-end --exec -- sh -c '[ $ESDB_POSITION != 0 ] || { '"$1"'; }; cat' >got
-    grep -q '"$sub:m"' got
-    assert_equal "$(grep -c secret-a.1 got)" 0
+    noise 4000000 | esdb-append -q --raw -t Filler filler
+    copy_everywhere
+    mkfifo pipe
+    esdb-tail --all --system --from start --until-end >pipe &
+    exec 5<pipe
+    head -c 10000 <&5 >/dev/null
+    esdb-tail --all --system --from start --until-end --exec -- sh -c '[ $ESDB_POSITION != 0 ] || { '"$1"'; }; cat' >handled
+    cat <&5 >printed
+    wait $!
+    grep -q '"$link-state:skips"' handled
+    grep -q '"$sub:m"' printed
+    run -1 grep secret-a.1 handled printed
 }
 
 @test "a running follower gets no copy of an erased event" {
-    copy_everywhere
     follow_during 'esdb-scavenge -q --erase a.1'
 }
 
 @test "nor of a stream of which only a hash is left" {
-    copy_everywhere
     follow_during 'esdb-stream delete --hard --confirm a a; esdb-scavenge -q'
 }
 
