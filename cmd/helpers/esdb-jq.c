@@ -158,6 +158,18 @@ static void on_compile_error(void *unused, jv message) {
 
 /* ---- one input ---- */
 
+/* libjq's message quotes the text up to a NUL, whatever length it is given. Without one, it could read past the buffer. */
+static jv parse_with_message(const char *line, size_t len) {
+    char *terminated = grow(NULL, len + 1);
+
+    memcpy(terminated, line, len);
+    terminated[len] = '\0';
+    jv value = jv_parse_sized(terminated, (int)len);
+
+    free(terminated);
+    return value;
+}
+
 /* Parses a line. Returns an invalid value with a message if libjq cannot, as when it is nested too deeply. */
 static jv parse(const char *line, size_t len) {
     jv value;
@@ -171,7 +183,7 @@ static jv parse(const char *line, size_t len) {
         jv_parser_free(parser);
         parser = jv_parser_new(0);
     }
-    value = jv_parse_sized(line, (int)len); /* slower, with a message */
+    value = parse_with_message(line, len);
     if (jv_is_valid(value) || jv_invalid_has_msg(jv_copy(value)))
         return value;
     jv_free(value);

@@ -127,6 +127,8 @@ static void compare_all(const char *const *programs, size_t count, const struct 
     for (unsigned n = 0; (e = next(n)); n++) {
         es_buffer_clear(&line);
         es_event_json(e, &line);
+        es_buffer_add(&line, "", 1); /* libjq's messages quote up to a NUL */
+        line.len--;
 
         jv input = jv_parse_sized(line.chars, (int)line.len);
         bool is_readable = jv_is_valid(input);
