@@ -95,7 +95,7 @@ esdb-append: 5000 events written, up to line 5000; continue with line 5001"
 
 @test "a slow pipe: events are durable within the linger time" {
     mkfifo pipe
-    esdb-append s <pipe >receipts &
+    esdb-append s >receipts <pipe &
     pid=$!
     exec 7>pipe
     one A >&7
@@ -112,7 +112,7 @@ esdb-append: 5000 events written, up to line 5000; continue with line 5001"
 
 @test "a slow pipe after a fast one: events are durable within the linger time" {
     mkfifo pipe
-    esdb-append <pipe >receipts &
+    esdb-append >receipts <pipe &
     pid=$!
     exec 7>pipe
     events 100000 s >&7
@@ -199,7 +199,7 @@ esdb-append: nothing was written'
 3'
     # Somebody else comes between two frames.
     mkfifo pipe
-    esdb-append -e 3 s <pipe >receipts 2>errors &
+    esdb-append -e 3 s >receipts 2>errors <pipe &
     pid=$!
     exec 7>pipe
     one A >&7
@@ -437,7 +437,7 @@ cut_off() {
     local pid status=0
     rm -f pipe
     mkfifo pipe
-    esdb-append "${@:2}" <pipe >receipts 2>errors 3>&- &
+    esdb-append "${@:2}" >receipts 2>errors <pipe 3>&- &
     pid=$!
     exec 7>pipe
     printf '{"event_type":"A"}\n{"event_type":"A"}\n{"event' >&7

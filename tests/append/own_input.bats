@@ -155,7 +155,7 @@ esdb-append: [0-9]+ events written, up to line ([0-9]+); continue with line"
 
 @test "a writer that waits for its receipt gets it before the linger time" {
     mkfifo pipe
-    esdb-append --timeout 1s s <pipe >receipts &
+    esdb-append --timeout 1s s >receipts <pipe &
     pid=$!
     exec 7>pipe
     for i in {1..20}; do

@@ -16,7 +16,7 @@ follow() {
     mkfifo input
     : >out
     : >errors
-    esdb-tail "$@" <input >out 2>errors 3>&- &
+    esdb-tail "$@" >out 2>errors <input 3>&- &
     CLIENTS=("$!")
     exec 6>input
 }

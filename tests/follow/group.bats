@@ -311,7 +311,7 @@ once() {
     assert_equal "$(lines_of out.1)" 40
     put 41 50
     mkfifo acks
-    esdb-tail --name g --group --once --ack stdin <acks >out.2 3>&- &
+    esdb-tail --name g --group --once --ack stdin >out.2 <acks 3>&- &
     first=$!
     exec 4>acks
     wait_for 20 lines_are out.2 10

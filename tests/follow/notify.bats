@@ -94,7 +94,7 @@ count_of() { grep -c "$1" heard || true; }
 @test "by acknowledgements; in a group" {
     listen "$PWD/notify"
     mkfifo in
-    WATCHDOG_USEC=300000 esdb-tail --name a s --ack stdin <in >out 3>&- &
+    WATCHDOG_USEC=300000 esdb-tail --name a s --ack stdin >out <in 3>&- &
     exec 4>in
     wait_for 20 hears WATCHDOG=1
     exec 4>&-

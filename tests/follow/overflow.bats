@@ -133,7 +133,7 @@ dropped_positions() { esdb-read --system "\$sub:a" -t '$sub-dropped' --jq '.data
 
 @test "one that does not acknowledge: --ack stdin" {
     mkfifo answers
-    esdb-tail --name a --ack stdin --max-queue 5 --ack-every 50ms --overflow drop-newest <answers >out 2>errors 3>&- &
+    esdb-tail --name a --ack stdin --max-queue 5 --ack-every 50ms --overflow drop-newest >out 2>errors <answers 3>&- &
     tail=$!
     exec 6>answers
     wait_for 30 is_held

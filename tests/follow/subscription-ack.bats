@@ -19,7 +19,7 @@ lines_are() { [ "$(lines_of "$1")" -ge "$2" ]; }
 coprocess() {
     rm -f answers
     mkfifo answers
-    esdb-tail --name a --ack stdin --ack-every 1 "$@" <answers >>out 2>>errors 6<&- &
+    esdb-tail --name a --ack stdin --ack-every 1 "$@" >>out 2>>errors <answers 6<&- &
     tail=$!
     exec 6>answers
 }
@@ -135,7 +135,7 @@ answered() {
 @test "--pull: as many as are asked for" {
     events 10 s | esdb-append -q
     mkfifo demands
-    esdb-tail --name a s --pull <demands >out &
+    esdb-tail --name a s --pull >out <demands &
     local tail=$!
     exec 6>demands
     wait_for 60 is_idle "$tail"
@@ -252,7 +252,7 @@ a a:1 a a:1'
     three_parked a
     esdb-sub parked retry a --every
     mkfifo demands
-    esdb-tail --name a --pull <demands >out &
+    esdb-tail --name a --pull >out <demands &
     local tail=$!
     exec 6>demands
     echo 'demand 1' >&6
@@ -260,7 +260,7 @@ a a:1 a a:1'
     exec 6>&-
     wait "$tail"
     assert_equal "$(esdb-sub parked list a | jq .position | paste -sd' ')" '3 4'
-    esdb-tail --name a --pull --ack stdin <demands >>out &
+    esdb-tail --name a --pull --ack stdin >>out <demands &
     tail=$!
     exec 6>demands
     echo 'demand 1' >&6
@@ -286,7 +286,7 @@ a a:1 a a:1'
     assert_equal "$(<out)" $'7\n2999'
     assert_equal "$(esdb-sub info a | jq -c '[.lag, .delivered]')" '[0,3000]'
     mkfifo demands
-    esdb-tail --name b s --pull --max-queue 10 --jq 'select(.data.n % 1000 == 0) | .data.n' <demands >demanded 2>&1 6>&- &
+    esdb-tail --name b s --pull --max-queue 10 --jq 'select(.data.n % 1000 == 0) | .data.n' >demanded 2>&1 <demands 6>&- &
     tail=$!
     exec 6>demands
     echo demand 2 >&6
