@@ -205,6 +205,9 @@ $(call obj,$(FORMAT_SRC)): private CFLAGS_ALL += $(if $(SANITIZE),-O1)
 
 $(call obj,format/checksum_avx2.c): private CFLAGS_ALL += $(if $(filter x86_64-%,$(MACHINE)),-mavx2)
 
+# A shim defines functions of libc, which _FORTIFY_SOURCE would define as well.
+$(call obj,$(SHIM_SRC)): private CPPFLAGS_ALL += -U_FORTIFY_SOURCE
+
 # The assembler includes these files, so the compiler does not list them as dependencies.
 $(call obj,serve/page/page.c): $(filter-out %.c,$(wildcard serve/page/*))
 $(call obj,serve/rest/openapi.c): $(wildcard serve/rest/openapi_*.json)

@@ -18,6 +18,8 @@
 #include <string.h>
 #include <wchar.h>
 
+#undef sprintf /* a macro of _FORTIFY_SOURCE under clang */
+
 #pragma GCC poison strcpy strcat stpcpy wcscpy wcscat
 #pragma GCC poison sprintf vsprintf gets
 #pragma GCC poison atoi atol atoll atof

@@ -181,7 +181,7 @@ int es_view_places(struct es_view *v, struct es_view_stream *s, uint64_t from, u
 }
 
 int es_view_ordinal(struct es_view *v, struct es_view_stream *s, uint64_t nth, uint32_t *out, struct esdb_error *err) {
-    struct es_event_place place;
+    struct es_event_place place = {0};
     int rc = es_view_places(v, s, nth, nth + 1, &place, err);
     if (rc == 0)
         *out = place.ordinal;

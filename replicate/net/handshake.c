@@ -6,7 +6,7 @@
 #include "format/bytes.h"
 #include "libcore/base/error.h"
 
-static const char magic[8] = "ESDBWIRE";
+static const char magic[8] = {'E', 'S', 'D', 'B', 'W', 'I', 'R', 'E'};
 #define STREAM_HEADER crypto_secretstream_xchacha20poly1305_HEADERBYTES
 
 /* Each signature and hash covers a distinct prefix, so that none can be mistaken for another. */

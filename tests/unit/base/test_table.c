@@ -32,7 +32,7 @@ static uint64_t draw(uint64_t below) {
 
 /* Key i of n in ascending order; `width` fills keys up to that length. */
 static struct esdb_text key_of(size_t i, size_t width, char room[FMT_TABLE_KEY_MAX]) {
-    char digits[16];
+    char digits[24];
     memset(room, 'k', FMT_TABLE_KEY_MAX);
     snprintf(digits, sizeof digits, "%08zu", i);
     memcpy(room, digits, 8);
