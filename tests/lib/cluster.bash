@@ -23,7 +23,7 @@ free_port() {
 # machine can cause an election at any time, so a test that expects the first node to stay the leader sets a long one.
 cluster_configure() {
     local n m port
-    needs_built esdb-raftd
+    [ "$(type -t needs_built)" != function ] || needs_built esdb-raftd # scripts outside bats cannot skip
     for n in "$@"; do
         free_port port
         node_port[$n]=$port

@@ -28,6 +28,7 @@ enter_bare_root() {
     needs_built esdb-raftd esdb-httpd esdb.so
     command -v bash-static >/dev/null || skip 'needs bash-static'
     unshare --mount true || skip 'needs a mount namespace'
+    export SOURCE_DATE_EPOCH=1700000000 # git does not tell root the time of a commit in the checkout of another user
     [ -d "$BATS_FILE_TMPDIR/out" ] || (cd "$BATS_FILE_TMPDIR" && package portable out)
 
     umask 022
