@@ -21,7 +21,7 @@ const struct es_option cmd_help_options[] = {
 static struct {
     const struct es_option *option[OPTIONS_MAX + 1];
     char initials[OPTIONS_MAX + 1];        /* of their names, because a tool looks up most of them when it starts */
-    unsigned char generation[OPTIONS_MAX]; /* 0; 1: ES_NEWER; 2: ES_NEWEST */
+    unsigned char generation[OPTIONS_MAX]; /* 0; 1: ES_NEWER; 2: ES_NEWEST; 3: ES_SINCE_0_4 */
     int count;
     int operands; /* found so far: moved to the beginning of argv, in order */
     struct option longs[OPTIONS_MAX + 1];
@@ -51,6 +51,8 @@ static void add_options(const struct es_option *o, bool is_newer) {
         table.generation[table.count] = is_newer || o->flags & ES_NEWER;
         if (o->flags & ES_NEWEST)
             table.generation[table.count] = 2;
+        if (o->flags & ES_SINCE_0_4)
+            table.generation[table.count] = 3;
         table.initials[table.count] = o->name ? o->name[0] : '-';
         table.option[table.count++] = o;
     }
