@@ -10,6 +10,7 @@
 #include "libcore/append/append_wire.h"
 #include "libcore/base/error.h"
 #include "libcore/log/moved.h"
+#include "libcore/log/read_horizon.h"
 #include "libcore/os/calls.h"
 
 #define RETRY_MS 20
@@ -299,8 +300,10 @@ int esdb_cluster_ask(esdb *db, const char *question, char **answer, struct esdb_
 int esdb_confirm(esdb *db, int timeout_ms, struct esdb_error *err) {
     char question[40], *answer;
     struct call c;
-    if (!db->settings.replicated)
-        return es_check_stands_alone(db, err);
+    if (!db->settings.replicated) {
+        int rc = es_check_stands_alone(db, err);
+        return rc < 0 ? rc : es_horizon_settle(db, timeout_ms, err);
+    }
     snprintf(question, sizeof question, "confirm %d", timeout_ms);
     begin_call(&c, timeout_ms, true, db->patience);
     int rc = ask(db, question, &c, GRACE_MS, &answer, err);

@@ -8,8 +8,8 @@
 ESDB_API int esdb_cluster_ask(esdb *db, const char *question, char **answer, struct esdb_error *err);
 
 /* Makes the following reads linearizable: waits until everything committed on any node before the call can be read
- * here, after the leader has confirmed with a majority that it still leads. Returns 0 at once if the store is not
- * replicated. ESDB_EUNAVAILABLE: not within timeout_ms. */
+ * here, after the leader has confirmed with a majority that it still leads. In a standalone store, it makes the
+ * events visible that a writer has left if it was killed before its sync. ESDB_EUNAVAILABLE: not within timeout_ms. */
 ESDB_API int esdb_confirm(esdb *db, int timeout_ms, struct esdb_error *err);
 
 /* Waits until the event at a position, such as one from a receipt of another host, can be read here. ESDB_EUNAVAILABLE:

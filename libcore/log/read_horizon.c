@@ -217,20 +217,69 @@ int es_horizon_reaching(esdb *db, uint64_t end_position, struct es_horizon *out,
     return es_horizon(db, out, err);
 }
 
+/* Finds the newest whole frame by reading the log. */
+static int scan_for_newest(esdb *db, uint64_t *index, struct esdb_error *err) {
+    struct es_segment *seg;
+    struct es_tail_scan s = {0};
+    uint64_t lost;
+    int rc = last_readable(db, &seg, &lost, err);
+    if (rc == 0)
+        rc = es_scan_tail_unlocked(db, seg, &s, err);
+    *index = s.end.index;
+    return rc;
+}
+
+/* Syncs what was appended, unless another process is doing so. If a writer died during its sync, this writes its frames back
+ * first, as an appender does, which changes none of their bytes. */
+static int help_to_commit(esdb *db, struct esdb_error *err) {
+    unsigned flags = db->flags;
+    uint32_t round = 0;
+    if (!es_writable(db) || !es_head_valid(db) || es_try_lock_sync(db) != 0)
+        return 0;
+    db->flags |= ESDB_APPEND;
+    int rc = es_lead(db, &round, err);
+    db->flags = flags;
+    es_unlock_sync_quietly(db);
+    es_head_wake_round(db, round);
+    return rc;
+}
+
+int es_horizon_settle(esdb *db, int timeout_ms, struct esdb_error *err) {
+    uint64_t deadline = es_monotonic_ms() + (uint64_t)timeout_ms, newest = 0;
+    struct es_horizon v;
+    int rc = es_horizon(db, &v, err);
+    if (rc < 0)
+        return rc;
+    if (es_head_valid(db) && !head_is_old(db, &v))
+        newest = es_head_appended(db);
+    else
+        rc = scan_for_newest(db, &newest, err);
+    for (unsigned tries = 0; rc == 0 && v.index < newest; tries++) {
+        if (tries > 0 && es_monotonic_ms() >= deadline)
+            return es_fail(err, ESDB_EUNAVAILABLE,
+                           "%s: a writer has left events that are not durable yet; they appear with the next append%s",
+                           db->path, es_writable(db) ? "" : ", or when a user who may write reads with --consistent");
+        if (tries > 0)
+            es_sleep_ms(POLL_MS);
+        rc = es_check_poison(db, err);
+        if (rc == 0)
+            rc = help_to_commit(db, err);
+        if (rc == 0)
+            rc = es_horizon(db, &v, err);
+    }
+    return rc;
+}
+
 int es_horizon_all(esdb *db, struct es_horizon *out, struct esdb_error *err) {
-    uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms, lost;
+    uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms, newest;
     for (;;) {
         int rc = es_horizon(db, out, err);
         if (rc == 0)
             rc = es_horizon_is_whole(db, out, err);
         if (rc < 0 || es_head_valid(db) || db->settings.replicated)
             return rc;
-        struct es_segment *seg;
-        struct es_tail_scan s = {0};
-        rc = last_readable(db, &seg, &lost, err);
-        if (rc == 0)
-            rc = es_scan_tail_unlocked(db, seg, &s, err);
-        if (rc < 0 || out->index >= s.end.index) /* the newest frame in the log is visible */
+        rc = scan_for_newest(db, &newest, err);
+        if (rc < 0 || out->index >= newest)
             return rc;
         rc = es_check_poison(db, err);
         if (rc < 0)

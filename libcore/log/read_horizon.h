@@ -36,4 +36,9 @@ int es_horizon_reaching(esdb *db, uint64_t end_position, struct es_horizon *out,
  * ESDB_EUNAVAILABLE: none did. Also returns the errors of es_horizon_is_whole. */
 int es_horizon_all(esdb *db, struct es_horizon *out, struct esdb_error *err);
 
+/* For a standalone store: makes every whole frame visible that the log has now. A writer that was killed before its sync
+ * leaves frames that would otherwise appear with the next append. A handle that may not write can only wait for another
+ * process to do that. ESDB_EUNAVAILABLE: they did not become durable in time. */
+int es_horizon_settle(esdb *db, int timeout_ms, struct esdb_error *err);
+
 #endif
