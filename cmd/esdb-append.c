@@ -7,6 +7,7 @@
 #include "cmd/append/append_commands.h"
 #include "cmd/append/append_input.h"
 #include "cmd/append/append_remote.h"
+#include "cmd/append/cursor_options.h"
 #include "cmd/append/event_options.h"
 #include "cmd/config/addresses.h"
 #include "libcore/import/importing.h"
@@ -30,6 +31,13 @@ static const struct cmd_tool tool = {
                 "esdb-append --map event_type=.kind --map stream_id='host-{.host}' <log.json\n"
                 "# Import history that is not in order, with its times\n"
                 "esdb-append --csv --sort --map epoch_us=.time -t Step steps <log.csv\n"
+                "# Import an export that overlaps the last one, and whose times step back\n"
+                "esdb-append --skip-known --preserve --raise-times <export.jsonl\n"
+                "# Continue the journal after the last entry that was stored\n"
+                "c=$(esdb-append --resume journal --print-cursor) &&\n"
+                "    journalctl --all -o json ${c:+--after-cursor \"$c\"} |\n"
+                "    esdb-append --resume journal --cursor .__CURSOR --after \"$c\" \\\n"
+                "        -t Entry --map event_type=.SYSLOG_IDENTIFIER journal\n"
                 "# Append to several streams atomically\n"
                 "esdb-append --atomic -e a=7 -e b=no-stream <both.jsonl\n"
                 "# One process for many appends, each with its own conditions and answer\n"
@@ -177,6 +185,9 @@ static void check(struct parsed *p) {
     o->atomic |= p->append.seen != NULL;
     if (esdb_import_options_check(o, &err) != 0 || es_append_check_dialect(&p->request, &err) != 0)
         cmd_usage_error("%s", err.text);
+    if (es_import_check_fitting(o, &p->request.dialect, &err) != 0)
+        cmd_usage_error("%s", err.text);
+    p->append.cursor = cmd_cursor_options(o);
     if (cmd_has("sort"))
         parse_sort(p);
     if (has_batch && (o->atomic || o->source.at))
@@ -200,6 +211,8 @@ static void parse(struct parsed *p, struct cmd_args *args) {
     }
     o->preserve = cmd_has("preserve");
     o->system = cmd_has("system");
+    p->request.dialect.may_overlap = cmd_has("skip-known");
+    p->request.dialect.may_step_back = cmd_has("raise-times");
     o->resume = cmd_text("resume");
     p->append.quiet = cmd_has("quiet");
     if (args->count > 1)
@@ -237,6 +250,9 @@ static int open_store(const struct parsed *p, esdb **out) {
     if (cmd_store_is_remote()) {
         if (cmd_has("create"))
             cmd_usage_error("--create cannot be used with an address: a server creates no stores");
+        if (p->request.dialect.may_overlap)
+            cmd_usage_error("--skip-known cannot be used with an address; use --idempotent --batch 1, or import on the "
+                            "store's host");
         cmd_remote_store_open(p->request.has_timeout ? p->request.timeout_ms : CMD_RETRY_MS, cmd_has("check"));
         return 0;
     }
@@ -255,6 +271,8 @@ int main(int argc, char **argv) {
     esdb *db;
 
     cmd_begin(&tool, &args, argc, argv);
+    if (cmd_has("print-cursor"))
+        return cmd_finish(cmd_print_cursor(&args));
     esdb_import_options_init(&p.request.import);
     parse(&p, &args);
     if ((status = open_store(&p, &db)) != 0)

@@ -230,8 +230,12 @@ static void say_written(const struct run *r, const struct esdb_import_result *re
     else if (r->a->sorts)
         cmd_message("%llu event%s written, the oldest of the input%s; %s", events, s,
                     is_unknown(rc) ? ", and perhaps more" : "",
-                    o->idempotent ? "a repeat continues from there"
-                                  : "start again in a new store, or import only later ones");
+                    o->idempotent || r->a->dialect.may_overlap
+                        ? "a repeat continues from there"
+                        : "start again in a new store, or import only later ones");
+    else if (r->a->cursor.path)
+        cmd_message("%llu event%s written; continue after the cursor that --resume %s --print-cursor prints", events, s,
+                    o->resume);
     else if (o->resume && lines > 0)
         cmd_message("%llu event%s written, up to line %llu: --resume %s continues from there", events, s, lines,
                     o->resume);
@@ -344,7 +348,12 @@ int cmd_append(struct cmd_append *a, esdb *db) {
     options.context = &r;
     if ((rc = check_name(a, db)) != 0)
         return rc;
-    rc = db ? esdb_import_open(db, &options, &r.import, &err) : cmd_remote_import_open(&options, &r.import, &err);
+    if (!db)
+        rc = cmd_remote_import_open(&options, &r.import, &err);
+    else if (a->cursor.path)
+        rc = es_import_open_at_cursor(db, &options, &a->cursor, &r.import, &err);
+    else
+        rc = esdb_import_open(db, &options, &r.import, &err);
     if (rc != 0)
         return cmd_report(rc, &err);
     es_import_set_dialect(r.import, &a->dialect);

@@ -9,6 +9,7 @@
 struct cmd_append {
     struct esdb_import_options import; /* cmd_append() sets receipts, tell and context */
     struct es_dialect dialect;
+    struct es_cursor_options cursor;
     struct esdb_text event; /* as JSON, instead of standard input; at == NULL: none */
     const char **seen;      /* files with conditions; owned */
     size_t seen_count;

@@ -9,7 +9,6 @@
 #include "format/system_streams.h"
 #include "libcore/append/append.h"
 #include "libcore/append/removed_ids.h"
-#include "libcore/base/number.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
@@ -151,26 +150,74 @@ static bool begins_anew(const struct es_batch_stream *s) {
     return s->expects && s->expected == ESDB_NO_STREAM;
 }
 
-/* Refuses a batch with duplicate ids, in one stream or anywhere. Compares 64-bit hashes. */
-static int refuse_twins(const esdb_batch *b, bool anywhere, bool by_source, struct esdb_error *err) {
-    uint32_t count = esdb_batch_count(b);
-    uint64_t *hash = malloc((count ? count : 1) * sizeof *hash);
-    if (!hash)
-        return es_fail(err, -ENOMEM, "batch");
-    for (uint32_t i = 0; i < count; i++) {
-        const struct es_batch_event *e = es_batch_event_at(b, i);
-        struct fmt_event event = es_batch_decode(b, i);
-        hash[i] = fmt_fold(anywhere ? 0 : es_batch_stream_at(b, e->stream)->hash,
-                           fmt_checksum(event.event_id.at, event.event_id.len));
+static bool are_twins(const struct fmt_event *a, const struct fmt_event *b, bool anywhere, bool by_source) {
+    return fmt_text_equal(a->event_id, b->event_id) && (anywhere || fmt_text_equal(a->stream_id, b->stream_id)) &&
+           (!by_source || same_source(a, b));
+}
+
+/* Finds the events whose id occurs earlier in the batch, in their stream or anywhere, and marks them in is_twin unless that is
+ * NULL. Returns their number, or -ENOMEM. */
+static int find_twins(const esdb_batch *b, bool anywhere, bool by_source, bool *is_twin, struct esdb_error *err) {
+    struct es_hash_index earlier = {0};
+    int twins = 0;
+    for (uint32_t i = 0; i < esdb_batch_count(b); i++) {
+        struct fmt_event e = es_batch_decode(b, i);
+        uint64_t scope = anywhere ? 0 : es_batch_stream_at(b, es_batch_event_at(b, i)->stream)->hash;
         if (by_source)
-            hash[i] = fmt_fold(hash[i], fmt_checksum(source_of(&event).at, source_of(&event).len));
+            scope = fmt_fold(scope, fmt_checksum(source_of(&e).at, source_of(&e).len));
+        uint32_t hash = (uint32_t)fmt_fold(scope, fmt_checksum(e.event_id.at, e.event_id.len)), other;
+        bool found = false;
+        for (uint32_t at = hash; !found && es_hash_index_next(&earlier, hash, &at, &other);) {
+            struct fmt_event candidate = es_batch_decode(b, other);
+            found = are_twins(&e, &candidate, anywhere, by_source);
+        }
+        if (is_twin)
+            is_twin[i] = found;
+        if (found) {
+            twins++;
+        } else if (es_hash_index_reserve(&earlier) == 0) {
+            es_hash_index_add(&earlier, hash, i);
+        } else {
+            twins = es_fail(err, -ENOMEM, "batch");
+            break;
+        }
     }
-    qsort(hash, count, sizeof *hash, es_by_number);
-    bool twins = false;
-    for (uint32_t i = 1; i < count; i++)
-        twins |= hash[i] == hash[i - 1];
-    free(hash);
-    return twins ? es_fail(err, ESDB_ECONFLICT, "duplicate event_id in batch") : 0;
+    es_hash_index_release(&earlier);
+    return twins;
+}
+
+static int refuse_twins(const esdb_batch *b, bool anywhere, bool by_source, struct esdb_error *err) {
+    int twins = esdb_batch_count(b) > 1 ? find_twins(b, anywhere, by_source, NULL, err) : 0;
+    return twins > 0 ? es_fail(err, ESDB_ECONFLICT, "duplicate event_id in batch") : twins;
+}
+
+/* Looks up an event of the batch, and then the record that remains of it if it was removed. */
+static int look_up_event(esdb *db, const esdb_batch *b, uint32_t i, unsigned flags, const struct fmt_mark *tail,
+                         struct lookup *l, struct esdb_error *err) {
+    const struct es_batch_stream *s = es_batch_stream_at(b, es_batch_event_at(b, i)->stream);
+    *l = (struct lookup){.wanted = es_batch_decode(b, i),
+                         .by_source = flags & ESDB_BY_SOURCE,
+                         .lacks_cause = s->expects && s->expected == ES_REPEAT_ONLY};
+    int rc = look_up(db, tail, l, err);
+    if (rc == 0 && l->found && begins_anew(s) && !(flags & ES_OWN_IDS))
+        rc = leave_deleted(db, tail, l, err);
+    l->removed = !l->found && es_id_is_derived(l->wanted.event_id);
+    return rc == 0 && l->removed ? look_up(db, tail, l, err) : rc;
+}
+
+int es_mark_known(esdb *db, const esdb_batch *b, unsigned flags, bool *is_known, struct esdb_error *err) {
+    struct es_horizon visible;
+    int twins = find_twins(b, false, flags & ESDB_BY_SOURCE, is_known, err);
+    int rc = twins < 0 ? twins : es_horizon(db, &visible, err);
+    if (rc < 0)
+        return rc;
+    struct fmt_mark end = {.segment = visible.segment, .end_position = visible.end_position};
+    for (uint32_t i = 0; rc == 0 && i < esdb_batch_count(b); i++) {
+        struct lookup l;
+        rc = look_up_event(db, b, i, flags, &end, &l, err);
+        is_known[i] |= l.found;
+    }
+    return rc;
 }
 
 /* Completes the original receipt with the streams of `then` that have events. They, and after them their names, are kept in
@@ -211,10 +258,10 @@ static void note(struct es_batch_stream *s, const struct lookup *l, bool first, 
 }
 
 static int only_some(uint32_t found, uint32_t count, struct esdb_error *err) {
-    return es_fail(
-        err, ESDB_ECONFLICT,
-        "%u of %u events of the frame already exist, but the others do not (--batch 1 skips them one by one)", found,
-        count);
+    return es_fail(err, ESDB_ECONFLICT,
+                   "%u of %u events of the frame already exist, but the others do not (--skip-known skips them, and so "
+                   "does --batch 1)",
+                   found, count);
 }
 
 int es_find_existing(esdb *db, esdb_batch *b, unsigned flags, const struct fmt_mark *tail, struct esdb_receipt *out,
@@ -229,14 +276,8 @@ int es_find_existing(esdb *db, esdb_batch *b, unsigned flags, const struct fmt_m
     }
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
         struct es_batch_stream *s = es_batch_stream_at(b, es_batch_event_at(b, i)->stream);
-        struct lookup l = {.by_source = by_source, .lacks_cause = s->expects && s->expected == ES_REPEAT_ONLY};
-        l.wanted = es_batch_decode(b, i);
-        rc = look_up(db, tail, &l, err);
-        if (rc == 0 && l.found && begins_anew(s) && !(flags & ES_OWN_IDS))
-            rc = leave_deleted(db, tail, &l, err);
-        l.removed = !l.found && es_id_is_derived(l.wanted.event_id);
-        if (rc == 0 && l.removed)
-            rc = look_up(db, tail, &l, err);
+        struct lookup l;
+        rc = look_up_event(db, b, i, flags, tail, &l, err);
         if (rc < 0)
             return rc;
         if (l.found && !l.equal)

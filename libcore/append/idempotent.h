@@ -28,6 +28,10 @@ int es_find_anywhere(esdb *db, esdb_batch *b, const struct fmt_mark *tail, struc
  * under the lock, from b->none_below on. Never fails: the search under the lock reports errors. */
 bool es_find_settled(esdb *db, esdb_batch *b, struct esdb_receipt *out);
 
+/* Sets is_known[i] if the stream of event i already has its id, with any content, in the visible log or earlier in the batch.
+ * Takes no lock. Of `flags`, only ESDB_BY_SOURCE matters. */
+int es_mark_known(esdb *db, const esdb_batch *b, unsigned flags, bool *is_known, struct esdb_error *err);
+
 /* Sets *out if the log up to `end` remembers the id of this event. Only segment and end_position of `end` matter. */
 int es_find_remembered(esdb *db, const struct fmt_mark *end, const struct fmt_event *e, bool *out,
                        struct esdb_error *err);

@@ -378,3 +378,30 @@ struct fmt_event es_batch_decode(const esdb_batch *b, uint32_t i) {
     assert(!wrong);
     return e;
 }
+
+struct esdb_new_event es_batch_new_event(const esdb_batch *b, uint32_t i) {
+    struct fmt_event e = es_batch_decode(b, i);
+    return (struct esdb_new_event){.stream_id = e.stream_id,
+                                   .event_type = e.event_type,
+                                   .event_id = e.event_id,
+                                   .data = e.flags & FMT_EVENT_HAS_DATA ? e.data : fmt_text(NULL),
+                                   .metadata = e.flags & FMT_EVENT_HAS_METADATA ? e.metadata : fmt_text(NULL),
+                                   .data_content_type = e.data_content_type,
+                                   .metadata_content_type = e.metadata_content_type,
+                                   .epoch_us = es_batch_event_at(b, i)->epoch_us,
+                                   .binary = e.flags & FMT_EVENT_BINARY,
+                                   .system = fmt_is_system(e.stream_id)};
+}
+
+int es_batch_copy_conditions(esdb_batch *to, const esdb_batch *from, struct esdb_error *err) {
+    assert(to->seen.len == 0);
+    if (es_buffer_add_text(&to->seen, es_buffer_text(&from->seen)) < 0)
+        return es_fail(err, -ENOMEM, "batch");
+    int rc = 0;
+    for (uint32_t i = 0; rc == 0 && i < es_batch_streams(from); i++) {
+        const struct es_batch_stream *s = es_batch_stream_at(from, i);
+        if (s->expects)
+            rc = esdb_batch_expect(to, es_batch_name(from, s), s->expected, err);
+    }
+    return rc;
+}

@@ -91,6 +91,12 @@ int es_batch_adopt(esdb_batch *b, const unsigned char *records, size_t len);
 /* Decodes an event. It has its version and time once the batch was written. */
 struct fmt_event es_batch_decode(const esdb_batch *b, uint32_t i);
 
+/* Returns an event as it could be added to another batch. It borrows from this one. */
+struct esdb_new_event es_batch_new_event(const esdb_batch *b, uint32_t i);
+
+/* Gives `to`, which has none, the expected versions and the conditions of `from`. */
+int es_batch_copy_conditions(esdb_batch *to, const esdb_batch *from, struct esdb_error *err);
+
 /* Removes the events whose element of `removed` is true. Their streams keep their expectations. */
 void es_batch_remove(esdb_batch *b, const bool *removed);
 

@@ -21,7 +21,7 @@ struct esdb_import_expectation {
 
 /* Where to find a part of an event in arbitrary JSON, or in a row: see --map in esdb-append(1). */
 struct esdb_import_map {
-    struct esdb_text key;  /* event_type, stream_id, event_id, epoch_us, or metadata.NAME */
+    struct esdb_text key;  /* event_type, stream_id, event_id, epoch_us, data, or metadata.NAME */
     struct esdb_text from; /* a path, ".kind", which is moved; or a template, "host-{.host}", which copies */
 };
 

@@ -18,6 +18,8 @@ struct es_dialect {
     bool is_exact;              /* a quoted field is text, and nothing is trimmed or guessed */
     bool has_backslashes;       /* they escape quotes, separators and other punctuation */
     bool has_loose_quotes;      /* a quote that breaks the rules is an ordinary character */
+    bool may_overlap;           /* the store may have some of its events, which are then skipped */
+    bool may_step_back;         /* its times may decrease, and are then raised */
 };
 
 #endif

@@ -49,6 +49,8 @@ void es_framer_release(struct es_framer *f) {
     es_buffer_release(&f->frame.event_lines);
     es_buffer_release(&f->only);
     es_sorter_close(f->sorter);
+    es_stream_order_release(&f->order);
+    es_source_cursor_close(f->cursor);
     es_buffer_release(&f->expectations);
 }
 
@@ -63,6 +65,10 @@ void es_framer_require_cause(struct es_framer *f, bool is_gone) {
 }
 
 /* ---- events ---- */
+
+static bool checks_ids(const struct es_framer *f) {
+    return f->o->idempotent || f->ingest.dialect.may_overlap;
+}
 
 static uint64_t line_of_event(const struct es_framer *f) {
     return es_input_place(&f->ingest.in, f->ingest.event_at).line;
@@ -133,10 +139,10 @@ static bool check_time(struct es_framer *f, const struct esdb_new_event *e) {
     char text[300], newest[ES_EVENT_TIME_TEXT], own[ES_EVENT_TIME_TEXT];
     bool is_older = e->epoch_us < f->newest_us;
 
-    if (e->epoch_us == 0)
+    if (e->epoch_us == 0 || f->ingest.dialect.may_step_back)
         return true;
     f->is_unsorted |= is_older && !f->is_stores;
-    if (!is_older || f->o->idempotent || f->o->source.at) {
+    if (!is_older || checks_ids(f) || f->o->source.at) {
         if (!f->sorter) {
             f->newest_us = e->epoch_us;
             f->is_stores = false;
@@ -147,10 +153,10 @@ static bool check_time(struct es_framer *f, const struct esdb_new_event *e) {
 
     es_event_time_put(own, e->epoch_us);
     es_event_time_put(newest, f->newest_us);
-    snprintf(text, sizeof text,
-             "the time %s is before that of %s, %s; %s, or drop --preserve or --map epoch_us to keep all events", own,
+    snprintf(text, sizeof text, "the time %s is before that of %s, %s; %s%s", own,
              f->is_stores ? "the store's newest event (system events count, too)" : "the previous event", newest,
-             f->is_stores ? "import older history first, into a new store" : advice);
+             f->is_stores ? "import older history first, into a new store" : advice,
+             f->o->system ? "" : ", or keep the order with --raise-times");
     es_ingest_refuse(&f->ingest, text);
     return false;
 }
@@ -189,10 +195,40 @@ static int add_to_batch(struct es_framer *f, const struct esdb_new_event *e, str
     return rc == 0 && f->lacks_cause ? esdb_batch_expect(f->frame.batch, e->stream_id, ES_REPEAT_ONLY, err) : rc;
 }
 
+/* Returns the rank of struct es_origin. Events without a version that name their streams are taken to be in order, as in an
+ * export. Sorting other events into one STREAM can only be meant to reorder it. */
+static uint64_t rank_of_event(const struct es_framer *f) {
+    const struct es_ingest *g = &f->ingest;
+    const struct fmt_json_value *v = &g->envelope.key[FMT_KEY_VERSION];
+    struct esdb_text given =
+        g->is_mapped ? es_mapping_find(g->mapped, FMT_TEXT(".version")) : (struct esdb_text){v->at, v->len};
+    uint64_t version;
+
+    if (es_digits_parse(given, &version))
+        return version + 1;
+    return f->o->stream_id.at ? 0 : f->found;
+}
+
 /* Moves the event from the frame, which has shown that it is valid, to the sorter. */
 static int hold_back(struct es_framer *f, const struct esdb_new_event *e, uint64_t line) {
     esdb_batch_clear(f->frame.batch);
-    return es_sorter_add(f->sorter, e, line, &f->err);
+    return es_sorter_add(f->sorter, e, (struct es_origin){.line = line, .rank = rank_of_event(f)}, &f->err);
+}
+
+/* Returns what the event lacks for the options of the import, or NULL. */
+static const char *what_is_missing(const struct es_framer *f, const struct esdb_new_event *e) {
+    const struct es_dialect *d = &f->ingest.dialect;
+
+    if (f->sorter && e->epoch_us == 0)
+        return f->ingest.is_cloudevent ? "CloudEvent: time is missing, which --sort needs"
+                                       : "epoch_us is missing, which --sort needs";
+    if (d->may_overlap && e->event_id.len == 0)
+        return "event_id is missing, which --skip-known needs";
+    if (d->may_step_back && e->epoch_us == 0)
+        return "the time is missing, which --raise-times needs";
+    if (d->may_step_back && e->metadata.at && *e->metadata.at != '{' && !fmt_text_is(e->metadata, "null"))
+        return "metadata must be an object, because --raise-times may add to it";
+    return NULL;
 }
 
 /* Adds an event to the frame, or to the sorter. *code: of the import if it stops at this event. */
@@ -201,9 +237,10 @@ static enum es_ingest_result add_event(struct es_framer *f, const struct esdb_ne
         return ES_INGEST_FAILED;
     if (f->o->system && !check_copy(f, e))
         return ES_INGEST_BAD;
-    if (f->sorter && e->epoch_us == 0) {
-        es_ingest_refuse(&f->ingest, f->ingest.is_cloudevent ? "CloudEvent: time is missing, which --sort needs"
-                                                             : "epoch_us is missing, which --sort needs");
+    const char *missing = what_is_missing(f, e);
+
+    if (missing) {
+        es_ingest_refuse(&f->ingest, missing);
         return ES_INGEST_BAD;
     }
     if (!check_time(f, e)) {
@@ -232,6 +269,29 @@ static enum es_ingest_result add_event(struct es_framer *f, const struct esdb_ne
     else if (f->o->tell && f->ingest.rows.warning[0])
         warn_row(f);
     return ES_INGEST_EVENT;
+}
+
+static enum es_ingest_result fail_cursor(struct es_framer *f) {
+    es_fail(&f->err, -ENOMEM, "--cursor");
+    return ES_INGEST_FAILED;
+}
+
+/* The cursor advances only with an event that is in the frame, so the source delivers an invalid one again. */
+static enum es_ingest_result add_event_and_cursor(struct es_framer *f, const struct esdb_new_event *e, int *code) {
+    struct esdb_text object = es_ingest_object(&f->ingest, e);
+    struct es_source_place place;
+
+    if (!object.at)
+        return fail_cursor(f);
+    if (!es_source_cursor_find(f->cursor, object, &place)) {
+        es_ingest_refuse(&f->ingest, f->cursor->wrong);
+        return ES_INGEST_BAD;
+    }
+    enum es_ingest_result result = add_event(f, e, code);
+
+    if (result == ES_INGEST_EVENT && es_source_cursor_advance(f->cursor, place) != 0)
+        return fail_cursor(f);
+    return result;
 }
 
 /* Skips the invalid event, or stops at it. Returns whether parsing goes on. */
@@ -303,16 +363,37 @@ static int add_sorted(struct es_framer *f, struct esdb_new_event *e, uint64_t li
     return rc == 0 ? 0 : es_fail(&f->err, rc, "an event");
 }
 
+/* Warns, once, that sorting changes the order within a stream. */
+static int watch_order(struct es_framer *f, struct esdb_text stream_id, struct es_origin origin) {
+    char text[500];
+
+    if (f->has_swapped || origin.rank == 0 || !f->o->tell)
+        return 0;
+    if (es_stream_order_add(&f->order, stream_id, origin.rank, &f->has_swapped) != 0)
+        return es_fail(&f->err, -ENOMEM, "--sort");
+    if (f->has_swapped) {
+        snprintf(text, sizeof text,
+                 "warning: line %llu: --sort changes the order of the events within %.*s, and perhaps within other "
+                 "streams%s",
+                 (unsigned long long)origin.line, (int)stream_id.len, stream_id.at,
+                 f->drops_times ? "" : "; --raise-times instead keeps the order of the input");
+        f->o->tell(f->o->context, text);
+    }
+    return 0;
+}
+
 static enum es_framer_state fill_from_sorter(struct es_framer *f) {
     while (es_sorter_left(f->sorter) > 0) {
         struct esdb_new_event e;
-        uint64_t line;
+        struct es_origin origin;
 
-        if (es_sorter_first(f->sorter, &e, &line, &f->err) != 0)
+        if (es_sorter_first(f->sorter, &e, &origin, &f->err) != 0)
             return ES_FRAMER_FAILED;
         if (is_full(f) || !has_room(f, &e))
             return ES_FRAMER_FULL;
-        if (add_sorted(f, &e, line) != 0 || es_sorter_remove(f->sorter, &f->err) != 0)
+        if (watch_order(f, e.stream_id, origin) != 0)
+            return ES_FRAMER_FAILED;
+        if (add_sorted(f, &e, origin.line) != 0 || es_sorter_remove(f->sorter, &f->err) != 0)
             return ES_FRAMER_FAILED;
     }
     return ES_FRAMER_END;
@@ -332,7 +413,7 @@ static enum es_framer_state fill_from_input(struct es_framer *f, bool paused) {
             return ES_FRAMER_FULL;
         }
         if (result == ES_INGEST_EVENT)
-            result = add_event(f, &e, &code);
+            result = f->cursor ? add_event_and_cursor(f, &e, &code) : add_event(f, &e, &code);
         if (result == ES_INGEST_FAILED)
             return ES_FRAMER_FAILED;
         if (result == ES_INGEST_BAD && !take_bad(f, code))
@@ -375,7 +456,7 @@ void es_framer_clear(struct es_framer *f) {
 unsigned es_framer_flags(const struct es_framer *f) {
     unsigned flags = f->o->source.at ? ESDB_IDEMPOTENT_ANYWHERE : 0;
 
-    if (f->o->idempotent)
+    if (checks_ids(f))
         flags |= f->has_cloudevents ? ESDB_IDEMPOTENT | ESDB_BY_SOURCE : ESDB_IDEMPOTENT;
     return flags;
 }

@@ -12,6 +12,8 @@
 #include "libcore/import/ingest.h"
 #include "libcore/import/remote_store.h"
 #include "libcore/import/sorter.h"
+#include "libcore/import/source_cursor.h"
+#include "libcore/import/stream_order.h"
 
 #define ES_FRAME_BYTES (1u << 20) /* a frame that has reached this size is full */
 
@@ -21,6 +23,14 @@ struct es_frame {
     uint64_t lines;               /* of the input that are done once it is written */
     unsigned flags;               /* for esdb_append() */
 };
+
+/* Returns how many of its events come from the input. A progress record may follow them. */
+static inline uint32_t es_frame_input_events(const struct es_frame *frame) {
+    return (uint32_t)(frame->event_lines.len / sizeof(uint64_t));
+}
+
+/* Removes the events whose element of `removed` is true. It has an element for the progress record, too. */
+void es_frame_remove(struct es_frame *frame, const bool *removed);
 
 /* Events that fail their schemas, which are checked when a frame is appended, long after they were parsed. */
 struct es_rejected {
@@ -42,6 +52,8 @@ struct es_framer {
     bool has_moved;   /* an event has a different position than in the store that it is copied from */
     bool is_unsorted; /* an event was older than the one before it */
     bool is_merging;  /* the sorter has the whole input */
+    bool has_swapped; /* sorting has changed the order within a stream */
+    struct es_stream_order order;
     struct esdb_error err;
     const struct esdb_import_expectation *unnamed; /* applies to the input's only stream; NULL: none */
     struct es_buffer only;                         /* that stream, once it is known */
@@ -56,6 +68,7 @@ struct es_framer {
     bool is_stores;           /* newest_us is from the store, not from this input */
     struct es_sorter *sorter; /* holds all events back until the input has ended; owned */
     bool drops_times;         /* they are only for the sorter */
+    struct es_source_cursor *cursor; /* follows the events that are added to frames; owned */
     /* Sees each event first, with o->context, and may change it. ES_INGEST_BAD: after es_ingest_refuse(). */
     enum es_ingest_result (*admit)(void *context, struct esdb_new_event *e);
 

@@ -9,6 +9,17 @@
 
 #define STREAMS_SHOWN 100 /* in a receipt */
 
+void es_frame_remove(struct es_frame *frame, const bool *removed) {
+    uint64_t *lines = (void *)frame->event_lines.at;
+    uint32_t kept = 0;
+
+    es_batch_remove(frame->batch, removed);
+    for (uint32_t i = 0; i < es_frame_input_events(frame); i++)
+        if (!removed[i])
+            lines[kept++] = lines[i];
+    frame->event_lines.len = kept * sizeof *lines;
+}
+
 /* ---- expectations ---- */
 
 static struct esdb_import_expectation *expectation_at(const struct es_framer *f, size_t i) {
@@ -114,8 +125,7 @@ void es_rejected_each(esdb *db, const esdb_batch *b, es_rejected_fn fn, void *co
 
 bool es_framer_reject(struct es_framer *f, esdb *db, const struct es_remote_store *remote, struct es_frame *frame) {
     const struct esdb_import_options *o = f->o;
-    struct es_buffer *lines = &frame->event_lines;
-    struct removal m = {&f->rejected, o, (void *)lines->at, (uint32_t)(lines->len / sizeof(uint64_t)), NULL, false};
+    struct removal m = {&f->rejected, o, (void *)frame->event_lines.at, es_frame_input_events(frame), NULL, false};
     esdb_batch *b = frame->batch;
 
     if (!(m.removed = calloc(esdb_batch_count(b) + 1, sizeof *m.removed)))
@@ -130,15 +140,8 @@ bool es_framer_reject(struct es_framer *f, esdb *db, const struct es_remote_stor
     /* The progress record of `resume` covers the whole frame. */
     bool again = m.any && (o->skip_bad || (!o->atomic && !o->resume && !m.removed[0]));
 
-    if (again) {
-        es_batch_remove(b, m.removed);
-        lines->len = 0;
-        for (uint32_t i = 0; i < m.count; i++)
-            if (!m.removed[i]) {
-                m.lines[lines->len / sizeof *m.lines] = m.lines[i];
-                lines->len += sizeof *m.lines;
-            }
-    }
+    if (again)
+        es_frame_remove(frame, m.removed);
     free(m.removed);
     return again;
 }

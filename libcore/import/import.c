@@ -9,6 +9,7 @@
 #include "format/limits.h"
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
+#include "libcore/import/importing.h"
 #include "libcore/import/mapping.h"
 #include "libcore/import/pipeline.h"
 #include "libcore/import/resume.h"
@@ -47,7 +48,9 @@ static void submit(struct esdb_import *i, bool full) {
     struct es_framer *f = &i->framer;
     struct es_reached reached = es_framer_end_frame(f);
 
-    if (i->o.resume && has_events(i))
+    if (f->cursor && has_events(i))
+        i->rc = es_source_cursor_add(f->cursor, f->frame.batch, f->last_us, &i->err);
+    else if (i->o.resume && has_events(i))
         i->rc = es_resume_add(&i->resume, f->frame.batch, reached, f->last_us, &i->err);
     if (i->rc != 0)
         return;
@@ -315,6 +318,31 @@ int es_import_open(esdb *db, const struct es_remote_store *remote, const struct 
 
 int esdb_import_open(esdb *db, const struct esdb_import_options *o, esdb_import **out, struct esdb_error *err) {
     return es_import_open(db, NULL, o, out, err);
+}
+
+/* The source leaves out what earlier runs have written, so this begins like an import that does not resume. */
+int es_import_open_at_cursor(esdb *db, const struct esdb_import_options *o, const struct es_cursor_options *cursor,
+                             esdb_import **out, struct esdb_error *err) {
+    struct esdb_import_options plain = *o;
+    struct es_source_cursor *saved;
+    int rc = es_source_cursor_open(db, cursor, es_resume_target(o), &saved, err);
+
+    if (rc != 0)
+        return rc;
+    plain.resume = NULL;
+    if (plain.batch_events == FMT_FRAME_EVENTS_MAX)
+        plain.batch_events--;
+    if ((rc = es_import_open(db, NULL, &plain, out, err)) != 0) {
+        es_source_cursor_close(saved);
+        return rc;
+    }
+    struct esdb_import *i = *out;
+
+    i->o.resume = o->resume;
+    i->framer.cursor = saved;
+    if (es_framer_expect(&i->framer, fmt_text(saved->stream), saved->version) != 0)
+        i->rc = es_fail(&i->err, -ENOMEM, "import");
+    return 0;
 }
 
 struct es_framer *es_import_framer(esdb_import *i) {

@@ -13,15 +13,39 @@ void es_import_set_dialect(esdb_import *i, const struct es_dialect *dialect) {
     es_ingest_set_dialect(&es_import_framer(i)->ingest, dialect);
 }
 
+static bool maps_its_input(const struct esdb_import_options *o) {
+    return o->map_count > 0 || o->form == ESDB_IMPORT_CSV || o->form == ESDB_IMPORT_TSV;
+}
+
+int es_import_check_fitting(const struct esdb_import_options *o, const struct es_dialect *dialect,
+                            struct esdb_error *err) {
+    bool is_text = o->form == ESDB_IMPORT_LINES || o->form == ESDB_IMPORT_RAW;
+    bool has_ids = maps_its_input(o) ? es_mapping_gives(o, FMT_KEY_EVENT_ID) : !is_text;
+
+    if (dialect->may_overlap && !has_ids)
+        return es_fail(err, ESDB_EUSAGE, "--skip-known needs events with ids, as from --map event_id=.id");
+    if (dialect->may_overlap && (o->idempotent || o->source.at || o->expectation_count > 0 || o->system))
+        return es_fail(err, ESDB_EUSAGE,
+                       "--skip-known cannot be used with --idempotent, --source, --expect or --system");
+    if (dialect->may_step_back && !es_import_keeps_times(o))
+        return es_fail(err, ESDB_EUSAGE, "--raise-times requires --preserve or --map epoch_us=.PATH");
+    if (dialect->may_step_back && o->idempotent)
+        return es_fail(err, ESDB_EUSAGE,
+                       "--raise-times changes metadata, which --idempotent compares; use --skip-known instead");
+    if (dialect->may_step_back && o->system)
+        return es_fail(err, ESDB_EUSAGE,
+                       "--raise-times cannot be used with --system: a copy of a store keeps its times");
+    return 0;
+}
+
 static const char *why_not_sorted(const struct esdb_import_options *o, bool has_path) {
-    bool is_mapped = o->map_count > 0 || o->form == ESDB_IMPORT_CSV || o->form == ESDB_IMPORT_TSV;
+    bool is_mapped = maps_its_input(o);
 
     if (!is_mapped && o->form != ESDB_IMPORT_JSON)
         return "--sort needs events with times: JSON on standard input, --csv or --tsv";
     if (o->resume)
-        return "--sort cannot be used with --resume, which counts bytes of the input; with --idempotent and ids from "
-               "the "
-               "input, a repeat continues";
+        return "--sort cannot be used with --resume, which counts bytes of the input; with --skip-known and ids from "
+               "the input, a repeat continues";
     if (o->system)
         return "--sort cannot be used with --system: a copy of a store must keep its order";
     if (has_path && !is_mapped)

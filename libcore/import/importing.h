@@ -6,10 +6,20 @@
 #include "libcore/import/dialect.h"
 #include "libcore/import/remote_store.h"
 #include "libcore/import/sorter.h"
+#include "libcore/import/source_cursor.h"
 
 /* Makes an event invalid if its causation_id differs from the one in the options. `is_gone`: the store lacks that event, so
  * only the repetition of an earlier append succeeds. Call before the first input. */
 void es_import_require_cause(esdb_import *i, bool is_gone);
+
+/* Like esdb_import_open() with the option `resume`, but the progress is a cursor from the input. Errors also as for
+ * es_source_cursor_open(). */
+int es_import_open_at_cursor(esdb *db, const struct esdb_import_options *o, const struct es_cursor_options *cursor,
+                             esdb_import **out, struct esdb_error *err);
+
+/* ESDB_EUSAGE: an import with these options cannot skip known events, or raise times, as the dialect asks. */
+int es_import_check_fitting(const struct esdb_import_options *o, const struct es_dialect *dialect,
+                            struct esdb_error *err);
 
 /* Call before the first input. */
 void es_import_set_dialect(esdb_import *i, const struct es_dialect *dialect);

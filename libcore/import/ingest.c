@@ -290,8 +290,38 @@ enum es_ingest_result es_ingest_take_mapped(struct es_ingest *g, struct esdb_tex
     *e = (struct esdb_new_event){.epoch_us = m.epoch_us};
     g->used_maps |= m.used;
     g->has_mapped = true;
+    g->mapped = object;
     memcpy(g->envelope.key, m.key, sizeof g->envelope.key);
     return take_keys(g, e);
+}
+
+/* Tables and typed languages write null for what is absent. As data or metadata, null is a value like any other, unless
+ * something else takes its place. */
+static void drop_nulls(struct es_ingest *g) {
+    struct fmt_json_value *k = g->envelope.key;
+    bool has_base64 = k[FMT_KEY_DATA_BASE64].at && k[FMT_KEY_DATA_BASE64].kind != 'n';
+
+    for (int key = 0; key < FMT_ENVELOPE_KEYS; key++) {
+        bool is_value = (key == FMT_KEY_DATA && !has_base64) || (key == FMT_KEY_METADATA && g->members.count == 0);
+
+        if (k[key].at && k[key].kind == 'n' && !is_value)
+            k[key] = (struct fmt_json_value){0};
+    }
+}
+
+/* Returns the scanned object without white space; at == NULL: out of memory. */
+static struct esdb_text strip_whole(struct es_ingest *g) {
+    struct fmt_json_value whole = {g->envelope.whole.at, g->envelope.whole.len, '{', true};
+
+    if (es_buffer_reserve(&g->own, whole.len) != 0)
+        return fmt_text(NULL);
+    return (struct esdb_text){g->own.chars, fmt_json_strip(&whole, g->own.chars)};
+}
+
+struct esdb_text es_ingest_object(struct es_ingest *g, const struct esdb_new_event *e) {
+    if (g->o->form == ESDB_IMPORT_LINES)
+        return e->data;
+    return g->is_mapped ? g->mapped : strip_whole(g);
 }
 
 static enum es_ingest_result take_envelope(struct es_ingest *g, struct esdb_new_event *e) {
@@ -299,14 +329,13 @@ static enum es_ingest_result take_envelope(struct es_ingest *g, struct esdb_new_
     enum es_ingest_result answer = ES_INGEST_EVENT;
 
     if (g->is_mapped) {
-        struct fmt_json_value whole = {v->whole.at, v->whole.len, '{', true};
+        struct esdb_text object = strip_whole(g);
 
-        if (es_buffer_reserve(&g->own, whole.len) != 0)
-            return ES_INGEST_FAILED;
-        return es_ingest_take_mapped(g, (struct esdb_text){g->own.chars, fmt_json_strip(&whole, g->own.chars)}, e);
+        return object.at ? es_ingest_take_mapped(g, object, e) : ES_INGEST_FAILED;
     }
     *e = (struct esdb_new_event){.system = g->o->system};
     g->is_cloudevent = false;
+    drop_nulls(g);
     if (v->unknown && (answer = try_cloudevent(g, e)) != ES_INGEST_EVENT)
         return answer;
     if (v->unknown && !g->is_cloudevent && g->expects_cloudevents)

@@ -48,9 +48,10 @@ struct es_ingest {
     bool has_mapped;    /* any object so far */
     uint64_t used_maps; /* bit N: map N has found its member in one of them */
     struct es_rows rows;
-    struct es_buffer own; /* that object without white space */
-    uint64_t number;      /* number of events so far */
-    char id[37];          /* derived from the source */
+    struct es_buffer own;    /* that object without white space */
+    struct esdb_text mapped; /* the last object or row that was converted */
+    uint64_t number;         /* number of events so far */
+    char id[37];             /* derived from the source */
     char wrong_time[ES_EVENT_TIME_ROOM];
     size_t event_at;       /* index of the event in in.at */
     struct es_buffer room; /* texts that had to be changed before storing */
@@ -77,6 +78,10 @@ enum es_ingest_result es_ingest_header(struct es_ingest *g);
 /* Returns the next event. Its texts are valid until the next call on g or g->in. `paused`: no more input is available
  * right now, so the existing input is examined even if it is little. */
 enum es_ingest_result es_ingest_next(struct es_ingest *g, struct esdb_new_event *e, bool paused);
+
+/* Returns the JSON of the input that became the last event, without white space. It is valid as long as that event.
+ * at == NULL: out of memory. */
+struct esdb_text es_ingest_object(struct es_ingest *g, const struct esdb_new_event *e);
 
 /* Rejects the last event. The second function names a key, and `wrong` says what is wrong with it, as in "is empty". */
 void es_ingest_refuse(struct es_ingest *g, const char *text);

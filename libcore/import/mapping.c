@@ -11,7 +11,7 @@
 
 /* Keys that a map can set, in addition to members of the metadata. */
 static const enum fmt_envelope_key targets[] = {FMT_KEY_EVENT_TYPE, FMT_KEY_STREAM_ID, FMT_KEY_EVENT_ID,
-                                                FMT_KEY_EPOCH_US};
+                                                FMT_KEY_EPOCH_US, FMT_KEY_DATA};
 #define TARGETS (sizeof targets / sizeof *targets)
 
 static bool is_metadata(const struct esdb_import_map *map) {
@@ -67,6 +67,24 @@ static bool find(struct esdb_text object, struct esdb_text path, struct esdb_tex
     return found && *value->at != 'n';
 }
 
+bool es_mapping_is_path(struct esdb_text text) {
+    return text.len > 0 && *text.at == '.' && path_is_valid(text);
+}
+
+struct esdb_text es_mapping_find(struct esdb_text json, struct esdb_text path) {
+    struct esdb_text value, member;
+
+    return find(json, path, &value, &member) ? value : fmt_text(NULL);
+}
+
+/* Returns whether the path ends at a null, and not at a member that is missing. */
+static bool leads_to_null(struct esdb_text object, struct esdb_text path) {
+    struct esdb_text value = object, member;
+
+    find(object, path, &value, &member);
+    return fmt_text_is(value, "null");
+}
+
 /* ---- text with paths ---- */
 
 /* Returns the next piece of "host-{.host}". False at the end; *is_path: the piece was in braces. */
@@ -114,7 +132,7 @@ int es_mapping_check(const struct esdb_import_options *o, struct esdb_error *err
 
         if (target_of(map) == FMT_ENVELOPE_KEYS)
             return es_fail(err, ESDB_EUSAGE,
-                           "--map: '%.*s' is not one of event_type, stream_id, event_id, epoch_us, metadata.NAME",
+                           "--map: '%.*s' is not one of event_type, stream_id, event_id, epoch_us, data, metadata.NAME",
                            (int)map->key.len, map->key.at);
         while (ok && !is_moved(map) && next_piece(&text, &piece, &is_path))
             ok = !is_path || (piece.len > 0 && path_is_valid(piece));
@@ -189,7 +207,7 @@ static bool refuse_path(struct es_converted *out, const struct esdb_import_map *
     return es_wrong(out, "%.*s %s, which %.*s needs", (int)path.len, path.at, what, (int)map->key.len, map->key.at);
 }
 
-/* Evaluates a map: gives a JSON string or, for a path in the metadata, the unchanged value. at == NULL: the path leads
+/* Evaluates a map: gives a JSON string or, for a path to data or metadata, the unchanged value. at == NULL: the path leads
  * nowhere. */
 static bool take_value(const struct esdb_import_map *map, struct esdb_text object, char **room,
                        struct es_converted *out, struct esdb_text *value) {
@@ -200,7 +218,7 @@ static bool take_value(const struct esdb_import_map *map, struct esdb_text objec
     *value = (struct esdb_text){NULL, 0};
     if (is_moved(map) && !find(object, text, &found, &member))
         return true;
-    if (is_moved(map) && (is_metadata(map) || *found.at == '"')) {
+    if (is_moved(map) && (*found.at == '"' || is_metadata(map) || target_of(map) == FMT_KEY_DATA)) {
         *value = found;
         return true;
     }
@@ -271,7 +289,12 @@ static char *take_metadata(const struct esdb_import_options *o, struct esdb_text
     return p;
 }
 
-static bool is_required(const struct esdb_import_options *o, enum fmt_envelope_key key) {
+static bool is_required(const struct esdb_import_options *o, const struct esdb_import_map *map,
+                        struct esdb_text object) {
+    enum fmt_envelope_key key = target_of(map);
+
+    if (key == FMT_KEY_DATA) /* a mistyped path would drop all data; that of a column was checked with the header */
+        return o->form == ESDB_IMPORT_JSON && !leads_to_null(object, map->from);
     if (key == FMT_KEY_EVENT_ID) /* with a random id, each repeat would write the event again */
         return o->idempotent;
     return key == FMT_KEY_EPOCH_US || key == FMT_KEY_STREAM_ID || (key == FMT_KEY_EVENT_TYPE && !o->event_type.at);
@@ -280,6 +303,7 @@ static bool is_required(const struct esdb_import_options *o, enum fmt_envelope_k
 bool es_mapping_take(const struct esdb_import_options *o, struct esdb_text object, char *room,
                      struct es_converted *out) {
     struct esdb_text data, values[ES_MAPS_MAX];
+    bool maps_data = false;
 
     *out = (struct es_converted){.epoch_us = 0};
     for (size_t i = 0; i < o->map_count; i++) {
@@ -287,7 +311,7 @@ bool es_mapping_take(const struct esdb_import_options *o, struct esdb_text objec
 
         if (!take_value(&o->maps[i], object, &room, out, &values[i]))
             return false;
-        if (!values[i].at && is_required(o, key))
+        if (!values[i].at && is_required(o, &o->maps[i], object))
             return es_wrong(out, "%.*s is missing, which %s needs%s", (int)o->maps[i].from.len, o->maps[i].from.at,
                             fmt_envelope_key_name(key), key == FMT_KEY_EVENT_TYPE ? "; -t TYPE gives a default" : "");
         if (values[i].at)
@@ -296,8 +320,11 @@ bool es_mapping_take(const struct esdb_import_options *o, struct esdb_text objec
             return false;
         if (key != FMT_KEY_METADATA && key != FMT_KEY_EPOCH_US && values[i].at)
             es_converted_set(out, key, values[i]);
+        maps_data |= key == FMT_KEY_DATA;
     }
     room = take_metadata(o, values, room, out);
+    if (maps_data)
+        return true;
     data = (struct esdb_text){room, (size_t)(put(room, object) - room)};
     for (size_t i = 0; i < o->map_count; i++)
         if (is_moved(&o->maps[i]))

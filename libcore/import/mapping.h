@@ -16,6 +16,12 @@ struct esdb_text es_mapping_of(const struct esdb_import_options *o, enum fmt_env
 /* Returns whether there is a map for this key. */
 bool es_mapping_gives(const struct esdb_import_options *o, enum fmt_envelope_key key);
 
+/* Returns whether the text is a path, like .kind or .a."b c". */
+bool es_mapping_is_path(struct esdb_text text);
+
+/* Returns the value at a path in JSON without white space; at == NULL: it is missing or null. */
+struct esdb_text es_mapping_find(struct esdb_text json, struct esdb_text path);
+
 /* Returns a path of the map that is not the name of a column; at == NULL: there is none. */
 struct esdb_text es_mapping_unknown_column(const struct esdb_import_map *map,
                                            bool (*is_column)(void *context, struct esdb_text name), void *context);

@@ -10,6 +10,7 @@
 
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
+#include "libcore/import/fitter.h"
 #include "libcore/import/sealer.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/os/calls.h"
@@ -47,6 +48,7 @@ struct es_pipeline {
     const struct es_remote_store *remote; /* instead of db; then there is no thread, and nothing is pending */
     const struct esdb_import_options *o;
     struct es_framer *framer;
+    struct es_fitter fitter;
     struct pending pending;
     bool unindexed; /* frames were appended since the index was updated */
     struct esdb_import_result result;
@@ -149,7 +151,8 @@ static bool has_stream(const struct esdb_receipt *r, struct esdb_text name) {
 static int append_valid(struct es_pipeline *p, struct es_frame *f, unsigned flags, struct esdb_receipt *r,
                         struct esdb_error *err) {
     for (;;) {
-        int rc = p->remote ? p->remote->append(f->batch, flags, r, err) : esdb_append(p->db, f->batch, flags, r, err);
+        int rc = p->remote ? p->remote->append(f->batch, flags, r, err)
+                           : es_fitter_append(&p->fitter, p->db, &p->framer->ingest.dialect, f, flags, r, err);
 
         if (rc != ESDB_EINVALID)
             return rc;
@@ -200,7 +203,8 @@ static void append(struct es_pipeline *p, struct queued *q, bool wait) {
     d->last = r;
     shown = without_own(p, &r);
     d->events += shown.count;
-    d->last_position = shown.last_position;
+    if (shown.count > 0)
+        d->last_position = shown.last_position;
     d->bytes += q->size;
     d->lines = f->lines;
     es_framer_chain(p->framer, &r);
@@ -385,6 +389,8 @@ int es_pipeline_close(struct es_pipeline *p, struct esdb_import_result *out, str
     if (p->db)
         esdb_catch_up(p->db, NULL); /* on failure, the next append does it */
     es_sealer_stop(p->sealer);
+    es_fitter_report(&p->fitter, p->o);
+    es_fitter_release(&p->fitter);
     *out = p->result;
     rc = es_pass_on(err, atomic_load(&p->failed), &p->err);
     while (p->spare_count > 0)

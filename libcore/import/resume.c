@@ -17,7 +17,7 @@
 
 /* The stream, or what names it, and the form, which says what an event is. Defaults for types and metadata may change
  * between runs. The name itself is not recorded: it must not outlive a permanent deletion. */
-static uint64_t target_of(const struct esdb_import_options *o) {
+uint64_t es_resume_target(const struct esdb_import_options *o) {
     struct esdb_text stream = o->stream_id.at ? o->stream_id : es_mapping_of(o, FMT_KEY_STREAM_ID);
     uint64_t seed = 2 * (uint64_t)o->form + (o->stream_id.at != NULL);
 
@@ -40,6 +40,9 @@ static int read_newest(esdb *db, struct es_resume *r, struct esdb_error *err) {
                      "%s: its progress was lost when the store was restored; see which events are there, and import "
                      "the rest under another name",
                      r->stream);
+    else if (fmt_json_get(e.data, "cursors").at)
+        rc = es_fail(err, ESDB_EHISTORY, "--resume %s: that import was made with --cursor; use a new NAME",
+                     r->stream + strlen(FMT_IMPORT_PREFIX));
     else if (!es_json_number(e.data, "bytes", &r->bytes))
         rc = es_fail(err, ESDB_EINVALID, "%s: the newest event is not a progress record", r->stream);
     else if (es_json_number(e.data, "target", &target) && target != r->target)
@@ -69,7 +72,7 @@ int es_resume_load(esdb *db, const struct esdb_import_options *o, struct es_resu
     struct esdb_error first;
     int rc, tries = 0;
 
-    *r = (struct es_resume){.version = ESDB_NO_STREAM, .target = target_of(o)};
+    *r = (struct es_resume){.version = ESDB_NO_STREAM, .target = es_resume_target(o)};
     snprintf(r->stream, sizeof r->stream, FMT_IMPORT_PREFIX "%s", o->resume);
     do {
         first = (struct esdb_error){0};

@@ -14,6 +14,9 @@ struct es_resume {
     uint64_t target; /* checksum of the options that say where events go */
 };
 
+/* Returns a checksum of the options that say where events go. */
+uint64_t es_resume_target(const struct esdb_import_options *o);
+
 /* Reads the progress recorded as o->resume. ESDB_EHISTORY: it belongs to another target. */
 int es_resume_load(esdb *db, const struct esdb_import_options *o, struct es_resume *r, struct esdb_error *err);
 

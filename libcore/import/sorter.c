@@ -17,7 +17,8 @@
 
 /* An event, in memory and in the file, which only this process reads. Its texts follow. Records are not aligned. */
 struct record {
-    uint64_t epoch_us, line;
+    uint64_t epoch_us;
+    struct es_origin origin;
     uint32_t size; /* with the texts */
     uint32_t len[TEXTS];
     bool binary;
@@ -94,12 +95,12 @@ static struct esdb_text *text_of(struct esdb_new_event *e, size_t i) {
     return all[i];
 }
 
-static struct record record_of(struct esdb_new_event *e, uint64_t line) {
+static struct record record_of(struct esdb_new_event *e, struct es_origin origin) {
     struct record r;
 
     memset(&r, 0, sizeof r); /* the padding is written, too */
     r.epoch_us = e->epoch_us;
-    r.line = line;
+    r.origin = origin;
     r.size = sizeof r;
     r.binary = e->binary;
     for (size_t i = 0; i < TEXTS; i++) {
@@ -118,11 +119,11 @@ static struct record record_at(const char *bytes) {
     return r;
 }
 
-static void decode(const char *bytes, struct esdb_new_event *e, uint64_t *line) {
+static void decode(const char *bytes, struct esdb_new_event *e, struct es_origin *origin) {
     struct record r = record_at(bytes);
 
     *e = (struct esdb_new_event){.epoch_us = r.epoch_us, .binary = r.binary};
-    *line = r.line;
+    *origin = r.origin;
     bytes += sizeof r;
     for (size_t i = 0; i < TEXTS; i++)
         if (r.len[i] != ABSENT) {
@@ -183,9 +184,10 @@ static int write_run(struct es_sorter *s) {
     return rc == 0 ? es_buffer_add(&s->runs, &run, sizeof run) : rc;
 }
 
-int es_sorter_add(struct es_sorter *s, const struct esdb_new_event *e, uint64_t line, struct esdb_error *err) {
+int es_sorter_add(struct es_sorter *s, const struct esdb_new_event *e, struct es_origin origin,
+                  struct esdb_error *err) {
     struct esdb_new_event event = *e;
-    struct record r = record_of(&event, line);
+    struct record r = record_of(&event, origin);
     int rc;
 
     assert(!e->system);
@@ -273,10 +275,10 @@ int es_sorter_finish(struct es_sorter *s, struct esdb_error *err) {
     return report(rc == 0 ? begin_merge(s) : rc, err);
 }
 
-int es_sorter_first(struct es_sorter *s, struct esdb_new_event *e, uint64_t *line, struct esdb_error *err) {
+int es_sorter_first(struct es_sorter *s, struct esdb_new_event *e, struct es_origin *origin, struct esdb_error *err) {
     assert(s->left > 0);
     if (s->fd < 0) {
-        decode(s->records.chars + keys_of(s)[key_count(s) - s->left].place, e, line);
+        decode(s->records.chars + keys_of(s)[key_count(s) - s->left].place, e, origin);
         return 0;
     }
     struct run *run = run_at(s, keys_of(s)[0].place);
@@ -284,7 +286,7 @@ int es_sorter_first(struct es_sorter *s, struct esdb_new_event *e, uint64_t *lin
     int rc = look(s, run, run->next.size, &bytes);
 
     if (rc == 0)
-        decode(bytes, e, line);
+        decode(bytes, e, origin);
     return report(rc, err);
 }
 

@@ -20,6 +20,12 @@ struct es_sorting {
     bool (*progress)(void *context, uint64_t done, uint64_t total);
 };
 
+/* Where an event comes from. */
+struct es_origin {
+    uint64_t line;
+    uint64_t rank; /* gives the order that its stream had in the source, from 1 on; 0: it had none */
+};
+
 struct es_sorter;
 
 /* It uses about `memory` bytes, and room for the largest event. NULL: out of memory. */
@@ -27,7 +33,7 @@ struct es_sorter *es_sorter_open(size_t memory);
 void es_sorter_close(struct es_sorter *s); /* NULL is allowed */
 
 /* Copies a valid event of a stream that is no system stream. These functions return 0 or -errno. */
-int es_sorter_add(struct es_sorter *s, const struct esdb_new_event *e, uint64_t line, struct esdb_error *err);
+int es_sorter_add(struct es_sorter *s, const struct esdb_new_event *e, struct es_origin origin, struct esdb_error *err);
 
 /* Call once, after the last event. */
 int es_sorter_finish(struct es_sorter *s, struct esdb_error *err);
@@ -36,7 +42,7 @@ int es_sorter_finish(struct es_sorter *s, struct esdb_error *err);
 uint64_t es_sorter_left(const struct es_sorter *s);
 
 /* Gets the earliest of the events that are left, whose texts are valid until the next call; removes it. */
-int es_sorter_first(struct es_sorter *s, struct esdb_new_event *e, uint64_t *line, struct esdb_error *err);
+int es_sorter_first(struct es_sorter *s, struct esdb_new_event *e, struct es_origin *origin, struct esdb_error *err);
 int es_sorter_remove(struct es_sorter *s, struct esdb_error *err);
 
 #endif

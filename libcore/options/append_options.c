@@ -40,9 +40,10 @@ const struct es_option es_append_input_options[] = {
      OPT_EXACT_ROWS, .flags = ES_REST | ES_NEWER},
     {0, "encoding", "NAME", "of text without a byte order mark: utf-8 (default), utf-16le, utf-16be or windows-1252",
      OPT_ENCODING, .flags = ES_REST | ES_ONCE | ES_NEWER},
-    {0, "map", "KEY=PATH", "take event_type, stream_id, event_id, epoch_us or metadata.NAME from a member or column",
-     OPT_MAP, .flags = ES_REST | ES_REPEATS | ES_NEWER,
-     .rest_help = "where other JSON, or a row, has event_type, stream_id, event_id or metadata.NAME"},
+    {0, "map", "KEY=PATH",
+     "take event_type, stream_id, event_id, epoch_us, data or metadata.NAME from a member or column", OPT_MAP,
+     .flags = ES_REST | ES_REPEATS | ES_NEWER,
+     .rest_help = "where other JSON, or a row, has event_type, stream_id, event_id, data or metadata.NAME"},
     {0, "content-type", "TYPE", "content type for --lines and --raw; application/json is parsed as JSON",
      OPT_CONTENT_TYPE, .flags = ES_REST, .rest_help = "of the data, with lines and raw"},
     {'t', "type", "TYPE", "default event type", 't', .flags = ES_REST,
@@ -58,6 +59,8 @@ const struct es_option es_append_input_options[] = {
     {0, "preserve", NULL, .help = "keep epoch_us from the input; times must not decrease"},
     {0, "sort", "[PATH]", "order the input by its times; or by the time at PATH, which stays in the data",
      .flags = ES_ONCE | ES_NEWER},
+    {0, "raise-times", NULL, "keep the order of the input, and raise a time that steps back to the one before it",
+     .flags = ES_SINCE_0_4},
     {0, "system", NULL, .help = "with --preserve: accept system streams ($...), to copy a store"},
     {0, "on-error", "WHAT", "stop (default) at an invalid event, or skip it; exit status 8 either way", OPT_ON_ERROR,
      .flags = ES_REST, .rest_help = "with batch: stop (default) at an invalid event, or skip it"},
@@ -76,6 +79,8 @@ const struct es_option es_append_frame_options[] = {
     {0, "commands", NULL, "each line is one atomic append with its conditions, and gets one answer", .flags = ES_NEWER},
     {0, "idempotent", NULL, "do not write events again whose ids already exist", OPT_IDEMPOTENT, .flags = ES_REST,
      .rest_help = "events whose ids exist already are not written again"},
+    {0, "skip-known", NULL, "skip the events whose ids their streams have, and append the others",
+     .flags = ES_SINCE_0_4},
     {0, "source", "NAME:POSITION", "write exactly once: derive the event ids from this source", OPT_SOURCE,
      .flags = ES_REST | ES_ONCE, .rest_help = "exactly once: ids are derived from this, and a repeat writes nothing"},
     {0, "resume", "NAME", "continue where the last import with this NAME stopped", .flags = ES_NEWER},
@@ -90,10 +95,20 @@ const struct es_option es_append_frame_options[] = {
     {0},
 };
 
+static const struct es_option cursor_options[] = {
+    {0, "cursor", "PATH", "save this member of the last input object together with the events",
+     .flags = ES_ONCE | ES_SINCE_0_4},
+    {0, "partition", "PATH", "save a cursor for each value of this member", .flags = ES_ONCE | ES_SINCE_0_4},
+    {0, "print-cursor", NULL, "print the saved cursor, and append nothing", .flags = ES_SINCE_0_4},
+    {0, "after", "CURSOR", "append only if --print-cursor would still print CURSOR", .flags = ES_ONCE | ES_SINCE_0_4},
+    {0},
+};
+
 const struct es_option_group es_append_groups[] = {
     {"An event from arguments (standard input is not read; needs STREAM and -t)", es_append_event_options},
     {"Input", es_append_input_options},
     {"Appending", es_append_frame_options},
+    {"A source that continues after a cursor (needs --resume NAME)", cursor_options},
     ES_GROUP_STORE,
     {0}};
 

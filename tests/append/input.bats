@@ -275,7 +275,7 @@ esdb-append: 2 events written, 1 bad event skipped'
 @test "keys that are missing or of the wrong kind are refused" {
     refused 'line 1, byte 1: event_type is missing, and no -t TYPE was given' s <<<'{"data":1}'
     refused 'line 1, byte 1: stream_id is missing, and no STREAM was given' <<<'{"event_type":"A"}'
-    refused 'line 1, byte 15: event_type must be a string' s <<<'{"event_type":null}'
+    refused 'line 1, byte 15: event_type must be a string' s <<<'{"event_type":true}'
     refused 'line 1, byte 14: stream_id is not the STREAM that was given' s <<<'{"stream_id":"t","event_type":"A"}'
     refused 'line 1, byte 15: event_type contains an unpaired surrogate escape' s <<<'{"event_type":"\ud800"}'
     refused 'line 1, byte 13: event_id is empty' s <<<'{"event_id":"","event_type":"A"}'

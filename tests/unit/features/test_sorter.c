@@ -56,19 +56,22 @@ static int add_all(struct es_sorter *s, const struct input *in, struct esdb_erro
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < in->count; i++)
-        rc = es_sorter_add(s, &in->events[i], i, err);
+        rc = es_sorter_add(s, &in->events[i], (struct es_origin){.line = i}, err);
     return rc == 0 ? es_sorter_finish(s, err) : rc;
 }
 
 /* As many come out as went in, and their times and lines ascend strictly: so each comes once. */
 static void take_all(struct es_sorter *s, const struct input *in) {
-    uint64_t last_us = 0, last_line = 0, line;
+    uint64_t last_us = 0, last_line = 0;
+    struct es_origin origin = {0};
     struct esdb_new_event e;
 
     for (size_t left = in->count; left > 0; left--) {
         assert_int_equal(es_sorter_left(s), left);
         for (uint64_t again = test_below(2) + 1; again > 0; again--)
-            assert_int_equal(es_sorter_first(s, &e, &line, NULL), 0);
+            assert_int_equal(es_sorter_first(s, &e, &origin, NULL), 0);
+        uint64_t line = origin.line;
+
         assert_true(line < in->count);
         assert_same(&e, &in->events[line]);
         assert_true(e.epoch_us > last_us || (e.epoch_us == last_us && line > last_line));

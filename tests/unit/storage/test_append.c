@@ -250,8 +250,8 @@ static void only_some_ids_present_is_a_conflict(void **state) {
     assert_done(append_again(&s, &r, &err), &err);
     fill_pair(&s, "id-3", "2");
     assert_code(append_again(&s, &r, &err), ESDB_ECONFLICT, &err);
-    assert_string_equal(
-        err.text, "1 of 2 events of the frame already exist, but the others do not (--batch 1 skips them one by one)");
+    assert_string_equal(err.text, "1 of 2 events of the frame already exist, but the others do not (--skip-known skips "
+                                  "them, and so does --batch 1)");
     /* ids are scoped to their stream */
     esdb_batch_clear(s.batch);
     test_add(s.batch, "c", "t", "id-1", "\"other\"");
