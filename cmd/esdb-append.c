@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cmd/append/append_commands.h"
+#include "cmd/append/append_files.h"
 #include "cmd/append/append_input.h"
 #include "cmd/append/append_remote.h"
 #include "cmd/append/cursor_options.h"
@@ -43,6 +44,8 @@ static const struct cmd_tool tool = {
                 "# One process for many appends, each with its own conditions and answer\n"
                 "echo '{\"events\":[{\"event_type\":\"Opened\"}],\"expect\":{\"cart-1\":\"no-stream\"}}' |\n"
                 "    esdb-append --commands cart-1\n"
+                "# Import each line of a rotated log once: from cron, or with --follow\n"
+                "esdb-append -q --lines -t Line --resume app --files 'app.log*' app\n"
                 "# Follow a log file; each line is durable within 50 ms\n"
                 "tail -F /var/log/syslog | esdb-append --lines -t Line syslog\n"
                 "esdb-append --raw --content-type image/png -t Scan scans <page.png\n"
@@ -202,6 +205,7 @@ static void parse(struct parsed *p, struct cmd_args *args) {
 
     if (cmd_has("commands"))
         cmd_append_commands_check();
+    cmd_append_files_check(args);
     for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next)
         if (!cmd_event_option(&p->event, g))
             parse_option(p, g);

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cmd/append/append_files.h"
 #include "cmd/append/append_remote.h"
 #include "cmd/append/coprocess.h"
 #include "cmd/append/decompress.h"
@@ -259,14 +260,14 @@ static bool expects_unnamed(const struct esdb_import_options *o) {
 }
 
 /* Reports that the input contained no events. */
-static int tell_empty(const struct esdb_import_options *o) {
+static int tell_empty(const struct esdb_import_options *o, bool is_quiet) {
     bool is_typed = o->form == ESDB_IMPORT_JSON && o->map_count == 0 && o->stream_id.at && o->event_type.at;
 
     if (expects_unnamed(o)) {
         cmd_message("no events on standard input: --expect needs a STREAM");
         return ES_EXIT_USAGE;
     }
-    if (!o->resume)
+    if (!o->resume && !is_quiet)
         cmd_message("no events on standard input%s", is_typed ? "; --no-data appends an event without data" : "");
     return 0;
 }
@@ -292,7 +293,7 @@ static int conclude(const struct run *r, int rc, const struct esdb_import_result
     else if (status == 0 && result->skipped > 0)
         status = ES_EXIT_INVALID;
     else if (status == 0 && result->found == 0 && !r->a->cut)
-        status = tell_empty(o);
+        status = tell_empty(o, r->a->quiet);
     if (!r->a->quiet && result->events > 0 && cmd_stdout()->failed)
         cmd_message("receipts are lost, but %" PRIu64 " event%s written: the last one at position %" PRIu64
                     ", from line %" PRIu64 " of the input",
@@ -334,6 +335,12 @@ static void expect_seen(esdb_import *import, const char *path, struct esdb_error
     free(text);
 }
 
+void cmd_append_configure(const struct cmd_append *a, esdb_import *import) {
+    es_import_set_dialect(import, &a->dialect);
+    if (a->cause)
+        es_import_require_cause(import, a->lacks_cause);
+}
+
 int cmd_append(struct cmd_append *a, esdb *db) {
     struct run r = {.a = a, .input.plain = a->import.form == ESDB_IMPORT_RAW, .begin_ms = es_monotonic_ms()};
     struct esdb_import_options options = a->import;
@@ -343,6 +350,8 @@ int cmd_append(struct cmd_append *a, esdb *db) {
 
     if (a->lacks_cause && !options.idempotent && !options.source.at)
         return report_missing_cause(a->cause);
+    if (cmd_has("files"))
+        return cmd_append_files(a, db);
     options.receipts = a->quiet ? NULL : print_receipts;
     options.tell = tell;
     options.context = &r;
@@ -356,9 +365,7 @@ int cmd_append(struct cmd_append *a, esdb *db) {
         rc = esdb_import_open(db, &options, &r.import, &err);
     if (rc != 0)
         return cmd_report(rc, &err);
-    es_import_set_dialect(r.import, &a->dialect);
-    if (a->cause)
-        es_import_require_cause(r.import, a->lacks_cause);
+    cmd_append_configure(a, r.import);
     if (a->sorts)
         es_import_sort(r.import, &(struct es_sorting){es_buffer_text(&a->sort_by), ES_SORT_MEMORY, show_merging});
     if (a->event.at) {

@@ -22,9 +22,12 @@ struct cmd_append {
     bool cut;    /* set by cmd_append(): a signal came before the end of the input */
 };
 
-/* Appends the event, or the events from standard input. Returns an exit status, after the messages. db NULL:
+/* Appends the event, or the events from standard input or --files. Returns an exit status, after the messages. db NULL:
  * the store is at an address (append_remote.h). */
 int cmd_append(struct cmd_append *a, esdb *db);
+
+/* Gives a new import what its options have no member for. */
+void cmd_append_configure(const struct cmd_append *a, esdb_import *import);
 
 /* Lets SIGINT and SIGTERM end the input. If SIGINT is ignored, as in background jobs of a shell, it stays ignored. */
 void cmd_append_catch_signals(void);

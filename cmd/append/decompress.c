@@ -22,7 +22,9 @@ static ssize_t fail(struct cmd_input *in, int code, const char *what) {
 }
 
 static ssize_t read_some(struct cmd_input *in, void *at, size_t room) {
-    ssize_t n = read(STDIN_FILENO, at, room);
+    uint64_t left = in->end > in->read ? in->end - in->read : 0;
+    ssize_t n =
+        in->end > 0 ? pread(in->fd, at, left < room ? (size_t)left : room, (off_t)in->read) : read(in->fd, at, room);
 
     if (n < 0 && errno != EINTR)
         snprintf(in->wrong, sizeof in->wrong, "%s", strerror(errno));

@@ -1,16 +1,19 @@
-/* decompress.h: reads standard input, and decompresses it if it begins like a .gz or .zst file. */
+/* decompress.h: reads standard input or a file, and decompresses it if it begins like a .gz or .zst file. */
 #ifndef CMD_APPEND_DECOMPRESS_H
 #define CMD_APPEND_DECOMPRESS_H
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 #include "serve/wire/compression.h"
 
 struct cmd_input {
-    bool plain;  /* never decompress */
-    size_t read; /* bytes of standard input so far */
+    bool plain;    /* never decompress */
+    int fd;        /* borrowed; 0 is standard input */
+    uint64_t end;  /* not 0: a file, which is read from the offset `read` up to this one */
+    uint64_t read; /* bytes so far */
     char wrong[160];
     struct sv_decompressor *d; /* owned; NULL: not compressed, or not known yet */
     char *compressed;          /* with d: what was last read; owned */

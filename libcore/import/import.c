@@ -14,18 +14,26 @@
 #include "libcore/import/pipeline.h"
 #include "libcore/import/resume.h"
 #include "libcore/import/source_event.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/os/clock.h"
 
-#define BUSY_MS 10 /* delay until the program learns of a failure in the other thread */
+#define BUSY_MS 10          /* delay until the program learns of a failure in the other thread */
+#define UNCONFIRMED_MS 2000 /* a pipe that has not caught up with earlier runs by then may be another input */
+#define HOLE_LEAST 4        /* fewer NUL bytes may begin UTF-16 or UTF-32 */
 
 struct esdb_import {
     struct esdb_import_options o;
     struct es_framer framer;
     struct es_pipeline *pipeline;
-    bool pauses; /* the program reports pauses, so frames also end by time */
-    bool looked; /* incomplete input was examined since the last bytes came */
-    bool passed; /* input written by earlier runs was skipped */
+    bool pauses;   /* the program reports pauses, so frames also end by time */
+    bool looked;   /* incomplete input was examined since the last bytes came */
+    bool passed;   /* input written by earlier runs was skipped */
+    bool has_text; /* the NUL bytes at the beginning, if any, have ended */
+    uint64_t
+        notice_ms; /* when to say that skipped input is not confirmed; 0: none was skipped, UINT64_MAX: it was said */
     struct es_resume resume;
+    struct es_file_import file; /* all NULL unless the input is one of several files */
+    enum es_file_state file_state;
     struct es_source_event source;
     struct es_sorting sorting; /* if the framer has a sorter */
     struct es_buffer maps;     /* those of the options, and one for sorting.by */
@@ -43,6 +51,19 @@ static bool has_events(const struct esdb_import *i) {
     return i->framer.frame.event_lines.len > 0;
 }
 
+/* Call it after es_framer_end_frame(), which counts the input up to the end of the frame. */
+static void advance_file(struct esdb_import *i) {
+    *i->file.mark = es_input_mark(&i->framer.ingest.in);
+    es_file_record_advance(i->file.record, i->file.mark);
+    i->file.record->state = i->file_state;
+    es_file_records_note_change(i->file.records, i->file.record);
+}
+
+static int add_file_progress(struct esdb_import *i) {
+    advance_file(i);
+    return es_file_records_put(i->file.records, i->framer.frame.batch, i->framer.last_us, &i->err);
+}
+
 /* `full`: as for es_pipeline_submit(). */
 static void submit(struct esdb_import *i, bool full) {
     struct es_framer *f = &i->framer;
@@ -50,6 +71,8 @@ static void submit(struct esdb_import *i, bool full) {
 
     if (f->cursor && has_events(i))
         i->rc = es_source_cursor_add(f->cursor, f->frame.batch, f->last_us, &i->err);
+    else if (i->file.record && has_events(i))
+        i->rc = add_file_progress(i);
     else if (i->o.resume && has_events(i))
         i->rc = es_resume_add(&i->resume, f->frame.batch, reached, f->last_us, &i->err);
     if (i->rc != 0)
@@ -102,7 +125,7 @@ static bool pass_written(struct esdb_import *i) {
         i->rc = es_fail(&i->err, -ENOMEM, "the header");
     if (header != ES_INGEST_EVENT && header != ES_INGEST_END)
         return header == ES_INGEST_BAD; /* parsing then stops at it */
-    if (here <= bytes && !in->eof) {
+    if (here < bytes && !in->eof) {
         in->begin = in->end - (in->end > in->begin); /* the last byte may be needed */
         return false;
     }
@@ -114,11 +137,46 @@ static bool pass_written(struct esdb_import *i) {
         return false;
     }
     in->begin = (size_t)(bytes - in->base);
-    if (es_resume_is_other(&i->resume, es_input_sum(in)))
+    if (i->file.record ? !es_file_record_fits(i->file.record, in) : es_resume_is_other(&i->resume, es_input_sum(in)))
         i->rc = es_fail(&i->err, ESDB_EHISTORY,
                         "--resume %s: this input differs from the %llu bytes that were imported; use a new NAME for it",
                         i->o.resume, (unsigned long long)bytes);
     return i->rc == 0;
+}
+
+/* Consumes the NUL bytes that logrotate's copytruncate leaves before the text. False: the text has not begun. */
+static bool pass_hole(struct esdb_import *i) {
+    struct es_input *in = &i->framer.ingest.in;
+    uint64_t limit = i->resume.bytes > 0 ? i->resume.bytes : UINT64_MAX;
+    size_t end = in->begin;
+
+    while (end < in->end && in->at[end] == '\0' && in->base + end < limit)
+        end++;
+    if (in->base + end >= HOLE_LEAST)
+        in->begin = end;
+    return end < in->end || in->eof;
+}
+
+/* Says, once, that a pipe is being skipped on trust. Returns in how many milliseconds that is due; -1: it is not. */
+static int tell_unconfirmed(struct esdb_import *i) {
+    const struct es_input *in = &i->framer.ingest.in;
+    uint64_t now = es_monotonic_ms(), here = in->base + in->end;
+    char text[600];
+
+    if (here == 0 || here >= i->resume.bytes || !i->o.tell || i->notice_ms == UINT64_MAX)
+        return -1;
+    if (i->notice_ms == 0)
+        i->notice_ms = now + UNCONFIRMED_MS;
+    if (now < i->notice_ms)
+        return (int)(i->notice_ms - now);
+    i->notice_ms = UINT64_MAX;
+    snprintf(
+        text, sizeof text,
+        "warning: --resume %s is skipping the %llu bytes that were imported before, and cannot tell whether this is "
+        "the same input until all of them have come; for a log that is rotated, use --files",
+        i->o.resume, (unsigned long long)i->resume.bytes);
+    i->o.tell(i->o.context, text);
+    return -1;
 }
 
 /* The file may still be growing, so this takes only what more input cannot change, and leaves an unterminated last line
@@ -153,9 +211,11 @@ int esdb_import_put(struct esdb_import *i, const char *bytes, size_t len) {
     i->looked = false;
     if ((i->rc = es_input_add(&i->framer.ingest.in, bytes, len)) != 0)
         return es_fail(&i->err, i->rc, "the input");
-    if (!i->passed)
+    if (!i->has_text)
+        i->has_text = pass_hole(i);
+    if (i->has_text && !i->passed)
         i->passed = pass_written(i);
-    if (i->passed && len == 0 && i->o.resume && i->o.form != ESDB_IMPORT_RAW)
+    if (i->passed && len == 0 && i->o.resume && !i->file.record && i->o.form != ESDB_IMPORT_RAW)
         hold_back_unfinished(i);
     return i->passed ? take(i, false) : i->rc;
 }
@@ -175,7 +235,7 @@ int esdb_import_pause(struct esdb_import *i, int *wait_ms) {
         i->rc = rc;
     if (i->rc != 0)
         return i->rc;
-    left = left_ms(i);
+    left = i->passed ? left_ms(i) : tell_unconfirmed(i);
     *wait_ms = busy && (left < 0 || left > BUSY_MS) ? BUSY_MS : left;
     return 0;
 }
@@ -267,8 +327,9 @@ static int look_at_store(struct esdb_import *i, esdb *db, struct esdb_error *err
 
     if (i->o.resume) {
         es_input_start_sum(&f->ingest.in);
-        if ((rc = es_resume_load(db, &i->o, &i->resume, err)) != 0)
+        if ((rc = es_resume_load(db, &i->o, false, &i->resume, err)) != 0)
             return rc;
+        i->passed = i->resume.bytes == 0;
         if (es_framer_expect(f, fmt_text(i->resume.stream), i->resume.version) != 0)
             return es_fail(err, -ENOMEM, "import");
     }
@@ -298,6 +359,7 @@ int es_import_open(esdb *db, const struct es_remote_store *remote, const struct 
         i->o.batch_events--; /* the progress record takes a place in the frame */
     i->looked = true;
     i->passed = !o->resume;
+    i->has_text = !o->resume || o->form == ESDB_IMPORT_RAW;
     rc = es_members_check(o->metadata, err);
     if (rc == 0)
         rc = es_source_event_init(&i->source, db, remote, &i->o, err);
@@ -320,29 +382,94 @@ int esdb_import_open(esdb *db, const struct esdb_import_options *o, esdb_import 
     return es_import_open(db, NULL, o, out, err);
 }
 
-/* The source leaves out what earlier runs have written, so this begins like an import that does not resume. */
+/* Opens an import whose progress record the caller has loaded. It begins like one that does not resume. */
+static int open_with_record(esdb *db, const struct esdb_import_options *o, const char *stream, int64_t version,
+                            esdb_import **out, struct esdb_error *err) {
+    struct esdb_import_options plain = *o;
+
+    plain.resume = NULL;
+    if (plain.batch_events == FMT_FRAME_EVENTS_MAX)
+        plain.batch_events--;
+    int rc = es_import_open(db, NULL, &plain, out, err);
+
+    if (rc != 0)
+        return rc;
+    struct esdb_import *i = *out;
+
+    i->o.resume = o->resume;
+    if (es_framer_expect(&i->framer, fmt_text(stream), version) != 0)
+        i->rc = es_fail(&i->err, -ENOMEM, "import");
+    return 0;
+}
+
+/* The source leaves out what earlier runs have written, so no input is skipped. */
 int es_import_open_at_cursor(esdb *db, const struct esdb_import_options *o, const struct es_cursor_options *cursor,
                              esdb_import **out, struct esdb_error *err) {
-    struct esdb_import_options plain = *o;
     struct es_source_cursor *saved;
     int rc = es_source_cursor_open(db, cursor, es_resume_target(o), &saved, err);
 
     if (rc != 0)
         return rc;
-    plain.resume = NULL;
-    if (plain.batch_events == FMT_FRAME_EVENTS_MAX)
-        plain.batch_events--;
-    if ((rc = es_import_open(db, NULL, &plain, out, err)) != 0) {
+    if ((rc = open_with_record(db, o, saved->stream, saved->version, out, err)) != 0) {
         es_source_cursor_close(saved);
         return rc;
     }
+    (*out)->framer.cursor = saved;
+    return 0;
+}
+
+int es_import_open_file(esdb *db, const struct esdb_import_options *o, const struct es_file_import *file,
+                        esdb_import **out, struct esdb_error *err) {
+    const struct es_resume *saved = &file->records->resume;
+    int rc = open_with_record(db, o, saved->stream, saved->version, out, err);
+
+    if (rc != 0)
+        return rc;
     struct esdb_import *i = *out;
 
-    i->o.resume = o->resume;
-    i->framer.cursor = saved;
-    if (es_framer_expect(&i->framer, fmt_text(saved->stream), saved->version) != 0)
-        i->rc = es_fail(&i->err, -ENOMEM, "import");
+    i->file = *file;
+    i->resume.bytes = file->record->bytes;
+    i->passed = i->resume.bytes == 0;
+    i->framer.ingest.array = ES_ARRAY_NONE;
+    i->framer.ingest.in.has_hash = true;
+    if (file->record->state == ES_FILE_FROM_INPUT)
+        es_input_start_sum(&i->framer.ingest.in);
     return 0;
+}
+
+bool es_import_jump(esdb_import *i) {
+    struct es_ingest *g = &i->framer.ingest;
+
+    if (i->passed || g->in.may_have_mark || g->in.encoding != FMT_UTF8 ||
+        !es_file_record_is_at(i->file.record, i->file.mark) || es_ingest_header(g) != ES_INGEST_EVENT)
+        return false;
+    es_input_jump(&g->in, i->file.mark);
+    i->passed = true;
+    return true;
+}
+
+void es_import_end_file(esdb_import *i, bool is_complete) {
+    struct es_ingest *g = &i->framer.ingest;
+
+    g->scanned = 0;
+    if (is_complete)
+        esdb_import_put(i, NULL, 0);
+    else if (i->passed)
+        take(i, true);
+    if (i->rc != 0 || !i->passed)
+        return;
+    i->file_state =
+        is_complete || (g->in.begin == g->in.end && g->in.unconverted.len == 0) ? ES_FILE_FINISHED : ES_FILE_WAITING;
+    if (has_events(i)) {
+        submit(i, false);
+    } else {
+        es_framer_end_frame(&i->framer);
+        advance_file(i);
+    }
+}
+
+void es_import_rest(esdb *db) {
+    es_release_replaced(db);
 }
 
 struct es_framer *es_import_framer(esdb_import *i) {

@@ -4,6 +4,7 @@
 
 #include "libcore/base/buffer.h"
 #include "libcore/import/dialect.h"
+#include "libcore/import/file_records.h"
 #include "libcore/import/remote_store.h"
 #include "libcore/import/sorter.h"
 #include "libcore/import/source_cursor.h"
@@ -40,6 +41,27 @@ const char *es_import_continuing_needs(esdb_import *i);
 /* Like esdb_import_open(). ESDB_EUSAGE: the options need system streams, or set the times of events. */
 int es_import_open_remote(const struct es_remote_store *store, const struct esdb_import_options *o, esdb_import **out,
                           struct esdb_error *err);
+
+/* One of several files. Everything is borrowed, and updated with each frame. After a failure, it is ahead of the store. */
+struct es_file_import {
+    struct es_file_records *records;
+    struct es_file_record *record;
+    struct es_input_mark *mark; /* up to which the caller has verified the file */
+};
+
+/* Like esdb_import_open(), for the text of a file from its beginning. */
+int es_import_open_file(esdb *db, const struct esdb_import_options *o, const struct es_file_import *file,
+                        esdb_import **out, struct esdb_error *err);
+
+/* Returns true, at most once, if the import needs no more of the text before the mark. The caller must then continue there. */
+bool es_import_jump(esdb_import *i);
+
+/* Ends the text of a file. Unless it `is_complete`, an unfinished last event is left to a later import. Progress that no frame
+ * has recorded makes the records unsaved. */
+void es_import_end_file(esdb_import *i, bool is_complete);
+
+/* Lets go of the store's replaced files. For a program that waits between imports. */
+void es_import_rest(esdb *db);
 
 /* Adds the request that appends a batch to `out`. Of the flags, only those of idempotence are sent. 0 or -ENOMEM. */
 int es_remote_request(const esdb_batch *b, unsigned flags, uint32_t timeout_ms, struct es_buffer *out);

@@ -30,11 +30,27 @@ static void count_lines(struct es_input *in, size_t index) {
 
         if (!newline)
             break;
+        if (in->has_hash)
+            es_line_hash_end_line(&in->hash, p, (size_t)(newline - p));
         in->newlines++;
         p = newline + 1;
         in->line_start = in->base + (uint64_t)(p - in->at);
     }
+    if (in->has_hash && p < end)
+        es_line_hash_add(&in->hash, p, (size_t)(end - p));
     in->counted = in->base + index;
+}
+
+struct es_input_mark es_input_mark(const struct es_input *in) {
+    return (struct es_input_mark){in->counted, in->newlines, in->line_start, in->hash};
+}
+
+void es_input_jump(struct es_input *in, const struct es_input_mark *to) {
+    in->begin = in->end = 0;
+    in->base = in->counted = to->bytes;
+    in->newlines = to->newlines;
+    in->line_start = to->line_start;
+    in->hash = to->hash;
 }
 
 uint64_t es_input_advance(struct es_input *in, size_t index) {
@@ -45,7 +61,7 @@ uint64_t es_input_advance(struct es_input *in, size_t index) {
 struct es_place es_input_place(const struct es_input *in, size_t index) {
     struct es_input ahead = *in; /* a copy, because the next place may be before this one */
 
-    ahead.has_sum = false;
+    ahead.has_sum = ahead.has_hash = false;
     count_lines(&ahead, index);
     return (struct es_place){ahead.newlines + 1, in->base + index - ahead.line_start + 1};
 }

@@ -10,6 +10,7 @@
 #include "format/checksum.h"
 #include "format/text/to_utf8.h"
 #include "libcore/base/buffer.h"
+#include "libcore/import/line_hash.h"
 
 /* Zero-initialized. Bytes begin .. end of `at` were received and not consumed yet. */
 struct es_input {
@@ -21,8 +22,10 @@ struct es_input {
     uint64_t newlines;   /* ... this many ... */
     uint64_t line_start; /* ... and this is right after the last one */
     bool has_sum;
-    XXH64_state_t sum;  /* of the counted bytes */
-    bool may_have_mark; /* it is text, and a byte order mark can still set the encoding */
+    XXH64_state_t sum; /* of the counted bytes */
+    bool has_hash;
+    struct es_line_hash hash; /* of the counted bytes */
+    bool may_have_mark;       /* it is text, and a byte order mark can still set the encoding */
     enum fmt_encoding encoding;
     struct es_buffer unconverted;
 };
@@ -31,6 +34,16 @@ struct es_input {
 struct es_place {
     uint64_t line, byte;
 };
+
+/* What an input has counted, from which another input of the same text can continue. */
+struct es_input_mark {
+    uint64_t bytes, newlines, line_start;
+    struct es_line_hash hash;
+};
+struct es_input_mark es_input_mark(const struct es_input *in);
+
+/* Discards the bytes that were received. The next ones are those after the mark. Only for UTF-8. */
+void es_input_jump(struct es_input *in, const struct es_input_mark *to);
 
 void es_input_release(struct es_input *in);
 

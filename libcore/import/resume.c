@@ -25,7 +25,7 @@ uint64_t es_resume_target(const struct esdb_import_options *o) {
 }
 
 /* Reads the newest durable event. 0 or a code. */
-static int read_newest(esdb *db, struct es_resume *r, struct esdb_error *err) {
+static int read_newest(esdb *db, bool takes_files, struct es_resume *r, struct esdb_error *err) {
     struct esdb_event e;
     esdb_cursor *cursor;
     uint64_t target;
@@ -33,7 +33,11 @@ static int read_newest(esdb *db, struct es_resume *r, struct esdb_error *err) {
 
     if (rc != 0)
         return rc == ESDB_END ? 0 : rc;
+    bool has_files = fmt_json_get(e.data, "files").at != NULL;
+
     r->version = (int64_t)e.version;
+    es_buffer_clear(&r->files);
+    (void)es_json_number(e.data, "lines", &r->lines);
     r->has_sum = es_json_number(e.data, "sum", &r->sum);
     if (fmt_text_is(e.event_type, FMT_RECORD_LOST))
         rc = es_fail(err, ESDB_EINCOMPLETE,
@@ -43,7 +47,12 @@ static int read_newest(esdb *db, struct es_resume *r, struct esdb_error *err) {
     else if (fmt_json_get(e.data, "cursors").at)
         rc = es_fail(err, ESDB_EHISTORY, "--resume %s: that import was made with --cursor; use a new NAME",
                      r->stream + strlen(FMT_IMPORT_PREFIX));
-    else if (!es_json_number(e.data, "bytes", &r->bytes))
+    else if (has_files && !takes_files)
+        rc = es_fail(err, ESDB_EHISTORY, "--resume %s: that import was made with --files; use a new NAME",
+                     r->stream + strlen(FMT_IMPORT_PREFIX));
+    else if (has_files && es_buffer_add_text(&r->files, e.data) != 0)
+        rc = es_fail(err, -ENOMEM, "%s", r->stream);
+    else if (!has_files && !es_json_number(e.data, "bytes", &r->bytes))
         rc = es_fail(err, ESDB_EINVALID, "%s: the newest event is not a progress record", r->stream);
     else if (es_json_number(e.data, "target", &target) && target != r->target)
         rc = es_fail(err, ESDB_EHISTORY,
@@ -68,7 +77,8 @@ static int check_newest(esdb *db, const struct es_resume *r, struct esdb_error *
     return rc;
 }
 
-int es_resume_load(esdb *db, const struct esdb_import_options *o, struct es_resume *r, struct esdb_error *err) {
+int es_resume_load(esdb *db, const struct esdb_import_options *o, bool takes_files, struct es_resume *r,
+                   struct esdb_error *err) {
     struct esdb_error first;
     int rc, tries = 0;
 
@@ -76,7 +86,7 @@ int es_resume_load(esdb *db, const struct esdb_import_options *o, struct es_resu
     snprintf(r->stream, sizeof r->stream, FMT_IMPORT_PREFIX "%s", o->resume);
     do {
         first = (struct esdb_error){0};
-        if ((rc = read_newest(db, r, &first)) == 0)
+        if ((rc = read_newest(db, takes_files, r, &first)) == 0)
             rc = check_newest(db, r, &first);
     } while (rc == ESDB_ECONFLICT && ++tries < TRIES);
     return es_pass_on(err, rc, &first);

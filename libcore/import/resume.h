@@ -9,16 +9,19 @@ struct es_resume {
     char stream[256];
     int64_t version; /* of the newest event; ESDB_NO_STREAM: none */
     uint64_t bytes;  /* bytes of the input that are written */
+    uint64_t lines;
     bool has_sum;
-    uint64_t sum;    /* checksum of these bytes */
-    uint64_t target; /* checksum of the options that say where events go */
+    uint64_t sum;           /* checksum of these bytes */
+    uint64_t target;        /* checksum of the options that say where events go */
+    struct es_buffer files; /* the data of a record of file_records.h; empty: it is another */
 };
 
 /* Returns a checksum of the options that say where events go. */
 uint64_t es_resume_target(const struct esdb_import_options *o);
 
-/* Reads the progress recorded as o->resume. ESDB_EHISTORY: it belongs to another target. */
-int es_resume_load(esdb *db, const struct esdb_import_options *o, struct es_resume *r, struct esdb_error *err);
+/* Reads the progress recorded as o->resume. ESDB_EHISTORY: it belongs to another target or kind of import. With `takes_files`, the caller releases r->files. */
+int es_resume_load(esdb *db, const struct esdb_import_options *o, bool takes_files, struct es_resume *r,
+                   struct esdb_error *err);
 
 /* Returns whether the written bytes differ from those with this checksum (es_input_sum). */
 bool es_resume_is_other(const struct es_resume *r, uint64_t sum);

@@ -95,6 +95,13 @@ const struct es_option es_append_frame_options[] = {
     {0},
 };
 
+static const struct es_option file_options[] = {
+    {0, "files", "PATTERN", "import what is new in the matching files, even after rotation; repeatable",
+     .flags = ES_SINCE_0_4},
+    {0, "follow", NULL, "keep running, and import what is added to them", .flags = ES_SINCE_0_4},
+    {0},
+};
+
 static const struct es_option cursor_options[] = {
     {0, "cursor", "PATH", "save this member of the last input object together with the events",
      .flags = ES_ONCE | ES_SINCE_0_4},
@@ -108,6 +115,7 @@ const struct es_option_group es_append_groups[] = {
     {"An event from arguments (standard input is not read; needs STREAM and -t)", es_append_event_options},
     {"Input", es_append_input_options},
     {"Appending", es_append_frame_options},
+    {"Files instead of standard input (needs --resume NAME)", file_options},
     {"A source that continues after a cursor (needs --resume NAME)", cursor_options},
     ES_GROUP_STORE,
     {0}};

@@ -1,0 +1,47 @@
+/* line_hash.h: a hash of a text that tells files apart, but reveals little about any one line. FORMAT.md, "Imports".
+ *
+ * Each line is reduced to 16 bits, and only these enter the hash. So however many records and backups cover an erased line,
+ * one in 65,536 guesses at it fits them all. Texts that differ in several lines are still told apart with up to 53 bits. */
+#ifndef ES_IMPORT_LINE_HASH_H
+#define ES_IMPORT_LINE_HASH_H
+
+#include <stdbool.h>
+
+#include "format/checksum.h"
+
+#define ES_LINE_HASH_MASK ((UINT64_C(1) << 53) - 1) /* every JSON parser keeps such a number exactly */
+
+/* All zero: of an empty text. */
+struct es_line_hash {
+    uint64_t chain; /* of the lines that have ended */
+    bool has_part;
+    XXH64_state_t part; /* of the line that has not */
+};
+
+static inline uint64_t es_line_hash_link(uint64_t chain, uint64_t line_sum) {
+    const unsigned char kept[2] = {(unsigned char)line_sum, (unsigned char)(line_sum >> 8)};
+
+    return XXH64(kept, sizeof kept, chain);
+}
+
+/* Adds bytes of a line that goes on. */
+static inline void es_line_hash_add(struct es_line_hash *h, const char *at, size_t len) {
+    if (!h->has_part)
+        XXH64_reset(&h->part, 0);
+    h->has_part = true;
+    XXH64_update(&h->part, at, len);
+}
+
+/* Adds the last bytes of a line, without its line feed. */
+static inline void es_line_hash_end_line(struct es_line_hash *h, const char *at, size_t len) {
+    if (h->has_part)
+        es_line_hash_add(h, at, len);
+    h->chain = es_line_hash_link(h->chain, h->has_part ? XXH64_digest(&h->part) : XXH64(at, len, 0));
+    h->has_part = false;
+}
+
+static inline uint64_t es_line_hash_value(const struct es_line_hash *h) {
+    return (h->has_part ? es_line_hash_link(h->chain, XXH64_digest(&h->part)) : h->chain) & ES_LINE_HASH_MASK;
+}
+
+#endif
