@@ -3,6 +3,7 @@
 A consumer runs in sessions, each of which continues where the last one ended. What it is told is reduced to the tools' exit
 statuses: 9 removed events or another history, 8 a failed filter or upcast, 7 denied, 6 start again, 5 damage, 4 not found."""
 
+import gzip
 import http.client
 import json
 import os
@@ -10,7 +11,7 @@ import re
 import shutil
 import urllib.parse
 
-from world import BUILD, Process, children, ids_in
+from world import BUILD, Process, children, ids_in, wait_for
 
 HANDLER = 'cat; case $ESDB_EVENT_ID in *gate*) flock -s gate true ;; esac'
 LOOP = 'while read -r e; do printf "%s\\n" "$e" >>"$OUT"; case $e in *gate*) flock -s gate true ;; esac; echo ok; done'
@@ -29,7 +30,7 @@ def notices_in(text):
 
 class Consumer:
     name = None
-    keeps = 'bookmark'  # its place: 'position' or 'bookmark' outside the store, 'checkpoint' in it, 'state' with its results
+    keeps = 'bookmark'  # its place: 'position' or 'bookmark' outside the store, 'checkpoint' in it, 'state' with its results; 'progress' of an import
     has_token = False
     has_gate = False  # it is held back in a handler, with later events queued; otherwise by SIGSTOP
 
@@ -479,5 +480,46 @@ class Backup(Consumer):
         return self.restored[1]
 
 
+# ---- the other way round ----
+
+class FileImport(Consumer):
+    """It gets lines from a log, which is rotated before each session, and grows during the disturbance."""
+    name = 'import of files'
+    keeps = 'progress'
+
+    def __init__(self, world):
+        super().__init__(world)
+        self.log, self.written = f'{world.work}/imported.log', []
+
+    def write_line(self):
+        self.written.append(f'line {len(self.written)}')
+        with open(self.log, 'a') as file:
+            print(self.written[-1], file=file)
+
+    def command(self, follows):
+        self.write_line()
+        with open(self.log, 'rb') as file, gzip.open(f'{self.log}-{len(self.written):04}.gz', 'wb') as rotated:
+            rotated.write(file.read())
+        os.remove(self.log)
+        self.write_line()
+        return ['esdb-append', '-q', '--lines', '-t', 'Line', '--resume', self.id, '--files', self.log + '*', self.id,
+                *(['--follow'] if follows else [])]
+
+    def selects(self, event_id):
+        return False
+
+    def stored(self):
+        return self.world.run('esdb-read', self.id, '--output', 'data', ok=None).stdout.splitlines()
+
+    def is_ready(self):
+        return not self.runs() or self.stored() == self.written
+
+    def thaw(self):
+        self.write_line()
+        super().thaw()
+        wait_for(self.is_ready)
+
+
 ALL = [FromPosition, CursorFile, Sql, NamedTail, Exec, ExecLoop, Group, Pull, ServerSentEvents, DurableStream, Link, Projection,
-       CursorFileByAddress, ExecByAddress, LibraryCursor, LibraryConsumer, PythonReader, PythonSubscription, Backup]
+       CursorFileByAddress, ExecByAddress, LibraryCursor, LibraryConsumer, PythonReader, PythonSubscription, Backup,
+       FileImport]

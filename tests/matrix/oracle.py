@@ -2,7 +2,7 @@
 
 import re
 
-from consumers import Backup, DurableStream, Projection
+from consumers import Backup, DurableStream, FileImport, Projection
 
 
 def stream_of(event_id):
@@ -33,9 +33,23 @@ def excused_reports(consumer, disturbance):
     return excused
 
 
+def judge_import(importer, disturbance):
+    """Each line is stored once and in order. Only the loss of its progress in a restore may stop it."""
+    stored, wrong = importer.stored(), []
+    has_stopped = importer.last_status() == 9 and disturbance.restarts and 'lost' in importer.said()
+    due = {9} if has_stopped else {5} if importer in disturbance.exposed else set()
+    if alarms := importer.reports() - due - excused_reports(importer, disturbance):
+        wrong.append(f'false alarm: status {sorted(alarms)}')
+    if stored != (importer.written[:len(stored)] if has_stopped else importer.written):
+        wrong.append(f'the store has {stored} of {len(importer.written)} lines')
+    return wrong
+
+
 def judge(consumer, disturbance, wanted, before, was_held):
     """Returns what is wrong. wanted: the selected events that it lacked when the round began, in order. before: what it had got
     when the disturbance began. was_held: it got nothing while that lasted."""
+    if isinstance(consumer, FileImport):
+        return judge_import(consumer, disturbance)
     delivered = consumer.delivered()
     is_state = consumer.keeps == 'state'
     after = delivered if is_state else delivered[len(before):]

@@ -1,0 +1,33 @@
+#!/usr/bin/env bats
+# esdb-append --files on the nodes of a cluster.
+# shellcheck disable=SC2034 # a variable of cluster.bash
+load ../lib/load
+load ../lib/cluster
+
+election_timeout=10s # the first node stays the leader
+
+teardown() {
+    cluster_stop
+}
+
+import_on() {
+    assert_prints_nothing esdb-append -S "$1" -q --lines -t Line --resume web --files 'web.log*' web
+}
+
+@test "an import of files continues on any node, and an idle run writes nothing" {
+    cluster_start a b c
+    echo 1 >web.log
+    import_on b
+    for n in 2 3 4; do
+        mv web.log web.log-$n
+        gzip web.log-$n
+        echo $n >web.log
+        import_on a
+        import_on c
+    done
+    local count
+    count=$(esdb-read -S b --consistent --all --system --count)
+    import_on b
+    assert_equal "$(esdb-read -S b --consistent --all --system --count)" "$count"
+    assert_equal "$(esdb-read -S b web --output data)" "$(seq 4)"
+}
