@@ -43,7 +43,6 @@ static int start(char *const *command, const struct cluster_alert *a, pid_t *pid
     if (lseek(input.fd, 0, SEEK_SET) < 0 || setenv("ESDB_NODE", a->node, 1) < 0 ||
         setenv("ESDB_STATE", a->state, 1) < 0 || setenv("ESDB_PREVIOUS_STATE", a->previous, 1) < 0)
         return -errno;
-    signal(SIGCHLD, SIG_DFL); /* if it was inherited as ignored, the command's status would be lost */
     const struct es_spawn alert = {.program = command[0],
                                    .argv = command,
                                    .environment = environ,

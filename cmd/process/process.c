@@ -75,6 +75,7 @@ void cmd_process_begin(const char *name) {
     bus_len = (size_t)snprintf(bus_text, sizeof bus_text, "%sI/O error while reading the log\n", prefix);
     sigaction(SIGBUS, &bus, NULL);
     sigaction(SIGXFSZ, &ignore, NULL);
+    signal(SIGCHLD, SIG_DFL); /* if it was inherited as ignored, the kernel would discard the status of every child */
     esdb_on_notice(on_notice, NULL);
 }
 
