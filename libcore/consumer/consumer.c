@@ -138,6 +138,14 @@ int es_consumer_next(struct es_consumer *c, struct esdb_event *e) {
     return rc == 0 && c->failed_select.code != 0 ? es_consumer_pass_unselected(c, e) : rc;
 }
 
+bool es_consumer_pass_answered(struct es_consumer *c, const struct esdb_event *e) {
+    if (es_recorded_of(&c->recorded, e) != ES_RECORDED_SETTLED)
+        return false;
+    es_consumer_counts(c, e->stream_id)->delivered++;
+    es_consumer_settle(c, e->stream_id, e->position);
+    return true;
+}
+
 void es_consumer_nap(int timeout_ms) {
     es_sleep_ms(timeout_ms < ES_CONSUMER_BUSY_MS ? timeout_ms : ES_CONSUMER_BUSY_MS);
 }

@@ -13,6 +13,7 @@
 
 #include "format/text/compare.h"
 #include "libcore/consumer/delivery.h"
+#include "libcore/consumer/recorded_answers.h"
 #include "libcore/subscription/lease.h"
 
 #define ES_CONSUMER_BUSY_MS 100    /* interval for scanning new events while none are taken from the queue */
@@ -50,6 +51,7 @@ struct es_consumer {
     struct esdb_subscription_counts more; /* since the checkpoint */
     uint64_t *retries;                    /* positions of parked events that are being delivered again; owned */
     size_t retry_count;
+    struct es_recorded_answers recorded; /* by an earlier holder */
 
     bool may_be_overtaken;           /* the checkpoints have yet to be compared with what retention has removed */
     uint64_t missed_checked;         /* removals of waiting events were reported if recorded before this position */
@@ -102,6 +104,8 @@ int es_consumer_check_store(struct es_consumer *c);
  * parked and settled; otherwise the same as ESDB_PAUSED: call it again, after saving the checkpoint
  * if it is due. ESDB_EINCOMPLETE: the queue has overflowed (ES_OVERFLOW_ERROR). ESDB_EINVALID, ESDB_ECORRUPT: it is stuck. */
 int es_consumer_next(struct es_consumer *c, struct esdb_event *e);
+/* Call for each such event before delivering it. True: an earlier holder has recorded its answer, and it is settled now. */
+bool es_consumer_pass_answered(struct es_consumer *c, const struct esdb_event *e);
 /* Everything before this position was returned or dropped, or does not match. */
 uint64_t es_consumer_position(const struct es_consumer *c);
 

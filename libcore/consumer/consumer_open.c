@@ -178,6 +178,8 @@ static int open_subscription(struct es_consumer *c) {
     if ((rc = esdb_subscription_info(c->sub, &info, &c->err)) != 0 || (rc = es_consumer_take_selector(c, &info)) != 0)
         return rc;
     c->saved = info.position;
+    if (c->o->partitions == 0 && (rc = es_recorded_load(c)) != 0)
+        return rc;
     return es_consumer_open_cursor(c, info.position);
 }
 
@@ -197,6 +199,7 @@ void es_consumer_close(struct es_consumer *c) {
     esdb_cursor_close(c->cursor);
     esdb_subscription_close(c->sub);
     esdb_span_end(&c->span, c->failure, ESDB_FIELDS(ES_COUNT("events", c->settled), ES_COUNT("parked", c->parked)));
+    es_recorded_release(&c->recorded);
     free(c->selector);
     free(c->retries);
 }

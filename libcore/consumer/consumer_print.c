@@ -99,6 +99,8 @@ int es_consumer_print(struct es_consumer *c, const struct es_printer *p) {
 
     while (rc >= 0 && !s.is_finished && !es_consumer_stopped(c)) {
         rc = es_consumer_next(c, &e);
+        if (rc == 0 && es_consumer_pass_answered(c, &e))
+            rc = ESDB_PAUSED;
         if (rc == 0)
             rc = print(c, p, &e);
         else if (rc == ESDB_END)

@@ -5,11 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "format/system_streams.h"
-#include "format/text/json_path.h"
 #include "libcore/base/number.h"
 #include "libcore/consumer/pull.h"
-#include "libcore/query/one_event.h"
 #include "libcore/subscription/subscription.h"
 
 #define WARNINGS_SIZE 1024
@@ -17,141 +14,24 @@
 
 struct es_answers {
     esdb_consumer *t;
-    char stream[sizeof FMT_SUB_ACKS_PREFIX + FMT_STREAM_ID_MAX];
-    uint64_t until;        /* of the record that was loaded; 0: none */
-    struct es_buffer open; /* its positions, ascending */
-    uint64_t *lane_starts; /* its "lanes", ES_LANES of them, UINT64_MAX for the others; owned; NULL: it has none */
-    uint64_t settled_end;  /* after the highest position that is settled */
+    const struct es_recorded_answers *loaded; /* that of `t` */
+    uint64_t settled_end;                     /* after the highest position that is settled */
     bool is_dirty;
     char warnings[WARNINGS_SIZE]; /* lines that were not collected yet */
 };
-
-static uint64_t recorded_lane_start(const struct es_answers *a, uint32_t lane) {
-    return a->until > 0 && a->lane_starts ? a->lane_starts[lane] : UINT64_MAX;
-}
-
-static enum es_recorded recall(void *context, uint64_t position, uint32_t lane) {
-    const struct es_answers *a = context;
-
-    if (position >= a->until || position >= recorded_lane_start(a, lane))
-        return ES_NOT_RECORDED;
-    if (a->open.len > 0 && bsearch(&position, a->open.at, a->open.len / sizeof position, sizeof position, es_by_number))
-        return ES_RECORDED_OPEN;
-    return ES_RECORDED_SETTLED;
-}
-
-/* ---- loading ---- */
-
-static int open_stream(const struct es_answers *a, struct esdb_text stream, unsigned flags, uint64_t from_version,
-                       esdb_cursor **out, struct esdb_error *err) {
-    struct esdb_query q = es_stream_query(&stream, ESDB_WITH_SYSTEM | flags);
-
-    q.from_version = from_version;
-    return esdb_cursor_resume(a->t->c.db, &q, NULL, 0, out, err);
-}
-
-/* 0: the subscription has only gone forwards since that version. ESDB_END: it has not, or that is unknown. */
-static int check_since(const struct es_answers *a, uint64_t version, struct esdb_error *err) {
-    const esdb_subscription *s = a->t->c.sub;
-    struct es_sub_state state;
-    struct esdb_event e;
-    esdb_cursor *cursor;
-    int rc = open_stream(a, fmt_text(s->stream), 0, version + 1, &cursor, err);
-
-    if (rc != 0)
-        return rc;
-    while ((rc = esdb_cursor_next(cursor, &e, err)) == 0)
-        if (e.version != ++version || !es_sub_decode(&e, &state) || state.kind == ES_SUB_CREATED ||
-            state.kind == ES_SUB_CHANGED || state.kind == ES_SUB_SOUGHT)
-            break;
-    esdb_cursor_close(cursor);
-    if (rc == ESDB_END)
-        return 0;
-    return rc == 0 ? ESDB_END : rc;
-}
-
-static bool take_number(struct fmt_json_walk *walk, uint64_t *out) {
-    struct esdb_text element;
-
-    return fmt_json_element(walk, &element) && es_digits_parse(element, out);
-}
-
-/* ESDB_END: the record does not count. */
-static int take_lanes(struct es_answers *a, struct esdb_text data, struct esdb_error *err) {
-    struct esdb_text lanes, element;
-    struct fmt_json_walk walk, pair;
-    uint64_t lane;
-
-    if (!fmt_json_find(data, "lanes", &lanes))
-        return ESDB_END;
-    if (!(a->lane_starts = malloc(ES_LANES * sizeof *a->lane_starts)))
-        return es_fail(err, -ENOMEM, "%s", a->stream);
-    for (lane = 0; lane < ES_LANES; lane++)
-        a->lane_starts[lane] = UINT64_MAX;
-    for (fmt_json_walk_init(&walk, lanes); fmt_json_element(&walk, &element);) {
-        fmt_json_walk_init(&pair, element);
-        if (!take_number(&pair, &lane) || lane >= ES_LANES || !take_number(&pair, &a->lane_starts[lane]))
-            return ESDB_END;
-    }
-    return 0;
-}
-
-/* Likewise. */
-static int take_record(struct es_answers *a, struct esdb_text data, struct esdb_error *err) {
-    uint64_t state, until, position = 0, step;
-    struct esdb_text open, element;
-    struct fmt_json_walk walk;
-    int rc;
-
-    bool has_lanes = es_json_number(data, "before", &until);
-
-    if (!es_json_number(data, "state", &state) || (!has_lanes && !es_json_number(data, "until", &until)) ||
-        !fmt_json_find(data, "open", &open) || until <= a->t->c.saved)
-        return ESDB_END;
-    if (has_lanes && (rc = take_lanes(a, data, err)) != 0)
-        return rc;
-    for (fmt_json_walk_init(&walk, open); fmt_json_element(&walk, &element);) {
-        if (!es_digits_parse(element, &step) || __builtin_add_overflow(position, step, &position))
-            return ESDB_END;
-        if (es_buffer_add(&a->open, &position, sizeof position) != 0)
-            return es_fail(err, -ENOMEM, "%s", a->stream);
-    }
-    if ((rc = check_since(a, state, err)) == 0)
-        a->until = a->settled_end = until;
-    return rc;
-}
-
-static int load(struct es_answers *a, struct esdb_error *err) {
-    struct esdb_event e;
-    esdb_cursor *cursor;
-    int rc = open_stream(a, fmt_text(a->stream), ESDB_REVERSE, 0, &cursor, err);
-
-    if (rc != 0)
-        return rc;
-    if ((rc = esdb_cursor_next(cursor, &e, err)) == 0)
-        rc = take_record(a, e.data, err);
-    esdb_cursor_close(cursor);
-    if (a->until > 0) {
-        a->t->recall = recall;
-        a->t->recall_context = a;
-    } else {
-        a->open.len = 0;
-    }
-    return rc == ESDB_END ? 0 : rc;
-}
 
 /* ---- saving ---- */
 
 /* Lists the events that are not settled: those in flight, and those of the loaded record that were not read yet. */
 static void put_open(const struct es_answers *a, struct es_buffer *b) {
     uint64_t read = es_consumer_position(&a->t->c), last = 0;
-    const uint64_t *recorded = (const void *)a->open.at;
+    const uint64_t *recorded = (const void *)a->loaded->open.at;
     struct es_buffer list = {0};
 
     for (const struct es_delivery *d = a->t->flight.oldest; d; d = d->newer)
         if (!d->parked && d->position < a->settled_end)
             es_buffer_add(&list, &d->position, sizeof d->position);
-    for (size_t i = 0; i < a->open.len / sizeof *recorded; i++)
+    for (size_t i = 0; i < a->loaded->open.len / sizeof *recorded; i++)
         if (recorded[i] >= read)
             es_buffer_add(&list, &recorded[i], sizeof *recorded);
 
@@ -170,7 +50,7 @@ static void put_open(const struct es_answers *a, struct es_buffer *b) {
 
 /* Returns the position from which no event of a lane is in flight or settled, if that is not known from `settled_end`. */
 static uint64_t lane_start(const struct es_answers *a, uint32_t lane) {
-    uint64_t start = es_backlog_lane_start(&a->t->backlog, lane), recorded = recorded_lane_start(a, lane);
+    uint64_t start = es_backlog_lane_start(&a->t->backlog, lane), recorded = es_recorded_lane_start(a->loaded, lane);
 
     if (start != UINT64_MAX || recorded == UINT64_MAX)
         return start;
@@ -184,7 +64,7 @@ static uint64_t lane_start(const struct es_answers *a, uint32_t lane) {
 static bool put_lanes(const struct es_answers *a, struct es_buffer *b) {
     bool has_begun = false;
 
-    if (a->t->backlog.count == 0 && !a->lane_starts)
+    if (a->t->backlog.count == 0 && !a->loaded->lane_starts)
         return false;
     for (uint32_t lane = 0; lane < ES_LANES; lane++) {
         uint64_t start = lane_start(a, lane);
@@ -227,7 +107,7 @@ static int write_record(struct es_answers *a) {
     if ((rc = esdb_subscription_look(c->sub, &c->err)) != 0 || (rc = esdb_batch_open(&b)) != 0)
         return rc;
     encode(a, &data);
-    rc = es_system_add_next(b, fmt_text(a->stream), ESDB_ANY, "$sub-answers", &data, &c->err);
+    rc = es_system_add_next(b, fmt_text(a->loaded->stream), ESDB_ANY, "$sub-answers", &data, &c->err);
     if (rc == 0)
         rc = esdb_batch_expect(b, fmt_text(c->sub->stream), c->sub->state.version, &c->err);
     if (rc == 0)
@@ -272,16 +152,17 @@ int es_answers_open(esdb *db, const char *name, struct es_answers **out, struct 
     esdb_consume_options_init(&o);
     o.name = name;
     o.tell_context = a;
-    snprintf(a->stream, sizeof a->stream, FMT_SUB_ACKS_PREFIX "%s", name);
     if ((rc = esdb_consumer_open(db, &o, &a->t, err)) == 0 && a->t->c.shared)
         rc = es_fail(err, ESDB_EUSAGE, "%s: is shared by a group", name);
-    if (rc == 0 && (rc = load(a, err)) == 0) {
+    if (rc == 0 && a->t->c.recorded.damage.code != 0)
+        rc = es_pass_on(err, ESDB_ECORRUPT, &a->t->c.recorded.damage);
+    if (rc == 0) {
+        a->loaded = &a->t->c.recorded;
+        a->settled_end = a->loaded->until;
         *out = a;
         return 0;
     }
     esdb_consumer_close(a->t, NULL);
-    es_buffer_release(&a->open);
-    free(a->lane_starts);
     free(a);
     return rc;
 }
@@ -297,8 +178,6 @@ int es_answers_close(struct es_answers *a, struct esdb_error *err) {
     if (rc == 0)
         rc = es_answers_save(a, err);
     closed = esdb_consumer_close(a->t, err);
-    es_buffer_release(&a->open);
-    free(a->lane_starts);
     free(a);
     return rc != 0 ? rc : closed;
 }
@@ -340,9 +219,9 @@ static int check_settled(struct es_answers *a, uint64_t position) {
     for (const struct es_delivery *d = t->flight.oldest; d; d = d->newer)
         if (d->position == position)
             return ESDB_END;
-    if (position >= es_consumer_position(&t->c) && position >= a->until)
+    if (position >= es_consumer_position(&t->c) && position >= a->loaded->until)
         return ESDB_END;
-    if (t->backlog.count > 0 || a->lane_starts) {
+    if (t->backlog.count > 0 || a->loaded->lane_starts) {
         struct esdb_event e;
         int rc = es_reread(&t->again, &t->c, position, &e);
 
@@ -352,7 +231,7 @@ static int check_settled(struct es_answers *a, uint64_t position) {
     }
     if (position < es_consumer_position(&t->c))
         return position < es_backlog_lane_start(&t->backlog, lane) ? 0 : ESDB_END;
-    return recall(a, position, lane) == ES_RECORDED_SETTLED ? 0 : ESDB_END;
+    return es_recorded_in_lane(a->loaded, position, lane) == ES_RECORDED_SETTLED ? 0 : ESDB_END;
 }
 
 int es_answers_give(struct es_answers *a, uint64_t client, uint64_t position, enum esdb_handled answer,

@@ -10,7 +10,7 @@
  *   "lanes":[[L,F],...]                        the events of lane L from position F on are not settled either
  *
  * Only the newest one counts, and only while "$sub:NAME" has every version after V, and none of them has created, changed or
- * moved the subscription. Consumers that do not read it deliver those events again. */
+ * moved the subscription. Every holder reads it (recorded_answers.h). */
 #ifndef ES_CONSUMER_DURABLE_ANSWERS_H
 #define ES_CONSUMER_DURABLE_ANSWERS_H
 

@@ -302,18 +302,13 @@ static bool may_need_backlog(const struct esdb_consumer *t) {
 /* Takes care of an event that was just read, if it is settled already or belongs in the backlog. One that is recorded as open
  * stays out of the backlog, for later events of its lane may be settled. */
 static bool set_aside(struct esdb_consumer *t, uint64_t client, const struct esdb_event *e) {
-    if (!t->recall && !may_need_backlog(t))
+    if (es_consumer_pass_answered(&t->c, e))
+        return true;
+    if (!may_need_backlog(t))
         return false;
 
     uint32_t lane = es_in_flight_lane(&t->flight, e->stream_id);
-    enum es_recorded recorded = t->recall ? t->recall(t->recall_context, e->position, lane) : ES_NOT_RECORDED;
-
-    if (recorded == ES_RECORDED_SETTLED) {
-        es_consumer_counts(&t->c, e->stream_id)->delivered++;
-        es_consumer_settle(&t->c, e->stream_id, e->position);
-        return true;
-    }
-
+    enum es_recorded recorded = es_recorded_of(&t->c.recorded, e);
     bool begins_backlog = t->reads_past && recorded == ES_NOT_RECORDED && t->flight.waiting >= AHEAD_MAX &&
                           !es_in_flight_is_open(&t->flight, lane, client);
 

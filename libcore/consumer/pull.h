@@ -18,9 +18,6 @@
 #include "libcore/query/erasure_watch.h"
 #include "libcore/subscription/lease.h"
 
-/* What an earlier holder of the subscription has recorded about an event after the checkpoint. */
-enum es_recorded { ES_NOT_RECORDED, ES_RECORDED_OPEN, ES_RECORDED_SETTLED };
-
 struct esdb_consumer {
     struct es_consumer c; /* the caller sets the members that consumer.h names */
     uint64_t max;         /* limit of events in flight */
@@ -28,8 +25,6 @@ struct esdb_consumer {
     bool holds_streams; /* park later events of a stream that has a parked event */
     bool is_verbose;    /* report each failed attempt */
     bool reads_past;    /* streams that have to wait; needs ES_LANES, and neither a group nor a queue */
-    enum es_recorded (*recall)(void *context, uint64_t position, uint32_t lane); /* may be NULL */
-    void *recall_context;
 
     struct es_in_flight flight;
     struct es_backlog backlog;
