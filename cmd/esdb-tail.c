@@ -24,6 +24,8 @@ static const struct cmd_tool tool = {
                 "esdb-tail 'orders-*' --type OrderPlaced -n 0\n"
                 "# Run a command for each new event\n"
                 "esdb-tail 'orders-*' -n 0 --exec -- ./send-mail {stream_id}\n"
+                "# Give it only the data, of up to 100 events at a time\n"
+                "esdb-tail 'orders-*' -n 0 --jq .data --exec --batch 100 -- cat\n"
                 "# Everything from the beginning, then live, without gap or repeat\n"
                 "esdb-tail --all --from start | jq .event_type\n"
                 "# What happened in the last hour, then live\n"
@@ -40,6 +42,7 @@ static const struct cmd_tool tool = {
              "With --exec, exit status 0 acknowledges the event. Arguments may contain {position}, {stream_id},\n"
              "{version}, {event_id}, {event_type}, {epoch_us}, {correlation_id}, {attempt}, {subscription} and\n"
              "{source}; the environment has the same as ESDB_POSITION and so on.\n"
+             "--jq, --output, --fields and -0 determine what the command reads on its standard input.\n"
              "Damaged parts of the log are reported and skipped, and the exit status is 5.\n"
              "\n"
              "STORE may be the address of esdb-httpd, or several: https://a/shop,https://b/shop\n"
@@ -156,9 +159,11 @@ static void parse(struct tail *t, struct cmd_args *args) {
         cmd_usage_error("--heartbeat requires --output json without --fields");
     if (t->executes && t->cursor_file)
         cmd_usage_error("--cursor-file cannot be used with --exec: use --name to save the command's progress");
-    if (t->executes && (t->heartbeat || cmd_output_given()))
-        cmd_usage_error(
-            "with --exec nothing is printed: --heartbeat, --output, --fields and -0 cannot be used with it");
+    if (t->executes && t->heartbeat)
+        cmd_usage_error("--heartbeat cannot be used with --exec or --exec-loop");
+    if (t->o.command.mode == ES_COMMAND_LOOP && cmd_output_given())
+        cmd_usage_error("--exec-loop passes one line of JSON for each answer: use --exec, perhaps with --batch, for "
+                        "--jq, --output, --fields and -0");
 }
 
 static void tell(void *context, const char *text) {
@@ -184,7 +189,10 @@ int main(int argc, char **argv) {
     parse(&t, &args);
     if (!t.heartbeat && !t.pull && !t.acks_by_stdin) /* these are meant for programs */
         cmd_print_for_people();
-    cmd_print_begin();
+    if (t.executes && cmd_output_given())
+        cmd_exec_format_begin(&t);
+    else
+        cmd_print_begin();
     if (!cmd_store_is_remote() && (status = cmd_open_store(t.name ? ESDB_APPEND : ESDB_READ, &db)) != 0)
         return cmd_finish(status);
     t.db = db;

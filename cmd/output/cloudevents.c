@@ -144,15 +144,27 @@ static void put_name(struct cmd_out *out, const char *name) {
     cmd_out_printf(out, ",\"%s\":", name);
 }
 
+static char store_id[37];
+
+void cmd_cloudevents_set_store_id(struct esdb_text id) {
+    snprintf(store_id, sizeof store_id, "%.*s", (int)id.len, is_uri(id) ? id.at : "");
+}
+
+const char *cmd_cloudevents_store_id(void) {
+    struct esdb_settings s = {0};
+
+    if (cmd_opened_store()) {
+        esdb_get_settings(cmd_opened_store(), &s);
+        es_uuid_print(s.store_id, store_id);
+    }
+    return store_id;
+}
+
 static void put_source(struct cmd_out *out, struct esdb_text stream_id) {
     static const char plain[] = "-._~";
-    struct esdb_settings s = {0};
-    char id[37];
 
-    esdb_get_settings(cmd_opened_store(), &s);
-    es_uuid_print(s.store_id, id);
     put_name(out, "source");
-    cmd_out_printf(out, "\"" FMT_CLOUDEVENT_SCHEME "%s/", id);
+    cmd_out_printf(out, "\"" FMT_CLOUDEVENT_SCHEME "%s/", cmd_cloudevents_store_id());
     for (size_t i = 0; i < stream_id.len; i++) {
         char c = stream_id.at[i];
 

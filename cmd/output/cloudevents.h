@@ -28,4 +28,8 @@
 /* Prints an event without a newline. */
 void cmd_cloudevents_print(struct cmd_out *out, const struct esdb_event *e);
 
+/* The STORE_ID of sources, in a static buffer. It is that of the opened store; a tool that has none sets it. */
+const char *cmd_cloudevents_store_id(void);
+void cmd_cloudevents_set_store_id(struct esdb_text id);
+
 #endif

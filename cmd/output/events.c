@@ -153,7 +153,12 @@ void cmd_print_begin(void) {
     if (cmd_csv_is_chosen() && terminator == '\0')
         cmd_usage_error("-0 cannot be used with --output csv or tsv");
     cmd_transform_begin();
-    if (!cmd_csv_is_chosen() || cmd_store_is_remote()) /* the server's tool prints the header */
+    if (cmd_csv_is_chosen() && !cmd_store_is_remote()) /* otherwise the server's tool prints the header */
+        cmd_print_prepare_header();
+}
+
+void cmd_print_prepare_header(void) {
+    if (!cmd_csv_is_chosen())
         return;
     for (int i = 0; i < fields_or(CSV_FIELDS)->count; i++)
         cmd_csv_add_column(fields.at[i].name);

@@ -37,6 +37,9 @@ void cmd_print_transformed(struct cmd_out *out, const struct esdb_event *e, stru
 /* Call after the options: checks them, and starts the program of --jq. Exits if that fails. */
 void cmd_print_begin(void);
 
+/* Names the columns of CSV and TSV. cmd_print_begin() does that, unless the store is at an address. */
+void cmd_print_prepare_header(void);
+
 /* Moves everything that was passed to cmd_print_event() to the output's buffer. Call before waiting, and before
  * messages. cmd_finish() does this, too. */
 void cmd_print_flush(struct cmd_out *out);

@@ -46,6 +46,9 @@ struct tail {
  * combined, or lack --exec and --exec-loop. */
 void cmd_exec_options(struct tail *t, struct cmd_args *args);
 
+/* In place of cmd_print_begin(): what would be printed becomes the input of the command (exec_format.c). */
+void cmd_exec_format_begin(struct tail *t);
+
 /* ---- --cursor-file (tail_cursor.c). Functions return 0, or an exit status after a message ---- */
 
 #define TAIL_CURSOR_ROOM 256

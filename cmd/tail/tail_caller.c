@@ -145,7 +145,7 @@ static void answer(void *context, uint64_t worker, uint64_t position, enum esdb_
     add_call(c, CALL_ANSWER, (uint64_t[]){worker, position, said}, 3, why);
     if (said != ESDB_HANDLED)
         give_back_ahead(c, worker);
-    if (said == ESDB_FAILED) /* to learn whether it was parked */
+    if (said == ESDB_FAILED || said == ESDB_REFUSED) /* to learn whether it was parked */
         ask(c, CALL_ASK, 0, 0);
     c->again_ms = 0;
 }

@@ -16,7 +16,8 @@ enum cmd_call {
     CALL_QUIT = 'q',        /* the exit status of the commands */
 };
 
-/* RUN_EVENT: attempts, batch, fork (esdb_fork_of), then the members of struct esdb_event in their order.
+/* RUN_CALLS: the store's id as text, for --output cloudevents. Servers that refuse that option with --exec send none.
+ * RUN_EVENT: attempts, batch, fork (esdb_fork_of), then the members of struct esdb_event in their order.
  * RUN_STATE: 1 if it answers a call and 0 if it is news, enum cmd_call_state, the number of events parked, the
  * milliseconds after which taking is worth another try, es_follower_count_erasures(). */
 enum cmd_call_state { CALLS_GO_ON, CALLS_FINISHED, CALLS_STOP };

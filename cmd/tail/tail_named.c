@@ -235,7 +235,7 @@ int cmd_tail_named(esdb *db, struct tail *t) {
         return status;
     if (cmd_is_served() && !t->executes && !t->acks_by_stdin)
         cmd_served_confirm_output();
-    t->o.hooks = (struct es_consumer_hooks){t, write_out, stand_by, alive, cmd_lease_keep};
+    t->o.hooks = (struct es_consumer_hooks){t, t->executes ? NULL : write_out, stand_by, alive, cmd_lease_keep};
     t->o.command.stop_before = cmd_lease_until;
     if (!t->o.consume.group)
         t->o.given_up = cmd_lease_given_up();

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "cmd/output/cloudevents.h"
 #include "cmd/process/notify.h"
 #include "cmd/select/consistency.h"
 #include "cmd/tail/tail_calls.h"
@@ -149,6 +150,7 @@ static int follow_once(struct following *f) {
         if ((rc = cmd_run_next(&f->run, 0, &p)) == ESDB_PAUSED) {
             rc = wait_for_more(f);
         } else if (rc == 0 && p.type == RUN_CALLS && f->t->executes) {
+            cmd_cloudevents_set_store_id(p.text);
             rc = cmd_tail_call(f->t, &f->run, take_packet, f);
         } else if (rc == 0) {
             take_packet(f, &p);

@@ -1,6 +1,7 @@
 /* tail_served.c: the consumer for commands that run on the client's host. See tail_calls.h. */
 #include <poll.h>
 
+#include "cmd/output/cloudevents.h"
 #include "cmd/process/served.h"
 #include "cmd/tail/tail_calls.h"
 
@@ -138,7 +139,7 @@ int cmd_tail_run_commands(const struct tail *t, struct es_follower *f) {
 
     if (!cmd_is_served())
         return es_follower_run_commands(f);
-    cmd_served_send(RUN_CALLS, fmt_text(""));
+    cmd_served_send(RUN_CALLS, fmt_text(cmd_cloudevents_store_id()));
     while (!s.has_quit)
         if (cmd_served_receive(&call, false))
             take_call(&s, call.type, call.text);

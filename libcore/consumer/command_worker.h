@@ -40,6 +40,7 @@ struct es_worker {
     pid_t pid;              /* 0: no child */
     struct es_given *given; /* in order, `count` from `first` on; owned */
     size_t first, count, room;
+    uint32_t passed;                                    /* events of this batch that were answered without the child */
     bool is_filled;                                     /* loop: no more events for it in this round */
     struct es_buffer input;                             /* event lines */
     size_t sent;                                        /* loop: bytes of `input` that were written */

@@ -165,14 +165,19 @@ static int make_room(struct es_worker *w) {
     return 0;
 }
 
+/* Events without text count too, so that a long run of them delays neither a batch nor the care of other children. */
+static uint32_t count_wanted(const struct es_commands *s, const struct es_worker *w) {
+    return most_at_once(s->o) - (uint32_t)w->count - w->passed;
+}
+
 static int take(struct es_commands *s, struct es_worker *w, struct es_delivery **d, struct es_taken *taken) {
     bool joins = s->o->mode == ES_COMMAND_BATCH && w->count > 0;
 
-    assert(w->count < most_at_once(s->o));
+    assert(count_wanted(s, w) > 0);
     if (!s->source)
         return es_pull_take(s->t, w->client, UINT64_MAX, joins ? w->given[w->first].event : NULL, d, &taken->event);
 
-    int rc = s->source->take(s->source->context, w->client, joins ? 0 : most_at_once(s->o) - (uint32_t)w->count, taken);
+    int rc = s->source->take(s->source->context, w->client, joins ? 0 : count_wanted(s, w), taken);
 
     if (rc != 0)
         return rc;
@@ -185,28 +190,79 @@ static int take(struct es_commands *s, struct es_worker *w, struct es_delivery *
     return 0;
 }
 
+static int add_line(struct es_worker *w, const struct esdb_event *e) {
+    int rc = es_buffer_reserve(&w->input, esdb_event_json_room(e) + 1);
+
+    if (rc != 0)
+        return rc;
+    w->input.len += esdb_event_json(e, w->input.chars + w->input.len);
+    w->input.at[w->input.len++] = '\n';
+    return 0;
+}
+
+/* Parks an event at once, because formatting it again would fail in the same way. */
+static void refuse(struct es_commands *s, struct es_delivery *d, struct esdb_text reason) {
+    if (!es_follows_from_parking(d->stream_id)) {
+        answer(s, d, ESDB_REFUSED, &(struct es_failure){.reason = reason, .exit_status = -1});
+        return;
+    }
+    es_consumer_tell(&s->t->c, "position %llu (%.*s) is skipped: %.*s", (unsigned long long)d->position,
+                     (int)d->stream_id.len, d->stream_id.at, (int)reason.len, reason.at);
+    answer(s, d, ESDB_HANDLED, NULL);
+}
+
+static int add_text(struct es_worker *w, const struct es_formatted *f) {
+    int rc = es_buffer_reserve(&w->input, f->header.len + f->text.len);
+
+    if (rc == 0 && w->count == 0)
+        rc = es_buffer_add_text(&w->input, f->header);
+    return rc != 0 ? rc : es_buffer_add_text(&w->input, f->text);
+}
+
+/* ESDB_PAUSED: there is nothing for the command, and the event has been answered. */
+static int add_formatted(struct es_commands *s, struct es_worker *w, struct es_delivery *d,
+                         const struct esdb_event *e) {
+    struct es_formatted f;
+    int status = s->o->format(e, &f);
+
+    assert(s->o->mode != ES_COMMAND_LOOP);
+    if (status != 0) {
+        es_commands_stop(s, status, 0);
+        answer(s, d, ESDB_STOP, NULL);
+    } else if (f.failure.len > 0) {
+        refuse(s, d, f.failure);
+    } else if (f.text.len == 0) {
+        answer(s, d, ESDB_HANDLED, NULL);
+    } else {
+        return add_text(w, &f);
+    }
+    return ESDB_PAUSED;
+}
+
 /* Gives the worker another event. ESDB_END: none is available to it. */
 static int give(struct es_commands *s, struct es_worker *w) {
     uint64_t begin = w->written + w->input.len - w->sent;
     struct es_delivery *d;
     struct es_taken taken;
-    size_t len = 0;
     int rc = make_room(w);
 
     if (rc == 0)
         rc = take(s, w, &d, &taken);
     if (rc != 0)
         return rc;
-    if ((rc = es_buffer_reserve(&w->input, esdb_event_json_room(&taken.event) + 1)) == 0) {
-        len = esdb_event_json(&taken.event, (char *)w->input.at + w->input.len);
-        rc = s->o->mode == ES_COMMAND_EVENT ? es_command_note(s, w, &taken.event) : 0;
+    if (s->o->mode == ES_COMMAND_EVENT)
+        rc = es_command_note(s, w, &taken.event);
+    if (rc == 0)
+        rc = s->o->format ? add_formatted(s, w, d, &taken.event) : add_line(w, &taken.event);
+    if (rc == ESDB_PAUSED) {
+        w->passed++;
+        s->wake_ms = 0; /* there may be no child whose end begins the next round */
+        return 0;
     }
     if (rc != 0) {
         answer(s, d, ESDB_STOP, NULL);
         return rc;
     }
-    w->input.len += len;
-    w->input.at[w->input.len++] = '\n';
     if (w->count == 0)
         w->began_ms = es_monotonic_ms();
     if (s->o->mode == ES_COMMAND_LOOP && w->only_position != d->position)
@@ -225,7 +281,8 @@ static int fill_idle(struct es_commands *s) {
         if (w->pid != 0)
             continue;
         w->input.len = 0;
-        while (rc == 0 && w->count < most_at_once(s->o) && w->input.len < ES_INPUT_BYTES)
+        w->passed = 0;
+        while (rc == 0 && !s->stopping && count_wanted(s, w) > 0 && w->input.len < ES_INPUT_BYTES)
             rc = give(s, w);
         if (w->count > 0)
             es_commands_check_erasures(s);

@@ -170,6 +170,8 @@ int es_consumer_miss(struct es_consumer *c, struct esdb_text stream_id, uint64_t
 
 #define ES_RETRY_IS_GONE "cannot be delivered again: the event was deleted" /* why it stays parked */
 
+/* Returns whether parking an event writes to such a stream. */
+bool es_follows_from_parking(struct esdb_text stream_id);
 /* Parks an event, possibly one that was parked before. ESDB_END: it was erased, and is not parked. */
 int es_consumer_record_parked(struct es_consumer *c, const struct esdb_parked *p);
 /* Likewise for an event whose delivery has failed, which counts in `parked`. Without a checkpoint, only reports it. */

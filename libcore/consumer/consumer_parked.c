@@ -54,7 +54,7 @@ int es_consumer_park(struct es_consumer *c, const struct esdb_parked *p) {
 
 /* Parking writes such records. A program that fails on one would fail on the next, too, until the disk is full. The records of
  * other subscriptions count as well, because two of them could park each other's. */
-static bool follows_from_parking(struct esdb_text stream_id) {
+bool es_follows_from_parking(struct esdb_text stream_id) {
     return es_is_progress_stream(stream_id) || fmt_name_has_prefix(stream_id, FMT_PARKED_PREFIX);
 }
 
@@ -68,7 +68,7 @@ int es_consumer_park_undelivered(struct es_consumer *c, const struct esdb_event 
                             .reason = reason,
                             .exit_status = -1};
 
-    if (is_retry(c, e->position) || !follows_from_parking(e->stream_id))
+    if (is_retry(c, e->position) || !es_follows_from_parking(e->stream_id))
         return es_consumer_record_parked(c, &p);
     es_consumer_tell(c, "position %llu (%.*s) is skipped: %.*s", (unsigned long long)e->position, (int)e->stream_id.len,
                      e->stream_id.at, (int)reason.len, reason.at);

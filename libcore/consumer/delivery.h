@@ -71,6 +71,13 @@ enum es_command_mode {
 
 #define ES_INPUT_BYTES (64u << 20) /* maximum input of a worker, except for a single event */
 
+/* What a command gets for an event in place of its line of JSON. The texts are valid until the next event is formatted. */
+struct es_formatted {
+    struct esdb_text header;  /* comes before the first event of each child */
+    struct esdb_text text;    /* empty: the event is handled without the command */
+    struct esdb_text failure; /* if not empty, the event is parked for this reason, and `text` is ignored */
+};
+
 struct es_command_options {
     enum es_command_mode mode;
     uint32_t batch;      /* ES_COMMAND_BATCH: events per child at most, 1 .. 65536 */
@@ -83,6 +90,8 @@ struct es_command_options {
     char *const *argv;   /* the command, terminated by NULL; borrowed */
     /* Returns when children must be told to stop (es_monotonic_ms); may be NULL. */
     uint64_t (*stop_before)(void);
+    /* Returns 0, or an exit status after a message, which stops everything. May be NULL, and must be for a loop. */
+    int (*format)(const struct esdb_event *e, struct es_formatted *out);
 };
 
 /* An event for a worker. */

@@ -113,7 +113,7 @@ esdb-tail: try 'esdb-tail --help'"
     run_split esdb-tail --until-end --exec -- true
     assert_equal "$status" 2
     for bad in '--batch 2' '--exec-loop --batch 2' '--exec --window 2' '--exec --workers 0' '--exec --workers 129' \
-        '--exec --order x' '--exec --park x' '--exec --timeout 0' '--exec --heartbeat' '--exec --output data' \
+        '--exec --order x' '--exec --park x' '--exec --timeout 0' '--exec --heartbeat' '--exec-loop --output data' \
         '--exec --batch 0' '--exec-loop --window 65537' '--retries 1'; do
         run_split deliver $bad -- true
         assert_equal "$bad $status" "$bad 2"
