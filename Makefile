@@ -395,7 +395,7 @@ interop: deps-build deps-test deps-interop
 	@rm -rf $(BUILD)/answers && mkdir $(BUILD)/answers
 	@ls tests/http/*.bats | scripts/shard | xargs bats --filter-tags connection
 	@THROUGH=nginx TESTS='tests/http/*.bats tests/http/proxies/*.bats tests/remote/*.bats tests/ds/*.bats' scripts/check
-	@SHARD=1/1 TESTS='tests/copies/rclone/*.bats' scripts/check
+	@SHARD=1/1 TESTS='tests/copies/rclone/*.bats tests/append/recipes/*.bats' scripts/check
 	@for run in tests/*/npm/run; do "$$run" || exit; done
 
 lint: deps-build deps-test deps-lint

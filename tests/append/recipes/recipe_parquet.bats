@@ -1,0 +1,27 @@
+#!/usr/bin/env bats
+# The recipes for Parquet in docs/recipes.md, where DuckDB is installed.
+load ../../lib/load
+load ../../lib/recipes
+
+setup() {
+    command -v duckdb >/dev/null || skip 'needs duckdb'
+    recipes_setup
+}
+
+contents() { esdb-read --all "$@" --output csv --fields stream_id,version,event_id,event_type,data,metadata,data_content_type; }
+
+@test "events come back from overlapping files once, and a failed export keeps the last file" {
+    esdb-init copy
+    events 50 a | esdb-append -q
+    to-parquet
+    ESDB_STORE=copy from-parquet
+    printf '\377\0' | esdb-append -q --raw -t Binary b
+    echo 'a "line"' | esdb-append -q --lines -t Line b
+    esdb-append -q b <<<'{"event_type":"A","data":[9007199254740993,null],"metadata":{"by":"é"}}'
+    to-parquet
+    run ! env ESDB_STORE=absent to-parquet
+    ESDB_STORE=copy from-parquet
+    contents >expected
+    contents -S copy >actual
+    diff expected actual
+}

@@ -1,0 +1,75 @@
+#!/usr/bin/env bats
+# The recipes for PostgreSQL in docs/recipes.md, with a server that listens only on a socket in its own directory.
+load ../../lib/load
+load ../../lib/recipes
+
+# postgres_tool NAME ARGUMENT…: the server refuses to run as root.
+postgres_tool() {
+    local versions=(/usr/lib/postgresql/*/bin/"$1")
+    (cd "$PGHOST" && as_nobody "${versions[-1]}" "${@:2}" 3>&-)
+}
+
+server_up() { postgres_tool pg_ctl start -s -l log -o "-F -h '' -k $PGHOST -c shared_buffers=4MB -c autovacuum=off"; }
+server_down() { postgres_tool pg_ctl stop -s -m immediate; }
+sql() { psql -XqAt -v ON_ERROR_STOP=1 "$@"; }
+received() { sql -c 'SELECT event FROM events ORDER BY position'; }
+
+setup_file() {
+    unset "${!PG@}"
+    PGHOST=$(mktemp -d /tmp/esdb-postgres.XXXXXX) # the path of a socket must be short
+    export PGHOST PGDATA=$PGHOST/data PGUSER=test PGDATABASE=postgres
+    [ "$(id -u)" -ne 0 ] || chown 65534 "$PGHOST"
+    postgres_tool initdb --no-sync --wal-segsize=1 -A trust -U test
+}
+
+teardown_file() {
+    rm -rf "$PGHOST"
+}
+
+setup() {
+    recipes_setup
+    server_up
+    sql -c 'DROP TABLE IF EXISTS outbox, events'
+    create-tables
+}
+
+teardown() {
+    end_process "$EXPORTER"
+    server_down
+}
+
+# rows FIRST LAST: prints a statement that inserts them.
+rows() {
+    echo "INSERT INTO outbox (stream, type, data) SELECT 'a', 'Row', jsonb_build_object('n', n) FROM generate_series($1, $2) n"
+}
+
+@test "each row is imported once, through kills and a crash of the server" {
+    sql -c "$(rows 0 49)"
+    kill_imports from-postgres
+    server_down
+    run ! from-postgres
+    server_up
+    sql -c "$(rows 50 99)"
+    from-postgres
+    assert_prints_nothing from-postgres
+    assert_imported 100 .data.n
+}
+
+@test "rows that commit out of order are not lost" {
+    rows 3 3 >overtaking.sql
+    sql -c "$(rows 0 0)" -c BEGIN -c "$(rows 1 1)" \
+        -c '\! psql -Xq -f overtaking.sql && from-postgres && touch has-imported' -c "$(rows 2 2)" -c COMMIT
+    assert_exists has-imported
+    assert_imported 1 .data.n
+    from-postgres
+    assert_imported 4 .data.n
+}
+
+@test "each event is exported once and unchanged, through kills and crashes of the server" {
+    export_through_trouble postgres psql
+    assert_equal "$(<numbers)" "$(seq 0 99)"
+    local data='["a\\b\n\"é\", \u0001", 9007199254740993]'
+    esdb-append -q odd <<<"{\"event_type\":\"A\",\"data\":$data}"
+    unless_it_hangs to-postgres --once
+    assert_equal "$(sql -c "SELECT event->'data' FROM events WHERE event->>'stream_id' = 'odd'")" "$data"
+}

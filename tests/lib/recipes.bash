@@ -1,0 +1,83 @@
+# shellcheck disable=SC2016,SC2034 # wrappers expand their own variables; the tests use SERVER
+# recipes.bash: runs the scripts of docs/recipes.md, and kills them at chosen moments.
+#
+# A file that tests a server defines server_up, server_down, and `received`, which prints the events that the server has.
+
+# Puts each script of the page on PATH, under the name in its second line.
+recipes_setup() {
+    esdb_setup
+    mkdir recipes
+    awk '/^```/ { file = "" }
+        /^#!/ { first = $0; getline; file = "recipes/" $2; print first >file }
+        file { print >file }' "$REPO/docs/recipes.md"
+    chmod +x recipes/*
+    PATH=$PWD/recipes:$PATH:/usr/sbin
+    EXPORTER='' SERVER=''
+    new_store
+}
+
+# end_process [PID]
+end_process() {
+    [ -n "${1:-}" ] || return 0
+    kill -KILL "$1" 2>/dev/null || true
+    wait "$1" 2>/dev/null || true
+}
+
+# wrap PROGRAM CODE: for a command with $WRAPPED as its PATH, CODE runs in place of PROGRAM, which it finds in $real.
+wrap() {
+    rm -rf wrapped
+    mkdir wrapped
+    printf '#!/bin/bash\nreal=%q\n%s\n' "$(command -v "$1")" "$2" >"wrapped/$1"
+    chmod +x "wrapped/$1"
+    WRAPPED=$PWD/wrapped:$PATH
+}
+
+# kill_imports SCRIPT…: runs it three times. esdb-append gets ten entries, and is killed before it writes or before it syncs.
+kill_imports() {
+    local call
+    for call in fdatasync pwrite64 fdatasync; do
+        wrap esdb-append '[[ $* != *--print-cursor* ]] || exec "$real" "$@"
+            sed -n 1,10p >entries
+            strace -f -o /dev/null -e inject='$call':signal=KILL "$real" "$@" <entries'
+        run -137 unless_it_hangs env PATH="$WRAPPED" "$@"
+    done
+    assert_equal "$(esdb-read --all --consistent --count)" 20
+}
+
+# assert_imported COUNT PROGRAM: the jq program finds the numbers from 0 in the store, once each and in order.
+assert_imported() {
+    esdb-read --all >imported
+    assert_equal "$(jq -r "$2" imported | xargs)" "$(seq 0 $(($1 - 1)) | xargs)"
+}
+
+# export_through_trouble NAME CLIENT: exports 100 events, of which the last is parked on the way. Leaves their numbers in
+# the file "numbers", as the server has them.
+export_through_trouble() {
+    local name=$1 client=$2 code
+    events 50 a | esdb-append -q
+    for code in '"$real" "$@" && kill -KILL $PPID' 'kill -KILL $PPID'; do
+        wrap "$client" "$code"
+        run -137 unless_it_hangs env PATH="$WRAPPED" "to-$name" --once --batch 20
+    done
+    unless_it_hangs "to-$name" --once
+
+    server_down
+    events 49 a 50 | esdb-append -q
+    wrap "$client" '"$real" "$@" || { touch failed; exit 1; }'
+    PATH=$WRAPPED "to-$name" --once --backoff 100ms --backoff-max 1s 3>&- &
+    EXPORTER=$!
+    wait_for 60 test -e failed
+    server_up
+    wait_for 60 has_ended "$EXPORTER"
+    wait "$EXPORTER"
+    EXPORTER=''
+
+    server_down
+    events 1 a 99 | esdb-append -q
+    run -123 unless_it_hangs "to-$name" --once --retries 0
+    server_up
+    retry-parked "$name"
+    unless_it_hangs "to-$name" --once
+    received >exported
+    jq .data.n exported >numbers
+}
