@@ -4,6 +4,7 @@
 #include "cmd/options/action.h"
 #include "cmd/select/archive_option.h"
 #include "format/system_streams.h"
+#include "libcore/options/argument_options.h"
 
 static const struct es_option options[] = {
     {0, "archive", "WHERE", .help = "a directory, exec:CMD or file:URL; default: STORE/archive"},
@@ -34,6 +35,7 @@ static const struct es_option_group groups[] = {{"Options", options},
                                                 ES_GROUP_FILTER,
                                                 ES_GROUP_TIME,
                                                 ES_GROUP_OUTPUT,
+                                                ES_GROUP_ARGUMENTS,
                                                 ES_GROUP_STORE,
                                                 {0}};
 static const struct cmd_tool tool = {

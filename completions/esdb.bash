@@ -177,6 +177,7 @@ _esdb() {
             elif [ -n "${requires[${COMP_WORDS[i]}]:-}" ]; then
                 option=${COMP_WORDS[i]}
                 i=$((i + 1))
+                [[ ${requires[$option]} != 'NAME '* ]] || i=$((i + 1))
             fi ;;
         *) nth=$((nth + 1)) ;;
         esac

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "cmd/options/program_arguments.h"
 #include "cmd/output/pager.h"
 #include "cmd/process/served.h"
 #include "cmd/process/unit_instance.h"
@@ -38,7 +39,12 @@ static void take_shared(const struct cmd_tool *tool, struct cmd_given *g) {
 void cmd_parse(const struct cmd_tool *tool, struct cmd_args *args, int argc, char **argv) {
     cmd_parser_begin(tool->groups, tool->newer_groups, args, argc, argv);
     for (struct cmd_given *g; (g = cmd_parse_option(args)) != NULL;)
-        take_shared(tool, g);
+        if (!es_option_takes_program(g->row))
+            take_shared(tool, g);
+    cmd_take_program_arguments(); /* they may follow their program */
+    for (struct cmd_given *g = cmd_command_line()->given; g; g = g->next)
+        if (es_option_takes_program(g->row))
+            take_shared(tool, g);
 }
 
 void cmd_begin(const struct cmd_tool *tool, struct cmd_args *args, int argc, char **argv) {

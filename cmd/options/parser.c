@@ -236,6 +236,18 @@ static bool asks_for_version(const struct cmd_args *args, int answer) {
     return answer == ':' && args->argc == 2 && optopt >= VAL_BASE && strcmp(find_option(optopt)->name, "version") == 0;
 }
 
+/* Returns the value of the option that was just parsed. The two words of --arg NAME VALUE are joined as NAME=VALUE. The form
+ * --arg=NAME=VALUE, which the server uses, never takes another word. */
+static const char *take_value(const struct cmd_args *args, const struct es_option *o) {
+    bool has_two_words = optarg && fmt_begins(o->argument, "NAME ") && optarg == args->argv[optind - 1];
+
+    if (!has_two_words)
+        return optarg;
+    if (optind == args->argc || strchr(optarg, '='))
+        cmd_usage_error("--%s needs two arguments: --%s %s", o->name, o->name, o->argument);
+    return new_word(optarg, "=", args->argv[optind++]);
+}
+
 static void end_options(struct cmd_args *args) {
     args->behind = args->argc - optind;
     args->operands = args->argv + optind - table.operands;
@@ -277,7 +289,7 @@ struct cmd_given *cmd_parse_option(struct cmd_args *args) {
     if (o->flags & ES_ONCE && cmd_was_given(o->name))
         cmd_usage_error("%s is given twice", name);
 
-    struct cmd_given *g = cmd_give(o, name, optarg);
+    struct cmd_given *g = cmd_give(o, name, take_value(args, o));
 
     if (!optarg && optind < args->argc && args->argv[optind][0] != '-')
         g->operand_after = args->argv[optind];

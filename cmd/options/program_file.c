@@ -1,10 +1,11 @@
 /* program_file.c: reads jq programs from files. See arguments.h. */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/options/arguments.h"
+#include "cmd/options/program_arguments.h"
 #include "format/text/encoding.h"
 #include "format/text/utf8.h"
 
@@ -49,7 +50,11 @@ char *cmd_read_program(struct cmd_given *g) {
         cmd_usage_error("%s: %s: is empty", g->option, g->value);
     text = cmd_grow(text, len + 1);
     g->is_file_text = fmt_text_ends(fmt_text(g->row->name), "-file");
-    if (g->is_file_text)
-        g->value = text;
-    return text;
+    if (!g->is_file_text)
+        return text;
+
+    char *bound = cmd_bind_program(g, text);
+
+    free(text);
+    return bound;
 }

@@ -10,6 +10,12 @@ struct esdb_jq_options {
     const char *timeout_option; /* name of the option that sets timeout_ms, for messages; NULL: none. Borrowed */
 };
 
+/* Gives values to the variables of a jq program, as --argjson does. `arguments` is a JSON object: {"name": value} defines
+ * $name and $ARGS.named.name. Sets *out to a program that contains the values, for use in a query, a fold, a link or anywhere
+ * else; release it with free(). A value is never read as code. A program that reads the environment causes a notice.
+ * ESDB_EUSAGE: a name or a value is invalid. The program itself is checked only when it is used. */
+ESDB_API int esdb_jq_bind(struct esdb_text program, struct esdb_text arguments, char **out, struct esdb_error *err);
+
 /* Starts a jq program whose inputs are events as written by esdb_event_json(). It runs in a separate process without
  * access to files, network and environment, and with limited time and memory. Close *out with esdb_jq_close().
  * ESDB_EUSAGE: the program does not compile, or the helper esdb-jq is not installed; -ENOSYS: the kernel does not

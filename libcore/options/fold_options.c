@@ -68,6 +68,7 @@ const struct es_option_group es_fold_groups[] = {
     ES_GROUP_UPCAST,
     ES_GROUP_TIME,
     ES_GROUP_FRESH,
+    ES_GROUP_ARGUMENTS,
     ES_GROUP_STORE,
     ES_GROUP_COLOR,
     {"Tables", es_table_options},

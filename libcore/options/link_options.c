@@ -38,5 +38,6 @@ const struct es_option_group es_link_groups[] = {{"Options of create", create_op
                                                  {"Options of run", run_options},
                                                  {"Options of list and info", show_options},
                                                  {"Options of delete", delete_options},
+                                                 ES_GROUP_ARGUMENTS,
                                                  ES_GROUP_STORE,
                                                  {0}};

@@ -31,7 +31,8 @@ enum es_option_flags {
 struct es_option {
     char short_name;      /* 0: none */
     const char *name;     /* NULL: none */
-    const char *argument; /* "N": required; "[SECONDS]": optional, only as --name=SECONDS; NULL: a switch */
+    const char *argument; /* "N": required; "[SECONDS]": optional, only as --name=SECONDS; NULL: a switch;
+                           * "NAME VALUE": two words, which the tool gets as NAME=VALUE */
     const char *help;     /* one line, begins in lower case, no full stop */
     int id;               /* for shared code that takes options one by one; 0: the tool asks for it by name */
     unsigned flags;

@@ -50,6 +50,7 @@ const struct es_option_group es_read_groups[] = {
     {"Results", es_read_result_options},
     ES_GROUP_OUTPUT,
     ES_GROUP_FRESH,
+    ES_GROUP_ARGUMENTS,
     ES_GROUP_STORE,
     {0},
 };

@@ -54,6 +54,7 @@ const struct es_option_group es_sub_groups[] = {{"Options for create", es_sub_cr
                                                 {"Options for parked retry and parked drop", es_sub_parked_options},
                                                 {"Options for all actions", options},
                                                 ES_GROUP_CONSISTENT,
+                                                ES_GROUP_ARGUMENTS,
                                                 ES_GROUP_STORE,
                                                 ES_GROUP_COLOR,
                                                 {"Options for list, lag and parked", table_options},

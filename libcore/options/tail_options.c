@@ -70,6 +70,7 @@ const struct es_option_group es_tail_groups[] = {
     {"Running a command", es_tail_exec_options},
     ES_GROUP_OUTPUT,
     ES_GROUP_CONSISTENT,
+    ES_GROUP_ARGUMENTS,
     ES_GROUP_STORE,
     {0},
 };

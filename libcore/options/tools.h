@@ -3,6 +3,7 @@
 #ifndef ES_OPTIONS_TOOLS_H
 #define ES_OPTIONS_TOOLS_H
 
+#include "libcore/options/argument_options.h"
 #include "libcore/options/common_options.h"
 #include "libcore/options/selection.h"
 

@@ -25,5 +25,6 @@ const struct es_option_group es_trace_groups[] = {{"Options", es_trace_graph_opt
                                                   {"Options for commands that print events", es_trace_list_options},
                                                   ES_GROUP_OUTPUT,
                                                   ES_GROUP_FRESH,
+                                                  ES_GROUP_ARGUMENTS,
                                                   ES_GROUP_STORE,
                                                   {0}};

@@ -64,7 +64,7 @@ struct http_parameters {
 #define HTTP_SOME(table, names) \
     { table, names }
 #define HTTP_ALL(table) HTTP_SOME(table, NULL)
-#define HTTP_TABLES_MAX 16 /* including the end */
+#define HTTP_TABLES_MAX 20 /* including the end */
 
 struct http_route {
     const char *method; /* GET also serves HEAD. NULL ends the table */

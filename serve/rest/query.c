@@ -1,6 +1,7 @@
 /* query.c: see query.h. */
 #include "serve/rest/query.h"
 
+#include "libcore/base/error.h"
 #include "serve/auth/access.h"
 #include "serve/http/server.h"
 
@@ -12,6 +13,38 @@ static bool take(struct http_request *r, const struct http_pair *p, struct es_se
     if (o->flags & ES_BY_TOOL && o->id != ES_OPT_SELECT)
         return true;
     return sv_check_value(r, p->name, es_selection_take(s, o->id, p->value, sv_error()));
+}
+
+static bool take_arguments(struct http_request *r, struct es_buffer *arguments) {
+    bool has_program = false;
+
+    for (size_t i = 0; i < r->target.pair_count; i++) {
+        const struct http_pair *p = &r->target.pairs[i];
+        const struct es_option *o = sv_find_parameter(r->route, p->name);
+
+        has_program |= es_option_takes_program(o);
+        if (!sv_check_value(r, p->name, es_argument_option_take(arguments, o->id, p->value, sv_error())))
+            return false;
+    }
+    return arguments->len == 0 || has_program || sv_invalid(r, "arg and argjson need a jq program in the same request");
+}
+
+static bool bind_select(struct http_request *r, struct http_query *query) {
+    struct esdb_text *select = &query->selection.q.select;
+    struct es_buffer arguments = {0};
+    char warning[ES_JQ_WARNING_ROOM];
+    bool is_valid = take_arguments(r, &arguments);
+
+    if (is_valid && select->at) {
+        if (!sv_parameter(r, "seen") && es_jq_reads_environment(*select, warning)) /* with `seen`, the tool warns */
+            sv_warn(r, warning);
+        query->select = es_jq_bind(*select, &arguments);
+        *select = fmt_text(query->select);
+        if (!query->select)
+            is_valid = sv_ok(r, es_fail(sv_error(), -ENOMEM, "select"));
+    }
+    es_buffer_release(&arguments);
+    return is_valid;
 }
 
 bool sv_parse_query(struct http_request *r, const char *stream, struct http_query *out) {
@@ -26,7 +59,7 @@ bool sv_parse_query(struct http_request *r, const char *stream, struct http_quer
     for (size_t i = 0; i < r->target.pair_count; i++)
         if (!take(r, &r->target.pairs[i], s))
             return false;
-    return sv_ok(r, es_selection_finish(s, &out->q, sv_error()));
+    return bind_select(r, out) && sv_ok(r, es_selection_finish(s, &out->q, sv_error()));
 }
 
 bool sv_join_link(struct http_request *r, struct http_query *query) {
@@ -52,6 +85,7 @@ bool sv_join_link(struct http_request *r, struct http_query *query) {
 
 void sv_release_query(struct http_query *query) {
     esdb_link_close(query->link);
+    free(query->select);
     es_selection_release(&query->selection);
 }
 

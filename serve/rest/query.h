@@ -8,16 +8,18 @@
 
 #define HTTP_STREAMS HTTP_ALL(es_stream_operands), HTTP_SOME(es_selection_options, "all link literal regex")
 #define HTTP_FILTERS HTTP_ALL(es_filter_options), HTTP_ALL(es_upcast_options)
+#define HTTP_ARGUMENTS HTTP_ALL(es_argument_options)
 #define HTTP_TIMES HTTP_ALL(es_time_options), HTTP_SOME(es_selection_options, "partition")
 #define HTTP_TABLE HTTP_ALL(es_table_options)
 #define HTTP_FOLD                                                                         \
     HTTP_SOME(es_fold_instead_options, "reduce sum count"),                               \
         HTTP_SOME(es_fold_how_options, "init deep no-finalize skip-invalid exit-status"), \
-        HTTP_SOME(es_fold_instead_options, "jq-timeout")
+        HTTP_SOME(es_fold_instead_options, "jq-timeout"), HTTP_ARGUMENTS
 
 struct http_query {
     struct esdb_query q;
     struct es_selection selection; /* which q refers to */
+    char *select;                  /* owned: the expression of q, with its arguments; NULL: none */
     esdb_link *link;               /* owned; NULL: none */
     uint64_t start;                /* of the link */
 };

@@ -16,10 +16,12 @@
 
 static bool is_plain(const struct http_request *r) {
     const char *absent = sv_parameter(r, "absent");
+    struct esdb_text program = fmt_text(sv_parameter(r, "reduce"));
+    char warning[ES_JQ_WARNING_ROOM];
     struct fmt_json_value value;
     struct fmt_json_error wrong;
 
-    if (!fmt_begins(r->route->tool, "esdb-fold"))
+    if (!fmt_begins(r->route->tool, "esdb-fold") || es_jq_reads_environment(program, warning))
         return false;
     for (size_t i = 0; i < r->target.pair_count; i++) {
         const char *name = r->target.pairs[i].name;

@@ -113,7 +113,8 @@ static void trace_events(struct http_request *r) {
             .parameters = {HTTP_ALL(es_trace_list_options),                                  \
                            HTTP_ALL(es_output_options),                                      \
                            {es_trace_graph_options, names},                                  \
-                           FRESH},                                                           \
+                           FRESH,                                                            \
+                           HTTP_ARGUMENTS},                                                  \
             .gives = HTTP_LINES, .negotiates = true                                          \
     }
 #define TRACE_GRAPH(command, options, id, summary, type)                                            \
@@ -180,8 +181,11 @@ const struct http_route sv_tool_routes[] = {
     TRACE_EVENTS("leaves", "traceLeaves", "The events of a graph that have no effect", "by max"),
     {"GET", "/traces/path/{id}/{to}", "tracePath", "The events from a cause to an effect", "esdb-trace path",
      trace_events,
-     .parameters =
-         {HTTP_ALL(es_trace_list_options), HTTP_ALL(es_output_options), {es_trace_graph_options, "max"}, FRESH},
+     .parameters = {HTTP_ALL(es_trace_list_options),
+                    HTTP_ALL(es_output_options),
+                    {es_trace_graph_options, "max"},
+                    FRESH,
+                    HTTP_ARGUMENTS},
      .gives = HTTP_LINES, .negotiates = true},
     TRACE_GRAPH("graph", "", "traceGraph", "The graph of an event or a correlation", HTTP_JSON),
     TRACE_GRAPH("stats", " --json", "traceStats", "The size and depth of a graph", HTTP_JSON),

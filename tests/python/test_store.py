@@ -247,3 +247,18 @@ def test_flags_and_versions_are_not_confused(store):
     with raises(TypeError):
         store.append('two', event, expect=True)
     store.append('two', event, expect=1)
+
+
+def test_arguments_of_jq_programs(store, caplog):
+    query = Query('s', select='.event_id == $id', args={'id': 'e2'})
+    assert ids(store.read(query)) == 'e2'
+    args = {'text': '" | \\(1) \0', 'n': -1}
+    assert store.fold(query, reduce='[$n, $ARGS.named]', args=args).value == [-1, args]
+    with raises(libesdb.UsageError, match='is not a name'):
+        Query(select='.', args={'a | b': 1})
+    with raises(libesdb.UsageError, match='needs a jq program'):
+        Query(args={'a': 1})
+    with raises(libesdb.UsageError, match='choose another name'):
+        store.fold('s', reduce='$state', args={'state': 'CA'})
+    Query(select='.event_id == env.ID')
+    assert 'env.ID is null' in caplog.text

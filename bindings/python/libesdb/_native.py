@@ -285,6 +285,7 @@ batch_expect = function("batch_expect", c_int, c_void_p, Text, c_int64, P(Error)
 batch_expect_seen = function("batch_expect_seen", c_int, c_void_p, Text, P(Error))
 append = function("append", c_int, c_void_p, c_void_p, c_uint, P(Receipt), P(Error))
 seen = function("seen", c_int, c_void_p, P(Query), P(c_char_p), P(Error))
+jq_bind = function("jq_bind", c_int, Text, Text, P(c_char_p), P(Error))
 
 stream_load = function("stream_load", c_int, c_void_p, Text, c_uint64, c_uint, P(c_char_p), P(c_int64), P(Error))
 stream_delete = function("stream_delete", c_int, c_void_p, Text, c_int64, c_bool, P(Receipt), P(Error))

@@ -13,7 +13,7 @@ from ctypes import c_char_p, c_int64, c_uint64, c_void_p, pointer
 from typing import Any, Self, TypeVar
 
 from . import _native as c
-from ._errors import NotFound, SystemFailure, call, warn
+from ._errors import NotFound, SystemFailure, UsageError, call, warn
 from ._handles import Pool, lock
 from ._readers import Reader, Source, Subscription
 from ._values import (
@@ -24,6 +24,7 @@ from ._values import (
     State,
     decode_event,
     encode_event,
+    encode_program,
     encode_query,
     json_or_bytes,
     json_text,
@@ -198,19 +199,21 @@ class Store:
         query: Query | str,
         *,
         reduce: str | None = None,
+        args: Mapping[str, Any] | None = None,
         init: Any = None,
         save_every: int | None = None,
     ) -> State:
-        """Merges the events' data as esdb-fold does, or runs the jq program `reduce` on them.
+        """Merges the events' data as esdb-fold does, or runs the jq program `reduce` on them, with the variables `args`.
 
         A fold of one stream starts from its snapshot, and saves a new one if it had to fold `save_every`
         events or more."""
-        options = c.FoldOptions(kind=c.FOLD_TAGGED)
+        if args and ("event" in args or "state" in args):
+            raise UsageError("args: a reducer has its own $event and $state; choose another name")
+        options = c.FoldOptions(kind=c.FOLD_TAGGED, program=encode_program(reduce, args))
         if save_every is not None:
             options.flags = c.FOLD_WILL_SAVE
         if reduce is not None:
             options.kind = c.FOLD_REDUCE
-            options.program = c.text(reduce)
         if init is not None:
             options.init = json_text(init)
         q = encode_query(query)

@@ -7,11 +7,12 @@ structure itself, so only a copy of a structure needs care: see encode_query().
 import binascii
 import json
 from collections.abc import Iterable, Mapping, Sequence
+from ctypes import c_char_p
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from . import _native as c
-from ._errors import UsageError
+from ._errors import UsageError, call
 
 Names = str | Iterable[str] | None
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
@@ -69,6 +70,17 @@ def json_or_bytes(value: Any) -> Any:
     return json_text(value)
 
 
+def encode_program(program: str | None, args: Mapping[str, Any] | None) -> Any:
+    """A jq program with the values of its variables in it. None gives an absent text."""
+    if program is None:
+        if args:
+            raise UsageError("args needs a jq program in the same call")
+        return c.Text()
+    bound = c_char_p()
+    call(c.jq_bind, c.text(program), json_text(dict(args or {})), bound)
+    return c.text(c.take(bound))
+
+
 def encode_event(stream: str, event: NewEvent) -> Any:
     if not isinstance(event, NewEvent):
         raise TypeError(f"expected a NewEvent, not {type(event).__name__}")
@@ -97,6 +109,7 @@ class Query:
     """Selects the events that meet all arguments.
 
     They mean what the options of esdb-read(1) mean, and `streams` None is --all.
+    `args` gives values to the variables of `select`: {"who": "ann"} defines $who.
 
     `any_of` is a union of sets such as {"types": [...], "tags": [...]}: any of a set's types, with all of its tags."""
 
@@ -110,6 +123,7 @@ class Query:
         any_of: Sequence[Mapping[str, Sequence[str]]] | None = None,
         match: Mapping[str, Any] | None = None,
         select: str | None = None,
+        args: Mapping[str, Any] | None = None,
         all_tags: bool = False,
         literal: bool = False,
         upcast: bool = False,
@@ -134,8 +148,7 @@ class Query:
             match = dict(**(match or {}), **{"$or": any_of})  # a second "$or" is a TypeError
         if match is not None:
             q.match = json_text(match)
-        if select is not None:
-            q.select = c.text(select)
+        q.select = encode_program(select, args)
 
 
 def _names(argument: str, names: Names) -> tuple[Any, int]:

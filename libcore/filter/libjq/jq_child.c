@@ -9,6 +9,8 @@
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
 #include "libcore/base/helper.h"
+#include "libcore/base/jq_arguments.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/base/status.h"
 #include "libcore/filter/libjq/jq_idle.h"
 #include "libcore/filter/libjq/jq_wire.h"
@@ -415,7 +417,8 @@ static void set_options(struct es_jq *jq, const struct es_jq_options *o) {
         jq->helpers_max = HELPERS_MAX;
 }
 
-int es_jq_open(struct esdb_text program, const struct es_jq_options *o, struct es_jq **out, struct esdb_error *err) {
+static int open_program(struct esdb_text program, const struct es_jq_options *o, struct es_jq **out,
+                        struct esdb_error *err) {
     struct es_jq *jq = calloc(1, sizeof *jq);
     if (!jq)
         return es_fail(err, -ENOMEM, "a jq program");
@@ -430,6 +433,31 @@ int es_jq_open(struct esdb_text program, const struct es_jq_options *o, struct e
     jq->options.arguments = (struct esdb_text){NULL, 0}; /* still belongs to the caller */
     *out = jq;
     return 0;
+}
+
+/* libjq quotes the line that it refuses. If that begins with the definitions of arguments, the user's own text is compiled
+ * alone, so that the message and its columns refer to what the user wrote. */
+static void refuse_own_text(struct esdb_text program, const struct es_jq_options *o, struct esdb_error *err) {
+    struct es_buffer variables = {0};
+    struct es_jq *jq = NULL;
+    if (o && o->arguments.at && fmt_text_ends(o->arguments, "}"))
+        es_buffer_add(&variables, o->arguments.at, o->arguments.len - 1);
+    else
+        es_put_object(&variables, NULL);
+    struct esdb_text own = es_jq_own_text(program, &variables);
+    es_put_end(&variables);
+    struct es_jq_options alone = {.arguments = es_buffer_text(&variables), .helpers = 1};
+    if (own.len < program.len && es_buffer_check(&variables) == 0 && open_program(own, &alone, &jq, err) == 0)
+        es_jq_close(jq);
+    es_buffer_release(&variables);
+}
+
+int es_jq_open(struct esdb_text program, const struct es_jq_options *o, struct es_jq **out, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    int rc = open_program(program, o, out, &why);
+    if (rc == ESDB_EUSAGE)
+        refuse_own_text(program, o, err);
+    return es_pass_on(err, rc, &why);
 }
 
 void es_jq_close(struct es_jq *jq) {

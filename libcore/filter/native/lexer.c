@@ -6,6 +6,7 @@
 #include "format/text/json.h"
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
+#include "libcore/base/jq_arguments.h"
 
 static bool is_name_start(char c) {
     return es_is_name(c) && !fmt_is_digit(c);
@@ -143,9 +144,10 @@ void es_lexer_next(struct es_lexer *l, struct es_token *out) {
 
 /* Returns the place of `at` as a character number, from 1. */
 static size_t column(const struct es_lexer *l, const char *at) {
+    struct esdb_text own = es_jq_own_text((struct esdb_text){l->start, (size_t)(l->end - l->start)}, NULL);
     size_t n = 1;
 
-    for (const char *p = l->start; p < at; p++)
+    for (const char *p = own.at; p < at; p++)
         n += ((unsigned char)*p & 0xc0) != 0x80;
     return n;
 }
