@@ -9,6 +9,7 @@
 #include "cmd/process/unit_instance.h"
 #include "cmd/remote/remote_run.h"
 #include "cmd/select/consistency.h"
+#include "cmd/select/hints.h"
 
 void cmd_prepare(const struct cmd_tool *tool) {
     cmd_process_begin(tool->name);
@@ -63,5 +64,7 @@ int cmd_open_store(unsigned flags, esdb **out) {
 
     if (status == 0 && (status = cmd_consistency_wait(*out, flags & ESDB_APPEND)) != 0)
         cmd_leave_store(*out);
+    if (status == 0)
+        cmd_give_hints(*out);
     return status;
 }

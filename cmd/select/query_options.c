@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cmd/options/parser.h"
+#include "cmd/select/hints.h"
 #include "cmd/select/link_option.h"
 
 #define NAMING \
@@ -86,6 +87,8 @@ void cmd_select(struct esdb_query *q, char *const *names, int count) {
     for (int i = 0; i < count && q->flags & ESDB_REGEX; i++)
         check_expression(names[i]);
     check_until();
+    if (q->select.at)
+        cmd_hints_use_query(q);
     if (chosen.link)
         cmd_select_link(q, chosen.link);
 }

@@ -1,0 +1,150 @@
+/* hints.c: see hints.h. */
+#include "cmd/select/hints.h"
+
+#include <unistd.h>
+
+#include "cmd/options/program_arguments.h"
+#include "cmd/process/served.h"
+#include "libcore/base/jq_words.h"
+#include "libcore/filter/native/path.h"
+
+#define SAMPLE_EVENTS 1000 /* selected events that are examined */
+#define SAMPLE_STEPS 10000 /* events after which the search for them ends */
+#define SAMPLES_MAX 4      /* comparisons of a program that are examined */
+#define MANY_PERCENT 10
+
+static const struct esdb_query *query;
+
+void cmd_hints_use_query(const struct esdb_query *q) {
+    query = q;
+}
+
+/* ---- where the input of an expression is the event ---- */
+
+static bool is_among(struct es_jq_word word, const char *const *texts) {
+    for (; *texts; texts++)
+        if (es_jq_word_is(word, *texts))
+            return true;
+    return false;
+}
+
+#define IS_AMONG(word, ...) is_among(word, (const char *const[]){__VA_ARGS__, NULL})
+
+/* Returns whether a new operand begins after this word. Otherwise, a path continues the operand before it. */
+static bool precedes_operand(struct es_jq_word word) {
+    if (word.kind == ES_JQ_WORD_SIGN)
+        return !IS_AMONG(word, ")", "]", "}", "?", ".");
+    return word.kind == ES_JQ_WORD_END || IS_AMONG(word, "and", "or", "if", "then", "elif", "else", "try");
+}
+
+/* `levels` has a bit for each open bracket, the innermost lowest, which is set while the input there is certainly the event.
+ * Returns them as they are after the current word. */
+static uint64_t follow_input(uint64_t levels, const struct es_jq_words *w) {
+    if (IS_AMONG(w->word, "(", "[", "{")) {
+        bool keeps_input = !es_jq_word_is(w->word, "(") || precedes_operand(w->previous) ||
+                           w->previous.kind == ES_JQ_WORD_STRING || es_jq_word_is(w->previous, "select");
+
+        return levels << 1 | (levels & keeps_input);
+    }
+    if (IS_AMONG(w->word, ")", "]", "}"))
+        return levels >> 1;
+    return IS_AMONG(w->word, "|", "|=", "def", "catch", "reduce", "foreach") ? levels & ~UINT64_C(1) : levels;
+}
+
+/* ---- the slips ---- */
+
+static bool begins_with_field(struct esdb_text path) {
+    struct esdb_text name = {path.at + 1, path.len - 1};
+
+    name.len = es_jq_name_length(name);
+    for (enum es_field f = 0; f < ES_FIELDS; f++)
+        if (fmt_text_equal(name, es_field_name(f)))
+            return true;
+    return false;
+}
+
+/* Returns whether the current word is all of the smaller side of a comparison. */
+static bool is_compared_as_less(const struct es_jq_words *w) {
+    struct es_jq_word next = es_jq_words_peek(w);
+
+    if (IS_AMONG(w->previous, ">", ">="))
+        return next.kind == ES_JQ_WORD_END || IS_AMONG(next, ")", "and", "or");
+    return IS_AMONG(next, "<", "<=") && !IS_AMONG(w->previous, "+", "-", "*", "/", "%");
+}
+
+/* Looks at the newest events that are selected, so a condition that excludes those without the member gets no hint. Errors end
+ * the sample in silence, because the tool reports them when it reads the events itself. */
+static void hint_at_missing_member(esdb *db, struct esdb_text text) {
+    struct esdb_query sample = *query;
+    unsigned count = 0, missing = 0;
+    struct esdb_explain done = {0};
+    struct es_value value;
+    struct es_path path;
+    struct esdb_event e;
+    esdb_cursor *cursor;
+    int len = (int)text.len;
+
+    sample.flags |= ESDB_REVERSE;
+    sample.limit = SAMPLE_EVENTS;
+    sample.step_max = SAMPLE_STEPS;
+    if (es_path_parse(text, &path, NULL) != 0 ||
+        esdb_cursor_resume(db, &sample, NULL, ESDB_IGNORE_FAILED_SELECT, &cursor, NULL) != 0)
+        return;
+    for (; done.events_read < SAMPLE_STEPS && esdb_cursor_next(cursor, &e, NULL) == 0; count++) {
+        missing += !es_path_find(&path, &e, &value);
+        esdb_cursor_explain(cursor, &done);
+    }
+    esdb_cursor_close(cursor);
+    if (missing > 0 && 100 * missing >= MANY_PERCENT * count)
+        cmd_message(
+            "hint: %.*s is missing in %u of the newest %u matches, and jq takes a missing value as less than any "
+            "other; to leave them out, add: and %.*s != null",
+            len, text.at, missing, count, len, text.at);
+}
+
+static void examine(esdb *db, const struct cmd_given *g) {
+    struct es_jq_words w = {.rest = es_jq_own_text(fmt_text(g->value), NULL)};
+    bool is_condition = !fmt_begins(g->row->name, "jq");
+    bool can_sample = fmt_begins(g->row->name, "select") && query && !(query->flags & ESDB_INVERT);
+    struct esdb_text unknown = {0};
+    bool assigns = false;
+    unsigned samples = 0;
+
+    for (uint64_t levels = 1; es_jq_words_next(&w); levels = follow_input(levels, &w)) {
+        bool is_path_of_event = w.word.kind == ES_JQ_WORD_PATH && levels & 1 && precedes_operand(w.previous);
+        bool is_new_member = !is_condition && IS_AMONG(es_jq_words_peek(&w), "=", "|=", "+=");
+
+        assigns |= es_jq_word_is(w.word, "=");
+        if (!is_path_of_event || is_new_member)
+            continue;
+        if (!begins_with_field(w.word.text))
+            unknown = unknown.at ? unknown : w.word.text;
+        else if (can_sample && is_compared_as_less(&w) && samples++ < SAMPLES_MAX)
+            hint_at_missing_member(db, w.word.text);
+    }
+    if (is_condition && assigns)
+        cmd_message("hint: = assigns a value, which counts as true for every event; to compare, write ==");
+    if (unknown.at)
+        cmd_message("hint: events have no %.*s; for a member of the data, write .data%.*s", (int)unknown.len,
+                    unknown.at, (int)unknown.len, unknown.at);
+}
+
+static bool are_hints_wanted(void) {
+    if (cmd_was_given("explain"))
+        return cmd_choice("explain", "text, json") == 0;
+    return isatty(STDERR_FILENO) || cmd_client_variable("WATCHED");
+}
+
+void cmd_give_hints(esdb *db) {
+    static bool is_done;
+
+    if (is_done)
+        return;
+    is_done = true;
+    for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next) {
+        bool has_event_as_input = es_option_takes_program(g->row) && !fmt_begins(g->row->name, "reduce");
+
+        if (has_event_as_input && are_hints_wanted())
+            examine(db, g);
+    }
+}

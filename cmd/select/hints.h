@@ -1,0 +1,16 @@
+/* hints.h: points out the usual slips in jq programs, which are valid jq but give a wrong answer without an error.
+ *
+ * Hints are for people, so they are given only at a terminal and with --explain. The page for a browser uses the latter, and
+ * shows the messages that begin with "hint: ". */
+#ifndef CMD_SELECT_HINTS_H
+#define CMD_SELECT_HINTS_H
+
+#include "libcore/esdb.h"
+
+/* Names the query whose events are examined. It must stay valid until the store is open. */
+void cmd_hints_use_query(const struct esdb_query *q);
+
+/* Prints the hints for the programs of the command line, the first time that it is called. */
+void cmd_give_hints(esdb *db);
+
+#endif
