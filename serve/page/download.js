@@ -8,6 +8,7 @@ const FORMATS = [
   {label: 'CSV', output: 'csv', name: 'events.csv', mark: '\ufeff'},
   {label: 'JSON lines', output: 'json', name: 'events.jsonl', mark: ''},
 ];
+const FIELDS = ['position', 'time', 'stream_id', 'version', 'event_id', 'event_type']; // of CSV, before the chosen columns
 
 export function save(name, blob) {
   const href = URL.createObjectURL(blob);
@@ -15,10 +16,10 @@ export function save(name, blob) {
   setTimeout(() => URL.revokeObjectURL(href), 60000);
 }
 
-async function fetchAll(selection, output, signal, progress) {
+async function fetchAll(selection, form, signal, progress) {
   const extent = await locate(selection, signal);
   if (!extent) throw new Error('no events are selected');
-  const response = await request('events', {...extent.query, output}, signal);
+  const response = await request('events', {...extent.query, ...form}, signal);
   let bytes = 0;
   const counter = new TransformStream({transform(chunk, controller) {
     progress(bytes += chunk.length);
@@ -29,7 +30,8 @@ async function fetchAll(selection, output, signal, progress) {
 }
 
 // It is shown in the frame of the page, and goes on while the user looks at other views.
-async function download(selection, {output, name, mark}) {
+async function download(selection, columns, {output, name, mark}) {
+  const fields = output === 'csv' && columns.length > 0 ? [...FIELDS, ...columns.map(column => `data.${column}`)].join() : null;
   const stop = new AbortController(), text = el('span', `Fetching ${name}…`), button = el('button', 'Cancel'), line = el('p', text, button);
   button.onclick = () => {
     stop.abort();
@@ -37,7 +39,7 @@ async function download(selection, {output, name, mark}) {
   };
   document.querySelector('#downloads').append(line);
   try {
-    const whole = await fetchAll(selection, output, stop.signal, bytes => fill(text, `Fetching ${name}: ${size(bytes)}`));
+    const whole = await fetchAll(selection, {output, fields}, stop.signal, bytes => fill(text, `Fetching ${name}: ${size(bytes)}`));
     save(name, new Blob([mark, whole], {type: whole.type}));
     line.remove();
   } catch (problem) {
@@ -46,6 +48,6 @@ async function download(selection, {output, name, mark}) {
   }
 }
 
-export const downloadButtons = selection => el('span.download', el('span.quiet', 'Download selection'),
-  FORMATS.map(format => el('button', {onclick: () => download(selection, format), title: 'Save all selected events, oldest first'},
+export const downloadButtons = (selection, columns) => el('span.download', el('span.quiet', 'Download selection'),
+  FORMATS.map(format => el('button', {onclick: () => download(selection, columns, format), title: 'Save all selected events, oldest first'},
     format.label)));

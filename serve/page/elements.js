@@ -66,10 +66,11 @@ function openRow({target}) {
   if (!target.closest('a') && getSelection().isCollapsed) target.closest('tr')?.querySelector('a')?.click();
 }
 
-// A table with the columns 'Title' or 'Title.class'. Its show() takes a line of text for each row, and what to say if there is none.
-// Columns of the class `extra` are left out in a narrow window.
+// A table with the columns 'Title', 'Title.class' or [title, class]. Its show() takes a line of text for each row, and what to say
+// if there is none. Columns of the class `extra` are left out in a narrow window.
 export function table(columns, makeRow) {
-  const titles = columns.map(c => c.split('.')).map(([title, ...classes]) => el(['th', ...classes].join('.'), title));
+  const titles = columns.map(c => Array.isArray(c) ? c : c.split('.'))
+    .map(([title, ...classes]) => el(['th', ...classes].join('.'), title));
   const body = el('tbody', {onclick: openRow}), grid = el('table', {hidden: true}, el('thead', el('tr', titles)), body);
   const empty = el('p.empty', 'Loading…');
   function makeMarkedRow(line) {

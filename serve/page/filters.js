@@ -1,17 +1,22 @@
-// The forms above a list of events: its filters, and the jump to a position or time.
+// The forms above a list of events: its filters, its columns, and the jump to a position or time.
 import {address, el, visible} from './elements.js';
-import {TIME_EXAMPLE, parseTime, shortText, utcText} from './times.js';
+import {faultOfNames} from './members.js';
+import {TIME_EXAMPLE, isRelative, parseTime, shortText, utcText} from './times.js';
 
 // name: [label, placeholder]. One without a placeholder has no field.
 const FILTERS = {
   search: ['Search in the data', 'text, or .data.total > 100'], stream: ['Stream', 'order-*'], category: ['Category'],
-  type: ['Type', 'Order*'], where: ['Metadata', 'key=value'], since: ['From', TIME_EXAMPLE], before: ['Before', TIME_EXAMPLE],
+  type: ['Type', 'Order*'], where: ['Metadata', 'key=value'], since: ['From', '-7d, or a time'], before: ['Before', TIME_EXAMPLE],
+  value: ['Value'],
 };
 const SEARCH_MAX = 500; // characters; the request contains them twice
 
-// Addresses have times in UTC, so that they select the same events for everyone.
+// Addresses have times in UTC, so that they select the same events for everyone. A time such as -7d stays as it is,
+// so that a bookmark always shows the last week.
 const isTime = name => name === 'since' || name === 'before';
-const shownValue = (name, value = '') => isTime(name) && !isNaN(parseTime(value)) ? shortText(parseTime(value)) : value;
+const isAbsolute = text => !isRelative(text) && !isNaN(parseTime(text));
+const shownValue = (name, value = '') => isTime(name) && isAbsolute(value) ? shortText(parseTime(value)) : value;
+const timeForAddress = text => isAbsolute(text) ? utcText(parseTime(text)) : text.trim();
 
 // A field that refuses text for which faultOf() returns a message.
 function field(properties, faultOf) {
@@ -29,8 +34,8 @@ const onSubmit = go => ({onsubmit(event) {
 export function filterForm(view, filters) {
   const names = Object.keys(FILTERS).filter(name => FILTERS[name][1] && (name !== 'stream' || view === 'events'));
   const inputs = names.map(name => field({name, defaultValue: shownValue(name, filters[name]), placeholder: FILTERS[name][1],
-    ...name === 'search' && {maxLength: SEARCH_MAX}}, text => isTime(name) && isNaN(parseTime(text)) && `A time such as ${TIME_EXAMPLE}`));
-  const valueOf = ({name, value}) => isTime(name) ? value.trim() && utcText(parseTime(value)) : name === 'search' ? value.trim() : value;
+    ...name === 'search' && {maxLength: SEARCH_MAX}}, text => isTime(name) && isNaN(parseTime(text)) && `A time such as ${TIME_EXAMPLE} or -7d`));
+  const valueOf = ({name, value}) => isTime(name) ? timeForAddress(value) : name === 'search' ? value.trim() : value;
   // What was not edited is kept as it was: a local time is ambiguous when clocks go back.
   const edited = () => Object.fromEntries(inputs.filter(i => i.value !== i.defaultValue).map(i => [i.name, valueOf(i)]));
   const more = el('button.more', {type: 'button', ariaExpanded: 'false',
@@ -45,7 +50,16 @@ export function activeFilters(view, filters) {
     const text = `${FILTERS[name][0].split(' ')[0]}: ${shownValue(name, filters[name])}`;
     return el('a.chip', {href: address(view, {...filters, [name]: ''}), title: `Remove ${visible(text)}`}, el('span', text), el('b', '×'));
   });
-  return chips.length > 0 && el('p.active', chips, chips.length > 1 && el('a', {href: address(view, {name: filters.name})}, 'Remove all'));
+  const {name, columns, by} = filters;
+  return chips.length > 0 && el('p.active', chips, chips.length > 1 && el('a', {href: address(view, {name, columns, by})}, 'Remove all'));
+}
+
+// The members of the data that are shown as columns, and the one by which events are counted.
+export function membersForm(view, parameters) {
+  const columns = field({name: 'columns', defaultValue: parameters.columns ?? '', placeholder: 'status, user.name'}, faultOfNames);
+  const by = field({name: 'by', defaultValue: parameters.by ?? '', placeholder: 'status'}, text => faultOfNames(text, 1));
+  return el('form.members', onSubmit(() => address(view, {...parameters, columns: columns.value.trim(), by: by.value.trim()})),
+    el('label', 'Columns', columns), el('label', 'Count by', by), el('button', 'Show'));
 }
 
 export const isPosition = text => /^\d+$/.test(text);

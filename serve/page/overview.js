@@ -1,6 +1,8 @@
-// What a selection contains: how many events and when, and its types and categories. Each part narrows the selection.
+// What a selection contains: how many events and when, its types and categories, and the values of one member.
+// Each part narrows the selection.
 import {chart} from './chart.js';
 import {address, count, el, fill, number, updateRows, visible} from './elements.js';
+import {ValueCounts, namesIn, valueText} from './members.js';
 import {escapePattern, token} from './requests.js';
 import {locate} from './selection.js';
 import {Tally} from './tally.js';
@@ -21,9 +23,9 @@ function keep(key, tally) {
 }
 
 // Names with their counts, the most frequent first. Its show() takes a map, or null if there are too many.
-function names(title, addressOf) {
+function names(title, addressOf, {kind = title.toLowerCase(), labelOf = name => name} = {}) {
   const list = el('span.list'), note = el('span.quiet'), more = el('button', {hidden: true, ariaExpanded: 'false', onclick: toggle});
-  const chip = name => el('a.chip', {href: addressOf(name), title: visible(name)}, el('span', name || '(empty)'), ' ', el('b'));
+  const chip = name => el('a.chip', {href: addressOf(name), title: visible(name)}, el('span', labelOf(name) || '(empty)'), ' ', el('b'));
   let counts, isOpen = false;
   function toggle() {
     more.ariaExpanded = isOpen = !isOpen;
@@ -37,19 +39,22 @@ function names(title, addressOf) {
     fill(more, isOpen ? 'Fewer' : `${number(all.length - NAMES_FIRST)} more`);
     fill(note, !counts ? 'too many to list' : isOpen && all.length > NAMES_MAX && `${number(all.length - NAMES_MAX)} rarer ones are left out`);
   }
-  return Object.assign(el(`div.names.${title.toLowerCase()}`, el('h2', title), el('div', list, more, note)), {show});
+  return Object.assign(el(`div.names.${kind}`, el('h2', title), el('div', list, more, note)), {show});
 }
 
 // Nothing is counted until the result's update() is called; it is called again when there are new events. Its argument is
 // the lines of all selected events, if the caller has them.
 export function overview(view, filters, selection, lifetime) {
-  const narrowed = more => address(view, {...filters, ...more}), key = `${token} ${narrowed({})}`;
+  const narrowed = more => address(view, {...filters, ...more}), key = `${token} ${JSON.stringify(selection)}`;
   const total = el('b.total'), top = el('div.summary', total);
   const bars = chart((since, before) => { location.hash = narrowed({since: utcText(since), before: utcText(before)}); });
   const types = names('Types', name => narrowed({type: escapePattern(name)}));
   const categories = view === 'events' && names('Categories', name => narrowed({category: name || '-'}));
-  const card = el('section.overview.card', {ariaLabel: 'Overview'}, top, bars, types, categories);
-  let tally = kept.get(key), known, updates = 0, counted = 0;
+  const [member] = namesIn(filters.by);
+  const values = member && names(member, json => narrowed({value: `${member}=${json}`}),
+    {kind: 'values', labelOf: json => json === 'null' ? '(none)' : valueText(json)});
+  const card = el('section.overview.card', {ariaLabel: 'Overview'}, top, bars, types, categories, values);
+  let tally = kept.get(key), valueCounts, known, updates = 0, counted = 0;
 
   function show() {
     const sum = tally.counts.reduce((a, b) => a + b, 0);
@@ -65,13 +70,21 @@ export function overview(view, filters, selection, lifetime) {
     if (counted === update) return;
     const extent = known?.length === 0 ? undefined : await locate(selection, signal);
     if (extent) {
-      if (!tally?.canExtend(extent)) tally = new Tally(extent);
+      if (!tally?.canExtend(extent)) {
+        tally = new Tally(extent);
+        valueCounts = undefined;
+      }
       await tally.extend(extent, known, signal, fraction => {
         if (tally.pending.size > 1) keep(key, tally);
         progress(fraction);
         show();
       });
       show();
+      if (member) {
+        valueCounts ??= new ValueCounts(member);
+        await valueCounts.extend(extent, signal);
+        values.show(valueCounts.counts);
+      }
     } else {
       tally = undefined;
       card.hidden = true;

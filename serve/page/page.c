@@ -23,6 +23,8 @@
     X(json_text, js, SCRIPT)                \
     X(times, js, SCRIPT)                    \
     X(selection, js, SCRIPT)                \
+    X(members, js, SCRIPT)                  \
+    X(hints, js, SCRIPT)                    \
     X(task, js, SCRIPT)                     \
     X(tally, js, SCRIPT)                    \
     X(chart, js, SCRIPT)                    \

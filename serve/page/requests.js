@@ -1,7 +1,7 @@
 // Requests to the server. Paths are relative, so the page also works under /stores/NAME/ and behind a proxy.
 import {queryOf} from './elements.js';
 
-const LINE_MAX = 4096; // characters kept of each line of a list, however large its event
+export const LINE_MAX = 4096; // characters kept of each line of a list, however large its event
 const POLL_MS = 3000;
 const RETRY_MAX_MS = 5000;
 

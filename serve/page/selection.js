@@ -1,16 +1,18 @@
 // The events that the filters in an address select, as requests to the server.
 import {parseEvent} from './json_text.js';
+import {faultOfNames, pathOf} from './members.js';
 import {getLines, readableStreams} from './requests.js';
 import {TIME_EXAMPLE, msOf, parseTime, timeRange, utcText} from './times.js';
 
-const FILTERS = ['name', 'search', 'stream', 'category', 'type', 'where', 'since', 'before'];
+const FILTERS = ['name', 'search', 'stream', 'category', 'type', 'where', 'since', 'before', 'value', 'columns', 'by'];
 const DEPTH_MAX = 20; // of the values that are searched
 const [WINDOW_MIN, WINDOW_MAX] = [20000, 500000]; // positions that one request searches
 
-// Returns the parameters that select events, without those that say which of them are shown.
+// Returns the parameters that select events and members of their data, without those that say which page of them is shown.
 export const filtersOf = parameters => Object.fromEntries(FILTERS.filter(name => parameters[name]).map(name => [name, parameters[name]]));
 
-export const isCondition = search => /^\.(data|metadata)\b/.test(search);
+// Another path is a condition only before an operator, because a text such as .html is searched for.
+export const isCondition = search => /^\.((data|metadata)\b|[A-Za-z_][\w.]*(==|\s+([=<>|]|!=)))/.test(search);
 export const lowerAscii = text => text.replace(/[A-Z]+/g, letters => letters.toLowerCase());
 
 // The levels are written out because `..` is left to libjq, which is many times slower than the server's own evaluation.
@@ -28,6 +30,14 @@ function categoryCondition(category) {
   return `.stream_id == ${JSON.stringify(name)} or (.stream_id | startswith(${JSON.stringify(name + '-')}))`;
 }
 
+// The filter is NAME=JSON. Where the data is not an object, the member counts as null, as it does when counting by it.
+function valueCondition(filter) {
+  const [, name, json] = filter.match(/^([^"]+)=(.+)$/s) ?? [];
+  if (!name || faultOfNames(name, 1)) throw new Error(`"${filter}" is not a value such as status=200`);
+  JSON.parse(json); // it throws unless the text is a value, and so cannot be code
+  return `[(${pathOf(name)})?][0] == ${json}`;
+}
+
 export function timeOf(text) {
   const ms = parseTime(text);
   if (isNaN(ms)) throw new Error(`"${text}" is not a time such as ${TIME_EXAMPLE}`);
@@ -36,10 +46,13 @@ export function timeOf(text) {
 
 // Returns the parameters of the server in two parts: the scope, whose ends it finds at once, and the tests, which may take
 // a scan. A stream is named in a parameter: browsers would resolve the names "." and ".." in a path.
-export function selectionOf({name, search, stream, category, type, where, since, before}) {
+export function selectionOf({name, search, stream, category, type, where, since, before, value, columns, by}) {
+  const fault = faultOfNames(columns) || faultOfNames(by, 1);
+  if (fault) throw new Error(fault);
   const [begin, end] = [since, before].map(text => text ? timeOf(text) : undefined);
   if (begin >= end) throw new Error('The range of time ends before it begins');
-  const conditions = [category && categoryCondition(category), search && searchCondition(search)].filter(Boolean);
+  const conditions = [category && categoryCondition(category), value && valueCondition(value), search && searchCondition(search)]
+    .filter(Boolean);
   return {
     scope: {stream: name || stream || readableStreams(), literal: name && true, ...timeRange(begin, end)},
     tests: {type, where, select: conditions.map(condition => `(${condition})`).join(' and ')},

@@ -4,6 +4,10 @@ export const TIME_EXAMPLE = '2025-11-23 15:04';
 export const TIME_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
 const TIME = /^(\d{4}-\d\d)(?:-(\d\d)(?:[T ](\d\d?):(\d\d)(?::(\d\d)(?:\.(\d+))?)?\s*(Z|UTC|[+-]\d\d:\d\d)?)?)?$/;
 const [SECOND, MINUTE, HOUR, DAY] = [1000, 60000, 3600000, 86400000];
+const AGO = /^-(\d+)([smhdw])$/;
+const UNITS = {s: SECOND, m: MINUTE, h: HOUR, d: DAY, w: 7 * DAY};
+
+export const isRelative = text => AGO.test(text.trim());
 
 const offsetAt = ms => -new Date(ms).getTimezoneOffset() * MINUTE;
 
@@ -25,6 +29,8 @@ export const timeRange = (since, before) => ({since: since === undefined ? null 
 
 // Returns NaN for what is not a time. Parts that are left out are the beginning of the month, day or minute.
 export function parseTime(text) {
+  const [, amount, unit] = text.trim().match(AGO) ?? [];
+  if (unit) return Math.max(Date.now() - amount * UNITS[unit], 0);
   const [, month, day = '01', hour = '0', minute = '00', second = '00', fraction = '', zone = ''] = text.trim().match(TIME) ?? [];
   if (new Date(`${month}-${day}T00:00Z`).getUTCDate() !== Number(day)) return NaN;
   return Date.parse(`${month}-${day}T${hour.padStart(2, '0')}:${minute}:${second}.${fraction.padEnd(3, '0').slice(0, 3)}${zone.replace('UTC', 'Z')}`);

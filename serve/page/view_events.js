@@ -1,10 +1,12 @@
 // The events of the store or of one stream, below an overview of them: the newest as they come, or a page of others.
 import {downloadButtons} from './download.js';
 import {count, el, eventAddress, fill, heading, link, state, streamLink, table, time, tokenNote, typeBadge} from './elements.js';
-import {activeFilters, filterForm, isPosition, jumpForm} from './filters.js';
+import {activeFilters, filterForm, isPosition, jumpForm, membersForm} from './filters.js';
+import {hints} from './hints.js';
 import {parseEvent} from './json_text.js';
+import {memberOf, namesIn, valueText} from './members.js';
 import {overview} from './overview.js';
-import {batches, getLines, readableStreams, run} from './requests.js';
+import {LINE_MAX, batches, getLines, readableStreams, run} from './requests.js';
 import {Scan, filtersOf, isCondition, locate, lowerAscii, positionAt, selectionOf, timeOf} from './selection.js';
 import {task} from './task.js';
 import {shortText} from './times.js';
@@ -25,11 +27,18 @@ function excerpt(data = '', search = '') {
   return [begin > 0 && '…', data.slice(begin, at), el('mark', data.slice(at, end)), data.slice(end, begin + DATA_MAX)];
 }
 
+// Of a large event only the beginning is here, so a member may be in the rest, or reach into it.
+function memberCell(line, data, name) {
+  const json = memberOf(data, name) ?? '', text = valueText(json);
+  const isCut = text.length > DATA_MAX || line.length >= LINE_MAX && line.endsWith(json);
+  return el('td.member', text.slice(0, DATA_MAX), isCut && '…');
+}
+
 function eventRow(line, filters) {
-  const e = parseEvent(line);
+  const e = parseEvent(line), cells = namesIn(filters.columns).map(name => memberCell(line, e.data, name));
   return el('tr', el('td.number', el('a', {href: eventAddress(e, filters)}, e.position)), el('td.quiet', time(e.epoch_us)),
     filters.name ? el('td.quiet', e.version) : el('td', streamLink(e.stream_id)), el('td', typeBadge(e.event_type)),
-    el('td.code', e.data_base64 ? el('i.quiet', 'binary data') : excerpt(e.data, filters.search)));
+    cells.length > 0 ? cells : el('td.code', e.data_base64 ? el('i.quiet', 'binary data') : excerpt(e.data, filters.search)));
 }
 
 // ---- the newest events ----
@@ -160,19 +169,22 @@ function showPage({parameters, selection, rows, summary, showLinks}, lifetime) {
 // ---- the views ----
 
 function whenEmpty(parameters) {
-  if (Object.keys(parameters).some(name => name !== 'name' && parameters[name])) return ['No events match.'];
+  if (Object.keys(parameters).some(name => !['name', 'columns', 'by'].includes(name) && parameters[name])) return ['No events match.'];
   if (parameters.name) return ['This stream has no events.'];
   return ['No events yet. Append one, and it appears here:', el('code', 'esdb-append -S STORE --type Greeted --no-data hello')];
 }
 
 function eventTable(parameters, filters, summary, changed) {
   let isFresh = false;
-  const rows = table(['Position.number', 'Time', filters.name ? 'Version' : 'Stream', 'Type', 'Data'], line => {
+  const columns = namesIn(filters.columns), titles = columns.length > 0 ? columns.map(name => [name, 'member']) : ['Data'];
+  const rows = table(['Position.number', 'Time', filters.name ? 'Version' : 'Stream', 'Type', ...titles], line => {
     const row = eventRow(line, filters);
     row.classList.toggle('fresh', isFresh);
     return row;
   });
   rows.classList.add('events');
+  rows.classList.toggle('with-members', columns.length > 0);
+  rows.style.setProperty('--members', columns.length);
   return Object.assign(rows, {
     showLines(lines, {areFresh = false, marked} = {}) {
       isFresh = areFresh;
@@ -199,7 +211,7 @@ function list(view, parameters, lifetime, top, changed = () => {}) {
   }
   const summary = overview(view, filters, selection, lifetime), rows = eventTable(parameters, filters, summary, changed);
   const links = el('p.buttons'), page = (place, text) => link(view, {...filters, ...place}, text);
-  const isLive = !['at', 'from', 'to', 'search', 'since', 'before'].some(name => parameters[name]);
+  const isLive = !['at', 'from', 'to', 'search', 'value', 'since', 'before'].some(name => parameters[name]);
   const isPaged = ['at', 'from', 'to'].some(name => parameters[name]);
 
   // `from` and `to` are where the next newer and older pages begin, or false.
@@ -210,8 +222,9 @@ function list(view, parameters, lifetime, top, changed = () => {}) {
   }
   const oldest = Object.assign(page({from: 0}, 'Oldest'), {hidden: true});
   top.append(...(isLive ? showNewest : showPage)({parameters, selection, rows, summary, showLinks}, lifetime));
-  return [...forms, summary, el('div.toolbar', jumpForm(view, filters), isPaged && page({}, 'Newest'), oldest, downloadButtons(selection)),
-    rows, links];
+  const toolbar = el('div.toolbar', jumpForm(view, filters), isPaged && page({}, 'Newest'), oldest, membersForm(view, parameters),
+    downloadButtons(selection, namesIn(filters.columns)));
+  return [...forms, isCondition(filters.search ?? '') && hints(selection, lifetime), summary, toolbar, rows, links];
 }
 
 export const eventsView = (parameters, lifetime) =>

@@ -425,3 +425,39 @@ test('the nodes of a cluster are listed', async t => {
   await page.shoot('store');
   assert.deepEqual(await onPhone(page), ['Node', 'Role', 'Connection']);
 });
+
+test('members of the data are columns and are counted, times may be relative, and slips get hints', async t => {
+  const daysAgo = days => (Date.now() - days * 86400000) * 1000;
+  const store = newStore('requests', [
+    [9, {status: 500, user: {name: 'old'}}], [5, {status: 200, user: {name: 'ann'}, 'took ms': 12, count: 7}],
+    [3, {status: 200, user: {name: '<b>bob'}}], [2, {status: 404}], [1, 'a line of text'],
+  ].map(([days, data]) => event('web-1', 'Request', {data, epoch_us: daysAgo(days)})), '--preserve');
+  const {url} = await serve(t, ['-S', store]), page = await open(t, url + '#/events');
+  await page.enter('[name=since]', '-7d');
+  await page.shows(POSITIONS, ['4', '3', '2', '1']);
+  assert.match(page.url(), /since=-7d/);
+  await page.enter('[name=columns]', 'status, .data.user.name, took ms');
+  await page.shows(column(6), ['', '', '<b>bob', 'ann']);
+  assert.match(await page.download('.download button', 0), /event_type,data.status,data.user.name,data.took ms\r?\n1,.*,200,ann,12\r?\n/);
+  await page.enter('[name=by]', 'count');
+  await page.shows('.values .chip', ['(none) 3', '7 1']);
+  await page.enter('[name=by]', 'status');
+  await page.shows('.values .chip', ['200 2', '404 1', '(none) 1']);
+  await page.activate('.values .chip', 2);
+  await page.shows(POSITIONS, ['4']);
+  await page.goBack();
+  await page.shows('.values .chip', ['200 2', '404 1', '(none) 1']);
+  await page.activate('.values .chip');
+  await page.shows(POSITIONS, ['2', '1']);
+  await page.enter('[name=search]', '.status = 200');
+  await page.shows('.hints', /write ==.*write \.data\.status/);
+  await page.enter('[name=search]', '.data.count < 10');
+  await page.shows('.hints', /\.data\.count is missing in 1 of the newest 2/);
+  await page.shows('.values .chip', ['200 2']);
+  await page.shoot('members');
+  await onPhone(page);
+  await page.goto(url + '#/events?by=status');
+  await page.shows('.values .chip', ['200 2', '404 1', '500 1', '(none) 1']);
+  append(store, [event('web-1', 'Request', {data: {status: 200}})]);
+  await page.shows('.values .chip', ['200 3', '404 1', '500 1', '(none) 1']);
+});
