@@ -91,6 +91,8 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
         cmd_usage_error("%s: missing KEY", name);
     if (r->action > READ && cmd_selection_given(0))
         cmd_usage_error("%s takes KEYs and cannot be used with filters", name);
+    if (r->action != READ && (cmd_has("grep") || cmd_has("log-time")))
+        cmd_usage_error("--grep and --log-time can only be used with read, not with %s", name);
     if (r->count_only && cmd_output_given())
         cmd_usage_error("--count cannot be used with --output, --fields, --jq or -0");
     if (r->into && (r->into[0] == '\0' || fmt_is_system(fmt_text(r->into))))

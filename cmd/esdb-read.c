@@ -14,6 +14,7 @@
 #include "cmd/select/archive_option.h"
 #include "cmd/select/link_option.h"
 #include "cmd/select/seen_option.h"
+#include "libcore/fold/tally.h"
 #include "libcore/ops/scanning.h"
 #include "libcore/options/tools.h"
 
@@ -37,6 +38,8 @@ static const struct cmd_tool tool = {
                 "    --select '.data.total > 1000'\n"
                 "# Sales per day and type\n"
                 "esdb-read 'orders-*' --count-by day,type --sum .data.total\n"
+                "# The three hours in which a text log reported the most timeouts\n"
+                "esdb-read --all --grep timeout -i --log-time .data --count-by hour --top 3\n"
                 "# For a spreadsheet\n"
                 "esdb-read 'orders-*' --fields time,data.customer,data.total --output csv\n"
                 "# On one host of a cluster, what was appended on another one\n"
@@ -91,6 +94,8 @@ static void check_count_by(struct answer *a) {
 
     if (sum && !keys)
         cmd_usage_error("--sum needs --count-by; for a single total, use esdb-fold --sum");
+    if (cmd_has("top") && !keys)
+        cmd_usage_error("--top needs --count-by; for the first events, use -n");
     if (!keys)
         return;
     if (a->any || a->count_only)
@@ -99,6 +104,9 @@ static void check_count_by(struct answer *a) {
         cmd_usage_error(
             "--count-by prints groups as json, csv or tsv: other formats, --fields and --jq cannot be used with it");
     a->tally = cmd_count_by_begin(keys, sum);
+    es_tally_keep_top(a->tally, cmd_number_in("top", 1, UINT32_MAX, 0));
+    if (es_tally_has_period(a->tally))
+        cmd_select_counts_by_period();
 }
 
 static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args) {
@@ -130,6 +138,8 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
     if (first || a->any)
         q->limit = 1;
     cmd_select(q, args->operands, args->count);
+    if (a->tally)
+        es_tally_use_log_time(a->tally, cmd_log_time());
 }
 
 static void explain_json(const struct esdb_explain *x, uint64_t us) {

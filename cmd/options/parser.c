@@ -125,7 +125,6 @@ static void suggest(const char *word, size_t len) {
     static const struct {
         const char *word, *needs, *advice;
     } habits[] = {
-        {"--grep", "select", "--select '.data | tostring | test(\"TEXT\")'"},
         {"--follow", "count-by", "esdb-tail"},
         {"-f", "count-by", "esdb-tail"},
         {"-o", "output", "--output"},

@@ -12,6 +12,7 @@
 #include "cmd/output/text_table.h"
 #include "cmd/output/transform.h"
 #include "format/text/json.h"
+#include "libcore/filter/log_time.h"
 #include "libcore/options/columns.h"
 #include "libcore/options/common_options.h"
 
@@ -21,7 +22,7 @@
 #define JSON_FIELDS                                                                                        \
     "position,stream_id,version,event_id,event_type,epoch_us,data,data_base64,metadata,data_content_type," \
     "metadata_content_type"
-#define TABLE_FIELDS "position,epoch_us,stream_id,version,event_type,data"
+#define TABLE_FIELDS "position,time,stream_id,version,event_type,data"
 #define CSV_FIELDS "position,time,stream_id,version,event_id,event_type,data,metadata"
 
 #define FOR_PEOPLE ES_OUTPUTS /* the default at a terminal, which has no name */
@@ -32,6 +33,7 @@ static char terminator = '\n';
 static bool output_given, raw_strings;
 static const char *own_format;
 static bool is_own, is_for_people;
+static struct es_log_time *log_time; /* NULL: `time` is that of the append */
 
 void cmd_output_allow(const char *name) {
     own_format = name;
@@ -76,6 +78,21 @@ bool cmd_output_is_for_people(void) {
 
 bool cmd_output_is_json(void) {
     return cmd_output_is_plain() && !cmd_transform_wanted();
+}
+
+void cmd_print_log_time(struct es_log_time *t) {
+    log_time = t;
+}
+
+static bool has_field(struct esdb_text name) {
+    for (int i = 0; i < fields.count; i++)
+        if (fmt_text_equal(fields.at[i].name, name))
+            return true;
+    return false;
+}
+
+bool cmd_output_names_time(void) {
+    return has_fields && has_field(FMT_TEXT("time"));
 }
 
 /* ---- options ---- */
@@ -196,7 +213,7 @@ static void print_value(struct cmd_out *out, const struct esdb_event *e, enum es
     char room[CMD_TIME_ROOM];
 
     if (f == TIME) {
-        cmd_out_json(out, (struct esdb_text){room, cmd_put_time(room, e->epoch_us)});
+        cmd_out_json(out, (struct esdb_text){room, cmd_put_time(room, es_log_time_or_epoch(log_time, e))});
     } else if (f == ES_FIELD_DATA_BASE64) {
         cmd_out_add(out, "\"", 1);
         cmd_out_base64(out, e->data);
@@ -283,7 +300,9 @@ static bool is_binary(const struct es_event_column *f, const struct esdb_event *
 static struct esdb_text cell(const struct esdb_event *e, const struct es_event_column *f, char room[CMD_TIME_ROOM]) {
     struct es_value v;
 
-    if (is_time(f))
+    if (f->path.field == TIME)
+        return (struct esdb_text){room, cmd_put_time(room, es_log_time_or_epoch(log_time, e))};
+    if (f->path.field == ES_FIELD_EPOCH_US)
         return (struct esdb_text){room, cmd_put_time(room, e->epoch_us)};
     if (f->path.field == ES_FIELD_DATA_BASE64)
         return e->data;
@@ -364,7 +383,7 @@ static void print_for_people(struct cmd_out *out, const struct esdb_event *e) {
         {.width = 1},
     };
     char position[20], time[CMD_TIME_ROOM];
-    size_t len = cmd_put_time(time, e->epoch_us);
+    size_t len = cmd_put_time(time, es_log_time_or_epoch(log_time, e));
 
     if (len > SECONDS) {
         time[10] = ' ';

@@ -25,6 +25,7 @@
 #include "format/text/base64.h"
 #include "format/text/json.h"
 #include "format/text/utf8.h"
+#include "libcore/filter/log_time.h"
 
 #define OUT_ROOM (256u << 10)
 #define OUT_FIRST (8u << 10)
@@ -250,18 +251,30 @@ int cmd_finish_printing(int status) {
     return status;
 }
 
+static void warn_of_untimed(void) {
+    struct es_untimed untimed = es_untimed_so_far();
+
+    if (untimed.count > 0)
+        cmd_message("warning: --log-time: left out %llu event%s without a readable time (first at position %llu)",
+                    (unsigned long long)untimed.count, untimed.count == 1 ? "" : "s",
+                    (unsigned long long)untimed.first_position);
+}
+
 int cmd_finish(int status) {
     status = cmd_finish_printing(status);
     if (standard.fd >= 0) {
         cmd_pager_finish();
         if (cmd_out_flush(&standard) != 0 && status == 0)
             status = ES_EXIT_SYSTEM;
+        warn_of_untimed(); /* before closing: under a server, messages take the same descriptor */
         if (close(standard.fd) != 0 && errno != EINTR && !standard.failed) {
             cmd_message("closing standard output: %s", strerror(errno));
             if (status == 0)
                 status = ES_EXIT_SYSTEM;
         }
         standard = (struct cmd_out){.fd = -1};
+    } else {
+        warn_of_untimed();
     }
     return status;
 }

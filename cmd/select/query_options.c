@@ -5,13 +5,17 @@
 #include <unistd.h>
 
 #include "cmd/options/parser.h"
+#include "cmd/output/events.h"
 #include "cmd/select/hints.h"
 #include "cmd/select/link_option.h"
+#include "libcore/filter/log_time.h"
 
 #define NAMING \
     (ESDB_ALL | ESDB_WITH_SYSTEM | ESDB_LITERAL | ESDB_REGEX) /* the flags that say which streams are meant */
 
 static struct es_selection chosen = ES_SELECTION_INIT; /* for as long as the process runs */
+static struct es_log_time *log_time;                   /* likewise; NULL: none */
+static bool counts_by_period;
 
 void cmd_selection_option(struct cmd_given *g) {
     struct esdb_error err = {0};
@@ -72,6 +76,29 @@ static void check_until(void) {
                     text);
 }
 
+void cmd_select_counts_by_period(void) {
+    counts_by_period = true;
+}
+
+static void begin_log_time(void) {
+    struct esdb_error err = {0};
+
+    if (!cmd_was_given("since") && !cmd_was_given("until") && !counts_by_period && !cmd_output_names_time())
+        cmd_usage_error("--log-time needs --since or --until%s",
+                        cmd_find_option("count-by") ? ", --count-by with a period such as hour, or --fields with time"
+                                                    : "");
+
+    int rc = es_log_time_open(es_buffer_text(&chosen.log_time_json), &log_time, &err);
+
+    if (rc != 0)
+        exit(cmd_report(rc, &err));
+    cmd_print_log_time(log_time);
+}
+
+struct es_log_time *cmd_log_time(void) {
+    return log_time;
+}
+
 void cmd_select(struct esdb_query *q, char *const *names, int count) {
     struct esdb_error err = {0};
 
@@ -89,6 +116,8 @@ void cmd_select(struct esdb_query *q, char *const *names, int count) {
     check_until();
     if (q->select.at)
         cmd_hints_use_query(q);
+    if (chosen.time_paths.len > 0)
+        begin_log_time();
     if (chosen.link)
         cmd_select_link(q, chosen.link);
 }
@@ -97,14 +126,14 @@ bool cmd_selection_given(int count) {
     const struct esdb_query *q = &chosen.q;
 
     return count > 0 || chosen.link || chosen.sets.len > 0 || esdb_query_has_filter(q) || q->flags != 0 ||
-           q->select_timeout_ms > 0;
+           q->select_timeout_ms > 0 || chosen.greps.len > 0 || chosen.ignores_case;
 }
 
 bool cmd_range_given(void) {
     const struct esdb_query *q = &chosen.q;
 
     return q->since_us > 0 || q->until_us < UINT64_MAX || q->as_of < UINT64_MAX || chosen.has_as_of_time ||
-           q->partitions > 0;
+           q->partitions > 0 || chosen.time_paths.len > 0;
 }
 
 const struct esdb_query *cmd_selection(void) {

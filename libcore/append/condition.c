@@ -41,7 +41,7 @@ static int write_selector(const struct esdb_query *q, char **out, struct esdb_er
     struct es_pool pool = {0};
     struct es_union u = {0};
     int rc = q->flags & ESDB_INVERT ? 0 : es_union_parse(&pool, q->match, &u, err);
-    u.pattern = (struct esdb_text){0};
+    u = (struct es_union){.sets = u.sets, .count = u.count};
     if (rc == 0)
         rc = es_union_write(&pool, &u, &wide.match, err);
     if (rc == 0)
@@ -129,7 +129,8 @@ static int compile(const struct condition *c, struct es_watched *out, struct esd
     struct es_pool pool = {0};
     struct es_union u;
     rc = es_union_parse(&pool, q->match, &u, err);
-    if (rc == 0 && (q->flags != widen(q).flags || q->id_count || q->where_count || u.pattern.at || q->select.at))
+    if (rc == 0 && (q->flags != widen(q).flags || q->id_count || q->where_count || u.pattern.at || u.grep.at ||
+                    u.log_time.at || q->select.at))
         rc = invalid("a selector can only have streams, types and tags", err);
     if (rc == 0)
         rc = es_watched_init(out, q, err);

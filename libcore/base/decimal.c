@@ -80,7 +80,7 @@ bool es_decimal_parse(struct esdb_text number, struct es_decimal *out) {
     return true;
 }
 
-/* ---- adding ---- */
+/* ---- comparing and adding ---- */
 
 /* No zeros at the end of the coefficient: so each value has one form. */
 static void normalize(struct es_decimal *d) {
@@ -108,6 +108,17 @@ static bool scale(struct es_decimal *d, int32_t exponent) {
     }
     *d = (struct es_decimal){c, exponent};
     return true;
+}
+
+int es_decimal_compare(const struct es_decimal *a, const struct es_decimal *b) {
+    struct es_decimal x = *a, y = *b;
+    int32_t exponent = x.exponent < y.exponent ? x.exponent : y.exponent;
+    /* The one that needs too many digits is further from zero. */
+    if (!scale(&x, exponent))
+        return x.coefficient < 0 ? -1 : 1;
+    if (!scale(&y, exponent))
+        return y.coefficient < 0 ? 1 : -1;
+    return (x.coefficient > y.coefficient) - (x.coefficient < y.coefficient);
 }
 
 static bool add(struct es_decimal *a, const struct es_decimal *b) {

@@ -20,6 +20,9 @@ struct es_decimal {
 /* The value of a JSON number. False: it has more than 38 digits (zeros at either end aside), or too large an exponent. */
 bool es_decimal_parse(struct esdb_text number, struct es_decimal *out);
 
+/* Returns -1, 0 or 1 if *a is less than, equal to or greater than *b. */
+int es_decimal_compare(const struct es_decimal *a, const struct es_decimal *b);
+
 /* *a += *b. False, and *a unchanged, when the sum does not fit. */
 bool es_decimal_add(struct es_decimal *a, const struct es_decimal *b);
 

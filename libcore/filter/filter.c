@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "format/event_keys.h"
+#include "libcore/filter/grep.h"
+#include "libcore/filter/log_time.h"
 #include "libcore/filter/native/literal.h"
 #include "libcore/filter/native/predicate.h"
 #include "libcore/filter/union.h"
@@ -109,6 +111,10 @@ static int compile_match(struct es_filter *f, struct esdb_text match, struct esd
         rc = compile_sets(f, &u, err);
     if (rc == 0 && u.pattern.at)
         rc = es_match_compile(u.pattern, &f->match, err);
+    if (rc == 0 && u.grep.at)
+        rc = es_grep_open(u.grep, &f->grep, err);
+    if (rc == 0 && u.log_time.at)
+        rc = es_log_time_open(u.log_time, &f->log_time, err);
     es_pool_release(&parts);
     return rc;
 }
@@ -140,6 +146,8 @@ void es_filter_release(struct es_filter *f) {
     free(f->types);
     for (size_t i = 0; i < f->set_count; i++)
         es_filter_release(&f->sets[i]);
+    es_grep_close(f->grep);
+    es_log_time_close(f->log_time);
     es_predicate_close(f->match);
     es_predicate_close(f->select);
     es_pool_release(&f->memory);
@@ -210,11 +218,11 @@ static bool union_passes(const struct es_filter *f, const struct esdb_event *e) 
     return f->set_count == 0;
 }
 
-enum es_verdict es_filter_judge(const struct es_filter *f, const struct esdb_event *e) {
+static enum es_verdict judge_content(const struct es_filter *f, const struct esdb_event *e) {
     if (!f->any)
         return f->invert ? ES_VERDICT_NO : ES_VERDICT_YES;
     bool passes = type_passes(f, e->event_type) && id_passes(f, e->event_id) && where_passes(f, e->metadata) &&
-                  tags_pass(f, e->metadata) && union_passes(f, e) &&
+                  tags_pass(f, e->metadata) && union_passes(f, e) && (!f->grep || es_grep_finds(f->grep, e)) &&
                   (!f->match || es_predicate_eval(f->match, e) == ES_PREDICATE_YES);
     if (passes && f->asks_always && !f->select)
         return ES_VERDICT_ASK;
@@ -225,6 +233,27 @@ enum es_verdict es_filter_judge(const struct es_filter *f, const struct esdb_eve
         passes = answer == ES_PREDICATE_YES;
     }
     return passes != f->invert ? ES_VERDICT_YES : ES_VERDICT_NO;
+}
+
+enum es_verdict es_filter_judge_ahead(const struct es_filter *f, const struct esdb_event *e) {
+    enum es_verdict verdict = judge_content(f, e);
+    uint64_t logged_us;
+    if (verdict == ES_VERDICT_NO || !f->log_time)
+        return verdict;
+    if (!es_log_time_read(f->log_time, e, &logged_us))
+        return ES_VERDICT_UNTIMED;
+    return es_log_time_is_in_bounds(f->log_time, logged_us) ? verdict : ES_VERDICT_NO;
+}
+
+enum es_verdict es_filter_confirm(enum es_verdict ahead, const struct esdb_event *e) {
+    if (ahead != ES_VERDICT_UNTIMED)
+        return ahead;
+    es_untimed_add(e);
+    return ES_VERDICT_NO;
+}
+
+enum es_verdict es_filter_judge(const struct es_filter *f, const struct esdb_event *e) {
+    return es_filter_confirm(es_filter_judge_ahead(f, e), e);
 }
 
 /* ---- keys ---- */
@@ -321,6 +350,8 @@ bool es_filter_literal(const struct es_filter *f, struct esdb_text sample, struc
     struct es_literals all = {.count = 0};
     if (f->invert)
         return false;
+    if (f->grep)
+        es_grep_literals(f->grep, &all);
     if (f->match)
         es_predicate_literals(f->match, &all);
     if (f->select)

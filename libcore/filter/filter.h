@@ -1,4 +1,4 @@
-/* filter.h: the filters of a query: types, ids, metadata, tags, --match and --select. */
+/* filter.h: the filters of a query: types, ids, metadata, tags, --grep, --match, --select and --log-time. */
 #ifndef ES_FILTER_H
 #define ES_FILTER_H
 
@@ -7,7 +7,9 @@
 #include "libcore/base/pool.h"
 #include "libcore/esdb.h"
 
+struct es_grep;
 struct es_literal;
+struct es_log_time;
 struct es_predicate;
 
 /* Copied strings of a query. */
@@ -25,8 +27,10 @@ struct es_filter {
     size_t set_count;
     struct es_predicate *match; /* owned; NULL: none */
     struct es_predicate *select;
-    struct esdb_text program; /* the --select expression; at == NULL: none */
-    bool asks_always;         /* --select has no native form; `select` is its guard, if it has one */
+    struct esdb_text program;     /* the --select expression; at == NULL: none */
+    bool asks_always;             /* --select has no native form; `select` is its guard, if it has one */
+    struct es_grep *grep;         /* owned; NULL: none */
+    struct es_log_time *log_time; /* likewise; `invert` does not apply to it */
     bool all_tags, invert;
     bool any; /* false: all events pass */
 };
@@ -42,9 +46,15 @@ void es_filter_release(struct es_filter *f);
 enum es_verdict {
     ES_VERDICT_NO,
     ES_VERDICT_YES,
-    ES_VERDICT_ASK /* jq must decide: es_filter_decide */
+    ES_VERDICT_ASK,    /* jq must decide: es_filter_decide */
+    ES_VERDICT_UNTIMED /* only from es_filter_judge_ahead(): no, because --log-time finds no time */
 };
 enum es_verdict es_filter_judge(const struct es_filter *f, const struct esdb_event *e);
+
+/* The same in two steps, for threads that read ahead. The first has no effects. The second is for an event that the cursor
+ * would really have shown, and counts it if it has no time (es_untimed_add). */
+enum es_verdict es_filter_judge_ahead(const struct es_filter *f, const struct esdb_event *e);
+enum es_verdict es_filter_confirm(enum es_verdict ahead, const struct esdb_event *e);
 
 /* Records the outcome for an event that jq has evaluated. */
 static inline bool es_filter_decide(const struct es_filter *f, bool yes) {

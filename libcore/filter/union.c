@@ -9,6 +9,19 @@
 #include "libcore/base/json_writer.h"
 
 #define KEY "$or"
+#define GREP_KEY "$grep"
+#define LOG_TIME_KEY "$log_time"
+
+static const char *const own_keys[] = {KEY, GREP_KEY, LOG_TIME_KEY};
+enum { OWN_KEYS = sizeof own_keys / sizeof *own_keys };
+
+/* Returns the index in own_keys, or OWN_KEYS for a key of the pattern. */
+static size_t find_own_key(struct esdb_text key) {
+    size_t i = 0;
+    while (i < OWN_KEYS && !fmt_json_string_equal(key, fmt_text(own_keys[i])))
+        i++;
+    return i;
+}
 
 /* Copies a JSON object without its white space. 0, -ENOMEM, or ESDB_END: it is something else. */
 static int strip_object(struct es_pool *pool, struct esdb_text json, struct esdb_text *out) {
@@ -23,21 +36,18 @@ static int strip_object(struct es_pool *pool, struct esdb_text json, struct esdb
     return text[0] == '{' ? 0 : ESDB_END;
 }
 
-/* Writes the members of an object other than "$or", and returns their number. */
-static size_t put_pattern(struct es_buffer *b, struct esdb_text object) {
+/* Writes the members of an object that belong to the pattern. */
+static void put_pattern(struct es_buffer *b, struct esdb_text object) {
     struct fmt_json_walk w;
     struct esdb_text key, value;
-    size_t count = 0;
     fmt_json_walk_init(&w, object);
     while (fmt_json_next_member(&w, &key, &value)) {
-        if (fmt_json_string_equal(key, FMT_TEXT(KEY)))
+        if (find_own_key(key) < OWN_KEYS)
             continue;
         es_put_json(b, NULL, key);
         es_buffer_add_string(b, ":");
         es_buffer_add_text(b, value);
-        count++;
     }
-    return count;
 }
 
 /* Releases the buffer, also after a failure. */
@@ -98,27 +108,49 @@ static int parse_sets(struct es_pool *pool, struct esdb_text array, struct es_un
 static int parse_pattern(struct es_pool *pool, struct esdb_text object, struct es_union *u, struct esdb_error *err) {
     struct es_buffer b = {0};
     es_put_object(&b, NULL);
-    size_t count = put_pattern(&b, object);
+    put_pattern(&b, object);
     es_put_end(&b);
-    int rc = move_to_pool(pool, &b, &u->pattern, err);
-    if (rc == 0 && count + 1 != fmt_json_count(object))
-        return es_fail(err, ESDB_EUSAGE, "match: $or is given twice");
-    return rc;
+    return move_to_pool(pool, &b, &u->pattern, err);
+}
+
+/* Counts the members that do not belong to the pattern. */
+static int count_own_keys(struct esdb_text object, size_t *count, struct esdb_error *err) {
+    bool is_given[OWN_KEYS] = {false};
+    struct fmt_json_walk w;
+    struct esdb_text key, value;
+    fmt_json_walk_init(&w, object);
+    while (fmt_json_next_member(&w, &key, &value)) {
+        size_t i = find_own_key(key);
+        if (i == OWN_KEYS)
+            continue;
+        if (is_given[i])
+            return es_fail(err, ESDB_EUSAGE, "match: %s is given twice", own_keys[i]);
+        is_given[i] = true;
+        ++*count;
+    }
+    return 0;
 }
 
 int es_union_parse(struct es_pool *pool, struct esdb_text match, struct es_union *out, struct esdb_error *err) {
     struct esdb_text object = {0}, sets;
+    size_t own_count = 0;
     *out = (struct es_union){0};
     int rc = match.at ? strip_object(pool, match, &object) : ESDB_END;
+    if (rc == 0)
+        rc = count_own_keys(object, &own_count, err);
     if (rc < 0)
         return es_fail(err, rc, "match");
-    if (rc == ESDB_END || !fmt_json_find(object, KEY, &sets)) {
+    if (own_count == 0) {
         out->pattern = match;
         return 0;
     }
-    if (fmt_json_count(object) > 1)
+    out->grep = fmt_json_get(object, GREP_KEY);
+    out->log_time = fmt_json_get(object, LOG_TIME_KEY);
+    if (fmt_json_count(object) > own_count)
         rc = parse_pattern(pool, object, out, err);
-    return rc < 0 ? rc : parse_sets(pool, sets, out, err);
+    if (rc == 0 && fmt_json_find(object, KEY, &sets))
+        rc = parse_sets(pool, sets, out, err);
+    return rc;
 }
 
 /* ---- sorting ---- */
@@ -178,11 +210,24 @@ static bool put_list(struct es_buffer *b, const char *key, const struct esdb_tex
     return is_utf8;
 }
 
+/* Likewise. */
+static bool put_sets(struct es_buffer *b, const struct es_union *u) {
+    bool is_utf8 = true;
+    es_put_array(b, KEY);
+    for (size_t i = 0; i < u->count; i++) {
+        es_put_object(b, NULL);
+        is_utf8 &= put_list(b, "types", u->sets[i].types, u->sets[i].type_count);
+        is_utf8 &= put_list(b, "tags", u->sets[i].tags, u->sets[i].tag_count);
+        es_put_end(b);
+    }
+    es_put_array_end(b);
+    return is_utf8;
+}
+
 int es_union_write(struct es_pool *pool, const struct es_union *u, struct esdb_text *match, struct esdb_error *err) {
     struct es_buffer b = {0};
     struct esdb_text pattern = FMT_TEXT("{}");
-    bool is_utf8 = true;
-    if (u->count == 0) {
+    if (u->count == 0 && !u->grep.at && !u->log_time.at) {
         *match = u->pattern;
         return 0;
     }
@@ -190,14 +235,11 @@ int es_union_write(struct es_pool *pool, const struct es_union *u, struct esdb_t
     if (rc != 0)
         return rc < 0 ? es_fail(err, rc, "match") : es_fail(err, ESDB_EUSAGE, "match: must be a valid JSON object");
     es_put_object(&b, NULL);
-    es_put_array(&b, KEY);
-    for (size_t i = 0; i < u->count; i++) {
-        es_put_object(&b, NULL);
-        is_utf8 &= put_list(&b, "types", u->sets[i].types, u->sets[i].type_count);
-        is_utf8 &= put_list(&b, "tags", u->sets[i].tags, u->sets[i].tag_count);
-        es_put_end(&b);
-    }
-    es_put_array_end(&b);
+    bool is_utf8 = u->count == 0 || put_sets(&b, u);
+    if (u->grep.at)
+        es_put_json(&b, GREP_KEY, u->grep);
+    if (u->log_time.at)
+        es_put_json(&b, LOG_TIME_KEY, u->log_time);
     put_pattern(&b, pattern);
     es_put_end(&b);
     if (is_utf8)

@@ -2,8 +2,9 @@
  *
  *     {"$or":[{"types":["A","B"],"tags":["x","y"]},{"tags":["z"]}],"data":{"n":1}}
  *
- * The sets are the query items of https://dcb.events/specification. The other members are the pattern (match.c).
- * Version 0.2.0 refuses such a filter, but still finds the streams of a selector that has one. */
+ * The sets are the query items of https://dcb.events/specification. The members "$grep" (grep.h) and "$log_time"
+ * (log_time.h) are filters of their own, too. The other members are the pattern (match.c).
+ * A version that does not know one of these members refuses the filter, but still finds the streams of a selector that has one. */
 #ifndef ES_FILTER_UNION_H
 #define ES_FILTER_UNION_H
 
@@ -18,8 +19,9 @@ struct es_event_set {
 
 struct es_union {
     struct es_event_set *sets;
-    size_t count;             /* 0: there is no "$or" */
-    struct esdb_text pattern; /* not yet checked; at == NULL: none */
+    size_t count;                    /* 0: there is no "$or" */
+    struct esdb_text pattern;        /* not yet checked; at == NULL: none */
+    struct esdb_text grep, log_time; /* the values of those members, likewise */
 };
 
 /* Takes a `match` apart, which may be absent. *out borrows from it and from the pool. ESDB_EUSAGE: "$or" is invalid. */
@@ -28,7 +30,7 @@ int es_union_parse(struct es_pool *pool, struct esdb_text match, struct es_union
 /* Sorts the sets and lists of a result of es_union_parse(), and removes repetitions. */
 void es_union_sort(struct es_union *u);
 
-/* Writes a `match` into the pool. ESDB_EUSAGE: there are sets, and they or the pattern cannot be written as JSON. */
+/* Writes a `match` into the pool. ESDB_EUSAGE: the sets or the pattern cannot be joined with the other parts as JSON. */
 int es_union_write(struct es_pool *pool, const struct es_union *u, struct esdb_text *match, struct esdb_error *err);
 
 #endif

@@ -1,4 +1,6 @@
 /* tally.c: counts events by key (esdb_tally), in one pass, with a hash table of the groups. */
+#include "libcore/fold/tally.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -59,6 +61,8 @@ struct esdb_tally {
     struct esdb_text sum_text;        /* at == NULL: there is no sum */
     char sum_digits[ES_DECIMAL_ROOM]; /* of the last result */
     struct time_text times[KEYS_MAX];
+    struct es_log_time *log_time; /* borrowed; NULL: periods use epoch_us */
+    uint64_t top;                 /* 0: all groups */
     struct es_buffer key, keys, line;
     struct es_buffer groups;
     struct group *group; /* the contents of that */
@@ -174,6 +178,21 @@ void esdb_tally_close(esdb_tally *t) {
     free(t);
 }
 
+bool es_tally_has_period(const esdb_tally *t) {
+    for (size_t i = 0; i < t->parts; i++)
+        if (t->part[i].kind == TIME)
+            return true;
+    return false;
+}
+
+void es_tally_use_log_time(esdb_tally *t, struct es_log_time *log_time) {
+    t->log_time = log_time;
+}
+
+void es_tally_keep_top(esdb_tally *t, uint64_t count) {
+    t->top = count;
+}
+
 /* ---- counting ---- */
 
 static int put_part(struct es_buffer *key, char kind, const char *at, size_t len) {
@@ -247,8 +266,10 @@ static int put_key(struct es_buffer *key, const esdb_tally *t, struct time_text 
         const struct part *p = &t->part[i];
         if (p->kind == PATH)
             rc = put_path(key, &p->path, e);
+        else if (p->kind == TIME)
+            rc = put_time(key, p->period, &times[i], es_log_time_or_epoch(t->log_time, e));
         else
-            rc = p->kind == TIME ? put_time(key, p->period, &times[i], e->epoch_us) : put_category(key, e->stream_id);
+            rc = put_category(key, e->stream_id);
     }
     return rc;
 }
@@ -377,6 +398,13 @@ static int order(const void *a, const void *b, void *context) {
     return 0;
 }
 
+static int largest_first(const void *a, const void *b, void *context) {
+    const esdb_tally *t = context;
+    const struct group *x = a, *y = b;
+    int by_size = t->sum_text.at ? es_decimal_compare(&y->sum, &x->sum) : (y->count > x->count) - (y->count < x->count);
+    return by_size != 0 ? by_size : order(a, b, context);
+}
+
 static int put_line(esdb_tally *t, const struct group *g, struct esdb_text sum) {
     const unsigned char *at = t->keys.at + g->at;
     char kind;
@@ -399,11 +427,11 @@ static int put_line(esdb_tally *t, const struct group *g, struct esdb_text sum) 
 
 int esdb_tally_next(esdb_tally *t, struct esdb_tally_group *out, struct esdb_error *err) {
     if (t->next == 0 && t->count > 1) {
-        if (!es_sort(t->group, t->count, sizeof *t->group, order, t))
+        if (!es_sort(t->group, t->count, sizeof *t->group, t->top > 0 ? largest_first : order, t))
             return es_fail(err, -ENOMEM, "sorting the groups");
         es_hash_index_clear(&t->by_key); /* sorting has invalidated it */
     }
-    if (t->next == t->count)
+    if (t->next == t->count || (t->top > 0 && t->next == t->top))
         return ESDB_END;
     const struct group *g = &t->group[t->next];
     struct esdb_text sum = {0};

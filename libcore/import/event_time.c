@@ -6,10 +6,8 @@
 #include <time.h>
 
 #include "libcore/base/number.h"
-#include "libcore/os/clock.h"
 
-#define AHEAD_US 86400000000u /* tolerance, since clocks differ and some programs write local time as UTC */
-#define DATE_LEN 10u          /* 2025-11-23 */
+#define DATE_LEN 10u /* 2025-11-23 */
 
 /* Returns whether the text has a time zone after its date. esdb_time_parse checks the syntax. */
 static bool has_zone(struct esdb_text text) {
@@ -75,8 +73,4 @@ bool es_newest_time(esdb *db, uint64_t *epoch_us) {
         *epoch_us = e.epoch_us;
     esdb_cursor_close(cursor);
     return found;
-}
-
-bool es_event_time_is_ahead(uint64_t epoch_us) {
-    return epoch_us > es_clock_us() + AHEAD_US;
 }

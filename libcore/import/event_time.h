@@ -2,21 +2,14 @@
 #ifndef ES_IMPORT_EVENT_TIME_H
 #define ES_IMPORT_EVENT_TIME_H
 
-#include "libcore/esdb.h"
+#include "libcore/base/printed_time.h"
 
 #define ES_EVENT_TIME_ROOM 200u
-
-#define ES_EVENT_TIME_LIKE "must be like 2025-11-23T15:04:05.123456Z (RFC 3339)"
-#define ES_EVENT_TIME_EARLY "is not after the start of 1970, where the times of events begin"
 
 /* Parses ISO 8601 with date, time and zone: "2025-11-23T15:04:05.123456Z". False: `wrong` is the text that follows the
  * field's name in a message. The second function is for a time that is not kept, which may be of any year. */
 bool es_event_time(struct esdb_text text, uint64_t *epoch_us, char wrong[ES_EVENT_TIME_ROOM]);
 bool es_event_time_check(struct esdb_text text, char wrong[ES_EVENT_TIME_ROOM]);
-
-/* Parses the forms that esdb-append(1) lists under TIMES. `from`: the path or template that gave the text. False: `wrong`, of
- * at least 100 bytes, is a whole message, with the template that would read the text if there is one. */
-bool es_printed_time(struct esdb_text text, struct esdb_text from, uint64_t *epoch_us, char *wrong, size_t room);
 
 /* "2025-11-23T15:04:05.123456Z" */
 #define ES_EVENT_TIME_TEXT 40u
@@ -25,9 +18,7 @@ void es_event_time_put(char out[ES_EVENT_TIME_TEXT], uint64_t epoch_us);
 /* Finds the time of the store's newest event. False: there is none, or it cannot be read, which an append reports. */
 bool es_newest_time(esdb *db, uint64_t *epoch_us);
 
-/* Returns whether the time is so far ahead of this host's clock that it must be a mistake. Times never decrease with
- * the position, so every later event would get it, too. */
-bool es_event_time_is_ahead(uint64_t epoch_us);
+/* The message for es_event_time_is_ahead(). */
 #define ES_EVENT_TIME_AHEAD "is more than a day ahead of the clock (a number counts microseconds since 1970)"
 
 #endif

@@ -46,7 +46,7 @@ static void join_lists(struct esdb_query *q, const struct esdb_query *own) {
     }
 }
 
-/* One of the two may have the union, and the other the pattern. */
+/* Each part of a `match` may come from either of the two. */
 static int join_matches(esdb_link *l, struct esdb_query *q, const struct esdb_query *own, struct esdb_error *err) {
     struct es_union a, b;
     es_pool_release(&l->match);
@@ -59,8 +59,14 @@ static int join_matches(esdb_link *l, struct esdb_query *q, const struct esdb_qu
         return refuse_second(l, "--union", err);
     if (a.pattern.at && b.pattern.at)
         return refuse_second(l, "--match", err);
+    if (a.grep.at && b.grep.at)
+        return refuse_second(l, "--grep", err);
+    if (a.log_time.at && b.log_time.at)
+        return refuse_second(l, "--log-time", err);
     struct es_union both = a.count > 0 ? a : b;
     both.pattern = a.pattern.at ? a.pattern : b.pattern;
+    both.grep = a.grep.at ? a.grep : b.grep;
+    both.log_time = a.log_time.at ? a.log_time : b.log_time;
     return es_union_write(&l->match, &both, &q->match, err);
 }
 

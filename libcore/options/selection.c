@@ -3,6 +3,8 @@
 
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
+#include "libcore/filter/grep.h"
+#include "libcore/filter/log_time.h"
 #include "libcore/filter/union.h"
 
 #define AS_OF                                                                                                       \
@@ -40,6 +42,11 @@ const struct es_option es_filter_options[] = {
      .flags = ES_BY_ADDRESS | ES_NEWEST},
     {0, "id", "EVENT_ID", "only events with this id; repeatable; needs neither STREAM nor --all", ES_OPT_ID,
      .flags = ES_REMOTE | ES_REPEATS, .rest_help = "with this event id; several: any of them"},
+    {0, "grep", "TEXT", "only events whose data contains this plain text; if repeated, any must match", ES_OPT_GREP,
+     .flags = ES_REMOTE | ES_REPEATS | ES_NEWEST,
+     .rest_help = "whose data contains this plain text; several: any of them"},
+    {'i', "ignore-case", NULL, "with --grep: upper and lower case are the same", ES_OPT_IGNORE_CASE,
+     .flags = ES_REMOTE | ES_NEWEST, .rest_help = "with grep: upper and lower case are the same"},
     {0, "match", "JSON", "only events that contain this JSON, like {\"data\":{\"total\":{\"$gt\":100}}}", ES_OPT_MATCH,
      .flags = ES_REMOTE | ES_ONCE, .rest_help = "that contain this JSON"},
     {0, "select", "EXPR", "only events for which this jq expression is true, like '.data.total > 100'", ES_OPT_SELECT,
@@ -56,6 +63,9 @@ const struct es_option es_time_options[] = {
      .flags = ES_REMOTE, .rest_help = "from this time on: 2025-11-23T15:04Z, @SECONDS, -2h"},
     {0, "until", "TIME", "up to this time, inclusive; a date alone means 00:00 of that day", ES_OPT_UNTIL,
      .flags = ES_REMOTE, .rest_help = "up to this time, inclusive"},
+    {0, "log-time", "PATH", "use the time at PATH, like .data.time, or .data for lines of text; repeatable",
+     ES_OPT_LOG_TIME, .flags = ES_REMOTE | ES_BY_TOOL | ES_REPEATS | ES_NEWEST,
+     .rest_help = "use the time at this path, not that of the append; several: the first that has one"},
     AS_OF,
     {0},
 };
@@ -103,6 +113,16 @@ static int add_text(const char *value, const char *what, struct es_buffer *list,
     *texts = (const void *)list->at;
     ++*count;
     return 0;
+}
+
+static int add_checked(struct es_buffer *list, const char *value, int (*check)(struct esdb_text, struct esdb_error *),
+                       struct esdb_error *err) {
+    struct esdb_text text = fmt_text(value);
+    int rc = check(text, err);
+
+    if (rc == 0 && es_buffer_add(list, &text, sizeof text) != 0)
+        return es_fail(err, -ENOMEM, "the filters");
+    return rc;
 }
 
 static int add_where(struct es_selection *s, const char *value, struct esdb_error *err) {
@@ -191,6 +211,40 @@ static int end_union(struct es_selection *s, struct esdb_error *err) {
     return rc;
 }
 
+/* Adds --grep and --log-time to the `match` of the finished query. The bounds then apply to the log's own time. */
+static int extend_match(struct es_selection *s, struct esdb_query *q, struct esdb_error *err) {
+    size_t grep_count = s->greps.len / sizeof(struct esdb_text);
+    size_t path_count = s->time_paths.len / sizeof(struct esdb_text);
+    struct es_union u;
+
+    if (grep_count == 0 && path_count == 0)
+        return 0;
+
+    int rc = es_union_parse(&s->memory, q->match, &u, err);
+
+    if (rc != 0)
+        return rc;
+    if (grep_count > 0) {
+        if (u.grep.at)
+            return es_fail(err, ESDB_EUSAGE, "--grep and $grep in --match are mutually exclusive");
+        es_buffer_clear(&s->grep_json);
+        es_grep_put(&s->grep_json, (void *)s->greps.at, grep_count, s->ignores_case);
+        u.grep = es_buffer_text(&s->grep_json);
+    }
+    if (path_count > 0) {
+        if (u.log_time.at)
+            return es_fail(err, ESDB_EUSAGE, "--log-time and $log_time in --match are mutually exclusive");
+        es_buffer_clear(&s->log_time_json);
+        es_log_time_put(&s->log_time_json, (const void *)s->time_paths.at, path_count, q->since_us, q->until_us);
+        u.log_time = es_buffer_text(&s->log_time_json);
+        q->since_us = 0;
+        q->until_us = UINT64_MAX;
+    }
+    if (s->grep_json.failed || s->log_time_json.failed)
+        return es_fail(err, -ENOMEM, "the filters");
+    return es_union_write(&s->memory, &u, &q->match, err);
+}
+
 int es_selection_take(struct es_selection *s, int id, const char *value, struct esdb_error *err) {
     struct esdb_query *q = &s->q;
 
@@ -222,6 +276,11 @@ int es_selection_take(struct es_selection *s, int id, const char *value, struct 
         return end_set(s, err);
     case ES_OPT_ID:
         return add_text(value, "event id", &s->ids, &q->ids, &q->id_count, err);
+    case ES_OPT_GREP:
+        return add_checked(&s->greps, value, es_grep_check, err);
+    case ES_OPT_IGNORE_CASE:
+        s->ignores_case = true;
+        return 0;
     case ES_OPT_MATCH:
         return set_text(value, "JSON", &q->match, err);
     case ES_OPT_SELECT:
@@ -238,6 +297,8 @@ int es_selection_take(struct es_selection *s, int id, const char *value, struct 
         return es_parse_time(value, &q->since_us, err);
     case ES_OPT_UNTIL:
         return es_parse_time(value, &q->until_us, err);
+    case ES_OPT_LOG_TIME:
+        return add_checked(&s->time_paths, value, es_log_time_check, err);
     case ES_OPT_AS_OF:
         return set_as_of(s, value, err);
     default:
@@ -246,7 +307,9 @@ int es_selection_take(struct es_selection *s, int id, const char *value, struct 
 }
 
 /* Returns which options contradict each other, or lack the option that they apply to; NULL: none. */
-static const char *contradiction(const struct esdb_query *q) {
+static const char *contradiction(const struct es_selection *s) {
+    const struct esdb_query *q = &s->q;
+
     if (q->stream_count > 0 && q->flags & ESDB_ALL)
         return "--all and a stream's name are mutually exclusive";
     if (q->flags & ESDB_REGEX && q->flags & ESDB_LITERAL)
@@ -257,8 +320,10 @@ static const char *contradiction(const struct esdb_query *q) {
         return "--all-tags needs --tag";
     if (q->select_timeout_ms > 0 && !q->select.at)
         return "--select-timeout needs --select or --select-file";
-    if (q->flags & ESDB_INVERT && !esdb_query_has_filter(q))
-        return "-v needs a filter: --type, --where, --tag, --id, --match or --select";
+    if (s->ignores_case && s->greps.len == 0)
+        return "--ignore-case needs --grep";
+    if (q->flags & ESDB_INVERT && !esdb_query_has_filter(q) && s->greps.len == 0)
+        return "-v needs a filter: --type, --where, --tag, --id, --grep, --match or --select";
     return q->since_us > q->until_us ? "--since is after --until" : NULL;
 }
 
@@ -268,7 +333,7 @@ int es_selection_finish(struct es_selection *s, struct esdb_query *q, struct esd
     if (rc != 0)
         return rc;
 
-    const char *why = contradiction(&s->q);
+    const char *why = contradiction(s);
     struct esdb_query own = *q;
 
     if (why)
@@ -283,7 +348,7 @@ int es_selection_finish(struct es_selection *s, struct esdb_query *q, struct esd
     q->to_version = own.to_version;
     q->limit = own.limit;
     q->step_max = own.step_max;
-    return 0;
+    return extend_match(s, q, err);
 }
 
 void es_selection_release(struct es_selection *s) {
@@ -293,6 +358,10 @@ void es_selection_release(struct es_selection *s) {
     es_buffer_release(&s->ids);
     es_buffer_release(&s->wheres);
     es_buffer_release(&s->sets);
+    es_buffer_release(&s->greps);
+    es_buffer_release(&s->time_paths);
+    es_buffer_release(&s->grep_json);
+    es_buffer_release(&s->log_time_json);
     es_pool_release(&s->memory);
 }
 

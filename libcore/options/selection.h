@@ -23,6 +23,8 @@ enum {
     ES_OPT_TAG,
     ES_OPT_ALL_TAGS,
     ES_OPT_ID,
+    ES_OPT_GREP,
+    ES_OPT_IGNORE_CASE,
     ES_OPT_MATCH,
     ES_OPT_SELECT,
     ES_OPT_SELECT_FILE,
@@ -31,6 +33,7 @@ enum {
     ES_OPT_UPCAST,
     ES_OPT_SINCE,
     ES_OPT_UNTIL,
+    ES_OPT_LOG_TIME,
     ES_OPT_AS_OF,
     ES_OPT_UNION,
     ES_OPT_ERASURES
@@ -55,7 +58,10 @@ extern const struct es_option es_stream_operands[]; /* the operands of a tool, a
 /* What was taken so far. It borrows the values. */
 struct es_selection {
     struct esdb_query q;
-    const char *link; /* NULL: none */
+    const char *link;                   /* NULL: none */
+    struct es_buffer greps, time_paths; /* struct esdb_text: the values of --grep and --log-time */
+    bool ignores_case;
+    struct es_buffer grep_json, log_time_json; /* what es_selection_finish() has made of them for `match` */
     bool has_as_of_time;
     uint64_t as_of_us;                                  /* only the store can turn it into q.as_of */
     struct es_buffer streams, types, tags, ids, wheres; /* the arrays of q */

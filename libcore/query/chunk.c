@@ -130,7 +130,7 @@ static void sift(void *context, const unsigned char *at, const struct fmt_event 
     struct esdb_event shown;
     es_event_show(e, s->first_position + ordinal, &shown);
     bool is_selected = !sieve->streams || es_stream_filter_wants(sieve->streams, e->stream_id);
-    enum es_verdict verdict = is_selected ? es_filter_judge(&sieve->filter, &shown) : ES_VERDICT_NO;
+    enum es_verdict verdict = is_selected ? es_filter_judge_ahead(&sieve->filter, &shown) : ES_VERDICT_NO;
     if (verdict != ES_VERDICT_NO || is_system)
         keep(s, at, &shown, verdict);
     else

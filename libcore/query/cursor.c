@@ -547,7 +547,7 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
             continue;
         es_event_show(&e, position, out);
         c->salt = e.salt;
-        *verdict = c->scan.chunk ? c->scan.kept.verdict : es_filter_judge(&c->filter, out);
+        *verdict = c->scan.chunk ? es_filter_confirm(c->scan.kept.verdict, out) : es_filter_judge(&c->filter, out);
         if (*verdict != ES_VERDICT_NO)
             return 0;
     }

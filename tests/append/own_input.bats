@@ -254,8 +254,6 @@ q "r"'
     assert_output --partial 'use --data-json for JSON'
     run esdb-append s <<<'a,b'
     assert_output --partial 'use --lines or --csv'
-    run esdb-read s --grep x
-    assert_output --partial 'unknown option --grep; use --select'
     run esdb-read s -f
     assert_output --partial 'unknown option -f; use esdb-tail'
     run esdb-read '$ce-order'

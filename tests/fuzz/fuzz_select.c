@@ -7,6 +7,7 @@
 
 #include "format/text/json.h"
 #include "libcore/esdb.h"
+#include "libcore/filter/filter.h"
 #include "libcore/filter/native/predicate.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -59,6 +60,21 @@ static void ask(const struct es_predicate *p, struct esdb_text bytes, bool is_ma
     es_predicate_eval(p, &e);
 }
 
+/* Tries the members of a `match` that are filters of their own, such as "$grep" and "$log_time". */
+static void judge(struct esdb_text match, struct esdb_text bytes) {
+    struct esdb_event e = {.stream_id = {"s", 1}, .event_type = {"T", 1}, .event_id = {"e", 1}, .data = bytes};
+    struct fmt_json_value value;
+    struct fmt_json_error wrong;
+    struct es_filter f;
+
+    if (es_filter_init(&f, &(struct esdb_query){.match = match}, NULL) != 0)
+        return;
+    e.binary =
+        fmt_json_scan(bytes.at, bytes.len, &value, &wrong) != FMT_JSON_OK || value.has_space || value.len < bytes.len;
+    assert(es_filter_judge(&f, &e) != ES_VERDICT_ASK);
+    es_filter_release(&f);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     const uint8_t *newline = size > 0 ? memchr(data, '\n', size) : NULL;
     size_t len = newline ? (size_t)(newline - data) : size;
@@ -79,6 +95,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (rc == 0)
         ask(p, bytes, true);
     es_predicate_close(p);
+    judge(expr, bytes);
     free((char *)expr.at);
     free((char *)bytes.at);
     return 0;

@@ -17,6 +17,11 @@ static void parse_imported(struct esdb_text text) {
     bool is_valid = es_printed_time(text, (struct esdb_text){".t", 2}, &printed, wrong, sizeof wrong);
     bool is_checked = es_event_time_check(text, strictly);
 
+    static struct es_offset_cache offsets;
+    uint64_t logged;
+
+    if (es_logged_time(text, text.len % 2 ? "YMD" : NULL, 1763910245123456, &offsets, &logged))
+        assert(logged > 0);
     assert(is_valid ? printed > 0 : wrong[0] != '\0');
     if (es_event_time(text, &strict, strictly))
         assert(is_checked && is_valid && printed == strict);

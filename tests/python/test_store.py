@@ -82,6 +82,12 @@ def test_selections(store):
     assert ids(store.read(limit=0)) == ''
 
 
+def test_grep(store):
+    store.append('log', NewEvent('Line', 'Timeout', event_id='a'), NewEvent('Line', b'timeout \xe9', event_id='b'))
+    assert ids(store.read(Query(grep='timeout'))) == 'b'
+    assert ids(store.read(Query(grep=['refused', 'TIMEOUT'], ignore_case=True))) == 'a b'
+
+
 def test_a_union_as_a_condition(store):
     query = Query(any_of=[{'types': ['A'], 'tags': ['t0']}, {'tags': ['t3']}])
     seen = store.seen(query) + store.seen('other')

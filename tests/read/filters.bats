@@ -288,7 +288,7 @@ esdb-read: try 'esdb-read --help'"
     usage '--all-tags needs --tag' --all --all-tags
     usage '--select-timeout needs --select or --select-file' --all --select-timeout 2s
     usage '--select-timeout: must be longer than 0' --all --select true --select-timeout 0
-    usage '-v needs a filter: --type, --where, --tag, --id, --match or --select' --all -v
+    usage '-v needs a filter: --type, --where, --tag, --id, --grep, --match or --select' --all -v
     usage '--first and -n are mutually exclusive' --all --first -n 2
     usage '--any cannot be used with --count, --first or -n' --all --any --count
     usage '--select is given twice' --all --select true --select false

@@ -121,6 +121,8 @@ class Query:
         tags: Names = None,
         ids: Names = None,
         any_of: Sequence[Mapping[str, Sequence[str]]] | None = None,
+        grep: Names = None,
+        ignore_case: bool = False,
         match: Mapping[str, Any] | None = None,
         select: str | None = None,
         args: Mapping[str, Any] | None = None,
@@ -146,6 +148,13 @@ class Query:
         q.ids, q.id_count = _names("ids", ids)
         if any_of is not None:
             match = dict(**(match or {}), **{"$or": any_of})  # a second "$or" is a TypeError
+        if grep is not None:
+            search: dict[str, Any] = {"texts": [grep] if isinstance(grep, str) else sorted(set(grep))}
+            if ignore_case:  # written as the tools write it, so that both save the same selector
+                search["ignore_case"] = True
+            match = dict(**(match or {}), **{"$grep": search})
+        elif ignore_case:
+            raise UsageError("ignore_case needs grep")
         if match is not None:
             q.match = json_text(match)
         q.select = encode_program(select, args)

@@ -1,7 +1,10 @@
-/* printed_time.c: es_printed_time() of event_time.h: times as programs and spreadsheets print them.
+/* printed_time.c: see printed_time.h.
  *
- * It never guesses. What a text leaves open, a template has to add: the order of a date before it, and a zone or unit after it. A
- * form that is ambiguous for some dates is refused for all, so that the first row of a table shows it. */
+ * An import never guesses. What a text leaves open, a template has to add: the order of a date before it, and a zone or unit after it. A
+ * form that is ambiguous for some dates is refused for all, so that the first row of a table shows it. A question about
+ * a log stores nothing, so es_logged_time() supplies a missing zone or year. */
+#include "libcore/base/printed_time.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,7 +13,7 @@
 
 #include "format/text/compare.h"
 #include "format/text/digits.h"
-#include "libcore/import/event_time.h"
+#include "libcore/os/clock.h"
 
 #define SECOND INT64_C(1000000)
 #define DAY_SECONDS INT64_C(86400)
@@ -22,6 +25,8 @@
 #define FRACTION UINT64_C(1000000000000) /* fractions are counted in these parts */
 #define SHOWN 60u                        /* bytes of the text in a message */
 
+#define AHEAD_US 86400000000u /* tolerance, since clocks differ and some programs write local time as UTC */
+
 struct date_field {
     unsigned value, digits; /* no digits: the name of a month */
 };
@@ -29,6 +34,7 @@ struct date_field {
 struct scan {
     struct esdb_text text, from;
     const char *at, *end;
+    bool is_in_line; /* other text may follow the time, and no message is wanted */
     char *wrong;
     size_t room;
 
@@ -36,7 +42,7 @@ struct scan {
     struct date_field date[3];
     char separator; /* after the first of them; '\0': none */
     int64_t clock_us;
-    bool has_offset, is_local;
+    bool has_clock, has_offset, is_local;
     int64_t offset;        /* seconds ahead of UTC */
     struct esdb_text zone; /* an abbreviation, such as CET */
 };
@@ -44,6 +50,8 @@ struct scan {
 /* ---- messages ---- */
 
 __attribute__((format(printf, 2, 3))) static bool refuse(struct scan *s, const char *format, ...) {
+    if (s->is_in_line)
+        return false;
     int len =
         snprintf(s->wrong, s->room, "the time %.*s ", (int)(s->text.len < SHOWN ? s->text.len : SHOWN), s->text.at);
     va_list args;
@@ -56,7 +64,7 @@ __attribute__((format(printf, 2, 3))) static bool refuse(struct scan *s, const c
 
 /* Refuses the time, and shows the template that adds what it lacks. */
 static bool advise(struct scan *s, const char *problem, const char *before, const char *after, const char *effect) {
-    bool is_path = s->from.at[0] == '.';
+    bool is_path = fmt_text_begins(s->from, ".");
 
     return refuse(s, "%s: %s'%s%s%.*s%s%s' %s", problem, is_path ? "--map epoch_us=" : "the template ", before,
                   is_path ? "{" : "", (int)s->from.len, s->from.at, is_path ? "}" : "", after, effect);
@@ -100,6 +108,11 @@ static bool is_at_end(struct scan *s) {
     return s->at == s->end;
 }
 
+/* Returns whether the character can separate a time from the rest of a line. */
+static bool is_delimiter(char c) {
+    return strchr(" \t\r\n[]()<>\"'=|,;", c) != NULL;
+}
+
 /* Returns the letters that come next, without taking them. */
 static struct esdb_text next_word(const struct scan *s) {
     const char *p = s->at;
@@ -118,7 +131,7 @@ static unsigned take_name(struct scan *s, const char *const *names) {
     struct esdb_text word = next_word(s);
 
     for (unsigned i = 0; word.len >= 3 && names[i]; i++)
-        if (strncasecmp(names[i], word.at, word.len) == 0) {
+        if ((*names[i] | 0x20) == (*word.at | 0x20) && strncasecmp(names[i], word.at, word.len) == 0) {
             s->at += word.len;
             return i + 1;
         }
@@ -255,6 +268,8 @@ static bool find_local_offset(struct scan *s, int64_t shown) {
             continue;
         found += found == 0 || s->offset != then.tm_gmtoff;
         s->offset = then.tm_gmtoff;
+        if (s->is_in_line) /* the earlier of two, as for --since */
+            break;
     }
     if (found == 0)
         return refuse(s, "does not exist in the local time zone, which TZ sets");
@@ -402,6 +417,15 @@ static char take_separator(struct scan *s) {
     return skip_blanks(s) ? ' ' : '\0';
 }
 
+/* Takes AM or PM, but not the beginning of a name like "amavis". */
+static bool take_half_day(struct scan *s, const char *text) {
+    const char *start = s->at;
+
+    if (take_text(s, text) && s->is_in_line && !is_delimiter(next(s)) && next(s) != ':')
+        s->at = start;
+    return s->at > start;
+}
+
 /* Takes "9:30", "09:30:15.25", "9.30.15" or "9:30 PM"; after a date without separators, also "093015". A second 60 is the
  * first one of the next minute, as in Unix time. */
 static bool take_clock(struct scan *s) {
@@ -423,13 +447,14 @@ static bool take_clock(struct scan *s) {
     if (fmt_is_digit(next(s)))
         return false;
     skip_blanks(s);
-    bool is_pm = take_text(s, "PM") || take_text(s, "p.m.");
+    bool is_pm = take_half_day(s, "PM") || take_text(s, "p.m.");
 
-    if (is_pm || take_text(s, "AM") || take_text(s, "a.m.")) {
+    if (is_pm || take_half_day(s, "AM") || take_text(s, "a.m.")) {
         if (hour < 1 || hour > 12)
             return false;
         hour = hour % 12 + (is_pm ? 12 : 0);
     }
+    s->has_clock = true;
     s->clock_us = (int64_t)(hour * 3600 + minute * 60 + second) * SECOND + (int64_t)(fraction / (FRACTION / SECOND));
     return hour < 24 && minute < 60 && second <= 60;
 }
@@ -575,4 +600,125 @@ bool es_printed_time(struct esdb_text text, struct esdb_text from, uint64_t *epo
     if (!take_rest(&s))
         return refuse(&s, "ends with an unknown or ambiguous zone; it " ES_EVENT_TIME_LIKE);
     return settle_date(&s, epoch_us);
+}
+
+bool es_event_time_is_ahead(uint64_t epoch_us) {
+    return epoch_us > es_clock_us() + AHEAD_US;
+}
+
+/* ---- lines of logs ---- */
+
+/* Takes a zone only if it cannot be the beginning of the message, as "INFO" or "-12 degrees" could. */
+static void take_certain_zone(struct scan *s) {
+    skip_blanks(s);
+    bool is_attached = fmt_is_digit(s->at[-1]);
+
+    s->has_offset = take_word(s, "UTC") || take_word(s, "GMT") || (is_attached && take_word(s, "Z"));
+    const char *sign = s->at;
+    int64_t offset;
+
+    if (!take_offset(s, &offset) || fmt_is_digit(next(s)))
+        return;
+    if (is_attached || s->has_offset || (size_t)(s->at - sign) >= FMT_LEN("+0100")) {
+        s->has_offset = true;
+        s->offset = offset;
+    }
+}
+
+/* Takes a date with its clock, or a date that is the whole text. */
+static bool take_with_year(struct scan *s) {
+    struct scan ahead = *s;
+
+    if (!take_compact(&ahead) && !take_date_and_clock(&ahead))
+        return false;
+    if (!ahead.has_clock && !(s->at == s->text.at && is_at_end(&ahead)))
+        return false;
+    if (!ahead.has_offset)
+        take_certain_zone(&ahead);
+    ahead.zone = (struct esdb_text){NULL, 0};
+    *s = ahead;
+    return true;
+}
+
+/* Takes "Mar  4 12:00:00", as syslog prints it. */
+static bool take_without_year(struct scan *s) {
+    struct scan ahead = *s;
+
+    ahead.separator = ' ';
+    if (!take_date_field(&ahead, &ahead.date[0]) || ahead.date[0].digits > 0 || !skip_blanks(&ahead) ||
+        !take_date_field(&ahead, &ahead.date[1]) || !skip_blanks(&ahead) || !take_clock(&ahead))
+        return false;
+    take_certain_zone(&ahead);
+    *s = ahead;
+    return true;
+}
+
+/* Chooses the last year in which the date had come when the line was appended, in any time zone. */
+static bool choose_year(struct scan *s, uint64_t appended_us) {
+    const unsigned years_tried = 10; /* enough to reach a February 29 */
+    int64_t last_day = (int64_t)(appended_us / SECOND / DAY_SECONDS) + 1, days;
+    unsigned last_year = 1970 + (unsigned)(last_day / 365);
+
+    for (unsigned back = 0; back < years_tried; back++) {
+        s->date[2] = (struct date_field){last_year - back, 4};
+        if (count_days(s, "MDY", &days) && days <= last_day)
+            return true;
+    }
+    return false;
+}
+
+static bool recall_local_offset(struct scan *s, int64_t shown, struct es_offset_cache *offsets) {
+    uint64_t minute = (uint64_t)shown / 60 + 1; /* 0 is an empty slot */
+    _Atomic uint64_t *slot = &offsets->slots[minute % ES_OFFSET_SLOTS];
+    uint64_t known = *slot;
+
+    if (known >> 32 == minute) {
+        s->offset = (int32_t)(uint32_t)known;
+        return true;
+    }
+    if (!find_local_offset(s, shown))
+        return false;
+    *slot = minute << 32 | (uint32_t)s->offset;
+    return true;
+}
+
+static bool settle_logged(struct scan *s, struct es_offset_cache *offsets, uint64_t *epoch_us) {
+    const char *order = order_of(s);
+    int64_t days;
+
+    if (!order || !count_days(s, order, &days) || days < 0)
+        return false;
+    int64_t shown_us = days * DAY_SECONDS * SECOND + s->clock_us;
+
+    if (!s->has_offset && !recall_local_offset(s, shown_us / SECOND, offsets))
+        return false;
+    return settle(s, shown_us, epoch_us);
+}
+
+/* Returns whether the first word is a Unix time. */
+static bool begins_with_unix_time(struct scan s, uint64_t *epoch_us) {
+    const char *blank = memchr(s.at, ' ', s.text.len);
+    bool is_valid = false;
+
+    if (blank)
+        s.end = blank;
+    return take_number(&s, epoch_us, &is_valid) && is_valid && (!blank || !es_event_time_is_ahead(*epoch_us));
+}
+
+bool es_logged_time(struct esdb_text line, const char *order, uint64_t appended_us, struct es_offset_cache *offsets,
+                    uint64_t *epoch_us) {
+    struct scan s = {.text = line, .at = line.at, .end = line.at + line.len, .order = order, .is_in_line = true};
+
+    if (!order && begins_with_unix_time(s, epoch_us))
+        return true;
+    for (size_t i = 0; i < line.len && i < ES_LOGGED_TIME_REACH; i++) {
+        if (i > 0 && !is_delimiter(line.at[i - 1]))
+            continue;
+        s.at = line.at + i;
+        if (take_with_year(&s))
+            return settle_logged(&s, offsets, epoch_us);
+        if (take_without_year(&s))
+            return choose_year(&s, appended_us) && settle_logged(&s, offsets, epoch_us);
+    }
+    return false;
 }

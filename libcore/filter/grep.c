@@ -1,0 +1,201 @@
+/* grep.c: see grep.h. */
+#include "libcore/filter/grep.h"
+
+#include <assert.h>
+#include <locale.h>
+#include <stdlib.h>
+#include <wctype.h>
+
+#include "format/text/json_path.h"
+#include "format/text/utf8.h"
+#include "libcore/base/error.h"
+#include "libcore/base/json_writer.h"
+#include "libcore/filter/native/literal.h"
+
+/* Data that must be decoded or lowered is searched piece by piece, so that a search allocates nothing and cannot fail. Each piece
+ * begins with the end of the previous one. */
+#define TEXT_MAX 1024u
+#define CHARACTER_MAX 4u
+#define OVERLAP (TEXT_MAX + CHARACTER_MAX)
+#define PIECE 4000u
+
+static_assert(PIECE > 2 * OVERLAP, "most of a piece is new");
+
+struct es_grep {
+    struct es_pool memory;
+    const struct esdb_text *texts; /* in lower case if that is ignored */
+    size_t count;
+    bool ignores_case;
+    bool has_short_escape; /* a text has a character that JSON can escape other than by \u */
+    locale_t utf8;         /* owned; only if case is ignored and a text is not ASCII */
+};
+
+/* ---- lower case ---- */
+
+typedef unsigned char block __attribute__((vector_size(16)));
+
+static void lower_ascii(char *text, size_t len) {
+    size_t i = 0;
+    for (; i + sizeof(block) <= len; i += sizeof(block)) {
+        block bytes;
+        memcpy(&bytes, text + i, sizeof bytes);
+        bytes |= (block)(bytes - 'A' <= 'Z' - 'A') & ('a' - 'A');
+        memcpy(text + i, &bytes, sizeof bytes);
+    }
+    for (; i < len; i++)
+        if (text[i] >= 'A' && text[i] <= 'Z')
+            text[i] += 'a' - 'A';
+}
+
+/* Lowers one sequence of UTF-8 in place. The few letters whose other case has another length stay as they are. */
+static void lower_sequence(unsigned char *at, int len, locale_t utf8) {
+    static const wint_t first_of_length[] = {0, 0, 0x80, 0x800, 0x10000, 0x110000};
+    unsigned first_bits = 0x7fu >> len;
+    wint_t code = at[0] & first_bits;
+    for (int i = 1; i < len; i++)
+        code = code << 6 | (at[i] & 0x3fu);
+    code = towlower_l(towupper_l(code, utf8), utf8); /* the Greek sigma has two lower cases */
+    if (code < first_of_length[len] || code >= first_of_length[len + 1])
+        return;
+    for (int i = len - 1; i > 0; i--, code >>= 6)
+        at[i] = (unsigned char)(0x80 | (code & 0x3f));
+    at[0] = (unsigned char)((at[0] & ~first_bits) | code);
+}
+
+static void lower(const struct es_grep *g, char *text, size_t len) {
+    lower_ascii(text, len);
+    for (size_t i = 0; g->utf8 && i < len; i++) {
+        int bytes = (unsigned char)text[i] < 0x80 ? 1 : fmt_utf8_sequence(text + i, text + len);
+        if (bytes > 1)
+            lower_sequence((unsigned char *)text + i, bytes, g->utf8);
+    }
+}
+
+/* ---- writing and compiling ---- */
+
+int es_grep_check(struct esdb_text text, struct esdb_error *err) {
+    if (text.len == 0 || text.len > TEXT_MAX)
+        return es_fail(err, ESDB_EUSAGE, "the text to search for must have 1 to %u bytes", TEXT_MAX);
+    if (!fmt_utf8_valid(text.at, text.len, NULL))
+        return es_fail(err, ESDB_EUSAGE, "the text to search for is not UTF-8");
+    return 0;
+}
+
+void es_grep_put(struct es_buffer *b, struct esdb_text *texts, size_t count, bool ignores_case) {
+    qsort(texts, count, sizeof *texts, fmt_text_order);
+    es_put_object(b, NULL);
+    es_put_array(b, "texts");
+    for (size_t i = 0; i < count; i++)
+        if (i == 0 || !fmt_text_equal(texts[i - 1], texts[i]))
+            es_put_text(b, NULL, texts[i]);
+    es_put_array_end(b);
+    if (ignores_case)
+        es_put_bool(b, "ignore_case", true);
+    es_put_end(b);
+}
+
+/* 0, -ENOMEM or ESDB_EINVALID. */
+static int take_members(struct es_grep *g, struct esdb_text json) {
+    struct esdb_text texts = fmt_json_get(json, "texts"), flag = fmt_json_get(json, "ignore_case");
+    g->ignores_case = fmt_text_is(flag, "true");
+    size_t known = g->ignores_case || fmt_text_is(flag, "false") ? 2 : 1;
+    if (!texts.at || fmt_json_count(texts) == 0 || fmt_json_count(json) != known)
+        return ESDB_EINVALID;
+    return es_pool_strings(&g->memory, texts, &g->texts, &g->count);
+}
+
+/* The text is in the pool, and is lowered there. */
+static int prepare_text(struct es_grep *g, struct esdb_text text, struct esdb_error *err) {
+    bool is_ascii = true;
+    for (size_t i = 0; i < text.len; i++) {
+        unsigned char c = (unsigned char)text.at[i];
+        is_ascii &= c < 0x80;
+        g->has_short_escape |= c < ' ' || c == '"' || c == '\\' || c == '/';
+    }
+    if (g->ignores_case && !is_ascii && !g->utf8) {
+        g->utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
+        if (!g->utf8)
+            return es_fail(err, ESDB_EUSAGE, "--ignore-case needs the locale C.UTF-8 for a text that is not ASCII");
+    }
+    if (g->ignores_case)
+        lower(g, (char *)text.at, text.len);
+    return es_grep_check(text, err);
+}
+
+int es_grep_open(struct esdb_text json, struct es_grep **out, struct esdb_error *err) {
+    struct es_grep *g = calloc(1, sizeof *g);
+    int rc = g ? take_members(g, json) : -ENOMEM;
+    for (size_t i = 0; rc == 0 && i < g->count; i++)
+        rc = prepare_text(g, g->texts[i], err);
+    if (rc == 0) {
+        *out = g;
+        return 0;
+    }
+    es_grep_close(g);
+    if (rc == ESDB_EINVALID)
+        return es_fail(err, ESDB_EUSAGE, "match: $grep must be like {\"texts\":[\"timeout\"],\"ignore_case\":true}");
+    return es_fail(err, rc, "--grep");
+}
+
+void es_grep_close(struct es_grep *g) {
+    if (!g)
+        return;
+    if (g->utf8)
+        freelocale(g->utf8);
+    es_pool_release(&g->memory);
+    free(g);
+}
+
+/* ---- searching ---- */
+
+static bool has_a_text(const struct es_grep *g, struct esdb_text data) {
+    for (size_t i = 0; i < g->count; i++)
+        if (fmt_text_find(data, g->texts[i]))
+            return true;
+    return false;
+}
+
+static bool search_in_pieces(const struct es_grep *g, struct esdb_text data, bool has_escapes) {
+    char piece[PIECE + CHARACTER_MAX];
+    const char *at = data.at, *end = data.at + data.len;
+    for (size_t len = 0;; len = OVERLAP) {
+        while (at < end && len < PIECE) {
+            size_t most = (size_t)(end - at) < PIECE - len ? (size_t)(end - at) : PIECE - len;
+            const char *escape = has_escapes ? memchr(at, '\\', most) : NULL;
+            size_t plain = escape ? (size_t)(escape - at) : most;
+            memmove(piece + len, at, plain); /* GCC would expand a bounded memcpy() into a slow instruction */
+            at += plain;
+            len += plain;
+            if (escape)
+                len += fmt_json_next_character(&at, end, piece + len);
+        }
+        if (g->ignores_case)
+            lower(g, piece, len);
+        if (has_a_text(g, (struct esdb_text){piece, len}))
+            return true;
+        if (at >= end)
+            return false;
+        memmove(piece, piece + len - OVERLAP, OVERLAP);
+    }
+}
+
+bool es_grep_finds(const struct es_grep *g, const struct esdb_event *e) {
+    if (e->data.len == 0)
+        return false;
+    struct esdb_text data = !e->binary && e->data.at[0] == '"' ? fmt_json_body(e->data) : e->data;
+    bool has_escapes = !e->binary && memchr(data.at, '\\', data.len);
+    if (g->ignores_case)
+        return search_in_pieces(g, data, has_escapes);
+    if (!has_escapes)
+        return has_a_text(g, data);
+    bool may_have = g->has_short_escape || has_a_text(g, data) || fmt_text_find(data, FMT_TEXT("\\u"));
+    return may_have && search_in_pieces(g, data, true);
+}
+
+void es_grep_literals(const struct es_grep *g, struct es_literals *out) {
+    struct esdb_text text = g->texts[0];
+    /* A literal is only looked for between the outer braces of the data. */
+    bool has_brace = memchr(text.at, '{', text.len) || memchr(text.at, '}', text.len);
+    if (g->count == 1 && !g->ignores_case && !has_brace)
+        es_literals_add(out, false, text, 0);
+}

@@ -1,0 +1,31 @@
+/* grep.h: --grep, plain texts of which the data must contain one. A query has them in its `match` (union.h):
+ *
+ *     {"$grep":{"texts":["refused","timeout"],"ignore_case":true}}
+ *
+ * Binary data is searched as it is. JSON is searched with its escapes decoded, and without its quotes if it is one string. */
+#ifndef ES_FILTER_GREP_H
+#define ES_FILTER_GREP_H
+
+#include "libcore/base/pool.h"
+#include "libcore/esdb.h"
+
+struct es_grep;
+struct es_literals;
+
+/* ESDB_EUSAGE: the text is empty, too long, or not UTF-8. */
+int es_grep_check(struct esdb_text text, struct esdb_error *err);
+
+/* Writes the value of "$grep". Sorts the texts, so that their order does not change a saved selector. */
+void es_grep_put(struct es_buffer *b, struct esdb_text *texts, size_t count, bool ignores_case);
+
+/* Compiles such a value, which is valid JSON without white space. Close *out. ESDB_EUSAGE, -ENOMEM. */
+int es_grep_open(struct esdb_text json, struct es_grep **out, struct esdb_error *err);
+void es_grep_close(struct es_grep *g); /* NULL is allowed */
+
+/* Several threads may call this at once. */
+bool es_grep_finds(const struct es_grep *g, const struct esdb_event *e);
+
+/* Adds the text by which a scan can skip events, if there is one. */
+void es_grep_literals(const struct es_grep *g, struct es_literals *out);
+
+#endif

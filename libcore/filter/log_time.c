@@ -1,0 +1,170 @@
+/* log_time.c: see log_time.h. */
+#include "libcore/filter/log_time.h"
+
+#include <stdlib.h>
+
+#include "format/text/utf8.h"
+#include "libcore/base/error.h"
+#include "libcore/base/json_writer.h"
+#include "libcore/base/number.h"
+#include "libcore/base/pool.h"
+#include "libcore/base/printed_time.h"
+#include "libcore/filter/native/path.h"
+
+#define PATHS_MAX 16u                          /* bounds what a request can cost for each event */
+#define BEGINNING (ES_LOGGED_TIME_REACH + 80u) /* of a line; it has room for the longest time at the last place */
+
+struct source {
+    struct es_path path;
+    const char *order; /* of the date; NULL: the text must show it */
+};
+
+struct es_log_time {
+    struct es_pool memory; /* of the paths' texts */
+    struct source sources[PATHS_MAX];
+    size_t count;
+    uint64_t since_us, until_us;
+    struct es_offset_cache offsets;
+};
+
+static _Thread_local struct es_untimed untimed;
+
+/* ---- writing and compiling ---- */
+
+static int parse_source(struct esdb_text text, struct source *out, struct esdb_error *err) {
+    static const char *const orders[] = {"DMY", "MDY", "YMD"};
+    out->order = NULL;
+    for (size_t i = 0; i < sizeof orders / sizeof *orders && !out->order; i++) {
+        struct esdb_text rest = text;
+        if (fmt_text_skip(&rest, orders[i]) && fmt_text_skip(&rest, " ")) {
+            out->order = orders[i];
+            text = rest;
+        }
+    }
+    return es_path_parse(text, &out->path, err);
+}
+
+int es_log_time_check(struct esdb_text path, struct esdb_error *err) {
+    struct source source;
+    if (!fmt_utf8_valid(path.at, path.len, NULL))
+        return es_fail(err, ESDB_EUSAGE, "the path is not UTF-8");
+    return parse_source(path, &source, err);
+}
+
+void es_log_time_put(struct es_buffer *b, const struct esdb_text *paths, size_t count, uint64_t since_us,
+                     uint64_t until_us) {
+    es_put_object(b, NULL);
+    es_put_array(b, "paths");
+    for (size_t i = 0; i < count; i++)
+        es_put_text(b, NULL, paths[i]);
+    es_put_array_end(b);
+    if (since_us > 0)
+        es_put_number(b, "since_us", since_us);
+    if (until_us < UINT64_MAX)
+        es_put_number(b, "until_us", until_us);
+    es_put_end(b);
+}
+
+static bool take_bound(struct esdb_text json, const char *key, uint64_t *out) {
+    struct esdb_text value;
+    return fmt_json_find(json, key, &value) && es_digits_parse(value, out);
+}
+
+/* ESDB_EINVALID, without a message: the JSON has another form. */
+static int take_members(struct es_log_time *t, struct esdb_text json, struct esdb_error *err) {
+    struct esdb_text list = fmt_json_get(json, "paths");
+    const struct esdb_text *paths;
+    size_t known = 1;
+    t->until_us = UINT64_MAX;
+    known += take_bound(json, "since_us", &t->since_us);
+    known += take_bound(json, "until_us", &t->until_us);
+    if (!list.at || fmt_json_count(list) == 0 || fmt_json_count(json) != known)
+        return ESDB_EINVALID;
+    if (fmt_json_count(list) > PATHS_MAX)
+        return es_fail(err, ESDB_EUSAGE, "--log-time takes at most %u paths", PATHS_MAX);
+    int rc = es_pool_strings(&t->memory, list, &paths, &t->count);
+    for (size_t i = 0; rc == 0 && i < t->count; i++)
+        rc = parse_source(paths[i], &t->sources[i], err);
+    return rc;
+}
+
+int es_log_time_open(struct esdb_text json, struct es_log_time **out, struct esdb_error *err) {
+    struct es_log_time *t = calloc(1, sizeof *t);
+    int rc = t ? take_members(t, json, err) : -ENOMEM;
+    if (rc == 0) {
+        *out = t;
+        return 0;
+    }
+    es_log_time_close(t);
+    if (rc == ESDB_EINVALID)
+        return es_fail(err, ESDB_EUSAGE,
+                       "match: $log_time must be like {\"paths\":[\".data.time\"],\"since_us\":N,\"until_us\":N}");
+    return es_fail(err, rc, "--log-time");
+}
+
+void es_log_time_close(struct es_log_time *t) {
+    if (t)
+        es_pool_release(&t->memory);
+    free(t);
+}
+
+/* ---- reading ---- */
+
+static struct esdb_text decode_beginning(struct esdb_text string, char room[BEGINNING]) {
+    const size_t character_max = 4;
+    struct esdb_text body = fmt_json_body(string);
+    const char *at = body.at, *end = body.at + body.len;
+    size_t len = 0;
+    if (!memchr(at, '\\', body.len < BEGINNING ? body.len : BEGINNING))
+        return body;
+    while (at < end && len + character_max <= BEGINNING) {
+        if (*at == '\\')
+            len += fmt_json_next_character(&at, end, room + len);
+        else
+            room[len++] = *at++;
+    }
+    return (struct esdb_text){room, len};
+}
+
+/* Returns the string or number at the path; at == NULL: there is none. A line that is not UTF-8 is stored as binary data. */
+static struct esdb_text text_at(const struct es_path *path, const struct esdb_event *e, char room[BEGINNING]) {
+    struct es_value v;
+    if (e->binary && path->field == ES_FIELD_DATA && path->count == 0)
+        return e->data;
+    if (!es_path_find(path, e, &v) || (v.kind != ES_NUMBER && v.kind != ES_STRING))
+        return fmt_text(NULL);
+    if (v.kind == ES_NUMBER)
+        return es_value_number_text(&v, room);
+    return v.stored ? decode_beginning(v.text, room) : v.text;
+}
+
+bool es_log_time_read(struct es_log_time *t, const struct esdb_event *e, uint64_t *epoch_us) {
+    for (const struct source *s = t->sources; s < t->sources + t->count; s++) {
+        char room[BEGINNING];
+        struct esdb_text text = text_at(&s->path, e, room);
+        if (text.len > BEGINNING)
+            text.len = BEGINNING;
+        if (text.at && es_logged_time(text, s->order, e->epoch_us, &t->offsets, epoch_us))
+            return true;
+    }
+    return false;
+}
+
+uint64_t es_log_time_or_epoch(struct es_log_time *t, const struct esdb_event *e) {
+    uint64_t logged_us;
+    return t && es_log_time_read(t, e, &logged_us) ? logged_us : e->epoch_us;
+}
+
+bool es_log_time_is_in_bounds(const struct es_log_time *t, uint64_t epoch_us) {
+    return epoch_us >= t->since_us && epoch_us <= t->until_us;
+}
+
+void es_untimed_add(const struct esdb_event *e) {
+    if (untimed.count == 0 || e->position < untimed.first_position)
+        untimed.first_position = e->position;
+    untimed.count++;
+}
+
+struct es_untimed es_untimed_so_far(void) {
+    return untimed;
+}
