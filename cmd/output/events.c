@@ -119,9 +119,23 @@ static void take_format(const struct cmd_given *g) {
     check_fields();
 }
 
-void cmd_output_option(struct cmd_given *g) {
+/* A further --fields adds the names that are new. */
+static void add_fields(const struct cmd_given *g) {
+    static struct es_buffer names;       /* of all fields, separated by commas */
+    static struct es_event_columns more; /* stays reachable at a usage error */
     struct esdb_error err = {0};
 
+    cmd_check_argument(g, es_columns_parse(&more, g->value, &err), &err);
+    for (int i = 0; i < more.count; i++)
+        if (!has_field(more.at[i].name))
+            es_buffer_printf(&names, "%s%s", names.len > 0 ? "," : "", more.at[i].name.at);
+    es_columns_release(&more);
+    es_buffer_add(&names, "", 1);
+    cmd_check_argument(g, es_columns_parse(&fields, cmd_buffer_text(&names).at, &err), &err);
+    names.len--; /* the NUL */
+}
+
+void cmd_output_option(struct cmd_given *g) {
     switch (g->row->id) {
     case ES_OPT_COLOR:
         cmd_color_option(g);
@@ -144,7 +158,7 @@ void cmd_output_option(struct cmd_given *g) {
         take_format(g);
         break;
     case ES_OPT_FIELDS:
-        cmd_check_argument(g, es_columns_parse(&fields, g->value, &err), &err);
+        add_fields(g);
         has_fields = true;
         check_fields();
         break;
