@@ -327,8 +327,10 @@ int main(int argc, char **argv) {
     cmd_seen_clear();
     cmd_print_for_people();
     cmd_print_begin();
-    if (cmd_output_is_for_people() && !a.no_pager && !is_silent(&a))
+    if (cmd_output_is_for_people() && !a.no_pager && !is_silent(&a)) {
+        cmd_pager_expect();
         cmd_before_remote_output = cmd_pager_begin;
+    }
     if (cmd_output_is_for_people() && !a.no_pager && a.tally)
         cmd_page_if_long();
     if ((status = cmd_open_store(ESDB_READ, &db)) != 0 || (status = cmd_select_as_of(db, &q)) != 0 ||

@@ -13,11 +13,32 @@
 
 #include "cmd/output/out.h"
 #include "cmd/process/served.h"
+#include "libcore/base/number.h"
 #include "libcore/os/spawn.h"
 
 extern char **environ;
 
 static pid_t pager;
+static unsigned threshold;
+
+static bool is_turned_off(void) {
+    const char *program = getenv("PAGER");
+
+    return program && (!*program || strcmp(program, "cat") == 0);
+}
+
+void cmd_pager_expect(void) {
+    threshold = 1;
+}
+
+unsigned cmd_pager_threshold(void) {
+    const char *of_client = cmd_client_variable("PAGED");
+    uint64_t lines;
+
+    if (!cmd_is_served())
+        return is_turned_off() ? 0 : threshold;
+    return of_client && es_digits_parse(fmt_text(of_client), &lines) && lines <= UINT16_MAX ? (unsigned)lines : 0;
+}
 
 /* The user has quit the pager, which is not a failure. Waits for it, because it still owns the terminal. */
 static void on_end(int signal) {
@@ -60,7 +81,7 @@ void cmd_pager_begin(void) {
     int ends[2];
 
     cmd_stdout(); /* it remembers that this is a terminal, and how wide */
-    if ((program && (!*program || strcmp(program, "cat") == 0)) || pipe2(ends, O_CLOEXEC) != 0)
+    if (is_turned_off() || pipe2(ends, O_CLOEXEC) != 0)
         return;
     if (start(program, ends[0])) {
         sigaction(SIGPIPE, &end, NULL);
@@ -117,6 +138,7 @@ void cmd_page_if_long(void) {
     held.out = cmd_stdout();
     held.out->sink = hold;
     held.lines_left = terminal_height();
+    threshold = held.lines_left;
 }
 
 void cmd_pager_finish(void) {

@@ -9,6 +9,12 @@ void cmd_pager_begin(void);
  * standard output is a terminal. */
 void cmd_page_if_long(void);
 
+/* Announces that cmd_pager_begin() will be called before the first output. */
+void cmd_pager_expect(void);
+
+/* Returns from how many lines on the output goes to a pager, here or at the client. 0: it never does. */
+unsigned cmd_pager_threshold(void);
+
 /* For cmd_finish(): prints what is still held back. */
 void cmd_pager_finish(void);
 

@@ -1,12 +1,15 @@
 /* text_table.c: see text_table.h. */
 #include "cmd/output/text_table.h"
 
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/output/pager.h"
 #include "format/text/utf8.h"
 
 #define KEPT_ROWS 100
+#define KEPT_BYTES (4u << 20)
 #define CELL_BYTES 1024u /* maximum of a text; more does not fit into a line */
 #define COLUMN_MAX 64u   /* default maximum of all columns except the last */
 
@@ -25,6 +28,9 @@ static struct {
     struct cell titles[CMD_TABLE_COLUMNS_MAX];
     struct cell rows[KEPT_ROWS][CMD_TABLE_COLUMNS_MAX];
     int row_count;
+    size_t bytes;        /* of all cells so far */
+    unsigned paged_from; /* cmd_pager_threshold() */
+    bool is_paged;       /* known once it is begun */
 } table;
 
 /* Returns how many bytes of the text fit into `columns`; *used: the columns that they take. Wide characters (East
@@ -55,12 +61,11 @@ static size_t fit(const char *text, size_t len, unsigned columns, unsigned *used
 }
 
 static struct cell make_cell(struct esdb_text text) {
-    char shown[4 * CELL_BYTES];
-    size_t raw = text.len < CELL_BYTES ? text.len : CELL_BYTES;
-    struct cell c = {.len = cmd_make_visible(text.at, raw, "", shown), .is_cut = raw < text.len};
+    size_t raw = text.len < CELL_BYTES || table.paged_from > 0 ? text.len : CELL_BYTES;
+    struct cell c = {.at = cmd_grow(NULL, 4 * raw + 1), .is_cut = raw < text.len};
 
-    c.at = cmd_alloc(c.len + 1);
-    memcpy(c.at, shown, c.len);
+    c.len = cmd_make_visible(text.at, raw, "", c.at);
+    table.bytes += c.len;
     return c;
 }
 
@@ -76,6 +81,10 @@ static unsigned most(const struct cmd_table_column *k) {
  * used. */
 static unsigned print_cell(struct cmd_out *out, const struct cell *c, unsigned room) {
     unsigned used;
+
+    if (table.is_paged)
+        room = UINT_MAX;
+
     size_t bytes = fit(c->at, c->len, room, &used);
     bool is_cut = bytes < c->len || c->is_cut;
 
@@ -128,8 +137,15 @@ static void print_titles(struct cmd_out *out) {
         free(table.titles[i].at);
 }
 
+static bool holds_enough(void) {
+    return table.row_count == KEPT_ROWS || table.bytes > KEPT_BYTES;
+}
+
 /* Prints the rows that were held back. */
 static void begin(struct cmd_out *out) {
+    unsigned lines = (unsigned)table.row_count + (table.titles[0].at != NULL);
+
+    table.is_paged = table.paged_from > 0 && (lines >= table.paged_from || holds_enough());
     out->before_flush = NULL;
     table.is_begun = true;
     for (int r = 0; r < table.row_count; r++)
@@ -164,13 +180,14 @@ void cmd_table_row(struct cmd_out *out, const struct cmd_table_column *columns, 
         }
         table.count = count;
         table.end = end;
+        table.paged_from = cmd_pager_threshold();
         table.terminal = out->width;
         out->before_flush = begin;
     }
     for (int i = 0; i < count; i++)
         row[i] = make_cell(texts[i]);
     if (!table.is_begun) {
-        if (table.row_count == KEPT_ROWS)
+        if (holds_enough())
             begin(out);
         return;
     }

@@ -1,6 +1,6 @@
 /* text_table.h: prints aligned columns at a terminal. The first rows are held back to determine the widths of the
  * columns. After that, the columns are fixed: a longer text only shifts the rest of its own row. The last column is cut
- * at the right margin. */
+ * at the right margin. A pager can scroll and search, so nothing is cut for it. */
 #ifndef CMD_OUTPUT_TEXT_TABLE_H
 #define CMD_OUTPUT_TEXT_TABLE_H
 

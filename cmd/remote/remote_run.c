@@ -12,6 +12,7 @@
 #include "cmd/options/config_options.h"
 #include "cmd/options/parser.h"
 #include "cmd/output/events.h"
+#include "cmd/output/pager.h"
 #include "cmd/select/consistency.h"
 #include "cmd/select/seen_option.h"
 #include "format/limits.h"
@@ -44,7 +45,7 @@ static const char *zone_name(char room[PATH_MAX]) {
 static void describe_client(struct es_buffer *b) {
     const struct cmd_out *out = cmd_stdout();
     const char *format = cmd_config_value("defaults.output"), *timeout = cmd_configured_timeout();
-    char zone[PATH_MAX], offset[24], width[24];
+    char zone[PATH_MAX], offset[24], width[24], paged[24];
     time_t now = (time_t)(es_clock_us() / 1000000);
     bool waits = cmd_find_option("wait-for") && (cmd_was_given("consistent") || cmd_was_given("wait-for"));
     struct tm tm = {0};
@@ -52,12 +53,14 @@ static void describe_client(struct es_buffer *b) {
     localtime_r(&now, &tm);
     snprintf(offset, sizeof offset, "%ld", tm.tm_gmtoff);
     snprintf(width, sizeof width, "%u", out->width);
+    snprintf(paged, sizeof paged, "%u", cmd_pager_threshold());
     if (cmd_output_is_for_people() && format && strcmp(format, "auto") != 0)
         cmd_add_option(b, "output", format);
     if (timeout && waits && !cmd_was_given("timeout"))
         cmd_add_option(b, "timeout", timeout);
     cmd_add_variable(b, "ADDRESS", cmd_address()->text);
     cmd_add_variable(b, "WIDTH", out->terminal ? width : NULL);
+    cmd_add_variable(b, "PAGED", cmd_pager_threshold() > 0 ? paged : NULL);
     cmd_add_variable(b, "COLOR", out->color ? "1" : NULL);
     cmd_add_variable(b, "WATCHED", isatty(STDERR_FILENO) ? "1" : NULL);
     cmd_add_variable(b, "UTF8", cmd_locale_is_utf8() ? "1" : NULL);

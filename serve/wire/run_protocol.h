@@ -16,6 +16,7 @@ enum sv_run_request {
 /* Variables:
  *   ADDRESS      stands for the store's directory in messages
  *   WIDTH        standard output is a terminal, of this width      COLOR    it has colours
+ *   PAGED        output of at least so many lines goes to a pager, and is not cut to that width
  *   WATCHED      standard error is a terminal                      UTF8     the locale has that encoding
  *   ZONE, OFFSET the time zone as in $TZ, and its seconds east of UTC
  *   CONFIRM      the client has changed its address, so the node must prove that it is up to date
