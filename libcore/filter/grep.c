@@ -196,6 +196,9 @@ void es_grep_literals(const struct es_grep *g, struct es_literals *out) {
     struct esdb_text text = g->texts[0];
     /* A literal is only looked for between the outer braces of the data. */
     bool has_brace = memchr(text.at, '{', text.len) || memchr(text.at, '}', text.len);
-    if (g->count == 1 && !g->ignores_case && !has_brace)
-        es_literals_add(out, false, text, 0);
+    if (g->count > 1 || g->ignores_case || has_brace)
+        return;
+    struct es_literal *literal = es_literals_add(out, false, text, 0);
+    if (literal)
+        literal->takes_strings = true;
 }

@@ -193,7 +193,9 @@ WIDE static bool excludes_widely(struct es_literal *l, struct esdb_text json) {
 
 bool es_literal_excludes(struct es_literal *l, const struct fmt_event *e) {
     struct esdb_text json = l->in_metadata ? e->metadata : e->data;
-    if (json.len < 2 || json.at[0] != '{' || (!l->in_metadata && e->flags & FMT_EVENT_BINARY))
+    if (json.len < 2 || (!l->in_metadata && e->flags & FMT_EVENT_BINARY))
+        return false;
+    if (json.at[0] != '{' && !(json.at[0] == '"' && l->takes_strings))
         return false;
 #if defined(__x86_64__)
     if (l->is_wide && json.len >= 34)

@@ -13,7 +13,8 @@
 /* A text that the data (or metadata) of an event must contain, unless it has escapes. */
 struct es_literal {
     bool in_metadata;
-    bool is_wide; /* the processor has the instructions */
+    bool takes_strings; /* it also rules out data that is one string; otherwise only objects */
+    bool is_wide;       /* the processor has the instructions */
     char text[ES_LITERAL_MAX];
     size_t len;
     size_t probe[ES_LITERAL_PROBES]; /* its rarest bytes, which are compared first */
