@@ -5,9 +5,9 @@
 # prints, stdout and stderr, where … stands for anything within a line. Written as NN.sh and NN.out, in order. One behind
 # "<!-- tested with node -->" is run where there is such a command.
 split_blocks() {
-    awk -v node="$(command -v node)" -v go="$(command -v go)" '
+    awk '
         /^<!-- tested -->$/ { armed = 1; next }
-        /^<!-- tested with / { armed = $4 == "node" ? node != "" : go != ""; next }
+        /^<!-- tested with / { armed = system("command -v " $4 " >/dev/null") == 0; next }
         /^```/ && inside { close(file); was = inside; inside = ""; next }
         /^```sh$/ && armed { file = sprintf("%02d.sh", ++n); inside = "sh"; printf "" >file; armed = 0; next }
         /^```text$/ && was == "sh" { file = sprintf("%02d.out", n); inside = "out"; was = ""; next }

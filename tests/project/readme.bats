@@ -18,6 +18,7 @@ load ../lib/pages
 @test "docs/store.md runs and prints what it shows" { run_page docs/store.md; }
 @test "docs/projections.md runs and prints what it shows" { run_page docs/projections.md; }
 @test "docs/logs.md runs and prints what it shows" { run_page docs/logs.md; }
+@test "docs/questions.md runs and prints what it shows" { run_page docs/questions.md; }
 @test "docs/languages.md runs and prints what it shows" { run_page docs/languages.md; }
 @test "docs/coming-from.md runs and prints what it shows" { run_page docs/coming-from.md; }
 @test "docs/reliability.md runs and prints what it shows" { run_page docs/reliability.md; }
