@@ -83,6 +83,7 @@ static int wrap(struct esdb_text program, struct es_buffer *out) {
         es_buffer_add_string(out, ". as $state | ");
     es_buffer_add_string(out, "[(\n");
     es_buffer_add_text(out, program);
+    es_buffer_add_string(out, "\n"); /* jq 1.8 continues a comment that ends with a backslash on the next line */
     es_buffer_add_string(
         out, "\n)] | if length == 1 then .[0] else error(\"the program must return one state, not \\(length)\") end)");
     return es_buffer_check(out);

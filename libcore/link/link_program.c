@@ -15,10 +15,10 @@
 
 /* ---- the program ---- */
 
-/* A newline ends each part, since it may end with a comment. */
+/* An empty line ends each part, since it may end with a comment, which jq 1.8 continues after a backslash. */
 static void wrap(struct es_buffer *b, struct esdb_text program, struct esdb_text select) {
     static const char decide[] =
-        "\n)] as $__answers | if $__answers == [false] then empty elif $__answers - [true, false] != [] then "
+        "\n\n)] as $__answers | if $__answers == [false] then empty elif $__answers - [true, false] != [] then "
         "error(\"--select gave \\($__answers - [true, false] | .[0] | tojson), which is neither true nor false\") "
         "elif $__answers - [false] == [] then empty else ";
     es_buffer_add_string(b, "try [");
@@ -26,7 +26,7 @@ static void wrap(struct es_buffer *b, struct esdb_text program, struct esdb_text
         es_buffer_printf(b, "[(%.*s%s", (int)select.len, select.at, decide);
     es_buffer_add_string(b, "(");
     es_buffer_add_text(b, program);
-    es_buffer_add_string(b, select.at ? "\n) end] catch tostring" : "\n)] catch tostring");
+    es_buffer_add_string(b, select.at ? "\n\n) end] catch tostring" : "\n\n)] catch tostring");
 }
 
 static int start_wrapped(struct esdb_text program, struct esdb_text select, uint32_t timeout_ms, struct es_jq_queue *q,
