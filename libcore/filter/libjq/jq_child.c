@@ -13,6 +13,7 @@
 #include "libcore/base/json_writer.h"
 #include "libcore/base/status.h"
 #include "libcore/filter/libjq/jq_idle.h"
+#include "libcore/filter/libjq/jq_source.h"
 #include "libcore/filter/libjq/jq_wire.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
@@ -423,7 +424,10 @@ static int open_program(struct esdb_text program, const struct es_jq_options *o,
     if (!jq)
         return es_fail(err, -ENOMEM, "a jq program");
     set_options(jq, o);
-    int rc = make_greeting(jq, program, err);
+    struct es_buffer source = {0};
+    es_jq_source_add(&source, program);
+    int rc = source.failed ? es_fail(err, -ENOMEM, "a jq program") : make_greeting(jq, es_buffer_text(&source), err);
+    es_buffer_release(&source);
     if (rc == 0)
         rc = get_first_helper(jq, err);
     if (rc < 0) {
