@@ -211,7 +211,7 @@ esdb-tail: given:    {"streams":["s"],"types":["Odd"]}'
     run esdb-read --system '$sub:never' -t '$sub-checkpoint' --jq .data.position
     assert_equal "$(echo "$output" | head -n 4 | awk '$1 - last > 10000 { print "far" } { last = $1 }')" ''
     [ "${#lines[@]}" -ge 4 ]
-    esdb-tail --name slow --all --select '.data.n | tostring == "x"' --once
+    esdb-tail --name slow --all --select '.data.n | @base64 == "x"' --once
     [ "$(esdb-read --system '$sub:slow' -t '$sub-checkpoint' --count)" -ge 4 ]
 }
 
@@ -376,7 +376,7 @@ held_back() {
     local jq
     : >out
     events 1 "$1" | esdb-append -q
-    esdb-tail "$@" --from start --jq '.data.n | floor' >>out 2>>errors 3>&- &
+    esdb-tail "$@" --from start --jq '.data.n | trunc' >>out 2>>errors 3>&- &
     tail=$!
     wait_for 20 has_lines 1
     jq=$(pgrep -x esdb-jq -P "$tail")

@@ -243,11 +243,11 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     }
     assert_equal "$(explain '.position < 2 and (.event_type | test("^order"; "i"))')" '["jq",2]'
     assert_equal "$(<got)" $'{"position":0}\n{"position":1}'
-    assert_equal "$(explain '.position < 6 or (.position | floor) == 7')" '["jq",2]'
+    assert_equal "$(explain '.position < 6 or (.position | trunc) == 7')" '["jq",2]'
     assert_equal "$(lines_of got)" 7
     assert_equal "$(explain '.position < 2 and (.event_type | test("^order"; "i")) | not')" '["jq",8]'
-    assert_equal "$(explain '.position < 2 and (. as $e | [..] | $e.position < 1e+3 and "\")|" != "")')" '["jq",2]'
-    assert_equal "$(explain '.position < 2 and (.position | floor) < 9 // true')" '["jq",8]'
+    assert_equal "$(explain '.position < 2 and (. as $e | [.. | paths] | $e.position < 1e+3 and "\")|" != "")')" '["jq",2]'
+    assert_equal "$(explain '.position < 2 and (.position | trunc) < 9 // true')" '["jq",8]'
     # The rest is checked although no event comes to it.
     run_split esdb-read --all --select '.position > 100 and (.event_type | ascii_downcas)'
     assert_equal "$status" 2

@@ -33,7 +33,7 @@ shop() {
     esdb-read s --jq .data.n >got
     seq 0 19999 >expected
     assert_files_equal got expected
-    esdb-read s --jq '.data.n | floor' >got
+    esdb-read s --jq '.data.n | trunc' >got
     assert_files_equal got expected
 }
 
@@ -192,7 +192,7 @@ esdb-read: try 'esdb-read --help'"
     printf '%s\n' '{"event_type":"T","data":{"s":"\ud800","n":1}}' '{"event_type":"T","data":{"n":1}}' | esdb-append -q s
     assert_equal "$(esdb-read s --select '.data.n == 1' --fields position)" $'{"position":0}\n{"position":1}'
     case $(jq --version) in jq-1.6*) ;; *) return 0 ;; esac
-    run_split esdb-read s --select '(.data.n | floor) == 1' --fields position
+    run_split esdb-read s --select '(.data.n | trunc) == 1' --fields position
     assert_equal "$status:$output" '8:{"position":1}'
     assert_regex "$stderr" 'failed on 1 event \(first at position 0: '
     run_split esdb-read s --jq .data.n

@@ -447,7 +447,7 @@ put() {
     events 100 a | esdb-append -q
     run esdb-fold --count '.data.n >= 90' a
     assert_output 10
-    run esdb-fold --count '(.data.n | floor) % 7 == 0' a
+    run esdb-fold --count '(.data.n | trunc) % 7 == 0' a
     assert_output 15
     run esdb-fold --per-stream --count '.data.n > 1000' a
     assert_output '{"stream_id":"a","version":99,"events":100,"state":0}'

@@ -508,6 +508,33 @@ static void add_form(struct gen_text *t, const char *form, int depth) {
                                         "([E] | map(E))",
                                         "select(E)",
                                         "(T | F)",
+                                        "(if E then E else E end)",
+                                        "(if T then T elif T then T else E end)",
+                                        "(T as $x | T, $x)",
+                                        "(L as $x | {$x, b: T})",
+                                        "(T as $x | (T as $x | $x) | [., $x])",
+                                        "(try T catch T)",
+                                        "((E)?)",
+                                        "(T | ..)",
+                                        ".data[E]",
+                                        "[E][1:]",
+                                        "(T)[-2:3]?",
+                                        "{(T | tostring): T, a: T}",
+                                        "{\"\\(T)\": T}",
+                                        "(.data.a = T)",
+                                        "(.data | .a.b |= T)",
+                                        "(.data.total += T)",
+                                        "del(.data.a, .data.b.a)",
+                                        "(T | tojson | fromjson)",
+                                        "([E] | sort)",
+                                        "([E] | unique_by(T))",
+                                        "([E] | add)",
+                                        "([E] | join(\"-\"))",
+                                        "([E] | index(L))",
+                                        "([E] | contains([L]))",
+                                        "(.data | with_entries(select(.value | E)))",
+                                        "(T | keys)",
+                                        "IN(E)",
                                         "empty"};
     static const char *const expressions[] = {"T",
                                               "T",
@@ -528,7 +555,15 @@ static void add_form(struct gen_text *t, const char *form, int depth) {
                                               "N / N",
                                               "N % N",
                                               "N + N * N - N / N"};
-    static const char *const operands[] = {".version", ".position", "2", "1.5", "0.10", "-3", "(T | length)", "T"};
+    /* No strings, since libjq needs gigabytes to multiply one by a large number. */
+    static const char *const operands[] = {".version",
+                                           ".position",
+                                           "2",
+                                           "1.5",
+                                           "0.10",
+                                           "-3",
+                                           "(T | length)",
+                                           "(T | if type == \"string\" then 7 else . end)"};
 
     for (; *form; form++) {
         if (*form == 'P')

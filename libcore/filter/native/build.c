@@ -2,66 +2,30 @@
  *
  * An array, object or string that is made is JSON text like a stored one, and already as jq prints it. It is written to
  * the lower half of the free room, while its parts are evaluated in the upper half. */
-#include "libcore/filter/native/eval.h"
+#include "libcore/filter/native/builtin.h"
 #include "libcore/filter/native/number.h"
 
-#define OUTPUT_COST 16 /* what an output counts against the budget, besides its text */
-#define WORK_MAX 2048  /* how often all nodes together may read an event, which counts as 1 KiB larger */
+/* ---- arithmetic ---- */
 
-static size_t size_of(const struct es_value *v) {
-    if (v->kind < ES_NUMBER)
-        return 0;
-    return v->kind == ES_OBJECT && v->event ? v->event->data.len + v->event->metadata.len : v->text.len;
-}
-
-struct es_value es_run_init(struct es_run *r, const struct es_predicate *p, const struct esdb_event *e,
-                            struct es_printer room) {
-    r->event = e;
-    r->room = room;
-    r->data.object = NULL;
-    r->budget = (int64_t)(e->data.len + e->metadata.len + 1024) * WORK_MAX;
-    r->node_count = p->node_count;
-    return (struct es_value){.kind = ES_OBJECT, .event = e};
-}
-
-/* ---- arithmetic and strings ---- */
-
-/* Makes a value of the JSON that `p` has written at the beginning of the free room, and keeps it there. */
-static void keep(struct es_run *r, bool is_done, const struct es_printer *p, struct es_value *out) {
-    es_value_of_json((struct esdb_text){r->room.at, is_done ? (size_t)(p->at - r->room.at) : 0}, out);
-    out->printed = true;
-    r->room.at = p->at;
-}
-
-void es_eval_arithmetic(struct es_run *r, const struct es_node *n, struct es_value *v, const struct es_value *right) {
+bool es_eval_arithmetic(struct es_run *r, char sign, struct es_value *v, const struct es_value *right) {
     struct es_printer p = r->room;
-    bool is_done = false;
-    if (n->sign == '+' && (v->kind == ES_NULL || right->kind == ES_NULL)) {
+    if (sign == '+' && (v->kind == ES_NULL || right->kind == ES_NULL)) {
         *v = v->kind == ES_NULL ? *right : *v;
-        return;
+        return true;
     }
-    if (v->kind == ES_NUMBER && right->kind == ES_NUMBER) {
+    if (v->kind == ES_NUMBER) {
         char room[ES_DOUBLE_ROOM];
-        struct esdb_text result = es_number_compute(v, n->sign, right, room);
-        is_done = result.at && es_print_bytes(&p, result);
-    } else if (n->sign == '+' && v->kind == ES_STRING && right->kind == ES_STRING) {
-        is_done = es_print_char(&p, '"') && es_print_formatted(&p, v, ES_FORMAT_TEXT) &&
-                  es_print_formatted(&p, right, ES_FORMAT_TEXT) && es_print_char(&p, '"');
+        struct esdb_text result = es_number_compute(v, sign, right, room);
+        return result.at && es_print_bytes(&p, result) && es_run_keep(r, &p, v);
     }
-    keep(r, is_done, &p, v);
-}
-
-static void change_case(struct es_run *r, const struct es_node *n, const struct es_value *v, struct es_value *out) {
-    struct es_printer p = r->room;
-    char first = n->kind == ES_NODE_DOWNCASE ? 'A' : 'a';
-    bool is_done = v->kind == ES_STRING && es_print_value(&p, v);
-    for (char *c = r->room.at; is_done && c < p.at; c++) {
-        if (*c == '\\')
-            c += c[1] == 'u' ? 5 : 1;
-        else if (*c >= first && *c < first + 26)
-            *c ^= 0x20;
-    }
-    keep(r, is_done, &p, out);
+    if (sign == '/')
+        return es_fn_split(r, v, right);
+    if (sign != '+' || v->kind != right->kind)
+        return false;
+    if (v->kind == ES_STRING)
+        return es_print_char(&p, '"') && es_print_formatted(&p, v, ES_FORMAT_TEXT) &&
+               es_print_formatted(&p, right, ES_FORMAT_TEXT) && es_print_char(&p, '"') && es_run_keep(r, &p, v);
+    return v->kind == ES_ARRAY ? es_fn_concatenate(r, v, right) : es_fn_merge(r, v, right);
 }
 
 /* ---- several outputs ---- */
@@ -71,21 +35,18 @@ static bool give(struct es_run *r, struct es_sink *sink, const struct es_value *
 }
 
 static bool spend(struct es_run *r, const struct es_value *v) {
-    r->budget -= (int64_t)((size_of(v) + OUTPUT_COST) * r->node_count);
-    return r->budget >= 0;
+    return es_run_spend(r, v, r->node_count);
 }
 
 static bool iterate(struct es_run *r, const struct es_value *v, struct es_sink *sink) {
-    struct fmt_json_walk w;
-    struct esdb_text key, json;
-    if (v->kind == ES_OBJECT && (v->event || es_value_member_count(v) != (int64_t)fmt_json_count(v->text)))
-        return false; /* there may be duplicates */
-    fmt_json_walk_init(&w, v->text);
-    while (v->kind == ES_OBJECT ? fmt_json_next_member(&w, &key, &json) : fmt_json_element(&w, &json)) {
-        struct es_value element;
-        es_value_of_json(json, &element);
-        if (!spend(r, &element) || !give(r, sink, &element))
+    struct es_parts parts;
+    if (!es_run_walk(r, v, &parts))
+        return false;
+    char *mark = r->room.at;
+    while (es_parts_next(&parts)) {
+        if (!spend(r, &parts.value) || !give(r, sink, &parts.value))
             return false;
+        r->room.at = mark; /* no sink keeps a value */
     }
     return true;
 }
@@ -94,24 +55,82 @@ static bool iterate(struct es_run *r, const struct es_value *v, struct es_sink *
 struct stage {
     struct es_sink sink, *next;
     const struct es_node *node;
-    const struct es_value *other; /* the right operand, or the input of select() */
+    const struct es_value *other; /* the right operand, or the input of the node */
 };
+
+/* Passes on a value and everything inside it. */
+static bool take_recursively(struct es_run *r, struct es_sink *sink, const struct es_value *v) {
+    if (r->depth == ES_DEPTH_MAX || !give(r, ((struct stage *)sink)->next, v))
+        return false;
+    r->depth++;
+    bool is_done = v->kind < ES_ARRAY || iterate(r, v, sink);
+    r->depth--;
+    return is_done;
+}
 
 static bool take_operand(struct es_run *r, struct es_sink *sink, const struct es_value *v) {
     const struct stage *s = (const struct stage *)sink;
+    const struct es_node *second = s->node->child->next;
     struct es_value result = *v;
     switch (s->node->kind) {
     case ES_NODE_PIPE:
-        return es_eval_each(r, s->node->child->next, v, s->next);
+        return es_eval_each(r, second, v, s->next);
+    case ES_NODE_BIND:
+        r->variable[s->node->slot] = *v;
+        return spend(r, s->other) && es_eval_each(r, second, s->other, s->next);
+    case ES_NODE_IF:
+        return spend(r, s->other) && es_eval_each(r, v->kind > ES_FALSE ? second : second->next, s->other, s->next);
+    case ES_NODE_TRY:
+        return give(r, s->next, v);
     case ES_NODE_ITERATE:
         return v->kind >= ES_ARRAY ? iterate(r, v, s->next) : s->node->optional;
     case ES_NODE_SELECT:
         return v->kind <= ES_FALSE || (spend(r, s->other) && give(r, s->next, s->other));
     default:
+        if (second && !es_run_spend(r, s->other, 1))
+            return false;
         es_eval_step(r, s->node, &result, s->other);
         return give(r, s->next, &result);
     }
 }
+
+/* Takes the outputs of one operand of `and` or `or`, and goes on with the next ones for each that does not decide. */
+struct chain {
+    struct stage stage;
+    const struct es_node *rest;
+};
+
+static bool take_truth(struct es_run *r, struct es_sink *sink, const struct es_value *v) {
+    struct chain c = *(const struct chain *)sink;
+    struct es_value last = *v;
+    bool goes_on_if = c.stage.node->kind == ES_NODE_AND;
+    if (!spend(r, c.stage.other))
+        return false;
+    while (c.rest && last.kind < ES_EMPTY && (last.kind > ES_FALSE) == goes_on_if) {
+        const struct es_node *operand = c.rest;
+        c.rest = operand->next;
+        if (operand->many)
+            return es_eval_each(r, operand, c.stage.other, &c.stage.sink);
+        es_eval(r, operand, c.stage.other, &last);
+    }
+    if (last.kind < ES_EMPTY)
+        last.kind = es_kind_of_bool(last.kind > ES_FALSE);
+    return give(r, c.stage.next, &last);
+}
+
+/* Takes the outputs of the left side of `//`. */
+struct alternative {
+    struct es_sink sink, *next;
+    bool has_output;
+};
+
+static bool take_if_true(struct es_run *r, struct es_sink *sink, const struct es_value *v) {
+    struct alternative *a = (struct alternative *)sink;
+    a->has_output |= v->kind > ES_FALSE;
+    return v->kind <= ES_FALSE || give(r, a->next, v);
+}
+
+static bool build_each(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_sink *sink);
 
 bool es_eval_each(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_sink *sink) {
     struct es_value v;
@@ -125,8 +144,23 @@ bool es_eval_each(struct es_run *r, const struct es_node *n, const struct es_val
                 return false;
         return true;
     }
+    if (n->kind == ES_NODE_OBJECT || n->kind == ES_NODE_STRING)
+        return build_each(r, n, input, sink);
+    if (n->kind == ES_NODE_AND || n->kind == ES_NODE_OR) {
+        struct chain c = {{{take_truth}, sink, n, input}, n->child->next};
+        return es_eval_each(r, n->child, input, &c.stage.sink);
+    }
+    if (n->kind == ES_NODE_ALTERNATIVE) {
+        struct alternative a = {{take_if_true}, sink, false};
+        return es_eval_each(r, n->child, input, &a.sink) &&
+               (a.has_output || es_eval_each(r, n->child->next, input, sink));
+    }
     struct stage stage = {{take_operand}, sink, n, input};
-    if (n->kind == ES_NODE_COMPARE || n->kind == ES_NODE_ARITHMETIC) {
+    if (n->kind == ES_NODE_RECURSE) {
+        stage.sink.take = take_recursively;
+        return give(r, &stage.sink, input);
+    }
+    if (n->kind == ES_NODE_COMPARE || n->kind == ES_NODE_LOOKUP || n->kind == ES_NODE_ARITHMETIC) {
         es_eval(r, n->child->next, input, &v);
         if (v.kind >= ES_EMPTY)
             return false;
@@ -172,6 +206,8 @@ struct builder {
     const struct es_node *node;
     struct es_printer text;
     size_t count;
+    bool has_computed_key;
+    const struct es_value *generated; /* the current output of the one part that has several; or NULL */
 };
 
 static bool take_element(struct es_run *r, struct es_sink *sink, const struct es_value *v) {
@@ -191,50 +227,88 @@ static bool write_elements(struct es_run *r, struct builder *b, const struct es_
     return input->kind == ES_ARRAY && iterate(r, input, &b->sink);
 }
 
+/* Writes the output of a child of an object. */
+static bool write_member(struct es_printer *p, const struct es_node *part, const struct es_value *v) {
+    if (part->is_key)
+        return v->kind == ES_STRING && es_print_value(p, v) && es_print_char(p, ':');
+    if (part->key.at && !(es_print_char(p, '"') && es_print_bytes(p, part->key) && es_print_bytes(p, FMT_TEXT("\":"))))
+        return false;
+    return es_print_value(p, v) && (!part->next || es_print_char(p, ','));
+}
+
 /* Writes the members of an object or the pieces of a string. b->count: how many have no output. */
 static bool write_parts(struct es_run *r, struct builder *b, const struct es_value *input) {
     struct es_printer *p = &b->text;
     for (const struct es_node *part = b->node->child; part; part = part->next) {
         struct es_value v;
         bool is_done = true;
-        es_eval(r, part, input, &v);
+        if (part->many && b->generated)
+            v = *b->generated;
+        else
+            es_eval(r, part, input, &v);
         if (v.kind == ES_EMPTY)
             b->count++;
         else if (b->node->kind == ES_NODE_STRING)
             is_done = es_print_formatted(p, &v, ES_FORMAT_TEXT);
         else
-            is_done = es_print_char(p, '"') && es_print_bytes(p, part->key) && es_print_bytes(p, FMT_TEXT("\":")) &&
-                      es_print_value(p, &v) && (!part->next || es_print_char(p, ','));
+            is_done = write_member(p, part, &v);
+        b->has_computed_key |= part->is_key;
         if (!is_done)
             return false;
     }
     return true;
 }
 
-static void build(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_value *out) {
+static bool build(struct es_run *r, const struct es_node *n, const struct es_value *input,
+                  const struct es_value *generated, struct es_value *out) {
     const char *ends = n->kind == ES_NODE_ARRAY ? "[]" : n->kind == ES_NODE_OBJECT ? "{}" : "\"\"";
     bool has_parts = n->kind == ES_NODE_OBJECT || n->kind == ES_NODE_STRING;
     char *start = r->room.at, *middle = start + (r->room.end - start) / 2;
-    struct builder b = {{take_element}, n, {start, middle, r->room.numbers}, 0};
+    struct builder b = {{take_element}, n, {start, middle, r->room.numbers}, 0, false, generated};
     r->room.at = middle;
     bool is_done = es_print_char(&b.text, ends[0]) &&
                    (has_parts ? write_parts(r, &b, input) : write_elements(r, &b, input)) &&
                    es_print_char(&b.text, ends[1]);
     r->room.at = start;
-    keep(r, is_done, &b.text, out);
-    if (is_done && has_parts && b.count > 0)
+    if (!is_done || !es_run_keep(r, &b.text, out))
+        return false;
+    if (has_parts && b.count > 0)
         out->kind = ES_EMPTY;
+    out->printed = !b.has_computed_key; /* which may be a duplicate */
+    return true;
+}
+
+static bool take_generated(struct es_run *r, struct es_sink *sink, const struct es_value *v) {
+    const struct stage *s = (const struct stage *)sink;
+    struct es_value made;
+    return spend(r, s->other) && build(r, s->node, s->other, v, &made) && give(r, s->next, &made);
+}
+
+/* Makes an object or a string for each output of one part. A trial comes first, because jq may fail on another part even if
+ * there is no such output. */
+static bool build_each(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_sink *sink) {
+    struct stage stage = {{take_generated}, sink, n, input};
+    struct es_value blank = es_value_of_text("", 0), trial;
+    const struct es_node *generator = n->child;
+    while (!generator->many)
+        generator = generator->next;
+    return build(r, n, input, &blank, &trial) && es_eval_each(r, generator, input, &stage.sink);
 }
 
 void es_eval_build(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_value *out) {
+    bool is_done = true;
     if (n->many)
-        out->kind = ES_UNSURE;
+        is_done = false;
     else if (n->kind == ES_NODE_ANY || n->kind == ES_NODE_ALL)
         out->kind = es_eval_quantifier(r, n->child, n->child->next, n->kind == ES_NODE_ANY, input);
-    else if (n->kind == ES_NODE_DOWNCASE || n->kind == ES_NODE_UPCASE)
-        change_case(r, n, input, out);
+    else if (n->kind == ES_NODE_ASSIGN)
+        is_done = es_eval_assignment(r, n, input, out);
+    else if (n->kind == ES_NODE_DELETE)
+        is_done = es_eval_deletion(r, n, input, out);
     else
-        build(r, n, input, out);
+        is_done = build(r, n, input, NULL, out);
+    if (!is_done)
+        out->kind = ES_UNSURE;
 }
 
 /* ---- output ---- */

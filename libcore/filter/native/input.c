@@ -8,7 +8,7 @@
 #include <emmintrin.h>
 #endif
 
-/* ---- the usual case: an object without escapes and exponents ----
+/* ---- the usual case: an object without exponents and rare escapes ----
  *
  * The functions return the end of what begins at p, or NULL if it is not that. The text has at least 16 bytes and its last
  * is '}', which ends every loop over digits. */
@@ -34,11 +34,17 @@ static inline const char *skip_ascii(const char *p, const char *end) {
 #endif
 }
 
-static inline const char *skip_string(const char *p, const char *end) {
-    for (int len = *p == '"'; len > 0; len = fmt_utf8_sequence(p, end)) {
+/* Returns whether jq prints the escape with this letter as it is. */
+static inline bool is_usual_escape(char c) {
+    return c == '"' || c == '\\' || c == 'n' || c == 't' || c == 'r';
+}
+
+static inline const char *skip_string(const char *p, const char *end, bool allows_escapes) {
+    for (int len = *p == '"'; len > 0;) {
         p = skip_ascii(p + len, end);
         if (p == end || *p == '"')
             return p < end ? p + 1 : NULL;
+        len = allows_escapes && *p == '\\' && is_usual_escape(p[1]) ? 2 : fmt_utf8_sequence(p, end);
     }
     return NULL;
 }
@@ -74,7 +80,7 @@ static const char *skip_container(const char *p, const char *end, unsigned depth
     for (;;) {
         const char *key = p;
         if (closer == '}') {
-            if (!(p = skip_string(p, end)) || *p++ != ':')
+            if (!(p = skip_string(p, end, false)) || *p++ != ':')
                 return NULL;
             uint64_t length = UINT64_C(1) << ((p - key + 8 * key[1]) & 63), letter = UINT64_C(1)
                                                                                      << ((p[-3] + 5 * key[2]) & 63);
@@ -84,7 +90,7 @@ static const char *skip_container(const char *p, const char *end, unsigned depth
         }
         const char *value = p;
         if (*p == '"')
-            p = skip_string(p, end);
+            p = skip_string(p, end, true);
         else if (*p == '{' || *p == '[')
             p = depth < ES_DEPTH_MAX ? skip_container(p, end, depth + 1, m) : NULL;
         else
@@ -115,7 +121,7 @@ static bool is_shallow(struct esdb_text json) {
     return depth == 0;
 }
 
-static bool can_read_any(struct esdb_text json) {
+bool es_jq_can_read_json(struct esdb_text json) {
     struct fmt_json_error wrong;
     struct fmt_json_value v;
     if (fmt_json_scan(json.at, json.len, &v, &wrong) != FMT_JSON_OK || v.has_space || v.len != json.len)
@@ -126,15 +132,24 @@ static bool can_read_any(struct esdb_text json) {
     return json.len < 400 || is_shallow(json); /* shorter texts cannot reach the limit of libjq */
 }
 
-static bool can_read(struct esdb_text json, struct es_members *m) {
-    m->object = NULL;
+static bool is_usual(struct esdb_text json, struct es_members *m) {
+    const char *end = json.at + json.len;
     m->printed = true;
     m->count = 0;
+    return json.len >= 16 && *json.at == '{' && end[-1] == '}' && skip_container(json.at, end, 1, m) == end;
+}
+
+bool es_json_is_printed(struct esdb_text json) {
+    struct es_members m;
+    return is_usual(json, &m) && m.printed;
+}
+
+static bool can_read(struct esdb_text json, struct es_members *m) {
+    m->object = NULL;
     if (!json.at)
         return true;
-    const char *end = json.at + json.len;
-    if (json.len < 16 || *json.at != '{' || end[-1] != '}' || skip_container(json.at, end, 1, m) != end)
-        return can_read_any(json);
+    if (!is_usual(json, m))
+        return es_jq_can_read_json(json);
     m->object = m->count <= ES_MEMBERS_MAX ? json.at : NULL;
     return true;
 }

@@ -21,4 +21,10 @@ struct es_members {
 /* Returns whether data and metadata are compact JSON that all versions of libjq can read. */
 bool es_jq_can_read(const struct esdb_event *e, struct es_members *data);
 
+/* The same for one value. */
+bool es_jq_can_read_json(struct esdb_text json);
+
+/* Returns true only for an object that every version of jq prints as it is. Checking that is faster than printing it. */
+bool es_json_is_printed(struct esdb_text json);
+
 #endif

@@ -190,6 +190,10 @@ static enum es_order number_order(const struct es_value *a, const struct es_valu
     return is_exact || es_number_certain(x, y) ? es_order_of(es_number_compare(x, y)) : ES_ORDER_UNSURE;
 }
 
+static bool has_lone_surrogate(const struct es_value *v) {
+    return v->stored && !v->printed && fmt_json_has_lone_surrogate(v->text);
+}
+
 static enum es_order string_order(const struct es_value *a, const struct es_value *b, bool is_exact) {
     if (a->text.at == NULL || b->text.at == NULL)
         return ES_ORDER_UNSURE;
@@ -197,7 +201,7 @@ static enum es_order string_order(const struct es_value *a, const struct es_valu
         return es_order_of(fmt_text_compare(a->text, b->text));
     if (!a->stored)
         return reverse(string_order(b, a, is_exact));
-    if (!is_exact && (fmt_json_has_lone_surrogate(a->text) || (b->stored && fmt_json_has_lone_surrogate(b->text))))
+    if (!is_exact && (has_lone_surrogate(a) || has_lone_surrogate(b)))
         return ES_ORDER_UNSURE;
     return es_order_of(b->stored ? fmt_json_string_order(a->text, b->text) : fmt_json_string_compare(a->text, b->text));
 }
@@ -292,28 +296,4 @@ enum es_order es_value_order(const struct es_value *a, const struct es_value *b)
 
 enum es_order es_value_exact_order(const struct es_value *stored, const struct es_value *pattern) {
     return order_at(stored, pattern, EXACT);
-}
-
-/* ---- strings ---- */
-
-bool es_value_text(const struct es_value *v, char room[ES_TEXT_ROOM], struct esdb_text *out) {
-    if (v->text.at == NULL)
-        return false;
-    if (!v->stored) {
-        *out = v->text;
-        return true;
-    }
-
-    struct esdb_text body = fmt_json_body(v->text);
-
-    if (memchr(body.at, '\\', body.len)) {
-        if (fmt_json_has_lone_surrogate(v->text))
-            return false;
-        body.len = fmt_json_decode(v->text, room, ES_TEXT_ROOM);
-        body.at = room;
-        if (body.len == SIZE_MAX)
-            return false;
-    }
-    *out = body;
-    return true;
 }

@@ -30,6 +30,36 @@ struct es_value {
     int64_t integer;
 };
 
+static inline enum es_kind es_kind_of_bool(bool is_true) {
+    return is_true ? ES_TRUE : ES_FALSE;
+}
+
+/* Returns a number of at most 2^53 as a value. */
+static inline struct es_value es_value_of_count(uint64_t count) {
+    return (struct es_value){.kind = ES_NUMBER, .small = true, .integer = (int64_t)count};
+}
+
+/* Returns a decoded text, which is borrowed, as a value. */
+static inline struct es_value es_value_of_text(const char *at, size_t len) {
+    return (struct es_value){.kind = ES_STRING, .text = {at, len}};
+}
+
+/* Returns whether a value is an integer that all versions of jq take as an index. */
+static inline bool es_value_is_index(const struct es_value *v) {
+    return v->kind == ES_NUMBER && v->small && v->integer > -INT32_MAX && v->integer < INT32_MAX;
+}
+
+static inline bool es_starts_character(char byte) {
+    return ((unsigned char)byte & 0xc0) != 0x80;
+}
+
+static inline size_t es_character_count(struct esdb_text utf8) {
+    size_t count = 0;
+    for (size_t i = 0; i < utf8.len; i++)
+        count += es_starts_character(utf8.at[i]);
+    return count;
+}
+
 /* The fields of an event, in the order of the table of their names. */
 enum es_field {
     ES_FIELD_POSITION,
@@ -77,10 +107,5 @@ enum es_order es_value_exact_order(const struct es_value *stored, const struct e
 /* Returns the decimal text of a number: as stored, or written to `room`. */
 #define ES_NUMBER_ROOM 24u
 struct esdb_text es_value_number_text(const struct es_value *v, char room[ES_NUMBER_ROOM]);
-
-/* Replaces *v's text by the decoded string, written to `room` if it contains escapes. False: it does not fit, is not
- * available, or jq versions differ (lone surrogates). */
-#define ES_TEXT_ROOM 1024u
-bool es_value_text(const struct es_value *v, char room[ES_TEXT_ROOM], struct esdb_text *out);
 
 #endif

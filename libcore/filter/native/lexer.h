@@ -32,6 +32,8 @@ enum es_token_kind {
     ES_TOKEN_PRODUCT, /* one of * / % */
     ES_TOKEN_SEMICOLON,
     ES_TOKEN_COLON,
+    ES_TOKEN_VARIABLE,     /* $name: text is the name. Only es_parser_next() tells it from ES_TOKEN_OTHER */
+    ES_TOKEN_RECURSE,      /* two dots; likewise */
     ES_TOKEN_OPERATOR,     /* another binary operator of jq that cannot start an operand: = and updates */
     ES_TOKEN_OPEN_STRING,  /* an unterminated string */
     ES_TOKEN_NO_CHARACTER, /* a character that is invalid in jq programs outside strings */

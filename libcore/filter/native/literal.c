@@ -2,7 +2,7 @@
 
 #include "format/processor.h"
 #include "format/text/json_path.h"
-#include "libcore/filter/native/node.h"
+#include "libcore/filter/native/builtin.h"
 
 #if defined(__x86_64__)
 #include <immintrin.h>
@@ -12,12 +12,20 @@
 
 /* ---- the literals of a filter ---- */
 
+static bool has_short_escape(struct esdb_text text) {
+    for (size_t i = 0; i < text.len; i++)
+        if ((unsigned char)text.at[i] < ' ' || strchr("\"\\/", text.at[i]))
+            return true;
+    return false;
+}
+
 struct es_literal *es_literals_add(struct es_literals *all, bool in_metadata, struct esdb_text text, unsigned quotes) {
     if (all->count == ES_LITERALS_MAX || text.len == 0)
         return NULL;
     struct es_literal *l = &all->at[all->count++];
     size_t len = text.len < ES_LITERAL_MAX - 2 ? text.len : ES_LITERAL_MAX - 2;
-    *l = (struct es_literal){.in_metadata = in_metadata, .is_wide = fmt_has_avx2()};
+    *l = (struct es_literal){
+        .in_metadata = in_metadata, .is_wide = fmt_has_avx2(), .has_short_escape = has_short_escape(text)};
     if (quotes > 0 && len == text.len)
         l->text[l->len++] = '"';
     memcpy(l->text + l->len, text.at + text.len - len, len);
@@ -53,16 +61,14 @@ static void add_path(struct es_literals *all, const struct es_node *path, struct
     l->key[0] = '"';
     memcpy(mempcpy(l->key + 1, name.at, name.len), "\":", 2);
     l->key_len = name.len + 3;
+    l->has_short_escape |= has_short_escape(name);
     l->opener = is_equal ? '{' : '"';
 }
 
-static bool is_string(const struct es_node *n) {
-    return n->kind == ES_NODE_LITERAL && n->value.kind == ES_STRING && !n->value.stored;
-}
-
+/* jq 1.6 takes a NUL for the end of the text. */
 static bool searches_text(const struct es_node *n) {
-    return n->kind == ES_NODE_CONTAINS || n->kind == ES_NODE_STARTSWITH || n->kind == ES_NODE_ENDSWITH ||
-           n->kind == ES_NODE_TEST;
+    return n->kind == ES_NODE_CALL && n->builtin->class == ES_BUILTIN_SEARCH && es_node_is_text(n->child) &&
+           !memchr(n->child->value.text.at, '\0', n->child->value.text.len);
 }
 
 static void add_select(struct es_literals *all, const struct es_node *n, unsigned fails) {
@@ -70,10 +76,10 @@ static void add_select(struct es_literals *all, const struct es_node *n, unsigne
     if (n->kind == ES_NODE_AND || n->kind == ES_NODE_SELECT) {
         for (const struct es_node *part = left; part; part = part->next)
             add_select(all, part, fails | part->fails_before);
-    } else if (right && n->kind == ES_NODE_COMPARE && n->compare == ES_COMPARE_EQ && is_string(right)) {
+    } else if (right && n->kind == ES_NODE_COMPARE && n->compare == ES_COMPARE_EQ && es_node_is_text(right)) {
         add_path(all, left, right->value.text, true, fails);
     } else if (right && n->kind == ES_NODE_PIPE && searches_text(right)) {
-        add_path(all, left, right->value.text, false, fails);
+        add_path(all, left, right->child->value.text, false, fails);
     }
 }
 
@@ -125,6 +131,20 @@ bool es_literals_choose(struct es_literals *all, struct esdb_text sample, struct
 
 /* ---- searching ---- */
 
+/* Returns whether a key belongs to the object itself: no inner object begins before it, or the members that follow it
+ * reach the end. */
+static bool is_own_member(struct esdb_text object, const char *key) {
+    struct fmt_json_walk w;
+    struct esdb_text name, value;
+    if (!memchr(object.at + 1, '{', (size_t)(key - object.at)))
+        return true;
+    fmt_json_walk_init(&w, object);
+    w.at = key;
+    while (fmt_json_next_member(&w, &name, &value))
+        continue;
+    return w.at == w.end;
+}
+
 /* Returns from where on the text must be absent. NULL: the member may have the wrong type. */
 static const char *searched_from(const struct es_literal *l, struct esdb_text json) {
     const char *end = json.at + json.len, *value = json.at;
@@ -137,15 +157,14 @@ static const char *searched_from(const struct es_literal *l, struct esdb_text js
         return json.at;
     if (*value != '"' || *(value - key.len - 1) == '\\') /* of members with the same name, the last one counts */
         return NULL;
-    bool is_inner =
-        memchr(value, '}', (size_t)(end - 1 - value)) && memchr(json.at + 1, '{', (size_t)(value - json.at));
-    return is_inner ? NULL : value;
+    return is_own_member(json, value - key.len) ? value : NULL;
 }
 
 static bool excludes_portably(const struct es_literal *l, struct esdb_text json) {
     const char *from = searched_from(l, json);
     struct esdb_text rest = {from, from ? (size_t)(json.at + json.len - from) : 0};
-    return from && !memchr(rest.at, '\\', rest.len) && !fmt_text_find(rest, (struct esdb_text){l->text, l->len});
+    struct esdb_text escape = l->has_short_escape ? FMT_TEXT("\\") : FMT_TEXT("\\u");
+    return from && !fmt_text_find(rest, escape) && !fmt_text_find(rest, (struct esdb_text){l->text, l->len});
 }
 
 /* These look at 32 places at a time, and leave whatever is unusual to excludes_portably(). */
@@ -157,26 +176,61 @@ static bool excludes_portably(const struct es_literal *l, struct esdb_text json)
 
 WIDE static inline __m256i escapes_or_probes(const struct es_literal *l, const char *at) {
     const size_t a = l->probe[0], b = l->probe[1], c = l->probe[2];
-    return EQUALS(at, '\\') | (EQUALS(at + a, l->text[a]) & EQUALS(at + b, l->text[b]) & EQUALS(at + c, l->text[c]));
+    __m256i escapes = EQUALS(at, '\\');
+    if (!l->has_short_escape)
+        escapes &= EQUALS(at + 1, 'u');
+    return escapes | (EQUALS(at + a, l->text[a]) & EQUALS(at + b, l->text[b]) & EQUALS(at + c, l->text[c]));
+}
+
+WIDE static inline bool is_at(const char *at, const char text[ES_LITERAL_MAX], size_t len) {
+    return ~BITS(_mm256_cmpeq_epi8(LOAD(at), LOAD(text))) << (64 - len) == 0;
+}
+
+/* Returns whether the text or an escape really is at one of the places after `at` that the bits name. */
+WIDE static inline bool is_at_any(const struct es_literal *l, const char *at, uint64_t places) {
+    for (; places != 0; places &= places - 1) {
+        const char *place = at + __builtin_ctzll(places);
+        if (*place == '\\' || is_at(place, l->text, l->len))
+            return true;
+    }
+    return false;
+}
+
+/* Returns the last of such places that follows the key, or -1. */
+WIDE static inline int last_after_key(const struct es_literal *l, const char *at, uint64_t places) {
+    while (places != 0) {
+        int place = 63 - __builtin_clzll(places);
+        if (is_at(at + place - l->key_len, l->key, l->key_len))
+            return place;
+        places ^= UINT64_C(1) << place;
+    }
+    return -1;
 }
 
 /* Searches from the end back to the member, which is the object's own if no inner object ends in between. */
 WIDE static bool excludes_by_member(const struct es_literal *l, struct esdb_text json) {
     const char *p = json.at + json.len - 1;
-    uint64_t values = 0, doubts = 0;
-    do {
+    bool has_closer = false;
+    int place = -1;
+    while (place < 0 && p > json.at) {
+        uint64_t values = 0, doubts = 0, closers = 0;
         p -= 64;
 #pragma GCC unroll 2
         for (int i = 0; i < 64; i += 32) {
             values |= BITS(EQUALS(p + i - l->key_len + 1, l->key[1]) & EQUALS(p + i - 1, ':')) << i;
-            doubts |= BITS(escapes_or_probes(l, p + i) | EQUALS(p + i, '}')) << i;
+            doubts |= BITS(escapes_or_probes(l, p + i)) << i;
+            closers |= BITS(EQUALS(p + i, '}')) << i;
         }
-    } while ((values | doubts) == 0 && p > json.at);
-    int place = 63 - __builtin_clzll(values | 1);
-    const char *key = p + place - l->key_len;
-    if (values == 0 || doubts >> place != 0 || key <= json.at || key[-1] == '\\' || p[place] != '"')
-        return excludes_portably(l, json);
-    return ~BITS(_mm256_cmpeq_epi8(LOAD(key), LOAD(l->key))) << (64 - l->key_len) == 0 || excludes_portably(l, json);
+        place = last_after_key(l, p, values);
+        uint64_t searched = place < 0 ? UINT64_MAX : UINT64_MAX << place;
+        if (is_at_any(l, p, doubts & searched))
+            return excludes_portably(l, json);
+        has_closer |= (closers & searched) != 0;
+    }
+    const char *value = p + place, *key = value - l->key_len;
+    if (place < 0 || key <= json.at || key[-1] == '\\' || *value != '"')
+        return false;
+    return !has_closer || is_own_member(json, key);
 }
 
 /* Against mispredicted branches, objects of similar length take the same number of steps: the last one is repeated. */

@@ -23,6 +23,8 @@ struct es_literal {
     char key[ES_LITERAL_MAX];
     size_t key_len; /* 0: none */
     char opener;
+    /* A character of the text or the key has an escape such as \n. Otherwise only \u can hide them. */
+    bool has_short_escape;
     size_t steps; /* of the last search; so each thread needs its own copy */
 };
 

@@ -20,24 +20,27 @@ enum es_node_kind {
     ES_NODE_TYPE,
     ES_NODE_SELECT, /* child; those that may have no output */
     ES_NODE_EMPTY,
-    ES_NODE_IN,  /* children: literals; those that read all of `.` */
-    ES_NODE_HAS, /* value.text */
+    ES_NODE_IN, /* children: literals; those that read all of `.` */
     ES_NODE_LENGTH,
-    ES_NODE_STARTSWITH, /* value.text */
-    ES_NODE_ENDSWITH,
-    ES_NODE_CONTAINS,
-    ES_NODE_TEST,
+    ES_NODE_CALL,       /* builtin, with child as its argument if it has one */
     ES_NODE_MEMBER,     /* child[value.text]; those that parse, from here on */
     ES_NODE_INDEX,      /* child[value.integer] */
+    ES_NODE_LOOKUP,     /* child[child->next] */
+    ES_NODE_SLICE,      /* child[value.integer:slice_end] */
+    ES_NODE_VARIABLE,   /* slot */
+    ES_NODE_BIND,       /* child as slot | child->next */
+    ES_NODE_IF,         /* children: the condition and both branches */
+    ES_NODE_TRY,        /* child; if that fails, jq does the event */
     ES_NODE_COMMA,      /* children; build.c from here on */
     ES_NODE_ITERATE,    /* child[] */
     ES_NODE_ARITHMETIC, /* child, child->next */
     ES_NODE_ANY,        /* any(child; child->next) */
     ES_NODE_ALL,
-    ES_NODE_DOWNCASE,
-    ES_NODE_UPCASE,
+    ES_NODE_RECURSE,
+    ES_NODE_ASSIGN, /* child, a path, gets a value from child->next */
+    ES_NODE_DELETE, /* children: paths */
     ES_NODE_ARRAY,  /* [child] */
-    ES_NODE_OBJECT, /* children, each with a key */
+    ES_NODE_OBJECT, /* children: values, each with a key or after a child that computes one */
     ES_NODE_STRING, /* children: its literal and interpolated pieces */
     ES_NODE_CSV,    /* of `.`, or of [child] if there is one */
     ES_NODE_TSV,
@@ -71,12 +74,35 @@ struct es_node {
     bool has_early;             /* one of its children is */
     bool is_searched;           /* == or != of a member of data or metadata, and a string */
     bool many;                  /* it may have several outputs */
-    char sign;                  /* ES_NODE_ARITHMETIC: one of + - * / % */
-    struct esdb_text key;       /* a child of ES_NODE_OBJECT; it needs no escapes */
-    enum es_field field;        /* ES_NODE_FIELD */
+    char sign;                  /* ES_NODE_ARITHMETIC: one of + - * / %; ES_NODE_ASSIGN: also = or | */
+    bool is_key;                /* a child of ES_NODE_OBJECT that computes the key of the next */
+    unsigned slot;              /* of a variable; each binding in a program has its own */
+    int64_t slice_end;
+    const struct es_builtin *builtin;
+    struct esdb_text key; /* a child of ES_NODE_OBJECT; it needs no escapes */
+    enum es_field field;  /* ES_NODE_FIELD */
     struct es_node *child, *next;
     struct es_value value;
 };
+
+#define ES_SLOTS_MAX 16 /* variables that are not literals */
+
+/* Returns whether a node is a literal string, whose decoded text is value.text. */
+static inline bool es_node_is_text(const struct es_node *n) {
+    return n->kind == ES_NODE_LITERAL && n->value.kind == ES_STRING && !n->value.stored;
+}
+
+/* Returns whether a node is `.`, or only takes members of it, as .a.b does. */
+static inline bool es_node_is_path(const struct es_node *n) {
+    while (n->kind == ES_NODE_MEMBER)
+        n = n->child;
+    return n->kind == ES_NODE_DOT;
+}
+
+/* Returns the first of the expressions that commas separate, or the only one. */
+static inline struct es_node *es_node_list(struct es_node *n) {
+    return n->kind == ES_NODE_COMMA ? n->child : n;
+}
 
 struct es_match; /* a node of match.c */
 
@@ -88,7 +114,7 @@ struct es_predicate {
 };
 
 /* Determines whether each node parses and when it can fail. Returns 0, or ESDB_END: it may be so expensive that jq, which
- * has a timeout, should evaluate it. */
+ * has a timeout, should evaluate it, or versions of jq differ in what its `try` catches. */
 int es_predicate_plan(struct es_predicate *p);
 
 /* Ends a compilation whose result so far is rc: hands p over, or closes it. */

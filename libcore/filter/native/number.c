@@ -6,9 +6,11 @@
 #include <stdlib.h>
 
 #include "libcore/base/number.h"
+#include "libcore/filter/native/builtin.h"
 
-#define DIGITS_EXACT 15 /* so many survive the way into a double and back */
-#define DIGITS_MAX 17   /* so many identify a double; jq 1.7 rounds to them before it converts */
+#define DIGITS_EXACT 15      /* so many survive the way into a double and back */
+#define DIGITS_MAX 17        /* so many identify a double; jq 1.7 rounds to them before it converts */
+#define DIGITS_DISTINCT 4e15 /* under 2^52: up to here, neighbouring decimals are different doubles */
 #define ABSENT ((struct esdb_text){NULL, 0})
 
 /* All of them are exact. */
@@ -45,12 +47,16 @@ static bool libc_has_point(void) {
     return *nl_langinfo(RADIXCHAR) == '.';
 }
 
-static bool to_double(const struct es_value *v, double *out) {
+bool es_number_to_double(const struct es_value *v, double *out) {
     char room[ES_NUMBER_ROOM], copy[ES_DOUBLE_ROOM];
+    if (v->kind != ES_NUMBER)
+        return false;
     struct esdb_text text = es_value_number_text(v, room);
     struct decimal d;
     if (!take_apart(text, &d) || d.count > DIGITS_MAX)
         return false;
+    if (v->negated && d.count == 0)
+        return false; /* versions differ in the sign of a negated 0 */
     if (d.digits <= (uint64_t)ES_NUMBER_SMALL && d.decimals < sizeof powers / sizeof *powers) {
         double magnitude = (double)d.digits / powers[d.decimals]; /* of exact operands, so correctly rounded */
         *out = *text.at == '-' ? -magnitude : magnitude;
@@ -83,7 +89,7 @@ static struct esdb_text print_double(double x, char room[ES_DOUBLE_ROOM]) {
     if (!(size >= 1e-4 && size < powers[DIGITS_EXACT]))
         return ABSENT;
     size_t decimals = 0;
-    while (size * powers[decimals + 1] < powers[DIGITS_EXACT])
+    while (size * powers[decimals + 1] < DIGITS_DISTINCT)
         decimals++;
     uint64_t digits = (uint64_t)(size * powers[decimals] + 0.5);
     if ((double)digits / powers[decimals] == size)
@@ -101,8 +107,8 @@ struct esdb_text es_number_as_printed(const struct es_value *v, enum es_numbers 
     struct decimal d;
     double x;
     if (v->small)
-        return text;
-    if (!take_apart(text, &d) || d.decimals > d.count + 5) /* 0.0000001 is kept as 1E-7 */
+        return v->negated && v->integer == 0 ? ABSENT : text; /* jq 1.8 drops the sign of the literal -0 */
+    if (!take_apart(text, &d) || d.decimals > d.count + 5)    /* 0.0000001 is kept as 1E-7 */
         return ABSENT;
     if (d.count <= DIGITS_EXACT && d.decimals <= d.count + 3 && text.at[text.len - 1] != '0')
         return text;
@@ -110,7 +116,7 @@ struct esdb_text es_number_as_printed(const struct es_value *v, enum es_numbers 
         return ABSENT;
     if (*numbers == ES_NUMBERS_UNKNOWN)
         *numbers = ES_NUMBERS_WANTED;
-    if (*numbers == ES_NUMBERS_ROUNDED && to_double(v, &x))
+    if (*numbers == ES_NUMBERS_ROUNDED && es_number_to_double(v, &x))
         return print_double(x, room);
     return *numbers == ES_NUMBERS_KEPT ? text : ABSENT;
 }
@@ -118,10 +124,7 @@ struct esdb_text es_number_as_printed(const struct es_value *v, enum es_numbers 
 struct esdb_text es_number_compute(const struct es_value *a, char sign, const struct es_value *b,
                                    char room[ES_DOUBLE_ROOM]) {
     double x, y;
-    if (!to_double(a, &x) || !to_double(b, &y))
-        return ABSENT;
-    /* Versions differ in the sign of a negated 0. */
-    if ((a->negated && x == 0) || (b->negated && y == 0))
+    if (!es_number_to_double(a, &x) || !es_number_to_double(b, &y))
         return ABSENT;
     switch (sign) {
     case '+':
@@ -135,4 +138,37 @@ struct esdb_text es_number_compute(const struct es_value *a, char sign, const st
     default: /* with DIGITS_MAX digits, both fit into integers */
         return (int64_t)y == 0 ? ABSENT : print_double((double)((int64_t)x % (int64_t)y), room);
     }
+}
+
+/* ---- rounding ---- */
+
+enum rounding { DOWN, UP, NEAREST };
+
+static bool round_to_integer(struct es_run *r, struct es_value *v, enum rounding rounding) {
+    char room[ES_DOUBLE_ROOM];
+    double x;
+    if (!es_number_to_double(v, &x))
+        return false;
+    double size = fabs(x), whole = (double)(int64_t)size; /* DIGITS_MAX digits fit into an integer */
+    enum rounding away_from_zero = signbit(x) ? DOWN : UP;
+    if (rounding == NEAREST ? size - whole >= 0.5 : rounding == away_from_zero && size > whole)
+        whole++;
+    struct esdb_text text = print_double(signbit(x) ? -whole : whole, room);
+    struct es_printer p = r->room;
+    return text.at && es_print_bytes(&p, text) && es_run_keep(r, &p, v);
+}
+
+bool es_fn_floor(struct es_run *r, struct es_value *v, const struct es_value *argument) {
+    (void)argument;
+    return round_to_integer(r, v, DOWN);
+}
+
+bool es_fn_ceil(struct es_run *r, struct es_value *v, const struct es_value *argument) {
+    (void)argument;
+    return round_to_integer(r, v, UP);
+}
+
+bool es_fn_round(struct es_run *r, struct es_value *v, const struct es_value *argument) {
+    (void)argument;
+    return round_to_integer(r, v, NEAREST);
 }

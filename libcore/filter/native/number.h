@@ -15,6 +15,9 @@
  * *numbers is ES_NUMBERS_UNKNOWN, that becomes ES_NUMBERS_WANTED. */
 struct esdb_text es_number_as_printed(const struct es_value *v, enum es_numbers *numbers, char room[ES_DOUBLE_ROOM]);
 
+/* Returns false if the value is no number, or if versions of jq may convert it differently. */
+bool es_number_to_double(const struct es_value *v, double *out);
+
 /* Applies one of + - * / % to two numbers. Returns the text of the result, in `room`. Absent: jq must tell. */
 struct esdb_text es_number_compute(const struct es_value *a, char sign, const struct es_value *b,
                                    char room[ES_DOUBLE_ROOM]);

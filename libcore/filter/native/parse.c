@@ -1,16 +1,19 @@
 /* parse.c: parses the common forms of jq expressions according to jq's grammar, in order of precedence:
  *
- *   pipe         = comma ["|" pipe]
+ *   pipe         = comma ["|" pipe] | term "as" $name "|" pipe
  *   comma        = alternative {"," alternative}
- *   alternative  = or ["//" alternative]
+ *   alternative  = assignment ["//" alternative]
+ *   assignment   = or [("=" | "|=" | "+=" | "-=" | "*=" | "/=" | "%=") or]
  *   or           = and {"or" and}
  *   and          = comparison {"and" comparison}
  *   comparison   = sum [("==" | "!=" | "<" | "<=" | ">" | ">=") sum]
  *   sum          = product {("+" | "-") product}
- *   product      = operand {("*" | "/" | "%") operand}
+ *   product      = factor {("*" | "/" | "%") factor}
+ *   factor       = operand ["?"] | "try" term ["catch" term] |
+ *                  "if" pipe "then" pipe {"elif" pipe "then" pipe} "else" pipe "end"
  *   operand      = "-" number | term
- *   term         = primary {(.name | . "name" | "[" [literal] "]") ["?"]}
- *   primary      = "." | .name | literal | string | @name | function | "(" pipe ")" | "[" pipe "]" | "{" members "}"
+ *   term         = primary {(.name | . "name" | "[" [pipe] "]" | "[" [integer] ":" [integer] "]") ["?"]} | ".."
+ *   primary      = "." | .name | literal | string | $name | call | "(" pipe ")" | "[" pipe "]" | "{" members "}"
  *   members      = key [":" operand {"|" operand}] ["," members]
  *
  * Everything else is left to jq (ESDB_END). A syntax error is reported only if jq is certain to report one, too:
@@ -40,8 +43,26 @@ struct es_node *es_parser_leave_to_jq(struct es_parser *s) {
     return NULL;
 }
 
+/* Reads the name after a dollar sign. jq 1.6 does not allow keywords there. */
+static void read_variable(struct es_parser *s) {
+    const char *sign = s->lexer.at++;
+    es_lexer_next(&s->lexer, &s->token);
+    bool is_name = s->token.kind == ES_TOKEN_NAME && s->token.at == sign + 1 && !es_parser_is_keyword(s);
+    s->token.kind = is_name ? ES_TOKEN_VARIABLE : ES_TOKEN_OTHER;
+    s->token.at = sign;
+}
+
 void es_parser_next(struct es_parser *s) {
     es_lexer_next(&s->lexer, &s->token);
+    if (s->token.kind != ES_TOKEN_OTHER)
+        return;
+    struct esdb_text rest = {s->token.at, (size_t)(s->lexer.end - s->token.at)};
+    if (fmt_text_begins(rest, "$")) {
+        read_variable(s);
+    } else if (fmt_text_skip(&rest, "..")) {
+        s->token.kind = ES_TOKEN_RECURSE;
+        s->lexer.at = rest.at;
+    }
 }
 
 bool es_parser_take(struct es_parser *s, enum es_token_kind kind) {
@@ -144,8 +165,7 @@ struct es_node *es_parse_operand(struct es_parser *s) {
     } else {
         n = es_parse_term(s);
     }
-    if (s->rc == 0 &&
-        (s->token.kind == ES_TOKEN_OPERATOR || s->token.kind == ES_TOKEN_PIECE || s->token.kind == ES_TOKEN_OTHER))
+    if (s->rc == 0 && (s->token.kind == ES_TOKEN_PIECE || s->token.kind == ES_TOKEN_OTHER))
         return es_parser_leave_to_jq(s);
     return n;
 }
@@ -158,11 +178,52 @@ struct es_node *es_parser_pair(struct es_parser *s, enum es_node_kind kind, stru
     return es_parser_new_node(s, kind, left);
 }
 
-static bool reads_input(const struct es_node *n) {
+bool es_node_is_computed_late(const struct es_node *n) {
+    if (n->kind == ES_NODE_ARITHMETIC && (n->child->kind == ES_NODE_DOT || n->child->next->kind == ES_NODE_DOT))
+        return true;
     if (n->kind == ES_NODE_ARITHMETIC || n->kind == ES_NODE_PIPE)
-        return reads_input(n->child) || reads_input(n->child->next);
-    return n->kind == ES_NODE_MEMBER || n->kind == ES_NODE_INDEX || n->kind == ES_NODE_ITERATE ||
-           n->kind == ES_NODE_LENGTH;
+        return es_node_is_computed_late(n->child) || es_node_is_computed_late(n->child->next);
+    return (n->kind >= ES_NODE_LENGTH && n->kind <= ES_NODE_VARIABLE) || n->kind == ES_NODE_ITERATE ||
+           n->kind == ES_NODE_ALTERNATIVE || n->kind == ES_NODE_STRING;
+}
+
+static bool take_word(struct es_parser *s, const char *word) {
+    return s->rc == 0 && es_parser_is_name(s, word) && es_parser_take(s, ES_TOKEN_NAME);
+}
+
+/* After `if` or `elif`. jq 1.6 requires the `else`. */
+static struct es_node *parse_if(struct es_parser *s) {
+    struct es_node *condition = es_parse_pipe(s);
+    if (!take_word(s, "then"))
+        return es_parser_leave_to_jq(s);
+    struct es_node *branch = es_parse_pipe(s);
+    if (take_word(s, "elif")) {
+        branch->next = es_parse_nested(s, parse_if);
+    } else {
+        if (!take_word(s, "else"))
+            return es_parser_leave_to_jq(s);
+        branch->next = es_parse_pipe(s);
+        if (!take_word(s, "end"))
+            return es_parser_leave_to_jq(s);
+    }
+    return es_parser_pair(s, ES_NODE_IF, condition, branch);
+}
+
+/* After `try`. The handler is only checked, since jq does the events that fail. */
+static struct es_node *parse_try(struct es_parser *s) {
+    struct es_node *body = es_parse_term(s);
+    if (take_word(s, "catch"))
+        es_parse_term(s);
+    return es_parser_new_node(s, ES_NODE_TRY, body);
+}
+
+static struct es_node *parse_factor(struct es_parser *s) {
+    if (take_word(s, "if"))
+        return es_parse_nested(s, parse_if);
+    if (take_word(s, "try"))
+        return es_parse_nested(s, parse_try);
+    struct es_node *n = es_parse_operand(s);
+    return s->rc == 0 && es_parser_take(s, ES_TOKEN_QUESTION) ? es_parser_new_node(s, ES_NODE_TRY, n) : n;
 }
 
 static bool is_arithmetic(const struct es_parser *s, bool is_sum) {
@@ -172,7 +233,7 @@ static bool is_arithmetic(const struct es_parser *s, bool is_sum) {
 
 /* A sum or a product. */
 static struct es_node *parse_arithmetic(struct es_parser *s, bool is_sum) {
-    struct es_node *n = is_sum ? parse_arithmetic(s, false) : es_parse_operand(s);
+    struct es_node *n = is_sum ? parse_arithmetic(s, false) : parse_factor(s);
     int levels = s->levels;
 
     while (s->rc == 0 && is_arithmetic(s, is_sum)) {
@@ -181,12 +242,12 @@ static struct es_node *parse_arithmetic(struct es_parser *s, bool is_sum) {
         if (++s->levels > LEVELS_MAX)
             return es_parser_leave_to_jq(s);
         es_parser_next(s);
-        n = es_parser_pair(s, ES_NODE_ARITHMETIC, n, is_sum ? parse_arithmetic(s, false) : es_parse_operand(s));
+        n = es_parser_pair(s, ES_NODE_ARITHMETIC, n, is_sum ? parse_arithmetic(s, false) : parse_factor(s));
         if (!n)
             return NULL;
         n->sign = sign;
         /* jq 1.6 divides constants when it compiles, and refuses the program if the result is infinite. */
-        if (sign == '/' && !reads_input(n))
+        if (sign == '/' && !es_node_is_computed_late(n))
             return es_parser_leave_to_jq(s);
     }
     s->levels = levels;
@@ -239,8 +300,21 @@ static struct es_node *parse_chain(struct es_parser *s, enum es_node_kind kind) 
     return last == &first ? first : es_parser_new_node(s, kind, first);
 }
 
+static struct es_node *parse_assignment(struct es_parser *s) {
+    struct es_node *path = parse_chain(s, ES_NODE_OR);
+    const char *sign = s->token.at;
+    if (s->rc != 0 || !es_parser_take(s, ES_TOKEN_OPERATOR))
+        return path;
+    if (!es_node_is_path(path) || (sign[0] == '/' && sign[1] == '/'))
+        return es_parser_leave_to_jq(s);
+    struct es_node *n = es_parser_pair(s, ES_NODE_ASSIGN, path, parse_chain(s, ES_NODE_OR));
+    if (n)
+        n->sign = *sign;
+    return n;
+}
+
 static struct es_node *parse_alternative(struct es_parser *s) {
-    struct es_node *left = parse_chain(s, ES_NODE_OR);
+    struct es_node *left = parse_assignment(s);
     if (s->rc != 0 || !es_parser_take(s, ES_TOKEN_ALTERNATIVE))
         return left;
     return es_parser_pair(s, ES_NODE_ALTERNATIVE, left, es_parse_nested(s, parse_alternative));
@@ -255,8 +329,43 @@ static struct es_node *parse_comma(struct es_parser *s) {
     return s->rc != 0 || last == first ? last : es_parser_new_node(s, ES_NODE_COMMA, first);
 }
 
+/* Takes `as $name |` after an expression that began at `start`, and brings the variable into scope. The expression must be
+ * one term, since versions of jq differ in how much of a longer one they bind. Returns the variable's node, or NULL. */
+static const struct es_node *take_binding(struct es_parser *s, const char *start, const struct es_node *source) {
+    if (s->term_start != start || s->term_end != s->token.at || !take_word(s, "as"))
+        return NULL;
+    struct esdb_text name = s->token.text;
+    if (!es_parser_take(s, ES_TOKEN_VARIABLE) || !es_parser_take(s, ES_TOKEN_PIPE) ||
+        s->binding_count == ES_BINDINGS_MAX || s->slot_count == ES_SLOTS_MAX)
+        return es_parser_leave_to_jq(s);
+    const struct es_node *use = source;
+    if (source->kind != ES_NODE_LITERAL) {
+        struct es_node *variable = es_parser_new_node(s, ES_NODE_VARIABLE, NULL);
+        variable->slot = s->slot_count++;
+        use = variable;
+    }
+    s->binding[s->binding_count++] = (struct es_binding){name, use};
+    return use;
+}
+
+/* Parses the scope of a variable. A literal is put where its name occurs, and so costs nothing for each event. */
+static struct es_node *parse_scope(struct es_parser *s, struct es_node *source, const struct es_node *variable) {
+    struct es_node *body = es_parse_pipe(s);
+    s->binding_count--;
+    if (variable->kind == ES_NODE_LITERAL)
+        return body;
+    struct es_node *n = es_parser_pair(s, ES_NODE_BIND, source, body);
+    if (n)
+        n->slot = variable->slot;
+    return n;
+}
+
 static struct es_node *parse_pipe(struct es_parser *s) {
+    const char *start = s->token.at;
     struct es_node *left = parse_comma(s);
+    const struct es_node *variable = take_binding(s, start, left);
+    if (variable)
+        return parse_scope(s, left, variable);
     if (s->rc != 0 || !es_parser_take(s, ES_TOKEN_PIPE))
         return left;
     return es_parser_pair(s, ES_NODE_PIPE, left, es_parse_pipe(s));
@@ -279,7 +388,7 @@ struct es_node *es_parse_pipe(struct es_parser *s) {
  * In `.event_type == "Paid" and (.data.note | test("^a+"))` the left side decides if it is false, since jq would then not
  * evaluate the right side either. `or` is the same with true. An event costs about 60,000 instructions in jq, and 1,500
  * here. This requires that the whole expression is that chain, and not the operand of a pipe, comma, `//`, assignment,
- * `as` or other keyword. */
+ * `as` or other keyword. Only bindings of literals may come before it. */
 
 static bool may_be_in_chain(const struct es_parser *s) {
     enum es_token_kind kind = s->token.kind;
@@ -296,9 +405,7 @@ static bool is_rest_of_chain(struct es_parser *s) {
     for (es_parser_next(s); s->token.kind != ES_TOKEN_END && depth >= 0; es_parser_next(s)) {
         char first = *s->token.at;
 
-        if (s->token.kind == ES_TOKEN_OTHER && depth > 0 && (first == '$' || first == '.'))
-            s->lexer.at++; /* a variable, or `..` */
-        else if (s->token.kind > ES_TOKEN_OPERATOR || s->token.kind == ES_TOKEN_PIECE)
+        if (s->token.kind > ES_TOKEN_OPERATOR || s->token.kind == ES_TOKEN_PIECE)
             return false;
         else if (depth == 0 && !may_be_in_chain(s))
             return false;
@@ -319,8 +426,11 @@ static int compile(struct esdb_text expr, struct es_node *(*rule)(struct es_pars
     if (!copy || !nodes)
         return -ENOMEM;
     char *end = mempcpy(copy, expr.at, expr.len);
-    struct es_parser s = {
-        .lexer = {copy, copy, end, end}, .free_node = nodes, .nodes_end = nodes + 2 * expr.len + 1, .err = err};
+    struct es_parser s = {.memory = &p->memory,
+                          .lexer = {copy, copy, end, end},
+                          .free_node = nodes,
+                          .nodes_end = nodes + 2 * expr.len + 1,
+                          .err = err};
     es_parser_next(&s);
     if (s.token.kind == ES_TOKEN_END)
         return ESDB_END;
@@ -337,7 +447,11 @@ int es_predicate_compile(struct esdb_text expr, struct es_predicate **out, struc
 }
 
 static struct es_node *parse_guard(struct es_parser *s) {
-    parse_chain(s, ES_NODE_OR);
+    const struct es_node *variable;
+    do {
+        const char *start = s->token.at;
+        variable = take_binding(s, start, parse_chain(s, ES_NODE_OR));
+    } while (variable && variable->kind == ES_NODE_LITERAL);
     s->rc = s->guard && is_rest_of_chain(s) ? 0 : ESDB_END;
     return s->guard;
 }

@@ -3,7 +3,7 @@
  * jq stops at the first false operand of `and`, so it ignores failures of later operands but not of earlier ones. A
  * cheap operand can therefore be evaluated first only if those before it cannot fail for the event. Common paths like
  * .data.name fail only if data is neither an object nor null, which is easy to check. */
-#include "libcore/filter/native/node.h"
+#include "libcore/filter/native/builtin.h"
 
 /* What is known about `.` at a node. */
 enum input { IS_EVENT, IS_STRING, IS_ANY };
@@ -13,11 +13,13 @@ enum input { IS_EVENT, IS_STRING, IS_ANY };
 struct planner {
     unsigned walks; /* number of nodes that access data or metadata */
     size_t nodes;
+    size_t tries;
+    bool is_doubtful;
 };
 
 /* Returns the possible type of a planned node's value. */
 static enum input kind_of(const struct es_node *n, enum input input) {
-    if (n->kind == ES_NODE_DOT)
+    if (n->kind == ES_NODE_DOT || n->kind == ES_NODE_SELECT)
         return input;
     if (n->kind == ES_NODE_TYPE || (n->kind == ES_NODE_LITERAL && n->value.kind == ES_STRING))
         return IS_STRING;
@@ -29,6 +31,8 @@ static enum input kind_of(const struct es_node *n, enum input input) {
 
 /* Returns what is known about `.` at a child of n, once those before it are planned. */
 static enum input input_of(const struct es_node *n, const struct es_node *part, enum input input) {
+    if (n->kind == ES_NODE_ASSIGN || n->kind == ES_NODE_DELETE)
+        return IS_ANY; /* so that paths stay chains of members */
     if (part != n->child && n->kind == ES_NODE_PIPE)
         return kind_of(n->child, input);
     return part != n->child && (n->kind == ES_NODE_ANY || n->kind == ES_NODE_ALL) ? IS_ANY : input;
@@ -44,8 +48,10 @@ static bool is_top_member(const struct es_node *n) {
 static unsigned own_failures(const struct es_node *n, enum input input) {
     if (n->kind < ES_NODE_SELECT || n->kind == ES_NODE_IN)
         return 0;
-    if (n->kind >= ES_NODE_HAS && n->kind <= ES_NODE_TEST)
-        return input == (n->kind == ES_NODE_HAS ? IS_EVENT : IS_STRING) ? 0 : ES_FAILS;
+    if (n->kind == ES_NODE_LENGTH)
+        return input == IS_STRING ? 0 : ES_FAILS;
+    if (n->kind == ES_NODE_CALL && n->builtin->class != ES_BUILTIN_OTHER && es_node_is_text(n->child))
+        return input == (n->builtin->class == ES_BUILTIN_MEMBER ? IS_EVENT : IS_STRING) ? 0 : ES_FAILS;
     if (!is_top_member(n) || n->optional)
         return ES_FAILS;
     return n->child->field == ES_FIELD_DATA ? ES_FAILS_BY_DATA : ES_FAILS_BY_METADATA;
@@ -68,16 +74,37 @@ static void join_row(struct es_node *n) {
     }
 }
 
+/* Returns how many children may have several outputs. */
+static size_t count_generators(const struct es_node *n) {
+    size_t count = 0;
+
+    for (const struct es_node *part = n->child; part; part = part->next)
+        count += part->many;
+    return count;
+}
+
 /* Where a node gets several outputs otherwise, jq does the event. */
 static bool has_many_outputs(const struct es_node *n) {
     switch (n->kind) {
     case ES_NODE_COMMA:
     case ES_NODE_ITERATE:
+    case ES_NODE_RECURSE:
         return true;
+    case ES_NODE_IF:
+    case ES_NODE_BIND:
     case ES_NODE_PIPE:
-        return n->child->many || n->child->next->many;
+    case ES_NODE_AND:
+    case ES_NODE_OR:
+    case ES_NODE_ALTERNATIVE:
+        return count_generators(n) > 0;
+    case ES_NODE_OBJECT:
+    case ES_NODE_STRING:
+        return count_generators(n) == 1;
     case ES_NODE_MEMBER:
     case ES_NODE_INDEX:
+    case ES_NODE_LOOKUP:
+    case ES_NODE_SLICE:
+    case ES_NODE_TRY:
     case ES_NODE_COMPARE:
     case ES_NODE_ARITHMETIC:
     case ES_NODE_SELECT:
@@ -87,7 +114,14 @@ static bool has_many_outputs(const struct es_node *n) {
     }
 }
 
+/* Returns whether jq leaves a node's children with `break`, which a `try` in them catches in version 1.6. */
+static bool uses_break(const struct es_node *n) {
+    return n->kind == ES_NODE_ANY || n->kind == ES_NODE_ALL || (n->kind == ES_NODE_ASSIGN && n->sign == '|');
+}
+
 static void plan(struct planner *s, struct es_node *n, enum input input) {
+    size_t tries_before = s->tries;
+
     if (n->kind == ES_NODE_PIPE)
         join_row(n);
     if (n->kind == ES_NODE_MEMBER && n->child->kind == ES_NODE_DOT && input == IS_EVENT)
@@ -109,6 +143,8 @@ static void plan(struct planner *s, struct es_node *n, enum input input) {
     n->many = has_many_outputs(n);
     s->walks += n->many; /* also bounds the use of the stack */
     s->nodes++;
+    s->tries += n->kind == ES_NODE_TRY;
+    s->is_doubtful |= uses_break(n) && s->tries > tries_before;
 }
 
 int es_predicate_plan(struct es_predicate *p) {
@@ -116,5 +152,5 @@ int es_predicate_plan(struct es_predicate *p) {
 
     plan(&s, p->root, IS_EVENT);
     p->node_count = s.nodes;
-    return s.walks <= WALKS_MAX ? 0 : ESDB_END;
+    return s.walks <= WALKS_MAX && !s.is_doubtful ? 0 : ESDB_END;
 }

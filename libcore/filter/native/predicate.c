@@ -3,26 +3,28 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/filter/native/eval.h"
+#include "libcore/filter/native/builtin.h"
 #include "libcore/filter/native/path.h"
 
 #define ROOM (16u << 10) /* for the values that a filter makes */
 
-static enum es_kind of_bool(bool is_true) {
-    return is_true ? ES_TRUE : ES_FALSE;
-}
-
 /* ---- paths ---- */
 
-/* Replaces an object by one of its members; the last of duplicates wins. False: there is none, and *v is null. */
-static bool take_member(const struct es_run *r, struct esdb_text key, struct es_value *v) {
+static bool take_field(const struct es_run *r, enum es_field field, struct es_value *out) {
+    bool is_present = es_value_of_field(r->event, field, out);
+    if (field == ES_FIELD_DATA && r->data.object)
+        out->printed = r->data.printed;
+    return is_present;
+}
+
+bool es_eval_member(const struct es_run *r, struct esdb_text key, struct es_value *v) {
     const struct esdb_event *e = v->event;
     struct esdb_text found = {NULL, 0};
-    bool is_known = !e && v->text.at == r->data.object;
+    bool is_known = !e && v->text.at == r->data.object, printed = v->printed;
 
     v->event = NULL;
     if (e)
-        return es_value_of_field(e, es_field_by_name(key), v);
+        return take_field(r, es_field_by_name(key), v);
     for (size_t i = is_known ? r->data.count : 0; i > 0 && !found.at; i--)
         if (fmt_text_equal(r->data.member[i - 1].key, key))
             found = r->data.member[i - 1].value;
@@ -30,7 +32,7 @@ static bool take_member(const struct es_run *r, struct esdb_text key, struct es_
     if (is_known ? !found.at : !fmt_json_member(v->text, key, &found))
         return false;
     es_value_of_json(found, v);
-    v->printed = is_known && r->data.printed;
+    v->printed = printed;
     return true;
 }
 
@@ -45,28 +47,26 @@ static void take_element(int64_t index, struct es_value *v) {
         es_value_of_json(found, v);
 }
 
-/* ---- functions of `.` ---- */
+/* Replaces *v by the member or element that a computed key names. False: jq must tell. */
+static bool look_up(struct es_run *r, struct es_value *v, const struct es_value *key) {
+    struct esdb_text name;
 
-static enum es_kind has_text(const struct es_node *n, const struct es_value *v) {
-    char room[ES_TEXT_ROOM];
-    struct esdb_text text, part = n->value.text;
-
-    if (v->kind != ES_STRING || !es_value_text(v, room, &text))
-        return ES_UNSURE;
-    if (n->kind == ES_NODE_STARTSWITH)
-        return of_bool(text.len >= part.len && memcmp(text.at, part.at, part.len) == 0);
-    if (n->kind == ES_NODE_ENDSWITH)
-        return of_bool(text.len >= part.len && memcmp(text.at + text.len - part.len, part.at, part.len) == 0);
-    if (n->kind == ES_NODE_CONTAINS && text.len > 0 && memchr(text.at, '\0', text.len))
-        return ES_UNSURE; /* jq 1.6 takes it for the end */
-    return of_bool(fmt_text_find(text, part) != NULL);
+    if (v->kind == ES_OBJECT && es_run_text(r, key, &name))
+        es_eval_member(r, name, v);
+    else if (v->kind == ES_ARRAY && es_value_is_index(key))
+        take_element(key->integer, v);
+    else
+        return v->kind == ES_NULL && (key->kind == ES_STRING || key->kind == ES_NUMBER);
+    return true;
 }
+
+/* ---- functions of `.` ---- */
 
 /* `orders`: ES_COMPARE_... */
 static enum es_kind compare(const struct es_value *a, unsigned orders, const struct es_value *b) {
     enum es_order o = es_value_order(a, b);
 
-    return o == ES_ORDER_UNSURE ? ES_UNSURE : of_bool(orders >> o & 1);
+    return o == ES_ORDER_UNSURE ? ES_UNSURE : es_kind_of_bool(orders >> o & 1);
 }
 
 static enum es_kind is_in(const struct es_node *n, const struct es_value *v) {
@@ -84,10 +84,8 @@ static struct es_value type_of(const struct es_value *v) {
 }
 
 /* Returns jq's length of a value. -1: it has none, or jq must tell. */
-static int64_t length_of(const struct es_value *v) {
-    char room[ES_TEXT_ROOM];
+static int64_t length_of(struct es_run *r, const struct es_value *v) {
     struct esdb_text text;
-    int64_t n = 0;
 
     switch (v->kind) {
     case ES_NULL:
@@ -95,11 +93,7 @@ static int64_t length_of(const struct es_value *v) {
     case ES_NUMBER:
         return v->small ? llabs(v->integer) : -1; /* jq 1.6 converts it to a double */
     case ES_STRING:
-        if (!es_value_text(v, room, &text))
-            return -1;
-        for (size_t i = 0; i < text.len; i++)
-            n += ((unsigned char)text.at[i] & 0xc0) != 0x80;
-        return n;
+        return es_run_text(r, v, &text) ? (int64_t)es_character_count(text) : -1;
     case ES_ARRAY:
         return (int64_t)fmt_json_count(v->text);
     case ES_OBJECT:
@@ -109,20 +103,29 @@ static int64_t length_of(const struct es_value *v) {
     }
 }
 
-/* Replaces *v by what a function makes of it. Not inlined, since its room for texts would be in each level of es_eval(). */
-static __attribute__((noinline)) void call(const struct es_run *r, const struct es_node *n, struct es_value *v) {
+static void call_builtin(struct es_run *r, const struct es_node *n, struct es_value *v) {
+    struct es_value argument = *v;
+
+    if (n->child)
+        es_eval(r, n->child, v, &argument);
+    if (argument.kind >= ES_EMPTY || !es_run_spend(r, v, 1) || !n->builtin->function(r, v, &argument))
+        v->kind = ES_UNSURE;
+}
+
+/* Replaces *v by what a function makes of it. */
+static void call(struct es_run *r, const struct es_node *n, struct es_value *v) {
     if (n->kind == ES_NODE_NOT) {
-        v->kind = of_bool(v->kind <= ES_FALSE);
+        v->kind = es_kind_of_bool(v->kind <= ES_FALSE);
     } else if (n->kind == ES_NODE_TYPE) {
         *v = type_of(v);
     } else if (n->kind == ES_NODE_LENGTH) {
-        int64_t length = length_of(v);
+        int64_t length = length_of(r, v);
 
         *v = (struct es_value){.kind = length < 0 ? ES_UNSURE : ES_NUMBER, .small = true, .integer = length};
-    } else if (n->kind == ES_NODE_HAS) {
-        v->kind = v->kind == ES_OBJECT ? of_bool(take_member(r, n->value.text, v)) : ES_UNSURE;
+    } else if (n->kind == ES_NODE_IN) {
+        v->kind = is_in(n, v);
     } else {
-        v->kind = n->kind == ES_NODE_IN ? is_in(n, v) : has_text(n, v);
+        call_builtin(r, n, v);
     }
 }
 
@@ -140,14 +143,17 @@ static inline bool cannot_fail(unsigned fails, const struct esdb_event *e) {
 /* Returns ES_TRUE if the output of n is neither false nor null; otherwise ES_FALSE, ES_EMPTY or ES_UNSURE. */
 static enum es_kind truth(struct es_run *r, const struct es_node *n, const struct es_value *input) {
     struct es_value v;
+    char *mark = r->room.at;
 
     es_eval(r, n, input, &v);
-    return v.kind >= ES_EMPTY ? v.kind : of_bool(v.kind > ES_FALSE);
+    r->room.at = mark;
+    return v.kind >= ES_EMPTY ? v.kind : es_kind_of_bool(v.kind > ES_FALSE);
 }
 
 /* `and`: the first operand that is not true decides. `or` is the same with false. */
 static enum es_kind chain(struct es_run *r, const struct es_node *n, const struct es_value *input) {
-    enum es_kind go_on = of_bool(n->kind == ES_NODE_AND), decisive = of_bool(n->kind != ES_NODE_AND), t = go_on;
+    enum es_kind go_on = es_kind_of_bool(n->kind == ES_NODE_AND), decisive = es_kind_of_bool(n->kind != ES_NODE_AND),
+                 t = go_on;
 
     for (const struct es_node *part = n->child; part && n->has_early; part = part->next)
         if (part->early && cannot_fail(part->fails_before, r->event) && truth(r, part, input) == decisive)
@@ -158,16 +164,24 @@ static enum es_kind chain(struct es_run *r, const struct es_node *n, const struc
 }
 
 void es_eval_step(struct es_run *r, const struct es_node *n, struct es_value *v, const struct es_value *right) {
+    bool is_done = true;
+
     if (n->kind == ES_NODE_COMPARE)
         v->kind = compare(v, n->compare, right);
     else if (n->kind == ES_NODE_ARITHMETIC)
-        es_eval_arithmetic(r, n, v, right);
+        is_done = es_eval_arithmetic(r, n->sign, v, right);
+    else if (n->kind == ES_NODE_LOOKUP)
+        is_done = look_up(r, v, right);
+    else if (n->kind == ES_NODE_SLICE)
+        is_done = es_eval_slice(r, v, n->value.integer, n->slice_end);
     else if (n->kind == ES_NODE_MEMBER && v->kind == ES_OBJECT)
-        take_member(r, n->value.text, v);
+        es_eval_member(r, n->value.text, v);
     else if (n->kind == ES_NODE_INDEX && v->kind == ES_ARRAY)
         take_element(n->value.integer, v);
     else if (v->kind != ES_NULL)
         v->kind = n->optional ? ES_EMPTY : ES_UNSURE;
+    if (!is_done)
+        v->kind = ES_UNSURE;
 }
 
 /* Decides `.data.name == "literal"` for most events without parsing, also where literal.c cannot, as in `or`. */
@@ -197,27 +211,56 @@ static void eval_operator(struct es_run *r, const struct es_node *n, const struc
         es_eval_step(r, n, out, right);
 }
 
+/* Evaluates the first child of a pipe, `as` or `if`, and then the child that depends on it. */
+static void eval_sequence(struct es_run *r, const struct es_node *n, const struct es_value *input,
+                          struct es_value *out) {
+    const struct es_node *second = n->child->next;
+    struct es_value v;
+
+    es_eval(r, n->child, input, &v);
+    if (v.kind >= ES_EMPTY) {
+        out->kind = v.kind;
+    } else if (n->kind == ES_NODE_PIPE) {
+        es_eval(r, second, &v, out);
+    } else if (n->kind == ES_NODE_IF) {
+        es_eval(r, v.kind > ES_FALSE ? second : second->next, input, out);
+    } else {
+        r->variable[n->slot] = v;
+        es_eval(r, second, input, out);
+    }
+}
+
 void es_eval(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_value *out) {
     struct es_value v;
 
     switch (n->many ? ES_NODE_COMMA : n->kind) {
     case ES_NODE_LITERAL:
         *out = n->value;
+        if (!es_run_spend(r, out, 1))
+            out->kind = ES_UNSURE;
         break;
     case ES_NODE_DOT:
         *out = *input;
         break;
     case ES_NODE_FIELD:
-        es_value_of_field(r->event, n->field, out);
-        if (n->field == ES_FIELD_DATA && r->data.object)
-            out->printed = r->data.printed;
+        take_field(r, n->field, out);
         break;
+    case ES_NODE_VARIABLE:
+        *out = r->variable[n->slot];
+        if (!es_run_spend(r, out, r->node_count))
+            out->kind = ES_UNSURE;
+        break;
+    case ES_NODE_TRY:
+        es_eval(r, n->child, input, out);
+        break;
+    case ES_NODE_LOOKUP:
+    case ES_NODE_SLICE:
     case ES_NODE_MEMBER:
     case ES_NODE_INDEX:
     case ES_NODE_COMPARE:
     case ES_NODE_ARITHMETIC:
         if (n->is_searched && is_surely_not_equal(n, r->event))
-            out->kind = of_bool(n->compare == ES_COMPARE_NE);
+            out->kind = es_kind_of_bool(n->compare == ES_COMPARE_NE);
         else
             eval_operator(r, n, input, out);
         break;
@@ -240,10 +283,9 @@ void es_eval(struct es_run *r, const struct es_node *n, const struct es_value *i
         out->kind = ES_EMPTY;
         break;
     case ES_NODE_PIPE:
-        es_eval(r, n->child, input, &v);
-        out->kind = v.kind;
-        if (v.kind < ES_EMPTY)
-            es_eval(r, n->child->next, &v, out);
+    case ES_NODE_BIND:
+    case ES_NODE_IF:
+        eval_sequence(r, n, input, out);
         break;
     default:
         if (n->many || n->kind >= ES_NODE_COMMA) {

@@ -187,7 +187,9 @@ bool es_print_value(struct es_printer *p, const struct es_value *v) {
         return es_print_char(p, '"') && print_text(p, v, ES_FORMAT_TEXT) && es_print_char(p, '"');
     case ES_ARRAY:
     case ES_OBJECT:
-        return v->event ? print_event(p, v->event) : print_container(p, v->text);
+        if (v->event)
+            return print_event(p, v->event);
+        return es_json_is_printed(v->text) ? es_print_bytes(p, v->text) : print_container(p, v->text);
     default:
         return false;
     }

@@ -28,6 +28,15 @@ static inline bool es_print_char(struct es_printer *p, char c) {
 /* Writes compact JSON. */
 bool es_print_value(struct es_printer *p, const struct es_value *v);
 
+/* Inside an array or object, writes a comma unless the opening bracket was the last thing written. */
+static inline bool es_print_comma(struct es_printer *p) {
+    return p->at[-1] == '[' || p->at[-1] == '{' || es_print_char(p, ',');
+}
+
+static inline bool es_print_element(struct es_printer *p, const struct es_value *v) {
+    return es_print_comma(p) && es_print_value(p, v);
+}
+
 /* Writes a part of the body of a JSON string: a value that is interpolated, or a cell of @csv or @tsv. */
 enum es_format { ES_FORMAT_TEXT, ES_FORMAT_CSV, ES_FORMAT_TSV };
 bool es_print_formatted(struct es_printer *p, const struct es_value *v, enum es_format format);

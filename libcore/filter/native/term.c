@@ -1,12 +1,15 @@
-/* term.c: parses the terms of jq expressions: literals, functions, paths and constructions. See parse.c for the
+/* term.c: parses the terms of jq expressions: literals, variables, paths and constructions. See parse.c for the
  * grammar. */
+#include <errno.h>
 #include <string.h>
 
 #include "libcore/base/number.h"
 #include "libcore/filter/native/parser.h"
+#include "libcore/filter/native/print.h"
 
-#define STEPS_MAX 256   /* of a path: no value is nested deeper; also bounds the use of the stack */
-#define MEMBERS_MAX 256 /* of an object, whose keys are compared with each other */
+#define STEPS_MAX 256    /* of a path: no value is nested deeper; also bounds the use of the stack */
+#define MEMBERS_MAX 256  /* of an object, whose keys are compared with each other */
+#define LITERAL_SPARE 32 /* bytes that the printer wants beyond what it writes */
 
 /* ---- literals ---- */
 
@@ -34,41 +37,15 @@ static struct es_node *number(struct es_parser *s, bool negative) {
     return n;
 }
 
-/* ---- functions ---- */
+/* ---- parentheses and names ---- */
 
-/* Parses an expression in parentheses, after the opening one. */
-static struct es_node *parse_enclosed(struct es_parser *s) {
+struct es_node *es_parse_enclosed(struct es_parser *s) {
     struct es_node *n = es_parse_pipe(s);
     if (s->rc != 0 || es_parser_take(s, ES_TOKEN_CLOSE))
         return n;
     if (s->token.kind == ES_TOKEN_SEMICOLON || s->token.kind == ES_TOKEN_COLON)
         return es_parser_leave_to_jq(s); /* there are more arguments */
     return es_parser_operator_is_missing(s, ES_TOKEN_CLOSE);
-}
-
-/* Returns whether every character of a regular expression matches itself. */
-static bool is_plain_regex(struct esdb_text regex) {
-    for (size_t i = 0; i < regex.len; i++) {
-        unsigned char c = (unsigned char)regex.at[i];
-
-        if (c < 0x20 || c == 0x7f || strchr("\\.*+?()[]{}^$|", c))
-            return false;
-    }
-    return regex.len > 0;
-}
-
-static struct es_node *with_string(struct es_parser *s, enum es_node_kind kind) {
-    struct esdb_text text = s->token.text;
-    if (!es_parser_take(s, ES_TOKEN_STRING) || !es_parser_take(s, ES_TOKEN_CLOSE))
-        return es_parser_leave_to_jq(s);
-    if (kind == ES_NODE_TEST && !is_plain_regex(text))
-        return es_parser_leave_to_jq(s);
-    /* jq 1.6 treats NUL as the end here. */
-    if (kind == ES_NODE_CONTAINS && (text.len == 0 || memchr(text.at, '\0', text.len)))
-        return es_parser_leave_to_jq(s);
-    struct es_node *n = es_parser_new_node(s, kind, NULL);
-    n->value.text = text;
-    return n;
 }
 
 /* Returns the value that the next token names: true, false or null. ES_UNSURE: none. */
@@ -88,95 +65,29 @@ struct es_node *es_parse_scalar(struct es_parser *s) {
     return negative || kind == ES_UNSURE ? es_parser_leave_to_jq(s) : literal(s, kind, s->token.text);
 }
 
-/* IN(literal, ...). */
-static struct es_node *parse_in(struct es_parser *s) {
-    struct es_node *in = es_parser_new_node(s, ES_NODE_IN, NULL), **last = &in->child;
-    do {
-        *last = es_parse_scalar(s);
-        if (*last == NULL)
-            return NULL;
-        last = &(*last)->next;
-    } while (es_parser_take(s, ES_TOKEN_COMMA));
-    return es_parser_take(s, ES_TOKEN_CLOSE) ? in : es_parser_leave_to_jq(s);
-}
-
-static const struct {
-    const char *name;
-    enum es_node_kind kind;
-    bool has_argument;
-} functions[] = {
-    {"not", ES_NODE_NOT, false},
-    {"length", ES_NODE_LENGTH, false},
-    {"type", ES_NODE_TYPE, false},
-    {"empty", ES_NODE_EMPTY, false},
-    {"IN", ES_NODE_IN, true},
-    {"select", ES_NODE_SELECT, true},
-    {"startswith", ES_NODE_STARTSWITH, true},
-    {"endswith", ES_NODE_ENDSWITH, true},
-    {"contains", ES_NODE_CONTAINS, true},
-    {"test", ES_NODE_TEST, true},
-    {"has", ES_NODE_HAS, true},
-    {"ascii_downcase", ES_NODE_DOWNCASE, false},
-    {"ascii_upcase", ES_NODE_UPCASE, false},
-    {"any", ES_NODE_ANY, false},
-    {"any", ES_NODE_ANY, true},
-    {"all", ES_NODE_ALL, false},
-    {"all", ES_NODE_ALL, true},
-    {"map", ES_NODE_ARRAY, true},
-};
-
 static struct es_node *dot(struct es_parser *s) {
     return es_parser_new_node(s, ES_NODE_DOT, NULL);
 }
 
-/* .[] */
-static struct es_node *elements(struct es_parser *s) {
-    return es_parser_new_node(s, ES_NODE_ITERATE, dot(s));
-}
-
-/* The arguments of any and all: a condition, perhaps after a generator. */
-static struct es_node *parse_quantifier(struct es_parser *s, enum es_node_kind kind) {
-    struct es_node *first = es_parse_pipe(s);
-    if (s->rc == 0 && es_parser_take(s, ES_TOKEN_SEMICOLON))
-        return es_parser_pair(s, kind, first, parse_enclosed(s));
-    if (s->rc != 0 || !es_parser_take(s, ES_TOKEN_CLOSE))
-        return es_parser_leave_to_jq(s);
-    return es_parser_pair(s, kind, elements(s), first);
-}
-
-/* After the name of a function, and after '(' if it has an argument. */
-static struct es_node *parse_call(struct es_parser *s, enum es_node_kind kind, bool has_argument) {
-    if (kind == ES_NODE_ANY || kind == ES_NODE_ALL)
-        return has_argument ? parse_quantifier(s, kind) : es_parser_pair(s, kind, elements(s), dot(s));
-    if (!has_argument)
-        return es_parser_new_node(s, kind, NULL);
-    if (kind == ES_NODE_SELECT)
-        return es_parser_new_node(s, kind, parse_enclosed(s));
-    if (kind == ES_NODE_ARRAY)
-        return es_parser_new_node(s, kind, es_parser_pair(s, ES_NODE_PIPE, elements(s), parse_enclosed(s)));
-    return kind == ES_NODE_IN ? parse_in(s) : with_string(s, kind);
-}
-
-static struct es_node *parse_format(struct es_parser *s) {
-    bool is_csv = fmt_text_is(s->token.text, "csv"), is_tsv = fmt_text_is(s->token.text, "tsv");
-    es_parser_next(s);
-    if ((!is_csv && !is_tsv) || s->token.kind == ES_TOKEN_STRING) /* a format may apply to a string that follows */
-        return es_parser_leave_to_jq(s);
-    return es_parser_new_node(s, is_csv ? ES_NODE_CSV : ES_NODE_TSV, NULL);
+static struct es_node *parse_variable(struct es_parser *s) {
+    for (unsigned i = s->binding_count; i > 0; i--) {
+        const struct es_binding *binding = &s->binding[i - 1];
+        if (fmt_text_equal(binding->name, s->token.text)) {
+            struct es_node *n = es_parser_new_node(s, binding->use->kind, NULL);
+            *n = *binding->use;
+            es_parser_next(s);
+            return n;
+        }
+    }
+    return es_parser_leave_to_jq(s);
 }
 
 static struct es_node *parse_name(struct es_parser *s) {
-    struct esdb_text name = s->token.text;
     if (constant(s) != ES_UNSURE)
         return es_parse_scalar(s);
     if (es_parser_is_name(s, "and") || es_parser_is_name(s, "or"))
         return es_parser_fail(s, s->token.at, "missing value");
-    es_parser_next(s);
-    bool has_argument = es_parser_take(s, ES_TOKEN_OPEN);
-    for (size_t i = 0; i < sizeof functions / sizeof *functions; i++)
-        if (fmt_text_is(name, functions[i].name) && functions[i].has_argument == has_argument)
-            return parse_call(s, functions[i].kind, has_argument);
-    return es_parser_leave_to_jq(s);
+    return es_parse_call(s);
 }
 
 /* ---- paths ---- */
@@ -189,23 +100,43 @@ static struct es_node *member(struct es_parser *s, struct es_node *of) {
     return n;
 }
 
+static bool is_index(const struct es_node *n) {
+    return n->kind == ES_NODE_LITERAL && es_value_is_index(&n->value);
+}
+
+/* After the colon of a slice. One of its ends may be missing. */
+static struct es_node *parse_slice(struct es_parser *s, struct es_node *of, const struct es_node *from) {
+    const struct es_node *to = s->token.kind == ES_TOKEN_BRACKET_CLOSE ? NULL : es_parse_pipe(s);
+    if (s->rc != 0 || (!from && !to) || (from && !is_index(from)) || (to && !is_index(to)))
+        return es_parser_leave_to_jq(s);
+    struct es_node *n = es_parser_new_node(s, ES_NODE_SLICE, of);
+    n->value.integer = from ? from->value.integer : 0;
+    n->slice_end = to ? to->value.integer : INT32_MAX;
+    return n;
+}
+
+static struct es_node *parse_subscript(struct es_parser *s, struct es_node *of) {
+    if (s->token.kind == ES_TOKEN_BRACKET_CLOSE)
+        return es_parser_new_node(s, ES_NODE_ITERATE, of);
+    if (es_parser_take(s, ES_TOKEN_COLON))
+        return parse_slice(s, of, NULL);
+    struct es_node *key = es_parse_pipe(s);
+    if (!key)
+        return NULL;
+    if (es_parser_take(s, ES_TOKEN_COLON))
+        return parse_slice(s, of, key);
+    if (!es_node_is_text(key) && !is_index(key))
+        return es_parser_pair(s, ES_NODE_LOOKUP, of, key);
+    struct es_node *n = es_parser_new_node(s, is_index(key) ? ES_NODE_INDEX : ES_NODE_MEMBER, of);
+    n->value = key->value;
+    return n;
+}
+
 /* Parses the contents of brackets, after '['. */
 static struct es_node *parse_bracket(struct es_parser *s, struct es_node *of) {
-    bool is_negative = es_parser_take(s, ES_TOKEN_MINUS);
-    struct es_node *n;
-    int64_t index;
-
-    if (s->token.kind == ES_TOKEN_BRACKET_CLOSE && !is_negative) {
-        n = es_parser_new_node(s, ES_NODE_ITERATE, of);
-    } else if (s->token.kind == ES_TOKEN_STRING && !is_negative) {
-        n = member(s, of);
-    } else if (s->token.kind == ES_TOKEN_NUMBER && es_number_small(s->token.text, &index) && index < INT32_MAX) {
-        n = es_parser_new_node(s, ES_NODE_INDEX, of);
-        n->value.integer = is_negative ? -index : index;
-        es_parser_next(s);
-    } else {
-        return es_parser_leave_to_jq(s);
-    }
+    struct es_node *n = parse_subscript(s, of);
+    if (!n)
+        return NULL;
     if (s->token.kind == ES_TOKEN_END)
         return es_parser_operator_is_missing(s, ES_TOKEN_BRACKET_CLOSE);
     return es_parser_take(s, ES_TOKEN_BRACKET_CLOSE) ? n : es_parser_leave_to_jq(s);
@@ -223,7 +154,7 @@ static struct es_node *parse_steps(struct es_parser *s, struct es_node *n) {
         else if (es_parser_take(s, ES_TOKEN_BRACKET))
             n = parse_bracket(s, n);
         else
-            return s->token.kind == ES_TOKEN_QUESTION ? es_parser_leave_to_jq(s) : n;
+            return n;
         if (n)
             n->optional = es_parser_take(s, ES_TOKEN_QUESTION);
     }
@@ -241,6 +172,39 @@ static struct es_node *parse_dot(struct es_parser *s) {
 }
 
 /* ---- constructions ---- */
+
+static struct es_node *parse_primary(struct es_parser *s);
+
+/* Turns an array or object of literals into one literal, so that it is not built for each event. It stays as it is if its
+ * JSON depends on the version of jq, or is much longer than its `source_len` bytes in the program. */
+static void make_literal(struct es_parser *s, struct es_node *n, size_t source_len) {
+    bool is_array = n->kind == ES_NODE_ARRAY;
+    const struct es_node *first = is_array ? es_node_list(n->child) : n->child;
+    for (const struct es_node *part = first; part; part = part->next)
+        if (part->kind != ES_NODE_LITERAL || part->is_key)
+            return;
+    size_t size = 2 * source_len + LITERAL_SPARE;
+    char *json = es_pool_alloc(s->memory, size);
+    if (!json) {
+        s->rc = -ENOMEM;
+        return;
+    }
+    enum es_numbers numbers = ES_NUMBERS_OTHER;
+    struct es_printer p = {json, json + size, &numbers};
+    bool is_done = es_print_char(&p, is_array ? '[' : '{');
+    for (const struct es_node *part = first; is_done && part; part = part->next) {
+        struct es_value key = es_value_of_text(part->key.at, part->key.len);
+        if (is_array)
+            is_done = es_print_element(&p, &part->value);
+        else
+            is_done = es_print_element(&p, &key) && es_print_char(&p, ':') && es_print_value(&p, &part->value);
+    }
+    if (!is_done || !es_print_char(&p, is_array ? ']' : '}'))
+        return;
+    *n = (struct es_node){.kind = ES_NODE_LITERAL};
+    es_value_of_json((struct esdb_text){json, (size_t)(p.at - json)}, &n->value);
+    n->value.printed = true;
+}
 
 /* After '['. */
 static struct es_node *parse_array(struct es_parser *s) {
@@ -262,15 +226,43 @@ static struct es_node *parse_member_value(struct es_parser *s) {
 static bool is_new_key(const struct es_parser *s, const struct es_node *object) {
     struct esdb_text key = s->token.text;
     size_t count = 0;
-    if ((s->token.kind != ES_TOKEN_NAME && s->token.kind != ES_TOKEN_STRING) || es_parser_is_name(s, "__loc__"))
+    enum es_token_kind kind = s->token.kind;
+    if ((kind != ES_TOKEN_NAME && kind != ES_TOKEN_STRING && kind != ES_TOKEN_VARIABLE) ||
+        es_parser_is_name(s, "__loc__"))
         return false;
     for (size_t i = 0; i < key.len; i++)
         if ((unsigned char)key.at[i] < 0x20 || strchr("\"\\\x7f", key.at[i]))
             return false;
     for (const struct es_node *part = object->child; part; part = part->next)
-        if (fmt_text_equal(part->key, key) || ++count == MEMBERS_MAX)
+        if ((part->key.at && fmt_text_equal(part->key, key)) || ++count == MEMBERS_MAX)
             return false;
     return true;
+}
+
+/* `name: value`, `name` or `$name`. */
+static struct es_node *parse_member(struct es_parser *s, const struct es_node *object) {
+    if (!is_new_key(s, object))
+        return es_parser_leave_to_jq(s);
+    struct esdb_text key = s->token.text;
+    bool needs_value = es_parser_is_keyword(s), is_variable = s->token.kind == ES_TOKEN_VARIABLE;
+    struct es_node *n = is_variable ? parse_variable(s) : member(s, dot(s));
+    if (!is_variable && es_parser_take(s, ES_TOKEN_COLON))
+        n = es_parse_nested(s, parse_member_value);
+    else if (needs_value)
+        return es_parser_leave_to_jq(s);
+    if (n)
+        n->key = key;
+    return n;
+}
+
+/* `(key): value`, or the same with an interpolated string. Returns the key, which the value follows. */
+static struct es_node *parse_computed_member(struct es_parser *s) {
+    struct es_node *key = parse_primary(s);
+    if (s->rc != 0 || !(es_node_is_text(key) || es_node_is_computed_late(key)) || !es_parser_take(s, ES_TOKEN_COLON))
+        return es_parser_leave_to_jq(s);
+    key->is_key = true;
+    key->next = es_parse_nested(s, parse_member_value);
+    return key;
 }
 
 /* After '{'. */
@@ -279,18 +271,12 @@ static struct es_node *parse_object(struct es_parser *s) {
         return literal(s, ES_OBJECT, fmt_text("{}"));
     struct es_node *object = es_parser_new_node(s, ES_NODE_OBJECT, NULL), **last = &object->child;
     do {
-        if (!is_new_key(s, object))
-            return es_parser_leave_to_jq(s);
-        bool needs_value = es_parser_is_keyword(s);
-        struct es_node *same_name = member(s, dot(s));
-        if (es_parser_take(s, ES_TOKEN_COLON))
-            *last = es_parse_nested(s, parse_member_value);
-        else
-            *last = needs_value ? es_parser_leave_to_jq(s) : same_name;
+        bool is_computed = s->token.kind == ES_TOKEN_OPEN || s->token.kind == ES_TOKEN_PIECE;
+        *last = is_computed ? parse_computed_member(s) : parse_member(s, object);
         if (s->rc != 0)
             return NULL;
-        (*last)->key = same_name->value.text;
-        last = &(*last)->next;
+        while (*last)
+            last = &(*last)->next;
     } while (es_parser_take(s, ES_TOKEN_COMMA));
     return es_parser_take(s, ES_TOKEN_BRACE_CLOSE) ? object : es_parser_leave_to_jq(s);
 }
@@ -325,11 +311,13 @@ static struct es_node *parse_primary(struct es_parser *s) {
     if (s->token.kind == ES_TOKEN_PIECE)
         return parse_string(s);
     if (s->token.kind == ES_TOKEN_FORMAT)
-        return parse_format(s);
+        return es_parse_call(s);
+    if (s->token.kind == ES_TOKEN_VARIABLE)
+        return parse_variable(s);
     if (es_parser_take(s, ES_TOKEN_DOT))
         return parse_dot(s);
     if (es_parser_take(s, ES_TOKEN_OPEN))
-        return parse_enclosed(s);
+        return es_parse_enclosed(s);
     if (es_parser_take(s, ES_TOKEN_BRACKET))
         return parse_array(s);
     if (es_parser_take(s, ES_TOKEN_BRACE))
@@ -338,5 +326,14 @@ static struct es_node *parse_primary(struct es_parser *s) {
 }
 
 struct es_node *es_parse_term(struct es_parser *s) {
-    return parse_steps(s, parse_primary(s));
+    const char *start = s->token.at;
+    if (es_parser_take(s, ES_TOKEN_RECURSE))
+        return es_parser_new_node(s, ES_NODE_RECURSE, NULL);
+    struct es_node *n = parse_primary(s);
+    if (s->rc == 0 && (n->kind == ES_NODE_ARRAY || n->kind == ES_NODE_OBJECT))
+        make_literal(s, n, (size_t)(s->token.at - start));
+    n = parse_steps(s, n);
+    s->term_start = start;
+    s->term_end = s->token.at;
+    return n;
 }

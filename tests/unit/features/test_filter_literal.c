@@ -26,9 +26,13 @@ static const char *const filters[] = {
     ".data.b > 1 and .data.a == \"gate\"",
     ".metadata.b > 1 and .data.a == \"gate\"",
     "(.data.note | contains(\"x\")) and .data.a == \"gate\"",
-    ".data.a == \"gate\" and (.data | tojson | length > 9)",
-    ".data.a == \"gate\" or (.data | tojson | length > 9)",
+    ".data.a == \"gate\" and (.data | @base64 | length > 9)",
+    ".data.a == \"gate\" or (.data | @base64 | length > 9)",
     ".data.a == \"gate\" or .data.b == \"x\"",
+    "\"gate\" as $x | .data.note | contains($x)",
+    ".data.note | contains(\"x\\\"y\")",
+    ".data.note | contains(\"x/y\")",
+    ".data.note | test(\"GATE\"; \"i\")",
     ".data.a != \"gate\"",
     "{\"data\":{\"a\":\"gate\"}}",
     "{\"data\":{\"note\":{\"a\":\"gate\"}},\"metadata\":{\"b\":\"x\"}}",
@@ -56,8 +60,8 @@ static void add_object(struct gen_text *t, unsigned depth) {
 static void add_value(struct gen_text *t, unsigned depth) {
     static const char *const usual[] = {"\"gate\"", "\"x\"",        "\"the gate\"", "\"gaze\"",
                                         "\":\"",    "\"" LONG "\"", "\"{\"",        "2"};
-    static const char *const rare[] = {"\"g\\u0061te\"", "\"gat\\u0065\"", "\"x\\\"y\"",
-                                       "null",           "[\"gate\"]",     "[{\"note\":\"\"}]"};
+    static const char *const rare[] = {"\"g\\u0061te\"", "\"gat\\u0065\"", "\"x\\\"y\"", "\"x\\/y\"",
+                                       "\"\\ngate\"",    "null",           "[\"gate\"]", "[{\"note\":\"\"}]"};
     if (depth < 2 && test_below(8) == 0)
         add_object(t, depth + 1);
     else

@@ -2,12 +2,14 @@
  * SEED=N sets the seed; PAIRS=N sets the number of comparisons. */
 #include <jq.h>
 #include <jv.h>
+#include <time.h>
 
 #include "tests/unit/predicate_gen.h"
 #include "tests/unit/store_fixture.h"
 
 #include "format/text/compare.h"
 #include "libcore/base/event_json.h"
+#include "libcore/filter/native/literal.h"
 #include "libcore/filter/native/predicate.h"
 
 #define DEFAULT_PAIRS 24000u
@@ -161,15 +163,20 @@ static const struct esdb_event *random_event(unsigned n) {
     return n < EVENTS ? &e.event : NULL;
 }
 
+static unsigned wanted_pairs(void) {
+    const char *given = getenv("PAIRS");
+
+    return given ? (unsigned)strtoul(given, NULL, 10) : DEFAULT_PAIRS;
+}
+
 static void outputs_are_those_of_libjq(void **state) {
     skip_if_quick();
     static struct gen_text text[PROGRAMS];
-    const char *programs[PROGRAMS], *given = getenv("PAIRS");
-    unsigned pairs = given ? (unsigned)strtoul(given, NULL, 10) : DEFAULT_PAIRS;
+    const char *programs[PROGRAMS];
     struct counts counts = {0};
 
     (void)state;
-    while (counts.pairs < pairs) {
+    while (counts.pairs < wanted_pairs()) {
         for (int i = 0; i < PROGRAMS;) {
             struct es_predicate *p = NULL;
 
@@ -234,6 +241,135 @@ static void numbers_are_computed_and_printed_as_in_libjq(void **state) {
     assert_agreement(&counts, 60);
 }
 
+static const char *some_value(void) {
+    static const char *const chosen[] = {
+        "\"2026-01-31T23:59:59Z\"",
+        "\"2024-07-01T00:00:00Z\"",
+        "\"2026-03-29T02:30:00Z\"",
+        "\"2026-02-30T00:00:00Z\"",
+        "\"2026-13-01T00:00:00Z\"",
+        "\"%Y-%m-%d %H:%M %j %u %e%%\"",
+        "\"%Z\"",
+        "1774700000.75",
+        "-0.5",
+        "2.5",
+        "0.49999999999999994",
+        "\"12.50\"",
+        "\" 1\"",
+        "\"-0\"",
+        "\"1e2\"",
+        "\"0x1\"",
+        "\"{\\\"a\\\": [1.0, 2]}\"",
+        "\"a,b,,a,\"",
+        "\",\"",
+        "\"a\"",
+        "\"b\"",
+        "\"aab\"",
+        "\"ab\"",
+        "\"\\u00e4ab\"",
+        "\"Ma\\u00df\"",
+        "\"\\u212a\"",
+        "\"MISS\"",
+        "[3,1,2,1.0]",
+        "[\"b\",null,\"a\",true,1.50,\"b\"]",
+        "[[2],[1,3],[]]",
+        "[\"ab\",\"c\"]",
+        "[{\"a\":1},{\"b\":2,\"a\":3}]",
+        "[{\"key\":\"a\",\"value\":false},{\"key\":\"b\",\"value\":1},{\"key\":\"a\",\"value\":null}]",
+        "[{\"key\":\"a\",\"Value\":1}]",
+        "[{\"key\":1,\"value\":1}]",
+        "{\"b\":{\"a\":1,\"c\":2},\"a\":{\"b\":\"ab\"},\"B\":0}",
+        "{\"a\":{\"b\":\"a\"}}",
+        "{\"a\":1,\"\\u0061\":2}",
+        "{\"\\n\":1,\"\\u00e4\":2,\"a b\":3,\"a\":null}",
+        "null",
+        "{}",
+        "[]",
+        "0",
+        "-1"};
+    size_t count;
+    const char *const *values = gen_values(&count);
+
+    while (values[count])
+        count++;
+    return test_below(2) ? values[test_below((uint32_t)count)] : chosen[test_below(sizeof chosen / sizeof *chosen)];
+}
+
+static const struct esdb_event *two_values(unsigned n) {
+    static char data[512];
+    const char *input = some_value();
+
+    snprintf(data, sizeof data, "{\"input\":%s,\"b\":%s}", input, some_value());
+    return n < wanted_pairs() / 12 ? with_data(data) : NULL;
+}
+
+/* The calls of select() keep inputs away on which older versions of libjq crash or run out of memory. */
+static void built_ins_are_those_of_libjq(void **state) {
+    static const char *const calls[] = {
+        "startswith($b)",
+        "endswith($b)",
+        "contains($b)",
+        "inside($b)",
+        "select($b != \"\") | index($b)",
+        "ltrimstr($b)",
+        "rtrimstr($b)",
+        "ascii_downcase, ascii_upcase",
+        "split($b)",
+        "join($b)",
+        "tostring, @text, tojson, @json",
+        "fromjson",
+        "tonumber",
+        "floor, ceil, round",
+        "select(type == \"number\" and . > -9 and . < 1e12) | ($b | strings) as $f | strftime($f)",
+        "select(type == \"number\" and . > -9 and . < 1e12) | todate, todateiso8601",
+        "fromdate, fromdateiso8601",
+        "first, last",
+        "add",
+        "reverse",
+        "sort, unique, min, max",
+        "sort_by(type), unique_by(length), min_by(type), max_by(type)",
+        "has($b)",
+        "keys, keys_unsorted",
+        "to_entries",
+        "from_entries",
+        "with_entries(.key |= \"k\")",
+        "map_values([.])",
+        "[values], [booleans], [numbers], [strings], [arrays], [objects], [scalars]",
+        "test(\"sS\"; \"i\"), test(\"k\"; \"i\"), test(\"b\")",
+        "IN($b, 1)",
+        "IN([1], {}, \"a\")",
+        ". + $b",
+        ". / $b",
+        ". * 2",
+        ". - $b",
+        ".[$b]",
+        ".[1:], .[:-1], .[-2:9], .[2:1], .[-9:1], .[9:]",
+        ".a = $b",
+        ".a.b |= [.]",
+        ".a += $b",
+        "del(.a, .b.a)",
+        "del(.a) | .a = 1",
+        "{a: 1, ($b): .}",
+        "..",
+        "if . then $b else -0 end",
+        "(tonumber? // $b)"};
+    static char text[PROGRAMS][256];
+    const char *programs[PROGRAMS];
+    const size_t count = sizeof calls / sizeof *calls;
+    struct counts counts = {0};
+
+    (void)state;
+    assert_true(count <= PROGRAMS);
+    for (size_t i = 0; i < count; i++) {
+        snprintf(text[i], sizeof text[i], ".data.b as $b | .data.input | %s", calls[i]);
+        programs[i] = text[i];
+    }
+    setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1); /* fromdate of jq 1.6 depends on daylight saving time */
+    tzset();
+    compare_all(programs, count, two_values, &counts);
+    assert_agreement(&counts, 65);
+}
+
 static const char *const usual_programs[] = {
     ".",
     ".data",
@@ -251,6 +387,12 @@ static const char *const usual_programs[] = {
     ".event_type + \"-\" + .stream_id",
     "any(.data.items[]; .n % 2 == 0), (.data.items | all(.n > 1), any, all)",
     "select(.data.items[].n > 0) | .version",
+    "\"name\" as $k | {\"a\":[1,-2]} as $o | (-1) as $n | .data[$k], $o.a[$n]",
+    ".data | del(.items) + {n: (.items | map(.n) | add)} | .a.b = 1",
+    ".data | keys, with_entries(select(.key != \"name\")), (tojson | fromjson)",
+    ".data.name | split(\"n\") | reverse | join(\"-\")[1:]",
+    "if .data.total > 1 then .epoch_us | floor | todate | fromdate else \"1\" | tonumber end",
+    "[.. | numbers] | length",
 };
 
 static const struct esdb_event *usual_event(unsigned n) {
@@ -339,6 +481,20 @@ static void endless_outputs_are_left_to_libjq(void **state) {
     es_predicate_close(p);
 }
 
+static void bound_literals_keep_the_shortcuts_of_literals(void **state) {
+    struct es_literals literals = {0};
+    struct es_predicate *p;
+    const char *program = "[1] as $l | \"x\" as $t | .data.a == $t and (.data.b | test(\"^a\"))";
+
+    (void)state;
+    assert_int_equal(es_predicate_compile_guard(test_text(program), &p), 0);
+    assert_int_equal(es_predicate_eval(p, with_data("{\"a\":\"y\"}")), ES_PREDICATE_NO);
+    assert_int_equal(es_predicate_eval(p, with_data("{\"a\":\"x\"}")), ES_PREDICATE_ASK);
+    es_predicate_literals(p, &literals);
+    assert_int_equal(literals.count, 1);
+    es_predicate_close(p);
+}
+
 /* Whatever the size of the room, the output is right or absent. */
 static void outputs_stay_in_their_room(void **state) {
     static char large[1 << 16];
@@ -394,9 +550,11 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(outputs_are_those_of_libjq),
         cmocka_unit_test(numbers_are_computed_and_printed_as_in_libjq),
+        cmocka_unit_test(built_ins_are_those_of_libjq),
         cmocka_unit_test(usual_programs_do_not_need_libjq),
         cmocka_unit_test(odd_events_are_left_to_libjq),
         cmocka_unit_test(endless_outputs_are_left_to_libjq),
+        cmocka_unit_test(bound_literals_keep_the_shortcuts_of_literals),
         cmocka_unit_test(outputs_stay_in_their_room),
         cmocka_unit_test(mistakes_are_those_of_libjq),
     };

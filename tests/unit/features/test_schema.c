@@ -105,7 +105,7 @@ static void events_keep_their_order_and_the_position_never_runs_ahead(void **sta
 }
 
 static void a_type_finds_its_former_name_and_filters_see_the_result(void **state) {
-    static const char *const selects[] = {".data > 1001", "[.data] | add > 1001"}; /* native, and in jq */
+    static const char *const selects[] = {".data > 1001", ".data | trunc > 1001"}; /* native, and in jq */
     struct esdb_text type = test_text("T");
     struct test_store s;
     (void)state;

@@ -197,7 +197,7 @@ static void what_is_erased_during_a_read_is_withheld(void **state) {
         struct test_store s;
         struct esdb_query q = query_of(n % PLANS);
         esdb_cursor *c;
-        q.select = test_text(n / PLANS == 1 ? "(.version | floor) + 1 > 0" : NULL);
+        q.select = test_text(n / PLANS == 1 ? "(.version | trunc) + 1 > 0" : NULL);
         q.flags |= n / PLANS == 2 ? ESDB_UPCAST : 0;
         open_filled(&s);
         esdb *reader = test_open(s.path, ESDB_READ);
