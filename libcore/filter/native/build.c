@@ -80,6 +80,9 @@ static bool take_operand(struct es_run *r, struct es_sink *sink, const struct es
         return spend(r, s->other) && es_eval_each(r, second, s->other, s->next);
     case ES_NODE_IF:
         return spend(r, s->other) && es_eval_each(r, v->kind > ES_FALSE ? second : second->next, s->other, s->next);
+    case ES_NODE_CALL:
+        result = *s->other;
+        return spend(r, &result) && s->node->builtin->function(r, &result, v) && give(r, s->next, &result);
     case ES_NODE_TRY:
         return give(r, s->next, v);
     case ES_NODE_ITERATE:
@@ -92,6 +95,13 @@ static bool take_operand(struct es_run *r, struct es_sink *sink, const struct es
         es_eval_step(r, s->node, &result, s->other);
         return give(r, s->next, &result);
     }
+}
+
+/* jq evaluates the left operand anew for each output of the right one. */
+static bool take_right_operand(struct es_run *r, struct es_sink *sink, const struct es_value *v) {
+    const struct stage *s = (const struct stage *)sink;
+    struct stage left = {{take_operand}, s->next, s->node, v};
+    return spend(r, s->other) && es_eval_each(r, s->node->child, s->other, &left.sink);
 }
 
 /* Takes the outputs of one operand of `and` or `or`, and goes on with the next ones for each that does not decide. */
@@ -161,10 +171,8 @@ bool es_eval_each(struct es_run *r, const struct es_node *n, const struct es_val
         return give(r, &stage.sink, input);
     }
     if (n->kind == ES_NODE_COMPARE || n->kind == ES_NODE_LOOKUP || n->kind == ES_NODE_ARITHMETIC) {
-        es_eval(r, n->child->next, input, &v);
-        if (v.kind >= ES_EMPTY)
-            return false;
-        stage.other = &v;
+        stage.sink.take = take_right_operand;
+        return es_eval_each(r, n->child->next, input, &stage.sink);
     }
     return es_eval_each(r, n->child, input, &stage.sink);
 }

@@ -96,17 +96,18 @@ static bool has_many_outputs(const struct es_node *n) {
     case ES_NODE_AND:
     case ES_NODE_OR:
     case ES_NODE_ALTERNATIVE:
+    case ES_NODE_COMPARE:
+    case ES_NODE_ARITHMETIC:
+    case ES_NODE_LOOKUP:
+    case ES_NODE_CALL:
         return count_generators(n) > 0;
     case ES_NODE_OBJECT:
     case ES_NODE_STRING:
         return count_generators(n) == 1;
     case ES_NODE_MEMBER:
     case ES_NODE_INDEX:
-    case ES_NODE_LOOKUP:
     case ES_NODE_SLICE:
     case ES_NODE_TRY:
-    case ES_NODE_COMPARE:
-    case ES_NODE_ARITHMETIC:
     case ES_NODE_SELECT:
         return n->child->many;
     default:

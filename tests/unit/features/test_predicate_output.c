@@ -341,6 +341,8 @@ static void built_ins_are_those_of_libjq(void **state) {
         ". + $b",
         ". / $b",
         ". * 2",
+        "contains($b, .), inside($b, .), ltrimstr($b, .)",
+        "(., [7, 8])[0, 1]",
         ". - $b",
         ".[$b]",
         ".[1:], .[:-1], .[-2:9], .[2:1], .[-9:1], .[9:]",
