@@ -51,6 +51,7 @@ LIBS_esdb-tar := archive
 # Peers that tests compare with: linked as they come.
 LIBS_fuzz_decompress := z
 LIBS_fuzz_json := jq
+LIBS_test_jq_prune := jq
 LIBS_test_predicate_jq := jq
 LIBS_test_predicate_output := jq
 # libuv's archive has two names, by its version.
