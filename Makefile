@@ -29,6 +29,7 @@ CMD_SRC := $(filter-out cmd/helpers/%,$(wildcard cmd/*/*.c))
 # Helper executables, which tools start: the only programs that link libraries which nobody else should.
 LIBEXEC_SRC := $(wildcard cmd/helpers/esdb-*.c)
 LIBEXEC_SHARED_SRC := $(filter-out $(LIBEXEC_SRC),$(wildcard cmd/helpers/*.c))
+JQ_HELPER_SRC := $(wildcard cmd/helpers/jq/*.c)
 UNIT_SRC := $(wildcard tests/unit/*/test_*.c)
 UNIT_SHARED_SRC := $(wildcard tests/unit/*.c)
 # Test programs: one file, one program; a name ending in shim is a library for LD_PRELOAD.
@@ -46,7 +47,7 @@ LIBS_esdb-backup := xxhash
 LIBS_esdb-bench := m
 LIBS_esdb-http := curl
 LIBS_esdb-httpd := z
-LIBS_esdb-jq := jq
+LIBS_esdb-jq := jq dl
 LIBS_esdb-tar := archive
 # Peers that tests compare with: linked as they come.
 LIBS_fuzz_decompress := z
@@ -146,7 +147,7 @@ HELPERS := $(patsubst tests/%.c,$(BUILD)/%,$(subst /programs/,/,$(HELPER_SRC)))
 SHIMS := $(patsubst tests/%.c,$(BUILD)/%.so,$(subst /programs/,/,$(SHIM_SRC)))
 SIM := $(BUILD)/sim/sim
 FUZZERS := $(patsubst tests/fuzz/%.c,$(BUILD)/fuzz/%,$(FUZZ_SRC))
-ALL_OBJ := $(call obj,$(FORMAT_SRC) $(LIBCORE_SRC) $(REPLICATE_SRC) $(SERVE_SRC) $(SQLITE_SRC) $(CMD_SRC) $(TOOL_SRC) $(LIBEXEC_SRC) $(LIBEXEC_SHARED_SRC) $(UNIT_SRC) $(UNIT_SHARED_SRC) $(HELPER_SRC) $(SHIM_SRC) $(FUZZ_SRC) $(SIM_SRC))
+ALL_OBJ := $(call obj,$(FORMAT_SRC) $(LIBCORE_SRC) $(REPLICATE_SRC) $(SERVE_SRC) $(SQLITE_SRC) $(CMD_SRC) $(TOOL_SRC) $(LIBEXEC_SRC) $(LIBEXEC_SHARED_SRC) $(JQ_HELPER_SRC) $(UNIT_SRC) $(UNIT_SHARED_SRC) $(HELPER_SRC) $(SHIM_SRC) $(FUZZ_SRC) $(SIM_SRC))
 STATIC_LIB := $(BUILD)/libesdb.a
 SHARED_LIB := $(BUILD)/libesdb.so.$(VERSION)
 
@@ -275,7 +276,8 @@ $(shell find $(BUILD)/bin -type l 2>/dev/null): force
 
 # Locked in with a limit on memory, which no sanitizer and no coverage counter survives: built plainly in every variant.
 LIBEXEC_FLAGS = $(filter-out -fsanitize% -fno-sanitize% --coverage,$(CFLAGS_ALL))
-$(call obj,$(LIBEXEC_SRC) $(LIBEXEC_SHARED_SRC)): CFLAGS_ALL := $(LIBEXEC_FLAGS)
+$(call obj,$(LIBEXEC_SRC) $(LIBEXEC_SHARED_SRC) $(JQ_HELPER_SRC)): CFLAGS_ALL := $(LIBEXEC_FLAGS)
+$(BUILD)/libexec/esdb/esdb-jq: $(call obj,$(JQ_HELPER_SRC))
 $(LIBEXECS): $(BUILD)/libexec/esdb/%: $(COMPILED)/obj/cmd/helpers/%.o $(call obj,$(LIBEXEC_SHARED_SRC))
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
