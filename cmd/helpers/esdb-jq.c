@@ -2,25 +2,31 @@
  * the only program that links libjq. Nothing here is trusted: libjq aborts when allocation fails, and programs can crash
  * it or loop forever. The process is therefore sandboxed (sandbox.c) before the program is even compiled.
  *
- * Works with jq 1.6 and 1.7.
+ * Works with jq 1.6 to 1.8.
  */
 #include <errno.h>
 #include <jq.h>
 #include <malloc.h>
-#include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "cmd/helpers/jq/answer_cache.h"
+#include "cmd/helpers/jq/time_limit.h"
 #include "cmd/helpers/sandbox.h"
 #include "cmd/helpers/socket.h"
 #include "libcore/filter/libjq/jq_wire.h"
 
-#define COMPILE_MS 5000u /* processor time that a program may take to compile */
+#define COMPILE_MS 5000u  /* processor time that a program may take to compile */
+#define TRANSFER_MS 5000u /* and that sending an answer and receiving the next batch may take */
+#define GUARD_AFTER 500u  /* inputs; for fewer, compiling the guard takes longer than it saves */
+#define GUARD_CREDIT \
+    16 /* the guard rests until the next batch once it has passed this many more inputs than it stopped */
+
+enum verdict { NO, YES, FAILED }; /* as enum es_jq_verdict */
 
 /* A growable buffer. */
 struct bytes {
@@ -28,36 +34,37 @@ struct bytes {
     size_t len, room;
 };
 
-/* The current batch, and the reply under construction. */
+struct program {
+    jq_state *jq;                                /* NULL: not compiled */
+    enum verdict (*run)(jq_state *jq, jv value); /* consumes the value */
+    struct answer_cache cache;
+};
+
 static struct es_jq_start start;
-static jq_state *jq;
-static bool is_identity; /* the program "." is not compiled: libjq takes up to 30 ms for any */
+static struct program program, guard;
+static char *source; /* the text of the program */
+static jv arguments;
 static jv_parser *parser;
-static struct bytes input, output;
 static uintptr_t heap_begin;
+
+/* The current batch, and the reply under construction. */
+static struct bytes input, output, reasons;
 static unsigned char *verdicts;
 static uint32_t *output_counts;
-static char text[ES_JQ_TEXT_MAX]; /* the first message of the compiler, or of a batch */
-static size_t text_len;
 static struct es_jq_answer answer;
+static int guard_credit;
 
-/* ---- termination ---- */
+/* The current input. */
+static uint32_t output_count;
+static jv event;                  /* reducing: what `input` returns next; otherwise invalid */
+static char text[ES_JQ_TEXT_MAX]; /* why it has failed, or the first message of the compiler */
+static size_t text_len;
 
-static void on_timer(int signal_number) {
-    (void)signal_number;
-    _exit(ES_JQ_EXIT_TIMEOUT);
-}
+/* ---- memory ---- */
 
 static void on_no_memory(void *unused) {
     (void)unused;
     _exit(ES_JQ_EXIT_MEMORY);
-}
-
-/* Terminates the process once it has used this much more processor time. */
-static void set_timer(uint64_t ms) {
-    struct itimerval t = {.it_value = {.tv_sec = (time_t)(ms / 1000), .tv_usec = (suseconds_t)(ms % 1000 * 1000)}};
-
-    setitimer(ITIMER_PROF, &t, NULL);
 }
 
 static void *grow(void *at, size_t size) {
@@ -77,25 +84,54 @@ static char *reserve(struct bytes *b, size_t more) {
     return b->at + b->len;
 }
 
+static void add_bytes(struct bytes *b, const char *at, size_t len) {
+    if (len > 0)
+        memcpy(reserve(b, len), at, len);
+    b->len += len;
+}
+
 /* ---- the socket ---- */
 
+/* All but the output goes in one write, because each write wakes the parent. */
 static void reply(uint32_t kind) {
+    static struct bytes head;
+
     if (answer.failed == 0) /* the largest buffers are outside the heap */
         answer.memory_kib = (uint32_t)(((uintptr_t)sbrk(0) - heap_begin + input.room + output.room) >> 10);
     answer.kind = kind;
-    answer.failure_len = (uint32_t)text_len;
-    socket_put(&answer, sizeof answer);
-    if (start.mode == ES_JQ_TRANSFORM)
-        socket_put(output_counts, answer.count * sizeof *output_counts);
-    socket_put(verdicts, answer.count);
-    socket_put(text, text_len);
-    socket_put(output.at, answer.output_len);
+    answer.failure_len = (uint32_t)reasons.len;
+    answer.output_len = (uint32_t)output.len;
+    head.len = 0;
+    add_bytes(&head, (const char *)&answer, sizeof answer);
+    if (start.mode != ES_JQ_SELECT)
+        add_bytes(&head, (const char *)output_counts, answer.count * sizeof *output_counts);
+    add_bytes(&head, (const char *)verdicts, answer.count);
+    add_bytes(&head, reasons.at, reasons.len);
+    socket_put(head.at, head.len);
+    socket_put(output.at, output.len);
 }
 
 static void refuse(uint32_t kind) {
-    answer = (struct es_jq_answer){0};
-    reply(kind);
+    answer = (struct es_jq_answer){.kind = kind, .failure_len = (uint32_t)text_len};
+    socket_put(&answer, sizeof answer);
+    socket_put(text, text_len);
     _exit(0);
+}
+
+/* ---- time ---- */
+
+static void allow_time_for(size_t len) {
+    time_limit_set(start.timeout_ms + (uint64_t)start.timeout_more * (len >> 20));
+}
+
+static void begin_input(size_t len) {
+    static const struct es_jq_answer working = {.kind = ES_JQ_WORKING};
+
+    if (start.flags & ES_JQ_TIMES_BATCH)
+        return;
+    allow_time_for(len);
+    if (time_limit_is_report_due())
+        socket_put(&working, sizeof working);
 }
 
 /* ---- messages ---- */
@@ -156,6 +192,35 @@ static void on_compile_error(void *unused, jv message) {
     set_text(one, (size_t)len);
 }
 
+/* ---- compiling ---- */
+
+static jv next_input(jq_state *state, void *unused) {
+    jv next = event;
+
+    (void)state;
+    (void)unused;
+    event = jv_invalid(); /* "No more inputs" */
+    return next;
+}
+
+/* Compiles the first `len` bytes of the source. Returns NULL if they are no program. */
+static jq_state *compile(size_t len) {
+    jq_state *jq = jq_init();
+    char *part = strndup(source, len);
+
+    if (!jq || !part)
+        _exit(ES_JQ_EXIT_MEMORY);
+    time_limit_set(COMPILE_MS);
+    jq_set_nomem_handler(jq, on_no_memory, NULL); /* jq_next() installs it in place of main's */
+    jq_set_error_cb(jq, on_compile_error, NULL);
+    jq_set_input_cb(jq, next_input, NULL);
+    jq_set_attr(jq, jv_string("JQ_LIBRARY_PATH"), jv_array());
+    if (!jq_compile_args(jq, part, jv_copy(arguments)))
+        jq_teardown(&jq);
+    free(part);
+    return jq;
+}
+
 /* ---- one input ---- */
 
 /* libjq's message quotes the text up to a NUL, whatever length it is given. Without one, it could read past the buffer. */
@@ -170,7 +235,7 @@ static jv parse_with_message(const char *line, size_t len) {
     return value;
 }
 
-/* Parses a line. Returns an invalid value with a message if libjq cannot, as when it is nested too deeply. */
+/* Returns an invalid value and sets the message if libjq cannot parse the text, as when it is nested too deeply. */
 static jv parse(const char *line, size_t len) {
     jv value;
 
@@ -184,34 +249,34 @@ static jv parse(const char *line, size_t len) {
         parser = jv_parser_new(0);
     }
     value = parse_with_message(line, len);
-    if (jv_is_valid(value) || jv_invalid_has_msg(jv_copy(value)))
+    if (jv_is_valid(value))
         return value;
+    set_message(jv_invalid_has_msg(jv_copy(value)) ? jv_invalid_get_msg(jv_copy(value)) : jv_string("not a JSON text"));
     jv_free(value);
-    return jv_invalid_with_msg(jv_string("not a JSON text"));
+    /* "Exceeds depth limit for parsing at line 1, column 600 (while parsing '...all of it...')" */
+    const char *quotation = memmem(text, text_len, " (while parsing", strlen(" (while parsing"));
+    if (quotation)
+        text_len = (size_t)(quotation - text);
+    return jv_invalid();
 }
 
-/* Handles the end of the output. NULL: the program finished; otherwise its error becomes the message. */
-static bool failed(jv last) {
+/* Consumes the end of the output. If the program has failed, its error becomes the message. */
+static bool failed(jq_state *jq, jv last) {
     if (jq_halted(jq)) {
         jv_free(last);
-        if (answer.failed == 0)
-            set_string("halt is not available here");
+        set_string("halt is not available here");
         return true;
     }
     if (!jv_invalid_has_msg(jv_copy(last))) {
         jv_free(last);
         return false;
     }
-    last = jv_invalid_get_msg(last);
-    if (answer.failed == 0)
-        set_message(last);
-    else
-        jv_free(last);
+    set_message(jv_invalid_get_msg(last));
     return true;
 }
 
 /* Selecting: the first value that is neither false nor null decides. */
-static unsigned char select_one(jv value) {
+static enum verdict select_one(jq_state *jq, jv value) {
     jv v;
 
     jq_start(jq, value, 0);
@@ -220,77 +285,201 @@ static unsigned char select_one(jv value) {
 
         jv_free(v);
         if (kind != JV_KIND_FALSE && kind != JV_KIND_NULL)
-            return 1;
+            return YES;
     }
-    return failed(v) ? 2 : 0;
+    return failed(jq, v) ? FAILED : NO;
 }
 
-/* Consumes a value. */
-static void add_output(jv v, uint32_t *count) {
-    jv line = jv_dump_string(v, 0);
-    size_t len = (size_t)jv_string_length_bytes(jv_copy(line));
+/* For the guard, any output counts. */
+static enum verdict guard_one(jq_state *jq, jv value) {
+    jq_start(jq, value, 0);
+    jv first = jq_next(jq);
 
-    if (len + 1 > ES_JQ_OUTPUT_MAX - output.len) {
+    if (!jv_is_valid(first))
+        return failed(jq, first) ? FAILED : NO;
+    jv_free(first);
+    return YES;
+}
+
+static void add_output_bytes(const char *at, size_t len) {
+    if (len > ES_JQ_OUTPUT_MAX - output.len) {
         text_len = 0;
         refuse(ES_JQ_TOO_LARGE);
     }
-    char *at = reserve(&output, len + 1);
-    memcpy(at, jv_string_value(line), len);
-    at[len] = '\n';
-    output.len += len + 1;
-    (*count)++;
+    add_bytes(&output, at, len);
+}
+
+/* Consumes a value. */
+static void add_output(jv v) {
+    jv line = jv_dump_string(v, 0);
+
+    add_output_bytes(jv_string_value(line), (size_t)jv_string_length_bytes(jv_copy(line)));
+    add_output_bytes("\n", 1);
+    output_count++;
     jv_free(line);
 }
 
-static unsigned char transform_one(jv value, uint32_t *count) {
+static enum verdict transform_one(jq_state *jq, jv value) {
     jv v;
 
-    if (is_identity) {
-        add_output(value, count);
-        return 1;
-    }
     jq_start(jq, value, 0);
     while (jv_is_valid(v = jq_next(jq)))
-        add_output(v, count);
-    return failed(v) ? 2 : 1;
+        add_output(v);
+    return failed(jq, v) ? FAILED : YES;
 }
 
-static unsigned char do_one(const char *line, size_t len, uint32_t i) {
-    jv value = parse(line, len);
+/* The program "." is not compiled: libjq takes up to 30 ms for any. */
+static enum verdict print_one(jq_state *unused, jv value) {
+    (void)unused;
+    add_output(value);
+    return YES;
+}
 
-    if (start.mode == ES_JQ_TRANSFORM)
-        output_counts[i] = 0;
-    if (!jv_is_valid(value)) {
-        failed(value);
-        /* "Exceeds depth limit for parsing at line 1, column 600 (while parsing '...all of it...')" */
-        char *all = memmem(text, text_len, " (while parsing", strlen(" (while parsing"));
-        if (all)
-            text_len = (size_t)(all - text);
-        return 2;
+static enum verdict run(const struct program *p, struct esdb_text json) {
+    jv value = parse(json.at, json.len);
+
+    return jv_is_valid(value) ? p->run(p->jq, value) : FAILED;
+}
+
+static enum verdict run_or_recall(struct program *p, struct esdb_text json) {
+    struct cached_answer a = {0};
+    size_t output_begin = output.len;
+
+    begin_input(json.len);
+    if (!(start.flags & ES_JQ_IS_PURE))
+        return run(p, json);
+    if (answer_cache_find(&p->cache, json, &a)) {
+        add_output_bytes(a.output.at, a.output.len);
+        output_count = a.output_count;
+        set_text(a.reason.at, a.reason.len);
+        return a.verdict;
     }
-    return start.mode == ES_JQ_TRANSFORM ? transform_one(value, &output_counts[i]) : select_one(value);
+    a.verdict = run(p, json);
+    a.output_count = output_count;
+    if (output_count > 0)
+        a.output = (struct esdb_text){output.at + output_begin, output.len - output_begin};
+    if (a.verdict == FAILED)
+        a.reason = (struct esdb_text){text, text_len};
+    answer_cache_offer(&p->cache, json, &a);
+    return a.verdict;
+}
+
+/* ---- lines of several texts ---- */
+
+/* Removes the first text from a line, and returns it. */
+static struct esdb_text take_text(struct esdb_text *line) {
+    const char *separator = memchr(line->at, ES_JQ_SEPARATOR, line->len);
+    struct esdb_text first = {line->at, separator ? (size_t)(separator - line->at) : line->len};
+    size_t taken = separator ? first.len + 1 : first.len;
+
+    *line = (struct esdb_text){line->at + taken, line->len - taken};
+    return first;
+}
+
+static bool guard_stops(struct esdb_text json) {
+    if (!guard.jq || guard_credit == 0 || json.len == 0)
+        return false;
+    bool stops = run_or_recall(&guard, json) == NO;
+
+    guard_credit += stops ? 1 : -1;
+    return stops;
+}
+
+/* Consumes the state, so that libjq can change it in place. Returns the next one, or an invalid value after a failure. */
+static jv reduce_one(jv state, struct esdb_text json) {
+    jv v, next = jv_invalid();
+    size_t count = 0;
+
+    event = parse(json.at, json.len);
+    if (!jv_is_valid(event)) {
+        jv_free(state);
+        return jv_invalid();
+    }
+    jq_start(program.jq, state, 0);
+    for (; jv_is_valid(v = jq_next(program.jq)); count++) {
+        jv_free(next);
+        next = v;
+    }
+    if (!failed(program.jq, v)) {
+        if (count == 1)
+            return next;
+        set_message(jv_string_fmt("the program must return one state, not %zu", count));
+    }
+    jv_free(next);
+    return jv_invalid();
+}
+
+static enum verdict reduce_line(struct esdb_text line) {
+    size_t whole_len = line.len;
+    struct esdb_text first = take_text(&line);
+
+    begin_input(first.len);
+    jv state = parse(first.at, first.len);
+
+    while (jv_is_valid(state) && line.len > 0) {
+        struct esdb_text json = take_text(&line);
+
+        begin_input(first.len + json.len);
+        state = reduce_one(state, json);
+    }
+    if (!jv_is_valid(state))
+        return FAILED;
+    begin_input(whole_len);
+    add_output(state);
+    return YES;
+}
+
+static enum verdict do_line(struct esdb_text line) {
+    output_count = 0;
+    if (start.mode == ES_JQ_REDUCE)
+        return reduce_line(line);
+    if (start.guard_len > 0 && guard_stops(take_text(&line)))
+        return YES;
+    return run_or_recall(&program, line);
 }
 
 /* ---- batches ---- */
+
+static void prepare_guard(uint32_t count) {
+    static uint64_t inputs;
+
+    if (start.guard_len > 0 && inputs < GUARD_AFTER && inputs + count >= GUARD_AFTER) {
+        guard.jq = compile(start.guard_len);
+        guard.run = guard_one;
+    }
+    inputs += count;
+    guard_credit = GUARD_CREDIT;
+}
+
+static void add_failure(uint32_t i) {
+    if (answer.failed++ == 0)
+        answer.first_failed = i;
+    add_bytes(&reasons, text, text_len);
+    add_bytes(&reasons, "\n", 1);
+}
 
 static void do_batch(const char *lines, const struct es_jq_batch *batch) {
     const char *at = lines, *end = lines + batch->len;
 
     answer = (struct es_jq_answer){.count = batch->count};
-    text_len = output.len = 0;
+    reasons.len = output.len = 0;
+    prepare_guard(batch->count);
+    allow_time_for(batch->len);
     for (uint32_t i = 0; i < batch->count; i++) {
         const char *newline = at < end ? memchr(at, '\n', (size_t)(end - at)) : NULL;
 
         if (!newline)
             _exit(ES_JQ_EXIT_PROTOCOL);
-        verdicts[i] = do_one(at, (size_t)(newline - at), i);
-        if (verdicts[i] == 2 && answer.failed++ == 0)
-            answer.first_failed = i;
+        verdicts[i] = do_line((struct esdb_text){at, (size_t)(newline - at)});
+        output_counts[i] = output_count;
+        if (verdicts[i] == FAILED)
+            add_failure(i);
         at = newline + 1;
     }
-    if (!is_identity)
-        jq_start(jq, jv_null(), 0); /* frees what is left of the last input: the next batch may have another user */
-    answer.output_len = (uint32_t)output.len;
+    time_limit_set(TRANSFER_MS);
+    if (program.jq)
+        jq_start(program.jq, jv_null(),
+                 0); /* frees what is left of the last input: the next batch may have another user */
     reply(ES_JQ_RESULTS);
 }
 
@@ -309,17 +498,22 @@ static void serve(void) {
             verdicts = grow(verdicts, room);
             output_counts = grow(output_counts, room * sizeof *output_counts);
         }
-        set_timer(start.timeout_ms + (uint64_t)start.timeout_more * (batch.len >> 20));
         do_batch(input.at, &batch);
     }
 }
 
 /* ---- starting ---- */
 
-static jv next_input(jq_state *state, void *unused) {
-    (void)state;
-    (void)unused;
-    return jv_invalid(); /* "No more inputs" */
+/* The version is checked first, because another release may send a shorter message. */
+static bool receive_start(void) {
+    size_t head = offsetof(struct es_jq_start, mode);
+
+    socket_get(&start, head);
+    if (start.magic != ES_JQ_MAGIC || start.version != ES_JQ_VERSION)
+        return false;
+    socket_get((char *)&start + head, sizeof start - head);
+    return start.mode <= ES_JQ_REDUCE && start.program_len <= ES_JQ_PROGRAM_MAX &&
+           start.arguments_len <= ES_JQ_ARGUMENTS_MAX;
 }
 
 static char *get_text(uint32_t len) {
@@ -330,51 +524,49 @@ static char *get_text(uint32_t len) {
     return at;
 }
 
-static void compile(const char *program, const char *arguments) {
-    jv named = start.arguments_len > 0 ? jv_parse_sized(arguments, (int)start.arguments_len) : jv_object();
+static void receive_program(void) {
+    source = get_text(start.program_len);
+    char *json = get_text(start.arguments_len);
 
-    jq = jq_init();
-    parser = jv_parser_new(0);
-    if (!jq || !parser)
-        _exit(ES_JQ_EXIT_MEMORY);
-    jq_set_nomem_handler(jq, on_no_memory, NULL); /* jq_next() installs it in place of main's */
-    jq_set_error_cb(jq, on_compile_error, NULL);
-    jq_set_input_cb(jq, next_input, NULL);
-    jq_set_attr(jq, jv_string("JQ_LIBRARY_PATH"), jv_array());
-    if (jv_get_kind(named) != JV_KIND_OBJECT) {
+    arguments = start.arguments_len > 0 ? jv_parse_sized(json, (int)start.arguments_len) : jv_object();
+    free(json);
+    if (jv_get_kind(arguments) != JV_KIND_OBJECT) {
         set_string("the arguments are no JSON object");
         refuse(ES_JQ_REFUSED);
     }
-    if (strlen(program) != start.program_len) {
+    if (strlen(source) != start.program_len) {
         set_string("the program holds a NUL character");
         refuse(ES_JQ_REFUSED);
     }
-    is_identity = start.mode == ES_JQ_TRANSFORM && strcmp(program, ".") == 0;
-    if (!is_identity && !jq_compile_args(jq, program, named)) {
+}
+
+static void prepare_program(void) {
+    if (start.mode == ES_JQ_TRANSFORM && strcmp(source, ".") == 0) {
+        program.run = print_one;
+        return;
+    }
+    program.run = start.mode == ES_JQ_SELECT ? select_one : transform_one;
+    program.jq = compile(start.program_len);
+    if (!program.jq) {
         if (text_len == 0)
             set_string("it does not compile");
         refuse(ES_JQ_REFUSED);
     }
-    text_len = 0; /* warnings */
 }
 
 int main(void) {
-    struct sigaction timer = {.sa_handler = on_timer};
     char *zone[] = {getenv("TZ") ? getenv("TZ") - strlen("TZ=") : NULL, NULL};
-    char *program, *arguments;
     const char *what;
 
     heap_begin = (uintptr_t)sbrk(0);
     socket_check("esdb-jq");
     if (!sandbox_begin())
         return ES_JQ_EXIT_PROTOCOL;
-    socket_get(&start, sizeof start);
-    if (start.magic != ES_JQ_MAGIC || start.version != ES_JQ_VERSION || start.mode > ES_JQ_TRANSFORM ||
-        start.program_len > ES_JQ_PROGRAM_MAX || start.arguments_len > ES_JQ_ARGUMENTS_MAX)
+    if (!receive_start())
         return ES_JQ_EXIT_PROTOCOL;
     if (!sandbox_parent_lives(start.parent))
         return 0;
-    sigaction(SIGPROF, &timer, NULL);
+    time_limit_init();
     environ = zone;
     if (zone[0])
         tzset(); /* load the time zone while files can still be read; libc caches it as long as TZ is unchanged */
@@ -387,11 +579,11 @@ int main(void) {
         text_len = len < 0 ? 0 : (size_t)len;
         refuse(ES_JQ_NO_SANDBOX);
     }
-    set_timer(COMPILE_MS);
-    program = get_text(start.program_len);
-    arguments = get_text(start.arguments_len);
-    compile(program, arguments);
-    answer = (struct es_jq_answer){0};
+    time_limit_set(COMPILE_MS);
+    parser = jv_parser_new(0);
+    event = jv_invalid();
+    receive_program();
+    prepare_program();
     reply(ES_JQ_READY);
     serve();
 }

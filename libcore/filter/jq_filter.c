@@ -1,7 +1,5 @@
 #include "libcore/filter/jq_filter.h"
 
-#include "libcore/base/event_json.h"
-
 #define SIZE_FIRST 8u
 #define SIZE_MAX_EVENTS 4096u
 #define BYTES_MAX (1u << 20) /* size of the waiting events if few of them need jq */
@@ -37,7 +35,7 @@ const char *es_event_restore(const char *at, struct esdb_event *out) {
 /* ---- selecting ---- */
 
 void es_select_init(struct es_select *s, const struct es_filter *f, uint32_t timeout_ms) {
-    *s = (struct es_select){.filter = f, .size = SIZE_FIRST};
+    *s = (struct es_select){.filter = f, .size = SIZE_FIRST, .queue.takes_events = true};
     s->queue.options = (struct es_jq_options){.timeout_ms = timeout_ms, .timeout_option = "--select-timeout"};
 }
 
@@ -53,7 +51,7 @@ int es_select_start(struct es_select *s, struct esdb_error *err) {
 static int add(struct es_jq_queue *q, const struct esdb_event *e, bool ask, struct esdb_error *err) {
     es_event_save(e, &q->open.notes);
     if (ask)
-        es_event_json(e, &q->open.lines);
+        es_jq_queue_put_event(q, e);
     return es_jq_queue_add(q, e->position, err);
 }
 

@@ -9,7 +9,6 @@
 
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
-#include "libcore/base/event_json.h"
 #include "libcore/base/pool.h"
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/native/predicate.h"
@@ -52,6 +51,7 @@ int esdb_jq_open(struct esdb_text program, const struct esdb_jq_options *o, esdb
     if (!t)
         return es_fail(err, -ENOMEM, "jq");
     t->queue.program = program;
+    t->queue.takes_events = true;
     t->queue.options = (struct es_jq_options){
         .transform = true, .timeout_ms = o->timeout_ms, .arguments = o->arguments, .timeout_option = o->timeout_option};
     int rc = compile(t, err);
@@ -207,7 +207,7 @@ int esdb_jq_put(esdb_jq *t, const struct esdb_event *e, struct esdb_error *err) 
     if (lines.at)
         es_buffer_add_text(&batch->notes, lines);
     else
-        es_event_json(e, &batch->lines);
+        es_jq_queue_put_event(&t->queue, e);
     if (!lines.at && t->keeps_failed)
         save_without_contents(*e, &batch->notes);
     int rc = es_jq_queue_add(&t->queue, e->position, err);

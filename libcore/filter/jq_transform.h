@@ -19,7 +19,7 @@ struct esdb_text es_jq_at_once(esdb_jq *jq, const struct esdb_event *e, char *ro
 /* An event on which the program has failed. The texts are valid until the next call with the handle. */
 struct es_jq_failed_event {
     struct esdb_event event; /* without data and metadata */
-    struct esdb_text reason; /* may be empty, because jq explains only the first failure of a batch */
+    struct esdb_text reason; /* jq's message */
     bool has_output;         /* from before the failure */
 };
 

@@ -92,7 +92,16 @@ int esdb_fold_open(const struct esdb_fold_options *o, esdb_fold **out, struct es
     return 0;
 }
 
+static int ignore_reply(void *unused, const struct es_jq_reply *r, struct esdb_error *err) {
+    (void)unused;
+    (void)r;
+    (void)err;
+    return 0;
+}
+
 void es_fold_clear(esdb_fold *f) {
+    (void)es_jq_queue_run(&f->jq, true, ignore_reply, NULL, NULL); /* the queue repeats an error when it is next used */
+    es_fold_reduce_clear(f);
     for (size_t i = 0; i < f->count; i++)
         release_state(f, &f->state[i]);
     es_hash_index_release(&f->by_name);
@@ -106,15 +115,14 @@ void es_fold_clear(esdb_fold *f) {
 void esdb_fold_close(esdb_fold *f) {
     if (!f)
         return;
+    es_jq_queue_release(&f->jq); /* first, so that no answer is waited for */
     es_fold_clear(f);
     es_buffer_release(&f->states);
     free(f->order);
     es_keys_release(&f->keys);
     es_tagged_release(&f->patch);
     es_predicate_close(f->predicate);
-    es_jq_queue_release(&f->jq);
-    es_buffer_release(&f->window);
-    es_buffer_release(&f->window_events);
+    es_fold_reduce_release(f);
     es_buffer_release(&f->names);
     es_buffer_release(&f->text);
     es_buffer_release(&f->program_text);

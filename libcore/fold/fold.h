@@ -77,6 +77,12 @@ struct es_fold_copies {
     void *context;
 };
 
+/* Events that wait for a reducer. */
+struct es_fold_window {
+    struct es_buffer items, json;
+    size_t whole_size; /* of the events before they were pruned */
+};
+
 struct esdb_fold {
     enum esdb_fold_kind kind;
     unsigned flags;
@@ -89,7 +95,8 @@ struct esdb_fold {
     struct es_path path;
     struct es_predicate *predicate; /* owned; NULL: jq decides about all events */
     struct es_jq_queue jq;
-    struct es_buffer window, window_events; /* reducing: the events that wait, and their JSON; see fold_reduce.c */
+    struct es_fold_window filling, sent; /* reducing: see fold_reduce.c */
+    struct es_pruner *pruner;            /* reducing; owned */
     struct es_fold_archive archive;
     struct es_fold_copies copies;
     esdb_schemas *schemas; /* of a fold that upcasts and can have snapshots, else NULL; owned */
@@ -121,7 +128,7 @@ uint64_t es_fold_first_needed(const esdb_fold *f, struct esdb_text stream);
 /* Records that an archived event was found but cannot be upcast, so that it does not count as missing. */
 void es_fold_note_skipped(esdb_fold *f, struct esdb_text stream, uint64_t version);
 
-/* Forgets all states. No event may be waiting for jq, and no result may have been asked for. */
+/* Forgets all states, and the events that wait for jq. No result may have been asked for. */
 void es_fold_clear(esdb_fold *f);
 
 /* Sets a state to a snapshot or --init. ESDB_EINVALID: unsuitable for this kind of fold. */
@@ -164,6 +171,8 @@ int es_fold_describe(const esdb_fold *f, struct es_fold_state *s, struct es_buff
 /* ---- jq ---- */
 
 int es_fold_reduce_open(esdb_fold *f, struct esdb_error *err);
+void es_fold_reduce_clear(esdb_fold *f);
+void es_fold_reduce_release(esdb_fold *f);
 int es_fold_reduce_put(esdb_fold *f, uint32_t state, const struct esdb_event *e, struct esdb_error *err);
 int es_fold_reduce_flush(esdb_fold *f, struct esdb_error *err);
 

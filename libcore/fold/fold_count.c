@@ -2,7 +2,6 @@
  * jq in batches. */
 #include <stdio.h>
 
-#include "libcore/base/event_json.h"
 #include "libcore/filter/native/predicate.h"
 #include "libcore/fold/fold.h"
 
@@ -14,20 +13,20 @@ struct note {
 
 int es_fold_count_open(esdb_fold *f, struct esdb_error *err) {
     f->jq.program = f->program;
+    f->jq.takes_events = true;
     int rc = es_predicate_compile(f->program, &f->predicate, err);
     return rc == ESDB_END ? es_jq_queue_start(&f->jq, err) : rc;
 }
 
 static int take(void *context, const struct es_jq_reply *r, struct esdb_error *err) {
     esdb_fold *f = context;
-    char what[324] = "the expression failed";
+    char what[324];
     struct note n;
     memcpy(&n, r->note.at, sizeof n);
     f->state[n.state].count += r->verdict == ES_JQ_YES;
     if (r->verdict != ES_JQ_FAILED)
         return 0;
-    if (r->failure.at)
-        snprintf(what, sizeof what, "the expression failed: %.*s", (int)r->failure.len, r->failure.at);
+    snprintf(what, sizeof what, "the expression failed: %.*s", (int)r->failure.len, r->failure.at);
     return es_fold_invalid(f, es_fold_name(f, &f->state[n.state]), n.version, r->position, what, err);
 }
 
@@ -38,7 +37,7 @@ int es_fold_count_put(esdb_fold *f, uint32_t state, const struct esdb_event *e, 
         return 0;
     }
     struct note n = {state, e->version};
-    es_event_json(e, &f->jq.open.lines);
+    es_jq_queue_put_event(&f->jq, e);
     es_buffer_add(&f->jq.open.notes, &n, sizeof n);
     int rc = es_jq_queue_add(&f->jq, e->position, err);
     return rc < 0 ? rc : es_jq_queue_run(&f->jq, false, take, f, err);

@@ -1,15 +1,16 @@
 /* fold_reduce.c: computes states with a jq program. Events are collected in a window; then each state is sent to the
- * helper with its events, as one line {"s":STATE,"e":[EVENT,...]}, and returned. The helper keeps no state. If the
- * program fails for such a line, its events are sent one by one to find the one that causes the failure. */
+ * helper with its pruned events, as one line (see jq_wire.h), and returned. The helper keeps no state. If the
+ * program fails for such a line, its events are sent one by one to find the one that causes the failure.
+ * The next window is filled while the helper works, and is sent once the states have come back. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "format/text/encoding.h"
-#include "libcore/base/event_json.h"
-#include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
+#include "libcore/filter/libjq/jq_wire.h"
+#include "libcore/filter/prune/pruner.h"
 #include "libcore/fold/fold.h"
 #include "libcore/schema/large_numbers.h"
 
@@ -54,7 +55,7 @@ struct esdb_text es_fold_inexact(struct esdb_text json, bool beyond) {
 
 /* ---- depth ---- */
 
-/* The limit of libjq 1.6, which counts an object as two levels, minus the object around the state. It prints deeper
+/* The limit of libjq 1.6, which counts an object as two levels, minus an object around the state. It prints deeper
  * values, and corrupts them from another depth on. */
 #define LEVELS_MAX 254u
 
@@ -78,14 +79,13 @@ static bool is_too_deep(struct esdb_text json) {
 /* ---- the program ---- */
 
 static int wrap(struct esdb_text program, struct es_buffer *out) {
-    es_buffer_add_string(out, "reduce .e[] as $event (.s; ");
+    es_buffer_add_string(out, "input as $event | ");
     if (fmt_text_find(program, FMT_TEXT("$state"))) /* a second name for the state makes jq copy it */
         es_buffer_add_string(out, ". as $state | ");
-    es_buffer_add_string(out, "[(\n");
+    es_buffer_add_string(out, "(\n");
     es_buffer_add_text(out, program);
     es_buffer_add_string(out, "\n"); /* jq 1.8 continues a comment that ends with a backslash on the next line */
-    es_buffer_add_string(
-        out, "\n)] | if length == 1 then .[0] else error(\"the program must return one state, not \\(length)\") end)");
+    es_buffer_add_string(out, "\n)");
     return es_buffer_check(out);
 }
 
@@ -122,9 +122,11 @@ int es_fold_reduce_open(esdb_fold *f, struct esdb_error *err) {
     int rc = may_reach_out(f->program) ? compile_alone(f, err) : 0;
     if (rc < 0)
         return rc;
-    rc = wrap(f->program, &program);
+    f->pruner = es_pruner_open(f->program, ES_JQ_REDUCES);
+    rc = f->pruner ? wrap(f->program, &program) : -ENOMEM;
     f->jq.program = es_buffer_text(&program); /* without retries, jq is not started again */
     f->jq.options.transform = true;
+    f->jq.options.reduces = true;
     rc = rc < 0 ? es_fail(&why, rc, "fold") : es_jq_queue_start(&f->jq, &why);
     es_buffer_release(&program);
     if (rc == ESDB_EUSAGE)
@@ -132,7 +134,15 @@ int es_fold_reduce_open(esdb_fold *f, struct esdb_error *err) {
     return es_pass_on(err, rc, &why);
 }
 
-/* ---- the window ---- */
+void es_fold_reduce_release(esdb_fold *f) {
+    es_pruner_close(f->pruner);
+    es_buffer_release(&f->filling.items);
+    es_buffer_release(&f->filling.json);
+    es_buffer_release(&f->sent.items);
+    es_buffer_release(&f->sent.json);
+}
+
+/* ---- the windows ---- */
 
 /* An event in the window. */
 struct item {
@@ -148,27 +158,21 @@ struct group {
     size_t first, count;
 };
 
-static struct item *items_of(const esdb_fold *f) {
-    return (struct item *)(void *)f->window.at;
+static struct item *items_of(const struct es_fold_window *w) {
+    return (struct item *)(void *)w->items.at;
 }
 
-int es_fold_reduce_put(esdb_fold *f, uint32_t state, const struct esdb_event *e, struct esdb_error *err) {
-    struct item item = {.state = state, .at = f->window_events.len, .position = e->position, .version = e->version};
-    struct esdb_text inexact = e->binary ? fmt_text(NULL) : es_fold_inexact(e->data, false);
-    char what[200];
-    if (!inexact.at)
-        inexact = es_fold_inexact(e->metadata, false);
-    if (inexact.at) {
-        snprintf(what, sizeof what, "jq would round the number %.*s", inexact.len > 60 ? 60 : (int)inexact.len,
-                 inexact.at);
-        return es_fold_invalid(f, e->stream_id, e->version, e->position, what, err);
-    }
-    if (es_event_json(e, &f->window_events) < 0)
-        return es_fail(err, -ENOMEM, "fold");
-    item.len = (uint32_t)(f->window_events.len - item.at - 1); /* without the newline */
-    if (es_buffer_add(&f->window, &item, sizeof item) < 0)
-        return es_fail(err, -ENOMEM, "fold");
-    return f->window_events.len >= WINDOW_SIZE ? es_fold_reduce_flush(f, err) : 0;
+static size_t item_count(const struct es_fold_window *w) {
+    return w->items.len / sizeof(struct item);
+}
+
+static void clear_window(struct es_fold_window *w) {
+    w->items.len = w->json.len = w->whole_size = 0;
+}
+
+void es_fold_reduce_clear(esdb_fold *f) {
+    clear_window(&f->filling);
+    clear_window(&f->sent);
 }
 
 static int by_state(const void *a, const void *b) {
@@ -202,7 +206,7 @@ static int take_state(void *context, const struct es_jq_reply *r, struct esdb_er
     struct group g;
     char what[400];
     memcpy(&g, r->note.at, sizeof g);
-    struct item *item = items_of(f) + g.first;
+    struct item *item = items_of(&f->sent) + g.first;
     struct es_fold_state *s = &f->state[item->state];
     if (is_usable(r, state, what)) {
         es_buffer_clear(&s->json);
@@ -217,33 +221,74 @@ static int take_state(void *context, const struct es_jq_reply *r, struct esdb_er
 
 /* `all`: as for es_jq_queue_run(). */
 static int reduce(esdb_fold *f, struct group g, bool all, struct esdb_error *err) {
-    const struct item *item = items_of(f) + g.first;
+    const struct item *item = items_of(&f->sent) + g.first;
     struct es_buffer *line = &f->jq.open.lines;
-    es_put_object(line, NULL);
-    es_fold_put(line, "s", f, &f->state[item->state], false);
-    es_put_array(line, "e");
-    for (size_t i = 0; i < g.count; i++)
-        es_put_json(line, NULL, (struct esdb_text){f->window_events.chars + item[i].at, item[i].len});
-    es_buffer_add_string(line, "]}\n");
+    es_fold_put(line, NULL, f, &f->state[item->state], false);
+    for (size_t i = 0; i < g.count; i++) {
+        es_buffer_add(line, &(char){ES_JQ_SEPARATOR}, 1);
+        es_buffer_add(line, f->sent.json.chars + item[i].at, item[i].len);
+    }
+    es_buffer_add_string(line, "\n");
     es_buffer_add(&f->jq.open.notes, &g, sizeof g);
     int rc = es_jq_queue_add(&f->jq, item->position, err);
     return rc < 0 ? rc : es_jq_queue_run(&f->jq, all, take_state, f, err);
 }
 
-int es_fold_reduce_flush(esdb_fold *f, struct esdb_error *err) {
-    size_t count = f->window.len / sizeof(struct item);
-    struct item *item = items_of(f);
-    int rc = 0;
-    if (count > 0)
-        qsort(item, count, sizeof *item, by_state);
+/* Waits for the states of the window that was sent, and empties it. */
+static int finish_sent(esdb_fold *f, struct esdb_error *err) {
+    struct es_fold_window *w = &f->sent;
+    int rc = es_jq_queue_run(&f->jq, true, take_state, f, err);
+    for (size_t i = 0; rc == 0 && i < item_count(w); i++)
+        if (items_of(w)[i].failed)
+            rc = reduce(f, (struct group){i, 1}, true, err);
+    clear_window(w);
+    return rc;
+}
+
+static int send_filled(esdb_fold *f, struct esdb_error *err) {
+    int rc = finish_sent(f, err);
+    if (rc < 0 || item_count(&f->filling) == 0)
+        return rc;
+    struct es_fold_window empty = f->sent;
+    f->sent = f->filling;
+    f->filling = empty;
+    size_t count = item_count(&f->sent);
+    struct item *item = items_of(&f->sent);
+    qsort(item, count, sizeof *item, by_state);
     for (size_t first = 0, end = 0; rc == 0 && first < count; first = end) {
         while (end < count && item[end].state == item[first].state)
             end++;
-        rc = reduce(f, (struct group){first, end - first}, end == count, err);
+        rc = reduce(f, (struct group){first, end - first}, false, err);
     }
-    for (size_t i = 0; rc == 0 && i < count; i++)
-        if (item[i].failed)
-            rc = reduce(f, (struct group){i, 1}, true, err);
-    f->window.len = f->window_events.len = 0;
-    return rc;
+    return rc == 0 && es_jq_queue_has_room(&f->jq) ? es_jq_queue_send(&f->jq, err) : rc;
+}
+
+/* A failure in the window that was sent is older, and so is reported first. */
+static int refuse_inexact(esdb_fold *f, const struct esdb_event *e, struct esdb_text number, struct esdb_error *err) {
+    char what[200];
+    int rc = finish_sent(f, err);
+    snprintf(what, sizeof what, "jq would round the number %.*s", number.len > 60 ? 60 : (int)number.len, number.at);
+    return rc < 0 ? rc : es_fold_invalid(f, e->stream_id, e->version, e->position, what, err);
+}
+
+int es_fold_reduce_put(esdb_fold *f, uint32_t state, const struct esdb_event *e, struct esdb_error *err) {
+    struct es_fold_window *w = &f->filling;
+    struct item item = {.state = state, .at = w->json.len, .position = e->position, .version = e->version};
+    struct esdb_text inexact = e->binary ? fmt_text(NULL) : es_fold_inexact(e->data, false);
+    if (!inexact.at)
+        inexact = es_fold_inexact(e->metadata, false);
+    if (inexact.at)
+        return refuse_inexact(f, e, inexact, err);
+    if (es_pruner_put(f->pruner, e, ES_JQ_SEPARATOR, &w->json) < 0)
+        return es_fail(err, -ENOMEM, "fold");
+    item.len = (uint32_t)(w->json.len - item.at - 1); /* without the newline */
+    if (es_buffer_add(&w->items, &item, sizeof item) < 0)
+        return es_fail(err, -ENOMEM, "fold");
+    w->whole_size += es_jq_whole_size(e);
+    return w->whole_size >= WINDOW_SIZE ? send_filled(f, err) : 0;
+}
+
+int es_fold_reduce_flush(esdb_fold *f, struct esdb_error *err) {
+    int rc = send_filled(f, err);
+    return rc < 0 ? rc : finish_sent(f, err);
 }

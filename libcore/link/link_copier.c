@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "libcore/base/event_json.h"
 #include "libcore/link/link_program.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/copies.h"
@@ -147,10 +146,8 @@ static int take_reply(struct es_link_copier *c, const struct es_jq_reply *r, str
     int outcome = ES_LINK_FAILED;
     if (r->verdict != ES_JQ_FAILED)
         outcome = es_link_add_copy(c->frame, c->link, &s, es_take_line(&output), &c->scratch, reason, err);
-    else if (r->failure.at) /* beyond the wrapper's reach */
+    else /* beyond the wrapper's reach */
         snprintf(reason, sizeof reason, "%.*s", (int)r->failure.len, r->failure.at);
-    else
-        snprintf(reason, sizeof reason, "the program halted, or the event is nested too deeply for jq");
     return settle(c, &s, outcome, reason, err);
 }
 
@@ -226,7 +223,7 @@ static int send_batch(struct es_link_copier *c, bool *more, struct esdb_error *e
     int rc = 0;
     while (rc == 0 && !es_jq_queue_is_full(q) && (rc = next_event(c, &e, err)) == 0) {
         put_note(&q->open.notes, &e);
-        es_event_json(&e, &q->open.lines);
+        es_jq_queue_put_event(q, &e);
         rc = es_jq_queue_add(q, e.position, err);
     }
     if (rc < 0) /* also for damage: a link never passes over an event */

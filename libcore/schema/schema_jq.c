@@ -55,7 +55,7 @@ static int start(struct es_jq_queue *q, const struct esdb_schema *def, const cha
     struct esdb_error why = {0};
     *q = (struct es_jq_queue){.program = program,
                               .options = {.transform = true, .stays_compiled = stays_compiled, .helpers = 1},
-                              .retry = ES_JQ_RETRY_FAILURES};
+                              .retry = ES_JQ_RETRY_CRASHES};
     int rc = es_jq_queue_start(q, &why);
     return rc < 0 ? es_fail_stream(err, rc, def->event_type, "%s: %s", what, why.text) : 0;
 }

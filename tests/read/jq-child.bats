@@ -34,7 +34,7 @@ fails() { # PROGRAM PATTERN [INPUT]: fails on the input, with a message, and the
 
 too_slow() {
     select_one "$1" "${2:-null}" -m 200
-    assert_message 2 'jqfilter: the jq program took more than 200 ms of processor time for a batch of events (--select-timeout)'
+    assert_message 2 'jqfilter: the jq program took more than 200 ms of processor time for one event (--select-timeout)'
 }
 
 too_big() {
@@ -239,7 +239,7 @@ is_past_its_start() {
     if [ "$status" = 4 ]; then
         [ "$stderr" = '' ] || assert_regex "$stderr" 'retry-limit'
     else
-        assert_message 2 'jqfilter: the jq program took more than 200 ms of processor time for a batch of events (--select-timeout)'
+        assert_message 2 'jqfilter: the jq program took more than 200 ms of processor time for one event (--select-timeout)'
     fi
 }
 
@@ -414,7 +414,7 @@ is_past_its_start() {
 }
 
 @test "invalid answers of a compromised helper are rejected" {
-    for how in kind ready-again count verdict failed first text text-control huge lines no-newline control; do
+    for how in kind ready-again count verdict failed first text text-control no-reason always-working huge lines no-newline control; do
         mkdir -p "$how"
         ln -s "$BUILD_DIR/faults/jqliar" "$how/esdb-jq"
         ESDB_LIBEXEC=$PWD/$how run_split timeout 20 jqfilter -t . <<<1

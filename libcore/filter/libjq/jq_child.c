@@ -29,6 +29,7 @@
 struct slot {
     unsigned helper;
     bool done;
+    uint32_t reports; /* how often the helper has said WORKING */
     struct es_jq_batch batch;
     struct es_buffer lines, body; /* body: the data after the answer's header */
     struct es_jq_answer answer;
@@ -72,8 +73,7 @@ static int fail_timeout(struct es_jq *jq, const struct helper *h, struct esdb_er
     if (!h->ready)
         return es_fail(err, ESDB_EUSAGE, "jq took more than 5 s of processor time to compile the program");
     const char *option = jq->options.timeout_option;
-    return es_fail(err, ESDB_EUSAGE,
-                   "the jq program took more than %u ms of processor time for a batch of events%s%s%s",
+    return es_fail(err, ESDB_EUSAGE, "the jq program took more than %u ms of processor time for one event%s%s%s",
                    jq->options.timeout_ms, option ? " (" : "", option ? option : "", option ? ")" : "");
 }
 
@@ -180,23 +180,41 @@ static size_t body_len(const struct es_jq *jq, const struct es_jq_answer *a) {
 /* Returns whether the helper may send this answer now. */
 static bool expected(struct es_jq *jq, struct helper *h) {
     const struct es_jq_answer *a = &h->answer;
-    if (a->failure_len > ES_JQ_TEXT_MAX || a->output_len > (jq->options.transform ? ES_JQ_OUTPUT_MAX : 0))
+    uint64_t text_max = h->ready ? (uint64_t)a->failed * (ES_JQ_TEXT_MAX + 1) : ES_JQ_TEXT_MAX;
+    if (a->failure_len > text_max || a->output_len > (jq->options.transform ? ES_JQ_OUTPUT_MAX : 0))
         return false;
     if (!h->ready)
         return (a->kind == ES_JQ_READY || a->kind == ES_JQ_REFUSED || a->kind == ES_JQ_NO_SANDBOX) && a->count == 0 &&
                a->output_len == 0;
     struct slot *s = own_batch(jq, h, &h->answering);
-    if (!s || h->answering >= h->next || (a->kind != ES_JQ_RESULTS && a->kind != ES_JQ_TOO_LARGE))
+    if (!s || h->answering >= h->next)
+        return false;
+    if (a->kind == ES_JQ_WORKING) /* a batch has fewer inputs than bytes, so the wait stays bounded */
+        return body_len(jq, a) == 0 && s->reports < s->batch.len;
+    if (a->kind != ES_JQ_RESULTS && a->kind != ES_JQ_TOO_LARGE)
         return false;
     return a->count == (a->kind == ES_JQ_RESULTS ? s->batch.count : 0) && a->failed <= a->count &&
-           (a->failed == 0 ? a->failure_len == 0 : a->first_failed < a->count);
+           (a->failed == 0 || a->first_failed < a->count);
+}
+
+/* Returns whether the bytes are exactly `count` lines without control characters. */
+static bool are_lines(const unsigned char *at, uint32_t len, uint64_t count) {
+    uint64_t found = 0;
+    for (uint32_t i = 0; i < len; i++) {
+        if (at[i] >= ' ')
+            continue;
+        if (at[i] != '\n')
+            return false;
+        found++;
+    }
+    return found == count && (len == 0 || at[len - 1] == '\n');
 }
 
 /* The helper runs untrusted code, so verdicts, counts and texts are validated before use. */
 static bool plausible(const struct es_jq *jq, const struct slot *s) {
     const struct es_jq_answer *a = &s->answer;
     const unsigned char *at = s->body.at;
-    uint64_t lines = 0, found = 0;
+    uint64_t lines = 0;
     uint32_t failed = 0;
     for (uint32_t i = 0; jq->options.transform && i < a->count; i++, at += sizeof(uint32_t)) {
         uint32_t n;
@@ -211,15 +229,7 @@ static bool plausible(const struct es_jq *jq, const struct slot *s) {
     if (failed != a->failed || (failed > 0 && at[a->first_failed] != ES_JQ_FAILED))
         return false;
     at += a->count;
-    for (uint32_t i = 0; i < a->failure_len; i++)
-        if (*at++ < ' ')
-            return false;
-    for (uint32_t i = 0; i < a->output_len; i++) {
-        found += at[i] == '\n';
-        if (at[i] < ' ' && at[i] != '\n')
-            return false;
-    }
-    return found == lines && (a->output_len == 0 || at[a->output_len - 1] == '\n');
+    return are_lines(at, a->failure_len, failed) && are_lines(at + a->failure_len, a->output_len, lines);
 }
 
 static int take_greeting(struct es_jq *jq, struct helper *h, struct esdb_error *err) {
@@ -241,6 +251,10 @@ static int take_answer(struct es_jq *jq, struct helper *h, struct slot *s, struc
     h->got = 0;
     if (!h->ready)
         return take_greeting(jq, h, err);
+    if (h->answer.kind == ES_JQ_WORKING) {
+        s->reports++;
+        return 0;
+    }
     if (h->answer.kind == ES_JQ_TOO_LARGE)
         return es_fail(err, ESDB_EUSAGE, "the jq program produced more than %u MiB of output for a batch of events",
                        ES_JQ_OUTPUT_MAX >> 20);
@@ -339,12 +353,20 @@ static int wait_for(struct es_jq *jq, const struct slot *s, struct esdb_error *e
 
 /* ---- open, close ---- */
 
+static enum es_jq_mode mode_of(const struct es_jq_options *o) {
+    if (!o->transform)
+        return ES_JQ_SELECT;
+    return o->reduces ? ES_JQ_REDUCE : ES_JQ_TRANSFORM;
+}
+
 static int make_greeting(struct es_jq *jq, struct esdb_text program, struct esdb_error *err) {
     const struct es_jq_options *o = &jq->options;
     struct esdb_text arguments = o->arguments.at ? o->arguments : FMT_TEXT("");
     struct es_jq_start start = {.magic = ES_JQ_MAGIC,
                                 .version = ES_JQ_VERSION,
-                                .mode = o->transform ? ES_JQ_TRANSFORM : ES_JQ_SELECT,
+                                .mode = mode_of(o),
+                                .flags = (o->is_pure ? ES_JQ_IS_PURE : 0) | (o->times_batch ? ES_JQ_TIMES_BATCH : 0),
+                                .guard_len = o->guard_len,
                                 .timeout_ms = o->timeout_ms,
                                 .timeout_more = o->timeout_ms / 5,
                                 .parent = (uint32_t)es_pid(),
@@ -525,6 +547,7 @@ int es_jq_send(struct es_jq *jq, struct es_buffer *lines, uint32_t count, struct
     lines->len = 0;
     s->helper = helper;
     s->done = false;
+    s->reports = 0;
     s->batch = (struct es_jq_batch){(uint32_t)s->lines.len, count};
     jq->end++;
     return pump(jq, fds, &some, err);
@@ -551,7 +574,10 @@ int es_jq_receive(struct es_jq *jq, struct es_jq_results *out, struct esdb_error
     }
     out->verdict = at;
     at += a->count;
-    out->failure = (struct esdb_text){(const char *)at, a->failure_len};
+    out->reasons = (struct esdb_text){(const char *)at, a->failure_len};
+    out->failure = (struct esdb_text){out->reasons.at, 0};
+    if (a->failed > 0)
+        out->failure.len = (size_t)((const char *)rawmemchr(at, '\n') - out->failure.at);
     out->output = (struct esdb_text){(const char *)at + a->failure_len, a->output_len};
     jq->first++;
     return 0;

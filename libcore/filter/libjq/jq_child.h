@@ -36,7 +36,13 @@ struct es_jq;
 struct es_jq_options {
     bool transform;      /* false: returns whether each answer is neither false nor null; true: returns the answers */
     bool stays_compiled; /* a helper is taken from jq_idle.h if it has one, and offered to it afterwards */
-    /* processor time per batch; 0: 1000. Increases by a fifth for each MiB of a batch beyond the first */
+    /* With `transform`: a line is a state and events (jq_wire.h), and its answer is the last state. The program runs once for
+     * each event, which it gets from `input`, and must turn the state into exactly one new state. */
+    bool reduces;
+    bool is_pure;       /* equal inputs may share an answer */
+    uint32_t guard_len; /* see jq_wire.h */
+    bool times_batch;   /* timeout_ms is for a whole batch */
+    /* processor time for each input; 0: 1000. Increases by a fifth for each MiB of the input beyond the first */
     uint32_t timeout_ms;
     uint32_t wait_ms;  /* maximum time without progress while waiting for a batch; 0: 20 x timeout_ms, >= 10000 */
     size_t memory_max; /* bytes of address space of each helper; 0: 1 GiB (16 MiB of JSON may take 1 GiB) */
@@ -72,6 +78,7 @@ struct es_jq_results {
     uint32_t failed, first_failed; /* number of failed inputs, and the first of them */
     const uint8_t *verdict;        /* for each input: enum es_jq_verdict */
     struct esdb_text failure;      /* message of the first failure, in one line */
+    struct esdb_text reasons;      /* the messages of all failures in order, each ending with '\n' */
     const uint32_t *output_count;  /* transforming: number of outputs of each input; otherwise NULL */
     struct esdb_text output;       /* transforming: all outputs in order, as compact JSON, each ending with '\n' */
 };

@@ -5,6 +5,10 @@
 
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
+#include "libcore/filter/libjq/jq_wire.h"
+#include "libcore/filter/prune/pruner.h"
+
+#define ENVELOPE_SIZE 112u /* the keys and numbers in the line of an event */
 
 /* Its line and its note begin where those of the previous entry end. */
 struct entry {
@@ -34,8 +38,26 @@ static struct esdb_text part_of(const struct es_buffer *b, size_t begin, size_t 
 
 /* ---- jq ---- */
 
+static int need_pruner(struct es_jq_queue *q) {
+    assert(q->takes_events);
+    if (!q->pruner)
+        q->pruner = es_pruner_open(q->program, q->options.transform ? ES_JQ_PRINTS : ES_JQ_DECIDES);
+    return q->pruner ? 0 : -ENOMEM;
+}
+
 int es_jq_queue_start(struct es_jq_queue *q, struct esdb_error *err) {
-    return q->jq ? 0 : es_jq_open(q->program, &q->options, &q->jq, err);
+    if (q->jq)
+        return 0;
+    struct es_jq_options options = q->options;
+    /* The lines of a slow batch then get the whole time one by one, and the caller can do other work between them. */
+    options.times_batch = q->retry == ES_JQ_RETRY_CRASHES;
+    if (q->takes_events) {
+        if (need_pruner(q) < 0)
+            return es_fail(err, -ENOMEM, "a jq program");
+        options.is_pure = es_pruner_is_pure(q->pruner);
+        options.guard_len = (uint32_t)es_pruner_guard_len(q->pruner);
+    }
+    return es_jq_open(q->program, &options, &q->jq, err);
 }
 
 static void stop(struct es_jq_queue *q) {
@@ -55,7 +77,9 @@ void es_jq_queue_release(struct es_jq_queue *q) {
     for (unsigned i = 0; i < ES_JQ_IN_FLIGHT; i++)
         release_entries(&q->sent[i]);
     es_buffer_release(&q->copy);
-    *q = (struct es_jq_queue){.program = q->program, .options = q->options, .retry = q->retry};
+    es_pruner_close(q->pruner);
+    *q = (struct es_jq_queue){
+        .program = q->program, .options = q->options, .retry = q->retry, .takes_events = q->takes_events};
 }
 
 static int has_failed(const struct es_jq_queue *q, struct esdb_error *err) {
@@ -75,6 +99,19 @@ static int go_one_by_one(struct es_jq_queue *q) {
 }
 
 /* ---- sending ---- */
+
+size_t es_jq_whole_size(const struct esdb_event *e) {
+    return ENVELOPE_SIZE + e->stream_id.len + e->event_id.len + e->event_type.len + e->data.len + e->metadata.len;
+}
+
+void es_jq_queue_put_event(struct es_jq_queue *q, const struct esdb_event *e) {
+    if (need_pruner(q) < 0)
+        q->open.lines.failed = true;
+    else
+        es_pruner_put(q->pruner, e, ES_JQ_SEPARATOR, &q->open.lines);
+    if (q->options.transform)
+        q->open.whole_size += es_jq_whole_size(e);
+}
 
 int es_jq_queue_add(struct es_jq_queue *q, uint64_t position, struct esdb_error *err) {
     struct es_jq_entries *b = &q->open;
@@ -122,7 +159,7 @@ int es_jq_queue_send(struct es_jq_queue *q, struct esdb_error *err) {
         return 0;
     struct es_jq_entries *b = &q->sent[(q->first + q->count) % ES_JQ_IN_FLIGHT], spare = *b;
     *b = q->open;
-    spare.lines.len = spare.notes.len = spare.entries.len = spare.asked = 0;
+    spare.lines.len = spare.notes.len = spare.entries.len = spare.whole_size = spare.asked = 0;
     q->open = spare;
     q->count++;
     q->asked += b->asked;
@@ -148,7 +185,7 @@ static void count_failures(struct es_jq_queue *q, const struct es_jq_entries *b)
 static int receive_batch(struct es_jq_queue *q, const struct es_jq_entries *b, struct esdb_error *err) {
     struct esdb_error why = {0};
     int rc = es_jq_receive(q->jq, &q->results, &why);
-    if (is_crash(q, rc) || (rc == 0 && q->retry == ES_JQ_RETRY_FAILURES && q->results.failed > 1))
+    if (is_crash(q, rc))
         return go_one_by_one(q);
     if (rc < 0)
         return es_pass_on(err, rc, &why);
@@ -158,19 +195,27 @@ static int receive_batch(struct es_jq_queue *q, const struct es_jq_entries *b, s
     return 0;
 }
 
+/* Removes lines from the beginning of a text, and returns them. jq_child.c has checked that they are there. */
+static struct esdb_text take_lines(struct esdb_text *text, uint32_t count) {
+    const char *end = text->at;
+    for (uint32_t n = 0; n < count; n++)
+        end = (const char *)rawmemchr(end, '\n') + 1;
+    struct esdb_text lines = {text->at, (size_t)(end - text->at)};
+    *text = (struct esdb_text){end, text->len - lines.len};
+    return lines;
+}
+
 /* Moves the next result to *out. */
 static void take_result(struct es_jq_queue *q, struct es_jq_reply *out) {
     struct es_jq_results *r = &q->results;
     uint32_t i = q->result++;
     out->verdict = r->verdict[i];
-    if (out->verdict == ES_JQ_FAILED && i == r->first_failed)
-        out->failure = r->failure;
-    const char *end = r->output.at;
+    if (out->verdict == ES_JQ_FAILED) {
+        out->failure = take_lines(&r->reasons, 1);
+        out->failure.len--; /* the newline */
+    }
     out->output_count = r->output_count ? r->output_count[i] : 0;
-    for (uint32_t n = 0; n < out->output_count; n++)
-        end = (const char *)rawmemchr(end, '\n') + 1;
-    out->output = (struct esdb_text){r->output.at, (size_t)(end - r->output.at)};
-    r->output = (struct esdb_text){end, r->output.len - out->output.len};
+    out->output = take_lines(&r->output, out->output_count);
 }
 
 static int ask_alone(struct es_jq_queue *q, struct esdb_text line, struct es_jq_reply *out, struct esdb_error *err) {

@@ -5,7 +5,7 @@
  * An entry has a line of JSON, and a note: bytes of the caller, which come back with the answer. An entry without a line only
  * keeps its place among the others.
  *
- *   es_event_json(e, &q->open.lines);
+ *   es_jq_queue_put_event(q, e);
  *   es_buffer_add(&q->open.notes, &note, sizeof note);
  *   es_jq_queue_add(q, e->position, err);
  *   es_jq_queue_run(q, is_last, take, context, err);
@@ -16,30 +16,34 @@
 
 #include "libcore/filter/libjq/jq_child.h"
 
+struct es_pruner;
+
 /* When the lines in jq are sent again, each by itself, so that only the one that is to blame fails. */
 enum es_jq_retry {
     ES_JQ_NO_RETRY,
-    ES_JQ_RETRY_CRASHES,  /* if jq crashes or exceeds a limit, which is then no error of the queue */
-    ES_JQ_RETRY_FAILURES, /* also if several lines of a batch fail: jq gives a reason only for the first */
+    ES_JQ_RETRY_CRASHES, /* if jq crashes or exceeds a limit, which is then no error of the queue */
 };
 
 struct es_jq_entries {
     struct es_buffer lines, notes;
     struct es_buffer entries; /* see jq_queue.c */
     uint32_t asked;           /* entries with a line */
+    size_t whole_size;        /* transforming: of the events before they were pruned */
 };
 
-/* Zero-initialized, except for the first three members, whose texts are borrowed while jq may be started. */
+/* Zero-initialized, except for the first four members, whose texts are borrowed while jq may be started. */
 struct es_jq_queue {
     struct esdb_text program;
     struct es_jq_options options;
     enum es_jq_retry retry;
+    bool takes_events; /* all lines come from es_jq_queue_put_event() */
 
     struct es_jq_entries open;        /* the batch being filled */
     uint64_t asked;                   /* lines that were sent */
     struct esdb_jq_failures failures; /* without retries: of all batches that jq has answered */
 
-    struct es_jq *jq; /* owned; NULL: not running */
+    struct es_pruner *pruner; /* owned; NULL: not needed yet */
+    struct es_jq *jq;         /* owned; NULL: not running */
     struct es_jq_entries sent[ES_JQ_IN_FLIGHT];
     unsigned first, count;        /* the batches in use, a ring */
     size_t given;                 /* entries of the oldest one that were returned */
@@ -59,7 +63,7 @@ struct es_jq_reply {
     bool was_alone;        /* it had jq to itself, which may have taken as long as a batch */
     bool has_crashed;      /* and jq did not survive it: ES_JQ_FAILED */
     enum es_jq_verdict verdict;
-    struct esdb_text failure; /* why it failed; absent: not known */
+    struct esdb_text failure; /* why it failed */
     uint32_t output_count;    /* transforming: lines of `output` */
     struct esdb_text output;
 };
@@ -70,11 +74,18 @@ int es_jq_queue_start(struct es_jq_queue *q, struct esdb_error *err);
 /* Ends jq and forgets all entries. The queue can be used again. */
 void es_jq_queue_release(struct es_jq_queue *q);
 
+/* Writes the line for an event, with only what the program can read. es_jq_queue_add() reports a lack of memory. */
+void es_jq_queue_put_event(struct es_jq_queue *q, const struct esdb_event *e);
+
+/* Returns about how long the line of a whole event is. */
+size_t es_jq_whole_size(const struct esdb_event *e);
+
 /* Makes an entry of what was written to q->open.lines and q->open.notes since the last one, and checks these buffers. */
 int es_jq_queue_add(struct es_jq_queue *q, uint64_t position, struct esdb_error *err);
 
+/* The output of a batch is limited, so pruning must not put more events into one that has output. */
 static inline bool es_jq_queue_is_full(const struct es_jq_queue *q) {
-    return q->open.lines.len >= ES_JQ_BATCH_SIZE;
+    return q->open.lines.len >= ES_JQ_BATCH_SIZE || q->open.whole_size >= ES_JQ_BATCH_SIZE;
 }
 
 /* ---- for a caller that is given its events ---- */

@@ -7,7 +7,11 @@
  *   es_jq_start, program, arguments    ->
  *                                      <-    es_jq_answer READY, or a failure with a text
  *   es_jq_batch, lines                 ->                                              (repeatedly)
- *                                      <-    es_jq_answer RESULTS, [output counts,] verdicts, failure, [output]
+ *                                      <-    es_jq_answer WORKING, now and then during a slow batch
+ *                                      <-    es_jq_answer RESULTS, [output counts,] verdicts, reasons, [output]
+ *
+ * A line is one JSON text, with two exceptions in which ES_JQ_SEPARATOR stands between several. If the program has a guard, the
+ * guard's input comes first, and may be empty. When reducing, a line is a state followed by events.
  */
 #ifndef ES_FILTER_LIBJQ_JQ_WIRE_H
 #define ES_FILTER_LIBJQ_JQ_WIRE_H
@@ -15,7 +19,8 @@
 #include <stdint.h>
 
 #define ES_JQ_MAGIC 0x716a7365u /* "esjq" */
-#define ES_JQ_VERSION 1u
+#define ES_JQ_VERSION 2u
+#define ES_JQ_SEPARATOR '\x1e' /* cannot occur in JSON */
 
 #define ES_JQ_PROGRAM_MAX (1u << 20)    /* bytes, including generated programs */
 #define ES_JQ_ARGUMENTS_MAX (64u << 20) /* bytes of JSON: the state of a fold may be passed as an argument */
@@ -24,17 +29,24 @@
 #define ES_JQ_OUTPUT_MAX (64u << 20)    /* bytes of output per batch */
 #define ES_JQ_TEXT_MAX 480u             /* bytes of a message; fits into struct esdb_error */
 
-enum es_jq_mode { ES_JQ_SELECT = 0, ES_JQ_TRANSFORM = 1 };
+enum es_jq_mode { ES_JQ_SELECT = 0, ES_JQ_TRANSFORM = 1, ES_JQ_REDUCE = 2 };
+
+enum es_jq_flag {
+    ES_JQ_IS_PURE = 1,     /* equal inputs may share an answer */
+    ES_JQ_TIMES_BATCH = 2, /* the time limit is for a batch, not for each input */
+};
 
 /* The first message, followed by the program and a JSON object of named arguments (length 0: none). */
 struct es_jq_start {
     uint32_t magic, version;
     uint32_t mode;         /* enum es_jq_mode */
-    uint32_t timeout_ms;   /* processor time per batch */
+    uint32_t timeout_ms;   /* processor time for each input */
     uint32_t timeout_more; /* and additionally for each MiB beyond the first */
     uint32_t parent;       /* process id, to detect that the parent died before the helper could ask for a signal */
     uint64_t memory_max;   /* bytes of address space */
     uint32_t program_len, arguments_len;
+    uint32_t flags;     /* enum es_jq_flag */
+    uint32_t guard_len; /* this much of the program is its guard (prune/pruner.h); 0: it has none */
 };
 
 struct es_jq_batch {
@@ -48,10 +60,12 @@ enum es_jq_kind {
     ES_JQ_NO_SANDBOX, /* the kernel does not support sandboxing; see the text */
     ES_JQ_RESULTS,
     ES_JQ_TOO_LARGE, /* the output of a batch exceeds ES_JQ_OUTPUT_MAX */
+    ES_JQ_WORKING,   /* another input is finished, so the parent should go on waiting */
 };
 
-/* Followed by: when transforming, a uint32_t with the number of outputs for each of `count` inputs; a byte for each
- * input, enum es_jq_verdict; failure_len bytes of text; output_len bytes of outputs, each ending with a newline. */
+/* Followed by: unless selecting, a uint32_t with the number of outputs for each of `count` inputs; a byte for each
+ * input, enum es_jq_verdict; failure_len bytes of text; output_len bytes of outputs, each ending with a newline.
+ * The text of RESULTS has a line for each input that has failed. */
 struct es_jq_answer {
     uint32_t kind;  /* enum es_jq_kind */
     uint32_t count; /* RESULTS: as in the batch; otherwise 0 */

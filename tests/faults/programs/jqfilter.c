@@ -5,7 +5,7 @@
  *
  *   -t           transform: prints the program's output, as `jq -c PROGRAM`
  *   -q           prints only "COUNT passed, COUNT failed"
- *   -m MS        CPU time limit per batch (1000)
+ *   -m MS        CPU time limit per line (1000)
  *   -w MS        timeout for an unresponsive helper
  *   -M MIB       memory limit per helper (1024)
  *   -c N         helpers (one per core, at most 2)

@@ -64,8 +64,14 @@ static void lie(const char *how) {
         put(&a, sizeof a);
     } else if (strcmp(how, "text-control") == 0) {
         a.failed = 1;
-        a.failure_len = 4;
-        put_results(a, 1, 2, "\033[2J", "1\n");
+        a.failure_len = 5;
+        put_results(a, 1, 2, "\033[2J\n", "1\n");
+    } else if (strcmp(how, "no-reason") == 0) {
+        a.failed = 1;
+        put_results(a, 1, 2, "", "1\n");
+    } else if (strcmp(how, "always-working") == 0) {
+        for (;;)
+            put(&(struct es_jq_answer){.kind = ES_JQ_WORKING}, sizeof a);
     } else if (strcmp(how, "huge") == 0) {
         a.output_len = 0xffffffff;
         put(&a, sizeof a);

@@ -11,7 +11,7 @@
 #include <sys/time.h>
 #include <time.h>
 
-#include "libcore/filter/libjq/jq_child.h"
+#include "libcore/filter/libjq/jq_queue.h"
 
 static struct es_jq *open_jq(const char *program, const struct es_jq_options *o) {
     struct esdb_error err = {0};
@@ -54,6 +54,26 @@ static void verdicts_are_yes_no_and_failed(void **state) {
     assert_int_equal(r.first_failed, 3);
     check_text(r.failure, "three");
     es_jq_close(jq);
+}
+
+/* The later events get a shared answer. */
+static void every_failure_of_a_batch_has_its_reason(void **state) {
+    (void)state;
+    static const char *const data[] = {"1", "0", "22"};
+    struct es_jq_queue q = {.program = test_text(".data | . == 0 or error(tojson)"), .takes_events = true};
+    for (unsigned i = 0; i < 12; i++) {
+        es_jq_queue_put_event(&q, &(struct esdb_event){.data = test_text(data[i % 3])});
+        assert_int_equal(es_jq_queue_add(&q, i, NULL), 0);
+    }
+    assert_int_equal(es_jq_queue_send(&q, NULL), 0);
+    for (unsigned i = 0; i < 12; i++) {
+        struct es_jq_reply r;
+        assert_int_equal(es_jq_queue_next(&q, &r, NULL), 0);
+        assert_int_equal(r.verdict, i % 3 == 1 ? ES_JQ_YES : ES_JQ_FAILED);
+        if (r.verdict == ES_JQ_FAILED)
+            check_text(r.failure, data[i % 3]);
+    }
+    es_jq_queue_release(&q);
 }
 
 static void any_value_of_several_is_enough(void **state) {
@@ -232,14 +252,14 @@ static void after_a_failure_the_handle_only_fails(void **state) {
     send(jq, "1\n", 1);
     send(jq, "2\n", 1);
     assert_int_equal(es_jq_receive(jq, &r, &err), ESDB_EUSAGE);
-    assert_string_equal(err.text, "the jq program took more than 50 ms of processor time for a batch of events (--x)");
+    assert_string_equal(err.text, "the jq program took more than 50 ms of processor time for one event (--x)");
     assert_int_equal(es_jq_receive(jq, &r, NULL), ESDB_EUSAGE);
     assert_int_equal(es_jq_room(jq), 0);
     assert_int_equal(es_jq_send(jq, &lines, 0, NULL), ESDB_EUSAGE);
     es_jq_close(jq);
 }
 
-/* The time limit applies to each batch separately. */
+/* The time limit applies to each input separately. */
 static void many_batches_may_take_longer_than_one(void **state) {
     skip_if_quick();
     (void)state;
@@ -301,6 +321,7 @@ static void a_missing_helper_is_named(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(verdicts_are_yes_no_and_failed),
+        cmocka_unit_test(every_failure_of_a_batch_has_its_reason),
         cmocka_unit_test(any_value_of_several_is_enough),
         cmocka_unit_test(texts_of_every_kind_are_taken),
         cmocka_unit_test(outputs_are_counted_for_each_input),
