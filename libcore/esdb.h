@@ -289,7 +289,7 @@ struct esdb_query {
     size_t tag_count;
     struct esdb_text match;     /* JSON that the event must contain, or a union ("$or"): --match in esdb-read(1) */
     struct esdb_text select;    /* jq expression that must be neither false nor null for the event */
-    uint32_t select_timeout_ms; /* processor time for jq per batch of events; 0: 1000 */
+    uint32_t select_timeout_ms; /* processor time for jq per event; 0: 1000 */
     uint64_t step_max;          /* return ESDB_PAUSED after examining this many events, or about 1 s; 0: never */
 };
 ESDB_API void esdb_query_init(struct esdb_query *q);

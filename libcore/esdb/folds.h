@@ -29,7 +29,7 @@ struct esdb_fold_options {
     unsigned flags;
     struct esdb_text program;   /* program, path or expression */
     struct esdb_text init;      /* initial state as JSON; at == NULL: {}, or null for a program */
-    uint32_t timeout_ms;        /* processor time for jq per batch of events; 0: 1000 */
+    uint32_t timeout_ms;        /* processor time for jq per event; 0: 1000 */
     const char *timeout_option; /* name of the option that sets timeout_ms, for messages; NULL: none. Borrowed */
 };
 

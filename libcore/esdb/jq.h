@@ -5,7 +5,7 @@
 typedef struct esdb_jq esdb_jq;
 
 struct esdb_jq_options {
-    uint32_t timeout_ms;        /* processor time per batch of events; 0: 1000 */
+    uint32_t timeout_ms;        /* processor time per event; 0: 1000 */
     struct esdb_text arguments; /* a JSON object: {"name": value} defines $name; at == NULL: none */
     const char *timeout_option; /* name of the option that sets timeout_ms, for messages; NULL: none. Borrowed */
 };

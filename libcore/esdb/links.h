@@ -13,7 +13,7 @@ struct esdb_link_definition {
     const struct esdb_query *selection; /* streams and filters, as for esdb_selector_write(); ranges are not stored */
     uint64_t start;                     /* position of the first event to consider */
     struct esdb_text program;           /* yields one event or none for each event; at == NULL: no program */
-    uint32_t timeout_ms;                /* processor time for the program per batch of events; 0: 1000 */
+    uint32_t timeout_ms;                /* processor time for the program per event; 0: 1000 */
 };
 
 /* Creates a link, which is started. Returns 1 if it was created although selected events from `start` on were truncated

@@ -36,7 +36,7 @@ const struct es_option es_fold_instead_options[] = {
     {0, "stats", NULL, "counts of events, types and members of the data", .flags = ES_REMOTE},
     {0, "merge", NULL, .help = "merge tagged states from standard input, one per line"},
     {0, "finalize-only", NULL, .help = "remove the tags from states on standard input, one per line"},
-    {0, "jq-timeout", "TIME", "processor time for a batch of events; default 1s", .flags = ES_REMOTE},
+    {0, "jq-timeout", "TIME", "processor time for one event; default 1s", .flags = ES_REMOTE},
     {0},
 };
 

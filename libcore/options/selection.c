@@ -52,8 +52,8 @@ const struct es_option es_filter_options[] = {
     {0, "select", "EXPR", "only events for which this jq expression is true, like '.data.total > 100'", ES_OPT_SELECT,
      .flags = ES_REMOTE | ES_BY_TOOL | ES_ONCE, .rest_help = "for which this jq expression is true"},
     {0, "select-file", "FILE", "read the expression of --select from FILE", ES_OPT_SELECT_FILE, .flags = ES_ONCE},
-    {0, "select-timeout", "TIME", "CPU time limit per batch of events; default 1s", ES_OPT_SELECT_TIMEOUT,
-     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "processor time for a batch of events; default 1s"},
+    {0, "select-timeout", "TIME", "CPU time limit for one event; default 1s", ES_OPT_SELECT_TIMEOUT,
+     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "processor time for one event; default 1s"},
     {'v', "invert-match", NULL, "only events that do not pass these filters", ES_OPT_INVERT, .flags = ES_REMOTE},
     {0},
 };

@@ -2,3 +2,5 @@
 s/table (columns), cloudevents$/table (columns), csv, tsv, cloudevents/
 s/category, hour, day, month, year or a path like/category, minute, hour, day, week, month, year or a path like/
 s/into the next; one for each$/into the next/
+s/processor time for a batch of events/processor time for one event/
+s/CPU time limit per batch of events/CPU time limit for one event/
