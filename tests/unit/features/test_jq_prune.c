@@ -57,6 +57,8 @@ static void programs_get_only_what_they_read(void **state) {
         {"if .data.a then .data.b | type else 0 end", ONLY("\"a\":{},\"b\":[]")},
         {"def f(g): .data | g; f(.a).y", ONLY("\"a\":{\"y\":2}")},
         {". as {data: {a: {$x}}} | @sh \"\\($x)\"", ONLY("\"a\":{\"x\":1}")},
+        {".data as {a: $v, c: $v} | $v.x", ONLY("\"a\":{\"x\":1},\"c\":\"t\"")},
+        {".data.a as $v | 0 | path($v.x)", ONLY("\"a\":{\"x\":1,\"y\":2}")},
         {"reduce .data.b[] as $q (0; . + $q.y)", ONLY("\"b\":[{\"y\":4},5]")},
         {".data | select(.c) | .a.x", ONLY("\"c\":\"t\"") "\t" ONLY("\"a\":{\"x\":1},\"c\":\"t\"")},
     };
