@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # The work that libjq is spared (pruned events, guards, shared answers, compiled patterns) changes no answer, and the way in which
 # events are put into batches changes neither limits nor messages.
-# shellcheck disable=SC2016
+# shellcheck disable=SC2016,SC2154
 load ../lib/load
 
 # A definition keeps a program away from the native evaluator.
