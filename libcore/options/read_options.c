@@ -27,7 +27,7 @@ const struct es_option es_read_result_options[] = {
     {0, "sum", "PATH", "with --count-by: also add up the numbers at PATH, like .data.total",
      .flags = ES_REMOTE | ES_BY_TOOL | ES_ONCE, .rest_help = "with count-by: also the sum of the numbers there"},
     {0, "top", "N", "with --count-by: only the N largest groups, by their count or their --sum",
-     .flags = ES_REMOTE | ES_BY_TOOL | ES_NEWEST,
+     .flags = ES_REMOTE | ES_BY_TOOL | ES_SINCE_0_4,
      .rest_help = "with count-by: only the N largest groups, by their count or their sum"},
     {0, "any", NULL, "print nothing; exit with status 0 if an event matches, otherwise 4",
      .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "no events; 404 if none matches"},
