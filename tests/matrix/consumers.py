@@ -8,7 +8,9 @@ import http.client
 import json
 import os
 import re
+import shlex
 import shutil
+import signal
 import urllib.parse
 
 from world import BUILD, Process, children, ids_in, wait_for
@@ -482,19 +484,54 @@ class Backup(Consumer):
 
 # ---- the other way round ----
 
-class FileImport(Consumer):
-    """It gets lines from a log, which is rotated before each session, and grows during the disturbance."""
-    name = 'import of files'
+class Import(Consumer):
+    """It gets lines from a log, which grows before each session and during the disturbance."""
     keeps = 'progress'
 
     def __init__(self, world):
         super().__init__(world)
-        self.log, self.written = f'{world.work}/imported.log', []
+        self.log, self.written = f'{world.work}/{self.id}.log', []
+
+    def last_line(self):
+        number = len(self.written)
+        return json.dumps({'id': number, 'time': 1700000000 - number, 'text': self.written[-1]})
 
     def write_line(self):
         self.written.append(f'line {len(self.written)}')
         with open(self.log, 'a') as file:
-            print(self.written[-1], file=file)
+            print(self.last_line(), file=file)
+
+    def piped(self, follows, first, options):
+        """A shell command that imports the log from line `first` on. The source ends when the import does."""
+        source = f'tail -n +{first} {"-f --pid=$$ -s 0.05" if follows else ""} {shlex.quote(self.log)}'
+        return f'exec esdb-append -q -t Line --map data=.text {options} {self.id} < <(exec {source})'
+
+    def selects(self, event_id):
+        return False
+
+    def stored(self):
+        return self.world.run('esdb-read', self.id, '-R', '--jq', '.data', ok=None).stdout.splitlines()
+
+    def is_ready(self):
+        return not self.runs() or self.stored() == self.written
+
+    def status(self, session):
+        """An import from a pipe ends with the signal that has cut its input."""
+        status = super().status(session)
+        return 0 if session.was_ended and status == -signal.SIGTERM else status
+
+    def thaw(self):
+        self.write_line()
+        super().thaw()
+        wait_for(self.is_ready)
+
+
+class FileImport(Import):
+    """Its log is rotated before each session."""
+    name = 'import of files'
+
+    def last_line(self):
+        return self.written[-1]
 
     def command(self, follows):
         self.write_line()
@@ -505,21 +542,25 @@ class FileImport(Consumer):
         return ['esdb-append', '-q', '--lines', '-t', 'Line', '--resume', self.id, '--files', self.log + '*', self.id,
                 *(['--follow'] if follows else [])]
 
-    def selects(self, event_id):
-        return False
 
-    def stored(self):
-        return self.world.run('esdb-read', self.id, '--output', 'data', ok=None).stdout.splitlines()
+class CursorImport(Import):
+    name = 'import by cursor'
 
-    def is_ready(self):
-        return not self.runs() or self.stored() == self.written
-
-    def thaw(self):
+    def command(self, follows):
         self.write_line()
-        super().thaw()
-        wait_for(self.is_ready)
+        rest = self.piped(follows, '$((last + 1))', f'--resume {self.id} --cursor .id --after "$last"')
+        return ['bash', '-c', f'last=$(esdb-append --resume {self.id} --print-cursor) && {rest}']
+
+
+class OverlappingImport(Import):
+    """Each session gets the whole log again, whose times step back."""
+    name = 'overlapping import'
+
+    def command(self, follows):
+        self.write_line()
+        return ['bash', '-c', self.piped(follows, 1, '--map event_id=.id --skip-known --map epoch_us=.time --raise-times')]
 
 
 ALL = [FromPosition, CursorFile, Sql, NamedTail, Exec, ExecLoop, Group, Pull, ServerSentEvents, DurableStream, Link, Projection,
        CursorFileByAddress, ExecByAddress, LibraryCursor, LibraryConsumer, PythonReader, PythonSubscription, Backup,
-       FileImport]
+       FileImport, CursorImport, OverlappingImport]

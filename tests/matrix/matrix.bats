@@ -14,5 +14,5 @@ load ../lib/load
     needs_built esdb-raftd esdb-httpd esdb.so
     BUILD=$BUILD_DIR run "$REPO/tests/matrix/run"
     assert_success
-    assert_output --regexp '^[0-9]{3} cells pass, 0 fail, [0-9]+ are not applicable$'
+    assert_output --regexp '^[0-9]{3,} cells pass, 0 fail, [0-9]+ are not applicable$'
 }

@@ -2,7 +2,7 @@
 
 import re
 
-from consumers import Backup, DurableStream, FileImport, Projection
+from consumers import Backup, DurableStream, Import, Projection
 
 
 def stream_of(event_id):
@@ -48,7 +48,7 @@ def judge_import(importer, disturbance):
 def judge(consumer, disturbance, wanted, before, was_held):
     """Returns what is wrong. wanted: the selected events that it lacked when the round began, in order. before: what it had got
     when the disturbance began. was_held: it got nothing while that lasted."""
-    if isinstance(consumer, FileImport):
+    if isinstance(consumer, Import):
         return judge_import(consumer, disturbance)
     delivered = consumer.delivered()
     is_state = consumer.keeps == 'state'

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# esdb-append --files on the nodes of a cluster.
+# esdb-append --files, --cursor, --skip-known and --raise-times on the nodes of a cluster.
 # shellcheck disable=SC2034 # a variable of cluster.bash
 load ../lib/load
 load ../lib/cluster
@@ -30,4 +30,15 @@ import_on() {
     import_on b
     assert_equal "$(esdb-read -S b --consistent --all --system --count)" "$count"
     assert_equal "$(esdb-read -S b web --output data)" "$(seq 4)"
+}
+
+@test "a source with a cursor, which overlaps and steps back in time, continues on any node" {
+    cluster_start a b c
+    for node in b c a b; do
+        last=$(esdb-append -S $node --resume db --print-cursor)
+        seq "${last:-1}" $((last + 3)) | jq -c '{id: ., time: (1700000000 - .)}' |
+            esdb-append -S $node -q -t Row --resume db --cursor .id --after "$last" --map data=.id \
+                --map event_id=.id --skip-known --map epoch_us=.time --raise-times rows
+    done
+    assert_equal "$(esdb-read -S c --consistent rows --output data)" "$(seq 12)"
 }
