@@ -14,6 +14,7 @@
 #include "format/system_streams.h"
 #include "libcore/append/leader_time.h"
 #include "libcore/options/tools.h"
+#include "libcore/retention/upgrade.h"
 
 static const struct cmd_tool tool = {
     .name = "esdb-scavenge",
@@ -27,6 +28,8 @@ static const struct cmd_tool tool = {
                 "esdb-scavenge\n"
                 "# show what would be removed from each order\n"
                 "esdb-scavenge --dry-run --keep 1 --no-require-snapshot 'orders-*'\n"
+                "# once, for a store of esdb 0.3, when no such version uses it any more\n"
+                "esdb-scavenge --upgrade\n"
                 "# a plan to be reviewed\n"
                 "esdb-scavenge --plan --before -90d 'orders-*' > plan.json\n"
                 "esdb-scavenge --apply plan.json\n"
@@ -177,6 +180,8 @@ static void check(const struct cmd_scavenge_request *q, char *const *operands, i
     for (int i = 0; i < patterns; i++)
         check_own(q, operands[i]);
     cmd_refuse_both("plan", "dry-run");
+    cmd_refuse_both("upgrade", "plan");
+    cmd_refuse_both("upgrade", "dry-run");
     if ((q->plan || q->dry_run) && q->archive && !q->erases)
         cmd_usage_error("--archive has no effect with --plan or --dry-run; use it with --apply");
     if ((q->plan || q->dry_run) && q->no_compact)
@@ -245,6 +250,12 @@ static void archive_if_in_doubt(esdb *db, struct cmd_scavenge_request *q) {
     q->archive = true;
 }
 
+/* Returns an exit status. */
+static int upgrade(esdb *db) {
+    struct esdb_error err = {0};
+    return cmd_report(es_upgrade(db, &err), &err);
+}
+
 int main(int argc, char **argv) {
     struct cmd_args args;
     struct cmd_scavenge_request q = {0};
@@ -272,6 +283,8 @@ int main(int argc, char **argv) {
         take_time_from_leader(db, &q);
         archive_if_in_doubt(db, &q);
         status = check_arguments(db, &q);
+        if (status == 0 && cmd_has("upgrade"))
+            status = upgrade(db);
         if (status == 0)
             status = q.erases ? cmd_scavenge_erase(db, &q) : cmd_scavenge(db, &q);
         cmd_leave_store(db);

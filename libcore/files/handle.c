@@ -142,24 +142,37 @@ int es_settings_create(esdb *db, struct esdb_error *err) {
     return rc < 0 ? es_fail(err, rc, "%s", db->path) : 0;
 }
 
+struct features {
+    const esdb *db;
+    uint64_t optional, required;
+};
+
 /* The settings are read while the temporary file keeps out other writers, so that no change of theirs is undone. */
-static int fill_with_proofs(void *context, int fd) {
-    const esdb *db = context;
+static int fill_with_features(void *context, int fd) {
+    const struct features *added = context;
+    const esdb *db = added->db;
     struct es_settings now;
     char text[1024];
     int rc = es_settings_load(db->dir, db->path, &now, NULL);
     if (rc < 0)
         return rc;
-    now.features_required |= ES_FEATURE_PROOFS;
+    now.features_optional |= added->optional;
+    now.features_required |= added->required;
     return es_pwrite(fd, text, es_settings_print(&now, text, sizeof text), 0);
 }
 
-int es_settings_require_proofs(esdb *db, struct esdb_error *err) {
-    if (db->settings.features_required & ES_FEATURE_PROOFS)
+int es_settings_add_features(esdb *db, uint64_t optional, uint64_t required, struct esdb_error *err) {
+    if (!(optional & ~db->settings.features_optional) && !(required & ~db->settings.features_required))
         return 0;
-    int rc = es_create_durably(db, db->dir, "store.yaml", fill_with_proofs, db);
+    int rc =
+        es_create_durably(db, db->dir, "store.yaml", fill_with_features, &(struct features){db, optional, required});
     if (rc < 0)
         return es_fail(err, rc, "%s: rewriting store.yaml", db->path);
-    db->settings.features_required |= ES_FEATURE_PROOFS;
+    db->settings.features_optional |= optional;
+    db->settings.features_required |= required;
     return 0;
+}
+
+int es_settings_require_proofs(esdb *db, struct esdb_error *err) {
+    return es_settings_add_features(db, 0, ES_FEATURE_PROOFS, err);
 }

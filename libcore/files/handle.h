@@ -21,6 +21,9 @@ struct es_segment;
  * append. */
 enum es_lock_byte { ES_LOCK_APPEND = 0, ES_LOCK_SYNC = 1, ES_LOCK_COMPACTION = 2 };
 
+/* esdb-raftd holds this byte while all nodes of its cluster are connected and can read merged segments. */
+#define ES_LOCK_PEERS_UPGRADED 3u
+
 /* One of 2^60 bytes, chosen by boot id, which all processes share that append or have made the head page valid. The
  * kernel may report another boot id in a container than outside. */
 #define ES_LOCK_BOOT (UINT64_C(1) << 60)
@@ -170,6 +173,9 @@ static inline bool es_may_recover(const esdb *db) {
 
 /* Append lock held: writes store.yaml from db->settings, durably. */
 int es_settings_create(esdb *db, struct esdb_error *err);
+
+/* Adds bits to the two masks of features in store.yaml, unless they are there. Needs no lock. */
+int es_settings_add_features(esdb *db, uint64_t optional, uint64_t required, struct esdb_error *err);
 
 /* Adds ES_FEATURE_PROOFS to store.yaml, unless it is there. Needs no lock. */
 int es_settings_require_proofs(esdb *db, struct esdb_error *err);

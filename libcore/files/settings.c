@@ -110,7 +110,7 @@ static const char *take_item(const struct es_yaml *y, int *maps, char key[KEY_RO
 }
 
 static int check(const struct es_settings *s, const char *path, struct esdb_error *err) {
-    if (s->version > FMT_VERSION || (s->features_required & ~ES_FEATURE_PROOFS) != 0)
+    if (s->version > FMT_VERSION || (s->features_required & ~ES_FEATURES_KNOWN) != 0)
         return es_fail(err, ESDB_EUSAGE,
                        "%s: the store has format %u (features 0x%llx), but this esdb supports only format %u", path,
                        s->version, (unsigned long long)s->features_required, FMT_VERSION);

@@ -22,7 +22,8 @@ int es_check_settings(const struct esdb_settings *s, struct esdb_error *err) {
 
 static int choose_settings(const struct esdb_settings *wanted, struct es_settings *out, struct esdb_error *err) {
     static const unsigned char none[16];
-    struct es_settings s = {.user = *wanted, .version = FMT_VERSION, .created_us = es_clock_us()};
+    struct es_settings s = {
+        .user = *wanted, .version = FMT_VERSION, .features_optional = ES_OPTION_UPGRADED, .created_us = es_clock_us()};
     if (s.user.segment_size == 0)
         s.user.segment_size = FMT_SEGMENT_SIZE_DEFAULT;
     int rc = es_random(&s.incarnation, sizeof s.incarnation);
