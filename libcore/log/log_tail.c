@@ -80,6 +80,30 @@ static int read_and_check(const esdb *db, const struct fmt_frame *f, uint64_t of
     return 0;
 }
 
+/* Returns the index, term and checksum that follow from frame f at `offset`; index 0: it cannot be read. The log ends
+ * with a hole while a node installs fetched segments. */
+static struct fmt_hole end_of(const esdb *db, const struct fmt_frame *f, uint64_t offset) {
+    unsigned char bytes[FMT_HOLE_SIZE];
+    struct fmt_hole end = {0};
+    if (!fmt_frame_is_hole(f))
+        end = (struct fmt_hole){.last_index = f->index, .last_term = f->term, .carried_checksum = f->checksum};
+    else if (es_pread(db->active.fd, bytes, sizeof bytes, offset + f->header_len) == (ssize_t)sizeof bytes)
+        fmt_hole_decode(bytes, &end);
+    return end;
+}
+
+/* A node was killed after it had renamed a fetched segment into its log. */
+static int pass_hole(const esdb *db, struct es_tail *t, const struct fmt_frame *f, struct esdb_error *err) {
+    const struct fmt_hole end = end_of(db, f, t->mark.frame_offset);
+    if (end.last_index == 0)
+        return es_fail(err, -EIO, "%s: reading the log", db->path);
+    t->mark.index = end.last_index;
+    t->mark.end_position = end.end_position;
+    t->mark.checksum = end.carried_checksum;
+    t->term = end.last_term;
+    return 0;
+}
+
 /* Reads the frame after the tail and, if it is complete and continues the chain, advances the tail past it. ESDB_END:
  * there is no such frame; *dirty is set if the bytes there are not all zeros. */
 static int adopt_one(esdb *db, struct window *w, struct es_tail *t, bool *dirty, struct esdb_error *err) {
@@ -104,7 +128,7 @@ static int adopt_one(esdb *db, struct window *w, struct es_tail *t, bool *dirty,
         return ESDB_END;
     es_tail_pass(t, &f);
     db->checked_index = f.index;
-    return 0;
+    return fmt_frame_is_hole(&f) ? pass_hole(db, t, &f, err) : 0;
 }
 
 /* Moves the tail to the next segment if the last frame closed its segment and the next one exists already, because its
@@ -126,18 +150,6 @@ static int adopt_segment(esdb *db, struct es_tail *t, struct esdb_error *err) {
     t->mark.end_offset = db->active.header.header_len;
     t->rolled = false;
     return 0;
-}
-
-/* Returns the index, term and checksum that follow from frame f at `offset`; index 0: it cannot be read. The log ends
- * with a hole while a node installs fetched segments. */
-static struct fmt_hole end_of(const esdb *db, const struct fmt_frame *f, uint64_t offset) {
-    unsigned char bytes[FMT_HOLE_SIZE];
-    struct fmt_hole end = {0};
-    if (!fmt_frame_is_hole(f))
-        end = (struct fmt_hole){.last_index = f->index, .last_term = f->term, .carried_checksum = f->checksum};
-    else if (es_pread(db->active.fd, bytes, sizeof bytes, offset + f->header_len) == (ssize_t)sizeof bytes)
-        fmt_hole_decode(bytes, &end);
-    return end;
 }
 
 /* Checks the frame that the next one will chain to: its header always, its events once per handle. */
