@@ -308,3 +308,26 @@ void fmt_hole_encode(const struct fmt_hole *h, unsigned char out[FMT_HOLE_SIZE])
     fmt_put64(out + 32, h->decision_index);
     fmt_put64(out + 40, h->last_epoch_us);
 }
+
+struct fmt_hole fmt_hole_of(const struct fmt_frame *f, const unsigned char *frame) {
+    struct fmt_hole h = {.last_index = f->index,
+                         .last_term = f->term,
+                         .end_position = f->first_position + f->count,
+                         .carried_checksum = f->checksum,
+                         .last_epoch_us = f->last_epoch_us};
+    if (fmt_frame_is_hole(f))
+        fmt_hole_decode(frame + f->header_len, &h);
+    return h;
+}
+
+void fmt_hole_frame_encode(const struct fmt_frame *first, const struct fmt_hole *h, unsigned char *frame, size_t len) {
+    struct fmt_frame f = *first;
+    fmt_hole_encode(h, frame + FMT_FRAME_HEADER_SIZE);
+    f.kind = FMT_FRAME_HOLE;
+    f.has_entries = len > FMT_FRAME_HEADER_SIZE + FMT_HOLE_SIZE;
+    f.count = 0;
+    f.frame_len = (uint32_t)len;
+    f.last_epoch_us = h->last_epoch_us;
+    f.payload_checksum = fmt_checksum(frame + FMT_FRAME_HEADER_SIZE, len - FMT_FRAME_HEADER_SIZE);
+    fmt_frame_encode(&f, frame);
+}

@@ -3,7 +3,7 @@
  *   0  u32  magic               "ESF1"
  *   4  u16  header_len          112; larger in a later format, a multiple of 8
  *   6  u8   kind                FMT_FRAME_*; unknown kinds below 128 are skipped, others make the store unreadable
- *   7  u8   flags               FMT_FRAME_ROLLS, FMT_FRAME_WHOLE
+ *   7  u8   flags               FMT_FRAME_ROLLS, FMT_FRAME_WHOLE, FMT_FRAME_UNFORKED
  *   8  u32  frame_len           header and payload; a multiple of 8
  *  12  u32  count               events in the payload
  *  16  u64  index               of this frame: 1, 2, 3, ...
@@ -42,9 +42,11 @@ enum fmt_frame_kind {
 /* The same two with the entries of removed events (entry.h). Only the bytes have these numbers: see has_entries. */
 enum { FMT_FRAME_HOLE_WITH_ENTRIES = 130, FMT_FRAME_THINNED_WITH_ENTRIES = 131 };
 #define FMT_KEPT_ENTRY_SIZE 56u
-#define FMT_FRAME_KIND_REFUSE 128u /* unknown kinds from here on make the store unreadable */
-#define FMT_FRAME_ROLLS 0x01u      /* the segment ends after this frame */
-#define FMT_FRAME_WHOLE 0x02u      /* it has an event of a stream with FMT_PART_OF_FRAME; older writers do not set it */
+#define FMT_HOLE_ENTRIES_MAX (1u << 20) /* bytes of entries at which a writer begins another hole */
+#define FMT_FRAME_KIND_REFUSE 128u      /* unknown kinds from here on make the store unreadable */
+#define FMT_FRAME_ROLLS 0x01u           /* the segment ends after this frame */
+#define FMT_FRAME_WHOLE 0x02u    /* it has an event of a stream with FMT_PART_OF_FRAME; older writers do not set it */
+#define FMT_FRAME_UNFORKED 0x04u /* a hole whose frames all had the incarnation in its header */
 
 struct fmt_frame {
     uint8_t kind;
@@ -160,5 +162,12 @@ struct esdb_text fmt_frame_entries(const struct fmt_frame *f, const unsigned cha
 /* Decodes the payload of a hole frame that was verified by fmt_frame_check(). */
 void fmt_hole_decode(const unsigned char *payload, struct fmt_hole *out);
 void fmt_hole_encode(const struct fmt_hole *h, unsigned char out[FMT_HOLE_SIZE]);
+
+/* Returns what the frame after f continues and chains to, whether f is a hole or not. `frame`: its bytes. */
+struct fmt_hole fmt_hole_of(const struct fmt_frame *f, const unsigned char *frame);
+
+/* Makes a hole of `len` bytes, whose entries are in place already. `first`: the first frame that it replaces, with the flags
+ * for the hole. */
+void fmt_hole_frame_encode(const struct fmt_frame *first, const struct fmt_hole *h, unsigned char *frame, size_t len);
 
 #endif

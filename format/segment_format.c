@@ -32,6 +32,12 @@ enum {
 
 static_assert(AT_CHECKSUM + 8 == FMT_SEGMENT_HEADER_SIZE, "segment header is 128 bytes");
 
+void fmt_segment_set_merged(struct fmt_segment *s, uint64_t next_index) {
+    s->features_required |= FMT_FEATURE_MERGED;
+    s->next_index = next_index;
+    s->created_us = 0;
+}
+
 void fmt_segment_encode(const struct fmt_segment *s, unsigned char out[FMT_SEGMENT_HEADER_SIZE]) {
     memset(out, 0, FMT_SEGMENT_HEADER_SIZE);
     memcpy(out, FMT_SEGMENT_MAGIC, 8);
@@ -44,7 +50,7 @@ void fmt_segment_encode(const struct fmt_segment *s, unsigned char out[FMT_SEGME
     fmt_put64(out + AT_PREV_CHECKSUM, s->prev_checksum);
     fmt_put64(out + AT_LAST_EPOCH, s->last_epoch_us);
     memcpy(out + AT_STORE_ID, s->store_id, sizeof s->store_id);
-    fmt_put64(out + AT_CREATED, s->created_us);
+    fmt_put64(out + AT_CREATED, fmt_is_merged(s) ? s->next_index : s->created_us);
     fmt_put64(out + AT_LAST_TERM, s->last_term);
     fmt_put64(out + AT_REWRITTEN, s->rewritten_us);
     fmt_put32(out + AT_CONTENT_SIZE, (uint32_t)s->content_size);
@@ -93,7 +99,7 @@ const char *fmt_segment_decode(const unsigned char *at, size_t room, struct fmt_
     if (s.version == 0)
         return "segment version is missing";
     if (s.version > FMT_VERSION || (s.features_required & ~FMT_FEATURES_REQUIRED_KNOWN) ||
-        s.features_required == FMT_FEATURE_LZ4) {
+        (s.features_required & ~FMT_FEATURE_MERGED) == FMT_FEATURE_LZ4) {
         *newer = true;
         return "segment has a newer format";
     }
@@ -101,6 +107,11 @@ const char *fmt_segment_decode(const unsigned char *at, size_t room, struct fmt_
         return "segment header length is out of range";
     if (s.first_index == 0)
         return "first frame index is zero";
+    if (fmt_is_merged(&s)) {
+        fmt_segment_set_merged(&s, fmt_get64(at + AT_CREATED));
+        if (s.next_index <= s.first_index)
+            return "merged segment ends before it begins";
+    }
     if (s.features_required & FMT_FEATURE_COMPRESSED) {
         s.content_size = fmt_get32(at + AT_CONTENT_SIZE);
         s.table_offset = fmt_get32(at + AT_TABLE_OFFSET);

@@ -10,7 +10,7 @@
  *  48  u64  prev_checksum       checksum of the frame before the first; 0 at the start of the log
  *  56  u64  last_epoch_us       time of the newest event before this segment; 0: none
  *  64  16   store_id
- *  80  u64  created_us          clock at creation
+ *  80  u64  created_us          clock at creation; with FMT_FEATURE_MERGED, next_index: the name of the next segment
  *  88  u64  last_term           of the frame before the first; 0 at the start of the log
  *  96  u64  rewritten_us        clock when it was compacted; 0: never
  * 104  u32  content_size        compressed segments (compressed_blocks.h): uncompressed size; otherwise 0
@@ -27,8 +27,11 @@
 #define FMT_SEGMENT_HEADER_SIZE 128u
 #define FMT_SEGMENT_MAGIC "ESDBLOG\n"
 #define FMT_FEATURE_COMPRESSED 1ull
-#define FMT_FEATURE_LZ4 2ull /* with FMT_FEATURE_COMPRESSED: the blocks are lz4, not zstd */
-#define FMT_FEATURES_REQUIRED_KNOWN (FMT_FEATURE_COMPRESSED | FMT_FEATURE_LZ4)
+#define FMT_FEATURE_LZ4 2ull     /* with FMT_FEATURE_COMPRESSED: the blocks are lz4, not zstd */
+#define FMT_FEATURE_MERGED 16ull /* it supersedes the files with names between first_index and next_index */
+#define FMT_FEATURES_REQUIRED_KNOWN (FMT_FEATURE_COMPRESSED | FMT_FEATURE_LZ4 | FMT_FEATURE_MERGED)
+#define FMT_MERGED_POSITIONS_MAX (UINT64_C(1) << 31) /* indexes count positions in 32 bits */
+#define FMT_UNMERGED_POSITIONS_MAX (FMT_SEGMENT_APPENDED_MAX / FMT_EVENT_HEADER_SIZE)
 
 struct fmt_segment {
     uint32_t header_len;
@@ -40,12 +43,20 @@ struct fmt_segment {
     uint64_t prev_checksum;
     uint64_t last_epoch_us;
     unsigned char store_id[16];
-    uint64_t created_us;
+    uint64_t created_us; /* 0 in a merged segment */
+    uint64_t next_index; /* 0 in all others */
     uint64_t last_term;
     uint64_t rewritten_us;
     uint64_t content_size, table_offset; /* with FMT_FEATURE_COMPRESSED, otherwise 0, like the next two */
     uint32_t block_size, level;
 };
+
+static inline bool fmt_is_merged(const struct fmt_segment *s) {
+    return s->features_required & FMT_FEATURE_MERGED;
+}
+
+/* Makes s the header of a merged segment that ends before that frame. */
+void fmt_segment_set_merged(struct fmt_segment *s, uint64_t next_index);
 
 void fmt_segment_encode(const struct fmt_segment *s, unsigned char out[FMT_SEGMENT_HEADER_SIZE]);
 

@@ -37,6 +37,7 @@ enum {
     AT_SECTION_COUNT = 100,
     AT_SECTIONS = 104,
     AT_LOG_REWRITTEN = 616,
+    AT_SEGMENT_COUNT = 624,
     SECTION_SIZE = 32,
 };
 static_assert(AT_SECTIONS + SECTION_SIZE * FMT_TABLE_SECTIONS_MAX == AT_LOG_REWRITTEN, "behind the sections");
@@ -191,6 +192,7 @@ int fmt_table_end(struct fmt_table_builder *b) {
     fmt_put64(p + AT_FIRST_EPOCH, h->first_epoch_us);
     fmt_put64(p + AT_LAST_EPOCH, h->last_epoch_us);
     fmt_put64(p + AT_LOG_REWRITTEN, h->log_rewritten_us);
+    fmt_put64(p + AT_SEGMENT_COUNT, h->segment_count);
     fmt_put32(p + AT_BLOCK_COUNT, b->next_block);
     fmt_put32(p + AT_SECTION_COUNT, b->section_count);
     for (uint32_t i = 0; i < b->section_count; i++) {
@@ -224,6 +226,7 @@ static const char *decode_header(struct fmt_table *t, const unsigned char *p) {
         .first_epoch_us = fmt_get64(p + AT_FIRST_EPOCH),
         .last_epoch_us = fmt_get64(p + AT_LAST_EPOCH),
         .log_rewritten_us = fmt_get64(p + AT_LOG_REWRITTEN),
+        .segment_count = fmt_get64(p + AT_SEGMENT_COUNT),
     };
     t->block_count = fmt_get32(p + AT_BLOCK_COUNT);
     t->section_count = fmt_get32(p + AT_SECTION_COUNT);

@@ -24,6 +24,7 @@
  * 104  32 each: u16 type | u16 entry_size (0: sorted keys) | u32 first_block | u32 block_count | u32 leaf_count |
  *               u64 entry_count | u64 zero
  * 616  u64  log_rewritten_us        rewritten_us of the segment it was built from, or the newest of several
+ * 624  u64  segment_count           kind DIRECTORY: how many segments it was built from; 0: unknown
  * Sections follow each other without gaps and fill the file; an empty section has no blocks.
  *
  * Sections with an entry_size are arrays: entry i lies in block first_block + i / (4080 / entry_size). Sections of
@@ -66,6 +67,8 @@ enum fmt_table_section {
     /* kind SEGMENT: array of {u32 hash, u32 event}, ascending: upper half of the hash of each key of each event
      * (event_keys.h) */
     FMT_SECTION_KEYS = 8,
+    /* in place of EVENTS, for a merged segment: array of {u32 ordinal, u32 offset / 8}, ascending, without removed events */
+    FMT_SECTION_KEPT = 9,
 };
 
 struct fmt_table_header {
@@ -76,6 +79,7 @@ struct fmt_table_header {
     uint64_t log_size;
     uint64_t first_epoch_us, last_epoch_us;
     uint64_t log_rewritten_us;
+    uint64_t segment_count;
 };
 
 /* Special values in the section EVENTS, instead of an offset / 8: */

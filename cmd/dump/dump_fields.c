@@ -25,7 +25,13 @@ static const struct field segment_header[] = {
     {"prev_checksum", SUM, 8, "of the frame before the first"},
     {"last_epoch_us", TIME, 8, "of the newest event before"},
     {"store_id", UUID, 16, ""},
-    {"created_us", TIME, 8, "the writer's clock"},
+    {0},
+};
+
+static const struct field created_field[] = {{"created_us", TIME, 8, "the writer's clock"}, {0}};
+static const struct field next_index_field[] = {{"next_index", U64, 8, "merged: the name of the next segment"}, {0}};
+
+static const struct field segment_header_rest[] = {
     {"last_term", U64, 8, "of the frame before the first"},
     {"rewritten_us", TIME, 8, "by compaction"},
     {0},
@@ -168,8 +174,15 @@ static const char *format_meaning(const struct field *f, const unsigned char *at
     switch (f->type) {
     case FRAME_KIND:
         return cmd_dump_frame_kind(at[0]);
-    case FRAME_FLAGS:
-        return at[0] < sizeof frame_flags / sizeof *frame_flags ? frame_flags[at[0]] : "unknown";
+    case FRAME_FLAGS: {
+        const unsigned others = at[0] & ~FMT_FRAME_UNFORKED;
+        if (others >= sizeof frame_flags / sizeof *frame_flags)
+            return "unknown";
+        if (others == at[0])
+            return frame_flags[others];
+        snprintf(to, room, "of one incarnation%s%s", others ? "; " : "", frame_flags[others]);
+        return to;
+    }
     case EVENT_FLAGS: {
         unsigned v = fmt_get16(at);
         snprintf(to, room, "%s%s%s%s", v & FMT_EVENT_HAS_DATA ? "data " : "",
@@ -343,7 +356,10 @@ void cmd_dump_segment_header_fields(struct dump *d, uint64_t at) {
     if (d->size - at >= FMT_SEGMENT_HEADER_SIZE)
         sums[0].right = fmt_checksum(d->base + at, 120);
     bool compressed = d->size - at >= 32 && fmt_get64(d->base + at + 24) & FMT_FEATURE_COMPRESSED;
+    bool merged = d->size - at >= 32 && fmt_get64(d->base + at + 24) & FMT_FEATURE_MERGED;
     uint64_t end = cmd_dump_structure(d, at, "segment header", segment_header, sums);
+    end = cmd_dump_table_of_fields(d, end, merged ? next_index_field : created_field, sums);
+    end = cmd_dump_table_of_fields(d, end, segment_header_rest, sums);
     end = cmd_dump_table_of_fields(d, end, compressed ? compressed_header : plain_header, sums);
     uint32_t header_len = d->size - at >= 12 ? fmt_get32(d->base + at + 8) : 0;
     if (header_len > end - at && header_len <= 4096 && fmt_inside(at, header_len, d->size))

@@ -292,6 +292,8 @@ static void put_segment_header(struct dump *d, const struct fmt_segment *s) {
     cmd_dump_number(d, "last_term", s->last_term);
     cmd_dump_uuid(d, "store_id", s->store_id);
     cmd_dump_time(d, "created_us", s->created_us);
+    if (fmt_is_merged(s))
+        cmd_dump_number(d, "next_index", s->next_index);
     cmd_dump_checksum(d, "features_optional", s->features_optional);
     cmd_dump_checksum(d, "features_required", s->features_required);
     cmd_dump_state(d, "ok");

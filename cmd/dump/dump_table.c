@@ -81,6 +81,7 @@ static const struct {
     [FMT_SECTION_PLACES] = {"places", place_entry, 32},
     [FMT_SECTION_DAMAGE] = {"damage", damage_entry, 16},
     [FMT_SECTION_KEYS] = {"keys", hash_entry, 8},
+    [FMT_SECTION_KEPT] = {"kept", posting_entry, 8},
 };
 
 static const char *section_name(unsigned type) {

@@ -11,6 +11,7 @@
 #include "cmd/select/query_options.h"
 #include "format/text/encoding.h"
 #include "libcore/retention/erase_selected.h"
+#include "libcore/retention/upgrade.h"
 #include "serve/wire/run_protocol.h"
 
 static int make_plan(esdb *db, const struct cmd_scavenge_request *q, esdb_plan **out, struct esdb_error *err) {
@@ -77,6 +78,11 @@ static int compact(esdb *db, const struct cmd_scavenge_request *q, struct esdb_e
         cmd_show_compaction(q, &c);
     if (c.left > 0)
         cmd_message("%llu segments were not compacted", (unsigned long long)c.left);
+    const size_t savings = rc == 0 && !q->quiet ? es_upgrade_savings(db) : 0;
+    if (savings > 0)
+        cmd_message("%zu small segments could be merged into others; once no esdb 0.3 or older uses this store, run "
+                    "esdb-scavenge --upgrade on its host",
+                    savings);
     return rc;
 }
 

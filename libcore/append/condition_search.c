@@ -100,7 +100,8 @@ static int examine(struct walk *w, uint32_t ordinal, struct esdb_error *err) {
 
 static int scan(struct walk *w, struct esdb_error *err) {
     int rc = 0;
-    for (uint64_t ordinal = w->first; rc == 0 && ordinal < w->view.events; ordinal++)
+    for (uint64_t ordinal = w->first; rc == 0 && ordinal < w->view.events;
+         ordinal = es_view_gap_end(&w->view, ordinal, false) + 1)
         rc = examine(w, (uint32_t)ordinal, err);
     return rc;
 }

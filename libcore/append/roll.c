@@ -6,6 +6,7 @@
 #include "libcore/append/remote.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/files/file_names.h"
+#include "libcore/files/seams.h"
 #include "libcore/files/segment.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/live.h"
@@ -187,6 +188,8 @@ static int write_index(esdb *db, struct es_segment *seg, struct esdb_error *err)
 int es_seal(esdb *db, uint64_t segment, struct esdb_error *err) {
     struct es_segment *seg;
     char path[ES_NAME_SIZE];
+    if (segment <= es_seams_behind(db)) /* it may have been merged, and compaction writes all indexes */
+        return 0;
     es_segment_path(segment, ES_NAME_INDEX, path);
     bool was_open = es_segment_is_open(db, segment);
     int rc = es_segment_get_current(db, segment, &seg, err);

@@ -17,6 +17,9 @@
 #include "libcore/backup/backup_source.h"
 #include "libcore/files/file_names.h"
 #include "libcore/files/new_directory.h"
+#include "libcore/files/seams.h"
+#include "libcore/index/bookmark.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/log/tail_scan.h"
 #include "libcore/os/calls.h"
 
@@ -83,13 +86,20 @@ static int end_before(struct backup *b, uint64_t name, struct es_log_end *out) {
     return rc == 0 ? es_log_end_before(b->db, name, out, b->err) : rc;
 }
 
+/* Returns whether the last frame of the earlier backup is among those that this hole has replaced. */
+static bool ends_in_hole(const struct backup *b, const struct es_frame_at *hole) {
+    const struct es_backup_manifest *was = &b->was;
+    return was->end_index < hole->last_index && was->end_position >= hole->frame.first_position &&
+           was->end_position <= hole->end_position && was->last_epoch_us <= hole->frame.last_epoch_us &&
+           es_hole_is_of(b->db, hole, was->end_position, was->incarnation);
+}
+
 /* Checks that every frame of the earlier backup is in this log. The checksum chain covers all frames before the
  * compared one: the last segment is compared by its last frame, the others by the headers of the segments after
  * them. */
 static int check_history(struct backup *b) {
     static const char other[] = "is a backup of another history, not of this store";
     size_t n = es_manifest_count(&b->was);
-    struct es_segment *seg;
     if (memcmp(b->was.store_id, b->db->settings.user.store_id, sizeof b->was.store_id) != 0)
         return fail(b, ESDB_ECONFLICT, "is a backup of another store");
     if (b->was.end_index > b->from.visible.index)
@@ -97,8 +107,11 @@ static int check_history(struct backup *b) {
     for (size_t i = 0; i < n; i++) {
         const struct es_backup_segment *s = es_manifest_segment(&b->was, i);
         size_t nth = es_segments_before(b->from.names, b->from.count, s->name);
-        if (nth == b->from.count || b->from.names[nth] != s->name)
+        if (nth == b->from.count || b->from.names[nth] != s->name) {
+            if (es_segment_is_covered(b->db, s->name))
+                continue;
             return fail(b, ESDB_ECONFLICT, other);
+        }
         struct es_log_end before;
         int rc = end_before(b, s->name, &before);
         if (rc < 0)
@@ -106,13 +119,12 @@ static int check_history(struct backup *b) {
         if (i > 0 && before.checksum != es_manifest_segment(&b->was, i - 1)->checksum)
             return fail(b, ESDB_ECONFLICT, other);
     }
-    int rc = es_segment_get_current(b->db, es_manifest_segment(&b->was, n - 1)->name, &seg, b->err);
+    struct es_frame_at end;
+    int rc = es_frame_by_index(b->db, b->was.end_index, &end, b->err);
     if (rc < 0)
         return rc;
-    struct fmt_mark m = es_mark_after(seg, b->was.end_index);
-    if (m.index > b->was.end_index)
-        return fail(b, ESDB_ECONFLICT, "ends within frames that compaction has since merged; use a new target");
-    return m.index == b->was.end_index && m.checksum == b->was.end_checksum ? 0 : fail(b, ESDB_ECONFLICT, other);
+    const bool is_same = end.last_index == b->was.end_index && end.checksum == b->was.end_checksum;
+    return is_same || ends_in_hole(b, &end) ? 0 : fail(b, ESDB_ECONFLICT, other);
 }
 
 /* Selects the segments of the earlier backup to reread, continuing after those of the last time. */
@@ -337,7 +349,11 @@ int esdb_backup(esdb *db, const char *target, const struct esdb_backup_options *
     for (int attempts = 1;; attempts++) {
         struct esdb_error why = {0};
         bool overtaken = false;
-        int rc = attempt(db, target, o, out, &overtaken, &why);
+        int rc = es_require_merges(db, err);
+        if (rc < 0)
+            return rc;
+        rc = attempt(db, target, o, out, &overtaken, &why);
+        overtaken |= rc < 0 && es_seams_behind(db) != 0;
         if (!overtaken || attempts == ATTEMPTS)
             return es_pass_on(err, rc, &why);
     }

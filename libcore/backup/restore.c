@@ -170,6 +170,7 @@ static int find_cut(struct restore *x, struct es_segment *seg, struct cut *cut) 
     w.size = (size_t)(size < seg->size ? size : seg->size);
     x->end = es_log_end_of(&seg->header);
     cut->term = seg->header.last_term;
+    cut->hole = fmt_is_merged(&seg->header); /* it cannot become the active segment either */
     int rc = FMT_OK;
     while ((!x->cuts || w.position < x->stop) && (rc = fmt_walk_peek(&w, &f)) == FMT_OK &&
            (rc = fmt_walk_check(&w, &f)) == FMT_OK) {
@@ -178,7 +179,7 @@ static int find_cut(struct restore *x, struct es_segment *seg, struct cut *cut) 
         fmt_walk_pass(&w, &f);
         if (x->cuts && w.position > x->stop && fmt_frame_is_hole(&f))
             return cannot_end(x, before.position, w.position, "were compacted together");
-        cut->term = f.term;
+        cut->term = w.term;
         if (x->cuts && w.position > x->stop) {
             cut->size = before.offset;
             return cut_frame(x, bytes, f, &cut->tail);
@@ -204,6 +205,14 @@ static int write_next(struct restore *x, uint64_t term) {
     return es_write_file(x->from, x->log, file, bytes, sizeof bytes);
 }
 
+/* The header of a merged segment says where it ends, and would hide the segments that the restored store writes. */
+static int write_merged_end(const struct restore *x, struct fmt_segment header, int fd) {
+    unsigned char bytes[FMT_SEGMENT_HEADER_SIZE];
+    header.next_index = x->end.index + 1;
+    fmt_segment_encode(&header, bytes);
+    return es_pwrite(fd, bytes, sizeof bytes, 0);
+}
+
 static int write_last(struct restore *x, struct es_segment *seg, struct cut *cut) {
     char file[ES_NAME_SIZE];
     int fd = -1, rc = 0;
@@ -215,6 +224,8 @@ static int write_last(struct restore *x, struct es_segment *seg, struct cut *cut
         rc = es_copy_segment(x->from, seg, cut->size, x->log, file, &fd, x->err);
     if (rc == 0)
         rc = es_pwrite(fd, cut->tail.at, cut->tail.len, cut->size);
+    if (rc == 0 && fmt_is_merged(&seg->header))
+        rc = write_merged_end(x, seg->header, fd);
     if (rc == 0 && cut->hole)
         rc = es_set_mode(fd, x->from->mode & 0444);
     if (rc == 0)

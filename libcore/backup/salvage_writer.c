@@ -48,10 +48,24 @@ static int put_frame(struct es_salvage_writer *w, struct fmt_frame *f, const voi
     return rc == 0 ? es_buffer_add(&w->segment, payload, len) : rc;
 }
 
+/* What was salvaged from a merged segment may span more positions than any other segment may. */
+static void mark_if_merged(struct es_salvage_writer *w) {
+    struct fmt_segment header;
+    bool newer;
+    if (!(w->like->settings.features_required & ES_FEATURE_MERGED) ||
+        fmt_segment_decode(w->segment.at, w->segment.len, &header, &newer))
+        return;
+    header.rewritten_us = header.created_us;
+    fmt_segment_set_merged(&header, w->end.index + 1);
+    fmt_segment_encode(&header, w->segment.at);
+}
+
 static int close_segment(struct es_salvage_writer *w) {
     struct fmt_frame f = next_frame(w);
     f.flags = FMT_FRAME_ROLLS;
     int rc = put_frame(w, &f, NULL, 0, 0);
+    if (rc == 0)
+        mark_if_merged(w);
     return rc == 0 ? write_segment(w, true) : rc;
 }
 

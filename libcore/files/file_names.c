@@ -4,12 +4,15 @@
 #include <string.h>
 
 #include "format/request_page.h"
+#include "libcore/files/seams.h"
 
 /* In a pattern, '#' matches 16 hexadecimal digits, and '*' the process id and random number of a temporary name
  * (table_file.c). */
 static const char *const index_files[] = {"#.idx", "#.live", ".#.live.tmp", NULL};
 static const char *const temporary_indexes[] = {"#.idx.*.tmp", NULL};
 static const char *const segment_files[] = {"#.log", ".#.log.tmp", NULL};
+static const char *const merge_files[] = {ES_SEAMS_FILE, "." ES_SEAMS_FILE ".tmp", ES_MERGING_FILE,
+                                          "." ES_MERGING_FILE ".tmp", NULL};
 static const char *const tables[] = {"#-#.tbl", NULL};
 static const char *const temporary_tables[] = {"#-#.tbl.*.tmp", NULL};
 static const char *const top_files[] = {"store.yaml",      ".store.yaml.tmp",     "lock",   "head",
@@ -54,7 +57,7 @@ bool es_is_table_file(const char *name) {
 
 bool es_is_store_file(const char *folder, const char *name) {
     if (strcmp(folder, "log") == 0)
-        return is_one_of(segment_files, name) || es_is_index_file(name);
+        return is_one_of(segment_files, name) || is_one_of(merge_files, name) || es_is_index_file(name);
     if (strcmp(folder, "tables") == 0)
         return es_is_table_file(name);
     return folder[0] == '\0' && is_one_of(top_files, name);

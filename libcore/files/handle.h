@@ -15,6 +15,7 @@ struct es_block_cache;
 struct es_block_memory;
 struct es_directory;
 struct es_requests;
+struct es_seams;
 struct es_segment;
 
 /* Bytes of the file `lock`, each an independent lock. Lock order: append, then sync; a sync leader never takes
@@ -129,6 +130,7 @@ struct esdb {
     struct es_active active;
     struct es_live live;
     struct es_replaced replaced;
+    struct es_seams *seams;                         /* owned: seams.h. NULL: the store is being created */
     struct es_segment *segments[ES_SEGMENT_CHAINS]; /* open for reading: segment.h */
     unsigned segment_files;                         /* how many of them have a descriptor */
     bool suspects;                                  /* an opened index lists damage, or lacks its next segment */

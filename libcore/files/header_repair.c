@@ -77,6 +77,8 @@ static bool derive(esdb *db, struct damaged *d) {
     memcpy(s.store_id, db->settings.user.store_id, sizeof s.store_id);
     s.created_us = es_clock_us();
     s.rewritten_us = holes ? s.created_us : 0;
+    if (holes && d->next && db->settings.features_required & ES_FEATURE_MERGED) /* it may have been merged */
+        fmt_segment_set_merged(&s, d->next);
     fmt_segment_encode(&s, d->header);
     return proven;
 }

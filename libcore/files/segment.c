@@ -9,8 +9,8 @@
 
 #include "format/bytes.h"
 #include "format/text/hex.h"
-#include "libcore/base/number.h"
 #include "libcore/files/damage_report.h"
+#include "libcore/files/seams.h"
 #include "libcore/files/table_file.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
@@ -70,24 +70,15 @@ int es_fail_offset(struct esdb_error *err, int code, const esdb *db, uint64_t na
 
 /* ---- listing ---- */
 
-/* A segment has 16 hexadecimal digits and ".log"; all other files in the folder are not segments. */
-static int add_name(void *names, const char *text) {
-    uint64_t name;
-    bool is_segment = es_index_parse(text, &name) && strcmp(text + 16, ".log") == 0 && name != 0;
-    return is_segment ? es_buffer_add(names, &name, sizeof name) : 0;
-}
-
 int es_segment_list(const esdb *db, uint64_t **out, size_t *count, struct esdb_error *err) {
     struct es_buffer n = {0};
-    int rc = es_list_dir(db->dir, "log", add_name, &n);
+    int rc = es_seams_list(db, &n, err);
     if (rc < 0) {
         es_buffer_release(&n);
-        return es_fail(err, rc, "%s/log", db->path);
+        return rc;
     }
     *out = (uint64_t *)(void *)n.at;
     *count = n.len / sizeof **out;
-    if (*count > 0)
-        qsort(*out, *count, sizeof **out, es_by_number);
     return 0;
 }
 
@@ -125,7 +116,10 @@ int es_segment_stat(const esdb *db, uint64_t name, enum es_name_kind kind, struc
 
 bool es_segment_is_replaced(const esdb *db, const struct es_segment *s) {
     struct stat st;
-    return es_segment_stat(db, s->name, ES_NAME_LOG, &st) == 0 && (st.st_dev != s->device || st.st_ino != s->inode);
+    int rc = es_segment_stat(db, s->name, ES_NAME_LOG, &st);
+    if (rc == -ENOENT)
+        return es_segment_is_covered(db, s->name);
+    return rc == 0 && (st.st_dev != s->device || st.st_ino != s->inode);
 }
 
 int es_segment_newest(const esdb *db, uint64_t *out, struct esdb_error *err) {
@@ -166,7 +160,8 @@ size_t es_segments_until(esdb *db, const uint64_t *names, size_t count, uint64_t
 
 /* ---- opening ---- */
 
-int es_segment_open_file(const esdb *db, uint64_t name, int flags, int *out, struct stat *st, struct esdb_error *err) {
+/* Returns 1 for a slice. */
+static int open_file(const esdb *db, uint64_t name, int flags, int *out, struct stat *st, struct esdb_error *err) {
     char file[ES_NAME_SIZE], path[ES_NAME_SIZE];
     es_segment_name(name, ES_NAME_LOG, file);
     es_segment_path(name, ES_NAME_LOG, path);
@@ -185,6 +180,9 @@ int es_segment_open_file(const esdb *db, uint64_t name, int flags, int *out, str
             fd = -EMLINK;
         }
     }
+    const int sliced = flags == O_RDONLY ? es_seams_slice(db, name, &fd, st, err) : 0;
+    if (sliced < 0)
+        return sliced;
     if (fd == -ENOENT)
         return es_fail_segment(err, ESDB_ECORRUPT, db, name, 0, "the segment is missing");
     if (fd < 0)
@@ -194,7 +192,12 @@ int es_segment_open_file(const esdb *db, uint64_t name, int flags, int *out, str
         return es_fail_segment(err, ESDB_ECORRUPT, db, name, 0, "exceeds the maximum segment size");
     }
     *out = fd;
-    return 0;
+    return sliced;
+}
+
+int es_segment_open_file(const esdb *db, uint64_t name, int flags, int *out, struct stat *st, struct esdb_error *err) {
+    int rc = open_file(db, name, flags, out, st, err);
+    return rc < 0 ? rc : 0;
 }
 
 int es_segment_read_header(const esdb *db, int fd, uint64_t name, struct fmt_segment *out, struct esdb_error *err) {
@@ -248,9 +251,10 @@ static int open_for_reading(const esdb *db, struct es_segment *s, struct esdb_er
     if (s->name != 0 && db->active.name == s->name)
         return share_active(db, s, err);
     struct stat st;
-    int rc = es_segment_open_file(db, s->name, O_RDONLY, &s->fd, &st, err);
+    int rc = open_file(db, s->name, O_RDONLY, &s->fd, &st, err);
     if (rc < 0)
         return rc;
+    s->is_slice = rc == 1;
     learn_file(s, &st);
     rc = es_segment_read_header(db, s->fd, s->name, &s->header, err);
     if (rc < 0)
@@ -409,7 +413,19 @@ static ssize_t read_closed(const esdb *db, const struct es_segment *s, void *buf
     return n;
 }
 
+/* A rewritten segment is never truncated, and its file may be gone. */
+static ssize_t read_mapped(const struct es_segment *s, void *buf, size_t len, uint64_t offset) {
+    if (offset >= s->size)
+        return 0;
+    if (len > s->size - offset)
+        len = (size_t)(s->size - offset);
+    memcpy(buf, s->map + offset, len);
+    return (ssize_t)len;
+}
+
 ssize_t es_segment_read(esdb *db, struct es_segment *s, void *buf, size_t len, uint64_t offset) {
+    if (s->fd < 0 && !s->is_compressed && s->header.rewritten_us != 0)
+        return read_mapped(s, buf, len, offset);
     if (!s->is_compressed)
         return s->fd >= 0 ? es_pread(s->fd, buf, len, offset) : read_closed(db, s, buf, len, offset);
     struct es_block_memory *memory = es_block_memory_of(db);
@@ -473,7 +489,7 @@ static int map_copy(const esdb *db, const struct es_segment *s, struct esdb_erro
 
 int es_segment_grow(esdb *db, struct es_segment *s, struct esdb_error *err) {
     struct stat st;
-    if (s->is_compressed) /* closed and complete */
+    if (s->is_compressed || s->is_slice) /* closed and complete */
         return 0;
     int fd = -1, rc = s->fd < 0 ? reopen(db, s, &fd, &st, NULL) : es_fstat(s->fd, &st);
     es_close(&fd);

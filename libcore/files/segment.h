@@ -16,6 +16,7 @@ struct es_segment {
     int fd; /* -1: closed to save descriptors, but mapped; see es_segment_descriptor */
     dev_t device;
     ino_t inode;
+    bool is_slice;      /* the file is in memory only: seams.h */
     unsigned char *map; /* of map_len bytes, possibly beyond the end of the file: access only what is known to exist.
                          * NULL: not mapped (es_segment_open). If compressed: see es_segment_need */
     size_t map_len;
@@ -55,7 +56,7 @@ int es_segment_of_frame(esdb *db, uint64_t index, struct es_segment **out, struc
 /* Like es_fstatat for a file that belongs to a segment. out may be NULL. */
 int es_segment_stat(const esdb *db, uint64_t name, enum es_name_kind kind, struct stat *out);
 
-/* Returns whether another file has taken the name of an open segment. */
+/* Returns whether another file has taken the name of an open segment, or a merge its frames. */
 bool es_segment_is_replaced(const esdb *db, const struct es_segment *s);
 
 /* Finds the name of the newest segment; 0: there is none. */
@@ -124,7 +125,7 @@ void es_segment_covers(struct es_segment *s, uint64_t end, uint64_t end_position
 /* Updates the size of the file (the active segment grows). */
 int es_segment_grow(esdb *db, struct es_segment *s, struct esdb_error *err);
 
-/* Opens the file of a segment as *out; *st is its status. */
+/* Opens the file of a segment, or its slice (seams.h), as *out; *st is its status. */
 int es_segment_open_file(const esdb *db, uint64_t name, int flags, int *out, struct stat *st, struct esdb_error *err);
 int es_segment_read_header(const esdb *db, int fd, uint64_t name, struct fmt_segment *out, struct esdb_error *err);
 

@@ -17,6 +17,7 @@
 #include "libcore/index/bookmark.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/log/read_horizon.h"
+#include "libcore/log/tail_scan.h"
 #include "libcore/observe/spans.h"
 
 /* Finds the newest segment that begins at or before the position. */
@@ -225,14 +226,58 @@ static int other(const esdb *db, uint64_t position, const char *why, struct esdb
                    position, why);
 }
 
-/* A frame that was removed together with later ones leaves no checksum. It is the same if it was written in the same
- * incarnation: this one, or the first one before any restore. */
-static bool is_in_hole(const esdb *db, const struct history *h, uint64_t position, const struct es_frame_at *at) {
-    if (!fmt_frame_is_hole(&at->frame) || h->index < at->frame.index || h->index >= at->last_index)
+/* Returns whether a frame after `at` has that incarnation. The log up to there is then the one that the incarnation had. */
+static bool leads_to(esdb *db, const struct es_frame_at *at, uint64_t incarnation) {
+    uint64_t *names;
+    size_t count;
+    bool found = false;
+    if (es_segment_list(db, &names, &count, NULL) < 0)
         return false;
-    return h->incarnation == db->settings.incarnation ||
-           (db->settings.restored && position <= db->settings.restored_position &&
-            h->incarnation == at->frame.incarnation);
+    for (size_t i = es_segments_before(names, count, at->segment); !found && i < count; i++) {
+        struct es_segment *seg;
+        struct fmt_frame f = {0};
+        if (es_segment_open(db, names[i], &seg, NULL) < 0)
+            break;
+        for (uint64_t offset = seg->header.header_len; !found && es_segment_frame(db, seg, offset, &f);
+             offset += f.frame_len)
+            found = f.index > at->last_index && f.incarnation == incarnation;
+        if (f.incarnation == db->settings.incarnation) /* no other one follows it */
+            break;
+    }
+    free(names);
+    return found;
+}
+
+bool es_hole_is_of(esdb *db, const struct es_frame_at *at, uint64_t position, uint64_t incarnation) {
+    if (incarnation == db->settings.incarnation)
+        return true;
+    if (!db->settings.restored)
+        return false;
+    const bool is_unforked = at->frame.flags & FMT_FRAME_UNFORKED || position <= db->settings.restored_position;
+    return (is_unforked && incarnation == at->frame.incarnation) || leads_to(db, at, incarnation);
+}
+
+int es_frame_by_index(esdb *db, uint64_t index, struct es_frame_at *out, struct esdb_error *err) {
+    struct es_segment *seg;
+    int rc = es_segment_of_frame(db, index, &seg, err);
+    if (rc == 0)
+        rc = es_segment_map(db, seg, err);
+    if (rc < 0)
+        return rc;
+    const struct fmt_mark m = es_mark_after(seg, index);
+    *out = (struct es_frame_at){
+        .last_index = m.index, .checksum = m.checksum, .end_position = m.end_position, .segment = seg->name};
+    if (m.frame_offset != 0)
+        es_segment_frame(db, seg, m.frame_offset, &out->frame);
+    return 0;
+}
+
+/* Returns whether `at` is the frame of the history, or a hole that has replaced it. */
+static bool has_frame(esdb *db, const struct history *h, uint64_t position, const struct es_frame_at *at) {
+    if (at->last_index == h->index)
+        return at->checksum == h->checksum;
+    return fmt_frame_is_hole(&at->frame) && h->index >= at->frame.index && h->index < at->last_index &&
+           es_hole_is_of(db, at, position, h->incarnation);
 }
 
 int esdb_history_check(esdb *db, uint64_t position, const char *history, struct esdb_error *err) {
@@ -254,9 +299,12 @@ int esdb_history_check(esdb *db, uint64_t position, const char *history, struct 
     if (!history)
         return 0;
     rc = frame_within(db, &v, position - 1, &at, err);
+    /* A bookmark within a hole names the end of the hole, which may be further on where more was merged. */
+    if (rc == 0 && fmt_frame_is_hole(&at.frame) && h.index > at.last_index && h.index <= v.index)
+        rc = es_frame_by_index(db, h.index, &at, err);
     if (rc < 0)
         return rc;
-    if ((at.last_index == h.index && at.checksum == h.checksum) || is_in_hole(db, &h, position, &at))
+    if (has_frame(db, &h, position, &at))
         return 0;
     return other(db, position, "the events before it differ; the store may have been restored from an older copy", err);
 }

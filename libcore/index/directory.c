@@ -158,7 +158,7 @@ static bool belongs(const struct es_directory *d, const struct es_unit *u, const
         return false;
     if (!u->is_table)
         return true; /* checked by its source; a damaged segment may end early */
-    if (h->last_index != next - 1)
+    if (h->last_index != next - 1 || (h->segment_count != 0 && h->segment_count != u->to - u->from))
         return false;
     return d->src.segment_prev_checksum(d->src.context, next, &checksum) < 0 || checksum == h->last_checksum;
 }
@@ -258,7 +258,8 @@ static int read_place(const struct es_directory *d, const struct es_unit *u, uin
     *out = (struct es_place){fmt_get64(at), fmt_get64(at + 8), fmt_get32(at + 16), fmt_get32(at + 20), 0};
     if (s->entry_size == ES_PLACE_SIZE)
         out->rewritten_us = fmt_get64(at + 24);
-    return out->segment >= d->sealed[u->from] && out->segment < d->sealed[u->to] ? 0 : ESDB_ECORRUPT;
+    size_t nth; /* a table without segment_count may be older than a merge */
+    return find_sealed(d, out->segment, &nth) && nth >= u->from && nth < u->to ? 0 : ESDB_ECORRUPT;
 }
 
 int es_unit_places(const struct es_directory *d, const struct es_unit *u, struct esdb_text value, bool only_last,

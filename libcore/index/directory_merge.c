@@ -167,6 +167,7 @@ static struct fmt_table_header header_of(const struct es_directory *d, size_t fi
     const struct fmt_table_header *first = &d->unit[first_unit].table->header;
     const struct fmt_table_header *last = &d->unit[first_unit + FAN - 1].table->header;
     struct fmt_table_header h = {.kind = FMT_TABLE_DIRECTORY,
+                                 .segment_count = d->unit[first_unit + FAN - 1].to - d->unit[first_unit].from,
                                  .first_index = first->first_index,
                                  .last_index = last->last_index,
                                  .first_position = first->first_position,

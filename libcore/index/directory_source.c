@@ -1,6 +1,7 @@
 /* directory_source.c: provides the stream directory with the data of an open store. */
 #include <stdlib.h>
 
+#include "libcore/files/seams.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
@@ -139,7 +140,7 @@ void es_directory_tidy(esdb *db, uint64_t active) {
     struct es_directory *d;
     size_t count;
     struct es_directory_source source = source_of(db);
-    if (db->tables < 0 || es_directory_get(db, active, &d, NULL) < 0)
+    if (db->tables < 0 || es_seams_behind(db) != 0 || es_directory_get(db, active, &d, NULL) < 0)
         return;
     const uint64_t *names = es_directory_sealed(d, &count);
     es_directory_merge(db->tables, names, count, active, &source, db->mode & 0444, NULL);

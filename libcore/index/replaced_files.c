@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "libcore/files/active_segment.h"
+#include "libcore/files/seams.h"
 #include "libcore/files/segment.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/sealed_index.h"
@@ -61,7 +62,7 @@ static bool is_gone(const esdb *db, uint64_t segment, enum es_name_kind kind, in
 
 bool es_segment_is_outdated(const esdb *db, const struct es_segment *s) {
     const struct es_table *index = s->spoiled ? s->spoiled : &s->index;
-    return is_gone(db, s->name, ES_NAME_LOG, s->inode) ||
+    return s->is_slice || is_gone(db, s->name, ES_NAME_LOG, s->inode) ||
            (index->inode != 0 && is_gone(db, s->name, ES_NAME_INDEX, index->inode));
 }
 
@@ -99,6 +100,50 @@ static bool release_segments(esdb *db, uint64_t current) {
     return is_complete;
 }
 
+static bool is_borrowed_until(const esdb *db, uint64_t last) {
+    for (const struct es_borrower *b = db->replaced.borrowers; b; b = b->next)
+        if (!b->is_past(b->context, last))
+            return true;
+    for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
+        for (const struct es_segment *s = db->segments[i]; s; s = s->next)
+            if (s->name <= last && is_borrowed(db, s))
+                return true;
+    return false;
+}
+
+enum es_following es_follow_merges(esdb *db, uint64_t needed) {
+    uint64_t last = es_seams_behind(db);
+    if (last == 0)
+        return ES_NO_MERGES;
+    if (last == UINT64_MAX) { /* any sealed segment may have been merged */
+        const uint64_t current = current_segment(db);
+        last = (current != 0 ? current : needed) - 1;
+    }
+    if (last >= needed || is_borrowed_until(db, last))
+        return ES_STILL_BEHIND;
+    es_seams_advance(db);
+    es_version_cache_release(db);
+    es_directory_close(db->directory);
+    db->directory = NULL;
+    if (db->active.name <= last)
+        es_active_close(db);
+    for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
+        for (struct es_segment *s = db->segments[i], *next; s; s = next) {
+            next = s->next;
+            if (s->name <= last)
+                es_segment_close(db, s->name);
+        }
+    return ES_FOLLOWED;
+}
+
+int es_require_merges(esdb *db, struct esdb_error *err) {
+    const bool can_follow = db->borrowers == db->replaced.borrower_count;
+    const bool is_behind = can_follow ? es_follow_merges(db, UINT64_MAX) == ES_STILL_BEHIND : es_seams_behind(db) != 0;
+    return is_behind ? es_fail(err, ESDB_EUNAVAILABLE,
+                               "%s: segments were merged while this handle was reading; try again", db->path)
+                     : 0;
+}
+
 /* Returns when a name in the folder last changed; 0: unknown. */
 static uint64_t changed_us(int folder) {
     struct stat st;
@@ -129,7 +174,8 @@ void es_release_replaced(esdb *db) {
         return;
     bool are_times_reliable = is_settled(log_us) && is_settled(tables_us);
     es_release_unborrowed(db);
-    r->is_complete = release_segments(db, current) && are_times_reliable;
+    const bool is_behind = es_follow_merges(db, UINT64_MAX) == ES_STILL_BEHIND;
+    r->is_complete = release_segments(db, current) && !is_behind && are_times_reliable;
     r->log_us = log_us;
     r->tables_us = tables_us;
 }

@@ -11,10 +11,12 @@
 struct es_borrower {
     struct es_borrower *next, **link;
     bool (*needs)(const void *context, const struct es_segment *s);
+    bool (*is_past)(const void *context,
+                    uint64_t name); /* it will not open that segment, or an earlier one, from a list */
     const void *context;
 };
 
-/* Counts b in db->borrowers. Its `needs` and `context` are set, and it must not move until it is removed. */
+/* Counts b in db->borrowers. Its functions and `context` are set, and it must not move until it is removed. */
 void es_borrower_add(esdb *db, struct es_borrower *b);
 void es_borrower_remove(esdb *db, struct es_borrower *b);
 
@@ -30,5 +32,13 @@ bool es_segment_is_outdated(const esdb *db, const struct es_segment *s);
 /* Closes the outdated files into which borrowers never point: the tables of the stream directory, and the descriptor for
  * appending and the live index of a segment that was closed. */
 void es_release_unborrowed(esdb *db);
+
+/* Lets the handle see the merges that have happened (files/seams.h), and closes what they have replaced, unless that would take
+ * a segment from `needed` on, or disturb a borrower that was added. The caller answers for all other borrowers. */
+enum es_following { ES_NO_MERGES, ES_FOLLOWED, ES_STILL_BEHIND };
+enum es_following es_follow_merges(esdb *db, uint64_t needed);
+
+/* The same for a caller that needs the files as they are. ESDB_EUNAVAILABLE: a borrower prevents that. */
+int es_require_merges(esdb *db, struct esdb_error *err);
 
 #endif

@@ -12,9 +12,6 @@
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
 
-/* No segment contains more events, even counting those that retention has removed. This bounds memory use if position
- * numbers are damaged. */
-#define EVENTS_MAX (FMT_SEGMENT_APPENDED_MAX / FMT_EVENT_HEADER_SIZE)
 #define NO_STREAM UINT32_MAX
 #define KEY_PARTS 16u /* by the highest bits of the hash; sorting needs a second copy of one part only */
 
@@ -47,10 +44,23 @@ struct collector {
     struct es_hash_index by_name;     /* streams */
     uint64_t seed;                    /* random, so that names cannot be chosen to collide */
     uint64_t first_epoch_us;
+    /* A merged segment may span years of removed events, which are left out of `events`. */
+    bool is_sparse;
+    size_t left_out;
+    struct es_buffer ordinals; /* uint32_t, for each of `events` */
 };
 
 static size_t event_count(const struct collector *c) {
     return c->events.len / sizeof(struct event);
+}
+
+/* No segment spans more positions. This bounds memory use if position numbers are damaged. */
+static uint64_t positions_max(const struct collector *c) {
+    return c->is_sparse ? FMT_MERGED_POSITIONS_MAX : FMT_UNMERGED_POSITIONS_MAX;
+}
+
+static uint32_t ordinal_at(const struct collector *c, size_t i) {
+    return c->is_sparse ? ((const uint32_t *)(const void *)c->ordinals.at)[i] : (uint32_t)i;
 }
 
 static uint32_t stream_count(const struct collector *c) {
@@ -67,6 +77,7 @@ static struct esdb_text name_of(const struct collector *c, const struct stream *
 
 static void release(struct collector *c) {
     es_buffer_release(&c->events);
+    es_buffer_release(&c->ordinals);
     es_buffer_release(&c->frames);
     es_buffer_release(&c->streams);
     es_buffer_release(&c->names);
@@ -105,8 +116,24 @@ static int note_damage(struct collector *c, uint64_t offset, uint64_t first_posi
     return es_buffer_add(&c->damage, &d, sizeof d);
 }
 
+/* A range of unreadable events is represented by the first of them. */
+static int fill_sparse_gap(struct collector *c, uint64_t position, uint32_t why) {
+    const uint32_t have = (uint32_t)(event_count(c) + c->left_out), want = (uint32_t)(position - c->first_position);
+    const struct event unreadable = {.offset8 = FMT_EVENT_UNREADABLE, .stream = NO_STREAM};
+    if (want <= have)
+        return 0;
+    c->left_out += want - have;
+    if (why == FMT_EVENT_REMOVED)
+        return 0;
+    c->left_out--;
+    int rc = es_buffer_add(&c->ordinals, &have, sizeof have);
+    return rc == 0 ? es_buffer_add(&c->events, &unreadable, sizeof unreadable) : rc;
+}
+
 /* Records all events before `position` that were not seen as unreadable or removed (`why`). */
 static int fill_gap(struct collector *c, uint64_t position, uint32_t why) {
+    if (c->is_sparse)
+        return fill_sparse_gap(c, position, why);
     size_t have = event_count(c), want = (size_t)(position - c->first_position);
     if (want <= have)
         return 0;
@@ -141,7 +168,10 @@ static int take_event(struct collector *c, const unsigned char *at, const struct
     *out = (struct event){.offset8 = (uint32_t)((size_t)(at - c->base) / 8), .stream = stream};
     if (c->first_epoch_us == 0)
         c->first_epoch_us = e->epoch_us;
-    rc = take_keys(c, e, (uint32_t)event_count(c));
+    const uint32_t ordinal = (uint32_t)(event_count(c) + c->left_out);
+    rc = take_keys(c, e, ordinal);
+    if (rc == 0 && c->is_sparse)
+        rc = es_buffer_add(&c->ordinals, &ordinal, sizeof ordinal);
     c->events.len += sizeof *out;
     return rc;
 }
@@ -185,7 +215,7 @@ static int take_frame(struct collector *c, struct fmt_walk *w, const struct fmt_
             return ESDB_ECORRUPT;
         end = events.end_position;
     }
-    if (end - c->first_position > EVENTS_MAX)
+    if (end - c->first_position > positions_max(c))
         return ESDB_ECORRUPT;
     struct frame_entry entry = {(uint32_t)(w->offset / 8), (uint32_t)(f->first_position - c->first_position)};
     int rc = es_buffer_add(&c->frames, &entry, sizeof entry);
@@ -202,7 +232,7 @@ static int take_frame(struct collector *c, struct fmt_walk *w, const struct fmt_
 static int skip_damage(struct collector *c, struct fmt_walk *w, size_t from) {
     struct fmt_frame f;
     for (size_t at = from; !w->rolled && (at = fmt_walk_resync(w, at, w->index, &f)) != 0; at += 8) {
-        if (f.first_position < w->position || f.first_position - c->first_position > EVENTS_MAX)
+        if (f.first_position < w->position || f.first_position - c->first_position > positions_max(c))
             continue;
         int rc = note_damage(c, w->offset, w->position, f.first_position - w->position);
         fmt_walk_resume(w, at, &f);
@@ -293,9 +323,12 @@ static int write_events(const struct collector *c, struct fmt_table_builder *b) 
     const struct event *e = (const struct event *)c->events.at;
     const struct frame_entry *f = (const struct frame_entry *)c->frames.at;
     int rc = 0;
-    fmt_table_array_begin(b, FMT_SECTION_EVENTS, 4);
+    if (c->is_sparse)
+        fmt_table_array_begin(b, FMT_SECTION_KEPT, 8);
+    else
+        fmt_table_array_begin(b, FMT_SECTION_EVENTS, 4);
     for (size_t i = 0; rc == 0 && i < event_count(c); i++)
-        rc = put32(b, e[i].offset8);
+        rc = c->is_sparse ? put_pair(b, ordinal_at(c, i), e[i].offset8) : put32(b, e[i].offset8);
     if (rc == 0)
         rc = fmt_table_array_end(b);
     if (rc < 0)
@@ -322,7 +355,7 @@ static int write_postings(const struct collector *c, struct fmt_table_builder *b
     int rc = 0;
     fmt_table_array_begin(b, FMT_SECTION_POSTINGS, 8);
     for (uint32_t i = 0; rc == 0 && i < sum; i++)
-        rc = put_pair(b, postings[i], e[postings[i]].offset8);
+        rc = put_pair(b, ordinal_at(c, postings[i]), e[postings[i]].offset8);
     free(postings);
     return rc == 0 ? fmt_table_array_end(b) : rc;
 }
@@ -404,7 +437,7 @@ static int write_table(struct collector *c, const struct fmt_table_header *h, fm
 
 int es_seal_walk(const struct fmt_segment *s, struct fmt_walk *w, fmt_block_sink sink, void *context,
                  struct esdb_error *err) {
-    struct collector c = {.first_position = s->first_position};
+    struct collector c = {.first_position = s->first_position, .is_sparse = fmt_is_merged(s)};
     if (es_random(&c.seed, sizeof c.seed) < 0)
         c.seed = es_clock_us();
     int rc = collect(&c, w);

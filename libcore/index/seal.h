@@ -47,6 +47,10 @@ int es_index_posting(const struct fmt_table *t, uint32_t i, struct es_event_plac
 #define ES_OFFSET_REMOVED (FMT_EVENT_REMOVED * 8)
 int es_index_offset(const struct fmt_table *t, uint32_t ordinal, uint64_t *offset);
 
+/* If the index of a merged segment leaves out that ordinal, returns the last one of its gap, or with `reverse` the first.
+ * Otherwise returns the ordinal itself. */
+uint32_t es_index_gap_end(const struct fmt_table *t, uint32_t ordinal, bool reverse);
+
 struct es_frame_place {
     uint32_t nth;         /* among the readable frames of the segment, holes and barriers included */
     uint32_t first_event; /* ordinal of its first event */

@@ -6,6 +6,7 @@
 
 #include "format/bytes.h"
 #include "format/frame.h"
+#include "libcore/files/seams.h"
 #include "libcore/files/segment_reader.h"
 #include "libcore/files/table_file.h"
 #include "libcore/index/directory.h"
@@ -71,7 +72,7 @@ static bool damage_is_gone(esdb *db, struct es_segment *s) {
 static bool open_index(esdb *db, struct es_segment *s) {
     char file[ES_NAME_SIZE];
     es_segment_name(s->name, ES_NAME_INDEX, file);
-    if (es_table_open_cached(&db->block_cache, db->log, file, &s->index) != 0)
+    if (s->is_slice || es_table_open_cached(&db->block_cache, db->log, file, &s->index) != 0)
         return false;
     const struct fmt_table_header *h = &s->index.table.header;
     if (h->kind == FMT_TABLE_SEGMENT && h->first_index == s->name && h->first_position == s->header.first_position &&
@@ -150,7 +151,7 @@ static void check_next(esdb *db, struct es_segment *s) {
     s->next_wrong = NULL;
     es_segment_name(h->last_index + 1, ES_NAME_LOG, name);
     int fd = es_openat(db->log, name, O_RDONLY, 0);
-    if (fd == -ENOENT)
+    if (fd == -ENOENT && !es_segment_is_covered(db, h->last_index + 1))
         s->next_wrong = "the segment after it is missing";
     else if (fd >= 0 && es_segment_read_header(db, fd, h->last_index + 1, &next, NULL) == 0 &&
              next.prev_checksum != h->last_checksum)

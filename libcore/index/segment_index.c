@@ -45,7 +45,51 @@ int es_index_posting(const struct fmt_table *t, uint32_t i, struct es_event_plac
     return rc;
 }
 
+/* Finds the last entry of KEPT at or before the ordinal (without one: a removed event 0), and the ordinal of the next entry. */
+static int find_kept(const struct fmt_table *t, uint32_t ordinal, struct es_event_place *last, uint32_t *next) {
+    uint64_t low = 0, high = fmt_table_find(t, FMT_SECTION_KEPT)->entry_count;
+    *last = (struct es_event_place){0, FMT_EVENT_REMOVED};
+    *next = (uint32_t)(t->header.end_position - t->header.first_position);
+    if (ordinal >= *next)
+        return ESDB_ENOTFOUND;
+    while (low < high) {
+        const uint64_t middle = low + (high - low) / 2;
+        const unsigned char *at;
+        if (entry(t, FMT_SECTION_KEPT, 8, middle, &at) < 0)
+            return ESDB_ECORRUPT;
+        if (fmt_get32(at) <= ordinal) {
+            *last = (struct es_event_place){fmt_get32(at), fmt_get32(at + 4)};
+            low = middle + 1;
+        } else {
+            *next = fmt_get32(at);
+            high = middle;
+        }
+    }
+    return 0;
+}
+
+static int kept_offset(const struct fmt_table *t, uint32_t ordinal, uint64_t *offset) {
+    struct es_event_place last;
+    uint32_t next;
+    int rc = find_kept(t, ordinal, &last, &next);
+    if (rc < 0)
+        return rc;
+    const bool is_listed = last.ordinal == ordinal || last.offset8 == FMT_EVENT_UNREADABLE;
+    *offset = is_listed ? (uint64_t)last.offset8 * 8 : ES_OFFSET_REMOVED;
+    return 0;
+}
+
+uint32_t es_index_gap_end(const struct fmt_table *t, uint32_t ordinal, bool reverse) {
+    struct es_event_place last;
+    uint32_t next;
+    if (!fmt_table_find(t, FMT_SECTION_KEPT) || find_kept(t, ordinal, &last, &next) < 0 || last.ordinal == ordinal)
+        return ordinal;
+    return reverse ? last.ordinal + 1 : next - 1;
+}
+
 int es_index_offset(const struct fmt_table *t, uint32_t ordinal, uint64_t *offset) {
+    if (fmt_table_find(t, FMT_SECTION_KEPT))
+        return kept_offset(t, ordinal, offset);
     const unsigned char *at;
     int rc = entry(t, FMT_SECTION_EVENTS, 4, ordinal, &at);
     if (rc == 0)

@@ -57,6 +57,12 @@ int es_view_search(struct es_view *v, struct es_view_stream *s, uint64_t from, u
 /* Finds the offset of an event's record in the segment; 0: it is unreadable; ES_OFFSET_REMOVED. */
 int es_view_offset(struct es_view *v, uint32_t ordinal, uint64_t *offset, struct esdb_error *err);
 
+/* Lets a loop over ordinals skip what was removed: es_index_gap_end(). */
+static inline uint64_t es_view_gap_end(const struct es_view *v, uint64_t ordinal, bool reverse) {
+    return fmt_is_merged(&v->seg->header) ? es_index_gap_end(&v->seg->index.table, (uint32_t)ordinal, reverse)
+                                          : ordinal;
+}
+
 /* Finds the offset of the header of the frame that contains the event. */
 int es_view_frame(struct es_view *v, uint32_t ordinal, uint64_t *offset, struct esdb_error *err);
 

@@ -9,7 +9,7 @@
 /* Finds the first readable event at or after `ordinal`, and its time. ESDB_END: there is none. Skips damaged events,
  * which reading reports, and events removed by retention. */
 static int readable(struct es_view *v, uint64_t *ordinal, uint64_t *epoch_us, struct esdb_error *err) {
-    for (; *ordinal < v->events; ++*ordinal) {
+    for (; *ordinal < v->events; *ordinal = es_view_gap_end(v, *ordinal, false) + 1) {
         struct fmt_event e;
         struct esdb_error damage = {0};
         int rc = es_view_event(v, (uint32_t)*ordinal, &e, &damage);

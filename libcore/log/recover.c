@@ -5,6 +5,7 @@
 
 #include "libcore/files/active_segment.h"
 #include "libcore/files/raft_state.h"
+#include "libcore/files/seams.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/quarantine.h"
@@ -186,6 +187,9 @@ int es_renew(esdb *db, const struct es_repair *repair, struct esdb_error *err) {
         return es_fail_newer(db, seg->name, s.fault_offset, s.fault, err);
     if (es_tail_damaged(db, &s) && !may_set_aside(db, repair, &s))
         return es_fail_lost(db, &s, err);
+    rc = es_note_covered_files(db, err); /* with a valid head page, nothing else shows that the store is a copy */
+    if (rc < 0)
+        return rc;
     if (!db->settings.replicated && (rc = es_check_chain(db, err)) < 0)
         return rc;
     return rebuild_from(db, seg, &s, repair != NULL, err);

@@ -206,6 +206,13 @@ static bool needs_segment(const void *context, const struct es_segment *s) {
     return s == c->keys.view.seg || s == c->back.view.seg || s->name == c->back.visible.segment;
 }
 
+static bool is_past_segment(const void *context, uint64_t name) {
+    const struct esdb_cursor *c = context;
+    if (c->state == SCAN)
+        return c->scan.seg && c->scan.seg->name > name;
+    return c->state == DONE || c->stored; /* that cursor answers for itself */
+}
+
 int es_cursor_open(esdb *db, const struct esdb_query *q, const struct es_upcasting *upcasting, esdb_cursor **out,
                    struct esdb_error *err) {
     assert(upcasting || !(q->flags & ESDB_UPCAST));
@@ -229,7 +236,7 @@ int es_cursor_open(esdb *db, const struct esdb_query *q, const struct es_upcasti
                               .explain = {.path = "", .key = "", .select = ""}};
     if (db->borrowers == 0)
         es_close_healed(db);
-    c->borrower = (struct es_borrower){.needs = needs_segment, .context = c};
+    c->borrower = (struct es_borrower){.needs = needs_segment, .is_past = is_past_segment, .context = c};
     es_borrower_add(db, &c->borrower);
     start_span(c, q);
     int rc = q->flags & ESDB_UPCAST ? open_upcasting(c, q, err) : open_stored(c, q, err);

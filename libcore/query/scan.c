@@ -310,6 +310,9 @@ static int look_again(struct es_scan *s, struct esdb_error *err) {
         return ESDB_END;
     s->visible = v;
     rc = es_segment_grow(s->db, s->seg, err);
+    if (s->db->settings.replicated &&
+        s->seg->header.rewritten_us != 0) /* a fetched segment has replaced an empty one */
+        s->rewritten++;
     return rc == 0 ? set_size(s, err) : rc;
 }
 
@@ -506,6 +509,8 @@ int es_back_scan_next(struct es_back_scan *s, struct fmt_event *out, uint64_t *p
         *position = s->view.seg->header.first_position + --s->next;
         int rc = s->view.seg->is_compressed ? es_view_read(&s->view, (uint32_t)s->next, &s->window, out, err)
                                             : es_view_event(&s->view, (uint32_t)s->next, out, err);
+        if (rc < 0)
+            s->next = es_view_gap_end(&s->view, s->next, true);
         if (rc != ESDB_ENOTFOUND) /* otherwise removed by retention */
             return rc;
     }

@@ -25,10 +25,15 @@ static bool is_in_place(struct es_segment *seg, const struct fmt_mark *m) {
     return fmt_frame_decode(seg->map + m->frame_offset, len, &f) == NULL && f.checksum == m->checksum;
 }
 
+/* If it is not, its frames may be in a merged segment. */
+static bool is_there(esdb *db, uint64_t segment) {
+    return es_segment_is_open(db, segment) || es_segment_stat(db, segment, ES_NAME_LOG, NULL) == 0;
+}
+
 static int find(struct es_replica *r, uint64_t index, struct es_segment **seg, struct es_replica_frame *out,
                 struct esdb_error *err) {
     *out = r->ring[index % ES_REPLICA_RING];
-    if (es_replica_in_ring(r, index) && out->mark.index == index) {
+    if (es_replica_in_ring(r, index) && out->mark.index == index && is_there(r->db, out->mark.segment)) {
         int rc = es_segment_get(r->db, out->mark.segment, seg, err);
         if (rc == 0 && (*seg)->size < out->mark.end_offset)
             rc = es_segment_grow(r->db, *seg, err);
@@ -42,12 +47,12 @@ static int find(struct es_replica *r, uint64_t index, struct es_segment **seg, s
 }
 
 /* A rewritten segment is not begun frame by frame: a node that has its beginning could not install the rest if a hole
- * follows. */
+ * follows. Any frame of a merged segment may begin a segment on the other node. */
 int es_replica_locate(struct es_replica *r, uint64_t index, struct es_segment **seg, struct es_replica_frame *out,
                       struct esdb_error *err) {
     struct es_replica_frame committed;
     int rc = find(r, index, seg, out, err);
-    if (rc != 0 || index != (*seg)->name || (*seg)->header.rewritten_us == 0)
+    if (rc != 0 || (index != (*seg)->name && !fmt_is_merged(&(*seg)->header)) || (*seg)->header.rewritten_us == 0)
         return rc;
     if (!es_replica_look(r, r->committed, &committed) || committed.mark.segment <= index)
         return 0; /* it cannot be fetched yet */
@@ -60,8 +65,10 @@ int es_replica_locate(struct es_replica *r, uint64_t index, struct es_segment **
 
 static bool close_before(esdb *db, unsigned turn, uint64_t name) {
     bool any = false;
-    if (turn % ES_REPLACED_TURNS == 0)
+    if (turn % ES_REPLACED_TURNS == 0) {
         es_release_unborrowed(db);
+        any = es_follow_merges(db, name) == ES_FOLLOWED;
+    }
     for (size_t i = turn % ES_REPLACED_TURNS; i < ES_SEGMENT_CHAINS; i += ES_REPLACED_TURNS)
         for (struct es_segment *seg = db->segments[i], *next; seg; seg = next) {
             next = seg->next;

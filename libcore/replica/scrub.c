@@ -66,7 +66,11 @@ static int scrub_frames(struct scrub *s) {
         return damaged(s, w->offset, "the segment ends too early");
     if (!fmt_walk_rest_is_zero(w))
         return damaged(s, w->offset, "bytes after the last frame");
+    if (fmt_is_merged(&s->found.header) && s->found.header.next_index != w->index)
+        return damaged(s, 0, "the merged segment does not end where its header says");
     s->found.next = w->index;
+    s->found.last_epoch_us = w->last_epoch_us;
+    s->found.last_term = w->term;
     s->found.end_position = w->position;
     s->found.checksum = w->prev_checksum;
     return 0;

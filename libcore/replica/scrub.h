@@ -16,6 +16,7 @@ struct es_pace {
 struct es_scrubbed {
     struct fmt_segment header;
     uint64_t next, end_position, checksum; /* what the next segment must continue */
+    uint64_t last_epoch_us, last_term;     /* likewise */
     uint64_t decision;                     /* the newest frame that decided to remove events from it; 0: none */
 };
 

@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "libcore/files/damage_report.h"
+#include "libcore/files/splice.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/log/tail_scan.h"
 #include "libcore/os/calls.h"
 
@@ -29,10 +31,13 @@ static int measure(esdb *db, uint64_t name, uint64_t upto, uint64_t checksum, ui
     struct fmt_mark m = es_mark_after(seg, upto);
     if (m.index < upto)
         es_report_damage(db, name);
-    if (m.index != upto || m.checksum != checksum)
+    const bool is_merged =
+        fmt_is_merged(&seg->header); /* it is sent whole, and the other node cuts out what it needs */
+    const bool is_in_hole = is_merged && m.index > upto;
+    if (!is_in_hole && (m.index != upto || m.checksum != checksum))
         return es_fail(err, ESDB_ENOTFOUND, "%s: has no frame %llu with that checksum", db->path,
                        (unsigned long long)upto);
-    *size = m.end_offset;
+    *size = is_merged ? seg->size : m.end_offset;
     return 0;
 }
 
@@ -57,6 +62,7 @@ int es_outline(esdb *db, uint64_t first, uint64_t upto, uint64_t checksum, struc
     size_t all, from = 0;
     struct es_outline *list = NULL;
     es_segments_close(db); /* another process may have compacted some */
+    es_follow_merges(db, UINT64_MAX);
     int rc = es_segment_list(db, &names, &all, err);
     if (rc < 0)
         return rc;
@@ -72,6 +78,8 @@ int es_outline(esdb *db, uint64_t first, uint64_t upto, uint64_t checksum, struc
     for (size_t i = from; rc == 0 && i < all; i++) {
         struct esdb_error why = {0};
         rc = outline_one(db, names[i], &list[n], &why);
+        if (rc == 0 && n > 0 && list[n].last_term < list[n - 1].last_term) /* see es_heal_find_header() */
+            list[n].last_term = list[n - 1].last_term;
         n += rc == 0;
         rc = rc == ESDB_ECORRUPT ? 0 : es_pass_on(err, rc, &why); /* the others are still of use */
     }
@@ -244,6 +252,47 @@ int es_part_check(const esdb *db, int fd, uint64_t segment, uint64_t size, const
     p.rolls = w.rolled;
     *out = p;
     return 0;
+}
+
+/* Writes the frames of a fetched merged segment from `begin` on to the empty file `to`. */
+static int cut(const esdb *db, int from, uint64_t segment, const struct es_part_begin *begin, int to,
+               struct esdb_error *err) {
+    struct fmt_segment first;
+    struct es_splice s;
+    if (es_segment_read_header(db, from, segment, &first, NULL) < 0 || first.next_index <= begin->index + 1)
+        return bad_part(db, segment, 0, "does not hold the frames that are missing here", err);
+    first.first_index = begin->index + 1;
+    first.first_position = begin->position;
+    first.prev_checksum = begin->checksum;
+    first.last_epoch_us = begin->last_epoch_us;
+    first.last_term = begin->term;
+    first.rewritten_us = es_clock_us();
+    es_splice_init(&s, to, &first, &(struct fmt_segment){.first_index = first.next_index});
+    int rc = es_splice_add(&s, from);
+    if (rc == 0)
+        rc = es_splice_finish(&s);
+    es_splice_release(&s);
+    return s.fault ? bad_part(db, segment, 0, s.fault, err) : rc;
+}
+
+int es_part_cut(const esdb *db, int folder, int fd, uint64_t segment, const struct es_part_begin *begin,
+                struct es_part *out, struct esdb_error *err) {
+    const uint64_t name = begin->index + 1;
+    struct stat st;
+    uint64_t have;
+    int rest = -1;
+    assert(begin->base == 0 && segment < name);
+    es_part_remove(folder, name);
+    int rc = es_part_open(db, folder, name, 0, &rest, &have, err);
+    if (rc == 0)
+        rc = cut(db, fd, segment, begin, rest, err);
+    if (rc == 0)
+        rc = es_fstat(rest, &st);
+    if (rc == 0)
+        rc = es_part_check(db, rest, name, (uint64_t)st.st_size, begin, out, err);
+    es_close(&rest);
+    es_part_remove(folder, rc == 0 ? segment : name);
+    return rc < 0 ? es_fail(err, rc, "%s/" FOLDER, db->path) : 0;
 }
 
 void es_part_remove(int folder, uint64_t segment) {

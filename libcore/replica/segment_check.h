@@ -96,4 +96,9 @@ void es_replica_lacks(struct es_replica *r, uint64_t *segment, struct es_part_be
  * removed. */
 int es_replica_adopt(struct es_replica *r, const struct es_part *parts, size_t count, struct esdb_error *err);
 
+/* Like es_part_check for a merged segment that begins before `begin`, where a segment of this node ends. Replaces the part with
+ * one that begins there. */
+int es_part_cut(const esdb *db, int folder, int fd, uint64_t segment, const struct es_part_begin *begin,
+                struct es_part *out, struct esdb_error *err);
+
 #endif

@@ -154,7 +154,11 @@ static int adopt_whole(struct es_replica *r, const struct es_part *p, const unsi
     char from[2 * ES_NAME_SIZE], to[ES_NAME_SIZE];
     snprintf(from, sizeof from, "fetch/%016llx.part", (unsigned long long)p->segment);
     es_segment_path(p->segment, ES_NAME_LOG, to);
+    struct fmt_segment header;
+    bool newer;
     int rc = learn_from(r, p, map, err);
+    if (rc == 0 && !fmt_segment_decode(map, (size_t)p->size, &header, &newer) && fmt_is_merged(&header))
+        rc = es_settings_add_features(db, 0, ES_FEATURE_MERGED, err);
     if (rc == 0 && es_head_synced(db) < r->tail.mark.index)
         rc = es_replica_sync_all(r, err);
     if (rc < 0)

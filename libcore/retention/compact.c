@@ -9,7 +9,7 @@
  *   a frame with remaining events   becomes a thinned frame
  *
  * Compaction can be interrupted after each step: the new file is written under a temporary name, synced, read back, and
- * renamed over the old one; its index is built; tables built from older indexes are removed; tables are merged. The
+ * renamed over the old one; small segments are merged (merge_segments.c); indexes are built; tables built from older indexes are removed; tables are merged. The
  * next compaction finds unfinished work by rewritten_us in the headers and completes it. */
 #include <errno.h>
 #include <stdlib.h>
@@ -21,6 +21,7 @@
 #include "libcore/files/compress.h"
 #include "libcore/files/file_names.h"
 #include "libcore/index/copy_source.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/version_cache.h"
 #include "libcore/log/live_handle.h"
@@ -32,6 +33,7 @@
 #include "libcore/retention/closed_names.h"
 #include "libcore/retention/compact_segment.h"
 #include "libcore/retention/erase.h"
+#include "libcore/retention/merge_segments.h"
 #include "libcore/retention/retention.h"
 #include "libcore/store/store.h"
 #include "libcore/subscription/subscription.h"
@@ -283,6 +285,16 @@ static void release_choice(struct es_compaction *c, const uint64_t *names, size_
     release_tombstones(c);
 }
 
+/* Merges small segments, and lists the sealed ones again. */
+static int merge(struct es_compaction *c, uint64_t **names, size_t *count, struct esdb_error *err) {
+    int rc = es_merge_segments(c, err);
+    if (rc < 0)
+        return rc;
+    free(*names);
+    *names = NULL;
+    return es_segment_list_until(c->db, c->visible.segment - 1, names, count, err);
+}
+
 static int compact(struct es_compaction *c, struct esdb_error *err) {
     uint64_t *names = NULL, quarantined = 0;
     size_t count = 0;
@@ -300,6 +312,8 @@ static int compact(struct es_compaction *c, struct esdb_error *err) {
     if (rc == 0)
         rc = forget_closed(c, names, count, err);
     release_choice(c, names, count); /* indexing needs the memory */
+    if (rc == 0 && c->out->left == 0 && c->may_merge)
+        rc = merge(c, &names, &count, err);
     if (rc == 0)
         rc = renew_derived(c, names, count, err);
     else if (rc == -ENOMEM && names) /* readers with as little memory could not do without the indexes */
@@ -320,6 +334,18 @@ static int compact_twice(struct es_compaction *c, struct esdb_error *err) {
     return rc;
 }
 
+/* Brings the handle and the files up to date with earlier merges. Damage, which *damage gets, does not stop the compaction. */
+static int settle_merges(struct es_compaction *c, struct esdb_error *damage, struct esdb_error *err) {
+    int rc = es_require_merges(c->db, err);
+    if (rc < 0)
+        return rc;
+    rc = es_merge_finish(c->db, damage);
+    if (rc < 0 && rc != ESDB_ECORRUPT)
+        return es_pass_on(err, rc, damage);
+    c->may_merge = rc == 0 && c->db->borrowers == 0;
+    return es_require_merges(c->db, err); /* one that was only announced is given up now */
+}
+
 static int compact_log(esdb *db, enum es_rewrite_form form, const struct esdb_codec *codec, struct esdb_compaction *out,
                        struct esdb_error *err) {
     struct es_compaction c = {.db = db, .form = form, .codec = codec, .out = out};
@@ -329,10 +355,15 @@ static int compact_log(esdb *db, enum es_rewrite_form form, const struct esdb_co
     int rc = es_lock_compaction(db, err);
     if (rc < 0)
         return esdb_span_end(&span, rc, NULL);
+    struct esdb_error damage = {0};
+    rc = settle_merges(&c, &damage, err);
     es_subs_restate(db);
     es_version_cache_release(db); /* of the truncations before */
     db->borrowers++;
-    rc = compact_twice(&c, err);
+    if (rc == 0)
+        rc = compact_twice(&c, err);
+    if (rc == 0)
+        rc = es_pass_on(err, damage.code, &damage);
     db->borrowers--;
     es_unlock_compaction(db);
     es_superseded_release(&c.superseded);

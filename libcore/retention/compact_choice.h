@@ -19,6 +19,7 @@ struct es_compaction {
     struct es_tombstones *tombstones; /* owned */
     uint64_t rolled; /* the segment that was closed for this compaction, so it must be rewritten; 0: none */
     bool unrolled;   /* the disk was too full to close the active segment */
+    bool may_merge;  /* no earlier merge is unfinished, and nothing else reads through the handle */
     bool has_proofs; /* removed events leave their entries */
     enum es_rewrite_form form;
     const struct esdb_codec *codec; /* for ES_COMPRESSED; NULL: that of the segment, or else zstd */

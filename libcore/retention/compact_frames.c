@@ -4,8 +4,6 @@
 #include "format/checksum.h"
 #include "libcore/os/clock.h"
 
-#define RUN_ENTRIES_MAX (1u << 20) /* bytes of entries at which another hole begins */
-
 /* Collects the entries that a frame has, and those of the events that it loses now. */
 static int keep_entry(void *context, const struct es_slot *s) {
     struct es_frame_compactor *t = context;
@@ -20,13 +18,7 @@ static int keep_entry(void *context, const struct es_slot *s) {
 
 /* Returns the values that the frame after `f` continues and chains to. */
 static struct fmt_hole hole_of(const struct es_frame_compactor *t, const struct fmt_frame *f) {
-    struct fmt_hole h = {.last_index = f->index,
-                         .last_term = f->term,
-                         .end_position = f->first_position + f->count,
-                         .carried_checksum = f->checksum,
-                         .last_epoch_us = f->last_epoch_us};
-    if (fmt_frame_is_hole(f))
-        fmt_hole_decode(t->w.base + t->w.offset + f->header_len, &h);
+    struct fmt_hole h = fmt_hole_of(f, t->w.base + t->w.offset);
     h.decision_index = t->c->visible.index;
     return h;
 }
@@ -35,20 +27,13 @@ static int put_hole(struct es_frame_compactor *t) {
     struct es_thin_run *r = &t->run;
     unsigned char bytes[FMT_FRAME_HEADER_SIZE + FMT_HOLE_SIZE] = {0};
     struct fmt_frame f = r->first;
-    fmt_hole_encode(&r->hole, bytes + FMT_FRAME_HEADER_SIZE);
     t->frame.len = 0;
     es_buffer_add(&t->frame, bytes, sizeof bytes);
     es_buffer_add_text(&t->frame, es_buffer_text(&t->run_entries));
     if (t->frame.failed)
         return -ENOMEM;
-    f.kind = FMT_FRAME_HOLE;
-    f.has_entries = t->run_entries.len > 0;
     f.flags = r->flags;
-    f.count = 0;
-    f.frame_len = (uint32_t)t->frame.len;
-    f.last_epoch_us = r->hole.last_epoch_us;
-    f.payload_checksum = fmt_checksum(t->frame.at + FMT_FRAME_HEADER_SIZE, t->frame.len - FMT_FRAME_HEADER_SIZE);
-    fmt_frame_encode(&f, t->frame.at);
+    fmt_hole_frame_encode(&f, &r->hole, t->frame.at, t->frame.len);
     return t->put(t->context, t->frame.at, t->frame.len);
 }
 
@@ -76,6 +61,9 @@ static int add_to_run(struct es_frame_compactor *t, const struct fmt_frame *f) {
     r->removed |= fmt_frame_has_events(f);
     r->hole = hole_of(t, f);
     r->flags = f->flags;
+    /* Version 0.3 would pass this flag on to a hole across a fork, so it is not set while that version may be in use. */
+    if (f->kind != FMT_FRAME_HOLE && t->c->db->settings.features_optional & ES_OPTION_UPGRADED)
+        r->flags |= FMT_FRAME_UNFORKED;
     r->to = t->w.offset + f->frame_len;
     return es_buffer_add_text(&t->run_entries, es_buffer_text(&t->entries));
 }
@@ -221,8 +209,9 @@ static int take_frame(struct es_frame_compactor *t, const struct fmt_frame *f) {
     t->entries.len = 0;
     if (rc == 0 && (is_empty || !whole) && (t->c->has_proofs || f->has_entries))
         rc = es_frame_slots(f, frame, 0, hole_of(t, f).end_position, keep_entry, t);
-    const bool is_full = t->entries.len > 0 && t->run_entries.len + t->entries.len > RUN_ENTRIES_MAX;
-    if (rc == 0 && (!is_empty || is_full))
+    const bool is_full = t->entries.len > 0 && t->run_entries.len + t->entries.len > FMT_HOLE_ENTRIES_MAX;
+    const bool is_fork = f->incarnation != t->run.first.incarnation; /* bookmarks need to see it */
+    if (rc == 0 && (!is_empty || is_full || is_fork))
         rc = end_run(t);
     if (rc != 0)
         return rc;

@@ -19,12 +19,16 @@
 #include "libcore/append/removed_ids.h"
 #include "libcore/append/roll.h"
 #include "libcore/files/compress.h"
+#include "libcore/files/file_names.h"
+#include "libcore/files/seams.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/index/directory_units.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/log/lock.h"
 #include "libcore/os/calls.h"
 #include "libcore/retention/compact_segment.h"
+#include "libcore/retention/upgrade.h"
 #include "libcore/store/set_aside.h"
 #include "libcore/store/store.h"
 
@@ -89,6 +93,8 @@ static int begin(struct es_compaction *c, struct esdb_error *err) {
     c->fate = fate;
     int rc = es_lock_compaction(c->db, err);
     if (rc == 0)
+        rc = es_require_merges(c->db, err);
+    if (rc == 0)
         rc = es_horizon(c->db, &c->visible, err);
     if (rc < 0)
         return rc;
@@ -148,6 +154,82 @@ static void marker_name(uint64_t name, char out[ES_NAME_SIZE]) {
     snprintf(out, ES_NAME_SIZE, "%016llx" MARKER, (unsigned long long)name);
 }
 
+bool es_heal_is_unfinished(const esdb *db, uint64_t name) {
+    char marker[ES_NAME_SIZE];
+    struct stat st;
+    marker_name(name, marker);
+    return es_fstatat(db->log, marker, &st) != -ENOENT;
+}
+
+/* Finds the end of a segment in its index, which outlives damage. */
+static bool read_indexed_end(const esdb *db, uint64_t name, struct fmt_table_header *out) {
+    char file[ES_NAME_SIZE];
+    struct es_table t;
+    es_segment_name(name, ES_NAME_INDEX, file);
+    if (es_table_open(db->log, file, &t) != 0)
+        return false;
+    *out = t.table.header;
+    const bool is_whole = !fmt_table_find(&t.table, FMT_SECTION_DAMAGE);
+    es_table_close(&t);
+    return is_whole && out->first_index == name && out->last_index >= name;
+}
+
+struct last_name {
+    uint64_t found, before;
+};
+
+static int note_name(void *context, const char *file) {
+    struct last_name *l = context;
+    uint64_t name;
+    if (es_index_parse(file, &name) && es_is_store_file("log", file) && name > l->found && name < l->before)
+        l->found = name;
+    return 0;
+}
+
+uint64_t es_heal_name_before(const esdb *db, uint64_t next) {
+    struct last_name l = {.found = next};
+    do {
+        l = (struct last_name){.before = l.found};
+        es_list_dir(db->dir, "log", note_name, &l);
+    } while (l.found != 0 && es_segment_is_covered(db, l.found));
+    return l.found;
+}
+
+bool es_heal_has_same_ends(const esdb *db, const struct es_healing *h, uint64_t first, uint64_t next) {
+    struct fmt_segment copy;
+    const bool is_merged = es_segment_read_header(db, h->fd, h->name, &copy, NULL) == 0 && fmt_is_merged(&copy);
+    if (h->name < first || (is_merged && copy.next_index != next))
+        return false;
+    /* A later beginning is that of a missing segment, unless this node had merged it. */
+    return h->name == first || !(db->settings.features_required & ES_FEATURE_MERGED);
+}
+
+bool es_heal_find_header(const esdb *db, uint64_t name, const struct es_pace *pace, struct fmt_segment *header) {
+    const uint64_t previous = es_heal_name_before(db, name);
+    struct fmt_segment own;
+    struct fmt_table_header indexed;
+    struct es_scrubbed end;
+    if (es_scrub_header(db, name, &own, NULL) == 0) {
+        *header = own;
+        return true;
+    }
+    if (es_scrub_segment(db, previous, pace, &end, NULL) < 0) {
+        if (!read_indexed_end(db, previous, &indexed))
+            return false;
+        end = (struct es_scrubbed){.next = indexed.last_index + 1,
+                                   .end_position = indexed.end_position,
+                                   .checksum = indexed.last_checksum,
+                                   .last_epoch_us = indexed.last_epoch_us,
+                                   .last_term = header->last_term};
+    }
+    header->first_index = end.next;
+    header->first_position = end.end_position;
+    header->prev_checksum = end.checksum;
+    header->last_epoch_us = end.last_epoch_us;
+    header->last_term = end.last_term;
+    return end.next == name;
+}
+
 static int create_marker(const esdb *db, uint64_t name, struct esdb_error *err) {
     char marker[ES_NAME_SIZE];
     marker_name(name, marker);
@@ -193,6 +275,8 @@ static int check_copy(const esdb *db, const struct es_healing *h, struct es_scru
 static int check_decisions(const struct es_compaction *c, const struct es_healing *h, const struct es_scrubbed *copy,
                            struct esdb_error *err) {
     struct fmt_segment old;
+    if (es_segment_is_covered(c->db, h->name) || es_segment_is_covered(c->db, copy->next))
+        return es_fail(err, ESDB_EUNAVAILABLE, "it was merged with other segments meanwhile");
     if (copy->next > c->visible.segment)
         return es_fail(err, ESDB_EUNAVAILABLE, "it is not committed yet");
     if (copy->decision > c->visible.index)
@@ -238,6 +322,8 @@ int es_heal_segment(esdb *db, struct es_healing *h, struct esdb_error *err) {
     rc = begin(&c, err);
     if (rc == 0)
         rc = check_decisions(&c, h, &copy, err);
+    if (rc == 0 && fmt_is_merged(&copy.header))
+        rc = es_upgrade_use(db, err);
     if (rc == 0)
         rc = create_marker(db, h->name, err);
     if (rc == 0)

@@ -29,4 +29,18 @@ int es_heal_adopt(esdb *db, uint64_t name, struct esdb_error *err);
  * and builds indexes. Call it again later after ESDB_ECORRUPT, when other damage is in the way, or any other error. */
 int es_heal_finish(esdb *db, struct esdb_error *err);
 
+/* Returns whether es_heal_finish is owed for a segment. */
+bool es_heal_is_unfinished(const esdb *db, uint64_t name);
+
+/* Nodes merge independently. Returns whether the copy begins and ends where a segment of this node does, given that the frames from
+ * `first` to before `next` are to be healed, and no file here begins between them. If not, it must be spliced. */
+bool es_heal_has_same_ends(const esdb *db, const struct es_healing *h, uint64_t first, uint64_t next);
+
+/* Returns the last segment before `next` of which a file or an index is left; 0: none. */
+uint64_t es_heal_name_before(const esdb *db, uint64_t next);
+
+/* Turns the header of a peer's segment that begins earlier into one for a damaged segment, with the values of its own header, or of the
+ * previous segment, or of that one's index. An index has no term, so the earlier one stays then. False: none of them can be read. */
+bool es_heal_find_header(const esdb *db, uint64_t name, const struct es_pace *pace, struct fmt_segment *header);
+
 #endif

@@ -2,6 +2,9 @@
 
 #include "libcore/files/handle.h"
 #include "libcore/os/calls.h"
+#include "libcore/retention/merge_segments.h"
+
+#define SAVINGS_MIN 8u /* fewer segments are not worth a message */
 
 int es_upgrade(esdb *db, struct esdb_error *err) {
     return es_settings_add_features(db, ES_OPTION_UPGRADED, 0, err);
@@ -17,4 +20,9 @@ bool es_is_upgraded(const esdb *db) {
 
 int es_upgrade_use(esdb *db, struct esdb_error *err) {
     return es_settings_add_features(db, 0, ES_FEATURE_MERGED, err);
+}
+
+size_t es_upgrade_savings(esdb *db) {
+    const size_t savings = db->settings.features_optional & ES_OPTION_UPGRADED ? 0 : es_merge_savings(db);
+    return savings < SAVINGS_MIN ? 0 : savings;
 }

@@ -14,4 +14,7 @@ bool es_is_upgraded(const esdb *db);
 /* Makes older versions refuse the store. Call it before writing anything that they would misread. */
 int es_upgrade_use(esdb *db, struct esdb_error *err);
 
+/* Returns how many segments merging would save, if the store lacks the permission and they are many; otherwise 0. */
+size_t es_upgrade_savings(esdb *db);
+
 #endif

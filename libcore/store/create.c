@@ -69,7 +69,10 @@ static int create_files(esdb *db, struct es_raft_state *state, struct esdb_error
     if (rc == 0)
         rc = clear_log(db, err);
     if (rc == 0) {
-        struct fmt_segment first = {.version = FMT_VERSION, .first_index = 1, .created_us = db->settings.created_us};
+        struct fmt_segment first = {.version = FMT_VERSION,
+                                    .features_optional = db->settings.features_optional,
+                                    .first_index = 1,
+                                    .created_us = db->settings.created_us};
         memcpy(first.store_id, db->settings.user.store_id, sizeof first.store_id);
         rc = es_segment_create(db, &first, err);
     }

@@ -19,6 +19,10 @@ static int learn_segment(esdb *db, uint64_t name, struct esdb_error *err) {
     int rc = es_segment_get(db, name, &seg, err);
     if (rc < 0)
         return rc;
+    if (fmt_is_merged(&seg->header)) {
+        s->features_optional |= ES_OPTION_UPGRADED;
+        s->features_required |= ES_FEATURE_MERGED;
+    }
     es_segment_walk(seg, &w);
     while (fmt_walk_peek(&w, &f) == FMT_OK) {
         if (!s->restored && s->incarnation != 0 && f.incarnation != s->incarnation) {
@@ -53,6 +57,7 @@ static int learn_id(esdb *db, uint64_t name, const struct esdb_settings *wanted,
         return es_fail(err, ESDB_EUSAGE, "%s: the log belongs to a store with a different id", db->path);
     memcpy(db->settings.user.store_id, header.store_id, sizeof header.store_id);
     db->settings.created_us = header.created_us;
+    db->settings.features_optional = header.features_optional & ES_OPTION_UPGRADED;
     return 0;
 }
 

@@ -11,6 +11,7 @@
 #include "libcore/files/active_segment.h"
 #include "libcore/files/compressed_segment.h"
 #include "libcore/files/damage_report.h"
+#include "libcore/files/seams.h"
 #include "libcore/files/table_file.h"
 #include "libcore/filter/libjq/jq_idle.h"
 #include "libcore/index/directory.h"
@@ -68,6 +69,7 @@ void esdb_close(esdb *db) {
     es_combine_leave(db);
     es_live_close(db);
     es_segments_close(db);
+    es_seams_close(db);
     es_block_cache_close(db->block_cache);
     es_block_memory_free(db->block_memory);
     es_active_close(db);
@@ -170,6 +172,13 @@ static int load_settings(esdb *db, struct esdb_error *err) {
     return rc;
 }
 
+/* The store.yaml of a copy may be from just before the first merge. */
+static bool may_be_merged_copy(const esdb *db) {
+    const struct es_settings *s = &db->settings;
+    return (s->features_optional & ES_OPTION_UPGRADED || s->features_required & ES_FEATURE_MERGED) &&
+           !es_head_in_place(db);
+}
+
 int esdb_open(const char *path, unsigned flags, esdb **out, struct esdb_error *err) {
     esdb *db = es_new_handle(path, flags);
     if (!db)
@@ -193,6 +202,8 @@ int esdb_open(const char *path, unsigned flags, esdb **out, struct esdb_error *e
     }
     if (rc == 0)
         rc = es_head_open(db, err);
+    if (rc == 0)
+        rc = es_seams_open(db, may_be_merged_copy(db), err);
     if (rc < 0) {
         esdb_close(db);
         return rc;
@@ -216,6 +227,8 @@ int es_open_bare(const char *path, const struct esdb_settings *settings, esdb **
         rc = es_open_lock(db, err);
     if (rc == 0 && (db->log = es_opendirat(db->dir, "log")) < 0)
         rc = es_fail_open(err, db->log, path, "log");
+    if (rc == 0)
+        rc = es_seams_open(db, true, err);
     if (rc < 0) {
         esdb_close(db);
         return rc;

@@ -11,6 +11,7 @@
 #include "libcore/index/directory.h"
 #include "libcore/index/directory_units.h"
 #include "libcore/index/live.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
@@ -104,7 +105,9 @@ static int rebuild_all(esdb *db, struct esdb_error *err) {
     struct es_tail tail;
     es_live_close(db);
     es_segments_close(db); /* their indexes will be replaced */
-    int rc = examine_log(&r, err);
+    int rc = es_require_merges(db, err);
+    if (rc == 0)
+        rc = examine_log(&r, err);
     if (rc == 0)
         rc = es_rebuild(db, err);
     if (rc == 0)

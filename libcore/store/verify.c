@@ -12,7 +12,9 @@
 #include "format/tombstone_record.h"
 #include "libcore/files/backup_end.h"
 #include "libcore/files/damage_report.h"
+#include "libcore/files/seams.h"
 #include "libcore/index/directory.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/log/recover.h"
@@ -59,6 +61,8 @@ static int find(struct check *c, int kind, const char *file, uint64_t offset, co
     va_list args;
     if (c->bytes.rc < 0) /* zeros in place of unreadable data are not a finding */
         return c->bytes.rc;
+    if (kind == ESDB_FINDING_DERIVED && strcmp(file, "head") != 0 && es_seams_behind(c->db) != 0)
+        return 0; /* a merge has replaced indexes and tables since the check began */
     f.kind = kind;
     c->r.damaged += kind == ESDB_FINDING_DAMAGE;
     c->r.torn += kind == ESDB_FINDING_TORN;
@@ -414,6 +418,8 @@ static int check_segment(struct check *c, uint64_t name) {
         progress(c, base + c->walk.offset);
     }
     rc = es_reader_result(&c->bytes, rc, c->err);
+    if (rc == 0 && c->r.damaged == 0 && fmt_is_merged(&c->seg->header) && c->walk.index != c->seg->header.next_index)
+        rc = find(c, ESDB_FINDING_DAMAGE, path, 0, "the merged segment does not end where its header says");
     c->r.bytes += c->seg->size;
     c->r.segments++;
     c->want_index = c->walk.index;
@@ -565,6 +571,7 @@ static int run(struct check *c, struct esdb_error *err) {
 int esdb_verify(esdb *db, const struct esdb_verify_options *o, struct esdb_verify_result *out, struct esdb_error *err) {
     struct check c = {.db = db, .o = o, .err = err};
     struct esdb_error poison = {0};
+    (void)es_require_merges(db, NULL);
     int rc = run(&c, err);
     es_reader_close(&c.bytes);
     es_munmap(c.versions.slot, c.versions.slots * sizeof *c.versions.slot);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "libcore/files/splice.h"
 #include "libcore/os/calls.h"
 #include "replicate/fetch/healer_internal.h"
 
@@ -82,7 +83,8 @@ static int no_answer(const struct transfer *t, int rc) {
     return rc == -ECANCELED ? rc : es_fail(t->err, ESDB_EINVALID, "did not answer");
 }
 
-static int fetch_outline(struct transfer *t, const struct fmt_segment *next, struct es_outline *out) {
+/* Finds the peer's segment that holds the frame `first`, which lies before `next`. */
+static int fetch_outline(struct transfer *t, uint64_t first, const struct fmt_segment *next, struct es_outline *out) {
     struct rd_heal_request r = {.peer = t->peer};
     struct rd_manifest m;
     const unsigned char *bytes;
@@ -90,7 +92,7 @@ static int fetch_outline(struct transfer *t, const struct fmt_segment *next, str
     uint64_t last = next->first_index - 1;
     int rc = -ETIMEDOUT;
     expect(t, RD_HEAL_NUMBER | ++t->h->number);
-    rd_ask_manifest_encode(&(struct rd_ask_manifest){t->number, last, last, next->prev_checksum}, r.bytes);
+    rd_ask_manifest_encode(&(struct rd_ask_manifest){t->number, first, last, next->prev_checksum}, r.bytes);
     for (unsigned waited = 0; rc == -ETIMEDOUT && waited < MANIFEST_MS; waited += RESEND_MS) {
         if (waited < WINDOW * RESEND_MS)
             send_request(t, &r);
@@ -100,7 +102,9 @@ static int fetch_outline(struct transfer *t, const struct fmt_segment *next, str
         return no_answer(t, rc);
     if (rd_manifest_decode(bytes, len, &m) || m.count == 0)
         return es_fail(t->err, ESDB_EINVALID, "has no copy of it to give");
-    rd_outline_decode(&m, m.count - 1, out);
+    rd_outline_decode(&m, 0, out);
+    if (out->first_index > first || out->size > FMT_SEGMENT_FILE_MAX)
+        return es_fail(t->err, ESDB_EINVALID, "has no copy of it to give");
     return 0;
 }
 
@@ -134,17 +138,65 @@ static int fetch_chunks(struct transfer *t, const struct es_outline *o, int fd) 
     return 0;
 }
 
-int rd_heal_fetch(struct rd_healer *h, size_t peer, const struct fmt_segment *next, uint64_t least, int fd,
-                  uint64_t *name, struct esdb_error *err) {
+int rd_heal_fetch(struct rd_healer *h, size_t peer, const struct fmt_segment *next, int fd, uint64_t *name,
+                  struct esdb_error *err) {
     struct transfer t = {.h = h, .peer = peer, .err = err};
     struct es_outline o = {0};
-    int rc = fetch_outline(&t, next, &o);
-    if (rc == 0 && (o.first_index < least || o.size > FMT_SEGMENT_FILE_MAX))
-        rc = es_fail(err, ESDB_EINVALID, "has no copy of it to give");
+    int rc = fetch_outline(&t, next->first_index - 1, next, &o);
     if (rc == 0)
         rc = fetch_chunks(&t, &o, fd);
     expect(&t, 0);
     es_buffer_release(&t.answers);
     *name = o.first_index;
     return rc;
+}
+
+/* ---- a peer whose segments begin or end elsewhere ---- */
+
+/* Replaces the contents of fd with the peer's segment that holds a frame. */
+static int fetch_holder(struct transfer *t, uint64_t index, const struct fmt_segment *next, int fd,
+                        struct es_outline *o) {
+    int rc = es_ftruncate(fd, 0);
+    if (rc == 0)
+        rc = fetch_outline(t, index, next, o);
+    return rc == 0 ? fetch_chunks(t, o, fd) : rc;
+}
+
+/* `piece` holds the first of the peer's segments, and is used for the others. */
+static int splice_all(struct transfer *t, int piece, struct fmt_segment first, const struct fmt_segment *next, int fd) {
+    struct es_splice s;
+    first.rewritten_us = es_clock_us();
+    es_splice_init(&s, fd, &first, next);
+    int rc = es_splice_add(&s, piece);
+    for (uint64_t asked = first.first_index; rc == 0 && s.at.index > asked && s.at.index < next->first_index;) {
+        asked = s.at.index;
+        rc = fetch_holder(t, asked, next, piece, &(struct es_outline){0});
+        if (rc == 0)
+            rc = es_splice_add(&s, piece);
+    }
+    if (rc == 0)
+        rc = es_splice_finish(&s);
+    es_splice_release(&s);
+    return s.fault ? es_fail(t->err, ESDB_EINVALID, "has segments that cannot replace it: %s", s.fault) : rc;
+}
+
+int rd_heal_fetch_spliced(struct rd_healer *h, size_t peer, const esdb *db, const struct es_healing *healing,
+                          const struct fmt_segment *next, struct esdb_error *err) {
+    struct transfer t = {.h = h, .peer = peer, .err = err};
+    struct es_outline o = {0};
+    struct fmt_segment first = {0};
+    int piece = es_heal_open_copy(db, err);
+    int rc = piece < 0 ? piece : es_ftruncate(healing->fd, 0);
+    if (rc == 0)
+        rc = fetch_holder(&t, healing->name, next, piece, &o);
+    if (rc == 0 && es_segment_read_header(db, piece, o.first_index, &first, NULL) < 0)
+        rc = es_fail(err, ESDB_EINVALID, "has a damaged copy, too");
+    if (rc == 0 && o.first_index != healing->name && !es_heal_find_header(db, healing->name, healing->pace, &first))
+        rc = es_fail(err, ESDB_EINVALID, "has no segment that begins there, and the previous one is damaged here, too");
+    if (rc == 0)
+        rc = splice_all(&t, piece, first, next, healing->fd);
+    expect(&t, 0);
+    es_buffer_release(&t.answers);
+    es_close(&piece);
+    return rc < 0 ? es_fail(err, rc, "writing the copy") : 0;
 }

@@ -9,7 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcore/files/seams.h"
 #include "libcore/files/segment.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/observe/pressure_level.h"
 #include "libcore/os/calls.h"
@@ -160,6 +162,7 @@ static void look_at_log(struct work *w) {
         rd_survive_bad_pages_before(w->limit);
     }
     es_segments_close(w->db);
+    es_follow_merges(w->db, UINT64_MAX);
 }
 
 /* Returns the first file after a segment; 0: there is none. */
@@ -234,7 +237,9 @@ static void examine_suspect(struct work *w, uint64_t frame) {
 
 static void scrub_next(struct work *w) {
     uint64_t name = w->scrub.next, next = 0;
-    if (name < w->limit) {
+    if (es_segment_stat(w->db, name, ES_NAME_LOG, NULL) == -ENOENT && es_segment_is_covered(w->db, name)) {
+        w->scrub.next = listed_after(w, name);
+    } else if (name < w->limit) {
         int rc = find(w, name) ? ESDB_ECORRUPT : examine(w, name, w->repair ? &w->fast : &w->slow, &next);
         if (rc < 0 && rc != ESDB_ECORRUPT)
             w->repair_code = rc;
@@ -268,11 +273,16 @@ static int heal_from(struct work *w, const struct rd_heal_source *source, uint64
                      const struct fmt_segment *anchor, struct esdb_error *err) {
     struct es_healing healing = {.pace = &w->fast, .fd = es_heal_open_copy(w->db, err)};
     esdb *db = NULL;
-    int rc = healing.fd < 0 ? healing.fd
-                            : rd_heal_fetch(w->h, source->peer, anchor, damaged, healing.fd, &healing.name, err);
-    healing.is_newest = damaged_at(w, damaged_count(w) - 1)->name <= healing.name;
+    int rc = healing.fd < 0 ? healing.fd : rd_heal_fetch(w->h, source->peer, anchor, healing.fd, &healing.name, err);
     if (rc == 0)
         rc = open_store(w, &db, err);
+    const uint64_t known = es_heal_name_before(w->db, anchor->first_index);
+    const uint64_t first = known > damaged ? known : damaged;
+    if (rc == 0 && !es_heal_has_same_ends(db, &healing, first, anchor->first_index)) {
+        healing.name = first;
+        rc = rd_heal_fetch_spliced(w->h, source->peer, db, &healing, anchor, err);
+    }
+    healing.is_newest = damaged_at(w, damaged_count(w) - 1)->name <= healing.name;
     if (rc == 0) {
         rc = es_heal_segment(db, &healing, err);
         w->must_finish = true;
@@ -319,6 +329,12 @@ static void heal(struct work *w, uint64_t name) {
     struct es_buffer why = {0};
     char obstacle[RD_HEAL_TEXT_SIZE];
     uint64_t next;
+    if (es_segment_is_covered(w->db, name)) {
+        remove_damage(w, name);
+        tell(w, RD_HEAL_INTACT, name, "has become part of an earlier segment");
+        examine_suspect(w, name);
+        return;
+    }
     /* a person may have put the file back, or the fault was in the next segment */
     if (find(w, name)->obstacle[0] && examine(w, name, &w->fast, &next) == 0)
         return;

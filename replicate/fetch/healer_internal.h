@@ -4,6 +4,7 @@
 #define RD_FETCH_HEALER_INTERNAL_H
 
 #include "libcore/replica/scrub.h"
+#include "libcore/retention/heal_segment.h"
 #include "replicate/fetch/healer.h"
 #include "replicate/fetch/segment_protocol.h"
 
@@ -82,9 +83,14 @@ void rd_heal_thread(void *healer);
 
 /* ---- heal_fetch.c, in the thread ---- */
 
-/* Writes a peer's copy of the segment that precedes `next` to the empty file fd, and sets *name, which is at least
- * `least`. ESDB_EINVALID: the text says what is wrong with the peer, as in "did not answer". */
-int rd_heal_fetch(struct rd_healer *h, size_t peer, const struct fmt_segment *next, uint64_t least, int fd,
-                  uint64_t *name, struct esdb_error *err);
+/* Writes a peer's copy of the segment that precedes `next` to the empty file fd, and sets *name. If the peer has merged it, it
+ * may reach further. ESDB_EINVALID: the text says what is wrong with the peer, as in "did not answer". */
+int rd_heal_fetch(struct rd_healer *h, size_t peer, const struct fmt_segment *next, int fd, uint64_t *name,
+                  struct esdb_error *err);
+
+/* The same for exactly the frames from healing->name to before `next`, however the peer has divided them into segments. What
+ * healing->fd held before is discarded. */
+int rd_heal_fetch_spliced(struct rd_healer *h, size_t peer, const esdb *db, const struct es_healing *healing,
+                          const struct fmt_segment *next, struct esdb_error *err);
 
 #endif

@@ -38,6 +38,7 @@ struct rd_fetch {
     uint64_t number, heard, told, rest_until, wait_until;
     struct es_outline *outline; /* of the manifest */
     size_t count, at;           /* at: the current segment */
+    size_t cut_before;          /* the segment before this one begins with frames that are here already; 0: none does */
     struct es_part *part;       /* verified parts */
     size_t part_count, part_capacity;
     struct es_part_begin begin;    /* start of the first part that is not verified */
@@ -249,8 +250,12 @@ static void check_work(uv_work_t *work) {
     struct rd_fetch *f = work->data;
     const struct es_outline *segment = &f->outline[f->at - 1];
     f->checked_err = (struct esdb_error){0};
-    f->checked_code = es_part_check(rd_log_db(f->host->log), f->checked_fd, segment->first_index, segment->size,
-                                    &f->begin, &f->checked, &f->checked_err);
+    if (f->at == f->cut_before)
+        f->checked_code = es_part_cut(rd_log_db(f->host->log), f->folder, f->checked_fd, segment->first_index,
+                                      &f->begin, &f->checked, &f->checked_err);
+    else
+        f->checked_code = es_part_check(rd_log_db(f->host->log), f->checked_fd, segment->first_index, segment->size,
+                                        &f->begin, &f->checked, &f->checked_err);
 }
 
 static bool keep_part(struct rd_fetch *f) {
@@ -275,11 +280,8 @@ static bool fits(struct rd_fetch *f) {
     return false;
 }
 
-/* The rest of the segment at the end of the log is invalid from its first byte on, on every node: they have compacted
- * that segment, so their bytes do not continue the local ones. A fault further on is damage, which they will heal. */
-static bool was_compacted(struct rd_fetch *f) {
-    if (f->checked_code != ESDB_ECORRUPT || f->begin.base == 0 || f->checked_err.offset > f->begin.base)
-        return false;
+/* Notes that this peer cannot complete the segment at the end of the log. True: none can, and the node stops. */
+static bool note_misfit(struct rd_fetch *f, uint64_t segment) {
     f->misfits |= 1u << f->peer;
     for (size_t i = 0; i < f->members->book.count; i++)
         if (usable(f->members, i) && !(f->misfits >> i & 1))
@@ -287,8 +289,16 @@ static bool was_compacted(struct rd_fetch *f) {
     rd_stop(f->host, es_fail(f->host->err, ESDB_EUNAVAILABLE,
                              "%s: the missing part of segment %016llx was compacted on the other nodes (esdb-raftd "
                              "--rejoin fetches everything). " ES_REJOIN_CONDITION,
-                             f->host->store, (unsigned long long)f->outline[f->at - 1].first_index));
+                             f->host->store, (unsigned long long)segment));
     return true;
+}
+
+/* The rest of the segment at the end of the log is invalid from its first byte on, on every node: they have compacted
+ * that segment, so their bytes do not continue the local ones. A fault further on is damage, which they will heal. */
+static bool was_compacted(struct rd_fetch *f) {
+    if (f->checked_code != ESDB_ECORRUPT || f->begin.base == 0 || f->checked_err.offset > f->begin.base)
+        return false;
+    return note_misfit(f, f->outline[f->at - 1].first_index);
 }
 
 static void check_done(uv_work_t *work, int status) {
@@ -454,6 +464,10 @@ static bool begin_manifest(struct rd_fetch *f) {
     uint64_t segment = 0;
     if (f->part_count > 0 && !last_part(f)->rolls)
         f->part_count--; /* its segment has grown since then: fetch it as a whole */
+    while (f->part_count > 0 && f->count > 0 && last_part(f)->segment >= f->outline[0].first_index) {
+        es_part_remove(f->folder, last_part(f)->segment); /* this peer has merged it with later ones */
+        f->part_count--;
+    }
     if (f->part_count > 0) {
         f->begin = es_part_after(&last_part(f)->end, last_part(f)->term);
         segment = f->begin.index + 1;
@@ -465,7 +479,18 @@ static bool begin_manifest(struct rd_fetch *f) {
     f->at = 0;
     while (f->at < f->count && f->outline[f->at].first_index < segment)
         f->at++;
-    return f->at < f->count && f->outline[f->at].first_index == segment;
+    f->cut_before = 0;
+    if (f->at < f->count && f->outline[f->at].first_index == segment)
+        return true;
+    if (f->at == 0)
+        return false;
+    /* The peer has merged that segment into an earlier one. */
+    if (f->begin.base != 0) {
+        note_misfit(f, segment);
+        return false;
+    }
+    f->cut_before = f->at--;
+    return true;
 }
 
 static void take_manifest(struct rd_fetch *f, const struct rd_manifest *m) {
@@ -488,7 +513,8 @@ static void take_manifest(struct rd_fetch *f, const struct rd_manifest *m) {
         return;
     }
     if (!begin_manifest(f)) {
-        try_another(f);
+        if (!f->host->stopping)
+            try_another(f);
         return;
     }
     uint64_t bytes = 0;

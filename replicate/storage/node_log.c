@@ -41,6 +41,7 @@ struct rd_log {
     uint64_t usable_name; /* the segment before it has an index, is small, or could not be indexed */
     uint64_t told_name;   /* earlier segments were reported by rd_log_sealed */
     uint64_t past_first;  /* index of past[0] */
+    bool allows_merges;   /* ES_LOCK_PEERS_UPGRADED is held */
     unsigned turn;        /* of rd_log_close_replaced */
     esdb *sealer;         /* the handle of rd_log_seal; NULL: not open yet */
 };
@@ -367,6 +368,15 @@ void rd_log_close_replaced(struct rd_log *l, uint64_t needed, esdb *reader, bool
         es_close_replaced(l->sealer, l->turn);
     if (!syncing)
         es_replica_syncer_close_replaced(l->syncer, l->turn);
+}
+
+void rd_log_allow_merges(struct rd_log *l, bool allows) {
+    const int lock = es_replica_db(l->replica)->lock;
+    if (allows == l->allows_merges)
+        return;
+    if (!allows)
+        es_unlock(lock, ES_LOCK_PEERS_UPGRADED);
+    l->allows_merges = allows && es_try_lock(lock, ES_LOCK_PEERS_UPGRADED) == 0;
 }
 
 void rd_log_close_sealed(struct rd_log *l, uint64_t needed, esdb *reader, bool sealing) {

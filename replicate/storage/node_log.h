@@ -122,4 +122,7 @@ int rd_log_prepare(struct rd_log *l, esdb_batch *b, unsigned flags, uint64_t ter
 int rd_log_receipt(struct rd_log *l, esdb_batch *b, uint64_t index, uint32_t behind, struct esdb_receipt *out,
                    struct esdb_error *err);
 
+/* Tells compactions on this node whether they may merge segments. */
+void rd_log_allow_merges(struct rd_log *l, bool allows);
+
 #endif

@@ -49,7 +49,7 @@ def read_settings(store):
             settings[match[1]] = match[2].strip("\"'")
     number = {k: int(settings.get(k, "0"), 0)
               for k in ("format", "features_required", "incarnation", "segment_size")}
-    if number["format"] > KNOWN_VERSION or number["features_required"] not in (0, 8):
+    if number["format"] > KNOWN_VERSION or number["features_required"] & ~(8 | 16):
         raise Newer(f"store.yaml: the store has format {number['format']}")
     if not number["format"] or not number["incarnation"] or not 1 << 16 <= number["segment_size"] <= 1 << 30:
         raise ValueError("store.yaml: a setting is missing or out of range")
@@ -66,8 +66,10 @@ class Segment:
     def __init__(self, b, name, store_id):
         require((len(b) >= 128, "truncated segment header"))
         (magic, self.header_len, version, _, required, self.first_index, self.first_position, self.prev_checksum,
-         self.last_epoch_us, owner, _, _, self.content_size, self.table_offset, self.block_size, _,
+         self.last_epoch_us, owner, created, _, self.content_size, self.table_offset, self.block_size, _,
          check) = self.FORMAT.unpack_from(b)
+        self.next_index = created if required & 16 else None  # of a merged segment
+        required &= ~16
         self.compressed, self.lz4 = required in (1, 3), required == 3
         require((magic == b"ESDBLOG\n", "invalid segment magic"),
                 (checksum(b[:120]) == check, "segment header checksum is wrong"))
@@ -80,6 +82,7 @@ class Segment:
                  "size before compression is out of range"),
                 (not self.compressed or self.header_len <= self.table_offset <= 1792 << 20,
                  "table of compressed blocks is out of range"),
+                (self.next_index is None or self.next_index > self.first_index, "merged segment ends before it begins"),
                 (self.first_index == name != 0, "segment header does not match the file name"),
                 (owner == store_id, "segment belongs to another store"))
 
@@ -302,8 +305,10 @@ class Log:
                        if re.fullmatch(r"[0-9a-f]{16}\.log", n))
         if not names:
             self.damage("log", 0, "holds no segment")
+        covered_before = 0
         for name in names:
-            self.segment(name, name == names[-1])
+            if name >= covered_before:
+                covered_before = self.segment(name, name == names[-1]) or 0
 
     def tell(self, kind, path, offset, text):
         print(f"{kind}: {path}: {offset}: {text}", file=sys.stderr)
@@ -313,6 +318,7 @@ class Log:
         self.tell("damage", path, offset, text)
 
     def segment(self, name, active):
+        """Returns next_index if it is a merged segment."""
         path = f"log/{name:016x}.log"
         with open(os.path.join(self.store, path), "rb") as f:
             b = f.read()
@@ -320,7 +326,7 @@ class Log:
             segment = Segment(b, name, self.settings["store_id"])
         except ValueError as e:
             self.expected = self.damage(path, 0, str(e))
-            return
+            return None
         self.join(path, segment)
         if segment.compressed:
             b = content_of(segment, b, lambda offset, text: self.damage(path, offset, text))
@@ -329,6 +335,9 @@ class Log:
         while at is not None:
             at = self.step(path, b, at, expected, active)
         self.expected = expected
+        if segment.next_index not in (None, expected.index):
+            self.damage(path, 0, "the merged segment does not end where its header says")
+        return segment.next_index
 
     def join(self, path, segment):
         """I7"""

@@ -16,7 +16,9 @@
 #include "format/checksum.h"
 #include "libcore/archive/archive.h"
 #include "libcore/backup/backup_source.h"
+#include "libcore/files/seams.h"
 #include "libcore/index/directory_units.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/os/calls.h"
 
 #define OBJECT_MAX (8u << 20) /* is held in memory, up to three times */
@@ -118,7 +120,8 @@ static int check_frames(esdb *db, const struct source *f, uint64_t from, struct 
 
 /* It stays the same while a segment grows, and changes when the segment is rewritten. */
 static uint64_t identity_of_segment(uint64_t name, const struct fmt_segment *header) {
-    const uint64_t fields[] = {name, header->prev_checksum, header->created_us, header->rewritten_us};
+    const uint64_t origin = fmt_is_merged(header) ? header->next_index : header->created_us;
+    const uint64_t fields[] = {name, header->prev_checksum, origin, header->rewritten_us};
     return fmt_checksum(fields, sizeof fields);
 }
 
@@ -140,6 +143,10 @@ static int open_segment(struct pass *p, uint64_t name, struct source *f) {
     return 0;
 }
 
+static bool is_missing(const esdb *db, uint64_t segment) {
+    return es_segment_stat(db, segment, ES_NAME_LOG, NULL) == -ENOENT && !es_segment_is_covered(db, segment);
+}
+
 int es_log_continues(esdb *db, const struct es_state *s, struct esdb_error *err) {
     struct es_horizon h;
     struct source f;
@@ -148,11 +155,15 @@ int es_log_continues(esdb *db, const struct es_state *s, struct esdb_error *err)
         return rc;
     if (h.index < s->end.index && db->settings.replicated)
         return es_fail(err, ESDB_EUNAVAILABLE, "%s: this node is behind its backup", db->path);
-    if (h.index < s->end.index || es_segment_stat(db, s->segment, ES_NAME_LOG, NULL) == -ENOENT)
+    if (h.index < s->end.index || is_missing(db, s->segment))
         return ES_OTHER_HISTORY;
+    struct es_segment *holder; /* s->segment, or the one into which it was merged */
+    rc = es_segment_of_frame(db, s->segment, &holder, err);
+    if (rc < 0)
+        return rc;
 
     struct pass p = {.db = db, .err = err};
-    rc = open_segment(&p, s->segment, &f);
+    rc = open_segment(&p, holder->name, &f);
     f.end = s->end;
     if (rc == 0)
         rc = check_frames(db, &f, 0, err);
@@ -439,7 +450,7 @@ static int carry_over(struct pass *p, struct es_file_part part, struct es_state 
         return 0;
     if (was_in_store && known_at(s, part.file, 0)) /* this pass has found it again */
         return 0;
-    if (part.segment && es_segment_stat(p->db, part.segment, ES_NAME_LOG, NULL) == -ENOENT)
+    if (part.segment && is_missing(p->db, part.segment))
         return es_fail_segment(p->err, ESDB_ECORRUPT, p->db, part.segment, 0, "is missing");
 
     if (was_in_store) /* it has just been rewritten or removed */
@@ -567,6 +578,7 @@ static uint64_t mode_of_store(const esdb *db) {
 
 int es_send(struct es_sender *s, esdb *db, struct es_target_manifest *next, struct esdb_error *err) {
     struct es_horizon h = {0};
+    (void)es_require_merges(db, NULL); /* otherwise it sends slices */
     int rc = es_horizon_all(db, &h, err);
     if (rc != 0)
         return rc;

@@ -1,0 +1,18 @@
+/* merge_segments.h: merges neighbouring sealed segments that have become small. FORMAT.md section 10, "Merging". */
+#ifndef ES_RETENTION_MERGE_SEGMENTS_H
+#define ES_RETENTION_MERGE_SEGMENTS_H
+
+#include "libcore/retention/compact_choice.h"
+
+/* Deletes the files that merged segments cover, which an interrupted merge or a copy may have left. They may hold what must be
+ * erased. ESDB_ECORRUPT: some were kept, because the merged segment is damaged. Compaction lock held. */
+int es_merge_finish(esdb *db, struct esdb_error *err);
+
+/* Performs the merges that are due, if the store allows them. Lack of space and damage only postpone them, with a notice. The
+ * caller rebuilds the indexes, and is the only borrower. */
+int es_merge_segments(const struct es_compaction *c, struct esdb_error *err);
+
+/* Returns by how many segments one round of merging would shrink the store. */
+size_t es_merge_savings(esdb *db);
+
+#endif
