@@ -2,12 +2,14 @@
 """The row "healing" of tests/faults/run: three daemons under a writer. In each run, every node gets damage in sealed segments, but
 each segment stays intact on one of them. All of it must heal, nothing may be lost, and writes never stop for more than 2 s.
 
-The nodes compact and compress independently, so their copies differ. Damage is found by a restart, by reading, by esdb-verify or
+The nodes compact, compress and merge independently, so their copies differ, and one of them joins anew from time to time.
+Damage is found by a restart, by reading, by esdb-verify or
 by --repair. A cluster is kept for many runs. From the environment: RUNS (1000), RUN_SEED, BUILD, BOUNDED, KEEP (a directory that
 gets the files of a run that fails)."""
 
 import atexit
 import glob
+import itertools
 import json
 import os
 import random
@@ -130,11 +132,12 @@ class Node:
             raise Failure(f'{self.name} has exited with {self.process.returncode}: {content(self.store + ".log")[-600:]}')
 
     def sealed(self):
-        """The segments that raft/state knows to be committed, with a frame of the next one."""
+        """The segments that raft/state knows to be committed, with a frame of the next one, and the frames of each."""
         state = content(f'{self.store}/raft/state')
         committed = min(struct.unpack_from('<Q', state, slot + 72)[0] for slot in (0, 4096))
         names = sorted(n for n in os.listdir(f'{self.store}/log') if n.endswith('.log'))
-        return [name for name, after in zip(names, names[1:]) if int(after[:16], 16) <= committed]
+        return {name: range(int(name[:16], 16), int(after[:16], 16))
+                for name, after in zip(names, names[1:]) if int(after[:16], 16) <= committed}
 
     def damage(self, draw, name, counts):
         path = f'{self.store}/log/{name}'
@@ -142,7 +145,7 @@ class Node:
         while new == old:
             kind = draw.choice(KINDS)
             new = kind(draw, old)
-        form = 'compressed' if old[24] & 1 else 'rewritten' if any(old[96:104]) else 'plain'
+        form = 'merged' if old[24] & 16 else 'compressed' if old[24] & 1 else 'rewritten' if any(old[96:104]) else 'plain'
         counts[form] = counts.get(form, 0) + 1
         self.damaged[path] = new
         if new is None:
@@ -170,21 +173,22 @@ class Writer(threading.Thread):
         self.longest = 0.0
         self.failure = None
         self.goes_on = True
+        self.turn = threading.Lock()  # held by whoever takes a store away for a while
 
     def run(self):
-        last = time.monotonic()
         while self.goes_on:
             n = self.acknowledged
             node = self.nodes[n % len(self.nodes)]
             event = json.dumps({'event_type': 'W', 'event_id': f'w{n}', 'data': 'x' * 300})
-            result = tool('append', '-q', '-S', node.store, '--timeout', '10s', '--idempotent', '--expect',
-                          str(n // 40 - 1) if n >= 40 else 'no-stream', f'w-{n % 40}', input=event)
+            with self.turn:
+                last = time.monotonic()
+                result = tool('append', '-q', '-S', node.store, '--timeout', '10s', '--idempotent', '--expect',
+                              str(n // 40 - 1) if n >= 40 else 'no-stream', f'w-{n % 40}', input=event)
             if result.returncode != 0:
                 self.failure = f'append {n} on {node.name}: status {result.returncode}: {result.stderr}'
                 return
             self.acknowledged += 1
             self.longest = max(self.longest, time.monotonic() - last)
-            last = time.monotonic()
             time.sleep(0.015)  # sleep: its pace
 
 
@@ -196,6 +200,7 @@ class Cluster:
         self.nodes = [Node(self.work, name) for name in 'abc']
         self.writer = Writer(self.nodes)
         self.erased = set()
+        self.fillers = 0
 
     def begin(self):
         first = self.nodes[0]
@@ -224,16 +229,44 @@ class Cluster:
         must('scavenge', '-q', '-S', node.store, self.draw.choice(('--compress', '--compress=lz4', '--decompress')))
         return node, number
 
+    def merge(self, counts):
+        """Each erasure ends a small segment on all nodes, and one of them merges those. A follower may then join anew."""
+        node = self.draw.choice(self.nodes)
+        for _ in range(5):
+            self.fillers += 1
+            must('append', '-q', '-S', node.store, '-t', 'F', '-d', 'n=1', '--event-id', f'f{self.fillers}', 'filler')
+            for n in self.nodes:
+                must('read', '-S', n.store, '--all', '--count', '--consistent')
+            must('scavenge', '-q', '-S', node.store, '--erase', f'f{self.fillers}')
+        joiner = self.draw.choice([n for n in self.nodes if n is not node])
+        if json.loads(tool('cluster', 'status', '--json', '-S', joiner.store).stdout)['role'] != 'leader':
+            with self.writer.turn:
+                joiner.kill()
+                joiner.start('--rejoin')
+                wait_for(f'{joiner.name} to start', joiner.answers)
+                must('scavenge', '-q', '-S', node.store)
+                for n in self.nodes:
+                    must('cluster', 'wait', '--healthy', '--timeout', '30s', '-S', n.store)
+            counts['joins'] = counts.get('joins', 0) + 1
+
     def choose_damage(self):
-        names = sorted(set.intersection(*(set(n.sealed()) for n in self.nodes)))
-        while True:
-            around = self.draw.randrange(len(names))
-            near = names[max(0, around - 1):around + 2] if self.draw.random() < 0.5 else names
-            chosen = [set(self.draw.choices(near, k=self.draw.randint(1, 3))) for _ in self.nodes]
-            if not set.intersection(*chosen):
-                return dict(zip(self.nodes, chosen))
+        sealed = {n: n.sealed() for n in self.nodes}
+        for attempt in itertools.count():
+            around, is_near = self.draw.random(), self.draw.random() < 0.5
+            chosen = {}
+            for n in self.nodes:
+                names = sorted(sealed[n])
+                at = int(around * len(names))
+                chosen[n] = set(self.draw.choices(names[max(0, at - 1):at + 2] if is_near else names, k=self.draw.randint(1, 3)))
+            if attempt >= 20:  # a merged segment needs one peer that has all its frames
+                chosen[self.draw.choice(self.nodes)] = set()
+            lost = {n: {frame for name in chosen[n] for frame in sealed[n][name]} for n in self.nodes}
+            if all(any(lost[peer].isdisjoint(sealed[n][name]) for peer in self.nodes) for n in self.nodes for name in chosen[n]):
+                return chosen
 
     def run(self, counts):
+        if self.draw.random() < 0.1:
+            self.merge(counts)
         scavenged = self.scavenge() if self.draw.random() < 0.12 else None
         chosen = self.choose_damage()
         chance = self.draw.random()
@@ -329,7 +362,7 @@ def main():
         cluster.close(keep)
     row.count(done, 'runs healed')
     for what, number in sorted(counts.items()):
-        row.count(number, what if what == 'restarts' else f'{what} segments')
+        row.count(number, what if what in ('restarts', 'joins') else f'{what} segments')
     row.count(appends, 'appends')
     row.count(round(longest * 1000), 'ms the longest pause')
     row.finish()

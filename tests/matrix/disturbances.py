@@ -77,6 +77,30 @@ class Scavenge(Disturbance):
         self.removed = [i for i in before if i in self.passed_over]
 
 
+class Merge(Disturbance):
+    """The segments in which the consumers stand, and those ahead of them, become one."""
+    name = 'merge'
+    is_slow = True
+
+    def prepare(self):
+        self.world.compact()
+
+    def strike(self, read, unread, consumers):
+        for _ in range(8):
+            self.world.compact()
+        if not os.path.exists(os.path.join(self.world.work, self.world.store, 'log/seams')):
+            raise Broken('nothing was merged')
+
+
+class ScavengeAndMerge(Scavenge, Merge):
+    """The frames that their bookmarks name disappear in a hole."""
+    name = 'scavenge and merge'
+
+    def strike(self, read, unread, consumers):
+        Scavenge.strike(self, read, unread, consumers)
+        Merge.strike(self, read, unread, consumers)
+
+
 class Erase(Disturbance):
     name = 'erase'
 
@@ -539,5 +563,5 @@ class RevokedToken(Disturbance):
 
 ALL = [Disturbance, Scavenge, Erase, EraseByAddress, EraseArchived, EraseArchivedElsewhere, EraseCopied, EraseInBacklog,
        ScavengeCopies, ScavengeInBacklog, LateRepeat, HardDelete, Undelete, Restore, RestoreInsideFrame, ClockBehind,
-       EraseAndTell, HardDeleteAndTell, EraseWithProofs,
+       EraseAndTell, HardDeleteAndTell, EraseWithProofs, Merge, ScavengeAndMerge,
        OlderCopy, OtherStore, Rejoin, Heal, HealFromCompacted, SchemaChange, FailingFilter, LinkRedefined, RevokedToken, NameTaken]
