@@ -4,6 +4,7 @@
 #include <lz4.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <zstd.h>
 
 #include "libcore/os/calls.h"
@@ -97,6 +98,17 @@ static void enqueue(struct es_block_memory *m, struct es_decompressed *content, 
     m->queue[(m->first + m->count++) % m->room] = (struct here){content, block, m->now};
 }
 
+/* Gives the memory of an evicted block back. Where a page holds several blocks, it goes with the last of them. */
+static void release_block(const struct es_decompressed *u, uint32_t block) {
+    const size_t size = u->from->header.block_size, page = (size_t)sysconf(_SC_PAGESIZE);
+    const size_t per_page = page > size ? page / size : 1;
+    const size_t first = block - block % per_page, end = first + per_page;
+    for (size_t i = first; i < end && i < fmt_compressed_count(&u->from->header); i++)
+        if (u->used[i])
+            return;
+    es_forget_pages(u->at, first * size, end * size);
+}
+
 static void drop_oldest(struct es_block_memory *m) {
     struct here h = m->queue[m->first];
     m->first = (m->first + 1) % m->room;
@@ -109,7 +121,7 @@ static void drop_oldest(struct es_block_memory *m) {
     }
     uint32_t size = h.content->from->header.block_size;
     h.content->used[h.block] = 0;
-    es_forget_pages(h.content->at, (size_t)h.block * size, ((size_t)h.block + 1) * size);
+    release_block(h.content, h.block);
     m->bytes -= size;
 }
 
