@@ -102,6 +102,7 @@ enum fmt_system_flags {
     FMT_HOLDS_COPIES = 2,    /* of users' data, which an erasure must reach */
     FMT_HOLDS_BACK = 4,      /* retention keeps the events that its reader has not reached */
     FMT_PART_OF_FRAME = 8,   /* it accounts for the other events of its frame, which is kept whole or not at all */
+    FMT_SETTLES = 16,        /* without a policy, the oldest records go once they have been settled for FMT_WEEK_US */
 };
 
 struct fmt_system_stream {

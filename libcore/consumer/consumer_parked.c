@@ -139,7 +139,7 @@ int es_consumer_give_retries(struct es_consumer *c, bool (*give)(void *context, 
     struct esdb_text name = es_consumer_name(c);
     struct esdb_parked_entry *list;
     size_t count;
-    int rc = esdb_parked_list(c->db, name, &list, &count, &c->err);
+    int rc = es_parked_candidates(c->db, name, &list, &count, &c->err);
 
     if (rc != 0)
         return rc;

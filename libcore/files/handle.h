@@ -6,8 +6,10 @@
 #include <sys/types.h>
 
 #include "format/head.h"
+#include "format/limits.h"
 #include "format/live_index.h"
 #include "format/segment_format.h"
+#include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
 #include "libcore/files/settings.h"
 
@@ -96,6 +98,13 @@ struct es_replaced {
     bool is_complete;           /* there is nothing to release until one of these times changes */
 };
 
+/* The parked events of the subscription that was last asked for, so that its records are read only once: subscription/parked.c. */
+struct es_parked_cache {
+    char stream[FMT_STREAM_NAME_MAX + 1];
+    uint64_t next_version; /* of the first record that was not read */
+    struct es_buffer list; /* struct esdb_parked_entry */
+};
+
 #define ES_SEGMENT_CHAINS 256u /* open segments are hashed by name: there may be thousands */
 
 /* What appends and esdb_confirm() do while this node of a cluster lacks its daemon or its leader: append/remote.h. */
@@ -131,6 +140,7 @@ struct esdb {
     struct es_live live;
     struct es_replaced replaced;
     struct es_seams *seams;                         /* owned: seams.h. NULL: the store is being created */
+    struct es_parked_cache parked;
     struct es_segment *segments[ES_SEGMENT_CHAINS]; /* open for reading: segment.h */
     unsigned segment_files;                         /* how many of them have a descriptor */
     bool suspects;                                  /* an opened index lists damage, or lacks its next segment */

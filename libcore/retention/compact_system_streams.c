@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "format/system_streams.h"
 #include "libcore/append/store_clock.h"
@@ -9,6 +10,7 @@
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
 #include "libcore/snapshot/snapshot.h"
+#include "libcore/subscription/parked.h"
 #include "libcore/subscription/subscription.h"
 
 /* Returns whether the row has events to remove, and its streams are not listed with a shorter prefix already. */
@@ -96,6 +98,30 @@ static const struct esdb_policy *policy_of(const struct es_superseded *s, struct
     return es_policy_of(s->policies, s->policy_count, stream);
 }
 
+static void read_clock(struct es_superseded *s, esdb *db) {
+    struct es_store_clock clock = {0};
+    if (s->now_us != 0)
+        return;
+    es_store_clock_read(&clock, db, true);
+    s->now_us = es_store_clock_reached(&clock);
+}
+
+/* Sets *before so that the records of parked events go a week after they were settled, but never the newest one. */
+static int by_settlement(struct es_superseded *s, esdb *db, struct esdb_text stream, uint64_t end_position,
+                         uint64_t *before, struct esdb_error *err) {
+    uint64_t week_ago = 0, needed = 0;
+    int64_t last = -1;
+    read_clock(s, db);
+    int rc = s->now_us > FMT_WEEK_US ? esdb_position_at(db, s->now_us - FMT_WEEK_US, &week_ago, err) : 0;
+    if (rc == 0)
+        rc = es_stream_version_before(db, stream, end_position, &last, err);
+    if (rc < 0 || last < 0)
+        return rc;
+    rc = es_parked_first_needed(db, stream, MIN(week_ago, end_position), &needed, err);
+    *before = MIN(needed, (uint64_t)last);
+    return rc;
+}
+
 /* Sets *before by the policy: events that exceed either limit can go, but never the newest one. */
 static int by_policy(struct es_superseded *s, esdb *db, struct esdb_text stream, uint64_t end_position,
                      uint64_t *before, struct esdb_error *err) {
@@ -104,11 +130,8 @@ static int by_policy(struct es_superseded *s, esdb *db, struct esdb_text stream,
     int rc = p ? es_stream_version_before(db, stream, end_position, &last, err) : 0;
     if (rc < 0 || last < 0)
         return rc;
-    if (p->max_age_us && s->now_us == 0) {
-        struct es_store_clock clock = {0};
-        es_store_clock_read(&clock, db, true);
-        s->now_us = es_store_clock_reached(&clock);
-    }
+    if (p->max_age_us)
+        read_clock(s, db);
     /* These streams have no tombstones, so every version counts. */
     const struct esdb_stream_info all = {
         .stream_id = stream, .last_version = (uint64_t)last, .count = (uint64_t)last + 1};
@@ -168,6 +191,8 @@ static int find(struct es_superseded *s, esdb *db, struct esdb_text stream, uint
         return by_newest(s, db, stream, row->keeps, end_position, before, err);
     if (!s->policies)
         rc = esdb_policies(db, &s->policies, &s->policy_count, err);
+    if (rc == 0 && row->flags & FMT_SETTLES && !policy_of(s, stream))
+        return by_settlement(s, db, stream, end_position, before, err);
     if (rc == 0)
         rc = by_policy(s, db, stream, end_position, before, err);
     if (rc == 0 && row->keeps == FMT_KEEPS_BY_POLICY_AND_LATEST && *before > 0)

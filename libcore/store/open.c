@@ -70,6 +70,7 @@ void esdb_close(esdb *db) {
     es_live_close(db);
     es_segments_close(db);
     es_seams_close(db);
+    es_buffer_release(&db->parked.list);
     es_block_cache_close(db->block_cache);
     es_block_memory_free(db->block_memory);
     es_active_close(db);

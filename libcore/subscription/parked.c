@@ -203,38 +203,87 @@ static int follow(struct es_buffer *b, const struct esdb_event *e) {
     return 0;
 }
 
-/* Uses the records before position `end`. Erased events are not listed. *last: version of the newest event, -1: none. */
-static int load(esdb *db, struct esdb_text stream, uint64_t end, struct es_buffer *list, int64_t *last,
+/* Compaction removes the oldest records of a stream, and all that they parked goes with them. A reader may still have seen
+ * some of them, but not those that settled them. So if the record before `version` was removed, the list begins anew. */
+static int pass_gap(esdb *db, struct esdb_text stream, uint64_t version, struct es_buffer *list,
+                    struct esdb_error *err) {
+    struct es_event_trace trace;
+    int rc = list->len > 0 ? es_stream_trace(db, stream, version - 1, &trace, err) : 0;
+    if (rc != ESDB_ENOTFOUND)
+        return rc;
+    list->len = 0;
+    return 0;
+}
+
+/* Applies the records from version *next on that are before position `end`, and advances *next. Erased events are not added. */
+static int load(esdb *db, struct esdb_text stream, uint64_t end, struct es_buffer *list, uint64_t *next,
                 struct esdb_error *err) {
     struct esdb_query q = es_stream_query(&stream, ESDB_WITH_SYSTEM);
     esdb_cursor *cursor;
     struct esdb_event e;
-    /* first: detects conflicts with later events */
-    int rc = es_stream_version_before(db, stream, UINT64_MAX, last, err);
-    if (rc == 0)
-        rc = esdb_cursor_resume(db, &q, NULL, 0, &cursor, err);
+    q.from_version = *next;
+    int rc = esdb_cursor_resume(db, &q, NULL, 0, &cursor, err);
     if (rc < 0)
         return rc;
-    while ((rc = esdb_cursor_next(cursor, &e, err)) == 0) {
-        if (e.position >= end)
-            continue;
-        if ((rc = follow(list, &e)) < 0) {
-            es_fail(err, rc, "%s", db->path);
-            break;
-        }
+    while (rc == 0 && (rc = esdb_cursor_next(cursor, &e, err)) == 0 && e.position < end) {
+        if (e.version > *next)
+            rc = pass_gap(db, stream, e.version, list, err);
+        if (rc == 0 && follow(list, &e) < 0)
+            rc = es_fail(err, -ENOMEM, "%s", db->path);
+        if (rc == 0)
+            *next = e.version + 1;
     }
     esdb_cursor_close(cursor);
     return rc == ESDB_END ? 0 : rc;
+}
+
+/* Brings db->parked up to date. It may keep entries whose records were erased or removed since they were read. */
+static int update_cache(esdb *db, struct esdb_text stream, struct esdb_error *err) {
+    struct es_parked_cache *c = &db->parked;
+    if (!fmt_text_is(stream, c->stream) || c->list.failed) {
+        fmt_name_join(c->stream, "", stream);
+        c->next_version = 0;
+        es_buffer_release(&c->list);
+    }
+    return load(db, stream, UINT64_MAX, &c->list, &c->next_version, err);
+}
+
+int es_parked_candidates(esdb *db, struct esdb_text name, struct esdb_parked_entry **list, size_t *count,
+                         struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    struct es_buffer copy = {0};
+    int rc = update_cache(db, stream_of(name, room), err);
+    if (rc < 0)
+        return rc;
+    if (es_buffer_add_text(&copy, es_buffer_text(&db->parked.list)) < 0)
+        return es_fail(err, -ENOMEM, "%s", db->path);
+    *list = (struct esdb_parked_entry *)(void *)copy.at;
+    *count = copy.len / sizeof **list;
+    return 0;
+}
+
+int es_parked_first_needed(esdb *db, struct esdb_text stream, uint64_t end, uint64_t *out, struct esdb_error *err) {
+    struct es_buffer found = {0};
+    uint64_t first = 0;
+    int rc = load(db, stream, end, &found, &first, err);
+    const struct esdb_parked_entry *list = (struct esdb_parked_entry *)(void *)found.at;
+    for (size_t i = 0; i < found.len / sizeof *list; i++)
+        if (list[i].version < first)
+            first = list[i].version;
+    es_buffer_release(&found);
+    if (rc == 0)
+        *out = first;
+    return rc;
 }
 
 int esdb_parked_list_before(esdb *db, struct esdb_text name, uint64_t end, struct esdb_parked_entry **list,
                             size_t *count, struct esdb_error *err) {
     char room[FMT_NAME_ROOM];
     struct es_buffer found = {0};
-    int64_t last;
+    uint64_t next = 0;
     int rc = es_sub_check_name(name, err);
     if (rc == 0)
-        rc = load(db, stream_of(name, room), end, &found, &last, err);
+        rc = load(db, stream_of(name, room), end, &found, &next, err);
     if (rc < 0) {
         es_buffer_release(&found);
         return rc;
@@ -322,20 +371,38 @@ static int add_outcome(esdb_batch *b, struct esdb_text name, int64_t expected, e
     return es_system_add_next(b, stream_of(name, room), expected, outcome_types[outcome], &data, err);
 }
 
+/* Finds the entry of a position. ESDB_END: that event is not parked. */
+static int find_entry(esdb *db, struct esdb_text stream, uint64_t position, struct esdb_parked_entry *out,
+                      struct esdb_error *err) {
+    struct esdb_event record;
+    esdb_cursor *cursor;
+    int rc = update_cache(db, stream, err);
+    if (rc < 0)
+        return rc;
+    const struct esdb_parked_entry *list = (struct esdb_parked_entry *)(void *)db->parked.list.at;
+    const size_t count = db->parked.list.len / sizeof *list, at = place_of(list, count, position);
+    if (at == count || list[at].position != position)
+        return ESDB_END;
+    *out = list[at];
+    rc = es_one_event(db, stream, (int64_t)out->version, &cursor, &record, err);
+    if (rc == 0)
+        esdb_cursor_close(cursor);
+    return rc;
+}
+
 static int try_outcome(esdb *db, struct esdb_text name, uint64_t position, enum esdb_parked_mark outcome, esdb_batch *b,
                        struct esdb_error *err) {
     char room[FMT_NAME_ROOM];
-    struct es_buffer found = {0};
+    const struct esdb_text stream = stream_of(name, room);
+    struct esdb_parked_entry entry = {0};
     struct esdb_receipt receipt;
     int64_t last;
-    int rc = load(db, stream_of(name, room), UINT64_MAX, &found, &last, err);
-    const struct esdb_parked_entry *list = (struct esdb_parked_entry *)(void *)found.at;
-    size_t count = found.len / sizeof *list, at = place_of(list, count, position);
-    bool there = at < count && list[at].position == position, again = there && list[at].retry;
-    es_buffer_release(&found);
-    if (rc < 0 || (outcome == ESDB_PARKED_RETRY && again))
+    int rc = es_stream_version_before(db, stream, UINT64_MAX, &last, err); /* first, so that later records conflict */
+    if (rc == 0)
+        rc = find_entry(db, stream, position, &entry, err);
+    if (rc < 0 || (rc == 0 && outcome == ESDB_PARKED_RETRY && entry.retry))
         return rc;
-    if (!there)
+    if (rc == ESDB_END)
         return es_fail(err, ESDB_ENOTFOUND, "%.*s: no parked event at position %llu", (int)name.len, name.at,
                        (unsigned long long)position);
     esdb_batch_clear(b);

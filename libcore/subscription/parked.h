@@ -8,6 +8,14 @@
  * or is a copy (copies.h) that is stale or no longer exists. */
 int es_parked_add(esdb_subscription *s, const struct esdb_parked *p, struct esdb_error *err);
 
+/* Like esdb_parked_list(), but reads only the records that this handle has not read yet. The list may therefore have entries
+ * for which esdb_parked_get() returns ESDB_END. */
+int es_parked_candidates(esdb *db, struct esdb_text name, struct esdb_parked_entry **list, size_t *count,
+                         struct esdb_error *err);
+
+/* Finds the version of "$parked:NAME" below which all records were settled before position `end`. */
+int es_parked_first_needed(esdb *db, struct esdb_text stream, uint64_t end, uint64_t *out, struct esdb_error *err);
+
 /* Sets *out if a parked event was delivered or dropped at or after the position. */
 int es_parked_any_settled(esdb *db, struct esdb_text name, uint64_t from_position, bool *out, struct esdb_error *err);
 
