@@ -122,6 +122,23 @@ static int by_settlement(struct es_superseded *s, esdb *db, struct esdb_text str
     return rc;
 }
 
+/* Raises *count from a number of snapshots to the number of newest records that hold so many. The others among these are
+ * deletions, and snapshots that were deleted or erased. `last` is the version of the newest record. */
+static int count_snapshot_records(esdb *db, struct esdb_text stream, uint64_t end_position, uint64_t last,
+                                  uint64_t *count, struct esdb_error *err) {
+    struct es_snapshot_walk w;
+    struct fmt_snapshot found;
+    struct esdb_event e;
+    int rc = es_snapshot_walk_init(&w, db, stream, end_position - 1, err);
+    for (uint64_t left = *count; rc == 0 && left > 0; left--) {
+        rc = es_snapshot_walk_next(&w, &e, &found, err);
+        if (rc == 0)
+            *count = MAX(*count, last + 1 - e.version);
+    }
+    es_snapshot_walk_release(&w);
+    return rc == ESDB_END ? 0 : rc;
+}
+
 /* Sets *before by the policy: events that exceed either limit can go, but never the newest one. */
 static int by_policy(struct es_superseded *s, esdb *db, struct esdb_text stream, uint64_t end_position,
                      uint64_t *before, struct esdb_error *err) {
@@ -135,7 +152,13 @@ static int by_policy(struct es_superseded *s, esdb *db, struct esdb_text stream,
     /* These streams have no tombstones, so every version counts. */
     const struct esdb_stream_info all = {
         .stream_id = stream, .last_version = (uint64_t)last, .count = (uint64_t)last + 1};
-    rc = es_policy_cut(db, p, &all, s->now_us, before, err);
+    const struct fmt_system_stream *row = fmt_system_stream_of(stream);
+    struct esdb_policy limits = *p;
+    if (row->keeps == FMT_KEEPS_BY_POLICY_AND_LATEST && p->max_count > 0 && p->max_count < all.count)
+        rc = count_snapshot_records(db, fmt_system_stream_owner(row, stream), end_position, all.last_version,
+                                    &limits.max_count, err);
+    if (rc == 0)
+        rc = es_policy_cut(db, &limits, &all, s->now_us, before, err);
     if (*before > (uint64_t)last)
         *before = (uint64_t)last;
     return rc;
