@@ -14,9 +14,19 @@
 #include "libcore/retention/upgrade.h"
 #include "serve/wire/run_protocol.h"
 
+/* Sizes are measured if they are printed. Events that cannot be read for that do not keep retention from working. */
+static int make_measured_plan(esdb *db, const struct cmd_scavenge_request *q, esdb_plan **out, struct esdb_error *err) {
+    struct esdb_retention measured = q->r;
+
+    measured.with_bytes = true;
+    if (!q->r.with_bytes && !q->quiet && esdb_plan_make(db, &measured, out, NULL) == 0)
+        return 0;
+    return esdb_plan_make(db, &q->r, out, err);
+}
+
 static int make_plan(esdb *db, const struct cmd_scavenge_request *q, esdb_plan **out, struct esdb_error *err) {
     if (!q->apply)
-        return esdb_plan_make(db, &q->r, out, err);
+        return make_measured_plan(db, q, out, err);
     struct es_buffer file = {0};
     const int error = -es_read_input(q->apply, SIZE_MAX, &file);
     if (error) {
