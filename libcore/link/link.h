@@ -94,6 +94,9 @@ int es_link_add_checkpoint(esdb_batch *b, const esdb_link *l, const struct es_li
 int es_link_open_sources(const esdb_link *l, const struct es_link_checkpoint *from, uint64_t step_max,
                          esdb_cursor **out, struct esdb_error *err);
 
+/* Returns whether a runner would find nothing to copy or report, and no reason to move the checkpoint. False if in doubt. */
+bool es_link_is_idle(const esdb_link *l);
+
 /* ---- link_sources.c ---- */
 
 /* Checks that a link with a program may read these streams, and would not feed itself. ESDB_EUSAGE. */

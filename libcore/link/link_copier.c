@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "format/text/compare.h"
+#include "libcore/index/link_stream.h"
 #include "libcore/link/link_program.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/copies.h"
@@ -284,6 +286,35 @@ uint64_t es_link_copier_position(const struct es_link_copier *c) {
 }
 
 /* ---- beginning and end ---- */
+
+/* ESDB_END: no event follows the checkpoint that the link could hold back from retention. */
+static int find_data_event(const esdb_link *l) {
+    struct esdb_query q;
+    struct esdb_event e;
+    esdb_cursor *c = NULL;
+    esdb_query_init(&q);
+    q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
+    q.from_position = l->checkpoint.position;
+    int rc = esdb_cursor_resume(l->db, &q, NULL, 0, &c, NULL);
+    while (rc == 0 && (rc = esdb_cursor_next(c, &e, NULL)) == 0)
+        if (es_is_data_stream(e.stream_id) && !fmt_text_equal(e.stream_id, l->stream[ES_LINK_COPIES]))
+            break;
+    esdb_cursor_close(c);
+    return rc;
+}
+
+bool es_link_is_idle(const esdb_link *l) {
+    struct esdb_event e;
+    esdb_cursor *sources;
+    uint64_t end;
+    if (esdb_end_position(l->db, &end, NULL) < 0 || end >= l->checkpoint.position + SAVE_POSITIONS)
+        return false;
+    if (find_data_event(l) != ESDB_END || es_link_open_sources(l, &l->checkpoint, 0, &sources, NULL) < 0)
+        return false;
+    const int rc = esdb_cursor_next(sources, &e, NULL);
+    esdb_cursor_close(sources);
+    return rc == ESDB_END;
+}
 
 int es_link_copier_open(esdb_link *l, struct es_link_watch *watch, uint64_t node, uint64_t lease_ms,
                         struct es_link_copier **out, struct esdb_error *err) {

@@ -74,7 +74,14 @@ static bool is_leased(const struct runner *r, struct slot *s) {
     return es_lease_left_ms(&s->seen, c->node, (uint64_t)c->version, c->lease_ms) > 0;
 }
 
-/* Tries to serve a link. Without an error and without a copier, it is not started. */
+/* A claim is a write, so a single run makes none for a link that has nothing to do. It returns ESDB_END then. */
+static int claim(struct runner *r, struct slot *s, struct esdb_error *err) {
+    if (r->o->once && es_link_is_idle(s->link))
+        return ESDB_END;
+    return es_link_copier_open(s->link, &r->watch, r->node, r->lease_ms, &s->copier, err);
+}
+
+/* Tries to serve a link. If that returns 0 without a copier, the link is not started. ESDB_END: see claim(). */
 static int take(struct runner *r, struct slot *s, struct esdb_error *err) {
     assert(!s->link && !s->copier);
     bool locked = es_link_lock(r->db, s->name);
@@ -85,7 +92,7 @@ static int take(struct runner *r, struct slot *s, struct esdb_error *err) {
             rc = es_fail(err, ESDB_EINCOMPLETE,
                          "its checkpoint is lost; delete it with its stream, and create it again");
         else if (locked && !is_leased(r, s))
-            rc = es_link_copier_open(s->link, &r->watch, r->node, r->lease_ms, &s->copier, err);
+            rc = claim(r, s, err);
         else if (c->pid)
             rc = es_fail(err, ESDB_EUNAVAILABLE, "is being run by process %llu on %s", (unsigned long long)c->pid,
                          c->host);
@@ -295,6 +302,8 @@ static int catch_up(struct runner *r, struct slot *s, struct esdb_error *err) {
         rc = esdb_end_position(r->db, &end, err);
     if (rc == 0 && !s->copier)
         rc = take(r, s, err);
+    if (rc == ESDB_END)
+        return 0;
     if (rc == 0 && !s->copier && r->o->name_count > 0)
         rc = es_fail(err, ESDB_EUNAVAILABLE, "the link is stopped");
     while (rc == 0 && s->copier && es_link_copier_position(s->copier) < end && go_on(r, &wait_ms))
