@@ -39,6 +39,8 @@ struct named {
     char room[FMT_NAME_ROOM];
     int64_t version; /* of its newest event; -1: none */
     struct es_projection made;
+    uint64_t delivered;   /* the subscription's count once the loaded state is in it; UINT64_MAX: unknown */
+    bool is_new;          /* this call has created the subscription */
     bool is_kept;         /* a saved state was loaded */
     const char *rebuilds; /* why a state that it had cannot be kept; NULL: it is kept, or this is a beginning */
 };
@@ -75,7 +77,8 @@ static int wait_out_lease(struct named *n, int timeout_ms, struct esdb_error *er
 static int hold(struct named *n, const struct esdb_query *q, bool anew, int timeout_ms, struct esdb_error *err) {
     struct esdb_error why = {0};
     int rc = esdb_subscription_open(n->db, n->name, 0, &n->sub, &why);
-    if (rc == ESDB_ENOTFOUND && q)
+    n->is_new = rc == ESDB_ENOTFOUND && q;
+    if (n->is_new)
         rc = es_sub_create_projection(n->db, n->name, q, &n->sub, err);
     else if (rc < 0 && err)
         *err = why;
@@ -128,6 +131,8 @@ static int take_state(struct named *n, const struct esdb_event *e, struct esdb_e
         return 0;
     }
     n->is_kept = true;
+    if (!es_json_number(e->data, "delivered", &n->delivered))
+        n->delivered = UINT64_MAX;
     es_buffer_clear(&n->fold->saved_state);
     if (es_buffer_add_text(&n->fold->saved_state, state) < 0)
         return es_fail(err, -ENOMEM, "fold");
@@ -158,6 +163,7 @@ static int encode(const struct named *n, struct es_buffer *b) {
     es_put_object(b, NULL);
     es_put_number(b, "position", n->made.position);
     es_put_number(b, "created_us", n->info.created_us);
+    es_put_number(b, "delivered", n->info.counts.delivered + n->fold->state[0].events);
     es_put_text(b, "fold", es_fold_signature(n->fold, room));
     es_put_json(b, "selector", n->info.selector);
     es_sources_put(&n->made.sources, b);
@@ -216,14 +222,25 @@ static int note_source(void *context, const struct esdb_event *e, struct esdb_er
     return es_sources_add(&n->made.sources, e) < 0 ? es_fail(err, -ENOMEM, "%s", n->room) : 0;
 }
 
+/* Returns whether only folds can have moved the checkpoint since the state was saved, and none of them has met an event. */
+static bool has_passed_nothing(const struct named *n) {
+    return n->sub->record.owner == ES_SUB_OWNER_PROJECTION && n->delivered == n->info.counts.delivered;
+}
+
+/* Returns whether saving the state again would spare later runs the search of find_start(). */
+static bool lacks_count(const struct named *n) {
+    return n->sub->record.owner == ES_SUB_OWNER_PROJECTION && !has_passed_nothing(n) &&
+           n->made.passed > n->made.position;
+}
+
 /* A run without new events only advances the checkpoint, and what retention removes before it is no loss. But an
  * earlier version of esdb lets consumers move it, too: then there are events before it that the state lacks. */
 static int find_start(const struct named *n, uint64_t *out, struct esdb_error *err) {
     struct esdb_query passed = *n->made.query;
     struct esdb_event e;
     esdb_cursor *c;
-    *out = n->made.position;
-    if (n->made.passed == n->made.position)
+    *out = has_passed_nothing(n) ? n->made.passed : n->made.position;
+    if (*out == n->made.passed)
         return 0;
     passed.from_position = n->made.position;
     passed.to_position = n->made.passed - 1;
@@ -289,7 +306,7 @@ static int go_on(struct named *n, struct esdb_error *err) {
     struct esdb_subscription_counts counts = {.delivered = f->state[0].events};
     if (!n->is_kept)
         rc = save_first(n, is_partial, err);
-    else if (counts.delivered > 0)
+    else if (counts.delivered > 0 || lacks_count(n))
         rc = save(n, err);
     return rc == 0 ? esdb_subscription_save(n->sub, f->end, &counts, ESDB_SAVE_LAZY, err) : rc;
 }
@@ -315,6 +332,19 @@ static int run(const struct named *n, bool anew, struct esdb_error *err) {
     return rc > 0 ? es_fail_stream(err, ESDB_EUNAVAILABLE, n->name, "events are being erased; try again") : rc;
 }
 
+/* A projection whose first run saved no state would hold back retention from position 0, and nobody would know of it. */
+static int run_first(const struct named *n, bool anew, struct esdb_error *err) {
+    int64_t before, after;
+    int rc = es_stream_version_before(n->db, n->stream, UINT64_MAX, &before, err);
+    if (rc < 0)
+        return rc;
+    rc = run(n, anew, err);
+    const bool has_failed = rc < 0 || (n->fold->count > 0 && n->fold->state[0].missing);
+    if (has_failed && es_stream_version_before(n->db, n->stream, UINT64_MAX, &after, NULL) == 0 && after == before)
+        (void)esdb_subscription_remove(n->sub, 0, NULL);
+    return rc;
+}
+
 int esdb_fold_continue(esdb_fold *f, esdb *db, struct esdb_text name, const struct esdb_query *q, bool anew,
                        int timeout_ms, struct esdb_error *err) {
     struct named n = {.fold = f, .db = db, .name = name};
@@ -332,7 +362,7 @@ int esdb_fold_continue(esdb_fold *f, esdb *db, struct esdb_text name, const stru
     if (rc == 0) {
         n.stream = fmt_name_join(n.room, FMT_FOLD_PREFIX, name);
         n.made.query = esdb_selector_query(recorded);
-        rc = run(&n, anew, err);
+        rc = n.is_new && n.info.position == n.info.start ? run_first(&n, anew, err) : run(&n, anew, err);
     }
     esdb_selector_close(recorded);
     esdb_subscription_close(n.sub);
