@@ -107,7 +107,7 @@ struct esdb_hashes {
 ESDB_API void esdb_stream_hashes(struct esdb_text stream_id, struct esdb_hashes *out);
 
 enum esdb_subscription_flags {
-    ESDB_SAVE_LAZY = 1,  /* write nothing if there are only system events between the old and the new position */
+    ESDB_SAVE_LAZY = 1,  /* write nothing if the new position passes only system events, and fewer than 4096 */
     ESDB_SAVE_ASYNC = 2, /* do not wait until the position is durable */
     ESDB_FORCE = 4,      /* take the subscription away from its holder */
 };

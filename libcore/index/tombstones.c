@@ -318,10 +318,12 @@ static bool is_known(const struct es_tombstones *l, struct esdb_text meta) {
     return es_tombstones_knows(l, fmt_name_after(meta, FMT_META_PREFIX));
 }
 
-/* Collects the streams with an event in that segment, unless a newer event is known. */
-static int gather_view(struct es_tombstones *l, struct es_view *v, uint64_t end, struct esdb_error *err) {
+/* Collects the streams with an event in that segment, unless a newer event is known. The names of their
+ * "$meta:" streams begin with `wanted`. */
+static int gather_view(struct es_tombstones *l, struct es_view *v, struct esdb_text wanted, uint64_t end,
+                       struct esdb_error *err) {
     struct es_buffer names = {0};
-    int rc = end > v->seg->header.first_position ? es_view_names(v, prefix, &names, err) : 0;
+    int rc = end > v->seg->header.first_position ? es_view_names(v, wanted, &names, err) : 0;
     l->any |= names.len > 0;
     for (size_t at = 0; rc == 0 && at < names.len; at += 1 + names.at[at]) {
         struct esdb_text meta = {(const char *)names.at + at + 1, names.at[at]};
@@ -376,7 +378,7 @@ static int gather_each(struct es_tombstones *l, esdb *db, const struct es_horizo
         struct es_view v;
         rc = es_view_visible(db, vis, names[count], &v, &l->damage);
         if (rc == 0)
-            rc = gather_view(l, &v, end, &l->damage);
+            rc = gather_view(l, &v, prefix, end, &l->damage);
         if (rc == ESDB_ECORRUPT)
             rc = 0;
     }
@@ -385,14 +387,14 @@ static int gather_each(struct es_tombstones *l, esdb *db, const struct es_horizo
 }
 
 /* Searches the active segment and the directory. */
-static int gather(struct es_tombstones *l, esdb *db, const struct es_horizon *vis, uint64_t end,
-                  struct esdb_error *err) {
+static int gather(struct es_tombstones *l, esdb *db, const struct es_horizon *vis, struct esdb_text wanted,
+                  uint64_t end, struct esdb_error *err) {
     struct es_view active;
     struct gather g = {.db = db, .tombstones = l, .end = end, .err = err};
     int rc = es_view_open(db, vis->segment, vis->end_position, &active, err);
     if (rc == 0)
-        rc = gather_view(l, &active, end, err);
-    return rc == 0 ? es_each_sealed_stream(db, vis->segment, prefix, gather_sealed, &g, err) : rc;
+        rc = gather_view(l, &active, wanted, end, err);
+    return rc == 0 ? es_each_sealed_stream(db, vis->segment, wanted, gather_sealed, &g, err) : rc;
 }
 
 int es_tombstones_open(esdb *db, uint64_t end_position, struct es_tombstones **out, struct esdb_error *err) {
@@ -404,7 +406,7 @@ int es_tombstones_open(esdb *db, uint64_t end_position, struct es_tombstones **o
         return es_fail(err, -ENOMEM, "%s", db->path);
     int rc = find_end(db, end_position, &vis, &end, &why);
     if (rc == 0)
-        rc = gather(l, db, &vis, end, &why);
+        rc = gather(l, db, &vis, prefix, end, &why);
     if (rc == ESDB_ECORRUPT) { /* reading events finds this damage too */
         es_pass_on(&l->damage, rc, &why);
         why = (struct esdb_error){0};
@@ -442,6 +444,61 @@ int es_tombstones_open_some(esdb *db, const struct esdb_text *streams, size_t co
         return 0;
     }
     es_tombstones_close(l); /* the full search copes with damage, and reports other failures */
+    return es_tombstones_open(db, end_position, out, err);
+}
+
+#define RECENT_SEGMENTS_MAX 16 /* so many are searched one by one; for more, the directory is faster */
+
+/* A tombstone is in the frame of the events that it hides, or in a later one. So segments before `from` need no search. */
+static int gather_from(struct es_tombstones *l, esdb *db, const struct es_horizon *vis, struct esdb_text wanted,
+                       uint64_t from, uint64_t end) {
+    uint64_t *names;
+    size_t count;
+    int rc = es_segment_list_until(db, vis->segment, &names, &count, NULL);
+    if (rc < 0)
+        return rc;
+    const size_t begun = from > 0 ? es_segments_until(db, names, count, from) : 0;
+    if (begun == 0 || count - begun >= RECENT_SEGMENTS_MAX) {
+        free(names);
+        return gather(l, db, vis, wanted, end, NULL);
+    }
+    for (size_t i = count; rc == 0 && i >= begun; i--) {
+        struct es_view v;
+        rc = es_view_visible(db, vis, names[i - 1], &v, NULL);
+        if (rc == 0)
+            rc = gather_view(l, &v, wanted, end, NULL);
+    }
+    free(names);
+    return rc;
+}
+
+static bool gather_within(struct es_tombstones *l, esdb *db, struct es_tombstones_scope scope, uint64_t end_position) {
+    char room[FMT_NAME_ROOM];
+    const struct esdb_text wanted = fmt_name_join(room, FMT_META_PREFIX, scope.prefix);
+    struct es_horizon vis;
+    uint64_t end = 0, by_head;
+    int rc = find_end(db, end_position, &vis, &end, NULL);
+    if (rc != 0)
+        return rc == ESDB_END;
+    if (!wanted.at || scope.from_position >= vis.end_position)
+        return true;
+    if (es_head_tombstones(db, vis.index, &by_head) && scope.from_position >= by_head)
+        return true;
+    rc = gather_from(l, db, &vis, wanted, scope.from_position, end);
+    if (rc == 0 && scope.prefix.len > 0 && !fmt_is_system(scope.prefix)) /* a hash may be that of any user's stream */
+        rc = gather_from(l, db, &vis, FMT_TEXT(FMT_CLOSED_PREFIX), scope.from_position, end);
+    return rc == 0 && l->damage.code == 0 && es_index_is_whole(db, NULL) == 0;
+}
+
+int es_tombstones_open_within(esdb *db, struct es_tombstones_scope scope, uint64_t end_position,
+                              struct es_tombstones **out, struct esdb_error *err) {
+    const bool is_narrow = scope.prefix.len > 0 || scope.from_position > 0;
+    struct es_tombstones *l = is_narrow ? calloc(1, sizeof *l) : NULL;
+    if (l && gather_within(l, db, scope, end_position)) {
+        *out = l;
+        return 0;
+    }
+    es_tombstones_close(l); /* as in es_tombstones_open_some() */
     return es_tombstones_open(db, end_position, out, err);
 }
 

@@ -62,6 +62,12 @@ struct es_tombstones_entry {
     uint8_t name_len;           /* 0: an empty slot */
 };
 
+/* What a reader can meet: the events from a position on, of the streams whose names begin with a prefix. */
+struct es_tombstones_scope {
+    struct esdb_text prefix;
+    uint64_t from_position;
+};
+
 struct es_tombstones {
     size_t count, slots; /* slots: a power of two */
     struct es_tombstones_entry *slot;
@@ -87,6 +93,9 @@ int es_tombstones_open(esdb *db, uint64_t end_position, struct es_tombstones **o
 /* The same, but only these streams are sure to be known, so that the cost does not depend on the others. NULL: all. */
 int es_tombstones_open_some(esdb *db, const struct esdb_text *streams, size_t count, uint64_t end_position,
                             struct es_tombstones **out, struct esdb_error *err);
+/* The same, but only what hides events within the scope is sure to be known. */
+int es_tombstones_open_within(esdb *db, struct es_tombstones_scope scope, uint64_t end_position,
+                              struct es_tombstones **out, struct esdb_error *err);
 void es_tombstones_close(struct es_tombstones *l); /* NULL is allowed */
 
 /* Called for every event of a scan: an event of a "$meta:" stream that is newer than the known ones replaces them.

@@ -14,6 +14,7 @@
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
+#include "libcore/query/selected_tombstones.h"
 
 #define STEP_MS 1000   /* calls limited by step_max also end after about this time */
 #define CLOCK_STEPS 64 /* events between two checks of the clock */
@@ -54,9 +55,10 @@ static int bound_by_time(struct esdb_cursor *c, const struct es_horizon *v, stru
 
 static int open_tombstones(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
     bool past = c->tombstones_end < v->end_position;
-    int rc = es_tombstones_open(c->db, past ? c->tombstones_end : v->end_position, &c->tombstones, err);
+    int rc = es_tombstones_open_selected(c->db, &c->streams, c->from_position,
+                                         past ? c->tombstones_end : v->end_position, &c->tombstones, err);
     if (rc == 0 && past && !(c->flags & ES_WITH_HIDDEN))
-        rc = es_tombstones_open(c->db, v->end_position, &c->present, err);
+        rc = es_tombstones_open_selected(c->db, &c->streams, c->from_position, v->end_position, &c->present, err);
     return rc;
 }
 
@@ -434,21 +436,13 @@ static void pass_until(struct esdb_cursor *c, uint64_t position) {
         c->seen = position;
 }
 
-/* For the scan that follows a merge. */
-static int open_named_tombstones(struct esdb_cursor *c, uint64_t end_position, struct esdb_error *err) {
-    struct esdb_text *names = NULL;
-    size_t count = 0;
-    (void)es_stream_filter_names(&c->streams, &names, &count); /* without them, all are collected */
-    int rc = es_tombstones_open_some(c->db, names, count, end_position, &c->tombstones, err);
-    free(names);
-    return rc;
-}
-
 /* The source has no more events: a forward cursor continues with what is appended later. ESDB_END: no more for now. */
 static int at_end(struct esdb_cursor *c, struct esdb_error *err) {
     if ((c->state == MERGE || c->state == KEYS) && !(c->flags & ESDB_REVERSE)) {
         struct es_horizon v = c->scan.visible;
-        int rc = c->tombstones ? 0 : open_named_tombstones(c, v.end_position, err);
+        int rc = c->tombstones ? 0
+                               : es_tombstones_open_selected(c->db, &c->streams, v.end_position, v.end_position,
+                                                             &c->tombstones, err);
         if (rc < 0)
             return rc;
         enter(c, SCAN);
@@ -497,6 +491,13 @@ static bool wanted(struct esdb_cursor *c, const struct fmt_event *e, uint64_t po
            !es_tombstones_hides_copy(c->present ? c->present : c->tombstones, e);
 }
 
+/* What retention truncates lies behind a forward scan. A follower that noted it would grow with every stream that expires. */
+static bool may_hide_unread(const struct esdb_cursor *c, const struct fmt_event *e) {
+    if (!fmt_is_meta(e->stream_id))
+        return false;
+    return c->state != SCAN || !fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_TRUNCATED));
+}
+
 /* Returns whether this call has done enough for now. A single event can take long: a --select program, a slow disk. */
 static bool is_enough(struct esdb_cursor *c) {
     if (c->stepped++ >= c->step_max)
@@ -542,7 +543,7 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
         c->stepped += skipped;
         c->explain.events_read += skipped + 1;
         c->seen = position + 1;
-        if (c->tombstones && (rc = es_tombstones_take(c->tombstones, &e)) < 0)
+        if (c->tombstones && may_hide_unread(c, &e) && (rc = es_tombstones_take(c->tombstones, &e)) < 0)
             return es_fail(err, rc, "%s", c->db->path);
         if (is_left_to_notices(c, &e)) {
             *verdict = ES_VERDICT_YES;

@@ -10,6 +10,7 @@
 #include "libcore/index/copy_source.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
+#include "libcore/query/selected_tombstones.h"
 
 /* ---- sources ---- */
 
@@ -235,7 +236,7 @@ int es_projection_check_whole(esdb *db, const struct esdb_query *q, uint64_t sin
     int rc = es_stream_filter_init(&filter, q, err);
     if (rc < 0)
         return rc;
-    rc = es_tombstones_open(db, UINT64_MAX, &tombstones, err);
+    rc = es_tombstones_open_selected(db, &filter, 0, UINT64_MAX, &tombstones, err);
     for (size_t i = 0; rc == 0 && i < tombstones->slots; i++) {
         const struct es_tombstones_entry *e = &tombstones->slot[i];
         if (!e->name_len || e->truncated_before <= e->deleted_before || e->first_version == UINT64_MAX)

@@ -11,6 +11,7 @@
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/one_event.h"
+#include "libcore/query/selected_tombstones.h"
 
 /* ---- one stream ---- */
 
@@ -284,7 +285,7 @@ int esdb_stream_list_open(esdb *db, struct esdb_text pattern, unsigned flags, es
         rc = es_horizon(db, &vis, err);
     l->visible = vis;
     if (rc == 0)
-        rc = es_tombstones_open(db, vis.end_position, &l->tombstones, err);
+        rc = es_tombstones_open_selected(db, &l->filter, 0, vis.end_position, &l->tombstones, err);
     if (rc == 0)
         rc = es_active_streams(db, &vis, &l->fresh, &l->fresh_count, &l->fresh_names, &l->damage, err);
     if (rc == 0)

@@ -199,6 +199,8 @@ static bool matches(const struct esdb_retention *r, struct esdb_text stream) {
 
 static int plan_stream(struct maker *m, const struct esdb_stream_info *s, struct esdb_error *err) {
     struct esdb_cut cut = {.stream_id = s->stream_id, .from = s->first_version};
+    if (s->first_version > s->last_version) /* it has expired already */
+        return 0;
     int rc = m->by_policy ? by_policy(m, s, &cut.before, err) : by_rules(m, s, &cut.before, err);
     cut.wanted = cut.before;
     if (rc == 0 && cut.wanted <= cut.from)

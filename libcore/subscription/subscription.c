@@ -346,10 +346,14 @@ static int must_hold(const esdb_subscription *s, struct esdb_error *err) {
     return s->held ? 0 : es_fail(err, ESDB_EUSAGE, "%s: not held by this process", s->name);
 }
 
+/* A scavenge can write a record for each of many streams. Not every later run should have to pass them again. */
+#define LAZY_POSITIONS_MAX 4096
+
 int esdb_subscription_save(esdb_subscription *s, uint64_t position, const struct esdb_subscription_counts *more,
                            unsigned flags, struct esdb_error *err) {
     int rc = must_hold(s, err);
-    if (rc == 0 && flags & ESDB_SAVE_LAZY && !s->has_warned) {
+    const bool is_near = position < s->state.position + LAZY_POSITIONS_MAX;
+    if (rc == 0 && flags & ESDB_SAVE_LAZY && is_near && !s->has_warned) {
         bool found;
         rc = passes_user(s, position, &found, err);
         if (rc == 0 && !found)
