@@ -103,6 +103,7 @@ enum fmt_system_flags {
     FMT_HOLDS_BACK = 4,      /* retention keeps the events that its reader has not reached */
     FMT_PART_OF_FRAME = 8,   /* it accounts for the other events of its frame, which is kept whole or not at all */
     FMT_SETTLES = 16,        /* without a policy, the oldest records go once they have been settled for FMT_WEEK_US */
+    FMT_HAS_SUMMARIES = 32,  /* the truncations of retention go once a later one sums them up */
 };
 
 struct fmt_system_stream {

@@ -77,6 +77,40 @@ static uint64_t larger(uint64_t a, uint64_t b) {
     return a > b ? a : b;
 }
 
+/* A summary knows positions and times only for its ends. The archives around a gap in it tell more. Returns whether they show
+ * that the query wants none of the versions first .. last. */
+static bool is_outside_query(const struct check *c, struct esdb_text stream, uint64_t first, uint64_t last) {
+    const struct es_archive_entry *earlier = NULL, *later = NULL;
+    struct esdb_archive_info info;
+    for (size_t i = first_entry(c, stream); !later && i < c->count; i++) {
+        const struct es_archive_entry *e = &c->entries[i];
+        if (!fmt_text_equal(ES_ARCHIVE_STREAM(e), stream))
+            break;
+        if (e->to < first)
+            earlier = e;
+        else if (e->from > last)
+            later = e;
+    }
+    if (later && esdb_archive_verify(c->a, later->key, &info, NULL) == 0 && info.own &&
+        (info.first_position <= c->q->from_position || info.first_epoch_us < c->q->since_us))
+        return true;
+    return earlier && esdb_archive_verify(c->a, earlier->key, &info, NULL) == 0 && info.own &&
+           (info.last_position >= c->q->to_position || info.last_epoch_us > c->q->until_us);
+}
+
+/* Like find_missing(), but skips the gaps of a summary that do not concern the query. */
+static bool find_wanted(const struct check *c, const struct es_removal *r, struct esdb_text erased, uint64_t *first,
+                        uint64_t *last) {
+    const uint64_t end = *last;
+    while (find_missing(c, r->stream, erased, first, last)) {
+        if (r->replaced_position == 0 || !is_outside_query(c, r->stream, *first, *last))
+            return true;
+        *first = *last + 1;
+        *last = end;
+    }
+    return false;
+}
+
 static int check_removal(void *context, const struct es_removal *r, struct esdb_error *err) {
     struct check *c = context;
     struct es_stream_tombstones then, now;
@@ -96,7 +130,7 @@ static int check_removal(void *context, const struct es_removal *r, struct esdb_
     uint64_t first = larger(larger(r->first_version, c->q->from_version), hidden);
     uint64_t last = r->last_version < c->q->to_version ? r->last_version : c->q->to_version;
     c->a->db->borrowers++; /* now.erased points into the log */
-    bool is_missing = find_missing(c, r->stream, now.erased, &first, &last);
+    bool is_missing = find_wanted(c, r, now.erased, &first, &last);
     c->a->db->borrowers--;
     if (!is_missing)
         return 0;

@@ -12,8 +12,10 @@
 #include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/query/copies.h"
+#include "libcore/query/removals.h"
 #include "libcore/query/scan.h"
 #include "libcore/retention/compact_system_streams.h"
+#include "libcore/stream/delete.h"
 
 #define PROGRESS_EVENTS 65536u
 #define COMPARED_BYTES (1u << 20)
@@ -156,6 +158,18 @@ static int has_erased(struct diff *d, int i, const struct fmt_event *e, bool *ou
     return *out ? 0 : es_copy_is_stale(&d->copies[i], e, out, d->err);
 }
 
+/* Returns whether the event is a truncation by retention for which a store with these tombstones may have a summary. */
+static bool may_be_summarized(const struct es_tombstones *tombstones, const struct fmt_event *e) {
+    struct es_stream_tombstones t;
+    struct esdb_event shown;
+    struct es_removal r;
+    es_event_show(e, 0, &shown);
+    if (!es_removal_read(&shown, &r))
+        return false;
+    es_tombstones_find(tombstones, r.stream, &t);
+    return t.meta_version >= ES_SUMMARY_RECORDS && (uint64_t)t.meta_version > e->version + 1;
+}
+
 /* Sets *out if store i has truncated the event, or has a later record that compaction keeps instead. */
 static int has_scavenged(struct diff *d, int i, const struct fmt_event *e, bool *out) {
     const struct fmt_system_stream *row = fmt_system_stream_of(e->stream_id);
@@ -167,7 +181,8 @@ static int has_scavenged(struct diff *d, int i, const struct fmt_event *e, bool 
                  ? esdb_stream_version_at(d->db[i], e->stream_id, UINT64_MAX, &last, d->err)
                  : 0;
     d->db[i]->borrowers--;
-    *out = e->version < t.truncated_before || last > (int64_t)e->version;
+    *out = e->version < t.truncated_before || last > (int64_t)e->version ||
+           (es_may_replace_truncations(d->db[i]) && may_be_summarized(d->tombstones[i], e));
     return rc;
 }
 

@@ -18,12 +18,15 @@
 static const struct {
     const char *key;
     size_t at;
-} members[] = {MEMBER(first_version), MEMBER(first_position), MEMBER(first_epoch_us), MEMBER(last_version),
-               MEMBER(last_position), MEMBER(last_epoch_us),  MEMBER(archived)};
+} members[] = {MEMBER(first_version),  MEMBER(first_position), MEMBER(first_epoch_us),   MEMBER(last_version),
+               MEMBER(last_position),  MEMBER(last_epoch_us),  MEMBER(archived),         MEMBER(added_version),
+               MEMBER(added_position), MEMBER(added_epoch_us), MEMBER(replaced_position)};
+enum { PLAIN_MEMBERS = 7, SUMMARY_MEMBERS = sizeof members / sizeof *members };
 
 void es_removal_put(const struct es_removal *r, struct es_buffer *out) {
+    const size_t count = r->replaced_position > 0 ? SUMMARY_MEMBERS : PLAIN_MEMBERS;
     es_put_object(out, NULL);
-    for (size_t i = 0; i < sizeof members / sizeof *members; i++) {
+    for (size_t i = 0; i < count; i++) {
         uint64_t n;
         memcpy(&n, (const char *)r + members[i].at, sizeof n);
         es_put_number(out, members[i].key, n);
@@ -31,16 +34,74 @@ void es_removal_put(const struct es_removal *r, struct es_buffer *out) {
     es_put_end(out);
 }
 
-/* Returns false for truncations that were not made by retention, or by version 0.1. */
-static bool parse(const struct esdb_event *e, struct es_removal *out) {
-    out->stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
-    for (size_t i = 0; i < sizeof members / sizeof *members; i++) {
+bool es_removal_read(const struct esdb_event *e, struct es_removal *out) {
+    if (!fmt_is_meta(e->stream_id) || !fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_TRUNCATED)))
+        return false;
+    *out = (struct es_removal){.stream = fmt_name_after(e->stream_id, FMT_META_PREFIX)};
+    for (size_t i = 0; i < SUMMARY_MEMBERS; i++) {
         uint64_t n;
         if (!es_json_number(e->metadata, members[i].key, &n))
-            return false;
+            return i >= PLAIN_MEMBERS;
         memcpy((char *)out + members[i].at, &n, sizeof n);
     }
-    return out->stream.len > 0;
+    return true;
+}
+
+/* ---- summaries ---- */
+
+struct summing {
+    struct es_removal sum;
+    uint64_t records; /* earlier ones that it covers */
+};
+
+/* Extends the summary by the record before. The newest one is covered but not replaced, because a reader that has just begun
+ * may still look it up. */
+static int add_earlier(void *context, const struct esdb_event *e) {
+    struct summing *s = context;
+    struct es_removal r;
+    if (!es_removal_read(e, &r))
+        return 0;
+    if (r.archived != s->sum.archived || r.last_version + 1 != s->sum.first_version)
+        return ESDB_END;
+    s->sum.first_version = r.first_version;
+    s->sum.first_position = r.first_position;
+    s->sum.first_epoch_us = r.first_epoch_us;
+    s->records++;
+    if (s->records == 2)
+        s->sum.replaced_position = e->position;
+    return r.replaced_position > 0 ? ESDB_END : 0;
+}
+
+void es_removal_summarize(esdb *db, struct es_removal *r) {
+    char room[FMT_NAME_ROOM];
+    const struct esdb_text meta = fmt_name_join(room, FMT_META_PREFIX, r->stream);
+    const struct esdb_query q = es_stream_query(&meta, ESDB_WITH_SYSTEM | ESDB_REVERSE);
+    struct summing s = {.sum = *r};
+    s.sum.added_version = r->first_version;
+    s.sum.added_position = r->first_position;
+    s.sum.added_epoch_us = r->first_epoch_us;
+    if (es_each_event(db, &q, add_earlier, &s, NULL) == 0 && s.records >= ES_SUMMARY_RECORDS)
+        *r = s.sum;
+}
+
+bool es_removal_is_replaced(const struct es_removal *r, uint64_t position, const struct es_removal *later) {
+    return later->replaced_position > 0 && position <= later->replaced_position && r->archived == later->archived &&
+           r->first_version >= later->first_version && r->last_version <= later->last_version;
+}
+
+/* ---- searching ---- */
+
+/* Reads a record for somebody who wants what was recorded from a position on. If the records that a summary replaces are
+ * older than that, only what it adds is news. */
+static bool read_news(const struct esdb_event *e, uint64_t from, struct es_removal *out) {
+    if (!es_removal_read(e, out))
+        return false;
+    if (out->replaced_position == 0 || out->replaced_position >= from)
+        return true;
+    out->first_version = out->added_version;
+    out->first_position = out->added_position;
+    out->first_epoch_us = out->added_epoch_us;
+    return out->first_version <= out->last_version;
 }
 
 static bool overlaps(const struct es_removal *r, const struct esdb_query *q) {
@@ -71,7 +132,8 @@ int es_removals_each(esdb *db, struct es_stream_filter *streams, const struct es
             break;
         if (next < 0 && next != ESDB_ECORRUPT)
             rc = es_fail(err, next, "%s", why.text);
-        else if (next == 0 && parse(&e, &r) && overlaps(&r, q) && es_stream_filter_wants(streams, r.stream))
+        else if (next == 0 && read_news(&e, records.from_position, &r) && overlaps(&r, q) &&
+                 es_stream_filter_wants(streams, r.stream))
             rc = fn(context, &r, err);
     }
     esdb_cursor_close(c);

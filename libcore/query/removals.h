@@ -13,7 +13,22 @@ struct es_removal {
     uint64_t first_version, first_position, first_epoch_us; /* position and time are 0 if unknown */
     uint64_t last_version, last_position, last_epoch_us;
     uint64_t archived; /* 1 or 0 */
+
+    /* A summary also covers the events of earlier records, so that compaction can remove those. */
+    uint64_t replaced_position; /* of the newest record that it replaces; 0: it is no summary */
+    uint64_t added_version, added_position, added_epoch_us; /* of the first event that no earlier record covers */
 };
+
+#define ES_SUMMARY_RECORDS 8 /* one in so many records of a stream is a summary */
+
+/* Reads an event of a "$meta:" stream. Returns false unless it is a truncation by retention, after version 0.1. */
+bool es_removal_read(const struct esdb_event *e, struct es_removal *out);
+
+/* Makes the next record of r->stream a summary, if one is due and the earlier records can be read. */
+void es_removal_summarize(esdb *db, struct es_removal *r);
+
+/* Returns whether the record `r`, which is at that position, says nothing that a later one of its stream does not. */
+bool es_removal_is_replaced(const struct es_removal *r, uint64_t position, const struct es_removal *later);
 
 /* Writes the metadata. */
 void es_removal_put(const struct es_removal *r, struct es_buffer *out);

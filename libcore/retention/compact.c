@@ -299,6 +299,8 @@ static int compact(struct es_compaction *c, struct esdb_error *err) {
     uint64_t *names = NULL, quarantined = 0;
     size_t count = 0;
     int rc = look(c, true, err);
+    if (rc == 0 && !c->has_proofs)
+        rc = es_replaced_truncations_load(&c->replaced, c->db, c->tombstones, err);
     if (rc == 0)
         rc = es_segment_list_until(c->db, c->visible.segment - 1, &names, &count, err);
     if (rc == 0)
@@ -311,6 +313,7 @@ static int compact(struct es_compaction *c, struct esdb_error *err) {
         rc = each(c, names, count, err);
     if (rc == 0)
         rc = forget_closed(c, names, count, err);
+    es_replaced_truncations_release(&c->replaced);
     release_choice(c, names, count); /* indexing needs the memory */
     if (rc == 0 && c->out->left == 0 && c->may_merge)
         rc = merge(c, &names, &count, err);

@@ -19,7 +19,7 @@ static int is_superseded(struct es_compaction *c, struct esdb_text stream, uint6
                          struct esdb_error *err) {
     uint64_t before = 0;
     int rc = es_superseded_before(&c->superseded, c->db, stream, c->visible.end_position, &before, err);
-    *out = version < before;
+    *out = version < before || version < es_replaced_before(&c->replaced, stream);
     return rc;
 }
 
@@ -31,6 +31,8 @@ static int system_fate(struct es_compaction *c, const struct fmt_event *e) {
         return rc;
     if (is_obsolete)
         return ES_REMOVE;
+    if (es_replaced_next_emptied(&c->replaced, e->stream_id, e->version) == e->version)
+        return ES_BLANK;
     if (c->superseded.empties_last && e->version == c->superseded.before)
         return ES_BLANK;
     rc = es_copy_is_stale(&c->copies, e, &is_stale, &c->problem);
@@ -125,7 +127,10 @@ static int superseded_change(struct es_compaction *c, struct es_view *v, struct 
     int rc = is_superseded(c, name, s->first_version, out, err);
     if (rc < 0 || *out)
         return rc;
-    if (c->superseded.empties_last && s->first_version == c->superseded.before)
+    const uint64_t replaced = es_replaced_next_emptied(&c->replaced, name, s->first_version);
+    if (replaced - s->first_version < s->count)
+        rc = is_blank(c, v, s, replaced, &blank, err);
+    else if (c->superseded.empties_last && s->first_version == c->superseded.before)
         rc = is_blank(c, v, s, s->first_version, &blank, err);
     *out = !blank;
     return rc;

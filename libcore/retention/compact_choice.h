@@ -7,6 +7,7 @@
 #include "libcore/index/tombstones.h"
 #include "libcore/query/copies.h"
 #include "libcore/retention/compact_system_streams.h"
+#include "libcore/retention/replaced_truncations.h"
 
 enum es_fate { ES_KEEP, ES_BLANK /* keep only stream, version and time */, ES_REMOVE };
 enum es_rewrite_form { ES_AS_IT_WAS, ES_COMPRESSED, ES_PLAIN };
@@ -27,6 +28,7 @@ struct es_compaction {
     /* Decides instead of es_compaction_fate, and then no ids are recorded. clock_us: of the frame. May be NULL. */
     int (*fate)(struct es_compaction *c, const struct fmt_event *e, uint64_t clock_us);
     struct es_superseded superseded;
+    struct es_replaced_truncations replaced;
     struct es_copies copies;
     struct es_window window;
     struct esdb_compaction *out;

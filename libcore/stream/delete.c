@@ -165,6 +165,10 @@ static void put_data(const struct change *c, struct fmt_tombstone l, struct es_b
     es_put_end(out);
 }
 
+bool es_may_replace_truncations(const esdb *db) {
+    return !db->settings.replicated && !(db->settings.features_required & ES_FEATURE_PROOFS);
+}
+
 /* Writes where the events are that retention truncates (removals.h); nothing if they are already gone. */
 static void put_removal(const struct change *c, const struct state *s, struct es_buffer *out) {
     struct es_event_trace first, last;
@@ -172,13 +176,16 @@ static void put_removal(const struct change *c, const struct state *s, struct es
         return;
     if (es_stream_trace(c->db, c->stream, s->tombstones.truncated_before, &first, NULL) < 0)
         first = (struct es_event_trace){0};
-    const struct es_removal r = {.first_version = s->tombstones.truncated_before,
-                                 .first_position = first.position,
-                                 .first_epoch_us = first.epoch_us,
-                                 .last_version = c->before - 1,
-                                 .last_position = last.position,
-                                 .last_epoch_us = last.epoch_us,
-                                 .archived = c->archived};
+    struct es_removal r = {.stream = c->stream,
+                           .first_version = s->tombstones.truncated_before,
+                           .first_position = first.position,
+                           .first_epoch_us = first.epoch_us,
+                           .last_version = c->before - 1,
+                           .last_position = last.position,
+                           .last_epoch_us = last.epoch_us,
+                           .archived = c->archived};
+    if (s->tombstones.meta_version + 1 >= ES_SUMMARY_RECORDS && es_may_replace_truncations(c->db))
+        es_removal_summarize(c->db, &r);
     es_removal_put(&r, out);
 }
 

@@ -14,6 +14,10 @@ int es_stream_undelete(esdb *db, struct esdb_text stream_id, int64_t expected, s
 int es_stream_truncate_if(esdb *db, struct esdb_text stream_id, uint64_t before, int64_t expected,
                           struct esdb_receipt *out, struct esdb_error *err);
 
+/* Returns whether summaries replace older truncations in this store. With proofs, every decision stays. So it does in a cluster,
+ * whose nodes compact at different times, and must arrive at one tree whenever proofs are started. */
+bool es_may_replace_truncations(const esdb *db);
+
 struct es_truncation {
     struct esdb_text stream;
     uint64_t from; /* the expected first visible version: if older ones are visible by now, nothing is truncated */

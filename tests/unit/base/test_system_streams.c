@@ -40,7 +40,7 @@ static void the_rest_of_the_name_is_the_owner(void **state) {
 static void print_columns(const struct fmt_system_stream *row, char *out, size_t room) {
     static const char *const keeps[] = {"all", "newest", "newest, record", "policy", "policy, latest", "week"};
     static const char *const owners[] = {"", " stream", " subscription", " link"};
-    static const char *const flags[] = {"positions", "copies", "holds back", "frame", "settles"};
+    static const char *const flags[] = {"positions", "copies", "holds back", "frame", "settles", "summaries"};
     const char *separator = "";
     size_t len = (size_t)snprintf(out, room, "| %s |%s |", keeps[row->keeps], owners[row->owner]);
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)

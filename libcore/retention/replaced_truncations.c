@@ -1,0 +1,108 @@
+#include "libcore/retention/replaced_truncations.h"
+
+#include <errno.h>
+
+#include "format/checksum.h"
+#include "format/system_streams.h"
+#include "libcore/query/one_event.h"
+#include "libcore/query/removals.h"
+#include "libcore/stream/delete.h"
+
+struct stream {
+    size_t name_at, name_len;
+    uint64_t before; /* the oldest version that stays */
+    size_t versions_from, versions_end;
+};
+
+/* Goes through the records of one stream, the newest first. */
+struct walk {
+    struct es_buffer *versions;
+    struct es_removal summary; /* the last one met that stays */
+    struct stream stream;
+};
+
+static int take_record(void *context, const struct esdb_event *e) {
+    struct walk *w = context;
+    struct es_removal r;
+    const bool is_removal = es_removal_read(e, &r);
+    if (is_removal && es_removal_is_replaced(&r, e->position, &w->summary))
+        return es_buffer_add(w->versions, &e->version, sizeof e->version);
+    if (is_removal && r.replaced_position > 0)
+        w->summary = r;
+    w->stream.before = e->version;
+    w->stream.versions_end = w->versions->len / sizeof e->version;
+    return 0;
+}
+
+static uint32_t hash_of(struct esdb_text name) {
+    return (uint32_t)fmt_checksum(name.at, name.len);
+}
+
+static int load_stream(struct es_replaced_truncations *r, esdb *db, struct esdb_text meta, uint64_t last_version,
+                       struct esdb_error *err) {
+    const size_t from = r->versions.len / sizeof(uint64_t);
+    struct walk w = {
+        .versions = &r->versions,
+        .stream = {.name_at = r->names.len, .name_len = meta.len, .versions_from = from, .versions_end = from}};
+    struct esdb_query q = es_stream_query(&meta, ESDB_WITH_SYSTEM | ESDB_REVERSE);
+    struct esdb_error why = {0};
+    q.to_version = last_version;
+    int rc = es_each_event(db, &q, take_record, &w, &why);
+    if (rc < 0)
+        return rc == ESDB_ECORRUPT ? 0 : es_pass_on(err, rc, &why);
+    if (r->versions.len == from * sizeof(uint64_t))
+        return 0;
+    r->versions.len = w.stream.versions_end * sizeof(uint64_t); /* the rest is below `before` */
+    if (es_hash_index_reserve(&r->by_name) < 0 || es_buffer_add_text(&r->names, meta) < 0 ||
+        es_buffer_add(&r->streams, &w.stream, sizeof w.stream) < 0)
+        return es_fail(err, -ENOMEM, "%s", db->path);
+    es_hash_index_add(&r->by_name, hash_of(meta), r->by_name.count);
+    return 0;
+}
+
+int es_replaced_truncations_load(struct es_replaced_truncations *r, esdb *db, const struct es_tombstones *tombstones,
+                                 struct esdb_error *err) {
+    int rc = 0;
+    if (!es_may_replace_truncations(db))
+        return 0;
+    for (size_t i = 0; rc == 0 && i < tombstones->slots; i++) {
+        const struct es_tombstones_entry *e = &tombstones->slot[i];
+        char room[FMT_NAME_ROOM];
+        if (e->name_len == 0 || e->meta_version < ES_SUMMARY_RECORDS)
+            continue;
+        const struct esdb_text meta = fmt_name_join(room, FMT_META_PREFIX, es_tombstones_name(tombstones, e));
+        if (fmt_system_stream_has(meta, FMT_HAS_SUMMARIES))
+            rc = load_stream(r, db, meta, e->meta_version, err);
+    }
+    return rc;
+}
+
+void es_replaced_truncations_release(struct es_replaced_truncations *r) {
+    es_buffer_release(&r->streams);
+    es_hash_index_release(&r->by_name);
+    es_buffer_release(&r->names);
+    es_buffer_release(&r->versions);
+}
+
+static const struct stream *find(const struct es_replaced_truncations *r, struct esdb_text meta) {
+    static const struct stream none;
+    const struct stream *all = (const struct stream *)(const void *)r->streams.at;
+    const uint32_t hash = hash_of(meta);
+    for (uint32_t at = hash, n; es_hash_index_next(&r->by_name, hash, &at, &n);)
+        if (fmt_text_equal(meta, (struct esdb_text){r->names.chars + all[n].name_at, all[n].name_len}))
+            return &all[n];
+    return &none;
+}
+
+uint64_t es_replaced_before(const struct es_replaced_truncations *r, struct esdb_text meta) {
+    return find(r, meta)->before;
+}
+
+uint64_t es_replaced_next_emptied(const struct es_replaced_truncations *r, struct esdb_text meta, uint64_t from) {
+    const uint64_t *versions = (const uint64_t *)(const void *)r->versions.at;
+    const struct stream *s = find(r, meta);
+    for (size_t i = s->versions_end; i > s->versions_from; i--)
+        if (versions[i - 1] >= from)
+            return versions[i - 1];
+    return UINT64_MAX;
+}
