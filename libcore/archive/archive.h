@@ -11,6 +11,7 @@
  *   archive_outdated.c   decides which of these places an erasure has yet to reach
  *   archive_cut.c        archives what scavenging removes
  *   archive_erase.c      removes erased events and permanently deleted streams
+ *   archive_index.c      tells which archives an erasure need not open
  *   archive_list.c       lists archives
  *   archive_read.c       reads their events with a cursor, alone or together with those of the store
  *   archive_check.c      finds archives that are missing
@@ -129,6 +130,7 @@ struct es_archive_draft {
     struct es_archive_manifest manifest;
     XXH3_state_t *hash; /* owned */
     struct es_buffer line;
+    struct es_buffer hashes; /* for archive_index.h */
 };
 int es_draft_begin(struct es_archive_draft *d, const esdb *db, struct esdb_text stream, struct esdb_error *err);
 /* salt: NULL for all events, or for none. */

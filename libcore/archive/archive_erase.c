@@ -4,6 +4,7 @@
 
 #include "format/text/utf8.h"
 #include "libcore/archive/archive.h"
+#include "libcore/archive/archive_index.h"
 #include "libcore/archive/archive_links.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/os/clock.h"
@@ -266,11 +267,27 @@ static int links_last(const void *a, const void *b) {
     return order != 0 ? order : (x->from > y->from) - (x->from < y->from);
 }
 
+/* Returns how many entries are left. */
+static size_t keep_matching(struct es_archive_search *search, struct es_archive_entry *list, size_t count) {
+    size_t kept = 0;
+    for (size_t i = 0; i < count; i++)
+        if (es_archive_may_match(search, list[i].key))
+            list[kept++] = list[i];
+    return kept;
+}
+
 static int erase_in_all(struct erasing *x, void (*failed)(void *context, const char *key, const struct esdb_error *why),
                         void *context, struct esdb_error *err) {
     struct es_archive_entry *list = NULL;
     size_t n = 0;
     int first = 0, rc = es_archive_entries(x->a, NULL, &list, &n, err);
+    struct es_archive_search search = {0};
+    for (size_t i = 0; i < x->id_count; i++)
+        es_hashes_add_id(&search.wanted, x->ids[i].id);
+    if (rc == 0) {
+        es_archive_search_init(&search, x->a, list, n);
+        n = keep_matching(&search, list, n);
+    }
     if (rc == 0 && n > 1)
         qsort(list, n, sizeof *list, links_last);
     for (size_t i = 0; rc == 0 && i < n; i++) {
@@ -282,6 +299,7 @@ static int erase_in_all(struct erasing *x, void (*failed)(void *context, const c
         if (first == 0)
             first = es_pass_on(err, one, &why);
     }
+    es_archive_search_release(&search);
     free(list);
     return rc < 0 ? rc : first;
 }
@@ -332,16 +350,23 @@ static int forget_one(esdb_archive *a, const char *key, bool *gone, struct esdb_
     return rc == 0 && *gone ? es_archive_remove(a, key, err) : rc;
 }
 
+/* Returns whether any version within the key was erased. */
+static bool has_erased_version(const struct es_tombstones *tombstones, const struct es_archive_entry *entry) {
+    size_t count;
+    for (const struct es_version_range *r = es_tombstones_ranges(tombstones, ES_ARCHIVE_STREAM(entry), &count);
+         count-- > 0; r++)
+        if (r->from <= entry->to && r->to >= entry->from)
+            return true;
+    return false;
+}
+
 /* Completes erasures that did not reach an archive: they were interrupted, or made on another node. */
 static int erase_recorded(esdb_archive *a, const struct es_tombstones *tombstones, const struct es_archive_entry *entry,
                           struct esdb_error *err) {
     const struct esdb_text stream = ES_ARCHIVE_STREAM(entry);
     uint64_t erased = 0;
     struct erasing x = {.a = a, .ids = &(struct wanted){.count = &erased}, .tombstones = tombstones};
-    size_t count;
-    bool overlaps = false;
-    for (const struct es_version_range *r = es_tombstones_ranges(tombstones, stream, &count); count-- > 0; r++)
-        overlaps |= r->from <= entry->to && r->to >= entry->from;
+    const bool overlaps = has_erased_version(tombstones, entry);
     int rc = overlaps ? es_erased_events(a->db, stream, &x.recorded, err) : 0;
     if (rc == 0 && overlaps)
         rc = erase_in(&x, entry, err);
@@ -357,6 +382,18 @@ int es_archive_forget_one(esdb_archive *a, const struct es_tombstones *tombstone
     return erase_recorded(a, tombstones, entry, err);
 }
 
+/* Returns false if all erasures and permanent deletions are known to have reached the archive. */
+static bool may_be_outdated(struct es_archive_search *search, const struct es_tombstones *tombstones,
+                            const struct es_archive_entry *entry) {
+    if (es_archive_is_closed(tombstones, ES_ARCHIVE_STREAM(entry))) {
+        search->has_matched = true;
+        return true;
+    }
+    if (!fmt_is_link_stream(ES_ARCHIVE_STREAM(entry)) && !has_erased_version(tombstones, entry))
+        return false;
+    return es_archive_may_match(search, entry->key);
+}
+
 int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err) {
     struct es_tombstones *tombstones = NULL;
     struct es_archive_entry *list = NULL;
@@ -366,11 +403,18 @@ int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err
     int first = 0, rc = esdb_end_position(a->db, &end, err);
     if (rc == 0)
         rc = es_tombstones_open(a->db, UINT64_MAX, &tombstones, err);
-    if (rc == 0 && es_tombstones_have_erasures(tombstones))
+    struct es_archive_search search = {0};
+    if (rc == 0 && es_tombstones_have_erasures(tombstones)) {
+        es_hashes_add_erased(&search.wanted, tombstones);
         rc = es_archive_entries(a, NULL, &list, &n, err);
+        if (rc == 0)
+            es_archive_search_init(&search, a, list, n);
+    }
     for (size_t i = 0; rc == 0 && i < n; i++) { /* an unreadable archive does not prevent deleting the others */
         struct esdb_error why = {0};
         bool gone = false;
+        if (!may_be_outdated(&search, tombstones, &list[i]))
+            continue;
         int one = fmt_is_link_stream(ES_ARCHIVE_STREAM(&list[i]))
                       ? erase_copies(a, NULL, tombstones, &list[i], &why)
                       : es_archive_forget_one(a, tombstones, &list[i], &gone, &why);
@@ -378,6 +422,7 @@ int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err
         if (first == 0)
             first = es_pass_on(err, one, &why);
     }
+    es_archive_search_release(&search);
     free(list);
     if (rc == 0 && first == 0)
         es_archive_note_examined(a, tombstones, end);

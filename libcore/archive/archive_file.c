@@ -9,6 +9,7 @@
 #include "libcore/append/remote_healing.h"
 #include "libcore/archive/archive.h"
 #include "libcore/archive/archive_child.h"
+#include "libcore/archive/archive_index.h"
 #include "libcore/base/event_json.h"
 #include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"
@@ -102,6 +103,8 @@ int es_draft_add(struct es_archive_draft *d, const struct esdb_event *e, const u
     int rc = es_event_mend(&valid, &room);
     if (rc == 0)
         rc = es_event_json(&valid, &d->line);
+    if (rc == 0)
+        es_hashes_add_event(&d->hashes, &valid);
     if (rc == 0 && salt)
         rc = es_buffer_add(&m->salts, salt, FMT_SALT_SIZE);
     es_event_room_release(&room);
@@ -117,6 +120,7 @@ void es_draft_release(struct es_archive_draft *d) {
     es_scratch_release(&d->lines);
     es_archive_manifest_release(&d->manifest);
     es_buffer_release(&d->line);
+    es_buffer_release(&d->hashes);
     XXH3_freeState(d->hash);
     d->hash = NULL;
 }
@@ -308,6 +312,8 @@ int es_draft_save(struct es_archive_draft *d, esdb_archive *a, const char *inste
         rc = pack_and_put(&p, a, key, rc == ESDB_ECORRUPT && !same, err);
     else
         es_pass_on(err, rc, &why);
+    if (rc == 0)
+        es_archive_index_add(a, key, m, &d->hashes);
     es_scratch_release(&p.tar);
     es_buffer_release(&p.manifest);
     free(p.chunk);

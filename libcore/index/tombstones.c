@@ -6,6 +6,7 @@
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
+#include "format/text/hex.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/log/lock.h"
@@ -173,6 +174,19 @@ static const struct es_tombstones_entry *find(const struct es_tombstones *l, str
     char room[FMT_CLOSED_LEN];
     struct esdb_text hashed = es_tombstones_hashed(stream, room);
     return probe(l, fmt_checksum(hashed.at, hashed.len), hashed);
+}
+
+bool es_subject_hash(struct esdb_text name, uint64_t *out) {
+    const char *closed_prefix = &FMT_CLOSED_PREFIX[FMT_LEN(FMT_META_PREFIX)];
+    *out = fmt_checksum(name.at, name.len);
+    if (!fmt_text_skip(&name, closed_prefix))
+        return !fmt_is_system(name);
+
+    /* The name was forgotten. What remains is its hash, with the most significant digit first. */
+    if (name.len != 2 * sizeof *out || !fmt_hex_parse(name.at, sizeof *out, out))
+        return false;
+    *out = __builtin_bswap64(*out);
+    return true;
 }
 
 bool es_tombstones_knows(const struct es_tombstones *l, struct esdb_text name) {

@@ -87,6 +87,9 @@ static inline struct esdb_text es_tombstones_hashed(struct esdb_text stream, cha
     return fmt_name_after((struct esdb_text){room, fmt_tombstone_closed_name(stream, room)}, FMT_META_PREFIX);
 }
 
+/* Finds the hash of the user's stream that is meant by a name after "$meta:". False: none is. */
+bool es_subject_hash(struct esdb_text name, uint64_t *out);
+
 /* Collects what is hidden by the events before end_position. Costs almost nothing if the store has no tombstones.
  * Damage is not an error: it is recorded in (*out)->damage. The caller closes *out. */
 int es_tombstones_open(esdb *db, uint64_t end_position, struct es_tombstones **out, struct esdb_error *err);

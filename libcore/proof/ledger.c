@@ -4,22 +4,9 @@
 #include <stdlib.h>
 
 #include "format/checksum.h"
-#include "format/text/hex.h"
 #include "format/text/json_path.h"
 #include "libcore/base/number.h"
-
-bool es_subject_hash(struct esdb_text name, uint64_t *out) {
-    const char *closed_prefix = &FMT_CLOSED_PREFIX[FMT_LEN(FMT_META_PREFIX)];
-    *out = fmt_checksum(name.at, name.len);
-    if (!fmt_text_skip(&name, closed_prefix))
-        return !fmt_is_system(name);
-
-    /* The name was forgotten. What remains is its hash, with the most significant digit first. */
-    if (name.len != 2 * sizeof *out || !fmt_hex_parse(name.at, sizeof *out, out))
-        return false;
-    *out = __builtin_bswap64(*out);
-    return true;
-}
+#include "libcore/index/tombstones.h"
 
 struct es_ledger_stream *es_ledger_at(const struct es_ledger *l, size_t nth) {
     struct es_ledger_stream *streams = (struct es_ledger_stream *)(void *)l->streams.at;

@@ -38,9 +38,6 @@ struct es_ledger {
     struct es_pool memory;
 };
 
-/* Finds the hash of the user's stream that is meant by a name after "$meta:". False: none is. */
-bool es_subject_hash(struct esdb_text name, uint64_t *out);
-
 /* Takes the events in order. ESDB_ECORRUPT: two names have the same hash, and could pass for one another. */
 int es_ledger_take(struct es_ledger *l, const struct es_slot *s, struct esdb_error *err);
 void es_ledger_release(struct es_ledger *l);

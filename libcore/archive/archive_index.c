@@ -1,0 +1,291 @@
+#include "libcore/archive/archive_index.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "format/archive_hashes.h"
+#include "format/checksum.h"
+#include "libcore/index/copy_source.h"
+#include "libcore/os/calls.h"
+
+#define OWN_FILE "archives"
+#define NO_STAMP 0
+#define WHOLE_STREAM UINT64_MAX /* in place of a version */
+
+/* ---- sets of hashes ---- */
+
+static uint64_t hash_of(struct esdb_text text) {
+    return fmt_checksum(text.at, text.len);
+}
+
+static void add_hash(struct es_buffer *set, uint64_t hash) {
+    const uint32_t low = (uint32_t)hash;
+    es_buffer_add(set, &low, sizeof low);
+}
+
+void es_hashes_add_id(struct es_buffer *set, struct esdb_text event_id) {
+    add_hash(set, hash_of(event_id));
+}
+
+void es_hashes_add_event(struct es_buffer *set, const struct esdb_event *e) {
+    struct es_copy_source source;
+    es_hashes_add_id(set, e->event_id);
+    if (es_copy_source_of(e->stream_id, e->metadata, &source)) {
+        const uint64_t stream = hash_of(es_copy_source_stream(&source));
+        add_hash(set, fmt_fold(stream, source.version));
+        add_hash(set, fmt_fold(stream, WHOLE_STREAM));
+    } else {
+        add_hash(set, fmt_fold(hash_of(e->stream_id), e->version));
+    }
+}
+
+void es_hashes_add_erased(struct es_buffer *set, const struct es_tombstones *tombstones) {
+    for (size_t i = 0; i < tombstones->slots; i++) {
+        const struct es_tombstones_entry *e = &tombstones->slot[i];
+        const bool is_closed = e->first_version == UINT64_MAX;
+        if (!is_closed && e->erased == 0)
+            continue;
+        const struct esdb_text name = es_tombstones_name(tombstones, e);
+        uint64_t stream;
+        size_t count;
+        (void)es_subject_hash(name, &stream);
+        if (is_closed)
+            add_hash(set, fmt_fold(stream, WHOLE_STREAM));
+        for (const struct es_version_range *r = es_tombstones_ranges(tombstones, name, &count); count-- > 0; r++)
+            for (uint64_t version = r->from; version <= r->to && !set->failed; version++)
+                add_hash(set, fmt_fold(stream, version));
+    }
+}
+
+static int by_value(const void *a, const void *b) {
+    const uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+    return (x > y) - (x < y);
+}
+
+static uint32_t *hashes_of(const struct es_buffer *set, size_t *count) {
+    *count = set->len / sizeof(uint32_t);
+    return (uint32_t *)(void *)set->at;
+}
+
+static void sort(struct es_buffer *set) {
+    if (set->len > 0)
+        qsort(set->at, set->len / sizeof(uint32_t), sizeof(uint32_t), by_value);
+}
+
+/* ---- adding records ---- */
+
+static bool name_file(const esdb_archive *a, char out[ES_NAME_SIZE]) {
+    if (a->db->tables < 0 || a->db->settings.backup)
+        return false;
+    if (es_archive_is_in_store(a)) {
+        snprintf(out, ES_NAME_SIZE, OWN_FILE);
+        return true;
+    }
+    char *place = es_archive_canonical(a->where);
+    if (!place)
+        return false;
+    snprintf(out, ES_NAME_SIZE, OWN_FILE "-%016" PRIx64, hash_of(fmt_text(place)));
+    free(place);
+    return true;
+}
+
+/* A command cannot tell whether a file has changed: see may_rely_on(). */
+static uint64_t stamp_of(const esdb_archive *a, const char *key) {
+    struct stat st;
+    if (a->command)
+        return a->db->settings.incarnation;
+    if (es_fstatat(a->dir, key, &st) < 0)
+        return NO_STAMP;
+    const uint64_t facts[] = {a->db->settings.incarnation, st.st_ino, (uint64_t)st.st_size, (uint64_t)st.st_ctim.tv_sec,
+                              (uint64_t)st.st_ctim.tv_nsec};
+    return fmt_checksum(facts, sizeof facts);
+}
+
+/* Behind a command, an older copy may be put back unnoticed. That cannot have more events if this one has all versions of its key. */
+static bool may_rely_on(const esdb_archive *a, const struct es_archive_manifest *m) {
+    return !a->command || (m->count == m->to - m->from + 1 && es_archive_owner_by(a->db, m) == ES_ARCHIVE_OWN);
+}
+
+static int create_file(const esdb *db, const char *name) {
+    int fd = es_openat(db->tables, name, O_WRONLY | O_CREAT | O_EXCL, 0600);
+    if (fd >= 0)
+        es_adopt_file(db, fd);
+    return fd;
+}
+
+/* If two processes write to the same offset, records are lost or fail their checksums, and are made again. */
+static void append_record(const esdb_archive *a, const struct es_buffer *record) {
+    char name[ES_NAME_SIZE];
+    struct stat st;
+    if (!name_file(a, name))
+        return;
+    int fd = create_file(a->db, name);
+    if (fd == -EEXIST)
+        fd = es_openat(a->db->tables, name, O_WRONLY, 0);
+    if (fd < 0)
+        return;
+    if (es_fstat(fd, &st) == 0)
+        (void)es_pwrite(fd, record->at, record->len, (uint64_t)st.st_size);
+    es_close(&fd);
+}
+
+/* Encodes a record into *out and appends it. *out stays empty if memory is short. */
+static void add_record(const esdb_archive *a, const char *key, uint64_t stamp, struct es_buffer *set,
+                       struct es_buffer *out) {
+    size_t count;
+    if (stamp == NO_STAMP)
+        set->len = 0;
+    sort(set);
+    const uint32_t *hashes = hashes_of(set, &count);
+    const size_t size = fmt_archive_hashes_size((uint32_t)count);
+    if (set->failed || es_buffer_reserve(out, size) < 0)
+        return;
+    fmt_archive_hashes_encode(hash_of(fmt_text(key)), stamp, hashes, (uint32_t)count, out->at);
+    out->len = size;
+    append_record(a, out);
+}
+
+void es_archive_index_add(esdb_archive *a, const char *key, const struct es_archive_manifest *m,
+                          struct es_buffer *hashes) {
+    struct es_buffer record = {0};
+    add_record(a, key, may_rely_on(a, m) ? stamp_of(a, key) : NO_STAMP, hashes, &record);
+    es_buffer_release(&record);
+}
+
+/* ---- reading the file ---- */
+
+static struct fmt_archive_hashes *find_record(const struct es_archive_search *s, uint64_t key) {
+    struct fmt_archive_hashes *all = (struct fmt_archive_hashes *)(void *)s->records.at;
+    for (uint32_t at = (uint32_t)key, n; es_hash_index_next(&s->by_key, (uint32_t)key, &at, &n);)
+        if (all[n].key == key)
+            return &all[n];
+    return NULL;
+}
+
+static void read_file(struct es_archive_search *s, const char *name) {
+    struct fmt_archive_hashes r;
+    struct stat st;
+    int fd = es_openat_stat(s->a->db->tables, name, O_RDONLY, 0, &st);
+    if (fd < 0)
+        return;
+    if (st.st_size > 0 && es_mmap(fd, (size_t)st.st_size, false, &s->map) == 0)
+        s->size = (size_t)st.st_size;
+    es_close(&fd);
+
+    const unsigned char *bytes = s->map;
+    for (size_t at = 0; at < s->size && fmt_archive_hashes_decode(bytes + at, s->size - at, &r);
+         at += fmt_archive_hashes_size(r.count)) {
+        struct fmt_archive_hashes *older = find_record(s, r.key);
+        if (older)
+            *older = r;
+        else if (es_hash_index_reserve(&s->by_key) == 0 && es_buffer_add(&s->records, &r, sizeof r) == 0)
+            es_hash_index_add(&s->by_key, (uint32_t)r.key, s->by_key.count);
+    }
+}
+
+static size_t size_of_listed(const struct es_archive_search *s, const struct es_archive_entry *list, size_t count) {
+    size_t size = 0;
+    for (size_t i = 0; i < count; i++) {
+        const struct fmt_archive_hashes *r = find_record(s, hash_of(fmt_text(list[i].key)));
+        if (r)
+            size += fmt_archive_hashes_size(r->count);
+    }
+    return size;
+}
+
+/* Writes the file again with only the records of these archives. The old one is deleted first, so that no failure keeps it. */
+static void keep_listed(const struct es_archive_search *s, const char *name, const struct es_archive_entry *list,
+                        size_t count) {
+    int rc = es_unlinkat(s->a->db->tables, name);
+    int fd = rc < 0 ? rc : create_file(s->a->db, name);
+    if (fd < 0)
+        return;
+    uint64_t at = 0;
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        const struct fmt_archive_hashes *r = find_record(s, hash_of(fmt_text(list[i].key)));
+        if (!r)
+            continue;
+        rc = es_pwrite(fd, r->bytes, fmt_archive_hashes_size(r->count), at);
+        at += fmt_archive_hashes_size(r->count);
+    }
+    es_close(&fd);
+}
+
+/* ---- searching ---- */
+
+void es_archive_search_init(struct es_archive_search *s, esdb_archive *a, const struct es_archive_entry *list,
+                            size_t count) {
+    char name[ES_NAME_SIZE];
+    s->a = a;
+    sort(&s->wanted);
+    if (!name_file(a, name))
+        return;
+    read_file(s, name);
+    if (size_of_listed(s, list, count) < s->size)
+        keep_listed(s, name, list, count);
+}
+
+static void release_memory(struct es_archive_search *s) {
+    es_munmap(s->map, s->size);
+    es_buffer_release(&s->wanted);
+    es_buffer_release(&s->records);
+    es_hash_index_release(&s->by_key);
+}
+
+/* Drops the records of archives that were deleted or rewritten, since a hash could confirm a guess at an erased id. */
+static void tidy(esdb_archive *a) {
+    struct es_archive_search s = {0};
+    struct es_archive_entry *list;
+    size_t count;
+    if (es_archive_entries(a, NULL, &list, &count, NULL) < 0)
+        return;
+    es_archive_search_init(&s, a, list, count);
+    release_memory(&s);
+    free(list);
+}
+
+void es_archive_search_release(struct es_archive_search *s) {
+    release_memory(s);
+    if (s->has_matched)
+        tidy(s->a);
+}
+
+static bool record_matches(const struct es_archive_search *s, const struct fmt_archive_hashes *r) {
+    size_t count;
+    const uint32_t *wanted = hashes_of(&s->wanted, &count);
+    return r->stamp == NO_STAMP || s->wanted.failed || fmt_archive_hashes_have_any(r, wanted, count);
+}
+
+static int take_event(void *set, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
+    (void)line, (void)err;
+    es_hashes_add_event(set, e);
+    return 0;
+}
+
+/* An archive that cannot be read matches, so that the caller meets the failure and reports it. */
+static bool index_and_match(const struct es_archive_search *s, const char *key, uint64_t stamp) {
+    struct es_buffer set = {0}, record = {0};
+    struct es_archive_manifest m;
+    struct fmt_archive_hashes r;
+    enum es_archive_owner owner;
+    if (es_archive_load_own(s->a, key, take_event, &set, &m, &owner, NULL) == 0)
+        add_record(s->a, key, may_rely_on(s->a, &m) ? stamp : NO_STAMP, &set, &record);
+    const bool matches = !fmt_archive_hashes_decode(record.at, record.len, &r) || record_matches(s, &r);
+    es_archive_manifest_release(&m);
+    es_buffer_release(&set);
+    es_buffer_release(&record);
+    return matches;
+}
+
+bool es_archive_may_match(struct es_archive_search *s, const char *key) {
+    const struct fmt_archive_hashes *r = find_record(s, hash_of(fmt_text(key)));
+    const uint64_t stamp = stamp_of(s->a, key);
+    const bool is_current = r && (r->stamp == stamp || (s->a->command && r->stamp == NO_STAMP));
+    const bool matches = is_current ? record_matches(s, r) : index_and_match(s, key, stamp);
+    s->has_matched |= matches;
+    return matches;
+}

@@ -1,0 +1,44 @@
+/* archive_index.h: tells which archives of a location cannot hold an event, so that an erasure need not open them.
+ * ARCHIVE.md section 10.
+ *
+ * The index is a derived file. Whatever goes wrong with it, the answer is that the archive may hold the event. */
+#ifndef ES_ARCHIVE_INDEX_H
+#define ES_ARCHIVE_INDEX_H
+
+#include "libcore/archive/archive.h"
+#include "libcore/base/hash_index.h"
+
+/* ---- sets of hashes: buffers of u32, which remember if adding has failed ---- */
+
+void es_hashes_add_id(struct es_buffer *set, struct esdb_text event_id);
+/* Adds all by which an archived event can be searched for. */
+void es_hashes_add_event(struct es_buffer *set, const struct esdb_event *e);
+/* Adds what finds the erased events, their copies, and the copies from permanently deleted streams. */
+void es_hashes_add_erased(struct es_buffer *set, const struct es_tombstones *tombstones);
+
+/* ---- the index ---- */
+
+/* Records the hashes of an archive that was just written and read back. */
+void es_archive_index_add(esdb_archive *a, const char *key, const struct es_archive_manifest *m,
+                          struct es_buffer *hashes);
+
+/* A search of the index. It is all zero at first, and the caller fills `wanted`. */
+struct es_archive_search {
+    struct es_buffer wanted;
+    bool has_matched; /* an archive may have been changed since */
+    esdb_archive *a;
+    void *map; /* of the file; NULL: there is none */
+    size_t size;
+    struct es_buffer records; /* the newest of each key */
+    struct es_hash_index by_key;
+};
+
+/* `list` has all archives of the location. */
+void es_archive_search_init(struct es_archive_search *s, esdb_archive *a, const struct es_archive_entry *list,
+                            size_t count);
+void es_archive_search_release(struct es_archive_search *s);
+
+/* Returns false if the archive certainly has nothing that is wanted. Reads and indexes it if it is unknown or has changed. */
+bool es_archive_may_match(struct es_archive_search *s, const char *key);
+
+#endif
