@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "libcore/log/lock.h"
 #include "libcore/proof/ledger.h"
 #include "libcore/query/one_event.h"
 #include "libcore/store/store.h"
@@ -70,9 +71,21 @@ static int list_exempt(esdb *db, struct es_buffer *out, struct esdb_error *err) 
     return rc;
 }
 
-/* No lock is needed: a compaction either sees the request and keeps entries, or it knows only tombstones that are listed. */
+/* One that began before the request may still remove truncations that a summary replaces, and these are not exempt. */
+static int await_compaction(esdb *db, struct esdb_error *err) {
+    if (db->settings.replicated) /* a cluster keeps them */
+        return 0;
+    int rc = es_lock_compaction(db, err);
+    if (rc == 0)
+        es_unlock_compaction(db);
+    return rc;
+}
+
+/* A compaction either sees the request and keeps entries, or it knows only tombstones that are listed. */
 int es_start_write(esdb *db, struct esdb_error *err) {
     int rc = append(db, REQUESTED, NULL, 0, err);
+    if (rc == 0)
+        rc = await_compaction(db, err);
     if (rc != 0)
         return rc;
 
