@@ -9,6 +9,7 @@
 #include "libcore/fold/fold.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/query/copies.h"
+#include "libcore/query/selected_tombstones.h"
 #include "libcore/snapshot/snapshot.h"
 
 /* ---- snapshots ---- */
@@ -135,10 +136,10 @@ static int note_lacking(esdb_fold *f, esdb *db, const struct es_tombstones *tomb
 }
 
 /* Finds incomplete states: the stream's first events were removed, and the state does not start from a snapshot. */
-static int find_lacking(esdb_fold *f, esdb *db, struct es_stream_filter *filter, const struct esdb_text *names,
-                        size_t count, const struct esdb_query *q, struct esdb_error *err) {
+static int find_lacking(esdb_fold *f, esdb *db, struct es_stream_filter *filter, const struct esdb_query *q,
+                        struct esdb_error *err) {
     struct es_tombstones *tombstones = NULL;
-    int rc = es_tombstones_open_some(db, names, count, f->end, &tombstones, err);
+    int rc = es_tombstones_open_selected(db, filter, 0, f->end, &tombstones, err);
     for (size_t i = 0; rc == 0 && i < tombstones->slots; i++) {
         const struct es_tombstones_entry *e = &tombstones->slot[i];
         struct esdb_text stream = {(const char *)tombstones->names.at + e->name_at, e->name_len};
@@ -227,10 +228,10 @@ static int complete(esdb_fold *f, esdb *db, const struct esdb_text *names, size_
 }
 
 /* Counts the erased versions at the end of each stream: an append must expect the last of them. */
-static int count_erased_after(esdb_fold *f, esdb *db, const struct esdb_text *names, size_t name_count,
-                              uint64_t to_version, struct esdb_error *err) {
+static int count_erased_after(esdb_fold *f, esdb *db, struct es_stream_filter *filter, uint64_t to_version,
+                              struct esdb_error *err) {
     struct es_tombstones *tombstones = NULL;
-    int rc = es_tombstones_open_some(db, names, name_count, f->end, &tombstones, err);
+    int rc = es_tombstones_open_selected(db, filter, 0, f->end, &tombstones, err);
     for (struct es_fold_state *s = f->state; rc == 0 && s < f->state + f->count; s++) {
         uint64_t next = (uint64_t)(s->version + 1);
         size_t count;
@@ -284,7 +285,7 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
     if (rc == ESDB_ENOTFOUND)
         rc = 0;
     if (rc == 0 && needs_all && (!(f->flags & ESDB_FOLD_NO_SNAPSHOTS) || f->flags & ESDB_FOLD_WILL_SAVE))
-        rc = find_lacking(f, db, filter, names, count, &now, err);
+        rc = find_lacking(f, db, filter, &now, err);
     if (of_one && f->count > 0)
         rest.from_version = f->state[0].begin > q->from_version ? f->state[0].begin : q->from_version;
     if (rc == 0 && rest.from_version <= rest.to_version)
@@ -292,7 +293,7 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
     if (rc == 0 && names && (per_stream || of_one) && q->as_of == UINT64_MAX && q->to_version == UINT64_MAX)
         rc = complete(f, db, names, count, err);
     if (rc == 0 && needs_all && f->count > 0)
-        rc = count_erased_after(f, db, names, count, q->to_version, err);
+        rc = count_erased_after(f, db, filter, q->to_version, err);
     return rc;
 }
 
