@@ -348,7 +348,7 @@ SUBJOBS := -j$(shell nproc 2>/dev/null || echo 2)
 SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 
 DEPS := deps-build deps-test deps-root deps-interop deps-lint deps-bench deps-bench-peers deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-wheel deps-deb deps-packages deps-cross
-.PHONY: demo demo-cluster quick check check-all soak check-build interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-proof bench-decisions bench-programs bench-backup bench-cluster torture fuzz fuzz-build coverage fresh-machine format
+.PHONY: demo demo-cluster quick check check-all soak check-build interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-proof bench-decisions bench-programs bench-backup bench-age bench-cluster torture fuzz fuzz-build coverage fresh-machine format
 .PHONY: wheel deb dist portable image image-full check-packages check-cross install install-debug uninstall clean help $(DEPS)
 
 # Tests, benchmarks and demonstrations never read the configuration of the machine or of its user.
@@ -410,6 +410,11 @@ bench-peers: deps-bench-peers
 bench bench-peers bench-growth bench-http bench-ds bench-links bench-proof bench-decisions bench-programs bench-backup: deps-build deps-bench
 	+@$(SUBMAKE) all helpers
 	@tests/bench/$(if $(filter bench,$@),run,$(@:bench-%=%))
+
+# NIGHTS=3650 nights of one small service. Its clock is set by a preloaded library, so the tools are linked dynamically.
+bench-age: deps-build deps-bench
+	+@$(SUBMAKE) STATIC=0 all helpers
+	@tests/bench/age $(NIGHTS)
 
 # Three nodes of esdb, beside three of etcd and NATS JetStream.
 bench-cluster: deps-build deps-bench-cluster
