@@ -4,6 +4,7 @@
 
 #include "format/system_streams.h"
 #include "libcore/consumer/consumer.h"
+#include "libcore/consumer/rereader.h"
 #include "libcore/subscription/parked.h"
 
 static bool is_retry(const struct es_consumer *c, uint64_t position) {
@@ -98,9 +99,8 @@ int es_consumer_retried(struct es_consumer *c, uint64_t position) {
 }
 
 /* Delivers a parked event again; `p` is its record. */
-static int give_one(struct es_consumer *c, struct esdb_parked *p,
+static int give_one(struct es_consumer *c, struct es_rereader *reader, struct esdb_parked *p,
                     bool (*give)(void *context, const struct esdb_event *e), void *context) {
-    esdb_cursor *cursor = NULL;
     struct esdb_event e;
     uint64_t *retries;
     int rc;
@@ -109,13 +109,12 @@ static int give_one(struct es_consumer *c, struct esdb_parked *p,
         return 0;
     if (c->group)
         es_group_retry(c, p->stream_id);
-    rc = es_consumer_read_again(c, p->position, &cursor, &e);
+    rc = es_reread(reader, c, p->position, &e);
     if (rc == 0 && fmt_is_meta(e.stream_id) && !fmt_is_meta(p->stream_id)) /* a notice, which it no longer selects */
         rc = ESDB_END;
 
     bool given = rc == 0 && give(context, &e);
 
-    esdb_cursor_close(cursor);
     if (c->group && !given)
         es_group_settle(c, p->stream_id, p->position, false);
     if (rc == ESDB_END) {
@@ -137,6 +136,7 @@ static int give_one(struct es_consumer *c, struct esdb_parked *p,
 int es_consumer_give_retries(struct es_consumer *c, bool (*give)(void *context, const struct esdb_event *e),
                              void *context) {
     struct esdb_text name = es_consumer_name(c);
+    struct es_rereader reader = {0};
     struct esdb_parked_entry *list;
     size_t count;
     int rc = es_parked_candidates(c->db, name, &list, &count, &c->err);
@@ -150,12 +150,13 @@ int es_consumer_give_retries(struct es_consumer *c, bool (*give)(void *context, 
         if (!list[i].retry || is_retry(c, list[i].position))
             continue;
         if ((rc = esdb_parked_get(c->db, name, &list[i], &p, &texts, &c->err)) == 0) {
-            rc = give_one(c, &p, give, context);
+            rc = give_one(c, &reader, &p, give, context);
             free(texts);
         } else if (rc == ESDB_END) {
             rc = 0;
         }
     }
+    es_rereader_release(&reader);
     free(list);
     return rc;
 }
