@@ -2,6 +2,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "format/archive_hashes.h"
 #include "libcore/archive/archive.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -38,10 +39,27 @@ static void key(struct esdb_text text) {
     }
 }
 
+static void index_record(const uint8_t *data, size_t size) {
+    struct fmt_archive_hashes r;
+    uint32_t hashes[16];
+    unsigned char record[128];
+    if (fmt_archive_hashes_decode(data, size, &r))
+        assert(fmt_archive_hashes_size(r.count) <= size);
+    if (size < sizeof hashes)
+        return;
+    memcpy(hashes, data, sizeof hashes);
+    const uint32_t count = data[0] % 16;
+    fmt_archive_hashes_encode(1, 2, hashes, count, record);
+    assert(!fmt_archive_hashes_decode(record, fmt_archive_hashes_size(count) - 1, &r));
+    assert(fmt_archive_hashes_decode(record, fmt_archive_hashes_size(count), &r));
+    assert(fmt_archive_hashes_have_any(&r, hashes, 1) == (count > 0));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct esdb_text text = {(const char *)data, size};
     line(text);
     manifest(text);
     key(text);
+    index_record(data, size);
     return 0;
 }
