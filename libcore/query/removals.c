@@ -51,7 +51,8 @@ bool es_removal_read(const struct esdb_event *e, struct es_removal *out) {
 
 struct summing {
     struct es_removal sum;
-    uint64_t records; /* earlier ones that it covers */
+    bool adds_nothing; /* it begins as an empty range after the newest record */
+    uint64_t records;  /* earlier ones that it covers */
 };
 
 /* Extends the summary by the record before. The newest one is covered but not replaced, because a reader that has just begun
@@ -61,6 +62,14 @@ static int add_earlier(void *context, const struct esdb_event *e) {
     struct es_removal r;
     if (!es_removal_read(e, &r))
         return 0;
+    if (s->adds_nothing && s->records == 0)
+        s->sum = (struct es_removal){.stream = s->sum.stream,
+                                     .first_version = r.last_version + 1,
+                                     .last_version = r.last_version,
+                                     .last_position = r.last_position,
+                                     .last_epoch_us = r.last_epoch_us,
+                                     .archived = r.archived,
+                                     .added_version = r.last_version + 1};
     if (r.archived != s->sum.archived || r.last_version + 1 != s->sum.first_version)
         return ESDB_END;
     s->sum.first_version = r.first_version;
@@ -72,15 +81,27 @@ static int add_earlier(void *context, const struct esdb_event *e) {
     return r.replaced_position > 0 ? ESDB_END : 0;
 }
 
-void es_removal_summarize(esdb *db, struct es_removal *r) {
+static int add_all_earlier(esdb *db, struct summing *s) {
     char room[FMT_NAME_ROOM];
-    const struct esdb_text meta = fmt_name_join(room, FMT_META_PREFIX, r->stream);
+    const struct esdb_text meta = fmt_name_join(room, FMT_META_PREFIX, s->sum.stream);
     const struct esdb_query q = es_stream_query(&meta, ESDB_WITH_SYSTEM | ESDB_REVERSE);
+    return es_each_event(db, &q, add_earlier, s, NULL);
+}
+
+bool es_removal_sum_up(esdb *db, struct esdb_text stream, struct es_removal *out) {
+    struct summing s = {.sum.stream = stream, .adds_nothing = true};
+    if (add_all_earlier(db, &s) < 0 || s.records <= ES_SUMMARY_RECORDS)
+        return false;
+    *out = s.sum;
+    return true;
+}
+
+void es_removal_summarize(esdb *db, struct es_removal *r) {
     struct summing s = {.sum = *r};
     s.sum.added_version = r->first_version;
     s.sum.added_position = r->first_position;
     s.sum.added_epoch_us = r->first_epoch_us;
-    if (es_each_event(db, &q, add_earlier, &s, NULL) == 0 && s.records >= ES_SUMMARY_RECORDS)
+    if (add_all_earlier(db, &s) == 0 && s.records >= ES_SUMMARY_RECORDS)
         *r = s.sum;
 }
 

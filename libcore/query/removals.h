@@ -27,6 +27,9 @@ bool es_removal_read(const struct esdb_event *e, struct es_removal *out);
 /* Makes the next record of r->stream a summary, if one is due and the earlier records can be read. */
 void es_removal_summarize(esdb *db, struct es_removal *r);
 
+/* Makes a summary that adds no events, if more records have piled up than es_removal_summarize() leaves, as under version 0.3. */
+bool es_removal_sum_up(esdb *db, struct esdb_text stream, struct es_removal *out);
+
 /* Returns whether the record `r`, which is at that position, says nothing that a later one of its stream does not. */
 bool es_removal_is_replaced(const struct es_removal *r, uint64_t position, const struct es_removal *later);
 

@@ -299,6 +299,8 @@ static int compact(struct es_compaction *c, struct esdb_error *err) {
     uint64_t *names = NULL, quarantined = 0;
     size_t count = 0;
     int rc = look(c, true, err);
+    if (rc == 0 && !c->has_proofs && es_truncations_sum_up(c->db, c->tombstones))
+        rc = look(c, false, err);
     if (rc == 0 && !c->has_proofs)
         rc = es_replaced_truncations_load(&c->replaced, c->db, c->tombstones, err);
     if (rc == 0)

@@ -4,9 +4,72 @@
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
+#include "libcore/batch/batch.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
+#include "libcore/retention/upgrade.h"
 #include "libcore/stream/delete.h"
+
+#define SUMMARIES_PER_FRAME 1000
+
+/* ---- summaries for an old store ---- */
+
+static int add_summary(esdb *db, struct esdb_text stream, esdb_batch *b) {
+    char room[FMT_NAME_ROOM];
+    struct es_stream_tombstones now;
+    struct es_buffer data = {0}, metadata = {0};
+    struct es_removal sum;
+    if (!es_removal_sum_up(db, stream, &sum))
+        return 0;
+    int rc = es_tombstones_of(db, stream, UINT64_MAX, &now, NULL);
+    if (rc < 0 || now.closed || now.truncated_before != sum.added_version)
+        return rc;
+
+    const struct fmt_tombstone same = {FMT_TOMBSTONE_TRUNCATED, now.deleted_before, now.truncated_before, now.erased,
+                                       now.archived_from};
+    const struct esdb_new_event e = {.stream_id = fmt_name_join(room, FMT_META_PREFIX, stream),
+                                     .event_type = fmt_text(fmt_tombstone_type(same.kind)),
+                                     .system = true};
+    rc = esdb_batch_expect(b, e.stream_id, now.meta_version, NULL);
+    if (rc == 0)
+        rc = es_buffer_reserve(&data, FMT_TOMBSTONE_ROOM + same.erased.len);
+    if (rc < 0)
+        return rc;
+    data.len = fmt_tombstone_encode(&same, data.chars);
+    es_removal_put(&sum, &metadata);
+    return es_batch_add_written(b, e, &data, &metadata, NULL);
+}
+
+static int append_summaries(esdb *db, esdb_batch *b, bool *has_written) {
+    struct esdb_receipt receipt;
+    int rc = es_upgrade_use(db, NULL);
+    if (rc == 0)
+        rc = esdb_append(db, b, ESDB_NO_SEAL, &receipt, NULL);
+    *has_written |= rc == 0;
+    esdb_batch_clear(b);
+    return rc;
+}
+
+bool es_truncations_sum_up(esdb *db, const struct es_tombstones *tombstones) {
+    esdb_batch *b;
+    bool has_written = false;
+    if (!es_may_replace_truncations(db) || !es_is_upgraded(db) || esdb_batch_open(&b) < 0)
+        return false;
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < tombstones->slots; i++) {
+        const struct es_tombstones_entry *e = &tombstones->slot[i];
+        if (e->name_len > 0 && e->meta_version >= ES_SUMMARY_RECORDS)
+            rc = add_summary(db, es_tombstones_name(tombstones, e), b);
+        if (rc == 0 && esdb_batch_count(b) == SUMMARIES_PER_FRAME)
+            rc = append_summaries(db, b, &has_written);
+    }
+    if (rc == 0 && esdb_batch_count(b) > 0)
+        (void)append_summaries(db, b, &has_written);
+    esdb_batch_close(b);
+    return has_written;
+}
+
+/* ---- what summaries replace ---- */
 
 struct stream {
     size_t name_at, name_len;

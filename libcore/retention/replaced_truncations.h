@@ -9,6 +9,10 @@
 #include "libcore/base/hash_index.h"
 #include "libcore/index/tombstones.h"
 
+/* Writes summaries for the streams that have many records and may never be truncated again. Version 0.3 would report them as new
+ * removals, so this needs an upgraded store. Returns whether any was written; after a failure, the next compaction tries again. */
+bool es_truncations_sum_up(esdb *db, const struct es_tombstones *tombstones);
+
 /* All zero: nothing is replaced. */
 struct es_replaced_truncations {
     struct es_buffer streams;
