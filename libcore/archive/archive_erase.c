@@ -7,6 +7,7 @@
 #include "libcore/archive/archive_index.h"
 #include "libcore/archive/archive_links.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/index/unexpired.h"
 #include "libcore/os/clock.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/stream/delete.h"
@@ -402,7 +403,7 @@ int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err
     uint64_t end = 0;
     int first = 0, rc = esdb_end_position(a->db, &end, err);
     if (rc == 0)
-        rc = es_tombstones_open(a->db, UINT64_MAX, &tombstones, err);
+        rc = es_tombstones_open_unexpired(a->db, UINT64_MAX, &tombstones, err);
     struct es_archive_search search = {0};
     if (rc == 0 && es_tombstones_have_erasures(tombstones)) {
         es_hashes_add_erased(&search.wanted, tombstones);

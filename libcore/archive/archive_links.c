@@ -5,13 +5,14 @@
 
 #include "libcore/append/roll.h"
 #include "libcore/base/json_writer.h"
+#include "libcore/index/unexpired.h"
 #include "libcore/os/clock.h"
 #include "libcore/query/one_event.h"
 #include "libcore/stream/delete.h"
 
 int es_link_open_tombstones(esdb *db, struct es_tombstones **out, struct esdb_error *err) {
     struct es_tombstones *all;
-    int rc = es_tombstones_open(db, UINT64_MAX, &all, err);
+    int rc = es_tombstones_open_unexpired(db, UINT64_MAX, &all, err);
     if (rc < 0)
         return rc;
     rc = es_pass_on(err, all->damage.code, &all->damage);

@@ -7,7 +7,7 @@
 
 #include "libcore/index/copy_source.h"
 
-/* Collects the tombstones of all streams, any of which may be a source. Damage is an error, since it may hide an erasure.
+/* Collects the tombstones of all streams that may have erasures, any of which may be a source. Damage is an error, since it may hide an erasure.
  * The caller closes *out. */
 int es_link_open_tombstones(esdb *db, struct es_tombstones **out, struct esdb_error *err);
 

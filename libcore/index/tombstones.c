@@ -516,6 +516,35 @@ int es_tombstones_open_within(esdb *db, struct es_tombstones_scope scope, uint64
     return es_tombstones_open(db, end_position, out, err);
 }
 
+static int gather_listed(struct es_tombstones *l, esdb *db, struct esdb_text names, uint64_t end_position) {
+    struct es_horizon vis;
+    struct es_view active;
+    uint64_t end = 0;
+    int rc = find_end(db, end_position, &vis, &end, NULL);
+    if (rc == 0)
+        rc = gather(l, db, &vis, FMT_TEXT(FMT_CLOSED_PREFIX), end, NULL);
+    if (rc == 0)
+        rc = es_view_open(db, vis.segment, vis.end_position, &active, NULL);
+    for (size_t at = 0; rc == 0 && at < names.len; at += strlen(names.at + at) + 1) {
+        const struct esdb_text stream = fmt_text(names.at + at);
+        struct es_stream_tombstones tombstones;
+        rc = es_tombstones_in_view(&active, stream, end, &tombstones, NULL);
+        if (rc == 0 && tombstones.meta_version >= 0)
+            rc = set(l, stream, &tombstones);
+    }
+    return rc;
+}
+
+bool es_tombstones_try_listed(esdb *db, struct esdb_text names, uint64_t end_position, struct es_tombstones **out) {
+    struct es_tombstones *l = calloc(1, sizeof *l);
+    if (!l || gather_listed(l, db, names, end_position) < 0 || l->damage.code != 0) {
+        es_tombstones_close(l);
+        return false;
+    }
+    *out = l;
+    return true;
+}
+
 void es_tombstones_close(struct es_tombstones *l) {
     if (!l)
         return;

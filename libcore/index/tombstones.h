@@ -99,6 +99,9 @@ int es_tombstones_open_some(esdb *db, const struct esdb_text *streams, size_t co
 /* The same, but only what hides events within the scope is sure to be known. */
 int es_tombstones_open_within(esdb *db, struct es_tombstones_scope scope, uint64_t end_position,
                               struct es_tombstones **out, struct esdb_error *err);
+/* The same for these names, each of which ends with a NUL, and for all hashes of permanently deleted ones. Returns false after
+ * damage or a failure. */
+bool es_tombstones_try_listed(esdb *db, struct esdb_text names, uint64_t end_position, struct es_tombstones **out);
 void es_tombstones_close(struct es_tombstones *l); /* NULL is allowed */
 
 /* Called for every event of a scan: an event of a "$meta:" stream that is newer than the known ones replaces them.

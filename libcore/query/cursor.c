@@ -55,10 +55,10 @@ static int bound_by_time(struct esdb_cursor *c, const struct es_horizon *v, stru
 
 static int open_tombstones(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
     bool past = c->tombstones_end < v->end_position;
-    int rc = es_tombstones_open_selected(c->db, &c->streams, c->from_position,
-                                         past ? c->tombstones_end : v->end_position, &c->tombstones, err);
+    int rc = es_tombstones_open_hiding(c->db, &c->streams, c->from_position, past ? c->tombstones_end : v->end_position,
+                                       &c->tombstones, err);
     if (rc == 0 && past && !(c->flags & ES_WITH_HIDDEN))
-        rc = es_tombstones_open_selected(c->db, &c->streams, c->from_position, v->end_position, &c->present, err);
+        rc = es_tombstones_open_hiding(c->db, &c->streams, c->from_position, v->end_position, &c->present, err);
     return rc;
 }
 
@@ -441,8 +441,8 @@ static int at_end(struct esdb_cursor *c, struct esdb_error *err) {
     if ((c->state == MERGE || c->state == KEYS) && !(c->flags & ESDB_REVERSE)) {
         struct es_horizon v = c->scan.visible;
         int rc = c->tombstones ? 0
-                               : es_tombstones_open_selected(c->db, &c->streams, v.end_position, v.end_position,
-                                                             &c->tombstones, err);
+                               : es_tombstones_open_hiding(c->db, &c->streams, v.end_position, v.end_position,
+                                                           &c->tombstones, err);
         if (rc < 0)
             return rc;
         enter(c, SCAN);

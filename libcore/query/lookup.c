@@ -7,6 +7,7 @@
 #include "format/limits.h"
 #include "format/system_streams.h"
 #include "libcore/index/replaced_files.h"
+#include "libcore/index/unexpired.h"
 #include "libcore/os/memory_budget.h"
 #include "libcore/query/hidden.h"
 
@@ -72,7 +73,7 @@ int esdb_lookup_open(esdb *db, unsigned flags, esdb_lookup **out, struct esdb_er
     db->borrowers++;
     int rc = es_horizon(db, &l->visible, err);
     if (rc == 0)
-        rc = es_tombstones_open(db, l->visible.end_position, &l->tombstones, err);
+        rc = es_tombstones_open_unexpired(db, l->visible.end_position, &l->tombstones, err);
     if (rc == 0)
         rc = list_segments(l, err);
     if (rc < 0) {

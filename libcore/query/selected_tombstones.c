@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "format/system_streams.h"
+#include "libcore/index/unexpired.h"
 
 /* Returns the text with which all names begin that match the pattern. */
 static struct esdb_text prefix_of(const struct es_pattern *p) {
@@ -21,8 +22,10 @@ static size_t common_length(struct esdb_text a, struct esdb_text b) {
     return len;
 }
 
-/* The copies of a link are hidden with their sources, which may be in any stream. */
-static bool may_select_copies(const struct es_stream_filter *f) {
+/* Returns whether the tombstones of any stream may matter. The copies of a link are hidden with their sources. */
+static bool may_need_any(const struct es_stream_filter *f) {
+    if (f->flags & (ESDB_ALL | ESDB_REGEX))
+        return true;
     for (size_t i = 0; i < f->stream_count; i++) {
         const struct esdb_text prefix = prefix_of(&f->streams[i]);
         if (common_length(prefix, FMT_TEXT(FMT_LINK_PREFIX)) == MIN(prefix.len, FMT_LEN(FMT_LINK_PREFIX)))
@@ -34,7 +37,7 @@ static bool may_select_copies(const struct es_stream_filter *f) {
 int es_tombstones_open_selected(esdb *db, struct es_stream_filter *streams, uint64_t from_position,
                                 uint64_t end_position, struct es_tombstones **out, struct esdb_error *err) {
     struct es_tombstones_scope scope = {.from_position = from_position};
-    if (streams->flags & (ESDB_ALL | ESDB_REGEX) || may_select_copies(streams))
+    if (may_need_any(streams))
         return es_tombstones_open_within(db, scope, end_position, out, err);
 
     struct esdb_text *names = NULL;
@@ -49,4 +52,11 @@ int es_tombstones_open_selected(esdb *db, struct es_stream_filter *streams, uint
     for (size_t i = 1; i < streams->stream_count; i++)
         scope.prefix.len = common_length(scope.prefix, prefix_of(&streams->streams[i]));
     return es_tombstones_open_within(db, scope, end_position, out, err);
+}
+
+int es_tombstones_open_hiding(esdb *db, struct es_stream_filter *streams, uint64_t from_position, uint64_t end_position,
+                              struct es_tombstones **out, struct esdb_error *err) {
+    if (from_position == 0 && may_need_any(streams))
+        return es_tombstones_open_unexpired(db, end_position, out, err);
+    return es_tombstones_open_selected(db, streams, from_position, end_position, out, err);
 }

@@ -9,4 +9,8 @@
 int es_tombstones_open_selected(esdb *db, struct es_stream_filter *streams, uint64_t from_position,
                                 uint64_t end_position, struct es_tombstones **out, struct esdb_error *err);
 
+/* The same for a cursor, which does not need those of expired streams either. */
+int es_tombstones_open_hiding(esdb *db, struct es_stream_filter *streams, uint64_t from_position, uint64_t end_position,
+                              struct es_tombstones **out, struct esdb_error *err);
+
 #endif

@@ -10,6 +10,7 @@
 #include "libcore/index/replaced_files.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/index/unexpired.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/selected_tombstones.h"
 
@@ -135,7 +136,7 @@ static int count_copies(esdb *db, const struct es_tombstones *tombstones, struct
 
 static int describe_link(const struct whereabouts *w, struct esdb_stream_info *s, struct esdb_error *err) {
     struct es_tombstones *tombstones;
-    int rc = es_tombstones_open(w->db, w->visible.end_position, &tombstones, err);
+    int rc = es_tombstones_open_unexpired(w->db, w->visible.end_position, &tombstones, err);
     if (rc < 0)
         return rc;
     rc = count_copies(w->db, tombstones, s, err);

@@ -30,12 +30,14 @@
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
+#include "libcore/query/removals.h"
 #include "libcore/retention/closed_names.h"
 #include "libcore/retention/compact_segment.h"
 #include "libcore/retention/erase.h"
 #include "libcore/retention/merge_segments.h"
 #include "libcore/retention/retention.h"
 #include "libcore/store/store.h"
+#include "libcore/stream/delete.h"
 #include "libcore/subscription/subscription.h"
 
 /* ---- one segment ---- */
@@ -153,7 +155,7 @@ static void release_tombstones(struct es_compaction *c) {
 /* Finds what is hidden as of c->visible. */
 static int load_tombstones(struct es_compaction *c, struct esdb_error *err) {
     release_tombstones(c);
-    int rc = es_tombstones_open(c->db, c->visible.end_position, &c->tombstones, err);
+    int rc = es_unexpired_tombstones(&c->unexpired, c->db, c->visible.end_position, &c->tombstones, err);
     c->copies = (struct es_copies){.db = c->db, .tombstones = c->tombstones};
     if (rc == 0 && c->tombstones->damage.code != 0) /* it is uncertain which events are hidden */
         rc = es_fail(err, c->tombstones->damage.code, "%s", c->tombstones->damage.text);
@@ -329,6 +331,7 @@ static int compact(struct es_compaction *c, struct esdb_error *err) {
 
 /* Compacts a second time if the active segment could not be closed at first. */
 static int compact_twice(struct es_compaction *c, struct esdb_error *err) {
+    es_unexpired_init(&c->unexpired, c->db);
     int rc = compact(c, err);
     if (rc == 0 && c->unrolled) {
         c->unrolled = false;
@@ -336,6 +339,10 @@ static int compact_twice(struct es_compaction *c, struct esdb_error *err) {
     }
     if (rc == 0 && c->unrolled)
         rc = es_fail(err, -ENOSPC, "%s: closing the active segment", c->db->path);
+    /* The most records that stay of a stream are the one before a summary, that summary, and those up to the next. */
+    const bool replaces = !c->has_proofs && es_may_replace_truncations(c->db);
+    es_unexpired_save(&c->unexpired, c->db, replaces ? ES_SUMMARY_RECORDS + 1 : UINT64_MAX);
+    es_unexpired_release(&c->unexpired);
     return rc;
 }
 

@@ -174,7 +174,7 @@ int es_compaction_changes(struct es_compaction *c, uint64_t name, bool *out, str
         struct es_stream_slot slot;
         if (es_stream_slot_decode(at.value, &slot) < 0)
             *out = true;
-        else
+        else if (!es_has_expired(&c->unexpired, at.key))
             rc = stream_changes(c, &v, at.key, &slot, out, err);
     }
     *out |= step < 0; /* damaged index: rewriting reads the segment itself */

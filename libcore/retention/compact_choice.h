@@ -5,6 +5,7 @@
 #include "libcore/index/point_read.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/index/unexpired.h"
 #include "libcore/query/copies.h"
 #include "libcore/retention/compact_system_streams.h"
 #include "libcore/retention/replaced_truncations.h"
@@ -27,6 +28,7 @@ struct es_compaction {
     bool forgets;                   /* final pass: also remove the $meta: streams of permanently deleted streams */
     /* Decides instead of es_compaction_fate, and then no ids are recorded. clock_us: of the frame. May be NULL. */
     int (*fate)(struct es_compaction *c, const struct fmt_event *e, uint64_t clock_us);
+    struct es_unexpired unexpired;
     struct es_superseded superseded;
     struct es_replaced_truncations replaced;
     struct es_copies copies;

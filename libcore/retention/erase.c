@@ -15,6 +15,7 @@
 #include "libcore/index/link_stream.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/index/unexpired.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/erase_related.h"
 #include "libcore/retention/retention.h"
@@ -250,7 +251,7 @@ static int forget_in_reach(esdb *db, struct esdb_error *err) {
 
 int es_archives_forget(esdb *db, struct esdb_error *err) {
     struct es_tombstones *tombstones;
-    int rc = es_tombstones_open(db, UINT64_MAX, &tombstones, err);
+    int rc = es_tombstones_open_unexpired(db, UINT64_MAX, &tombstones, err);
     if (rc < 0)
         return rc;
     if (es_tombstones_have_erasures(tombstones)) {

@@ -13,6 +13,7 @@
 #include "libcore/index/segment_view.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/index/unexpired.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/segment_chain.h"
 #include "libcore/observe/spans.h"
@@ -225,6 +226,38 @@ static int plan_all(struct maker *m, struct esdb_error *err) {
     return rc == ESDB_END ? 0 : rc;
 }
 
+static int plan_named(struct maker *m, struct esdb_text stream, struct esdb_error *err) {
+    struct esdb_stream_info s;
+    struct esdb_error why = {0};
+    if (fmt_is_system(stream) || !matches(m->r, stream))
+        return 0;
+    int rc = esdb_stream_info(m->db, stream, &s, &why);
+    if (rc == ESDB_ENOTFOUND) /* deleted */
+        return 0;
+    return rc < 0 ? es_pass_on(err, rc, &why) : plan_stream(m, &s, err);
+}
+
+/* Plans the users' streams in the order of their names, if possible without looking at those that have expired. */
+static int plan_unexpired(struct maker *m, struct esdb_error *err) {
+    struct es_unexpired u;
+    size_t count = 0;
+    es_unexpired_init(&u, m->db);
+    struct esdb_text *names = u.is_known ? calloc(u.by_name.count + 1, sizeof *names) : NULL;
+    if (!names) {
+        es_unexpired_release(&u);
+        return plan_all(m, err);
+    }
+    for (size_t at = 0; es_unexpired_next(&u, &at, &names[count]);)
+        count++;
+    qsort(names, count, sizeof *names, fmt_text_order);
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < count; i++)
+        rc = plan_named(m, names[i], err);
+    free(names);
+    es_unexpired_release(&u);
+    return rc;
+}
+
 /* A rule for all streams leaves those of links alone, as a policy for "*" does. */
 static bool takes_link(const struct maker *m, struct esdb_text stream) {
     if (!matches(m->r, stream))
@@ -311,7 +344,7 @@ int esdb_plan_make(esdb *db, const struct esdb_retention *r, esdb_plan **out, st
     if (rc == 0)
         rc = plan_links(&m, err);
     if (rc == 0)
-        rc = plan_all(&m, err);
+        rc = plan_unexpired(&m, err);
     release(&m);
     if (rc == 0)
         es_plan_complete(p);

@@ -2,11 +2,13 @@
  * Durable Streams. The first newline separates the event's type from its data. Tombstones and selectors must round-trip. */
 #include "format/text/compare.h"
 #include "format/tombstone_record.h"
+#include "libcore/index/unexpired.h"
 #include "libcore/link/link.h"
 #include "libcore/schema/schema.h"
 #include "libcore/stream/ds_record.h"
 #include "libcore/subscription/subscription.h"
 #include "tests/fuzz/lib/compact_json.h"
+#include <assert.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -78,6 +80,9 @@ static void as_durable_stream(struct esdb_text json) {
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    struct esdb_text names;
+    if (es_unexpired_decode((struct esdb_text){(const char *)data, size}, &(struct es_unexpired_header){0}, &names))
+        assert(names.len == 0 || strlen(names.at) < names.len);
     const uint8_t *newline = memchr(data, '\n', size);
     if (!newline)
         return 0;
