@@ -268,27 +268,19 @@ static int links_last(const void *a, const void *b) {
     return order != 0 ? order : (x->from > y->from) - (x->from < y->from);
 }
 
-/* Returns how many entries are left. */
-static size_t keep_matching(struct es_archive_search *search, struct es_archive_entry *list, size_t count) {
-    size_t kept = 0;
-    for (size_t i = 0; i < count; i++)
-        if (es_archive_may_match(search, list[i].key))
-            list[kept++] = list[i];
-    return kept;
+static bool may_have_id(struct es_archive_search *search, const struct es_archive_entry *entry, const void *context) {
+    (void)context;
+    return es_archive_may_match(search, entry->key);
 }
 
 static int erase_in_all(struct erasing *x, void (*failed)(void *context, const char *key, const struct esdb_error *why),
                         void *context, struct esdb_error *err) {
     struct es_archive_entry *list = NULL;
     size_t n = 0;
-    int first = 0, rc = es_archive_entries(x->a, NULL, &list, &n, err);
     struct es_archive_search search = {0};
     for (size_t i = 0; i < x->id_count; i++)
         es_hashes_add_id(&search.wanted, x->ids[i].id);
-    if (rc == 0) {
-        es_archive_search_init(&search, x->a, list, n);
-        n = keep_matching(&search, list, n);
-    }
+    int first = 0, rc = es_archive_search_run(&search, x->a, may_have_id, NULL, &list, &n, err);
     if (rc == 0 && n > 1)
         qsort(list, n, sizeof *list, links_last);
     for (size_t i = 0; rc == 0 && i < n; i++) {
@@ -353,12 +345,7 @@ static int forget_one(esdb_archive *a, const char *key, bool *gone, struct esdb_
 
 /* Returns whether any version within the key was erased. */
 static bool has_erased_version(const struct es_tombstones *tombstones, const struct es_archive_entry *entry) {
-    size_t count;
-    for (const struct es_version_range *r = es_tombstones_ranges(tombstones, ES_ARCHIVE_STREAM(entry), &count);
-         count-- > 0; r++)
-        if (r->from <= entry->to && r->to >= entry->from)
-            return true;
-    return false;
+    return es_tombstones_any_erased(tombstones, ES_ARCHIVE_STREAM(entry), entry->from, entry->to);
 }
 
 /* Completes erasures that did not reach an archive: they were interrupted, or made on another node. */
@@ -384,12 +371,10 @@ int es_archive_forget_one(esdb_archive *a, const struct es_tombstones *tombstone
 }
 
 /* Returns false if all erasures and permanent deletions are known to have reached the archive. */
-static bool may_be_outdated(struct es_archive_search *search, const struct es_tombstones *tombstones,
-                            const struct es_archive_entry *entry) {
-    if (es_archive_is_closed(tombstones, ES_ARCHIVE_STREAM(entry))) {
-        search->has_matched = true;
+static bool may_be_outdated(struct es_archive_search *search, const struct es_archive_entry *entry,
+                            const void *tombstones) {
+    if (es_archive_is_closed(tombstones, ES_ARCHIVE_STREAM(entry)))
         return true;
-    }
     if (!fmt_is_link_stream(ES_ARCHIVE_STREAM(entry)) && !has_erased_version(tombstones, entry))
         return false;
     return es_archive_may_match(search, entry->key);
@@ -407,15 +392,13 @@ int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err
     struct es_archive_search search = {0};
     if (rc == 0 && es_tombstones_have_erasures(tombstones)) {
         es_hashes_add_erased(&search.wanted, tombstones);
-        rc = es_archive_entries(a, NULL, &list, &n, err);
-        if (rc == 0)
-            es_archive_search_init(&search, a, list, n);
+        rc = es_archive_search_run(&search, a, may_be_outdated, tombstones, &list, &n, err);
     }
+    if (n > 1)
+        qsort(list, n, sizeof *list, links_last);
     for (size_t i = 0; rc == 0 && i < n; i++) { /* an unreadable archive does not prevent deleting the others */
         struct esdb_error why = {0};
         bool gone = false;
-        if (!may_be_outdated(&search, tombstones, &list[i]))
-            continue;
         int one = fmt_is_link_stream(ES_ARCHIVE_STREAM(&list[i]))
                       ? erase_copies(a, NULL, tombstones, &list[i], &why)
                       : es_archive_forget_one(a, tombstones, &list[i], &gone, &why);

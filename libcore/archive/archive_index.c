@@ -187,26 +187,29 @@ static void read_file(struct es_archive_search *s, const char *name) {
     }
 }
 
-static size_t size_of_listed(const struct es_archive_search *s, const struct es_archive_entry *list, size_t count) {
+static size_t next_key(const struct es_archive_search *s, size_t at) {
+    return at + strlen(s->keys.chars + at) + 1;
+}
+
+static size_t size_of_listed(const struct es_archive_search *s) {
     size_t size = 0;
-    for (size_t i = 0; i < count; i++) {
-        const struct fmt_archive_hashes *r = find_record(s, hash_of(fmt_text(list[i].key)));
+    for (size_t i = 0; i < s->keys.len; i = next_key(s, i)) {
+        const struct fmt_archive_hashes *r = find_record(s, hash_of(fmt_text(s->keys.chars + i)));
         if (r)
             size += fmt_archive_hashes_size(r->count);
     }
     return size;
 }
 
-/* Writes the file again with only the records of these archives. The old one is deleted first, so that no failure keeps it. */
-static void keep_listed(const struct es_archive_search *s, const char *name, const struct es_archive_entry *list,
-                        size_t count) {
+/* Writes the file again with only the records of the listed archives. The old one is deleted first, so that no failure keeps it. */
+static void keep_listed(const struct es_archive_search *s, const char *name) {
     int rc = es_unlinkat(s->a->db->tables, name);
     int fd = rc < 0 ? rc : create_file(s->a->db, name);
     if (fd < 0)
         return;
     uint64_t at = 0;
-    for (size_t i = 0; rc == 0 && i < count; i++) {
-        const struct fmt_archive_hashes *r = find_record(s, hash_of(fmt_text(list[i].key)));
+    for (size_t i = 0; rc == 0 && i < s->keys.len; i = next_key(s, i)) {
+        const struct fmt_archive_hashes *r = find_record(s, hash_of(fmt_text(s->keys.chars + i)));
         if (!r)
             continue;
         rc = es_pwrite(fd, r->bytes, fmt_archive_hashes_size(r->count), at);
@@ -217,41 +220,60 @@ static void keep_listed(const struct es_archive_search *s, const char *name, con
 
 /* ---- searching ---- */
 
-void es_archive_search_init(struct es_archive_search *s, esdb_archive *a, const struct es_archive_entry *list,
-                            size_t count) {
+static int add_key(void *keys, const char *key) {
+    return es_buffer_add(keys, key, strlen(key) + 1);
+}
+
+/* Lists the location and reads its index. Drops the records of archives that were deleted or rewritten, since a hash could
+ * confirm a guess at an erased id. */
+static int load(struct es_archive_search *s, struct esdb_error *err) {
     char name[ES_NAME_SIZE];
+    int rc = es_archive_keys(s->a, add_key, &s->keys, err);
+    if (rc < 0 || !name_file(s->a, name))
+        return rc;
+    read_file(s, name);
+    if (size_of_listed(s) < s->size)
+        keep_listed(s, name);
+    return 0;
+}
+
+int es_archive_search_run(struct es_archive_search *s, esdb_archive *a, es_archive_concern may_concern,
+                          const void *context, struct es_archive_entry **list, size_t *count, struct esdb_error *err) {
+    struct es_buffer found = {0};
+    struct es_archive_entry e = {0};
     s->a = a;
     sort(&s->wanted);
-    if (!name_file(a, name))
-        return;
-    read_file(s, name);
-    if (size_of_listed(s, list, count) < s->size)
-        keep_listed(s, name, list, count);
+    int rc = load(s, err);
+    if (rc < 0)
+        return rc;
+    for (size_t i = 0; i < s->keys.len; i = next_key(s, i))
+        if (es_archive_entry_parse(s->keys.chars + i, &e, NULL) == 0 && may_concern(s, &e, context))
+            es_buffer_add(&found, &e, sizeof e);
+    if (found.failed) {
+        es_buffer_release(&found);
+        return es_fail(err, -ENOMEM, "%s", a->where);
+    }
+    s->has_matched = found.len > 0;
+    *list = (struct es_archive_entry *)(void *)found.at;
+    *count = found.len / sizeof e;
+    return 0;
 }
 
 static void release_memory(struct es_archive_search *s) {
     es_munmap(s->map, s->size);
     es_buffer_release(&s->wanted);
+    es_buffer_release(&s->keys);
     es_buffer_release(&s->records);
     es_hash_index_release(&s->by_key);
 }
 
-/* Drops the records of archives that were deleted or rewritten, since a hash could confirm a guess at an erased id. */
-static void tidy(esdb_archive *a) {
-    struct es_archive_search s = {0};
-    struct es_archive_entry *list;
-    size_t count;
-    if (es_archive_entries(a, NULL, &list, &count, NULL) < 0)
-        return;
-    es_archive_search_init(&s, a, list, count);
-    release_memory(&s);
-    free(list);
-}
-
 void es_archive_search_release(struct es_archive_search *s) {
+    struct es_archive_search again = {.a = s->a};
     release_memory(s);
-    if (s->has_matched)
-        tidy(s->a);
+    if (!s->has_matched)
+        return;
+    (void)load(&again, NULL); /* drops the records of what the caller has changed */
+    release_memory(&again);
 }
 
 static bool record_matches(const struct es_archive_search *s, const struct fmt_archive_hashes *r) {
@@ -285,7 +307,5 @@ bool es_archive_may_match(struct es_archive_search *s, const char *key) {
     const struct fmt_archive_hashes *r = find_record(s, hash_of(fmt_text(key)));
     const uint64_t stamp = stamp_of(s->a, key);
     const bool is_current = r && (r->stamp == stamp || (s->a->command && r->stamp == NO_STAMP));
-    const bool matches = is_current ? record_matches(s, r) : index_and_match(s, key, stamp);
-    s->has_matched |= matches;
-    return matches;
+    return is_current ? record_matches(s, r) : index_and_match(s, key, stamp);
 }

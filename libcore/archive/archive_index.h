@@ -27,15 +27,18 @@ struct es_archive_search {
     struct es_buffer wanted;
     bool has_matched; /* an archive may have been changed since */
     esdb_archive *a;
-    void *map; /* of the file; NULL: there is none */
+    struct es_buffer keys; /* all names in the location, each followed by a NUL */
+    void *map;             /* of the file; NULL: there is none */
     size_t size;
     struct es_buffer records; /* the newest of each key */
     struct es_hash_index by_key;
 };
 
-/* `list` has all archives of the location. */
-void es_archive_search_init(struct es_archive_search *s, esdb_archive *a, const struct es_archive_entry *list,
-                            size_t count);
+/* Lists the archives for which `may_concern` returns true, in no order. It may call es_archive_may_match(). The caller frees
+ * *list, and releases *s in any case. */
+typedef bool (*es_archive_concern)(struct es_archive_search *s, const struct es_archive_entry *e, const void *context);
+int es_archive_search_run(struct es_archive_search *s, esdb_archive *a, es_archive_concern may_concern,
+                          const void *context, struct es_archive_entry **list, size_t *count, struct esdb_error *err);
 void es_archive_search_release(struct es_archive_search *s);
 
 /* Returns false if the archive certainly has nothing that is wanted. Reads and indexes it if it is unknown or has changed. */

@@ -204,27 +204,32 @@ uint64_t es_tombstones_first(const struct es_tombstones *l, struct esdb_text str
     return find(l, stream)->first_version;
 }
 
-static bool in_ranges(const struct es_tombstones *l, const struct es_tombstones_entry *e, uint64_t version) {
+static bool in_ranges(const struct es_tombstones *l, const struct es_tombstones_entry *e, uint64_t from, uint64_t to) {
     const struct es_version_range *r = (const struct es_version_range *)(const void *)l->erased.at + e->erased_at;
     size_t low = 0, high = e->erased;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        if (r[middle].to < version)
+        if (r[middle].to < from)
             low = middle + 1;
         else
             high = middle;
     }
-    return low < e->erased && r[low].from <= version;
+    return low < e->erased && r[low].from <= to;
 }
 
 bool es_tombstones_hides_it(const struct es_tombstones *l, struct esdb_text stream, uint64_t version) {
     const struct es_tombstones_entry *e = find(l, stream);
-    return version < e->first_version || (e->erased > 0 && in_ranges(l, e, version));
+    return version < e->first_version || (e->erased > 0 && in_ranges(l, e, version, version));
 }
 
 bool es_tombstones_erased(const struct es_tombstones *l, struct esdb_text stream, uint64_t version) {
     const struct es_tombstones_entry *e = find(l, stream);
-    return e->erased > 0 && in_ranges(l, e, version);
+    return e->erased > 0 && in_ranges(l, e, version, version);
+}
+
+bool es_tombstones_any_erased(const struct es_tombstones *l, struct esdb_text stream, uint64_t from, uint64_t to) {
+    const struct es_tombstones_entry *e = find(l, stream);
+    return e->erased > 0 && in_ranges(l, e, from, to);
 }
 
 const struct es_version_range *es_tombstones_ranges(const struct es_tombstones *l, struct esdb_text stream,

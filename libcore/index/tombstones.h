@@ -137,4 +137,7 @@ bool es_tombstones_erased(const struct es_tombstones *l, struct esdb_text stream
 const struct es_version_range *es_tombstones_ranges(const struct es_tombstones *l, struct esdb_text stream,
                                                     size_t *count);
 
+/* Returns whether any of the versions from .. to was erased. */
+bool es_tombstones_any_erased(const struct es_tombstones *l, struct esdb_text stream, uint64_t from, uint64_t to);
+
 #endif
