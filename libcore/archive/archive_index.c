@@ -10,6 +10,7 @@
 #include "format/archive_hashes.h"
 #include "format/checksum.h"
 #include "libcore/index/copy_source.h"
+#include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"
 
 #define OWN_FILE "archives"
@@ -98,7 +99,7 @@ static uint64_t stamp_of(const esdb_archive *a, const char *key) {
     struct stat st;
     if (a->command)
         return a->db->settings.incarnation;
-    if (es_fstatat(a->dir, key, &st) < 0)
+    if (es_fstatat_with_times(a->dir, key, &st) < 0)
         return NO_STAMP;
     const uint64_t facts[] = {a->db->settings.incarnation, st.st_ino, (uint64_t)st.st_size, (uint64_t)st.st_ctim.tv_sec,
                               (uint64_t)st.st_ctim.tv_nsec};

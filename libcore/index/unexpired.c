@@ -9,6 +9,7 @@
 #include "libcore/index/link_stream.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/index/stream_names.h"
+#include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"
 
 #define FILE_NAME "unexpired"
@@ -100,7 +101,9 @@ static int stamp_segments(esdb *db, uint64_t active, uint64_t *out) {
     *out = 0;
     for (size_t i = 0; rc == 0 && i < count; i++) {
         struct stat st = {0};
-        rc = es_segment_stat(db, names[i], ES_NAME_LOG, &st);
+        char file[ES_NAME_SIZE];
+        es_segment_name(names[i], ES_NAME_LOG, file);
+        rc = es_fstatat_with_times(db->log, file, &st);
         const uint64_t facts[] = {
             *out, names[i], st.st_ino, (uint64_t)st.st_size, (uint64_t)st.st_mtim.tv_sec, (uint64_t)st.st_mtim.tv_nsec};
         *out = fmt_checksum(facts, sizeof facts);

@@ -65,6 +65,10 @@ int es_fstat_with_times(int fd, struct stat *out) {
     return fstat(fd, out) == 0 ? 0 : -errno;
 }
 
+int es_fstatat_with_times(int dir, const char *path, struct stat *out) {
+    return fstatat(dir, path, out, AT_SYMLINK_NOFOLLOW) == 0 ? 0 : -errno;
+}
+
 static int start(const char *const *argv, bool is_limited, int in, int out, pid_t *pid) {
     const int fds[] = {in < 0 ? ES_FD_NULL : in, out < 0 ? ES_FD_NULL : out};
     const struct es_spawn shell = {.program = "/bin/sh",

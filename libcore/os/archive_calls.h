@@ -13,6 +13,7 @@ struct es_command_limits {
 };
 
 int es_fstat_with_times(int fd, struct stat *out);
+int es_fstatat_with_times(int dir, const char *path, struct stat *out); /* does not follow links */
 
 /* A file without a name, for reading and writing, in $TMPDIR, /var/tmp or /tmp: gone when it is closed. Its descriptor. */
 int es_scratch_file(void);
