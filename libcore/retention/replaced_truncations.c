@@ -5,6 +5,7 @@
 #include "format/checksum.h"
 #include "format/system_streams.h"
 #include "libcore/batch/batch.h"
+#include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
 #include "libcore/retention/upgrade.h"
@@ -81,6 +82,7 @@ struct stream {
 struct walk {
     struct es_buffer *versions;
     struct es_removal summary; /* the last one met that stays */
+    uint64_t version;          /* of the last one met */
     struct stream stream;
 };
 
@@ -88,13 +90,18 @@ static int take_record(void *context, const struct esdb_event *e) {
     struct walk *w = context;
     struct es_removal r;
     const bool is_removal = es_removal_read(e, &r);
+    const bool precedes_emptied = e->version + 1 < w->version;
+    w->version = e->version;
     if (is_removal && es_removal_is_replaced(&r, e->position, &w->summary))
         return es_buffer_add(w->versions, &e->version, sizeof e->version);
     if (is_removal && r.replaced_position > 0)
         w->summary = r;
     w->stream.before = e->version;
     w->stream.versions_end = w->versions->len / sizeof e->version;
-    return 0;
+    if (is_removal || !precedes_emptied)
+        return 0;
+    w->stream.before = 0; /* compaction has been here, and it works from the oldest segment on */
+    return ESDB_END;
 }
 
 static uint32_t hash_of(struct esdb_text name) {
@@ -107,7 +114,7 @@ static int load_stream(struct es_replaced_truncations *r, esdb *db, struct esdb_
     struct walk w = {
         .versions = &r->versions,
         .stream = {.name_at = r->names.len, .name_len = meta.len, .versions_from = from, .versions_end = from}};
-    struct esdb_query q = es_stream_query(&meta, ESDB_WITH_SYSTEM | ESDB_REVERSE);
+    struct esdb_query q = es_stream_query(&meta, ESDB_WITH_SYSTEM | ESDB_REVERSE | ES_MAY_SKIP);
     struct esdb_error why = {0};
     q.to_version = last_version;
     int rc = es_each_event(db, &q, take_record, &w, &why);
