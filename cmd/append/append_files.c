@@ -6,6 +6,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "cmd/append/file_survey.h"
 #include "cmd/config/addresses.h"
@@ -35,6 +36,13 @@ struct run {
     int status;
 };
 
+/* Returns whether the operand is probably the second file of a pattern that the shell has expanded. */
+static bool is_second_file(const char *operand) {
+    const char *first = cmd_text("files");
+
+    return strlen(operand) > strlen(first) && fmt_text_begins(fmt_text(operand), first) && access(operand, F_OK) == 0;
+}
+
 void cmd_append_files_check(const struct cmd_args *args) {
     static const char *const refused[] = {"raw", "cursor", "expect"};
 
@@ -45,7 +53,7 @@ void cmd_append_files_check(const struct cmd_args *args) {
     }
     if (!cmd_has("resume"))
         cmd_usage_error("--files requires --resume NAME, under which the store keeps the progress");
-    if (args->count > 1)
+    if (args->count > 1 || (args->count == 1 && is_second_file(args->operands[0])))
         cmd_usage_error("too many arguments; quote the pattern of --files, so that the shell does not expand it");
     for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
         if (cmd_has(refused[i]))
@@ -118,7 +126,7 @@ static void report_gone(struct run *r, const struct es_file_record *record) {
                record->bytes);
     else if (is_replaced(r, record))
         report(r, ES_EXIT_INCOMPLETE,
-               "%s was replaced, and the old file is not among --files: if it had more than %" PRIu64
+               "%s was replaced, and the old file is not among --files or cannot be read: if it had more than %" PRIu64
                " bytes, the rest was not imported",
                record->name, record->bytes);
 }
@@ -296,6 +304,8 @@ static enum outcome continue_file(struct run *r, struct cmd_log *log) {
 
     if (record->state != ES_FILE_WAITING || is_complete)
         outcome = import_file(r, log, is_complete);
+    if (outcome == DONE && record->state == ES_FILE_WAITING && !is_left && !r->a->quiet && !cmd_has("follow"))
+        report(r, 0, "warning: %s: the last line is not complete yet, and is left to a later run", log->path);
     if (outcome != DONE || record->state != ES_FILE_WAITING || !is_left)
         return outcome;
     r->has_hurried = true;

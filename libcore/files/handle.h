@@ -139,7 +139,7 @@ struct esdb {
     struct es_active active;
     struct es_live live;
     struct es_replaced replaced;
-    struct es_seams *seams;                         /* owned: seams.h. NULL: the store is being created */
+    struct es_seams *seams; /* owned: seams.h. NULL: the store is being created */
     struct es_parked_cache parked;
     struct es_segment *segments[ES_SEGMENT_CHAINS]; /* open for reading: segment.h */
     unsigned segment_files;                         /* how many of them have a descriptor */

@@ -149,7 +149,8 @@ static bool check_time(struct es_framer *f, const struct esdb_new_event *e) {
         }
         return true;
     }
-    const char *advice = f->o->system ? "sort the input by time" : "order the input by time with --sort";
+    const char *advice =
+        f->o->system || f->o->resume ? "sort the input by time" : "order the input by time with --sort";
 
     es_event_time_put(own, e->epoch_us);
     es_event_time_put(newest, f->newest_us);
@@ -285,6 +286,12 @@ static enum es_ingest_result add_event_and_cursor(struct es_framer *f, const str
         return fail_cursor(f);
     if (!es_source_cursor_find(f->cursor, object, &place)) {
         es_ingest_refuse(&f->ingest, f->cursor->wrong);
+        return ES_INGEST_BAD;
+    }
+    if (!f->ingest.dialect.may_overlap && es_source_cursor_is_at(f->cursor, place)) {
+        es_ingest_refuse(
+            &f->ingest,
+            "--cursor: the previous entry had the same cursor; let the source continue after it, or use --skip-known");
         return ES_INGEST_BAD;
     }
     enum es_ingest_result result = add_event(f, e, code);

@@ -432,6 +432,7 @@ int es_import_open_file(esdb *db, const struct esdb_import_options *o, const str
     i->passed = i->resume.bytes == 0;
     i->framer.ingest.array = ES_ARRAY_NONE;
     i->framer.ingest.in.has_hash = true;
+    i->framer.ingest.is_log_file = true;
     if (file->record->state == ES_FILE_FROM_INPUT)
         es_input_start_sum(&i->framer.ingest.in);
     return 0;

@@ -41,6 +41,7 @@ struct es_ingest {
     size_t scanned;  /* bytes after in.begin that were found incomplete */
     enum es_array_state array;
     bool expects_cloudevents; /* the driver may set it: an object of an unknown shape is an invalid CloudEvent */
+    bool is_log_file;         /* the driver may set it: rotation may have taken the header of its rows away */
     struct fmt_envelope envelope;
     bool is_cloudevent; /* envelope was converted from a CloudEvent */
     bool is_mapped;     /* all are converted from objects of any shape, or from rows */

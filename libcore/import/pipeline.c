@@ -11,6 +11,7 @@
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
 #include "libcore/import/fitter.h"
+#include "libcore/import/resume.h"
 #include "libcore/import/sealer.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/os/calls.h"
@@ -189,6 +190,7 @@ static void append(struct es_pipeline *p, struct queued *q, bool wait) {
     if (rc == 0)
         rc = append_valid(p, f, f->flags | (wait ? 0 : ESDB_NO_WAIT) | (p->sealer ? ESDB_NO_SEAL : 0), &r, &err);
     if (rc != 0) {
+        es_resume_explain_conflict(&err);
         commit(p); /* earlier frames are valid, and are reported first */
         fail(p, rc, &err);
         return;

@@ -89,7 +89,16 @@ int es_resume_load(esdb *db, const struct esdb_import_options *o, bool takes_fil
         if ((rc = read_newest(db, takes_files, r, &first)) == 0)
             rc = check_newest(db, r, &first);
     } while (rc == ESDB_ECONFLICT && ++tries < TRIES);
+    es_resume_explain_conflict(&first);
     return es_pass_on(err, rc, &first);
+}
+
+void es_resume_explain_conflict(struct esdb_error *err) {
+    if (err->code != ESDB_ECONFLICT || !fmt_text_begins(fmt_text(err->stream_id), FMT_IMPORT_PREFIX))
+        return;
+    snprintf(err->text, sizeof err->text,
+             "%s: another import with this name is running; this one stops, so that nothing is written twice",
+             err->stream_id);
 }
 
 bool es_resume_is_other(const struct es_resume *r, uint64_t sum) {

@@ -372,5 +372,11 @@ static enum es_ingest_result next_row(struct es_ingest *g, struct esdb_new_event
 enum es_ingest_result es_ingest_next_row(struct es_ingest *g, struct esdb_new_event *e) {
     enum es_ingest_result answer = g->rows.separator ? ES_INGEST_EVENT : es_ingest_header(g);
 
+    if (answer == ES_INGEST_EVENT && g->is_log_file && g->rows.figure.at) {
+        g->bad.final = true;
+        return es_ingest_bad_syntax(g, g->in.at + g->in.begin,
+                                    "the row above would be the header, but looks like data; if it is, use "
+                                    "--header-line 0, and otherwise --header-line 1");
+    }
     return answer == ES_INGEST_EVENT ? next_row(g, e) : answer;
 }

@@ -86,6 +86,12 @@ bool es_source_cursor_find(struct es_source_cursor *c, struct esdb_text object, 
     return find_member(c, object, "--cursor", c->o.path, &out->cursor);
 }
 
+bool es_source_cursor_is_at(const struct es_source_cursor *c, struct es_source_place place) {
+    size_t i = find_partition(c, place.partition);
+
+    return i < partition_count(c) && fmt_text_equal(es_buffer_text(&partition_at(c, i)->cursor), place.cursor);
+}
+
 int es_source_cursor_advance(struct es_source_cursor *c, struct es_source_place place) {
     size_t i = find_partition(c, place.partition);
 

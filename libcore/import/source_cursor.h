@@ -1,7 +1,7 @@
 /* source_cursor.h: keeps the cursor of a source that can continue by itself, such as journald, Kafka or a table.
  *
  * Each object of the input carries its own cursor. The last one, for each partition, is the progress record of the frame
- * (resume.h), so a cursor is saved exactly when its event is. esdb only stores cursors: it never compares or orders them. */
+ * (resume.h), so a cursor is saved exactly when its event is. esdb assumes no order among cursors. */
 #ifndef ES_IMPORT_SOURCE_CURSOR_H
 #define ES_IMPORT_SOURCE_CURSOR_H
 
@@ -47,6 +47,9 @@ void es_source_cursor_close(struct es_source_cursor *c); /* NULL is allowed */
 
 /* Finds the place of an object, which has no white space. *out points into it. False: c->wrong says why it has none. */
 bool es_source_cursor_find(struct es_source_cursor *c, struct esdb_text object, struct es_source_place *out);
+
+/* Returns whether the cursor of that partition is at this place already. */
+bool es_source_cursor_is_at(const struct es_source_cursor *c, struct es_source_place place);
 
 /* Call once the event of that object is in the frame. 0 or -ENOMEM. */
 int es_source_cursor_advance(struct es_source_cursor *c, struct es_source_place place);

@@ -272,3 +272,18 @@ imports() {
         assert_output --partial 'cannot be used with --files'
     done
 }
+
+@test "a table that has lost its header is refused until --header-line says what its first row is" {
+    printf '2,b\n3,c\n' >app.log
+    run -8 esdb-append -q --csv -t Row --resume app --files app.log --on-error skip app
+    assert_output --partial 'use --header-line 0'
+    esdb-append -q --csv -t Row --resume app --files app.log --header-line 0 app
+    has '{"column1":2,"column2":"b"}' '{"column1":3,"column2":"c"}'
+}
+
+@test "a second file is not taken for the stream, and a last line that waits is mentioned" {
+    printf 'a\nb' | tee app.log >app.log.1
+    run -2 esdb-append --lines -t Line --resume app --files app.log*
+    run -0 esdb-append --lines -t Line --resume app --files app.log app
+    assert_output --partial 'app.log: the last line is not complete yet'
+}

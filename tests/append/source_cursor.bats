@@ -64,7 +64,7 @@ killed_at_sync() {
 
 # bats test_tags=quick
 @test "the cursor does not pass an invalid event" {
-    for bad in '{"row":3}' '{"id":[3],"row":3}' '{"id":"a\nb","row":3}' '{"id":"","row":3}' '{"id":3,"row":3,"t":""}'; do
+    for bad in '{"row":3}' '{"id":2,"row":3}' '{"id":[3],"row":3}' '{"id":"a\nb","row":3}' '{"id":"","row":3}' '{"id":3,"row":3,"t":""}'; do
         run_split import --map event_type=.t < <(rows 1 2; echo "$bad"; rows 4 4)
         assert_failure 8
         assert_regex "$stderr" 'line 3, byte 1: .*continue after the cursor that --resume db --print-cursor prints'
@@ -74,7 +74,7 @@ killed_at_sync() {
 
 @test "of two importers with one name, only one succeeds" {
     mkfifo pipe
-    import <pipe 3>&- &
+    import 2>said <pipe 3>&- &
     slow=$!
     exec 7>pipe
     rows 1 1 >&7
@@ -85,6 +85,7 @@ killed_at_sync() {
     result=0
     wait $slow || result=$?
     assert_equal $result 3
+    assert_file_contains said 'another import with this name is running'
     run_split import --after 1 < <(rows 2 3)
     assert_failure 3
     assert_equal "$(esdb-read rows --output data | xargs)" '1 2 3'
