@@ -20,6 +20,7 @@ struct es_seams {
     bool are_lost;             /* some of those have left the file before they were read */
     struct fmt_seam_list list; /* as last read; all zero: there is no such file */
     uint64_t done;             /* the number up to which merges had happened at the last es_seams_behind() */
+    bool is_unreadable;        /* that call could not read the file */
     bool may_have_covered;     /* the next listing must read the headers */
     bool has_unmarked;         /* the last one found covered files, but no ES_MERGING_FILE */
 };
@@ -49,8 +50,14 @@ static bool read_header(int fd, uint64_t offset, struct fmt_segment *out) {
            !fmt_segment_decode(bytes, sizeof bytes, out, &newer);
 }
 
-static bool is_merged_file(int fd, uint64_t name, struct fmt_segment *out) {
-    return fd >= 0 && read_header(fd, 0, out) && fmt_is_merged(out) && out->first_index == name;
+/* As es_read_merged_header(), given the result of opening the file. */
+static int read_if_merged(int fd, uint64_t name, struct fmt_segment *out) {
+    unsigned char bytes[FMT_SEGMENT_HEADER_SIZE];
+    bool newer;
+    const ssize_t n = fd < 0 ? fd : es_pread(fd, bytes, sizeof bytes, 0);
+    if (n < 0)
+        return n == -ENOENT ? 0 : (int)n;
+    return !fmt_segment_decode(bytes, (size_t)n, out, &newer) && fmt_is_merged(out) && out->first_index == name;
 }
 
 static int open_log_file(const esdb *db, uint64_t name) {
@@ -59,11 +66,11 @@ static int open_log_file(const esdb *db, uint64_t name) {
     return es_openat(db->log, file, O_RDONLY, 0);
 }
 
-bool es_read_merged_header(const esdb *db, uint64_t name, struct fmt_segment *out) {
+int es_read_merged_header(const esdb *db, uint64_t name, struct fmt_segment *out) {
     int fd = open_log_file(db, name);
-    const bool is_merged = is_merged_file(fd, name, out);
+    int rc = read_if_merged(fd, name, out);
     es_close(&fd);
-    return is_merged;
+    return rc;
 }
 
 struct listing {
@@ -92,8 +99,8 @@ static void sort_unique(struct es_buffer *buffer) {
     buffer->len = kept * sizeof *names;
 }
 
-/* Returns whether there were any. */
-static bool drop_covered(const esdb *db, struct es_buffer *buffer) {
+/* Returns 1 if there were any, or 0, or -errno. A file that cannot be read is left to those who need it. */
+static int drop_covered(const esdb *db, struct es_buffer *buffer) {
     uint64_t *names = names_of(buffer), covered_before = 0;
     const size_t count = name_count(buffer);
     size_t kept = 0;
@@ -101,7 +108,10 @@ static bool drop_covered(const esdb *db, struct es_buffer *buffer) {
         struct fmt_segment header;
         if (names[i] < covered_before)
             continue;
-        if (i + 1 < count && es_read_merged_header(db, names[i], &header))
+        int rc = i + 1 < count ? es_read_merged_header(db, names[i], &header) : 0;
+        if (rc == -EMFILE || rc == -ENFILE || rc == -ENOMEM)
+            return rc;
+        if (rc == 1)
             covered_before = header.next_index;
         names[kept++] = names[i];
     }
@@ -117,7 +127,10 @@ static int list_files(const esdb *db, struct es_buffer *names) {
         return rc;
     sort_unique(names);
     if (s && (l.is_merging || s->may_have_covered)) {
-        s->may_have_covered = drop_covered(db, names);
+        rc = drop_covered(db, names);
+        if (rc < 0)
+            return rc;
+        s->may_have_covered = rc == 1;
         s->has_unmarked = s->may_have_covered && !l.is_merging;
     }
     return 0;
@@ -133,7 +146,7 @@ static int open_covering(const esdb *db, uint64_t index, struct fmt_segment *hea
     if (name == 0)
         return rc < 0 ? rc : -ENOENT;
     int fd = open_log_file(db, name);
-    if (fd < 0 || (is_merged_file(fd, name, header) && header->next_index > index))
+    if (fd < 0 || (read_if_merged(fd, name, header) == 1 && header->next_index > index))
         return fd;
     es_close(&fd);
     return -ENOENT;
@@ -267,7 +280,7 @@ static uint64_t find_done(const esdb *db) {
         return s->list.end;
     s->may_have_covered = true; /* a listing may see them, and miss the marker that is removed after them */
     const bool has_happened =
-        es_read_merged_header(db, s->list.merged, &header) && header.next_index >= s->list.next_index;
+        es_read_merged_header(db, s->list.merged, &header) == 1 && header.next_index >= s->list.next_index;
     return has_happened ? s->list.end : s->list.latest;
 }
 
@@ -357,7 +370,14 @@ static int open_successor(const esdb *db, uint64_t name, int *fd, struct fmt_seg
 
 int es_seams_slice(const esdb *db, uint64_t name, int *fd, struct stat *st, struct esdb_error *err) {
     struct fmt_segment merged = {0}, seam;
-    if (!db->seams || (*fd != -ENOENT && !is_merged_file(*fd, name, &merged)))
+    if (!db->seams || (*fd < 0 && *fd != -ENOENT))
+        return 0;
+    const int is_merged = read_if_merged(*fd, name, &merged);
+    if (is_merged < 0 && es_seams_behind(db) > name) {
+        es_close(fd);
+        return es_fail_segment(err, is_merged, db, name, 0, "reading its header");
+    }
+    if (*fd >= 0 && is_merged != 1)
         return 0;
     struct fmt_segment first = merged;
     int rc = *fd == -ENOENT ? open_successor(db, name, fd, &merged, &first, err) : 0;
@@ -379,8 +399,9 @@ uint64_t es_seams_behind(const esdb *db) {
     uint64_t greatest = 0;
     if (!s)
         return 0;
-    if (read_news(db) < 0)
-        s->are_lost = true;
+    s->is_unreadable = read_news(db) < 0;
+    if (s->is_unreadable)
+        return UINT64_MAX;
     if (!s->are_lost && later_count(s) == 0)
         return 0;
     s->done = find_done(db);
@@ -392,10 +413,13 @@ uint64_t es_seams_behind(const esdb *db) {
     return greatest;
 }
 
-void es_seams_advance(esdb *db) {
+bool es_seams_advance(esdb *db) {
     struct es_seams *s = db->seams;
+    if (s->is_unreadable)
+        return false;
     es_buffer_release(&s->later);
     s->series = s->list.series;
     s->number = s->done;
     s->are_lost = false;
+    return true;
 }

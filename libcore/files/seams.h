@@ -19,8 +19,8 @@
 
 /* ---- the files as they are ---- */
 
-/* Reads the header of log/NAME.log. False: it is missing or damaged, or not that of a merged segment. */
-bool es_read_merged_header(const esdb *db, uint64_t name, struct fmt_segment *out);
+/* Reads the header of log/NAME.log. Returns 1 if it is that of a merged segment; 0 if it is another one, missing or damaged; or -errno. */
+int es_read_merged_header(const esdb *db, uint64_t name, struct fmt_segment *out);
 
 /* Returns whether a merged segment with a lower name holds that frame. */
 bool es_segment_is_covered(const esdb *db, uint64_t name);
@@ -49,7 +49,7 @@ int es_seams_slice(const esdb *db, uint64_t name, int *fd, struct stat *st, stru
 /* Returns the greatest name among the segments that were merged since; 0: none; UINT64_MAX: unknown. */
 uint64_t es_seams_behind(const esdb *db);
 
-/* From now on the handle sees the merges that the last call of es_seams_behind() has reported. */
-void es_seams_advance(esdb *db);
+/* From now on the handle sees the merges that the last call of es_seams_behind() has reported. False: it could not find out. */
+bool es_seams_advance(esdb *db);
 
 #endif

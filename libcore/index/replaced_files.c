@@ -119,9 +119,8 @@ enum es_following es_follow_merges(esdb *db, uint64_t needed) {
         const uint64_t current = current_segment(db);
         last = (current != 0 ? current : needed) - 1;
     }
-    if (last >= needed || is_borrowed_until(db, last))
+    if (last >= needed || is_borrowed_until(db, last) || !es_seams_advance(db))
         return ES_STILL_BEHIND;
-    es_seams_advance(db);
     es_version_cache_release(db);
     es_directory_close(db->directory);
     db->directory = NULL;

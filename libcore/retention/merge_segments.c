@@ -76,9 +76,13 @@ static int delete_covered(const esdb *db, uint64_t name, uint64_t next, struct e
     return rc == 0 ? es_fsync(db->log) : rc;
 }
 
-static int delete_marker(const esdb *db) {
+static bool has_marker(const esdb *db) {
     struct stat st;
-    return es_fstatat(db->log, ES_MERGING_FILE, &st) == -ENOENT ? 0 : es_unlinkat(db->log, ES_MERGING_FILE);
+    return es_fstatat(db->log, ES_MERGING_FILE, &st) != -ENOENT;
+}
+
+static int delete_marker(const esdb *db) {
+    return has_marker(db) ? es_unlinkat(db->log, ES_MERGING_FILE) : 0;
 }
 
 static int add_number(void *numbers, const char *file) {
@@ -97,7 +101,10 @@ int es_merge_finish(esdb *db, struct esdb_error *err) {
         qsort(names, count, sizeof *names, es_by_number);
     for (size_t i = 0; rc == 0 && i + 1 < count; i++) {
         struct fmt_segment header;
-        if (names[i] < names[i + 1] && es_read_merged_header(db, names[i], &header) && names[i + 1] < header.next_index)
+        const int is_merged = names[i] < names[i + 1] ? es_read_merged_header(db, names[i], &header) : 0;
+        if (is_merged < 0 && has_marker(db)) /* the marker must stay as long as this one may cover files */
+            rc = is_merged;
+        else if (is_merged == 1 && names[i + 1] < header.next_index)
             rc = delete_covered(db, names[i], header.next_index, err);
     }
     es_buffer_release(&numbers);
