@@ -207,6 +207,29 @@ WIDE static inline int last_after_key(const struct es_literal *l, const char *at
     return -1;
 }
 
+/* As is_own_member(): the braces between the key and the object's last one are balanced. Without escapes, a brace is outside
+ * strings if an even number of quotes precedes it. */
+WIDE static bool is_own_member_widely(struct esdb_text object, const char *key) {
+    const char *end = object.at + object.len - 1;
+    int depth = 0, quotes_before = 0;
+    if (!memchr(object.at + 1, '{', (size_t)(key - object.at)))
+        return true;
+    for (const char *p = key; p < end; p += 32) {
+        const uint64_t inside = end - p < 32 ? (UINT64_C(1) << (end - p)) - 1 : UINT32_MAX;
+        const uint64_t quotes = BITS(EQUALS(p, '"'));
+        if (BITS(EQUALS(p, '\\')) & inside)
+            return is_own_member(object, key);
+        for (uint64_t braces = BITS(EQUALS(p, '{') | EQUALS(p, '}')) & inside; braces != 0; braces &= braces - 1) {
+            const int place = __builtin_ctzll(braces);
+            const int preceding = quotes_before + __builtin_popcountll(quotes & ((UINT64_C(1) << place) - 1));
+            if (preceding % 2 == 0)
+                depth += p[place] == '{' ? 1 : -1;
+        }
+        quotes_before += __builtin_popcountll(quotes);
+    }
+    return depth == 0;
+}
+
 /* Searches from the end back to the member, which is the object's own if no inner object ends in between. */
 WIDE static bool excludes_by_member(const struct es_literal *l, struct esdb_text json) {
     const char *p = json.at + json.len - 1;
@@ -230,7 +253,7 @@ WIDE static bool excludes_by_member(const struct es_literal *l, struct esdb_text
     const char *value = p + place, *key = value - l->key_len;
     if (place < 0 || key <= json.at || key[-1] == '\\' || *value != '"')
         return false;
-    return !has_closer || is_own_member(json, key);
+    return !has_closer || is_own_member_widely(json, key);
 }
 
 /* Against mispredicted branches, objects of similar length take the same number of steps: the last one is repeated. */
