@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The work that libjq is spared (pruned events, guards, shared answers, compiled patterns) changes no answer, and the way in which
+# The work that libjq is spared (pruned events, guards, shared answers) changes no answer, and the way in which
 # events are put into batches changes neither limits nor messages.
 # shellcheck disable=SC2016,SC2154
 load ../lib/load
@@ -40,7 +40,7 @@ prints_as_jq() { # PROGRAM
     assert_regex "$stderr" late
 }
 
-@test "patterns give what jq gives: with different flags, invalid, and more than stay compiled" {
+@test "patterns give what jq gives: with different flags, invalid, and from events" {
     add_events 400
     prints_as_jq '.data.text | [test("timeout"), test("timeout"; "i"), capture("(?<n>[0-9]+) (?<e>.)"), (try test("(") catch .)]'
     prints_as_jq '.data | .n as $n | .text | [gsub("\($n % 100)"; "#"), test("^f")]'
