@@ -12,6 +12,7 @@
 #include "cmd/read/count_by.h"
 #include "cmd/remote/remote_run.h"
 #include "cmd/select/archive_option.h"
+#include "cmd/select/hints.h"
 #include "cmd/select/link_option.h"
 #include "cmd/select/seen_option.h"
 #include "libcore/fold/tally.h"
@@ -60,6 +61,7 @@ static const struct cmd_tool tool = {
         "--output csv and tsv print a header and rows. Text that a spreadsheet would run, like =1+1, gets an\n"
         "apostrophe, unless --exact is given. --fields also takes time, and paths like data.customer.\n"
         "--count-by also takes minute and week (ISO 8601).\n"
+        "A key and --sum may be jq expressions: --count-by 'day,.data | split(\" \")[8]'\n"
         "\n"
         "The exit status is 4 if a stream does not exist, but 0 if a range or filter matches nothing.\n"
         "Events on which --select fails are counted on stderr, and the exit status is 8.\n"
@@ -137,6 +139,7 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
     check_count_by(a);
     if (first || a->any)
         q->limit = 1;
+    cmd_print_for_people();
     cmd_select(q, args->operands, args->count);
     if (a->tally)
         es_tally_use_log_time(a->tally, cmd_log_time());
@@ -216,8 +219,10 @@ static int take_event(struct answer *a, const esdb_cursor *cursor, const struct 
         if (cmd_output_is_for_people() && !a->no_pager && !cmd_is_served())
             cmd_pager_begin();
     }
+    if (a->tally && a->count == 1)
+        cmd_hint_at_text_data(e);
     if (a->tally)
-        return es_tally_add_read(a->tally, cursor, e, err);
+        return cmd_count_by_add(a->tally, cursor, e, err);
     struct esdb_text line = es_cursor_prepared(cursor, e);
     if (line.len > 0 && a->prints_lines)
         cmd_out_add(cmd_stdout(), line.at, line.len);
@@ -232,7 +237,7 @@ static void use_threads(struct answer *a, esdb_cursor *cursor) {
     const struct cmd_out *out = cmd_stdout();
 
     a->prints_lines = !is_silent(a) && cmd_output_is_json() && !cmd_output_is_shaped() && !out->terminal && !out->color;
-    if (a->tally)
+    if (a->tally && !es_tally_jq_program(a->tally))
         es_cursor_use_threads(cursor, a->threads, ES_SCAN_TALLY, a->tally);
     else if (cmd_native_transform())
         es_cursor_use_threads(cursor, a->threads, ES_SCAN_JQ, cmd_native_transform());
@@ -310,7 +315,7 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
     failed = report_select(stored, merged);
     esdb_archive_cursor_close(merged);
     esdb_cursor_close(stored);
-    esdb_tally_close(a->tally);
+    cmd_count_by_end(a->tally);
     return status != 0 ? status : failed;
 }
 
@@ -325,7 +330,6 @@ int main(int argc, char **argv) {
     esdb_query_init(&q);
     parse(&q, &a, &args);
     cmd_seen_clear();
-    cmd_print_for_people();
     cmd_print_begin();
     if (cmd_output_is_for_people() && !a.no_pager && !is_silent(&a)) {
         cmd_pager_expect();
@@ -348,6 +352,8 @@ int main(int argc, char **argv) {
     }
     if (status == 0)
         status = past ? past : missing;
+    if (status == 0)
+        cmd_hint_at_result(db, &q, a.count);
     if (status == 0 && (a.exit_status || a.any) && a.count == 0)
         status = ES_EXIT_NOT_FOUND;
     cmd_leave_store(db);

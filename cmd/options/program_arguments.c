@@ -32,7 +32,7 @@ static void take_argument(const struct cmd_given *g) {
 
 void cmd_take_program_arguments(void) {
     struct cmd_given *first = cmd_command_line()->given;
-    bool has_program = false;
+    bool has_program = cmd_was_given("count-by"); /* which binds its expressions itself */
 
     for (const struct cmd_given *g = first; g; g = g->next)
         if (g->row->id == ES_OPT_ARG || g->row->id == ES_OPT_ARGJSON)

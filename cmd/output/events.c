@@ -92,7 +92,11 @@ static bool has_field(struct esdb_text name) {
 }
 
 bool cmd_output_names_time(void) {
-    return has_fields && has_field(FMT_TEXT("time"));
+    if (has_fields)
+        return has_field(FMT_TEXT("time"));
+    if (cmd_was_given("count") || cmd_was_given("count-by") || cmd_was_given("any"))
+        return false;
+    return format == ES_OUTPUT_TABLE || format == FOR_PEOPLE || cmd_csv_is_chosen();
 }
 
 /* ---- options ---- */

@@ -1,20 +1,116 @@
 /* count_by.c: see count_by.h. */
 #include "cmd/read/count_by.h"
 
+#include <inttypes.h>
+#include <stdlib.h>
+
 #include "cmd/common/cmd.h"
+#include "cmd/options/program_arguments.h"
 #include "cmd/output/text_table.h"
 #include "format/text/json_path.h"
+#include "libcore/fold/tally.h"
 #include "libcore/ops/scanning.h"
 
-esdb_tally *cmd_count_by_begin(const char *keys, const char *sum) {
+static esdb_jq *jq; /* NULL: neither a key nor the sum is an expression */
+
+static void open_jq(const char *program) {
+    struct esdb_error err = {0};
+    int rc = esdb_jq_open(fmt_text(program), &(struct esdb_jq_options){0}, &jq, &err);
+
+    if (rc != 0)
+        exit(cmd_finish(cmd_report(rc, &err)));
+}
+
+static esdb_tally *open_tally(const char *keys, const char *sum) {
     struct esdb_error err = {0};
     static esdb_tally *t; /* stays reachable at a usage error */
 
-    if (esdb_tally_open(fmt_text(keys), fmt_text(sum), &t, &err) != 0)
+    if (es_tally_open_with_jq(fmt_text(keys), fmt_text(sum), &t, &err) != 0)
         cmd_usage_error("%s: %s",
-                        sum && esdb_tally_open(fmt_text(keys), fmt_text(NULL), &t, NULL) == 0 ? "--sum" : "--count-by",
+                        sum && es_tally_open_with_jq(fmt_text(keys), fmt_text(NULL), &t, NULL) == 0 ? "--sum"
+                                                                                                    : "--count-by",
                         err.text);
     return t;
+}
+
+static void bind_keys(struct cmd_given *g, const esdb_tally *t) {
+    struct es_buffer keys = {0}, key = {0};
+
+    for (size_t i = 0; es_tally_key_text(t, i).at; i++) {
+        es_buffer_clear(&key);
+        es_buffer_add_text(&key, es_tally_key_text(t, i));
+        es_buffer_add(&key, "", 1);
+
+        char *bound = cmd_bind_program(g, cmd_buffer_text(&key).at);
+
+        es_buffer_printf(&keys, "%s%s", i > 0 ? "," : "", bound);
+        free(bound);
+    }
+    es_buffer_release(&key);
+    es_buffer_add(&keys, "", 1);
+    g->value = cmd_buffer_text(&keys).at; /* which now owns it */
+}
+
+/* Writes the values of --arg into the expressions of the command line, because that is what a server receives. */
+static void bind_expressions(const esdb_tally *t) {
+    for (struct cmd_given *g = cmd_command_line()->given; g; g = g->next)
+        if (g == cmd_last("count-by"))
+            bind_keys(g, t);
+        else if (g == cmd_last("sum"))
+            cmd_bind_program(g, g->value);
+}
+
+esdb_tally *cmd_count_by_begin(const char *keys, const char *sum) {
+    esdb_tally *t = open_tally(keys, sum);
+
+    if (!es_tally_jq_program(t))
+        return t;
+    bind_expressions(t);
+    esdb_tally_close(t);
+    t = open_tally(cmd_text("count-by"), cmd_text("sum"));
+    open_jq(es_tally_jq_program(t));
+    return t;
+}
+
+void cmd_count_by_end(esdb_tally *t) {
+    if (jq)
+        esdb_jq_close(jq);
+    jq = NULL;
+    esdb_tally_close(t);
+}
+
+static int take_results(esdb_tally *t, struct esdb_error *err) {
+    struct esdb_text lines;
+    int rc = esdb_jq_take(jq, true, &lines, err);
+
+    return rc == 0 ? es_tally_add_deferred(t, lines, err) : rc;
+}
+
+int cmd_count_by_add(esdb_tally *t, const esdb_cursor *cursor, const struct esdb_event *e, struct esdb_error *err) {
+    bool is_full = false;
+
+    if (!jq)
+        return es_tally_add_read(t, cursor, e, err);
+
+    int rc = es_tally_defer(t, e, &is_full, err);
+
+    if (rc == 0)
+        rc = esdb_jq_put(jq, e, err);
+    return rc == 0 && is_full ? take_results(t, err) : rc;
+}
+
+static int report_failures(void) {
+    struct esdb_jq_failures failures = {0};
+
+    if (jq)
+        esdb_jq_get_failures(jq, &failures);
+    if (failures.count == 0)
+        return 0;
+    cmd_out_flush(cmd_stdout());
+    cmd_message("--count-by: left out %" PRIu64 " event%s on which an expression failed (first at position %" PRIu64
+                ": %s)",
+                failures.count, failures.count == 1 ? "" : "s", failures.position, failures.text);
+    return ES_EXIT_INVALID;
 }
 
 /* Prints count and sum first, like uniq -c, because keys may be long. */
@@ -62,8 +158,10 @@ int cmd_count_by_print(esdb_tally *t) {
     struct cmd_out *out = cmd_stdout();
     struct esdb_error err = {0};
     struct esdb_tally_group g;
-    int rc;
+    int rc = jq ? take_results(t, &err) : 0;
 
+    if (rc != 0)
+        return cmd_report(rc, &err);
     if (cmd_csv_is_chosen())
         name_columns(t);
     while ((rc = esdb_tally_next(t, &g, &err)) == 0 && !out->failed)
@@ -73,5 +171,5 @@ int cmd_count_by_print(esdb_tally *t) {
             print_aligned(out, t, &g);
         else
             cmd_print_lines(out, g.json);
-    return rc < 0 ? cmd_report(rc, &err) : 0;
+    return rc < 0 ? cmd_report(rc, &err) : report_failures();
 }

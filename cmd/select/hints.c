@@ -148,3 +148,54 @@ void cmd_give_hints(esdb *db) {
             examine(db, g);
     }
 }
+
+/* ---- slips that show when events are read ---- */
+
+void cmd_hint_at_text_data(const struct esdb_event *e) {
+    struct es_value data;
+    struct es_path path;
+
+    if (!strstr(cmd_text("count-by"), ".data.") || !are_hints_wanted())
+        return;
+    if (es_path_parse(FMT_TEXT(".data"), &path, NULL) == 0 && es_path_find(&path, e, &data) && data.kind == ES_STRING)
+        cmd_message("hint: the data of the first event is text, which has no members; to count by its first word, "
+                    "write --count-by '.data | split(\" \")[0]'");
+}
+
+static bool greps_for_pattern(void) {
+    for (const struct cmd_given *g = cmd_first("grep"); g; g = cmd_next(g))
+        if (strpbrk(g->value, "|*^$\\") || strstr(g->value, ".+") || strstr(g->value, "0-9") || strstr(g->value, "a-z"))
+            return true;
+    return false;
+}
+
+static bool is_before_first_event(esdb *db, uint64_t epoch_us) {
+    struct esdb_query all;
+    struct esdb_event e;
+    esdb_cursor *cursor;
+
+    esdb_query_init(&all);
+    all.flags |= ESDB_ALL;
+    all.limit = 1;
+    if (esdb_cursor_resume(db, &all, NULL, 0, &cursor, NULL) != 0)
+        return false;
+
+    bool is_before = esdb_cursor_next(cursor, &e, NULL) == 0 && epoch_us < e.epoch_us;
+
+    esdb_cursor_close(cursor);
+    return is_before;
+}
+
+void cmd_hint_at_result(esdb *db, const struct esdb_query *q, uint64_t count) {
+    bool has_until = cmd_has("until");
+    bool has_date = cmd_has("since") && fmt_is_digit(*cmd_text("since")); /* -7d is no slip in a young store */
+    bool checks_time = (has_until || has_date) && !cmd_has("log-time") && !cmd_has("with-archive");
+
+    if (count == 0 && greps_for_pattern() && are_hints_wanted())
+        cmd_message("hint: --grep finds plain text; for a regular expression, write --select '.data | tostring | "
+                    "test(\"a|b\")'");
+    if (checks_time && are_hints_wanted() && is_before_first_event(db, has_until ? q->until_us : q->since_us))
+        cmd_message("hint: %s is before the first event was appended; for the time in the log itself, add "
+                    "--log-time .data, or a path such as .data.time",
+                    has_until ? "--until" : "--since");
+}

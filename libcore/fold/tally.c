@@ -8,12 +8,15 @@
 #include <time.h>
 
 #include "format/checksum.h"
+#include "format/text/json_path.h"
+#include "libcore/base/jq_words.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/fold/fold.h"
 #include "libcore/os/memory_budget.h"
 
 #define KEYS_MAX 8u
 #define SIZE_MAX_BYTES (256u << 20) /* memory for groups: about 3 million */
+#define DEFERRED_BYTES (256u << 10) /* some thousand events, so that waiting for jq costs little */
 #define MINUTE_US 60000000u
 #define QUARTER_US (15 * MINUTE_US) /* zone offsets change only at multiples of 15 minutes */
 
@@ -26,7 +29,8 @@ struct period {
 
 /* One part of a key. */
 struct part {
-    enum { PATH, CATEGORY, TIME } kind;
+    enum { PATH, CATEGORY, TIME, EXPRESSION } kind;
+    struct esdb_text text; /* as it was given */
     struct es_path path;
     const struct period *period; /* of TIME */
     char name[128];              /* in the result */
@@ -43,6 +47,13 @@ struct time_text {
 struct prepared {
     struct es_decimal summand;
     uint32_t hash;
+};
+
+/* Precedes the key of an event that waits for jq. The parts that are expressions are empty. */
+struct deferred {
+    struct es_decimal summand;
+    uint64_t position;
+    size_t key_len;
 };
 
 /* Events with the same key. */
@@ -64,6 +75,8 @@ struct esdb_tally {
     struct es_log_time *log_time; /* borrowed; NULL: periods use epoch_us */
     uint64_t top;                 /* 0: all groups */
     struct es_buffer key, keys, line;
+    bool allows_jq, sums_expression;
+    struct es_buffer jq_program, deferred;
     struct es_buffer groups;
     struct group *group; /* the contents of that */
     size_t count, next;
@@ -88,9 +101,23 @@ static const struct period *find_period(struct esdb_text word) {
     return NULL;
 }
 
-/* Names a path after its last member, or after the whole path if that name is taken. */
+/* A mistyped word or path is no expression, so that it gets an error instead of a group of nulls. */
+static bool is_expression(struct esdb_text text) {
+    struct es_jq_words w = {.rest = text};
+    struct es_path path;
+    if (text.len == 0 || es_path_parse(text, &path, NULL) == 0 || !es_jq_words_next(&w))
+        return false;
+    return (w.word.kind != ES_JQ_WORD_NAME && w.word.kind != ES_JQ_WORD_PATH) || es_jq_words_next(&w);
+}
+
+/* Names an expression after its place among the keys. Names a path after its last member, or after the whole path if that name is taken. */
 static void name_part(esdb_tally *t, struct part *p, struct esdb_text text) {
     struct esdb_text name = text;
+    char numbered[sizeof p->name];
+    if (p->kind == EXPRESSION) {
+        snprintf(numbered, sizeof numbered, "key%zu", t->parts + 1);
+        name = fmt_text(numbered);
+    }
     if (p->kind == PATH && *text.at == '.') {
         name = (struct esdb_text){text.at + 1, text.len - 1};
         struct esdb_text last = p->path.count > 0 ? p->path.step[p->path.count - 1].name : (struct esdb_text){NULL, 0};
@@ -107,7 +134,7 @@ static void name_part(esdb_tally *t, struct part *p, struct esdb_text text) {
 
 static int add_part(esdb_tally *t, struct esdb_text text, struct esdb_error *err) {
     static const char *const fields[][2] = {{"type", ".event_type"}, {"stream", ".stream_id"}};
-    struct part p = {.kind = PATH, .period = find_period(text)};
+    struct part p = {.kind = PATH, .text = text, .period = find_period(text)};
     struct esdb_text path = text;
     if (t->parts == KEYS_MAX)
         return es_fail(err, ESDB_EUSAGE, "a key has at most %u parts", KEYS_MAX);
@@ -118,6 +145,8 @@ static int add_part(esdb_tally *t, struct esdb_text text, struct esdb_error *err
         p.kind = TIME;
     else if (fmt_text_is(text, "category"))
         p.kind = CATEGORY;
+    else if (t->allows_jq && is_expression(text))
+        p.kind = EXPRESSION;
     else if (path.len == 0 || *path.at != '.')
         return es_fail(err, ESDB_EUSAGE,
                        "'%.*s' is not a valid key; use type, stream, category, year, month, week, day, hour, minute, "
@@ -131,22 +160,47 @@ static int add_part(esdb_tally *t, struct esdb_text text, struct esdb_error *err
     return 0;
 }
 
-/* Splits the keys at commas that are not quoted. */
+/* Splits the keys at commas outside strings and brackets. */
 static int add_parts(esdb_tally *t, struct esdb_text keys, struct esdb_error *err) {
-    bool quoted = false;
-    int rc = 0;
-    for (size_t i = 0, begin = 0; rc == 0 && i <= keys.len; i++) {
-        if (i < keys.len && keys.at[i] == '"')
-            quoted = !quoted;
-        if (i < keys.len && (quoted || keys.at[i] != ','))
+    struct es_jq_words w = {.rest = keys};
+    const char *begin = keys.at;
+    ptrdiff_t depth = 0;
+    while (es_jq_words_next(&w)) {
+        depth += es_jq_word_is(w.word, "(") || es_jq_word_is(w.word, "[") || es_jq_word_is(w.word, "{");
+        depth -= es_jq_word_is(w.word, ")") || es_jq_word_is(w.word, "]") || es_jq_word_is(w.word, "}");
+        if (depth > 0 || !es_jq_word_is(w.word, ","))
             continue;
-        rc = add_part(t, (struct esdb_text){keys.at + begin, i - begin}, err);
-        begin = i + 1;
+        int rc = add_part(t, (struct esdb_text){begin, (size_t)(w.word.text.at - begin)}, err);
+        if (rc < 0)
+            return rc;
+        begin = w.word.text.at + 1;
     }
-    return rc;
+    return add_part(t, (struct esdb_text){begin, (size_t)(keys.at + keys.len - begin)}, err);
 }
 
-int esdb_tally_open(struct esdb_text keys, struct esdb_text sum, esdb_tally **out, struct esdb_error *err) {
+/* The program outputs one line for an event, with an object for each combination of the values of the keys:
+ *     {"position":7,"keys":[{"k0":"a"},{"k0":"b"}],"sum":[12]}
+ * Each expression has a line of its own, because it may end in a comment, and because jq's errors quote the line. */
+static int write_jq_program(esdb_tally *t) {
+    struct es_buffer *b = &t->jq_program;
+    size_t count = 0;
+    es_buffer_add_string(b, "{position:.position,keys:[{");
+    for (size_t i = 0; i < t->parts; i++) {
+        const struct part *p = &t->part[i];
+        if (p->kind == EXPRESSION)
+            es_buffer_printf(b, "%sk%zu:(\n%.*s\n)", count++ > 0 ? "," : "", i, (int)p->text.len, p->text.at);
+    }
+    es_buffer_add_string(b, "}],sum:[");
+    if (t->sums_expression)
+        es_buffer_printf(b, "\n%.*s\n", (int)t->sum_text.len, t->sum_text.at);
+    es_buffer_add(b, "]}", sizeof "]}");
+    if (count == 0 && !t->sums_expression)
+        es_buffer_clear(b);
+    return es_buffer_check(b);
+}
+
+static int open_tally(struct esdb_text keys, struct esdb_text sum, bool allows_jq, esdb_tally **out,
+                      struct esdb_error *err) {
     esdb_tally *t = calloc(1, sizeof *t);
     if (!t || !(t->program = es_malloc(keys.len + sum.len + 1))) {
         free(t);
@@ -155,9 +209,13 @@ int esdb_tally_open(struct esdb_text keys, struct esdb_text sum, esdb_tally **ou
     memcpy(t->program, keys.at, keys.len);
     if (sum.at)
         t->sum_text = (struct esdb_text){memcpy(t->program + keys.len, sum.at, sum.len), sum.len};
+    t->allows_jq = allows_jq;
+    t->sums_expression = allows_jq && is_expression(t->sum_text);
     int rc = add_parts(t, (struct esdb_text){t->program, keys.len}, err);
-    if (rc == 0 && t->sum_text.at)
+    if (rc == 0 && t->sum_text.at && !t->sums_expression)
         rc = es_path_parse(t->sum_text, &t->sum, err);
+    if (rc == 0 && allows_jq && write_jq_program(t) < 0)
+        rc = es_fail(err, -ENOMEM, "tally");
     if (rc < 0) {
         esdb_tally_close(t);
         return rc;
@@ -166,9 +224,27 @@ int esdb_tally_open(struct esdb_text keys, struct esdb_text sum, esdb_tally **ou
     return 0;
 }
 
+int esdb_tally_open(struct esdb_text keys, struct esdb_text sum, esdb_tally **out, struct esdb_error *err) {
+    return open_tally(keys, sum, false, out, err);
+}
+
+int es_tally_open_with_jq(struct esdb_text keys, struct esdb_text sum, esdb_tally **out, struct esdb_error *err) {
+    return open_tally(keys, sum, true, out, err);
+}
+
+struct esdb_text es_tally_key_text(const esdb_tally *t, size_t i) {
+    return i < t->parts ? t->part[i].text : (struct esdb_text){NULL, 0};
+}
+
+const char *es_tally_jq_program(const esdb_tally *t) {
+    return t->jq_program.len > 0 ? t->jq_program.chars : NULL;
+}
+
 void esdb_tally_close(esdb_tally *t) {
     if (!t)
         return;
+    es_buffer_release(&t->jq_program);
+    es_buffer_release(&t->deferred);
     es_buffer_release(&t->key);
     es_buffer_release(&t->keys);
     es_buffer_release(&t->line);
@@ -268,6 +344,8 @@ static int put_key(struct es_buffer *key, const esdb_tally *t, struct time_text 
             rc = put_path(key, &p->path, e);
         else if (p->kind == TIME)
             rc = put_time(key, p->period, &times[i], es_log_time_or_epoch(t->log_time, e));
+        else if (p->kind == EXPRESSION)
+            rc = put_part(key, 's', NULL, 0);
         else
             rc = put_category(key, e->stream_id);
     }
@@ -306,8 +384,15 @@ static bool is_empty_string(const struct es_path *p, const struct esdb_event *e)
     return es_path_find(p, e, &value) && value.kind == ES_STRING && fmt_text_is(value.text, "\"\"");
 }
 
-int esdb_tally_add(esdb_tally *t, const struct esdb_event *e, struct esdb_error *err) {
+static int sum_path(const esdb_tally *t, const struct esdb_event *e, struct es_decimal *sum, struct esdb_error *err) {
     struct es_tagged_why why;
+    if (t->sum_text.at && es_path_sum(&t->sum, t->sum_text, e, sum, &why) < 0 && !is_empty_string(&t->sum, e))
+        return es_fail_stream(err, ESDB_EINVALID, e->stream_id, "version %llu: %s", (unsigned long long)e->version,
+                              why.text);
+    return 0;
+}
+
+int esdb_tally_add(esdb_tally *t, const struct esdb_event *e, struct esdb_error *err) {
     t->key.len = 0;
     int rc = put_key(&t->key, t, t->times, e);
     if (rc < 0)
@@ -318,10 +403,7 @@ int esdb_tally_add(esdb_tally *t, const struct esdb_event *e, struct esdb_error 
         return rc;
     struct group *g = &t->group[n];
     g->count++;
-    if (t->sum_text.at && es_path_sum(&t->sum, t->sum_text, e, &g->sum, &why) < 0 && !is_empty_string(&t->sum, e))
-        return es_fail_stream(err, ESDB_EINVALID, e->stream_id, "version %llu: %s", (unsigned long long)e->version,
-                              why.text);
-    return 0;
+    return sum_path(t, e, &g->sum, err);
 }
 
 static void prepare(const void *context, void *times, const struct esdb_event *e, struct es_buffer *out) {
@@ -447,4 +529,114 @@ int esdb_tally_next(esdb_tally *t, struct esdb_tally_group *out, struct esdb_err
                                      .sum = sum,
                                      .json = es_buffer_text(&t->line)};
     return 0;
+}
+
+/* ---- counting with jq expressions ---- */
+
+int es_tally_defer(esdb_tally *t, const struct esdb_event *e, bool *is_full, struct esdb_error *err) {
+    struct deferred d = {.position = e->position};
+    int rc = t->sums_expression ? 0 : sum_path(t, e, &d.summand, err);
+    if (rc < 0)
+        return rc;
+    t->key.len = 0;
+    if (put_key(&t->key, t, t->times, e) < 0 || es_buffer_reserve(&t->deferred, sizeof d + t->key.len) < 0)
+        return es_fail(err, -ENOMEM, "tally");
+    d.key_len = t->key.len;
+    es_buffer_add(&t->deferred, &d, sizeof d);
+    es_buffer_add(&t->deferred, t->key.at, t->key.len);
+    *is_full = t->deferred.len >= DEFERRED_BYTES;
+    return 0;
+}
+
+static bool read_number(struct esdb_text json, struct es_decimal *out) {
+    return (*json.at == '-' || fmt_is_digit(*json.at)) && es_decimal_parse(json, out);
+}
+
+static int put_json(struct es_buffer *key, struct esdb_text json) {
+    char plain[ES_DECIMAL_ROOM];
+    struct es_decimal d;
+    if (*json.at == '"')
+        return put_escaped(key, json);
+    if (read_number(json, &d))
+        json = (struct esdb_text){plain, es_decimal_print(&d, plain)};
+    return put_part(key, 'j', json.at, json.len);
+}
+
+/* Makes the current key from a deferred one and an object with the values of its expressions. */
+static int complete_key(esdb_tally *t, const unsigned char *key, struct esdb_text values) {
+    struct fmt_json_walk w;
+    int rc = 0;
+    fmt_json_walk_init(&w, values);
+    t->key.len = 0;
+    for (size_t i = 0; rc == 0 && i < t->parts; i++) {
+        char kind;
+        struct esdb_text name, value, part = take_part(&key, &kind);
+        if (t->part[i].kind == EXPRESSION && fmt_json_next_member(&w, &name, &value))
+            rc = put_json(&t->key, value);
+        else
+            rc = put_part(&t->key, kind, part.at, part.len);
+    }
+    return rc;
+}
+
+static int fail_at(const struct deferred *d, const char *why, struct esdb_error *err) {
+    return es_fail(err, ESDB_EINVALID, "position %llu: %s", (unsigned long long)d->position, why);
+}
+
+static int sum_values(struct deferred *d, struct esdb_text values, struct esdb_error *err) {
+    struct fmt_json_walk w;
+    struct esdb_text value;
+    struct es_decimal summand;
+    fmt_json_walk_init(&w, values);
+    while (fmt_json_element(&w, &value)) {
+        if (fmt_text_is(value, "null") || fmt_text_is(value, "\"\""))
+            continue;
+        if (!read_number(value, &summand))
+            return fail_at(d, "--sum gives no number that can be added; to convert a text, add: | tonumber?", err);
+        if (!es_decimal_add(&d->summand, &summand))
+            return fail_at(d, "the sum has too many digits", err);
+    }
+    return 0;
+}
+
+static int add_result(esdb_tally *t, struct deferred *d, const unsigned char *key, struct esdb_text line,
+                      struct esdb_error *err) {
+    struct esdb_text keys = fmt_json_get(line, "keys"), sum = fmt_json_get(line, "sum"), values;
+    struct fmt_json_walk w;
+    if (!keys.at || !sum.at || *keys.at != '[' || *sum.at != '[')
+        return fail_at(d, "the brackets of an expression do not match", err);
+    int rc = sum_values(d, sum, err);
+    fmt_json_walk_init(&w, keys);
+    while (rc == 0 && fmt_json_element(&w, &values)) {
+        uint32_t n = 0;
+        if (*values.at != '{')
+            return fail_at(d, "the brackets of an expression do not match", err);
+        if (complete_key(t, key, values) < 0)
+            return es_fail(err, -ENOMEM, "tally");
+        rc = find_group(t, &n, err);
+        if (rc < 0)
+            return rc;
+        t->group[n].count++;
+        if (!es_decimal_add(&t->group[n].sum, &d->summand))
+            return fail_at(d, "the sum has too many digits", err);
+    }
+    return rc;
+}
+
+int es_tally_add_deferred(esdb_tally *t, struct esdb_text lines, struct esdb_error *err) {
+    struct deferred d;
+    int rc = 0;
+    for (size_t at = 0; rc == 0 && lines.len > 0 && at < t->deferred.len; at += sizeof d + d.key_len) {
+        char start[sizeof "{\"position\":," + ES_NUMBER_ROOM];
+        memcpy(&d, t->deferred.at + at, sizeof d);
+        size_t len = (size_t)snprintf(start, sizeof start, "{\"position\":%llu,", (unsigned long long)d.position);
+        const char *end = memchr(lines.at, '\n', lines.len);
+        if (!end || lines.len < len || memcmp(lines.at, start, len) != 0)
+            continue;
+        struct esdb_text line = {lines.at, (size_t)(end - lines.at)};
+        rc = add_result(t, &d, t->deferred.at + at + sizeof d, line, err);
+        lines = (struct esdb_text){end + 1, lines.len - line.len - 1};
+    }
+    es_buffer_clear(&t->deferred);
+    return rc;
 }

@@ -14,4 +14,22 @@ void es_tally_use_log_time(esdb_tally *t, struct es_log_time *log_time);
  * their counts. Equal groups stay in the order of their keys. 0: all groups, in that order. */
 void es_tally_keep_top(esdb_tally *t, uint64_t count);
 
+/* ---- keys and sums that are jq expressions, which the caller evaluates ---- */
+
+/* Like esdb_tally_open(), but takes what is neither a word nor a path as an expression. */
+int es_tally_open_with_jq(struct esdb_text keys, struct esdb_text sum, esdb_tally **out, struct esdb_error *err);
+
+/* Returns a part of the key as it was given, which the tally owns. It is absent after the last part. */
+struct esdb_text es_tally_key_text(const esdb_tally *t, size_t i);
+
+/* Returns the program that evaluates all expressions, which the tally owns, or NULL if there are none. If there is a program,
+ * the two functions below take the place of esdb_tally_add(). */
+const char *es_tally_jq_program(const esdb_tally *t);
+
+/* Keeps what is needed of an event until the program has run. Sets `is_full` when the results should be fetched. */
+int es_tally_defer(esdb_tally *t, const struct esdb_event *e, bool *is_full, struct esdb_error *err);
+
+/* Counts the deferred events, given the program's output for all of them. Those without output are left out. */
+int es_tally_add_deferred(esdb_tally *t, struct esdb_text lines, struct esdb_error *err);
+
 #endif

@@ -16,7 +16,7 @@ static bool take(struct http_request *r, const struct http_pair *p, struct es_se
 }
 
 static bool take_arguments(struct http_request *r, struct es_buffer *arguments) {
-    bool has_program = false;
+    bool has_program = sv_parameter(r, "count-by") != NULL;
 
     for (size_t i = 0; i < r->target.pair_count; i++) {
         const struct http_pair *p = &r->target.pairs[i];
