@@ -239,7 +239,7 @@ static void use_threads(struct answer *a, esdb_cursor *cursor) {
     a->prints_lines = !is_silent(a) && cmd_output_is_json() && !cmd_output_is_shaped() && !out->terminal && !out->color;
     if (a->tally && !es_tally_jq_program(a->tally))
         es_cursor_use_threads(cursor, a->threads, ES_SCAN_TALLY, a->tally);
-    else if (cmd_native_transform())
+    else if (cmd_native_transform() && !cmd_log_time()) /* the threads know only the time of the append */
         es_cursor_use_threads(cursor, a->threads, ES_SCAN_JQ, cmd_native_transform());
     else
         es_cursor_use_threads(cursor, a->threads, a->prints_lines ? ES_SCAN_JSON : ES_SCAN_EVENTS, NULL);

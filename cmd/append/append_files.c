@@ -305,7 +305,9 @@ static enum outcome continue_file(struct run *r, struct cmd_log *log) {
     if (record->state != ES_FILE_WAITING || is_complete)
         outcome = import_file(r, log, is_complete);
     if (outcome == DONE && record->state == ES_FILE_WAITING && !is_left && !r->a->quiet && !cmd_has("follow"))
-        report(r, 0, "warning: %s: the last line is not complete yet, and is left to a later run", log->path);
+        report(r, 0,
+               "warning: %s: the last line is not complete yet, and is left until it is, or until the file is rotated",
+               log->path);
     if (outcome != DONE || record->state != ES_FILE_WAITING || !is_left)
         return outcome;
     r->has_hurried = true;

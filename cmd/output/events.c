@@ -96,7 +96,7 @@ bool cmd_output_names_time(void) {
         return has_field(FMT_TEXT("time"));
     if (cmd_was_given("count") || cmd_was_given("count-by") || cmd_was_given("any"))
         return false;
-    return format == ES_OUTPUT_TABLE || format == FOR_PEOPLE || cmd_csv_is_chosen();
+    return cmd_transform_wanted() || format == ES_OUTPUT_TABLE || format == FOR_PEOPLE || cmd_csv_is_chosen();
 }
 
 /* ---- options ---- */
@@ -441,9 +441,16 @@ void cmd_print_lines(struct cmd_out *out, struct esdb_text lines) {
     }
 }
 
+static void transform_with_log_time(struct cmd_out *out, const struct esdb_event *e) {
+    struct esdb_event logged = *e;
+
+    logged.epoch_us = es_log_time_or_epoch(log_time, e);
+    cmd_transform_event(out, &logged);
+}
+
 void cmd_print_event(struct cmd_out *out, const struct esdb_event *e) {
     if (cmd_transform_wanted())
-        cmd_transform_event(out, e);
+        transform_with_log_time(out, e);
     else if (format == ES_OUTPUT_DATA)
         print_data(out, e);
     else if (format == ES_OUTPUT_TABLE)

@@ -18,7 +18,7 @@ void cmd_print_event(struct cmd_out *out, const struct esdb_event *e);
 /* Makes `time` the log's own time. The argument is borrowed. */
 struct es_log_time;
 void cmd_print_log_time(struct es_log_time *t);
-bool cmd_output_names_time(void); /* --fields has `time` */
+bool cmd_output_names_time(void); /* the output shows the time, or gives it to a jq program */
 
 /* Prints lines of JSON according to -R and -0. */
 void cmd_print_lines(struct cmd_out *out, struct esdb_text lines);

@@ -86,7 +86,7 @@ static void begin_log_time(void) {
     if (!cmd_was_given("since") && !cmd_was_given("until") && !counts_by_period && !cmd_output_names_time())
         cmd_usage_error("--log-time needs --since or --until%s",
                         cmd_find_option("count-by")
-                            ? ", --count-by with a period such as hour, or a table, CSV or --fields with time"
+                            ? ", --count-by with a period such as hour, --jq, or a table, CSV or --fields with time"
                             : "");
 
     int rc = es_log_time_open(es_buffer_text(&chosen.log_time_json), &log_time, &err);

@@ -605,6 +605,11 @@ static int add_result(esdb_tally *t, struct deferred *d, const unsigned char *ke
     struct fmt_json_walk w;
     if (!keys.at || !sum.at || *keys.at != '[' || *sum.at != '[')
         return fail_at(d, "the brackets of an expression do not match", err);
+    if (fmt_json_count(sum) > 1 && fmt_json_count(keys) > 1)
+        return fail_at(d,
+                       "a key and --sum both give several values, which cannot be paired; print each item with --jq, "
+                       "and add them up in a pipe",
+                       err);
     int rc = sum_values(d, sum, err);
     fmt_json_walk_init(&w, keys);
     while (rc == 0 && fmt_json_element(&w, &values)) {

@@ -21,7 +21,7 @@ const struct es_option es_read_result_options[] = {
      .rest_help = "the number of events only"},
     {0, "count-by", "KEYS",
      "count by type, stream, category, minute, hour, day, week, month, year or a path like .data.city; or by several: "
-     "day,type",
+     "day,type; a key may be a jq expression",
      .flags = ES_REMOTE | ES_BY_TOOL | ES_NEWER | ES_ONCE,
      .rest_help = "count by type, stream, category, day, hour, month, year, or a path"},
     {0, "sum", "PATH", "with --count-by: also add up the numbers at PATH, like .data.total",

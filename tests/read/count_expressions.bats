@@ -29,6 +29,8 @@ setup() {
     assert_output --partial 'position 0: --sum gives no number'
     run -2 esdb-read app --count-by '.data|split('
     run -2 esdb-read app --count-by .status
+    run -8 esdb-read app --count-by '(1,2)' --sum '(3,4)'
+    assert_output --partial 'cannot be paired'
     run -2 esdb-read app --count-by 'day, type'
 }
 
@@ -50,6 +52,13 @@ setup() {
     done
     PAGER='cat' run -0 script -qec 'esdb-read app --log-time .data' /dev/null </dev/null
     run -2 esdb-read app --log-time .data --count-by type --output csv
+}
+
+@test "--jq gets the log's time, natively, through libjq and in a large scan" {
+    seq 60000 | sed 's/^/2020-03-05T10:00:00 /' | esdb-append -q --lines -t Line many
+    esdb-read --all --log-time .data --jq '.epoch_us / 1e6' >seconds
+    esdb-read app --log-time .data --jq '.epoch_us / 1e6 | trunc' >>seconds
+    assert_equal "$(uniq -c seconds | xargs)" '60006 1583402400'
 }
 
 @test "slips with text logs get hints, whose advice works" {
