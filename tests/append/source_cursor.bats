@@ -17,7 +17,7 @@ import() {
 }
 
 saved() {
-    esdb-append --resume db --print-cursor "$@"
+    esdb-append --resume db --print-cursor
 }
 
 # killed_at_sync FIRST LAST: leaves a whole frame that no reader sees.
