@@ -9,12 +9,12 @@
 struct es_cursor_options cmd_cursor_options(const struct esdb_import_options *import) {
     struct es_cursor_options o = {.name = import->resume,
                                   .path = cmd_text("cursor"),
-                                  .partition = cmd_text("partition"),
+                                  .partition = cmd_text("cursor-per"),
                                   .after = cmd_text("after")};
     struct esdb_error err = {0};
 
     if (!o.path && (o.partition || o.after))
-        cmd_usage_error("%s requires --cursor", o.partition ? "--partition" : "--after");
+        cmd_usage_error("%s requires --cursor", o.partition ? "--cursor-per" : "--after");
     if (o.path && es_source_cursor_check(&o, import, &err) != 0)
         cmd_usage_error("%s", err.text);
     return o;

@@ -77,10 +77,11 @@ static bool find_member(struct es_source_cursor *c, struct esdb_text object, con
 
 bool es_source_cursor_find(struct es_source_cursor *c, struct esdb_text object, struct es_source_place *out) {
     out->partition = FMT_TEXT("");
-    if (c->has_partitions && !find_member(c, object, "--partition", c->o.partition, &out->partition))
+    if (c->has_partitions && !find_member(c, object, "--cursor-per", c->o.partition, &out->partition))
         return false;
     if (partition_count(c) >= ES_PARTITIONS_MAX && find_partition(c, out->partition) == partition_count(c)) {
-        snprintf(c->wrong, sizeof c->wrong, "--partition: an import can have at most %u partitions", ES_PARTITIONS_MAX);
+        snprintf(c->wrong, sizeof c->wrong, "--cursor-per: an import can have at most %u partitions",
+                 ES_PARTITIONS_MAX);
         return false;
     }
     return find_member(c, object, "--cursor", c->o.path, &out->cursor);
@@ -236,7 +237,7 @@ int es_source_cursor_check(const struct es_cursor_options *o, const struct esdb_
     if (!es_mapping_is_path(fmt_text(o->path)))
         return es_fail(err, ESDB_EUSAGE, "--cursor: '%.200s' must be a path like .offset", o->path);
     if (o->partition && !es_mapping_is_path(fmt_text(o->partition)))
-        return es_fail(err, ESDB_EUSAGE, "--partition: '%.200s' must be a path like .partition", o->partition);
+        return es_fail(err, ESDB_EUSAGE, "--cursor-per: '%.200s' must be a path like .partition", o->partition);
     return 0;
 }
 
@@ -251,11 +252,11 @@ int es_source_cursor_open(esdb *db, const struct es_cursor_options *o, uint64_t 
     int rc = load(db, c, err);
 
     if (rc == 0 && (c->target != target || c->has_partitions != has_partitions))
-        rc =
-            es_fail(err, ESDB_EHISTORY,
-                    "--resume %s: that import has another STREAM, --map stream_id, --partition or form of input; use a "
-                    "new NAME",
-                    o->name);
+        rc = es_fail(
+            err, ESDB_EHISTORY,
+            "--resume %s: that import has another STREAM, --map stream_id, --cursor-per or form of input; use a "
+            "new NAME",
+            o->name);
     if (rc == 0 && o->after)
         rc = check_after(c, err);
     if (rc != 0) {

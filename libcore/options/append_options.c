@@ -105,7 +105,7 @@ static const struct es_option file_options[] = {
 static const struct es_option cursor_options[] = {
     {0, "cursor", "PATH", "save this member of the last input object together with the events",
      .flags = ES_ONCE | ES_SINCE_0_4},
-    {0, "partition", "PATH", "save a cursor for each value of this member", .flags = ES_ONCE | ES_SINCE_0_4},
+    {0, "cursor-per", "PATH", "save a cursor for each value of this member", .flags = ES_ONCE | ES_SINCE_0_4},
     {0, "print-cursor", NULL, "print the saved cursor, and append nothing", .flags = ES_SINCE_0_4},
     {0, "after", "CURSOR", "append only if --print-cursor would still print CURSOR", .flags = ES_ONCE | ES_SINCE_0_4},
     {0},

@@ -54,12 +54,12 @@ killed_at_sync() {
 
 # bats test_tags=quick
 @test "each partition keeps its cursor, also through runs that do not have it" {
-    printf '{"p":%s,"id":%s,"row":0}\n' 0 10 1 3 0 11 | import --partition .p
-    printf '{"p":%s,"id":%s,"row":0}\n' '"x y"' 1 1 4 | import --partition .p --after "$(saved)"
+    printf '{"p":%s,"id":%s,"row":0}\n' 0 10 1 3 0 11 | import --cursor-per .p
+    printf '{"p":%s,"id":%s,"row":0}\n' '"x y"' 1 1 4 | import --cursor-per .p --after "$(saved)"
     assert_equal "$(saved)" $'0\t11\n1\t4\nx y\t1'
-    run_split import --partition .row < <(rows 0 1023)
+    run_split import --cursor-per .row < <(rows 0 1023)
     assert_failure 8
-    assert_regex "$stderr" 'line 1024, byte 1: --partition: an import can have at most 1024 partitions'
+    assert_regex "$stderr" 'line 1024, byte 1: --cursor-per: an import can have at most 1024 partitions'
 }
 
 # bats test_tags=quick
@@ -123,12 +123,12 @@ killed_at_sync() {
     done <<'END'
 9 --resume db --map data=.row -t Row rows
 9 --resume db --cursor .id --map data=.row -t Row other
-9 --resume db --cursor .id --partition .row --map data=.row -t Row rows
+9 --resume db --cursor .id --cursor-per .row --map data=.row -t Row rows
 9 --resume bytes --print-cursor
 2 --cursor .id
 2 --resume x --cursor id
 2 --resume x --after 1
-2 --resume x --partition .p
+2 --resume x --cursor-per .p
 2 --resume x --cursor .id --lines -t A s
 2 --print-cursor
 2 --print-cursor --resume db --csv

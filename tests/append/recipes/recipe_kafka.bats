@@ -48,7 +48,7 @@ teardown() {
 
 @test "the import fails if the broker lacks the saved offset" {
     produce 0 0 9
-    esdb-append -q --resume kafka-events --cursor .offset --partition .partition -t Message \
+    esdb-append -q --resume kafka-events --cursor .offset --cursor-per .partition -t Message \
         --map stream_id='{.topic}-{.partition}' <<<'{"topic":"events","partition":0,"offset":50}'
     run -1 unless_it_hangs from-kafka
     assert_output --partial 'Offset out of range'
