@@ -19,7 +19,7 @@ same() {
     [[ $3 == *batch=* ]] || options+=(atomic)
     SAMPLE=$((SAMPLE + 1))
     cat >sample
-    esdb-append -q "${options[@]/#/--}" "tool-$SAMPLE" <sample 2>tool.err || exited=$?
+    esdb-append "${options[@]/#/--}" "tool-$SAMPLE" <sample >receipts 2>tool.err || exited=$?
     assert_equal "sample $SAMPLE: $exited" "sample $SAMPLE: $1"
     http POST "/streams/http-$SAMPLE?$3" --data-binary @sample
     case $1/$2/$CODE in
