@@ -1,6 +1,7 @@
 #include "libcore/retention/replaced_truncations.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
@@ -13,32 +14,82 @@
 
 #define SUMMARIES_PER_FRAME 1000
 
+/* Adds a record of the removal that leaves the tombstones of its stream as they are. */
+static int add_record(esdb_batch *b, const struct es_removal *r, const struct es_stream_tombstones *now,
+                      struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    struct es_buffer data = {0}, metadata = {0};
+    const struct fmt_tombstone same = {FMT_TOMBSTONE_TRUNCATED, now->deleted_before, now->truncated_before, now->erased,
+                                       now->archived_from};
+    const struct esdb_new_event e = {.stream_id = fmt_name_join(room, FMT_META_PREFIX, r->stream),
+                                     .event_type = fmt_text(fmt_tombstone_type(same.kind)),
+                                     .system = true};
+    int rc = esdb_batch_expect(b, e.stream_id, now->meta_version, err);
+    if (rc < 0)
+        return rc;
+    if (es_buffer_reserve(&data, FMT_TOMBSTONE_ROOM + same.erased.len) < 0)
+        return es_fail(err, -ENOMEM, "a truncation");
+    data.len = fmt_tombstone_encode(&same, data.chars);
+    es_removal_put(r, &metadata);
+    return es_batch_add_written(b, e, &data, &metadata, err);
+}
+
+/* ---- summaries for a restored store ---- */
+
+struct beginning {
+    uint64_t version;
+    bool is_recorded;
+};
+
+static int find_beginning(void *context, const struct esdb_event *e) {
+    struct beginning *wanted = context;
+    struct es_removal r;
+    wanted->is_recorded = es_removal_read(e, &r) && r.first_version == wanted->version;
+    return wanted->is_recorded ? ESDB_END : 0;
+}
+
+/* Compaction removes the oldest records first. So if one from before the cut begins where the summary does, none is missing. */
+int es_truncations_restate(esdb *db, uint64_t end, const struct es_removal *summary, struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    const struct esdb_text meta = fmt_name_join(room, FMT_META_PREFIX, summary->stream);
+    struct esdb_query q = es_stream_query(&meta, ESDB_WITH_SYSTEM | ES_MAY_SKIP);
+    struct beginning first = {.version = summary->first_version};
+    struct es_stream_tombstones now;
+    q.to_position = end - 1;
+    int rc = es_each_event(db, &q, find_beginning, &first, err);
+    if (rc < 0 || first.is_recorded)
+        return rc < 0 ? rc : 0;
+    rc = es_tombstones_of(db, summary->stream, UINT64_MAX, &now, err);
+    if (rc < 0 || now.closed || now.truncated_before <= summary->first_version)
+        return rc;
+
+    struct es_removal until_cut = *summary;
+    until_cut.replaced_position = 0;
+    until_cut.last_version = MIN(summary->last_version, now.truncated_before - 1);
+    until_cut.last_position = MIN(summary->last_position, end - 1);
+
+    struct esdb_receipt receipt;
+    esdb_batch *b;
+    if (esdb_batch_open(&b) < 0)
+        return es_fail(err, -ENOMEM, "%s", db->path);
+    rc = add_record(b, &until_cut, &now, err);
+    if (rc == 0)
+        rc = esdb_append(db, b, 0, &receipt, err);
+    esdb_batch_close(b);
+    return rc;
+}
+
 /* ---- summaries for an old store ---- */
 
 static int add_summary(esdb *db, struct esdb_text stream, esdb_batch *b) {
-    char room[FMT_NAME_ROOM];
     struct es_stream_tombstones now;
-    struct es_buffer data = {0}, metadata = {0};
     struct es_removal sum;
     if (!es_removal_sum_up(db, stream, &sum))
         return 0;
     int rc = es_tombstones_of(db, stream, UINT64_MAX, &now, NULL);
     if (rc < 0 || now.closed || now.truncated_before != sum.added_version)
         return rc;
-
-    const struct fmt_tombstone same = {FMT_TOMBSTONE_TRUNCATED, now.deleted_before, now.truncated_before, now.erased,
-                                       now.archived_from};
-    const struct esdb_new_event e = {.stream_id = fmt_name_join(room, FMT_META_PREFIX, stream),
-                                     .event_type = fmt_text(fmt_tombstone_type(same.kind)),
-                                     .system = true};
-    rc = esdb_batch_expect(b, e.stream_id, now.meta_version, NULL);
-    if (rc == 0)
-        rc = es_buffer_reserve(&data, FMT_TOMBSTONE_ROOM + same.erased.len);
-    if (rc < 0)
-        return rc;
-    data.len = fmt_tombstone_encode(&same, data.chars);
-    es_removal_put(&sum, &metadata);
-    return es_batch_add_written(b, e, &data, &metadata, NULL);
+    return add_record(b, &sum, &now, NULL);
 }
 
 static int append_summaries(esdb *db, esdb_batch *b, bool *has_written) {

@@ -8,10 +8,15 @@
 #include "libcore/base/buffer.h"
 #include "libcore/base/hash_index.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/query/removals.h"
 
 /* Writes summaries for the streams that have many records and may never be truncated again. Version 0.3 would report them as new
  * removals, so this needs an upgraded store. Returns whether any was written; after a failure, the next compaction tries again. */
 bool es_truncations_sum_up(esdb *db, const struct es_tombstones *tombstones);
+
+/* A store that is restored up to the position `end` may have neither a summary of its backup, nor the records that this replaced.
+ * Then this records the removal again, so that readers still know what is missing, and what the archives must hold. */
+int es_truncations_restate(esdb *db, uint64_t end, const struct es_removal *summary, struct esdb_error *err);
 
 /* All zero: nothing is replaced. */
 struct es_replaced_truncations {

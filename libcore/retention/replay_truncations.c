@@ -15,6 +15,7 @@
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
+#include "libcore/retention/replaced_truncations.h"
 #include "libcore/retention/retention.h"
 #include "libcore/stream/delete.h"
 
@@ -81,7 +82,17 @@ static int add_removed(void *context, const struct es_removal *r, struct esdb_er
     return es_buffer_add(context, &removed, sizeof removed) < 0 ? es_fail(err, -ENOMEM, "a truncation") : 0;
 }
 
-static int begin_removed_streams(esdb *from, esdb *to, uint64_t end, struct esdb_error *err) {
+struct restored {
+    esdb *db;
+    uint64_t end;
+};
+
+static int restate_if_summary(void *context, const struct es_removal *r, struct esdb_error *err) {
+    const struct restored *to = context;
+    return r->replaced_position > 0 ? es_truncations_restate(to->db, to->end, r, err) : 0;
+}
+
+static int replay_removals(esdb *from, esdb *to, uint64_t end, struct esdb_error *err) {
     struct es_buffer list = {0};
     struct es_stream_filter all;
     struct esdb_query q;
@@ -102,6 +113,8 @@ static int begin_removed_streams(esdb *from, esdb *to, uint64_t end, struct esdb
         if (rc == 0 && last < 0)
             rc = begin_after(to, stream, removed[i - 1].last_version, err);
     }
+    if (rc == 0)
+        rc = es_removals_each(from, &all, &q, 0, UINT64_MAX, restate_if_summary, &(struct restored){to, end}, err);
     es_stream_filter_release(&all);
     es_buffer_release(&list);
     return rc;
@@ -187,7 +200,7 @@ int es_truncations_take(esdb *from, esdb *to, uint64_t end, struct esdb_error *e
                                  err);
     es_buffer_release(&list);
     if (rc == 0)
-        rc = begin_removed_streams(from, to, end, err);
+        rc = replay_removals(from, to, end, err);
     if (rc == 0 && to->settings.features_required & ES_FEATURE_PROOFS)
         rc = cover_entries(tombstones, to, end, err);
     es_tombstones_close(tombstones);

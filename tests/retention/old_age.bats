@@ -253,3 +253,27 @@ opened() {
     run -0 esdb-scavenge --no-compact --keep 1 --no-require-snapshot q
     assert_output "$announced"
 }
+
+@test "a store that is restored to a time among replaced truncations still knows of its archives" {
+    nights 0 4 --archive
+    seal
+    cut=$(esdb-read filler -r -n 1 --jq .position)
+    nights 5 19 --archive
+    seal
+    esdb-scavenge -q
+    esdb-backup -q backup
+    run -9 esdb-backup restore --to "pos:$cut" backup past
+    esdb-verify -S past
+    run -9 esdb-read -S past --with-archive q --count
+    assert_output --partial 'were archived, but are not in'
+    cp -r store/archive past/
+    run -0 esdb-read -S past --with-archive q -n 1 --jq .event_id
+    assert_output '"e0"'
+}
+
+@test "a store that version 0.3 may still use gets no list of names" {
+    expire
+    sed -i 's/^features_optional:.*/features_optional: 0x0/' store/store.yaml
+    esdb-scavenge -q
+    [ ! -e store/tables/unexpired ]
+}
