@@ -12,6 +12,7 @@
 #define SAMPLE_STEPS 10000 /* events after which the search for them ends */
 #define SAMPLES_MAX 4      /* comparisons of a program that are examined */
 #define MANY_PERCENT 10
+#define DAY_US UINT64_C(86400000000)
 
 static const struct esdb_query *query;
 
@@ -169,6 +170,7 @@ static bool greps_for_pattern(void) {
     return false;
 }
 
+/* The day of the first event does not count, because a date alone means its midnight. */
 static bool is_before_first_event(esdb *db, uint64_t epoch_us) {
     struct esdb_query all;
     struct esdb_event e;
@@ -180,7 +182,7 @@ static bool is_before_first_event(esdb *db, uint64_t epoch_us) {
     if (esdb_cursor_resume(db, &all, NULL, 0, &cursor, NULL) != 0)
         return false;
 
-    bool is_before = esdb_cursor_next(cursor, &e, NULL) == 0 && epoch_us < e.epoch_us;
+    bool is_before = esdb_cursor_next(cursor, &e, NULL) == 0 && epoch_us + DAY_US < e.epoch_us;
 
     esdb_cursor_close(cursor);
     return is_before;
