@@ -12,7 +12,7 @@
  *
  *     {"$or":[{"types":["Opened","Enrolled"],"tags":["course:7"]},{"tags":["student:ann"]}]}
  *
- * See docs/deciding.md. */
+ * See docs/building/deciding.md. */
 #ifndef ESDB_DECISIONS_H
 #define ESDB_DECISIONS_H
 

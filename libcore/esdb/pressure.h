@@ -3,7 +3,7 @@
  *
  * Nothing is measured until a program calls esdb_memory_watch(). From then on, subscriptions and links shrink their
  * caches at the elevated level; at the critical level they postpone catching up, and compaction waits. Appends are never
- * affected. The functions without a handle are thread-safe. See docs/observing.md. */
+ * affected. The functions without a handle are thread-safe. See docs/operating/observing.md. */
 #ifndef ESDB_PRESSURE_H
 #define ESDB_PRESSURE_H
 

@@ -3,7 +3,7 @@
  *
  * The library reports its own operations without any of these calls. A program uses them to add its own operations,
  * which become the parents of those that it calls. They are thread-safe, never fail and do nothing without $ESDB_TRACE.
- * docs/observing.md describes the lines. */
+ * docs/operating/observing.md describes the lines. */
 #ifndef ESDB_TELEMETRY_H
 #define ESDB_TELEMETRY_H
 

@@ -1,7 +1,7 @@
 /* Capability tokens: who may do what through a server. Include esdb.h, not this file.
  *
  * A token is a JSON Web Token signed with Ed25519, followed by the delegations that prove its issuer's authority, all
- * joined by '~'. docs/tokens.md specifies it. The issuers that a store trusts, and revocations, are events in its system
+ * joined by '~'. docs/building/tokens.md specifies it. The issuers that a store trusts, and revocations, are events in its system
  * stream "$tokens". Tokens do not restrict programs that can open the store's directory.
  *
  * Times are in seconds since 1970. Error messages never contain a secret key or the text of a token. */

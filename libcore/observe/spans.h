@@ -1,5 +1,5 @@
 /* spans.h: telemetry (esdb/telemetry.h) inside the library. Every op and key that is used belongs in the tables of
- * docs/observing.md, which a test compares with the lines. Never pass event data, metadata, error texts or arguments. */
+ * docs/operating/observing.md, which a test compares with the lines. Never pass event data, metadata, error texts or arguments. */
 #ifndef ES_OBSERVE_SPANS_H
 #define ES_OBSERVE_SPANS_H
 

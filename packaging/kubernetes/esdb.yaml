@@ -1,4 +1,4 @@
-# A replicated store on three pods. docs/kubernetes.md explains it, and the secret esdb-join that it needs.
+# A replicated store on three pods. docs/operating/kubernetes.md explains it, and the secret esdb-join that it needs.
 apiVersion: v1
 kind: ConfigMap
 metadata:

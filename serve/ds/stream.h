@@ -1,4 +1,4 @@
-/* stream.h: a stream as the Durable Streams protocol sees it (docs/durable-streams.md).
+/* stream.h: a stream as the Durable Streams protocol sees it (docs/building/durable-streams.md).
  *
  * Messages are the data of the stream's events. What the protocol knows beyond that is in records
  * (libcore/stream/ds_record.h). Without one, the stream is JSON.

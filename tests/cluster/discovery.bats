@@ -41,7 +41,7 @@ incarnation() {
     grep '^incarnation:' "$1/store.yaml"
 }
 
-@test "docs/discovery.md runs and prints what it shows" { run_page docs/discovery.md; }
+@test "docs/operating/discovery.md runs and prints what it shows" { run_page docs/operating/discovery.md; }
 
 @test "configured peers found a cluster once the last one is there, and say for whom they wait" {
     cluster_configure a b c

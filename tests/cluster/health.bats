@@ -243,13 +243,13 @@ frames() {
     says 2 '--wait can only be used with' status --wa -S alone
 }
 
-@test "docs/monitoring-a-cluster.md runs and prints what it shows" {
+@test "docs/operating/monitoring-a-cluster.md runs and prints what it shows" {
     local a b c
     free_port a
     free_port b
     free_port c
-    mkdir docs
-    sed "s/a:7411 b:7412 c:7413/a:$a b:$b c:$c/" "$REPO/docs/monitoring-a-cluster.md" >docs/monitoring-a-cluster.md
+    mkdir -p docs/operating
+    sed "s/a:7411 b:7412 c:7413/a:$a b:$b c:$c/" "$REPO/docs/operating/monitoring-a-cluster.md" >docs/operating/monitoring-a-cluster.md
     REPO=$PWD
-    run_page docs/monitoring-a-cluster.md
+    run_page docs/operating/monitoring-a-cluster.md
 }

@@ -8,15 +8,15 @@ load ../lib/pages
 setup() {
     local fixed port
     esdb_setup
-    mkdir docs
-    cp "$REPO/docs/replication.md" docs/
+    mkdir -p docs/operating
+    cp "$REPO/docs/operating/replication.md" docs/
     for fixed in 7411 7412 7413 7414 7415 7416 7417; do
         free_port port
-        sed -i "s/127.0.0.1:$fixed/127.0.0.1:$port/g" docs/replication.md
+        sed -i "s/127.0.0.1:$fixed/127.0.0.1:$port/g" docs/operating/replication.md
     done
-    run grep -c '127.0.0.1:74' docs/replication.md
+    run grep -c '127.0.0.1:74' docs/operating/replication.md
     assert_output 0
     REPO=$PWD
 }
 
-@test "docs/replication.md runs and prints what it shows" { run_page docs/replication.md; }
+@test "docs/operating/replication.md runs and prints what it shows" { run_page docs/operating/replication.md; }

@@ -41,7 +41,7 @@ ended_with() {
     assert_equal "$status" "$1"
 }
 
-@test "docs/personal-data.md runs and prints what it shows" { run_page docs/personal-data.md; }
+@test "docs/building/personal-data.md runs and prints what it shows" { run_page docs/building/personal-data.md; }
 @test "examples of esdb-crypt(1) run" { run_examples esdb-crypt.1; }
 
 # bats test_tags=quick

@@ -24,7 +24,7 @@ decides() {
     run "-$1" esdb-append -q --seen "${2:-seen}" </dev/null
 }
 
-@test "docs/deciding.md runs and prints what it shows" { run_page docs/deciding.md; }
+@test "docs/building/deciding.md runs and prints what it shows" { run_page docs/building/deciding.md; }
 
 # bats test_tags=quick
 @test "only an event with the selected stream, type and tags conflicts, and nothing is written" {

@@ -355,7 +355,7 @@ is_gone() {
     expect 201 PUT "/ds/$(printf %0240d 0)" -d x
 }
 
-@test "docs/durable-streams.md runs and prints what it shows" { run_page docs/durable-streams.md; }
+@test "docs/building/durable-streams.md runs and prints what it shows" { run_page docs/building/durable-streams.md; }
 
 @test "a read does not reverse an undelete, and a lifetime does not extend to earlier events" {
     jq -nc '{stream_id: "$ds:idle", event_type: "$ds-state", data: {first: 0, created: 1, content_type: "application/json", ttl: 3600}},

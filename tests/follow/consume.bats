@@ -23,8 +23,8 @@ put() {
 }
 lines_are() { [ "$(lines_of "$1")" -eq "$2" ]; }
 
-@test "the program of docs/c-library.md holds a durable subscription" {
-    sed -n '/^## A durable/,/^### A cons/{/^```c$/,/^```$/{/^```/!p}}' "$REPO/docs/c-library.md" >program.c
+@test "the program of docs/building/c-library.md holds a durable subscription" {
+    sed -n '/^## A durable/,/^### A cons/{/^```c$/,/^```$/{/^```/!p}}' "$REPO/docs/building/c-library.md" >program.c
     gcc -std=c11 -Wall -Wextra -Werror -I"$REPO/libcore" program.c -o program "$BUILD_DIR/libesdb.a" -l:libyaml.a \
         -l:libzstd.a -l:liblz4.a -pthread
     echo '{"event_type":"A","data":1}' | esdb-append -q s

@@ -55,8 +55,8 @@ finish() {
     wait "$program"
 }
 
-@test "the program of docs/c-library.md takes events and answers for them" {
-    sed -n '/^### A consumer/,/^## Comp/{/^```c$/,/^```$/{/^```/!p}}' "$REPO/docs/c-library.md" >program.c
+@test "the program of docs/building/c-library.md takes events and answers for them" {
+    sed -n '/^### A consumer/,/^## Comp/{/^```c$/,/^```$/{/^```/!p}}' "$REPO/docs/building/c-library.md" >program.c
     gcc -std=c11 -Wall -Wextra -Werror -I"$REPO/libcore" program.c -o program "$BUILD_DIR/libesdb.a" -l:libyaml.a \
         -l:libzstd.a -l:liblz4.a -pthread
     put a 1 2

@@ -344,12 +344,12 @@ END
     done
 }
 
-@test "the recipes of docs/subscriptions.md: the lines for cron run, systemd finds nothing wrong with its units" {
+@test "the recipes of docs/building/subscriptions.md: the lines for cron run, systemd finds nothing wrong with its units" {
     skip_if_variant
     local line count=0
     events 2 order-1 | esdb-append -q
     esdb-tail --name mailer 'order-*' --from start --once --exec -- true
-    sed -n 's/^[0-9*][0-9/*]* [0-9*]* *\* *\* *\*  *\(esdb-.*\)/\1/p' "$REPO/docs/subscriptions.md" |
+    sed -n 's/^[0-9*][0-9/*]* [0-9*]* *\* *\* *\*  *\(esdb-.*\)/\1/p' "$REPO/docs/building/subscriptions.md" |
         sed "s|/srv/events|$ESDB_STORE|; s|/usr/local/bin/send-mail|true|" >lines
     while read -r line; do
         run sh -c "$line"
@@ -361,7 +361,7 @@ END
     command -v systemd-analyze >/dev/null || skip 'needs systemd-analyze'
     mkdir -p units/esdb-tail@mailer.service.d
     awk '/^```ini/ { n++; next } /^```/ { f = ""; next } /systemctl edit esdb-tail@mailer/ { f = "units/esdb-tail@mailer.service.d/a.conf" }
-        /\/mailer.service/ { f = "units/mailer.service" } f { print >f }' "$REPO/docs/subscriptions.md"
+        /\/mailer.service/ { f = "units/mailer.service" } f { print >f }' "$REPO/docs/building/subscriptions.md"
     ln -s "$BUILD_DIR/bin" bin
     sed "s|@PREFIX@|$PWD|" "$REPO/packaging/systemd/esdb-tail@.service" >units/esdb-tail@mailer.service
     sed -i "s|/usr/local/bin/send-mail|/bin/true|; s|/usr/local/bin|$PWD/bin|" units/*.service units/*/a.conf

@@ -154,7 +154,7 @@ A='{"event_type":"A"}'
     assert_equal "$(comm -23 paths documented)" ''
 }
 
-@test "docs/http.md runs and prints what it shows" { run_page docs/http.md; }
+@test "docs/building/http.md runs and prints what it shows" { run_page docs/building/http.md; }
 
 @test "the examples of esdb-httpd(8) run" { run_examples esdb-httpd.8; }
 

@@ -14,7 +14,7 @@ reasons() {
     esdb-link info --skipped "$1" | sed 's/.*"position":\([0-9]*\).*"reason":"\(.*\)"}$/\1 \2/'
 }
 
-@test "docs/links.md runs and prints what it shows" { run_page docs/links.md; }
+@test "docs/building/links.md runs and prints what it shows" { run_page docs/building/links.md; }
 
 @test "the examples of esdb-link(1) run" { run_examples esdb-link.1; }
 

@@ -1,4 +1,4 @@
-"""Judges what a consumer got and was told in one round, by the laws of docs/guarantees.md."""
+"""Judges what a consumer got and was told in one round, by the laws of docs/reference/guarantees.md."""
 
 import re
 

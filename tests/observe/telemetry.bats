@@ -98,7 +98,7 @@ trouble_a_cluster() {
     kill_node a TERM
 }
 
-@test "docs/observing.md runs and prints what it shows" { run_page docs/observing.md; }
+@test "docs/operating/observing.md runs and prints what it shows" { run_page docs/operating/observing.md; }
 
 @test "the lines are those that the tables describe, without data; every span ends, within its parent" {
     ESDB_TRACE=$PWD/store.jsonl do_everything
@@ -136,7 +136,7 @@ schema_check 8 invalid input"
 
     fake_cgroup 75
     trouble_a_cluster
-    python3 "$BATS_TEST_DIRNAME/compare_lines.py" "$REPO/docs/observing.md" store.jsonl refused.jsonl some.jsonl node.jsonl
+    python3 "$BATS_TEST_DIRNAME/compare_lines.py" "$REPO/docs/operating/observing.md" store.jsonl refused.jsonl some.jsonl node.jsonl
 }
 
 # changes OP: the states in its lines of trace.jsonl.

@@ -21,4 +21,4 @@ load ../lib/pages
     assert_equal "$(header Location)" a%0D%0A%2Fb/
 }
 
-@test "docs/browser.md runs and prints what it shows" { run_page docs/browser.md; }
+@test "docs/operating/browser.md runs and prints what it shows" { run_page docs/operating/browser.md; }

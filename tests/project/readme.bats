@@ -6,25 +6,25 @@ load ../lib/load
 load ../lib/pages
 
 @test "README.md runs and prints what it shows" { run_page README.md; }
-@test "docs/appending.md runs and prints what it shows" { run_page docs/appending.md; }
-@test "docs/reading.md runs and prints what it shows" { run_page docs/reading.md; }
-@test "docs/following.md runs and prints what it shows" { run_page docs/following.md; }
-@test "docs/subscriptions.md runs and prints what it shows" { run_page docs/subscriptions.md; }
-@test "docs/streams.md runs and prints what it shows" { run_page docs/streams.md; }
-@test "docs/state.md runs and prints what it shows" { run_page docs/state.md; }
-@test "docs/retention.md runs and prints what it shows" { run_page docs/retention.md; }
-@test "docs/backup.md runs and prints what it shows" { run_page docs/backup.md; }
-@test "docs/proof.md runs and prints what it shows" { run_page docs/proof.md; }
-@test "docs/store.md runs and prints what it shows" { run_page docs/store.md; }
-@test "docs/projections.md runs and prints what it shows" { run_page docs/projections.md; }
-@test "docs/logs.md runs and prints what it shows" { run_page docs/logs.md; }
-@test "docs/questions.md runs and prints what it shows" { run_page docs/questions.md; }
-@test "docs/languages.md runs and prints what it shows" { run_page docs/languages.md; }
-@test "docs/coming-from.md runs and prints what it shows" { run_page docs/coming-from.md; }
-@test "docs/reliability.md runs and prints what it shows" { run_page docs/reliability.md; }
+@test "docs/learning/appending.md runs and prints what it shows" { run_page docs/learning/appending.md; }
+@test "docs/learning/reading.md runs and prints what it shows" { run_page docs/learning/reading.md; }
+@test "docs/learning/following.md runs and prints what it shows" { run_page docs/learning/following.md; }
+@test "docs/building/subscriptions.md runs and prints what it shows" { run_page docs/building/subscriptions.md; }
+@test "docs/learning/streams.md runs and prints what it shows" { run_page docs/learning/streams.md; }
+@test "docs/building/state.md runs and prints what it shows" { run_page docs/building/state.md; }
+@test "docs/operating/retention.md runs and prints what it shows" { run_page docs/operating/retention.md; }
+@test "docs/operating/backup.md runs and prints what it shows" { run_page docs/operating/backup.md; }
+@test "docs/operating/proof.md runs and prints what it shows" { run_page docs/operating/proof.md; }
+@test "docs/learning/store.md runs and prints what it shows" { run_page docs/learning/store.md; }
+@test "docs/building/projections.md runs and prints what it shows" { run_page docs/building/projections.md; }
+@test "docs/operating/logs.md runs and prints what it shows" { run_page docs/operating/logs.md; }
+@test "docs/learning/questions.md runs and prints what it shows" { run_page docs/learning/questions.md; }
+@test "docs/building/languages.md runs and prints what it shows" { run_page docs/building/languages.md; }
+@test "docs/learning/coming-from.md runs and prints what it shows" { run_page docs/learning/coming-from.md; }
+@test "docs/operating/reliability.md runs and prints what it shows" { run_page docs/operating/reliability.md; }
 
 @test "every page that has tested blocks is run" {
-    (cd "$REPO" && grep -l '^<!-- tested -->$' README.md docs/*.md) | sort >tested
+    (cd "$REPO" && grep -l '^<!-- tested -->$' README.md docs/*/*.md) | sort >tested
     sed -n 's/^@test .* { run_page \(.*\); }$/\1/p; s/^    run_page \(docs\/.*\.md\)$/\1/p' "$REPO"/tests/*/*.bats | sort -u >run
     run diff tested run
     assert_output ''
@@ -58,21 +58,21 @@ make check'
     assert_output ''
 }
 
-@test "docs/limits.md has the exit statuses of esdb(7)" {
-    sed -n '/^| status/,/^$/s/^| \([0-9]*\) |.*/\1/p' "$REPO/docs/limits.md" >limits
+@test "docs/reference/limits.md has the exit statuses of esdb(7)" {
+    sed -n '/^| status/,/^$/s/^| \([0-9]*\) |.*/\1/p' "$REPO/docs/reference/limits.md" >limits
     sed -n '/^\.Sh EXIT STATUS/,/^\.El/s/^\.It \([0-9]*\)$/\1/p' "$REPO/man/esdb.7" >page
     [ -s limits ]
     run diff limits page
     assert_output ''
 }
 
-@test "docs/limits.md has the limits of limits.h" {
+@test "docs/reference/limits.md has the limits of limits.h" {
     limit() {
         sed -n "s/^$1 = \(.*\)/\1/p" values | tr -d u
     }
     printf '#include "format/limits.h"\n%s\n' "$(sed -n 's/^.*\bFMT_\([A-Z_]*_\(MAX\|MIN\|DEFAULT\)\)\b.*/\1 = FMT_\1/p' \
         "$REPO/format/limits.h" | sort -u)" | gcc -I"$REPO" -E -P - >values
-    run sed -n '/^## Sizes/,/^## /p' "$REPO/docs/limits.md"
+    run sed -n '/^## Sizes/,/^## /p' "$REPO/docs/reference/limits.md"
     assert_output --partial "| an event | $(($(limit EVENT_SIZE_MAX) >> 20)) MiB |"
     assert_output --partial "$(($(limit FRAME_SIZE_MAX) >> 20)) MiB, 1,048,576 events"
     assert_equal $(($(limit FRAME_EVENTS_MAX))) 1048576
@@ -101,7 +101,7 @@ broken_links() {
     while read -r page link; do
         file=${link%%#*}
         file=$([[ $page != */* ]] || printf %s "${page%/*}/")${file:-${page##*/}}
-        file=${file/#docs\/..\//}
+        file=$(realpath -m -s --relative-to=. "$file")
         [ "$page" != README.md ] || linked[$file]=1
         if [ ! -e "$file" ]; then
             echo "$page: $link: no such file"
@@ -114,7 +114,7 @@ broken_links() {
 
 @test "links between pages resolve, and README.md links to every page" {
     cd "$REPO"
-    run broken_links README.md docs/*.md
+    run broken_links README.md docs/*/*.md
     assert_output ''
 }
 
@@ -133,7 +133,7 @@ README.md: no link to docs/d.md'
 @test "options, tools and make targets named in the pages exist" {
     needs_built esdb-raftd esdb-httpd
     local tool target
-    (cd "$REPO" && cat README.md docs/*.md) | sed 's/--skip-old-files//; s/--l2c//' >text # options of tar and Miller
+    (cd "$REPO" && cat README.md docs/*/*.md) | sed 's/--skip-old-files//; s/--l2c//' >text # options of tar and Miller
     for tool in "$BUILD_DIR"/bin/*; do "$tool" --help; done | grep -o -e '--[a-z][a-z-]*' | sort -u >options
     run comm -13 options <(grep -v 'curl \|apt-get\|podman \|kubectl \|pkg-config\|systemctl\|tests/bench/' text | grep -o -e '--[a-z][a-z-]*' | sort -u)
     assert_output ''
@@ -145,9 +145,9 @@ README.md: no link to docs/d.md'
     done
 }
 
-@test "the packages of docs/building.md are those of scripts/deps" {
+@test "the packages of docs/reference/compiling.md are those of scripts/deps" {
     awk '$1 ~ /^[a-z-]+$/ && $2 ~ /^[a-z]+:[a-z\/]/ { print $3 }' "$REPO/scripts/deps" | sort -u >needed
-    sed -n '/^## Packages/,/^## /s/^| [^|]* | \(.*\) |$/\1/p' "$REPO/docs/building.md" | tr ' ' '\n' | sort -u >named
+    sed -n '/^## Packages/,/^## /s/^| [^|]* | \(.*\) |$/\1/p' "$REPO/docs/reference/compiling.md" | tr ' ' '\n' | sort -u >named
     run comm -23 needed named
     assert_output ''
 }
@@ -162,7 +162,7 @@ bars_of() {
         awk 'NF == 3 && $1 !~ /^\$/ && $3 > 0 { gsub(/\$[a-z]*/, "[a-z0-9-]*", $1); print $1, $2, $3 + 0 }'
 }
 
-@test "docs/performance.md has the rows of the benchmarks, with their bars" {
+@test "docs/reference/performance.md has the rows of the benchmarks, with their bars" {
     local script section row borrowed='^\(expect-64:etcd\|http-stream\) '
     for script in run:bench peers:bench-peers cluster:bench-cluster http:bench-http programs:bench-programs backup:bench-backup proof:bench-proof; do
         section=${script#*:} script=${script%:*}
@@ -175,7 +175,7 @@ bars_of() {
                 gsub(/`/, "", $2)
                 gsub(/,/, "", bar[2])
                 print $2, bar[1] == "≥" ? "min" : "max", bar[2] + 0
-            }' "$REPO/docs/performance.md" >rows
+            }' "$REPO/docs/reference/performance.md" >rows
         [ -s bars ]
         run grep -v -x -E -f bars rows
         assert_output ''
@@ -183,8 +183,8 @@ bars_of() {
     done
 }
 
-@test "benchmark figures are written to docs/performance.md" {
-    cp "$REPO/docs/performance.md" page.md
+@test "benchmark figures are written to docs/reference/performance.md" {
+    cp "$REPO/docs/reference/performance.md" page.md
     export PAGE=$PWD/page.md
     "$REPO/tests/bench/page" peers <<'END'
 {"date":"2026-01-02T03:04:05Z","cpu":"Some CPU","cores":4,"kernel":"6.1.0-9","file_system":"xfs","load":0.1,"quick":false,"rounds":5}
@@ -194,17 +194,17 @@ bars_of() {
 {"name":"bulk","peer":"redis","unit":"ev/s","measured":54321,"remark":""}
 {"met":1,"missed":0}
 END
-    run diff "$REPO/docs/performance.md" page.md
+    run diff "$REPO/docs/reference/performance.md" page.md
     assert_line '> Measured on 4 cores of Some CPU, Linux 6.1.0, xfs, on 2026-01-02.'
     assert_line '> | `bulk` | 1,000,000 events from a file | best peer | ≥ 10 | 1,230,000 ev/s | 98,800 ev/s (sqlite) | 12.5 | 200,000 ev/s (nats, not durable), 54,300 ev/s (redis) |'
     assert_equal "$(grep -c '^> .' <<<"$output")" 2
 }
 
-@test "the list of peers in docs/replication.md is valid" {
+@test "the list of peers in docs/operating/replication.md is valid" {
     needs_built esdb-raftd
     local node
     printf 'node: a\nstore: orders\nstore_id: 0190d3a8-6e4b-7c1f-9a3e-0123456789ab\nkey_file: orders.key\nlisten: 0.0.0.0:7411\n' >orders.yaml
-    sed -n '/^```yaml$/,/^```$/{/^```/!p}' "$REPO/docs/replication.md" >>orders.yaml
+    sed -n '/^```yaml$/,/^```$/{/^```/!p}' "$REPO/docs/operating/replication.md" >>orders.yaml
     for node in c b a; do
         rm -f orders.key
         sed -i "/name: $node,/s|…|$(esdb-raftd --keygen orders.key)|" orders.yaml
@@ -213,15 +213,15 @@ END
     assert_success
 }
 
-# compile_c_program N: compiles the Nth program of docs/c-library.md to ./program.
+# compile_c_program N: compiles the Nth program of docs/building/c-library.md to ./program.
 compile_c_program() {
     skip_if_variant
-    awk -v n="$1" '/^```/ { inside = /^```c$/ && ++count == n; next } inside' "$REPO/docs/c-library.md" >program.c
+    awk -v n="$1" '/^```/ { inside = /^```c$/ && ++count == n; next } inside' "$REPO/docs/building/c-library.md" >program.c
     gcc -std=c11 -Wall -Wextra -Werror -I"$REPO/libcore" program.c -o program "$BUILD_DIR/libesdb.a" \
         -l:libyaml.a -l:libzstd.a -l:liblz4.a -pthread
 }
 
-@test "the first C program of docs/c-library.md compiles and prints the data of a stream" {
+@test "the first C program of docs/building/c-library.md compiles and prints the data of a stream" {
     compile_c_program 1
     esdb-init shop
     printf '%s\n' '{"event_type":"A","data":{"n":1}}' '{"event_type":"A","data":[2]}' | esdb-append -q -S ./shop s
@@ -234,7 +234,7 @@ compile_c_program() {
     assert_output --partial 'nowhere: '
 }
 
-@test "the second C program of docs/c-library.md compiles and imports a file" {
+@test "the second C program of docs/building/c-library.md compiles and imports a file" {
     compile_c_program 2
     esdb-init shop
     seq -f '{"event_type":"A","stream_id":"s","data":%.0f}' 300000 >in

@@ -20,8 +20,8 @@ pytest() {
 
 @test "the operations of a store" { pytest test_store.py; }
 @test "threads, signals and forks" { pytest test_sharing.py; }
-@test "docs/python.md runs and prints what it shows" { run_page docs/python.md; }
-@test "docs/example.md runs and prints what it shows" { run_page docs/example.md; }
+@test "docs/building/python.md runs and prints what it shows" { run_page docs/building/python.md; }
+@test "docs/learning/example.md runs and prints what it shows" { run_page docs/learning/example.md; }
 
 @test "the wheel works in a new virtual environment, and says what to install if the library is missing or old" {
     skip_if_variant

@@ -142,7 +142,7 @@ END
     run -4 esdb-read -S unix:dir s
 }
 
-@test "docs/addresses.md runs and prints what it shows" { run_page docs/addresses.md; }
+@test "docs/building/addresses.md runs and prints what it shows" { run_page docs/building/addresses.md; }
 
 @test "an address without its scheme gets a hint" {
     local store

@@ -30,10 +30,10 @@ two_streams() {
     { events 3 a && events 2 b; } | esdb-append -q
 }
 
-@test "docs/sql.md runs and prints what it shows" {
+@test "docs/building/sql.md runs and prints what it shows" {
     python3() { "$WITH_EXTENSION" /usr/bin/python3 "$@"; }
     export -f sqlite3 python3
-    run_page docs/sql.md
+    run_page docs/building/sql.md
 }
 
 # bats test_tags=quick

@@ -1,4 +1,4 @@
-"""Tokens by PyJWT, written from docs/tokens.md alone.
+"""Tokens by PyJWT, written from docs/building/tokens.md alone.
 
 pyjwt_peer.py verify STORE_URI <TOKEN    checks each link, and prints its id
 pyjwt_peer.py sign KEY_FILE STORE_URI    prints a token for reading order-1

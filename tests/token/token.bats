@@ -38,7 +38,7 @@ pyjwt() {
     /usr/bin/python3 "$BATS_TEST_DIRNAME/pyjwt_peer.py" "$@"
 }
 
-@test "docs/tokens.md runs and prints what it shows" { run_page docs/tokens.md; }
+@test "docs/building/tokens.md runs and prints what it shows" { run_page docs/building/tokens.md; }
 @test "the examples of esdb-token.1 run" { run_examples esdb-token.1; }
 
 @test "keygen makes a private file under any umask, and never overwrites one" {

@@ -1,4 +1,4 @@
-# Recovers the cluster of ../esdb.yaml from one volume, after a majority is lost for good. Follow docs/kubernetes.md.
+# Recovers the cluster of ../esdb.yaml from one volume, after a majority is lost for good. Follow docs/operating/kubernetes.md.
 # It has its own directory, so that applying that of the cluster does not start it.
 apiVersion: v1
 kind: Pod

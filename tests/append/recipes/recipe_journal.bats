@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The recipes for journald in docs/recipes.md, on journal files of its own, which need neither root nor a running journald.
+# The recipes for journald in docs/operating/recipes.md, on journal files of its own, which need neither root nor a running journald.
 load ../../lib/load
 load ../../lib/recipes
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The recipes for Kafka in docs/recipes.md, with kcat and librdkafka's mock broker.
+# The recipes for Kafka in docs/operating/recipes.md, with kcat and librdkafka's mock broker.
 load ../../lib/load
 load ../../lib/recipes
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The recipes for NATS in docs/recipes.md, with nats-server on loopback.
+# The recipes for NATS in docs/operating/recipes.md, with nats-server on loopback.
 load ../../lib/load
 load ../../lib/recipes
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The recipes for Parquet in docs/recipes.md, where DuckDB is installed.
+# The recipes for Parquet in docs/operating/recipes.md, where DuckDB is installed.
 load ../../lib/load
 load ../../lib/recipes
 

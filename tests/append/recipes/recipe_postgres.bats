@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The recipes for PostgreSQL in docs/recipes.md, with a server that listens only on a socket in its own directory.
+# The recipes for PostgreSQL in docs/operating/recipes.md, with a server that listens only on a socket in its own directory.
 load ../../lib/load
 load ../../lib/recipes
 

@@ -1,4 +1,4 @@
-// conflict.mjs URL: runs the TypeScript example of docs/http.md, while another writer gets ahead of its first append.
+// conflict.mjs URL: runs the TypeScript example of docs/building/http.md, while another writer gets ahead of its first append.
 import assert from 'node:assert/strict';
 
 const stream = `${process.argv[2]}/streams/order-1`, plainFetch = fetch, seen = [];
@@ -20,4 +20,4 @@ assert.deepEqual(seen, ['GET 200', 'POST 412', 'GET 200', 'POST 200']);
 const events = await (await plainFetch(stream, {headers: {Accept: 'application/json'}})).json();
 
 assert.deepEqual(events.map(e => e.event_type), ['OrderPlaced', 'OrderPaid', 'OrderShipped']);
-console.log('the example of docs/http.md compiles, and handles a conflict');
+console.log('the example of docs/building/http.md compiles, and handles a conflict');

@@ -1,4 +1,4 @@
-// Tokens by jose, written from docs/tokens.md alone.
+// Tokens by jose, written from docs/building/tokens.md alone.
 //
 //   jose_peer.mjs verify STORE_URI <TOKEN      checks each link, and prints its id
 //   jose_peer.mjs sign KEY_FILE DID STORE_URI  prints a token for reading order-1
