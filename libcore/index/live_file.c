@@ -11,6 +11,7 @@
 
 #define CALLS_OF_EVENT 16u        /* approximate number of system calls per added event */
 #define CALLS_OF_PAGE 16u         /* the first store into a page costs at most as much as this number of calls */
+#define CALLS_OF_MAPPING 256u     /* a reader considers a mapping after each so many calls */
 #define TORN_MAX 100              /* attempts to read a word that another process is just writing */
 #define BUCKETS_PAGED (32u << 20) /* bytes; more must fit in memory, or filling them at random would not end */
 
@@ -24,7 +25,13 @@ static bool map(struct es_live *l) {
     return at != NULL;
 }
 
-/* Returns whether a mapping is cheaper than further system calls. */
+/* Returns whether reading through a mapping is cheaper than further system calls. That is so much earlier than for writing,
+ * because one page fault maps many cached pages for reading. */
+static bool is_due_for_reading(const struct es_live *l) {
+    return l->calls % CALLS_OF_MAPPING == 0 && l->calls >= l->size / 4096 && es_address_space() == UINT64_MAX;
+}
+
+/* Returns whether writing through a mapping is cheaper than further system calls. */
 static bool is_due(const struct es_live *l) {
     return l->calls >= l->size / 4096 * CALLS_OF_PAGE;
 }
@@ -55,7 +62,7 @@ void es_live_expect(esdb *db, uint64_t events) {
 
 bool es_live_call(struct es_live *l, uint64_t at, void *out, size_t len) {
     l->calls++;
-    if (is_due(l) && map(l)) {
+    if ((is_due(l) || is_due_for_reading(l)) && map(l)) {
         memcpy(out, l->map + at, len);
         return true;
     }
@@ -178,8 +185,11 @@ bool es_live_take(esdb *db, uint64_t segment) {
     if (es_pread(fd, &h, sizeof h, 0) == (ssize_t)sizeof h && header_valid(db, &h, &st, segment)) {
         struct es_live l = live_of(fd, es_writable(db), &h);
         if (decode_extent(&h, &l.now) ? holds(&l) : look(&l)) {
+            bool was_mapped = db->live.map != NULL;
             es_live_close(db);
             db->live = l;
+            if (was_mapped && es_address_space() == UINT64_MAX) /* the handle will read this one as often */
+                map(&db->live);
             return true;
         }
     }

@@ -190,8 +190,8 @@ int es_view_ordinal(struct es_view *v, struct es_view_stream *s, uint64_t nth, u
 
 int es_view_search(struct es_view *v, struct es_view_stream *s, uint64_t from, uint64_t to, uint64_t position,
                    uint64_t *out, struct esdb_error *err) {
-    while (from < to) {
-        uint64_t middle = from + (to - from) / 2;
+    /* The last event is tried first, because most callers ask for a position after it. */
+    for (uint64_t middle = to - 1; from < to; middle = from + (to - from) / 2) {
         uint32_t ordinal;
         int rc = es_view_ordinal(v, s, middle, &ordinal, err);
         if (rc != 0)

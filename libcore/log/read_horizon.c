@@ -39,6 +39,15 @@ static int walk_to(esdb *db, uint64_t index, struct es_horizon *out, struct esdb
     return 0;
 }
 
+/* A file that could be read beyond the horizon contains all visible events, so the reader need not ask for its size. It must still
+ * ask where the file may have been exchanged for another one: on a node, and on an overlay file system. */
+static void note_length(const esdb *db, struct es_segment *seg, const struct es_horizon *v, bool is_longer) {
+    if (!is_longer)
+        seg->covered_position = 0;
+    else if (!db->settings.replicated && !db->copies_up && seg->covered_position < v->end_position)
+        es_segment_covers(seg, v->end_offset, v->end_position);
+}
+
 /* Returns whether head is an old copy, put over the file during the same boot: intact, but wrong. Frames after what it
  * calls synced show this: one of them records a later sync, or is beyond what head calls appended (which is also true,
  * for a moment, of a frame that is being written under the append lock). Usually there are no such frames, or a few
@@ -53,12 +62,14 @@ static bool head_is_old(esdb *db, const struct es_horizon *v) {
     int fd = es_segment_descriptor(db, seg, NULL);
     if (fd < 0)
         return false;
-    while (es_pread(fd, header, sizeof header, at) == (ssize_t)sizeof header &&
-           !fmt_frame_decode(header, sizeof header, &f) && f.index == index + 1) {
+    bool has_header = es_pread(fd, header, sizeof header, at) == (ssize_t)sizeof header;
+    note_length(db, seg, v, has_header);
+    while (has_header && !fmt_frame_decode(header, sizeof header, &f) && f.index == index + 1) {
         if ((f.synced_index > v->index && f.synced_index > es_head_synced(db)) || f.index > es_head_appended(db))
             return true;
         at += f.frame_len;
         index = f.index;
+        has_header = es_pread(fd, header, sizeof header, at) == (ssize_t)sizeof header;
     }
     return false;
 }

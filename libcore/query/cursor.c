@@ -219,7 +219,7 @@ int es_cursor_open(esdb *db, const struct esdb_query *q, const struct es_upcasti
                    struct esdb_error *err) {
     assert(upcasting || !(q->flags & ESDB_UPCAST));
     uint64_t as_of_end = q->as_of < UINT64_MAX ? q->as_of + 1 : UINT64_MAX;
-    struct esdb_cursor *c = calloc(1, sizeof *c);
+    struct esdb_cursor *c = malloc(sizeof *c);
     if (!c)
         return es_fail(err, -ENOMEM, "%s", db->path);
     *c = (struct esdb_cursor){.db = db,
