@@ -73,8 +73,9 @@ make_shop() {
     # The example starts echo as a program, and here only the shell has one.
     printf '#!/bin/sh\necho "$@"\n' >./echo
     chmod +x ./echo
-    BARE_PATH=$BARE_PATH:/tmp run -0 "$inside" /bin/sh -e 01.sh
-    assert_output "$(<01.out)"
+    cat 0?.sh >examples.sh
+    BARE_PATH=$BARE_PATH:/tmp run -0 "$inside" /bin/sh -e examples.sh
+    assert_output "$(cat 0?.out)"
 }
 
 @test "the portable archive runs a jq program with a regular expression, also through symbolic links" {
