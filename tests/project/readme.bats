@@ -6,6 +6,7 @@ load ../lib/load
 load ../lib/pages
 
 @test "README.md runs and prints what it shows" { run_page README.md; }
+@test "docs/learning/tutorial.md runs and prints what it shows" { run_page docs/learning/tutorial.md; }
 @test "docs/learning/appending.md runs and prints what it shows" { run_page docs/learning/appending.md; }
 @test "docs/learning/reading.md runs and prints what it shows" { run_page docs/learning/reading.md; }
 @test "docs/learning/following.md runs and prints what it shows" { run_page docs/learning/following.md; }
@@ -152,52 +153,36 @@ README.md: no link to docs/d.md'
     assert_output ''
 }
 
-# bars_of SCRIPT: the rows of tests/bench/SCRIPT that have a bar, as patterns "NAME min|max BAR". Variable parts of
-# a name match anything.
-bars_of() {
-    sed -n 's/^ *\(if .* then \)*\(samples=1 \)*\(judge\|compare\) "*\([a-z0-9:$-]*\)"* [A-Za-z/]* \(m[inax]*\) \([0-9.]*\)\( .*\|$\)/\4 \5 \6/p
-        s/^ *\(select\|scan\|search\)_row \([a-z-]*\) \([0-9.]*\) .*/\2 min \3/p
-        s/^ *spawn_all \([a-z-]*\) \([0-9.]*\)$/\1 max \2/p
-        /^ *spawned /{s/^ *spawned //; s/ --.*//; s/ /\n/g; s/=/ max /g; p}' "$REPO/tests/bench/$1" |
-        awk 'NF == 3 && $1 !~ /^\$/ && $3 > 0 { gsub(/\$[a-z]*/, "[a-z0-9-]*", $1); print $1, $2, $3 + 0 }'
-}
-
-@test "docs/reference/performance.md has the rows of the benchmarks, with their bars" {
-    local script section row borrowed='^\(expect-64:etcd\|http-stream\) '
-    for script in run:bench peers:bench-peers cluster:bench-cluster http:bench-http programs:bench-programs backup:bench-backup proof:bench-proof; do
-        section=${script#*:} script=${script%:*}
-        bars_of "$script" | grep -v "$borrowed" >bars
-        [ "$script" != peers ] || { bars_of cluster && bars_of http; } | grep "$borrowed" >>bars
-        awk -v section="## \`make $section\`" -F ' *[|] *' '
-            /^## / { inside = $0 == section }
-            inside && /^[|] `[a-z0-9:-]*` [|]/ && $5 != "" {
-                split($5, bar, " ")
-                gsub(/`/, "", $2)
-                gsub(/,/, "", bar[2])
-                print $2, bar[1] == "≥" ? "min" : "max", bar[2] + 0
-            }' "$REPO/docs/reference/performance.md" >rows
-        [ -s bars ]
-        run grep -v -x -E -f bars rows
-        assert_output ''
-        while read -r row; do grep -q -x -e "$row" rows || fail "missing: $row"; done <bars
-    done
+@test "the benchmarks that the page on performance names exist, and README.md repeats its rows" {
+    local page=$REPO/docs/reference/performance.md row
+    sed -n 's/^|.* | `\([a-z0-9:-]*\)` |$/\1/p' "$page" >rows
+    [ -s rows ]
+    while read -r row; do
+        [ -e "$REPO/tests/bench/$row.tsv" ] || grep -q -w -e "${row%:*}" "$REPO"/tests/bench/{peers,programs,http,questions.py} ||
+            fail "no benchmark measures $row"
+    done <rows
+    sed -n '/^## Speed/,/^## /{/^| [A-Z0-9]/p}' "$REPO/README.md" >rows
+    [ -s rows ]
+    while read -r row; do grep -q -F -e "$row" "$page" || fail "the page lacks this row: $row"; done <rows
 }
 
 @test "benchmark figures are written to docs/reference/performance.md" {
     cp "$REPO/docs/reference/performance.md" page.md
     export PAGE=$PWD/page.md
-    "$REPO/tests/bench/page" peers <<'END'
+    "$REPO/tests/bench/page" <<'END'
 {"date":"2026-01-02T03:04:05Z","cpu":"Some CPU","cores":4,"kernel":"6.1.0-9","file_system":"xfs","load":0.1,"quick":false,"rounds":5}
 {"name":"bulk","unit":"ev/s","measured":1234567,"floor":98765.4,"ratio":12.5,"spread":[12,13],"bar":10,"kind":"min","met":true}
 {"name":"bulk","peer":"sqlite","unit":"ev/s","measured":98765.4,"remark":"best"}
 {"name":"bulk","peer":"nats","unit":"ev/s","measured":200100,"remark":"not durable"}
 {"name":"bulk","peer":"redis","unit":"ev/s","measured":54321,"remark":""}
+{"name":"read","unit":"ev/s","measured":10,"floor":20,"kind":"min"}
 {"met":1,"missed":0}
 END
     run diff "$REPO/docs/reference/performance.md" page.md
     assert_line '> Measured on 4 cores of Some CPU, Linux 6.1.0, xfs, on 2026-01-02.'
-    assert_line '> | `bulk` | 1,000,000 events from a file | best peer | ≥ 10 | 1,230,000 ev/s | 98,800 ev/s (sqlite) | 12.5 | 200,000 ev/s (nats, not durable), 54,300 ev/s (redis) |'
-    assert_equal "$(grep -c '^> .' <<<"$output")" 2
+    assert_line '> | Import 1,000,000 events from a file | 1,230,000 events/s | SQLite: 98,800 events/s, Redis: 54,300 events/s | `bulk` |'
+    assert_line '> | Print 1,000,000 events into a pipe | 10 events/s (slower) | cat: 20 events/s | `read` |'
+    assert_equal "$(grep -c '^> .' <<<"$output")" 3
 }
 
 @test "the list of peers in docs/operating/replication.md is valid" {
