@@ -9,6 +9,7 @@
 #include "libcore/append/remote.h"
 #include "libcore/base/error.h"
 #include "libcore/log/read_horizon.h"
+#include "libcore/os/c_locale.h"
 #include "libcore/os/calls.h"
 
 #define ANSWER_MS 250    /* for a caller that does not wait */
@@ -95,12 +96,15 @@ const char *es_clock_difference_text(uint64_t us, char out[ES_CLOCK_TEXT_SIZE]) 
         double seconds;
     } units[] = {{"days", 86400}, {"hours", 3600}, {"minutes", 60}};
     double seconds = (double)us / 1e6;
+    char number[16];
     for (size_t i = 0; i < sizeof units / sizeof *units; i++)
         if (seconds >= 2 * units[i].seconds) {
-            snprintf(out, ES_CLOCK_TEXT_SIZE, "%.0f %s", seconds / units[i].seconds, units[i].name);
+            es_print_fixed(number, sizeof number, seconds / units[i].seconds, 0);
+            snprintf(out, ES_CLOCK_TEXT_SIZE, "%s %s", number, units[i].name);
             return out;
         }
-    snprintf(out, ES_CLOCK_TEXT_SIZE, "%.1f seconds", seconds);
+    es_print_fixed(number, sizeof number, seconds, 1);
+    snprintf(out, ES_CLOCK_TEXT_SIZE, "%s seconds", number);
     return out;
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "libcore/base/status.h"
+#include "libcore/os/c_locale.h"
 #include "libcore/os/memory_budget.h"
 
 static void record(struct esdb_error *err, int code, const char *file, uint64_t offset, const char *format,
@@ -20,7 +21,7 @@ static void record(struct esdb_error *err, int code, const char *file, uint64_t 
     if (code == -ENOMEM)
         es_memory_explain(lack, sizeof lack);
     if (code > ESDB_EUSAGE && n >= 0 && (size_t)n < sizeof err->text)
-        snprintf(err->text + n, sizeof err->text - (size_t)n, ": %s", code == -ENOMEM ? lack : strerror(-code));
+        snprintf(err->text + n, sizeof err->text - (size_t)n, ": %s", code == -ENOMEM ? lack : es_strerror(-code));
 }
 
 int es_fail(struct esdb_error *err, int code, const char *format, ...) {
@@ -119,7 +120,7 @@ static struct meaning meaning_of(int code) {
 
 const char *esdb_strerror(int code) {
     const char *text = meaning_of(code).text;
-    return text ? text : strerror(-code);
+    return text ? text : es_strerror(-code);
 }
 
 int esdb_exit_status(int code) {

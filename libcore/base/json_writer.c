@@ -7,6 +7,7 @@
 #include "format/text/json.h"
 #include "format/text/utf8.h"
 #include "libcore/base/number.h"
+#include "libcore/os/c_locale.h"
 
 #define SHORT_MAX 32 /* bytes; longer texts are checked faster in blocks */
 
@@ -141,8 +142,10 @@ void es_put_signed(struct es_buffer *b, const char *key, int64_t n) {
 }
 
 void es_put_fraction(struct es_buffer *b, const char *key, double x, int decimals) {
+    const size_t room = (size_t)es_print_fixed(NULL, 0, x, decimals) + 1;
     begin_value(b, key);
-    es_buffer_printf(b, "%.*f", decimals, x);
+    if (es_buffer_reserve(b, room) == 0)
+        b->len += (size_t)es_print_fixed(b->chars + b->len, room, x, decimals);
 }
 
 void es_put_bool(struct es_buffer *b, const char *key, bool value) {

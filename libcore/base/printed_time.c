@@ -13,6 +13,7 @@
 
 #include "format/text/compare.h"
 #include "format/text/digits.h"
+#include "libcore/os/c_locale.h"
 #include "libcore/os/clock.h"
 
 #define SECOND INT64_C(1000000)
@@ -87,7 +88,7 @@ static bool take(struct scan *s, char c) {
 static bool take_text(struct scan *s, const char *text) {
     size_t len = strlen(text);
 
-    if ((size_t)(s->end - s->at) < len || strncasecmp(s->at, text, len) != 0)
+    if ((size_t)(s->end - s->at) < len || es_strncasecmp(s->at, text, len) != 0)
         return false;
     s->at += len;
     return true;
@@ -131,7 +132,7 @@ static unsigned take_name(struct scan *s, const char *const *names) {
     struct esdb_text word = next_word(s);
 
     for (unsigned i = 0; word.len >= 3 && names[i]; i++)
-        if ((*names[i] | 0x20) == (*word.at | 0x20) && strncasecmp(names[i], word.at, word.len) == 0) {
+        if ((*names[i] | 0x20) == (*word.at | 0x20) && es_strncasecmp(names[i], word.at, word.len) == 0) {
             s->at += word.len;
             return i + 1;
         }

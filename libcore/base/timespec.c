@@ -7,6 +7,7 @@
 #include "format/text/compare.h"
 #include "format/text/digits.h"
 #include "libcore/base/error.h"
+#include "libcore/os/c_locale.h"
 
 #define SECOND 1000000ull
 #define MINUTE (60 * SECOND)
@@ -55,7 +56,7 @@ static void skip_blanks(struct scan *s) {
 
 /* Is the rest this word, in any case? Then it is taken. */
 static bool take_last_word(struct scan *s, const char *word) {
-    if ((size_t)(s->end - s->at) != strlen(word) || strncasecmp(s->at, word, strlen(word)) != 0)
+    if ((size_t)(s->end - s->at) != strlen(word) || es_strncasecmp(s->at, word, strlen(word)) != 0)
         return false;
     s->at = s->end;
     return true;
@@ -341,7 +342,7 @@ static int take_span(struct scan *s, uint64_t *out) {
             return rc;
         skip_blanks(s);
         unit = SECOND;
-        if ((size_t)(s->end - s->at) != 3 || strncasecmp(s->at, "ago", 3) != 0)
+        if ((size_t)(s->end - s->at) != 3 || es_strncasecmp(s->at, "ago", 3) != 0)
             if ((rc = take_unit(s, &unit)) != 0)
                 return rc;
         if (__builtin_mul_overflow(n, unit, &part) ||

@@ -1,14 +1,13 @@
 /* stamp.c: see stamp.h. */
 #include "libcore/batch/stamp.h"
 
-#include <strings.h>
-
 #include "format/frame.h"
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/batch/batch.h"
+#include "libcore/os/c_locale.h"
 
 #define KEY_ROOM 64
 
@@ -27,7 +26,7 @@ static bool is_key(struct esdb_text quoted, const char *key) {
     char text[KEY_ROOM];
     size_t len = fmt_json_decode(quoted, text, sizeof text);
 
-    return len == strlen(key) && strncasecmp(text, key, len) == 0;
+    return len == strlen(key) && es_strncasecmp(text, key, len) == 0;
 }
 
 static void stamp_metadata(struct stamping *s, struct esdb_text old) {

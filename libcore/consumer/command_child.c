@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "libcore/consumer/command_worker.h"
+#include "libcore/os/c_locale.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
 #include "libcore/os/spawn.h"
@@ -231,11 +232,11 @@ void es_child_start(struct es_commands *s, struct es_worker *w) {
     }
     w->pid = 0;
     if (es_spawn_may_pass(-rc)) {
-        snprintf(why, sizeof why, "cannot start %s: %s", s->o->argv[0], strerror(rc));
+        snprintf(why, sizeof why, "cannot start %s: %s", s->o->argv[0], es_strerror(rc));
         attempt_failed(s, w, why, -1);
         return;
     }
-    es_command_say(s, "%s: %s", s->o->argv[0], strerror(rc));
+    es_command_say(s, "%s: %s", s->o->argv[0], es_strerror(rc));
     stop_all(s, w, es_spawn_exit_status(-rc));
 }
 
@@ -290,14 +291,14 @@ static void ended(struct es_commands *s, struct es_worker *w, int status) {
     }
     if (!told && output_is_closed(s)) {
         if (s->status == 0)
-            es_command_say(s, "standard output: %s", strerror(EPIPE));
+            es_command_say(s, "standard output: %s", es_strerror(EPIPE));
         stop_all(s, w, ES_EXIT_SYSTEM);
         return;
     }
     if (w->why[0] != '\0')
         snprintf(why, sizeof why, "%s", w->why);
     else if (signal != 0)
-        snprintf(why, sizeof why, "killed by signal %d (%s)", signal, strsignal(signal));
+        snprintf(why, sizeof why, "killed by signal %d (%s)", signal, es_strsignal(signal));
     else if (code != 0)
         snprintf(why, sizeof why, "exit status %d", code);
     else

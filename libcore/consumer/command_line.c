@@ -9,6 +9,7 @@
 #include "format/text/json_path.h"
 #include "libcore/consumer/command_worker.h"
 #include "libcore/observe/spans.h"
+#include "libcore/os/c_locale.h"
 #include "libcore/os/spawn.h"
 
 extern char **environ;
@@ -188,7 +189,7 @@ int es_command_line_open(struct es_commands *s) {
     s->env = calloc(count + VARIABLES_MAX + 1, sizeof *s->env);
     rc = s->argv && s->env ? es_buffer_reserve(&s->words, WORDS_ROOM) : -ENOMEM;
     if (rc != 0 || (rc = es_find_program(s->o->argv[0], s->path)) < 0) {
-        es_command_say(s, "%s: %s", s->o->argv[0], strerror(-rc));
+        es_command_say(s, "%s: %s", s->o->argv[0], es_strerror(-rc));
         if (rc == -ENOENT && strchr(s->o->argv[0], ' '))
             es_command_say(s, "the command is not run by a shell; use -- sh -c 'COMMAND'");
         return es_spawn_exit_status(rc);

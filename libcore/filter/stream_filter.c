@@ -8,9 +8,15 @@
 #include "format/limits.h"
 #include "format/system_streams.h"
 #include "format/text/compare.h"
+#include "libcore/os/c_locale.h"
 #include "libcore/os/calls.h"
 
 #define CACHE_SLOTS 4096u /* a regular expression takes a microsecond, and the same streams recur */
+
+/* Expressions match characters of UTF-8, or bytes on a system without that locale. Returns the locale to go back to. */
+static locale_t use_own_locale(const struct es_stream_filter *f) {
+    return uselocale(f->utf8 ? f->utf8 : es_c_locale());
+}
 
 /* ---- compiling ---- */
 
@@ -40,7 +46,7 @@ static int compile(struct es_stream_filter *f, struct esdb_error *err) {
         return es_fail(err, -ENOMEM, "streams");
     if (es_random(&f->seed, sizeof f->seed) < 0)
         f->seed = es_clock_us();
-    locale_t before = uselocale(f->utf8);
+    locale_t before = use_own_locale(f);
     int rc = compile_each(f, err);
     uselocale(before);
     return rc;
@@ -90,7 +96,7 @@ static bool regex_matches(const struct es_stream_filter *f, struct esdb_text str
         return false;
     memcpy(name, stream.at, stream.len);
     name[stream.len] = '\0';
-    locale_t before = uselocale(f->utf8);
+    locale_t before = use_own_locale(f);
     bool found = false;
     for (size_t i = 0; !found && i < f->regex_count; i++)
         found = regexec(&f->regexes[i], name, 0, NULL, 0) == 0;

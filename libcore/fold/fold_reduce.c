@@ -12,6 +12,7 @@
 #include "libcore/filter/libjq/jq_wire.h"
 #include "libcore/filter/prune/pruner.h"
 #include "libcore/fold/fold.h"
+#include "libcore/os/c_locale.h"
 #include "libcore/schema/large_numbers.h"
 
 #define WINDOW_SIZE (1u << 20)
@@ -25,9 +26,9 @@ static bool survives(const char *at, size_t len) {
         return false;
     memcpy(text, at, len);
     text[len] = '\0';
-    double d = strtod(text, NULL);
+    double d = es_strtod(text, NULL);
     for (int digits = 15; digits <= 17; digits++) {
-        int n = snprintf(back, sizeof back, "%.*g", digits, d);
+        int n = es_print_significant(back, sizeof back, d, digits);
         char *plus = strchr(back, '+');
         if (plus) { /* 1e+20 */
             memmove(plus, plus + 1, (size_t)(back + n - plus));

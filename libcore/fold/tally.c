@@ -12,6 +12,7 @@
 #include "libcore/base/jq_words.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/fold/fold.h"
+#include "libcore/os/c_locale.h"
 #include "libcore/os/memory_budget.h"
 
 #define KEYS_MAX 8u
@@ -326,7 +327,7 @@ static int put_time(struct es_buffer *key, const struct period *p, struct time_t
         time_t seconds = (time_t)(epoch_us / 1000000);
         struct tm tm;
         t->begin_us = epoch_us - epoch_us % p->step_us;
-        t->len = localtime_r(&seconds, &tm) ? (uint32_t)strftime(t->text, sizeof t->text, p->format, &tm) : 0;
+        t->len = localtime_r(&seconds, &tm) ? (uint32_t)es_strftime(t->text, sizeof t->text, p->format, &tm) : 0;
     }
     return put_part(key, 's', t->text, t->len);
 }
@@ -457,7 +458,7 @@ static struct esdb_text take_part(const unsigned char **at, char *kind) {
 static double number(struct esdb_text json, char kind) {
     char text[64];
     snprintf(text, sizeof text, "%.*s", (int)(json.len < sizeof text ? json.len : sizeof text - 1), json.at);
-    return kind == 'j' ? strtod(text, NULL) : 0;
+    return kind == 'j' ? es_strtod(text, NULL) : 0;
 }
 
 /* Sorts numbers by value, and before strings, which sort bytewise. */

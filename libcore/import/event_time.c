@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "libcore/base/number.h"
+#include "libcore/os/c_locale.h"
 
 #define DATE_LEN 10u /* 2025-11-23 */
 
@@ -53,7 +54,7 @@ void es_event_time_put(char out[ES_EVENT_TIME_TEXT], uint64_t epoch_us) {
     size_t len;
 
     gmtime_r(&seconds, &t);
-    len = strftime(out, ES_EVENT_TIME_TEXT, "%Y-%m-%dT%H:%M:%S", &t);
+    len = es_strftime(out, ES_EVENT_TIME_TEXT, "%Y-%m-%dT%H:%M:%S", &t);
     snprintf(out + len, ES_EVENT_TIME_TEXT - len, ".%06uZ", (unsigned)(epoch_us % 1000000));
 }
 

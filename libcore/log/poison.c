@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "libcore/log/shared_head.h"
+#include "libcore/os/c_locale.h"
 #include "libcore/os/calls.h"
 
 int es_poison(esdb *db, const char *what, int code, struct esdb_error *err) {
@@ -13,13 +14,13 @@ int es_poison(esdb *db, const char *what, int code, struct esdb_error *err) {
     struct stat st;
     if (db->head) /* first, so that the error is recorded even if this process dies */
         es_word_set(&db->head->poisoned, 1);
-    int len = snprintf(text, sizeof text, "%s: %s (at %llu us since 1970)\n", what, strerror(-code),
+    int len = snprintf(text, sizeof text, "%s: %s (at %llu us since 1970)\n", what, es_strerror(-code),
                        (unsigned long long)es_clock_us());
     if (es_fstatat(db->dir, "poison", &st) == -ENOENT)
         es_create_file(db, db->dir, "poison", text, (size_t)len); /* on a failing disk even this may fail */
     es_head_wake(db);
     return es_fail(err, ESDB_EPOISONED, "%s: I/O error: %s: %s; appends are refused until esdb-verify --repair",
-                   db->path, what, strerror(-code));
+                   db->path, what, es_strerror(-code));
 }
 
 int es_write_failed(esdb *db, const char *what, int code, struct esdb_error *err) {

@@ -8,6 +8,7 @@
 
 #include "libcore/base/error.h"
 #include "libcore/observe/spans.h"
+#include "libcore/os/c_locale.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
 #include "libcore/os/pressure_files.h"
@@ -103,7 +104,7 @@ static void start_command(uint64_t now_ms) {
     snprintf(text[3], sizeof text[3], "ESDB_MEMORY_LIMIT=%llu", (unsigned long long)watch.now.limit);
     int rc = spawn(text, &watch.command);
     if (rc < 0)
-        es_notice("warning: cannot start the memory pressure command: %s", strerror(-rc));
+        es_notice("warning: cannot start the memory pressure command: %s", es_strerror(-rc));
     watch.command_ms = now_ms;
     watch.commanded = watch.now.level;
 }

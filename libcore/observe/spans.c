@@ -12,6 +12,7 @@
 #include "format/text/utf8.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
+#include "libcore/os/c_locale.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/telemetry_sink.h"
 
@@ -216,7 +217,7 @@ static void initialize(void) {
     process_id = process.id;
     state = ON;
     if (rc < 0)
-        es_notice("warning: ESDB_TRACE: %s: %s", destination, strerror(-rc));
+        es_notice("warning: ESDB_TRACE: %s: %s", destination, es_strerror(-rc));
 }
 
 void esdb_telemetry_flush(void) {

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/resource.h>
 
+#include "libcore/os/c_locale.h"
 #include "libcore/os/pressure_files.h"
 
 #define MIB (UINT64_C(1) << 20)
@@ -114,8 +115,8 @@ void es_memory_explain(char *out, size_t room) {
         snprintf(out, room, "needs at least %llu MiB of memory, but the control group allows %llu MiB",
                  (unsigned long long)((budget.needed + MIB - 1) / MIB), (unsigned long long)(budget.limit / MIB));
     else if (space != UINT64_MAX)
-        snprintf(out, room, "%s (ulimit -v allows %llu MiB of address space)", strerror(ENOMEM),
+        snprintf(out, room, "%s (ulimit -v allows %llu MiB of address space)", es_strerror(ENOMEM),
                  (unsigned long long)(space / MIB));
     else
-        snprintf(out, room, "%s", strerror(ENOMEM));
+        snprintf(out, room, "%s", es_strerror(ENOMEM));
 }

@@ -9,12 +9,12 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
-#include <strings.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include "format/text/compare.h"
+#include "libcore/os/c_locale.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/descriptors.h"
 
@@ -341,7 +341,7 @@ static void in_child(void) {
 /* ---- the value of ESDB_TRACE ---- */
 
 static bool is_among(const char *word, const char *const *words) {
-    while (*words && strcasecmp(word, *words) != 0)
+    while (*words && es_strcasecmp(word, *words) != 0)
         words++;
     return *words != NULL;
 }

@@ -20,6 +20,7 @@
 #include "format/checksum.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/number.h"
+#include "libcore/os/c_locale.h"
 #include "libcore/os/calls.h"
 #include "libcore/proof/indexes.h"
 #include "libcore/proof/ledger.h"
@@ -447,7 +448,7 @@ static void list_decision(struct audit *a, const struct es_ledger_stream *s, con
     const time_t seconds = (time_t)(d->epoch_us / 1000000);
     struct tm utc = {0};
     char when[48];
-    strftime(when, sizeof when, "%FT%TZ", gmtime_r(&seconds, &utc));
+    es_strftime(when, sizeof when, "%FT%TZ", gmtime_r(&seconds, &utc));
 
     const struct esdb_text name = s->name.at ? s->name : FMT_TEXT("(name forgotten)");
     const char *caveat = is_signed ? "" : ", not signed";

@@ -7,6 +7,7 @@
 
 #include "format/text/compare.h"
 #include "libcore/base/number.h"
+#include "libcore/os/c_locale.h"
 #include "libcore/os/memory_budget.h"
 
 #define DIGITS_SURE 15u /* that a double preserves */
@@ -35,7 +36,7 @@ bool es_json_next_number(struct esdb_text *json, struct esdb_text *out) {
     return true;
 }
 
-/* Returns what jq makes of a number. Moves the decimal point into the exponent, since strtod() takes it from the locale. */
+/* Returns what jq makes of a number. Moves the decimal point into the exponent, so that excess digits can be dropped. */
 static double value_of(struct esdb_text n) {
     char text[DIGITS_MAX + 32];
     bool is_negative = n.at[0] == '-', in_fraction = false, has_more = false;
@@ -55,7 +56,7 @@ static double value_of(struct esdb_text n) {
     if (i + 1 < n.len)
         exponent += es_exponent_parse(n.at + i + 1, n.at + n.len);
     snprintf(text + len, sizeof text - len, "%de%lld", has_more, exponent - 1);
-    double value = strtod(text, NULL);
+    double value = es_strtod(text, NULL);
     if (value > DBL_MAX)
         value = DBL_MAX;
     return is_negative ? -value : value;

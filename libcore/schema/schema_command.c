@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "libcore/base/json_writer.h"
+#include "libcore/os/c_locale.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
 #include "libcore/os/spawn.h"
@@ -92,7 +93,7 @@ static int execute(char *path, struct esdb_text lines, struct es_buffer *output,
     int rc = start(path, lines, &p);
     if (rc < 0) {
         es_close(&p.fd);
-        return es_fail(err, ESDB_EUSAGE, "%s cannot be run: %s", path, strerror(-rc));
+        return es_fail(err, ESDB_EUSAGE, "%s cannot be run: %s", path, es_strerror(-rc));
     }
     rc = collect(p.fd, es_monotonic_ms() + TIMEOUT_MS, output);
     if (rc < 0 || output->len > OUTPUT_MAX)

@@ -12,6 +12,7 @@
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
+#include "libcore/os/c_locale.h"
 #include "libcore/token/grant.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
@@ -27,7 +28,7 @@ bool es_is_token_id(const char *text) {
 const char *es_token_time(uint64_t seconds, char out[ES_TOKEN_TIME_SIZE]) {
     time_t t = (time_t)seconds;
     struct tm tm;
-    if (!gmtime_r(&t, &tm) || strftime(out, ES_TOKEN_TIME_SIZE, "%Y-%m-%dT%H:%M:%SZ", &tm) == 0)
+    if (!gmtime_r(&t, &tm) || es_strftime(out, ES_TOKEN_TIME_SIZE, "%Y-%m-%dT%H:%M:%SZ", &tm) == 0)
         out[0] = '\0';
     return out;
 }

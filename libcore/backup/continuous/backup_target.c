@@ -15,6 +15,7 @@
 #include "libcore/backup/continuous/continuous_backup.h"
 #include "libcore/backup/continuous/fetch.h"
 #include "libcore/files/new_directory.h"
+#include "libcore/os/c_locale.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
 
@@ -264,7 +265,7 @@ static int fail_after(struct reading *r, int code, const char *what, struct es_l
         return es_fail(r->err, code, "%s: %s its beginning%s", r->t->where, what, advice);
     const time_t seconds = (time_t)(end.last_epoch_us / 1000000);
     if (gmtime_r(&seconds, &tm))
-        strftime(when, sizeof when, "%FT%TZ", &tm);
+        es_strftime(when, sizeof when, "%FT%TZ", &tm);
     return es_fail(r->err, code, "%s: %s position %" PRIu64 " (%s)%s", r->t->where, what, end.position - 1, when,
                    advice);
 }

@@ -3,6 +3,7 @@
 
 #include "libcore/filter/native/builtin.h"
 #include "libcore/filter/native/number.h"
+#include "libcore/os/c_locale.h"
 
 #define YEAR_10000 253402300800.0
 #define DAY_SECONDS 86400
@@ -33,10 +34,7 @@ bool es_fn_strftime(struct es_run *r, struct es_value *v, const struct es_value 
     if (!date || !gmtime_r(&whole, &tm))
         return false;
     memcpy(terminated, format.at, format.len);
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wformat-nonliteral" /* it was checked above */
-    *v = es_value_of_text(date, strftime(date, DATE_MAX, terminated, &tm));
-#pragma GCC diagnostic pop
+    *v = es_value_of_text(date, es_strftime(date, DATE_MAX, terminated, &tm));
     return v->text.len > 0;
 }
 

@@ -1,12 +1,12 @@
 #include "libcore/filter/native/number.h"
 
-#include <langinfo.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "libcore/base/number.h"
 #include "libcore/filter/native/builtin.h"
+#include "libcore/os/c_locale.h"
 
 #define DIGITS_EXACT 15      /* so many survive the way into a double and back */
 #define DIGITS_MAX 17        /* so many identify a double; jq 1.7 rounds to them before it converts */
@@ -42,11 +42,6 @@ static bool take_apart(struct esdb_text text, struct decimal *out) {
     return text.len < ES_DOUBLE_ROOM;
 }
 
-/* A program that uses the library may have set a locale with a decimal comma. */
-static bool libc_has_point(void) {
-    return *nl_langinfo(RADIXCHAR) == '.';
-}
-
 bool es_number_to_double(const struct es_value *v, double *out) {
     char room[ES_NUMBER_ROOM], copy[ES_DOUBLE_ROOM];
     if (v->kind != ES_NUMBER)
@@ -63,8 +58,8 @@ bool es_number_to_double(const struct es_value *v, double *out) {
         return true;
     }
     *(char *)mempcpy(copy, text.at, text.len) = '\0';
-    *out = strtod(copy, NULL);
-    return libc_has_point();
+    *out = es_strtod(copy, NULL);
+    return true;
 }
 
 /* Prints digits / 10^decimals, without zeros at the end of its fraction. Returns the end. */
@@ -94,11 +89,9 @@ static struct esdb_text print_double(double x, char room[ES_DOUBLE_ROOM]) {
     uint64_t digits = (uint64_t)(size * powers[decimals] + 0.5);
     if ((double)digits / powers[decimals] == size)
         return (struct esdb_text){room, (size_t)(print_decimal(p, digits, decimals) - room)};
-    if (!libc_has_point())
-        return ABSENT;
-    snprintf(room, ES_DOUBLE_ROOM, "%.*g", DIGITS_MAX - 1, x);
-    if (strtod(room, NULL) != x)
-        snprintf(room, ES_DOUBLE_ROOM, "%.*g", DIGITS_MAX, x);
+    es_print_significant(room, ES_DOUBLE_ROOM, x, DIGITS_MAX - 1);
+    if (es_strtod(room, NULL) != x)
+        es_print_significant(room, ES_DOUBLE_ROOM, x, DIGITS_MAX);
     return fmt_text(room);
 }
 
