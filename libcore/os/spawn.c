@@ -91,6 +91,19 @@ static int arrange_descriptors(const int *fds, int count) {
     return 0;
 }
 
+/* Without one of its standard descriptors, a program would fail when it prints, or print into the first file that it opens. This
+ * puts /dev/null in the place of those that are closed, or have one of the flags. */
+static void fill_standard_descriptors(int lost_flags) {
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
+        const int flags = fcntl(fd, F_GETFD);
+        if (flags >= 0 && !(flags & lost_flags))
+            continue;
+        close(fd);
+        if (open("/dev/null", O_RDWR) < 0) /* it takes the lowest free number */
+            return;
+    }
+}
+
 /* Returns only if it fails. */
 static int execute(const struct es_spawn *s, const char *path, pid_t parent) {
     if (s->group == ES_OWN_GROUP && setpgid(0, 0) != 0)
@@ -101,9 +114,11 @@ static int execute(const struct es_spawn *s, const char *path, pid_t parent) {
         return -errno;
     if (s->ends_with_thread && getppid() != parent) /* it has just died */
         return -ECHILD;
+    fill_standard_descriptors(0); /* one of them may be a source */
     int rc = arrange_descriptors(s->fds, s->fd_count);
     if (rc < 0)
         return rc;
+    fill_standard_descriptors(FD_CLOEXEC);
     reset_signals();
     execve(path, s->argv, s->environment);
     return -errno;

@@ -1,7 +1,8 @@
 /* spawn.h: the one way to start a program, for the library and the tools. As in calls.h: 0, else -errno.
  *
  * The child has no blocked signals and none of our handlers. It ignores a signal only if we do and the signal comes from a
- * terminal, as under nohup(1). Of our descriptors it has those that it is given and those without close-on-exec. */
+ * terminal, as under nohup(1). Of our descriptors it has those that it is given and those without close-on-exec.
+ * If that leaves it without 0, 1 or 2, it gets /dev/null there. */
 #ifndef ES_OS_SPAWN_H
 #define ES_OS_SPAWN_H
 
