@@ -10,7 +10,7 @@
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
 #include "libcore/os/descriptors.h"
-#include "libcore/os/spawn.h"
+#include "libcore/os/exit_report.h"
 
 static int scratch_in(const char *folder) {
     char path[4096];
@@ -69,7 +69,7 @@ int es_fstatat_with_times(int dir, const char *path, struct stat *out) {
     return fstatat(dir, path, out, AT_SYMLINK_NOFOLLOW) == 0 ? 0 : -errno;
 }
 
-static int start(const char *const *argv, bool is_limited, int in, int out, pid_t *pid) {
+static int start(const char *const *argv, bool is_limited, int in, int out, pid_t *pid, int *report) {
     const int fds[] = {in < 0 ? ES_FD_NULL : in, out < 0 ? ES_FD_NULL : out};
     const struct es_spawn shell = {.program = "/bin/sh",
                                    .argv = (char **)(uintptr_t)argv,
@@ -78,7 +78,7 @@ static int start(const char *const *argv, bool is_limited, int in, int out, pid_
                                    .fd_count = 2,
                                    .group = is_limited ? ES_OWN_SESSION : ES_OUR_GROUP,
                                    .ends_with_thread = is_limited};
-    return es_spawn(&shell, pid);
+    return es_spawn_reporting(&shell, pid, report);
 }
 
 static int wait_within(pid_t pid, const struct es_command_limits *limits, int *status) {
@@ -98,16 +98,20 @@ int es_run_command(const char *program, const char *command, const struct es_com
                    const char *key, int in, int out, int *status) {
     char *script;
     pid_t pid;
+    int report;
     if ((in >= 0 && lseek(in, 0, SEEK_SET) < 0) || (out >= 0 && lseek(out, 0, SEEK_SET) < 0))
         return -errno;
     if (asprintf(&script, "%s%s \"$@\"", program ? "\"$0\" " : "", command) < 0)
         return -ENOMEM;
     const char *argv[] = {"sh", "-c", script, program ? program : "esdb-archive", verb, key, NULL};
-    int failed = start(argv, limits != NULL, in, out, &pid);
+    int failed = start(argv, limits != NULL, in, out, &pid, &report);
     free(script);
     if (failed < 0)
         return failed;
+    int waited;
     if (limits)
-        return wait_within(pid, limits, status);
-    return TEMP_FAILURE_RETRY(waitpid(pid, status, 0)) < 0 ? -errno : 0;
+        waited = wait_within(pid, limits, status);
+    else
+        waited = TEMP_FAILURE_RETRY(waitpid(pid, status, 0)) < 0 ? -errno : 0;
+    return es_take_exit_report(&report, waited, status);
 }

@@ -16,7 +16,7 @@
 #include "libcore/os/c_locale.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
-#include "libcore/os/spawn.h"
+#include "libcore/os/exit_report.h"
 #include "libcore/schema/schema.h"
 
 #define TIMEOUT_MS 60000u      /* for a batch, including the start of an interpreter on a busy host */
@@ -46,7 +46,7 @@ static int find(struct esdb_text name, char path[PATH_MAX], struct esdb_error *e
 }
 
 /* The input is a file in memory, so that the command can read and write in any order. */
-static int start(char *path, struct esdb_text lines, struct es_process *p) {
+static int start(char *path, struct esdb_text lines, struct es_process *p, int *report) {
     char *argv[] = {path, NULL};
     int out[2] = {-1, -1}, in = es_memory_file("events");
     int rc = in < 0 ? in : es_pwrite(in, lines.at, lines.len, 0);
@@ -60,7 +60,7 @@ static int start(char *path, struct esdb_text lines, struct es_process *p) {
                                    .group = ES_OWN_GROUP,
                                    .ends_with_thread = true};
     if (rc == 0)
-        rc = es_spawn(&check, &p->pid);
+        rc = es_spawn_reporting(&check, &p->pid, report);
     if (in >= 0)
         es_close(&in);
     es_close(&out[1]);
@@ -90,7 +90,8 @@ static int collect(int fd, uint64_t deadline, struct es_buffer *output) {
 
 static int execute(char *path, struct esdb_text lines, struct es_buffer *output, int *status, struct esdb_error *err) {
     struct es_process p = {.fd = -1, .pidfd = -1};
-    int rc = start(path, lines, &p);
+    int report = -1;
+    int rc = start(path, lines, &p, &report);
     if (rc < 0) {
         es_close(&p.fd);
         return es_fail(err, ESDB_EUSAGE, "%s cannot be run: %s", path, es_strerror(-rc));
@@ -100,6 +101,7 @@ static int execute(char *path, struct esdb_text lines, struct es_buffer *output,
         es_command_kill(p.pid);
     es_close(&p.fd);
     int waited = es_process_wait(&p, TIMEOUT_MS, status);
+    waited = es_take_exit_report(&report, waited, status);
     if (rc == -ETIMEDOUT)
         return es_fail(err, ESDB_EUNAVAILABLE, "%s did not finish within %u s", path, TIMEOUT_MS / 1000);
     return rc < 0 || waited < 0 ? es_fail(err, rc < 0 ? rc : waited, "running %s", path) : 0;
