@@ -120,7 +120,7 @@ struct esdb {
     bool holds_sync, holds_compaction;
     dev_t device; /* of the directory */
     ino_t inode;
-    bool copies_up; /* read-only handle: the first writer may copy the files that are mapped here (es_copies_up) */
+    bool copies_up;            /* the first writer may still copy the files that are mapped here (es_copies_up) */
     struct es_lock_path place; /* of the lock file: moved.h */
     uint64_t looked_ms;        /* es_time_to_look */
     uid_t uid;                 /* owner, group and mode that new files get */

@@ -353,6 +353,17 @@ static int map_compressed(esdb *db, struct es_segment *s) {
     return rc == 0 ? es_decompressed_open(&s->decompressed, &s->compressed, memory, false) : rc;
 }
 
+/* Maps the copy of the file. Pointers into the mapping stay valid: the copy contains everything that was there. */
+static int map_copy(const esdb *db, const struct es_segment *s, struct esdb_error *err) {
+    struct stat st;
+    int fd = -1, rc = reopen(db, s, &fd, &st, NULL);
+    if (rc == 0)
+        rc = es_map_again(fd, s->map, s->map_len);
+    es_close(&fd);
+    const bool is_gone = rc == -ESTALE || rc == -ENOENT; /* then it was closed, and the mapping is all there is */
+    return rc < 0 && !is_gone ? es_fail(err, rc, "%s: mapping a segment", db->path) : 0;
+}
+
 int es_segment_map(esdb *db, struct es_segment *s, struct esdb_error *err) {
     void *map = NULL;
     if (s->map)
@@ -361,7 +372,8 @@ int es_segment_map(esdb *db, struct es_segment *s, struct esdb_error *err) {
     if (rc < 0)
         return es_fail(err, rc, "%s: mapping a segment", db->path);
     s->map = s->is_compressed ? s->decompressed.at : map;
-    return 0;
+    const bool may_be_stale = db->copies_up && !s->is_compressed && !s->is_slice; /* s->fd may be older than the copy */
+    return may_be_stale ? map_copy(db, s, err) : 0;
 }
 
 int es_segment_get(esdb *db, uint64_t name, struct es_segment **out, struct esdb_error *err) {
@@ -475,16 +487,6 @@ static bool has_no_frame(const struct es_segment *s) {
     unsigned char first[FMT_FRAME_HEADER_SIZE];
     ssize_t n = es_pread(s->fd, first, sizeof first, s->header.header_len);
     return n >= 0 && fmt_frame_absent(first, (size_t)n);
-}
-
-/* Maps the copy of the file. Pointers into the mapping stay valid: the copy contains everything that was there. */
-static int map_copy(const esdb *db, const struct es_segment *s, struct esdb_error *err) {
-    struct stat st;
-    int fd = -1, rc = reopen(db, s, &fd, &st, err);
-    if (rc == 0)
-        rc = es_map_again(fd, s->map, s->map_len);
-    es_close(&fd);
-    return rc < 0 && rc != -ESTALE ? es_fail(err, rc, "%s: mapping a segment", db->path) : 0;
 }
 
 int es_segment_grow(esdb *db, struct es_segment *s, struct esdb_error *err) {

@@ -202,7 +202,17 @@ bool es_live_current(esdb *db, uint64_t segment) {
     return es_live_serves(db, segment) && db->head && l->generation == es_head_generation(db) && (l->ours || look(l));
 }
 
+/* An index that has grown may have been copied up (es_copies_up), and its descriptor would still map the old file. */
+static void close_if_grown(esdb *db, uint64_t events) {
+    struct es_live *l = &db->live;
+    const uint64_t known = l->now.events;
+    if (l->fd >= 0 && !l->writable && (events > known || !look(l) || l->now.events != known))
+        es_live_close(db);
+}
+
 bool es_live_open(esdb *db, uint64_t segment, uint64_t events) {
+    if (db->copies_up)
+        close_if_grown(db, events);
     return es_head_valid(db) && (es_live_current(db, segment) || es_live_take(db, segment)) &&
            db->live.now.events >= events;
 }

@@ -180,6 +180,19 @@ static bool may_be_merged_copy(const esdb *db) {
            !es_head_in_place(db);
 }
 
+/* On overlayfs, a mapping of a lower layer's file never shows what is appended later. A handle that may write opens the head page
+ * and the live index for writing, which copies them up before they are mapped. This does the same for the segment that can grow. */
+static bool copy_up_active_segment(const esdb *db) {
+    struct stat st;
+    uint64_t name = 0;
+    int fd = -1;
+    int rc = es_segment_newest(db, &name, NULL);
+    if (rc == 0 && name != 0)
+        rc = es_segment_open_file(db, name, O_RDWR, &fd, &st, NULL);
+    es_close(&fd);
+    return rc == 0;
+}
+
 int esdb_open(const char *path, unsigned flags, esdb **out, struct esdb_error *err) {
     esdb *db = es_new_handle(path, flags);
     if (!db)
@@ -195,7 +208,6 @@ int esdb_open(const char *path, unsigned flags, esdb **out, struct esdb_error *e
         rc = es_open_lock(db, err);
     if (rc == 0)
         rc = open_folders(db, err);
-    db->copies_up = rc == 0 && !es_writable(db) && es_copies_up(db->dir);
     if (rc == 0 && es_boot_id(db->boot_id) < 0) {
         memset(db->boot_id, 0, sizeof db->boot_id);
         if (flags & ESDB_APPEND)
@@ -205,6 +217,8 @@ int esdb_open(const char *path, unsigned flags, esdb **out, struct esdb_error *e
         rc = es_head_open(db, err);
     if (rc == 0)
         rc = es_seams_open(db, may_be_merged_copy(db), err);
+    if (rc == 0 && es_copies_up(db->dir))
+        db->copies_up = !es_writable(db) || !copy_up_active_segment(db);
     if (rc < 0) {
         esdb_close(db);
         return rc;
