@@ -8,6 +8,7 @@
 #include "format/system_streams.h"
 #include "libcore/link/provenance.h"
 #include "libcore/query/link_snapshot.h"
+#include "serve/http/audit.h"
 #include "serve/http/server.h"
 
 #define NAMES_MAX 256     /* streams that one request may name */
@@ -173,6 +174,7 @@ static bool allow_link(struct walk *w, struct esdb_text name) {
     struct walk inner = *w;
     int rc;
 
+    sv_log_name(r, ESDB_ADMIN_LINK, name); /* the action only says which kind of name it is */
     if (w->depth == LINK_DEPTH_MAX)
         return sv_deny(r, "%.*s: links are nested too deeply", (int)name.len, name.at);
     if (is_restricted && !watch(r))
