@@ -2,7 +2,6 @@
  *
  * Each round of a statement is one query of the library. It ends at the bookmark `until`, or else where the log ended
  * when the store was opened, so events that are appended meanwhile do not appear in later rounds of a join. */
-#include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -13,25 +12,7 @@ enum { POSITION, STREAM, VERSION, ID, TYPE, EPOCH_US, DATA, METADATA, DATA_TYPE,
 struct events {
     esdb_cursor *cursor;
     struct esdb_event event;
-    unsigned flags, ignore;
 };
-
-static int parse_options(struct events *s, const char *at, struct esdb_error *err) {
-    char word[32];
-    for (int len = 0; sscanf(at, "%31s%n", word, &len) == 1; at += len) {
-        if (strcmp(word, "upcast") == 0)
-            s->flags |= ESDB_UPCAST;
-        else if (strcmp(word, "system") == 0)
-            s->flags |= ESDB_WITH_SYSTEM;
-        else if (strcmp(word, "erasures") == 0)
-            s->flags |= ESDB_WITH_ERASURES;
-        else if (strcmp(word, "ignore-removals") == 0)
-            s->ignore |= ESDB_IGNORE_REMOVALS;
-        else
-            return SQL_FAIL(err, ESDB_EUSAGE, "unknown option '%s'; see esdb-sqlite(3)", word);
-    }
-    return 0;
-}
 
 static bool has(const struct sql_cursor *c, enum sql_argument a) {
     return c->arguments[a] && c->arguments[a][0];
@@ -90,11 +71,7 @@ static int begin(struct sql_cursor *c, struct esdb_error *err) {
     assert(!s->cursor);
     struct esdb_bookmark since = {0};
     struct esdb_bookmark until = {.position = c->end};
-    int rc = 0;
-    if (has(c, SQL_OPTIONS))
-        rc = parse_options(s, c->arguments[SQL_OPTIONS], err);
-    if (rc == 0)
-        rc = take_bookmark(c, SQL_SINCE, &since, err);
+    int rc = take_bookmark(c, SQL_SINCE, &since, err);
     if (rc == 0)
         rc = take_bookmark(c, SQL_UNTIL, &until, err);
     if (rc < 0)
@@ -107,11 +84,11 @@ static int begin(struct sql_cursor *c, struct esdb_error *err) {
     if (c->wants_nothing)
         return 0;
 
-    if (!(s->flags & ESDB_WITH_SYSTEM))
+    if (!(c->options.flags & ESDB_WITH_SYSTEM))
         exclude_system_streams(&c->wanted[STREAM]);
-    const struct esdb_query q = make_query(c, s->flags, until.position);
+    const struct esdb_query q = make_query(c, c->options.flags, until.position);
     const struct esdb_bookmark *after = has(c, SQL_SINCE) ? &since : NULL;
-    return esdb_cursor_resume(c->db, &q, after, s->ignore, &s->cursor, err);
+    return esdb_cursor_resume(c->db, &q, after, c->options.ignore, &s->cursor, err);
 }
 
 static int next(struct sql_cursor *c, struct esdb_error *err) {
@@ -172,6 +149,7 @@ const struct sql_table sql_events = {
               "esdb_store HIDDEN, esdb_since HIDDEN, esdb_until HIDDEN, esdb_options HIDDEN,"
               "PRIMARY KEY(position, esdb_store)) WITHOUT ROWID",
     .column_count = COLUMNS,
+    .shows_events = true,
     .keys = {[POSITION] = {.kind = SQL_NUMBER, .share = 1e-7, .ascends = true},
              [STREAM] = {.kind = SQL_PATTERN, .share = 1e-5},
              [VERSION] = {.kind = SQL_NUMBER, .share = 0.4},

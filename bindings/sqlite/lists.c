@@ -1,4 +1,4 @@
-/* lists.c: esdb_streams(store), esdb_subscriptions(store) and esdb_end(store).
+/* lists.c: esdb_streams, esdb_subscriptions and esdb_end, whose arguments are the store and the options.
  *
  * A list is opened when its first row is asked for, so a round whose conditions exclude every row reads nothing. */
 #include <stdlib.h>
@@ -57,7 +57,7 @@ static void release_streams(void *state) {
 const struct sql_table sql_streams = {
     .name = "esdb_streams",
     .schema = "CREATE TABLE x(stream_id TEXT, count INTEGER, first_version INTEGER, last_version INTEGER,"
-              "esdb_store HIDDEN, PRIMARY KEY(stream_id, esdb_store)) WITHOUT ROWID",
+              "esdb_store HIDDEN, esdb_options HIDDEN, PRIMARY KEY(stream_id, esdb_store)) WITHOUT ROWID",
     .column_count = STREAM_COLUMNS,
     .keys = {[STREAM] = {.kind = SQL_PATTERN, .share = 1e-5}},
     .state_size = sizeof(struct streams),
@@ -152,7 +152,7 @@ static void release_subscriptions(void *state) {
 const struct sql_table sql_subscriptions = {
     .name = "esdb_subscriptions",
     .schema = "CREATE TABLE x(name TEXT, selector TEXT, checkpoint INTEGER, held INTEGER, lag INTEGER, parked INTEGER,"
-              "esdb_store HIDDEN, PRIMARY KEY(name, esdb_store)) WITHOUT ROWID",
+              "esdb_store HIDDEN, esdb_options HIDDEN, PRIMARY KEY(name, esdb_store)) WITHOUT ROWID",
     .column_count = SUBSCRIPTION_COLUMNS,
     .state_size = sizeof(struct subscriptions),
     .methods = {.next = next_subscription, .column = subscription_column, .release = release_subscriptions},
@@ -180,7 +180,8 @@ static int end_column(struct sql_cursor *c, int n, sqlite3_context *out) {
 
 const struct sql_table sql_end = {
     .name = "esdb_end",
-    .schema = "CREATE TABLE x(position INTEGER, bookmark TEXT, esdb_store HIDDEN PRIMARY KEY) WITHOUT ROWID",
+    .schema = "CREATE TABLE x(position INTEGER, bookmark TEXT,"
+              "esdb_store HIDDEN PRIMARY KEY, esdb_options HIDDEN) WITHOUT ROWID",
     .column_count = END_COLUMNS,
     .state_size = sizeof(struct esdb_bookmark),
     .methods = {.next = next_end, .column = end_column},

@@ -15,6 +15,7 @@
 enum comparison { NONE, EQUAL = '=', IN = ':', ABOVE = '>', FROM = '[', BELOW = '<', UP_TO = ']' };
 
 #define STEP_LEN 2
+#define SPLITS_OR_SINCE 3047000 /* older versions of SQLite ask about the sides of an OR without the arguments */
 
 /* These are guesses, from which SQLite chooses the order of joins. */
 #define ROWS 1e7        /* of any table */
@@ -120,32 +121,56 @@ static double plan_text(sqlite3_index_info *info, int column, const struct sql_k
     return 1;
 }
 
-/* Returns the estimated number of rows. */
-static double plan_keys(const struct sql_table *t, sqlite3_index_info *info) {
-    double rows = ROWS;
+struct estimate {
+    double rows;
+    int points; /* a cruder measure of the same: two for each key whose value is known, and one for each range */
+};
+
+static struct estimate plan_keys(const struct sql_table *t, sqlite3_index_info *info) {
+    struct estimate e = {.rows = ROWS};
     for (int column = 0; column < SQL_KEYS_MAX && t->keys[column].kind != SQL_NO_KEY; column++) {
         const struct sql_key *key = &t->keys[column];
-        if (key->kind == SQL_NUMBER)
-            rows *= plan_number(info, column, key);
-        else
-            rows *= plan_text(info, column, key);
+        const double share = key->kind == SQL_NUMBER ? plan_number(info, column, key) : plan_text(info, column, key);
+        e.rows *= share;
+        if (share < 1)
+            e.points += share < RANGE_SHARE ? 2 : 1;
     }
-    return rows;
+    return e;
 }
 
-/* SQLite offers the arguments as conditions on the hidden columns. Notes in `has` which of them are given. */
-static void plan_arguments(const struct sql_table *t, sqlite3_index_info *info, bool has[SQL_ARGUMENTS_MAX]) {
+/* Recent versions of SQLite can read each side of an OR by itself. They then test the arguments again, as "column = value", which
+ * drops every row if the value is NULL. A table cannot refuse that plan, so it must make it the dearer one: with these estimates,
+ * any two reads cost more than one full scan. Better plans still rank first, since SQLite keeps four bits of an estimate. */
+static double rows_that_keep_or_whole(struct estimate e) {
+    enum { POINTS_MAX = 4, UNIT = 1 << 20 };
+    /* The first key counts most, so that a join prefers one key on each side to two keys on one side. */
+    static const int by_points[POINTS_MAX + 1] = {15, 12, 10, 9, 8};
+    assert(2 * by_points[POINTS_MAX] > by_points[0]);
+    return (double)by_points[MIN(e.points, POINTS_MAX)] * UNIT;
+}
+
+static bool may_be_null(sqlite3_index_info *info, int i) {
+    sqlite3_value *value;
+    return sqlite3_vtab_rhs_value(info, i, &value) != SQLITE_OK || sqlite3_value_type(value) == SQLITE_NULL;
+}
+
+/* SQLite offers the arguments as conditions on the hidden columns. Notes in `has` which of them are given, and returns whether
+ * an optional one may be NULL. */
+static bool plan_arguments(const struct sql_table *t, sqlite3_index_info *info, bool has[SQL_ARGUMENTS_MAX]) {
+    bool has_null = false;
     for (int i = 0; i < info->nConstraint; i++) {
-        const int argument = info->aConstraint[i].iColumn - t->column_count;
-        if (argument < 0 || info->aConstraint[i].op != SQLITE_INDEX_CONSTRAINT_EQ)
+        const int column = info->aConstraint[i].iColumn;
+        if (column < t->column_count || info->aConstraint[i].op != SQLITE_INDEX_CONSTRAINT_EQ)
             continue;
-        assert(argument < SQL_ARGUMENTS_MAX);
+        const enum sql_argument argument = sql_argument_of(t, column);
         if (has[argument])
             continue;
         use(info, i, EQUAL);
         info->aConstraintUsage[i].omit = true;
         has[argument] = true;
+        has_null |= argument != SQL_STORE && may_be_null(info, i);
     }
+    return has_null;
 }
 
 /* Returns whether the table can give its rows in the order that the statement asks for. */
@@ -173,8 +198,10 @@ int sql_plan(const struct sql_table *t, sqlite3_index_info *info) {
     info->needToFreeIdxStr = true;
 
     bool has[SQL_ARGUMENTS_MAX] = {0};
-    plan_arguments(t, info, has);
-    const double rows = plan_keys(t, info);
+    const bool may_have_null = plan_arguments(t, info, has);
+    const struct estimate estimate = plan_keys(t, info);
+    const bool keeps_or_whole = may_have_null && sqlite3_libversion_number() >= SPLITS_OR_SINCE;
+    const double rows = keeps_or_whole ? rows_that_keep_or_whole(estimate) : estimate.rows;
     info->estimatedRows = (sqlite3_int64)rows + 1;
     if (has[SQL_STORE]) /* otherwise the cost stays huge: SQLite also asks about each side of an OR, without arguments */
         info->estimatedCost = rows + START_COST;
@@ -194,14 +221,12 @@ static void want_any(struct sql_wanted *w) {
     *w = (struct sql_wanted){.to = UINT64_MAX};
 }
 
-static int narrow_number(struct sql_cursor *c, struct sql_wanted *w, enum comparison how, sqlite3_value *given) {
-    sqlite3_value *value = sqlite3_value_dup(given); /* asking for its numeric type converts it */
-    if (!value)
-        return SQLITE_NOMEM;
+/* Asking for the numeric type converts the value, as comparing it with the column does too. It must not be a copy from
+ * sqlite3_value_dup(), which lacks the connection that SQLite 3.53 uses there. */
+static void narrow_number(struct sql_cursor *c, struct sql_wanted *w, enum comparison how, sqlite3_value *value) {
     const int type = sqlite3_value_numeric_type(value);
     const bool is_above_all_numbers = type == SQLITE_TEXT || type == SQLITE_BLOB; /* in SQLite's order */
     const int64_t n = is_above_all_numbers ? INT64_MAX : sqlite3_value_int64(value);
-    sqlite3_value_free(value);
 
     /* Only an integer can be left out of the range itself: of x < 3.5, n is 3, which matches. */
     const bool excludes_n = type == SQLITE_INTEGER && (how == ABOVE || how == BELOW);
@@ -217,7 +242,6 @@ static int narrow_number(struct sql_cursor *c, struct sql_wanted *w, enum compar
     const bool wants_negative = is_upper_bound && n < margin;
     if (type == SQLITE_NULL || wants_negative || w->from > w->to)
         c->wants_nothing = true;
-    return SQLITE_OK;
 }
 
 /* Returns whether the texts from a, and below b, are those that begin with a. */
@@ -299,11 +323,13 @@ static int apply_step(struct sql_cursor *c, const char *step, sqlite3_value **va
     const int column = step[0] - 'a';
     const enum comparison how = (enum comparison)step[1];
     if (column >= c->table->column_count)
-        return keep_argument(&c->arguments[column - c->table->column_count], values[0]);
+        return keep_argument(&c->arguments[sql_argument_of(c->table, column)], values[0]);
 
     assert(column < SQL_KEYS_MAX);
-    if (c->table->keys[column].kind == SQL_NUMBER)
-        return narrow_number(c, &c->wanted[column], how, values[0]);
+    if (c->table->keys[column].kind == SQL_NUMBER) {
+        narrow_number(c, &c->wanted[column], how, values[0]);
+        return SQLITE_OK;
+    }
 
     /* A range of texts has two steps. The first deals with both, and narrows only if they describe a prefix. */
     if (how == BELOW)

@@ -6,6 +6,7 @@
  *
  * Each round begins with a cleared state. The store stays open as long as its path is the same, so that all rounds stop
  * at the same end of the log. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,7 +14,8 @@
 
 SQLITE_EXTENSION_INIT1
 
-#define OLDEST_SQLITE 3040000 /* 3.40.0 */
+#define OLDEST_SQLITE 3040000   /* 3.40.0 */
+#define CONFIRM_TIMEOUT_MS 5000 /* as in the tools */
 
 struct connected {
     sqlite3_vtab base;
@@ -82,6 +84,30 @@ static int close_cursor(sqlite3_vtab_cursor *base) {
     return SQLITE_OK;
 }
 
+static int parse_options(struct sql_cursor *c, struct esdb_error *err) {
+    struct sql_options *o = &c->options;
+    const char *at = c->arguments[SQL_OPTIONS];
+    char word[32];
+    *o = (struct sql_options){0};
+    for (int len = 0; at && sscanf(at, "%31s%n", word, &len) == 1; at += len) {
+        if (strcmp(word, "consistent") == 0)
+            o->is_consistent = true;
+        else if (!c->table->shows_events)
+            return SQL_FAIL(err, ESDB_EUSAGE, "unknown option '%s'; this table takes only 'consistent'", word);
+        else if (strcmp(word, "upcast") == 0)
+            o->flags |= ESDB_UPCAST;
+        else if (strcmp(word, "system") == 0)
+            o->flags |= ESDB_WITH_SYSTEM;
+        else if (strcmp(word, "erasures") == 0)
+            o->flags |= ESDB_WITH_ERASURES;
+        else if (strcmp(word, "ignore-removals") == 0)
+            o->ignore |= ESDB_IGNORE_REMOVALS;
+        else
+            return SQL_FAIL(err, ESDB_EUSAGE, "unknown option '%s'; see esdb-sqlite(3)", word);
+    }
+    return 0;
+}
+
 static int open_store(struct sql_cursor *c, struct esdb_error *err) {
     const char *path = c->arguments[SQL_STORE];
     if (!path || !*path || strstr(path, "://"))
@@ -90,10 +116,20 @@ static int open_store(struct sql_cursor *c, struct esdb_error *err) {
         return 0;
     esdb_close(c->db);
     c->db = NULL;
+    c->is_confirmed = false;
     int rc = esdb_open(path, ESDB_READ, &c->db, err);
     if (rc != 0)
         return rc;
     return esdb_end_position(c->db, &c->end, err);
+}
+
+/* Moves the end past all that any node has committed. Once is enough for all rounds of a join. */
+static int confirm(struct sql_cursor *c, struct esdb_error *err) {
+    int rc = esdb_confirm(c->db, CONFIRM_TIMEOUT_MS, err);
+    if (rc == 0)
+        rc = esdb_end_position(c->db, &c->end, err);
+    c->is_confirmed = rc == 0;
+    return rc;
 }
 
 static int next(sqlite3_vtab_cursor *base) {
@@ -115,7 +151,11 @@ static int filter(sqlite3_vtab_cursor *base, int is_reversed, const char *plan, 
     int applied = sql_plan_apply(c, plan, count, values);
     if (applied != SQLITE_OK)
         return applied;
-    int rc = open_store(c, &c->err);
+    int rc = parse_options(c, &c->err);
+    if (rc == 0)
+        rc = open_store(c, &c->err);
+    if (rc == 0 && c->options.is_consistent && !c->is_confirmed)
+        rc = confirm(c, &c->err);
     if (rc == 0 && c->table->methods.begin)
         rc = c->table->methods.begin(c, &c->err);
     if (rc != 0)
@@ -127,11 +167,12 @@ static int has_ended(sqlite3_vtab_cursor *base) {
     return ((struct sql_cursor *)base)->has_ended;
 }
 
-static int argument_column(struct sql_cursor *c, int nth, sqlite3_context *out) {
-    assert(nth < SQL_ARGUMENTS_MAX);
-    if (!c->arguments[nth]) /* beyond 16 conditions SQLite tests arguments again, and NULL would drop every row */
+static int argument_column(struct sql_cursor *c, int n, sqlite3_context *out) {
+    const char *value = c->arguments[sql_argument_of(c->table, n)];
+    const int nth = n - c->table->column_count;
+    if (!value) /* beyond 16 conditions SQLite tests arguments again, and NULL would drop every row */
         return SQL_FAIL(&c->err, ESDB_EUSAGE, "this statement needs a value for argument %d; '' means none", nth + 1);
-    sqlite3_result_text(out, c->arguments[nth], -1, SQLITE_TRANSIENT);
+    sqlite3_result_text(out, value, -1, SQLITE_TRANSIENT);
     return 0;
 }
 
@@ -141,7 +182,7 @@ static int column(sqlite3_vtab_cursor *base, sqlite3_context *out, int n) {
     if (n < c->table->column_count)
         rc = c->table->methods.column(c, n, out);
     else
-        rc = argument_column(c, n - c->table->column_count, out);
+        rc = argument_column(c, n, out);
     return report(c, rc);
 }
 

@@ -14,6 +14,12 @@ SQLITE_EXTENSION_INIT3
 #define SQL_KEYS_MAX 6
 enum sql_argument { SQL_STORE, SQL_SINCE, SQL_UNTIL, SQL_OPTIONS, SQL_ARGUMENTS_MAX };
 
+/* What the words of SQL_OPTIONS ask for. */
+struct sql_options {
+    unsigned flags, ignore; /* as for esdb_cursor_resume() */
+    bool is_consistent;
+};
+
 /* A column by which the library can select. */
 struct sql_key {
     enum { SQL_NO_KEY, SQL_NUMBER, SQL_NAME, SQL_PATTERN } kind;
@@ -33,7 +39,9 @@ struct sql_cursor {
     const struct sql_table *table;
     esdb *db;                           /* its own, so that a statement reads the store that is at the path now */
     uint64_t end;                       /* of the log when db was opened: every round of a join stops there */
+    bool is_confirmed;                  /* `end` was found after esdb_confirm() */
     char *arguments[SQL_ARGUMENTS_MAX]; /* owned; NULL: not given */
+    struct sql_options options;
     struct sql_wanted wanted[SQL_KEYS_MAX];
     bool wants_nothing; /* no further row can match */
     bool is_reversed, has_ended;
@@ -45,6 +53,7 @@ struct sql_cursor {
 struct sql_table {
     const char *name, *schema;
     int column_count;
+    bool shows_events; /* only such a table takes bookmarks, and options other than "consistent" */
     size_t state_size;
     struct {
         int (*begin)(struct sql_cursor *c, struct esdb_error *err); /* may be NULL */
@@ -55,6 +64,13 @@ struct sql_table {
     struct sql_key keys[SQL_KEYS_MAX];
 };
 extern const struct sql_table sql_events, sql_streams, sql_subscriptions, sql_end;
+
+/* Returns the argument for which a hidden column stands. */
+static inline enum sql_argument sql_argument_of(const struct sql_table *t, int column) {
+    const int nth = column - t->column_count;
+    assert(nth >= 0 && nth < SQL_ARGUMENTS_MAX);
+    return nth == SQL_STORE || t->shows_events ? (enum sql_argument)nth : SQL_OPTIONS;
+}
 
 /* Chooses the conditions and the order to use, and later applies that plan to their values. Both return SQLite's codes. */
 int sql_plan(const struct sql_table *t, sqlite3_index_info *info);

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # shellcheck disable=SC2016 # names of system streams
-# The SQLite extension, in Debian's sqlite3 and in its Python.
+# The SQLite extension, in Debian's sqlite3 and in its Python. $SQLITE3 names another sqlite3.
 load ../lib/load
 load ../lib/pages
 
@@ -12,7 +12,7 @@ setup() {
 }
 
 sqlite3() {
-    "$WITH_EXTENSION" sqlite3 -batch -init /dev/null "$@"
+    "$WITH_EXTENSION" "${SQLITE3:-sqlite3}" -batch -init /dev/null "$@"
 }
 
 sql() {
