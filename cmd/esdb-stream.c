@@ -30,7 +30,7 @@ static const struct cmd_tool tool = {
                 "# using the exit status\n"
                 "esdb-stream exists orders-1 && echo there\n"
                 "# delete the stream unless it has changed since version 1, and undelete it\n"
-                "esdb-stream delete --expect 1 orders-1\n"
+                "esdb-stream delete --expect 1 --reason 'entered twice' orders-1\n"
                 "esdb-stream undelete orders-1\n"
                 "# keep only versions from 1 on\n"
                 "esdb-stream truncate --before 1 orders-1\n"
@@ -96,6 +96,7 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
     r->count = cmd_has("count");
     r->exit_status = cmd_has("exit-status");
     r->hard = cmd_has("hard");
+    r->reason = fmt_text(cmd_text("reason"));
     r->update = cmd_has("update");
     r->has_at = cmd_has("at");
     r->at_us = cmd_value("at", es_parse_time, 0);

@@ -27,6 +27,7 @@ struct cmd_stream_request {
     uint64_t at_us;
     bool hard; /* delete */
     int64_t expected;
+    struct esdb_text reason;
     bool has_before; /* truncate */
     uint64_t before;
     bool has_max_age, has_max_count, update; /* set */

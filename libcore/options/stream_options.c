@@ -39,6 +39,8 @@ const struct es_option es_stream_delete_options[] = {
      .rest_help = "permanently: the name cannot be reused", .actions = "delete"},
     {0, "confirm", "STREAM", "with --hard: repeat the name of the stream", .flags = ES_REMOTE,
      .rest_help = "with hard: the name of the stream again", .actions = "delete"},
+    {0, "reason", "TEXT", "record why, for esdb-proof verify to show", .flags = ES_REMOTE | ES_SINCE_0_4,
+     .actions = "delete"},
     {0},
 };
 

@@ -7,6 +7,7 @@
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
+#include "format/text/utf8.h"
 #include "libcore/append/append.h"
 #include "libcore/append/roll.h"
 #include "libcore/base/json_writer.h"
@@ -23,7 +24,10 @@
 #include "libcore/query/removals.h"
 #include "libcore/store/store.h"
 #include "libcore/stream/delete.h"
+#include "libcore/stream/delete_reason.h"
 #include "libcore/stream/origin.h"
+
+#define REASON_MAX 1024u /* of a deletion: a frame must hold DECISIONS_MAX of them */
 
 /* The requested change. */
 struct change {
@@ -32,8 +36,8 @@ struct change {
     enum fmt_tombstone_kind kind;
     int64_t expected;        /* as for esdb_batch_expect() */
     uint64_t before;         /* of a truncation; of an erasure, the version */
-    struct esdb_text reason; /* of an erasure; len 0: none */
-    uint64_t epoch_us;       /* likewise: of the event, in case the log has no trace of it */
+    struct esdb_text reason; /* of an erasure or a deletion; len 0: none */
+    uint64_t epoch_us;       /* of the erased event, in case the log has no trace of it */
     bool by_retention;       /* a truncation that leaves archives as they are */
     bool archived;           /* likewise: the events were archived */
     uint64_t from;           /* likewise: what is older must not go */
@@ -149,7 +153,7 @@ static void put_erased(struct es_buffer *b, struct esdb_text erased, uint64_t mo
         put_range(b, open_from, open_to);
 }
 
-/* Writes the event's data: the state and, for an erasure, the erased version and the reason. */
+/* Writes the event's data: the state, the version that an erasure is about, and the reason. */
 static void put_data(const struct change *c, struct fmt_tombstone l, struct es_buffer *out) {
     struct es_buffer erased = {0};
     put_erased(&erased, l.erased, c->kind == FMT_TOMBSTONE_ERASED ? c->before : UINT64_MAX);
@@ -286,10 +290,18 @@ static int change(const struct change *c, struct esdb_receipt *out, struct esdb_
     return rc < 0 ? rc : 0;
 }
 
+int es_stream_delete_because(esdb *db, struct esdb_text stream_id, int64_t expected, bool hard, struct esdb_text reason,
+                             struct esdb_receipt *out, struct esdb_error *err) {
+    if (reason.len > REASON_MAX || !fmt_utf8_valid(reason.at, reason.len, NULL))
+        return es_fail(err, ESDB_EINVALID, "the reason must be UTF-8 of at most %u bytes", REASON_MAX);
+    const enum fmt_tombstone_kind kind = hard ? FMT_TOMBSTONE_CLOSED : FMT_TOMBSTONE_DELETED;
+    const struct change c = {.db = db, .stream = stream_id, .kind = kind, .expected = expected, .reason = reason};
+    return change(&c, out, err);
+}
+
 int esdb_stream_delete(esdb *db, struct esdb_text stream_id, int64_t expected, bool hard, struct esdb_receipt *out,
                        struct esdb_error *err) {
-    enum fmt_tombstone_kind kind = hard ? FMT_TOMBSTONE_CLOSED : FMT_TOMBSTONE_DELETED;
-    return change(&(struct change){.db = db, .stream = stream_id, .kind = kind, .expected = expected}, out, err);
+    return es_stream_delete_because(db, stream_id, expected, hard, FMT_TEXT(""), out, err);
 }
 
 int es_stream_undelete(esdb *db, struct esdb_text stream_id, int64_t expected, struct esdb_receipt *out,
@@ -522,22 +534,50 @@ int es_closed_position(esdb *db, struct esdb_text stream, uint64_t *out, struct 
     return rc < 0 ? rc : 0;
 }
 
+/* Copies the reason, if there is one, from the tombstone of a permanently deleted stream. */
+static int put_closing_reason(esdb *db, struct esdb_text stream, struct es_buffer *out, struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    struct esdb_event e;
+    struct esdb_text reason;
+    esdb_cursor *c;
+    int rc = es_one_event(db, fmt_name_join(room, FMT_META_PREFIX, stream), -1, &c, &e, err);
+    if (rc != 0)
+        return rc < 0 ? rc : 0;
+    if (!e.binary && fmt_json_find(e.data, "reason", &reason))
+        es_put_json(out, "reason", reason);
+    esdb_cursor_close(c);
+    return 0;
+}
+
+static int add_closed_note(esdb *db, struct esdb_text stream, struct esdb_text metadata, esdb_batch *b,
+                           struct esdb_error *err) {
+    const struct fmt_tombstone closed = {.kind = FMT_TOMBSTONE_CLOSED};
+    char name[FMT_CLOSED_LEN], state[FMT_TOMBSTONE_ROOM];
+    struct es_buffer data = {0};
+    es_buffer_add(&data, state, fmt_tombstone_encode(&closed, state) - 1); /* without the brace */
+    int rc = put_closing_reason(db, stream, &data, err);
+    es_put_end(&data);
+
+    const struct esdb_new_event e = {.stream_id = {name, fmt_tombstone_closed_name(stream, name)},
+                                     .event_type = fmt_text(fmt_tombstone_type(closed.kind)),
+                                     .data = es_buffer_text(&data),
+                                     .metadata = metadata,
+                                     .system = true};
+    if (rc == 0)
+        rc = data.failed ? es_fail(err, -ENOMEM, "%s", db->path) : esdb_batch_add(b, &e, err);
+    es_buffer_release(&data);
+    return rc;
+}
+
 int es_closed_note(esdb *db, const struct esdb_text *streams, const struct esdb_text *metadata, size_t count,
                    struct esdb_error *err) {
-    struct fmt_tombstone closed = {.kind = FMT_TOMBSTONE_CLOSED};
-    const char *type = fmt_tombstone_type(FMT_TOMBSTONE_CLOSED);
     struct esdb_receipt r;
     esdb_batch *b;
     int rc = esdb_batch_open(&b);
     if (rc < 0)
         return es_fail(err, rc, "%s", db->path);
     for (size_t i = 0; rc == 0 && i < count; i++) {
-        char name[FMT_CLOSED_LEN], data[FMT_TOMBSTONE_ROOM];
-        size_t len = fmt_tombstone_closed_name(streams[i], name);
-        struct esdb_new_event e = {.stream_id = {name, len}, .event_type = fmt_text(type), .system = true};
-        e.data = (struct esdb_text){data, fmt_tombstone_encode(&closed, data)};
-        e.metadata = metadata[i];
-        rc = esdb_batch_add(b, &e, err);
+        rc = add_closed_note(db, streams[i], metadata[i], b, err);
         if (rc == 0 && (i + 1 == count || esdb_batch_count(b) == DECISIONS_MAX)) {
             rc = esdb_append(db, b, ESDB_USE_RESERVE, &r, err);
             esdb_batch_clear(b);

@@ -1,5 +1,6 @@
 /* tool_routes.c: the routes of esdb-stream, esdb-fold, esdb-snapshot and esdb-trace. */
 #include "libcore/stream/delete.h"
+#include "libcore/stream/delete_reason.h"
 #include "serve/auth/access.h"
 #include "serve/auth/sources.h"
 #include "serve/rest/expect.h"
@@ -29,10 +30,12 @@ static bool check_confirmation(struct http_request *r) {
 
 /* These two are not left to the tool, which could not report both versions of a conflict. */
 static void delete_stream(struct http_request *r) {
+    const struct esdb_text reason = fmt_text(sv_parameter(r, "reason"));
+    const bool hard = sv_parameter(r, "hard");
     int64_t expected;
 
     if (check_confirmation(r) && sv_expected_version(r, &expected))
-        sv_ok(r, esdb_stream_delete(r->db, fmt_text(r->names[0]), expected, sv_parameter(r, "hard"), NULL, sv_error()));
+        sv_ok(r, es_stream_delete_because(r->db, fmt_text(r->names[0]), expected, hard, reason, NULL, sv_error()));
 }
 
 static void truncate_stream(struct http_request *r) {
