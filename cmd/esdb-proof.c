@@ -35,7 +35,8 @@ static const struct cmd_tool tool = {
     .notes =
         "start turns proofs on for good; esdb 0.2 then refuses the store. Give checkpoints to somebody else: they\n"
         "protect the history only from those who cannot replace them. verify exits 5 if anything before them was\n"
-        "changed, and lists what was removed by a decision. check needs no store, and prints what is proven.",
+        "changed, and lists what was removed by a decision. check needs no store, and prints what is proven.\n"
+        "--signer also takes a file of public keys, and a CHECKPOINT file of verify may hold several.",
     .groups = groups,
     .statuses = CMD_STATUS_READ | CMD_STATUS(9) | CMD_STATUS(10),
 };
@@ -45,12 +46,14 @@ static const char *const actions[] = {"start", "checkpoint", "verify", "prove", 
 
 static struct {
     enum action action;
-    size_t count; /* of the operands after the action */
-    struct es_proof_file *files, old, checkpoint;
-    const char **signers;
+    char **operands; /* after the action */
+    size_t count;
+    struct es_proof_file proof, old, checkpoint;
+    struct es_buffer checkpoints; /* of struct es_proof_file, to verify */
+    struct es_buffer signers;     /* of char *, the last of which is NULL */
     struct esdb_text id;
     struct esdb_query event;
-    struct es_buffer out;
+    struct es_buffer out, verdict;
 } request;
 
 static void select_event(const char *operand) {
@@ -74,7 +77,6 @@ static void take_arguments(const struct cmd_args *args) {
     const enum action action = (enum action)CMD_FIND_ACTION(args, actions);
     const size_t wanted = operands[action] && !(action == PROVE && cmd_has("extends"));
     const bool takes_files = action == VERIFY || action == CHECK;
-    size_t signers = 0;
     request.action = action;
     request.count = (size_t)args->count - 1;
     cmd_check_action_options(actions[action]);
@@ -93,29 +95,47 @@ static void take_arguments(const struct cmd_args *args) {
         select_event(args->operands[1]);
     request.old.name = cmd_text("extends");
     request.checkpoint.name = cmd_text("checkpoint");
-    request.files = cmd_alloc((request.count + 1) * sizeof *request.files);
-    for (size_t i = 0; takes_files && i < request.count; i++)
-        request.files[i].name = args->operands[i + 1];
-    request.signers = cmd_alloc((size_t)args->argc * sizeof *request.signers);
-    for (const struct cmd_given *g = cmd_first("signer"); g; g = cmd_next(g))
-        request.signers[signers++] = g->value;
+    request.operands = args->operands + 1;
+    request.proof.name = action == CHECK ? request.operands[0] : NULL;
+}
+
+static int read_signers(struct esdb_error *err) {
+    const char *const end = NULL;
+    int rc = 0;
+    for (const struct cmd_given *g = cmd_first("signer"); rc == 0 && g; g = cmd_next(g))
+        rc = es_signers_read(g->value, &request.signers, err);
+    return rc < 0 ? rc : es_buffer_add(&request.signers, &end, sizeof end);
 }
 
 static int read_files(esdb *db, struct esdb_error *err) {
-    int rc = request.old.name ? es_proof_file_read(&request.old, err) : 0;
-    for (struct es_proof_file *f = request.files; rc == 0 && f->name; f++)
-        rc = es_proof_file_read(f, err);
+    int rc = read_signers(err);
+    if (rc == 0 && request.old.name)
+        rc = es_proof_file_given(&request.old, err);
+    if (rc == 0 && request.proof.name)
+        rc = es_proof_file_given(&request.proof, err);
+    for (size_t i = 0; rc == 0 && request.action == VERIFY && i < request.count; i++)
+        rc = es_checkpoints_read(request.operands[i], &request.checkpoints, err);
     if (rc < 0 || request.action != PROVE)
         return rc;
     if (request.checkpoint.name)
-        return es_proof_file_read(&request.checkpoint, err);
+        return es_proof_file_given(&request.checkpoint, err);
     request.checkpoint.name = "the newest checkpoint";
     return es_proofs_newest(db, &request.checkpoint.text, err);
 }
 
+static bool is_for_people(void) {
+    return cmd_stdout()->terminal && !cmd_has("json");
+}
+
+static void print_verdict(void) {
+    const struct esdb_text verdict = cmd_buffer_text(&request.verdict);
+    cmd_out_plain(cmd_stdout(), verdict.len > 0 ? verdict : FMT_TEXT("No verdict: the store could not be checked."));
+    cmd_out_text(cmd_stdout(), "\n");
+}
+
 static void print_finding(const char *result, const char *text, struct esdb_text members) {
     struct cmd_out *out = cmd_stdout();
-    if (out->terminal && !cmd_has("json")) {
+    if (is_for_people()) {
         cmd_out_printf(out, "%s: ", result);
         cmd_out_plain(out, fmt_text(text));
         cmd_out_text(out, "\n");
@@ -130,17 +150,20 @@ static void print_finding(const char *result, const char *text, struct esdb_text
 }
 
 static int act(esdb *db, struct esdb_error *err) {
-    struct es_audit audit = {request.files, request.count, request.signers, NULL, print_finding};
+    struct es_audit audit = {.checkpoints = (void *)request.checkpoints.at,
+                             .count = request.checkpoints.len / sizeof *audit.checkpoints,
+                             .signers = (void *)request.signers.at,
+                             .report = print_finding};
     const struct es_proof_file *old = request.old.name ? &request.old : NULL;
     if (request.action == START)
         return es_proofs_start(db, err);
     if (request.action == CHECKPOINT)
         return es_proofs_sign(db, cmd_text("key"), cmd_has("new-history"), &request.out, err);
     if (request.action == CHECK)
-        return es_proof_check(request.files, old, request.signers, &request.out, err);
+        return es_proof_check(&request.proof, old, audit.signers, &request.out, err);
     int rc = esdb_archive_open(db, cmd_archive_where("archive"), ESDB_READ, &audit.archives, err);
     if (rc == 0 && request.action == VERIFY)
-        rc = es_proofs_verify(db, &audit, err);
+        rc = es_proofs_verify(db, &audit, &request.verdict, err);
     else if (rc == 0)
         rc = es_prove(audit.archives, &request.event, old, &request.checkpoint, &request.out, err);
     esdb_archive_close(audit.archives);
@@ -166,5 +189,8 @@ int main(int argc, char **argv) {
         cmd_out_stored_lines(cmd_stdout(), cmd_buffer_text(&request.out));
     cmd_out_flush(cmd_stdout());
     esdb_close(db);
-    return cmd_finish(cmd_report(rc, &err));
+    status = cmd_report(rc, &err);
+    if (request.action == VERIFY && is_for_people())
+        print_verdict();
+    return cmd_finish(status);
 }

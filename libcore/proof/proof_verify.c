@@ -70,8 +70,9 @@ struct audit {
 
     struct es_buffer members; /* of the next finding */
     uint64_t counts[RESULTS];
-    bool root_differs; /* from that of a checkpoint */
-    bool is_overtaken; /* events may have been removed during the audit */
+    bool has_checkpoints; /* all are genuine, and of this store */
+    bool root_differs;    /* from that of a checkpoint */
+    bool is_overtaken;    /* events may have been removed during the audit */
 };
 
 static int note_tombstone(void *found, const struct esdb_event *e) {
@@ -517,6 +518,7 @@ static int run(struct audit *a) {
     const struct esdb_verify_options findings = {.finding = take_finding, .context = a};
     struct esdb_verify_result totals;
     int rc = take_checkpoints(a);
+    a->has_checkpoints = rc == 0;
     if (rc == 0)
         rc = es_random(a->secret, sizeof a->secret);
     if (rc == 0)
@@ -558,7 +560,28 @@ static int conclude(struct audit *a) {
     return 0;
 }
 
-int es_proofs_verify(esdb *db, const struct es_audit *options, struct esdb_error *err) {
+static void put_success(const struct audit *a, struct es_buffer *out) {
+    es_buffer_printf(out, "Verified: positions 0 to %" PRIu64 " are as they were signed", a->verified - 1);
+    if (a->counts[REMOVAL] > 0)
+        es_buffer_printf(out, ", apart from %" PRIu64 " recorded removal%s", a->counts[REMOVAL],
+                         a->counts[REMOVAL] == 1 ? "" : "s");
+    if (a->proven_end > a->verified)
+        es_buffer_add_string(out, "; these checkpoints do not cover the later events");
+    es_buffer_add_string(out, ".");
+}
+
+static void put_verdict(const struct audit *a, int rc, struct es_buffer *out) {
+    if (rc == 0)
+        put_success(a, out);
+    else if (rc == ESDB_ECORRUPT && !a->has_checkpoints)
+        es_buffer_add_string(out, "Not verified: a checkpoint was altered, or is of another key or store.");
+    else if (rc == ESDB_ECORRUPT || a->counts[TAMPERED] > 0)
+        es_buffer_add_string(out, "Not verified: the store was altered or damaged.");
+    else if (rc == ESDB_EINCOMPLETE)
+        es_buffer_add_string(out, "Not verified: a part of the history cannot be compared with what was signed.");
+}
+
+int es_proofs_verify(esdb *db, const struct es_audit *options, struct es_buffer *verdict, struct esdb_error *err) {
     struct audit a = {.db = db, .options = options, .tree = es_tree_new(db), .err = err};
     es_origin_print(&db->settings, a.origin);
     a.checkpoints = calloc(options->count, sizeof *a.checkpoints);
@@ -570,6 +593,7 @@ int es_proofs_verify(esdb *db, const struct es_audit *options, struct esdb_error
         rc = es_fail(err, rc, "%s", db->path);
     else
         rc = conclude(&a);
+    put_verdict(&a, rc, verdict);
 
     es_tree_free(a.tree);
     es_ledger_release(&a.ledger);

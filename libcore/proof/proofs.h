@@ -20,6 +20,16 @@ struct es_proof_file {
 /* Reads the file of that name; "-" is standard input. The caller releases the text in any case. */
 int es_proof_file_read(struct es_proof_file *f, struct esdb_error *err);
 
+/* The same for a file that a user has named. ESDB_EUSAGE: it is nothing like a checkpoint or a proof. */
+int es_proof_file_given(struct es_proof_file *f, struct esdb_error *err);
+
+/* Reads such a file, and adds a struct es_proof_file to the list for each checkpoint in it. If it has several, they are named
+ * FILE#1, FILE#2 and so on. The caller frees their names and texts in any case. */
+int es_checkpoints_read(const char *name, struct es_buffer *list, struct esdb_error *err);
+
+/* Adds a did:key, or those on the lines of the file with that name, to a list of char *. The caller frees them in any case. */
+int es_signers_read(const char *given, struct es_buffer *list, struct esdb_error *err);
+
 /* Turns proofs on, unless they are. */
 int es_proofs_start(esdb *db, struct esdb_error *err);
 
@@ -56,7 +66,7 @@ struct es_audit {
 };
 
 /* Compares a store with checkpoints. Fails with ESDB_EINCOMPLETE if something cannot be verified, and with
- * ESDB_EUNAVAILABLE if events were removed meanwhile. */
-int es_proofs_verify(esdb *db, const struct es_audit *a, struct esdb_error *err);
+ * ESDB_EUNAVAILABLE if events were removed meanwhile. It adds one sentence to `verdict` unless an error prevents a judgment. */
+int es_proofs_verify(esdb *db, const struct es_audit *a, struct es_buffer *verdict, struct esdb_error *err);
 
 #endif

@@ -283,6 +283,31 @@ int es_proof_parse(const char *name, struct esdb_text text, struct es_proof *out
     return 0;
 }
 
+bool es_resembles_proof(struct esdb_text text) {
+    if (fmt_text_begins(text, "esdb/") || fmt_text_begins(text, PROOF_HEADER) || fmt_text_begins(text, "old "))
+        return true;
+    return text.len > 0 && memmem(text.at, text.len, DASH "esdb/", FMT_LEN(DASH "esdb/"));
+}
+
+static void skip_line(struct esdb_text *text) {
+    const char *end = memchr(text->at, '\n', text->len);
+    const size_t len = end ? (size_t)(end + 1 - text->at) : text->len;
+    text->at += len;
+    text->len -= len;
+}
+
+struct esdb_text es_checkpoint_next(struct esdb_text *rest) {
+    struct esdb_text first = *rest;
+    while (rest->len > 0 && !fmt_text_begins(*rest, DASH))
+        skip_line(rest);
+    while (fmt_text_begins(*rest, DASH))
+        skip_line(rest);
+    first.len -= rest->len;
+    while (fmt_text_begins(*rest, "\n"))
+        skip_line(rest);
+    return first;
+}
+
 /* Signatures of other keys, such as those of witnesses, are ignored. */
 bool es_checkpoint_is_signed_by(const struct es_checkpoint *c, const char *did) {
     const size_t signatures_at = c->signed_len + 1; /* after the empty line */

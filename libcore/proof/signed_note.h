@@ -71,6 +71,12 @@ void es_proof_print(const struct es_proof *p, struct esdb_text extra, struct es_
 /* Parses text of any kind, which *out borrows. ESDB_ECORRUPT: the message has `name` and the line. */
 int es_proof_parse(const char *name, struct esdb_text text, struct es_proof *out, struct esdb_error *err);
 
+/* Returns whether a text begins as a checkpoint or a proof does, or has the signature of one. It may be damaged. */
+bool es_resembles_proof(struct esdb_text text);
+
+/* Removes the first of several checkpoints from *rest, with the empty lines after it, and returns it. It is not checked. */
+struct esdb_text es_checkpoint_next(struct esdb_text *rest);
+
 bool es_checkpoint_is_signed_by(const struct es_checkpoint *c, const char *did);
 
 /* Lists the nodes whose hashes a proof has, from the root down, which is the reverse of their order there. */

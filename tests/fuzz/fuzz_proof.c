@@ -10,8 +10,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     const struct esdb_text text = {(const char *)data, size};
     struct es_buffer extra = {0}, again = {0};
     struct es_proof p;
+    const bool resembles = es_resembles_proof(text);
+    for (struct esdb_text rest = text; rest.len > 0;) {
+        const struct esdb_text first = es_checkpoint_next(&rest);
+        assert(first.len > 0);
+    }
     if (es_proof_parse("input", text, &p, NULL) != 0)
         return 0;
+    assert(resembles);
     struct es_checkpoint old = p.checkpoint;
     old.size = p.number;
     assert(!es_checkpoint_is_signed_by(&p.checkpoint, ANY_KEY));

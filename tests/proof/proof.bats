@@ -253,7 +253,7 @@ SH
     sed 3d c1 >short
     run -5 check short
     assert_output 'esdb-proof: short, line 3: expected a hash'
-    run -5 check /dev/null
+    run -2 check /dev/null
     run -2 esdb-proof prove pos:5
     esdb-append -q -t T --no-data --event-id e0 twin
     run -2 esdb-proof prove e0
