@@ -95,24 +95,45 @@ static int unseal(struct esdb_text string, struct es_buffer *out, struct esdb_er
     return 0;
 }
 
-/* Adds the plaintext; null if the key was destroyed; or, after an error, the object as it is. */
-static void decrypt_object(struct esdb_text object, struct esdb_text string, struct es_buffer *out,
-                           struct esdb_error *err) {
+/* Adds the plaintext, or null if the key was destroyed. Returns false, and adds nothing, after an error. */
+static bool decrypt_string(struct esdb_text string, struct es_buffer *out, struct esdb_error *err) {
     struct esdb_error why = {0};
-    int rc;
-    if (fmt_json_count(object) == 1)
-        rc = unseal(string, out, &why);
-    else
-        rc = es_fail(&why, ESDB_ECORRUPT, "ciphertext has other members");
-
+    const int rc = unseal(string, out, &why);
     if (rc == CRYPT_DESTROYED)
         es_buffer_add_text(out, FMT_TEXT("null"));
-    else if (rc < 0)
-        es_buffer_add_text(out, object);
 
     /* One error is reported for each line, and damage matters more than a missing key. */
     if (rc == ESDB_ECORRUPT || (rc == ESDB_ENOTFOUND && err->code == 0))
         *err = why;
+    return rc == 0 || rc == CRYPT_DESTROYED;
+}
+
+static bool is_ciphertext_key(struct esdb_text key) {
+    return key.len > FMT_LEN(MEMBER) && fmt_json_string_equal(key, FMT_TEXT(MEMBER));
+}
+
+/* Replaces the object at out->at + begin, which has members beside its ciphertext, unless there is an error. */
+static void decrypt_extended(struct es_buffer *out, size_t begin, struct esdb_error *err) {
+    const struct esdb_text all = cmd_buffer_text(out);
+    struct es_buffer plain = {0}, added = {0};
+    struct fmt_json_walk walk;
+    struct esdb_text key, value, string = {0};
+
+    es_put_object(&added, NULL);
+    fmt_json_walk_init(&walk, (struct esdb_text){.at = all.at + begin, .len = all.len - begin});
+    while (fmt_json_next_member(&walk, &key, &value)) {
+        if (is_ciphertext_key(key))
+            string = string.at ? FMT_TEXT("\"\"") : value; /* two ciphertexts count as an altered one */
+        else
+            cmd_crypt_put_member(&added, key, value);
+    }
+    es_put_end(&added);
+    if (string.at && decrypt_string(string, &plain, err)) {
+        out->len = begin;
+        cmd_crypt_merge(cmd_buffer_text(&plain), cmd_buffer_text(&added), out);
+    }
+    es_buffer_release(&plain);
+    es_buffer_release(&added);
 }
 
 /* Steps to the next member of an object or element of an array. Only a member sets *key. */
@@ -128,18 +149,22 @@ int cmd_crypt_decrypt(struct esdb_text value, struct es_buffer *out, struct esdb
     const char *done = value.at; /* the input before this is in `out` */
     const size_t before = out->len;
     const bool is_object = *value.at == '{';
+    bool is_extended = false; /* it is ciphertext with added members */
     fmt_json_walk_init(&walk, value);
     while (next_part(&walk, is_object, &key, &part)) {
-        bool is_ciphertext = key.len > FMT_LEN(MEMBER) && fmt_json_string_equal(key, FMT_TEXT(MEMBER));
-        if (is_ciphertext) {
-            out->len = before; /* takes back any earlier members */
-            decrypt_object(value, part, out, err);
-            return 0;
+        if (is_ciphertext_key(key)) {
+            const bool is_only_member = key.len + part.len + FMT_LEN("{:}") == value.len;
+            if (is_only_member && decrypt_string(part, out, err))
+                return 0;
+            is_extended = !is_only_member;
+            continue;
         }
         es_buffer_add(out, done, (size_t)(part.at - done));
         cmd_crypt_decrypt(part, out, err);
         done = part.at + part.len;
     }
     es_buffer_add(out, done, (size_t)(value.at + value.len - done));
+    if (is_extended)
+        decrypt_extended(out, before, err);
     return 0;
 }

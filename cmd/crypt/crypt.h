@@ -27,7 +27,7 @@ void cmd_crypt_forget_stale_keys(void);
 
 /* Does something to one key, and reports its own errors. subject NULL: unknown. */
 typedef int crypt_visit(const char *name, const char *subject);
-crypt_visit cmd_crypt_list, cmd_crypt_destroy, cmd_crypt_rewrap;
+crypt_visit cmd_crypt_list, cmd_crypt_destroy, cmd_crypt_receipt, cmd_crypt_rewrap;
 
 /* Adds the edited form of JSON without white space. An error in *err is reported; one that is returned also ends the filter. */
 typedef int crypt_edit(struct esdb_text value, struct es_buffer *out, struct esdb_error *err);
@@ -38,6 +38,12 @@ void cmd_crypt_take_fields(void); /* from the options, for cmd_crypt_encrypt */
 void cmd_crypt_warn_of_unmatched(void);
 void cmd_crypt_seal(const struct crypt_key *key, const char *path, struct esdb_text event_id, struct esdb_text value,
                     struct es_buffer *out);
+
+/* Writes a decrypted value together with the members that were added to its ciphertext. `added` is an object. */
+void cmd_crypt_merge(struct esdb_text plain, struct esdb_text added, struct es_buffer *out);
+
+/* Copies a member, as fmt_json_next_member() gives it, into an open object. */
+void cmd_crypt_put_member(struct es_buffer *out, struct esdb_text key, struct esdb_text value);
 
 /* Returns room after the contents of a buffer, or exits. */
 static inline void *cmd_crypt_room(struct es_buffer *b, size_t size) {

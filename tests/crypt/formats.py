@@ -50,7 +50,7 @@ flipped = [sealed[:i] + bytes([sealed[i] ^ 1]) + sealed[i + 1:] for i in range(l
 forged = [with_checksum(data[:-4]) for data in flipped[24:-4]]
 cut = [with_checksum(sealed[:i]) for i in range(len(sealed) - 4)]
 values = [{MEMBER: base64.b64encode(data).decode()} for data in flipped + forged + cut]
-values += [{MEMBER: other} for other in ("", "!", 1, None, ["\n"], value)] + [{"a": 1, **value}]
+values += [{MEMBER: other} for other in ("", "!", 1, None, ["\n"], value)] + [{"a": 1, **values[30]}]
 text = "".join(json.dumps(each, separators=(",", ":")) + "\n" for each in values)
 result = crypt(text + json.dumps(value), "decrypt")
 assert (result.returncode, result.stdout) == (5, text + "[1,2]\n"), result
