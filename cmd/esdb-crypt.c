@@ -4,6 +4,7 @@
 #include "cmd/crypt/crypt.h"
 #include "cmd/options/action.h"
 #include "format/text/hex.h"
+#include "format/text/utf8.h"
 
 static const struct es_option options[] = {
     {0, "keys", "DIR", .help = "the key directory (default: $ESDB_CRYPT_KEYS)"},
@@ -12,6 +13,10 @@ static const struct es_option options[] = {
     {0, "field", "PATH", "encrypt this value; repeatable", .actions = "encrypt"},
     {0, "optional", "PATH", "the same for a value that may be absent", .actions = "encrypt"},
     {0, "force", NULL, "with destroy: even if the subject has no key here", .actions = "destroy"},
+    {0, "reason", "TEXT", "with destroy: print receipts that give this reason", .flags = ES_SINCE_0_4,
+     .actions = "destroy"},
+    {0, "dry-run", NULL, "with destroy: only show what would be destroyed", .flags = ES_SINCE_0_4,
+     .actions = "destroy"},
     {0, "json", NULL, "print JSON objects, even on a terminal", .actions = "list, destroy and rotate"},
     {0},
 };
@@ -24,7 +29,8 @@ static const struct cmd_tool tool = {
     .main_options = "keys master subject field optional force",
     .examples = "esdb-crypt encrypt --subject .data.user --field .data.email <in | esdb-append\n"
                 "esdb-read --all | esdb-crypt decrypt\n"
-                "esdb-crypt destroy u-7",
+                "esdb-crypt destroy --dry-run u-7\n"
+                "esdb-crypt destroy --reason 'request 17' u-7 | esdb-append erasures",
     .notes = "keygen creates the key directory and the master key; rotate changes the latter.\n"
              "If a key was destroyed, decrypt prints null, and encrypt stops with status 3.\n"
              "Ciphertext stays as it is if its key is missing (status 4) or it was altered (5).",
@@ -80,12 +86,18 @@ static int run(enum action action, char **operands, int count) {
     if (action == DESTROY) { /* all of them before any is listed, since the reader may leave */
         signal(SIGPIPE, SIG_IGN);
         int status = visit_keys(cmd_crypt_destroy, operands, count);
-        visit_keys(cmd_crypt_list, operands, count);
+        const bool gives_receipts = cmd_has("reason") && !cmd_has("dry-run");
+        visit_keys(gives_receipts ? cmd_crypt_receipt : cmd_crypt_list, operands, count);
         return status;
     }
     if (action == LIST)
         return visit_keys(cmd_crypt_list, operands, count);
     return cmd_crypt_filter(action == ENCRYPT ? cmd_crypt_encrypt : cmd_crypt_decrypt);
+}
+
+static void check_reason(struct esdb_text reason) {
+    if (reason.len == 0 || !fmt_utf8_valid(reason.at, reason.len, NULL))
+        cmd_usage_error("--reason must be UTF-8, and not empty");
 }
 
 int main(int argc, char **argv) {
@@ -100,6 +112,8 @@ int main(int argc, char **argv) {
         cmd_usage_error("%s: missing %s", actions[action], action == DESTROY ? "SUBJECT" : "NEW_MASTER");
     if (action != DESTROY && action != LIST && count > (action == ROTATE ? 1 : 0))
         cmd_usage_error("%s: too many arguments", actions[action]);
+    if (cmd_has("reason"))
+        check_reason(fmt_text(cmd_text("reason")));
     if (action == ENCRYPT)
         cmd_crypt_take_fields();
     if (sodium_init() < 0)

@@ -247,6 +247,13 @@ bool cmd_crypt_has_tombstone(const char *name) {
     return true;
 }
 
+time_t cmd_crypt_tombstone_time(const char *name) {
+    struct stat st;
+    const char *path = path_of("destroyed", name);
+    must_errno(lstat(path, &st), path);
+    return st.st_mtime;
+}
+
 static void write_tombstone(const char *name) {
     if (!cmd_crypt_has_tombstone(name)) {
         int fd = create_file(dir.destroyed, name);

@@ -5,6 +5,7 @@
 #define CMD_CRYPT_DIRECTORY_H
 
 #include <sodium.h>
+#include <time.h>
 
 #include "cmd/common/cmd.h"
 
@@ -36,6 +37,7 @@ void cmd_crypt_write(const char *name, const void *plain, size_t size);
 void cmd_crypt_sync(void);
 
 bool cmd_crypt_has_tombstone(const char *name);
+time_t cmd_crypt_tombstone_time(const char *name); /* it must exist */
 /* Writes the tombstone, tells running filters, and removes the key, all durably. */
 void cmd_crypt_bury(const char *name);
 

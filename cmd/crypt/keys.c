@@ -155,12 +155,38 @@ int cmd_crypt_destroy(const char *name, const char *subject) {
     struct key_file file;
     cmd_crypt_lock();
     bool buries = cmd_has("force") || load(name, &file) != ESDB_ENOTFOUND;
-    if (buries)
-        cmd_crypt_bury(name);
-    else
+    if (!buries)
         cmd_message("%s: no such subject; if a backup may have its key, use --force", subject);
+    else if (!cmd_has("dry-run"))
+        cmd_crypt_bury(name);
+    else if (!cmd_crypt_has_tombstone(name))
+        cmd_message("%s: its key would be destroyed", subject);
     cmd_crypt_unlock();
     return buries ? 0 : ESDB_ENOTFOUND;
+}
+
+/* The receipt is an event that names the key, but not its subject. Its time is that of the tombstone, so a lost receipt can be
+ * printed again, and esdb-append --idempotent then recognizes it. */
+int cmd_crypt_receipt(const char *name, const char *subject) {
+    (void)subject;
+    if (!cmd_crypt_has_tombstone(name))
+        return ESDB_ENOTFOUND;
+    const time_t destroyed = cmd_crypt_tombstone_time(name);
+    struct tm utc = {0};
+    char when[48];
+    gmtime_r(&destroyed, &utc);
+    strftime(when, sizeof when, "%FT%TZ", &utc);
+
+    struct es_buffer *record = cmd_record();
+    es_put_string(record, "event_type", "KeyDestroyed");
+    es_put_formatted(record, "event_id", "destroyed-%s", name);
+    es_put_object(record, "data");
+    es_put_string(record, "key", name);
+    es_put_string(record, "destroyed_at", when);
+    es_put_string(record, "reason", cmd_text("reason"));
+    es_put_end(record);
+    cmd_print_record(record);
+    return 0;
 }
 
 int cmd_crypt_rewrap(const char *name, const char *subject) {

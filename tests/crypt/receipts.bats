@@ -1,0 +1,38 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2016 # variables of jq
+# esdb-crypt destroy with --dry-run and --reason.
+load ../lib/load
+
+setup() {
+    esdb_setup
+    export ESDB_CRYPT_KEYS=$PWD/k ESDB_CRYPT_MASTER=$PWD/master
+    esdb-crypt keygen
+    printf '{"u":"%s","v":1}\n' ann bob | esdb-crypt encrypt --subject .u --field .v >sealed
+}
+
+# bats test_tags=quick
+@test "a dry run and a wrong reason destroy nothing, and give no receipt" {
+    cp -a k before
+    run -4 esdb-crypt destroy --dry-run --reason asked ann nobody
+    assert_line 'esdb-crypt: ann: its key would be destroyed'
+    refute_output --partial KeyDestroyed
+    run -0 esdb-crypt destroy --dry-run --force nobody
+    run -2 esdb-crypt destroy --reason '' ann
+    run -2 esdb-crypt destroy --reason $'\xff' ann
+    diff -r before k
+}
+
+# bats test_tags=quick
+@test "a receipt has the key, the time and the reason, but no subject, and can be appended" {
+    new_store
+    run -4 --separate-stderr esdb-crypt destroy --reason 'request "17"' ann nobody
+    assert_equal "${#lines[@]}" 1
+    refute_output --partial ann
+    assert_equal "$(esdb-crypt decrypt <sealed | jq -sc 'map(.v)')" '[null,1]'
+
+    key=$(esdb-crypt list ann | jq -r .key)
+    touch -d 2026-01-02T03:04:05Z "k/destroyed/$key"
+    for _ in 1 2; do esdb-crypt destroy --reason 'request "17"' ann | esdb-append -q --idempotent erasures; done
+    run -0 esdb-read erasures --output data
+    assert_output '{"key":"'"$key"'","destroyed_at":"2026-01-02T03:04:05Z","reason":"request \"17\""}'
+}
