@@ -69,14 +69,18 @@ void esdb_prefer_descriptors(void) {
     many_descriptors = true;
 }
 
+/* open() returns the lowest free descriptor, so at least fd others are open. They may belong to many handles, which together must
+ * leave most descriptors to the program. */
 bool es_keeps_descriptor(int fd, unsigned kept) {
-    enum { ALWAYS_KEPT = 100 };
+    enum { ALWAYS_KEPT = 2, USUALLY_KEPT = 100, FEW_OPEN = 256 };
     struct rlimit files;
-    if (kept < ALWAYS_KEPT)
+    if (kept < ALWAYS_KEPT || (kept < USUALLY_KEPT && fd < FEW_OPEN))
         return true;
-    /* open() returns the lowest free descriptor, so at least fd others are open. */
-    return many_descriptors && es_address_space() != UINT64_MAX && getrlimit(RLIMIT_NOFILE, &files) == 0 &&
-           (rlim_t)fd < files.rlim_cur / 4 * 3;
+    if (getrlimit(RLIMIT_NOFILE, &files) != 0)
+        return false;
+    if (many_descriptors && es_address_space() != UINT64_MAX)
+        return (rlim_t)fd < files.rlim_cur / 4 * 3;
+    return kept < USUALLY_KEPT && (rlim_t)fd < files.rlim_cur / 4;
 }
 
 /* Near the limit, makes the group count new memory at once, so that it is not granted twice. */
