@@ -4,6 +4,14 @@
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
 
+/* A caller that begins after version 0 continues a state, and needs all events from there on. It has got `count` of them. */
+static int check_whole(esdb *db, const struct esdb_query *q, uint64_t count, struct esdb_error *err) {
+    if (q->from_version == 0 || count == q->limit)
+        return 0;
+    int rc = esdb_overtaken(db, q, err);
+    return rc == 1 ? ESDB_EINCOMPLETE : rc;
+}
+
 /* Adds the events, separated by commas. */
 static int put_events(esdb *db, const struct esdb_query *q, struct es_buffer *b, struct esdb_error *err) {
     struct esdb_event e;
@@ -11,18 +19,19 @@ static int put_events(esdb *db, const struct esdb_query *q, struct es_buffer *b,
     int rc = esdb_cursor_resume(db, q, NULL, 0, &c, err);
     if (rc < 0)
         return rc;
-    for (bool is_first = true;; is_first = false) {
+    uint64_t count = 0;
+    for (;; count++) {
         rc = esdb_cursor_next(c, &e, err);
         if (rc == 0 && es_buffer_reserve(b, 1 + esdb_event_json_room(&e)) < 0)
             rc = es_fail(err, -ENOMEM, "%s", esdb_path(db));
         if (rc != 0)
             break;
-        if (!is_first)
+        if (count > 0)
             b->chars[b->len++] = ',';
         b->len += esdb_event_json(&e, b->chars + b->len);
     }
     esdb_cursor_close(c);
-    return rc == ESDB_END ? 0 : rc;
+    return rc == ESDB_END ? check_whole(db, q, count, err) : rc;
 }
 
 int esdb_stream_load(esdb *db, struct esdb_text stream_id, uint64_t from_version, unsigned flags, char **json,
