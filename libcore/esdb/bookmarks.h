@@ -61,4 +61,8 @@ ESDB_API int esdb_cursor_resume(esdb *db, const struct esdb_query *q, const stru
  * the log is damaged there, or ends before it. Forward cursors only. */
 ESDB_API void esdb_cursor_bookmark(esdb_cursor *c, struct esdb_bookmark *out);
 
+/* For a reader that has kept an event for a while before handing it on. `e` is the event that was just read with this cursor,
+ * and it stays valid. Returns 0 if it may still be delivered, or ESDB_END if it was erased or permanently deleted since. */
+ESDB_API int esdb_cursor_recheck(esdb_cursor *c, const struct esdb_event *e, struct esdb_error *err);
+
 #endif

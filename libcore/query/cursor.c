@@ -587,6 +587,12 @@ static int was_erased(esdb_cursor *c, const struct esdb_event *e, bool *gone, st
     return es_erasure_watch_ask(&c->erasures, e, gone, err);
 }
 
+int esdb_cursor_recheck(esdb_cursor *c, const struct esdb_event *e, struct esdb_error *err) {
+    bool gone;
+    int rc = was_erased(c, e, &gone, err);
+    return rc == 0 && gone ? ESDB_END : rc;
+}
+
 /* Withholding is the last step, since events may have waited for jq. */
 static int next_visible(struct esdb_cursor *c, struct esdb_event *out, struct esdb_error *err) {
     for (;;) {
