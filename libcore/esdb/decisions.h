@@ -25,6 +25,17 @@
  * tags with ESDB_UPCAST: that may cause more conflicts, but never fewer. */
 ESDB_API int esdb_seen(esdb *db, const struct esdb_query *q, char **out, struct esdb_error *err);
 
+/* Returns the condition "no event from end_position on matches this query", in the same form. This is the append condition
+ * of https://dcb.events/specification: end_position is its `after` plus 1, or 0 if it has none. Call it after reading, just
+ * before the append. The query's limit, direction, upper bounds and as_of are ignored.
+ *
+ * A position does not say which history it belongs to, or when it was read. So this condition cannot notice that the store
+ * was restored, or that events were deleted or erased, before this call. ESDB_EHISTORY: the store ends before
+ * end_position. ESDB_EUNAVAILABLE: this node of a cluster has not reached it, and cannot catch up within a second. Other
+ * errors as for esdb_cursor_resume() and its cursor. */
+ESDB_API int esdb_seen_before(esdb *db, const struct esdb_query *q, uint64_t end_position, char **out,
+                              struct esdb_error *err);
+
 /* Adds conditions to a batch: one or more results of esdb_seen(), optionally separated by white space. ESDB_EUSAGE:
  * there is none, or the text is invalid or too long; the batch is unchanged.
  *

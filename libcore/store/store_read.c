@@ -1,10 +1,14 @@
 /* store_read.c: the ways to begin reading, all of which may upcast: a cursor, and the condition on what it has read. */
+#include <inttypes.h>
+
 #include "libcore/append/condition.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/log/moved.h"
 #include "libcore/query/cursor.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
+
+#define CATCH_UP_MS 1000 /* short, because a worker of the server may be the one that waits */
 
 int esdb_cursor_open(esdb *db, const struct esdb_query *q, esdb_cursor **out, struct esdb_error *err) {
     static const struct es_upcasting upcasting = {esdb_upcaster_open, esdb_upcaster_read, esdb_upcaster_position,
@@ -41,15 +45,69 @@ int esdb_cursor_resume(esdb *db, const struct esdb_query *q, const struct esdb_b
     return 0;
 }
 
-int esdb_seen(esdb *db, const struct esdb_query *q, char **out, struct esdb_error *err) {
+static int write_condition(esdb *db, const struct esdb_query *q, uint64_t end, char **out, struct esdb_error *err) {
     struct esdb_query stored = *q;
     esdb_upcaster *upcaster = NULL;
-    uint64_t end;
-    int rc = esdb_end_position(db, &end, err);
-    if (rc == 0 && q->flags & ESDB_UPCAST) /* conditions apply to events as they are stored */
+    int rc = 0;
+    if (q->flags & ESDB_UPCAST) /* conditions apply to events as they are stored */
         rc = esdb_upcaster_open(db, q, &stored, &upcaster, err);
     if (rc == 0)
-        rc = es_condition_write(db, &stored, q->as_of < end ? q->as_of + 1 : end, out, err);
+        rc = es_condition_write(db, &stored, end, out, err);
     esdb_upcaster_close(upcaster);
     return rc;
+}
+
+int esdb_seen(esdb *db, const struct esdb_query *q, char **out, struct esdb_error *err) {
+    uint64_t end;
+    int rc = esdb_end_position(db, &end, err);
+    return rc < 0 ? rc : write_condition(db, q, q->as_of < end ? q->as_of + 1 : end, out, err);
+}
+
+/* Finds the end of the store, which must be at least `least`. The caller may have read on a node that is ahead of this one. */
+static int find_end(esdb *db, uint64_t least, uint64_t *end, struct esdb_error *err) {
+    int rc = esdb_end_position(db, end, err);
+    if (rc < 0 || *end >= least)
+        return rc;
+    rc = esdb_confirm(db, CATCH_UP_MS, err);
+    if (rc == 0)
+        rc = esdb_end_position(db, end, err);
+    if (rc < 0 || *end >= least)
+        return rc;
+    return es_fail(err, ESDB_EHISTORY,
+                   "the condition is after position %" PRIu64
+                   ", which the store does not have; it may have been restored from an older copy",
+                   least - 1);
+}
+
+/* Lowers *end to the position of the query's first event, if it has one before *end. */
+static int stop_at_first_match(esdb *db, const struct esdb_query *q, uint64_t *end, struct esdb_error *err) {
+    struct esdb_event e;
+    esdb_cursor *c;
+    int rc = esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_REMOVALS, &c, err);
+    if (rc < 0)
+        return rc;
+    rc = esdb_cursor_next(c, &e, err);
+    if (rc == 0 && e.position < *end)
+        *end = e.position;
+    esdb_cursor_close(c);
+    return rc == ESDB_END ? 0 : rc;
+}
+
+/* The condition cannot simply begin at end_position. It would conflict with every deletion and hidden event after that, and a
+ * client that passes the position of the last event it has read would never get past them. So it begins at the first match that a
+ * reader can see, or else at the end. The conflict is left to the append, which may be an idempotent repeat. */
+int esdb_seen_before(esdb *db, const struct esdb_query *q, uint64_t end_position, char **out, struct esdb_error *err) {
+    struct esdb_query later = *q;
+    later.flags &= ~(unsigned)ESDB_REVERSE;
+    later.to_position = later.to_version = later.until_us = later.as_of = UINT64_MAX;
+    later.limit = 1;
+    later.step_max = 0;
+    if (later.from_position < end_position)
+        later.from_position = end_position;
+
+    uint64_t end;
+    int rc = find_end(db, end_position, &end, err);
+    if (rc == 0)
+        rc = stop_at_first_match(db, &later, &end, err);
+    return rc < 0 ? rc : write_condition(db, &later, end, out, err);
 }

@@ -360,7 +360,7 @@ static bool prepare(struct http_request *r) {
     if (sv_parameter(r, "caused-by"))
         es_framer_require_cause(&a->framer, a->o.lacks_cause);
     return sv_expect_undeleted(r, &a->o.expected.match, a->framer.frame.batch) &&
-           sv_expect_seen(r, a->framer.frame.batch);
+           sv_expect_seen(r, a->framer.frame.batch) && sv_expect_fail_if(r, a->framer.frame.batch);
 }
 
 /* Many clients name a character set by default, and send ASCII or UTF-8 all the same. */
@@ -429,8 +429,8 @@ static void begin(struct http_request *r) {
 
     if (!sv_parse_append(r, &a->o) || !sv_begin_body(r, &a->body, a->o.request.import.atomic, is_data(a)))
         return;
-    a->needs_store =
-        a->o.expected.match.form != HTTP_BARE_NUMBER || sv_parameter(r, "caused-by") || sv_header(r, HTTP_SEEN);
+    a->needs_store = a->o.expected.match.form != HTTP_BARE_NUMBER || sv_parameter(r, "caused-by") ||
+                     sv_header(r, HTTP_SEEN) || sv_parameter(r, "fail-if");
     a->o.request.import.tell = note_message;
     a->o.request.import.context = r;
     a->o.request.import.expectations = a->o.expected.list;
@@ -447,11 +447,11 @@ static void begin(struct http_request *r) {
 
 const struct http_route sv_append_routes[] = {
     {"POST", "/streams/{stream}", "appendToStream", "Append events to a stream", "esdb-append", begin,
-     .parameters = {HTTP_APPENDING},
+     .parameters = {HTTP_APPENDING, HTTP_ALL(sv_fail_if_parameters)},
      .headers = "If-Match, If-None-Match, Idempotency-Key, Content-Encoding, " HTTP_SEEN ", " HTTP_CLOUDEVENT_HEADERS,
      .takes = HTTP_LINES, .gives = HTTP_JSON, .negotiates = true},
     {"POST", "/events", "appendEvents", "Append events that name their streams", "esdb-append", begin,
-     .parameters = {HTTP_APPENDING},
+     .parameters = {HTTP_APPENDING, HTTP_ALL(sv_fail_if_parameters)},
      .headers = "Idempotency-Key, Content-Encoding, " HTTP_SEEN ", " HTTP_CLOUDEVENT_HEADERS, .takes = HTTP_LINES,
      .gives = HTTP_JSON, .negotiates = true},
     {0},

@@ -57,6 +57,8 @@ bool sv_find_cause(struct http_request *r, struct http_append_options *o) {
 static bool take(struct http_request *r, const struct http_pair *p, struct es_append_request *a) {
     int id = sv_find_parameter(r->route, p->name)->id;
 
+    if (es_option_find(sv_fail_if_parameters, p->name)) /* sv_expect_fail_if() takes these later */
+        return sv_parameter(r, "fail-if") || sv_invalid(r, "%s requires fail-if", p->name);
     if (id == OPT_MAP && fmt_begins(p->value, "epoch_us="))
         return sv_problem(r, 403, ES_EXIT_DENIED, "--map epoch_us: the times of events cannot be set over HTTP");
     if (!sv_check_value(r, p->name, es_append_take(a, id, p->value, sv_error())))
@@ -136,6 +138,8 @@ static bool take_key(struct http_request *r, struct http_append_options *o) {
 static const char *single_frame(const struct http_request *r, const struct http_append_options *o) {
     if (sv_header(r, HTTP_SEEN))
         return HTTP_SEEN;
+    if (sv_parameter(r, "fail-if"))
+        return "fail-if";
     if (o->key)
         return "Idempotency-Key";
     if (o->request.import.source.at)

@@ -19,6 +19,17 @@ const struct es_option sv_seen_parameters[] = {
     {0},
 };
 
+const struct es_option sv_fail_if_parameters[] = {
+    {0, "fail-if", "JSON",
+     "fail with status 412 if an event matches one of these items, like [{\"types\":[\"A\"],\"tags\":[\"x\"]}]; "
+     "[] matches every event",
+     .flags = ES_REST | ES_NOT_FOR_TOOL},
+    {0, "fail-if-stream", "PATTERN", "with fail-if: only events of these streams count; default: all",
+     .flags = ES_REST | ES_NOT_FOR_TOOL | ES_REPEATS},
+    {0, "after", "N", "with fail-if: only events after this position count", .flags = ES_REST | ES_NOT_FOR_TOOL},
+    {0},
+};
+
 static void translate(char *text, size_t len, const char from[2], const char to[2]) {
     for (size_t i = 0; i < len; i++)
         if (text[i] == from[0] || text[i] == from[1])
@@ -132,6 +143,89 @@ bool sv_expect_seen(struct http_request *r, esdb_batch *b) {
     es_buffer_release(&json);
     return is_valid;
 }
+
+/* ---- a query and a position ---- */
+
+/* The items become the union in `match`. */
+static bool select_items(struct http_request *r, const char *items, struct es_buffer *match, struct esdb_query *q) {
+    struct fmt_json_value value;
+    struct fmt_json_error wrong;
+
+    if (fmt_json_scan(items, strlen(items), &value, &wrong) != FMT_JSON_OK)
+        return sv_invalid(r, "fail-if: byte %zu: %s", wrong.offset, wrong.what);
+    if (value.at[0] != '[')
+        return sv_invalid(r, "fail-if: expected an array, such as [{\"types\":[\"A\"],\"tags\":[\"x\"]}]");
+
+    const char *first = value.at + 1 + strspn(value.at + 1, " \t\r\n");
+
+    if (*first == ']')
+        return true;
+    es_buffer_printf(match, "{\"$or\":%s}", items);
+    if (!sv_check_buffer(r, match))
+        return false;
+    q->match = es_buffer_text(match);
+
+    struct esdb_error err = {0};
+    char *selector;
+
+    if (esdb_selector_write(q, &selector, &err) != 0)
+        return sv_invalid(r, "fail-if: %s", err.text);
+    free(selector);
+    return true;
+}
+
+static bool select_streams(struct http_request *r, struct es_buffer *streams, struct esdb_query *q) {
+    const char *value;
+
+    for (size_t at = 0; (value = sv_next_parameter(r, "fail-if-stream", &at)) != NULL;) {
+        struct esdb_text pattern = fmt_text(value);
+
+        if (pattern.len == 0)
+            return sv_invalid(r, "fail-if-stream: the name is empty");
+        es_buffer_add(streams, &pattern, sizeof pattern);
+        q->stream_count++;
+    }
+    q->streams = (const void *)streams->at;
+    if (q->stream_count == 0)
+        q->flags |= ESDB_ALL;
+    return sv_check_buffer(r, streams);
+}
+
+static bool expect_no_match(struct http_request *r, esdb_batch *b, const struct esdb_query *q) {
+    uint64_t after = 0;
+    char *condition;
+
+    if (!sv_number(r, "after", 0, INT64_MAX, &after) || !sv_allow_query(r, ESDB_STREAM_READ, q))
+        return false;
+
+    uint64_t end_position = sv_parameter(r, "after") ? after + 1 : 0;
+
+    if (!sv_ok(r, esdb_seen_before(r->db, q, end_position, &condition, sv_error())))
+        return false;
+
+    bool is_added = sv_expect_conditions(r, b, fmt_text(condition));
+
+    free(condition);
+    return is_added;
+}
+
+bool sv_expect_fail_if(struct http_request *r, esdb_batch *b) {
+    const char *items = sv_parameter(r, "fail-if");
+    struct es_buffer match = {0}, streams = {0};
+    struct esdb_query q;
+
+    if (!items)
+        return true;
+    esdb_query_init(&q);
+
+    bool is_added = select_streams(r, &streams, &q) && select_items(r, items, &match, &q) && expect_no_match(r, b, &q);
+
+    es_buffer_release(&match);
+    es_buffer_release(&streams);
+    return is_added;
+}
+
+/* ---- the answer ---- */
 
 bool sv_screen_appended(struct http_request *r) {
     struct http_appended *a = r->appended;

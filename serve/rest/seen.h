@@ -1,10 +1,12 @@
-/* seen.h: decisions on what was read (esdb/decisions.h). A condition travels in the header Esdb-Seen, in base64url. */
+/* seen.h: decisions on what was read (esdb/decisions.h). A condition travels in the header Esdb-Seen, in base64url,
+ * or as a query and a position in the parameters fail-if and after. */
 #ifndef SV_REST_SEEN_H
 #define SV_REST_SEEN_H
 
 #include "serve/http/request.h"
 
 extern const struct es_option sv_seen_parameters[];
+extern const struct es_option sv_fail_if_parameters[];
 
 /* These run on a worker. False: the answer is a problem. */
 
@@ -19,6 +21,9 @@ bool sv_expect_seen(struct http_request *r, esdb_batch *b);
 
 /* Likewise for conditions as esdb_seen() writes them, one after the other. */
 bool sv_expect_conditions(struct http_request *r, esdb_batch *b, struct esdb_text text);
+
+/* Likewise for the condition in the parameter fail-if, if the request has it. */
+bool sv_expect_fail_if(struct http_request *r, esdb_batch *b);
 
 /* Keeps r->appended from telling of streams that the client must not know. */
 bool sv_screen_appended(struct http_request *r);
