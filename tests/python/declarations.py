@@ -40,7 +40,7 @@ prototypes = {name: [result, *re.split(r', (?![^(]*\))', arguments)]
               for result, name, arguments in re.findall(r'extern (.*?)(\w+) \((.*)\);', open(sys.argv[1]).read())}
 print('#include "esdb.h"')
 for name, value in vars(_native).items():
-    if isinstance(value, int) and name != 'UINT64_MAX':
+    if isinstance(value, int) and name not in ('INT_MAX', 'UINT64_MAX'):
         require(f'ESDB_{name} == {value}{"u" if value >> 63 > 0 else ""}', name)
     elif isinstance(value, type) and issubclass(value, ctypes.Structure):
         require(f'sizeof({c_type(value)}) == {ctypes.sizeof(value)}', name)

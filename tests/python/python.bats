@@ -20,10 +20,13 @@ pytest() {
 
 @test "the operations of a store" { pytest test_store.py; }
 @test "threads, signals and forks" { pytest test_sharing.py; }
+@test "queries, conditions and removed events" { pytest test_queries.py; }
+@test "no event is skipped under signals, time-outs and cancellations" { pytest test_interruptions.py; }
+@test "200 threads work with 1,024 open files" { pytest test_many_threads.py; }
 @test "docs/building/python.md runs and prints what it shows" { run_page docs/building/python.md; }
 @test "docs/learning/example.md runs and prints what it shows" { run_page docs/learning/example.md; }
 
-@test "the wheel works in a new virtual environment, and says what to install if the library is missing or old" {
+@test "the wheel runs the example in a new virtual environment, and says what to install if the library is missing or old" {
     skip_if_variant
     local library out=$PWD version
     version=$(sed -n 's/^#define ESDB_VERSION "\(.*\)"/\1/p' "$REPO/libcore/esdb.h")
@@ -33,6 +36,7 @@ pytest() {
     assert_exists venv/lib/python3*/site-packages/libesdb/py.typed
     echo 'def test_empty(esdb_store): assert esdb_store.load("s") == ([], -1)' >test_fixture.py
     ESDB_LIBRARY=$BUILD_DIR/libesdb.so.0 venv/bin/python -m pytest -q --basetemp pytest test_fixture.py
+    PATH=$PWD/venv/bin:$PATH PYTHONPATH="" ESDB_LIBRARY=$BUILD_DIR/libesdb.so.0 run_page docs/learning/example.md
     for library in ./missing.so libm.so.6; do
         ESDB_LIBRARY=$library run -1 venv/bin/python -c 'import libesdb'
         assert_line --regexp '^ImportError: .*install the Debian packages libesdb0 and esdb'

@@ -7,7 +7,7 @@ import time
 from ctypes import c_uint64, c_void_p, string_at
 
 from libesdb import NewEvent, Query, Store, _native as c
-from libesdb._values import encode_query
+from libesdb._query import encode_query
 
 EINCOMPLETE = -10011
 
@@ -49,7 +49,7 @@ def check_forgotten_reader():
 
 def check_lent_event(query, flags):
     with fresh_store() as store, store._pool.borrow() as handle:
-        q, cursor, event = encode_query(query), c_void_p(), c.Event()
+        q, cursor, event = encode_query(query, handle.db), c_void_p(), c.Event()
         q.flags |= flags
         assert c.cursor_resume(handle.db, q, None, 0, cursor, None) == 0
         for _ in range(1500):
@@ -69,7 +69,7 @@ def check_lent_event(query, flags):
 def check_cursor_that_has_not_begun():
     with fresh_store() as store, store._pool.borrow() as handle:
         cursor = c_void_p()
-        assert c.cursor_resume(handle.db, encode_query("s"), None, 0, cursor, None) == 0
+        assert c.cursor_resume(handle.db, encode_query("s", handle.db), None, 0, cursor, None) == 0
         scavenge()
         assert c.end_position(handle.db, c_uint64(), None) == 0
         assert c.cursor_next(cursor, c.Event(), None) == EINCOMPLETE

@@ -11,15 +11,19 @@ from ._errors import (
     NotFound,
     OtherHistory,
     OutcomeUnknown,
+    PermanentlyDeleted,
     Poisoned,
+    StoreRemoved,
     SystemFailure,
+    Timeout,
     Unavailable,
     UsageError,
 )
 from ._native import ANY, EXISTS, NO_STREAM
+from ._query import Query
 from ._readers import Reader, Subscription
 from ._store import Store
-from ._values import Event, NewEvent, Query, Receipt, State
+from ._values import Event, NewEvent, Receipt, State
 
 __version__ = "0.4.0"
 __all__ = [
@@ -44,8 +48,11 @@ __all__ = [
     "NotFound",
     "OtherHistory",
     "OutcomeUnknown",
+    "PermanentlyDeleted",
     "Poisoned",
+    "StoreRemoved",
     "SystemFailure",
+    "Timeout",
     "Unavailable",
     "UsageError",
 ]

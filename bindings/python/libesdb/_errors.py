@@ -1,6 +1,7 @@
 """An exception for each status of the tools, and a logger for the library's warnings."""
 
 import logging
+import sys
 from typing import Any
 
 from . import _native as c
@@ -13,6 +14,14 @@ class Error(Exception):
 
 class SystemFailure(Error, OSError):
     """A system call has failed: see `errno`."""
+
+
+class StoreRemoved(SystemFailure, FileNotFoundError):
+    """The store's directory was removed or renamed while the Store was open."""
+
+
+class Timeout(Error, TimeoutError):
+    """No event arrived in time. The reader or subscription can go on."""
 
 
 class Poisoned(Error):
@@ -33,6 +42,10 @@ class Conflict(Error):
     actual: int
 
 
+class PermanentlyDeleted(Conflict):
+    """The stream was permanently deleted, so trying again cannot succeed."""
+
+
 class NotFound(Error):
     """No such stream, event or subscription."""
 
@@ -47,6 +60,10 @@ class Unavailable(Error):
 
 class Denied(Error):
     """Permission denied."""
+
+
+class _DirectoryDenied(Denied, PermissionError):
+    """The store's directory can no longer be reached."""
 
 
 class Invalid(Error, ValueError):
@@ -79,14 +96,46 @@ _BY_STATUS: dict[int, type[Error]] = {
     10: OutcomeUnknown,
 }
 
+logger = logging.getLogger("libesdb")
+
+# The library calls warn(context, text). If that ran Python code, ctypes would discard an exception from a signal
+# handler, and the warning with it. So it only inserts the text into a list, and the context is an index beyond its end.
+_warnings: list[bytes] = []
+warn = c.Tell(_warnings.insert)  # the library keeps the pointer, so this object must stay alive
+WARN_CONTEXT = sys.maxsize
+c.on_notice(warn, WARN_CONTEXT)
+
 
 def call(function: Any, *arguments: Any) -> int:
     """Calls a function whose last argument is a struct esdb_error. Returns 0, END or PAUSED."""
     cause = c.Error()
-    code: int = function(*arguments, cause)
+    return check(function(*arguments, cause), cause)
+
+
+def ask(function: Any, *arguments: Any) -> str | None:
+    """Calls a function that returns 1 with a text if it finds that events are missing. Returns that text."""
+    cause = c.Error()
+    if check(function(*arguments, cause), cause) == 0:
+        return None
+    return bytes(cause.text).decode(errors="replace")
+
+
+def check(code: int, cause: Any) -> int:
+    """After a call of the library: logs its warnings, and raises its error."""
+    while _warnings:
+        _log_warning()
     if code < 0:
         raise _exception(code, cause)
     return code
+
+
+def from_os_error(cause: OSError) -> Error:
+    """For a failure to look at the store's directory."""
+    if isinstance(cause, FileNotFoundError):
+        return StoreRemoved(cause.errno, "the store was removed or renamed", cause.filename)
+    if isinstance(cause, PermissionError):
+        return _DirectoryDenied(cause.errno, cause.strerror, cause.filename)
+    return SystemFailure(cause.errno, cause.strerror, cause.filename)
 
 
 def _exception(code: int, cause: Any) -> Error:
@@ -103,9 +152,13 @@ def _exception(code: int, cause: Any) -> Error:
     return error
 
 
-def _log_warning(context: int | None, text: bytes) -> None:
-    logging.getLogger("libesdb").warning("%s", text.decode(errors="replace"))
-
-
-warn = c.Tell(_log_warning)  # the library keeps the pointer, so this object must stay alive
-c.on_notice(warn, None)
+def _log_warning() -> None:
+    text: list[bytes] = []
+    try:
+        c.call_into(text, _warnings.pop, 0)
+        logger.warning("%s", text[0].decode(errors="replace"))
+    except IndexError:
+        pass  # another thread has taken it
+    except BaseException:
+        _warnings[:0] = text  # the next call logs it
+        raise

@@ -1,44 +1,66 @@
 """The library's handles, and a pool of them for each Store.
 
-A handle serves one thread of one process, so each operation, reader and subscription borrows its own:
+A handle serves one thread of one process at a time, so each operation, reader and subscription borrows one:
 
     opened --> borrowed --take_back()--> idle --> closed
                    ^                       |
                    +-------borrow()--------+
 
-After a fork, the handles still belong to the parent. The child never uses them, and opens new ones.
+A handle keeps about ten files open. To stay within the limit of open files, operations take turns, and readers share
+a few handles once there are many of them.
+
+A signal handler may raise an exception before a handle is back in its pool. The handle then closes itself when it is
+dropped. After a fork, the handles still belong to the parent. The child never uses them, and opens new ones.
 """
 
+import itertools
 import os
+import resource
+import sys
 import threading
 import weakref
+from collections.abc import Callable
 from ctypes import c_void_p
-from typing import Any
+from queue import SimpleQueue
+from typing import Any, TypeVar
 
 from . import _native as c
-from ._errors import Closed, Unavailable, call
+from ._errors import Closed, Unavailable, call, from_os_error
 
-IDLE_MAX = 32  # each handle keeps several files open
+T = TypeVar("T")
+
+IDLE_MAX = 32
+SHARED_MAX = 4  # handles of a pool that serve several readers each
+FILES_PER_TURN = 64  # of the limit of open files. Most of them are left to readers and to the program
+TURNS_MIN = 2
+TURNS_MAX = 256
 
 lock = threading.RLock()  # no fork while a handle is opened or closed; reentrant, because finalizers take it
-_open: set["Handle"] = set()
+_open: dict[int, c_void_p] = {}  # each esdb * of this process, by the id of its Handle
+
+# The handles of readers and subscriptions, by their `_key`. The garbage collector finalizes a cycle in any order,
+# so without this reference it could close a handle before its cursor.
+in_sources: dict[object, "Handle"] = {}
 
 
 class Handle:
     """An esdb * with a batch. Leaving `with` returns it to its pool."""
 
+    pid = 0
+
     def __init__(self, pool: "Pool") -> None:
         self.pool = pool
-        self.pid = os.getpid()
         self.log_changed_ns = 0  # the time of log/ when the handle was last borrowed
+        self.is_shared = False
+        self.lock = threading.RLock()  # for readers and subscriptions, which any thread may use
         self.db = c_void_p()
         self.batch = c_void_p()
+        self.pid = os.getpid()
         with lock:
+            _open[id(self)] = self.db
             call(c.open, c.string(pool.path), pool.flags, self.db)
-            if c.batch_open(self.batch) < 0:
-                c.close(self.db)
-                raise MemoryError
-            _open.add(self)
+        if c.batch_open(self.batch) < 0:
+            raise MemoryError
         c.set_lock_timeout(self.db, pool.timeout_ms)
 
     def is_inherited(self) -> bool:
@@ -47,16 +69,51 @@ class Handle:
     def close(self) -> None:
         if self.is_inherited():
             return
+        key = id(self)
         with lock:
-            _open.remove(self)
-            c.batch_close(self.batch)
-            c.close(self.db)
+            if key in _open:
+                del _open[key]
+                c.close(self.db)
+                c.batch_close(self.batch)
 
     def __enter__(self) -> "Handle":
         return self
 
     def __exit__(self, *exception: object) -> None:
         self.pool.take_back(self)
+
+    def __del__(self, is_finalizing: Callable[[], bool] = sys.is_finalizing) -> None:
+        if not is_finalizing():  # or else `in_sources` may be gone already
+            self.close()
+
+
+class Turns:
+    """Limits how many threads run an operation at once.
+
+    This is a semaphore, but one that loses no permit when a signal handler raises an exception."""
+
+    def __init__(self) -> None:
+        files, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
+        self.count = max(TURNS_MIN, min(files // FILES_PER_TURN, TURNS_MAX))
+        self.pid = os.getpid()
+        self._holders: dict[int, list[None]] = {}
+        self._permits: SimpleQueue[None] = SimpleQueue()
+        for _ in range(self.count):
+            self._permits.put(None)
+
+    def run(self, operation: Callable[[], T]) -> T:
+        thread = threading.get_ident()
+        if thread in self._holders:  # called by a signal handler, or by a handler of the log
+            return operation()
+        permit: list[None] = []
+        try:
+            self._holders[thread] = permit
+            c.call_into(permit, self._permits.get)
+            return operation()
+        finally:
+            del self._holders[thread]
+            if permit:
+                self._permits.put(None)
 
 
 class Pool:
@@ -69,13 +126,21 @@ class Pool:
         self.is_closed = False
         self.sources: weakref.WeakSet[Any] = weakref.WeakSet()  # readers and subscriptions; guarded by `lock`
         self.log_changed_ns = 0  # when they last released their files
+        self._turns = Turns()
+        self._shared: weakref.WeakValueDictionary[int, Handle] = weakref.WeakValueDictionary()  # guarded by `lock`
+        self._shared_keys = itertools.cycle(range(SHARED_MAX))
         self.idle = [Handle(self)]
-        self.directory = os.stat(path)
+        self.directory = self._stat()
+
+    def run_in_turn(self, operation: Callable[[], T]) -> T:
+        if self._turns.pid != os.getpid():  # the parent's threads will not return their permits
+            self._turns = Turns()
+        return self._turns.run(operation)
 
     def borrow(self) -> Handle:
         if self.is_closed:
             raise Closed(f"{self.path}: the store is closed")
-        is_replaced = not os.path.samestat(os.stat(self.path), self.directory)
+        is_replaced = not os.path.samestat(self._stat(), self.directory)
         if is_replaced:  # old and new handles would answer from different stores
             raise Unavailable(f"{self.path}: the store was replaced; open it again")
 
@@ -91,15 +156,42 @@ class Pool:
                 source._release_replaced()
         return handle
 
+    def share_if_crowded(self, handle: Handle) -> Handle:
+        """If many readers are open, exchanges a new reader's handle for a shared one.
+
+        A shared handle is closed when its last reader drops it."""
+        with lock:
+            own_count = sum(not other.is_shared for other in in_sources.copy().values())
+            if own_count < self._turns.count:
+                return handle
+            key = next(self._shared_keys)
+            shared = self._shared.get(key)
+            if shared is None or shared.is_inherited():
+                handle.is_shared = True
+                self._shared[key] = handle
+                return handle
+        self.take_back(handle)
+        return shared
+
     def list_sources(self) -> list[Any]:
         """A copy of `sources`, which the caller can go through without holding the lock."""
         with lock:
             return list(self.sources)
 
+    def _stat(self) -> os.stat_result:
+        try:
+            return os.stat(self.path)
+        except OSError as cause:
+            if cause.filename is None:  # from a signal handler: TimeoutError is an OSError
+                raise
+            raise from_os_error(cause) from None
+
     def _log_changed_ns(self) -> int:
         try:
             return os.stat(self.path + "/log").st_ctime_ns
-        except OSError:
+        except OSError as cause:
+            if cause.filename is None:  # as in _stat()
+                raise
             return 0  # the library reports what is wrong
 
     def _close_outdated(self, log_changed_ns: int) -> None:
@@ -115,7 +207,9 @@ class Pool:
 
     def take_back(self, handle: Handle) -> None:
         assert handle.pool is self
-        if len(self.idle) < IDLE_MAX:
+        if handle.is_shared:
+            return
+        if len(self.idle) < min(self._turns.count, IDLE_MAX):
             self.idle.append(handle)
         else:
             handle.close()
@@ -139,8 +233,10 @@ class Pool:
 
 def _abandon_inherited() -> None:
     while _open:
-        handle = _open.pop()
-        c.abandon(handle.db)
+        _, db = _open.popitem()
+        if db:  # or else opening it has failed
+            c.abandon(db)
+    in_sources.clear()
     lock.release()
 
 

@@ -4,18 +4,24 @@ ctypes cannot notice a wrong declaration, so the tests compare each constant, st
 """
 
 import ctypes
+import itertools
 import operator
 import os
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from ctypes import POINTER as P
 from ctypes import c_bool, c_char, c_char_p, c_int, c_int64, c_size_t, c_ubyte, c_uint, c_uint32, c_uint64, c_void_p
-from typing import Any
+from typing import Any, TypeVar
+from uuid import UUID
 
+T = TypeVar("T")
+
+INT_MAX = 2**31 - 1
 UINT64_MAX = 2**64 - 1
 
 # Results
 END = 1
 PAUSED = 2
+ECONFLICT = -10002
 EPOISONED = -10009
 EHISTORY = -10010
 
@@ -38,7 +44,10 @@ IDEMPOTENT = 1
 # Flags of a query
 ALL = 1
 REVERSE = 2
+WITH_SYSTEM = 4
 LITERAL = 8
+REGEX = 16
+INVERT = 32
 ALL_TAGS = 64
 UPCAST = 256
 WITH_ERASURES = 2048
@@ -139,6 +148,12 @@ Receipt = struct(
     streams=P(ReceiptStream),
 )
 
+Where = struct(
+    "where",
+    key=Text,
+    value=Text,
+)
+
 Query = struct(
     "query",
     flags=c_uint,
@@ -158,7 +173,7 @@ Query = struct(
     partitions=c_uint32,
     ids=P(Text),
     id_count=c_size_t,
-    where=c_void_p,
+    where=P(Where),
     where_count=c_size_t,
     tags=P(Text),
     tag_count=c_size_t,
@@ -166,6 +181,18 @@ Query = struct(
     select=Text,
     select_timeout_ms=c_uint32,
     step_max=c_uint64,
+)
+
+StreamInfo = struct(
+    "stream_info",
+    stream_id=Text,
+    first_version=c_uint64,
+    last_version=c_uint64,
+    count=c_uint64,
+    first_position=c_uint64,
+    last_position=c_uint64,
+    first_epoch_us=c_uint64,
+    last_epoch_us=c_uint64,
 )
 
 Bookmark = struct(
@@ -247,7 +274,7 @@ SnapshotQuery = struct(
 )
 
 _advice = (
-    "libesdb needs the C library of esdb 0.3 or newer: install the Debian packages libesdb0 and esdb, "
+    "libesdb needs the C library of esdb 0.4 or newer: install the Debian packages libesdb0 and esdb, "
     "or run 'make install' and 'ldconfig' in esdb's source, or set ESDB_LIBRARY to the path of libesdb.so.0"
 )
 try:
@@ -276,6 +303,8 @@ close = function("close", None, c_void_p)
 abandon = function("abandon", None, c_void_p)
 set_lock_timeout = function("set_lock_timeout", None, c_void_p, c_int)
 end_position = function("end_position", c_int, c_void_p, P(c_uint64), P(Error))
+position_at = function("position_at", c_int, c_void_p, c_uint64, P(c_uint64), P(Error))
+confirm = function("confirm", c_int, c_void_p, c_int, P(Error))
 
 batch_open = function("batch_open", c_int, P(c_void_p))
 batch_close = function("batch_close", None, c_void_p)
@@ -285,31 +314,51 @@ batch_expect = function("batch_expect", c_int, c_void_p, Text, c_int64, P(Error)
 batch_expect_seen = function("batch_expect_seen", c_int, c_void_p, Text, P(Error))
 append = function("append", c_int, c_void_p, c_void_p, c_uint, P(Receipt), P(Error))
 seen = function("seen", c_int, c_void_p, P(Query), P(c_char_p), P(Error))
+seen_before = function("seen_before", c_int, c_void_p, P(Query), c_uint64, P(c_char_p), P(Error))
 jq_bind = function("jq_bind", c_int, Text, Text, P(c_char_p), P(Error))
 
+stream_info = function("stream_info", c_int, c_void_p, Text, P(StreamInfo), P(Error))
 stream_load = function("stream_load", c_int, c_void_p, Text, c_uint64, c_uint, P(c_char_p), P(c_int64), P(Error))
 stream_delete = function("stream_delete", c_int, c_void_p, Text, c_int64, c_bool, P(Receipt), P(Error))
 event_json_room = function("event_json_room", c_size_t, P(Event))
 event_json = function("event_json", c_size_t, P(Event), c_char_p)
 
 query_init = function("query_init", None, P(Query))
+query_has_filter = function("query_has_filter", c_bool, P(Query))
+time_parse = function("time_parse", c_int, Text, c_uint64, P(c_uint64), P(Error))
+overtaken = function("overtaken", c_int, c_void_p, P(Query), P(Error))
+past_is_whole = function("past_is_whole", c_int, c_void_p, P(Query), P(Error))
+link_open = function("link_open", c_int, c_void_p, Text, P(c_void_p), P(Error))
+link_narrow = function("link_narrow", c_int, c_void_p, P(Query), P(Error))
+link_close = function("link_close", None, c_void_p)
+
 cursor_resume = function("cursor_resume", c_int, c_void_p, P(Query), P(Bookmark), c_uint, P(c_void_p), P(Error))
 cursor_next = function("cursor_next", c_int, c_void_p, P(Event), P(Error))
+cursor_recheck = function("cursor_recheck", c_int, c_void_p, P(Event), P(Error))
 cursor_wait = function("cursor_wait", c_int, c_void_p, c_int, P(Error))
 cursor_bookmark = function("cursor_bookmark", None, c_void_p, P(Bookmark))
 cursor_close = function("cursor_close", None, c_void_p)
 bookmark_parse = function("bookmark_parse", c_int, Text, P(Bookmark), P(Error))
 bookmark_print = function("bookmark_print", c_size_t, P(Bookmark), c_char_p)
 
+archive_open = function("archive_open", c_int, c_void_p, c_char_p, c_uint, P(c_void_p), P(Error))
+archive_close = function("archive_close", None, c_void_p)
+archive_cursor_merge = function("archive_cursor_merge", c_int, c_void_p, P(Query), c_void_p, P(c_void_p), P(Error))
+archive_cursor_next = function("archive_cursor_next", c_int, c_void_p, P(Event), P(Error))
+archive_cursor_close = function("archive_cursor_close", None, c_void_p)
+past_is_whole_archived = function("past_is_whole_archived", c_int, c_void_p, c_void_p, P(Query), P(Error))
+
 consume_options_init = function("consume_options_init", None, P(ConsumeOptions))
 consumer_open = function("consumer_open", c_int, c_void_p, P(ConsumeOptions), P(c_void_p), P(Error))
 consumer_take = function("consumer_take", c_int, c_void_p, c_uint64, c_uint64, P(Event), P(Error))
 consumer_answer = function("consumer_answer", c_int, c_void_p, c_uint64, c_uint64, c_uint, c_char_p, P(Error))
+consumer_lease = function("consumer_lease", None, c_void_p, c_uint64, c_uint64)
 consumer_wait = function("consumer_wait", c_int, c_void_p, c_int, P(Error))
 consumer_close = function("consumer_close", c_int, c_void_p, P(Error))
 
 fold_open = function("fold_open", c_int, P(FoldOptions), P(c_void_p), P(Error))
 fold_read = function("fold_read", c_int, c_void_p, c_void_p, P(Query), P(Error))
+fold_past_is_whole = function("fold_past_is_whole", c_int, c_void_p, c_void_p, P(Query), P(Error))
 fold_next = function("fold_next", c_int, c_void_p, P(FoldResult), P(Error))
 fold_save = function("fold_save", c_int, c_void_p, c_void_p, c_uint64, P(Error))
 fold_close = function("fold_close", None, c_void_p)
@@ -325,16 +374,26 @@ _free.restype = None
 _free.argtypes = [c_void_p]
 
 
-def text(value: str) -> Any:
+def call_into(results: list[T], c_function: Callable[..., T], *arguments: Any) -> None:
+    """Appends the function's result to a list.
+
+    In `result = c_function()`, a signal handler can raise after the call and before the assignment, and the result is
+    lost. Here both steps happen in C, where no handler runs."""
+    results.extend(itertools.starmap(c_function, [arguments]))
+
+
+def text(value: str | UUID) -> Any:
     if not isinstance(value, str):
-        raise TypeError(f"expected a string, not {type(value).__name__}")
+        if not isinstance(value, UUID):
+            raise TypeError(f"expected a string, not {type(value).__name__}")
+        value = str(value)
     encoded = value.encode()
     return Text(encoded, len(encoded))
 
 
-def texts(values: str | Iterable[str]) -> tuple[Any, int]:
-    """An array and its length. A string is one element."""
-    if isinstance(values, str):
+def texts(values: str | UUID | Iterable[str | UUID]) -> tuple[Any, int]:
+    """An array and its length. A string or UUID is one element."""
+    if isinstance(values, str | UUID):
         values = [values]
     elements = [text(value) for value in values]
     array_type = Text * len(elements)
@@ -355,6 +414,10 @@ def number(value: int, least: int = 0, most: int = 2**63 - 1) -> int:
     if not least <= operator.index(value) <= most:
         raise ValueError(f"{value} is not between {least} and {most}")
     return value
+
+
+def milliseconds(seconds: float, least: int = 0, most: int = 2**63 - 1) -> int:
+    return number(round(seconds * 1000), least, most)
 
 
 def bytes_of(borrowed: Any) -> bytes:

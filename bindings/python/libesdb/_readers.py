@@ -1,113 +1,262 @@
 """Iterators over events. They fetch one at a time, so that none is delivered after it was erased.
 
-Only one call at a time may use a cursor or consumer. A lock keeps other threads out. A signal handler runs in the
-thread that may hold this lock, so the lock is reentrant, and `_is_in_use` tells the handler that it has interrupted a
-call. close() then only marks the iterator as closed, and the interrupted call releases it when it ends.
+An event reaches the program in two steps:
+
+ 1. _advance() fetches it from the library and copies it into a Delivery. This can take long, and under asyncio it runs
+    in another thread. If it is interrupted, or its caller has gone, the next call produces the same event again.
+ 2. Delivery.hand_over() marks the event as received, and __next__() or __anext__() returns it. Only this mark moves a
+    bookmark, or lets a subscription acknowledge the event.
+
+Nothing can come between the mark and the return. CPython runs signal handlers and switches threads only where a Python
+function begins, a C function has returned or a loop repeats, and asyncio cancels only at an `await`. None of these may
+follow the mark, and that includes the end of a `with` block.
+
+Only one call at a time may use a cursor or consumer. The handle's lock keeps other threads out. A signal handler runs
+in the thread that may hold this lock, so the lock is reentrant, and `_is_in_use` tells the handler that it has
+interrupted a call. close() then only marks the iterator as closed, and the interrupted call releases it when it ends.
 """
 
 import json
-import threading
+import math
+import os
+import sys
+import time
 from abc import abstractmethod
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from ctypes import c_uint64, c_void_p, create_string_buffer
-from typing import Any, Self
+from typing import Any, Self, TypeVar
 
 from . import _native as c
-from ._errors import Closed, Corrupt, Error, Incomplete, Invalid, UsageError, call
-from ._handles import Handle
+from ._errors import Closed, Corrupt, Error, Incomplete, Invalid, NotFound, Timeout, UsageError, ask, call, check
+from ._handles import Handle, in_sources
 from ._values import Event, decode_event
 
+T = TypeVar("T")
+
 WAIT_MS = 200  # how long stop() and close() may go unnoticed
+POLL_MS = 50  # how often a follower looks for events if it cannot wait in its handle, because that is shared
 STEP_MAX = 100_000  # a long search returns now and then, so that signals are handled
 CLIENT = 1  # a consumer can serve several clients, but here it has only one
 
 
-class Source(Iterator[Event]):
-    """Owns a cursor or consumer, and keeps its handle until it is closed."""
+def _has_overlong_integer(text: str) -> bool:
+    """Integers of thousands of digits are the only JSON in a store that Python refuses."""
+    integers: list[str] = []
+    json.loads(text, parse_int=integers.append)
+    return any(len(integer.lstrip("-")) > sys.get_int_max_str_digits() > 0 for integer in integers)
 
-    def __init__(self, handle: Handle, opener: Any, *arguments: Any) -> None:
-        self._handle = handle
+
+class Delivery:
+    """An event on its way to the program, or an error in its place."""
+
+    content: Event | Error | None = None
+    is_received = False
+
+    def hand_over(self) -> Event | None:
+        """Returns the event or raises the error. None: there is neither, or another thread has received it."""
+        content = self.content
+        if isinstance(content, Error):
+            if self.is_received:
+                return None
+            self.is_received = True
+            self.content = None  # the traceback will refer to the reader, and would keep it open
+            raise content
+        if content is None or self.is_received:
+            return None
+        self.is_received = True
+        return content
+
+
+class Source(Iterator[Event], AsyncIterator[Event]):
+    """Owns a cursor or consumer, and keeps its handle until it is closed.
+
+    `timeout` is how many seconds each request for an event may take before it raises Timeout, or None. It may be
+    changed between two requests."""
+
+    _handle: Handle | None = None  # None: it was given back
+
+    def __init__(self, handle: Handle, timeout: float | None) -> None:
+        self.timeout = timeout
         self._native = c_void_p()
         self._event = c.Event()
-        self._arguments = arguments  # the library borrows them
-        self._lock = threading.RLock()
+        self._thread: ThreadPoolExecutor | None = None
+        self._failure: Delivery | None = None
         self._is_stopped = False
         self._is_closed = False
         self._is_in_use = False
+        self._must_sleep = False  # _advance() has left the waiting to its caller
+        self._key = object()
+        self._db = handle.db
+        self._lock = handle.lock
+        self._pid = handle.pid
+        self._handle = handle
         try:
-            call(opener, handle.db, *arguments, self._native)
-        except Error:
-            handle.pool.take_back(handle)
+            in_sources[self._key] = handle
+            self._deadline()  # a wrong timeout is reported here rather than in the loop
+            self._use(self._open)
+        except BaseException:
+            self.close()
             raise
 
     @abstractmethod
-    def _advance(self) -> bool:
-        """Fetches the next event, or waits a little. Returns whether there is one."""
+    def _open(self) -> None:
+        """Opens the cursor or consumer."""
 
     @abstractmethod
-    def _release(self, native: c_void_p) -> None:
-        """Closes the cursor or consumer."""
+    def _advance(self, wait_ms: int) -> Delivery:
+        """Fetches the next event. If there is none, waits at most wait_ms and returns an empty Delivery."""
 
-    @contextmanager
-    def _use(self) -> Iterator[None]:
-        if self._handle.is_inherited():
+    @abstractmethod
+    def _release(self) -> None:
+        """Closes the cursor or consumer, if it is open."""
+
+    def _check_process(self) -> None:
+        if self._pid != os.getpid():
             raise Closed(f"this {type(self).__name__} belongs to the parent process")
-        with self._lock:
+
+    def _check_open(self) -> None:
+        self._check_process()
+        if self._is_closed:
+            raise Closed(f"this {type(self).__name__} is closed")
+
+    def _use(self, action: Callable[..., T], *arguments: Any) -> T:
+        self._check_open()
+        try:
+            with self._lock:
+                if self._is_in_use:
+                    raise UsageError("a signal handler may only call stop() and close()")
+                try:
+                    self._is_in_use = True
+                    self._check_open()
+                    return action(*arguments)
+                finally:
+                    self._is_in_use = False
+        finally:
             if self._is_closed:
-                raise Closed(f"this {type(self).__name__} is closed")
-            if self._is_in_use:
-                raise UsageError("a signal handler may only call stop() and close()")
-            try:
-                self._is_in_use = True
-                yield
-            finally:
-                self._is_in_use = False
-                if self._is_closed:
-                    self.close()
+                self.close()
 
     def _release_replaced(self) -> None:
         """Unless the handle is in use, calls the library, which then closes the files that compaction has replaced."""
-        if self._handle.is_inherited():
-            return
-        if not self._lock.acquire(blocking=False):
-            return
+        is_locked: list[bool] = []
         try:
-            with suppress(Closed, UsageError), self._use():
-                c.end_position(self._handle.db, c_uint64(), None)
+            c.call_into(is_locked, self._lock.acquire, False)
+            if is_locked[0]:
+                with suppress(Closed, UsageError):
+                    self._use(c.end_position, self._db, c_uint64(), None)
         finally:
-            self._lock.release()
+            if is_locked == [True]:
+                self._lock.release()
 
-    def _copy_event(self) -> Event:
+    def _copy_event(self) -> Event | Invalid:
         assert self._is_in_use  # the event points into the library's memory
         line = create_string_buffer(c.event_json_room(self._event))
         length = c.event_json(self._event, line)
-        members = json.loads(line.raw[:length].decode())
+        text = line.raw[:length].decode()
+        try:
+            members = json.loads(text)
+        except ValueError as cause:
+            if not _has_overlong_integer(text):
+                raise  # it is from a signal handler
+            return Invalid(f"position {self._event.position}: {cause}")
         return decode_event(members)
 
+    def _deadline(self) -> float:
+        if self.timeout is None:
+            return math.inf
+        if math.isnan(self.timeout) or self.timeout < 0:
+            raise ValueError(f"timeout must be 0 or more seconds, not {self.timeout}")
+        return time.monotonic() + self.timeout
+
+    def _step(self, deadline: float) -> Delivery | None:
+        """Takes about WAIT_MS at most. Returns None at the end of the iteration."""
+        left_ms = (deadline - time.monotonic()) * 1000
+        wait_ms = WAIT_MS if left_ms > WAIT_MS else max(math.ceil(left_ms), 0)
+        if self._failure is not None and not self._failure.is_received:
+            return self._failure
+        try:
+            delivery = self._use(self._advance, wait_ms)
+        except UsageError:
+            raise
+        except Error as error:
+            return self._keep_failure(error)
+        if delivery.content is not None:
+            return delivery
+        if self._is_stopped:
+            return None
+        if wait_ms == 0:
+            raise Timeout(f"no event arrived within {self.timeout} seconds")
+        if self._must_sleep:
+            self._must_sleep = False
+            time.sleep(min(wait_ms, POLL_MS) / 1000)
+        return delivery
+
+    def _keep_failure(self, error: Error) -> Delivery:
+        """The library may report a failure only once, and the request that met it may have been cancelled."""
+        failure = Delivery()
+        failure.content = error.with_traceback(None)
+        self._failure = failure
+        return failure
+
+    def _in_thread(self, action: Callable[..., T], *arguments: Any) -> Awaitable[T]:
+        """Each iterator has its own thread, so that waiting ones cannot fill the default executor of the loop."""
+        import asyncio  # importing it takes longer than all the rest, and many programs do not need it
+
+        self._check_process()
+        thread = self._thread or ThreadPoolExecutor(1, "libesdb")
+        self._thread = thread
+        return asyncio.get_running_loop().run_in_executor(thread, action, *arguments)
+
     def __next__(self) -> Event:
-        while True:
-            with self._use():
-                if self._advance():
-                    return self._copy_event()
-            if self._is_stopped:
-                raise StopIteration
+        deadline = self._deadline()
+        while delivery := self._step(deadline):
+            event = delivery.hand_over()
+            if event is not None:
+                return event
+        raise StopIteration
+
+    async def __anext__(self) -> Event:
+        deadline = self._deadline()
+        while delivery := await self._in_thread(self._step, deadline):
+            event = delivery.hand_over()
+            if event is not None:
+                return event
+        raise StopAsyncIteration
 
     def stop(self) -> None:
-        """Ends the iteration after the current event. For other threads and signal handlers."""
+        """Ends the iteration after the current event. For other threads, other tasks and signal handlers."""
         self._is_stopped = True
 
     def close(self) -> None:
         """Gives up the files and locks. A subscription saves its progress first."""
         self._is_closed = True
-        if self._handle.is_inherited():
+        if self._handle is None or self._pid != os.getpid():
             return
-        with self._lock:
-            if not self._native or self._is_in_use:
-                return
-            native, self._native = self._native, c_void_p()
-            with self._handle:
-                self._release(native)
+        handle = None
+        try:
+            with self._lock:
+                if self._is_in_use:
+                    return
+                try:
+                    self._is_in_use = True
+                    self._release()
+                finally:
+                    self._is_in_use = False
+                    if not self._native:  # or else _release() was interrupted, and the next close() repeats it
+                        handle, self._handle = self._handle, None
+                        in_sources.pop(self._key, None)
+        finally:
+            self._thread = None  # which ends it
+            if handle is not None:
+                handle.pool.take_back(handle)
+
+    async def aclose(self) -> None:
+        """Like close(), without blocking the event loop. Closing goes on even if this is cancelled."""
+        import asyncio
+
+        self._is_closed = True
+        await asyncio.shield(asyncio.get_running_loop().run_in_executor(None, self.close))
 
     def __enter__(self) -> Self:
         return self
@@ -115,89 +264,273 @@ class Source(Iterator[Event]):
     def __exit__(self, *exception: object) -> None:
         self.close()
 
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self.aclose()
+
     __del__ = close
 
 
-class Reader(Source):
-    """From Store.read() and Store.follow(). After Incomplete, Invalid or Corrupt it can go on with the next event."""
+class Fetch(Delivery):
+    """One call of esdb_cursor_next(), with the bookmarks before and after it. A cursor cannot go back, so the result
+    is kept until the program has received it."""
 
-    def __init__(self, handle: Handle, query: Any, bookmark: Any, follows: bool) -> None:
+    is_last = False
+
+    def __init__(self, before: Any) -> None:
+        self.before = before
+        self.after = c.Bookmark()
+        self.code: list[int] = []  # empty until the call has been made
+        self.cause = c.Error()
+
+
+class Reader(Source):
+    """From Store.read() and Store.follow(), for `for` and `async for`.
+
+    After Incomplete, Invalid or Corrupt it can go on with the next event. After Timeout, a cancellation or an
+    exception from a signal handler, it goes on with the first event that it has not returned."""
+
+    _step_max = STEP_MAX
+
+    def __init__(self, handle: Handle, query: Any, after: Any, follows: bool, timeout: float | None) -> None:
+        self._query = query
+        self._after = after
         self._follows = follows
-        self._is_reversed = query.flags & c.REVERSE
-        query.step_max = STEP_MAX
-        super().__init__(handle, c.cursor_resume, query, bookmark, 0)
+        self._is_reversed = bool(query.flags & c.REVERSE)
+        self._shares_handle = handle.is_shared
+        self._fetch = Fetch(c.Bookmark())
+        query.step_max = self._step_max
+        super().__init__(handle, timeout)
 
     @property
     def bookmark(self) -> str:
         """The place after the events that were returned, for the argument `after`."""
         if self._is_reversed:
             raise UsageError("reading backwards has no bookmark")
-        bookmark = c.Bookmark()
+        self._check_open()
+        fetch = self._fetch
         word = create_string_buffer(c.BOOKMARK_SIZE)
-        with self._use():
-            c.cursor_bookmark(self._native, bookmark)
-        c.bookmark_print(bookmark, word)
+        c.bookmark_print(fetch.after if fetch.is_received else fetch.before, word)
         return bytes(word.value).decode()
 
-    def _advance(self) -> bool:
+    def _open(self) -> None:
+        call(c.cursor_resume, self._db, self._query, self._after, 0, self._native)
+        self._note_bookmark(self._fetch.before)
+
+    def _note_bookmark(self, bookmark: Any) -> None:
+        if not self._is_reversed:
+            c.cursor_bookmark(self._native, bookmark)
+
+    def _call_cursor(self, fetch: Fetch) -> None:
+        c.call_into(fetch.code, c.cursor_next, self._native, self._event, fetch.cause)
+
+    def _find_missing_past(self) -> str | None:
+        return ask(c.past_is_whole, self._db, self._query)
+
+    def _advance(self, wait_ms: int) -> Delivery:
         if self._is_stopped:
-            return False
+            return Delivery()
         try:
-            code = call(c.cursor_next, self._native, self._event)
-            if code == c.END and self._follows:
-                call(c.cursor_wait, self._native, WAIT_MS)
-            elif code == c.END:
-                self.stop()
-            return code == 0
+            return self._fetch_next(wait_ms)
         except (Incomplete, Invalid, Corrupt):
             raise  # the cursor can go on
         except Error:
             self.close()
             raise
 
-    def _release(self, native: c_void_p) -> None:
+    def _fetch_next(self, wait_ms: int) -> Delivery:
+        fetch = self._fetch
+        is_left_over = not fetch.is_received and fetch.code == [0]
+        if is_left_over and call(c.cursor_recheck, self._native, self._event) == c.END:
+            self._note_bookmark(fetch.after)
+            fetch.is_received = True  # it was erased meanwhile, so nobody may get it
+        if fetch.is_received:
+            if fetch.is_last:
+                self.stop()
+                return Delivery()
+            fetch = self._fetch = Fetch(fetch.after)
+        if not fetch.code:
+            self._call_cursor(fetch)
+        if fetch.content is None:
+            self._fill(fetch)
+        if fetch.content is not None:
+            return fetch
+
+        fetch.is_received = True  # there is nothing to receive, but the bookmark may have moved
+        if fetch.is_last:
+            self.stop()
+        elif fetch.code == [c.END]:
+            self._wait(wait_ms)
+        return fetch
+
+    def _fill(self, fetch: Fetch) -> None:
+        """Sets `content` last, so that this is repeated if it was interrupted."""
+        try:
+            code = check(fetch.code[0], fetch.cause)
+        except (Incomplete, Invalid, Corrupt) as report:
+            self._note_bookmark(fetch.after)
+            fetch.content = report.with_traceback(None)
+            return
+        self._note_bookmark(fetch.after)
+        if code == 0:
+            fetch.content = self._copy_event()
+        elif code == c.END:
+            fetch.is_last = not self._follows or fetch.after.position > self._query.to_position
+            reads_past = self._query.as_of != c.UINT64_MAX and self._query.limit > 0
+            if reads_past and (missing := self._find_missing_past()):
+                fetch.content = Incomplete(f"as_of: {missing}")
+
+    def _wait(self, wait_ms: int) -> None:
+        try:
+            code = call(c.cursor_wait, self._native, 0 if self._shares_handle else wait_ms)
+            self._must_sleep = self._shares_handle and code == c.END
+        except NotFound:  # the range has ended
+            self.stop()
+
+    def _release(self) -> None:
+        native, self._native = self._native, c_void_p()
         c.cursor_close(native)
 
 
-class Subscription(Source):
-    """From Store.subscribe().
+class ArchiveReader(Reader):
+    """A Reader that adds the archived events. `where` is None for the store's own archive."""
 
-    Asking for the next event acknowledges the current one; leaving the loop early does not."""
-    _is_unanswered = False
+    _step_max = 0  # the merging cursor cannot pause
+
+    def __init__(self, handle: Handle, query: Any, where: bytes | None, timeout: float | None) -> None:
+        self._where = where
+        self._archive = c_void_p()
+        self._merged = c_void_p()
+        super().__init__(handle, query, None, False, timeout)
+
+    @property
+    def bookmark(self) -> str:
+        raise UsageError("reading with an archive has no bookmark")
+
+    def _open(self) -> None:
+        super()._open()
+        call(c.archive_open, self._db, self._where, c.READ, self._archive)
+        call(c.archive_cursor_merge, self._archive, self._query, self._native, self._merged)
+
+    def _call_cursor(self, fetch: Fetch) -> None:
+        c.call_into(fetch.code, c.archive_cursor_next, self._merged, self._event, fetch.cause)
+
+    def _find_missing_past(self) -> str | None:
+        return ask(c.past_is_whole_archived, self._db, self._archive, self._query)
+
+    def _release(self) -> None:
+        merged, self._merged = self._merged, c_void_p()
+        c.archive_cursor_close(merged)
+        archive, self._archive = self._archive, c_void_p()
+        c.archive_close(archive)
+        super()._release()
+
+
+class Subscription(Source):
+    """From Store.subscribe(), for `for` and `async for`.
+
+    Asking for the next event acknowledges the one that was returned last; leaving the loop early does not. An event
+    that was not returned, because of a cancellation or an exception from a signal handler, is delivered again."""
+
+    def __init__(self, handle: Handle, options: Any, auto_ack: bool, timeout: float | None) -> None:
+        self._options = options  # the library borrows them
+        self._auto_ack = auto_ack
+        self._taken: Delivery | None = None  # None: the consumer holds no event for us
+        self._is_asked = False  # a request for an event is under way
+        self._is_in_doubt = False  # only ack() may acknowledge the event of the latest request
+        super().__init__(handle, timeout)
 
     def ack(self) -> None:
         """Acknowledges the current event now, for instance before a `break`."""
-        with self._use():
-            self._answer(c.HANDLED, None)
+        self._use(self._answer, c.HANDLED, None)
 
     def fail(self, reason: str, *, retry: bool = True) -> None:
         """Has the current event delivered again after a delay.
 
         After the last retry, or without `retry`, it is parked."""
-        with self._use():
-            answer = c.FAILED if retry else c.REFUSED
-            self._answer(answer, c.string(reason))
+        self._is_in_doubt = True
+        self._use(self._answer, c.FAILED if retry else c.REFUSED, c.string(reason))
+
+    async def ack_async(self) -> None:
+        """Like ack(), without blocking the event loop."""
+        await self._in_thread(self.ack)
+
+    async def fail_async(self, reason: str, *, retry: bool = True) -> None:
+        """Like fail(), without blocking the event loop. If it is cancelled, the event may come again at once."""
+        self._is_in_doubt = True
+        await self._in_thread(self._use, self._answer, c.FAILED if retry else c.REFUSED, c.string(reason))
+
+    def __next__(self) -> Event:
+        self._begin_request()
+        try:
+            return Source.__next__(self)
+        finally:
+            self._is_asked = False
+
+    async def __anext__(self) -> Event:
+        self._begin_request()
+        try:
+            return await Source.__anext__(self)
+        finally:
+            self._is_asked = False
+
+    def _begin_request(self) -> None:
+        self._check_open()
+        if self._is_asked:
+            self._is_in_doubt = True  # the program has probably stopped waiting for the other request
+            raise UsageError(
+                "another call is still waiting for an event of this subscription; give each worker its own, and "
+                "use `timeout` or `async for` instead of abandoning a call in a thread"
+            )
+        taken = self._taken
+        if taken is not None and (self._is_in_doubt or not self._auto_ack):
+            taken.is_received = False
+        self._is_in_doubt = False
+        self._is_asked = True
+
+    def _open(self) -> None:
+        call(c.consumer_open, self._db, self._options, self._native)
 
     def _answer(self, answer: int, reason: bytes | None) -> None:
         assert self._is_in_use
-        if not self._is_unanswered:
+        if self._taken is None or not self._taken.is_received:
             raise UsageError("there is no event to answer")
         call(c.consumer_answer, self._native, CLIENT, self._event.position, answer, reason)
-        self._is_unanswered = False
+        self._taken = None
 
-    def _advance(self) -> bool:
-        if self._is_unanswered:
-            self._answer(c.HANDLED, None)
+    def _settle(self, taken: Delivery) -> None:
+        """Acknowledges an event that was received. Gives any other one back, so that it is read from the log again."""
+        if taken.is_received:
+            try:
+                call(c.consumer_answer, self._native, CLIENT, self._event.position, c.HANDLED, None)
+            except NotFound:
+                pass  # an interrupted call has answered already
+        else:
+            c.consumer_lease(self._native, CLIENT, 0)
+        self._taken = None
+
+    def _advance(self, wait_ms: int) -> Delivery:
+        delivery = Delivery()
+        if self._taken is not None:
+            self._settle(self._taken)
         if self._is_stopped:
-            return False
-        code = call(c.consumer_take, self._native, CLIENT, c.UINT64_MAX, self._event)
-        if code == 0:
-            self._is_unanswered = True
-            return True
-        code = call(c.consumer_wait, self._native, WAIT_MS)
-        if code == c.END:
-            self.stop()
-        return False
+            return delivery
+        self._taken = delivery  # before the call, whose result an exception may keep from us
+        if call(c.consumer_take, self._native, CLIENT, c.UINT64_MAX, self._event) != 0:
+            self._taken = None
+            if call(c.consumer_wait, self._native, wait_ms) == c.END:
+                self.stop()
+            return delivery
+        content = self._copy_event()
+        if isinstance(content, Invalid):
+            call(c.consumer_answer, self._native, CLIENT, self._event.position, c.REFUSED, c.string(str(content)))
+        else:
+            delivery.content = content
+        return delivery
 
-    def _release(self, native: c_void_p) -> None:
-        call(c.consumer_close, native)
+    def _release(self) -> None:
+        cause = c.Error()
+        native, self._native = self._native, c_void_p()
+        check(c.consumer_close(native, cause), cause)

@@ -5,38 +5,121 @@ memory is copied before the handle goes back. Readers and subscriptions keep the
 """
 
 import errno
+import functools
 import json
 import os
+import time
 import weakref
-from collections.abc import Iterable, Mapping
-from ctypes import c_char_p, c_int64, c_uint64, c_void_p, pointer
-from typing import Any, Self, TypeVar
+from collections.abc import Callable, Coroutine, Iterable, Mapping
+from contextlib import ExitStack
+from ctypes import c_char_p, c_int64, c_uint64, c_void_p
+from typing import Any, Concatenate, ParamSpec, Self, TypeVar, cast
+from uuid import UUID
 
 from . import _native as c
-from ._errors import NotFound, SystemFailure, UsageError, call, warn
-from ._handles import Pool, lock
-from ._readers import Reader, Source, Subscription
+from ._errors import (
+    WARN_CONTEXT,
+    Conflict,
+    Incomplete,
+    NotFound,
+    PermanentlyDeleted,
+    SystemFailure,
+    Unavailable,
+    UsageError,
+    ask,
+    call,
+    logger,
+    warn,
+)
+from ._handles import Handle, Pool, lock
+from ._query import (
+    Query,
+    Selection,
+    as_query,
+    check_can_follow,
+    encode_query,
+    leave_out_later_archives,
+    set_subscribed_query,
+)
+from ._readers import ArchiveReader, Reader, Source, Subscription
 from ._values import (
     Event,
     NewEvent,
-    Query,
     Receipt,
     State,
     decode_event,
     encode_event,
     encode_program,
-    encode_query,
     json_or_bytes,
     json_text,
 )
 
+M = TypeVar("M", bound=Callable[..., Any])
+P = ParamSpec("P")
 S = TypeVar("S", bound=Source)
+T = TypeVar("T")
 
-INT_MAX = 2**31 - 1
+CATCH_UP_SECONDS = 0.005  # about as long as a node lags behind
 
 
-def _milliseconds(seconds: float) -> int:
-    return round(seconds * 1000)
+def _in_turn(method: M) -> M:
+    """Makes a method wait while too many others have a handle open."""
+
+    @functools.wraps(method)
+    def run(self: "Store", /, *arguments: Any, **keywords: Any) -> Any:
+        return self._pool.run_in_turn(functools.partial(method, self, *arguments, **keywords))
+
+    return cast(M, run)
+
+
+def _awaitable(
+    method: Callable[Concatenate["Store", P], T]
+) -> Callable[Concatenate["Store", P], Coroutine[Any, Any, T]]:
+    """The same method for asyncio."""
+
+    async def run(self: "Store", /, *arguments: P.args, **keywords: P.kwargs) -> T:
+        import asyncio  # importing it takes longer than all the rest, and many programs do not need it
+
+        return await asyncio.to_thread(lambda: method(self, *arguments, **keywords))
+
+    functools.update_wrapper(run, method)
+    run.__name__ += "_async"
+    run.__qualname__ += "_async"
+    run.__doc__ = f"Runs {method.__name__}() in a thread. If it is cancelled, that call may still be carried out."
+    return run
+
+
+def _no_match_after(handle: Handle, query: Selection, after: int | None) -> str:
+    end_position = 0 if after is None else c.number(after, least=-1) + 1
+    condition = c_char_p()
+    call(c.seen_before, handle.db, encode_query(query, handle.db), end_position, condition)
+    return c.take(condition)
+
+
+def _is_permanently_deleted(handle: Handle, conflict: Conflict) -> bool:
+    """Only such a stream fails an empty append that accepts any version. In a cluster, the leader answers that."""
+    if not conflict.stream_id or conflict.stream_id.startswith("$"):
+        return False
+    stream = c.text(conflict.stream_id)
+    versions_differ = conflict.expected not in (c.ANY, c.EXISTS, conflict.actual)
+    if versions_differ and c.stream_info(handle.db, stream, c.StreamInfo(), None) == 0:
+        return False  # an ordinary lost race, for which the append lock is not taken a second time
+    c.batch_clear(handle.batch)
+    call(c.batch_expect, handle.batch, stream, c.ANY)
+    return bool(c.append(handle.db, handle.batch, 0, c.Receipt(), None) == c.ECONFLICT)
+
+
+def _warn_of_removals(handle: Handle, q: Any) -> None:
+    """Unlike a bookmark, a position or version does not say whether the program knows of what was removed after it."""
+    if q.from_position == 0 and q.from_version == 0:
+        return
+    info = c.StreamInfo()
+    is_one_stream = q.stream_count == 1 and not q.flags & c.REGEX
+    if is_one_stream and c.stream_info(handle.db, q.streams[0], info, None) == 0:
+        if info.first_version <= q.from_version:
+            return  # the usual case, which need not search the removals of all streams
+    if missing := ask(c.overtaken, handle.db, q):
+        logger.warning("%s", missing)
 
 
 def _copy_receipt(receipt: Any) -> Receipt:
@@ -49,7 +132,10 @@ def _copy_receipt(receipt: Any) -> Receipt:
 
 
 class Store:
-    """An open store, which threads and forked children may share. `timeout`: how many seconds to wait for a lock."""
+    """An open store, which threads and forked children may share.
+
+    `timeout` is how many seconds a call waits for a lock or for the cluster before it raises Unavailable.
+    A read that is `consistent` includes everything that any node of a cluster had committed when it began."""
 
     def __init__(self, path: str | os.PathLike[str], *, readonly: bool = False, timeout: float = 5) -> None:
         if os.path.isabs(path):
@@ -57,7 +143,7 @@ class Store:
         else:
             self.path = os.path.join(os.getcwd(), path)  # more handles are opened later, perhaps after a chdir()
         flags = c.READ if readonly else c.APPEND
-        timeout_ms = c.number(_milliseconds(timeout), most=INT_MAX)
+        timeout_ms = c.milliseconds(timeout, most=c.INT_MAX)
         self._pool = Pool(self.path, flags, timeout_ms)
         finalizer = weakref.finalize(self, self._pool.close)
         finalizer.atexit = False
@@ -75,10 +161,12 @@ class Store:
         return cls(path)
 
     def close(self) -> None:
-        """Also closes the readers and subscriptions. Other calls that are under way finish."""
-        self._pool.close()
-        for source in self._pool.list_sources():
-            source.close()
+        """Also closes all readers and subscriptions, even if one of them raises. Calls that are under way finish."""
+        with ExitStack() as closing:
+            self._pool.close()
+            for source in self._pool.list_sources():
+                source._is_closed = True  # so that all stop waiting at the same time
+                closing.callback(source.close)
 
     def __enter__(self) -> Self:
         return self
@@ -88,86 +176,154 @@ class Store:
 
     def append(
         self,
-        stream: str,
+        stream: str | UUID,
         *events: NewEvent,
         expect: int = c.ANY,
         seen: str | None = None,
+        fail_if: Selection | None = None,
+        after: int | None = None,
         idempotent: bool = False,
     ) -> Receipt:
         """Appends all events or none, and returns when they are durable.
 
         Raises Conflict unless the stream is at version `expect` (or ANY, NO_STREAM, EXISTS) and the condition
-        `seen` holds.
+        `seen` holds. Also raises it if an event matches the query `fail_if`; with `after`, only events after that
+        position count.
         With `idempotent`, events that are already there with the same ids are not written again."""
         pairs = [(stream, event) for event in events]
-        return self.append_all(pairs, expect={stream: expect}, seen=seen, idempotent=idempotent)
+        versions: dict[Any, int] = {stream: expect}
+        return self.append_all(pairs, expect=versions, seen=seen, fail_if=fail_if, after=after, idempotent=idempotent)
 
     def append_all(
         self,
-        events: Iterable[tuple[str, NewEvent]],
+        events: Iterable[tuple[str | UUID, NewEvent]],
         *,
-        expect: Mapping[str, int] | None = None,
+        expect: Mapping[str, int] | Mapping[UUID, int] | None = None,
         seen: str | None = None,
+        fail_if: Selection | None = None,
+        after: int | None = None,
         idempotent: bool = False,
     ) -> Receipt:
         """Like append(), for pairs of stream and event, and with the expected versions of any streams."""
+        if after is not None and fail_if is None:
+            raise UsageError("after needs fail_if")
+        encoded = [encode_event(stream, event) for stream, event in events]  # before the turn: a generator may block
+        versions: dict[Any, int] = {} if expect is None else dict(expect)
+        return self._append(encoded, versions, seen, fail_if, after, idempotent)
+
+    @_in_turn
+    def _append(
+        self,
+        encoded: list[Any],
+        versions: dict[str | UUID, int],
+        seen: str | None,
+        fail_if: Selection | None,
+        after: int | None,
+        idempotent: bool,
+    ) -> Receipt:
         receipt = c.Receipt()
         with self._pool.borrow() as handle:
             c.batch_clear(handle.batch)
-            for stream, event in events:
-                call(c.batch_add, handle.batch, encode_event(stream, event))
-            if expect is not None:
-                for stream, version in dict(expect).items():
-                    call(c.batch_expect, handle.batch, c.text(stream), c.number(version, least=c.EXISTS))
+            for event in encoded:
+                call(c.batch_add, handle.batch, event)
+            for stream, version in versions.items():
+                call(c.batch_expect, handle.batch, c.text(stream), c.number(version, least=c.EXISTS))
             if seen is not None:
                 call(c.batch_expect_seen, handle.batch, c.text(seen))
+            if fail_if is not None:
+                call(c.batch_expect_seen, handle.batch, c.text(_no_match_after(handle, fail_if, after)))
             flags = c.IDEMPOTENT if idempotent else 0
-            call(c.append, handle.db, handle.batch, flags, receipt)
+            try:
+                call(c.append, handle.db, handle.batch, flags, receipt)
+            except Conflict as conflict:
+                if not _is_permanently_deleted(handle, conflict):
+                    raise
+                final = PermanentlyDeleted(*conflict.args)
+                vars(final).update(vars(conflict))
+                raise final from None
             return _copy_receipt(receipt)
 
-    def seen(self, query: Query | str) -> str:
+    @_in_turn
+    def seen(self, query: Selection, *, consistent: bool = False) -> str:
         """The condition that the query's result has not changed. Take it before reading; join several with +."""
         condition = c_char_p()
-        with self._pool.borrow() as handle:
-            call(c.seen, handle.db, encode_query(query), condition)
+        with self._borrow(consistent) as handle:
+            call(c.seen, handle.db, encode_query(query, handle.db), condition)
         return c.take(condition)
 
-    def load(self, stream: str, *, from_version: int = 0, upcast: bool = False) -> tuple[list[Event], int]:
-        """The events of one stream, and the version to expect when appending to it: NO_STREAM if it does not exist."""
+    @_in_turn
+    def load(
+        self,
+        stream: str | UUID,
+        *,
+        from_version: int = 0,
+        upcast: bool = False,
+        consistent: bool = False,
+    ) -> tuple[list[Event], int]:
+        """The events of one stream, and the version to expect when appending to it: NO_STREAM if it does not exist.
+
+        Raises Incomplete if `from_version` is above 0 and retention has removed versions from there on."""
         array = c_char_p()
         version = c_int64()
-        with self._pool.borrow() as handle:
+        with self._borrow(consistent) as handle:
             flags = c.UPCAST if upcast else 0
             call(c.stream_load, handle.db, c.text(stream), c.number(from_version), flags, array, version)
         objects = json.loads(c.take(array))
         events = [decode_event(members) for members in objects]
         return events, version.value
 
+    @_in_turn
     def read(
         self,
-        query: Query | str = Query(),
+        query: Selection = Query(),
         *,
         after: str | None = None,
         reverse: bool = False,
         limit: int | None = None,
         from_version: int = 0,
+        archive: bool | str | os.PathLike[str] = False,
+        consistent: bool = False,
+        timeout: float | None = None,
     ) -> Reader:
-        """Iterates over the selected events in the order of the log, from its start or `after` a bookmark."""
-        q = encode_query(query)
+        """Iterates over the selected events in the order of the log, from its start or `after` a bookmark.
+
+        `archive` adds archived events: True for the store's own archive, or else the location of one.
+        If finding an event takes more than `timeout` seconds, the reader raises Timeout."""
+        if archive and after is not None:
+            raise UsageError("reading with an archive cannot begin at a bookmark")
+        query = as_query(query)
+        handle = self._borrow(consistent)  # if an argument is wrong, it is dropped and closes itself
+        q = encode_query(query, handle.db)
+        q.from_version = max(q.from_version, c.number(from_version))
         if reverse:
             q.flags |= c.REVERSE
-        q.limit = c.UINT64_MAX if limit is None else c.number(limit)
-        q.from_version = c.number(from_version)
-        return self._reader(q, after, follows=False)
+        if limit is not None:
+            q.limit = min(q.limit, c.number(limit))
+        if not archive:
+            return self._reader(handle, q, after, follows=False, timeout=timeout)
+        leave_out_later_archives(query, q)
+        where = None if isinstance(archive, bool) else c.string(os.fspath(archive))
+        return self._track(ArchiveReader(handle, q, where, timeout))
 
-    def follow(self, query: Query | str = Query(), *, after: str | None = None) -> Reader:
+    @_in_turn
+    def follow(
+        self,
+        query: Selection = Query(),
+        *,
+        after: str | None = None,
+        consistent: bool = False,
+        timeout: float | None = None,
+    ) -> Reader:
         """Like read(), but at the end it waits for new events."""
-        return self._reader(encode_query(query), after, follows=True)
+        query = as_query(query)
+        check_can_follow(query)
+        handle = self._borrow(consistent)
+        return self._reader(handle, encode_query(query, handle.db), after, follows=True, timeout=timeout)
 
     def subscribe(
         self,
         name: str,
-        query: Query | str | None = None,
+        query: Selection | None = None,
         *,
         once: bool = False,
         from_end: bool = False,
@@ -175,35 +331,50 @@ class Store:
         retries: int = 5,
         backoff: float = 1,
         lease: float = 15,
+        change: bool = False,
+        restart: bool = False,
+        auto_ack: bool = True,
+        timeout: float | None = None,
     ) -> Subscription:
-        """Holds a durable subscription, as esdb-tail --name does.
+        """Holds a durable subscription, as esdb-tail --name does. Times are in seconds.
 
-        Without a query it must exist. Times are in seconds."""
+        Without a query it must exist. If it exists with another query, `change` replaces that one and keeps the
+        position; with `restart` too, it begins again where a new subscription would.
+        Without `auto_ack`, an event is delivered again and again until ack() or fail() is called.
+        If no event arrives within `timeout`, the subscription raises Timeout."""
+        if change and query is None:
+            raise UsageError("change needs a query")
+        if restart and not change:
+            raise UsageError("restart needs change")
         options = c.ConsumeOptions()
         c.consume_options_init(options)
         options.name = c.string(name)
         options.once = once
         options.group = group
+        options.change = change
+        options.seek = restart
         options.tell = warn
+        options.tell_context = WARN_CONTEXT
         options.from_position = c.FROM_END if from_end else 0
-        options.retries = c.number(retries, most=INT_MAX)
-        options.backoff_ms = c.number(_milliseconds(backoff))
-        options.lease_ms = c.number(_milliseconds(lease), least=1)
+        options.retries = c.number(retries, most=c.INT_MAX)
+        options.backoff_ms = c.milliseconds(backoff)
+        options.lease_ms = c.milliseconds(lease, least=1)
         if query is not None:
-            options.query = pointer(encode_query(query))
-        subscription = Subscription(self._pool.borrow(), c.consumer_open, options)
-        return self._track(subscription)
+            set_subscribed_query(options, as_query(query))
+        return self._track(Subscription(self._pool.borrow(), options, auto_ack, timeout))
 
+    @_in_turn
     def fold(
         self,
-        query: Query | str,
+        query: Selection,
         *,
         reduce: str | None = None,
         args: Mapping[str, Any] | None = None,
         init: Any = None,
         save_every: int | None = None,
+        consistent: bool = False,
     ) -> State:
-        """Merges the events' data as esdb-fold does, or runs the jq program `reduce` on them, with the variables `args`.
+        """Merges the events' data as esdb-fold does, or runs the jq program `reduce` with the variables `args`.
 
         A fold of one stream starts from its snapshot, and saves a new one if it had to fold `save_every`
         events or more."""
@@ -216,14 +387,16 @@ class Store:
             options.kind = c.FOLD_REDUCE
         if init is not None:
             options.init = json_text(init)
-        q = encode_query(query)
 
         fold = c_void_p()
         result = c.FoldResult()
-        with self._pool.borrow() as handle:
+        with self._borrow(consistent) as handle:
+            q = encode_query(query, handle.db)
             try:
                 call(c.fold_open, options, fold)
                 call(c.fold_read, fold, handle.db, q)
+                if q.limit > 0 and (missing := ask(c.fold_past_is_whole, fold, handle.db, q)):
+                    raise Incomplete(f"as_of: {missing}")
                 call(c.fold_next, fold, result)
                 value = json.loads(c.bytes_of(result.state))
                 state = State(value, result.version)
@@ -233,14 +406,24 @@ class Store:
             finally:
                 c.fold_close(fold)
 
-    def end_position(self) -> int:
+    @_in_turn
+    def end_position(self, *, consistent: bool = False) -> int:
         """The position that the next event will get."""
         end = c_uint64()
-        with self._pool.borrow() as handle:
+        with self._borrow(consistent) as handle:
             call(c.end_position, handle.db, end)
         return end.value
 
-    def save_snapshot(self, stream: str, value: Any, version: int, *, read_at: int) -> None:
+    def wait_for(self, position: int) -> None:
+        """Waits until this node has the event at a position, such as that of a Receipt from another node."""
+        deadline = time.monotonic() + self._pool.timeout_ms / 1000
+        while self.end_position() <= c.number(position, least=-1):
+            if time.monotonic() >= deadline:
+                raise Unavailable(f"{self.path}: position {position} does not exist yet")
+            time.sleep(CATCH_UP_SECONDS)  # without a handle, so that waiting threads do not keep the others out
+
+    @_in_turn
+    def save_snapshot(self, stream: str | UUID, value: Any, version: int, *, read_at: int) -> None:
         """Saves a state, JSON or bytes.
 
         `read_at` is end_position() before its events were read: a later erasure is a Conflict."""
@@ -249,12 +432,13 @@ class Store:
         with self._pool.borrow() as handle:
             call(c.snapshot_save_of, handle.db, c.text(stream), snapshot, c.number(read_at), None)
 
-    def load_snapshot(self, stream: str) -> State | None:
+    @_in_turn
+    def load_snapshot(self, stream: str | UUID, *, consistent: bool = False) -> State | None:
         """The stream's latest snapshot, if it has one."""
         latest = c.SnapshotQuery(min_version=0, max_version=c.UINT64_MAX, as_of=c.UINT64_MAX)
         snapshot = c.Snapshot()
         try:
-            with self._pool.borrow() as handle:
+            with self._borrow(consistent) as handle:
                 call(c.snapshot_load, handle.db, c.text(stream), latest, snapshot)
         except NotFound:
             return None
@@ -266,14 +450,16 @@ class Store:
             return State(json.loads(value), version)
         return State(value, version)
 
-    def delete(self, stream: str, *, expect: int = c.ANY, hard: bool = False) -> None:
+    @_in_turn
+    def delete(self, stream: str | UUID, *, expect: int = c.ANY, hard: bool = False) -> None:
         """Deletes a stream; with `hard`, permanently."""
         if not isinstance(hard, bool):
             raise TypeError(f"hard must be a bool, not {type(hard).__name__}")
         with self._pool.borrow() as handle:
             call(c.stream_delete, handle.db, c.text(stream), c.number(expect, least=c.EXISTS), hard, None)
 
-    def erase(self, *event_ids: str, reason: str = "") -> int:
+    @_in_turn
+    def erase(self, *event_ids: str | UUID, reason: str = "") -> int:
         """Erases the events with these ids, in all streams, and returns their number.
 
         The next compaction removes their bytes."""
@@ -284,12 +470,24 @@ class Store:
             call(c.event_erase_all, handle.db, ids, id_count, any_source, c.text(reason), counts)
         return sum(counts)
 
-    def _reader(self, query: Any, after: str | None, follows: bool) -> Reader:
+    load_async = _awaitable(load)
+    append_async = _awaitable(append)
+    append_all_async = _awaitable(append_all)
+
+    def _borrow(self, consistent: bool) -> Handle:
+        if consistent:
+            with self._pool.borrow() as handle:
+                call(c.confirm, handle.db, self._pool.timeout_ms)
+        return self._pool.borrow()
+
+    def _reader(self, handle: Handle, query: Any, after: str | None, follows: bool, timeout: float | None) -> Reader:
         bookmark = None
-        if after is not None:
+        if after is None:
+            _warn_of_removals(handle, query)
+        else:
             bookmark = c.Bookmark()
             call(c.bookmark_parse, c.text(after), bookmark)
-        reader = Reader(self._pool.borrow(), query, bookmark, follows)
+        reader = Reader(self._pool.share_if_crowded(handle), query, bookmark, follows, timeout)
         return self._track(reader)
 
     def _track(self, source: S) -> S:

@@ -1,0 +1,253 @@
+"""Queries, and how they become a struct esdb_query.
+
+The library only borrows the texts in a structure. ctypes keeps whatever is assigned to a field alive as long as the
+structure itself, so only a copy of a structure needs care: see encode_query().
+"""
+
+import time
+import weakref
+from collections.abc import Iterable, Mapping, Sequence
+from ctypes import c_uint64, c_void_p, pointer
+from datetime import UTC, datetime, timedelta
+from typing import Any
+from uuid import UUID
+
+from . import _native as c
+from ._errors import UsageError, call
+from ._values import encode_program, json_text
+
+Names = str | Iterable[str] | None
+Ids = str | UUID | Iterable[str | UUID] | None
+Time = datetime | str | int
+Sets = Sequence[Mapping[str, Sequence[str]]]
+
+EPOCH = datetime.fromtimestamp(0, UTC)
+
+
+class Query:
+    """Selects the events that meet all arguments.
+
+    They mean what the options of esdb-read(1) mean, and `streams` None is --all.
+    `args` gives values to the variables of `select`: {"who": "ann"} defines $who.
+    `any_of` is a union of sets such as {"types": [...], "tags": [...]}: any of a set's types, with all of its tags.
+    `partition` is a pair: (1, 4) selects the first of four.
+
+    All ranges include their bounds. A time is a datetime, an `epoch_us`, or a text such as "-2h", which counts from
+    when the Query is made. `as_of` is a position if it is an integer, and otherwise a time."""
+
+    def __init__(
+        self,
+        streams: Ids = None,
+        *,
+        link: str | None = None,
+        literal: bool = False,
+        regex: bool = False,
+        system: bool = False,
+        partition: tuple[int, int] | None = None,
+        types: Names = None,
+        tags: Names = None,
+        all_tags: bool = False,
+        any_of: Sets | None = None,
+        ids: Ids = None,
+        where: Mapping[str, str | UUID | int | float | bool | None] | None = None,
+        grep: Names = None,
+        ignore_case: bool = False,
+        match: Mapping[str, Any] | None = None,
+        select: str | None = None,
+        args: Mapping[str, Any] | None = None,
+        select_timeout: float | None = None,
+        invert: bool = False,
+        from_position: int | None = None,
+        to_position: int | None = None,
+        from_version: int | None = None,
+        to_version: int | None = None,
+        since: Time | None = None,
+        until: Time | None = None,
+        log_time: Names = None,
+        as_of: Time | None = None,
+        upcast: bool = False,
+        erasures: bool = False,
+    ) -> None:
+        if link is not None and streams is not None:
+            raise UsageError("link and streams are mutually exclusive")
+        if regex and (literal or streams is None):
+            raise UsageError("regex needs streams, and cannot be used with literal")
+        q = c.Query()
+        self._native = q
+        self._link = None if link is None else c.text(link)
+        self._as_of_us: int | None = None
+        c.query_init(q)
+        flags = {
+            c.ALL: streams is None and link is None,
+            c.ALL_TAGS: all_tags,
+            c.INVERT: invert,
+            c.LITERAL: literal,
+            c.REGEX: regex,
+            c.UPCAST: upcast,
+            c.WITH_ERASURES: erasures,
+            c.WITH_SYSTEM: system,
+        }
+        q.flags = sum(flag for flag, is_set in flags.items() if is_set)
+        q.streams, q.stream_count = _names("streams", streams)
+        if partition is not None:
+            number, count = partition
+            q.partitions = c.number(count, least=1, most=c.INT_MAX)
+            q.partition = c.number(number, least=1, most=count)
+
+        q.from_position, q.to_position = _range(from_position, to_position)
+        q.from_version, q.to_version = _range(from_version, to_version)
+        q.since_us, q.until_us = _range(_epoch_us("since", since), _epoch_us("until", until))
+        if isinstance(as_of, int):
+            q.as_of = c.number(as_of)
+        else:
+            self._as_of_us = _epoch_us("as_of", as_of)
+
+        q.types, q.type_count = _names("types", types)
+        q.tags, q.tag_count = _names("tags", tags)
+        q.ids, q.id_count = _names("ids", ids)
+        if where is not None:
+            q.where, q.where_count = _wheres(where)
+        special = {"$or": any_of, "$grep": _grep(grep, ignore_case), "$log_time": _move_times(q, log_time)}
+        q.match = _match(match, special)
+        q.select = encode_program(select, args)
+        if select_timeout is not None:
+            q.select_timeout_ms = c.milliseconds(select_timeout, least=1, most=c.INT_MAX)
+        if invert and not c.query_has_filter(q):
+            raise UsageError("invert needs a filter")
+
+
+Selection = Query | str | UUID
+
+
+def _names(argument: str, names: Ids) -> tuple[Any, int]:
+    if names is None:
+        return None, 0
+    array, count = c.texts(names)
+    if count == 0:  # the library would select everything
+        raise UsageError(f"{argument}: the list is empty")
+    return array, count
+
+
+def _range(first: int | None, last: int | None) -> tuple[int, int]:
+    return (0 if first is None else c.number(first)), (c.UINT64_MAX if last is None else c.number(last))
+
+
+def _epoch_us(argument: str, moment: Time | None) -> int | None:
+    if moment is None:
+        return None
+    if isinstance(moment, datetime):
+        epoch_us = (moment.astimezone(UTC) - EPOCH) // timedelta(microseconds=1)
+        return max(epoch_us, 0)
+    # A number is parsed too, so that seconds are refused instead of being taken for a day in 1970.
+    text = moment if isinstance(moment, str) else str(c.number(moment))
+    parsed = c_uint64()
+    try:
+        call(c.time_parse, c.text(text), time.time_ns() // 1000, parsed)
+    except UsageError as error:
+        raise UsageError(f"{argument}: {error}") from None
+    return parsed.value
+
+
+def _wheres(where: Mapping[str, object]) -> tuple[Any, int]:
+    members = []
+    for key, value in dict(where).items():
+        if isinstance(value, str | UUID):
+            spelled = c.text(value)
+        elif value is None or isinstance(value, int | float):
+            spelled = json_text(value)
+        else:
+            raise TypeError(f"where: {key} cannot be compared with a {type(value).__name__}; use match")
+        members.append(c.Where(c.text(key), spelled))
+    array_type = c.Where * len(members)
+    return array_type(*members), len(members)
+
+
+def _grep(texts: Names, ignore_case: bool) -> dict[str, Any] | None:
+    if texts is None:
+        if ignore_case:
+            raise UsageError("ignore_case needs grep")
+        return None
+    search: dict[str, Any] = {"texts": [texts] if isinstance(texts, str) else sorted(set(texts))}
+    if ignore_case:  # written as the tools write it, so that both save the same selector
+        search["ignore_case"] = True
+    return search
+
+
+def _move_times(q: Any, paths: Names) -> dict[str, Any] | None:
+    """With paths, the bounds apply to the time that an event has there, and no longer to that of its append."""
+    if paths is None:
+        return None
+    log_time: dict[str, Any] = {"paths": [paths] if isinstance(paths, str) else list(paths)}
+    if q.since_us > 0:
+        log_time["since_us"] = q.since_us
+    if q.until_us < c.UINT64_MAX:
+        log_time["until_us"] = q.until_us
+    q.since_us, q.until_us = _range(None, None)
+    return log_time
+
+
+def _match(match: Mapping[str, Any] | None, special: Mapping[str, Any]) -> Any:
+    given = {key: value for key, value in special.items() if value is not None}
+    if given:
+        match = dict(**(match or {}), **given)  # a key that is in both is a TypeError
+    return c.Text() if match is None else json_text(match)
+
+
+def as_query(selection: Selection) -> Query:
+    return selection if isinstance(selection, Query) else Query([selection])
+
+
+def _copy(query: Query) -> Any:
+    copy = c.Query.from_buffer_copy(query._native)
+    copy.owner = query  # keeps what it points to alive
+    return copy
+
+
+def encode_query(selection: Selection, db: c_void_p) -> Any:
+    """A struct esdb_query that the caller may change. Only the store knows a link, or the position of a time."""
+    query = as_query(selection)
+    q = _copy(query)
+    if query._link is not None:
+        link = c_void_p()
+        finalizer = weakref.finalize(q, c.link_close, link)
+        finalizer.atexit = False
+        call(c.link_open, db, query._link, link)
+        call(c.link_narrow, link, q)
+    if query._as_of_us is not None:
+        end = c_uint64()
+        call(c.position_at, db, query._as_of_us + 1, end)
+        q.as_of = max(end.value - 1, 0)
+        if end.value == 0:  # the store was still empty
+            q.limit = 0
+    return q
+
+
+def leave_out_later_archives(query: Query, q: Any) -> None:
+    """If `as_of` is a time, its position may be among removed events, and then does not separate them."""
+    if query._as_of_us is not None:
+        q.until_us = min(q.until_us, query._as_of_us)
+
+
+def check_can_follow(query: Query) -> None:
+    if query._as_of_us is not None or query._native.as_of != c.UINT64_MAX:
+        raise UsageError("as_of cannot be used to follow or subscribe, because the past gets no new events")
+    if query._link is not None:
+        raise UsageError("link cannot be used to follow or subscribe; select its events, or its stream $link:NAME")
+
+
+def set_subscribed_query(options: Any, query: Query) -> None:
+    """A subscription records no ranges. Those that it can honour become options, and the others are refused."""
+    check_can_follow(query)
+    q = _copy(query)
+    if q.from_version > 0 or min(q.to_version, q.to_position, q.until_us) < c.UINT64_MAX:
+        raise UsageError("a subscription cannot have from_version, to_version, to_position or until")
+    starts = [start for start in (options.from_position, q.from_position, q.since_us) if start > 0]
+    if len(starts) > 1:
+        raise UsageError("from_end, from_position and since are mutually exclusive")
+    if options.group and q.partitions > 0:
+        raise UsageError("group and partition are mutually exclusive")
+    options.from_position = max(options.from_position, q.from_position)
+    options.from_us = q.since_us
+    options.partition = q.partition
+    options.partitions = q.partitions
+    options.query = pointer(q)

@@ -1,0 +1,45 @@
+#!/usr/bin/env bats
+# The Python package on the nodes of a replicated store.
+load ../lib/load
+load ../lib/cluster
+
+PATH=$BATS_TEST_DIRNAME/bin:$PATH
+# shellcheck disable=SC2034 # read by cluster_start
+election_timeout=10s
+
+teardown() {
+    cluster_stop
+}
+
+@test "Python reads consistently on another node, or fails without a majority" {
+    needs_built esdb-raftd
+    cluster_start a b c
+    python3 - <<'END'
+import libesdb
+from libesdb import NewEvent, Store
+from pytest import raises
+
+a, b, c = (Store(node, timeout=30) for node in "abc")
+for version in range(10):
+    position = a.append("s", NewEvent("T")).position
+    assert b.load("s", consistent=True)[1] == version
+c.wait_for(position)
+assert c.load("s")[1] == 9
+b.append("s", NewEvent("T"), fail_if="s", after=position)
+raises(libesdb.Conflict, c.append, "s", NewEvent("T"), fail_if="s", after=position)
+a.delete("s", hard=True)
+raises(libesdb.PermanentlyDeleted, b.append, "s", NewEvent("T"))
+END
+    kill_node a
+    kill_node c
+    python3 - <<'END'
+import libesdb
+from pytest import raises
+
+b = libesdb.Store("b", readonly=True, timeout=0.05)
+for read in b.load, b.read, b.follow, b.fold, b.seen, b.load_snapshot:
+    read("t")
+    raises(libesdb.Unavailable, read, "t", consistent=True)
+raises(libesdb.Unavailable, b.wait_for, 1000)
+END
+}

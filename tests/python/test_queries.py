@@ -1,0 +1,146 @@
+"""Queries against esdb-read, conditions with a position, and what a program learns of removed events."""
+
+import json
+import shlex
+import shutil
+import subprocess
+import uuid
+from datetime import UTC, datetime
+
+import libesdb
+import pytest
+from libesdb import NewEvent, Query
+from pytest import raises
+
+SECOND = 1_700_000_000
+
+
+def tool(store, command, lines=None):
+    return subprocess.check_output([*shlex.split(command), '-S', store.path], input=lines, text=True)
+
+
+def positions(events):
+    return [event.position for event in events]
+
+
+@pytest.fixture
+def store(esdb_store):
+    """Eight events, a second apart, in the streams a and b by turns."""
+    events = [{'stream_id': 'ab'[n % 2], 'event_type': 'XYZ'[n % 3], 'event_id': f'e{n}', 'epoch_us': (SECOND + n) * 10**6,
+               'data': {'time': f'2020-01-0{8 - n}T00:00:00Z'}, 'metadata': {'n': n, 'who': 'ann', 'tags': [f't{n}']}} for n in range(8)]
+    tool(esdb_store, 'esdb-append -q --preserve', '\n'.join(map(json.dumps, events)))
+    return esdb_store
+
+
+@pytest.mark.parametrize('options, query', {
+    '--all --from 2 --to 5': Query(from_position=2, to_position=5),
+    'a --versions 1..2': Query('a', from_version=1, to_version=2),
+    f'--all --since @{SECOND + 2} --until @{SECOND + 4}': Query(since=datetime.fromtimestamp(SECOND + 2, UTC), until=f'@{SECOND + 4}'),
+    f'b --until @{SECOND + 3}': Query('b', until=(SECOND + 3) * 10**6),
+    '--all --log-time .data.time --since 2020-01-06T00:00Z': Query(log_time='.data.time', since='2020-01-06T00:00Z'),
+    '--all --as-of pos:3': Query(as_of=3),
+    f'--all --as-of @{SECOND + 1}': Query(as_of=datetime.fromtimestamp(SECOND + 1)),
+    '--all --where n=3 --where who=ann': Query(where={'n': 3, 'who': 'ann'}),
+    '--all -v -t X': Query(types='X', invert=True),
+    '--regex ^[b-z]': Query('^[b-z]', regex=True),
+    '--all --system --from 7': Query(system=True, from_position=7),
+    '--all --partition 2/3': Query(partition=(2, 3)),
+    '--link of-a -t X': Query(link='of-a', types='X'),
+}.items())
+def test_a_query_selects_what_the_tool_selects(store, options, query):
+    tool(store, 'esdb-link create of-a a')
+    expected = [json.loads(line)['position'] for line in tool(store, f'esdb-read {options}').splitlines()]
+    assert 0 < len(expected) < 8
+    assert positions(store.read(query)) == expected
+    assert positions(store.read(query, reverse=True)) == expected[::-1]
+    assert store.fold(query, reduce='. + 1', init=0).value == len(expected)
+
+
+def test_what_cannot_be_honoured_is_refused(store):
+    for wrong in {'since': SECOND}, {'until': 'soon'}, {'invert': True}, {'regex': True}, {'partition': (3, 2)}, {'to_version': -1}:
+        raises(ValueError, Query, **wrong)
+    for wrong in {'to_position': 3}, {'from_version': 1}, {'as_of': 1}, {'link': 'x'}, {'since': '-1h', 'from_position': 1}:
+        raises(libesdb.UsageError, store.subscribe, 'sub', Query(**wrong))
+    raises(libesdb.UsageError, store.follow, Query(as_of=1))
+    raises(libesdb.UsageError, store.append, 'a', after=1)
+    raises(libesdb.NotFound, store.read, Query(link='none'))
+    raises(ValueError, store.follow, timeout=-1)
+
+
+def test_the_ends_of_ranges(store):
+    assert positions(store.follow(Query(from_position=6, to_position=7))) == [6, 7]
+    assert positions(store.follow(Query(until=f'@{SECOND}'))) == [0]
+    assert positions(store.read(Query(as_of='2001-01-01'), limit=5)) == []
+
+
+def test_changing_a_subscription(store):
+    def taken(*query, **options):
+        return positions(store.subscribe('sub', *query, once=True, **options))
+
+    assert taken(Query('a', from_position=3)) == [4, 6]
+    new = store.append('b', NewEvent('T')).position
+    raises(libesdb.UsageError, taken, 'b')
+    assert taken('b', change=True) == [new]
+    assert taken(Query('b', since=f'@{SECOND + 5}'), change=True, restart=True) == [5, 7, new]
+    part = Query(partition=(2, 3))
+    assert positions(store.subscribe('parts', part, once=True)) == positions(store.read(part))
+
+
+def test_removed_events_are_not_left_out_silently(store, caplog):
+    store.erase('e3')
+    tool(store, 'esdb-scavenge -q --keep 2 --no-require-snapshot --archive a')
+    assert raises(libesdb.Incomplete, store.load, 'a', from_version=1).value.stream_id == 'a'
+    assert positions(store.load('a')[0]) == positions(store.load('a', from_version=2)[0]) == [4, 6]
+    assert positions(store.load('b', from_version=1)[0]) == [5, 7]
+    assert positions(store.read('a', from_version=2)) == [4, 6]
+    assert positions(store.read('a', archive=True)) == [0, 2, 4, 6]
+    assert positions(store.read(Query('a', as_of=f'@{SECOND + 2}'), archive=True, reverse=True)) == [2, 0]
+    assert caplog.text == ''
+    assert positions(store.read('a', from_version=1)) == [4, 6]
+    assert 'retention removed' in caplog.text
+    past = store.read(Query('a', as_of=5))
+    raises(libesdb.Incomplete, list, past)
+    assert list(past) == []
+    raises(libesdb.Incomplete, store.fold, Query('b', as_of=5))
+
+
+def test_a_condition_of_a_query_and_a_position(store):
+    query = Query(any_of=[{'types': ['X'], 'tags': ['t3']}, {'tags': ['t0']}])
+    event = NewEvent('T', metadata={'tags': ['t0']}, event_id='once')
+    for after in None, -1, 0, 2:
+        raises(libesdb.Conflict, store.append, 'c', event, fail_if=query, after=after)
+    raises(libesdb.Conflict, store.append, 'c', event, fail_if=Query(tags='t0'))
+    raises(libesdb.OtherHistory, store.append, 'c', event, fail_if=query, after=8)
+    for existed in False, True:
+        assert store.append('c', event, fail_if=query, after=3, idempotent=True).existed == existed
+    raises(libesdb.Conflict, store.append, 'c', NewEvent('T'), fail_if=query, after=7)
+
+
+def test_what_no_reader_sees_does_not_fail_a_condition_for_ever(store):
+    store.erase('e6')
+    store.delete('b')
+    assert positions(store.read(Query(types='X'))) == [0]
+    store.append('c', NewEvent('X'), fail_if=Query(types='X'), after=0)
+
+
+def test_a_permanently_deleted_stream_is_no_lost_race(store):
+    store.delete('a')
+    assert raises(libesdb.Conflict, store.append, 'a', NewEvent('T'), expect=0).type is libesdb.Conflict
+    store.delete('a', hard=True)
+    for _ in range(2):
+        raises(libesdb.PermanentlyDeleted, store.append, 'a', NewEvent('T'), expect=store.load('a')[1])
+        tool(store, 'esdb-scavenge -q')
+
+
+def test_uuids(store):
+    stream, event_id = uuid.UUID(int=1), uuid.UUID(int=2)
+    store.append(stream, NewEvent('T', event_id=event_id), expect=libesdb.NO_STREAM)
+    [event] = store.read(Query(stream, ids=event_id))
+    assert (event.stream_id, event.event_id) == (str(stream), str(event_id))
+    assert store.load(stream) == ([event], 0)
+    assert store.erase(event_id) == 1
+
+
+def test_a_removed_store(store):
+    shutil.rmtree(store.path)
+    assert isinstance(raises(libesdb.Error, store.load, 'a').value, FileNotFoundError)
