@@ -330,6 +330,19 @@ class PythonSubscription(InPython, LibraryConsumer):
     name = 'Python subscription'
 
 
+class WithAsyncio(InPython):
+    def variables(self):
+        return super().variables() | {'ASYNCHRONOUS': '1'}
+
+
+class AsyncioReader(WithAsyncio, LibraryCursor):
+    name = 'asyncio reader'
+
+
+class AsyncioSubscription(WithAsyncio, LibraryConsumer):
+    name = 'asyncio subscription'
+
+
 class Pull(NamedTail):
     name = 'pull over HTTP'
     has_token = has_gate = True
@@ -562,5 +575,5 @@ class OverlappingImport(Import):
 
 
 ALL = [FromPosition, CursorFile, Sql, NamedTail, Exec, ExecLoop, Group, Pull, ServerSentEvents, DurableStream, Link, Projection,
-       CursorFileByAddress, ExecByAddress, LibraryCursor, LibraryConsumer, PythonReader, PythonSubscription, Backup,
-       FileImport, CursorImport, OverlappingImport]
+       CursorFileByAddress, ExecByAddress, LibraryCursor, LibraryConsumer, PythonReader, PythonSubscription,
+       AsyncioReader, AsyncioSubscription, Backup, FileImport, CursorImport, OverlappingImport]

@@ -1,6 +1,7 @@
-"""tests/faults/programs/reader.c through the Python package, with the same arguments."""
+"""tests/faults/programs/reader.c through the Python package, with the same arguments. With ASYNCHRONOUS set, it uses asyncio."""
 
 import fcntl
+import itertools
 import json
 import os
 import signal
@@ -13,14 +14,39 @@ STATUSES = {libesdb.NotFound: 4, libesdb.Corrupt: 5, libesdb.Unavailable: 6, lib
 how, name, until, streams, form, select = sys.argv[1:]
 
 
+def handle(events, event, done):
+    print(json.dumps(vars(event), separators=(',', ':')), flush=True)
+    done(events)
+    if 'gate' in event.event_id:
+        with open('gate') as gate:
+            fcntl.flock(gate, fcntl.LOCK_SH)
+
+
+def deliver_with_asyncio(events, done):
+    """Every other request is cancelled as soon as it has begun."""
+    import asyncio  # slow, and the other rows do not need it
+
+    async def main():
+        for seconds in itertools.cycle([0, None]):
+            try:
+                async with asyncio.timeout(seconds):
+                    event = await anext(events, None)
+            except TimeoutError:
+                continue
+            if event is None:
+                return
+            handle(events, event, done)
+
+    asyncio.run(main())
+
+
 def deliver(events, done):
     signal.signal(signal.SIGTERM, lambda *_: events.stop())
-    for event in events:
-        print(json.dumps(vars(event), separators=(',', ':')), flush=True)
-        done(events)
-        if 'gate' in event.event_id:
-            with open('gate') as gate:
-                fcntl.flock(gate, fcntl.LOCK_SH)
+    if 'ASYNCHRONOUS' in os.environ:
+        deliver_with_asyncio(events, done)
+    else:
+        for event in events:
+            handle(events, event, done)
     done(events)
 
 
