@@ -71,9 +71,9 @@ static int parse(const esdb *db, const char *path, char *text, struct esdb_bookm
 }
 
 /* Opens without waiting, as a FIFO would make it do. Returns the descriptor, or -1 and errno; ENXIO: a special file. */
-static int open_regular(const char *path, int flags) {
+static int open_regular(const char *path) {
     struct stat st;
-    int fd = open(path, flags | O_NONBLOCK | O_CLOEXEC, 0666);
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 
     if (fd < 0 || fstat(fd, &st) != 0 || S_ISREG(st.st_mode) || S_ISDIR(st.st_mode))
         return fd;
@@ -88,7 +88,7 @@ static int report_file(const char *path, int error) {
 }
 
 int cmd_tail_cursor_read(const char *path, char text[TAIL_CURSOR_ROOM], bool *found) {
-    int fd = open_regular(path, O_RDONLY);
+    int fd = open_regular(path);
     ssize_t len = fd >= 0 ? read(fd, text, TAIL_CURSOR_ROOM - 1) : -1;
     int error = errno;
 
@@ -123,13 +123,29 @@ int cmd_tail_cursor_load(esdb *db, const char *path, bool *found, struct esdb_bo
     return status;
 }
 
+/* A file that an interrupted run has left is not used again: it may be root's, or have a second name. Returns as
+ * open_regular(). */
+static int create_temporary(const char *path) {
+    struct stat st;
+
+    if (lstat(path, &st) == 0) {
+        if (!S_ISREG(st.st_mode)) {
+            errno = S_ISLNK(st.st_mode) ? ELOOP : ENXIO;
+            return -1;
+        }
+        if (unlink(path) != 0 && errno != ENOENT)
+            return -1;
+    }
+    return open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+}
+
 int cmd_tail_cursor_write(const char *path, struct esdb_text text) {
     size_t size = strlen(path) + 8;
     char *temporary = cmd_alloc(size);
 
     snprintf(temporary, size, "%s.tmp", path);
 
-    int fd = open_regular(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW);
+    int fd = create_temporary(temporary);
 
     /* Without the sync, a power cut could leave an empty file. If it undoes the rename, events are only repeated. */
     int rc = fd < 0 ? -errno : es_replace_by_text(fd, temporary, path, text, ES_SYNC_CONTENT);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "libcore/os/calls.h"
+#include "libcore/os/owner.h"
 #include "libcore/os/replace.h"
 
 static void adopt(const esdb *db, int fd, mode_t mode) {
@@ -38,7 +39,7 @@ int es_adopt_directory(const esdb *db, int dir) {
         rc = es_set_owner(dir, st.st_uid, st.st_gid);
     else if (rc == 0 && own.st_gid != st.st_gid && es_set_owner(dir, (uid_t)-1, st.st_gid) < 0)
         st.st_mode = (st.st_mode & 0707) | (st.st_mode & 07) << 3; /* a foreign group gets the rights of others */
-    return rc == 0 ? es_set_mode(dir, (st.st_mode & 07777) | 0700) : rc;
+    return rc == 0 ? es_set_directory_mode(dir, (st.st_mode & 07777) | 0700) : rc;
 }
 
 int es_remove_abandoned(int dir, const char *temporary) {
@@ -94,14 +95,13 @@ int es_make_folder(const esdb *db, const char *name, int *out) {
     int rc = es_fstat(db->dir, &st);
     if (rc < 0)
         return rc;
-    rc = es_mkdirat(db->dir, name, st.st_mode & 07777);
+    rc = es_mkdirat(db->dir, name, st.st_mode & 0777);
     int fd = rc < 0 && rc != -EEXIST ? rc : es_opendirat(db->dir, name);
     if (fd < 0)
         return fd;
     if (rc == 0) { /* regardless of the umask */
-        if (es_uid() == 0)
-            es_set_owner(fd, st.st_uid, st.st_gid);
-        es_set_mode(fd, st.st_mode & 07777);
+        es_set_owner(fd, es_uid() == 0 ? st.st_uid : (uid_t)-1, st.st_gid);
+        es_set_directory_mode(fd, st.st_mode & 07777);
     }
     *out = fd;
     return 0;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "libcore/os/calls.h"
+#include "libcore/os/owner.h"
 
 int es_replace(int dir, int fd, const char *temporary, const char *name, unsigned syncs, int rc) {
     if (rc == 0 && syncs & ES_SYNC_CONTENT)
@@ -21,7 +22,9 @@ int es_replace(int dir, int fd, const char *temporary, const char *name, unsigne
 }
 
 int es_replace_by_text(int fd, const char *temporary, const char *path, struct esdb_text text, unsigned syncs) {
-    int rc = es_pwrite(fd, text.at, text.len, 0);
+    int rc = es_own_like(fd, path);
+    if (rc == 0)
+        rc = es_pwrite(fd, text.at, text.len, 0);
     if (rc == 0 && syncs & ES_SYNC_CONTENT)
         rc = es_fdatasync(fd);
     if (es_os.close(fd) != 0 && rc == 0) /* a network file system reports a full disk only now */

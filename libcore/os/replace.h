@@ -14,7 +14,8 @@ enum es_syncs {
  * it: after that or any other failure, the temporary file is removed, and the error is returned. */
 int es_replace(int dir, int fd, const char *temporary, const char *name, unsigned syncs, int rc);
 
-/* The same for paths and an empty file: writes the text first, and closes fd. */
+/* The same for paths and an empty file: writes the text first, and closes fd. It is meant for state files, which keep
+ * their owner when root replaces them (es_own_like), so do not use it for keys or exports. */
 int es_replace_by_text(int fd, const char *temporary, const char *path, struct esdb_text text, unsigned syncs);
 
 /* Syncs the directory that contains a path. */

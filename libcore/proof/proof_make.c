@@ -16,6 +16,7 @@
 #include "libcore/base/number.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/descriptors.h"
+#include "libcore/os/owner.h"
 #include "libcore/os/replace.h"
 #include "libcore/proof/proofs.h"
 #include "libcore/proof/tree.h"
@@ -108,6 +109,7 @@ int es_proofs_newest(esdb *db, struct es_buffer *out, struct esdb_error *err) {
 }
 
 struct signing {
+    const char *key_file;
     esdb_key *key;
     struct es_tree *tree;
     struct es_proof_file last; /* that the key has signed for this store */
@@ -115,19 +117,21 @@ struct signing {
     struct es_buffer newest; /* in the store */
 };
 
-static int remember(const char *path, struct esdb_text note, struct esdb_error *err) {
+static int remember(const struct signing *s, struct esdb_text note, struct esdb_error *err) {
+    const char *path = s->last.name;
     char temporary[PATH_MAX + 80];
     snprintf(temporary, sizeof temporary, "%s.XXXXXX", path);
     int fd = es_above_stdio(mkostemp(temporary, O_CLOEXEC));
     if (fd < 0)
         return es_fail(err, -errno, "%s", path);
+    (void)es_own_like(fd, s->key_file); /* for the first checkpoint, which replaces no file */
     int rc = es_replace_by_text(fd, temporary, path, note, ES_SYNC_CONTENT | ES_SYNC_NAME);
     return rc < 0 ? es_fail(err, rc, "%s", path) : 0;
 }
 
 /* Records a signed checkpoint beside the key, and then in the store unless it is the newest one there already. */
 static int record(esdb *db, const struct signing *s, struct esdb_text note, struct esdb_error *err) {
-    int rc = remember(s->last.name, note, err);
+    int rc = remember(s, note, err);
     if (rc != 0)
         return rc;
     if (fmt_text_equal(note, es_buffer_text(&s->newest)))
@@ -198,7 +202,7 @@ int es_proofs_sign(esdb *db, const char *key_file, bool new_history, struct es_b
     es_uuid_print(db->settings.user.store_id, id);
     snprintf(path, sizeof path, "%s.%s.checkpoint", key_file, id);
 
-    struct signing s = {.last.name = path};
+    struct signing s = {.key_file = key_file, .last.name = path};
     int rc = esdb_key_open(key_file, &s.key, err);
     if (rc < 0)
         return rc;

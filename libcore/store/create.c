@@ -10,6 +10,7 @@
 #include "libcore/files/settings.h"
 #include "libcore/log/lock.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/owner.h"
 #include "libcore/os/replace.h"
 #include "libcore/store/store.h"
 
@@ -107,7 +108,7 @@ static int create_in(esdb *db, bool made, struct es_raft_state *state, struct es
         return es_fail(err, -EEXIST, "%s: the directory is not empty", db->path);
     if (rc < 0)
         return es_fail(err, rc, "%s", db->path);
-    if (db->settings.user.shared_group && (rc = es_set_mode(db->dir, 02770)) < 0)
+    if (db->settings.user.shared_group && (rc = es_set_directory_mode(db->dir, 02770)) < 0)
         return es_fail(err, rc, "%s: setting group permissions", db->path);
     rc = es_learn_owner(db, err);
     if (rc == 0)

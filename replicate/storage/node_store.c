@@ -12,6 +12,7 @@
 #include "libcore/base/error.h"
 #include "libcore/files/settings.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/owner.h"
 #include "libcore/replica/replica.h"
 #include "libcore/store/store.h"
 
@@ -80,7 +81,7 @@ int rd_make_directory_like(const char *path, const struct stat *was) {
     if (dir >= 0)
         rc = es_uid() == 0 ? es_set_owner(dir, was->st_uid, was->st_gid) : 0;
     if (rc == 0)
-        rc = es_set_mode(dir, was->st_mode & 07777);
+        rc = es_set_directory_mode(dir, was->st_mode & 07777);
     es_close(&dir);
     return rc;
 }
