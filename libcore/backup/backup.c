@@ -299,6 +299,7 @@ static int write_manifest(struct backup *b) {
 }
 
 static int fill(struct backup *b) {
+    es_new_directory_entrust(&b->place);
     b->log = es_new_directory_folder(&b->place, "log");
     b->tables = b->log < 0 ? b->log : es_new_directory_folder(&b->place, "tables");
     int rc = b->tables < 0 ? fail(b, b->tables, "creating directories") : 0;

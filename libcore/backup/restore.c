@@ -32,6 +32,7 @@
 #include "libcore/log/read_horizon.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/owner.h"
 #include "libcore/retention/replay_erasures.h"
 #include "libcore/store/store.h"
 #include "libcore/token/access.h"
@@ -428,6 +429,22 @@ static int copy_log(struct restore *x) {
     return rc;
 }
 
+/* The store gets the mode of the backup, and also its owner unless the directory that it replaces has another one. */
+static int set_owners(struct restore *x) {
+    const struct es_owner of_backup = {x->from->uid, x->from->gid};
+    const struct es_owner owner = es_owner_of_place(x->place.parent, x->place.name, of_backup);
+    const int folders[] = {x->log, x->tables, x->place.dir};
+    struct stat like;
+    int rc = es_fstat(x->from->dir, &like);
+    like.st_uid = owner.uid;
+    like.st_gid = owner.gid;
+    if (rc == 0 && (owner.uid != of_backup.uid || owner.gid != of_backup.gid))
+        rc = es_give_tree(x->place.dir, owner);
+    for (size_t i = 0; rc == 0 && i < sizeof folders / sizeof *folders; i++)
+        rc = es_own_directory_like(folders[i], &like);
+    return rc;
+}
+
 static int fill(struct restore *x) {
     x->log = es_new_directory_folder(&x->place, "log");
     x->tables = x->log < 0 ? x->log : es_new_directory_folder(&x->place, "tables");
@@ -435,9 +452,8 @@ static int fill(struct restore *x) {
     if (rc < 0)
         return rc;
     rc = write_settings(x);
-    int folders[] = {x->log, x->tables, x->place.dir};
-    for (size_t i = 0; rc == 0 && i < 3; i++)
-        rc = es_adopt_directory(x->from, folders[i]);
+    if (rc == 0)
+        rc = set_owners(x);
     if (rc < 0)
         return fail(x, rc, "writing the store");
     rc = open_once(x);

@@ -31,15 +31,9 @@ void es_adopt_lock_file(const esdb *db, int fd) {
 }
 
 int es_adopt_directory(const esdb *db, int dir) {
-    struct stat st, own;
+    struct stat st;
     int rc = es_fstat(db->dir, &st);
-    if (rc == 0)
-        rc = es_fstat(dir, &own);
-    if (rc == 0 && es_uid() == 0)
-        rc = es_set_owner(dir, st.st_uid, st.st_gid);
-    else if (rc == 0 && own.st_gid != st.st_gid && es_set_owner(dir, (uid_t)-1, st.st_gid) < 0)
-        st.st_mode = (st.st_mode & 0707) | (st.st_mode & 07) << 3; /* a foreign group gets the rights of others */
-    return rc == 0 ? es_set_directory_mode(dir, (st.st_mode & 07777) | 0700) : rc;
+    return rc < 0 ? rc : es_own_directory_like(dir, &st);
 }
 
 int es_remove_abandoned(int dir, const char *temporary) {

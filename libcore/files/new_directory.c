@@ -129,6 +129,10 @@ static int lock_temporary(struct es_new_directory *n, struct esdb_error *err) {
         n->dir = es_opendirat(n->parent, n->new_name);
         if (n->dir == -ENOENT)
             continue;
+        if (n->dir == -EACCES)
+            return es_fail(err, ESDB_EDENIED,
+                           "%s: belongs to another user; if their run was interrupted, remove it as root",
+                           n->temporary);
         if (n->dir < 0)
             return es_fail(err, n->dir, "%s", n->temporary);
         if ((rc = refuse_foreign(n, n->dir, n->new_name, err)) < 0) {
@@ -145,6 +149,17 @@ static int lock_temporary(struct es_new_directory *n, struct esdb_error *err) {
             break;
     }
     return es_fail(err, ESDB_EUNAVAILABLE, "%s: another process is writing it", n->path);
+}
+
+/* A process that died may have opened the directory to others already. */
+static void make_private(const struct es_new_directory *n) {
+    struct stat st;
+    if (es_fstat(n->dir, &st) < 0)
+        return;
+    if (es_uid() == 0 && st.st_uid != 0)
+        (void)es_set_owner(n->dir, 0, (gid_t)-1);
+    if (st.st_mode & 0077)
+        (void)es_set_mode(n->dir, 0700);
 }
 
 /* The whole directory at next_name, locked by the caller, takes the place of what is left of the one before. */
@@ -174,10 +189,14 @@ int es_new_directory_begin(struct es_new_directory *n, const char *path, uid_t o
     int rc = split(n, path, err);
     if (rc == 0)
         rc = refuse_in_store(n, err);
+    if (rc == 0 && es_is_mount_point(n->parent, n->name))
+        rc = es_fail(err, ESDB_EUSAGE, "%s: is a mount point, which cannot be replaced; use a directory inside it",
+                     path);
     if (rc == 0)
         rc = lock_temporary(n, err);
     if (rc < 0)
         return rc;
+    make_private(n);
     const char *left = n->new_name;
     rc = empty(n, n->dir);
     if (rc == 0) {
@@ -234,9 +253,17 @@ int es_new_directory_is_free(const struct es_new_directory *n, struct esdb_error
     return es_fail(err, ESDB_EUSAGE, "%s: is not an empty directory", n->path);
 }
 
+void es_new_directory_entrust(struct es_new_directory *n) {
+    if (es_uid() == 0 && n->owner != 0)
+        n->is_entrusted = es_set_owner(n->dir, n->owner, (gid_t)-1) == 0;
+}
+
 int es_new_directory_folder(const struct es_new_directory *n, const char *name) {
     int rc = es_mkdirat(n->dir, name, 0700);
-    return rc < 0 ? rc : es_opendirat(n->dir, name);
+    int folder = rc < 0 ? rc : es_opendirat(n->dir, name);
+    if (folder >= 0 && n->is_entrusted)
+        (void)es_set_owner(folder, n->owner, (gid_t)-1);
+    return folder;
 }
 
 /* ---- ending ---- */

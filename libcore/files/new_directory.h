@@ -21,15 +21,16 @@
 typedef bool es_is_own(const char *folder, const char *name);
 
 struct es_new_directory {
-    const char *path; /* of the place, as given; borrowed */
-    char *temporary;  /* path of what is being filled; owned */
-    uid_t owner;      /* directories of this user are trusted too */
+    const char *path;  /* of the place, as given; borrowed */
+    char *temporary;   /* path of what is being filled; owned */
+    uid_t owner;       /* directories of this user are trusted too */
+    bool is_entrusted; /* es_new_directory_entrust() */
     es_is_own *is_own;
     int parent, dir; /* open directories; dir is the one being filled */
     char name[NAME_MAX + 1], new_name[NAME_MAX + 1], old_name[NAME_MAX + 1], next_name[NAME_MAX + 1];
 };
 
-/* Opens an empty directory to be filled. ESDB_EUSAGE: the path is invalid, or inside a store;
+/* Opens an empty directory to be filled. ESDB_EUSAGE: the path is invalid, a mount point, or inside a store;
  * ESDB_EUNAVAILABLE: another process is filling it; ESDB_EDENIED: it belongs to neither this user nor `owner`,
  * and its parent is world-writable. Follow with es_new_directory_commit or es_new_directory_abort. */
 int es_new_directory_begin(struct es_new_directory *n, const char *path, uid_t owner, es_is_own *is_own,
@@ -50,7 +51,10 @@ int es_new_directory_commit(struct es_new_directory *n, bool replace, struct esd
 /* Removes what was filled in so far. May be called after es_new_directory_begin has failed. */
 void es_new_directory_abort(struct es_new_directory *n);
 
-/* Creates a subdirectory with the same mode. Returns its descriptor, or -errno. */
+/* If root is filling the directory, gives it to `owner` at once, so that they can remove it should this process die. */
+void es_new_directory_entrust(struct es_new_directory *n);
+
+/* Creates a subdirectory with the same owner and mode. Returns its descriptor, or -errno. */
 int es_new_directory_folder(const struct es_new_directory *n, const char *name);
 
 #endif

@@ -324,6 +324,11 @@ int es_fstatat(int dir, const char *path, struct stat *out) {
     return look(dir, path, AT_SYMLINK_NOFOLLOW, out);
 }
 
+bool es_is_mount_point(int dir, const char *name) {
+    struct statx s;
+    return statx(dir, name, AT_SYMLINK_NOFOLLOW, 0, &s) == 0 && s.stx_attributes & STATX_ATTR_MOUNT_ROOT;
+}
+
 int es_set_owner(int fd, uid_t uid, gid_t gid) {
     return result(fchown(fd, uid, gid));
 }

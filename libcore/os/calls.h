@@ -83,6 +83,7 @@ void es_munmap(void *at, size_t len);
 /* Without times; see calls.c. */
 int es_fstat(int fd, struct stat *out);
 int es_fstatat(int dir, const char *path, struct stat *out); /* does not follow links */
+bool es_is_mount_point(int dir, const char *name);           /* always false before Linux 5.8 */
 int es_set_owner(int fd, uid_t uid, gid_t gid);
 int es_set_mode(int fd, mode_t mode);
 enum es_fs { ES_FS_LOCAL, ES_FS_READ_ONLY, ES_FS_NETWORK, ES_FS_FUSE /* perhaps a network behind it */ };

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <unistd.h>
 
 #include "libcore/os/calls.h"
 
@@ -25,6 +26,71 @@ int es_own_like(int fd, const char *model) {
     return is_refusal(rc) ? 0 : rc;
 }
 
+struct es_owner es_owner_of_place(int parent, const char *name, struct es_owner otherwise) {
+    struct stat st;
+    if (es_fstatat(parent, name, &st) < 0 || !S_ISDIR(st.st_mode))
+        return otherwise;
+    if (es_uid() == 0 && st.st_uid != 0)
+        return (struct es_owner){st.st_uid, st.st_gid};
+    if (st.st_gid != getegid() && (es_uid() == 0 || group_member(st.st_gid)))
+        return (struct es_owner){otherwise.uid, st.st_gid};
+    return otherwise;
+}
+
+struct giving {
+    int dir;
+    struct es_owner owner;
+};
+
+static int give(int fd, struct es_owner owner) {
+    int rc = es_set_owner(fd, es_uid() == 0 ? owner.uid : (uid_t)-1, owner.gid);
+    if (rc < 0 && !is_refusal(rc))
+        return rc;
+    return es_fsync(fd);
+}
+
+static int give_copy(const struct giving *g, const char *name, int original, const struct stat *st) {
+    int rc = es_unlinkat(g->dir, name);
+    if (rc < 0)
+        return rc;
+    int copy = es_openat(g->dir, name, O_WRONLY | O_CREAT | O_EXCL, 0600);
+    if (copy < 0)
+        return copy;
+    if (es_clone(original, copy) < 0)
+        rc = es_copy_bytes(original, copy, (uint64_t)st->st_size);
+    if (rc == 0)
+        rc = es_set_mode(copy, st->st_mode & 0666);
+    if (rc == 0)
+        rc = give(copy, g->owner);
+    es_close(&copy);
+    return rc;
+}
+
+static int give_entry(void *context, const char *name) {
+    const struct giving *g = context;
+    struct stat st;
+    int rc = 0;
+    int fd = es_opendirat(g->dir, name);
+    if (fd >= 0) {
+        rc = es_give_tree(fd, g->owner);
+        es_close(&fd);
+        return rc;
+    }
+    if (fd == -ENOTDIR)
+        fd = es_openat_stat(g->dir, name, O_RDONLY, 0, &st);
+    if (fd < 0)
+        return fd;
+    if (st.st_uid != g->owner.uid || st.st_gid != g->owner.gid)
+        rc = st.st_nlink > 1 ? give_copy(g, name, fd, &st) : give(fd, g->owner);
+    es_close(&fd);
+    return rc;
+}
+
+int es_give_tree(int dir, struct es_owner owner) {
+    int rc = es_list_all(dir, ".", give_entry, &(struct giving){dir, owner});
+    return rc < 0 ? rc : give(dir, owner);
+}
+
 int es_set_directory_mode(int dir, mode_t mode) {
     struct stat st;
     int rc = es_set_mode(dir, mode);
@@ -33,4 +99,15 @@ int es_set_directory_mode(int dir, mode_t mode) {
     if (es_fstat(dir, &st) == 0 && (st.st_mode & 07777) == mode)
         return 0;
     return es_set_mode(dir, mode & ~(mode_t)S_ISGID);
+}
+
+int es_own_directory_like(int dir, const struct stat *model) {
+    struct stat own;
+    mode_t mode = model->st_mode & 07777;
+    int rc = es_fstat(dir, &own);
+    if (rc == 0 && es_uid() == 0)
+        rc = es_set_owner(dir, model->st_uid, model->st_gid);
+    else if (rc == 0 && own.st_gid != model->st_gid && es_set_owner(dir, (uid_t)-1, model->st_gid) < 0)
+        mode = (mode & 0707) | (mode & 07) << 3; /* a foreign group gets the rights of others */
+    return rc == 0 ? es_set_directory_mode(dir, mode | 0700) : rc;
 }

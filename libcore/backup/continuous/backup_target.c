@@ -33,7 +33,8 @@ struct reading {
     struct es_target_manifest m;
     struct es_new_directory stages[STAGES];
     char paths[STAGES][PATH_MAX];
-    size_t staged; /* how many stages were begun */
+    struct es_owner owner; /* of the stages, and so of the restored store */
+    size_t staged;         /* how many stages were begun */
     struct esdb_error *err;
 };
 
@@ -112,7 +113,7 @@ static void find_newest(struct reading *r) {
 
 /* Lists the target and chooses a history; 0 means the newest. Call finish() in any case. */
 static int begin(struct reading *r, const struct es_target *t, uint64_t history, struct esdb_error *err) {
-    *r = (struct reading){.t = t, .err = err};
+    *r = (struct reading){.t = t, .owner = es_target_owner(t), .err = err};
     if (!es_is_continuous(t->where))
         return es_fail(err, ESDB_EUSAGE, "%s: is not the target of a continuous backup", t->where);
     int rc = es_target_list(t, false, &r->listing, err);
@@ -296,6 +297,17 @@ static int refuse_gap(struct reading *r) {
     return fail_after(r, ESDB_ECORRUPT, "has a gap after", gap->object.end, advice);
 }
 
+/* A restore links the fetched files, and a linked file is never given away, so they get their owner now. */
+static int hand_over(const struct reading *r, const struct es_new_directory *hidden) {
+    struct stat st;
+    int rc = es_fstat(hidden->dir, &st);
+    if (rc == 0 && (st.st_uid != r->owner.uid || st.st_gid != r->owner.gid))
+        rc = es_give_tree(hidden->dir, r->owner);
+    if (rc == 0)
+        rc = es_set_directory_mode(hidden->dir, 0700 | (r->m.mode & 07777));
+    return rc < 0 ? es_fail(r->err, rc, "%s", hidden->temporary) : 0;
+}
+
 /* Fetches a state into a hidden directory beside `directory`. */
 static int stage(struct reading *r, struct es_state *state, const char *directory) {
     const bool is_earlier = state != &r->m.now;
@@ -308,11 +320,12 @@ static int stage(struct reading *r, struct es_state *state, const char *director
     while (len > 1 && directory[len - 1] == '/')
         len--;
     snprintf(path, PATH_MAX, "%.*s.%s", (int)len, directory, is_earlier ? "earlier" : "fetched");
-    int rc = es_new_directory_begin(hidden, path, es_uid(), es_is_restored_file, r->err);
+    int rc = es_new_directory_begin(hidden, path, r->owner.uid, es_is_restored_file, r->err);
     if (rc < 0)
         return rc;
     int newest = is_earlier ? r->stages[STAGE_NEWEST].dir : -1;
-    return es_fetch(r->t, &r->m, state, hidden->dir, newest, r->err);
+    rc = es_fetch(r->t, &r->m, state, hidden->dir, newest, r->err);
+    return rc < 0 ? rc : hand_over(r, hidden);
 }
 
 /* Returns 0 if the history has no manifest. */
@@ -437,12 +450,14 @@ static int go_back(struct reading *r, const char *directory, const struct esdb_r
     return 0;
 }
 
-/* Finds out before the download whether the destination will do. */
-static int check_destination(const char *directory, struct esdb_error *err) {
+/* Finds out before the download whether the destination will do, and who is to own the store. */
+static int check_destination(struct reading *r, const char *directory, struct esdb_error *err) {
     struct es_new_directory n;
-    int rc = es_new_directory_begin(&n, directory, es_uid(), es_is_restored_file, err);
+    int rc = es_new_directory_begin(&n, directory, r->owner.uid, es_is_restored_file, err);
     if (rc == 0)
         rc = es_new_directory_is_free(&n, err);
+    if (rc == 0)
+        r->owner = es_owner_of_place(n.parent, n.name, r->owner);
     es_new_directory_abort(&n);
     return rc;
 }
@@ -484,7 +499,7 @@ int es_restore_from(const struct es_target *t, const char *directory, const stru
         return es_restore(t->where, directory, how, out, err);
     int rc = begin(&r, t, t->history, err);
     if (rc == 0)
-        rc = check_destination(directory, err);
+        rc = check_destination(&r, directory, err);
     if (rc == 0)
         rc = fetch_newest(&r, directory);
     if (rc == 0 && !how->salvage)

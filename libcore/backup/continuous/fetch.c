@@ -9,7 +9,6 @@
 #include <stdlib.h>
 
 #include "libcore/os/calls.h"
-#include "libcore/os/owner.h"
 #include "libcore/os/thread.h"
 
 #define THREADS 4 /* they often wait for the disk or the network */
@@ -200,9 +199,7 @@ static int make_backup(const struct job *j) {
     if (rc == 0)
         rc = write_at(j->dir, "store.yaml", j->m->settings, strlen(j->m->settings), 0, false);
     es_buffer_release(&text);
-    if (rc != 0)
-        return rc;
-    return es_set_directory_mode(j->dir, 0700 | (j->m->mode & 07777));
+    return rc;
 }
 
 int es_fetch(const struct es_target *t, struct es_target_manifest *m, struct es_state *state, int dir, int newest,

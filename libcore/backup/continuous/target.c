@@ -9,6 +9,7 @@
 #include <lz4.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "format/checksum.h"
 #include "libcore/archive/archive.h"
@@ -80,6 +81,16 @@ bool es_target_is_directory(const char *where) {
     bool is_target = es_fstatat(top, PIECES, &st) == 0 && es_fstatat(top, "log", &st) == -ENOENT;
     es_close(&top);
     return is_target;
+}
+
+struct es_owner es_target_owner(const struct es_target *t) {
+    struct es_owner owner = {es_uid(), getegid()};
+    struct stat st;
+    int top = es_target_is_command(t->where) ? -1 : es_open_directory(t->where);
+    if (top >= 0 && es_fstat(top, &st) == 0)
+        owner = (struct es_owner){st.st_uid, st.st_gid};
+    es_close(&top);
+    return owner;
 }
 
 static bool is_pieces(const char *folder, const char *name) {

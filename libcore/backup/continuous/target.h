@@ -4,6 +4,7 @@
 
 #include "libcore/backup/backup_files.h"
 #include "libcore/os/archive_calls.h"
+#include "libcore/os/owner.h"
 
 #define ES_KEY_ROOM 224
 #define ES_CHAIN(checksum) ((checksum)&UINT32_MAX) /* what a key has of a frame's checksum */
@@ -43,6 +44,9 @@ bool es_object_parse(const char *key, struct es_object *out);
 
 bool es_target_is_command(const char *where);
 bool es_target_is_directory(const char *where); /* one that es_target_make() has made */
+
+/* Returns the owner of a directory target. A command counts as belonging to this process. */
+struct es_owner es_target_owner(const struct es_target *t);
 
 /* Creates a directory target unless it exists. ESDB_EUSAGE: something else is there. */
 int es_target_make(const struct es_target *t, const esdb *db, struct esdb_error *err);
