@@ -283,6 +283,14 @@ static int await_answer(esdb *db, uint32_t bit, uint64_t begin, struct esdb_erro
     }
 }
 
+/* Returns whether the mapped files can be written to, which a full btrfs may prevent. */
+static bool has_space(esdb *db) {
+    struct es_requests *q = db->requests;
+    if (!db->is_on_btrfs)
+        return true;
+    return es_claim_mappings(db, NULL) == 0 && es_claim_pages_if_scarce(q->fd, q->shared, sizeof *q->shared) == 0;
+}
+
 int es_combine(esdb *db, const esdb_batch *b, struct fmt_answer *out, struct esdb_error *err) {
     assert(db->requests && !db->holds_append);
     uint64_t now = es_monotonic_ms();
@@ -291,6 +299,8 @@ int es_combine(esdb *db, const esdb_batch *b, struct fmt_answer *out, struct esd
         es_head_look_again(db);
     db->requests->asked_ms = now;
     if (!db->head || es_check_place(db, NULL) < 0) /* another process may still have the old place open */
+        return ES_COMBINED_NOT;
+    if (!has_space(db))
         return ES_COMBINED_NOT;
     int rc = await_answer(db, ask(db, b), now, err);
     struct es_requests *q = db->requests;

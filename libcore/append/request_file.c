@@ -57,7 +57,7 @@ static bool open_file(const esdb *db, struct es_requests *q) {
     if (st.st_size <= (off_t)sizeof *q->shared && es_fallocate(q->fd, 0, sizeof *q->shared) == 0)
         (void)es_mmap(q->fd, sizeof *q->shared, true, &map);
     q->shared = map;
-    if (!q->shared)
+    if (!q->shared || es_claim_pages_if_scarce(q->fd, map, sizeof *q->shared) < 0)
         return false;
     if (fmt_all_zero(map, sizeof q->shared->magic))
         memcpy(q->shared->magic, FMT_REQUESTS_MAGIC, sizeof q->shared->magic);

@@ -121,6 +121,7 @@ struct esdb {
     dev_t device; /* of the directory */
     ino_t inode;
     bool copies_up;            /* the first writer may still copy the files that are mapped here (es_copies_up) */
+    bool is_on_btrfs;          /* and this handle can write: es_claim_mappings() */
     struct es_lock_path place; /* of the lock file: moved.h */
     uint64_t looked_ms;        /* es_time_to_look */
     uid_t uid;                 /* owner, group and mode that new files get */

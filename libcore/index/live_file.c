@@ -19,8 +19,14 @@
 
 static bool map(struct es_live *l) {
     void *at = NULL;
-    if (es_mmap(l->fd, l->size, l->writable, &at) < 0)
+    int rc = es_mmap(l->fd, l->size, l->writable, &at);
+    if (rc == 0 && l->writable)
+        rc = es_claim_pages_if_scarce(l->fd, at, l->size);
+    if (rc < 0) {
+        es_munmap(at, l->size);
+        at = NULL;
         l->calls = 0; /* try again later */
+    }
     l->map = at;
     return at != NULL;
 }

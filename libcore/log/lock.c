@@ -100,9 +100,26 @@ static int wait_for_append(esdb *db, bool (*moot)(const esdb *db), struct esdb_e
     return wait_for(db, ES_LOCK_APPEND, h ? &h->appender_wake : NULL, h ? &h->appenders : NULL, busy, moot, err);
 }
 
+int es_claim_mappings(esdb *db, struct esdb_error *err) {
+    if (!db->is_on_btrfs)
+        return 0;
+    const struct es_live *live = &db->live;
+    int rc = db->head ? es_claim_pages(db->head, FMT_HEAD_SIZE) : 0;
+    if (rc < 0 && !has_head_file(db)) /* it was cut short, which es_head_refresh() mends */
+        rc = 0;
+    if (rc == 0 && live->map && live->writable)
+        rc = es_claim_pages_if_scarce(live->fd, live->map, live->size);
+    if (rc < 0)
+        return es_fail_at(err, rc, "head", 0, "%s: btrfs needs free space for any change; nothing was written",
+                          db->path);
+    return 0;
+}
+
 int es_lock_append_unless(esdb *db, bool (*moot)(const esdb *db), struct esdb_error *err) {
     assert(!db->holds_sync);
-    int rc = wait_for_append(db, moot, err);
+    int rc = es_claim_mappings(db, err);
+    if (rc == 0)
+        rc = wait_for_append(db, moot, err);
     if (rc < 0)
         return rc;
     db->holds_append++;

@@ -35,4 +35,8 @@ void es_unlock_compaction(esdb *db);
 void es_unlock_sync(esdb *db);
 void es_unlock_sync_quietly(esdb *db); /* wakes nobody */
 
+/* Makes sure that a write to the mapped head page or live index cannot raise SIGBUS for lack of space, or returns -ENOSPC.
+ * Only btrfs needs this, and other file systems cost no system call. es_lock_append() does it first. */
+int es_claim_mappings(esdb *db, struct esdb_error *err);
+
 #endif

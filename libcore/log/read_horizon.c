@@ -172,7 +172,7 @@ static void revive(esdb *db) {
     struct es_tail tail;
     db->lock_timeout_ms = READER_TIMEOUT_MS;
     db->flags &= ~(unsigned)ESDB_APPEND; /* es_may_recover: this handle only reads for now */
-    if (es_lock_bare(db, NULL) == 0) {
+    if (es_claim_mappings(db, NULL) == 0 && es_lock_bare(db, NULL) == 0) {
         es_head_look_again(db); /* an absent one is created once it can become valid */
         bool good = es_check_stands_alone(db, NULL) == 0 && es_tail_load(db, &tail, NULL) == 0;
         uint64_t generation = es_head_valid(db) ? es_head_generation(db) : 0;
@@ -245,7 +245,7 @@ static int scan_for_newest(esdb *db, uint64_t *index, struct esdb_error *err) {
 static int help_to_commit(esdb *db, struct esdb_error *err) {
     unsigned flags = db->flags;
     uint32_t round = 0;
-    if (!es_writable(db) || !es_head_valid(db) || es_try_lock_sync(db) != 0)
+    if (!es_writable(db) || !es_head_valid(db) || es_claim_mappings(db, NULL) < 0 || es_try_lock_sync(db) != 0)
         return 0;
     db->flags |= ESDB_APPEND;
     int rc = es_lead(db, &round, err);

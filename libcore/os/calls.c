@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <linux/fs.h>
 #include <linux/futex.h>
+#include <linux/magic.h>
 #include <linux/openat2.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -358,15 +359,34 @@ static bool is_foreign_fuse(int fd, unsigned long type) {
     return !local || strcmp(local, "1") != 0;
 }
 
+static bool is_btrfs(const struct statfs *st) {
+    return ((unsigned long)st->f_type & 0xffffffff) == BTRFS_SUPER_MAGIC;
+}
+
 enum es_fs es_fs_of(int fd) {
     struct statfs st;
     if (es_os.fstatfs(fd, &st) < 0)
         return ES_FS_LOCAL;
     if (st.f_flags & ST_RDONLY)
         return ES_FS_READ_ONLY;
+    if (is_btrfs(&st))
+        return ES_FS_BTRFS;
     if (is_network((unsigned long)st.f_type))
         return ES_FS_NETWORK;
     return is_foreign_fuse(fd, (unsigned long)st.f_type) ? ES_FS_FUSE : ES_FS_LOCAL;
+}
+
+int es_claim_pages(void *map, size_t len) {
+    enum { POPULATE_WRITE = 23 }; /* MADV_POPULATE_WRITE, which the C library names only since 2.35 */
+    return madvise(map, len, POPULATE_WRITE) < 0 && errno == EFAULT ? -ENOSPC : 0;
+}
+
+int es_claim_pages_if_scarce(int fd, void *map, size_t len) {
+    const uint64_t margin = 256u << 20; /* btrfs only estimates its free space, and others write too */
+    struct statfs st;
+    if (es_os.fstatfs(fd, &st) < 0 || !is_btrfs(&st) || st.f_bavail * (uint64_t)st.f_bsize > len + margin)
+        return 0;
+    return es_claim_pages(map, len);
 }
 
 bool es_copies_up(int fd) {

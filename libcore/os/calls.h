@@ -86,8 +86,21 @@ int es_fstatat(int dir, const char *path, struct stat *out); /* does not follow 
 bool es_is_mount_point(int dir, const char *name);           /* always false before Linux 5.8 */
 int es_set_owner(int fd, uid_t uid, gid_t gid);
 int es_set_mode(int fd, mode_t mode);
-enum es_fs { ES_FS_LOCAL, ES_FS_READ_ONLY, ES_FS_NETWORK, ES_FS_FUSE /* perhaps a network behind it */ };
+enum es_fs {
+    ES_FS_LOCAL,
+    ES_FS_READ_ONLY,
+    ES_FS_NETWORK,
+    ES_FS_FUSE,  /* perhaps a network behind it */
+    ES_FS_BTRFS, /* local, but a write to a mapping may need space: es_claim_pages() */
+};
 enum es_fs es_fs_of(int fd); /* ES_FS_READ_ONLY takes precedence */
+/* After a snapshot, btrfs needs new space for each page that is changed, in spite of es_write_in_place(). This function
+ * reserves that space for a writable mapping, and returns -ENOSPC where a write would raise SIGBUS. The reservation holds
+ * until the next snapshot. It does nothing before Linux 5.14. */
+int es_claim_pages(void *map, size_t len);
+/* The same for a large mapping of that file. Since all claimed pages are written to the disk, it acts only on a btrfs
+ * that is nearly full. */
+int es_claim_pages_if_scarce(int fd, void *map, size_t len);
 /* overlayfs: a file of a lower layer is copied when it is first opened to be written. Its inode stays the same, es_pread reads the
  * new file, and an older mapping keeps showing the old one. */
 bool es_copies_up(int fd);

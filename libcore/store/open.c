@@ -146,7 +146,7 @@ int es_open_lock(esdb *db, struct esdb_error *err) {
     if (db->flags & ESDB_EXAMINE || db->settings.backup)
         return 0;
     enum es_fs fs = es_fs_of(db->dir);
-    if (fs != ES_FS_LOCAL)
+    if (fs != ES_FS_LOCAL && fs != ES_FS_BTRFS)
         return must ? refuse_file_system(db, fs, err) : 0;
     struct stat st;
     int fd = es_openat_stat(db->dir, "lock", O_RDWR, 0, &st);
@@ -159,6 +159,7 @@ int es_open_lock(esdb *db, struct esdb_error *err) {
     if (fd < 0)
         return must || (fd != -EACCES && fd != -EPERM && fd != -EROFS) ? es_fail_open(err, fd, db->path, "lock") : 0;
     db->lock = fd;
+    db->is_on_btrfs = fs == ES_FS_BTRFS;
     return es_place_remember(db, &st, err);
 }
 
