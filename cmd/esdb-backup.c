@@ -6,6 +6,7 @@
 #include "cmd/backup/backup_actions.h"
 #include "cmd/common/cmd.h"
 #include "cmd/options/limit.h"
+#include "libcore/os/calls.h"
 
 #define KEEP_MS (7 * 86400000ull)
 #define TIMEOUT_MS 120000 /* for an object of 8 MiB */
@@ -125,6 +126,9 @@ static int back_up(struct request *q, const char *target) {
     if (rc == 0)
         es_note_backup(db, began_us, r.end_position);
     status = finish(q, rc, &r, &err);
+    if (es_is_full(rc))
+        cmd_message("an earlier backup stays until the new one is complete: free some space on its disk, or back up to "
+                    "a directory on a larger one");
     cmd_leave_store(db);
     return status;
 }

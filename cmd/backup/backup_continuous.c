@@ -113,6 +113,7 @@ static int follow(struct es_backup_follower *f, struct es_target *t, uint64_t in
     cmd_notify("READY=1");
     while (!cmd_stopped) {
         struct esdb_error err = {0};
+        const bool was_failing = retry_ms != 0;
         uint64_t next_pass_ms = es_monotonic_ms() + interval_ms;
         cmd_progress_begin(t->context, "backed up");
         int rc = send_all(f, &h, &err);
@@ -121,7 +122,7 @@ static int follow(struct es_backup_follower *f, struct es_target *t, uint64_t in
             return cmd_report(rc, &err);
 
         if (rc == 0) {
-            if (should_print(&h, &last_success, retry_ms != 0))
+            if (should_print(&h, &last_success, was_failing))
                 print_summary("backed up", &h);
             cmd_out_flush(cmd_stdout());
             last_success = h;
@@ -133,6 +134,8 @@ static int follow(struct es_backup_follower *f, struct es_target *t, uint64_t in
         }
         if (rc < 0 && !cmd_stopped)
             cmd_message("%s; trying again", err.text);
+        if (rc < 0 && !was_failing)
+            es_backup_follower_advise(f, &err);
         sleep_until(next_pass_ms);
     }
     if (!last_success.id || retry_ms) {
@@ -148,8 +151,10 @@ static int follow_once(struct es_backup_follower *f, const struct es_target *t) 
     cmd_progress_begin(t->context, "backed up");
     int rc = send_all(f, &h, &err);
     int status = conclude(t, rc, "backed up", &h, &err);
-    if (status != 0)
+    if (status != 0) {
+        es_backup_follower_advise(f, &err);
         return status;
+    }
     rc = es_backup_follower_tidy(f, UINT64_MAX, &err);
     return cmd_report(rc, &err);
 }

@@ -7,6 +7,7 @@
 
 #include "cmd/config/addresses.h"
 #include "cmd/config/store_names.h"
+#include "cmd/process/full_disk.h"
 #include "cmd/process/served.h"
 
 static const char *store_option;
@@ -116,6 +117,8 @@ int cmd_open_directory(unsigned flags, esdb **out) {
         return status;
     }
     opened = *out;
+    if (flags & ESDB_APPEND && !cmd_is_served())
+        cmd_full_disk_watch(path);
     if ((status = cmd_served_opened(*out)) != 0)
         cmd_leave_store(*out);
     return status;

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "cmd/process/full_disk.h"
 #include "cmd/process/served.h"
 #include "cmd/process/write_behind.h"
 #include "format/text/utf8.h"
@@ -205,5 +206,7 @@ void cmd_usage_error(const char *format, ...) {
 int cmd_report(int code, const struct esdb_error *err) {
     if (code != 0)
         cmd_message("%s", err && err->code != 0 ? err->text : esdb_strerror(code));
+    if (code != 0 && err)
+        cmd_full_disk_advise(err);
     return esdb_exit_status(code);
 }

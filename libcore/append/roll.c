@@ -58,12 +58,12 @@ static bool is_needed(esdb *db, const struct es_segment *s) {
            (s->has_index && s->index.image.at && !es_has_index(db, s->name));
 }
 
-/* What a node has reserved for raft's own frames lies after the end of the closed segment. On a full disk, the next
+/* What was reserved for the store's own events, or for raft's frames, lies after the end of the closed segment. On a full disk, the next
  * segment is made from that space. */
 static int create_next(esdb *db, const struct fmt_mark *end, const struct fmt_segment *next, struct esdb_error *err) {
     int rc = es_segment_create(db, next, err);
-    if ((rc != -ENOSPC && rc != -EDQUOT) || !db->settings.replicated || es_active_open(db, end->segment, NULL) < 0 ||
-        db->active.allocated <= end->end_offset || es_ftruncate(db->active.fd, end->end_offset) < 0)
+    if (!es_is_full(rc) || es_active_open(db, end->segment, NULL) < 0 || db->active.allocated <= end->end_offset ||
+        es_ftruncate(db->active.fd, end->end_offset) < 0)
         return rc;
     db->active.allocated = end->end_offset;
     *err = (struct esdb_error){0};

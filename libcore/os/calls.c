@@ -182,6 +182,10 @@ int es_copy_bytes(int from, int to, uint64_t size) {
     return rc;
 }
 
+bool es_is_full(int rc) {
+    return rc == -ENOSPC || rc == -EDQUOT;
+}
+
 /* An interrupted sync is simply asked again: EINTR is no report of an I/O error. */
 int es_fdatasync(int fd) {
     return result(TEMP_FAILURE_RETRY(es_os.fdatasync(fd)));

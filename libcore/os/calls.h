@@ -51,6 +51,8 @@ int es_write_zeros(int fd, uint64_t at, uint64_t end);
 /* Copies the first `size` bytes of a file. -EIO: it is shorter. */
 int es_copy_bytes(int from, int to, uint64_t size);
 
+bool es_is_full(int rc); /* the result says that a disk is full, or that a quota is used up */
+
 int es_fdatasync(int fd);
 int es_fsync(int fd);
 int es_ftruncate(int fd, uint64_t size);

@@ -58,7 +58,11 @@ static int form_changes(struct es_compaction *c, uint64_t name, bool *out, struc
 static int rewrite_making_room(struct es_compaction *c, uint64_t name, uint64_t next, bool nothing_new,
                                struct esdb_error *err) {
     int rc = es_rewrite_segment(c, name, next, nothing_new, err);
-    if (rc != -ENOSPC || !es_index_delete(c->db, name))
+    if (!es_is_full(rc))
+        return rc;
+    const bool had_live_index = es_segment_stat(c->db, name, ES_NAME_LIVE, NULL) == 0; /* it could not be sealed */
+    es_live_discard(c->db, name);
+    if (!es_index_delete(c->db, name) && !had_live_index)
         return rc;
     *err = (struct esdb_error){0};
     return es_rewrite_segment(c, name, next, nothing_new, err);
@@ -118,7 +122,7 @@ static int renew_derived(struct es_compaction *c, const uint64_t *names, size_t 
     int rc = rewritten ? 0 : es_fail(err, -ENOMEM, "%s", c->db->path);
     for (size_t i = 0; rc == 0 && i < count; i++) {
         rc = renew_index(c, names[i], &rewritten[i], err);
-        if (rc == ESDB_ECORRUPT || rc == -ENOSPC) /* already reported; indexes can be built later */
+        if (rc == ESDB_ECORRUPT || es_is_full(rc)) /* already reported; indexes can be built later */
             rc = 0;
     }
     if (rc == 0 && c->db->tables >= 0)
@@ -178,7 +182,7 @@ static int look(struct es_compaction *c, bool may_roll, struct esdb_error *err) 
         return rc;
     struct esdb_error why = {0};
     rc = es_roll_now(c->db, &why);
-    if (rc == -ENOSPC) { /* compacting closed segments may free enough space */
+    if (es_is_full(rc)) { /* compacting closed segments may free enough space */
         c->problem = why;
         c->unrolled = true;
         return 0;

@@ -459,7 +459,7 @@ static int truncate_all(esdb *db, esdb_plan *p, struct es_truncation *t, uint64_
                 .stream = cut->stream_id, .from = cut->from, .before = cut->before, .archived = p->archive != NULL};
     }
     int rc = es_streams_truncate(db, t, count, &why);
-    if (rc == -ENOSPC && make_room(db)) {
+    if (es_is_full(rc) && make_room(db)) {
         why = (struct esdb_error){0};
         rc = es_streams_truncate(db, t, count, &why);
     }

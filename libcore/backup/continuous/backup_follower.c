@@ -13,6 +13,7 @@
 #include "format/checksum.h"
 #include "libcore/backup/continuous/backup_record.h"
 #include "libcore/backup/continuous/continuous_backup.h"
+#include "libcore/backup/continuous/full_target.h"
 #include "libcore/backup/continuous/sender.h"
 #include "libcore/log/moved.h"
 #include "libcore/os/calls.h"
@@ -28,6 +29,7 @@ struct es_backup_follower {
     int lock;                /* its descriptor; -1: none */
     struct es_backup_record record;
     bool is_attached;
+    bool has_made_room;      /* the pass before has failed, and was to be repeated at once */
     unsigned losses;         /* how often the target has lost objects since the last success */
     unsigned overtaken;      /* how often compaction has overtaken a pass since then */
     uint64_t sent_us;        /* what was committed then has been sent */
@@ -201,6 +203,18 @@ static int send_manifest(struct es_backup_follower *f, esdb *db, struct es_targe
     return 0;
 }
 
+/* Frees what it can after the target has refused an object with `rc`. Returns whether the target now has more space than
+ * it had before the pass, which began after `stamp_us`. */
+static bool make_room(struct es_backup_follower *f, int rc, uint64_t stamp_us) {
+    const bool drops_expired = es_is_full(rc) || f->s.target->keep_us == 0;
+    struct es_buffer listing = {0};
+    bool has_more = false;
+    if (es_target_list(f->s.target, false, &listing, NULL) == 0 && !has_twin(f, listing))
+        has_more = es_target_make_room(&f->s, &f->record, listing, drops_expired) <= stamp_us;
+    es_buffer_release(&listing);
+    return has_more;
+}
+
 static int send_new(struct es_backup_follower *f, esdb *db, struct esdb_error *err) {
     assert(f->is_attached && !f->waiting_ms);
     assert(f->record.history != 0 && f->s.last.history == f->record.history);
@@ -212,6 +226,10 @@ static int send_new(struct es_backup_follower *f, esdb *db, struct esdb_error *e
     if (rc == 0 && f->s.needs_manifest)
         rc = send_manifest(f, db, &next, err);
     es_target_manifest_release(&next);
+    const bool needs_room = rc < 0 && es_target_may_be_full(err) && !f->has_made_room;
+    f->has_made_room = needs_room && make_room(f, rc, previous_stamp_us);
+    if (f->has_made_room)
+        return ES_AGAIN;
     if (rc == ES_AGAIN) {
         f->overtaken++;
         if (f->overtaken % PASSES_MAX == 0)
@@ -362,6 +380,19 @@ int es_backup_follower_send(struct es_backup_follower *f, struct es_history *out
         return rc;
     es_pass_on(err, rc, &why);
     return es_fail(err, rc, "%s", f->s.target->where); /* in case no cause was recorded */
+}
+
+void es_backup_follower_advise(const struct es_backup_follower *f, const struct esdb_error *err) {
+    if (!es_target_may_be_full(err))
+        return;
+    const struct es_target *t = f->s.target;
+    const char *state = es_is_full(err->code) ? "the target is full:" : "if the target is full,";
+    if (f->s.manifest.past.len > 0 && t->keep_us > 0)
+        es_notice("%s free some space there, or stop this backup and give up the states from before scavenges with: "
+                  "esdb-backup -S %s --follow --once --keep 0 '%s'",
+                  state, f->store, t->where);
+    else
+        es_notice("%s free some space there, or back up to a new target on a larger disk", state);
 }
 
 /* Manifests come first in a listing, so an old manifest is deleted before the objects that it needs. */

@@ -31,6 +31,9 @@ int es_backup_follower_send(struct es_backup_follower *f, struct es_history *out
 /* After a success, deletes unneeded objects: a few, and more until es_monotonic_ms() reaches the deadline. */
 int es_backup_follower_tidy(struct es_backup_follower *f, uint64_t deadline, struct esdb_error *err);
 
+/* Names the next step in a notice, if a pass has failed with this error because the target may be full. */
+void es_backup_follower_advise(const struct es_backup_follower *f, const struct esdb_error *err);
+
 /* ---- backup_target.c: each missing or damaged object is named in a notice ---- */
 
 bool es_is_continuous(const char *target);

@@ -427,7 +427,7 @@ static int visit_sealed_files(struct pass *p) {
 
 /* ---- a manifest, or a run ---- */
 
-static bool has_expired(const struct es_sender *s, const struct es_state *past) {
+bool es_state_has_expired(const struct es_sender *s, const struct es_state *past) {
     uint64_t now = es_clock_us();
     uint64_t kept_since_us = now > s->target->keep_us ? now - s->target->keep_us : 0;
     return past->replaced_us <= kept_since_us;
@@ -472,7 +472,7 @@ static int compose(struct pass *p, struct es_target_manifest *next) {
         return rc;
 
     for (ES_EACH(es_state, state, m->past))
-        if (!has_expired(p->s, state))
+        if (!es_state_has_expired(p->s, state))
             es_buffer_add(&next->past, state, sizeof *state);
     struct es_state previous = m->now;
     for (ES_EACH(es_file_part, part, m->parts)) {
@@ -496,7 +496,7 @@ static int compose(struct pass *p, struct es_target_manifest *next) {
 static bool run_will_do(const struct es_sender *s, const struct source *active, const char *settings) {
     const struct es_target_manifest *m = &s->manifest;
     for (ES_EACH(es_state, past, m->past))
-        if (has_expired(s, past))
+        if (es_state_has_expired(s, past))
             return false;
 
     const struct es_file_part *last_piece = ES_LAST_PART(m);

@@ -28,6 +28,9 @@ struct es_object es_sender_key(struct es_sender *s, enum es_object_kind kind, st
 /* Forgets all pieces but those of the newest state of m. One with a fault will be sent again. 0 or -ENOMEM. */
 int es_sender_know(struct es_sender *s, const struct es_target_manifest *m);
 
+/* Returns whether an earlier state is older than the target keeps them, so that the next manifest drops it. */
+bool es_state_has_expired(const struct es_sender *s, const struct es_state *past);
+
 /* Sends what is new as a run; or as pieces, sets needs_manifest, and fills *next but for its key and id. Release that in
  * any case. ES_AGAIN: compaction has overtaken us. ES_OTHER_HISTORY: the log does not continue what was sent. */
 int es_send(struct es_sender *s, esdb *db, struct es_target_manifest *next, struct esdb_error *err);

@@ -221,6 +221,19 @@ static uint64_t hash_of(struct es_object o, const char *stored, size_t len) {
     return fmt_fold(fmt_checksum(key, strlen(key)), fmt_checksum(stored, len));
 }
 
+bool es_target_may_be_full(const struct esdb_error *err) {
+    return strcmp(err->file, PIECES) == 0;
+}
+
+static int put(struct request *r, int fd, size_t len) {
+    const uint64_t began_ms = es_monotonic_ms();
+    int rc = es_archive_put(&r->place, r->key, fd, len, &r->why);
+    const bool has_answered = es_monotonic_ms() - began_ms < r->place.target->timeout_ms;
+    if (es_is_full(rc) || (rc == ESDB_EUNAVAILABLE && has_answered))
+        snprintf(r->why.file, sizeof r->why.file, PIECES);
+    return rc;
+}
+
 static int store(const struct es_target *t, esdb *db, struct es_object *o, const char *stored, size_t len,
                  struct esdb_error *err) {
     struct request r;
@@ -233,7 +246,7 @@ static int store(const struct es_target *t, esdb *db, struct es_object *o, const
     if (rc == 0)
         rc = es_pwrite(fd, stored, len, 0);
     if (rc == 0)
-        rc = es_archive_put(&r.place, r.key, fd, len, &r.why);
+        rc = put(&r, fd, len);
     es_close(&fd);
     return finish(&r, rc, err);
 }
@@ -320,10 +333,13 @@ int es_target_get(const struct es_target *t, struct es_object *o, bool waits, st
     }
 }
 
-static struct es_object *find_listed(struct es_buffer listing, const struct es_object *o) {
+bool es_target_mark(struct es_buffer listing, const struct es_object *o) {
     if (listing.len == 0)
-        return NULL;
-    return bsearch(o, listing.at, listing.len / sizeof *o, sizeof *o, compare);
+        return false;
+    struct es_object *listed = bsearch(o, listing.at, listing.len / sizeof *o, sizeof *o, compare);
+    if (listed)
+        listed->is_needed = true;
+    return listed != NULL;
 }
 
 /* Returns 0 if the target has the object, ES_MISSING or an error. */
@@ -337,11 +353,8 @@ static int ask_for(const struct es_target *t, const struct es_object *o, struct 
 
 int es_target_find(const struct es_target *t, struct es_buffer listing, const struct es_object *o,
                    struct esdb_error *err) {
-    struct es_object *listed = find_listed(listing, o);
-    if (listed) {
-        listed->is_needed = true;
+    if (es_target_mark(listing, o))
         return 0;
-    }
     int rc = ask_for(t, o, err);
     if (rc == 0 && o->kind != ES_PIECE) /* a restore finds a piece without a listing */
         return ES_UNLISTED;

@@ -59,6 +59,9 @@ enum {
     ES_UNLISTED,    /* it has the manifest or run, but does not list it yet, so a restore would not see it */
 };
 
+/* Marks an object as needed in the listing. Returns whether it is listed. */
+bool es_target_mark(struct es_buffer listing, const struct es_object *o);
+
 /* Marks an object as needed in the listing, or asks the target for it if it is not listed. Returns 0 if a restore would
  * find it, ES_MISSING, ES_UNLISTED or an error. */
 int es_target_find(const struct es_target *t, struct es_buffer listing, const struct es_object *o,
@@ -67,6 +70,10 @@ int es_target_find(const struct es_target *t, struct es_buffer listing, const st
 /* Stores the contents of b, sets o->size and o->hash, and reads the object back. */
 int es_target_put(const struct es_target *t, esdb *db, struct es_object *o, struct es_buffer *b,
                   struct esdb_error *err);
+
+/* Returns whether es_target_put() has failed with this error in the way that it does on a full target. A command cannot
+ * say why it fails, so every refusal of one counts. */
+bool es_target_may_be_full(const struct esdb_error *err);
 
 /* Fills b with the content and a NUL after it, or sets o->fault, which is no error. `waits`: for a put that may still
  * be running. Several threads may call this. */

@@ -1,0 +1,46 @@
+#include "cmd/process/full_disk.h"
+
+#include <string.h>
+
+#include "cmd/process/process.h"
+#include "libcore/os/calls.h"
+
+static const char *store;
+
+void cmd_full_disk_watch(const char *path) {
+    store = path;
+}
+
+/* The full disk may also be that of a temporary file, or of archives elsewhere. A message begins with its place. */
+static bool is_about_store(const struct esdb_error *err) {
+    if (!store || !fmt_begins(err->text, store))
+        return false;
+    const char next = err->text[strlen(store)];
+    return next == ':' || next == '/';
+}
+
+/* In a cluster, the disk may be another node's, and esdb-cluster check gives the advice. */
+static bool is_node(void) {
+    struct stat st;
+    int dir = es_open_directory(store);
+    const bool has_raft_state = dir >= 0 && es_fstatat(dir, "raft/state", &st) == 0;
+    es_close(&dir);
+    return has_raft_state;
+}
+
+void cmd_full_disk_advise(const struct esdb_error *err) {
+    if (!es_is_full(err->code) || !is_about_store(err) || is_node())
+        return;
+    if (strcmp(err->file, "head") == 0) /* without it, not even a scavenge can write */
+        cmd_message("free some space on this disk: delete other files, or snapshots of the file system");
+    else if (fmt_begins(err->text + strlen(store), "/archive"))
+        cmd_message("put the archives on another disk with --archive=DIRECTORY, or free some space on this one");
+    else if (strcmp(cmd_tool_name(), "esdb-scavenge") == 0)
+        cmd_message("a scavenge needs space for what remains of one segment: remove more events, delete other files, "
+                    "or stop the store's programs and move %s to a larger disk; then scavenge again",
+                    store);
+    else
+        cmd_message("to free space, run 'esdb-scavenge -S %s --compress', or remove old events with "
+                    "'esdb-scavenge -S %s --keep N STREAM'",
+                    store, store);
+}
