@@ -202,11 +202,16 @@ const char *esdb_archive_where(const esdb_archive *a) {
 
 /* ---- commands ---- */
 
+/* Returns whether the command is the helper that comes with esdb, and finds its path. */
+static bool is_own_helper(const esdb_archive *a, char path[PATH_MAX]) {
+    return fmt_begins(a->command, RCLONE " ") && es_find_helper(RCLONE, "", path, PATH_MAX, NULL) == 0;
+}
+
 /* Runs the command. Returns 0, ESDB_ENOTFOUND (exit status 4 or `missing`), or another error. */
 static int run(esdb_archive *a, const char *verb, const char *key, int in, int out, int missing,
                struct esdb_error *err) {
     char helper[PATH_MAX];
-    bool is_ours = fmt_begins(a->command, RCLONE " ") && es_find_helper(RCLONE, "", helper, sizeof helper, NULL) == 0;
+    bool is_ours = is_own_helper(a, helper);
     const char *command = a->command + (is_ours ? strlen(RCLONE) : 0);
     int status, rc = es_run_command(is_ours ? helper : NULL, command, a->target, verb, key, in, out, &status);
     if (rc == -ETIMEDOUT)
@@ -215,6 +220,8 @@ static int run(esdb_archive *a, const char *verb, const char *key, int in, int o
         return es_fail(err, rc, "%s %s", a->where, verb);
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
         return 0;
+    if (WIFEXITED(status) && strcmp(verb, "probe") == 0 && WEXITSTATUS(status) == 4)
+        return es_fail(err, ESDB_ENOTFOUND, "%s: no such archive directory", a->where);
     if (WIFEXITED(status) && strcmp(verb, "put") != 0 && strcmp(verb, "list") != 0 &&
         (WEXITSTATUS(status) == 4 || WEXITSTATUS(status) == missing))
         return fail_missing(a, key, err);
@@ -405,6 +412,15 @@ static int on_folder(void *context, const char *name) {
     return rc == -ENOTDIR || rc == -ENOENT ? 0 : rc; /* not a folder, or removed meanwhile */
 }
 
+/* A reader must not take a place for empty if the store has archived to it and it is gone. A writer may be about to
+ * create it. Only our own helper can be asked. */
+static int check_empty_place(esdb_archive *a, struct esdb_error *err) {
+    char helper[PATH_MAX];
+    if (a->target || a->writable || !is_own_helper(a, helper) || !es_archive_is_noted(a))
+        return 0;
+    return run(a, "probe", NULL, -1, -1, -1, err);
+}
+
 static int list_command(struct walk *w, struct esdb_error *err) {
     struct stat st = {0};
     int fd, rc = run_into_scratch(w->a, "list", w->a->listed, &fd, err);
@@ -424,6 +440,8 @@ static int list_command(struct walk *w, struct esdb_error *err) {
         rc = w->fn(w->context, at);
     }
     free(text);
+    if (len == 0)
+        return check_empty_place(w->a, err);
     return rc < 0 ? es_fail(err, rc, "%s", w->a->where) : 0;
 }
 
