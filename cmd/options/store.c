@@ -9,6 +9,7 @@
 #include "cmd/config/store_names.h"
 #include "cmd/process/full_disk.h"
 #include "cmd/process/served.h"
+#include "libcore/ops/own_node.h"
 
 static const char *store_option;
 static const esdb *opened;
@@ -117,7 +118,7 @@ int cmd_open_directory(unsigned flags, esdb **out) {
         return status;
     }
     opened = *out;
-    if (flags & ESDB_APPEND && !cmd_is_served())
+    if (flags & ESDB_APPEND && !cmd_is_served() && !es_is_node(*out))
         cmd_full_disk_watch(path);
     if ((status = cmd_served_opened(*out)) != 0)
         cmd_leave_store(*out);

@@ -19,24 +19,15 @@ static bool is_about_store(const struct esdb_error *err) {
     return next == ':' || next == '/';
 }
 
-/* In a cluster, the disk may be another node's, and esdb-cluster check gives the advice. */
-static bool is_node(void) {
-    struct stat st;
-    int dir = es_open_directory(store);
-    const bool has_raft_state = dir >= 0 && es_fstatat(dir, "raft/state", &st) == 0;
-    es_close(&dir);
-    return has_raft_state;
-}
-
 void cmd_full_disk_advise(const struct esdb_error *err) {
-    if (!es_is_full(err->code) || !is_about_store(err) || is_node())
+    if (!es_is_full(err->code) || !is_about_store(err))
         return;
     if (strcmp(err->file, "head") == 0) /* without it, not even a scavenge can write */
         cmd_message("free some space on this disk: delete other files, or snapshots of the file system");
     else if (fmt_begins(err->text + strlen(store), "/archive"))
         cmd_message("put the archives on another disk with --archive=DIRECTORY, or free some space on this one");
     else if (strcmp(cmd_tool_name(), "esdb-scavenge") == 0)
-        cmd_message("a scavenge needs space for what remains of one segment: remove more events, delete other files, "
+        cmd_message("a scavenge needs space for what remains of one segment: add --compress, remove more events, "
                     "or stop the store's programs and move %s to a larger disk; then scavenge again",
                     store);
     else

@@ -59,13 +59,15 @@ static bool is_needed(esdb *db, const struct es_segment *s) {
 }
 
 /* What was reserved for the store's own events, or for raft's frames, lies after the end of the closed segment. On a full disk, the next
- * segment is made from that space. */
+ * segment is made from that space. Some zeros stay, because a file that ends with its last frame says that the next
+ * segment has existed. */
 static int create_next(esdb *db, const struct fmt_mark *end, const struct fmt_segment *next, struct esdb_error *err) {
+    const uint64_t kept = end->end_offset + FMT_FRAME_HEADER_SIZE;
     int rc = es_segment_create(db, next, err);
-    if (!es_is_full(rc) || es_active_open(db, end->segment, NULL) < 0 || db->active.allocated <= end->end_offset ||
-        es_ftruncate(db->active.fd, end->end_offset) < 0)
+    if (!es_is_full(rc) || es_active_open(db, end->segment, NULL) < 0 || db->active.allocated <= kept ||
+        es_ftruncate(db->active.fd, kept) < 0)
         return rc;
-    db->active.allocated = end->end_offset;
+    db->active.allocated = kept;
     *err = (struct esdb_error){0};
     return es_segment_create(db, next, err);
 }

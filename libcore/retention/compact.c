@@ -121,7 +121,10 @@ static int renew_derived(struct es_compaction *c, const uint64_t *names, size_t 
     assert(c->db->holds_compaction);
     int rc = rewritten ? 0 : es_fail(err, -ENOMEM, "%s", c->db->path);
     for (size_t i = 0; rc == 0 && i < count; i++) {
-        rc = renew_index(c, names[i], &rewritten[i], err);
+        struct esdb_error why = {0};
+        rc = renew_index(c, names[i], &rewritten[i], &why);
+        if (!es_is_full(rc))
+            es_pass_on(err, rc, &why);
         if (rc == ESDB_ECORRUPT || es_is_full(rc)) /* already reported; indexes can be built later */
             rc = 0;
     }
