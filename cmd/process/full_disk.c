@@ -31,7 +31,7 @@ void cmd_full_disk_advise(const struct esdb_error *err) {
                     "or stop the store's programs and move %s to a larger disk; then scavenge again",
                     store);
     else
-        cmd_message("to free space, run 'esdb-scavenge -S %s --compress', or remove old events with "
-                    "'esdb-scavenge -S %s --keep N STREAM'",
-                    store, store);
+        cmd_message(
+            "to free space, delete other files, or remove old events with 'esdb-scavenge -S %s --keep N STREAM'",
+            store);
 }
