@@ -27,9 +27,10 @@ void cmd_full_disk_advise(const struct esdb_error *err) {
     else if (fmt_begins(err->text + strlen(store), "/archive"))
         cmd_message("put the archives on another disk with --archive=DIRECTORY, or free some space on this one");
     else if (strcmp(cmd_tool_name(), "esdb-scavenge") == 0)
-        cmd_message("a scavenge needs space for what remains of one segment: add --compress, remove more events, "
-                    "or stop the store's programs and move %s to a larger disk; then scavenge again",
-                    store);
+        cmd_message(
+            "a scavenge needs space for what remains of one segment: add --compress, remove more events, "
+            "delete other files, or stop the store's programs and move %s to a larger disk; then scavenge again",
+            store);
     else
         cmd_message(
             "to free space, delete other files, or remove old events with 'esdb-scavenge -S %s --keep N STREAM'",

@@ -79,8 +79,9 @@ as_nobody=(setpriv --reuid 65534 --regid 65534 --clear-groups)
     events 1 a | esdb-append -q -S mounted/store
     for size in 1M 64K; do dd if=/dev/zero of="mounted/$size" bs="$size" 2>/dev/null || true; done
     sync -f mounted
+    events 3000 a >input # a single event may still fit into what the log has allocated
     for i in 1 2 3; do
-        events 1 a | esdb-append -q -S mounted/store 2>"said$i" &
+        esdb-append -q --batch 3000 -S mounted/store <input 2>"said$i" &
     done
     wait
     for i in 1 2 3; do grep -q 'No space left on device' "said$i"; done
