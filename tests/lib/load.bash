@@ -149,11 +149,13 @@ has_ended() {
 
 # is_quiet PROCESS…: they have done all that they can do for now: each thread has ended, or sleeps and does not wake up between two
 # looks. A signal, a write to a pipe or an append wakes its receiver before it returns, so they have dealt with those too.
+# One grep takes both looks, because on a busy machine starting a second one can take longer than a daemon's shortest timer.
 is_quiet() {
-    local pid files=() first
+    local pid files=() looks first
     for pid; do files+=("/proc/$pid/task/"*/status); done
-    first=$(grep -hsE '^State|ctxt_switches' "${files[@]}" || true)
-    [[ $first != *State:?[!SZ]* && $first == "$(grep -hsE '^State|ctxt_switches' "${files[@]}" || true)" ]]
+    looks=$(grep -hsE '^State|ctxt_switches' "${files[@]}" "${files[@]}" || true)
+    first=${looks:0:${#looks}/2}
+    [[ $looks != *State:?[!SZ]* && (-z $looks || $looks == "$first"$'\n'"$first") ]]
 }
 
 # outlast SECONDS PROCESS…: waits until they have served every timer that was due within so many seconds, however busy the machine is.
