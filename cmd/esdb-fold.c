@@ -34,11 +34,11 @@ static const struct cmd_tool tool = {
                 "esdb-fold --save-snapshot=1000 orders-1\n"
                 "esdb-fold --save-snapshot --upcast --init '{\"total\":0}' orders-1",
     .notes =
-        "The data of each event is folded into the state, member by member:\n"
+        "The data of each event is folded into the state, field by field:\n"
         "  {\"$sum\": N}        adds N to a number, null or nothing; to anything else it is an error\n"
         "  {\"$overwrite\": V}  replaces the previous value\n"
         "  V                  likewise; an object is replaced whole, too, unless --deep\n"
-        "Missing members and events without data change nothing. Numbers are added exactly, as decimals of up to\n"
+        "Missing fields and events without data change nothing. Numbers are added exactly, as decimals of up to\n"
         "38 digits: 0.1 and 0.2 are 0.3. With --reduce, numbers that jq would round are refused.\n"
         "\n"
         "One stream, or each one with --per-stream, starts from the latest snapshot that a fold of the same kind, or\n"

@@ -55,7 +55,7 @@ static const struct cmd_tool tool = {
         "span: -2h, +5min, '1h30min ago' (us ms s min h d w month y). Both bounds are inclusive instants.\n"
         "\n"
         "Each event is a line of JSON, in order of positions: position, stream_id, version, event_id, event_type,\n"
-        "epoch_us, data, metadata, data_content_type, metadata_content_type. Absent members are omitted;\n"
+        "epoch_us, data, metadata, data_content_type, metadata_content_type. Absent fields are omitted;\n"
         "binary data is data_base64. --output data prints the data alone: text without quotes, binary data unchanged.\n"
         "\n"
         "--output csv and tsv print a header and rows. Text that a spreadsheet would run, like =1+1, gets an\n"

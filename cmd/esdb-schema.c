@@ -33,7 +33,7 @@ static const struct cmd_tool tool = {
                 "# Are the stored events valid?\n"
                 "esdb-read --all -t OrderPlaced | esdb-schema check\n"
                 "esdb-schema enforce OrderPlaced\n"
-                "# Version 2 changes nothing in old events, version 3 drops a member\n"
+                "# Version 2 changes nothing in old events, version 3 drops a field\n"
                 "esdb-schema register OrderPaid --version 3 --step-jq '2=del(.data.card)' \\\n"
                 "  --description 'The money has arrived'",
     .notes = "The version of an event is metadata.schema_version, 1 if absent. A step receives the whole event and\n"

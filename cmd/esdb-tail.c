@@ -30,7 +30,7 @@ static const struct cmd_tool tool = {
                 "esdb-tail --all --from start | jq .event_type\n"
                 "# What happened in the last hour, then live\n"
                 "esdb-tail --all --since -1h\n"
-                "# For a read model: also what it must delete\n"
+                "# Include notices of erased events\n"
                 "esdb-tail 'orders-*' --from start --erasures --until-end\n"
                 "# Catch up and end\n"
                 "esdb-tail --all --from 5000 --until-end",
@@ -43,7 +43,7 @@ static const struct cmd_tool tool = {
              "{version}, {event_id}, {event_type}, {epoch_us}, {correlation_id}, {attempt}, {subscription} and\n"
              "{source}; the environment has the same as ESDB_POSITION and so on.\n"
              "--jq, --output, --fields and -0 determine what the command reads on its standard input.\n"
-             "Damaged parts of the log are reported and skipped, and the exit status is 5.\n"
+             "Damaged parts of the log are reported, with status 5. A subscription stops there; others skip them.\n"
              "\n"
              "STORE may be the address of esdb-httpd, or several: https://a/shop,https://b/shop\n"
              "They are tried in this order; random: before the first spreads clients over them.",

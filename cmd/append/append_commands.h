@@ -1,4 +1,4 @@
-/* append_commands.h: esdb-append --commands, where each line of the input is one atomic append and gets one answer. */
+/* append_commands.h: esdb-append --commands, where each line of the input is one atomic append and gets one reply. */
 #ifndef CMD_APPEND_COMMANDS_H
 #define CMD_APPEND_COMMANDS_H
 

@@ -8,7 +8,7 @@
 #include "libcore/options/value.h"
 
 const struct es_option es_append_event_options[] = {
-    {'d', "data", "KEY=VALUE", "set a member of the data; VALUE is a number, true, false, null or text", 'd',
+    {'d', "data", "KEY=VALUE", "set a field of the data; VALUE is a number, true, false, null or text", 'd',
      .flags = ES_NEWER},
     {0, "text", "KEY=VALUE", "the same, always as text; with --csv and --tsv, KEY alone names a text column", OPT_TEXT,
      .flags = ES_REST | ES_REPEATS | ES_NEWER, .rest_help = "a column that stays text where it looks like a number",
@@ -41,7 +41,7 @@ const struct es_option es_append_input_options[] = {
     {0, "encoding", "NAME", "of text without a byte order mark: utf-8 (default), utf-16le, utf-16be or windows-1252",
      OPT_ENCODING, .flags = ES_REST | ES_ONCE | ES_NEWER},
     {0, "map", "KEY=PATH",
-     "take event_type, stream_id, event_id, epoch_us, data or metadata.NAME from a member or column", OPT_MAP,
+     "take event_type, stream_id, event_id, epoch_us, data or metadata.NAME from a field or column", OPT_MAP,
      .flags = ES_REST | ES_REPEATS | ES_NEWER,
      .rest_help = "where other JSON, or a row, has event_type, stream_id, event_id, data or metadata.NAME"},
     {0, "content-type", "TYPE", "content type for --lines and --raw; application/json is parsed as JSON",
@@ -76,7 +76,7 @@ const struct es_option es_append_frame_options[] = {
      .flags = ES_NEWER},
     {0, "atomic", NULL, "write the whole input as one frame, or nothing", OPT_ATOMIC, .flags = ES_REST,
      .rest_help = "the whole body in one frame; the default"},
-    {0, "commands", NULL, "each line is one atomic append with its conditions, and gets one answer", .flags = ES_NEWER},
+    {0, "commands", NULL, "each line is one atomic append with its conditions, and gets one reply", .flags = ES_NEWER},
     {0, "idempotent", NULL, "do not write events again whose ids already exist", OPT_IDEMPOTENT, .flags = ES_REST,
      .rest_help = "events whose ids exist already are not written again"},
     {0, "skip-known", NULL, "skip the events whose ids their streams have, and append the others",
@@ -103,9 +103,9 @@ static const struct es_option file_options[] = {
 };
 
 static const struct es_option cursor_options[] = {
-    {0, "cursor", "PATH", "save this member of the last input object together with the events",
+    {0, "cursor", "PATH", "save this field of the last input object together with the events",
      .flags = ES_ONCE | ES_SINCE_0_4},
-    {0, "cursor-per", "PATH", "save a cursor for each value of this member", .flags = ES_ONCE | ES_SINCE_0_4},
+    {0, "cursor-per", "PATH", "save a cursor for each value of this field", .flags = ES_ONCE | ES_SINCE_0_4},
     {0, "print-cursor", NULL, "print the saved cursor, and append nothing", .flags = ES_SINCE_0_4},
     {0, "after", "CURSOR", "append only if --print-cursor would still print CURSOR", .flags = ES_ONCE | ES_SINCE_0_4},
     {0},

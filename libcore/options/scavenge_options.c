@@ -30,7 +30,7 @@ static const struct es_option erasing[] = {
 static const struct es_option filters[] = {
     {'t', "type", "TYPE", "of this type or pattern; if repeated, any must match", ES_OPT_TYPE,
      .flags = ES_BY_ADDRESS | ES_NEWER},
-    {0, "where", "KEY=VALUE", "with this metadata member; if repeated, all must match", ES_OPT_WHERE,
+    {0, "where", "KEY=VALUE", "with this metadata field; if repeated, all must match", ES_OPT_WHERE,
      .flags = ES_BY_ADDRESS | ES_NEWER},
     {0, "tag", "TAG", "with TAG in metadata.tags; if repeated, any must match", ES_OPT_TAG,
      .flags = ES_BY_ADDRESS | ES_NEWER},

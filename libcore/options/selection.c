@@ -31,7 +31,7 @@ const struct es_option es_selection_options[] = {
 const struct es_option es_filter_options[] = {
     {'t', "type", "TYPE", "only events of this type or pattern; if repeated, any must match", ES_OPT_TYPE,
      .flags = ES_REMOTE | ES_REPEATS, .rest_help = "of this event type, or pattern; several: any of them"},
-    {0, "where", "KEY=VALUE", "only events with this metadata member; if repeated, all must match", ES_OPT_WHERE,
+    {0, "where", "KEY=VALUE", "only events with this metadata field; if repeated, all must match", ES_OPT_WHERE,
      .flags = ES_REMOTE | ES_REPEATS, .rest_help = "with this member in the metadata; several: all of them"},
     {0, "tag", "TAG", "only events with TAG in metadata.tags; if repeated, any must match", ES_OPT_TAG,
      .flags = ES_REMOTE | ES_REPEATS, .rest_help = "with this element of metadata.tags; several: any of them"},

@@ -24,7 +24,7 @@ const struct es_option es_sub_list_options[] = {
 const struct es_option es_sub_lag_options[] = {
     {0, "max", "N", "exit with status 9 (--nagios: 2) if a lag exceeds N events", .flags = ES_REMOTE,
      .rest_help = "409 if one has more than N events to go", .actions = "lag check"},
-    {0, "warn", "N", "with check: warn if a lag exceeds N events", .flags = ES_BY_ADDRESS, .actions = "check"},
+    {0, "warn", "N", "with check --nagios: warn if a lag exceeds N events", .flags = ES_BY_ADDRESS, .actions = "check"},
     {0, "nagios", NULL, "with check: act as a Nagios plugin", .flags = ES_BY_ADDRESS, .actions = "check"},
     {0},
 };

@@ -113,7 +113,7 @@ static int choose_claims(struct draft *d, const esdb_key *k) {
     struct fmt_json_error error;
     size_t links = (k->delegation ? k->delegation->count : 0) + (r->delegate_to ? 2 : 1);
     if (links > ESDB_TOKEN_CHAIN_MAX)
-        return es_fail(d->err, ESDB_EUSAGE, "a chain can have at most %d links, including the token for the store",
+        return es_fail(d->err, ESDB_EUSAGE, "a chain can have at most %d tokens, including the one for the store",
                        ESDB_TOKEN_CHAIN_MAX);
     if (r->delegate_to && !es_did_parse(r->delegate_to, NULL))
         return es_fail(d->err, ESDB_EUSAGE, "the recipient must be the did:key of an Ed25519 key (did:key:z6Mk...)");

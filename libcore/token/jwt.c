@@ -221,7 +221,7 @@ static const char *read_jwt(struct es_jwt *j, struct esdb_text text) {
 
 static int add_link(esdb_token *t, struct esdb_text text, struct esdb_error *err) {
     if (t->count == ESDB_TOKEN_CHAIN_MAX)
-        return es_fail(err, ESDB_EINVALID, "invalid token: the chain has more than %d links", ESDB_TOKEN_CHAIN_MAX);
+        return es_fail(err, ESDB_EINVALID, "invalid token: the chain has more than %d tokens", ESDB_TOKEN_CHAIN_MAX);
     struct es_jwt *j = &t->jwt[t->count++];
     j->memory = malloc(2 * text.len + 1);
     j->link.grants = j->grants = malloc(ESDB_TOKEN_GRANTS_MAX * sizeof *j->grants);
@@ -274,14 +274,14 @@ bool esdb_token_is(const esdb_token *t, struct esdb_text text) {
 
 static const char *proof_wrong(const struct es_jwt *j, const struct esdb_token_link *proof) {
     if (strcmp(j->proof, proof->id) != 0)
-        return "is not named in prf of the link before it";
+        return "is not named in prf of the token before it";
     if (strcmp(j->link.issuer, proof->audience) != 0)
         return "is addressed to another key";
     if (j->link.not_before < proof->not_before || j->link.expires > proof->expires)
-        return "does not cover the lifetime of the link before it";
+        return "does not cover the lifetime of the token before it";
     for (size_t i = 0; i < j->link.grant_count; i++)
         if (!es_link_covers(proof, &j->link.grants[i]))
-            return "does not cover the grants of the link before it";
+            return "does not cover the grants of the token before it";
     return NULL;
 }
 

@@ -101,7 +101,7 @@ END
     assert_equal "$(esdb-read s --count)" "$(lines_of cases)"
 }
 
-@test "an overlong line gets one answer; a mark, CRLF and a missing last newline do no harm" {
+@test "an overlong line gets one reply; a mark, CRLF and a missing last newline do no harm" {
     run -8 esdb-append --commands -t A s < <(
         printf '\xef\xbb\xbf{ "events": [ {"data": [1.50, "a b"]} ] }\r\n'
         head -c 64M /dev/zero

@@ -161,6 +161,9 @@ made() { esdb-tail --name "$@" --once >/dev/null; }
     made a s
     run esdb-sub lag --max 0
     assert_success
+    run_split esdb-sub check --warn 2
+    assert_success
+    assert_equal "$stderr" 'esdb-sub: warning: --warn has no effect without --nagios'
     run_split esdb-sub check --nagios --warn 2 --max 3
     assert_success
     assert_output 'ESDB OK - 1 subscriptions, greatest lag 0, 0 parked | lag=0;2;3 parked=0'

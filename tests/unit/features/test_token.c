@@ -456,7 +456,7 @@ static void a_chain_has_at_most_8_links_and_8192_bytes(void **state) {
         accepted(link_to(i, "@S", TIMES, ORDERS, proof));
         proof = link_to(i, keys[i + 1].did, TIMES, ORDERS, proof);
     }
-    refused(link_to(8, "@S", TIMES, ORDERS, proof), "more than 8 links");
+    refused(link_to(8, "@S", TIMES, ORDERS, proof), "more than 8 tokens");
     accepted(forge(0, HEADER, text("{" CLAIMS ",'nnc':%s}", test_data(5700)), NULL));
     refused(forge(0, HEADER, text("{" CLAIMS ",'nnc':%s}", test_data(5900)), NULL), "1 to 8192 bytes");
     const char *grants = EVERYTHING;
