@@ -14,7 +14,8 @@
  *   archive_index.c      tells which archives an erasure need not open
  *   archive_list.c       lists archives
  *   archive_read.c       reads their events with a cursor, alone or together with those of the store
- *   archive_check.c      finds archives that are missing
+ *   archive_check.c      finds archives that a query needs and that are missing
+ *   archive_audit.c      compares all archives with what the log says was archived
  *   archive_fold.c       feeds archived events to a fold
  *   archive_restore.c    appends archived events to a log again
  *   archive_delete.c     deletes an archive on purpose
@@ -198,6 +199,7 @@ int es_archive_note(esdb_archive *a, struct esdb_error *err);
 
 /* Returns a place in the form in which it is recorded; the caller frees it. NULL: out of memory. */
 char *es_archive_canonical(const char *where);
+char *es_archive_own_place(const esdb *db); /* the same for the store's own folder */
 
 /* Returns whether the store has recorded this place. */
 bool es_archive_is_noted(const esdb_archive *a);

@@ -102,6 +102,13 @@ int es_census_cover(const struct es_census *c, const esdb *db, const char *excep
     return rc;
 }
 
+int es_census_cover_others(esdb *db, uint64_t wait_ms, struct es_coverage *out, struct esdb_error *err) {
+    struct es_census c = {0};
+    int rc = es_census_take(db, wait_ms, &c, NULL) == 0 ? es_census_cover(&c, db, c.self, out, err) : 0;
+    es_census_release(&c);
+    return rc;
+}
+
 /* ---- waiting for copies ---- */
 
 struct wait {

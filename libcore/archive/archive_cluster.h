@@ -45,7 +45,19 @@ bool es_coverage_lacks(const struct es_coverage *have, const struct es_archive_r
 /* Counts such archives in a key list. `removed`: only those with events that have left the log. *first may be NULL. */
 size_t es_coverage_count_lacking(const struct es_coverage *have, const struct es_archive_rules *r,
                                  struct esdb_text key_list, bool removed, struct es_archive_entry *first);
-/* Looks for versions that the log records as archived, and that `have` lacks. Returns 1 and sets *first, or 0. */
+
+/* Versions that the log records as archived, that must still be kept, and that a set lacks. */
+struct es_archive_gap {
+    struct es_archive_entry versions;
+    uint64_t position; /* of the record */
+};
+/* Returns whether they may have been written to that place. */
+bool es_archive_gap_may_be_in(const struct es_archive_gap *gap, const struct es_archive_place *place);
+/* Calls fn once for each gap in what was recorded before the position `end`. Returns its first result other than 0. */
+typedef int (*es_archive_on_gap)(void *context, const struct es_archive_gap *gap, struct esdb_error *err);
+int es_coverage_each_gap(const struct es_coverage *have, const struct es_archive_rules *r, uint64_t end,
+                         es_archive_on_gap fn, void *context, struct esdb_error *err);
+/* Returns 1 and sets *first if there is a gap, or 0. */
 int es_coverage_find_missing(const struct es_coverage *have, const struct es_archive_rules *r,
                              struct es_archive_entry *first, struct esdb_error *err);
 /* Returns whether some events of the archive have left the log. Those of an interrupted scavenge have not. */
@@ -109,6 +121,8 @@ void es_census_release(struct es_census *c);
 /* Adds what the nodes have that stay in the cluster, except the one named (NULL: none). */
 int es_census_cover(const struct es_census *c, const esdb *db, const char *except, struct es_coverage *out,
                     struct esdb_error *err);
+/* Takes a census and adds what the other nodes have, which is nothing if the daemon does not answer. */
+int es_census_cover_others(esdb *db, uint64_t wait_ms, struct es_coverage *out, struct esdb_error *err);
 
 /* Before archived events leave the log: waits until a majority of the voters has the archives that were just written to
  * the store's own folder. ESDB_EUNAVAILABLE: the copying does not progress. */

@@ -105,8 +105,8 @@ void es_coverage_release(struct es_coverage *c) {
     es_buffer_release(&c->ranges);
 }
 
-/* Returns the first version from this one on that is not in the set. */
-static uint64_t skip_covered(const struct es_coverage *c, uint64_t stream, uint64_t version) {
+/* Returns the index of the first range that begins after this version. */
+static size_t find_later(const struct es_coverage *c, uint64_t stream, uint64_t version) {
     const struct range wanted = {.stream = stream, .from = version};
     size_t low = 0, high;
     const struct range *r = ranges_of(c, &high);
@@ -117,7 +117,35 @@ static uint64_t skip_covered(const struct es_coverage *c, uint64_t stream, uint6
         else
             high = middle;
     }
-    return low > 0 && r[low - 1].stream == stream && r[low - 1].to >= version ? r[low - 1].to + 1 : version;
+    return low;
+}
+
+/* Returns the first version from this one on that is not in the set. */
+static uint64_t skip_covered(const struct es_coverage *c, uint64_t stream, uint64_t version) {
+    size_t count;
+    const struct range *r = ranges_of(c, &count);
+    const size_t i = find_later(c, stream, version);
+    return i > 0 && r[i - 1].stream == stream && r[i - 1].to >= version ? r[i - 1].to + 1 : version;
+}
+
+/* Given a version that is not in the set, returns the last one before the set continues. */
+static uint64_t last_uncovered(const struct es_coverage *c, uint64_t stream, uint64_t version) {
+    size_t count;
+    const struct range *r = ranges_of(c, &count);
+    const size_t i = find_later(c, stream, version);
+    return i < count && r[i].stream == stream ? r[i].from - 1 : VERSION_MAX;
+}
+
+/* Adds versions of which the set has none. */
+static int insert_range(struct es_coverage *c, struct range added, struct esdb_error *err) {
+    const size_t i = find_later(c, added.stream, added.from);
+    size_t count;
+    if (es_buffer_add(&c->ranges, &added, sizeof added) < 0)
+        return es_fail(err, -ENOMEM, "archives");
+    struct range *r = ranges_of(c, &count);
+    memmove(&r[i + 1], &r[i], (count - 1 - i) * sizeof *r);
+    r[i] = added;
+    return 0;
 }
 
 /* ---- what the log says ---- */
@@ -186,18 +214,25 @@ bool es_archive_is_deleted(const struct es_archive_rules *r, const struct es_arc
 
 /* ---- what is lacking ---- */
 
-bool es_coverage_lacks(const struct es_coverage *have, const struct es_archive_rules *r,
-                       const struct es_archive_entry *e) {
+#define NONE_LACKING UINT64_MAX
+
+static uint64_t first_lacking(const struct es_coverage *have, const struct es_archive_rules *r,
+                              const struct es_archive_entry *e) {
     const uint64_t name = name_of(r->db, e);
     for (uint64_t version = e->from, next; version <= at_most(e->to, VERSION_MAX); version = next) {
         next = skip_covered(&r->deleted, name, skip_covered(have, name, version));
         if (next > version)
             continue;
         if (!es_tombstones_erased(r->tombstones, ES_ARCHIVE_STREAM(e), version))
-            return !es_archive_is_closed(r->tombstones, ES_ARCHIVE_STREAM(e));
+            return es_archive_is_closed(r->tombstones, ES_ARCHIVE_STREAM(e)) ? NONE_LACKING : version;
         next++;
     }
-    return false;
+    return NONE_LACKING;
+}
+
+bool es_coverage_lacks(const struct es_coverage *have, const struct es_archive_rules *r,
+                       const struct es_archive_entry *e) {
+    return first_lacking(have, r, e) != NONE_LACKING;
 }
 
 size_t es_coverage_count_lacking(const struct es_coverage *have, const struct es_archive_rules *r,
@@ -232,14 +267,44 @@ static int each_removal(esdb *db, int (*fn)(void *, const struct es_removal *, s
 struct search {
     const struct es_coverage *have;
     const struct es_archive_rules *rules;
-    struct es_archive_entry *found;
+    uint64_t end;
+    es_archive_on_gap fn;
+    void *context;
+    struct es_coverage reported; /* a summary repeats the versions of earlier records */
 };
 
-static int stop_if_missing(void *context, const struct es_removal *removal, struct esdb_error *err) {
-    const struct search *s = context;
-    struct es_archive_entry *e = s->found;
+/* Reports the gaps within gap->versions. */
+static int report_gaps(struct search *s, struct es_archive_gap *gap, struct esdb_error *err) {
+    struct es_archive_entry *e = &gap->versions;
+    const uint64_t name = name_of(s->rules->db, e), last = e->to;
+    int rc = 0;
+    while (rc == 0 && (e->from = first_lacking(s->have, s->rules, e)) != NONE_LACKING) {
+        const uint64_t unreported = skip_covered(&s->reported, name, e->from);
+        if (unreported > e->from) {
+            e->from = unreported;
+            continue;
+        }
+        e->to = at_most(last, last_uncovered(s->have, name, e->from));
+        e->to = at_most(e->to, last_uncovered(&s->rules->deleted, name, e->from));
+        e->to = at_most(e->to, last_uncovered(&s->reported, name, e->from));
+        while (es_tombstones_erased(s->rules->tombstones, ES_ARCHIVE_STREAM(e), e->to))
+            e->to--;
+        fmt_archive_key(ES_ARCHIVE_STREAM(e), e->from, e->to, e->key);
+        rc = insert_range(&s->reported, (struct range){name, e->from, e->to}, err);
+        if (rc == 0)
+            rc = s->fn(s->context, gap, err);
+        e->from = e->to + 1;
+        e->to = last;
+    }
+    return rc;
+}
+
+static int search_removal(void *context, const struct es_removal *removal, struct esdb_error *err) {
+    struct search *s = context;
+    struct es_archive_gap gap = {.position = removal->position};
+    struct es_archive_entry *e = &gap.versions;
     struct es_stream_tombstones tombstones;
-    if (!removal->archived || removal->stream.len > sizeof e->stream)
+    if (!removal->archived || removal->position >= s->end || removal->stream.len > sizeof e->stream)
         return 0;
     memcpy(e->stream, removal->stream.at, removal->stream.len);
     e->stream_len = removal->stream.len;
@@ -252,15 +317,31 @@ static int stop_if_missing(void *context, const struct es_removal *removal, stru
         return rc;
     if (tombstones.archived_from > e->from) /* esdb-stream truncate has given these up */
         e->from = tombstones.archived_from;
-    if (!es_coverage_lacks(s->have, s->rules, e))
-        return 0;
-    fmt_archive_key(ES_ARCHIVE_STREAM(e), e->from, e->to, e->key);
+    return report_gaps(s, &gap, err);
+}
+
+int es_coverage_each_gap(const struct es_coverage *have, const struct es_archive_rules *r, uint64_t end,
+                         es_archive_on_gap fn, void *context, struct esdb_error *err) {
+    struct search s = {.have = have, .rules = r, .end = end, .fn = fn, .context = context};
+    int rc = each_removal(r->db, search_removal, &s, err);
+    es_coverage_release(&s.reported);
+    return rc;
+}
+
+/* A place is recorded before its first archive is written. */
+bool es_archive_gap_may_be_in(const struct es_archive_gap *gap, const struct es_archive_place *place) {
+    return place->position < gap->position;
+}
+
+static int take_first(void *first, const struct es_archive_gap *gap, struct esdb_error *err) {
+    (void)err;
+    *(struct es_archive_entry *)first = gap->versions;
     return ESDB_END;
 }
 
 int es_coverage_find_missing(const struct es_coverage *have, const struct es_archive_rules *r,
                              struct es_archive_entry *first, struct esdb_error *err) {
-    return each_removal(r->db, stop_if_missing, &(struct search){have, r, first}, err);
+    return es_coverage_each_gap(have, r, UINT64_MAX, take_first, first, err);
 }
 
 static int stop_if_archived(void *context, const struct es_removal *removal, struct esdb_error *err) {

@@ -53,13 +53,6 @@ static int cover_remaining(esdb_archive *a, const char *key, struct es_coverage 
     return rc;
 }
 
-static int cover_other_nodes(esdb *db, struct es_coverage *out, struct esdb_error *err) {
-    struct es_census c = {0};
-    int rc = es_census_take(db, LISTS_MS, &c, NULL) == 0 ? es_census_cover(&c, db, c.self, out, err) : 0;
-    es_census_release(&c);
-    return rc;
-}
-
 /* The cluster loses nothing with a duplicate, or with a damaged copy that another node can replace. A file that is not
  * an intact archive of the cluster never takes other copies with it. */
 static int record_in_cluster(esdb_archive *a, const struct es_archive_entry *e, struct esdb_error *err) {
@@ -74,7 +67,7 @@ static int record_in_cluster(esdb_archive *a, const struct es_archive_entry *e, 
     if (rc == 0)
         rc = cover_remaining(a, e->key, &remaining, err);
     if (rc == 0 && is_copied && !is_intact)
-        rc = cover_other_nodes(a->db, &remaining, err);
+        rc = es_census_cover_others(a->db, LISTS_MS, &remaining, err);
     if (rc == 0 && es_coverage_lacks(&remaining, &rules, e))
         rc = record(a->db, e, is_intact, err);
     es_archive_rules_release(&rules);

@@ -310,3 +310,14 @@ bool es_archive_may_match(struct es_archive_search *s, const char *key) {
     const bool is_current = r && (r->stamp == stamp || (s->a->command && r->stamp == NO_STAMP));
     return is_current ? record_matches(s, r) : index_and_match(s, key, stamp);
 }
+
+void es_archive_index_read(struct es_archive_search *s) {
+    char name[ES_NAME_SIZE];
+    if (name_file(s->a, name))
+        read_file(s, name);
+}
+
+bool es_archive_index_knows(const struct es_archive_search *s, const char *key) {
+    const struct fmt_archive_hashes *r = find_record(s, hash_of(fmt_text(key)));
+    return r && r->count > 0 && r->stamp == stamp_of(s->a, key);
+}

@@ -44,4 +44,9 @@ void es_archive_search_release(struct es_archive_search *s);
 /* Returns false if the archive certainly has nothing that is wanted. Reads and indexes it if it is unknown or has changed. */
 bool es_archive_may_match(struct es_archive_search *s, const char *key);
 
+/* Reads the index of s->a without changing it, instead of es_archive_search_run(). */
+void es_archive_index_read(struct es_archive_search *s);
+/* Returns whether the file had this store's events when it was last read whole, and has not been changed since. */
+bool es_archive_index_knows(const struct es_archive_search *s, const char *key);
+
 #endif

@@ -23,13 +23,33 @@
 #define REACHED "$archive-reached"
 #define HASH_ROOM 17
 
+/* Resolves as much of a path as exists, so that a place that has vanished is still recognized. */
+static char *resolve(const char *path) {
+    struct es_buffer out = {0};
+    char *head = strdup(path), *real = NULL;
+    size_t len = strlen(path);
+    while (head && !(real = realpath(len > 0 ? head : ".", NULL)) && len > 0) {
+        do
+            head[--len] = '\0';
+        while (len > 0 && head[len - 1] != '/');
+    }
+    free(head);
+    if (!real || !path[len])
+        return real;
+    es_buffer_printf(&out, "%s/%s", strcmp(real, "/") == 0 ? "" : real, path + len);
+    free(real);
+    while (out.len > 1 && out.chars[out.len - 1] == '/')
+        out.len--;
+    return es_buffer_take(&out);
+}
+
 char *es_archive_canonical(const char *where) {
-    char *path = fmt_begins(where, "exec:") ? NULL : realpath(where, NULL);
+    const bool is_path = where[0] && !fmt_begins(where, "exec:") && !strstr(where, "://");
+    char *path = is_path ? resolve(where) : NULL;
     return path ? path : strdup(where);
 }
 
-/* Returns the store's own folder as es_archive_canonical() does. */
-static char *own_place(const esdb *db) {
+char *es_archive_own_place(const esdb *db) {
     char *folder, *path;
     if (asprintf(&folder, "%s/archive", db->path) < 0)
         return NULL;
@@ -119,7 +139,7 @@ int es_archive_note(esdb_archive *a, struct esdb_error *err) {
     int rc = es_archive_make(a, err);
     if (rc < 0)
         return rc;
-    char *own = own_place(a->db), *place = es_archive_canonical(a->where);
+    char *own = es_archive_own_place(a->db), *place = es_archive_canonical(a->where);
     if (!own || !place)
         rc = es_fail(err, -ENOMEM, "%s", a->where);
     else if (strcmp(own, place) != 0 && fmt_utf8_valid(place, strlen(place), NULL))

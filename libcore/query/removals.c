@@ -37,7 +37,7 @@ void es_removal_put(const struct es_removal *r, struct es_buffer *out) {
 bool es_removal_read(const struct esdb_event *e, struct es_removal *out) {
     if (!fmt_is_meta(e->stream_id) || !fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_TRUNCATED)))
         return false;
-    *out = (struct es_removal){.stream = fmt_name_after(e->stream_id, FMT_META_PREFIX)};
+    *out = (struct es_removal){.stream = fmt_name_after(e->stream_id, FMT_META_PREFIX), .position = e->position};
     for (size_t i = 0; i < SUMMARY_MEMBERS; i++) {
         uint64_t n;
         if (!es_json_number(e->metadata, members[i].key, &n))

@@ -10,6 +10,7 @@
 
 struct es_removal {
     struct esdb_text stream;
+    uint64_t position;                                      /* of the record, if it was read */
     uint64_t first_version, first_position, first_epoch_us; /* position and time are 0 if unknown */
     uint64_t last_version, last_position, last_epoch_us;
     uint64_t archived; /* 1 or 0 */

@@ -1,0 +1,327 @@
+/* archive_audit.c: see archive_audit.h.
+ *
+ * Other processes may archive and erase meanwhile. An archive is written before the log records it, and an erasure is
+ * recorded before it changes a key. So the audit expects what was archived before it listed the places, and excuses what
+ * was erased until afterwards. */
+#include "libcore/archive/archive_audit.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "libcore/archive/archive_cluster.h"
+#include "libcore/archive/archive_index.h"
+#include "libcore/os/calls.h"
+
+/* What a quick audit reads at most, which takes a fraction of a second. */
+#define QUICK_FILES 16u
+#define QUICK_BYTES (4u << 20)
+#define LISTS_MS 500u /* how long it waits for the lists of other nodes */
+
+struct auditor {
+    esdb *db;
+    const struct es_audit_request *request;
+    struct es_archive_audit *out;
+    struct es_buffer findings; /* the memory of out->findings */
+    uint64_t end;              /* of the log, before any place was listed */
+    struct es_archive_rules rules;
+    struct es_buffer intact_keys, unreadable_keys; /* key lists */
+    struct es_coverage intact;
+    struct es_coverage found; /* also has the versions of unreadable files */
+    struct es_coverage on_other_nodes;
+    bool is_second_look;
+    uint64_t files_read, bytes_read;
+};
+
+static int add_finding(struct auditor *x, enum es_audit_kind kind, const char *key, size_t place,
+                       const struct esdb_error *why, struct esdb_error *err) {
+    const struct es_audit_finding f = {kind, strdup(key), strdup(why->text), why->code, place, .is_needed = true};
+    if (!f.key || !f.text || es_buffer_add(&x->findings, &f, sizeof f) < 0) {
+        free(f.key);
+        free(f.text);
+        return es_fail(err, -ENOMEM, "archives");
+    }
+    x->out->findings = (struct es_audit_finding *)(void *)x->findings.at;
+    x->out->finding_count++;
+    x->out->counts[kind]++;
+    return 0;
+}
+
+/* ---- which places there are ---- */
+
+static struct es_audit_place *find_place(const struct es_archive_audit *audit, const char *where) {
+    for (size_t i = 0; i < audit->place_count; i++)
+        if (strcmp(audit->places[i].where, where) == 0)
+            return &audit->places[i];
+    return NULL;
+}
+
+/* Adds a place unless it is known. Takes over `where`, which is NULL if memory was short. */
+static int add_place(struct es_archive_audit *audit, char *where, enum es_audit_place_state state,
+                     struct esdb_error *err) {
+    if (where && find_place(audit, where)) {
+        free(where);
+        return 0;
+    }
+    struct es_audit_place *places = where ? reallocarray(audit->places, audit->place_count + 1, sizeof *places) : NULL;
+    if (!places) {
+        free(where);
+        return es_fail(err, -ENOMEM, "archives");
+    }
+    places[audit->place_count++] = (struct es_audit_place){.where = where, .state = state};
+    audit->places = places;
+    return 0;
+}
+
+static int add_named_places(struct auditor *x, struct esdb_error *err) {
+    int rc = add_place(x->out, es_archive_own_place(x->db), ES_PLACE_CHECKED, err);
+    for (size_t i = 0; rc == 0 && i < x->request->place_count; i++)
+        if (x->request->places[i])
+            rc = add_place(x->out, es_archive_canonical(x->request->places[i]), ES_PLACE_CHECKED, err);
+    return rc;
+}
+
+static int add_recorded_places(struct auditor *x, struct esdb_error *err) {
+    const struct es_archive_place *recorded;
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && (recorded = es_archive_place_at(&x->rules.notes, i)); i++) {
+        struct es_audit_place *named = find_place(x->out, recorded->where);
+        if (!named)
+            rc = add_place(x->out, strdup(recorded->where), ES_PLACE_NOT_CHECKED, err);
+        else if (named->state == ES_PLACE_UNUSED)
+            named->state = ES_PLACE_UNREACHABLE;
+    }
+    return rc;
+}
+
+/* ---- what is in them ---- */
+
+/* Returns 1 if a quick audit reads the file, 0 if it does not, or an error. */
+static int is_worth_reading(struct auditor *x, const struct es_archive_search *index, const char *key,
+                            struct esdb_error *err) {
+    struct stat st;
+    int fd;
+    int rc = es_archive_get(index->a, key, &fd, err);
+    if (rc < 0)
+        return rc;
+    rc = es_fstat(fd, &st);
+    es_close(&fd);
+    if (rc < 0)
+        return es_fail(err, rc, "%s/%s", index->a->where, key);
+    if (st.st_size == 0)
+        return es_fail(err, ESDB_ECORRUPT, "%s/%s: is empty", index->a->where, key);
+    if (x->files_read == QUICK_FILES || (uint64_t)st.st_size > QUICK_BYTES - x->bytes_read ||
+        es_archive_index_knows(index, key))
+        return 0;
+    x->files_read++;
+    x->bytes_read += (uint64_t)st.st_size;
+    return 1;
+}
+
+static int skip_event(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
+    (void)context, (void)e, (void)line, (void)err;
+    return 0;
+}
+
+/* ESDB_ENOTFOUND: it has gone since it was listed, or is another store's. */
+static int examine_file(struct auditor *x, const struct es_archive_search *index, const char *key,
+                        struct esdb_error *err) {
+    struct es_archive_manifest m;
+    enum es_archive_owner owner;
+    int reads = x->request->depth == ES_AUDIT_DEEP;
+    if (x->request->depth == ES_AUDIT_QUICK && !index->a->command)
+        reads = is_worth_reading(x, index, key, err);
+    if (reads != 1)
+        return reads;
+    int rc = es_archive_load_own(index->a, key, skip_event, NULL, &m, &owner, err);
+    es_archive_manifest_release(&m);
+    return rc == 0 && owner == ES_ARCHIVE_OF_OTHER_STORE ? ESDB_ENOTFOUND : rc;
+}
+
+static int examine_files(struct auditor *x, esdb_archive *a, size_t place, struct esdb_text keys,
+                         struct esdb_error *err) {
+    struct es_archive_search index = {.a = a};
+    struct es_archive_entry e;
+    int rc = 0;
+    if (x->request->depth == ES_AUDIT_QUICK)
+        es_archive_index_read(&index);
+    while (rc == 0 && es_key_list_next(&keys, &e)) {
+        struct esdb_error why = {0};
+        if (x->is_second_look && !es_coverage_lacks(&x->found, &x->rules, &e))
+            continue;
+        const int fault = examine_file(x, &index, e.key, &why);
+        if (fault == 0) {
+            x->out->places[place].present++;
+            es_buffer_printf(&x->intact_keys, "%s\n", e.key);
+        } else if (fault != ESDB_ENOTFOUND) {
+            x->out->places[place].unreadable++;
+            es_buffer_printf(&x->unreadable_keys, "%s\n", e.key);
+            rc = add_finding(x, ES_AUDIT_UNREADABLE, e.key, place, &why, err);
+        }
+    }
+    es_archive_search_release(&index);
+    return rc;
+}
+
+static int examine_place(struct auditor *x, size_t place, struct esdb_error *err) {
+    struct es_audit_place *p = &x->out->places[place];
+    struct es_buffer keys = {0};
+    esdb_archive *a;
+    int rc = 0;
+    const int opened = esdb_archive_open(x->db, place == 0 ? NULL : p->where, ESDB_READ, &a, &p->why);
+    if (opened < 0) {
+        p->state = opened == ESDB_ENOTFOUND ? ES_PLACE_UNUSED : ES_PLACE_UNREACHABLE;
+        return 0;
+    }
+    if (es_key_list_of(a, &keys, &p->why) < 0)
+        p->state = ES_PLACE_UNREACHABLE;
+    else
+        rc = examine_files(x, a, place, es_buffer_text(&keys), err);
+    es_buffer_release(&keys);
+    esdb_archive_close(a);
+    return rc;
+}
+
+/* Examines the named places, and then reads what the log says. */
+static int look(struct auditor *x, struct esdb_error *err) {
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < x->out->place_count; i++)
+        if (x->out->places[i].state == ES_PLACE_CHECKED)
+            rc = examine_place(x, i, err);
+    if (x->intact_keys.failed || x->unreadable_keys.failed)
+        return es_fail(err, -ENOMEM, "archives");
+    if (rc == 0)
+        rc = es_coverage_add(&x->intact, x->db, es_buffer_text(&x->intact_keys), err);
+    if (rc == 0)
+        rc = es_coverage_add(&x->found, x->db, es_buffer_text(&x->intact_keys), err);
+    if (rc == 0)
+        rc = es_coverage_add(&x->found, x->db, es_buffer_text(&x->unreadable_keys), err);
+    if (rc < 0)
+        return rc;
+    es_archive_rules_release(&x->rules);
+    rc = es_archive_rules_load(x->db, &x->rules, err);
+    return rc == 0 ? add_recorded_places(x, err) : rc;
+}
+
+static void judge_unreadable(struct auditor *x) {
+    for (size_t i = 0; i < x->out->finding_count; i++) {
+        struct es_audit_finding *f = &x->out->findings[i];
+        struct es_archive_entry e;
+        if (es_archive_entry_parse(f->key, &e, NULL) == 0)
+            f->is_needed = es_archive_is_in_use(&x->rules, &e) && es_coverage_lacks(&x->intact, &x->rules, &e);
+    }
+}
+
+/* ---- what is absent ---- */
+
+/* Returns whether nodes have found different archives under this name, as in a directory that each host has for itself. */
+static bool differs_between_nodes(const struct es_archive_notes *notes, const char *where) {
+    const uint64_t place = fmt_checksum(where, strlen(where));
+    const struct es_archive_reach *a, *b;
+    for (size_t i = 0; (a = es_archive_reach_at(notes, i)); i++)
+        for (size_t k = 0; a->place == place && a->sample_count > 0 && (b = es_archive_reach_at(notes, k)); k++)
+            if (b->place == place && !b->complete && !es_reach_finds(b, a->samples[0]))
+                return true;
+    return false;
+}
+
+/* Returns a place that may have the versions and was not seen whole, or NULL. */
+static const char *find_unseen_place(const struct auditor *x, const struct es_archive_gap *gap) {
+    const struct es_archive_place *p;
+    if (x->out->places[0].state != ES_PLACE_CHECKED)
+        return x->out->places[0].where;
+    for (size_t i = 0; (p = es_archive_place_at(&x->rules.notes, i)); i++) {
+        const struct es_audit_place *seen = find_place(x->out, p->where);
+        assert(seen);
+        if (es_archive_gap_may_be_in(gap, p) &&
+            (seen->state != ES_PLACE_CHECKED || differs_between_nodes(&x->rules.notes, p->where)))
+            return p->where;
+    }
+    return NULL;
+}
+
+static int stop_if_missing(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
+    (void)err;
+    return find_unseen_place(context, gap) ? 0 : ESDB_END;
+}
+
+static int report_gap(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
+    struct auditor *x = context;
+    const struct es_archive_entry *e = &gap->versions;
+    const char *unseen = find_unseen_place(x, gap);
+    struct esdb_error why = {0};
+    if (!es_coverage_lacks(&x->on_other_nodes, &x->rules, e)) {
+        es_fail(&why, ESDB_EINCOMPLETE, "%s: this node has yet to copy the archive from another one", e->key);
+        return add_finding(x, ES_AUDIT_ON_OTHER_NODE, e->key, 0, &why, err);
+    }
+    if (unseen) {
+        es_fail(&why, ESDB_EINCOMPLETE, "%s: was not seen, and may be in %s", e->key, unseen);
+        return add_finding(x, ES_AUDIT_UNSEEN, e->key, 0, &why, err);
+    }
+    es_fail(&why, ESDB_EINCOMPLETE,
+            "%s: is missing: versions %" PRIu64 "..%" PRIu64 " were archived, but no archive has them", e->key, e->from,
+            e->to);
+    return add_finding(x, ES_AUDIT_MISSING, e->key, 0, &why, err);
+}
+
+/* A listing can miss both names of an archive that an erasure is replacing, so nothing is missing at first sight. */
+static int look_again(struct auditor *x, struct esdb_error *err) {
+    int rc = 0;
+    if (x->request->asks_nodes && x->db->settings.replicated)
+        rc = es_census_cover_others(x->db, LISTS_MS, &x->on_other_nodes, err);
+    x->is_second_look = true;
+    return rc == 0 ? look(x, err) : rc;
+}
+
+int es_archive_audit(esdb *db, const struct es_audit_request *request, struct es_archive_audit *out,
+                     struct esdb_error *err) {
+    struct auditor x = {.db = db, .request = request, .out = out};
+    *out = (struct es_archive_audit){0};
+    int rc = esdb_end_position(db, &x.end, err);
+    if (rc == 0)
+        rc = add_named_places(&x, err);
+    if (rc == 0)
+        rc = look(&x, err);
+    if (rc == 0)
+        rc = es_coverage_each_gap(&x.found, &x.rules, x.end, stop_if_missing, &x, err);
+    if (rc == ESDB_END)
+        rc = look_again(&x, err);
+    if (rc == 0) {
+        judge_unreadable(&x);
+        rc = es_coverage_each_gap(&x.found, &x.rules, x.end, report_gap, &x, err);
+    }
+    es_archive_rules_release(&x.rules);
+    es_buffer_release(&x.intact_keys);
+    es_buffer_release(&x.unreadable_keys);
+    es_coverage_release(&x.intact);
+    es_coverage_release(&x.found);
+    es_coverage_release(&x.on_other_nodes);
+    return rc;
+}
+
+void es_archive_audit_release(struct es_archive_audit *audit) {
+    for (size_t i = 0; i < audit->place_count; i++)
+        free(audit->places[i].where);
+    for (size_t i = 0; i < audit->finding_count; i++) {
+        free(audit->findings[i].key);
+        free(audit->findings[i].text);
+    }
+    free(audit->places);
+    free(audit->findings);
+    *audit = (struct es_archive_audit){0};
+}
+
+int es_archive_audit_verdict(const struct es_archive_audit *audit, struct esdb_error *err) {
+    for (size_t i = 0; i < audit->place_count; i++)
+        if (audit->places[i].state == ES_PLACE_UNREACHABLE)
+            return es_pass_on(err, audit->places[i].why.code, &audit->places[i].why);
+    for (size_t i = 0; i < audit->finding_count; i++) {
+        const struct es_audit_finding *f = &audit->findings[i];
+        if (f->kind != ES_AUDIT_UNREADABLE && f->kind != ES_AUDIT_MISSING)
+            continue;
+        struct esdb_error why = {.code = f->code};
+        snprintf(why.text, sizeof why.text, "%s", f->text);
+        return es_pass_on(err, f->code, &why);
+    }
+    return 0;
+}

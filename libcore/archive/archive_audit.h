@@ -1,0 +1,75 @@
+/* archive_audit.h: compares the versions that the log records as archived, less those that were erased or given up, with
+ * the archives that are there. An audit takes no lock and changes no file.
+ *
+ * It opens only the store's own folder and the places that the caller names. A place that only the log names may be a
+ * command, and is never opened. The log does not say which outside place got an archive, so absent versions count as
+ * missing only if every place that may have them was checked. */
+#ifndef ES_ARCHIVE_AUDIT_H
+#define ES_ARCHIVE_AUDIT_H
+
+#include "libcore/esdb.h"
+
+enum es_audit_depth {
+    ES_AUDIT_QUICK, /* opens each file in a directory, and reads a few small ones that the index does not know */
+    ES_AUDIT_KEYS,  /* only lists the places */
+    ES_AUDIT_DEEP,  /* reads every byte */
+};
+
+/* All zero: a quick audit of the store's own folder. */
+struct es_audit_request {
+    enum es_audit_depth depth;
+    const char *const *places; /* further ones, as for esdb_archive_open(); NULLs and repetitions are skipped */
+    size_t place_count;
+    bool asks_nodes; /* in a cluster, asks the daemon whether other nodes have what is absent here */
+};
+
+enum es_audit_place_state {
+    ES_PLACE_CHECKED,
+    ES_PLACE_NOT_CHECKED, /* the log names it, but the caller does not */
+    ES_PLACE_UNREACHABLE, /* it cannot be listed, or the log names it and it does not exist */
+    ES_PLACE_UNUSED,      /* it does not exist, and the store has never archived to it */
+};
+
+struct es_audit_place {
+    char *where; /* in the form in which the log records places */
+    enum es_audit_place_state state;
+    size_t present;        /* archives in which no fault was found */
+    size_t unreadable;     /* the others */
+    struct esdb_error why; /* ES_PLACE_UNREACHABLE: the reason */
+};
+
+enum es_audit_kind {
+    ES_AUDIT_UNREADABLE,    /* a file is damaged (ESDB_ECORRUPT), or cannot be read (another code) */
+    ES_AUDIT_MISSING,       /* no file has these versions, in any place to which they may have gone */
+    ES_AUDIT_ON_OTHER_NODE, /* this node has yet to copy them */
+    ES_AUDIT_UNSEEN,        /* they may be in a place that was not checked or is unreachable */
+    ES_AUDIT_KINDS,
+};
+
+struct es_audit_finding {
+    enum es_audit_kind kind;
+    char *key;      /* of the file; or made of the absent versions, which may have been in several archives */
+    char *text;     /* a message that names it */
+    int code;       /* the error that a reader gets */
+    size_t place;   /* ES_AUDIT_UNREADABLE: an index of `places` */
+    bool is_needed; /* false for an unreadable file whose events are in the log or other archives, or were given up */
+};
+
+/* It owns everything that it points to. */
+struct es_archive_audit {
+    struct es_audit_place *places; /* the first is the store's own folder */
+    size_t place_count;
+    struct es_audit_finding *findings; /* the versions of an unreadable file are not reported again as absent */
+    size_t finding_count;
+    size_t counts[ES_AUDIT_KINDS]; /* of the findings */
+};
+
+/* Returns 0 whatever it finds, or an error if the log cannot be read. The caller releases *out in any case. */
+int es_archive_audit(esdb *db, const struct es_audit_request *request, struct es_archive_audit *out,
+                     struct esdb_error *err);
+void es_archive_audit_release(struct es_archive_audit *audit);
+
+/* Returns the error of the first unreachable place, unreadable file or missing archive (ESDB_EINCOMPLETE), or 0. */
+int es_archive_audit_verdict(const struct es_archive_audit *audit, struct esdb_error *err);
+
+#endif
