@@ -50,6 +50,7 @@ size_t es_coverage_count_lacking(const struct es_coverage *have, const struct es
 struct es_archive_gap {
     struct es_archive_entry versions;
     uint64_t position; /* of the record */
+    bool was_in_store; /* it says that they went to the store's own folder */
 };
 /* Returns whether they may have been written to that place. */
 bool es_archive_gap_may_be_in(const struct es_archive_gap *gap, const struct es_archive_place *place);

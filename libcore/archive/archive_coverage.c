@@ -274,7 +274,8 @@ struct search {
 };
 
 /* Reports the gaps within gap->versions. */
-static int report_gaps(struct search *s, struct es_archive_gap *gap, struct esdb_error *err) {
+static int report_gaps(struct search *s, const struct es_removal *removal, struct es_archive_gap *gap,
+                       struct esdb_error *err) {
     struct es_archive_entry *e = &gap->versions;
     const uint64_t name = name_of(s->rules->db, e), last = e->to;
     int rc = 0;
@@ -287,6 +288,11 @@ static int report_gaps(struct search *s, struct es_archive_gap *gap, struct esdb
         e->to = at_most(last, last_uncovered(s->have, name, e->from));
         e->to = at_most(e->to, last_uncovered(&s->rules->deleted, name, e->from));
         e->to = at_most(e->to, last_uncovered(&s->reported, name, e->from));
+        gap->was_in_store = e->from >= removal->own_from && e->from < removal->own_before;
+        if (gap->was_in_store)
+            e->to = at_most(e->to, removal->own_before - 1);
+        else if (e->from < removal->own_from)
+            e->to = at_most(e->to, removal->own_from - 1);
         while (es_tombstones_erased(s->rules->tombstones, ES_ARCHIVE_STREAM(e), e->to))
             e->to--;
         fmt_archive_key(ES_ARCHIVE_STREAM(e), e->from, e->to, e->key);
@@ -317,7 +323,7 @@ static int search_removal(void *context, const struct es_removal *removal, struc
         return rc;
     if (tombstones.archived_from > e->from) /* esdb-stream truncate has given these up */
         e->from = tombstones.archived_from;
-    return report_gaps(s, &gap, err);
+    return report_gaps(s, removal, &gap, err);
 }
 
 int es_coverage_each_gap(const struct es_coverage *have, const struct es_archive_rules *r, uint64_t end,
@@ -330,7 +336,7 @@ int es_coverage_each_gap(const struct es_coverage *have, const struct es_archive
 
 /* A place is recorded before its first archive is written. */
 bool es_archive_gap_may_be_in(const struct es_archive_gap *gap, const struct es_archive_place *place) {
-    return place->position < gap->position;
+    return !gap->was_in_store && place->position < gap->position;
 }
 
 static int take_first(void *first, const struct es_archive_gap *gap, struct esdb_error *err) {

@@ -31,6 +31,10 @@ void es_removal_put(const struct es_removal *r, struct es_buffer *out) {
         memcpy(&n, (const char *)r + members[i].at, sizeof n);
         es_put_number(out, members[i].key, n);
     }
+    if (r->own_before > 0) {
+        es_put_number(out, "own_from", r->own_from);
+        es_put_number(out, "own_before", r->own_before);
+    }
     es_put_end(out);
 }
 
@@ -38,6 +42,8 @@ bool es_removal_read(const struct esdb_event *e, struct es_removal *out) {
     if (!fmt_is_meta(e->stream_id) || !fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_TRUNCATED)))
         return false;
     *out = (struct es_removal){.stream = fmt_name_after(e->stream_id, FMT_META_PREFIX), .position = e->position};
+    if (es_json_number(e->metadata, "own_from", &out->own_from))
+        (void)es_json_number(e->metadata, "own_before", &out->own_before);
     for (size_t i = 0; i < SUMMARY_MEMBERS; i++) {
         uint64_t n;
         if (!es_json_number(e->metadata, members[i].key, &n))
@@ -54,6 +60,16 @@ struct summing {
     bool adds_nothing; /* it begins as an empty range after the newest record */
     uint64_t records;  /* earlier ones that it covers */
 };
+
+/* A summary keeps the latest unbroken range of them. */
+static void add_own_versions(struct es_removal *sum, const struct es_removal *earlier) {
+    if (sum->own_before == 0) {
+        sum->own_from = earlier->own_from;
+        sum->own_before = earlier->own_before;
+    } else if (earlier->own_before == sum->own_from) {
+        sum->own_from = earlier->own_from;
+    }
+}
 
 /* Extends the summary by the record before. The newest one is covered but not replaced, because a reader that has just begun
  * may still look it up. */
@@ -75,6 +91,7 @@ static int add_earlier(void *context, const struct esdb_event *e) {
     s->sum.first_version = r.first_version;
     s->sum.first_position = r.first_position;
     s->sum.first_epoch_us = r.first_epoch_us;
+    add_own_versions(&s->sum, &r);
     s->records++;
     if (s->records == 2)
         s->sum.replaced_position = e->position;

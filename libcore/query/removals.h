@@ -13,7 +13,8 @@ struct es_removal {
     uint64_t position;                                      /* of the record, if it was read */
     uint64_t first_version, first_position, first_epoch_us; /* position and time are 0 if unknown */
     uint64_t last_version, last_position, last_epoch_us;
-    uint64_t archived; /* 1 or 0 */
+    uint64_t archived;             /* 1 or 0 */
+    uint64_t own_from, own_before; /* versions that are known to have gone to the store's own folder; both 0: none */
 
     /* A summary also covers the events of earlier records, so that compaction can remove those. */
     uint64_t replaced_position; /* of the newest record that it replaces; 0: it is no summary */

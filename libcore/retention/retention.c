@@ -449,14 +449,18 @@ static bool make_room(esdb *db) {
 
 /* Records the cuts. Empties those that were skipped because the stream was deleted or undeleted concurrently. */
 static int truncate_all(esdb *db, esdb_plan *p, struct es_truncation *t, uint64_t *events, struct esdb_error *err) {
+    const bool in_store = p->archive && es_archive_is_in_store(p->archive);
     struct esdb_error why = {0};
     size_t count = 0;
     for (size_t i = 0; i < count_of(p); i++) {
         const struct esdb_cut *cut = &cuts_of(p)[i];
         assert(cut->before == cut->from || (cut->from < cut->before && cut->before <= cut->wanted));
         if (cut->before > cut->from)
-            t[count++] = (struct es_truncation){
-                .stream = cut->stream_id, .from = cut->from, .before = cut->before, .archived = p->archive != NULL};
+            t[count++] = (struct es_truncation){.stream = cut->stream_id,
+                                                .from = cut->from,
+                                                .before = cut->before,
+                                                .archived = p->archive != NULL,
+                                                .in_store = in_store};
     }
     int rc = es_streams_truncate(db, t, count, &why);
     if (es_is_full(rc) && make_room(db)) {

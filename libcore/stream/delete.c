@@ -40,6 +40,7 @@ struct change {
     uint64_t epoch_us;       /* of the erased event, in case the log has no trace of it */
     bool by_retention;       /* a truncation that leaves archives as they are */
     bool archived;           /* likewise: the events were archived */
+    bool in_store;           /* likewise: to the store's own folder */
     uint64_t from;           /* likewise: what is older must not go */
 };
 
@@ -188,6 +189,10 @@ static void put_removal(const struct change *c, const struct state *s, struct es
                            .last_position = last.position,
                            .last_epoch_us = last.epoch_us,
                            .archived = c->archived};
+    if (c->in_store) {
+        r.own_from = r.first_version;
+        r.own_before = c->before;
+    }
     if (s->tombstones.meta_version + 1 >= ES_SUMMARY_RECORDS && es_may_replace_truncations(c->db))
         es_removal_summarize(c->db, &r);
     es_removal_put(&r, out);
@@ -334,6 +339,7 @@ static struct change truncation(esdb *db, const struct es_truncation *t) {
                            .before = t->before,
                            .by_retention = true,
                            .archived = t->archived,
+                           .in_store = t->in_store,
                            .from = t->from};
 }
 

@@ -23,6 +23,7 @@ struct es_truncation {
     uint64_t from; /* the expected first visible version: if older ones are visible by now, nothing is truncated */
     uint64_t before;
     bool archived; /* the events were written to an archive */
+    bool in_store; /* which is in the store's own folder */
     bool passed;   /* result: nothing was truncated, for that reason or because the stream no longer exists */
 };
 
