@@ -152,6 +152,7 @@ struct packing {
     enum { MANIFEST, MANIFEST_DATA, SALTS, SALTS_DATA, EVENTS, EVENTS_DATA, ENDED } step;
     uint64_t at, salts_at; /* offsets in the lines and the salts */
     struct es_scratch tar;
+    bool replaces; /* the only copy of its events, so it must be checked before it is stored */
 };
 
 static void announce(struct packing *p, const char *name, uint64_t size) {
@@ -273,12 +274,21 @@ static bool is_begun(esdb_archive *a, const char *key, const struct es_scratch *
     return rc == 0;
 }
 
+static int check_packed(const struct packing *p, const char *key, struct esdb_error *err) {
+    struct es_archive_manifest m;
+    int rc = es_archive_load_file(p->tar.fd, key, NULL, NULL, &m, err);
+    es_archive_manifest_release(&m);
+    return rc;
+}
+
 /* Writes the archive and reads it back. `damaged`: the existing file is damaged, and is replaced only if it contains
  * nothing that the new one lacks. */
 static int pack_and_put(struct packing *p, esdb_archive *a, const char *key, bool damaged, struct esdb_error *err) {
     struct esdb_error why = {0};
     bool same;
     int rc = pack(p, &a->codec, key, err);
+    if (rc == 0 && p->replaces)
+        rc = check_packed(p, key, err);
     if (rc == 0 && damaged && !is_begun(a, key, &p->tar))
         return es_fail(
             err, ESDB_ECORRUPT,
@@ -307,7 +317,8 @@ int es_draft_save(struct es_archive_draft *d, esdb_archive *a, const char *inste
     assert(m->salts.len == 0 || m->salts.len == m->count * FMT_SALT_SIZE);
     if (m->salts.len > 0)
         put_digest(XXH3_128bits(m->salts.at, m->salts.len), m->salts_digest);
-    int rc = instead && strcmp(instead, key) == 0 ? ESDB_ENOTFOUND : compare(a, key, m, &same, &why);
+    p.replaces = instead && strcmp(instead, key) == 0;
+    int rc = p.replaces ? ESDB_ENOTFOUND : compare(a, key, m, &same, &why);
     if (rc == ESDB_ENOTFOUND || rc == ESDB_ECORRUPT)
         rc = pack_and_put(&p, a, key, rc == ESDB_ECORRUPT && !same, err);
     else
