@@ -99,6 +99,14 @@ int es_write_file(const esdb *db, int dir, const char *name, const void *bytes, 
     return rc;
 }
 
+void es_take_features(const esdb *db, struct es_settings *settings) {
+    struct es_settings now;
+    if (es_settings_load(db->dir, db->path, &now, NULL) < 0)
+        return;
+    settings->features_optional |= now.features_optional;
+    settings->features_required |= now.features_required;
+}
+
 void es_count_segment(struct esdb_backup_result *r, enum es_taken how, uint64_t size) {
     r->segments++;
     r->bytes += size;

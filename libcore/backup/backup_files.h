@@ -62,6 +62,9 @@ struct fmt_frame es_next_frame(const struct es_log_end *end, uint64_t term, uint
 void es_next_segment_header(const esdb *db, const struct es_log_end *end, uint64_t term,
                             unsigned char out[FMT_SEGMENT_HEADER_SIZE]);
 
+/* Adds the features that the store has gained since it was opened, since its files may use them by now. */
+void es_take_features(const esdb *db, struct es_settings *settings);
+
 /* Adds a transferred segment to the totals. */
 void es_count_segment(struct esdb_backup_result *r, enum es_taken how, uint64_t size);
 

@@ -35,6 +35,7 @@ int es_backup_add(struct es_backup_source *s, const struct es_backup_segment *se
 
 size_t es_backup_settings(const struct es_backup_source *s, char *text, size_t room) {
     struct es_settings settings = s->db->settings;
+    es_take_features(s->db, &settings);
     settings.backup = true;
     settings.replicated = false;
     return es_settings_print(&settings, text, room);

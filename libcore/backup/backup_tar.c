@@ -93,6 +93,13 @@ static int put_manifest(struct stream *s) {
     return rc;
 }
 
+/* If the store has gained a feature meanwhile, a second store.yaml replaces the first on extraction. */
+static int update_settings(struct stream *s, const char *written) {
+    char text[1024];
+    size_t len = es_backup_settings(&s->from, text, sizeof text);
+    return strcmp(text, written) == 0 ? 0 : put_file(s, "store.yaml", 0600, text, len);
+}
+
 static int put_all(struct stream *s) {
     char text[1024];
     size_t len = es_backup_settings(&s->from, text, sizeof text);
@@ -103,6 +110,8 @@ static int put_all(struct stream *s) {
         rc = put_directory(s, "log/");
     if (rc == 0)
         rc = put_segments(s);
+    if (rc == 0)
+        rc = update_settings(s, text);
     if (rc == 0)
         rc = put_manifest(s);
     if (rc == 0 && (rc = es_tar_end(&s->tar)) < 0)

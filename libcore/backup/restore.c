@@ -296,6 +296,7 @@ static int write_settings(struct restore *x) {
     if (!s->restored || x->end.position < s->restored_position) /* positions from there on are reused */
         s->restored_position = x->end.position;
     s->restored = true;
+    es_take_features(x->from, s);
     size_t len = es_settings_print(s, text, sizeof text);
     return es_write_file(x->from, x->place.dir, "store.yaml", text, len);
 }
