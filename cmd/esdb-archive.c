@@ -9,6 +9,8 @@
 static const struct es_option options[] = {
     {0, "archive", "WHERE", .help = "a directory, exec:CMD or file:URL; default: STORE/archive"},
     {'q', "quiet", NULL, "verify, restore, delete: print nothing", .actions = "verify, restore and delete"},
+    {0, "lost", NULL, "delete: give up lost KEYs, or else the location of --archive", .actions = "delete",
+     .flags = ES_SINCE_0_4},
     {0, "json", NULL, .help = "print JSON objects, one per line, even on a terminal"},
     {0},
 };
@@ -47,6 +49,7 @@ static const struct cmd_tool tool = {
                 "restore [options] KEY...\n"
                 "exists KEY...\n"
                 "delete KEY...\n"
+                "delete --lost --archive WHERE\n"
                 "parse-key KEY...",
     .summary = "read, verify and restore archived events",
     .main_options = "archive into new-times all type since json store",
@@ -59,11 +62,15 @@ static const struct cmd_tool tool = {
                 "esdb-archive restore --into orders-1-before --new-times orders-1/0-1.archive\n"
                 "esdb-archive parse-key a%2Fb/0-99.archive\n"
                 "# without esdb\n"
-                "tar -xOf \"$ESDB_STORE\"/archive/orders-1/0-1.archive events.jsonl | jq .data",
+                "tar -xOf \"$ESDB_STORE\"/archive/orders-1/0-1.archive events.jsonl | jq .data\n"
+                "# stop expecting an archive of which no copy is left\n"
+                "rm -f \"$ESDB_STORE\"/archive/orders-1/0-1.archive\n"
+                "esdb-archive delete --lost orders-1/0-1.archive",
     .notes =
         "An archive holds a range of versions of one stream; esdb-scavenge --archive writes it. Its KEY is its path,\n"
         "STREAM/FROM-TO.archive, with special characters encoded as %XX.\n"
         "list prints key, stream_id, from and to. STREAM may be a pattern. verify checks the given archives, or all.\n"
+        "Without KEYs, it also names archives that are missing; delete gives these up.\n"
         "read prints events like esdb-read; esdb-read --with-archive merges them with those in the store.\n"
         "restore appends the events with their original versions. The stream must end just before them, or not\n"
         "exist; otherwise exit 3. exists only sets the exit status.\n"
@@ -87,7 +94,9 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
     cmd_refuse_both("json", "output");
     if (is_table)
         r->json = cmd_records_wanted();
-    if (r->action > VERIFY && count == 0)
+    if (cmd_has("lost") && count == 0 && !r->archive)
+        cmd_usage_error("delete --lost: missing KEY or --archive WHERE");
+    if (r->action > VERIFY && count == 0 && !cmd_has("lost"))
         cmd_usage_error("%s: missing KEY", name);
     if (r->action > READ && cmd_selection_given(0))
         cmd_usage_error("%s takes KEYs and cannot be used with filters", name);
@@ -123,6 +132,8 @@ int main(int argc, char **argv) {
     r.json = r.json || !cmd_stdout()->terminal;
     if (r.action == PARSE_KEY)
         return cmd_finish(cmd_archive_parse_keys(&r, args.operands + 1, args.count - 1));
+    if (cmd_has("lost"))
+        return cmd_finish(cmd_archive_give_up(&r, args.operands + 1, args.count - 1));
     if (r.action == READ) {
         if (!cmd_has("json"))
             cmd_print_for_people();

@@ -93,7 +93,7 @@ static int verify(struct cmd_verification *job, bool quiet) {
     if (status != 0)
         return status;
     cmd_progress_begin(&job->progress, "verified");
-    int rc = esdb_verify(db, &o, &result, &err);
+    int rc = cmd_verify_all(db, &o, &result, &err);
     cmd_progress_end(&job->progress);
     if (rc == 0 || rc == ESDB_ECORRUPT) {
         int listed = esdb_quarantine_list(db, put_quarantined, &o, &err);

@@ -2,6 +2,9 @@
 
 #include <inttypes.h>
 
+#include "cmd/common/verify_output.h"
+#include "cmd/select/archive_option.h"
+
 static void print_key_record(const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {
     struct es_buffer *b = cmd_record();
     es_put_string(b, "key", key);
@@ -93,13 +96,33 @@ static int verify_one(void *context, const char *key, struct esdb_text stream, u
     return 0;
 }
 
-static int verify(esdb_archive *a, struct cmd_archive_request *r, char **keys, int count) {
+static int tell_finding(void *context, const struct esdb_finding *f) {
+    const struct cmd_archive_request *r = context;
+    if (f->kind == ESDB_FINDING_DAMAGE || !r->quiet)
+        cmd_message("%s", f->text);
+    return 0;
+}
+
+static int check_complete(esdb *db, struct cmd_archive_request *r) {
+    const struct es_audit_request request = cmd_audit_request("archive", ES_AUDIT_KEYS);
+    const struct esdb_verify_options o = {.finding = tell_finding, .context = r};
+    struct esdb_verify_result result = {0};
+    struct esdb_error err = {0};
+    cmd_out_flush(cmd_stdout());
+    int rc = cmd_verify_archives(db, &request, &o, &result, &err);
+    return rc == ESDB_ECORRUPT ? ES_EXIT_DAMAGED : cmd_report(rc, &err);
+}
+
+static int verify(esdb *db, esdb_archive *a, struct cmd_archive_request *r, char **keys, int count) {
     struct verification v = {a, r, 0};
     struct esdb_error err = {0};
     int rc = count == 0 ? esdb_archive_list(a, NULL, verify_one, &v, &err) : 0;
     for (int i = 0; i < count; i++)
         verify_one(&v, keys[i], (struct esdb_text){0}, 0, 0);
-    return rc < 0 ? cmd_report(rc, &err) : v.status;
+    if (rc < 0)
+        return cmd_report(rc, &err);
+    const int status = count == 0 ? check_complete(db, r) : 0;
+    return v.status != 0 ? v.status : status;
 }
 
 static int restore_each(esdb *db, esdb_archive *a, esdb *erasures, struct cmd_archive_request *r, char **keys,
@@ -142,18 +165,73 @@ static int restore(esdb *db, esdb_archive *a, struct cmd_archive_request *r, cha
     return status;
 }
 
+static void tell_done(const struct cmd_archive_request *r, const char *name, const char *what) {
+    if (!r->quiet && cmd_stdout()->terminal)
+        cmd_out_printf(cmd_stdout(), "%s: %s\n", name, what);
+}
+
+static int give_up_key(esdb *db, const char *key, bool also_unseen, struct esdb_error *err) {
+    const struct es_audit_request request = cmd_audit_request("archive", ES_AUDIT_KEYS);
+    struct es_archive_audit audit;
+    esdb *writer = NULL;
+    int rc = es_archive_audit(db, &request, &audit, err);
+    if (rc == 0 && (also_unseen || audit.counts[ES_AUDIT_MISSING] > 0))
+        rc = esdb_open(esdb_path(db), ESDB_APPEND, &writer, err);
+    if (rc == 0)
+        rc = writer ? es_archive_give_up(writer, &audit, key, also_unseen, err) : ESDB_ENOTFOUND;
+    esdb_close(writer);
+    es_archive_audit_release(&audit);
+    return rc;
+}
+
+int cmd_archive_give_up(const struct cmd_archive_request *r, char **keys, int count) {
+    esdb *db;
+    int status = cmd_open_store(ESDB_APPEND, &db);
+    if (status != 0)
+        return status;
+    if (count == 0) {
+        const struct es_audit_request request = cmd_audit_request("archive", ES_AUDIT_KEYS);
+        struct esdb_error err = {0};
+        status = cmd_report(es_archive_give_up_place(db, &request, r->archive, &err), &err);
+        if (status == 0)
+            tell_done(r, r->archive, "given up");
+    }
+    for (int i = 0; i < count; i++) {
+        struct esdb_error err = {0};
+        int rc = give_up_key(db, keys[i], true, &err);
+        if (rc < 0)
+            status = cmd_report(rc, &err);
+        else
+            tell_done(r, keys[i], "given up");
+    }
+    cmd_leave_store(db);
+    return status;
+}
+
+/* Deletes an archive, or gives it up if it is missing. */
+static int delete_one(esdb *db, esdb_archive *a, const char *key, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    int rc = esdb_archive_delete(a, key, err);
+    if (rc != ESDB_ENOTFOUND)
+        return rc;
+    rc = give_up_key(db, key, false, &why);
+    if (rc != ESDB_ENOTFOUND)
+        *err = why;
+    return rc;
+}
+
 /* Handles exists and delete. A failure does not affect the other KEYs. */
-static int each(esdb_archive *a, struct cmd_archive_request *r, char **keys, int count) {
+static int each(esdb *db, esdb_archive *a, struct cmd_archive_request *r, char **keys, int count) {
     int status = 0;
     for (int i = 0; i < count; i++) {
         struct esdb_error err = {0};
-        int rc = (r->action == EXISTS ? esdb_archive_exists : esdb_archive_delete)(a, keys[i], &err);
+        int rc = r->action == EXISTS ? esdb_archive_exists(a, keys[i], &err) : delete_one(db, a, keys[i], &err);
         if (rc == ESDB_ENOTFOUND && r->action == EXISTS)
             status = status ? status : ES_EXIT_NOT_FOUND;
         else if (rc < 0)
             status = cmd_report(rc, &err);
-        else if (r->action == DELETE && !r->quiet && cmd_stdout()->terminal)
-            cmd_out_printf(cmd_stdout(), "%s: deleted\n", keys[i]);
+        else if (r->action == DELETE)
+            tell_done(r, keys[i], "deleted");
     }
     return status;
 }
@@ -184,10 +262,10 @@ int cmd_archive_act(esdb *db, esdb_archive *a, struct cmd_archive_request *r, ch
     case READ:
         return read_archives(db, a, r);
     case VERIFY:
-        return verify(a, r, operands, count);
+        return verify(db, a, r, operands, count);
     case RESTORE:
         return restore(db, a, r, operands, count);
     default:
-        return each(a, r, operands, count);
+        return each(db, a, r, operands, count);
     }
 }

@@ -16,6 +16,9 @@ struct cmd_archive_request {
 
 int cmd_archive_parse_keys(const struct cmd_archive_request *r, char **keys, int count);
 
+/* delete --lost: gives up the keys, or without any, the location. */
+int cmd_archive_give_up(const struct cmd_archive_request *r, char **keys, int count);
+
 /* Every other action. */
 int cmd_archive_act(esdb *db, esdb_archive *a, struct cmd_archive_request *r, char **operands, int count);
 

@@ -40,7 +40,7 @@ int cmd_backup_verify(const char *backup, bool json, bool quiet) {
     cmd_progress_begin(&job.progress, "verified");
     rc = esdb_open(backup, ESDB_EXAMINE, &db, &err);
     if (rc == 0)
-        rc = esdb_verify(db, &o, &r, &err);
+        rc = cmd_verify_all(db, &o, &r, &err);
     cmd_progress_end(&job.progress);
     esdb_close(db);
     if (cmd_verification_failed(&job, rc))

@@ -2,6 +2,9 @@
 
 #include <inttypes.h>
 
+#include "cmd/select/archive_option.h"
+#include "libcore/backup/backup_kind.h"
+
 static const char *kind_name(int kind) {
     switch (kind) {
     case ESDB_FINDING_DAMAGE:
@@ -32,7 +35,7 @@ static void put_line(struct cmd_out *out, const struct esdb_finding *f) {
 static int put_finding(void *context, const struct esdb_finding *f) {
     struct cmd_verification *v = context;
     struct cmd_out *out = cmd_stdout();
-    if (v->only_log && (f->kind == ESDB_FINDING_DERIVED || f->kind == ESDB_FINDING_NOTE))
+    if (v->only_log && f->file[0] && (f->kind == ESDB_FINDING_DERIVED || f->kind == ESDB_FINDING_NOTE))
         return 0;
     v->damaged += f->kind == ESDB_FINDING_DAMAGE;
     cmd_progress_end(&v->progress);
@@ -62,6 +65,30 @@ struct esdb_verify_options cmd_verification_options(struct cmd_verification *v) 
 
 bool cmd_verification_failed(const struct cmd_verification *v, int rc) {
     return rc != 0 && !(rc == ESDB_ECORRUPT && v->damaged > 0);
+}
+
+int cmd_verify_archives(esdb *db, const struct es_audit_request *request, const struct esdb_verify_options *o,
+                        struct esdb_verify_result *r, struct esdb_error *err) {
+    const enum es_backup_kind kind = es_backup_kind_of(db);
+    int rc = es_archives_verify(db, request, kind != ES_BACKUP_WITHOUT_ARCHIVES, o, r, err);
+    if (rc == ESDB_ECORRUPT && kind == ES_NO_BACKUP) {
+        cmd_out_flush(cmd_stdout());
+        cmd_message(
+            "put these archives back from a backup; if no copy is left, give them up with esdb-archive delete KEY");
+    }
+    return rc;
+}
+
+int cmd_verify_all(esdb *db, const struct esdb_verify_options *o, struct esdb_verify_result *r,
+                   struct esdb_error *err) {
+    struct es_audit_request request = {.depth = ES_AUDIT_DEEP};
+    const int of_log = esdb_verify(db, o, r, err);
+    if (of_log != 0 && of_log != ESDB_ECORRUPT)
+        return of_log;
+    if (es_backup_kind_of(db) == ES_NO_BACKUP) /* a backup must be whole by itself */
+        request = cmd_audit_request(NULL, ES_AUDIT_DEEP);
+    const int of_archives = cmd_verify_archives(db, &request, o, r, err);
+    return of_log != 0 ? of_log : of_archives;
 }
 
 void cmd_put_verdict(bool is_damaged) {

@@ -4,7 +4,10 @@
 #include <string.h>
 #include <strings.h>
 
+#include "cmd/config/config.h"
 #include "format/text/hex.h"
+
+#define PLACES_MAX 64
 
 /* Converts a file: URL (RFC 8089) to an absolute path on this host, and decodes %XX. */
 static const char *where_of(const struct cmd_given *g) {
@@ -35,6 +38,28 @@ const char *cmd_archive_where(const char *option) {
     for (const struct cmd_given *g = cmd_first(option); g; g = cmd_next(g))
         where = where_of(g);
     return where;
+}
+
+/* Returns the location of defaults.retention.archive, or NULL. */
+static const char *configured_place(void) {
+    static const char key[] = "defaults.retention.archive";
+    const char *value = cmd_config_value(key);
+    if (!value || cmd_is_true(value) || cmd_is_false(value))
+        return NULL;
+    return where_of(&(struct cmd_given){.option = key, .value = value});
+}
+
+struct es_audit_request cmd_audit_request(const char *option, enum es_audit_depth depth) {
+    static const char *places[PLACES_MAX];
+    size_t count = 0;
+    for (const struct cmd_given *g = option ? cmd_first(option) : NULL; g; g = cmd_next(g)) {
+        if (count == PLACES_MAX - 1)
+            cmd_usage_error("%s: too many locations", g->option);
+        places[count++] = where_of(g);
+    }
+    places[count++] = configured_place();
+    return (struct es_audit_request){
+        .depth = depth, .places = places, .place_count = count, .asks_nodes = true, .only_lists_commands = true};
 }
 
 int cmd_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive **out) {

@@ -3,6 +3,7 @@
 #define CMD_SELECT_ARCHIVE_OPTION_H
 
 #include "cmd/options/arguments.h"
+#include "libcore/archive/archive_audit.h"
 
 /* Returns the place of archives that an option names: a folder, exec:CMD, or file:/FOLDER, which is converted to the
  * folder in the same memory. Exits 2 after a message if such a URL is invalid or names another host. Returns NULL if it
@@ -11,5 +12,8 @@ const char *cmd_archive_where(const char *option);
 
 /* Opens the place of archives; where NULL: the default one. Returns 0, or an exit status after a message. */
 int cmd_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive **out);
+
+/* Returns a request to audit the store's own folder, the configured location, and those of the option (NULL: none). */
+struct es_audit_request cmd_audit_request(const char *option, enum es_audit_depth depth);
 
 #endif

@@ -19,6 +19,8 @@
  *   archive_fold.c       feeds archived events to a fold
  *   archive_restore.c    appends archived events to a log again
  *   archive_delete.c     deletes an archive on purpose
+ *   archive_give_up.c    records that a lost archive or place is not expected any more
+ *   archive_verify.c     reports an audit as the findings of a verification
  *
  * archive_cluster.h has what a replicated store needs besides. */
 #ifndef ES_ARCHIVE_H
@@ -210,6 +212,7 @@ struct es_archive_deletion {
     uint64_t from, to;
     bool has_copies;    /* on other nodes, which delete them, too */
     uint64_t copies_to; /* the last version in its key; `to` is the last one that had left the log */
+    uint64_t position;  /* of the record, if it was read */
 };
 
 #define ES_ARCHIVE_SAMPLES_MAX 16 /* one for each node */
@@ -234,6 +237,7 @@ struct es_archive_notes {
     struct es_buffer deletions; /* struct es_archive_deletion */
     struct es_buffer reaches;   /* struct es_archive_reach: the latest of each node and place */
     uint64_t count;             /* of records */
+    uint64_t lost_places;       /* how often a place was given up, which takes it out of `places` */
     uint64_t outdated;          /* erasures before this position must reach the places */
 };
 
@@ -244,10 +248,13 @@ void es_archive_notes_release(struct es_archive_notes *n);
 /* Returns NULL after the last one. */
 struct es_archive_place *es_archive_place_at(const struct es_archive_notes *n, size_t nth);
 
+struct es_archive_place *es_archive_place_find(const struct es_archive_notes *n, const char *where);
+
 struct es_archive_reach *es_archive_reach_at(const struct es_archive_notes *n, size_t nth);
 struct es_archive_reach *es_archive_reach_find(const struct es_archive_notes *n, uint64_t place, const char *node);
 
 int es_archive_append_reach(esdb *db, const struct es_archive_reach *r, struct esdb_error *err);
+int es_archive_append_lost_place(esdb *db, const char *where, struct esdb_error *err);
 int es_archive_append_deletion(esdb *db, const struct es_archive_deletion *d, struct esdb_error *err);
 
 /* Records a position: as `examined` of that place, or as `outdated` if where is NULL. */

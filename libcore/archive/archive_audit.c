@@ -73,6 +73,10 @@ static int add_place(struct es_archive_audit *audit, char *where, enum es_audit_
     return 0;
 }
 
+static bool is_lost(const struct auditor *x, const char *where) {
+    return x->request->lost_place && strcmp(x->request->lost_place, where) == 0;
+}
+
 static int add_named_places(struct auditor *x, struct esdb_error *err) {
     int rc = add_place(x->out, es_archive_own_place(x->db), ES_PLACE_CHECKED, err);
     for (size_t i = 0; rc == 0 && i < x->request->place_count; i++)
@@ -128,7 +132,7 @@ static int examine_file(struct auditor *x, const struct es_archive_search *index
                         struct esdb_error *err) {
     struct es_archive_manifest m;
     enum es_archive_owner owner;
-    int reads = x->request->depth == ES_AUDIT_DEEP;
+    int reads = x->request->depth == ES_AUDIT_DEEP && !(index->a->command && x->request->only_lists_commands);
     if (x->request->depth == ES_AUDIT_QUICK && !index->a->command)
         reads = is_worth_reading(x, index, key, err);
     if (reads != 1)
@@ -168,6 +172,10 @@ static int examine_place(struct auditor *x, size_t place, struct esdb_error *err
     struct es_buffer keys = {0};
     esdb_archive *a;
     int rc = 0;
+    if (place == 0 && x->request->copied)
+        return es_buffer_add_text(&x->intact_keys, *x->request->copied);
+    if (is_lost(x, p->where))
+        return 0;
     const int opened = esdb_archive_open(x->db, place == 0 ? NULL : p->where, ESDB_READ, &a, &p->why);
     if (opened < 0) {
         p->state = opened == ESDB_ENOTFOUND ? ES_PLACE_UNUSED : ES_PLACE_UNREACHABLE;
@@ -199,7 +207,7 @@ static int look(struct auditor *x, struct esdb_error *err) {
     if (rc < 0)
         return rc;
     es_archive_rules_release(&x->rules);
-    rc = es_archive_rules_load(x->db, &x->rules, err);
+    rc = es_archive_rules_before(x->db, x->request->copied ? x->end : UINT64_MAX, &x->rules, err);
     return rc == 0 ? add_recorded_places(x, err) : rc;
 }
 
@@ -208,7 +216,7 @@ static void judge_unreadable(struct auditor *x) {
         struct es_audit_finding *f = &x->out->findings[i];
         struct es_archive_entry e;
         if (es_archive_entry_parse(f->key, &e, NULL) == 0)
-            f->is_needed = es_archive_is_in_use(&x->rules, &e) && es_coverage_lacks(&x->intact, &x->rules, &e);
+            f->is_needed = es_archive_is_needed(&x->intact, &x->rules, &e);
     }
 }
 
@@ -233,7 +241,7 @@ static const char *find_unseen_place(const struct auditor *x, const struct es_ar
     for (size_t i = 0; (p = es_archive_place_at(&x->rules.notes, i)); i++) {
         const struct es_audit_place *seen = find_place(x->out, p->where);
         assert(seen);
-        if (es_archive_gap_may_be_in(gap, p) &&
+        if (es_archive_gap_may_be_in(gap, p) && !is_lost(x, p->where) &&
             (seen->state != ES_PLACE_CHECKED || differs_between_nodes(&x->rules.notes, p->where)))
             return p->where;
     }
@@ -275,9 +283,9 @@ static int look_again(struct auditor *x, struct esdb_error *err) {
 
 int es_archive_audit(esdb *db, const struct es_audit_request *request, struct es_archive_audit *out,
                      struct esdb_error *err) {
-    struct auditor x = {.db = db, .request = request, .out = out};
+    struct auditor x = {.db = db, .request = request, .out = out, .end = request->copied_end};
     *out = (struct es_archive_audit){0};
-    int rc = esdb_end_position(db, &x.end, err);
+    int rc = request->copied ? 0 : esdb_end_position(db, &x.end, err);
     if (rc == 0)
         rc = add_named_places(&x, err);
     if (rc == 0)

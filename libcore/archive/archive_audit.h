@@ -20,7 +20,12 @@ struct es_audit_request {
     enum es_audit_depth depth;
     const char *const *places; /* further ones, as for esdb_archive_open(); NULLs and repetitions are skipped */
     size_t place_count;
-    bool asks_nodes; /* in a cluster, asks the daemon whether other nodes have what is absent here */
+    bool asks_nodes;          /* in a cluster, asks the daemon whether other nodes have what is absent here */
+    bool only_lists_commands; /* even a deep audit fetches nothing through a command */
+    const char *lost_place;   /* counts as empty, and is not opened; as the log records it. NULL: none */
+    /* To audit a backup by the log of its store: */
+    const struct esdb_text *copied; /* keys, each followed by a newline, that stand in for the own folder; NULL: none */
+    uint64_t copied_end;            /* the position before which the backup's log ends */
 };
 
 enum es_audit_place_state {
@@ -71,5 +76,24 @@ void es_archive_audit_release(struct es_archive_audit *audit);
 
 /* Returns the error of the first unreachable place, unreadable file or missing archive (ESDB_EINCOMPLETE), or 0. */
 int es_archive_audit_verdict(const struct es_archive_audit *audit, struct esdb_error *err);
+
+/* ---- archive_verify.c ---- */
+
+/* Reports an audit as esdb_verify() reports on the log, and adds to r->damaged. Returns ESDB_ECORRUPT after damage; or the
+ * error that kept a place or a file from being read. `expects_all` is false for a backup that never included archives. */
+int es_archives_verify(esdb *db, const struct es_audit_request *request, bool expects_all,
+                       const struct esdb_verify_options *o, struct esdb_verify_result *r, struct esdb_error *err);
+
+/* ---- archive_give_up.c ---- */
+
+/* Records that the missing versions within a key are not expected any more; with `also_unseen`, also those that may be in
+ * a place that was not checked. ESDB_ENOTFOUND: there are none. */
+int es_archive_give_up(esdb *db, const struct es_archive_audit *audit, const char *key, bool also_unseen,
+                       struct esdb_error *err);
+
+/* Records that a place is lost, with the versions that can only have been there. Audits and erasures ignore it until the
+ * store archives to it again. ESDB_ENOTFOUND: the log does not name it. ESDB_ECONFLICT: it still has archives. */
+int es_archive_give_up_place(esdb *db, const struct es_audit_request *request, const char *where,
+                             struct esdb_error *err);
 
 #endif

@@ -37,6 +37,8 @@ struct es_archive_rules {
 };
 /* The caller releases *out in any case. */
 int es_archive_rules_load(esdb *db, struct es_archive_rules *out, struct esdb_error *err);
+/* The same without the erasures and deletions from the position `end` on. */
+int es_archive_rules_before(esdb *db, uint64_t end, struct es_archive_rules *out, struct esdb_error *err);
 void es_archive_rules_release(struct es_archive_rules *r);
 
 /* Returns whether the archive has a version that is not in `have`, and was neither erased nor deleted on purpose. */
@@ -63,6 +65,9 @@ int es_coverage_find_missing(const struct es_coverage *have, const struct es_arc
                              struct es_archive_entry *first, struct esdb_error *err);
 /* Returns whether some events of the archive have left the log. Those of an interrupted scavenge have not. */
 bool es_archive_is_in_use(const struct es_archive_rules *r, const struct es_archive_entry *e);
+/* Returns whether events would be lost without the archive, given that those in `have` remain. */
+bool es_archive_is_needed(const struct es_coverage *have, const struct es_archive_rules *r,
+                          const struct es_archive_entry *e);
 /* Returns how many of the archive's versions were erased. */
 uint64_t es_archive_count_erased(const struct es_archive_rules *r, const struct es_archive_entry *e);
 /* Returns whether it is a copy of an archive that was deleted from the cluster. */

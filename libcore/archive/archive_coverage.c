@@ -155,10 +155,10 @@ static const struct es_archive_deletion *deletions_of(const struct es_archive_ru
     return (const struct es_archive_deletion *)(const void *)r->notes.deletions.at;
 }
 
-int es_archive_rules_load(esdb *db, struct es_archive_rules *out, struct esdb_error *err) {
+int es_archive_rules_before(esdb *db, uint64_t end, struct es_archive_rules *out, struct esdb_error *err) {
     size_t count;
     *out = (struct es_archive_rules){.db = db};
-    int rc = es_tombstones_open(db, UINT64_MAX, &out->tombstones, err);
+    int rc = es_tombstones_open(db, end, &out->tombstones, err);
     if (rc == 0 && out->tombstones->damage.code != 0) /* an erasure may be unknown */
         rc = es_pass_on(err, out->tombstones->damage.code, &out->tombstones->damage);
     if (rc == 0)
@@ -166,8 +166,13 @@ int es_archive_rules_load(esdb *db, struct es_archive_rules *out, struct esdb_er
     if (rc < 0)
         return rc;
     for (const struct es_archive_deletion *d = deletions_of(out, &count); count-- > 0; d++)
-        add_range(&out->deleted, d->stream, d->from, d->to);
+        if (d->position < end)
+            add_range(&out->deleted, d->stream, d->from, d->to);
     return join_ranges(&out->deleted, err);
+}
+
+int es_archive_rules_load(esdb *db, struct es_archive_rules *out, struct esdb_error *err) {
+    return es_archive_rules_before(db, UINT64_MAX, out, err);
 }
 
 void es_archive_rules_release(struct es_archive_rules *r) {
@@ -233,6 +238,20 @@ static uint64_t first_lacking(const struct es_coverage *have, const struct es_ar
 bool es_coverage_lacks(const struct es_coverage *have, const struct es_archive_rules *r,
                        const struct es_archive_entry *e) {
     return first_lacking(have, r, e) != NONE_LACKING;
+}
+
+bool es_archive_is_needed(const struct es_coverage *have, const struct es_archive_rules *r,
+                          const struct es_archive_entry *e) {
+    struct es_archive_entry removed = *e;
+    struct es_stream_tombstones tombstones;
+    if (!es_archive_is_in_use(r, e) || !es_coverage_lacks(have, r, e))
+        return false;
+    if (es_tombstones_of(r->db, ES_ARCHIVE_STREAM(e), UINT64_MAX, &tombstones, NULL) < 0)
+        return true;
+    if (tombstones.archived_from > e->from)
+        removed.from = tombstones.archived_from;
+    removed.to = at_most(e->to, tombstones.truncated_before - 1);
+    return es_coverage_lacks(have, r, &removed);
 }
 
 size_t es_coverage_count_lacking(const struct es_coverage *have, const struct es_archive_rules *r,

@@ -20,8 +20,11 @@ static int check_owner(esdb_archive *a, const char *key, struct esdb_error *err)
 
 /* Records the deletion, unless the events are still in the log or can never be read again. */
 static int record(esdb *db, const struct es_archive_entry *e, bool has_copies, struct esdb_error *err) {
-    struct es_archive_deletion d = {es_origin_name(db->settings.user.store_id, ES_ARCHIVE_STREAM(e)), e->from, e->to,
-                                    has_copies, e->to};
+    struct es_archive_deletion d = {.stream = es_origin_name(db->settings.user.store_id, ES_ARCHIVE_STREAM(e)),
+                                    .from = e->from,
+                                    .to = e->to,
+                                    .has_copies = has_copies,
+                                    .copies_to = e->to};
     struct es_stream_tombstones tombstones;
     esdb *writer = db;
     int rc = es_tombstones_of(db, ES_ARCHIVE_STREAM(e), UINT64_MAX, &tombstones, err);

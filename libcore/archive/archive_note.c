@@ -17,6 +17,7 @@
 #include "libcore/query/one_event.h"
 
 #define PLACE "$archive-place"
+#define PLACE_LOST "$archive-place-lost"
 #define DELETED "$archive-deleted"
 #define OUTDATED "$archives-outdated"
 #define EXAMINED "$archive-examined"
@@ -87,8 +88,18 @@ static int append(esdb *db, const char *type, const char *id, struct es_buffer *
 static int append_place(esdb *db, const char *place, struct esdb_error *err) {
     struct es_buffer data = {0};
     struct esdb_receipt receipt;
-    char id[FMT_LEN("place-") + HASH_ROOM] = "place-";
-    hash_of(place, id + FMT_LEN("place-"));
+    struct es_archive_notes notes;
+    char hash[HASH_ROOM], id[64];
+    (void)es_archive_notes_load(db, &notes, NULL);
+    const bool is_recorded = es_archive_place_find(&notes, place) != NULL;
+    const uint64_t lost_places = notes.lost_places;
+    es_archive_notes_release(&notes);
+    if (is_recorded)
+        return 0;
+    if (lost_places == 0)
+        snprintf(id, sizeof id, "place-%s", hash_of(place, hash));
+    else /* it may have been recorded before it was given up */
+        snprintf(id, sizeof id, "place-%s-%" PRIu64, hash_of(place, hash), lost_places);
     es_put_object(&data, NULL);
     es_put_string(&data, "where", place);
     return append(db, PLACE, id, &data, &receipt, err);
@@ -124,6 +135,14 @@ int es_archive_append_reach(esdb *db, const struct es_archive_reach *r, struct e
     return append_visibly(db, REACHED, &data, err);
 }
 
+int es_archive_append_lost_place(esdb *db, const char *where, struct esdb_error *err) {
+    struct es_buffer data = {0};
+    char hash[HASH_ROOM];
+    es_put_object(&data, NULL);
+    es_put_string(&data, "place", hash_of(where, hash));
+    return append_visibly(db, PLACE_LOST, &data, err);
+}
+
 int es_archive_append_deletion(esdb *db, const struct es_archive_deletion *d, struct esdb_error *err) {
     struct es_buffer data = {0};
     es_put_object(&data, NULL);
@@ -154,6 +173,28 @@ int es_archive_note(esdb_archive *a, struct esdb_error *err) {
 struct es_archive_place *es_archive_place_at(const struct es_archive_notes *n, size_t nth) {
     struct es_archive_place *places = (struct es_archive_place *)(void *)n->places.at;
     return nth < n->places.len / sizeof *places ? &places[nth] : NULL;
+}
+
+struct es_archive_place *es_archive_place_find(const struct es_archive_notes *n, const char *where) {
+    struct es_archive_place *p;
+    for (size_t i = 0; (p = es_archive_place_at(n, i)); i++)
+        if (strcmp(p->where, where) == 0)
+            break;
+    return p;
+}
+
+static void take_lost_place(struct es_archive_notes *n, struct esdb_text named) {
+    struct es_archive_place *p;
+    char hash[HASH_ROOM];
+    size_t kept = 0;
+    for (size_t i = 0; (p = es_archive_place_at(n, i)); i++) {
+        if (named.at && fmt_json_string_equal(named, fmt_text(hash_of(p->where, hash))))
+            free(p->where);
+        else
+            *es_archive_place_at(n, kept++) = *p;
+    }
+    n->places.len = kept * sizeof *p;
+    n->lost_places++;
 }
 
 static int take_place(struct es_archive_notes *n, struct esdb_text where, uint64_t position) {
@@ -216,7 +257,7 @@ static int take_reach(struct es_archive_notes *n, struct esdb_text data) {
 /* Returns 0 or -ENOMEM. */
 static int take_record(struct es_archive_notes *n, const struct esdb_event *e) {
     const struct esdb_text data = e->binary ? fmt_text(NULL) : e->data;
-    struct es_archive_deletion d;
+    struct es_archive_deletion d = {.position = e->position};
     struct esdb_text value;
     uint64_t before;
     n->count++;
@@ -226,6 +267,10 @@ static int take_record(struct es_archive_notes *n, const struct esdb_event *e) {
         parse_hash(fmt_json_get(data, "stream"), &d.stream)) {
         d.has_copies = es_json_number(data, "copies_to", &d.copies_to);
         return es_buffer_add(&n->deletions, &d, sizeof d);
+    }
+    if (fmt_text_is(e->event_type, PLACE_LOST)) {
+        take_lost_place(n, fmt_json_get(data, "place"));
+        return 0;
     }
     if (fmt_text_is(e->event_type, REACHED))
         return take_reach(n, data);

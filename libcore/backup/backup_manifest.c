@@ -12,7 +12,7 @@
 #include "libcore/base/number.h"
 #include "libcore/os/calls.h"
 
-#define SIZE_MAX_MANIFEST (64u << 20) /* half a million segments: 64 TiB of log */
+#define SIZE_MAX_MANIFEST (1u << 30) /* over ten million segments and archives */
 #define LINE_MAX_MANIFEST 160
 
 static const char no_memory[] = "no memory";
@@ -43,7 +43,14 @@ struct es_backup_segment *es_manifest_find(const struct es_backup_manifest *m, u
     return count ? bsearch(&name, m->segments.at, count, sizeof(struct es_backup_segment), by_name) : NULL;
 }
 
+const struct es_backup_archive *es_manifest_find_archive(const struct es_backup_manifest *m, const char *key) {
+    const struct es_backup_archive wanted = {.key = fmt_checksum(key, strlen(key))};
+    const size_t count = es_manifest_archive_count(m);
+    return count ? bsearch(&wanted, m->archives.at, count, sizeof wanted, es_by_number) : NULL;
+}
+
 void es_manifest_release(struct es_backup_manifest *m) {
+    es_buffer_release(&m->archives);
     es_buffer_release(&m->segments);
 }
 
@@ -64,6 +71,13 @@ int es_manifest_print(const struct es_backup_manifest *m, struct es_buffer *out)
         es_buffer_printf(out, "segment: %016" PRIx64 " %" PRIu64 " %016" PRIx64 " %016" PRIx64 " %" PRIu64 "\n",
                          s->name, s->size, s->digest, s->checksum, s->inode);
     }
+    if (m->archive_runs > 0)
+        es_buffer_printf(out, "archive_runs: %" PRIu64 "\n", m->archive_runs);
+    for (size_t i = 0; i < es_manifest_archive_count(m); i++) {
+        const struct es_backup_archive *a = es_manifest_archive(m, i);
+        es_buffer_printf(out, "archive: %016" PRIx64 " %" PRIu64 " %016" PRIx64 " %016" PRIx64 "\n", a->key, a->size,
+                         a->digest, a->identity);
+    }
     if (!out->failed)
         es_buffer_printf(out, "digest: %016" PRIx64 "\n", fmt_checksum(out->at, out->len));
     return es_buffer_check(out);
@@ -83,6 +97,16 @@ static const char *parse_segment(const char *value, struct es_backup_manifest *m
     if (count && s.name <= es_manifest_segment(m, count - 1)->name)
         return "segments are out of order";
     return es_buffer_add(&m->segments, &s, sizeof s) < 0 ? no_memory : NULL;
+}
+
+static const char *parse_archive(const char *value, struct es_backup_manifest *m) {
+    struct es_backup_archive a;
+    int end = 0;
+    const int fields = sscanf(value, "%16" SCNx64 " %" SCNu64 " %16" SCNx64 " %16" SCNx64 "%n", &a.key, &a.size,
+                              &a.digest, &a.identity, &end);
+    if (fields != 4 || value[end] != '\0')
+        return "invalid archive line";
+    return es_buffer_add(&m->archives, &a, sizeof a) < 0 ? no_memory : NULL;
 }
 
 static const char *parse_number(const char *value, void *out) {
@@ -111,6 +135,10 @@ static const char *parse_line(const char *line, struct es_backup_manifest *m, un
         *seen |= 1u << STORE_ID;
         return es_uuid_parse(value, m->store_id) ? NULL : "invalid store id";
     }
+    if (fmt_text_is(key, "archive_runs"))
+        return parse_number(value, &m->archive_runs);
+    if (fmt_text_is(key, "archive"))
+        return parse_archive(value, m);
     if (fmt_text_is(key, "segment")) {
         *seen |= 1u << SEGMENT;
         return parse_segment(value, m);
@@ -151,6 +179,8 @@ const char *es_manifest_parse(const char *text, size_t len, struct es_backup_man
     }
     if (!wrong && (!whole || seen != (1u << KEYS) - 1))
         wrong = "is incomplete";
+    if (m.archives.len > 0)
+        qsort(m.archives.at, es_manifest_archive_count(&m), sizeof(struct es_backup_archive), es_by_number);
     if (wrong)
         es_manifest_release(&m);
     else

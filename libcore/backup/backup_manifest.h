@@ -17,6 +17,13 @@ struct es_backup_segment {
     uint64_t inode;    /* of the store's file when the backup was made; differs once the segment was rewritten */
 };
 
+/* An archive in the backup. */
+struct es_backup_archive {
+    uint64_t key; /* its checksum, because earlier versions refuse long lines */
+    uint64_t size, digest;
+    uint64_t identity; /* of the store's file: es_file_identity() */
+};
+
 struct es_backup_manifest {
     unsigned char store_id[16];
     uint64_t incarnation;
@@ -27,6 +34,8 @@ struct es_backup_manifest {
     uint64_t end_checksum;     /* of the last frame; through the chain, it covers the entire history */
     uint64_t checked;          /* last kept segment that was reread; the next backup continues after it; 0: none yet */
     struct es_buffer segments; /* struct es_backup_segment, ascending */
+    uint64_t archive_runs;     /* how many backups to this target have included archives; 0: this one does not */
+    struct es_buffer archives; /* struct es_backup_archive; ascending once it was parsed */
 };
 
 static inline size_t es_manifest_count(const struct es_backup_manifest *m) {
@@ -37,6 +46,15 @@ static inline struct es_backup_segment *es_manifest_segment(const struct es_back
 }
 /* Returns NULL if the segment is not listed. */
 struct es_backup_segment *es_manifest_find(const struct es_backup_manifest *m, uint64_t name);
+
+static inline size_t es_manifest_archive_count(const struct es_backup_manifest *m) {
+    return m->archives.len / sizeof(struct es_backup_archive);
+}
+static inline struct es_backup_archive *es_manifest_archive(const struct es_backup_manifest *m, size_t i) {
+    return (struct es_backup_archive *)(void *)m->archives.at + i;
+}
+/* Returns NULL if the archive is not listed. */
+const struct es_backup_archive *es_manifest_find_archive(const struct es_backup_manifest *m, const char *key);
 
 /* Reads the manifest of the directory. ESDB_EUSAGE: missing, or from a newer version; ESDB_ECORRUPT. The caller
  * releases *out. */

@@ -1,0 +1,103 @@
+/* archive_give_up.c: records that a lost archive or place is not expected any more. It deletes no file, and gives up only
+ * versions that an audit has not found, so that a mistaken key cannot hide a later loss. */
+#include <stdlib.h>
+
+#include "libcore/archive/archive.h"
+#include "libcore/archive/archive_audit.h"
+#include "libcore/stream/origin.h"
+
+int es_archive_give_up(esdb *db, const struct es_archive_audit *audit, const char *key, bool also_unseen,
+                       struct esdb_error *err) {
+    struct es_archive_entry wanted, absent;
+    const char *objection = NULL;
+    size_t count = 0;
+    int rc = es_archive_entry_parse(key, &wanted, err);
+    for (size_t i = 0; rc == 0 && i < audit->finding_count; i++) {
+        const struct es_audit_finding *f = &audit->findings[i];
+        if (es_archive_entry_parse(f->key, &absent, NULL) < 0 || absent.to < wanted.from || absent.from > wanted.to ||
+            !fmt_text_equal(ES_ARCHIVE_STREAM(&absent), ES_ARCHIVE_STREAM(&wanted)))
+            continue;
+        if (f->kind != ES_AUDIT_MISSING && !(f->kind == ES_AUDIT_UNSEEN && also_unseen)) {
+            objection = f->text;
+            continue;
+        }
+        const struct es_archive_deletion d = {
+            .stream = es_origin_name(db->settings.user.store_id, ES_ARCHIVE_STREAM(&wanted)),
+            .from = absent.from > wanted.from ? absent.from : wanted.from,
+            .to = absent.to < wanted.to ? absent.to : wanted.to,
+        };
+        rc = es_archive_append_deletion(db, &d, err);
+        count++;
+    }
+    if (rc < 0 || count > 0)
+        return rc;
+    if (objection)
+        return es_fail(err, ESDB_ENOTFOUND, "%s", objection);
+    return es_fail(err, ESDB_ENOTFOUND, "%s: none of these versions is missing", key);
+}
+
+/* ---- places ---- */
+
+static int check_recorded(esdb *db, const char *place, struct esdb_error *err) {
+    struct es_archive_notes notes;
+    int rc = es_archive_notes_load(db, &notes, err);
+    if (rc == 0 && !es_archive_place_find(&notes, place))
+        rc = es_fail(err, ESDB_ENOTFOUND, "%s: the store has no record of archives in this location", place);
+    es_archive_notes_release(&notes);
+    return rc;
+}
+
+static int stop_at_first(void *context, const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {
+    (void)context, (void)key, (void)stream, (void)from, (void)to;
+    return ESDB_END;
+}
+
+/* No erasure would reach the archives that remain in a place that was given up. */
+static int check_lost(esdb *db, const char *place, struct esdb_error *err) {
+    esdb_archive *a;
+    if (esdb_archive_open(db, place, ESDB_READ, &a, NULL) < 0)
+        return 0;
+    const bool has_archives = esdb_archive_list(a, NULL, stop_at_first, NULL, NULL) == ESDB_END;
+    esdb_archive_close(a);
+    if (has_archives)
+        return es_fail(err, ESDB_ECONFLICT, "%s: is not lost, since it still has archives of this store", place);
+    return 0;
+}
+
+/* Gives up what is unseen, and would be missing if the place were known to be empty. */
+static int give_up_versions(esdb *db, const struct es_audit_request *request, const char *place,
+                            struct esdb_error *err) {
+    struct es_audit_request if_empty = *request;
+    struct es_archive_audit own_only, without = {0};
+    if_empty.lost_place = place;
+    int rc = es_archive_audit(db, &(struct es_audit_request){.depth = ES_AUDIT_KEYS}, &own_only, err);
+    if (rc == 0)
+        rc = es_archive_audit(db, &if_empty, &without, err);
+    for (size_t i = 0; rc == 0 && i < own_only.finding_count; i++) {
+        struct esdb_error why = {0};
+        if (own_only.findings[i].kind != ES_AUDIT_UNSEEN)
+            continue;
+        rc = es_archive_give_up(db, &without, own_only.findings[i].key, false, &why);
+        rc = rc == ESDB_ENOTFOUND ? 0 : es_pass_on(err, rc, &why);
+    }
+    es_archive_audit_release(&own_only);
+    es_archive_audit_release(&without);
+    return rc;
+}
+
+/* The place comes last, so that an interrupted call can be repeated. */
+int es_archive_give_up_place(esdb *db, const struct es_audit_request *request, const char *where,
+                             struct esdb_error *err) {
+    char *place = es_archive_canonical(where);
+    if (!place)
+        return es_fail(err, -ENOMEM, "%s", where);
+    int rc = check_recorded(db, place, err);
+    if (rc == 0)
+        rc = check_lost(db, place, err);
+    if (rc == 0)
+        rc = give_up_versions(db, request, place, err);
+    if (rc == 0)
+        rc = es_archive_append_lost_place(db, place, err);
+    free(place);
+    return rc;
+}

@@ -1,0 +1,12 @@
+#include "libcore/backup/backup_kind.h"
+
+#include "libcore/backup/backup_manifest.h"
+
+enum es_backup_kind es_backup_kind_of(const esdb *db) {
+    struct es_backup_manifest m = {0};
+    if (!db->settings.backup)
+        return ES_NO_BACKUP;
+    const bool is_older = es_manifest_load(db->dir, db->path, &m, NULL) == 0 && m.archive_runs == 0;
+    es_manifest_release(&m);
+    return is_older ? ES_BACKUP_WITHOUT_ARCHIVES : ES_BACKUP_WITH_ARCHIVES;
+}
