@@ -74,7 +74,8 @@ static const struct cmd_tool tool = {
     .notes =
         "A backup is a read-only directory in the format of a store, with everything committed when it began.\n"
         "Writers can continue meanwhile. On the same file system, sealed segments are hard links, so damage to the\n"
-        "store affects the backup too: keep another one on another disk, or use --copy. Archives are not included.\n"
+        "store affects the backup too: keep another one on another disk, or use --copy.\n"
+        "The archives in the store's directory are included; if the backup lacks one, the exit status is 9.\n"
         "Everything is verified as it is copied. Damage is exit 5; restore --salvage recovers the intact events.\n"
         "TARGET is replaced atomically, and only if it is a backup of the same history; otherwise exit 3.\n"
         "A restored store starts a new history, and cannot be merged with the original.\n"
@@ -123,9 +124,12 @@ static int back_up(struct request *q, const char *target) {
     cmd_progress_begin(&q->progress, "backed up");
     uint64_t began_us = es_clock_us();
     int rc = esdb_backup(db, target, &o, &r, &err);
-    if (rc == 0)
+    const bool is_made = rc == 0 || rc == ESDB_EINCOMPLETE;
+    if (is_made)
         es_note_backup(db, began_us, r.end_position);
-    status = finish(q, rc, &r, &err);
+    status = finish(q, is_made ? 0 : rc, &r, &err);
+    if (status == 0)
+        status = cmd_report(rc, &err);
     if (es_is_full(rc))
         cmd_message("an earlier backup stays until the new one is complete: free some space on its disk, or back up to "
                     "a directory on a larger one");

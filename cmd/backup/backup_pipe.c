@@ -23,6 +23,7 @@ struct archive {
     const struct esdb_codec *codec; /* NULL: not compressed */
     struct cmd_compressor compressor;
     struct cmd_progress progress;
+    struct esdb_error lack; /* ESDB_EINCOMPLETE: it was written, but without some archived events */
 };
 
 static int put(void *context, const void *bytes, size_t len) {
@@ -40,11 +41,23 @@ static int put_compressed(void *context, const void *bytes, size_t len) {
     return cmd_compressor_add(&a->compressor, bytes, len);
 }
 
+static int write_tar(esdb *db, struct archive *a, const char *name, const struct esdb_backup_options *o,
+                     struct esdb_backup_result *r, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    int rc = esdb_backup_tar(db, name, a->codec ? put_compressed : put, o, r, &why);
+    if (rc == ESDB_EINCOMPLETE) {
+        a->lack = why;
+        return 0;
+    }
+    *err = why;
+    return rc;
+}
+
 static int write_compressed(esdb *db, struct archive *a, const char *name, const struct esdb_backup_options *o,
                             struct esdb_backup_result *r, struct esdb_error *err) {
     int rc = cmd_compressor_init(&a->compressor, a->codec, put, a);
     if (rc == 0)
-        rc = esdb_backup_tar(db, name, put_compressed, o, r, err);
+        rc = write_tar(db, a, name, o, r, err);
     if (rc == 0)
         rc = cmd_compressor_end(&a->compressor);
     cmd_compressor_release(&a->compressor);
@@ -72,7 +85,7 @@ static int write_archive(esdb *db, struct archive *a, const char *name, struct e
     struct esdb_backup_options o = {.progress = show_progress, .context = a};
     struct esdb_error err = {0};
     cmd_progress_begin(&a->progress, "backed up");
-    int rc = a->codec ? write_compressed(db, a, name, &o, r, &err) : esdb_backup_tar(db, name, put, &o, r, &err);
+    int rc = a->codec ? write_compressed(db, a, name, &o, r, &err) : write_tar(db, a, name, &o, r, &err);
     cmd_progress_end(&a->progress);
     if (a->fd < 0 && cmd_stdout()->failed)
         return ES_EXIT_SYSTEM; /* already reported */
@@ -171,6 +184,8 @@ int cmd_backup_tar(const char *file, const char *name, const struct esdb_codec *
         es_note_backup(db, began_us, r.end_position);
     if (status == 0 && !to_stdout && !quiet)
         cmd_backup_summary(&r, false, json);
+    if (status == 0)
+        status = cmd_report(a.lack.code, &a.lack);
     cmd_leave_store(db);
     return status;
 }

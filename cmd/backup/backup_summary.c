@@ -1,23 +1,24 @@
 /* backup_summary.c: the summary and the warnings of esdb-backup. */
 #include <inttypes.h>
-#include <limits.h>
-#include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "cmd/backup/backup_actions.h"
 #include "libcore/backup/comparing.h"
 
 #define CONFIRM_MS 5000
 
+static int tell_place(void *context, const char *where) {
+    (void)context;
+    cmd_message("the archives in %s are not checked, and are not part of a backup; copy them separately", where);
+    return 0;
+}
+
 void cmd_backup_begin(esdb *db, bool quiet) {
     struct esdb_error err = {0};
     if (esdb_confirm(db, CONFIRM_MS, &err) < 0)
         cmd_message("warning: the backup may lack the newest events of the cluster: %s", err.text);
-    char path[PATH_MAX];
-    snprintf(path, sizeof path, "%s/archive", esdb_path(db));
-    if (!quiet && access(path, F_OK) == 0)
-        cmd_message("%s is not part of a backup; copy it separately", path);
+    if (!quiet)
+        (void)esdb_archive_places(db, NULL, tell_place, NULL, NULL);
 }
 
 int cmd_backup_report(int rc, const struct esdb_error *err) {

@@ -95,6 +95,8 @@ int es_archive_remove(esdb_archive *a, const char *key, struct esdb_error *err);
 int es_archive_reach_own(esdb *db, esdb_archive **opened, struct esdb_error *err);
 /* Creates the folder if it does not exist. */
 int es_archive_make(esdb_archive *a, struct esdb_error *err);
+/* Creates the folders of a path in a->dir durably, up to its last slash. Returns a descriptor of the innermost, or -errno. */
+int es_archive_make_folders(const esdb_archive *a, const char *path);
 /* Lets other processes change the folder. It cannot be used until es_archive_make() has locked it again. */
 void es_archive_unlock(esdb_archive *a);
 /* Calls fn for every name, in no particular order. Not all of them need be keys. */

@@ -301,6 +301,11 @@ static int open_key_folder(const esdb_archive *a, const char *key, bool make, co
     return dir;
 }
 
+int es_archive_make_folders(const esdb_archive *a, const char *path) {
+    const char *name;
+    return open_key_folder(a, path, true, &name);
+}
+
 /* Writes a file into an open folder. */
 static int put_file(const esdb_archive *a, int folder, const char *name, int fd, uint64_t len) {
     int rc = es_unlinkat(folder, a->half); /* left by an interrupted process */

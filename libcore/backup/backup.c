@@ -6,6 +6,7 @@
  *                       store, and then read and checked. Each backup also rereads some of the kept ones, in rotation,
  *                       and takes damaged ones from the store again
  *   last segment        always copied up to the committed end, because a file with two names must never be written to
+ *   archives            those in the store's own folder (backup_archives.h)
  *   store.yaml          says that the directory is a backup
  *   backup.manifest     written last
  *
@@ -14,7 +15,8 @@
 #include <fcntl.h>
 #include <string.h>
 
-#include "libcore/backup/backup_source.h"
+#include "libcore/backup/backup_archives.h"
+#include "libcore/backup/restore.h"
 #include "libcore/files/file_names.h"
 #include "libcore/files/new_directory.h"
 #include "libcore/files/seams.h"
@@ -23,10 +25,8 @@
 #include "libcore/log/tail_scan.h"
 #include "libcore/os/calls.h"
 
-#define REREAD_SHARE 16u        /* reread at least 1/REREAD_SHARE of the earlier backup, */
-#define REREAD_MIN (1ull << 30) /* and at least this much, which is all of a small one */
-#define ATTEMPTS 20             /* a backup starts over if compaction overtakes it */
-#define TRIES 3                 /* compaction may rewrite a segment while it is copied */
+#define ATTEMPTS 20 /* a backup starts over if compaction overtakes it */
+#define TRIES 3     /* compaction may rewrite a segment while it is copied */
 
 struct backup {
     esdb *db;
@@ -52,7 +52,7 @@ struct foreign {
 
 static int refuse_foreign(void *context, const char *name) {
     const struct foreign *f = context;
-    if (es_is_store_file(f->folder, name))
+    if (es_is_restored_file(f->folder, name))
         return 0;
     return es_fail(f->b->err, ESDB_EUSAGE, "%s: holds '%s%s%s', which is not part of a backup and would be lost",
                    f->b->place.path, f->folder, f->folder[0] ? "/" : "", name);
@@ -136,7 +136,7 @@ static void choose_reread(struct backup *b) {
     while (at < n && es_manifest_segment(&b->was, at)->name <= b->was.checked)
         at++;
     b->reread = at % n;
-    while (b->rereads < n && (bytes < REREAD_MIN || bytes < total / REREAD_SHARE)) {
+    while (b->rereads < n && (bytes < ES_REREAD_MIN || bytes < total / ES_REREAD_SHARE)) {
         const struct es_backup_segment *s = es_manifest_segment(&b->was, (b->reread + b->rereads++) % n);
         bytes += s->size;
         b->from.manifest.checked = s->name;
@@ -307,6 +307,8 @@ static int fill(struct backup *b) {
         rc = take_sealed(b, b->from.names[i], b->from.names[i + 1]);
     if (rc == 0)
         rc = take_last(b);
+    if (rc == 0)
+        rc = es_backup_archive_folder(&b->from, b->place.dir, b->old, &b->was, b->place.path, b->err);
     if (rc < 0)
         return rc;
     es_take_tables(b->db, b->tables, b->from.visible.segment, b->from.o->copy);
@@ -325,7 +327,7 @@ static int attempt(esdb *db, const char *target, const struct esdb_backup_option
     struct backup b = {.db = db, .err = err, .log = -1, .tables = -1, .old = -1, .old_log = -1};
     int rc = es_backup_begin(&b.from, db, o, err);
     if (rc == 0) {
-        rc = es_new_directory_begin(&b.place, target, db->uid, es_is_store_file, err);
+        rc = es_new_directory_begin(&b.place, target, db->uid, es_is_restored_file, err);
         if (rc == 0)
             rc = look_at_place(&b);
         if (rc == 0) {
@@ -342,7 +344,7 @@ static int attempt(esdb *db, const char *target, const struct esdb_backup_option
     }
     es_close(&b.old);
     es_manifest_release(&b.was);
-    return es_backup_finish(&b.from, rc, out);
+    return es_backup_finish(&b.from, rc, out, err);
 }
 
 int esdb_backup(esdb *db, const char *target, const struct esdb_backup_options *o, struct esdb_backup_result *out,
@@ -354,7 +356,7 @@ int esdb_backup(esdb *db, const char *target, const struct esdb_backup_options *
         if (rc < 0)
             return rc;
         rc = attempt(db, target, o, out, &overtaken, &why);
-        overtaken |= rc < 0 && es_seams_behind(db) != 0;
+        overtaken |= rc < 0 && rc != ESDB_EINCOMPLETE && es_seams_behind(db) != 0;
         if (!overtaken || attempts == ATTEMPTS)
             return es_pass_on(err, rc, &why);
     }

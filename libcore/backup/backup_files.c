@@ -229,6 +229,13 @@ int es_check_segment_file(int log, const char *path, const unsigned char store_i
     return rc;
 }
 
+uint64_t es_file_identity(const char *path, const struct stat *st) {
+    uint64_t identity = fmt_checksum(&st->st_mtim, sizeof st->st_mtim);
+    identity = fmt_fold(identity, st->st_ino);
+    identity = fmt_fold(identity, (uint64_t)st->st_size);
+    return fmt_fold(identity, fmt_checksum(path, strlen(path)));
+}
+
 int es_file_digest(int fd, uint64_t size, uint64_t *out) {
     void *map;
     es_drop_cache(fd);

@@ -3,9 +3,14 @@
 #ifndef ES_BACKUP_FILES_H
 #define ES_BACKUP_FILES_H
 
+#include <sys/stat.h>
+
 #include "format/segment_format.h"
 #include "libcore/backup/backup_manifest.h"
 #include "libcore/files/segment.h"
+
+#define ES_REREAD_SHARE 16u        /* a backup rereads at least 1/ES_REREAD_SHARE of the earlier one, */
+#define ES_REREAD_MIN (1ull << 30) /* and at least this much, which is all of a small one */
 
 /* How a file was transferred. */
 enum es_taken { ES_LINKED, ES_CLONED, ES_COPIED };
@@ -70,6 +75,9 @@ void es_count_segment(struct esdb_backup_result *r, enum es_taken how, uint64_t 
 
 /* Writes a complete new file durably. */
 int es_write_file(const esdb *db, int dir, const char *name, const void *bytes, size_t len);
+
+/* Returns a number that changes when a file is modified or replaced. *st must have the times. */
+uint64_t es_file_identity(const char *path, const struct stat *st);
 
 /* Computes the digest of a file's first `size` bytes, as read from the disk. */
 int es_file_digest(int fd, uint64_t size, uint64_t *out);

@@ -4,6 +4,8 @@
 
 #include "libcore/esdb.h"
 
+#define ES_LACKS_ARCHIVES "the backup has the whole log, but lacks archived events; run esdb-verify on the store"
+
 enum es_backup_kind {
     ES_NO_BACKUP,
     ES_BACKUP_WITH_ARCHIVES,

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "libcore/backup/backup_kind.h"
 #include "libcore/os/calls.h"
 
 int es_backup_begin(struct es_backup_source *s, esdb *db, const struct esdb_backup_options *o, struct esdb_error *err) {
@@ -54,10 +55,12 @@ int es_backup_manifest(struct es_backup_source *s, struct es_buffer *out) {
     return es_manifest_print(m, out);
 }
 
-int es_backup_finish(struct es_backup_source *s, int rc, struct esdb_backup_result *out) {
+int es_backup_finish(struct es_backup_source *s, int rc, struct esdb_backup_result *out, struct esdb_error *err) {
     free(s->names);
     es_manifest_release(&s->manifest);
     if (rc >= 0)
         *out = s->r;
+    if (rc == 0 && s->lacking_archives > 0)
+        return es_fail(err, ESDB_EINCOMPLETE, ES_LACKS_ARCHIVES);
     return rc;
 }

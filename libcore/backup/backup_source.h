@@ -18,6 +18,7 @@ struct es_backup_source {
     struct es_log_end end;
     struct es_backup_manifest manifest;
     struct esdb_backup_result r;
+    size_t lacking_archives;
 };
 
 /* Call es_backup_finish() in any case. */
@@ -32,7 +33,7 @@ size_t es_backup_settings(const struct es_backup_source *s, char *text, size_t r
 /* After the last segment: completes and prints the manifest. 0 or -ENOMEM. */
 int es_backup_manifest(struct es_backup_source *s, struct es_buffer *out);
 
-/* Releases s, and sets *out unless rc is an error. Returns rc. */
-int es_backup_finish(struct es_backup_source *s, int rc, struct esdb_backup_result *out);
+/* Releases s, and sets *out unless rc is an error. Returns rc, or ESDB_EINCOMPLETE if the backup lacks archives. */
+int es_backup_finish(struct es_backup_source *s, int rc, struct esdb_backup_result *out, struct esdb_error *err);
 
 #endif

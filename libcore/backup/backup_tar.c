@@ -6,8 +6,10 @@
 #include <string.h>
 
 #include "format/checksum.h"
-#include "libcore/backup/backup_source.h"
+#include "libcore/archive/archive.h"
+#include "libcore/backup/backup_archives.h"
 #include "libcore/base/tar.h"
+#include "libcore/os/calls.h"
 #include "libcore/os/clock.h"
 
 #define PIECE (1u << 20)
@@ -22,7 +24,7 @@ struct stream {
 };
 
 static int put_file(struct stream *s, const char *file, unsigned mode, const void *bytes, uint64_t size) {
-    char path[ES_TAR_NAME_MAX + 1];
+    char path[ES_TAR_PATH_MAX + 1];
     snprintf(path, sizeof path, "%s/%s", s->name, file);
     int rc = es_tar_file(&s->tar, path, mode, s->mtime, size);
     for (uint64_t at = 0; rc == 0 && at < size; at += PIECE)
@@ -85,6 +87,19 @@ static int put_segments(struct stream *s) {
     return rc;
 }
 
+static int put_archive(void *context, const char *key, int fd, const struct es_backup_archive *a) {
+    char file[sizeof ES_ARCHIVE_FOLDER + FMT_ARCHIVE_KEY_ROOM];
+    void *map;
+    static_assert(NAME_MAX_TAR + sizeof file <= ES_TAR_PATH_MAX, "every key fits");
+    snprintf(file, sizeof file, ES_ARCHIVE_FOLDER "/%s", key);
+    int rc = a->size < ES_TAR_SIZE_MAX ? es_mmap(fd, (size_t)a->size, false, &map) : -EFBIG;
+    if (rc < 0)
+        return rc;
+    rc = put_file(context, file, 0600, map, a->size);
+    es_munmap(map, (size_t)a->size);
+    return rc;
+}
+
 static int put_manifest(struct stream *s) {
     struct es_buffer text = {0};
     int rc = es_backup_manifest(&s->from, &text);
@@ -111,6 +126,8 @@ static int put_all(struct stream *s) {
     if (rc == 0)
         rc = put_segments(s);
     if (rc == 0)
+        rc = es_backup_archives(&s->from, &(struct es_archive_sink){.put = put_archive, .context = s}, s->err);
+    if (rc == 0)
         rc = update_settings(s, text);
     if (rc == 0)
         rc = put_manifest(s);
@@ -129,5 +146,5 @@ int esdb_backup_tar(esdb *db, const char *name, int (*write)(void *context, cons
     int rc = es_backup_begin(&s.from, db, o, err);
     if (rc == 0)
         rc = put_all(&s);
-    return es_backup_finish(&s.from, rc, out);
+    return es_backup_finish(&s.from, rc, out, err);
 }

@@ -4,7 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "libcore/backup/backup_files.h"
+#include "libcore/archive/archive.h"
+#include "libcore/backup/backup_archives.h"
 #include "libcore/os/calls.h"
 
 static int find(const struct esdb_verify_options *o, struct esdb_verify_result *r, const char *file, const char *text) {
@@ -40,6 +41,35 @@ static int verify_segment(int dir, const struct es_backup_segment *s, const stru
     return rc;
 }
 
+struct archives {
+    const struct es_backup_manifest *m;
+    const struct esdb_verify_options *o;
+    struct esdb_verify_result *r;
+    size_t found;
+};
+
+static int verify_archive(void *context, int folder, const char *key) {
+    struct archives *all = context;
+    const struct es_backup_archive *a = es_manifest_find_archive(all->m, key);
+    char text[256];
+    if (!a)
+        return 0;
+    all->found++;
+    int rc = es_backup_compare_archive(folder, key, a);
+    if (rc != ESDB_ECORRUPT)
+        return rc;
+    snprintf(text, sizeof text, "%.200s differs from what was backed up", key);
+    return find(all->o, all->r, ES_ARCHIVE_FOLDER, text);
+}
+
+static int verify_archives(int dir, const char *path, struct archives *all, struct esdb_error *err) {
+    const size_t listed = es_manifest_archive_count(all->m);
+    int rc = listed > 0 ? es_backup_each_archive(dir, verify_archive, all) : 0;
+    if (rc == 0 && all->found < listed)
+        return find(all->o, all->r, ES_ARCHIVE_FOLDER, "archives that the manifest lists are missing");
+    return rc < 0 ? es_fail_open(err, rc, path, ES_ARCHIVE_FOLDER) : rc;
+}
+
 static int verify_settings(int dir, const struct es_backup_manifest *m, const char *path,
                            const struct esdb_verify_options *o, struct esdb_verify_result *r) {
     struct es_settings s;
@@ -68,6 +98,8 @@ int esdb_backup_verify(const char *path, const struct esdb_verify_options *o, st
         if (o->progress)
             o->progress(o->context, r.bytes, total);
     }
+    if (rc == 0)
+        rc = verify_archives(dir, path, &(struct archives){.m = &m, .o = o, .r = &r}, err);
     es_close(&dir);
     es_manifest_release(&m);
     if (rc != 0)

@@ -8,6 +8,7 @@
 #include "libcore/base/tar.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <string.h>
 
 static const unsigned char zeros[2 * ES_TAR_BLOCK];
@@ -44,8 +45,23 @@ int es_tar_directory(struct es_tar *t, const char *path, unsigned mode, uint64_t
     return put_header(t, '5', path, mode, mtime, 0);
 }
 
+/* Gives the next member a path that does not fit into its header. The record begins with its own length. */
+static int put_long_path(struct es_tar *t, const char *path, uint64_t mtime) {
+    char record[ES_TAR_PATH_MAX + 32];
+    assert(strlen(path) > ES_TAR_NAME_MAX && strlen(path) <= ES_TAR_PATH_MAX);
+    size_t len = strlen("100 path=\n") + strlen(path);
+    if (len >= 1000)
+        len++;
+    snprintf(record, sizeof record, "%zu path=%s\n", len, path);
+    int rc = put_header(t, 'x', "PaxHeader", 0600, mtime, len);
+    return rc == 0 ? es_tar_bytes(t, record, len) : rc;
+}
+
 int es_tar_file(struct es_tar *t, const char *path, unsigned mode, uint64_t mtime, uint64_t size) {
-    return put_header(t, '0', path, mode, mtime, size);
+    if (strlen(path) <= ES_TAR_NAME_MAX)
+        return put_header(t, '0', path, mode, mtime, size);
+    int rc = put_long_path(t, path, mtime);
+    return rc == 0 ? put_header(t, '0', "LongPath", mode, mtime, size) : rc;
 }
 
 int es_tar_bytes(struct es_tar *t, const void *bytes, size_t len) {

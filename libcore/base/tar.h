@@ -7,7 +7,8 @@
 #include <stdint.h>
 
 #define ES_TAR_BLOCK 512u
-#define ES_TAR_NAME_MAX 99u          /* bytes of a member's path */
+#define ES_TAR_NAME_MAX 99u          /* bytes of a path in a header */
+#define ES_TAR_PATH_MAX 2000u        /* of a file's path, which may need a pax header (POSIX.1-2001) */
 #define ES_TAR_SIZE_MAX (8ull << 30) /* 11 octal digits: sizes below this */
 
 struct es_tar {

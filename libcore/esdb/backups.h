@@ -27,13 +27,15 @@ struct esdb_backup_result {
  * earlier backup is replaced by the new one, which reuses unchanged segments. The backup appears complete and durable,
  * or not at all. Everything copied is verified. The store can be read and appended to meanwhile. ESDB_EUSAGE: target is
  * something else; ESDB_ECONFLICT: it is a backup of another history; ESDB_ECORRUPT: the store is damaged;
- * ESDB_EUNAVAILABLE: another process is writing to the same target. */
+ * ESDB_EUNAVAILABLE: another process is writing to the same target. The archives in the store's own directory are included.
+ * If one is damaged or missing, a notice names it (esdb_on_notice), and the copy of the earlier backup is kept.
+ * ESDB_EINCOMPLETE: there was no such copy; the backup was made without it, and *out is set. */
 ESDB_API int esdb_backup(esdb *db, const char *target, const struct esdb_backup_options *o,
                          struct esdb_backup_result *out, struct esdb_error *err);
 
 /* Makes a backup as a tar stream (POSIX ustar). `write` receives the bytes in order; a negative return value aborts the
  * backup. name is the directory in the archive: 1 .. 60 bytes without '/'. The manifest comes last, so a truncated
- * archive does not unpack to a valid backup. */
+ * archive does not unpack to a valid backup. Long paths get pax headers. ESDB_EINCOMPLETE: as for esdb_backup(). */
 ESDB_API int esdb_backup_tar(esdb *db, const char *name, int (*write)(void *context, const void *bytes, size_t len),
                              const struct esdb_backup_options *o, struct esdb_backup_result *out,
                              struct esdb_error *err);
@@ -50,7 +52,7 @@ struct esdb_restore_options {
  * starts a new history with its own incarnation. It appears complete and durable, or not at all. Events and streams
  * that were erased later, in the backup or in the store `erasures`, are erased again. ESDB_ENOTFOUND: the backup does
  * not contain to_position, or cannot end there. ESDB_EINCOMPLETE: the store was made and *out is set, but compaction
- * had removed checkpoints of that time; each is named in a notice (esdb_on_notice). */
+ * had removed checkpoints of that time, or archives are damaged or missing; each is named in a notice (esdb_on_notice). */
 ESDB_API int esdb_restore(const char *backup, const char *target, const struct esdb_restore_options *o,
                           struct esdb_backup_result *out, struct esdb_error *err);
 

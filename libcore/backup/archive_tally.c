@@ -1,0 +1,123 @@
+#include "libcore/backup/archive_tally.h"
+
+#include "libcore/archive/archive_audit.h"
+#include "libcore/index/tombstones.h"
+#include "libcore/os/calls.h"
+
+__attribute__((format(printf, 2, 3))) static void add_warning(struct es_archive_tally *t, const char *format, ...) {
+    va_list args;
+    va_start(args, format);
+    es_buffer_vprintf(&t->warnings, format, args);
+    va_end(args);
+    es_buffer_add(&t->warnings, "", 1);
+}
+
+static bool has_left_log(esdb *db, const struct es_archive_manifest *m) {
+    struct es_stream_tombstones tombstones;
+    return es_tombstones_of(db, ES_ARCHIVE_STREAM(m), UINT64_MAX, &tombstones, NULL) == 0 &&
+           m->from < tombstones.truncated_before;
+}
+
+int es_archive_check_source(esdb *db, const char *key, int fd, uint64_t *last_position, struct esdb_error *err) {
+    struct es_archive_manifest m;
+    es_drop_cache(fd);
+    int rc = es_archive_load_file(fd, key, NULL, NULL, &m, err);
+    if (rc == 0 && !es_archive_is_of(db, &m) && has_left_log(db, &m))
+        rc = es_fail(err, ESDB_ECORRUPT, "%s: belongs to another store", key);
+    if (rc == 0)
+        *last_position = es_archive_owner_by(db, &m) == ES_ARCHIVE_OWN ? m.last_position : 0;
+    es_archive_manifest_release(&m);
+    return rc;
+}
+
+void es_archive_tally_take(struct es_archive_tally *t, const char *key) {
+    es_buffer_printf(&t->taken, "%s\n", key);
+}
+
+void es_archive_tally_refuse(struct es_archive_tally *t, const char *key, const char *reason) {
+    if (key)
+        es_buffer_printf(&t->refused, "%s\n", key);
+    add_warning(t, "not backed up: %s", reason);
+}
+
+static int cover_taken(struct es_archive_tally *t) {
+    if (t->covered == t->taken.len)
+        return 0;
+    const struct esdb_text added = {t->taken.chars + t->covered, t->taken.len - t->covered};
+    t->covered = t->taken.len;
+    return es_coverage_add(&t->have, t->db, added, NULL);
+}
+
+/* Whatever cannot be found out counts as needed. */
+bool es_archive_tally_needs(struct es_archive_tally *t, const char *key) {
+    struct es_archive_entry e;
+    if (!t->rules.db)
+        t->has_rules = es_archive_rules_load(t->db, &t->rules, NULL) == 0 && cover_taken(t) == 0;
+    return !t->has_rules || es_archive_entry_parse(key, &e, NULL) < 0 || es_archive_is_needed(&t->have, &t->rules, &e);
+}
+
+void es_archive_tally_keep(struct es_archive_tally *t, const char *key) {
+    struct es_archive_entry e;
+    const bool has_erasures =
+        t->has_rules && es_archive_entry_parse(key, &e, NULL) == 0 && es_archive_count_erased(&t->rules, &e) > 0;
+    es_archive_tally_take(t, key);
+    add_warning(t, "%s/" ES_ARCHIVE_FOLDER "/%s: is missing or unreadable; the backup keeps its earlier copy%s",
+                t->db->path, key, has_erasures ? ", which may hold events that were erased since" : "");
+}
+
+static void count_missing(struct es_archive_tally *t, const struct es_archive_audit *audit) {
+    for (size_t i = 0; i < audit->finding_count; i++) {
+        const struct es_audit_finding *f = &audit->findings[i];
+        if (f->kind != ES_AUDIT_MISSING)
+            continue;
+        if (!es_archive_tally_needs(t, f->key)) {
+            t->is_overtaken = true;
+            continue;
+        }
+        t->lacking++;
+        add_warning(t, "the backup lacks the archive %s%s", f->key,
+                    t->db->settings.replicated ? ", which this node may have yet to copy from another one" : "");
+    }
+}
+
+/* The audit does not miss these if the log does not say where they were archived. */
+static void count_refused(struct es_archive_tally *t) {
+    struct es_archive_entry e;
+    for (struct esdb_text keys = es_buffer_text(&t->refused); es_key_list_next(&keys, &e);)
+        t->lacking += es_archive_tally_needs(t, e.key);
+}
+
+int es_archive_tally_audit(struct es_archive_tally *t, struct esdb_error *err) {
+    const struct esdb_text taken = es_buffer_text(&t->taken);
+    const struct es_audit_request request = {.copied = &taken, .copied_end = t->end};
+    struct es_archive_audit audit = {0};
+    struct esdb_error why = {0};
+    bool exist;
+    const int covered = cover_taken(t);
+    int rc = es_archives_exist(t->db, &exist, &why);
+    if (rc == 0 && exist)
+        rc = es_archive_audit(t->db, &request, &audit, &why);
+    if (rc < 0)
+        add_warning(t, "not checked: whether the backup has all archives: %s", why.text);
+    count_missing(t, &audit);
+    if (t->lacking == 0)
+        count_refused(t);
+    es_archive_audit_release(&audit);
+    if (covered < 0 || t->taken.failed || t->refused.failed || t->warnings.failed)
+        return es_fail(err, -ENOMEM, "archives");
+    return 0;
+}
+
+void es_archive_tally_warn(const struct es_archive_tally *t) {
+    assert(!t->warnings.failed);
+    for (size_t at = 0; at < t->warnings.len; at += strlen(t->warnings.chars + at) + 1)
+        es_notice("warning: %s", t->warnings.chars + at);
+}
+
+void es_archive_tally_release(struct es_archive_tally *t) {
+    es_buffer_release(&t->taken);
+    es_buffer_release(&t->refused);
+    es_buffer_release(&t->warnings);
+    es_coverage_release(&t->have);
+    es_archive_rules_release(&t->rules);
+}

@@ -1,0 +1,45 @@
+/* archive_tally.h: the rules by which every kind of backup takes the archives in the store's own folder.
+ *
+ *   1. A file is checked before it is copied. One that fails is left out, and the backup goes on.
+ *   2. A copy from an earlier run stays for as long as events would be lost without it.
+ *   3. What the backup then lacks is found by an audit, and reported. */
+#ifndef ES_BACKUP_ARCHIVE_TALLY_H
+#define ES_BACKUP_ARCHIVE_TALLY_H
+
+#include "libcore/archive/archive_cluster.h"
+
+/* What one run has taken. The caller sets the first two members, and leaves the rest zero. */
+struct es_archive_tally {
+    esdb *db;
+    uint64_t end;              /* the position before which the backup's log ends */
+    struct es_buffer taken;    /* a key list */
+    struct es_buffer refused;  /* a key list */
+    struct es_buffer warnings; /* each followed by a NUL */
+    size_t lacking;            /* archives that the backup should have */
+    bool is_overtaken;         /* archives were erased or deleted after `end` */
+    struct es_coverage have;
+    size_t covered; /* the bytes of `taken` that are in `have` */
+    struct es_archive_rules rules;
+    bool has_rules;
+};
+
+/* Reads a whole archive of the store from the disk, and sets the position of its last event (0: it is not this
+ * history's). ESDB_ECORRUPT: it is damaged, or another store's file has taken its place. */
+int es_archive_check_source(esdb *db, const char *key, int fd, uint64_t *last_position, struct esdb_error *err);
+
+void es_archive_tally_take(struct es_archive_tally *t, const char *key);
+/* Notes that a file cannot be taken, or with the key NULL, that the folder cannot be listed. */
+void es_archive_tally_refuse(struct es_archive_tally *t, const char *key, const char *reason);
+
+/* After the store's files: returns whether an earlier copy must stay, and notes that it does. */
+bool es_archive_tally_needs(struct es_archive_tally *t, const char *key);
+void es_archive_tally_keep(struct es_archive_tally *t, const char *key);
+
+/* At the end: sets `lacking` and `is_overtaken`, and adds the warnings. 0 or -ENOMEM. */
+int es_archive_tally_audit(struct es_archive_tally *t, struct esdb_error *err);
+
+/* Passes the warnings to es_notice(). */
+void es_archive_tally_warn(const struct es_archive_tally *t);
+void es_archive_tally_release(struct es_archive_tally *t);
+
+#endif

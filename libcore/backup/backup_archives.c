@@ -1,0 +1,134 @@
+#include "libcore/backup/backup_archives.h"
+
+#include <stdlib.h>
+
+#include "libcore/backup/archive_tally.h"
+#include "libcore/backup/backup_kind.h"
+#include "libcore/base/number.h"
+#include "libcore/os/archive_calls.h"
+#include "libcore/os/calls.h"
+
+struct taking {
+    struct es_backup_source *from;
+    const struct es_archive_sink *sink;
+    struct es_archive_tally tally;
+    struct esdb_error *err;
+};
+
+static int add_to_manifest(struct taking *t, const struct es_backup_archive *a) {
+    return es_buffer_add(&t->from->manifest.archives, a, sizeof *a) < 0 ? es_fail(t->err, -ENOMEM, "the manifest") : 0;
+}
+
+/* Returns 1 and completes *a if the backup has the file now, or 0 if it was left out. */
+static int copy_or_reuse(struct taking *t, const char *key, int fd, struct es_backup_archive *a) {
+    const struct es_archive_sink *sink = t->sink;
+    const struct es_backup_archive *was = sink->was ? es_manifest_find_archive(sink->was, key) : NULL;
+    struct esdb_error why = {0};
+    uint64_t last_position;
+    if (was && was->identity == a->identity) {
+        a->digest = was->digest;
+        const int kept = sink->keep(sink->context, key, was);
+        if (kept != 0 && kept != ES_COPY_UNREADABLE)
+            return kept;
+    }
+    if (es_archive_check_source(t->from->db, key, fd, &last_position, &why) < 0) {
+        es_archive_tally_refuse(&t->tally, key, why.text);
+        return 0;
+    }
+    if (last_position > 0 && last_position >= t->tally.end) /* it was written after the backup began */
+        return 0;
+    int rc = es_file_digest(fd, a->size, &a->digest);
+    if (rc == 0)
+        rc = sink->put(sink->context, key, fd, a);
+    return rc < 0 ? es_fail(t->err, rc, "%s", key) : 1;
+}
+
+static int take_file(struct taking *t, const char *key, int fd) {
+    struct stat st;
+    int rc = es_fstat_with_times(fd, &st);
+    if (rc < 0)
+        return es_fail(t->err, rc, "%s", key);
+    struct es_backup_archive a = {
+        .key = fmt_checksum(key, strlen(key)), .size = (uint64_t)st.st_size, .identity = es_file_identity(key, &st)};
+    rc = copy_or_reuse(t, key, fd, &a);
+    if (rc != 1)
+        return rc;
+    es_archive_tally_take(&t->tally, key);
+    return add_to_manifest(t, &a);
+}
+
+static int take_listed(struct taking *t, esdb_archive *own, struct esdb_text keys) {
+    struct es_archive_entry e;
+    int rc = 0;
+    while (rc == 0 && es_key_list_next(&keys, &e)) {
+        struct esdb_error why = {0};
+        int fd = -1;
+        const int opened = es_archive_get(own, e.key, &fd, &why);
+        if (opened == 0)
+            rc = take_file(t, e.key, fd);
+        else if (opened == ESDB_ENOTFOUND)
+            t->tally.is_overtaken = true;
+        else
+            es_archive_tally_refuse(&t->tally, e.key, why.text);
+        es_close(&fd);
+    }
+    return rc;
+}
+
+static int take_from_store(struct taking *t) {
+    struct es_buffer keys = {0};
+    struct esdb_error why = {0};
+    esdb_archive *own = NULL;
+    if (esdb_archive_open(t->from->db, NULL, ESDB_READ, &own, &why) < 0 || es_key_list_of(own, &keys, &why) < 0)
+        es_archive_tally_refuse(&t->tally, NULL, why.text);
+    int rc = take_listed(t, own, es_buffer_text(&keys));
+    esdb_archive_close(own);
+    es_buffer_release(&keys);
+    return rc;
+}
+
+static int keep_needed(struct taking *t) {
+    const struct es_archive_sink *sink = t->sink;
+    const struct es_buffer *listed = &t->from->manifest.archives;
+    const size_t taken = es_manifest_archive_count(&t->from->manifest);
+    struct es_archive_entry e;
+    int rc = 0;
+    if (taken > 0)
+        qsort(listed->at, taken, sizeof(struct es_backup_archive), es_by_number);
+    for (struct esdb_text keys = sink->earlier; rc == 0 && es_key_list_next(&keys, &e);) {
+        const struct es_backup_archive *was = es_manifest_find_archive(sink->was, e.key);
+        assert(was);
+        const bool is_taken = taken > 0 && bsearch(was, listed->at, taken, sizeof *was, es_by_number);
+        if (is_taken || !es_archive_tally_needs(&t->tally, e.key))
+            continue;
+        rc = sink->keep(sink->context, e.key, was);
+        if (rc == ES_COPY_UNREADABLE)
+            return es_fail(t->err, ESDB_EDENIED, "%s: the earlier backup has the only copy, which cannot be read",
+                           e.key);
+        if (rc == 1) {
+            es_archive_tally_keep(&t->tally, e.key);
+            rc = add_to_manifest(t, was);
+        }
+    }
+    return rc;
+}
+
+int es_backup_archives(struct es_backup_source *s, const struct es_archive_sink *sink, struct esdb_error *err) {
+    struct taking t = {.from = s, .sink = sink, .tally = {.db = s->db, .end = s->end.position}, .err = err};
+    const bool expects_all =
+        es_backup_kind_of(s->db) != ES_BACKUP_WITHOUT_ARCHIVES; /* a backup can be backed up, too */
+    if (expects_all)
+        s->manifest.archive_runs = sink->was ? sink->was->archive_runs + 1 : 1;
+    int rc = take_from_store(&t);
+    if (rc == 0)
+        rc = keep_needed(&t);
+    if (rc == 0)
+        rc = es_archive_tally_audit(&t.tally, err);
+    if (rc == 0 && t.tally.is_overtaken)
+        rc = es_fail(err, ESDB_EUNAVAILABLE, "%s: archives were changed during the backup; try again", s->db->path);
+    if (rc == 0)
+        es_archive_tally_warn(&t.tally);
+    s->lacking_archives = expects_all ? t.tally.lacking : 0;
+    es_archive_tally_release(&t.tally);
+    return rc;
+}
