@@ -9,6 +9,7 @@
 
 #include "cmd/backup/backup_actions.h"
 #include "cmd/process/notify.h"
+#include "libcore/backup/backup_kind.h"
 
 #define LOOK_AGAIN_MS 200u  /* for what is not listed yet */
 #define RETRY_MAX_MS 30000u /* the pause doubles with each failure */
@@ -156,6 +157,10 @@ static int follow_once(struct es_backup_follower *f, const struct es_target *t) 
         return status;
     }
     rc = es_backup_follower_tidy(f, UINT64_MAX, &err);
+    if (rc == 0 && h.lacks_archives) {
+        cmd_message(ES_LACKS_ARCHIVES);
+        return ES_EXIT_INCOMPLETE;
+    }
     return cmd_report(rc, &err);
 }
 
@@ -168,7 +173,7 @@ int cmd_backup_follow(struct es_target *t) {
         status = cmd_open_store(ESDB_READ, &db);
     if (status != 0)
         return status;
-    cmd_backup_begin(db, true);
+    cmd_backup_begin(db, cmd_has("quiet"));
     esdb_close(db);
     struct es_backup_follower *f = es_backup_follower_new(path, t);
     if (!f)

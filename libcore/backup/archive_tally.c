@@ -12,6 +12,14 @@ __attribute__((format(printf, 2, 3))) static void add_warning(struct es_archive_
     es_buffer_add(&t->warnings, "", 1);
 }
 
+esdb_archive *es_archive_tally_list(struct es_archive_tally *t, struct es_buffer *keys) {
+    struct esdb_error why = {0};
+    esdb_archive *own = NULL;
+    if (esdb_archive_open(t->db, NULL, ESDB_READ, &own, &why) < 0 || es_key_list_of(own, keys, &why) < 0)
+        add_warning(t, "not backed up: %s", why.text);
+    return own;
+}
+
 static bool has_left_log(esdb *db, const struct es_archive_manifest *m) {
     struct es_stream_tombstones tombstones;
     return es_tombstones_of(db, ES_ARCHIVE_STREAM(m), UINT64_MAX, &tombstones, NULL) == 0 &&
@@ -35,8 +43,7 @@ void es_archive_tally_take(struct es_archive_tally *t, const char *key) {
 }
 
 void es_archive_tally_refuse(struct es_archive_tally *t, const char *key, const char *reason) {
-    if (key)
-        es_buffer_printf(&t->refused, "%s\n", key);
+    es_buffer_printf(&t->refused, "%s\n", key);
     add_warning(t, "not backed up: %s", reason);
 }
 

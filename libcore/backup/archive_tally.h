@@ -23,15 +23,18 @@ struct es_archive_tally {
     bool has_rules;
 };
 
+/* Opens and lists the store's own folder as far as it can. The caller closes the result, which may be NULL. */
+esdb_archive *es_archive_tally_list(struct es_archive_tally *t, struct es_buffer *keys);
+
 /* Reads a whole archive of the store from the disk, and sets the position of its last event (0: it is not this
  * history's). ESDB_ECORRUPT: it is damaged, or another store's file has taken its place. */
 int es_archive_check_source(esdb *db, const char *key, int fd, uint64_t *last_position, struct esdb_error *err);
 
+/* These note that a file of the store was taken, or that it cannot be. */
 void es_archive_tally_take(struct es_archive_tally *t, const char *key);
-/* Notes that a file cannot be taken, or with the key NULL, that the folder cannot be listed. */
 void es_archive_tally_refuse(struct es_archive_tally *t, const char *key, const char *reason);
 
-/* After the store's files: returns whether an earlier copy must stay, and notes that it does. */
+/* After the store's files: the first returns whether an earlier copy must stay, and the second notes that it does. */
 bool es_archive_tally_needs(struct es_archive_tally *t, const char *key);
 void es_archive_tally_keep(struct es_archive_tally *t, const char *key);
 

@@ -77,10 +77,7 @@ static int take_listed(struct taking *t, esdb_archive *own, struct esdb_text key
 
 static int take_from_store(struct taking *t) {
     struct es_buffer keys = {0};
-    struct esdb_error why = {0};
-    esdb_archive *own = NULL;
-    if (esdb_archive_open(t->from->db, NULL, ESDB_READ, &own, &why) < 0 || es_key_list_of(own, &keys, &why) < 0)
-        es_archive_tally_refuse(&t->tally, NULL, why.text);
+    esdb_archive *own = es_archive_tally_list(&t->tally, &keys);
     int rc = take_listed(t, own, es_buffer_text(&keys));
     esdb_archive_close(own);
     es_buffer_release(&keys);

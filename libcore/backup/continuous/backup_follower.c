@@ -50,6 +50,7 @@ void es_backup_follower_free(struct es_backup_follower *f) {
     es_target_manifest_release(&f->s.manifest);
     es_buffer_release(&f->s.known);
     es_buffer_release(&f->s.content);
+    es_buffer_release(&f->s.damaged);
     es_buffer_release(&f->all);
     es_buffer_release(&f->recent);
     es_close(&f->lock);
@@ -374,6 +375,7 @@ int es_backup_follower_send(struct es_backup_follower *f, struct es_history *out
         .end_position = end->position,
         .last_epoch_us = end->last_epoch_us,
         .bytes = f->s.sent,
+        .lacks_archives = f->s.lacking_archives > 0,
         .record = f->name,
     };
     if (rc >= 0)

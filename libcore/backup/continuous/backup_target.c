@@ -11,6 +11,8 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "libcore/backup/archive_tally.h"
+#include "libcore/backup/backup_kind.h"
 #include "libcore/backup/continuous/backup_record.h"
 #include "libcore/backup/continuous/continuous_backup.h"
 #include "libcore/backup/continuous/fetch.h"
@@ -393,6 +395,21 @@ static int fetch_newest(struct reading *r, const char *directory) {
                    r->t->where);
 }
 
+/* Compares the archives of the newest state with what the store had archived by then. */
+static int audit_archives(struct reading *r, esdb *db) {
+    struct es_archive_tally tally = {.db = db, .end = r->m.now.end.position};
+    for (ES_EACH(es_file_part, p, r->m.parts))
+        if (p->object.offset == 0 && es_file_part_archive(&r->m, p))
+            es_archive_tally_take(&tally, es_file_part_archive(&r->m, p));
+    int rc = es_archive_tally_audit(&tally, r->err);
+    if (rc == 0)
+        es_archive_tally_warn(&tally);
+    if (rc == 0 && tally.lacking > 0)
+        rc = es_fail(r->err, ESDB_EINCOMPLETE, "%s: " ES_LACKS_ARCHIVES, r->t->where);
+    es_archive_tally_release(&tally);
+    return rc;
+}
+
 int es_continuous_verify(const struct es_target *t, esdb *db, struct es_history *out, struct esdb_error *err) {
     struct es_backup_record record = {.history = t->history};
     char name[ES_NAME_SIZE];
@@ -410,6 +427,8 @@ int es_continuous_verify(const struct es_target *t, esdb *db, struct es_history 
         rc = fail_after(&r, ESDB_ECORRUPT, "is damaged; its log can be restored up to", r.m.now.end, "");
     if (rc == 0 && (r.m.now.end.index < record.index || r.m.now.id < record.confirmed))
         rc = fail_after(&r, ESDB_ECORRUPT, "has lost its newest objects, and ends at", r.m.now.end, "");
+    if (rc == 0 && db)
+        rc = audit_archives(&r, db);
     *out = r.chosen;
     out->end_position = r.m.now.end.position;
     out->last_epoch_us = r.m.now.end.last_epoch_us;

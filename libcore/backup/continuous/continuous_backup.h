@@ -12,6 +12,7 @@ struct es_history {
     uint64_t objects, bytes; /* uncompressed */
     bool is_complete;        /* it has a manifest; in a list, also all of its log */
     bool is_newest;
+    bool lacks_archives;  /* from a follower: neither the store nor the target has them */
     const char *record;   /* from a follower: its name in esdb-stat, valid as long as that follower */
     uint64_t replaced_us; /* not 0: this is a state from before a scavenge */
 };
@@ -45,7 +46,8 @@ int es_continuous_list(const struct es_target *t, struct es_buffer *out, struct 
 int es_restore_from(const struct es_target *t, const char *directory, const struct es_restoring *how,
                     struct esdb_backup_result *out, struct esdb_error *err);
 
-/* Reads every object of a history. With a store, checks its history, which must have all that was reported to it. */
+/* Reads every object of a history. With a store, checks its history, which must have all that was reported to it;
+ * ESDB_EINCOMPLETE: it lacks archives. */
 int es_continuous_verify(const struct es_target *t, esdb *db, struct es_history *out, struct esdb_error *err);
 
 /* ESDB_ECONFLICT: it is the newest one, or that is incomplete or ends earlier. */

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 
+#include "libcore/archive/archive.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/thread.h"
 
@@ -50,7 +51,37 @@ static bool is_in_last_segment(const struct job *j, const struct es_file_part *p
     return p->segment == j->state->segment;
 }
 
+/* Reads all parts of an archive, and unpacks it: earlier versions sent archives without checking them. */
+static int verify_archive(const struct job *j, struct es_file_part *first, struct es_buffer *content,
+                          struct esdb_error *err) {
+    const struct es_file_part *end = es_file_parts_end(j->m, first);
+    struct es_scratch file = ES_SCRATCH_NONE;
+    struct es_archive_manifest m = {0};
+    struct esdb_error why = {0};
+    bool is_whole = true;
+    int rc = 0;
+    for (struct es_file_part *p = first; rc == 0 && p < end; p++) {
+        rc = es_target_get(j->t, &p->object, true, content, &why);
+        is_whole &= !p->object.fault;
+        if (rc == 0 && is_whole)
+            rc = es_scratch_add(&file, content->at, content->len, &why);
+    }
+    if (rc == 0 && is_whole)
+        rc = es_scratch_flush(&file, &why);
+    if (rc == 0 && is_whole)
+        rc = es_archive_load_file(file.fd, es_file_part_archive(j->m, first), NULL, NULL, &m, &why);
+    es_archive_manifest_release(&m);
+    es_scratch_release(&file);
+    if (rc != ESDB_ECORRUPT)
+        return es_pass_on(err, rc, &why);
+    for (struct es_file_part *p = first; p < end; p++)
+        p->object.fault = "part of a damaged archive";
+    return 0;
+}
+
 static int fetch_part(const struct job *j, struct es_file_part *p, struct es_buffer *content, struct esdb_error *err) {
+    if (j->dir < 0 && es_file_part_archive(j->m, p))
+        return p->object.offset == 0 ? verify_archive(j, p, content, err) : 0;
     const char *path = ES_PATH(j->m, p);
     int rc = es_target_get(j->t, &p->object, true, content, err);
     if (rc == 0 && j->dir >= 0)
@@ -191,6 +222,7 @@ static int make_backup(const struct job *j) {
     struct es_backup_segment last = {.name = j->state->segment};
     const struct es_backup_manifest m = {.end_index = j->state->end.index,
                                          .end_position = j->state->end.position,
+                                         .archive_runs = 1,
                                          .segments = {.at = (void *)&last, .len = sizeof last}};
     struct es_buffer text = {0};
     int rc = es_manifest_print(&m, &text);

@@ -14,8 +14,9 @@
 #include <stdlib.h>
 
 #include "format/checksum.h"
-#include "libcore/archive/archive.h"
+#include "libcore/backup/archive_tally.h"
 #include "libcore/backup/backup_source.h"
+#include "libcore/base/number.h"
 #include "libcore/files/seams.h"
 #include "libcore/index/directory_units.h"
 #include "libcore/index/replaced_files.h"
@@ -33,7 +34,8 @@
 struct pass {
     struct es_sender *s;
     esdb *db;
-    esdb_archive *archives;
+    struct es_archive_tally tally;
+    struct es_buffer taken_keys;     /* the checksums of those in the tally */
     struct es_target_manifest found; /* its state is taken before any file is looked at */
     uint64_t files;                  /* the sum of the identities and sizes of all files */
     uint64_t rewrites;               /* the sum of the identities of those that may reflect later decisions */
@@ -323,14 +325,7 @@ static int take_file(struct pass *p, struct source *f) {
 
 /* ---- the files of the store ---- */
 
-static uint64_t identity_of_file(const char *path, const struct stat *st) {
-    uint64_t identity = fmt_checksum(&st->st_mtim, sizeof st->st_mtim);
-    identity = fmt_fold(identity, st->st_ino);
-    identity = fmt_fold(identity, (uint64_t)st->st_size);
-    return fmt_fold(identity, fmt_checksum(path, strlen(path)));
-}
-
-/* Takes a file that is only ever replaced whole, unless it is gone or does not belong in a backup. */
+/* Takes a derived file, unless it is gone or does not belong in a backup. */
 static int visit_file(struct pass *p, int dir, const char *folder, const char *name) {
     struct source f = {0};
     struct es_file_part kind;
@@ -346,9 +341,7 @@ static int visit_file(struct pass *p, int dir, const char *folder, const char *n
     struct stat st = {0};
     int rc = es_fstat_with_times(f.fd, &st);
     f.size = (uint64_t)st.st_size;
-    f.identity = identity_of_file(f.path, &st);
-    if (!kind.is_derived)
-        p->rewrites += f.identity;
+    f.identity = es_file_identity(f.path, &st);
     if (rc == 0)
         rc = take_file(p, &f);
     es_close(&f.fd);
@@ -362,11 +355,6 @@ static int visit_table(void *context, const char *name) {
     if (!is_of_sealed)
         return 0;
     return visit_file(p, p->db->tables, "tables", name);
-}
-
-static int visit_archive(void *context, const char *key) {
-    struct pass *p = context;
-    return visit_file(p, p->archives->dir, ES_ARCHIVE_FOLDER, key);
 }
 
 static int visit_sealed(struct pass *p, uint64_t name, uint64_t next) {
@@ -395,13 +383,134 @@ static int visit_sealed_segments(struct pass *p) {
     return rc;
 }
 
-static int visit_archives(struct pass *p) {
-    int rc = esdb_archive_open(p->db, NULL, ESDB_READ, &p->archives, p->err);
+/* ---- archives: archive_tally.h has the rules ---- */
+
+static bool is_sent_whole(const struct pass *p, const struct source *f) {
+    uint64_t at = 0;
+    do {
+        const struct es_file_part *known = known_at(p->s, f->identity, at);
+        if (!known || !can_reuse(p, f, &known->object))
+            return false;
+        at += known->object.size;
+    } while (at < f->size);
+    return true;
+}
+
+static bool is_known_damaged(const struct es_sender *s, uint64_t identity) {
+    const uint64_t *all = (const void *)s->damaged.at;
+    for (size_t i = 0; i < s->damaged.len / sizeof *all; i++)
+        if (all[i] == identity)
+            return true;
+    return false;
+}
+
+/* Opens an archive, and checks it if any of it has to be sent. */
+static int open_archive(struct pass *p, esdb_archive *own, const char *key, struct source *f, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    struct stat st;
+    uint64_t last_position;
+    snprintf(f->path, sizeof f->path, ES_ARCHIVE_FOLDER "/%s", key);
+    int rc = es_archive_get(own, key, &f->fd, err);
     if (rc == 0)
-        rc = es_archive_keys(p->archives, visit_archive, p, p->err);
-    esdb_archive_close(p->archives);
+        rc = es_fstat_with_times(f->fd, &st);
+    if (rc != 0)
+        return es_fail(err, rc, "%s/%s", p->db->path, f->path);
+    f->size = (uint64_t)st.st_size;
+    f->identity = es_file_identity(f->path, &st);
+    if (is_sent_whole(p, f))
+        return 0;
+
+    /* A good copy may be put back with the same inode and time of modification. */
+    const uint64_t version = fmt_fold(f->identity, fmt_checksum(&st.st_ctim, sizeof st.st_ctim));
+    if (!is_known_damaged(p->s, version)) {
+        rc = es_archive_check_source(p->db, key, f->fd, &last_position, &why);
+        if (rc != ESDB_ECORRUPT)
+            return es_pass_on(err, rc, &why);
+        es_buffer_add(&p->s->damaged, &version, sizeof version);
+    }
+    return es_fail(err, ESDB_ECORRUPT, "%s/%s: is damaged", p->db->path, f->path);
+}
+
+static int visit_archive(struct pass *p, esdb_archive *own, const char *key) {
+    const uint64_t hash = fmt_checksum(key, strlen(key));
+    struct source f = {.fd = -1};
+    struct esdb_error why = {0};
+    int rc = 0;
+    const int opened = open_archive(p, own, key, &f, &why);
+    if (opened == 0) {
+        p->rewrites += f.identity;
+        es_archive_tally_take(&p->tally, key);
+        es_buffer_add(&p->taken_keys, &hash, sizeof hash);
+        rc = take_file(p, &f);
+    } else if (opened != ESDB_ENOTFOUND) {
+        p->files += hash;
+        es_archive_tally_refuse(&p->tally, key, why.text);
+    }
+    es_close(&f.fd);
+    return rc < 0 ? rc : es_buffer_check(&p->taken_keys);
+}
+
+/* Names the pieces of an archive again, unless the target has lost one. */
+static int keep_archive(struct pass *p, const struct es_file_part *first, const char *key) {
+    const struct es_target_manifest *m = &p->s->manifest;
+    const struct es_file_part *end = es_file_parts_end(m, first);
+    int rc = 0;
+    for (const struct es_file_part *part = first; part < end; part++)
+        if (part->object.fault)
+            return 0;
+    for (const struct es_file_part *part = first; rc == 0 && part < end; part++)
+        rc = es_file_part_add(&p->found, *part, ES_PATH(m, part));
+    p->files += first->file;
+    es_archive_tally_keep(&p->tally, key);
     return rc;
 }
+
+static int keep_needed_archives(struct pass *p) {
+    const size_t taken = p->taken_keys.len / sizeof(uint64_t);
+    if (taken > 0)
+        qsort(p->taken_keys.at, taken, sizeof(uint64_t), es_by_number);
+    for (ES_EACH(es_file_part, part, p->s->manifest.parts)) {
+        const char *key = es_file_part_archive(&p->s->manifest, part);
+        if (!key || part->object.offset > 0)
+            continue;
+        const uint64_t hash = fmt_checksum(key, strlen(key));
+        const bool is_taken = taken > 0 && bsearch(&hash, p->taken_keys.at, taken, sizeof hash, es_by_number);
+        if (is_taken || !es_archive_tally_needs(&p->tally, key))
+            continue;
+        int rc = keep_archive(p, part, key);
+        if (rc < 0)
+            return rc;
+    }
+    return 0;
+}
+
+static int visit_archives(struct pass *p) {
+    struct es_buffer list = {0};
+    struct es_archive_entry e;
+    int rc = 0;
+    esdb_archive *own = es_archive_tally_list(&p->tally, &list);
+    for (struct esdb_text keys = es_buffer_text(&list); rc == 0 && es_key_list_next(&keys, &e);)
+        rc = visit_archive(p, own, e.key);
+    esdb_archive_close(own);
+    es_buffer_release(&list);
+    return rc == 0 ? keep_needed_archives(p) : rc;
+}
+
+/* Finds out what the next manifest lacks, and says so if that is news. */
+static int audit_archives(struct pass *p) {
+    int rc = es_archive_tally_audit(&p->tally, p->err);
+    if (rc < 0)
+        return rc;
+    const struct es_buffer *warnings = &p->tally.warnings;
+    const uint64_t checksum = warnings->len > 0 ? fmt_checksum(warnings->at, warnings->len) : 0;
+    if (checksum != p->s->warned)
+        es_archive_tally_warn(&p->tally);
+    p->s->warned = checksum;
+    p->s->lacking_archives = p->tally.lacking;
+    return 0;
+}
+
+/* ---- all files ---- */
 
 /* Takes every file but the active segment, and sets needs_manifest if one has changed. Returns ES_AGAIN if compaction
  * may have overtaken the pass. */
@@ -553,6 +662,8 @@ static int make_pass(struct pass *p, struct source *active, struct es_target_man
 
     assert(visits_sealed_files); /* a manifest names all files */
     int rc = take_file(p, active);
+    if (rc == 0)
+        rc = audit_archives(p);
     if (rc < 0)
         return rc;
     return compose(p, next);
@@ -582,7 +693,8 @@ int es_send(struct es_sender *s, esdb *db, struct es_target_manifest *next, stru
     int rc = es_horizon_all(db, &h, err);
     if (rc != 0)
         return rc;
-    struct pass p = {.s = s, .db = db, .found.now = state_at(&h), .err = err};
+    struct pass p = {
+        .s = s, .db = db, .found.now = state_at(&h), .tally = {.db = db, .end = h.end_position}, .err = err};
     if (s->manifest.now.id && !goes_on(&p)) {
         rc = es_log_continues(db, &s->manifest.now, err);
         if (rc != 0)
@@ -599,6 +711,8 @@ int es_send(struct es_sender *s, esdb *db, struct es_target_manifest *next, stru
     if (rc == 0)
         rc = make_pass(&p, &active, next);
     es_close(&active.fd);
+    es_archive_tally_release(&p.tally);
+    es_buffer_release(&p.taken_keys);
     es_target_manifest_release(&p.found);
     return rc;
 }

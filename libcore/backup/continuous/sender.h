@@ -20,6 +20,9 @@ struct es_sender {
     uint64_t files, rewrites;           /* the sums of the last pass that looked at all files */
     uint64_t passes;                    /* how many have begun without needing a manifest */
     uint64_t sent;                      /* bytes of the store's files */
+    struct es_buffer damaged; /* identities of archives that have failed their check, and need not be read again */
+    uint64_t warned;          /* checksum of the latest warnings about archives, which are not repeated */
+    size_t lacking_archives;
 };
 
 /* Returns the key of a new object, without offset, size and hash. No key is ever used twice. */

@@ -44,6 +44,19 @@ bool es_file_part_classify(struct es_file_part *part, const char *path) {
     return part->segment || part->is_derived || is_archive(path);
 }
 
+const char *es_file_part_archive(const struct es_target_manifest *m, const struct es_file_part *part) {
+    if (part->segment || part->is_derived || part->last != ES_STILL_THERE)
+        return NULL;
+    return ES_PATH(m, part) + strlen("archive/");
+}
+
+const struct es_file_part *es_file_parts_end(const struct es_target_manifest *m, const struct es_file_part *first) {
+    const struct es_file_part *end = first + 1;
+    while (end <= ES_LAST_PART(m) && end->object.offset > 0)
+        end++;
+    return end;
+}
+
 int es_file_part_add(struct es_target_manifest *m, struct es_file_part part, const char *path) {
     part.path = m->paths.len;
     int rc = es_buffer_add(&m->paths, path, strlen(path) + 1);

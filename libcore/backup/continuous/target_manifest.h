@@ -42,6 +42,12 @@ struct es_target_manifest {
 /* Sets segment and is_derived. False: a backup has no such file. */
 bool es_file_part_classify(struct es_file_part *part, const char *path);
 
+/* Returns the key of the archive of which this is a part, if the newest state has it; otherwise NULL. */
+const char *es_file_part_archive(const struct es_target_manifest *m, const struct es_file_part *part);
+
+/* Returns where the parts of a file end, given its first. */
+const struct es_file_part *es_file_parts_end(const struct es_target_manifest *m, const struct es_file_part *first);
+
 /* These return 0 or -ENOMEM. The run must continue m->now. */
 int es_file_part_add(struct es_target_manifest *m, struct es_file_part part, const char *path);
 int es_file_part_add_run(struct es_target_manifest *m, const struct es_object *run);
