@@ -10,7 +10,7 @@
  * esdb_salvage writes a new log instead (salvage.h).
  *
  * Then the new store is opened once as by a writer, which creates head and the missing indexes, and gets what it
- * needs of the rest of the backup (lost_records.h, replay_erasures.h). Everything is written to a new directory, which
+ * needs of the rest of the backup (lost_records.h, restore_archives.h, replay_erasures.h). Everything is written to a new directory, which
  * then replaces the target atomically (new_directory.h). */
 #include "libcore/backup/restore.h"
 
@@ -21,8 +21,8 @@
 
 #include "format/bookkeeping.h"
 #include "format/checksum.h"
-#include "libcore/archive/archive.h"
 #include "libcore/backup/lost_records.h"
+#include "libcore/backup/restore_archives.h"
 #include "libcore/backup/salvage.h"
 #include "libcore/files/file_names.h"
 #include "libcore/files/new_directory.h"
@@ -55,7 +55,7 @@ struct restore {
     struct es_settings settings; /* of the new store */
     struct es_log_end end;
     uint64_t lost_records;
-    esdb_archive *archives, *new_archives;
+    bool lacks_archives;
     struct esdb_error *err;
 };
 
@@ -367,40 +367,22 @@ static int compact_log(esdb *db, struct esdb_error *err) {
     struct esdb_compaction c;
     struct esdb_error why = {0};
     int rc = esdb_compact(db, &c, &why);
-    return rc == ESDB_EINCOMPLETE ? 0 : es_pass_on(err, rc, &why);
+    return rc == ESDB_EINCOMPLETE || rc == ESDB_EHISTORY ? 0 : es_pass_on(err, rc, &why);
 }
 
-static int take_archive(void *context, const char *key) {
-    struct restore *x = context;
-    struct stat st;
-    int fd = es_openat_stat(x->archives->dir, key, O_RDONLY, 0, &st);
-    int rc = fd < 0 ? fd : es_archive_put(x->new_archives, key, fd, (uint64_t)st.st_size, x->err);
-    es_close(&fd);
-    if (rc == 0 && x->cuts && es_archive_is_foreign(x->new_archives, key)) /* no erasure would reach it */
-        rc = es_archive_remove(x->new_archives, key, x->err);
-    return rc;
-}
-
-static int take_archives(struct restore *x, esdb *db) {
-    int rc = esdb_archive_open(x->from, NULL, ESDB_READ, &x->archives, x->err);
-    if (rc == 0)
-        rc = esdb_archive_open(db, NULL, ESDB_APPEND, &x->new_archives, x->err);
-    if (rc == 0)
-        rc = es_archive_keys(x->archives, take_archive, x, x->err);
-    esdb_archive_close(x->new_archives);
-    esdb_archive_close(x->archives);
-    return rc;
-}
-
-/* Applies the erasures and revocations that were recorded later, in the rest of the backup or in another store. */
+/* Takes the archives. Applies the erasures and revocations that were recorded later, in the rest of the backup or in another store. */
 static int erase_again(struct restore *x) {
     bool changed = false;
     esdb *db;
     int rc = esdb_open(x->place.temporary, ESDB_APPEND, &db, x->err);
     if (rc < 0)
         return rc;
-    if (x->how.is_fetched)
-        rc = take_archives(x, db);
+    struct es_restored_archives archives = {.from = x->from,
+                                            .to = db,
+                                            .stop = x->cuts ? x->stop : UINT64_MAX,
+                                            .manifest = &x->manifest,
+                                            .losses = x->how.salvage};
+    rc = es_restore_archives(&archives, x->err);
     if (rc == 0 && x->cuts && !x->how.skips_erasures)
         rc = take_decisions(x, x->from, db, &changed);
     if (rc == 0 && x->cuts)
@@ -409,6 +391,10 @@ static int erase_again(struct restore *x) {
         rc = take_decisions_at(x, x->how.newer, db, &changed);
     if (rc == 0 && x->how.o.erasures)
         rc = take_decisions_at(x, x->how.o.erasures, db, &changed);
+    if (rc == 0)
+        rc = es_restore_settle_archives(&archives, x->err);
+    x->lacks_archives = archives.lost > 0;
+    es_buffer_release(&archives.later);
     if (rc == 0 && changed)
         rc = compact_log(db, x->err);
     if (rc == 0 && changed)
@@ -468,6 +454,8 @@ static int fill(struct restore *x) {
 }
 
 bool es_is_restored_file(const char *folder, const char *name) {
+    if (strcmp(folder, "tables") == 0 && strcmp(name, "archives") == 0) /* their index */
+        return true;
     return strcmp(folder[0] ? folder : name, "archive") == 0 || es_is_store_file(folder, name);
 }
 
@@ -549,6 +537,8 @@ static int restore(struct restore *x, const char *backup, const char *target, st
     if (x->lost_records > 0)
         return es_fail(x->err, ESDB_EINCOMPLETE, "%s: restored without the records of %llu system stream%s", target,
                        (unsigned long long)x->lost_records, x->lost_records == 1 ? "" : "s");
+    if (x->lacks_archives && !x->how.salvage)
+        return es_fail(x->err, ESDB_EINCOMPLETE, "%s: restored without some archived events", target);
     return 0;
 }
 

@@ -9,8 +9,8 @@ struct es_restoring {
     const struct esdb_verify_options *salvage; /* receives the losses; NULL: damage is an error */
     bool checks_past;    /* ESDB_EINCOMPLETE also if events that the store had at that end were removed since */
     bool skips_erasures; /* and revocations, that the backup has recorded after that end */
-    bool is_fetched;   /* from a continuous backup: it has archives, and its sealed segments are checked and durable */
-    const char *newer; /* a later state of that, whose erasures and revocations apply; NULL: none */
+    bool is_fetched;     /* from a continuous backup: its sealed segments are checked and durable */
+    const char *newer;   /* a later state of that, whose erasures and revocations apply; NULL: none */
 };
 
 int es_restore(const char *backup, const char *target, const struct es_restoring *how, struct esdb_backup_result *out,
