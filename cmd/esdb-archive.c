@@ -81,6 +81,14 @@ static const struct cmd_tool tool = {
 
 static const char *const actions[ACTIONS] = {"list", "read", "verify", "restore", "exists", "delete", "parse-key"};
 
+/* Earlier versions accepted these options, so they are not refused. */
+static void warn_of_filters(const struct es_option *group) {
+    for (const struct es_option *o = group; o->name; o++)
+        if (cmd_was_given(o->name))
+            cmd_message("warning: list ignores --%s, because it selects only by stream; use read to filter events",
+                        o->name);
+}
+
 static void check(struct cmd_archive_request *r, struct cmd_args *args) {
     r->action = (enum cmd_archive_action)CMD_FIND_ACTION(args, actions);
     int count = args->count - 1;
@@ -102,6 +110,10 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
         cmd_usage_error("%s takes KEYs and cannot be used with filters", name);
     if (r->action != READ && (cmd_has("grep") || cmd_has("log-time")))
         cmd_usage_error("--grep and --log-time can only be used with read, not with %s", name);
+    if (r->action == LIST) {
+        warn_of_filters(es_filter_options);
+        warn_of_filters(es_time_options);
+    }
     if (r->count_only && cmd_output_given())
         cmd_usage_error("--count cannot be used with --output, --fields, --jq or -0");
     if (r->into && (r->into[0] == '\0' || fmt_is_system(fmt_text(r->into))))
