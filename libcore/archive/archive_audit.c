@@ -267,8 +267,8 @@ static int report_gap(void *context, const struct es_archive_gap *gap, struct es
         return add_finding(x, ES_AUDIT_UNSEEN, e->key, 0, &why, err);
     }
     es_fail(&why, ESDB_EINCOMPLETE,
-            "%s: is missing: versions %" PRIu64 "..%" PRIu64 " were archived, but no archive has them", e->key, e->from,
-            e->to);
+            "%s: is missing: versions %" PRIu64 "..%" PRIu64 " were archived, but no archive has them%s", e->key,
+            e->from, e->to, x->db->settings.replicated ? "; esdb-raftd copies it if a running node has it" : "");
     return add_finding(x, ES_AUDIT_MISSING, e->key, 0, &why, err);
 }
 
