@@ -244,3 +244,19 @@ only_on_stopped_c() {
     run -0 esdb-read -S b --link l --with-archive --count
     assert_output 1
 }
+
+@test "an archive that a node has yet to copy is no damage and cannot be given up, but its backup lacks it" {
+    cluster_start a b c
+    mkdir c/archive
+    touch c/archive/s # in the way of the stream's folder
+    archived a
+    run -9 esdb-backup -S c backup
+    assert_output --partial "the backup lacks the archive $key"
+    run -0 esdb-verify c
+    assert_line --partial "note: $key: this node has yet to copy"
+    run -4 esdb-archive -S c delete --lost $key
+    rm c/archive/s
+    wait_for 30 has c $key
+    esdb-backup -S c backup
+    has backup $key
+}

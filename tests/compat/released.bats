@@ -36,11 +36,16 @@ compare_answers() {
 
 use_backup() {
     esdb-backup -q --verify backup
-    esdb-backup restore -q backup restored
+    run -0 esdb-backup restore -q backup restored
+    assert_output --partial 'copy the directory archive into the new store'
+    run -5 esdb-verify restored
+    cp -r shop/archive restored/
+    esdb-verify restored
     esdb-diff -q restored shop
     note kept 7
     esdb-backup -q backup
     esdb-diff -q backup shop
+    diff -r shop/archive backup/archive
 }
 
 @test "each release: its backup verifies, is restored, and is continued" {

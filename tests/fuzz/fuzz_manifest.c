@@ -54,6 +54,7 @@ static void examine(const char *text, size_t len) {
     assert(es_manifest_parse(printed.chars, printed.len, &again) == NULL);
     assert(memcmp(&m, &again, offsetof(struct es_backup_manifest, segments)) == 0);
     assert(fmt_text_equal(es_buffer_text(&m.segments), es_buffer_text(&again.segments)));
+    assert(m.archive_runs == again.archive_runs && m.archives.len == again.archives.len);
     es_buffer_release(&printed);
     es_manifest_release(&again);
     es_manifest_release(&m);

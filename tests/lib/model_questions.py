@@ -50,16 +50,6 @@ class Read:
         return (self.first or 0) <= e.position <= (FOREVER if self.last is None else self.last) and \
             (low or 0) <= e.version <= (FOREVER if high is None else high)
 
-    def without_archives(self, model: Model, statuses: frozenset[int]) -> frozenset[int]:
-        """9 if a missing archive has events of the answer. The tool knows only their ranges, so it may also say so if not."""
-        s, end = self.selection, self.selection.end(model)
-        missing = [e for e in model.events if (e.stream, e.version) in model.left_behind and s.has_stream(e.stream)]
-        needed = [e for e in missing if e.version < model.life(e.stream, end).truncated and self.in_range(e) and s.in_time(model, e) and
-                  not model.life(e.stream, end).hides_archived(e.version) and e.version not in model.life(e.stream).erased]
-        if needed and self.limit is None and self.answer != "--any":
-            return frozenset([9])
-        return statuses | {9} if missing else statuses
-
     def expected(self, model: Model) -> Answer:
         s = self.selection
         found = [e for e in s.events(model, self.with_archive) if self.in_range(e)]
@@ -68,8 +58,6 @@ class Read:
         nothing = not found and self.answer in ("--any", "--exit-status")
         status = 4 if nothing or (s.missing(model) and self.answer != "--any") else 0
         statuses = s.statuses(model, status, self.with_archive, (self.versions or (0,))[0] or 0)
-        if self.with_archive:
-            statuses = self.without_archives(model, statuses)
         if self.limit == 0:  # nothing can be missing, but removed events can hide whether a stream existed
             unknown = s.statuses(model, status) != {status} and self.answer != "--exit-status"
             statuses = frozenset([status, 0] if unknown else [status])

@@ -171,7 +171,7 @@ class Form:
 
 @dataclass(frozen=True)
 class Restore:
-    """A backup takes the place of the store, as it was some events ago. Archives are not in it."""
+    """A backup takes the place of the store, as it was some events ago."""
 
     back: int = 0
 

@@ -69,7 +69,6 @@ class Model:
     subscriptions: dict[str, int] = field(default_factory=dict)  # the next position of each
     lives: dict[str, list[Life]] = field(default_factory=dict)
     archived: set[tuple[str, int]] = field(default_factory=set)  # stream and version
-    left_behind: set[tuple[str, int]] = field(default_factory=set)  # likewise, in archives that a restore did not bring
     to_erase: set[tuple[str, int]] = field(default_factory=set)  # likewise, by a store that is restored
 
     def life(self, stream: str, end: int = FOREVER) -> Life:
@@ -112,8 +111,7 @@ class Model:
         del self.events[end:]
         self.snapshots = [s for s in self.snapshots if s.position < end]
         self.lives = {stream: [x for x in lives if x.position < end] for stream, lives in self.lives.items()}
-        self.left_behind = {(s, v) for s, v in self.left_behind | self.archived if v < self.life(s).truncated}
-        self.archived.clear()
+        self.archived = {(s, v) for s, v in self.archived if v < self.life(s).truncated}
         self.subscriptions = {}
         self.to_erase = {(s, v) for s, versions in erased.items() for v in versions - self.life(s).erased if v < self.next_version(s)}
 

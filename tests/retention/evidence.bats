@@ -78,8 +78,6 @@ load counted
     mv old s/archive
     esdb-scavenge -q
     assert_equal "$(esdb-archive list | jq -r .key)" a/1-2.archive
-    run esdb-backup bk
-    assert_output --partial 'archive is not part of a backup'
 }
 
 @test "a policy stored by version 0.1 still requires a snapshot" {

@@ -32,11 +32,13 @@ load counted
     assert_output 10
 }
 
-@test "a restored store knows that its archives were left behind" {
+@test "a restored store has its archives, and knows when they are gone" {
     put a 1 20
     scavenge --archive --keep 5 a
     esdb-scavenge -q --erase a-1 --erase a-15
     esdb-backup restore -q s t
+    assert_equal "$(esdb-read -S t a --with-archive --count)" 18
+    rm -r t/archive
     run -9 esdb-read -S t a --with-archive --count
     run -0 esdb-read -S t a --with-archive=s/archive --count
     assert_output 18

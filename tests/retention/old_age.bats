@@ -264,6 +264,8 @@ opened() {
     esdb-backup -q backup
     run -9 esdb-backup restore --to "pos:$cut" backup past
     esdb-verify -S past
+    esdb-read -S past --with-archive q --count
+    rm -r past/archive
     run -9 esdb-read -S past --with-archive q --count
     assert_output --partial 'were archived, but are not in'
     cp -r store/archive past/

@@ -1,0 +1,254 @@
+#!/usr/bin/env bats
+# Archives hold the only copy of their events, so checks, backups and restores guard them like segments.
+load ../lib/load
+load ../retention/counted
+
+# Archives versions 0..9 and 10..19 of the stream a, and leaves 10 events in the log.
+archive_twice() {
+    put a 1 30
+    scavenge --archive --keep 20 a
+    scavenge --archive --keep 10 a
+}
+
+spoil() {
+    printf XXXX | dd of="$1" bs=1 seek=200 conv=notrunc status=none
+}
+
+# assert_restores BACKUP COUNT
+assert_restores() {
+    rm -rf r
+    esdb-backup restore -q "$1" r
+    esdb-verify -q r
+    run -0 esdb-read -S r a --with-archive --count
+    assert_output "$2"
+}
+
+# bats test_tags=quick
+@test "verification names a lost or damaged archive until it is put back or given up" {
+    archive_twice
+    mv s/archive/a/0-9.archive saved
+    run -5 esdb-verify
+    assert_line --partial 'damage: a/0-9.archive: is missing'
+    run -5 esdb-archive verify -q
+    assert_line --partial 'a/0-9.archive: is missing'
+    assert_line --partial 'esdb-archive delete KEY'
+    cp saved s/archive/a/0-9.archive
+    esdb-verify
+    spoil s/archive/a/0-9.archive
+    run -5 esdb-verify
+    assert_line --regexp '^damage: .*a/0-9.archive'
+
+    rm s/archive/a/0-9.archive
+    esdb-archive delete a/0-99.archive
+    esdb-verify
+    esdb-archive verify
+    run -4 esdb-archive delete a/0-9.archive
+    rm s/archive/a/10-19.archive # it was within that key, but not lost then
+    run -5 esdb-verify
+}
+
+@test "what was erased, truncated or permanently deleted is not missing, and leaves both kinds of backup" {
+    archive_twice
+    put b 1 3
+    scavenge --archive --keep 1 b
+    esdb-backup -q backup
+    esdb-backup -q --follow --once target
+    esdb-scavenge -q --erase a-20
+    esdb-stream delete --hard --confirm=b b
+    esdb-stream truncate --before 10 a
+    scavenge
+    rm s/archive/a/0-9.archive
+    for command in 'esdb-verify' 'esdb-backup backup' 'esdb-backup --follow --once target'; do
+        run -0 $command -q
+        assert_output ''
+    done
+    assert_restores target 19
+    assert_equal "$(find backup r -name '*.archive' | xargs)" 'backup/archive/a/10-18.archive r/archive/a/10-18.archive'
+}
+
+@test "a command that only the log names is not run, and does not hide the loss of an own archive" {
+    mkdir -p far/a
+    # shellcheck disable=SC2016 # the script's own arguments
+    echo 'touch ran; cd far || exit 1
+          case $1 in put) cat >"$2" ;; get | exists) cat "$2" 2>&- || exit 4 ;; list) ls a/* ;; esac' >place
+    put a 1 30
+    scavenge --archive='exec:sh place' --keep 20 a
+    for keep in $(seq 19 -1 10); do scavenge --archive --keep "$keep" a; done
+    esdb-scavenge -q --erase a-30 --archive='exec:sh place' # compacts the records that a summary has replaced
+    rm ran
+    for command in esdb-verify 'esdb-archive verify' 'esdb-backup backup' 'esdb-backup --verify backup'; do
+        run -0 $command
+        assert_output --partial 'not checked'
+    done
+    run -4 esdb-archive delete a/0-9.archive
+    [ ! -e ran ]
+    run -0 esdb-archive verify --archive='exec:sh place'
+    refute_output --partial 'not checked'
+    rm s/archive/a/10-10.archive
+    run -5 esdb-verify
+    assert_line --partial 'a/10-10.archive: is missing'
+    assert_line --partial '1 damaged'
+}
+
+@test "a configured place that is gone is not empty, and can be given up and used again" {
+    put a 1 30
+    scavenge --archive=cold --keep 20 a
+    scavenge --archive --keep 10 a
+    echo "defaults: {retention: {archive: $PWD/cold}}" >config.yaml
+    run -3 esdb-archive delete --lost --archive cold
+    run -4 esdb-archive delete --lost --archive other
+    run -2 esdb-archive delete --lost
+    rm -r cold/a
+    ESDB_CONFIG=config.yaml run -5 esdb-verify
+    rmdir cold
+    ESDB_CONFIG=config.yaml run -6 esdb-verify
+    run -9 esdb-scavenge -q --erase a-30
+
+    mv s/archive/a/10-19.archive saved
+    esdb-archive delete --lost --archive cold
+    run -5 esdb-verify # that one was not in the place
+    mv saved s/archive/a/10-19.archive
+    ESDB_CONFIG=config.yaml run -0 esdb-verify -q
+    assert_output ''
+    scavenge
+
+    scavenge --archive=cold --keep 5 a
+    run -0 esdb-verify
+    assert_output --partial 'not checked'
+    rm -r cold/a
+    esdb-archive delete --lost a/20-29.archive
+    esdb-archive verify --archive cold
+}
+
+@test "directories and tar files include archives, even those with the longest keys" {
+    local name
+    name=$(printf '%%%.0s' $(seq 200))
+    archive_twice
+    esdb-append -q -t T --no-data "$name"
+    scavenge --archive --keep 0 "$name"
+    esdb-backup -q backup
+    ln backup/archive/a/0-9.archive first
+    esdb-backup -q backup
+    [ first -ef backup/archive/a/0-9.archive ]
+    [ ! -e .backup.esdb-new ]
+    esdb-backup -q --tar b.tar --name unpacked
+    tar -xf b.tar
+    for backup in backup unpacked; do
+        esdb-backup --verify $backup
+        assert_restores $backup 30
+        diff -r s/archive r/archive
+    done
+    touch backup/archive/a/notes
+    run -2 esdb-backup backup
+    assert_output --partial "holds 'archive/a/notes'"
+}
+
+@test "both kinds of backup keep their good copies and take new events, until the archives are given up" {
+    archive_twice
+    esdb-backup -q backup
+    esdb-backup -q --follow --once target
+    spoil s/archive/a/0-9.archive
+    rm s/archive/a/10-19.archive
+    for count in 31 32; do
+        put a $count $count
+        for how in backup '--follow --once --keep 0 target'; do
+            # shellcheck disable=SC2086 # several words
+            run -0 esdb-backup -q $how
+            assert_line --partial 'a/10-19.archive: is missing or unreadable; the backup keeps its earlier copy'
+            assert_restores "${how##* }" $count
+        done
+    done
+    esdb-archive delete a/0-9.archive a/10-19.archive
+    esdb-backup -q backup
+    esdb-backup -q --follow --once target
+    assert_restores backup 12
+    assert_restores target 12
+}
+
+@test "a kept copy does not bring back an event that was erased since" {
+    archive_twice
+    esdb-backup -q backup
+    esdb-scavenge -q --erase a-5
+    rm s/archive/a/0-9.archive
+    run -0 esdb-backup -q backup
+    assert_output --partial 'may hold events that were erased since'
+    assert_restores backup 29
+    esdb-archive verify -S r a/0-9.archive | jq_true '.count == 9'
+}
+
+@test "without a good copy, the log is backed up, restored and salvaged with status 9" {
+    archive_twice
+    spoil s/archive/a/0-9.archive
+    for how in backup '--follow --once target' '--tar b.tar.zst --compress --name unpacked' '-S s --verify target'; do
+        # shellcheck disable=SC2086 # several words
+        run -9 esdb-backup -q $how
+        assert_line --partial 'the backup lacks the archive a/0-9.archive'
+    done
+    run -5 esdb-backup --verify backup
+    zstd -dc b.tar.zst | tar -x
+    for how in backup target unpacked '--salvage s'; do
+        rm -rf r
+        # shellcheck disable=SC2086 # several words
+        run -9 esdb-backup restore -q $how r
+        assert_line --partial 'a/0-9.archive: is missing'
+        run -0 esdb-read -S r a --with-archive --versions 10.. --count
+        assert_output 20
+    done
+}
+
+@test "an archive that a backup has lost is reported, and copied again by the next run" {
+    archive_twice
+    esdb-backup -q backup
+    for harm in spoil rm; do
+        $harm backup/archive/a/0-9.archive
+        run -5 esdb-backup --verify backup
+        run -9 esdb-backup restore -q backup $harm
+        esdb-backup -q backup
+        assert_restores backup 30
+    done
+}
+
+@test "restore --to leaves out a later archive whose earlier events are in the log" {
+    put a 1 7
+    scavenge --archive --no-compact --keep 1 a
+    esdb-backup restore -q --to pos:3 s r
+    [ ! -e r/archive ]
+    run -0 esdb-read -S r a --with-archive --count
+    assert_output 4
+}
+
+@test "restore --to cuts a later archive whose earlier events have left the log" {
+    put a 1 1500
+    put b 1 1
+    put a 1501 3000
+    scavenge --archive --keep 1 a
+    run -9 esdb-backup restore -q --to pos:1500 s r
+    esdb-archive verify -S r | jq_true '.key == "a/0-1499.archive" and .own'
+    ESDB_STORE=r put a 5001 5003
+    scavenge -S r --archive --keep 1 a
+    esdb-verify -q r
+    run -0 esdb-read -S r a --with-archive --count
+    assert_output 1503
+}
+
+@test "a backup has the features that the store gains while it is made" {
+    put a 1 20000
+    mkfifo pipe
+    esdb-backup --tar - --name unpacked >pipe 3>&- &
+    local backup=$!
+    {
+        dd bs=1 count=1 status=none
+        sed -i 's/^features_required: .*/features_required: 16/' s/store.yaml
+        cat
+    } <pipe | tar -x
+    wait $backup
+    grep -E '^features_required: (16|0x0*10)$' unpacked/store.yaml
+}
+
+# bats test_tags=quick
+@test "list says that it does not filter events" {
+    archive_twice
+    run -0 esdb-archive list a --type U --since 2020-01-01
+    assert_line --partial 'list ignores --type'
+    assert_line --partial 'list ignores --since'
+}
