@@ -78,21 +78,28 @@ static int record_in_cluster(esdb_archive *a, const struct es_archive_entry *e, 
     return rc;
 }
 
+static void try_to_record(esdb_archive *a, const struct es_archive_entry *e) {
+    (void)(a->db->settings.replicated ? record_in_cluster(a, e, NULL) : record(a->db, e, false, NULL));
+}
+
 /* Deleting needs no write access to the store; without it, readers later report the archive as missing. But an archive
- * that other nodes copy would come back. */
+ * that other nodes copy would come back. In a directory the record comes first, so that no audit misses the file meanwhile;
+ * a command is too likely to fail for that. */
 int esdb_archive_delete(esdb_archive *a, const char *key, struct esdb_error *err) {
-    const bool replicated = a->db->settings.replicated, is_copied = replicated && es_archive_is_in_store(a);
+    const bool is_copied = a->db->settings.replicated && es_archive_is_in_store(a);
     struct es_archive_entry e;
     int rc = check_owner(a, key, err);
     if (rc == 0)
         rc = es_archive_entry_parse(key, &e, err);
     if (rc == 0 && is_copied)
         rc = record_in_cluster(a, &e, err);
+    if (rc == 0 && !is_copied && !a->command)
+        try_to_record(a, &e);
     if (rc == 0)
         rc = es_archive_remove(a, key, err);
     if (rc == 0 && is_copied)
         es_census_request(a->db);
-    if (rc == 0 && !is_copied)
-        (void)(replicated ? record_in_cluster(a, &e, NULL) : record(a->db, &e, false, NULL));
+    if (rc == 0 && a->command)
+        try_to_record(a, &e);
     return rc;
 }
