@@ -8,14 +8,50 @@
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 #include "libcore/store/store.h"
+#include "libcore/stream/origin.h"
 
-/* Returns the next event of the cursor that was not erased. */
-static int next_event(esdb_cursor *c, struct esdb_text erased, struct esdb_event *e, struct esdb_error *err) {
+/* The events of a range of versions. */
+struct source {
+    esdb_cursor *cursor;
+    struct esdb_text erased;
+    uint64_t next;            /* the version after that of the latest event */
+    struct es_buffer skipped; /* struct es_version_range: versions without an event */
+};
+
+static void reach_version(struct source *s, uint64_t version) {
+    if (version > s->next)
+        es_buffer_add(&s->skipped, &(struct es_version_range){s->next, version - 1}, sizeof(struct es_version_range));
+    s->next = version + 1;
+}
+
+/* Returns the next event that was not erased. */
+static int next_event(struct source *s, struct esdb_event *e, struct esdb_error *err) {
     int rc;
     do
-        rc = esdb_cursor_next(c, e, err);
-    while (rc == 0 && es_tombstones_in_ranges(erased, e->version));
+        rc = esdb_cursor_next(s->cursor, e, err);
+    while (rc == 0 && es_tombstones_in_ranges(s->erased, e->version));
+    if (rc == 0)
+        reach_version(s, e->version);
     return rc;
+}
+
+/* Skipped versions that are neither erased nor hidden were lost before a salvage. The log is about to call them archived,
+ * so they are given up, or they would count as missing. */
+static int give_up_if_lost(esdb *db, struct esdb_text stream, struct es_version_range skipped, unsigned flags,
+                           struct esdb_error *err) {
+    struct es_stream_tombstones now;
+    int rc = es_tombstones_of(db, stream, UINT64_MAX, &now, err);
+    if (rc < 0 || now.closed || fmt_is_link_stream(stream))
+        return rc;
+    if (skipped.from < (flags & ES_WITH_HIDDEN ? now.truncated_before : now.first_version))
+        return 0;
+    while (skipped.from <= skipped.to && es_tombstones_in_ranges(now.erased, skipped.from))
+        skipped.from++;
+    if (skipped.from > skipped.to)
+        return 0;
+    const struct es_archive_deletion d = {
+        .stream = es_origin_name(db->settings.user.store_id, stream), .from = skipped.from, .to = skipped.to};
+    return es_archive_append_deletion(db, &d, err);
 }
 
 static int save(esdb_archive *a, struct es_archive_draft *d, struct esdb_error *err) {
@@ -34,21 +70,20 @@ static int save(esdb_archive *a, struct es_archive_draft *d, struct esdb_error *
     return es_buffer_printf(&a->written, "%s\n", key) < 0 ? es_fail(err, -ENOMEM, "an archive") : 0;
 }
 
-/* Writes the events of the cursor to as many archives as their size requires. */
-static int cut(esdb_archive *a, struct esdb_text stream, esdb_cursor *c, struct esdb_text erased,
-               struct esdb_error *err) {
+/* Writes the events to as many archives as their size requires. */
+static int cut(esdb_archive *a, struct esdb_text stream, struct source *s, struct esdb_error *err) {
     struct esdb_event e;
     bool has_proofs;
     int rc = es_has_proofs(a->db, &has_proofs, err);
     if (rc == 0)
-        rc = next_event(c, erased, &e, err);
+        rc = next_event(s, &e, err);
     while (rc == 0) {
         struct es_archive_draft d;
         rc = es_draft_begin(&d, a->db, stream, err);
         while (rc == 0 && d.manifest.size < ES_ARCHIVE_SIZE) {
-            rc = es_draft_add(&d, &e, has_proofs ? es_cursor_salt(c) : NULL, err);
+            rc = es_draft_add(&d, &e, has_proofs ? es_cursor_salt(s->cursor) : NULL, err);
             if (rc == 0)
-                rc = next_event(c, erased, &e, err);
+                rc = next_event(s, &e, err);
         }
         int saved = rc < 0 ? rc : save(a, &d, err);
         es_draft_release(&d);
@@ -62,16 +97,24 @@ static int cut(esdb_archive *a, struct esdb_text stream, esdb_cursor *c, struct 
 static int cut_range(esdb_archive *a, struct esdb_text stream, uint64_t from, uint64_t before, unsigned flags,
                      struct esdb_text erased, struct esdb_error *err) {
     struct esdb_query q = es_stream_query(&stream, flags);
-    esdb_cursor *c;
+    struct source s = {.erased = erased, .next = from};
     assert(from < before);
     q.from_version = from;
     q.to_version = before - 1;
     q.limit = before - from;
-    int rc = esdb_cursor_open(a->db, &q, &c, err);
+    int rc = esdb_cursor_open(a->db, &q, &s.cursor, err);
     if (rc < 0)
         return rc;
-    rc = cut(a, stream, c, erased, err);
-    esdb_cursor_close(c);
+    rc = cut(a, stream, &s, err);
+    esdb_cursor_close(s.cursor);
+
+    reach_version(&s, before);
+    if (rc == 0 && s.skipped.failed)
+        rc = es_fail(err, -ENOMEM, "an archive");
+    const struct es_version_range *skipped = (const void *)s.skipped.at;
+    for (size_t i = 0; rc == 0 && i < s.skipped.len / sizeof *skipped; i++)
+        rc = give_up_if_lost(a->db, stream, skipped[i], flags, err);
+    es_buffer_release(&s.skipped);
     return rc;
 }
 

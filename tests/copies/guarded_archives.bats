@@ -63,7 +63,7 @@ assert_restores() {
         assert_output ''
     done
     assert_restores target 19
-    assert_equal "$(find backup r -name '*.archive' | xargs)" 'backup/archive/a/10-18.archive r/archive/a/10-18.archive'
+    assert_equal "$(find backup r -name '*.archive' | paste -sd ' ')" 'backup/archive/a/10-18.archive r/archive/a/10-18.archive'
 }
 
 @test "a command that only the log names is not run, and does not hide the loss of an own archive" {
@@ -194,6 +194,19 @@ assert_restores() {
         run -0 esdb-read -S r a --with-archive --versions 10.. --count
         assert_output 20
     done
+}
+
+@test "versions that were lost before a salvage are not expected in archives" {
+    local log=s/log/0000000000000001.log
+    for n in 0 1 2 3 4 5; do esdb-append -q -t T -d x=mark$n a; done
+    for n in 0 3; do
+        printf X | dd of=$log bs=1 seek="$(grep -abo mark$n $log | cut -d: -f1)" conv=notrunc status=none
+    done
+    run -9 esdb-backup restore -q --salvage s salvaged
+    scavenge -S salvaged --archive --before-version 4 a
+    assert_restores salvaged 4
+    rm salvaged/archive/a/1-2.archive
+    run -5 esdb-verify salvaged
 }
 
 @test "an archive that a backup has lost is reported, and copied again by the next run" {
