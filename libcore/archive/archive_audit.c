@@ -35,7 +35,10 @@ struct auditor {
 
 static int add_finding(struct auditor *x, enum es_audit_kind kind, const char *key, size_t place,
                        const struct esdb_error *why, struct esdb_error *err) {
-    const struct es_audit_finding f = {kind, strdup(key), strdup(why->text), why->code, place, .is_needed = true};
+    struct es_audit_finding f = {
+        .kind = kind, .key = strdup(key), .code = why->code, .place = place, .is_needed = true};
+    if (asprintf(&f.text, "%s", why->text) < 0)
+        f.text = NULL;
     if (!f.key || !f.text || es_buffer_add(&x->findings, &f, sizeof f) < 0) {
         free(f.key);
         free(f.text);
