@@ -40,26 +40,41 @@ static int flush(struct es_splice *s) {
 
 struct stream {
     uint64_t hash, next_version;
-    unsigned source; /* in which it was last seen */
+    uint64_t after_gap; /* the first version after its last gap; 0: it has none */
+    unsigned source;    /* in which it was last seen */
 };
+
+static struct stream *find_stream(const struct es_splice *s, uint64_t hash) {
+    uint32_t number;
+    for (uint32_t at = (uint32_t)hash; es_hash_index_next(&s->by_name, (uint32_t)hash, &at, &number);) {
+        struct stream *known = (struct stream *)(void *)s->streams.at + number;
+        if (known->hash == hash)
+            return known;
+    }
+    return NULL;
+}
+
+bool es_splice_is_before_gap(const struct es_splice *s, const struct fmt_event *e) {
+    const struct stream *known = find_stream(s, fmt_checksum(e->stream_id.at, e->stream_id.len));
+    return known && e->version < known->after_gap;
+}
 
 /* An index knows only the first version of a stream and a count, so a gap between two files must stay between two files. */
 static int note_version(struct es_splice *s, const struct fmt_event *e) {
-    const struct stream seen = {fmt_checksum(e->stream_id.at, e->stream_id.len), e->version + 1, s->sources};
-    const uint32_t hash = (uint32_t)seen.hash;
-    uint32_t number;
-    for (uint32_t at = hash; es_hash_index_next(&s->by_name, hash, &at, &number);) {
-        struct stream *known = (struct stream *)(void *)s->streams.at + number;
-        if (known->hash != seen.hash)
-            continue;
-        if (known->source != seen.source && known->next_version != e->version)
+    struct stream seen = {
+        .hash = fmt_checksum(e->stream_id.at, e->stream_id.len), .next_version = e->version + 1, .source = s->sources};
+    struct stream *known = find_stream(s, seen.hash);
+    if (known) {
+        const bool has_gap = known->source != seen.source && known->next_version != e->version;
+        if (has_gap && !s->is_mixed)
             return fail(s, ESDB_ECONFLICT, "the versions of a stream have a gap");
+        seen.after_gap = has_gap ? e->version : known->after_gap;
         *known = seen;
         return 0;
     }
     if (es_hash_index_reserve(&s->by_name) < 0 || es_buffer_add(&s->streams, &seen, sizeof seen) < 0)
         return -ENOMEM;
-    es_hash_index_add(&s->by_name, hash, s->by_name.count);
+    es_hash_index_add(&s->by_name, (uint32_t)seen.hash, s->by_name.count);
     return 0;
 }
 
@@ -156,6 +171,14 @@ static int add_with_new_flags(struct es_splice *s, struct fmt_frame f, const str
     return 0;
 }
 
+/* A damaged synced_index becomes 0, which proves nothing. */
+static int add_copy(struct es_splice *s, struct fmt_frame f, const unsigned char *frame) {
+    const int rc = es_buffer_add(&s->out, frame, f.frame_len);
+    if (rc == 0 && !f.synced_intact && f.header_len == FMT_FRAME_HEADER_SIZE)
+        fmt_frame_encode(&f, s->out.at + s->out.len - f.frame_len);
+    return rc;
+}
+
 static int add_frame(struct es_splice *s, const struct fmt_frame *original, const unsigned char *frame) {
     struct fmt_frame f = *original;
     struct fmt_hole h = fmt_hole_of(&f, frame);
@@ -173,16 +196,24 @@ static int add_frame(struct es_splice *s, const struct fmt_frame *original, cons
     if (s->at.index == s->next.first_index)
         f.flags |= FMT_FRAME_ROLLS;
 
-    if (f.kind == FMT_FRAME_HOLE || f.kind == FMT_FRAME_BARRIER) {
+    const bool is_unchanged = f.flags == original->flags && f.index == original->index &&
+                              h.last_index == fmt_hole_of(original, frame).last_index;
+    if ((f.kind == FMT_FRAME_HOLE || f.kind == FMT_FRAME_BARRIER) && !(s->is_mixed && is_unchanged)) {
         add_to_hole(s, &f, h, fmt_frame_entries(original, frame));
         return es_buffer_check(&s->out);
     }
     close_hole(s);
-    int rc =
-        f.flags == original->flags ? es_buffer_add(&s->out, frame, f.frame_len) : add_with_new_flags(s, f, &h, frame);
+    int rc = is_unchanged ? add_copy(s, f, frame) : add_with_new_flags(s, f, &h, frame);
     if (rc == 0 && fmt_frame_has_events(original))
         rc = note_versions(s, original, frame);
     return rc == 0 && s->out.len >= WRITE_SIZE ? flush(s) : rc;
+}
+
+int es_splice_add_frame(struct es_splice *s, const struct fmt_frame *f, const unsigned char *frame,
+                        bool is_other_file) {
+    assert(s->is_mixed);
+    s->sources += is_other_file;
+    return add_frame(s, f, frame);
 }
 
 static int add_frames(struct es_splice *s, struct es_segment_file *file) {
@@ -210,15 +241,27 @@ static int add_frames(struct es_splice *s, struct es_segment_file *file) {
 
 /* ---- files ---- */
 
+static void begin(struct es_splice *s, int fd, const struct fmt_segment *header, const struct fmt_segment *next) {
+    unsigned char bytes[FMT_SEGMENT_HEADER_SIZE];
+    assert(header->first_index < next->first_index && !fmt_is_compressed(header));
+    *s = (struct es_splice){.fd = fd, .next = *next};
+    fmt_segment_encode(header, bytes);
+    fmt_walk_init(&s->at, header, NULL, 0);
+    es_buffer_add(&s->out, bytes, sizeof bytes);
+}
+
 void es_splice_init(struct es_splice *s, int fd, const struct fmt_segment *first, const struct fmt_segment *next) {
     struct fmt_segment header = fmt_compressed_plain(first);
-    unsigned char bytes[FMT_SEGMENT_HEADER_SIZE];
-    assert(first->first_index < next->first_index && first->rewritten_us != 0);
-    *s = (struct es_splice){.fd = fd, .next = *next};
+    assert(first->rewritten_us != 0);
     fmt_segment_set_merged(&header, next->first_index);
-    fmt_segment_encode(&header, bytes);
-    fmt_walk_init(&s->at, &header, NULL, 0);
-    es_buffer_add(&s->out, bytes, sizeof bytes);
+    begin(s, fd, &header, next);
+}
+
+void es_splice_init_mixed(struct es_splice *s, int fd, const struct fmt_segment *first,
+                          const struct fmt_segment *next) {
+    const struct fmt_segment header = fmt_compressed_plain(first);
+    begin(s, fd, &header, next);
+    s->is_mixed = true;
 }
 
 int es_splice_add(struct es_splice *s, int source) {
