@@ -28,6 +28,9 @@ struct es_compaction {
     bool forgets;                   /* final pass: also remove the $meta: streams of permanently deleted streams */
     /* Decides instead of es_compaction_fate, and then no ids are recorded. clock_us: of the frame. May be NULL. */
     int (*fate)(struct es_compaction *c, const struct fmt_event *e, uint64_t clock_us);
+    /* Called when a rewritten segment is complete, before it replaces the old one. Returns 0 or -errno. May be NULL. */
+    int (*before_rename)(struct es_compaction *c);
+    void *context; /* for these two */
     struct es_unexpired unexpired;
     struct es_superseded superseded;
     struct es_replaced_truncations replaced;

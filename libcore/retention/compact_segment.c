@@ -105,7 +105,9 @@ static int fill(void *context, int fd) {
     if (rc == 0)
         rc = es_set_mode(fd, x->c->db->mode & 0444);
     assert(rc < 0 || !x->thinner.ids.batch); /* the ids are recorded before the rename */
-    return rc == 0 ? check(x) : rc;
+    if (rc == 0)
+        rc = check(x);
+    return rc == 0 && x->c->before_rename ? x->c->before_rename(x->c) : rc;
 }
 
 static int open_old(struct rewriting *x, const char *file) {

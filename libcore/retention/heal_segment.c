@@ -2,12 +2,13 @@
  *
  *   1  check the copy: intact, joins the chain at both ends, and lacks only what committed decisions have removed
  *   2  create log/NAME.healed, durably: from now on, step 6 is owed
- *   3  remove the index and the tables that were made from the old file
- *   4  copy the old file to quarantine/
- *   5  rewrite the copy without the events that are known to be erased, and rename it over the old file
+ *   3  copy the old file to quarantine/
+ *   4  rewrite the copy without the events that are known to be erased
+ *   5  remove the index and the tables that were made from the old file, and rename the copy over that
  *   6  es_heal_finish: once all tombstones can be read, apply them to the segment and to quarantine/; remove NAME.healed
  *
- * Only erasures are applied. What else the peer has kept is hidden, and goes with the next compaction. */
+ * A node applies only erasures. What else the peer has kept is hidden, and goes with the next compaction. A backup can be
+ * much older than a peer's copy, so in a standalone store step 6 also compacts the segment, unless it never was. */
 #include "libcore/retention/heal_segment.h"
 
 #include <errno.h>
@@ -21,6 +22,7 @@
 #include "libcore/files/compress.h"
 #include "libcore/files/file_names.h"
 #include "libcore/files/seams.h"
+#include "libcore/files/splice.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/index/directory_units.h"
 #include "libcore/index/replaced_files.h"
@@ -34,6 +36,7 @@
 
 #define COPY ".heal.tmp"
 #define MARKER ".healed"
+#define COMPACT "compact\n" /* the contents of the marker, if that is owed too */
 
 int es_heal_open_copy(const esdb *db, struct esdb_error *err) {
     es_unlinkat(db->dir, COPY);
@@ -67,6 +70,9 @@ static int erasure_of(struct es_compaction *c, const struct fmt_event *e) {
 static int fate(struct es_compaction *c, const struct fmt_event *e, uint64_t clock_us) {
     const struct fmt_mark end = {.segment = c->visible.segment, .end_position = c->visible.end_position};
     bool is_recorded = false;
+    const struct es_healing *h = c->context;
+    if (h && h->mixed && es_splice_is_before_gap(h->mixed, e))
+        return ES_REMOVE;
     int erasure = e->flags & FMT_EVENT_ERASED ? ES_KEEP : erasure_of(c, e);
     if (erasure == ES_KEEP || !es_removed_id_is_needed(e) || clock_us + FMT_WEEK_US <= es_clock_us())
         return erasure;
@@ -195,6 +201,14 @@ uint64_t es_heal_name_before(const esdb *db, uint64_t next) {
     return l.found;
 }
 
+uint64_t es_heal_name_after(const esdb *db, uint64_t name) {
+    struct fmt_segment header;
+    struct fmt_table_header indexed;
+    if (es_read_merged_header(db, name, &header) == 1)
+        return header.next_index;
+    return read_indexed_end(db, name, &indexed) ? indexed.last_index + 1 : 0;
+}
+
 bool es_heal_has_same_ends(const esdb *db, const struct es_healing *h, uint64_t first, uint64_t next) {
     struct fmt_segment copy;
     const bool is_merged = es_segment_read_header(db, h->fd, h->name, &copy, NULL) == 0 && fmt_is_merged(&copy);
@@ -230,10 +244,19 @@ bool es_heal_find_header(const esdb *db, uint64_t name, const struct es_pace *pa
     return end.next == name;
 }
 
+static bool may_be_compacted(const esdb *db, uint64_t name) {
+    struct fmt_segment header;
+    struct fmt_table_header indexed;
+    if (es_scrub_header(db, name, &header, NULL) == 0)
+        return header.rewritten_us != 0;
+    return !read_indexed_end(db, name, &indexed) || indexed.log_rewritten_us != 0;
+}
+
 static int create_marker(const esdb *db, uint64_t name, struct esdb_error *err) {
     char marker[ES_NAME_SIZE];
     marker_name(name, marker);
-    int rc = es_create_file(db, db->log, marker, "", 0);
+    const char *text = !db->settings.replicated && may_be_compacted(db, name) ? COMPACT : "";
+    int rc = es_create_file(db, db->log, marker, text, strlen(text));
     return rc < 0 ? es_fail(err, rc, "%s/log/%s", db->path, marker) : 0;
 }
 
@@ -293,6 +316,12 @@ static bool is_in_place(const esdb *db, uint64_t name, const struct stat *old) {
     return es_segment_stat(db, name, ES_NAME_LOG, &now) == 0 && now.st_ino == old->st_ino;
 }
 
+/* Only the old index knows which streams the damage affects, so it stays as long as the disk may turn out to be full. */
+static int before_rename(struct es_compaction *c) {
+    const struct es_healing *h = c->context;
+    return remove_derived(c->db, h->name, NULL);
+}
+
 static int replace(struct es_compaction *c, struct es_healing *h, uint64_t next, struct esdb_error *err) {
     struct fmt_segment header;
     struct esdb_codec codec;
@@ -314,7 +343,7 @@ static int replace(struct es_compaction *c, struct es_healing *h, uint64_t next,
 
 int es_heal_segment(esdb *db, struct es_healing *h, struct esdb_error *err) {
     struct esdb_compaction counts = {0};
-    struct es_compaction c = {.db = db, .form = ES_PLAIN, .out = &counts};
+    struct es_compaction c = {.db = db, .form = ES_PLAIN, .before_rename = before_rename, .context = h, .out = &counts};
     struct es_scrubbed copy;
     int rc = check_copy(db, h, &copy, err);
     if (rc < 0)
@@ -326,8 +355,6 @@ int es_heal_segment(esdb *db, struct es_healing *h, struct esdb_error *err) {
         rc = es_upgrade_use(db, err);
     if (rc == 0)
         rc = create_marker(db, h->name, err);
-    if (rc == 0)
-        rc = remove_derived(db, h->name, err);
     if (rc == 0)
         rc = replace(&c, h, copy.next, err);
     end(&c);
@@ -386,13 +413,9 @@ static int holds_erased(struct es_compaction *c, uint64_t name, bool *out, struc
     return 0;
 }
 
-static int erase_in(struct es_compaction *c, uint64_t name, struct esdb_error *err) {
+static int rewrite(struct es_compaction *c, uint64_t name, struct esdb_error *err) {
     struct es_segment *seg;
-    bool changes = false;
-    int rc = es_tombstones_have_erasures(c->tombstones) ? holds_erased(c, name, &changes, err) : 0;
-    if (rc < 0 || !changes)
-        return rc;
-    rc = es_segment_open(c->db, name, &seg, err);
+    int rc = es_segment_open(c->db, name, &seg, err);
     if (rc == 0)
         rc = es_segment_index(c->db, seg, UINT64_MAX, err);
     if (rc < 0)
@@ -405,10 +428,51 @@ static int erase_in(struct es_compaction *c, uint64_t name, struct esdb_error *e
     return rc;
 }
 
-static int add_marked(void *names, const char *file) {
+static int erase_in(struct es_compaction *c, uint64_t name, struct esdb_error *err) {
+    bool changes = false;
+    int rc = es_tombstones_have_erasures(c->tombstones) ? holds_erased(c, name, &changes, err) : 0;
+    return rc < 0 || !changes ? rc : rewrite(c, name, err);
+}
+
+static bool owes_compaction(const esdb *db, uint64_t name) {
+    char marker[ES_NAME_SIZE];
+    struct stat st;
+    marker_name(name, marker);
+    return es_fstatat(db->log, marker, &st) == 0 && st.st_size > 0;
+}
+
+/* Removes from the marked segments all that a compaction would, and leaves the others alone. */
+static int compact_again(struct es_compaction *c, const uint64_t *names, size_t count, struct esdb_error *err) {
+    c->fate = NULL;
+    int rc = es_view_open(c->db, c->visible.segment, c->visible.end_position, &c->active, err);
+    if (rc == 0 && !c->has_proofs)
+        rc = es_replaced_truncations_load(&c->replaced, c->db, c->tombstones, err);
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        bool changes = false;
+        if (owes_compaction(c->db, names[i]))
+            rc = es_compaction_changes(c, names[i], &changes, err);
+        if (rc == 0 && changes)
+            rc = rewrite(c, names[i], err);
+    }
+    es_replaced_truncations_release(&c->replaced);
+    es_superseded_release(&c->superseded);
+    return rc;
+}
+
+struct marked {
+    const esdb *db;
+    struct es_buffer names;
+};
+
+/* In a standalone store, a compaction may have done the work of a repair that was interrupted, and merged the segment. */
+static int add_marked(void *context, const char *file) {
+    struct marked *m = context;
     uint64_t name;
-    bool is_marker = es_index_parse(file, &name) && strcmp(file + 16, MARKER) == 0;
-    return is_marker ? es_buffer_add(names, &name, sizeof name) : 0;
+    if (!es_index_parse(file, &name) || strcmp(file + 16, MARKER) != 0)
+        return 0;
+    if (es_segment_is_covered(m->db, name))
+        return es_unlinkat(m->db->log, file);
+    return es_buffer_add(&m->names, &name, sizeof name);
 }
 
 /* Indexes come first, since tombstones are found through them. Readers can do without them. */
@@ -431,6 +495,8 @@ static int finish(struct es_compaction *c, const uint64_t *names, size_t count, 
         (void)erase_set_aside(c, &c->problem);
         for (size_t i = 0; i < count; i++)
             (void)erase_in(c, names[i], &c->problem);
+        if (c->problem.code == 0 && !c->db->settings.replicated)
+            (void)compact_again(c, names, count, &c->problem);
         index_all(c->db, names, count);
         es_directory_tidy(c->db, c->visible.segment);
         rc = es_pass_on(err, c->problem.code, &c->problem);
@@ -446,12 +512,12 @@ static int finish(struct es_compaction *c, const uint64_t *names, size_t count, 
 int es_heal_finish(esdb *db, struct esdb_error *err) {
     struct esdb_compaction counts = {0};
     struct es_compaction c = {.db = db, .form = ES_AS_IT_WAS, .out = &counts};
-    struct es_buffer names = {0};
-    int rc = es_list_dir(db->dir, "log", add_marked, &names);
+    struct marked m = {.db = db};
+    int rc = es_list_dir(db->dir, "log", add_marked, &m);
     if (rc < 0)
         es_fail(err, rc, "%s/log", db->path);
-    if (rc == 0 && names.len > 0)
-        rc = finish(&c, (const uint64_t *)(const void *)names.at, names.len / sizeof(uint64_t), err);
-    es_buffer_release(&names);
+    if (rc == 0 && m.names.len > 0)
+        rc = finish(&c, (const uint64_t *)(const void *)m.names.at, m.names.len / sizeof(uint64_t), err);
+    es_buffer_release(&m.names);
     return rc;
 }

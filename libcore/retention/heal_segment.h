@@ -1,15 +1,18 @@
-/* heal_segment.h: replaces a damaged sealed segment of a replicated store with a peer's copy. FORMAT.md section 10. */
+/* heal_segment.h: replaces a damaged sealed segment with a peer's copy, or one made from a backup. FORMAT.md section 10. */
 #ifndef ES_RETENTION_HEAL_SEGMENT_H
 #define ES_RETENTION_HEAL_SEGMENT_H
 
 #include "libcore/replica/scrub.h"
 
+struct es_splice;
+
 struct es_healing {
     uint64_t name;
-    int fd;                     /* the peer's copy, which is not trusted */
-    bool is_newest;             /* no later segment is known to be damaged */
-    const struct es_pace *pace; /* for reading whole segments */
-    char aside[ES_NAME_SIZE];   /* result: where the old bytes are kept; "": the file was missing */
+    int fd;                        /* the peer's copy, which is not trusted */
+    bool is_newest;                /* no later segment is known to be damaged */
+    const struct es_pace *pace;    /* for reading whole segments */
+    const struct es_splice *mixed; /* that made the copy from a backup; NULL: it is a peer's */
+    char aside[ES_NAME_SIZE];      /* result: where the old bytes are kept; "": the file was missing */
 };
 
 /* Returns the descriptor of an empty file for a peer's copy. It has no name, because the copy may hold what was erased
@@ -38,6 +41,9 @@ bool es_heal_has_same_ends(const esdb *db, const struct es_healing *h, uint64_t 
 
 /* Returns the last segment before `next` of which a file or an index is left; 0: none. */
 uint64_t es_heal_name_before(const esdb *db, uint64_t next);
+
+/* Returns the segment after a damaged or missing one, as its header or its index tells; 0: neither does. */
+uint64_t es_heal_name_after(const esdb *db, uint64_t name);
 
 /* Turns the header of a peer's segment that begins earlier into one for a damaged segment, with the values of its own header, or of the
  * previous segment, or of that one's index. An index has no term, so the earlier one stays then. False: none of them can be read. */

@@ -28,24 +28,29 @@ static int put_header(const struct original *o, int fd) {
     int len = snprintf(header, sizeof header,
                        "esdb quarantine: the original log bytes start at offset %u of this file\n"
                        "segment: %016" PRIx64 "\noffset: 0\nlength: %" PRIu64 "\nframe: %" PRIu64
-                       "\nreason: damaged, and replaced with a peer's copy\nset_aside_us: %" PRIu64
+                       "\nreason: damaged, and replaced with an intact copy\nset_aside_us: %" PRIu64
                        "\nrestored_us: %" PRIu64 ES_HEALED_KEY "%" PRIu64 "\n",
                        ES_QUARANTINE_HEADER, o->name, o->size, o->name, now, now, now);
     header[len] = '\n';
     return es_pwrite(fd, header, sizeof header, 0);
 }
 
-static int read_block(const struct original *o, unsigned char *block, size_t len, uint64_t offset) {
+void es_read_good_sectors(int fd, unsigned char *block, size_t len, uint64_t offset) {
     memset(block, 0, len);
-    if (o->compressed) {
-        ssize_t n = es_segment_read(o->db, o->compressed, block, len, offset);
-        return n < 0 ? (int)n : 0;
-    }
-    if (es_pread(o->fd, block, len, offset) >= 0)
-        return 0;
+    if (es_pread(fd, block, len, offset) >= 0)
+        return;
     for (size_t at = 0; at < len; at += SECTOR) /* the sectors around a bad one */
-        (void)es_pread(o->fd, block + at, len - at < SECTOR ? len - at : SECTOR, offset + at);
-    return 0;
+        (void)es_pread(fd, block + at, len - at < SECTOR ? len - at : SECTOR, offset + at);
+}
+
+static int read_block(const struct original *o, unsigned char *block, size_t len, uint64_t offset) {
+    if (!o->compressed) {
+        es_read_good_sectors(o->fd, block, len, offset);
+        return 0;
+    }
+    memset(block, 0, len);
+    ssize_t n = es_segment_read(o->db, o->compressed, block, len, offset);
+    return n < 0 ? (int)n : 0;
 }
 
 static int fill(void *context, int fd) {

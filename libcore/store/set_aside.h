@@ -11,4 +11,7 @@
  * missing. */
 int es_set_segment_aside(esdb *db, uint64_t name, char file[ES_NAME_SIZE], struct esdb_error *err);
 
+/* Reads from a file on a failing disk. What cannot be read becomes zeros. */
+void es_read_good_sectors(int fd, unsigned char *block, size_t len, uint64_t offset);
+
 #endif
