@@ -1,4 +1,5 @@
 /* esdb-verify: verifies every byte of a store, repairs it after an I/O error, and rebuilds derived files. */
+#include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -6,9 +7,12 @@
 
 #include "cmd/common/verify_output.h"
 #include "libcore/base/node_advice.h"
+#include "libcore/repair/from_backup.h"
 
 static const struct es_option options[] = {
     {0, "repair", NULL, .help = "allow appends again after an I/O error; restore damaged segment headers"},
+    {0, "from-backup", "WHERE", "with --repair: take what is damaged or missing from this backup",
+     .flags = ES_SINCE_0_4},
     {0, "rebuild", NULL, .help = "rebuild head, indexes and tables from the log"},
     {0, "restore-quarantined", NULL, .help = "append complete events from quarantine/ again"},
     {'q', "quiet", NULL, .help = "print findings only, without a summary"},
@@ -25,6 +29,8 @@ static const struct cmd_tool tool = {
                 "esdb-verify --rebuild shop\n"
                 "# after an I/O error, once the disk works again\n"
                 "esdb-verify --repair shop\n"
+                "# take damaged or missing events from a backup, and keep all newer ones\n"
+                "esdb-verify --repair --from-backup /backup/shop shop\n"
                 "# restore events that recovery took for an incomplete append\n"
                 "esdb-verify --restore-quarantined shop",
     .notes = "Prints one line per finding: damage (data is lost), torn (an incomplete append, which the next append\n"
@@ -34,9 +40,12 @@ static const struct cmd_tool tool = {
              "--repair never removes events known to have been acknowledged: if one of these is damaged, it exits\n"
              "with status 5. Any other damaged append at the end of the log is moved to quarantine/.\n"
              "On a running node of a cluster, --repair heals damaged sealed segments from its peers.\n"
+             "WHERE is a backup's directory, or the target of a continuous backup: a directory, or exec:CMD.\n"
+             "What was removed or erased since the backup stays so. A backup of another store or history is exit 3.\n"
              "--restore-quarantined keeps event ids and skips events that already exist in their stream.",
     .groups = groups,
-    .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(6) | CMD_STATUS(7),
+    .statuses =
+        CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(3) | CMD_STATUS(5) | CMD_STATUS(6) | CMD_STATUS(7),
 };
 
 static const char *plural(uint64_t n) {
@@ -138,7 +147,11 @@ static int repair(void) {
     int status = cmd_store_path(&path);
     if (status != 0)
         return status;
-    status = cmd_report(esdb_repair(path, &err), &err);
+    const char *backup = cmd_text("from-backup");
+    const int rc = backup ? es_repair_from_backup(path, backup, &err) : esdb_repair(path, &err);
+    status = cmd_report(rc, &err);
+    if (backup && (rc == -ENOSPC || rc == -EDQUOT))
+        cmd_message("free some space there, and run this command again; it continues where it has stopped");
     if (status == ES_EXIT_DAMAGED && is_node(path))
         cmd_message("if esdb-raftd cannot run on this store, start it with --rejoin. " ES_REJOIN_CONDITION);
     return status;
@@ -163,6 +176,8 @@ int main(int argc, char **argv) {
         cmd_usage_error("only one STORE is allowed");
     if (args.count == 1 && cmd_store_given())
         cmd_usage_error("the store is given both with -S and as an operand");
+    if (cmd_has("from-backup") && !cmd_has("repair"))
+        cmd_usage_error("--from-backup requires --repair");
     if (args.count == 1)
         cmd_set_store(args.operands[0]);
     if (cmd_has("repair"))
