@@ -90,6 +90,8 @@ static int remove_again(struct es_repairing *r, esdb *db, struct esdb_error *err
     struct esdb_error why = {0};
     bool has_proofs;
     int rc = es_heal_finish(db, &why);
+    if (rc == 0 && r->segments_left == 0 && !db->settings.replicated)
+        rc = esdb_seal(db, &why);
     if (rc == 0) /* this also completes a store.yaml from before the proofs began */
         rc = es_has_proofs(db, &has_proofs, &why);
     return rc == ESDB_ECORRUPT && r->segments_left > 0 ? 0 : es_pass_on(err, rc, &why);

@@ -173,7 +173,9 @@ int es_repair_active(struct es_repairing *r, esdb *db, struct esdb_error *err) {
     const bool is_complete = p.log.index > acknowledged.index;
     if (p.patches > 0 && !p.diverges && (is_complete || !is_missing))
         rc = write_patches(r, &p);
-    if (rc < 0)
+    if (rc == 0)
+        rc = es_segment_newest(db, &newest, err);
+    if (rc < 0 || newest > p.name) /* it was sealed meanwhile */
         return rc;
     r->end_is_damaged = es_head_valid(db) ? !is_complete : shows_damage(db, p.name);
     if (is_complete || !r->end_is_damaged) /* recovery judges what the head page does not know to be acknowledged */

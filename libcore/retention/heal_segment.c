@@ -95,11 +95,11 @@ static int erase_set_aside(struct es_compaction *c, struct esdb_error *err) {
 
 /* Reads the tombstones, as far as damage allows; if it does not allow all, c->problem is set. Call `end` in any case. */
 static int begin(struct es_compaction *c, struct esdb_error *err) {
-    c->db->borrowers++;
     c->fate = fate;
     int rc = es_lock_compaction(c->db, err);
     if (rc == 0)
         rc = es_require_merges(c->db, err);
+    c->db->borrowers++;
     if (rc == 0)
         rc = es_horizon(c->db, &c->visible, err);
     if (rc < 0)
@@ -244,12 +244,14 @@ bool es_heal_find_header(const esdb *db, uint64_t name, const struct es_pace *pa
     return end.next == name;
 }
 
+/* A header that was restored may have forgotten it, and an index may be outdated. */
 static bool may_be_compacted(const esdb *db, uint64_t name) {
     struct fmt_segment header;
     struct fmt_table_header indexed;
-    if (es_scrub_header(db, name, &header, NULL) == 0)
-        return header.rewritten_us != 0;
-    return !read_indexed_end(db, name, &indexed) || indexed.log_rewritten_us != 0;
+    const bool has_index = read_indexed_end(db, name, &indexed);
+    if (has_index && indexed.log_rewritten_us != 0)
+        return true;
+    return es_scrub_header(db, name, &header, NULL) == 0 ? header.rewritten_us != 0 : !has_index;
 }
 
 static int create_marker(const esdb *db, uint64_t name, struct esdb_error *err) {
@@ -428,8 +430,11 @@ static int rewrite(struct es_compaction *c, uint64_t name, struct esdb_error *er
     return rc;
 }
 
+/* In a standalone store, a compaction may have done this work, and merged the segment into another. */
 static int erase_in(struct es_compaction *c, uint64_t name, struct esdb_error *err) {
     bool changes = false;
+    if (es_segment_is_covered(c->db, name))
+        return 0;
     int rc = es_tombstones_have_erasures(c->tombstones) ? holds_erased(c, name, &changes, err) : 0;
     return rc < 0 || !changes ? rc : rewrite(c, name, err);
 }
@@ -438,7 +443,7 @@ static bool owes_compaction(const esdb *db, uint64_t name) {
     char marker[ES_NAME_SIZE];
     struct stat st;
     marker_name(name, marker);
-    return es_fstatat(db->log, marker, &st) == 0 && st.st_size > 0;
+    return es_fstatat(db->log, marker, &st) == 0 && st.st_size > 0 && !es_segment_is_covered(db, name);
 }
 
 /* Removes from the marked segments all that a compaction would, and leaves the others alone. */
@@ -459,26 +464,16 @@ static int compact_again(struct es_compaction *c, const uint64_t *names, size_t 
     return rc;
 }
 
-struct marked {
-    const esdb *db;
-    struct es_buffer names;
-};
-
-/* In a standalone store, a compaction may have done the work of a repair that was interrupted, and merged the segment. */
-static int add_marked(void *context, const char *file) {
-    struct marked *m = context;
+static int add_marked(void *names, const char *file) {
     uint64_t name;
-    if (!es_index_parse(file, &name) || strcmp(file + 16, MARKER) != 0)
-        return 0;
-    if (es_segment_is_covered(m->db, name))
-        return es_unlinkat(m->db->log, file);
-    return es_buffer_add(&m->names, &name, sizeof name);
+    bool is_marker = es_index_parse(file, &name) && strcmp(file + 16, MARKER) == 0;
+    return is_marker ? es_buffer_add(names, &name, sizeof name) : 0;
 }
 
 /* Indexes come first, since tombstones are found through them. Readers can do without them. */
 static void index_all(esdb *db, const uint64_t *names, size_t count) {
     for (size_t i = 0; i < count; i++)
-        if (!es_has_index(db, names[i]))
+        if (!es_has_index(db, names[i]) && !es_segment_is_covered(db, names[i]))
             (void)es_seal(db, names[i], NULL);
 }
 
@@ -488,7 +483,8 @@ static int finish(struct es_compaction *c, const uint64_t *names, size_t count, 
     int rc = es_lock_compaction(c->db, err);
     if (rc < 0)
         return rc;
-    index_all(c->db, names, count);
+    if (es_require_merges(c->db, NULL) == 0)
+        index_all(c->db, names, count);
     es_unlock_compaction(c->db);
     rc = begin(c, err);
     if (rc == 0) {
@@ -512,12 +508,12 @@ static int finish(struct es_compaction *c, const uint64_t *names, size_t count, 
 int es_heal_finish(esdb *db, struct esdb_error *err) {
     struct esdb_compaction counts = {0};
     struct es_compaction c = {.db = db, .form = ES_AS_IT_WAS, .out = &counts};
-    struct marked m = {.db = db};
-    int rc = es_list_dir(db->dir, "log", add_marked, &m);
+    struct es_buffer names = {0};
+    int rc = es_list_dir(db->dir, "log", add_marked, &names);
     if (rc < 0)
         es_fail(err, rc, "%s/log", db->path);
-    if (rc == 0 && m.names.len > 0)
-        rc = finish(&c, (const uint64_t *)(const void *)m.names.at, m.names.len / sizeof(uint64_t), err);
-    es_buffer_release(&m.names);
+    if (rc == 0 && names.len > 0)
+        rc = finish(&c, (const uint64_t *)(const void *)names.at, names.len / sizeof(uint64_t), err);
+    es_buffer_release(&names);
     return rc;
 }
