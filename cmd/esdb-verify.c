@@ -154,6 +154,8 @@ static int repair(void) {
         cmd_message("free some space there, and run this command again; it continues where it has stopped");
     if (status == ES_EXIT_DAMAGED && is_node(path))
         cmd_message("if esdb-raftd cannot run on this store, start it with --rejoin. " ES_REJOIN_CONDITION);
+    else if (status == ES_EXIT_DAMAGED && !backup)
+        cmd_message("to take what is damaged from a backup: esdb-verify --repair --from-backup BACKUP STORE");
     return status;
 }
 

@@ -23,8 +23,10 @@ void cmd_backup_begin(esdb *db, bool quiet) {
 
 int cmd_backup_report(int rc, const struct esdb_error *err) {
     int status = cmd_report(rc, err);
-    if (rc == ESDB_ECORRUPT && strstr(err->file, "log"))
-        cmd_message("to recover the intact events: esdb-backup restore --salvage DAMAGED TARGET");
+    if (rc == ESDB_ECORRUPT && strstr(err->file, "log")) {
+        cmd_message("to repair a store from an intact backup: esdb-verify --repair --from-backup BACKUP STORE");
+        cmd_message("without one, to recover the intact events: esdb-backup restore --salvage DAMAGED TARGET");
+    }
     return status;
 }
 

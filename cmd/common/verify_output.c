@@ -74,7 +74,8 @@ int cmd_verify_archives(esdb *db, const struct es_audit_request *request, const 
     if (rc == ESDB_ECORRUPT && kind == ES_NO_BACKUP) {
         cmd_out_flush(cmd_stdout());
         cmd_message(
-            "put these archives back from a backup; if no copy is left, give them up with esdb-archive delete KEY");
+            "put these archives back from a backup (the store's own: esdb-verify --repair --from-backup BACKUP STORE); "
+            "if no copy is left, give them up with esdb-archive delete KEY");
     }
     return rc;
 }

@@ -219,7 +219,8 @@ int es_fail_lost_settings(const char *path, struct esdb_error *err) {
             " is missing or empty; copy it from another node, or run esdb-raftd --rejoin. " ES_REJOIN_CONDITION,
             path);
     return es_fail_at(err, ESDB_ECORRUPT, "store.yaml", 0,
-                      "%s: damaged store: log/ contains events, but store.yaml is missing or empty; restore it from a "
+                      "%s: damaged store: log/ contains events, but store.yaml is missing or empty; restore it with "
+                      "esdb-verify --repair --from-backup BACKUP STORE or from a "
                       "copy, or run esdb-init --from-log",
                       path);
 }
