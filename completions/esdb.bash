@@ -19,6 +19,7 @@ _esdb_value() {
     --encoding) echo 'utf-8 utf-16le utf-16be windows-1252' ;;
     --on-error) echo 'stop skip' ;;
     -e | --expect) echo 'any no-stream exists' ;;
+    --from-backup) compgen -d -- "$cur" ;;
     --by) echo 'event correlation' ;;
     --kind) echo 'scan stream write-sync lock-write-sync' ;;
     --order) echo 'stream none' ;;

@@ -74,6 +74,8 @@ if not set -q __esdb_completed
                 echo stop skip
             case --expect
                 echo any no-stream exists
+            case --from-backup
+                echo '(__fish_complete_directories)'
             case --by
                 echo event correlation
             case --kind
