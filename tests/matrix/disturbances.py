@@ -486,6 +486,24 @@ class HealFromCompacted(Heal):
         self.heal(unread, consumers)
 
 
+class RepairFromBackup(Erase):
+    """A segment with unread events is damaged, and repaired from a backup that still holds what was erased since."""
+    name = 'repair from a backup'
+    is_last = True
+
+    def strike(self, read, unread, consumers):
+        world = self.world
+        world.run('esdb-backup', '-q', '--copy', 'older')
+        super().strike(read, unread, consumers)  # which seals the segment
+        self.exposed = [c for c in consumers if c.runs()]  # they may have the damaged file open
+        self.damaged = [i for i in unread if i.startswith('pub-1.')][0]
+        world.damage(self.damaged)
+        world.run('esdb-verify', '-q', '--repair', '--from-backup', 'older')
+
+    def may_stop(self, consumer):
+        return consumer.last_status() != 5
+
+
 class Unreadable(Disturbance):
     """One event has text where the others have a number."""
     tells = {8}
@@ -563,5 +581,5 @@ class RevokedToken(Disturbance):
 
 ALL = [Disturbance, Scavenge, Erase, EraseByAddress, EraseArchived, EraseArchivedElsewhere, EraseCopied, EraseInBacklog,
        ScavengeCopies, ScavengeInBacklog, LateRepeat, HardDelete, Undelete, Restore, RestoreInsideFrame, ClockBehind,
-       EraseAndTell, HardDeleteAndTell, EraseWithProofs, Merge, ScavengeAndMerge,
+       EraseAndTell, HardDeleteAndTell, EraseWithProofs, Merge, ScavengeAndMerge, RepairFromBackup,
        OlderCopy, OtherStore, Rejoin, Heal, HealFromCompacted, SchemaChange, FailingFilter, LinkRedefined, RevokedToken, NameTaken]
