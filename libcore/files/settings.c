@@ -116,7 +116,8 @@ static int check(const struct es_settings *s, const char *path, struct esdb_erro
                        s->version, (unsigned long long)s->features_required, FMT_VERSION);
     if (s->version == 0 || s->incarnation == 0 || s->user.segment_size < FMT_SEGMENT_SIZE_MIN ||
         s->user.segment_size > FMT_SEGMENT_SIZE_MAX)
-        return es_fail(err, ESDB_EUSAGE, "%s/" STORE_YAML ": a setting is missing or out of range", path);
+        return es_fail_at(err, ESDB_EUSAGE, STORE_YAML, 0, "%s/" STORE_YAML ": a setting is missing or out of range",
+                          path);
     return 0;
 }
 
@@ -160,11 +161,13 @@ static int parse_yaml(const unsigned char *text, size_t len, const char *path, s
         wrong = take_item(&y, &maps, key, out);
     es_yaml_release(&y);
     if (rc == ESDB_EUSAGE)
-        return es_fail(err, rc, "%s/" STORE_YAML ", line %zu, column %zu: not YAML: %s", path, y.place.line,
-                       y.place.column, y.problem);
+        return es_fail_at(err, rc, STORE_YAML, 0, "%s/" STORE_YAML ", line %zu, column %zu: not YAML: %s", path,
+                          y.place.line, y.place.column, y.problem);
     if (rc != 0)
         return es_fail(err, rc, "%s/" STORE_YAML, path);
-    return wrong ? es_fail(err, ESDB_EUSAGE, "%s/" STORE_YAML ", line %zu: %s", path, y.place.line, wrong) : 0;
+    return wrong ? es_fail_at(err, ESDB_EUSAGE, STORE_YAML, 0, "%s/" STORE_YAML ", line %zu: %s", path, y.place.line,
+                              wrong)
+                 : 0;
 }
 
 int es_settings_parse(const unsigned char *text, size_t len, const char *path, struct es_settings *out,
@@ -264,7 +267,8 @@ int es_settings_load(int dir, const char *path, struct es_settings *out, struct 
     else if (n < 0)
         rc = es_fail(err, (int)n, "%s/" STORE_YAML, path);
     else if (large)
-        rc = es_fail(err, ESDB_EUSAGE, "%s/" STORE_YAML ": is larger than %u bytes", path, FMT_SETTINGS_SIZE_MAX);
+        rc = es_fail_at(err, ESDB_EUSAGE, STORE_YAML, 0, "%s/" STORE_YAML ": is larger than %u bytes", path,
+                        FMT_SETTINGS_SIZE_MAX);
     else
         rc = es_settings_parse(text.at, (size_t)n, path, out, err);
     es_buffer_release(&text);

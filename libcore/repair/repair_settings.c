@@ -13,7 +13,7 @@ static bool has_file(int dir, const char *name) {
     return es_fstatat(dir, name, &(struct stat){0}) != -ENOENT;
 }
 
-/* A store of a newer format is not damaged, and its message does not name the file. Another store_id is damage if the
+/* A store of a newer format is not damaged, and its error names no file. Another store_id is damage if the
  * segments have the backup's. Nodes and backups need other settings than a backup can give. */
 static bool may_be_damaged(const char *store, const struct es_backup_reader *b) {
     struct es_settings own;
@@ -29,7 +29,7 @@ static bool may_be_damaged(const char *store, const struct es_backup_reader *b) 
         return false;
     if (rc == 0)
         return memcmp(own.user.store_id, b->settings.user.store_id, sizeof own.user.store_id) != 0;
-    return rc == ESDB_ECORRUPT || rc == -EIO || (rc == ESDB_EUSAGE && strstr(why.text, "/store.yaml"));
+    return rc == ESDB_ECORRUPT || rc == -EIO || (rc == ESDB_EUSAGE && why.file[0]);
 }
 
 struct evidence {

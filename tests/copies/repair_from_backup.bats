@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# shellcheck disable=SC2154 # $stderr is set by run_split
+# shellcheck disable=SC2034 # cluster.bash reads $cluster_id
 # esdb-verify --repair --from-backup. tests/faults/repairs interrupts it, and tries many more random stores.
 load ../lib/load
 load ../lib/advice
