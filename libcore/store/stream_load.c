@@ -1,14 +1,32 @@
 /* stream_load.c: a whole stream in one call, for languages in which each call into C costs more than reading an event. */
 #include <errno.h>
+#include <inttypes.h>
 
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
+#include "libcore/index/tombstones.h"
+
+/* Looks at the present end of the store, because the cursor also obeys a deletion that came after the load began. */
+static int check_not_hidden(esdb *db, struct esdb_text stream, uint64_t version, struct esdb_error *err) {
+    struct es_stream_tombstones tombstones;
+    uint64_t end;
+    int rc = esdb_end_position(db, &end, err);
+    if (rc == 0)
+        rc = es_tombstones_of(db, stream, end, &tombstones, err);
+    if (rc != 0 || version >= tombstones.first_version)
+        return rc;
+    const char *cause = version < tombstones.truncated_before ? "truncated" : "deleted";
+    return es_fail_stream(err, ESDB_EINCOMPLETE, stream, "version %" PRIu64 " is missing, because the stream was %s",
+                          version, cause);
+}
 
 /* A caller that begins after version 0 continues a state, and needs all events from there on. It has got `count` of them. */
 static int check_whole(esdb *db, const struct esdb_query *q, uint64_t count, struct esdb_error *err) {
     if (q->from_version == 0 || count == q->limit)
         return 0;
     int rc = esdb_overtaken(db, q, err);
+    if (rc == 0)
+        return check_not_hidden(db, q->streams[0], q->from_version, err);
     return rc == 1 ? ESDB_EINCOMPLETE : rc;
 }
 

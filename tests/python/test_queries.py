@@ -104,6 +104,17 @@ def test_removed_events_are_not_left_out_silently(store, caplog):
     raises(libesdb.Incomplete, store.fold, Query('b', as_of=5))
 
 
+@pytest.mark.parametrize('removal, cause', [('delete', 'deleted'), ('truncate --before 4', 'truncated')])
+def test_loading_after_a_snapshot_notices_a_removal_by_hand(store, removal, cause):
+    tool(store, f'esdb-stream {removal} a')
+    new = store.append('a', NewEvent('T')).position
+    for version in 1, 3:
+        assert raises(libesdb.Incomplete, store.load, 'a', from_version=version).match(f'^a: .*{cause}')
+    assert positions(store.load('a')[0]) == positions(store.load('a', from_version=4)[0]) == [new]
+    store.delete('a')
+    assert store.load('a', from_version=1) == ([], libesdb.NO_STREAM)
+
+
 def test_a_condition_of_a_query_and_a_position(store):
     query = Query(any_of=[{'types': ['X'], 'tags': ['t3']}, {'tags': ['t0']}])
     event = NewEvent('T', metadata={'tags': ['t0']}, event_id='once')

@@ -262,7 +262,8 @@ class Store:
     ) -> tuple[list[Event], int]:
         """The events of one stream, and the version to expect when appending to it: NO_STREAM if it does not exist.
 
-        Raises Incomplete if `from_version` is above 0 and retention has removed versions from there on."""
+        Raises Incomplete if `from_version` is above 0 and the stream exists, but retention, a truncation or a deletion
+        has removed versions from there on."""
         array = c_char_p()
         version = c_int64()
         with self._borrow(consistent) as handle:
