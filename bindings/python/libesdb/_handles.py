@@ -21,6 +21,7 @@ import threading
 import weakref
 from collections.abc import Callable
 from ctypes import c_void_p
+from operator import attrgetter
 from queue import SimpleQueue
 from typing import Any, TypeVar
 
@@ -43,7 +44,20 @@ _open: dict[int, c_void_p] = {}  # each esdb * of this process, by the id of its
 in_sources: dict[object, "Handle"] = {}
 
 
-class Handle:
+class Finalized:
+    """Calls `_finalize` when it is collected, unless _cancel_finalizer() was called.
+
+    Python discards an exception that is raised in a finalizer, even the KeyboardInterrupt of Ctrl-C. Signal handlers
+    run only in Python code, so `__del__` is made of built-ins, and a closed object runs no such code."""
+
+    _finalize: Callable[..., object] = object  # a built-in whose call has no effect
+    __del__ = property(attrgetter("_finalize"))
+
+    def _cancel_finalizer(self) -> None:
+        self._finalize = Finalized._finalize
+
+
+class Handle(Finalized):
     """An esdb * with a batch. Leaving `with` returns it to its pool."""
 
     pid = 0
@@ -75,6 +89,7 @@ class Handle:
                 del _open[key]
                 c.close(self.db)
                 c.batch_close(self.batch)
+        self._cancel_finalizer()
 
     def __enter__(self) -> "Handle":
         return self
@@ -82,7 +97,7 @@ class Handle:
     def __exit__(self, *exception: object) -> None:
         self.pool.take_back(self)
 
-    def __del__(self, is_finalizing: Callable[[], bool] = sys.is_finalizing) -> None:
+    def _finalize(self, is_finalizing: Callable[[], bool] = sys.is_finalizing) -> None:
         if not is_finalizing():  # or else `in_sources` may be gone already
             self.close()
 
@@ -124,7 +139,7 @@ class Pool:
         self.flags = flags
         self.timeout_ms = timeout_ms
         self.is_closed = False
-        self.sources: weakref.WeakSet[Any] = weakref.WeakSet()  # readers and subscriptions; guarded by `lock`
+        self._sources: set[weakref.ref[Any]] = set()  # readers and subscriptions
         self.log_changed_ns = 0  # when they last released their files
         self._turns = Turns()
         self._shared: weakref.WeakValueDictionary[int, Handle] = weakref.WeakValueDictionary()  # guarded by `lock`
@@ -173,10 +188,13 @@ class Pool:
         self.take_back(handle)
         return shared
 
+    def add_source(self, source: object) -> None:
+        """A WeakSet would run Python code when the source is collected: see Finalized."""
+        self._sources.add(weakref.ref(source, self._sources.discard))
+
     def list_sources(self) -> list[Any]:
-        """A copy of `sources`, which the caller can go through without holding the lock."""
-        with lock:
-            return list(self.sources)
+        sources = [reference() for reference in self._sources.copy()]
+        return [source for source in sources if source is not None]
 
     def _stat(self) -> os.stat_result:
         try:

@@ -5,15 +5,16 @@ structure itself, so only a copy of a structure needs care: see encode_query().
 """
 
 import time
-import weakref
 from collections.abc import Iterable, Mapping, Sequence
 from ctypes import c_uint64, c_void_p, pointer
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from typing import Any
 from uuid import UUID
 
 from . import _native as c
 from ._errors import UsageError, call
+from ._handles import Finalized
 from ._values import encode_program, json_text
 
 Names = str | Iterable[str] | None
@@ -203,16 +204,22 @@ def _copy(query: Query) -> Any:
     return copy
 
 
+class _Link(Finalized):
+    """An esdb_link *, which must live as long as the query that it has narrowed."""
+
+    def __init__(self) -> None:
+        self.native = c_void_p()
+        self._finalize = partial(c.link_close, self.native)
+
+
 def encode_query(selection: Selection, db: c_void_p) -> Any:
     """A struct esdb_query that the caller may change. Only the store knows a link, or the position of a time."""
     query = as_query(selection)
     q = _copy(query)
     if query._link is not None:
-        link = c_void_p()
-        finalizer = weakref.finalize(q, c.link_close, link)
-        finalizer.atexit = False
-        call(c.link_open, db, query._link, link)
-        call(c.link_narrow, link, q)
+        q.link = _Link()
+        call(c.link_open, db, query._link, q.link.native)
+        call(c.link_narrow, q.link.native, q)
     if query._as_of_us is not None:
         end = c_uint64()
         call(c.position_at, db, query._as_of_us + 1, end)

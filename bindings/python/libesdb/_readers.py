@@ -30,7 +30,7 @@ from typing import Any, Self, TypeVar
 
 from . import _native as c
 from ._errors import Closed, Corrupt, Error, Incomplete, Invalid, NotFound, Timeout, UsageError, ask, call, check
-from ._handles import Handle, in_sources
+from ._handles import Finalized, Handle, in_sources
 from ._values import Event, decode_event
 
 T = TypeVar("T")
@@ -69,7 +69,7 @@ class Delivery:
         return content
 
 
-class Source(Iterator[Event], AsyncIterator[Event]):
+class Source(Finalized, Iterator[Event], AsyncIterator[Event]):
     """Owns a cursor or consumer, and keeps its handle until it is closed.
 
     `timeout` is how many seconds each request for an event may take before it raises Timeout, or None. It may be
@@ -249,6 +249,7 @@ class Source(Iterator[Event], AsyncIterator[Event]):
         finally:
             self._thread = None  # which ends it
             if handle is not None:
+                self._cancel_finalizer()
                 handle.pool.take_back(handle)
 
     async def aclose(self) -> None:
@@ -270,7 +271,7 @@ class Source(Iterator[Event], AsyncIterator[Event]):
     async def __aexit__(self, *exception: object) -> None:
         await self.aclose()
 
-    __del__ = close
+    _finalize = close
 
 
 class Fetch(Delivery):

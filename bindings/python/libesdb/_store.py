@@ -31,7 +31,7 @@ from ._errors import (
     logger,
     warn,
 )
-from ._handles import Handle, Pool, lock
+from ._handles import Handle, Pool
 from ._query import (
     Query,
     Selection,
@@ -145,8 +145,8 @@ class Store:
         flags = c.READ if readonly else c.APPEND
         timeout_ms = c.milliseconds(timeout, most=c.INT_MAX)
         self._pool = Pool(self.path, flags, timeout_ms)
-        finalizer = weakref.finalize(self, self._pool.close)
-        finalizer.atexit = False
+        self._finalizer = weakref.finalize(self, self._pool.close)
+        self._finalizer.atexit = False
 
     @classmethod
     def create(cls, path: str | os.PathLike[str], *, exist_ok: bool = False, durable: bool = True) -> "Store":
@@ -167,6 +167,7 @@ class Store:
             for source in self._pool.list_sources():
                 source._is_closed = True  # so that all stop waiting at the same time
                 closing.callback(source.close)
+            self._finalizer.detach()
 
     def __enter__(self) -> Self:
         return self
@@ -492,6 +493,5 @@ class Store:
         return self._track(reader)
 
     def _track(self, source: S) -> S:
-        with lock:
-            self._pool.sources.add(source)
+        self._pool.add_source(source)
         return source
