@@ -26,7 +26,8 @@ const struct es_option sv_fail_if_parameters[] = {
      .flags = ES_REST | ES_NOT_FOR_TOOL},
     {0, "fail-if-stream", "PATTERN", "with fail-if: only events of these streams count; default: all",
      .flags = ES_REST | ES_NOT_FOR_TOOL | ES_REPEATS},
-    {0, "after", "N", "with fail-if: only events after this position count", .flags = ES_REST | ES_NOT_FOR_TOOL},
+    {0, "after", "N", "with fail-if: only events after this position count; default: -1, all",
+     .flags = ES_REST | ES_NOT_FOR_TOOL},
     {0},
 };
 
@@ -192,13 +193,17 @@ static bool select_streams(struct http_request *r, struct es_buffer *streams, st
 }
 
 static bool expect_no_match(struct http_request *r, esdb_batch *b, const struct esdb_query *q) {
+    const char *given = sv_parameter(r, "after");
+    const bool has_position = given && strcmp(given, "-1") != 0;
     uint64_t after = 0;
     char *condition;
 
-    if (!sv_number(r, "after", 0, INT64_MAX, &after) || !sv_allow_query(r, ESDB_STREAM_READ, q))
+    if (has_position && !sv_number(r, "after", 0, INT64_MAX, &after))
+        return false;
+    if (!sv_allow_query(r, ESDB_STREAM_READ, q))
         return false;
 
-    uint64_t end_position = sv_parameter(r, "after") ? after + 1 : 0;
+    uint64_t end_position = has_position ? after + 1 : 0;
 
     if (!sv_ok(r, esdb_seen_before(r->db, q, end_position, &condition, sv_error())))
         return false;

@@ -14,7 +14,8 @@ book() {
 
 @test "fail-if refuses an append if an event after the position matches" {
     start_server
-    book 200 "$SEAT" ''
+    book 200 "$SEAT" after=-1
+    book 412 "$SEAT" after=-1
     book 412 "$SEAT" ''
     assert_problem 3 'what was read has changed: Booked in s at position 0; read again'
     esdb-append -q -t Booked --no-data other
@@ -36,7 +37,7 @@ book() {
         book 400 "$wrong" ''
         grep -q fail-if body
     done
-    for wrong in after=-1 after=x after= batch=1 fail-if-stream=; do book 400 "$SEAT" "$wrong"; done
+    for wrong in after=-2 after=x after= batch=1 fail-if-stream=; do book 400 "$SEAT" "$wrong"; done
     book 409 "$SEAT" after=0
     expect 400 POST '/streams/s?after=0' -d "$BOOKED"
     expect 404 GET /streams/s

@@ -79,7 +79,7 @@ def test_changing_a_subscription(store):
 
     assert taken(Query('a', from_position=3)) == [4, 6]
     new = store.append('b', NewEvent('T')).position
-    raises(libesdb.UsageError, taken, 'b')
+    assert raises(libesdb.UsageError, taken, 'b').match('pass change=True')
     assert taken('b', change=True) == [new]
     assert taken(Query('b', since=f'@{SECOND + 5}'), change=True, restart=True) == [5, 7, new]
     part = Query(partition=(2, 3))
@@ -125,6 +125,14 @@ def test_a_condition_of_a_query_and_a_position(store):
     for existed in False, True:
         assert store.append('c', event, fail_if=query, after=3, idempotent=True).existed == existed
     raises(libesdb.Conflict, store.append, 'c', NewEvent('T'), fail_if=query, after=7)
+
+
+def test_a_condition_without_items_matches_every_event(store):
+    empty = Query(any_of=[])
+    raises(libesdb.Conflict, store.append, 'c', NewEvent('T'), fail_if=empty, after=6)
+    store.append('c', NewEvent('T'), fail_if=empty, after=7)
+    assert raises(libesdb.UsageError, store.read, empty).match('any_of: the list is empty')
+    assert raises(libesdb.UsageError, store.subscribe, 'sub', empty).match('any_of: the list is empty')
 
 
 def test_what_no_reader_sees_does_not_fail_a_condition_for_ever(store):

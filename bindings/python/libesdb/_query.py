@@ -31,6 +31,7 @@ class Query:
     They mean what the options of esdb-read(1) mean, and `streams` None is --all.
     `args` gives values to the variables of `select`: {"who": "ann"} defines $who.
     `any_of` is a union of sets such as {"types": [...], "tags": [...]}: any of a set's types, with all of its tags.
+    It may be empty only in `fail_if`, where it then matches every event.
     `partition` is a pair: (1, 4) selects the first of four.
 
     All ranges include their bounds. A time is a datetime, an `epoch_us`, or a text such as "-2h", which counts from
@@ -108,7 +109,9 @@ class Query:
         q.ids, q.id_count = _names("ids", ids)
         if where is not None:
             q.where, q.where_count = _wheres(where)
-        special = {"$or": any_of, "$grep": _grep(grep, ignore_case), "$log_time": _move_times(q, log_time)}
+        self._has_no_sets = any_of in ([], ())
+        sets = None if self._has_no_sets else any_of
+        special = {"$or": sets, "$grep": _grep(grep, ignore_case), "$log_time": _move_times(q, log_time)}
         q.match = _match(match, special)
         q.select = encode_program(select, args)
         if select_timeout is not None:
@@ -198,6 +201,12 @@ def as_query(selection: Selection) -> Query:
     return selection if isinstance(selection, Query) else Query([selection])
 
 
+def _refuse_empty_union(query: Query) -> None:
+    """A list that happens to be empty must not make a program read everything. A condition only becomes stricter."""
+    if query._has_no_sets:
+        raise UsageError("any_of: the list is empty; leave it out to select events of all types and tags")
+
+
 def _copy(query: Query) -> Any:
     copy = c.Query.from_buffer_copy(query._native)
     copy.owner = query  # keeps what it points to alive
@@ -212,9 +221,11 @@ class _Link(Finalized):
         self._finalize = partial(c.link_close, self.native)
 
 
-def encode_query(selection: Selection, db: c_void_p) -> Any:
+def encode_query(selection: Selection, db: c_void_p, *, is_fail_if: bool = False) -> Any:
     """A struct esdb_query that the caller may change. Only the store knows a link, or the position of a time."""
     query = as_query(selection)
+    if not is_fail_if:
+        _refuse_empty_union(query)
     q = _copy(query)
     if query._link is not None:
         q.link = _Link()
@@ -245,6 +256,7 @@ def check_can_follow(query: Query) -> None:
 def set_subscribed_query(options: Any, query: Query) -> None:
     """A subscription records no ranges. Those that it can honour become options, and the others are refused."""
     check_can_follow(query)
+    _refuse_empty_union(query)
     q = _copy(query)
     if q.from_version > 0 or min(q.to_version, q.to_position, q.until_us) < c.UINT64_MAX:
         raise UsageError("a subscription cannot have from_version, to_version, to_position or until")

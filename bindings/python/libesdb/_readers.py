@@ -492,7 +492,12 @@ class Subscription(Source):
         self._is_asked = True
 
     def _open(self) -> None:
-        call(c.consumer_open, self._db, self._options, self._native)
+        try:
+            call(c.consumer_open, self._db, self._options, self._native)
+        except UsageError as error:
+            if str(error).endswith("exists with a different selector"):
+                error.args = (f"{error}; pass change=True to replace its query",)
+            raise
 
     def _answer(self, answer: int, reason: bytes | None) -> None:
         assert self._is_in_use

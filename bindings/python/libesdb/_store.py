@@ -92,7 +92,7 @@ def _awaitable(
 def _no_match_after(handle: Handle, query: Selection, after: int | None) -> str:
     end_position = 0 if after is None else c.number(after, least=-1) + 1
     condition = c_char_p()
-    call(c.seen_before, handle.db, encode_query(query, handle.db), end_position, condition)
+    call(c.seen_before, handle.db, encode_query(query, handle.db, is_fail_if=True), end_position, condition)
     return c.take(condition)
 
 
