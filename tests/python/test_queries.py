@@ -106,11 +106,13 @@ def test_removed_events_are_not_left_out_silently(store, caplog):
 
 @pytest.mark.parametrize('removal, cause', [('delete', 'deleted'), ('truncate --before 4', 'truncated')])
 def test_loading_after_a_snapshot_notices_a_removal_by_hand(store, removal, cause):
+    seen = store.seen('a')
     tool(store, f'esdb-stream {removal} a')
     new = store.append('a', NewEvent('T')).position
     for version in 1, 3:
         assert raises(libesdb.Incomplete, store.load, 'a', from_version=version).match(f'^a: .*{cause}')
     assert positions(store.load('a')[0]) == positions(store.load('a', from_version=4)[0]) == [new]
+    raises(libesdb.Conflict, store.append, 'a', NewEvent('T'), seen=seen)
     store.delete('a')
     assert store.load('a', from_version=1) == ([], libesdb.NO_STREAM)
 
