@@ -30,7 +30,8 @@ static const struct cmd_tool tool = {
     .examples = "esdb-crypt encrypt --subject .data.user --field .data.email <in | esdb-append\n"
                 "esdb-read --all | esdb-crypt decrypt\n"
                 "esdb-crypt destroy --dry-run u-7\n"
-                "esdb-crypt destroy --reason 'request 17' u-7 | esdb-append erasures",
+                "esdb-crypt destroy --reason 'request 17' u-7 |\n"
+                "    esdb-append --skip-known erasures",
     .notes = "keygen creates the key directory and the master key; rotate changes the latter.\n"
              "If a key was destroyed, decrypt prints null, and encrypt stops with status 3.\n"
              "Ciphertext stays as it is if its key is missing (status 4) or it was altered (5).",

@@ -159,6 +159,8 @@ int cmd_crypt_destroy(const char *name, const char *subject) {
         cmd_message("%s: no such subject; if a backup may have its key, use --force", subject);
     else if (!cmd_has("dry-run"))
         cmd_crypt_bury(name);
+    else if (load(name, &file) == ESDB_ENOTFOUND)
+        cmd_message("%s: has no key here, but would get a tombstone and could never have a key", subject);
     else if (!cmd_crypt_has_tombstone(name))
         cmd_message("%s: its key would be destroyed", subject);
     cmd_crypt_unlock();
@@ -166,7 +168,7 @@ int cmd_crypt_destroy(const char *name, const char *subject) {
 }
 
 /* The receipt is an event that names the key, but not its subject. Its time is that of the tombstone, so a lost receipt can be
- * printed again, and esdb-append --idempotent then recognizes it. */
+ * printed again, and esdb-append --skip-known then recognizes it. */
 int cmd_crypt_receipt(const char *name, const char *subject) {
     (void)subject;
     if (!cmd_crypt_has_tombstone(name))
