@@ -8,10 +8,29 @@
 
 #define KEY_EXAMPLE "such as did:key:z6Mk..."
 
-int es_proof_file_given(struct es_proof_file *f, struct esdb_error *err) {
+static int read_one_or_more(struct es_proof_file *f, struct esdb_error *err) {
     int rc = es_proof_file_read(f, err);
     if (rc == 0 && !es_resembles_proof(es_buffer_text(&f->text)))
         return es_fail(err, ESDB_EUSAGE, "%s: is not a checkpoint or a proof, so nothing was checked", f->name);
+    return rc;
+}
+
+/* A file with a malformed part counts as damaged instead. */
+static bool holds_several(const struct es_proof_file *f) {
+    size_t count = 0;
+    for (struct esdb_text rest = es_buffer_text(&f->text); rest.len > 0; count++) {
+        struct es_proof part;
+        if (es_proof_parse(f->name, es_checkpoint_next(&rest), &part, NULL) != 0)
+            return false;
+    }
+    return count > 1;
+}
+
+int es_proof_file_given(struct es_proof_file *f, struct esdb_error *err) {
+    int rc = read_one_or_more(f, err);
+    if (rc == 0 && holds_several(f))
+        return es_fail(err, ESDB_EUSAGE, "%s: holds several checkpoints or proofs, but this command takes one",
+                       f->name);
     return rc;
 }
 
@@ -32,7 +51,7 @@ static int add_checkpoint(struct es_buffer *list, const char *file, size_t numbe
 
 int es_checkpoints_read(const char *name, struct es_buffer *list, struct esdb_error *err) {
     struct es_proof_file file = {.name = name};
-    int rc = es_proof_file_given(&file, err);
+    int rc = read_one_or_more(&file, err);
     struct esdb_text rest = es_buffer_text(&file.text);
     for (size_t number = 1; rc == 0 && rest.len > 0; number++) {
         const struct esdb_text text = es_checkpoint_next(&rest);

@@ -24,16 +24,20 @@ enum {
 };
 static_assert(EXTRA_PREIMAGE_AT == sizeof(struct fmt_entry) - FMT_HASH_SIZE, "all of an entry but its digest");
 
-/* Undoes what mail and editors do: a byte order mark, CRLF, and another number of line feeds at the end. */
+/* Undoes what mail and editors do: a byte order mark, CRLF, and another number of line feeds at the end.
+ * Files may have been concatenated, so any line can begin with the mark. */
 static int restore_lines(struct es_buffer *b) {
     struct esdb_text text = es_buffer_text(b);
-    fmt_text_skip(&text, BYTE_ORDER_MARK);
     b->len = 0;
-    for (size_t i = 0; i < text.len; i++) {
-        const bool ends_line = i + 1 == text.len || text.at[i + 1] == '\n';
-        if (text.at[i] == '\r' && ends_line)
+    while (text.len > 0) {
+        const bool begins_line = b->len == 0 || b->chars[b->len - 1] == '\n';
+        if (begins_line && fmt_text_skip(&text, BYTE_ORDER_MARK))
             continue;
-        b->chars[b->len++] = text.at[i];
+        const bool ends_line = text.len == 1 || text.at[1] == '\n';
+        if (text.at[0] != '\r' || !ends_line)
+            b->chars[b->len++] = text.at[0];
+        text.at++;
+        text.len--;
     }
     while (b->len > 0 && b->chars[b->len - 1] == '\n')
         b->len--;

@@ -20,10 +20,10 @@ struct es_proof_file {
 /* Reads the file of that name; "-" is standard input. The caller releases the text in any case. */
 int es_proof_file_read(struct es_proof_file *f, struct esdb_error *err);
 
-/* The same for a file that a user has named. ESDB_EUSAGE: it is nothing like a checkpoint or a proof. */
+/* The same for a file that a user has named. ESDB_EUSAGE: it is nothing like a checkpoint or a proof, or holds several. */
 int es_proof_file_given(struct es_proof_file *f, struct esdb_error *err);
 
-/* Reads such a file, and adds a struct es_proof_file to the list for each checkpoint in it. If it has several, they are named
+/* Reads a user's file, and adds a struct es_proof_file to the list for each checkpoint in it. If it has several, they are named
  * FILE#1, FILE#2 and so on. The caller frees their names and texts in any case. */
 int es_checkpoints_read(const char *name, struct es_buffer *list, struct esdb_error *err);
 

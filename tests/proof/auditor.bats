@@ -80,3 +80,18 @@ reasons() {
     esdb-stream -S "$URL" delete --reason 'request 18' b
     assert_equal "$(reasons)" '[["a","request 17"],["b","request 18"]]'
 }
+
+# bats test_tags=quick
+@test "each of several checkpoints may have a byte order mark, and only verify takes several" {
+    sed '1s/^/\xef\xbb\xbf/; s/$/\r/' first >mailed
+    cat mailed mailed >both
+    run -0 esdb-proof verify --signer did both
+    assert_output --partial 'both#2'
+    for words in 'check --signer did' 'check --signer did first --extends' 'prove --extends' 'prove pos:0 --checkpoint'; do
+        # shellcheck disable=SC2086
+        run -2 esdb-proof $words both
+        assert_output 'esdb-proof: both: holds several checkpoints or proofs, but this command takes one'
+    done
+    { cat first && echo junk; } >damaged
+    run -5 esdb-proof check --signer did damaged
+}
