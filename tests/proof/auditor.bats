@@ -95,3 +95,13 @@ reasons() {
     { cat first && echo junk; } >damaged
     run -5 esdb-proof check --signer did damaged
 }
+
+@test "a permanent deletion replaces the earlier reasons of its stream" {
+    esdb-stream delete --reason 'entered twice' a
+    esdb-stream delete --hard --confirm a a
+    assert_equal "$(reasons)" '[["a",null]]'
+    esdb-scavenge -q
+    assert_equal "$(reasons)" '[[null,null]]'
+    run -0 esdb-read --all --system
+    refute_output --partial 'entered twice'
+}
