@@ -241,6 +241,7 @@ struct es_archive_notes {
     uint64_t count;             /* of records */
     uint64_t lost_places;       /* how often a place was given up, which takes it out of `places` */
     uint64_t outdated;          /* erasures before this position must reach the places */
+    bool is_awaiting_lost;      /* archives were missing at an erasure, and no scavenge has found all since */
 };
 
 /* Reads all records. After a failure, *out has those before it. The caller releases *out in any case. */
@@ -265,6 +266,13 @@ int es_archive_note_position(esdb *db, const char *where, uint64_t before, struc
 /* ---- places that erasures have yet to reach (archive_outdated.c) ---- */
 
 struct es_tombstones;
+
+/* Finds the position after the newest erasure or permanent deletion that must reach the places. */
+int es_archives_erased_before(esdb *db, const struct es_archive_notes *notes, const struct es_tombstones *tombstones,
+                              uint64_t *out, struct esdb_error *err);
+static inline bool es_archive_place_is_outdated(const struct es_archive_place *p, uint64_t erased_before) {
+    return p->position < erased_before && p->examined < erased_before;
+}
 
 /* Records that the known places may hold events that were erased up to now. */
 int es_archives_outdate(esdb *db, struct esdb_error *err);

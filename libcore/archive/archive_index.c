@@ -313,6 +313,7 @@ bool es_archive_may_match(struct es_archive_search *s, const char *key) {
 
 void es_archive_index_read(struct es_archive_search *s) {
     char name[ES_NAME_SIZE];
+    sort(&s->wanted);
     if (name_file(s->a, name))
         read_file(s, name);
 }
@@ -320,4 +321,9 @@ void es_archive_index_read(struct es_archive_search *s) {
 bool es_archive_index_knows(const struct es_archive_search *s, const char *key) {
     const struct fmt_archive_hashes *r = find_record(s, hash_of(fmt_text(key)));
     return r && r->count > 0 && r->stamp == stamp_of(s->a, key);
+}
+
+bool es_archive_index_excludes(const struct es_archive_search *s, const char *key) {
+    const struct fmt_archive_hashes *r = find_record(s, hash_of(fmt_text(key)));
+    return r && r->stamp == stamp_of(s->a, key) && !record_matches(s, r);
 }

@@ -48,5 +48,7 @@ bool es_archive_may_match(struct es_archive_search *s, const char *key);
 void es_archive_index_read(struct es_archive_search *s);
 /* Returns whether the file had this store's events when it was last read whole, and has not been changed since. */
 bool es_archive_index_knows(const struct es_archive_search *s, const char *key);
+/* Returns whether the file is known to have nothing that is wanted. */
+bool es_archive_index_excludes(const struct es_archive_search *s, const char *key);
 
 #endif

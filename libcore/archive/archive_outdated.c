@@ -26,6 +26,12 @@ static int find_closings(esdb *db, const struct es_tombstones *tombstones, uint6
     return rc;
 }
 
+int es_archives_erased_before(esdb *db, const struct es_archive_notes *notes, const struct es_tombstones *tombstones,
+                              uint64_t *out, struct esdb_error *err) {
+    *out = notes->outdated;
+    return notes->places.len > 0 ? find_closings(db, tombstones, out, err) : 0;
+}
+
 static int fail_unexamined(const char *where, struct esdb_error *err) {
     return es_fail(err, ESDB_EINCOMPLETE, "erased events may remain in archives in %s, which were not examined", where);
 }
@@ -37,11 +43,11 @@ static int check_examined(esdb *db, const struct es_tombstones *tombstones, cons
     struct es_archive_notes notes;
     const struct es_archive_place *p;
     int rc = es_archive_notes_load(db, &notes, err);
-    uint64_t erased = notes.outdated;
-    if (rc == 0 && notes.places.len > 0)
-        rc = find_closings(db, tombstones, &erased, err);
+    uint64_t erased = 0;
+    if (rc == 0)
+        rc = es_archives_erased_before(db, &notes, tombstones, &erased, err);
     for (size_t i = 0; rc == 0 && (p = es_archive_place_at(&notes, i)); i++)
-        if ((!only || strcmp(only, p->where) == 0) && p->position < erased && p->examined < erased)
+        if ((!only || strcmp(only, p->where) == 0) && es_archive_place_is_outdated(p, erased))
             rc = fail_unexamined(p->where, err);
     *unrecorded = erased > notes.outdated ? erased : 0;
     es_archive_notes_release(&notes);

@@ -1,0 +1,22 @@
+/* unfinished_erasures.h: says where erased events and permanently deleted streams may still be stored. This takes no lock,
+ * changes no file, and opens no place of archives but the store's own folder. */
+#ifndef ES_RETENTION_UNFINISHED_ERASURES_H
+#define ES_RETENTION_UNFINISHED_ERASURES_H
+
+#include "libcore/esdb.h"
+
+/* Each comment says what `where` is, and what finishes the erasure. */
+enum es_unfinished_kind {
+    ES_UNFINISHED_LOG = 1,     /* a stream that this node has yet to compact: esdb-scavenge */
+    ES_UNFINISHED_ARCHIVE = 2, /* a key in the store's own folder: esdb-scavenge */
+    ES_UNFINISHED_PLACE = 4,   /* a place outside the store: esdb-scavenge --archive=WHERE */
+    ES_UNFINISHED_LOST = 8,    /* "": esdb-scavenge, once the missing archives are back or were given up */
+    ES_UNFINISHED_ANY = 15,
+};
+
+/* Calls fn for each finding of the kinds in the mask. `where` is valid during the call. Returns 0 whatever it finds. Archives that
+ * cannot be read are left to es_archive_audit(). */
+typedef void (*es_on_unfinished)(void *context, enum es_unfinished_kind kind, const char *where);
+int es_unfinished_erasures(esdb *db, unsigned kinds, es_on_unfinished fn, void *context, struct esdb_error *err);
+
+#endif
