@@ -280,14 +280,37 @@ static struct es_tombstones_entry *entry_of(struct es_tombstones *l, struct esdb
     return e;
 }
 
+/* Drops the ranges that newer ones have replaced. Each tombstone repeats all ranges of its stream, so they would pile up in a
+ * reader that follows the log. */
+static int repack_ranges(struct es_tombstones *l) {
+    const size_t size = sizeof(struct es_version_range);
+    struct es_buffer packed = {0};
+    if (es_buffer_reserve(&packed, l->erased.len - l->replaced_ranges * size) < 0)
+        return -ENOMEM;
+    for (struct es_tombstones_entry *e = l->slot; e < l->slot + l->slots; e++) {
+        const size_t at = packed.len / size;
+        if (e->erased > 0)
+            es_buffer_add(&packed, l->erased.at + e->erased_at * size, e->erased * size);
+        e->erased_at = (uint32_t)at;
+    }
+    es_buffer_release(&l->erased);
+    l->erased = packed;
+    l->replaced_ranges = 0;
+    return 0;
+}
+
 static int set(struct es_tombstones *l, struct esdb_text stream, const struct es_stream_tombstones *tombstones) {
     struct es_tombstones_entry *e = entry_of(l, stream);
     if (!e)
         return -ENOMEM;
     struct esdb_text erased = tombstones->erased;
     struct es_version_range r;
-    e->erased_at = (uint32_t)(l->erased.len / sizeof r);
+    l->replaced_ranges += e->erased;
     e->erased = 0;
+    const bool is_wasteful = l->replaced_ranges > l->slots + l->erased.len / sizeof r / 2;
+    if (is_wasteful && repack_ranges(l) < 0)
+        return -ENOMEM;
+    e->erased_at = (uint32_t)(l->erased.len / sizeof r);
     for (; erased.len > 0 && fmt_tombstone_next_erased(&erased, &r.from, &r.to); e->erased++)
         if (es_buffer_add(&l->erased, &r, sizeof r) < 0)
             return -ENOMEM;

@@ -76,6 +76,7 @@ struct es_tombstones {
     bool any;                 /* there is an event in a "$meta:" stream, whatever its contents */
     bool any_forgotten;       /* a permanently deleted stream is known by the hash of its name */
     struct esdb_error damage; /* the first damaged event or index found: hidden events may be visible */
+    size_t replaced_ranges;   /* in `erased`, to which no entry refers any more */
 };
 
 static inline struct esdb_text es_tombstones_name(const struct es_tombstones *l, const struct es_tombstones_entry *e) {
