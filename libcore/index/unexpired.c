@@ -2,10 +2,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "format/checksum.h"
+#include "format/text/digits.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/index/stream_names.h"
@@ -61,8 +63,52 @@ bool es_has_expired(const struct es_unexpired *u, struct esdb_text name) {
 
 void es_unexpired_release(struct es_unexpired *u) {
     es_buffer_release(&u->names);
+    es_buffer_release(&u->tombstones);
     es_hash_index_release(&u->by_name);
     *u = (struct es_unexpired){0};
+}
+
+/* ---- tombstones of expired streams ---- */
+
+static int add_tombstone(struct es_unexpired *u, struct esdb_text stream, const struct es_stream_tombstones *t) {
+    const struct fmt_tombstone state = {FMT_TOMBSTONE_TRUNCATED, t->deleted_before, t->truncated_before, t->erased,
+                                        t->archived_from};
+    struct es_buffer *b = &u->tombstones;
+    es_buffer_printf(b, "%.*s\n%" PRId64, (int)stream.len, stream.at, t->meta_version);
+    if (es_buffer_reserve(b, FMT_TOMBSTONE_ROOM + t->erased.len) == 0)
+        b->len += fmt_tombstone_encode(&state, b->chars + b->len);
+    es_buffer_add(b, "", 1);
+    return es_buffer_check(b);
+}
+
+static struct esdb_text stream_of(const char *entry) {
+    return (struct esdb_text){entry, strcspn(entry, "\n")};
+}
+
+/* Returns the next entry whose stream is still expired, or NULL. *at is 0 at first. */
+static const char *next_tombstone(const struct es_unexpired *u, size_t *at) {
+    while (*at < u->tombstones.len) {
+        const char *entry = u->tombstones.chars + *at;
+        *at += strlen(entry) + 1;
+        if (!contains(u, stream_of(entry)))
+            return entry;
+    }
+    return NULL;
+}
+
+static bool take_tombstones(const struct es_unexpired *u, struct es_tombstones *into) {
+    const char *entry;
+    for (size_t at = 0; (entry = next_tombstone(u, &at));) {
+        char room[FMT_NAME_ROOM];
+        const struct esdb_text stream = stream_of(entry);
+        struct fmt_event e = {.stream_id = fmt_name_join(room, FMT_META_PREFIX, stream),
+                              .event_type = fmt_text(fmt_tombstone_type(FMT_TOMBSTONE_TRUNCATED)),
+                              .data = fmt_text(entry + stream.len + 1),
+                              .flags = FMT_EVENT_HAS_DATA};
+        if (!fmt_digits_take(&e.data, &e.version) || es_tombstones_take(into, &e) < 0)
+            return false;
+    }
+    return true;
 }
 
 /* ---- reading ---- */
@@ -71,13 +117,13 @@ static uint64_t checksum_of(struct esdb_text file) {
     return fmt_checksum(file.at + sizeof(uint64_t), file.len - sizeof(uint64_t));
 }
 
-bool es_unexpired_decode(struct esdb_text file, struct es_unexpired_header *header, struct esdb_text *names) {
+bool es_unexpired_decode(struct esdb_text file, struct es_unexpired_header *header, struct esdb_text *entries) {
     if (file.len < sizeof *header)
         return false;
     memcpy(header, file.at, sizeof *header);
-    *names = (struct esdb_text){file.at + sizeof *header, file.len - sizeof *header};
+    *entries = (struct esdb_text){file.at + sizeof *header, file.len - sizeof *header};
     if (header->active == 0 || !memchr(header->end.history, '\0', sizeof header->end.history) ||
-        (names->len > 0 && names->at[names->len - 1] != '\0'))
+        (entries->len > 0 && entries->at[entries->len - 1] != '\0'))
         return false;
     return header->checksum == checksum_of(file);
 }
@@ -167,22 +213,41 @@ static bool add_new(struct es_unexpired *u, esdb *db) {
     return rc == 0 && es_index_is_whole(db, NULL) == 0;
 }
 
+static int add_entry(struct es_unexpired *u, const char *entry) {
+    return strchr(entry, '\n') ? es_buffer_add(&u->tombstones, entry, strlen(entry) + 1) : add(u, fmt_text(entry));
+}
+
 void es_unexpired_init(struct es_unexpired *u, esdb *db) {
     struct es_buffer file = {0};
-    struct esdb_text names = {0};
+    struct esdb_text entries = {0};
     *u = (struct es_unexpired){0};
-    u->is_known = read_file(db, &file) == 0 && es_unexpired_decode(es_buffer_text(&file), &u->header, &names) &&
+    u->is_known = read_file(db, &file) == 0 && es_unexpired_decode(es_buffer_text(&file), &u->header, &entries) &&
                   fits_log(&u->header, db);
-    for (size_t at = 0; u->is_known && at < names.len; at += strlen(names.at + at) + 1)
-        u->is_known = add(u, fmt_text(names.at + at)) == 0;
+    for (size_t at = 0; u->is_known && at < entries.len; at += strlen(entries.at + at) + 1)
+        u->is_known = add_entry(u, entries.at + at) == 0;
+    u->listed_end = u->header.end.position;
     es_buffer_release(&file);
     if (!u->is_known || !add_new(u, db))
         es_unexpired_release(u);
 }
 
+static bool try_list(struct es_unexpired *u, esdb *db, uint64_t end_position, struct es_tombstones **out) {
+    struct es_tombstones *found;
+    if (u->tombstones.len > 0 && end_position < u->listed_end) /* older tombstones may be wanted */
+        return false;
+    if (!add_new(u, db) || !es_tombstones_try_listed(db, es_buffer_text(&u->names), end_position, &found))
+        return false;
+    if (!take_tombstones(u, found)) {
+        es_tombstones_close(found);
+        return false;
+    }
+    *out = found;
+    return true;
+}
+
 int es_unexpired_tombstones(struct es_unexpired *u, esdb *db, uint64_t end_position, struct es_tombstones **out,
                             struct esdb_error *err) {
-    if (u->is_known && add_new(u, db) && es_tombstones_try_listed(db, es_buffer_text(&u->names), end_position, out))
+    if (u->is_known && try_list(u, db, end_position, out))
         return 0;
     es_unexpired_release(u);
     return es_tombstones_open(db, end_position, out, err);
@@ -224,24 +289,24 @@ static int count_events(struct listing *l, struct esdb_text name, uint64_t *coun
     return rc == ESDB_ENOTFOUND ? 0 : rc;
 }
 
-/* Decides on a stream whose only event is in that segment. False if in doubt. */
-static bool is_expired(struct listing *l, struct esdb_text name, uint64_t segment) {
-    struct es_stream_tombstones t;
+/* Decides on a stream whose only event is in that segment, and finds its tombstone. False if in doubt. */
+static bool is_expired(struct listing *l, struct esdb_text name, uint64_t segment, struct es_stream_tombstones *t) {
     struct es_view v;
     struct es_view_stream s;
     struct fmt_event e;
     uint32_t ordinal;
-    if (es_tombstones_in_view(&l->active, name, UINT64_MAX, &t, NULL) < 0 || t.closed || t.erased.len > 0)
-        return false;
     if (es_view_open(l->db, segment, UINT64_MAX, &v, NULL) < 0 || es_view_stream(&v, name, &s, NULL) < 0 ||
         es_view_ordinal(&v, &s, 0, &ordinal, NULL) < 0 || es_view_event(&v, ordinal, &e, NULL) < 0)
         return false;
-    return s.count == 1 && e.flags & FMT_EVENT_ERASED && e.version < t.truncated_before;
+    if (es_tombstones_in_view(&l->active, name, UINT64_MAX, t, NULL) < 0 || t->closed)
+        return false;
+    return s.count == 1 && e.flags & FMT_EVENT_ERASED && e.version < t->truncated_before;
 }
 
 static int examine(struct listing *l, struct esdb_text name) {
     char room[FMT_NAME_ROOM];
     const struct esdb_text meta = fmt_name_join(room, FMT_META_PREFIX, name);
+    struct es_stream_tombstones t;
     uint64_t records, events, segment;
     if (fmt_is_system(name) || !meta.at)
         return add(&l->list, name);
@@ -250,16 +315,19 @@ static int examine(struct listing *l, struct esdb_text name) {
         rc = count_events(l, name, &events, &segment);
     if (rc != 0 || records + events == 0) /* it was permanently deleted, and its name must not stay here */
         return rc;
-    if (events != 1 || segment == 0 || records > l->records_max || !is_expired(l, name, segment))
+    if (events != 1 || segment == 0 || records > l->records_max || !is_expired(l, name, segment, &t))
         return add(&l->list, name);
     l->list.header.expired++;
-    return 0;
+    return t.erased.len > 0 ? add_tombstone(&l->list, name, &t) : 0;
 }
 
 static int examine_listed(struct listing *l, const struct es_unexpired *u) {
     struct esdb_text name;
+    const char *entry;
     int rc = 0;
     l->list.header.expired = u->header.expired;
+    for (size_t at = 0; rc == 0 && (entry = next_tombstone(u, &at));)
+        rc = add_entry(&l->list, entry);
     for (size_t at = 0; rc == 0 && es_unexpired_next(u, &at, &name);)
         rc = examine(l, name);
     return rc;
@@ -328,6 +396,7 @@ static int write_if_changed(const struct es_unexpired *u, const esdb *db) {
     struct es_buffer file = {0}, old = {0};
     es_buffer_add(&file, &u->header, sizeof u->header);
     es_buffer_add_text(&file, es_buffer_text(&u->names));
+    es_buffer_add_text(&file, es_buffer_text(&u->tombstones));
     int rc = es_buffer_check(&file);
     if (rc == 0) {
         const uint64_t checksum = checksum_of(es_buffer_text(&file));

@@ -1,7 +1,8 @@
 /* unexpired.h: the streams that have not expired, so that nobody has to look at all the others again and again.
  *
- * A stream has *expired* once retention has truncated all its events, compaction has left only the emptied last one, and nothing
- * of it was ever erased. Its tombstone then hides nothing, and neither a plan nor a compaction has work with it.
+ * A stream has *expired* once retention has truncated all its events, and compaction has left only the emptied last one.
+ * Neither a plan nor a compaction has work with it then. Its tombstone matters only if it has erased versions, of which
+ * there may be copies and archives.
  *
  * Where most streams have expired, compaction lists the others in the derived file tables/unexpired (FORMAT.md section 9).
  * Whoever uses that list adds the streams that have had an event or a tombstone since. */
@@ -11,7 +12,9 @@
 #include "libcore/base/hash_index.h"
 #include "libcore/index/tombstones.h"
 
-/* The beginning of the file, in host byte order. The names follow. */
+/* The beginning of the file, in host byte order. Entries follow, each of which ends with a NUL. An entry is either
+ * the name of an unexpired stream, or the tombstone of an expired one that has erased versions: the stream's name, a
+ * newline, the tombstone's version in decimal, and its data. */
 struct es_unexpired_header {
     uint64_t checksum;        /* of the rest of the file */
     uint64_t expired;         /* about so many streams are left out */
@@ -25,10 +28,12 @@ struct es_unexpired {
     struct es_unexpired_header header;
     struct es_buffer names;       /* each ends with a NUL */
     struct es_hash_index by_name; /* gives offsets in `names` */
+    struct es_buffer tombstones;  /* the other entries; one is outdated if its stream is in `names` */
+    uint64_t listed_end;          /* header.end.position as it is in the file */
 };
 
-/* Returns false unless the bytes are a whole file. *names then points into them. */
-bool es_unexpired_decode(struct esdb_text file, struct es_unexpired_header *header, struct esdb_text *names);
+/* Returns false unless the bytes are a whole file. *entries then points into them. */
+bool es_unexpired_decode(struct esdb_text file, struct es_unexpired_header *header, struct esdb_text *entries);
 
 /* Reads the list and brings it up to date. It stays unknown if it is missing, invalid, or too old to save any work. */
 void es_unexpired_init(struct es_unexpired *u, esdb *db);
@@ -40,7 +45,7 @@ bool es_unexpired_next(const struct es_unexpired *u, size_t *at, struct esdb_tex
 /* Returns whether the name is certainly that of an expired stream, or of its "$meta:" stream. */
 bool es_has_expired(const struct es_unexpired *u, struct esdb_text name);
 
-/* Like es_tombstones_open(), but may leave out expired streams. The first function also brings *u up to date. */
+/* Like es_tombstones_open(), but may leave out expired streams without erased versions. The first function also brings *u up to date. */
 int es_unexpired_tombstones(struct es_unexpired *u, esdb *db, uint64_t end_position, struct es_tombstones **out,
                             struct esdb_error *err);
 int es_tombstones_open_unexpired(esdb *db, uint64_t end_position, struct es_tombstones **out, struct esdb_error *err);

@@ -226,7 +226,7 @@ int es_compaction_must_roll(struct es_compaction *c, bool *out, struct esdb_erro
         const struct esdb_text name = es_tombstones_name(c->tombstones, e);
         if (e->name_len && e->first_version == UINT64_MAX && !fmt_is_system(name))
             *out = true; /* at least its $meta: stream exists, which contains its name */
-        else if (e->name_len && (e->truncated_before > 0 || e->erased > 0))
+        else if (e->name_len && (e->truncated_before > 0 || e->erased > 0) && !es_has_expired(&c->unexpired, name))
             rc = active_stream(c, name, e->truncated_before, out, &hidden, err);
     }
     if (rc == 0 && !*out)
