@@ -34,8 +34,13 @@ bool fmt_archive_hashes_have_any(const struct fmt_archive_hashes *r, const uint3
     size_t next = 0;
     for (uint32_t i = 0; i < r->count && next < count; i++) {
         const uint32_t hash = fmt_get32(r->bytes + HASHES + i * sizeof hash);
-        while (next < count && wanted[next] < hash)
-            next++;
+        for (size_t end = count; next < end;) {
+            const size_t middle = next + (end - next) / 2;
+            if (wanted[middle] < hash)
+                next = middle + 1;
+            else
+                end = middle;
+        }
         if (next < count && wanted[next] == hash)
             return true;
     }

@@ -65,6 +65,16 @@ static bool decode(const char *at, const char *end, char stream_id[FMT_STREAM_NA
     return *len > 0;
 }
 
+static bool take_version(struct esdb_text *text, uint64_t *out) {
+    const bool has_leading_zero = text->len > 1 && text->at[0] == '0' && fmt_is_digit(text->at[1]);
+    return !has_leading_zero && fmt_digits_take(text, out);
+}
+
+bool fmt_archive_range_parse(struct esdb_text name, uint64_t *from, uint64_t *to) {
+    return take_version(&name, from) && fmt_text_skip(&name, "-") && take_version(&name, to) && *from <= *to &&
+           fmt_text_is(name, FMT_ARCHIVE_SUFFIX);
+}
+
 bool fmt_archive_key_parse(struct esdb_text key, char stream_id[FMT_STREAM_NAME_MAX], size_t *len, uint64_t *from,
                            uint64_t *to) {
     char again[FMT_ARCHIVE_KEY_ROOM];
@@ -74,10 +84,10 @@ bool fmt_archive_key_parse(struct esdb_text key, char stream_id[FMT_STREAM_NAME_
     while (slash > key.at && *slash != '/')
         slash--;
     struct esdb_text range = {slash + 1, (size_t)(end - slash - 1)};
-    if (slash == key.at || !fmt_digits_take(&range, from) || !fmt_text_skip(&range, "-") ||
-        !fmt_digits_take(&range, to) || *from > *to || !decode(key.at, slash, stream_id, len))
+    if (slash == key.at || !fmt_archive_range_parse(range, from, to) || !decode(key.at, slash, stream_id, len))
         return false;
+    const size_t folder_len = (size_t)(slash - key.at);
     struct esdb_text name = {stream_id, *len};
     return fmt_utf8_valid(name.at, name.len, NULL) && !fmt_has_control(name.at, name.len) &&
-           fmt_archive_key(name, *from, *to, again) == key.len && memcmp(again, key.at, key.len) == 0;
+           fmt_archive_folder(name, again) == folder_len && memcmp(again, key.at, folder_len) == 0;
 }

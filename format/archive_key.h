@@ -22,6 +22,9 @@ size_t fmt_archive_folder(struct esdb_text stream_id, char out[FMT_ARCHIVE_KEY_R
 /* Writes the NUL-terminated key of versions from .. to. Returns its length. */
 size_t fmt_archive_key(struct esdb_text stream_id, uint64_t from, uint64_t to, char out[FMT_ARCHIVE_KEY_ROOM]);
 
+/* Parses the part of a key after its last '/'. False if no key has it. */
+bool fmt_archive_range_parse(struct esdb_text name, uint64_t *from, uint64_t *to);
+
 /* Parses a key. *len: length of the name in `stream_id`. False if the text is not a valid key. */
 bool fmt_archive_key_parse(struct esdb_text key, char stream_id[FMT_STREAM_NAME_MAX], size_t *len, uint64_t *from,
                            uint64_t *to);

@@ -1,9 +1,10 @@
 /* archive_erase.c: removes erased events and permanently deleted streams from the archives of one location. */
+#include "libcore/archive/archive_erase.h"
+
 #include <errno.h>
 #include <stdlib.h>
 
 #include "format/text/utf8.h"
-#include "libcore/archive/archive.h"
 #include "libcore/archive/archive_index.h"
 #include "libcore/archive/archive_links.h"
 #include "libcore/index/tombstones.h"
@@ -268,16 +269,15 @@ static int links_last(const void *a, const void *b) {
     return order != 0 ? order : (x->from > y->from) - (x->from < y->from);
 }
 
-static bool may_have_id(struct es_archive_search *search, const struct es_archive_entry *entry, const void *context) {
+static bool may_have_id(struct es_archive_search *search, const struct es_archive_entry *entry, void *context) {
     (void)context;
     return es_archive_may_match(search, entry->key);
 }
 
-static int erase_in_all(struct erasing *x, void (*failed)(void *context, const char *key, const struct esdb_error *why),
-                        void *context, struct esdb_error *err) {
+static int erase_in_all(struct erasing *x, const struct es_archive_erasure *request, struct esdb_error *err) {
     struct es_archive_entry *list = NULL;
     size_t n = 0;
-    struct es_archive_search search = {0};
+    struct es_archive_search search = {.trusts_keys = request->were_unarchived};
     for (size_t i = 0; i < x->id_count; i++)
         es_hashes_add_id(&search.wanted, x->ids[i].id);
     int first = 0, rc = es_archive_search_run(&search, x->a, may_have_id, NULL, &list, &n, err);
@@ -288,7 +288,7 @@ static int erase_in_all(struct erasing *x, void (*failed)(void *context, const c
         int one = erase_in_any(x, &list[i], &why);
         if (one == 0)
             continue;
-        failed(context, list[i].key, &why);
+        request->failed(request->context, list[i].key, &why);
         if (first == 0)
             first = es_pass_on(err, one, &why);
     }
@@ -297,24 +297,36 @@ static int erase_in_all(struct erasing *x, void (*failed)(void *context, const c
     return rc < 0 ? rc : first;
 }
 
-int esdb_archive_erase_all(esdb_archive *a, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
-                           struct esdb_text reason, uint64_t *counts,
-                           void (*failed)(void *context, const char *key, const struct esdb_error *why), void *context,
-                           struct esdb_error *err) {
-    struct erasing x = {.a = a, .id_count = id_count, .source = source, .reason = reason};
-    if (!fmt_utf8_valid(reason.at, reason.len, NULL))
+int es_archive_erase_ids(esdb_archive *a, const struct es_archive_erasure *request, struct esdb_error *err) {
+    const size_t id_count = request->id_count;
+    struct erasing x = {.a = a, .id_count = id_count, .source = request->source, .reason = request->reason};
+    if (!fmt_utf8_valid(x.reason.at, x.reason.len, NULL))
         return es_fail(err, ESDB_EINVALID, "the reason is not valid UTF-8");
     if (!(x.ids = calloc(id_count + 1, sizeof *x.ids)))
         return es_fail(err, -ENOMEM, "an archive");
     for (size_t i = 0; i < id_count; i++) {
-        x.ids[i] = (struct wanted){event_ids[i], &counts[i]};
-        counts[i] = 0;
+        x.ids[i] = (struct wanted){request->event_ids[i], &request->counts[i]};
+        request->counts[i] = 0;
     }
     qsort(x.ids, id_count, sizeof *x.ids, by_id);
-    int rc = erase_in_all(&x, failed, context, err);
+    int rc = erase_in_all(&x, request, err);
     free(x.ids);
     es_buffer_release(&x.events);
     return rc;
+}
+
+int esdb_archive_erase_all(esdb_archive *a, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
+                           struct esdb_text reason, uint64_t *counts,
+                           void (*failed)(void *context, const char *key, const struct esdb_error *why), void *context,
+                           struct esdb_error *err) {
+    const struct es_archive_erasure request = {.event_ids = event_ids,
+                                               .id_count = id_count,
+                                               .source = source,
+                                               .reason = reason,
+                                               .counts = counts,
+                                               .failed = failed,
+                                               .context = context};
+    return es_archive_erase_ids(a, &request, err);
 }
 
 int esdb_archive_erase(esdb_archive *a, struct esdb_text event_id, struct esdb_text reason, uint64_t *count,
@@ -370,12 +382,19 @@ int es_archive_forget_one(esdb_archive *a, const struct es_tombstones *tombstone
     return erase_recorded(a, tombstones, entry, err);
 }
 
+struct forgetting {
+    const struct es_tombstones *tombstones;
+    bool is_closed; /* the stream of the latest entry */
+};
+
 /* Returns false if all erasures and permanent deletions are known to have reached the archive. */
-static bool may_be_outdated(struct es_archive_search *search, const struct es_archive_entry *entry,
-                            const void *tombstones) {
-    if (es_archive_is_closed(tombstones, ES_ARCHIVE_STREAM(entry)))
+static bool may_be_outdated(struct es_archive_search *search, const struct es_archive_entry *entry, void *context) {
+    struct forgetting *f = context;
+    if (!search->is_same_stream)
+        f->is_closed = es_archive_is_closed(f->tombstones, ES_ARCHIVE_STREAM(entry));
+    if (f->is_closed)
         return true;
-    if (!fmt_is_link_stream(ES_ARCHIVE_STREAM(entry)) && !has_erased_version(tombstones, entry))
+    if (!fmt_is_link_stream(ES_ARCHIVE_STREAM(entry)) && !has_erased_version(f->tombstones, entry))
         return false;
     return es_archive_may_match(search, entry->key);
 }
@@ -391,8 +410,9 @@ int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err
         rc = es_tombstones_open_unexpired(a->db, UINT64_MAX, &tombstones, err);
     struct es_archive_search search = {0};
     if (rc == 0 && es_tombstones_have_erasures(tombstones)) {
+        struct forgetting f = {.tombstones = tombstones};
         es_hashes_add_erased(&search.wanted, tombstones);
-        rc = es_archive_search_run(&search, a, may_be_outdated, tombstones, &list, &n, err);
+        rc = es_archive_search_run(&search, a, may_be_outdated, &f, &list, &n, err);
     }
     if (n > 1)
         qsort(list, n, sizeof *list, links_last);

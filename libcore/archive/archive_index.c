@@ -238,23 +238,40 @@ static int load(struct es_archive_search *s, struct esdb_error *err) {
     return 0;
 }
 
-int es_archive_search_run(struct es_archive_search *s, esdb_archive *a, es_archive_concern may_concern,
-                          const void *context, struct es_archive_entry **list, size_t *count, struct esdb_error *err) {
+/* Parses a key into *e. The first *folder_len bytes of e->key name its stream, and need not be decoded again. */
+static bool parse_next(struct es_archive_search *s, const char *key, struct es_archive_entry *e, size_t *folder_len) {
+    s->is_same_stream = *folder_len > 0 && strncmp(key, e->key, *folder_len) == 0;
+    if (!s->is_same_stream) {
+        const bool is_valid = es_archive_entry_parse(key, e, NULL) == 0;
+        *folder_len = is_valid ? (size_t)(strrchr(key, '/') + 1 - key) : 0;
+        return is_valid;
+    }
+    const struct esdb_text name = fmt_text(key + *folder_len);
+    if (!fmt_archive_range_parse(name, &e->from, &e->to))
+        return false;
+    assert(*folder_len + name.len < sizeof e->key);
+    memcpy(e->key + *folder_len, name.at, name.len + 1);
+    return true;
+}
+
+int es_archive_search_run(struct es_archive_search *s, esdb_archive *a, es_archive_concern may_concern, void *context,
+                          struct es_archive_entry **list, size_t *count, struct esdb_error *err) {
     struct es_buffer found = {0};
     struct es_archive_entry e = {0};
+    size_t folder_len = 0;
     s->a = a;
     sort(&s->wanted);
     int rc = load(s, err);
     if (rc < 0)
         return rc;
     for (size_t i = 0; i < s->keys.len; i = next_key(s, i))
-        if (es_archive_entry_parse(s->keys.chars + i, &e, NULL) == 0 && may_concern(s, &e, context))
+        if (parse_next(s, s->keys.chars + i, &e, &folder_len) && may_concern(s, &e, context))
             es_buffer_add(&found, &e, sizeof e);
     if (found.failed) {
         es_buffer_release(&found);
         return es_fail(err, -ENOMEM, "%s", a->where);
     }
-    s->has_matched = found.len > 0;
+    s->has_changes |= found.len > 0;
     *list = (struct es_archive_entry *)(void *)found.at;
     *count = found.len / sizeof e;
     return 0;
@@ -271,7 +288,7 @@ static void release_memory(struct es_archive_search *s) {
 void es_archive_search_release(struct es_archive_search *s) {
     struct es_archive_search again = {.a = s->a};
     release_memory(s);
-    if (!s->has_matched)
+    if (!s->has_changes)
         return;
     (void)load(&again, NULL); /* drops the records of what the caller has changed */
     release_memory(&again);
@@ -306,9 +323,19 @@ static bool index_and_match(const struct es_archive_search *s, const char *key, 
 
 bool es_archive_may_match(struct es_archive_search *s, const char *key) {
     const struct fmt_archive_hashes *r = find_record(s, hash_of(fmt_text(key)));
+    if (s->trusts_keys && r && r->count > 0 && !record_matches(s, r))
+        return false;
+    if (r && r->stamp == NO_STAMP && s->a->command)
+        return true;
     const uint64_t stamp = stamp_of(s->a, key);
-    const bool is_current = r && (r->stamp == stamp || (s->a->command && r->stamp == NO_STAMP));
-    return is_current ? record_matches(s, r) : index_and_match(s, key, stamp);
+    const bool is_current = r && r->stamp == stamp;
+    if (is_current && !record_matches(s, r))
+        return false;
+    /* Behind a command, another node or an older esdb may have erased the event already. Its hashes must go then. */
+    if (is_current && !s->a->command)
+        return true;
+    s->has_changes |= r != NULL;
+    return index_and_match(s, key, stamp);
 }
 
 void es_archive_index_read(struct es_archive_search *s) {

@@ -25,7 +25,9 @@ void es_archive_index_add(esdb_archive *a, const char *key, const struct es_arch
 /* A search of the index. It is all zero at first, and the caller fills `wanted`. */
 struct es_archive_search {
     struct es_buffer wanted;
-    bool has_matched; /* an archive may have been changed since */
+    bool trusts_keys;    /* set by the caller: the files of this store's indexed archives are not checked for changes */
+    bool has_changes;    /* records were replaced, or the caller may have changed an archive */
+    bool is_same_stream; /* for es_archive_concern: the entry is of the same stream as the one before */
     esdb_archive *a;
     struct es_buffer keys; /* all names in the location, each followed by a NUL */
     void *map;             /* of the file; NULL: there is none */
@@ -36,9 +38,9 @@ struct es_archive_search {
 
 /* Lists the archives for which `may_concern` returns true, in no order. It may call es_archive_may_match(). The caller frees
  * *list, and releases *s in any case. */
-typedef bool (*es_archive_concern)(struct es_archive_search *s, const struct es_archive_entry *e, const void *context);
-int es_archive_search_run(struct es_archive_search *s, esdb_archive *a, es_archive_concern may_concern,
-                          const void *context, struct es_archive_entry **list, size_t *count, struct esdb_error *err);
+typedef bool (*es_archive_concern)(struct es_archive_search *s, const struct es_archive_entry *e, void *context);
+int es_archive_search_run(struct es_archive_search *s, esdb_archive *a, es_archive_concern may_concern, void *context,
+                          struct es_archive_entry **list, size_t *count, struct esdb_error *err);
 void es_archive_search_release(struct es_archive_search *s);
 
 /* Returns false if the archive certainly has nothing that is wanted. Reads and indexes it if it is unknown or has changed. */

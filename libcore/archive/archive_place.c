@@ -390,8 +390,13 @@ struct walk {
 static int on_file(void *context, const char *name) {
     struct walk *w = context;
     char key[sizeof w->path + 256];
-    int n = snprintf(key, sizeof key, "%s/%s", w->path, name);
-    return n > 0 && (size_t)n < sizeof key ? w->fn(w->context, key) : 0;
+    const size_t path_len = strlen(w->path), name_size = strlen(name) + 1;
+    if (path_len + 1 + name_size > sizeof key)
+        return 0;
+    memcpy(key, w->path, path_len);
+    key[path_len] = '/';
+    memcpy(key + path_len + 1, name, name_size);
+    return w->fn(w->context, key);
 }
 
 /* Removes an incomplete file, which may contain erased events. Only one process may change archives at a time, so the

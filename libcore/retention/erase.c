@@ -11,11 +11,13 @@
 
 #include "format/system_streams.h"
 #include "format/text/utf8.h"
-#include "libcore/archive/archive_cluster.h"
+#include "libcore/archive/archive_erase.h"
+#include "libcore/base/number.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/index/unexpired.h"
+#include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/erase_related.h"
 #include "libcore/retention/retention.h"
@@ -76,6 +78,7 @@ struct erasure {
     esdb *db;
     struct esdb_text source, reason;
     size_t count;
+    bool were_unarchived; /* as in struct es_archive_erasure */
     /* For each id. All but `logged` are owned. */
     struct esdb_text *ids;
     char (*made)[37];   /* event_id has no room for long ids of CloudEvents */
@@ -117,6 +120,26 @@ static int erase_logged(struct erasure *x, bool only_archived, struct esdb_error
     return rc;
 }
 
+static int note_if_truncated(void *context, const struct esdb_event *record) {
+    struct erasure *x = context;
+    struct es_erased_event erased;
+    uint64_t truncated_before;
+    if (es_erased_event_read(record, &erased) && es_json_number(record->data, "truncated_before", &truncated_before) &&
+        erased.version < truncated_before)
+        x->were_unarchived = false;
+    return 0;
+}
+
+/* Sets x->were_unarchived by the erasures that were recorded from the position `begin` on. */
+static int judge_logged(struct erasure *x, uint64_t begin, struct esdb_error *err) {
+    const struct esdb_query records = es_erasures_query(begin);
+    for (size_t i = 0; i < x->count; i++)
+        if (x->logged[i] == 0)
+            return 0;
+    x->were_unarchived = true;
+    return es_each_event(x->db, &records, note_if_truncated, x, err);
+}
+
 /* The first failure in a location is returned; the others are notices. */
 static void tell_failure(void *context, const char *key, const struct esdb_error *why) {
     size_t *failures = context;
@@ -128,7 +151,15 @@ static void tell_failure(void *context, const char *key, const struct esdb_error
 static int erase_archived(struct erasure *x, esdb_archive *a, struct esdb_error *err) {
     struct esdb_error why = {0};
     size_t failures = 0;
-    int rc = esdb_archive_erase_all(a, x->ids, x->count, x->source, x->reason, x->here, tell_failure, &failures, &why);
+    const struct es_archive_erasure request = {.event_ids = x->ids,
+                                               .id_count = x->count,
+                                               .source = x->source,
+                                               .reason = x->reason,
+                                               .counts = x->here,
+                                               .failed = tell_failure,
+                                               .context = &failures,
+                                               .were_unarchived = x->were_unarchived};
+    int rc = es_archive_erase_ids(a, &request, &why);
     for (size_t i = 0; i < x->count; i++)
         x->archived[i] += x->here[i];
     if (rc == 0)
@@ -164,6 +195,8 @@ static int erase(struct erasure *x, struct esdb_error *err) {
     int rc = esdb_end_position(x->db, &begin, err);
     if (rc == 0)
         rc = erase_logged(x, false, err);
+    if (rc == 0)
+        rc = judge_logged(x, begin, err);
     for (esdb_archive *a = x->db->archives; rc == 0 && a; a = a->next)
         (void)erase_archived(x, a, &left);
     if (rc == 0)

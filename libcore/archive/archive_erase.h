@@ -1,0 +1,23 @@
+/* archive_erase.h: esdb_archive_erase_all() as one step of an erasure from the whole store. */
+#ifndef ES_ARCHIVE_ERASE_H
+#define ES_ARCHIVE_ERASE_H
+
+#include "libcore/archive/archive_cluster.h"
+
+/* The members without a comment are the arguments of esdb_archive_erase_all(). */
+struct es_archive_erasure {
+    const struct esdb_text *event_ids;
+    size_t id_count;
+    struct esdb_text source, reason;
+    uint64_t *counts;
+    void (*failed)(void *context, const char *key, const struct esdb_error *why);
+    void *context;
+
+    /* Each id was found in events that had never left the log. An older copy of an archive cannot have those, so the index
+     * is believed without a look at every file. */
+    bool were_unarchived;
+};
+
+int es_archive_erase_ids(esdb_archive *a, const struct es_archive_erasure *request, struct esdb_error *err);
+
+#endif
