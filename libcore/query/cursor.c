@@ -495,6 +495,8 @@ static bool wanted(struct esdb_cursor *c, const struct fmt_event *e, uint64_t po
 static bool may_hide_unread(const struct esdb_cursor *c, const struct fmt_event *e) {
     if (!fmt_is_meta(e->stream_id))
         return false;
+    if (c->state == KEYS && c->tombstones->damage.code == 0) /* those that matter were loaded with the plan */
+        return false;
     return c->state != SCAN || !fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_TRUNCATED));
 }
 
