@@ -97,8 +97,9 @@ int es_link_snapshot_sources(esdb *db, struct esdb_text stream, struct es_buffer
 /* ---- erasures ---- */
 
 struct check {
-    uint64_t position;               /* earlier erasures are not in the state */
-    uint64_t saved_us;               /* nor are newer events; UINT64_MAX: it is not saved yet */
+    uint64_t position; /* earlier erasures are not in the state */
+    uint64_t saved_us; /* nor are newer events */
+    bool is_snapshot;
     struct es_stream_filter streams; /* of one selector */
     bool is_erased;
 };
@@ -109,7 +110,7 @@ static int check_erasure(void *context, const struct esdb_event *e) {
     struct es_erased_event erased; /* of a permanent deletion: time 0 */
     (void)es_erased_event_read(e, &erased);
     if (fmt_is_system(stream)) /* only a hash is left: compaction has blanked all saved states of that stream */
-        c->is_erased = c->saved_us == UINT64_MAX;
+        c->is_erased = !c->is_snapshot;
     else
         c->is_erased = erased.epoch_us <= c->saved_us && es_stream_filter_wants(&c->streams, stream);
     return c->is_erased ? ESDB_END : 0;
@@ -145,6 +146,11 @@ int es_link_state_is_erased(esdb *db, struct esdb_text sources, uint64_t positio
     return check_sources(db, &(struct check){.position = position, .saved_us = UINT64_MAX}, sources, out, err);
 }
 
+int es_link_copies_may_be_erased(esdb *db, struct esdb_text sources, uint64_t position, uint64_t last_us, bool *out,
+                                 struct esdb_error *err) {
+    return check_sources(db, &(struct check){.position = position, .saved_us = last_us}, sources, out, err);
+}
+
 int es_link_snapshot_is_stale(esdb *db, const struct fmt_event *e, bool *out, struct esdb_error *err) {
     struct fmt_snapshot s;
     uint64_t begin = 0;
@@ -154,6 +160,7 @@ int es_link_snapshot_is_stale(esdb *db, const struct fmt_event *e, bool *out, st
     int rc = es_stream_find_begin(db, fmt_name_after(e->stream_id, FMT_SNAPSHOT_PREFIX), UINT64_MAX, &begin, err);
     if (rc < 0)
         return rc;
-    struct check c = {.position = s.checked, .saved_us = e->epoch_us, .is_erased = s.version < begin};
+    struct check c = {
+        .position = s.checked, .saved_us = e->epoch_us, .is_snapshot = true, .is_erased = s.version < begin};
     return check_sources(db, &c, s.sources, out, err);
 }

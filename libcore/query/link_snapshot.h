@@ -22,6 +22,10 @@ int es_link_snapshot_sources(esdb *db, struct esdb_text stream, struct es_buffer
 /* Sets *out if a state of these sources, read when the store ended at `position`, may contain what was erased since. */
 int es_link_state_is_erased(esdb *db, struct esdb_text sources, uint64_t position, bool *out, struct esdb_error *err);
 
+/* The same for copies, none of which is newer than last_us. */
+int es_link_copies_may_be_erased(esdb *db, struct esdb_text sources, uint64_t position, uint64_t last_us, bool *out,
+                                 struct esdb_error *err);
+
 /* Sets *out if an event of "$snapshot:$link:NAME" is such a state, or one of a link that was deleted with its stream. */
 int es_link_snapshot_is_stale(esdb *db, const struct fmt_event *e, bool *out, struct esdb_error *err);
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "format/system_streams.h"
 #include "format/tombstone_record.h"
@@ -10,7 +11,9 @@
 #include "libcore/filter/stream_filter.h"
 #include "libcore/fold/fold.h"
 #include "libcore/index/segment_view.h"
+#include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/query/link_snapshot.h"
 #include "libcore/query/one_event.h"
 
 /* One check. */
@@ -184,6 +187,73 @@ static int look(const struct past *p, struct esdb_error *err) {
     return rc;
 }
 
+/* ---- links: a copy goes with its source, and the tombstones of its own stream do not tell of that ---- */
+
+static int pass_if_next(void *context, const struct esdb_event *e) {
+    uint64_t *next = context;
+    if (e->version != *next)
+        return ESDB_END;
+    ++*next;
+    return 0;
+}
+
+/* Sets *out if one of the needed copies up to the version `last` cannot be read. stream_lacks() sees to truncated ones. */
+static int has_gap(const struct past *p, struct esdb_text stream, uint64_t last, bool *out, struct esdb_error *err) {
+    struct esdb_query q = es_stream_query(&stream, 0);
+    struct es_event_trace trace;
+    uint64_t next = MAX(first_needed(p, stream), es_tombstones_first(p->then, stream));
+    if (es_stream_trace(p->db, stream, next, &trace, NULL) < 0 || trace.checksum == 0)
+        next = MAX(next, es_tombstones_first(p->now, stream));
+    if (next > last)
+        return 0;
+    q.as_of = p->q->as_of;
+    q.from_version = next;
+    q.to_version = last;
+    int rc = es_each_event(p->db, &q, pass_if_next, &next, err);
+    *out = next <= last;
+    return rc;
+}
+
+/* An emptied copy does not say when it went. So any later erasure that could have taken it counts. */
+static int link_lacks(const struct past *p, struct esdb_text stream, bool *out, struct esdb_error *err) {
+    struct es_event_trace newest;
+    struct es_buffer room = {0};
+    struct esdb_text sources;
+    bool may_be_erased = false;
+    int64_t last;
+    int rc = es_stream_version_before(p->db, stream, p->q->as_of + 1, &last, err);
+    if (rc < 0 || last < 0)
+        return rc;
+    if (es_stream_trace(p->db, stream, (uint64_t)last, &newest, NULL) < 0)
+        newest.epoch_us = UINT64_MAX;
+    rc = es_link_snapshot_sources(p->db, stream, &room, &sources, err);
+    if (rc == 0)
+        rc = es_link_copies_may_be_erased(p->db, sources, p->q->as_of + 1, newest.epoch_us, &may_be_erased, err);
+    es_buffer_release(&room);
+    return rc == 0 && may_be_erased ? has_gap(p, stream, MIN((uint64_t)last, p->q->to_version), out, err) : rc;
+}
+
+/* As look(). */
+static int look_at_links(struct past *p, struct esdb_error *err) {
+    struct esdb_text *names = NULL;
+    struct esdb_error why = {0};
+    size_t count = 0;
+    int rc = es_stream_names(p->db, FMT_TEXT(FMT_LINK_PREFIX), &names, &count, &why);
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        bool lacks = false;
+        if (es_stream_filter_wants(&p->filter, names[i]))
+            rc = link_lacks(p, names[i], &lacks, &why);
+        if (rc == 0 && lacks)
+            rc = tell(err, ": some events of that time may have been erased since, with their sources", names[i]);
+    }
+    free(names);
+    if (rc == ESDB_ECORRUPT) /* reading reports the damage */
+        return 0;
+    return rc < 0 ? es_pass_on(err, rc, &why) : rc;
+}
+
+/* ---- a whole query ---- */
+
 static int is_whole(esdb *db, esdb_archive *a, const esdb_fold *fold, const struct esdb_query *q, bool but_erased,
                     struct esdb_error *err) {
     struct past p = {.db = db, .q = q, .place = a, .fold = fold, .but_erased = but_erased};
@@ -203,6 +273,8 @@ static int is_whole(esdb *db, esdb_archive *a, const esdb_fold *fold, const stru
         rc = es_archive_entries(a, NULL, &p.archived, &p.archived_count, err);
     if (rc == 0)
         rc = look(&p, err);
+    if (rc == 0 && !but_erased && es_tombstones_have_erasures(p.now))
+        rc = look_at_links(&p, err);
     free(p.archived);
     es_tombstones_close(p.then);
     es_tombstones_close(p.now);
