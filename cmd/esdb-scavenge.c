@@ -30,6 +30,8 @@ static const struct cmd_tool tool = {
                 "esdb-scavenge --dry-run --keep 1 --no-require-snapshot 'orders-*'\n"
                 "# once, for a store of esdb 0.3, when no such version uses it any more\n"
                 "esdb-scavenge --upgrade\n"
+                "# for a nightly job: status 9 then means an unfinished erasure\n"
+                "esdb-scavenge --allow-kept\n"
                 "# a plan to be reviewed\n"
                 "esdb-scavenge --plan --before -90d 'orders-*' > plan.json\n"
                 "esdb-scavenge --apply plan.json\n"
@@ -111,6 +113,7 @@ static void take_steps(struct cmd_scavenge_request *q) {
     }
     q->decompress = cmd_has("decompress");
     q->no_compact = cmd_has("no-compact");
+    q->allows_kept = cmd_has("allow-kept");
     q->quiet = cmd_has("quiet");
     q->json = cmd_has("json") || !cmd_stdout()->terminal;
 }
@@ -172,6 +175,8 @@ static void check(const struct cmd_scavenge_request *q, char *const *operands, i
         cmd_usage_error("--type, --where, --tag, --id and --match need --erase-selected");
     else
         cmd_require("reason", "erase");
+    cmd_refuse_both("allow-kept", "erase");
+    cmd_refuse_both("allow-kept", "erase-selected");
     cmd_require("source", "erase");
     if (patterns > 0 && q->all)
         cmd_usage_error("--all and a PATTERN are mutually exclusive");

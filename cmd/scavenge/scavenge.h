@@ -8,7 +8,7 @@
 struct cmd_scavenge_request {
     struct esdb_retention r;
     bool all, dry_run, plan, no_compact, compress, decompress, quiet, json;
-    bool archive, has_codec;
+    bool archive, has_codec, allows_kept;
     struct esdb_codec codec; /* of --compress=CODEC */
     const char *where;       /* of archives; NULL: the default */
     const char *apply, *reason, *source;

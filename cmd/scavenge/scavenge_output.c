@@ -95,7 +95,7 @@ int cmd_show_cuts(const struct cmd_scavenge_request *q, const esdb_plan *p, cons
         cmd_message("%.*s: keeps events that the subscription %.*s has not processed yet%s (--ignore-subscriptions)",
                     (int)c[first].stream_id.len, c[first].stream_id.at, (int)c[first].holder.len, c[first].holder.at,
                     held > 1 ? ", and others" : "");
-    return held + snapshot + passed > 0 ? ES_EXIT_INCOMPLETE : 0;
+    return held + snapshot + passed > 0 && !q->allows_kept ? ES_EXIT_INCOMPLETE : 0;
 }
 
 void cmd_show_erased(const struct cmd_scavenge_request *q, struct esdb_text id, uint64_t count) {

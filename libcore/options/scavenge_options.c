@@ -52,6 +52,8 @@ static const struct es_option steps[] = {
     {0, "decompress", NULL, .help = "also decompress compressed segments"},
     {0, "upgrade", NULL, "from now on, merge small segments in a store of esdb 0.3 or older, which then cannot open it",
      .flags = ES_NEWEST},
+    {0, "allow-kept", NULL, "exit with status 0 even if snapshots or subscriptions keep events",
+     .flags = ES_BY_ADDRESS | ES_SINCE_0_4},
     {0, "no-compact", NULL, "only hide the events; a later run reclaims the space", .flags = ES_BY_ADDRESS},
     {'q', "quiet", NULL, "print nothing", .flags = ES_BY_ADDRESS},
     {0, "json", NULL, "print JSON objects, one per line, even on a terminal", .flags = ES_BY_ADDRESS},
