@@ -11,6 +11,7 @@
 #include "cmd/select/query_options.h"
 #include "format/text/encoding.h"
 #include "libcore/retention/erase_selected.h"
+#include "libcore/retention/unfinished_erasures.h"
 #include "libcore/retention/upgrade.h"
 #include "serve/wire/run_protocol.h"
 
@@ -65,12 +66,35 @@ static int show_place(void *context, const char *where) {
     return 0;
 }
 
-/* Reports a result of erasing or compacting, and names the locations that were not examined. Returns an exit status. */
-static int report(esdb *db, const struct cmd_scavenge_request *q, int rc, const struct esdb_error *err) {
+static void show_outdated(void *context, enum es_unfinished_kind kind, const char *where) {
+    (void)kind;
+    show_place(context, where);
+}
+
+/* Reports a result of compacting, and names the locations that erasures have yet to reach. Returns an exit status. */
+static int report(esdb *db, int rc, const struct esdb_error *err) {
     unsigned named = 0;
-    if (rc == ESDB_EINCOMPLETE && esdb_archive_places(db, q->where, show_place, &named, NULL) == 0 && named > 0)
-        return esdb_exit_status(rc);
-    return cmd_report(rc, err);
+    if (rc == ESDB_EINCOMPLETE)
+        (void)es_unfinished_erasures(db, ES_UNFINISHED_PLACE, show_outdated, &named, NULL);
+    return named > 0 && es_is_unnamed_place(err) ? ES_EXIT_INCOMPLETE : cmd_report(rc, err);
+}
+
+/* Reports where a search for events to erase has not looked: in other locations, and what `gap` says. The log keeps neither ids
+ * nor filters, so no later scavenge can complete the search. Returns an exit status. */
+static int report_search(esdb *db, const struct cmd_scavenge_request *q, const struct esdb_error *gap) {
+    struct esdb_error err = {0};
+    unsigned named = 0;
+    int rc = esdb_archive_places(db, q->where, show_place, &named, &err);
+    if (rc < 0)
+        return cmd_report(rc, &err);
+    int status = named > 0 ? ES_EXIT_INCOMPLETE : 0;
+    if (gap->code != 0 && !(named > 0 && es_is_unnamed_place(gap)))
+        status = cmd_report(gap->code, gap);
+    if (named > 0)
+        cmd_message("the erasure is unfinished until this command has been repeated with each such --archive");
+    else if (gap->code == ESDB_EINCOMPLETE)
+        cmd_message("the erasure is unfinished; repeat this command afterwards");
+    return status;
 }
 
 static int compact(esdb *db, const struct cmd_scavenge_request *q, struct esdb_error *err) {
@@ -119,7 +143,7 @@ static int erase(esdb *db, const struct cmd_scavenge_request *q, bool *compacts)
     }
     free(ids);
     free(counts);
-    int status = report(db, q, rc, &err);
+    int status = rc == ESDB_EINCOMPLETE ? report_search(db, q, &err) : cmd_report(rc, &err);
     return missing ? missing : status;
 }
 
@@ -130,23 +154,6 @@ static struct esdb_query selection_of(const struct cmd_scavenge_request *q) {
     selection.stream_count = q->r.stream_count;
     selection.to_position = selection.to_version = selection.limit = UINT64_MAX;
     return selection;
-}
-
-/* Reports where more events may match, or else that none did. Returns an exit status. */
-static int report_search(esdb *db, const struct cmd_scavenge_request *q, const struct es_erasing *x) {
-    struct esdb_error err = {0};
-    unsigned unexamined = 0;
-    int rc = esdb_archive_places(db, q->where, show_place, &unexamined, &err);
-    if (rc < 0)
-        return cmd_report(rc, &err);
-    if (x->gap.code != 0)
-        return cmd_report(x->gap.code, &x->gap);
-    if (unexamined > 0)
-        return ES_EXIT_INCOMPLETE;
-    if (x->count > 0)
-        return 0;
-    cmd_message("no event matches");
-    return ES_EXIT_NOT_FOUND;
 }
 
 /* As erase(). */
@@ -161,7 +168,11 @@ static int erase_selected(esdb *db, const struct cmd_scavenge_request *q, esdb_a
     }
     for (size_t i = 0; i < (q->dry_run ? x.count : x.erased); i++)
         cmd_show_selected(q, &x.events[i]);
-    int status = rc < 0 ? cmd_report(rc, &err) : report_search(db, q, &x);
+    int status = rc < 0 && rc != ESDB_EINCOMPLETE ? cmd_report(rc, &err) : report_search(db, q, rc < 0 ? &err : &x.gap);
+    if (status == 0 && x.count == 0) {
+        cmd_message("no event matches");
+        status = ES_EXIT_NOT_FOUND;
+    }
     es_erasing_release(&x);
     return status;
 }
@@ -177,7 +188,7 @@ int cmd_scavenge_erase(esdb *db, const struct cmd_scavenge_request *q) {
     int rc = compacts && !q->no_compact ? compact(db, q, &err) : 0;
     if (rc == 0 || (rc == ESDB_EINCOMPLETE && status != 0))
         return status;
-    return report(db, q, rc, &err);
+    return report(db, rc, &err);
 }
 
 static char *copy_of(const char *text) {
@@ -267,6 +278,6 @@ int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q) {
     int archived = q->where ? forget_archived(db, q->where) : 0;
     rc = compact(db, q, &err);
     if (rc < 0 && !(rc == ESDB_EINCOMPLETE && archived != 0))
-        return report(db, q, rc, &err);
+        return report(db, rc, &err);
     return archived ? archived : status;
 }

@@ -12,6 +12,7 @@
  *   archive_cut.c        archives what scavenging removes
  *   archive_erase.c      removes erased events and permanently deleted streams
  *   archive_index.c      tells which archives an erasure need not open
+ *   archive_presence.c   tells an erasure whether archives are missing
  *   archive_list.c       lists archives
  *   archive_read.c       reads their events with a cursor, alone or together with those of the store
  *   archive_check.c      finds archives that a query needs and that are missing
@@ -260,6 +261,8 @@ int es_archive_append_reach(esdb *db, const struct es_archive_reach *r, struct e
 int es_archive_append_lost_place(esdb *db, const char *where, struct esdb_error *err);
 int es_archive_append_deletion(esdb *db, const struct es_archive_deletion *d, struct esdb_error *err);
 
+int es_archive_append_awaited(esdb *db, bool is_awaiting, struct esdb_error *err);
+
 /* Records a position: as `examined` of that place, or as `outdated` if where is NULL. */
 int es_archive_note_position(esdb *db, const char *where, uint64_t before, struct esdb_error *err);
 
@@ -277,8 +280,22 @@ static inline bool es_archive_place_is_outdated(const struct es_archive_place *p
 /* Records that the known places may hold events that were erased up to now. */
 int es_archives_outdate(esdb *db, struct esdb_error *err);
 
-/* Records, if it is news and the store can be appended to, that a place holds nothing that was erased before `end`. */
-void es_archive_note_examined(esdb_archive *a, const struct es_tombstones *tombstones, uint64_t end);
+/* Records, if it is news and the store can be appended to, that a place holds nothing that was erased before `end`.
+ * ESDB_EINCOMPLETE: it would be news, but archives are missing, or the place seems absent (archive_index.h). */
+int es_archive_note_examined(esdb_archive *a, const struct es_tombstones *tombstones, uint64_t end, bool seems_absent,
+                             struct esdb_error *err);
+
+/* Returns ESDB_EINCOMPLETE, with advice, for a known place that seems absent. */
+int es_archive_fail_absent(const esdb_archive *a, struct esdb_error *err);
+
+/* Records that archives were missing at an erasure. */
+int es_archives_await_lost(esdb *db, struct esdb_error *err);
+
+/* After the store's own folder was examined. ESDB_EINCOMPLETE: such archives are still missing. */
+int es_archives_check_awaited(esdb *db, struct esdb_error *err);
+
+/* The text of the next two errors begins like this. */
+#define ES_UNNAMED_PLACE_TEXT "erased events may remain in archives in "
 
 /* ESDB_EINCOMPLETE: a known place may hold erased events. Makes sure that this is still known after compaction has
  * forgotten the names of permanently deleted streams. */

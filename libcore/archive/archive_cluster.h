@@ -27,6 +27,10 @@ struct es_coverage {
 };
 int es_coverage_add(struct es_coverage *c, const esdb *db, struct esdb_text key_list, struct esdb_error *err);
 void es_coverage_release(struct es_coverage *c);
+/* Adds versions of a stream, as es_origin_name() names it. The set can be searched again after es_coverage_join(). */
+void es_coverage_put(struct es_coverage *c, uint64_t stream, uint64_t from, uint64_t to);
+int es_coverage_join(struct es_coverage *c, struct esdb_error *err);
+bool es_coverage_includes(const struct es_coverage *c, const struct es_coverage *part);
 
 /* What the log says about archived versions. */
 struct es_archive_rules {

@@ -70,13 +70,13 @@ static int by_stream_and_version(const void *a, const void *b) {
     return (x->from > y->from) - (x->from < y->from);
 }
 
-static void add_range(struct es_coverage *c, uint64_t stream, uint64_t from, uint64_t to) {
+void es_coverage_put(struct es_coverage *c, uint64_t stream, uint64_t from, uint64_t to) {
     const struct range r = {stream, from, at_most(to, VERSION_MAX)};
     es_buffer_add(&c->ranges, &r, sizeof r);
 }
 
 /* Sorts the ranges, and joins those that overlap. */
-static int join_ranges(struct es_coverage *c, struct esdb_error *err) {
+int es_coverage_join(struct es_coverage *c, struct esdb_error *err) {
     size_t count, last = 0;
     struct range *r = ranges_of(c, &count);
     if (es_buffer_check(&c->ranges) < 0)
@@ -97,8 +97,8 @@ static int join_ranges(struct es_coverage *c, struct esdb_error *err) {
 int es_coverage_add(struct es_coverage *c, const esdb *db, struct esdb_text key_list, struct esdb_error *err) {
     struct es_archive_entry e;
     while (es_key_list_next(&key_list, &e))
-        add_range(c, name_of(db, &e), e.from, e.to);
-    return join_ranges(c, err);
+        es_coverage_put(c, name_of(db, &e), e.from, e.to);
+    return es_coverage_join(c, err);
 }
 
 void es_coverage_release(struct es_coverage *c) {
@@ -126,6 +126,14 @@ static uint64_t skip_covered(const struct es_coverage *c, uint64_t stream, uint6
     const struct range *r = ranges_of(c, &count);
     const size_t i = find_later(c, stream, version);
     return i > 0 && r[i - 1].stream == stream && r[i - 1].to >= version ? r[i - 1].to + 1 : version;
+}
+
+bool es_coverage_includes(const struct es_coverage *c, const struct es_coverage *part) {
+    size_t count;
+    for (const struct range *r = ranges_of(part, &count); count-- > 0; r++)
+        if (skip_covered(c, r->stream, r->from) <= r->to)
+            return false;
+    return true;
 }
 
 /* Given a version that is not in the set, returns the last one before the set continues. */
@@ -167,8 +175,8 @@ int es_archive_rules_before(esdb *db, uint64_t end, struct es_archive_rules *out
         return rc;
     for (const struct es_archive_deletion *d = deletions_of(out, &count); count-- > 0; d++)
         if (d->position < end)
-            add_range(&out->deleted, d->stream, d->from, d->to);
-    return join_ranges(&out->deleted, err);
+            es_coverage_put(&out->deleted, d->stream, d->from, d->to);
+    return es_coverage_join(&out->deleted, err);
 }
 
 int es_archive_rules_load(esdb *db, struct es_archive_rules *out, struct esdb_error *err) {

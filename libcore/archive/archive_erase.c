@@ -12,6 +12,7 @@
 #include "libcore/os/clock.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/stream/delete.h"
+#include "libcore/stream/origin.h"
 
 /* An event_id to erase; the list is sorted by id. */
 struct wanted {
@@ -27,7 +28,9 @@ struct found {
 
 struct erasing {
     esdb_archive *a;
-    struct wanted *ids; /* owned */
+    const struct es_archive_erasure *request; /* NULL: there are no ids */
+    uint64_t listed_stream;                   /* of the latest key, for request->listed */
+    struct wanted *ids;                       /* owned */
     size_t id_count;
     struct es_buffer recorded;              /* without ids: the erasures to apply, struct es_erased_event */
     const struct es_tombstones *tombstones; /* likewise, to the copies of a link; borrowed */
@@ -60,9 +63,12 @@ static const struct wanted *wanted(const struct erasing *x, const struct esdb_ev
     const struct wanted key = {.id = e->event_id};
     if (es_archive_is_erased(x->a->db, &x->recorded, e) || es_archived_copy_is_erased(x->tombstones, e))
         return x->ids;
-    if (x->source.at && !esdb_event_names(e, FMT_TEXT("source"), x->source))
-        return NULL;
-    return bsearch(&key, x->ids, x->id_count, sizeof key, by_id);
+    const struct wanted *id = bsearch(&key, x->ids, x->id_count, sizeof key, by_id);
+    if (!id || !x->source.at || esdb_event_names(e, FMT_TEXT("source"), x->source))
+        return id;
+    if (x->request->spared)
+        x->request->spared(x->request->context, e);
+    return NULL;
 }
 
 static int look(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
@@ -270,17 +276,24 @@ static int links_last(const void *a, const void *b) {
 }
 
 static bool may_have_id(struct es_archive_search *search, const struct es_archive_entry *entry, void *context) {
-    (void)context;
+    struct erasing *x = context;
+    if (!search->is_same_stream)
+        x->listed_stream = es_origin_name(x->a->db->settings.user.store_id, ES_ARCHIVE_STREAM(entry));
+    if (x->request->listed)
+        es_coverage_put(x->request->listed, x->listed_stream, entry->from, entry->to);
     return es_archive_may_match(search, entry->key);
 }
 
-static int erase_in_all(struct erasing *x, const struct es_archive_erasure *request, struct esdb_error *err) {
+static int erase_in_all(struct erasing *x, struct esdb_error *err) {
+    const struct es_archive_erasure *request = x->request;
     struct es_archive_entry *list = NULL;
     size_t n = 0;
     struct es_archive_search search = {.trusts_keys = request->were_unarchived};
     for (size_t i = 0; i < x->id_count; i++)
         es_hashes_add_id(&search.wanted, x->ids[i].id);
-    int first = 0, rc = es_archive_search_run(&search, x->a, may_have_id, NULL, &list, &n, err);
+    int first = 0, rc = es_archive_search_run(&search, x->a, may_have_id, x, &list, &n, err);
+    if (search.seems_absent)
+        rc = es_archive_fail_absent(x->a, err);
     if (rc == 0 && n > 1)
         qsort(list, n, sizeof *list, links_last);
     for (size_t i = 0; rc == 0 && i < n; i++) {
@@ -299,7 +312,8 @@ static int erase_in_all(struct erasing *x, const struct es_archive_erasure *requ
 
 int es_archive_erase_ids(esdb_archive *a, const struct es_archive_erasure *request, struct esdb_error *err) {
     const size_t id_count = request->id_count;
-    struct erasing x = {.a = a, .id_count = id_count, .source = request->source, .reason = request->reason};
+    struct erasing x = {
+        .a = a, .request = request, .id_count = id_count, .source = request->source, .reason = request->reason};
     if (!fmt_utf8_valid(x.reason.at, x.reason.len, NULL))
         return es_fail(err, ESDB_EINVALID, "the reason is not valid UTF-8");
     if (!(x.ids = calloc(id_count + 1, sizeof *x.ids)))
@@ -309,7 +323,7 @@ int es_archive_erase_ids(esdb_archive *a, const struct es_archive_erasure *reque
         request->counts[i] = 0;
     }
     qsort(x.ids, id_count, sizeof *x.ids, by_id);
-    int rc = erase_in_all(&x, request, err);
+    int rc = erase_in_all(&x, err);
     free(x.ids);
     es_buffer_release(&x.events);
     return rc;
@@ -429,7 +443,7 @@ int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err
     es_archive_search_release(&search);
     free(list);
     if (rc == 0 && first == 0)
-        es_archive_note_examined(a, tombstones, end);
+        rc = es_archive_note_examined(a, tombstones, end, search.seems_absent, err);
     es_tombstones_close(tombstones);
     return rc < 0 ? rc : first;
 }

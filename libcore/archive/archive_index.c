@@ -15,6 +15,7 @@
 
 #define OWN_FILE "archives"
 #define NO_STAMP 0
+#define REMOVED_STAMP 1
 #define WHOLE_STREAM UINT64_MAX /* in place of a version */
 
 /* ---- sets of hashes ---- */
@@ -79,6 +80,10 @@ static void sort(struct es_buffer *set) {
 
 /* ---- adding records ---- */
 
+static void name_file_of(const char *place, char out[ES_NAME_SIZE]) {
+    snprintf(out, ES_NAME_SIZE, OWN_FILE "-%016" PRIx64, hash_of(fmt_text(place)));
+}
+
 static bool name_file(const esdb_archive *a, char out[ES_NAME_SIZE]) {
     if (a->db->tables < 0 || a->db->settings.backup)
         return false;
@@ -89,7 +94,7 @@ static bool name_file(const esdb_archive *a, char out[ES_NAME_SIZE]) {
     char *place = es_archive_canonical(a->where);
     if (!place)
         return false;
-    snprintf(out, ES_NAME_SIZE, OWN_FILE "-%016" PRIx64, hash_of(fmt_text(place)));
+    name_file_of(place, out);
     free(place);
     return true;
 }
@@ -157,6 +162,41 @@ void es_archive_index_add(esdb_archive *a, const char *key, const struct es_arch
     es_buffer_release(&record);
 }
 
+void es_archive_index_remove(esdb_archive *a, const char *key) {
+    struct es_buffer none = {0}, record = {0};
+    add_record(a, key, REMOVED_STAMP, &none, &record);
+    es_buffer_release(&record);
+}
+
+struct known_places {
+    esdb *db;
+    struct es_archive_notes notes;
+};
+
+static int drop_if_unknown(void *context, const char *file) {
+    const struct known_places *known = context;
+    const struct es_archive_place *p;
+    char name[ES_NAME_SIZE];
+    if (!fmt_begins(file, OWN_FILE "-"))
+        return 0;
+    const char *hash = file + FMT_LEN(OWN_FILE "-");
+    if (strspn(hash, "0123456789abcdef") != 16 || hash[16] != '\0')
+        return 0;
+    for (size_t i = 0; (p = es_archive_place_at(&known->notes, i)); i++) {
+        name_file_of(p->where, name);
+        if (strcmp(name, file) == 0)
+            return 0;
+    }
+    return es_unlinkat(known->db->tables, file);
+}
+
+void es_archive_index_drop_unknown(esdb *db) {
+    struct known_places known = {.db = db};
+    if (es_archive_notes_load(db, &known.notes, NULL) == 0 && known.notes.lost_places > 0 && db->tables >= 0)
+        (void)es_list_dir(db->tables, ".", drop_if_unknown, &known);
+    es_archive_notes_release(&known.notes);
+}
+
 /* ---- reading the file ---- */
 
 static struct fmt_archive_hashes *find_record(const struct es_archive_search *s, uint64_t key) {
@@ -180,6 +220,7 @@ static void read_file(struct es_archive_search *s, const char *name) {
     const unsigned char *bytes = s->map;
     for (size_t at = 0; at < s->size && fmt_archive_hashes_decode(bytes + at, s->size - at, &r);
          at += fmt_archive_hashes_size(r.count)) {
+        s->valid_size += fmt_archive_hashes_size(r.count);
         struct fmt_archive_hashes *older = find_record(s, r.key);
         if (older)
             *older = r;
@@ -225,6 +266,24 @@ static int add_key(void *keys, const char *key) {
     return es_buffer_add(keys, key, strlen(key) + 1);
 }
 
+static bool lists_archives(const struct es_archive_search *s) {
+    struct es_archive_entry e;
+    for (size_t i = 0; i < s->keys.len; i = next_key(s, i))
+        if (es_archive_entry_parse(s->keys.chars + i, &e, NULL) == 0)
+            return true;
+    return false;
+}
+
+/* Returns whether the file exists, is whole, and knows only deleted archives and those of other stores. */
+static bool was_emptied(const struct es_archive_search *s, const char *name) {
+    const struct fmt_archive_hashes *r = (const struct fmt_archive_hashes *)(const void *)s->records.at;
+    struct stat st;
+    for (size_t i = 0; i < s->records.len / sizeof *r; i++)
+        if (r[i].count > 0 || r[i].stamp == NO_STAMP)
+            return false;
+    return es_fstatat(s->a->db->tables, name, &st) == 0 && (size_t)st.st_size == s->valid_size;
+}
+
 /* Lists the location and reads its index. Drops the records of archives that were deleted or rewritten, since a hash could
  * confirm a guess at an erased id. */
 static int load(struct es_archive_search *s, struct esdb_error *err) {
@@ -233,7 +292,8 @@ static int load(struct es_archive_search *s, struct esdb_error *err) {
     if (rc < 0 || !name_file(s->a, name))
         return rc;
     read_file(s, name);
-    if (size_of_listed(s) < s->size)
+    s->seems_absent = !s->a->own && !lists_archives(s) && !was_emptied(s, name) && es_archive_is_noted(s->a);
+    if (!s->seems_absent && size_of_listed(s) < s->size)
         keep_listed(s, name);
     return 0;
 }
@@ -283,6 +343,13 @@ static void release_memory(struct es_archive_search *s) {
     es_buffer_release(&s->keys);
     es_buffer_release(&s->records);
     es_hash_index_release(&s->by_key);
+}
+
+bool es_archive_seems_absent(esdb_archive *a) {
+    struct es_archive_search s = {.a = a};
+    (void)load(&s, NULL);
+    release_memory(&s);
+    return s.seems_absent;
 }
 
 void es_archive_search_release(struct es_archive_search *s) {

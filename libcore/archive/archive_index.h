@@ -22,16 +22,27 @@ void es_hashes_add_erased(struct es_buffer *set, const struct es_tombstones *tom
 void es_archive_index_add(esdb_archive *a, const char *key, const struct es_archive_manifest *m,
                           struct es_buffer *hashes);
 
+/* Records that an archive was deleted on purpose. */
+void es_archive_index_remove(esdb_archive *a, const char *key);
+
+/* Deletes the indexes of places that were given up, since no erasure takes its hashes out of them. */
+void es_archive_index_drop_unknown(esdb *db);
+
+/* Returns whether a place outside the store lists no archive, although esdb has not deleted all that were there. This is how a
+ * disk looks that is not mounted. The log cannot always tell, since it forgets the archives of permanently deleted streams. */
+bool es_archive_seems_absent(esdb_archive *a);
+
 /* A search of the index. It is all zero at first, and the caller fills `wanted`. */
 struct es_archive_search {
     struct es_buffer wanted;
     bool trusts_keys;    /* set by the caller: the files of this store's indexed archives are not checked for changes */
     bool has_changes;    /* records were replaced, or the caller may have changed an archive */
     bool is_same_stream; /* for es_archive_concern: the entry is of the same stream as the one before */
+    bool seems_absent;   /* a result: see es_archive_seems_absent() */
     esdb_archive *a;
     struct es_buffer keys; /* all names in the location, each followed by a NUL */
     void *map;             /* of the file; NULL: there is none */
-    size_t size;
+    size_t size, valid_size;
     struct es_buffer records; /* the newest of each key */
     struct es_hash_index by_key;
 };

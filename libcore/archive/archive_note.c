@@ -21,6 +21,7 @@
 #define DELETED "$archive-deleted"
 #define OUTDATED "$archives-outdated"
 #define EXAMINED "$archive-examined"
+#define AWAITED "$archives-awaited"
 #define REACHED "$archive-reached"
 #define HASH_ROOM 17
 
@@ -120,6 +121,13 @@ int es_archive_note_position(esdb *db, const char *where, uint64_t before, struc
         es_put_string(&data, "place", hash_of(where, hash));
     es_put_number(&data, "before", before);
     return append_visibly(db, where ? EXAMINED : OUTDATED, &data, err);
+}
+
+int es_archive_append_awaited(esdb *db, bool is_awaiting, struct esdb_error *err) {
+    struct es_buffer data = {0};
+    es_put_object(&data, NULL);
+    es_put_bool(&data, "missing", is_awaiting);
+    return append_visibly(db, AWAITED, &data, err);
 }
 
 int es_archive_append_reach(esdb *db, const struct es_archive_reach *r, struct esdb_error *err) {
@@ -279,6 +287,8 @@ static int take_record(struct es_archive_notes *n, const struct esdb_event *e) {
         take_examined(n, fmt_json_get(data, "place"), before);
     else if (fmt_text_is(e->event_type, OUTDATED) && before > n->outdated)
         n->outdated = before;
+    else if (fmt_text_is(e->event_type, AWAITED))
+        n->is_awaiting_lost = fmt_text_is(fmt_json_get(data, "missing"), "true");
     return 0;
 }
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "format/system_streams.h"
-#include "libcore/archive/archive.h"
+#include "libcore/archive/archive_presence.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/one_event.h"
 
@@ -33,7 +33,7 @@ int es_archives_erased_before(esdb *db, const struct es_archive_notes *notes, co
 }
 
 static int fail_unexamined(const char *where, struct esdb_error *err) {
-    return es_fail(err, ESDB_EINCOMPLETE, "erased events may remain in archives in %s, which were not examined", where);
+    return es_fail(err, ESDB_EINCOMPLETE, ES_UNNAMED_PLACE_TEXT "%s, which were not examined", where);
 }
 
 /* ESDB_EINCOMPLETE: the place `only`, or any (NULL), may hold erased events. Sets *unrecorded to the position after the
@@ -62,12 +62,25 @@ int es_archives_check_examined(esdb *db, const struct es_tombstones *tombstones,
     return noted < 0 ? noted : es_pass_on(err, rc, &why);
 }
 
-void es_archive_note_examined(esdb_archive *a, const struct es_tombstones *tombstones, uint64_t end) {
+int es_archive_fail_absent(const esdb_archive *a, struct esdb_error *err) {
+    return es_fail(err, ESDB_EINCOMPLETE,
+                   "not examined: a location shows none of the archives that were written to it; mount it, or give it "
+                   "up: esdb-archive delete --lost --archive='%s'",
+                   a->where);
+}
+
+int es_archive_note_examined(esdb_archive *a, const struct es_tombstones *tombstones, uint64_t end, bool seems_absent,
+                             struct esdb_error *err) {
     char *place = a->own ? NULL : es_archive_canonical(a->where);
     uint64_t unrecorded;
-    if (place && check_examined(a->db, tombstones, place, &unrecorded, NULL) == ESDB_EINCOMPLETE)
-        (void)es_archive_note_position(a->db, place, end, NULL);
+    int rc = 0;
+    if (place && check_examined(a->db, tombstones, place, &unrecorded, NULL) == ESDB_EINCOMPLETE) {
+        rc = seems_absent ? es_archive_fail_absent(a, err) : es_archives_check_present(a->db, err);
+        if (rc == 0)
+            (void)es_archive_note_position(a->db, place, end, NULL);
+    }
     free(place);
+    return rc;
 }
 
 int es_archives_outdate(esdb *db, struct esdb_error *err) {
@@ -80,6 +93,35 @@ int es_archives_outdate(esdb *db, struct esdb_error *err) {
         return rc;
     rc = esdb_end_position(db, &end, err);
     return rc == 0 ? es_archive_note_position(db, NULL, end, err) : rc;
+}
+
+/* ---- missing archives ---- */
+
+/* Returns 1, 0, or an error. */
+static int is_awaiting_lost(esdb *db, struct esdb_error *err) {
+    struct es_archive_notes notes;
+    int rc = es_archive_notes_load(db, &notes, err);
+    if (rc == 0)
+        rc = notes.is_awaiting_lost;
+    es_archive_notes_release(&notes);
+    return rc;
+}
+
+int es_archives_await_lost(esdb *db, struct esdb_error *err) {
+    int rc = is_awaiting_lost(db, err);
+    if (rc == 0)
+        return es_archive_append_awaited(db, true, err);
+    return rc < 0 ? rc : 0;
+}
+
+int es_archives_check_awaited(esdb *db, struct esdb_error *err) {
+    int rc = is_awaiting_lost(db, err);
+    if (rc != 1)
+        return rc;
+    rc = es_archives_check_present(db, err);
+    if (rc == 0) /* if this fails, the next scavenge looks again */
+        (void)es_archive_append_awaited(db, false, NULL);
+    return rc;
 }
 
 /* ---- places that are not open ---- */

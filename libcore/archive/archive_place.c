@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <sys/wait.h>
 
-#include "libcore/archive/archive.h"
+#include "libcore/archive/archive_index.h"
 #include "libcore/base/helper.h"
 #include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"
@@ -353,7 +353,7 @@ static void remove_empty(const esdb_archive *a, const char *key) {
     }
 }
 
-int es_archive_remove(esdb_archive *a, const char *key, struct esdb_error *err) {
+static int remove_file(esdb_archive *a, const char *key, struct esdb_error *err) {
     const char *name;
     int rc = check_key(a, key, err);
     if (rc < 0)
@@ -376,6 +376,13 @@ int es_archive_remove(esdb_archive *a, const char *key, struct esdb_error *err) 
     if (!a->target)
         remove_empty(a, key);
     return 0;
+}
+
+int es_archive_remove(esdb_archive *a, const char *key, struct esdb_error *err) {
+    int rc = remove_file(a, key, err);
+    if (rc == 0 && !a->target && !a->own)
+        es_archive_index_remove(a, key);
+    return rc;
 }
 
 /* ---- lists ---- */

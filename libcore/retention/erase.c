@@ -12,6 +12,8 @@
 #include "format/system_streams.h"
 #include "format/text/utf8.h"
 #include "libcore/archive/archive_erase.h"
+#include "libcore/archive/archive_index.h"
+#include "libcore/archive/archive_presence.h"
 #include "libcore/base/number.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/stream_names.h"
@@ -19,6 +21,7 @@
 #include "libcore/index/unexpired.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
+#include "libcore/retention/erase_doubts.h"
 #include "libcore/retention/erase_related.h"
 #include "libcore/retention/retention.h"
 #include "libcore/stream/delete.h"
@@ -78,7 +81,11 @@ struct erasure {
     esdb *db;
     struct esdb_text source, reason;
     size_t count;
-    bool were_unarchived; /* as in struct es_archive_erasure */
+    bool were_unarchived;      /* as in struct es_archive_erasure */
+    bool is_gathered;          /* this node has the archives of all others */
+    struct es_coverage listed; /* the versions in the archives that were searched */
+    struct es_doubts doubts;
+    size_t failures; /* in the current location */
     /* For each id. All but `logged` are owned. */
     struct esdb_text *ids;
     char (*made)[37];   /* event_id has no room for long ids of CloudEvents */
@@ -110,6 +117,8 @@ static void release(struct erasure *x) {
     free(x->made);
     free(x->archived);
     free(x->here);
+    es_coverage_release(&x->listed);
+    es_doubts_release(&x->doubts);
 }
 
 static int erase_logged(struct erasure *x, bool only_archived, struct esdb_error *err) {
@@ -142,22 +151,29 @@ static int judge_logged(struct erasure *x, uint64_t begin, struct esdb_error *er
 
 /* The first failure in a location is returned; the others are notices. */
 static void tell_failure(void *context, const char *key, const struct esdb_error *why) {
-    size_t *failures = context;
+    struct erasure *x = context;
     (void)key;
-    if (++*failures > 1)
+    if (++x->failures > 1)
         es_notice("%s", why->text);
+}
+
+static void note_spared(void *context, const struct esdb_event *e) {
+    struct erasure *x = context;
+    es_doubts_take(&x->doubts, e);
 }
 
 static int erase_archived(struct erasure *x, esdb_archive *a, struct esdb_error *err) {
     struct esdb_error why = {0};
-    size_t failures = 0;
+    x->failures = 0;
     const struct es_archive_erasure request = {.event_ids = x->ids,
                                                .id_count = x->count,
                                                .source = x->source,
                                                .reason = x->reason,
                                                .counts = x->here,
                                                .failed = tell_failure,
-                                               .context = &failures,
+                                               .context = x,
+                                               .listed = &x->listed,
+                                               .spared = note_spared,
                                                .were_unarchived = x->were_unarchived};
     int rc = es_archive_erase_ids(a, &request, &why);
     for (size_t i = 0; i < x->count; i++)
@@ -186,6 +202,26 @@ static int outdate_others(const struct erasure *x, struct esdb_error *err) {
     return rc;
 }
 
+static int check_doubts(struct erasure *x, struct esdb_error *err) {
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < x->count; i++)
+        rc = es_doubts_search(&x->doubts, x->db, x->ids[i], err);
+    return rc == 0 ? es_doubts_check(&x->doubts, x->db, err) : rc;
+}
+
+/* ESDB_EINCOMPLETE: more events may have the ids. Later scavenges report missing archives too, until they are back. */
+static int check_finished(struct erasure *x, uint64_t begin, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    int rc = es_archives_check_reached(x->db, err);
+    if (rc < 0 || !x->is_gathered)
+        return rc;
+    rc = es_archives_check_listed(x->db, &x->listed, begin, &why);
+    const int noted = rc == ESDB_EINCOMPLETE && found_any(x) ? es_archives_await_lost(x->db, err) : 0;
+    if (noted < 0)
+        return noted;
+    return rc == 0 && x->source.at ? check_doubts(x, err) : es_pass_on(err, rc, &why);
+}
+
 /* Erases from the log and from the archives, then from the log again, in case an event was restored in between. A
  * location that fails does not keep the others from being done. */
 static int erase(struct erasure *x, struct esdb_error *err) {
@@ -211,7 +247,7 @@ static int erase(struct erasure *x, struct esdb_error *err) {
     for (size_t i = 0; i < x->count; i++)
         if (x->logged[i] < x->archived[i]) /* until compaction, the log has archived events too */
             x->logged[i] = x->archived[i];
-    return left.code < 0 ? es_pass_on(err, left.code, &left) : es_archives_check_reached(x->db, err);
+    return left.code < 0 ? es_pass_on(err, left.code, &left) : check_finished(x, begin, err);
 }
 
 static int begin_erasing(esdb *db, struct esdb_text reason, struct esdb_error *err) {
@@ -236,6 +272,7 @@ int esdb_event_erase_all(esdb *db, const struct esdb_text *event_ids, size_t id_
     if (rc < 0)
         return rc;
     const int gathered = es_archives_gather(db, &elsewhere);
+    x.is_gathered = gathered == 0;
     rc = es_archive_reach_own(db, &own, err);
     if (rc == 0)
         rc = prepare(&x, event_ids, err);
@@ -289,6 +326,9 @@ int es_archives_forget(esdb *db, struct esdb_error *err) {
         return rc;
     if (es_tombstones_have_erasures(tombstones)) {
         int reached = forget_in_reach(db, err);
+        if (reached == 0)
+            reached = es_archives_check_awaited(db, err);
+        es_archive_index_drop_unknown(db);
         int others = es_archives_check_examined(db, tombstones, err);
         rc = reached < 0 ? reached : others;
     }

@@ -4,12 +4,24 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "libcore/archive/archive_cluster.h"
-#include "libcore/index/tombstones.h"
+#include "libcore/archive/archive_index.h"
+#include "libcore/archive/archive_presence.h"
+#include "libcore/filter/stream_filter.h"
+#include "libcore/index/copy_source.h"
 #include "libcore/query/hidden.h"
+#include "libcore/query/one_event.h"
 #include "libcore/retention/erase.h"
 
-static int add(struct es_erasing *x, esdb *db, const struct esdb_event *e, struct esdb_error *err) {
+struct search {
+    struct es_erasing *x;
+    esdb *db;
+    esdb_archive *other;             /* may be NULL */
+    struct es_stream_filter streams; /* that are selected */
+    int (*take)(struct search *s, const struct esdb_event *e, struct esdb_error *err);
+};
+
+static int add(struct search *s, const struct esdb_event *e, struct esdb_error *err) {
+    struct es_erasing *x = s->x;
     struct esdb_event kept = {.position = e->position,
                               .version = e->version,
                               .epoch_us = e->epoch_us,
@@ -17,7 +29,7 @@ static int add(struct es_erasing *x, esdb *db, const struct esdb_event *e, struc
                               .event_type = e->event_type,
                               .event_id = e->event_id};
     bool is_gone;
-    int rc = es_version_is_gone(db, e->stream_id, e->version, &is_gone, err);
+    int rc = es_version_is_gone(s->db, e->stream_id, e->version, &is_gone, err);
     if (rc < 0 || is_gone)
         return rc;
     if (es_pool_keep(&x->texts, &kept.stream_id) < 0 || es_pool_keep(&x->texts, &kept.event_type) < 0 ||
@@ -26,20 +38,20 @@ static int add(struct es_erasing *x, esdb *db, const struct esdb_event *e, struc
     return 0;
 }
 
-static int find_logged(struct es_erasing *x, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
+static int find_logged(struct search *s, const struct esdb_query *q, struct esdb_error *err) {
     struct esdb_event e;
     esdb_cursor *c = NULL;
-    int rc = esdb_cursor_resume(db, q, NULL, 0, &c, err);
+    int rc = esdb_cursor_resume(s->db, q, NULL, 0, &c, err);
     while (rc == 0) {
         rc = esdb_cursor_next(c, &e, err);
         if (rc == 0)
-            rc = add(x, db, &e, err);
+            rc = s->take(s, &e, err);
     }
     esdb_cursor_close(c);
     return rc < 0 ? rc : 0;
 }
 
-static int find_archived(struct es_erasing *x, esdb_archive *a, const struct esdb_query *q, struct esdb_error *err) {
+static int find_archived(struct search *s, esdb_archive *a, const struct esdb_query *q, struct esdb_error *err) {
     struct esdb_error why = {0};
     struct esdb_event e;
     esdb_archive_cursor *c = NULL;
@@ -47,12 +59,21 @@ static int find_archived(struct es_erasing *x, esdb_archive *a, const struct esd
     while (rc == 0) {
         rc = esdb_archive_cursor_next(c, &e, &why);
         if (rc == 0)
-            rc = add(x, a->db, &e, &why);
+            rc = s->take(s, &e, &why);
     }
     esdb_archive_cursor_close(c);
     if (rc == ESDB_EHISTORY) /* their versions mean other events here */
-        x->gap = why;
+        s->x->gap = why;
     return rc == ESDB_END || rc == ESDB_EHISTORY ? 0 : es_pass_on(err, rc, &why);
+}
+
+static int find_in_archives(struct search *s, const struct esdb_query *q, struct esdb_error *err) {
+    esdb_archive *own = NULL;
+    int rc = esdb_archive_open(s->db, NULL, ESDB_READ, &own, err);
+    if (rc == 0)
+        rc = find_archived(s, own, q, err);
+    esdb_archive_close(own);
+    return rc == 0 && s->other ? find_archived(s, s->other, q, err) : rc;
 }
 
 static int by_position(const void *a, const void *b) {
@@ -100,31 +121,97 @@ static void warn_of_former_types(esdb *db, const struct esdb_query *q) {
     esdb_schemas_close(schemas);
 }
 
+/* ---- what the search cannot reach ---- */
+
+static int check_archives(struct search *s, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    if (s->other && es_archive_seems_absent(s->other)) {
+        es_archive_fail_absent(s->other, &s->x->gap);
+        return 0;
+    }
+    int rc = es_archives_check_present(s->db, &why);
+    if (rc != ESDB_EINCOMPLETE)
+        return es_pass_on(err, rc, &why);
+    s->x->lacks_archives = true;
+    s->x->gap = why;
+    return 0;
+}
+
+static bool was_found(const struct es_erasing *x, const struct es_copy_source *original) {
+    for (size_t i = 0; i < x->count; i++)
+        if (x->events[i].version == original->version &&
+            fmt_text_equal(x->events[i].stream_id, es_copy_source_stream(original)))
+            return true;
+    return false;
+}
+
+/* A link's program may have changed what the filters look at, so the copy is only reported. */
+static int note_if_orphan(struct search *s, const struct esdb_event *copy, struct esdb_error *err) {
+    struct es_copy_source original;
+    struct es_event_trace trace;
+    bool is_gone;
+    if (!es_copy_source_of(copy->stream_id, copy->metadata, &original))
+        return 0;
+    const struct esdb_text stream = es_copy_source_stream(&original);
+    if (!es_stream_filter_wants(&s->streams, stream))
+        return 0;
+    int rc = es_stream_trace(s->db, stream, original.version, &trace, err);
+    if (rc < 0 && rc != ESDB_ENOTFOUND)
+        return rc;
+    if ((rc == 0 && trace.checksum != 0) || was_found(s->x, &original))
+        return 0;
+    rc = es_version_is_gone(s->db, stream, original.version, &is_gone, err);
+    if (rc < 0 || is_gone)
+        return rc;
+    es_fail(&s->x->gap, ESDB_EINCOMPLETE,
+            "not erased: a link has a matching copy of an event that was scavenged; erase it by its id: --erase %.*s",
+            (int)copy->event_id.len, copy->event_id.at);
+    return ESDB_END;
+}
+
+static int check_copies(struct search *s, const struct esdb_query *q, struct esdb_error *err) {
+    struct esdb_query copies = *q;
+    copies.flags = ESDB_WITH_SYSTEM | ES_WITH_HIDDEN;
+    copies.streams = &FMT_TEXT(FMT_LINK_PREFIX "*");
+    copies.stream_count = 1;
+    int rc = es_stream_filter_init(&s->streams, q, err);
+    if (rc < 0)
+        return rc;
+    s->take = note_if_orphan;
+    rc = find_logged(s, &copies, err);
+    if (rc == 0)
+        rc = find_in_archives(s, &copies, err);
+    es_stream_filter_release(&s->streams);
+    return rc;
+}
+
+/* ---- finding and erasing ---- */
+
 /* The log comes first, because events move from there to the archives. */
 int es_erasing_find(struct es_erasing *x, esdb *db, const struct esdb_query *q, esdb_archive *other,
                     struct esdb_error *err) {
     struct esdb_query hidden_too = *q;
-    esdb_archive *own = NULL;
+    struct search s = {.x = x, .db = db, .other = other, .take = add};
     hidden_too.flags |= ES_WITH_HIDDEN;
     if (q->type_count > 0)
         warn_of_former_types(db, q);
-    int rc = find_logged(x, db, &hidden_too, err);
+    int rc = find_logged(&s, &hidden_too, err);
     if (rc == 0 && db->flags & ESDB_APPEND)
         (void)es_archives_gather(db, &x->gap);
     if (rc == 0)
-        rc = esdb_archive_open(db, NULL, ESDB_READ, &own, err);
-    if (rc == 0)
-        rc = find_archived(x, own, &hidden_too, err);
-    esdb_archive_close(own);
-    if (rc == 0 && other)
-        rc = find_archived(x, other, &hidden_too, err);
+        rc = find_in_archives(&s, &hidden_too, err);
     if (rc == 0)
         sort(x);
+    if (rc == 0 && x->gap.code == 0)
+        rc = check_archives(&s, err);
+    if (rc == 0 && x->gap.code == 0)
+        rc = check_copies(&s, q, err);
     return rc;
 }
 
 int es_erasing_apply(struct es_erasing *x, esdb *db, struct esdb_text reason, struct esdb_error *err) {
-    return es_events_erase(db, x->events, x->count, reason, &x->erased, err);
+    int rc = x->lacks_archives && x->count > 0 ? es_archives_await_lost(db, err) : 0;
+    return rc == 0 ? es_events_erase(db, x->events, x->count, reason, &x->erased, err) : rc;
 }
 
 void es_erasing_release(struct es_erasing *x) {

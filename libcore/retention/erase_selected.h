@@ -12,6 +12,7 @@ struct es_erasing {
     size_t count;
     size_t erased;         /* so many of them, from the first on */
     struct esdb_error gap; /* why there may be more; code 0: there are not */
+    bool lacks_archives;   /* that is the reason */
     struct es_buffer list;
     struct es_pool texts;
 };

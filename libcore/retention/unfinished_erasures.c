@@ -141,3 +141,7 @@ int es_unfinished_erasures(esdb *db, unsigned kinds, es_on_unfinished fn, void *
     es_tombstones_close(s.tombstones);
     return rc;
 }
+
+bool es_is_unnamed_place(const struct esdb_error *err) {
+    return err->code == ESDB_EINCOMPLETE && fmt_begins(err->text, ES_UNNAMED_PLACE_TEXT);
+}

@@ -19,4 +19,7 @@ enum es_unfinished_kind {
 typedef void (*es_on_unfinished)(void *context, enum es_unfinished_kind kind, const char *where);
 int es_unfinished_erasures(esdb *db, unsigned kinds, es_on_unfinished fn, void *context, struct esdb_error *err);
 
+/* Returns whether an error of erasing or compacting says only that a known place was not named. */
+bool es_is_unnamed_place(const struct esdb_error *err);
+
 #endif

@@ -2,6 +2,7 @@
  * Durable Streams. The first newline separates the event's type from its data. Tombstones and selectors must round-trip. */
 #include "format/text/compare.h"
 #include "format/tombstone_record.h"
+#include "libcore/archive/archive_presence.h"
 #include "libcore/index/unexpired.h"
 #include "libcore/link/link.h"
 #include "libcore/schema/schema.h"
@@ -83,6 +84,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct esdb_text names;
     if (es_unexpired_decode((struct esdb_text){(const char *)data, size}, &(struct es_unexpired_header){0}, &names))
         assert(names.len == 0 || strlen(names.at) < names.len);
+    struct esdb_text ranges;
+    if (es_presence_decode((struct esdb_text){(const char *)data, size}, &(struct esdb_bookmark){0}, &ranges))
+        assert(ranges.len < size);
     const uint8_t *newline = memchr(data, '\n', size);
     if (!newline)
         return 0;
