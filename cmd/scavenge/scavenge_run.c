@@ -10,6 +10,7 @@
 #include "cmd/select/link_option.h"
 #include "cmd/select/query_options.h"
 #include "format/text/encoding.h"
+#include "libcore/retention/erase_ids.h"
 #include "libcore/retention/erase_selected.h"
 #include "libcore/retention/unfinished_erasures.h"
 #include "libcore/retention/upgrade.h"
@@ -97,7 +98,7 @@ static int report_search(esdb *db, const struct cmd_scavenge_request *q, const s
     return status;
 }
 
-static int compact(esdb *db, const struct cmd_scavenge_request *q, struct esdb_error *err) {
+static int compact(esdb *db, const struct cmd_scavenge_request *q, bool are_archives_current, struct esdb_error *err) {
     struct esdb_compaction c;
     int rc;
     if (q->has_codec)
@@ -106,6 +107,8 @@ static int compact(esdb *db, const struct cmd_scavenge_request *q, struct esdb_e
         rc = esdb_compress(db, &c, err);
     else if (q->decompress)
         rc = esdb_decompress(db, &c, err);
+    else if (are_archives_current)
+        rc = es_compact_after_erasure(db, &c, err);
     else
         rc = esdb_compact(db, &c, err);
     if (rc == 0 || esdb_exit_status(rc) == ES_EXIT_INCOMPLETE || c.segments > 0)
@@ -121,15 +124,15 @@ static int compact(esdb *db, const struct cmd_scavenge_request *q, struct esdb_e
 }
 
 /* Returns an exit status. *compacts: there may be something to compact. */
-static int erase(esdb *db, const struct cmd_scavenge_request *q, bool *compacts) {
+static int erase(esdb *db, const struct cmd_scavenge_request *q, bool *compacts, bool *are_archives_current) {
     struct esdb_error err = {0};
     struct esdb_text *ids = cmd_alloc(q->id_count * sizeof *ids);
     uint64_t *counts = cmd_alloc(q->id_count * sizeof *counts);
     int missing = 0;
     for (size_t i = 0; i < q->id_count; i++)
         ids[i] = fmt_text(q->ids[i]);
-    int rc = esdb_event_erase_all(db, ids, q->id_count, fmt_text(q->source), fmt_text(q->reason ? q->reason : ""),
-                                  counts, &err);
+    int rc = es_ids_erase(db, ids, q->id_count, fmt_text(q->source), fmt_text(q->reason ? q->reason : ""), counts,
+                          are_archives_current, &err);
     const bool searched = rc == 0 || rc == ESDB_EINCOMPLETE;
     *compacts = searched;
     for (size_t i = 0; i < q->id_count; i++) {
@@ -180,12 +183,13 @@ static int erase_selected(esdb *db, const struct cmd_scavenge_request *q, esdb_a
 int cmd_scavenge_erase(esdb *db, const struct cmd_scavenge_request *q) {
     struct esdb_error err = {0};
     esdb_archive *named = NULL;
-    bool compacts = false;
+    bool compacts = false, are_archives_current = false;
     int status = q->where ? cmd_archive_open(db, q->where, q->dry_run ? ESDB_READ : ESDB_APPEND, &named) : 0;
     if (status == 0)
-        status = q->id_count > 0 ? erase(db, q, &compacts) : erase_selected(db, q, named, &compacts);
+        status =
+            q->id_count > 0 ? erase(db, q, &compacts, &are_archives_current) : erase_selected(db, q, named, &compacts);
     esdb_archive_close(named); /* other stores may be waiting for it */
-    int rc = compacts && !q->no_compact ? compact(db, q, &err) : 0;
+    int rc = compacts && !q->no_compact ? compact(db, q, are_archives_current, &err) : 0;
     if (rc == 0 || (rc == ESDB_EINCOMPLETE && status != 0))
         return status;
     return report(db, rc, &err);
@@ -276,7 +280,7 @@ int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q) {
     if (rc != 0 || q->plan || q->dry_run || q->no_compact)
         return rc != 0 ? cmd_report(rc, &err) : status;
     int archived = q->where ? forget_archived(db, q->where) : 0;
-    rc = compact(db, q, &err);
+    rc = compact(db, q, false, &err);
     if (rc < 0 && !(rc == ESDB_EINCOMPLETE && archived != 0))
         return report(db, rc, &err);
     return archived ? archived : status;

@@ -29,7 +29,6 @@ struct found {
 struct erasing {
     esdb_archive *a;
     const struct es_archive_erasure *request; /* NULL: there are no ids */
-    uint64_t listed_stream;                   /* of the latest key, for request->listed */
     struct wanted *ids;                       /* owned */
     size_t id_count;
     struct es_buffer recorded;              /* without ids: the erasures to apply, struct es_erased_event */
@@ -275,13 +274,60 @@ static int links_last(const void *a, const void *b) {
     return order != 0 ? order : (x->from > y->from) - (x->from < y->from);
 }
 
+/* Returns whether any version within the key was erased. */
+static bool has_erased_version(const struct es_tombstones *tombstones, const struct es_archive_entry *entry) {
+    return es_tombstones_any_erased(tombstones, ES_ARCHIVE_STREAM(entry), entry->from, entry->to);
+}
+
+static bool may_have_erased(const struct es_tombstones *tombstones, const struct es_archive_entry *entry) {
+    return fmt_is_link_stream(ES_ARCHIVE_STREAM(entry)) || has_erased_version(tombstones, entry);
+}
+
+/* What a search for ids finds out on its way, so that the location is listed only once. */
+struct listing {
+    struct es_coverage *versions; /* may be NULL */
+    uint64_t stream;              /* of the latest key */
+    bool is_current;              /* the recorded erasures have reached all archives so far */
+    struct es_tombstones *tombstones;
+    struct es_buffer erased; /* their hashes */
+};
+
+static bool is_current(const struct listing *l, const struct es_archive_search *search,
+                       const struct es_archive_entry *entry) {
+    if (!search->is_same_stream && es_archive_is_closed(l->tombstones, ES_ARCHIVE_STREAM(entry)))
+        return false;
+    return !may_have_erased(l->tombstones, entry) || es_archive_key_lacks(search, entry->key, &l->erased);
+}
+
 static bool may_have_id(struct es_archive_search *search, const struct es_archive_entry *entry, void *context) {
-    struct erasing *x = context;
+    struct listing *l = context;
     if (!search->is_same_stream)
-        x->listed_stream = es_origin_name(x->a->db->settings.user.store_id, ES_ARCHIVE_STREAM(entry));
-    if (x->request->listed)
-        es_coverage_put(x->request->listed, x->listed_stream, entry->from, entry->to);
+        l->stream = es_origin_name(search->a->db->settings.user.store_id, ES_ARCHIVE_STREAM(entry));
+    if (l->versions)
+        es_coverage_put(l->versions, l->stream, entry->from, entry->to);
+    if (l->is_current)
+        l->is_current = is_current(l, search, entry);
     return es_archive_may_match(search, entry->key);
+}
+
+static int search_ids(const struct erasing *x, struct es_archive_search *search, struct es_archive_entry **list,
+                      size_t *count, struct esdb_error *err) {
+    const struct es_archive_erasure *request = x->request;
+    struct listing l = {.versions = request->listed};
+    if (request->is_current && request->were_unarchived &&
+        es_link_open_tombstones(x->a->db, &l.tombstones, NULL) == 0) {
+        es_hashes_add_erased(&l.erased, l.tombstones);
+        es_hashes_sort(&l.erased);
+        l.is_current = true;
+    }
+    for (size_t i = 0; i < x->id_count; i++)
+        es_hashes_add_id(&search->wanted, x->ids[i].id);
+    int rc = es_archive_search_run(search, x->a, may_have_id, &l, list, count, err);
+    if (request->is_current)
+        *request->is_current = rc == 0 && l.is_current && *count == 0;
+    es_tombstones_close(l.tombstones);
+    es_buffer_release(&l.erased);
+    return search->seems_absent ? es_archive_fail_absent(x->a, err) : rc;
 }
 
 static int erase_in_all(struct erasing *x, struct esdb_error *err) {
@@ -289,11 +335,7 @@ static int erase_in_all(struct erasing *x, struct esdb_error *err) {
     struct es_archive_entry *list = NULL;
     size_t n = 0;
     struct es_archive_search search = {.trusts_keys = request->were_unarchived};
-    for (size_t i = 0; i < x->id_count; i++)
-        es_hashes_add_id(&search.wanted, x->ids[i].id);
-    int first = 0, rc = es_archive_search_run(&search, x->a, may_have_id, x, &list, &n, err);
-    if (search.seems_absent)
-        rc = es_archive_fail_absent(x->a, err);
+    int first = 0, rc = search_ids(x, &search, &list, &n, err);
     if (rc == 0 && n > 1)
         qsort(list, n, sizeof *list, links_last);
     for (size_t i = 0; rc == 0 && i < n; i++) {
@@ -369,11 +411,6 @@ static int forget_one(esdb_archive *a, const char *key, bool *gone, struct esdb_
     return rc == 0 && *gone ? es_archive_remove(a, key, err) : rc;
 }
 
-/* Returns whether any version within the key was erased. */
-static bool has_erased_version(const struct es_tombstones *tombstones, const struct es_archive_entry *entry) {
-    return es_tombstones_any_erased(tombstones, ES_ARCHIVE_STREAM(entry), entry->from, entry->to);
-}
-
 /* Completes erasures that did not reach an archive: they were interrupted, or made on another node. */
 static int erase_recorded(esdb_archive *a, const struct es_tombstones *tombstones, const struct es_archive_entry *entry,
                           struct esdb_error *err) {
@@ -408,9 +445,7 @@ static bool may_be_outdated(struct es_archive_search *search, const struct es_ar
         f->is_closed = es_archive_is_closed(f->tombstones, ES_ARCHIVE_STREAM(entry));
     if (f->is_closed)
         return true;
-    if (!fmt_is_link_stream(ES_ARCHIVE_STREAM(entry)) && !has_erased_version(f->tombstones, entry))
-        return false;
-    return es_archive_may_match(search, entry->key);
+    return may_have_erased(f->tombstones, entry) && es_archive_may_match(search, entry->key);
 }
 
 int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err) {

@@ -16,6 +16,7 @@ struct es_archive_erasure {
     /* Each id was found in events that had never left the log. An older copy of an archive cannot have those, so the index
      * is believed without a look at every file. */
     bool were_unarchived;
+    bool *is_current; /* with that: set if esdb_archive_forget() would have no work, by the index; may be NULL */
     struct es_coverage *listed;                                /* gets the versions of all keys; may be NULL */
     void (*spared)(void *context, const struct esdb_event *e); /* it has a wanted id but not the source; may be NULL */
 };

@@ -73,7 +73,7 @@ static uint32_t *hashes_of(const struct es_buffer *set, size_t *count) {
     return (uint32_t *)(void *)set->at;
 }
 
-static void sort(struct es_buffer *set) {
+void es_hashes_sort(struct es_buffer *set) {
     if (set->len > 0)
         qsort(set->at, set->len / sizeof(uint32_t), sizeof(uint32_t), by_value);
 }
@@ -145,7 +145,7 @@ static void add_record(const esdb_archive *a, const char *key, uint64_t stamp, s
     size_t count;
     if (stamp == NO_STAMP)
         set->len = 0;
-    sort(set);
+    es_hashes_sort(set);
     const uint32_t *hashes = hashes_of(set, &count);
     const size_t size = fmt_archive_hashes_size((uint32_t)count);
     if (set->failed || es_buffer_reserve(out, size) < 0)
@@ -320,7 +320,7 @@ int es_archive_search_run(struct es_archive_search *s, esdb_archive *a, es_archi
     struct es_archive_entry e = {0};
     size_t folder_len = 0;
     s->a = a;
-    sort(&s->wanted);
+    es_hashes_sort(&s->wanted);
     int rc = load(s, err);
     if (rc < 0)
         return rc;
@@ -361,10 +361,10 @@ void es_archive_search_release(struct es_archive_search *s) {
     release_memory(&again);
 }
 
-static bool record_matches(const struct es_archive_search *s, const struct fmt_archive_hashes *r) {
+static bool record_matches(const struct es_buffer *set, const struct fmt_archive_hashes *r) {
     size_t count;
-    const uint32_t *wanted = hashes_of(&s->wanted, &count);
-    return r->stamp == NO_STAMP || s->wanted.failed || fmt_archive_hashes_have_any(r, wanted, count);
+    const uint32_t *wanted = hashes_of(set, &count);
+    return r->stamp == NO_STAMP || set->failed || fmt_archive_hashes_have_any(r, wanted, count);
 }
 
 static int take_event(void *set, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
@@ -381,22 +381,27 @@ static bool index_and_match(const struct es_archive_search *s, const char *key, 
     enum es_archive_owner owner;
     if (es_archive_load_own(s->a, key, take_event, &set, &m, &owner, NULL) == 0)
         add_record(s->a, key, may_rely_on(s->a, &m) ? stamp : NO_STAMP, &set, &record);
-    const bool matches = !fmt_archive_hashes_decode(record.at, record.len, &r) || record_matches(s, &r);
+    const bool matches = !fmt_archive_hashes_decode(record.at, record.len, &r) || record_matches(&s->wanted, &r);
     es_archive_manifest_release(&m);
     es_buffer_release(&set);
     es_buffer_release(&record);
     return matches;
 }
 
-bool es_archive_may_match(struct es_archive_search *s, const char *key) {
+bool es_archive_key_lacks(const struct es_archive_search *s, const char *key, const struct es_buffer *set) {
     const struct fmt_archive_hashes *r = find_record(s, hash_of(fmt_text(key)));
-    if (s->trusts_keys && r && r->count > 0 && !record_matches(s, r))
+    return r && r->count > 0 && !record_matches(set, r);
+}
+
+bool es_archive_may_match(struct es_archive_search *s, const char *key) {
+    if (s->trusts_keys && es_archive_key_lacks(s, key, &s->wanted))
         return false;
+    const struct fmt_archive_hashes *r = find_record(s, hash_of(fmt_text(key)));
     if (r && r->stamp == NO_STAMP && s->a->command)
         return true;
     const uint64_t stamp = stamp_of(s->a, key);
     const bool is_current = r && r->stamp == stamp;
-    if (is_current && !record_matches(s, r))
+    if (is_current && !record_matches(&s->wanted, r))
         return false;
     /* Behind a command, another node or an older esdb may have erased the event already. Its hashes must go then. */
     if (is_current && !s->a->command)
@@ -407,7 +412,7 @@ bool es_archive_may_match(struct es_archive_search *s, const char *key) {
 
 void es_archive_index_read(struct es_archive_search *s) {
     char name[ES_NAME_SIZE];
-    sort(&s->wanted);
+    es_hashes_sort(&s->wanted);
     if (name_file(s->a, name))
         read_file(s, name);
 }
@@ -419,5 +424,5 @@ bool es_archive_index_knows(const struct es_archive_search *s, const char *key) 
 
 bool es_archive_index_excludes(const struct es_archive_search *s, const char *key) {
     const struct fmt_archive_hashes *r = find_record(s, hash_of(fmt_text(key)));
-    return r && r->stamp == stamp_of(s->a, key) && !record_matches(s, r);
+    return r && r->stamp == stamp_of(s->a, key) && !record_matches(&s->wanted, r);
 }

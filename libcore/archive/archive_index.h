@@ -16,6 +16,8 @@ void es_hashes_add_event(struct es_buffer *set, const struct esdb_event *e);
 /* Adds what finds the erased events, their copies, and the copies from permanently deleted streams. */
 void es_hashes_add_erased(struct es_buffer *set, const struct es_tombstones *tombstones);
 
+void es_hashes_sort(struct es_buffer *set);
+
 /* ---- the index ---- */
 
 /* Records the hashes of an archive that was just written and read back. */
@@ -56,6 +58,9 @@ void es_archive_search_release(struct es_archive_search *s);
 
 /* Returns false if the archive certainly has nothing that is wanted. Reads and indexes it if it is unknown or has changed. */
 bool es_archive_may_match(struct es_archive_search *s, const char *key);
+
+/* Returns whether the index has events of this store under the key, and none in the sorted set. Does not look at the file. */
+bool es_archive_key_lacks(const struct es_archive_search *s, const char *key, const struct es_buffer *set);
 
 /* Reads the index of s->a without changing it, instead of es_archive_search_run(). */
 void es_archive_index_read(struct es_archive_search *s);

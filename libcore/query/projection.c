@@ -120,9 +120,10 @@ static void check_erasure(struct check *c, struct esdb_text stream, const struct
             note(c, ES_STALE_BY_ERASURE);
         return;
     }
+    if (!has_source(&c->p->sources, stream) && !es_stream_filter_wants(&c->streams, stream))
+        return;
     (void)es_erased_event_read(e, &erased);
-    if ((has_source(&c->p->sources, stream) || es_stream_filter_wants(&c->streams, stream)) &&
-        came_before(c, stream, erased.version, c->p->position))
+    if (came_before(c, stream, erased.version, c->p->position))
         note(c, ES_STALE_BY_ERASURE);
 }
 

@@ -34,6 +34,7 @@
 #include "libcore/retention/closed_names.h"
 #include "libcore/retention/compact_segment.h"
 #include "libcore/retention/erase.h"
+#include "libcore/retention/erase_ids.h"
 #include "libcore/retention/merge_segments.h"
 #include "libcore/retention/retention.h"
 #include "libcore/store/store.h"
@@ -398,13 +399,21 @@ static int compact_store(esdb *db, enum es_rewrite_form form, const struct esdb_
     *out = (struct esdb_compaction){0};
     if (!(db->flags & ESDB_APPEND))
         return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
-    int archived = es_archives_forget(db, &why);
+    int archived = es_archives_forget(db, false, &why);
     int rc = compact_log(db, form, codec, out, err);
     return rc < 0 ? rc : es_pass_on(err, archived, &why);
 }
 
 int esdb_compact(esdb *db, struct esdb_compaction *out, struct esdb_error *err) {
     return compact_store(db, ES_AS_IT_WAS, NULL, out, err);
+}
+
+int es_compact_after_erasure(esdb *db, struct esdb_compaction *out, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    *out = (struct esdb_compaction){0};
+    int archived = es_archives_forget(db, true, &why);
+    int rc = compact_log(db, ES_AS_IT_WAS, NULL, out, err);
+    return rc < 0 ? rc : es_pass_on(err, archived, &why);
 }
 
 int esdb_compress(esdb *db, struct esdb_compaction *out, struct esdb_error *err) {

@@ -22,6 +22,7 @@
 #include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/erase_doubts.h"
+#include "libcore/retention/erase_ids.h"
 #include "libcore/retention/erase_related.h"
 #include "libcore/retention/retention.h"
 #include "libcore/stream/delete.h"
@@ -82,6 +83,7 @@ struct erasure {
     struct esdb_text source, reason;
     size_t count;
     bool were_unarchived;      /* as in struct es_archive_erasure */
+    bool is_own_current;       /* likewise, of the store's own folder */
     bool is_gathered;          /* this node has the archives of all others */
     struct es_coverage listed; /* the versions in the archives that were searched */
     struct es_doubts doubts;
@@ -174,6 +176,7 @@ static int erase_archived(struct erasure *x, esdb_archive *a, struct esdb_error 
                                                .context = x,
                                                .listed = &x->listed,
                                                .spared = note_spared,
+                                               .is_current = a->own ? &x->is_own_current : NULL,
                                                .were_unarchived = x->were_unarchived};
     int rc = es_archive_erase_ids(a, &request, &why);
     for (size_t i = 0; i < x->count; i++)
@@ -239,6 +242,8 @@ static int erase(struct erasure *x, struct esdb_error *err) {
         rc = erase_logged(x, true, err);
     if (rc == 0)
         rc = es_related_erase(x->db, x->db, x->reason, &related, &changed, err);
+    if (changed || x->db->archives->next) /* more may have been erased since that folder was listed */
+        x->is_own_current = false;
     if (rc == 0)
         rc = outdate_others(x, err);
     if (rc < 0)
@@ -260,11 +265,12 @@ static int begin_erasing(esdb *db, struct esdb_text reason, struct esdb_error *e
     return 0;
 }
 
-int esdb_event_erase_all(esdb *db, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
-                         struct esdb_text reason, uint64_t *counts, struct esdb_error *err) {
+int es_ids_erase(esdb *db, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
+                 struct esdb_text reason, uint64_t *counts, bool *are_archives_current, struct esdb_error *err) {
     struct erasure x = {.db = db, .source = source, .reason = reason, .count = id_count, .logged = counts};
     struct esdb_error elsewhere = {0};
     esdb_archive *own;
+    *are_archives_current = false;
     if (id_count == 0)
         return 0;
     memset(counts, 0, id_count * sizeof *counts);
@@ -278,11 +284,18 @@ int esdb_event_erase_all(esdb *db, const struct esdb_text *event_ids, size_t id_
         rc = prepare(&x, event_ids, err);
     if (rc == 0)
         rc = erase(&x, err);
+    *are_archives_current = rc == 0 && x.is_own_current;
     release(&x);
     esdb_archive_close(own);
     if (rc == ESDB_EINCOMPLETE && gathered < 0)
         es_notice("%s", elsewhere.text);
     return rc == 0 ? es_pass_on(err, gathered, &elsewhere) : rc;
+}
+
+int esdb_event_erase_all(esdb *db, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
+                         struct esdb_text reason, uint64_t *counts, struct esdb_error *err) {
+    bool are_archives_current;
+    return es_ids_erase(db, event_ids, id_count, source, reason, counts, &are_archives_current, err);
 }
 
 int esdb_event_erase_from(esdb *db, struct esdb_text event_id, struct esdb_text source, struct esdb_text reason,
@@ -319,13 +332,13 @@ static int forget_in_reach(esdb *db, struct esdb_error *err) {
     return first;
 }
 
-int es_archives_forget(esdb *db, struct esdb_error *err) {
+int es_archives_forget(esdb *db, bool are_current, struct esdb_error *err) {
     struct es_tombstones *tombstones;
     int rc = es_tombstones_open_unexpired(db, UINT64_MAX, &tombstones, err);
     if (rc < 0)
         return rc;
     if (es_tombstones_have_erasures(tombstones)) {
-        int reached = forget_in_reach(db, err);
+        int reached = are_current ? 0 : forget_in_reach(db, err);
         if (reached == 0)
             reached = es_archives_check_awaited(db, err);
         es_archive_index_drop_unknown(db);

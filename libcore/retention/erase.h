@@ -9,7 +9,8 @@ int es_events_erase(esdb *db, const struct esdb_event *events, size_t count, str
                     struct esdb_error *err);
 
 /* Removes erased events and permanently deleted streams from the store's own archives, and from the locations that are
- * open for writing. Errors as for esdb_archive_forget(). ESDB_EINCOMPLETE: another location may still hold some. */
-int es_archives_forget(esdb *db, struct esdb_error *err);
+ * open for writing. Errors as for esdb_archive_forget(). ESDB_EINCOMPLETE: another location may still hold some.
+ * are_current: the former have nothing to remove. */
+int es_archives_forget(esdb *db, bool are_current, struct esdb_error *err);
 
 #endif

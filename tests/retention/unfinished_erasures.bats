@@ -206,3 +206,17 @@ copy() {
     esdb-scavenge -q
     run -1 grep -F erased store/tables/unexpired
 }
+
+@test "erasing a new event also finishes what is left to do in the archives" {
+    add a 0 3
+    add b 0 3
+    scavenge '?' --archive
+    cp store/archive/a/0-2.archive old
+    esdb-scavenge -q --erase a.0
+    cp old store/archive/a/0-2.archive
+    esdb-scavenge -q --erase b.3
+    assert_not_exists store/archive/a/0-2.archive
+    esdb-stream delete --hard --confirm b b
+    esdb-scavenge -q --erase a.3
+    assert_not_exists store/archive/b
+}

@@ -1,0 +1,14 @@
+/* erase_ids.h: esdb-scavenge --erase, which erases and then compacts, and need not list the archives for both. */
+#ifndef ES_RETENTION_ERASE_IDS_H
+#define ES_RETENTION_ERASE_IDS_H
+
+#include "libcore/esdb.h"
+
+/* Like esdb_event_erase_all(). *are_archives_current: it has seen that all erasures have reached the store's own folder. */
+int es_ids_erase(esdb *db, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
+                 struct esdb_text reason, uint64_t *counts, bool *are_archives_current, struct esdb_error *err);
+
+/* Like esdb_compact(), right after such an erasure. It opens no archives. */
+int es_compact_after_erasure(esdb *db, struct esdb_compaction *out, struct esdb_error *err);
+
+#endif
