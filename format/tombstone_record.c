@@ -34,7 +34,7 @@ size_t fmt_tombstone_encode(const struct fmt_tombstone *l, char *out) {
 }
 
 /* Skips `word` and parses a number below 2^63 without leading zeros. */
-static bool take(struct esdb_text *t, const char *word, uint64_t *out) {
+static inline bool take(struct esdb_text *t, const char *word, uint64_t *out) {
     if (!fmt_text_skip(t, word))
         return false;
     struct esdb_text digits = *t;

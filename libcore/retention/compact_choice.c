@@ -4,6 +4,7 @@
 
 #define ROLL_SIZE_MIN (64u << 10) /* close the active segment for truncated events only from this size on, */
 #define ROLL_SHARE 4u             /* and only if at least 1/ROLL_SHARE of its events can go */
+#define SEEK_SHARE 32u            /* looking a stream up costs about as much as passing so many expired ones */
 
 /* Sets *out if the stream has no later event. */
 static int is_newest(struct es_compaction *c, struct esdb_text stream, uint64_t version, bool *out,
@@ -160,25 +161,62 @@ static int stream_changes(struct es_compaction *c, struct es_view *v, struct esd
     return rc;
 }
 
+enum key_range { ONE_KEY, UNTIL_EXPIRED, ALL_KEYS };
+
+/* Does so for the streams of a segment from the name `first` on. */
+static int keys_change(struct es_compaction *c, struct es_view *v, struct esdb_text first, enum key_range range,
+                       bool *out, struct esdb_error *err) {
+    const struct fmt_table *t = &v->seg->index.table;
+    struct fmt_table_cursor at;
+    int rc = 0, step = fmt_table_seek(&at, t, fmt_table_find(t, FMT_SECTION_STREAMS), first);
+    for (; rc == 0 && step == 0 && !*out; step = fmt_table_next(&at)) {
+        struct es_stream_slot slot;
+        if (range == ONE_KEY && !fmt_text_equal(at.key, first))
+            break;
+        if (es_stream_slot_decode(at.value, &slot) < 0)
+            *out = true;
+        else if (!es_has_expired(&c->unexpired, at.key))
+            rc = stream_changes(c, v, at.key, &slot, out, err);
+        else if (range == UNTIL_EXPIRED)
+            break;
+    }
+    *out |= step < 0; /* damaged index: rewriting reads the segment itself */
+    return rc;
+}
+
+/* The same for all streams, without passing the expired ones. */
+static int unexpired_change(struct es_compaction *c, struct es_view *v, bool *out, struct esdb_error *err) {
+    /* The other system streams sort before, among and after the "$meta:" streams of users' streams. */
+    static const char *const system_runs[] = {FMT_SYSTEM_PREFIX, FMT_META_PREFIX FMT_SYSTEM_PREFIX, "$meta;"};
+    struct esdb_text name;
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && !*out && i < sizeof system_runs / sizeof *system_runs; i++)
+        rc = keys_change(c, v, fmt_text(system_runs[i]), UNTIL_EXPIRED, out, err);
+    for (size_t at = 0; rc == 0 && !*out && es_unexpired_next(&c->unexpired, &at, &name);) {
+        char room[FMT_NAME_ROOM];
+        const struct esdb_text meta = fmt_name_join(room, FMT_META_PREFIX, name);
+        rc = keys_change(c, v, name, ONE_KEY, out, err);
+        if (rc == 0 && meta.at)
+            rc = keys_change(c, v, meta, ONE_KEY, out, err);
+    }
+    return rc;
+}
+
 int es_compaction_changes(struct es_compaction *c, uint64_t name, bool *out, struct esdb_error *err) {
     struct es_view v;
-    struct fmt_table_cursor at;
     int rc = es_view_open(c->db, name, UINT64_MAX, &v, err);
     *out = false;
     if (rc < 0)
         return rc;
     const struct fmt_table *t = &v.seg->index.table;
     const struct fmt_section *s = fmt_table_find(t, FMT_SECTION_STREAMS);
-    int step = s && fmt_table_hold(t) == 0 ? fmt_table_seek(&at, t, s, (struct esdb_text){"", 0}) : -1;
-    for (; rc == 0 && step == 0 && !*out; step = fmt_table_next(&at)) {
-        struct es_stream_slot slot;
-        if (es_stream_slot_decode(at.value, &slot) < 0)
-            *out = true;
-        else if (!es_has_expired(&c->unexpired, at.key))
-            rc = stream_changes(c, &v, at.key, &slot, out, err);
+    if (!s || fmt_table_hold(t) != 0) {
+        *out = true;
+        return 0;
     }
-    *out |= step < 0; /* damaged index: rewriting reads the segment itself */
-    return rc;
+    if (c->unexpired.is_known && c->unexpired.by_name.count < s->entry_count / SEEK_SHARE)
+        return unexpired_change(c, &v, out, err);
+    return keys_change(c, &v, (struct esdb_text){"", 0}, ALL_KEYS, out, err);
 }
 
 /* Checks one stream in the active segment: sets *must if an event was erased, adds the truncated ones to *hidden. */

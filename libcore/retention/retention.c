@@ -231,6 +231,8 @@ static int plan_named(struct maker *m, struct esdb_text stream, struct esdb_erro
     struct esdb_error why = {0};
     if (fmt_is_system(stream) || !matches(m->r, stream))
         return 0;
+    if (m->by_policy && !es_policy_of(m->policies, m->policy_count, stream))
+        return 0;
     int rc = esdb_stream_info(m->db, stream, &s, &why);
     if (rc == ESDB_ENOTFOUND) /* deleted */
         return 0;

@@ -220,3 +220,19 @@ copy() {
     esdb-scavenge -q --erase a.3
     assert_not_exists store/archive/b
 }
+
+@test "compaction finds erased events and their copies among many expired streams" {
+    seq 300 | sed 's/.*/{"stream_id":"job-&","event_type":"A"}\n{"stream_id":"#&","event_type":"A"}/' | esdb-append -q
+    add a 0 1
+    add z 0 1
+    copy
+    echo '"secret-z-0"' | esdb-snapshot save --version 0 z
+    esdb-scavenge -q --keep 0 --no-require-snapshot 'job-*' '#*'
+    scavenge a
+    scavenge z --archive
+    assert_exists store/tables/unexpired
+    for id in a.0 z.0 z.1; do
+        esdb-scavenge -q --erase $id
+        run -1 grep -r "secret-${id/./-}" store
+    done
+}
