@@ -115,7 +115,8 @@ ESDB_API int esdb_archive_erase_all(esdb_archive *a, const struct esdb_text *eve
                                     void *context, struct esdb_error *err);
 
 /* Deletes the archives of this store's permanently deleted streams, and sets *count to their number. Also removes the
- * events that the store records as erased. The location then counts as examined (esdb_compact). ESDB_EHISTORY: an archive
+ * events that the store records as erased. The location then counts as examined (esdb_compact), unless archives
+ * are missing (ESDB_EINCOMPLETE). ESDB_EHISTORY: an archive
  * of another history was kept. ESDB_ECORRUPT: a damaged archive was kept, since it may belong to another store. Other errors as for esdb_archive_delete(). */
 ESDB_API int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err);
 
