@@ -41,7 +41,7 @@ load counted
     scavenge --archive --keep 0 a
     esdb-archive restore -q --new-times --into b a/0-3.archive
     mv s/archive away
-    esdb-scavenge -q --no-compact --erase secret
+    run -9 esdb-scavenge -q --no-compact --erase secret # the archive is missing
     esdb-backup restore -q --erasures s bk again
     assert_equal "$(esdb-read -S again a --count)" 3
     esdb-init other
