@@ -294,8 +294,7 @@ int es_archives_await_lost(esdb *db, struct esdb_error *err);
 /* After the store's own folder was examined. ESDB_EINCOMPLETE: such archives are still missing. */
 int es_archives_check_awaited(esdb *db, struct esdb_error *err);
 
-/* The text of the next two errors begins like this. */
-#define ES_UNNAMED_PLACE_TEXT "erased events may remain in archives in "
+/* The ESDB_EINCOMPLETE of the next two functions has "$archives" as its stream_id. */
 
 /* ESDB_EINCOMPLETE: a known place may hold erased events. Makes sure that this is still known after compaction has
  * forgotten the names of permanently deleted streams. */

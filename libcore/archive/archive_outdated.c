@@ -33,7 +33,10 @@ int es_archives_erased_before(esdb *db, const struct es_archive_notes *notes, co
 }
 
 static int fail_unexamined(const char *where, struct esdb_error *err) {
-    return es_fail(err, ESDB_EINCOMPLETE, ES_UNNAMED_PLACE_TEXT "%s, which were not examined", where);
+    struct esdb_error why = {0};
+    es_fail(&why, ESDB_EINCOMPLETE, "erased events may remain in archives in %s, which were not examined", where);
+    memcpy(why.stream_id, FMT_ARCHIVES_STREAM, sizeof FMT_ARCHIVES_STREAM);
+    return es_pass_on(err, why.code, &why);
 }
 
 /* ESDB_EINCOMPLETE: the place `only`, or any (NULL), may hold erased events. Sets *unrecorded to the position after the

@@ -143,5 +143,5 @@ int es_unfinished_erasures(esdb *db, unsigned kinds, es_on_unfinished fn, void *
 }
 
 bool es_is_unnamed_place(const struct esdb_error *err) {
-    return err->code == ESDB_EINCOMPLETE && fmt_begins(err->text, ES_UNNAMED_PLACE_TEXT);
+    return err->code == ESDB_EINCOMPLETE && strcmp(err->stream_id, FMT_ARCHIVES_STREAM) == 0;
 }
