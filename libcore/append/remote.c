@@ -353,3 +353,21 @@ int es_check_node(esdb *db, int silence_ms, struct esdb_error *err) {
     db->daemon = kept;
     return rc;
 }
+
+/* Through a connection of its own, for the same reasons. */
+int es_check_up_to_date(esdb *db, int timeout_ms, struct esdb_error *err) {
+    char question[40], *answer = NULL;
+    struct call c;
+    int kept = db->daemon;
+    if (!db->settings.replicated)
+        return 0;
+    snprintf(question, sizeof question, "confirm %d", timeout_ms);
+    begin_call(&c, timeout_ms, true, ES_GIVES_UP);
+    c.check_at = UINT64_MAX; /* an election may be over in time */
+    db->daemon = -1;
+    int rc = ask(db, question, &c, ES_NODE_SILENCE_MS, &answer, err);
+    free(answer);
+    es_close(&db->daemon);
+    db->daemon = kept;
+    return rc;
+}

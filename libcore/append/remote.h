@@ -21,6 +21,15 @@ int es_append_remote(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receip
  * which, without the store's path. 0: all is well, the store is a standalone one, or this user may not ask. */
 int es_check_node(esdb *db, int silence_ms, struct esdb_error *err);
 
+/* How long a node may take to show that it is up to date: for a report, and before work that relies on it. */
+#define ES_NODE_REPORT_MS 1000
+#define ES_NODE_CATCH_UP_MS 5000
+
+/* The one rule for calling a node up to date: a majority confirms, within timeout_ms, that it has everything that was committed
+ * before the call. Returns 0 then, and for a standalone store. ESDB_EUNAVAILABLE: the node is stopped (which is reported at once),
+ * cut off, removed or behind. ESDB_EDENIED: this user may not ask the daemon. The text names the store and the reason. */
+int es_check_up_to_date(esdb *db, int timeout_ms, struct esdb_error *err);
+
 /* For appends and esdb_confirm(), once that check fails. ES_WAITS, the default: they go on until their time-out.
  * ES_WAITS_AND_SAYS: likewise, with a notice. ES_GIVES_UP: they fail; an append that was sent already with ESDB_EUNKNOWN, and it
  * may still be written. Returns the previous value. */

@@ -16,6 +16,14 @@ int es_own_node_check(esdb *db, bool has_others, struct esdb_error *err) {
     return es_check_node(db, has_others ? ES_NODE_SILENCE_MS : ES_NODE_LONG_SILENCE_MS, err);
 }
 
+int es_own_node_up_to_date(esdb *db, struct esdb_error *err) {
+    return es_check_up_to_date(db, ES_NODE_REPORT_MS, err);
+}
+
+int es_own_node_catch_up(esdb *db, struct esdb_error *err) {
+    return es_check_up_to_date(db, ES_NODE_CATCH_UP_MS, err);
+}
+
 bool es_holds_replaced_segment(const esdb *db) {
     for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
         for (const struct es_segment *s = db->segments[i]; s; s = s->next)

@@ -10,6 +10,15 @@ bool es_is_node(const esdb *db); /* otherwise the store is a standalone one */
  * client could use another node, so a silent daemon is given less time. */
 int es_own_node_check(esdb *db, bool has_others, struct esdb_error *err);
 
+/* Whatever says that a store, or anything that follows it, is up to date asks this first. 0: the store is a standalone one, or a
+ * majority has confirmed that this node has everything that was committed before the call. ESDB_EUNAVAILABLE: the node is stopped,
+ * cut off, removed or behind. ESDB_EDENIED: this user may not ask the daemon, so nothing is known. The text names the store and the
+ * reason. It writes nothing, and waits about a second at most. */
+int es_own_node_up_to_date(esdb *db, struct esdb_error *err);
+
+/* The same, but waits a few seconds, which outlasts an election. */
+int es_own_node_catch_up(esdb *db, struct esdb_error *err);
+
 /* Returns whether the handle has a segment open that healing or compaction has replaced. On a node, it would report the
  * old file's damage. Costs a system call for each open segment. */
 bool es_holds_replaced_segment(const esdb *db);
