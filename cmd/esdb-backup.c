@@ -120,9 +120,8 @@ static int back_up(struct request *q, const char *target) {
     int status = cmd_open_store(ESDB_READ, &db);
     if (status != 0)
         return status;
-    cmd_backup_begin(db, q->quiet);
+    uint64_t began_us = cmd_backup_begin(db, q->quiet);
     cmd_progress_begin(&q->progress, "backed up");
-    uint64_t began_us = es_clock_us();
     int rc = esdb_backup(db, target, &o, &r, &err);
     const bool is_made = rc == 0 || rc == ESDB_EINCOMPLETE;
     if (is_made)

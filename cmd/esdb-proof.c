@@ -2,6 +2,7 @@
 #include "cmd/common/cmd.h"
 #include "cmd/options/action.h"
 #include "cmd/select/archive_option.h"
+#include "cmd/select/consistency.h"
 #include "libcore/proof/proofs.h"
 
 static const struct es_option options[] = {
@@ -182,6 +183,8 @@ int main(int argc, char **argv) {
     int status = request.action == CHECK ? 0 : cmd_open_directory(modes[request.action], &db);
     if (status != 0)
         return cmd_finish(status);
+    if (request.action == VERIFY || request.action == PROVE)
+        cmd_warn_if_stale(db);
     int rc = read_files(db, &err);
     if (rc == 0)
         rc = act(db, &err);

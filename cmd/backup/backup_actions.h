@@ -19,8 +19,12 @@ int cmd_backup_check_age(uint64_t age_us);
 /* file: a path, or "-". name: of the directory in the archive; NULL: the store's name. codec NULL: not compressed. */
 int cmd_backup_tar(const char *file, const char *name, const struct esdb_codec *codec, bool json, bool quiet);
 
-/* On a node of a replicated store, waits until it has everything that was committed; warns if that cannot be confirmed. Unless quiet, also points out archives that the backup will not include. */
-void cmd_backup_begin(esdb *db, bool quiet);
+/* On a node of a replicated store, waits until it has everything that was committed; warns if that cannot be confirmed. Unless quiet, also points out archives that the backup will not include.
+ * Returns the time for es_note_backup(). */
+uint64_t cmd_backup_begin(esdb *db, bool quiet);
+
+/* Names the locations of archives that a backup leaves out. cmd_backup_begin() does this unless it is quiet. */
+void cmd_backup_tell_places(esdb *db);
 
 /* Like cmd_report(), and points to --salvage after damage. */
 int cmd_backup_report(int rc, const struct esdb_error *err);

@@ -10,6 +10,7 @@
 #include "cmd/backup/backup_actions.h"
 #include "cmd/process/notify.h"
 #include "libcore/backup/backup_kind.h"
+#include "libcore/ops/own_node.h"
 
 #define LOOK_AGAIN_MS 200u  /* for what is not listed yet */
 #define RETRY_MAX_MS 30000u /* the pause doubles with each failure */
@@ -97,6 +98,11 @@ static bool should_print(const struct es_history *h, const struct es_history *pr
     return cmd_has("json") && h->written_us != previous->written_us;
 }
 
+static int report_early_stop(const struct es_target *t) {
+    cmd_message("stopped before %s was up to date", t->where);
+    return ES_EXIT_UNAVAILABLE;
+}
+
 static int make_last_pass(struct es_backup_follower *f, struct es_target *t, struct es_history *h) {
     struct esdb_error err = {0};
     cmd_stopped = 0;               /* a second signal ends this too */
@@ -104,7 +110,8 @@ static int make_last_pass(struct es_backup_follower *f, struct es_target *t, str
     t->is_last_pass = true;
     if (rc >= 0)
         rc = send_all(f, h, &err);
-    return conclude(t, rc, "backed up", h, &err);
+    int status = conclude(t, rc, "backed up", h, &err);
+    return status == 0 && es_backup_follower_is_stale(f) ? report_early_stop(t) : status;
 }
 
 static int follow(struct es_backup_follower *f, struct es_target *t, uint64_t interval_ms) {
@@ -139,10 +146,8 @@ static int follow(struct es_backup_follower *f, struct es_target *t, uint64_t in
             es_backup_follower_advise(f, &err);
         sleep_until(next_pass_ms);
     }
-    if (!last_success.id || retry_ms) {
-        cmd_message("stopped before %s was up to date", t->where);
-        return ES_EXIT_UNAVAILABLE;
-    }
+    if (!last_success.id || retry_ms)
+        return report_early_stop(t);
     return make_last_pass(f, t, &h);
 }
 
@@ -173,7 +178,10 @@ int cmd_backup_follow(struct es_target *t) {
         status = cmd_open_store(ESDB_READ, &db);
     if (status != 0)
         return status;
-    cmd_backup_begin(db, cmd_has("quiet"));
+    if (!es_is_node(db)) /* a node is asked in every pass */
+        cmd_backup_begin(db, cmd_has("quiet"));
+    else if (!cmd_has("quiet"))
+        cmd_backup_tell_places(db);
     esdb_close(db);
     struct es_backup_follower *f = es_backup_follower_new(path, t);
     if (!f)

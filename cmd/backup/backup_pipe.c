@@ -175,10 +175,9 @@ int cmd_backup_tar(const char *file, const char *name, const struct esdb_codec *
     int status = cmd_open_store(ESDB_READ, &db);
     if (status != 0)
         return status;
-    cmd_backup_begin(db, quiet);
+    uint64_t began_us = cmd_backup_begin(db, quiet);
     if (!name)
         name = name_of(esdb_path(db), real);
-    uint64_t began_us = es_clock_us();
     status = to_stdout ? write_archive(db, &a, name, &r) : write_file(db, &a, file, name, &r);
     if (status == 0)
         es_note_backup(db, began_us, r.end_position);

@@ -4,6 +4,7 @@
 
 #include "cmd/backup/backup_actions.h"
 #include "libcore/backup/comparing.h"
+#include "libcore/ops/own_node.h"
 
 #define CONFIRM_MS 5000
 
@@ -13,12 +14,22 @@ static int tell_place(void *context, const char *where) {
     return 0;
 }
 
-void cmd_backup_begin(esdb *db, bool quiet) {
+void cmd_backup_tell_places(esdb *db) {
+    (void)esdb_archive_places(db, NULL, tell_place, NULL, NULL);
+}
+
+uint64_t cmd_backup_begin(esdb *db, bool quiet) {
     struct esdb_error err = {0};
-    if (esdb_confirm(db, CONFIRM_MS, &err) < 0)
-        cmd_message("warning: the backup may lack the newest events of the cluster: %s", err.text);
+    uint64_t complete_us = es_clock_us();
+    if (es_own_node_catch_up(db, &err) != 0) {
+        cmd_message(ES_STALE_BACKUP_WARNING, err.text);
+        complete_us = 0;
+    } else if (!es_is_node(db) && esdb_confirm(db, CONFIRM_MS, &err) < 0) {
+        cmd_message("warning: the backup may lack the newest events: %s", err.text);
+    }
     if (!quiet)
-        (void)esdb_archive_places(db, NULL, tell_place, NULL, NULL);
+        cmd_backup_tell_places(db);
+    return complete_us;
 }
 
 int cmd_backup_report(int rc, const struct esdb_error *err) {

@@ -4,6 +4,7 @@
 
 #include "cmd/link/link_actions.h"
 #include "cmd/output/text_table.h"
+#include "cmd/select/consistency.h"
 #include "format/text/json_path.h"
 
 static const char *const states[] = {[ESDB_LINK_VIEW] = "view",
@@ -209,6 +210,7 @@ int cmd_link_list(esdb *db, const struct link_request *r) {
 int cmd_link_info(esdb *db, const struct link_request *r) {
     int status = 0;
 
+    cmd_warn_if_stale(db);
     for (int i = 0; i < r->count; i++) {
         if (i > 0 && cmd_stdout()->terminal && !r->json && !r->skipped)
             cmd_out_text(cmd_stdout(), "\n");

@@ -50,3 +50,12 @@ int cmd_consistency_wait(esdb *db, bool appends) {
     }
     return rc < 0 ? cmd_report(rc, &err) : 0;
 }
+
+int cmd_warn_if_stale(esdb *db) {
+    struct esdb_error why = {0};
+    int rc = es_own_node_up_to_date(db, &why);
+
+    if (rc != 0)
+        cmd_message("warning: this node may lack the newest events of the cluster: %s", why.text);
+    return rc;
+}

@@ -10,6 +10,9 @@ void cmd_consistency_options(void);
 /* For cmd_open_store(): waits as requested. Returns 0, or an exit status after a message. */
 int cmd_consistency_wait(esdb *db, bool appends);
 
+/* For a tool that reports how far something has come: warns unless es_own_node_up_to_date(), and returns that result. */
+int cmd_warn_if_stale(esdb *db);
+
 bool cmd_wants_consistency(void); /* --consistent was given */
 uint64_t cmd_consistency_timeout_ms(void);
 

@@ -104,6 +104,8 @@ static void put_warnings(struct cmd_out *out, const struct stat_sample *sample) 
     const struct esdb_stat *s = &sample->figures.stat;
     if (sample->figures.replication == ES_DAEMON_SILENT)
         put_line(out, "replicated", CMD_WARN, "yes, but esdb-raftd cannot be reached: reads may be out of date");
+    else if (!sample->figures.is_up_to_date)
+        put_line(out, "replicated", CMD_WARN, "yes, but this node may be out of date; see esdb-cluster check");
     if (sample->figures.quarantine_files > 0)
         put_line(out, "quarantine", CMD_WARN, "%s with %s: esdb-verify lists them",
                  count_of(sample->figures.quarantine_files, "file").text,
@@ -144,7 +146,7 @@ void cmd_stat_page(struct cmd_out *out, const struct stat_sample *sample) {
     put_line(out, "indexes", CMD_PLAIN, "%s", size_of(s->index_size).text);
     put_line(out, "tables", CMD_PLAIN, "%s in %s", size_of(s->table_size).text, count_of(s->tables, "file").text);
     put_line(out, "head", CMD_PLAIN, "%s", head_name(s->head));
-    if (sample->figures.replication == ES_DAEMON_ANSWERS)
+    if (sample->figures.replication == ES_DAEMON_ANSWERS && sample->figures.is_up_to_date)
         put_line(out, "replicated", CMD_PLAIN, "yes; see esdb-cluster status");
     for (size_t i = 0; i < sample->figures.backup_count; i++)
         put_line(out, "backup", CMD_PLAIN, "%s", sample->figures.backups[i].text);
@@ -232,6 +234,8 @@ void cmd_stat_json(const struct stat_sample *sample) {
     es_put_string(b, "poison", s->poisoned ? s->poison : NULL);
     es_put_bool(b, "replicated", sample->figures.replication != ES_STANDALONE);
     es_put_bool(b, "daemon", sample->figures.replication == ES_DAEMON_ANSWERS);
+    if (sample->figures.replication != ES_STANDALONE)
+        es_put_bool(b, "up_to_date", sample->figures.is_up_to_date);
     if (sample->figures.backup_count > 0)
         put_backups(b, &sample->figures);
     if (sample->has_subscriptions)
@@ -288,7 +292,10 @@ void cmd_stat_row(struct cmd_out *out, const struct stat_sample *s) {
     cmd_out_plain(out, slowest == &none ? fmt_text("-") : slowest->info.name);
     cmd_out_color(out, CMD_BAD);
     cmd_out_text(out, s->figures.stat.poisoned ? "  (poisoned)" : "");
-    cmd_out_text(out, s->figures.replication == ES_DAEMON_SILENT ? "  (esdb-raftd cannot be reached)" : "");
+    if (s->figures.replication == ES_DAEMON_SILENT)
+        cmd_out_text(out, "  (esdb-raftd cannot be reached)");
+    else if (!s->figures.is_up_to_date)
+        cmd_out_text(out, "  (this node may be out of date)");
     cmd_out_color(out, CMD_PLAIN);
     cmd_out_text(out, "\n");
 }

@@ -6,6 +6,7 @@
 #include "cmd/common/cmd.h"
 #include "cmd/output/text_table.h"
 #include "cmd/process/served.h"
+#include "cmd/select/consistency.h"
 #include "cmd/sub/sub.h"
 #include "format/system_streams.h"
 
@@ -23,6 +24,7 @@ struct shown {
 struct verdict {
     uint64_t count, over, warned, parked, worst;
     char worst_name[256];
+    bool is_stale; /* the store is a node that is not up to date, so the lags may be greater */
 };
 
 static uint64_t seconds_behind(const struct esdb_subscription_lag *lag) {
@@ -246,9 +248,12 @@ static int nagios(const struct sub_request *r, const struct verdict *v, int fail
     int status = v->warned || v->parked ? NAGIOS_WARNING : NAGIOS_OK;
     struct cmd_out *out = cmd_stdout();
 
+    if (v->is_stale)
+        status = NAGIOS_UNKNOWN;
     if (failed || v->over)
         status = failed ? NAGIOS_UNKNOWN : NAGIOS_CRITICAL;
-    cmd_out_printf(out, "ESDB %s - %llu subscriptions, greatest lag %llu", words[status], (unsigned long long)v->count,
+    cmd_out_printf(out, "ESDB %s - %s", words[status], v->is_stale ? "this node may be out of date; " : "");
+    cmd_out_printf(out, "%llu subscriptions, greatest lag %llu", (unsigned long long)v->count,
                    (unsigned long long)v->worst);
     if (v->worst > 0) {
         size_t len = strlen(v->worst_name);
@@ -292,6 +297,7 @@ int cmd_sub_show(esdb *db, const struct sub_request *r, char **names, int count)
     struct esdb_error err = {0};
     int status = 0, failed = 0;
 
+    v.is_stale = r->action != LIST && cmd_warn_if_stale(db) == ESDB_EUNAVAILABLE;
     cmd_records_begin(r->action == LIST ? "name,checkpoint,held,holder,epoch"
                                         : "name,checkpoint,head,lag,lag_seconds,parked");
     if (count == 0)
@@ -319,6 +325,8 @@ int cmd_sub_show(esdb *db, const struct sub_request *r, char **names, int count)
         return nagios(r, &v, status);
     if (status == 0 && v.over > 0)
         return ES_EXIT_INCOMPLETE;
+    if (status == 0 && v.is_stale && (r->action == CHECK || r->has_max))
+        return ES_EXIT_UNAVAILABLE;
     return status == 0 && r->exit_status && n == 0 ? ES_EXIT_NOT_FOUND : status;
 }
 

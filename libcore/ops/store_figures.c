@@ -7,6 +7,7 @@
 
 #include "format/text/compare.h"
 #include "libcore/backup/continuous/backup_record.h"
+#include "libcore/ops/own_node.h"
 #include "libcore/os/calls.h"
 
 #define ORDINARY "ordinary"
@@ -30,10 +31,11 @@ static void find_replication(esdb *db, struct es_store_figures *f) {
     free(answer);
     if (rc != ESDB_EUSAGE)
         f->replication = rc == 0 ? ES_DAEMON_ANSWERS : ES_DAEMON_SILENT;
+    f->is_up_to_date = f->replication != ES_DAEMON_SILENT && es_own_node_up_to_date(db, NULL) == 0;
 }
 
 void es_note_backup(const esdb *db, uint64_t began_us, uint64_t end_position) {
-    int fd = db->settings.backup ? -1 : es_record_lock(db, ORDINARY);
+    int fd = db->settings.backup || began_us == 0 ? -1 : es_record_lock(db, ORDINARY);
     if (fd >= 0)
         es_record_write(db, fd, &(struct es_backup_record){.position = end_position, .success_us = began_us});
     es_close(&fd);
@@ -59,7 +61,10 @@ static int add_backup(void *context, const char *name) {
     if (r.success_us)
         snprintf(when, sizeof when, "last success %" PRIu64 " s ago", b.age_us / 1000000);
     snprintf(b.name, sizeof b.name, "%s", name);
-    snprintf(b.text, sizeof b.text, "%s, %s, lag %" PRIu64, b.name, when, b.lag);
+    if (s->f->is_up_to_date)
+        snprintf(b.text, sizeof b.text, "%s, %s, lag %" PRIu64, b.name, when, b.lag);
+    else
+        snprintf(b.text, sizeof b.text, "%s, %s, lag unknown: this node may be out of date", b.name, when);
     size_t at = s->f->backup_count;
     for (; at > 0 && s->f->backups[at - 1].success_us > b.success_us; at--)
         s->f->backups[at] = s->f->backups[at - 1];
@@ -79,13 +84,13 @@ static void put_backups(struct es_metrics *m, const struct es_store_figures *f) 
 
 int es_store_figures_take(esdb *db, struct es_store_figures *out, struct esdb_error *err) {
     struct es_store_figures f = {0};
-    int rc = esdb_stat(db, &f.stat, err);
 
+    find_replication(db, &f); /* first, so that the figures include what the cluster has confirmed */
+    int rc = esdb_stat(db, &f.stat, err);
     if (rc == 0)
         rc = esdb_quarantine_list(db, add_quarantined, &f, err);
     if (rc != 0)
         return rc;
-    find_replication(db, &f);
     es_list_dir(db->dir, ES_RECORD_FOLDER, add_backup, &(struct backup_search){db, &f});
     *out = f;
     return 0;
@@ -102,8 +107,10 @@ void es_metrics_put_store(struct es_metrics *m, const struct es_store_figures *f
     es_metrics_put(m, "quarantine_files", "Files with bytes that recovery has set aside.", f->quarantine_files);
     if (f->backup_count > 0)
         put_backups(m, f);
-    if (f->replication != ES_STANDALONE)
-        es_metrics_put(m, "daemon_up", "1 if esdb-raftd answers.", f->replication == ES_DAEMON_ANSWERS);
+    if (f->replication == ES_STANDALONE)
+        return;
+    es_metrics_put(m, "daemon_up", "1 if esdb-raftd answers.", f->replication == ES_DAEMON_ANSWERS);
+    es_metrics_put(m, "up_to_date", "1 if a majority confirms that this node lacks no event.", f->is_up_to_date);
 }
 
 void es_metrics_put_memory(struct es_metrics *m, const struct esdb_memory *memory) {

@@ -18,14 +18,16 @@ struct es_store_figures {
     struct esdb_stat stat;
     uint64_t quarantine_files, quarantine_events;
     enum { ES_STANDALONE, ES_DAEMON_ANSWERS, ES_DAEMON_SILENT } replication;
+    bool is_up_to_date; /* by es_own_node_up_to_date(); otherwise every lag may be greater than it seems */
     struct es_backup_figures backups[ES_BACKUPS_MAX + 1]; /* oldest first */
     size_t backup_count;
 };
 
-/* Waits up to a second for the daemon of a replicated store. */
+/* Waits up to a second for the daemon of a replicated store, and as long for its cluster. */
 int es_store_figures_take(esdb *db, struct es_store_figures *out, struct esdb_error *err);
 
-/* Records an ordinary backup that began at that time, if the store may be written to. */
+/* Records an ordinary backup that began at that time, if the store may be written to. 0: its node was not up to date,
+ * so the backup does not count. */
 void es_note_backup(const esdb *db, uint64_t began_us, uint64_t end_position);
 
 /* These need m->in_millionths. */

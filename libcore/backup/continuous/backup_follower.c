@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "format/checksum.h"
+#include "libcore/append/remote.h"
 #include "libcore/backup/continuous/backup_record.h"
 #include "libcore/backup/continuous/continuous_backup.h"
 #include "libcore/backup/continuous/full_target.h"
@@ -30,6 +31,7 @@ struct es_backup_follower {
     struct es_backup_record record;
     bool is_attached;
     bool has_made_room;      /* the pass before has failed, and was to be repeated at once */
+    bool is_node_stale;      /* the store is a node, and was not known to be up to date at sent_us */
     unsigned losses;         /* how often the target has lost objects since the last success */
     unsigned overtaken;      /* how often compaction has overtaken a pass since then */
     uint64_t sent_us;        /* what was committed then has been sent */
@@ -216,11 +218,23 @@ static bool make_room(struct es_backup_follower *f, int rc, uint64_t stamp_us) {
     return has_more;
 }
 
+/* What a stale node has is still worth sending, but may not be all that was committed. */
+static void check_node(struct es_backup_follower *f, esdb *db) {
+    struct esdb_error why = {0};
+    const bool was_stale = f->is_node_stale;
+    f->is_node_stale = es_check_up_to_date(db, was_stale ? ES_NODE_REPORT_MS : ES_NODE_CATCH_UP_MS, &why) != 0;
+    if (f->is_node_stale && !was_stale)
+        es_notice(ES_STALE_BACKUP_WARNING, why.text);
+    if (was_stale && !f->is_node_stale)
+        es_notice("%s: this node is up to date again", db->path);
+}
+
 static int send_new(struct es_backup_follower *f, esdb *db, struct esdb_error *err) {
     assert(f->is_attached && !f->waiting_ms);
     assert(f->record.history != 0 && f->s.last.history == f->record.history);
     const uint64_t previous_stamp_us = f->s.last.stamp_us;
     f->sent_us = es_clock_us();
+    check_node(f, db);
 
     struct es_target_manifest next = {0};
     int rc = es_send(&f->s, db, &next, err);
@@ -326,7 +340,8 @@ static int record_success(struct es_backup_follower *f, esdb *db, struct esdb_er
     f->record.confirmed = now->id;
     f->record.index = now->end.index;
     f->record.position = now->end.position;
-    f->record.success_us = f->sent_us;
+    if (!f->is_node_stale)
+        f->record.success_us = f->sent_us;
     return save_record(f, db, false, err);
 }
 
@@ -395,6 +410,10 @@ void es_backup_follower_advise(const struct es_backup_follower *f, const struct 
                   state, f->store, t->where);
     else
         es_notice("%s free some space there, or back up to a new target on a larger disk", state);
+}
+
+bool es_backup_follower_is_stale(const struct es_backup_follower *f) {
+    return f->is_node_stale;
 }
 
 /* Manifests come first in a listing, so an old manifest is deleted before the objects that it needs. */
