@@ -31,12 +31,20 @@ const char *rd_condition_text(enum rd_condition c) {
     return conditions[c].text;
 }
 
+/* Raft forgets a leader only by standing for election, which a replica and a node with a full disk never do. They give it as long
+ * as a voter does at most. */
+static bool has_leader(const struct rd_host *host) {
+    if (host->leads)
+        return host->ready;
+    return host->leader != 0 && es_monotonic_ms() - host->led_at <= 2 * host->config->election_timeout_ms;
+}
+
 enum rd_condition rd_own_condition(const struct rd_health *h) {
     if (!h->host->driver)
         return RD_NO_STORE;
     if (rd_was_removed(h->members))
         return RD_REMOVED;
-    if (h->host->leader == 0 || (h->host->leads && !h->host->ready))
+    if (!has_leader(h->host))
         return RD_NO_LEADER;
     if (rd_disk_is_full(h->host))
         return RD_DISK_FULL;

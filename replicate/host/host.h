@@ -70,6 +70,8 @@ struct rd_host {
     size_t lacks;        /* bytes that there was no space for */
     uint64_t refused_at; /* when the latest append of a client could not be indexed for lack of space; 0: it could */
 
+    uint64_t led_at; /* when a leader last sent frames or a heartbeat */
+
     struct rd_findings findings; /* of this node */
 
     struct rd_disk_watch disk;

@@ -49,6 +49,8 @@ static const char *take_consensus(struct rd_daemon *d, const struct rd_message *
     const char *why = rep_message_decode(in->bytes, in->len, &m);
     if (why)
         return why;
+    if ((m.type == REP_APPEND || m.type == REP_INSTALL) && m.term >= d->host.term)
+        d->host.led_at = es_monotonic_ms();
     rd_note_stall(&d->host);
     if (d->host.stopping)
         return NULL;
