@@ -234,10 +234,9 @@ static int fail_missing(int dir, const char *path, struct esdb_error *err) {
     if (frames)
         return es_fail_lost_settings(path, err);
     if (node)
-        return es_fail(err, ESDB_EUSAGE,
-                       "%s: this node has not joined its cluster yet; see the log of esdb-raftd (a new cluster needs "
-                       "--bootstrap on one node)",
-                       path);
+        return es_fail(
+            err, ESDB_EUSAGE,
+            "%s: this node has not joined its cluster yet; the log of esdb-raftd says what it is waiting for", path);
     return es_fail(err, ESDB_EUSAGE, "%s: not an esdb store (it has no " STORE_YAML ")", path);
 }
 
