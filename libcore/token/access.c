@@ -9,6 +9,7 @@
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
+#include "libcore/append/remote.h"
 #include "libcore/base/hash_index.h"
 #include "libcore/base/number.h"
 #include "libcore/log/read_horizon.h"
@@ -202,12 +203,24 @@ static int check_records(const esdb_access *a, const esdb_token *t, struct esdb_
     return 0;
 }
 
+/* A node that has never heard of an issuer may just lack the record, as it does while it rejoins. Anybody can cause this error, so
+ * it tells nothing about the cluster, and a node without a leader does not wait for one. */
+static int catch_up(esdb_access *a, struct esdb_error *err) {
+    if (es_check_node(a->db, ES_NODE_LONG_SILENCE_MS, NULL) != 0 ||
+        es_check_up_to_date(a->db, ES_NODE_REPORT_MS, NULL) == ESDB_EUNAVAILABLE)
+        return es_fail(err, ESDB_EUNAVAILABLE,
+                       "this node is not up to date, and cannot tell whether the issuer is trusted");
+    return refresh(a, err);
+}
+
 int esdb_token_check(esdb_access *a, const esdb_token *t, uint64_t now, struct esdb_error *err) {
     int rc = t->verified ? 0 : es_token_check_chain(t, err);
     if (rc == 0)
         rc = check_claims(a, &t->jwt[0].link, now, err);
     if (rc == 0)
         rc = refresh(a, err);
+    if (rc == 0 && a->db->settings.replicated && !find(a, t->jwt[t->count - 1].link.issuer))
+        rc = catch_up(a, err);
     return rc == 0 ? check_records(a, t, err) : rc;
 }
 
