@@ -11,6 +11,7 @@
 #include "cmd/process/notify.h"
 #include "libcore/backup/backup_kind.h"
 #include "libcore/ops/own_node.h"
+#include "libcore/retention/erased_remains.h"
 
 #define LOOK_AGAIN_MS 200u  /* for what is not listed yet */
 #define RETRY_MAX_MS 30000u /* the pause doubles with each failure */
@@ -169,6 +170,23 @@ static int follow_once(struct es_backup_follower *f, const struct es_target *t) 
     return cmd_report(rc, &err);
 }
 
+/* --once --keep 0 is the way to purge a target, but the target gets the store's files as they are. Returns an exit status. */
+static int check_purge(esdb *db) {
+    struct esdb_error err = {0};
+    bool remains = false;
+    if (es_own_node_catch_up(db, NULL) != 0) {
+        cmd_message("%s: this node may not know of all erasures; run this again when it is up to date", esdb_path(db));
+        return ES_EXIT_INCOMPLETE;
+    }
+    int rc = es_log_has_erased_data(db, &remains, &err);
+    if (rc != 0 || !remains)
+        return cmd_report(rc, &err);
+    cmd_message("erased data is still in the files of this store, and so stays in the backup; run esdb-scavenge -S %s, "
+                "and then this command again",
+                esdb_path(db));
+    return ES_EXIT_INCOMPLETE;
+}
+
 int cmd_backup_follow(struct es_target *t) {
     uint64_t interval_ms = cmd_milliseconds_in("interval", 1, 3600000, 1000, "from 1ms to 1h");
     const char *path;
@@ -182,6 +200,7 @@ int cmd_backup_follow(struct es_target *t) {
         cmd_backup_begin(db, cmd_has("quiet"));
     else if (!cmd_has("quiet"))
         cmd_backup_tell_places(db);
+    const int purge_status = cmd_has("once") && t->keep_us == 0 ? check_purge(db) : 0;
     esdb_close(db);
     struct es_backup_follower *f = es_backup_follower_new(path, t);
     if (!f)
@@ -189,7 +208,7 @@ int cmd_backup_follow(struct es_target *t) {
     cmd_catch_signals();
     status = cmd_has("once") ? follow_once(f, t) : follow(f, t, interval_ms);
     es_backup_follower_free(f);
-    return status;
+    return status != 0 ? status : purge_status;
 }
 
 /* ---- the target ---- */

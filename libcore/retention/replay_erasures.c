@@ -13,6 +13,7 @@
 #include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/erase_related.h"
+#include "libcore/retention/erased_remains.h"
 #include "libcore/stream/delete.h"
 
 #define REASON FMT_TEXT("restored")
@@ -175,6 +176,8 @@ int es_erasures_take(esdb *from, esdb *to, uint64_t *count, bool *changed, struc
     int rc = take_all(&t);
     if (rc == 0)
         rc = es_related_erase(from, to, REASON, &t.count, &t.changed, err);
+    if (rc == 0 && !t.changed) /* it may know of an erasure that was never compacted */
+        rc = es_log_has_erased_data(to, &t.changed, err);
     *count += t.count;
     *changed |= t.changed;
     return rc;

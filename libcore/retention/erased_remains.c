@@ -1,0 +1,50 @@
+#include "libcore/retention/erased_remains.h"
+
+#include "libcore/index/tombstones.h"
+#include "libcore/query/erased_event.h"
+
+static int range_remains(esdb *db, struct esdb_text stream, struct es_version_range erased, bool *out,
+                         struct esdb_error *err) {
+    for (uint64_t version = erased.from; version <= erased.to && !*out; version++) {
+        struct es_event_trace trace;
+        struct esdb_error why = {0};
+        int rc = es_stream_trace(db, stream, version, &trace, &why);
+        if (rc < 0 && rc != ESDB_ENOTFOUND)
+            return es_pass_on(err, rc, &why);
+        *out = rc == 0 && trace.checksum != 0;
+    }
+    return 0;
+}
+
+static int stream_remains(esdb *db, const struct es_tombstones *tombstones, struct esdb_text stream, bool *out,
+                          struct esdb_error *err) {
+    int rc = 0;
+    if (es_tombstones_first(tombstones, stream) == UINT64_MAX) {
+        int64_t last = -1;
+        rc = es_stream_version_before(db, stream, UINT64_MAX, &last, err);
+        *out = last >= 0;
+        return rc;
+    }
+    size_t count;
+    const struct es_version_range *erased = es_tombstones_ranges(tombstones, stream, &count);
+    for (size_t i = 0; rc == 0 && !*out && i < count; i++)
+        rc = range_remains(db, stream, erased[i], out, err);
+    return rc;
+}
+
+int es_log_has_erased_data(esdb *db, bool *out, struct esdb_error *err) {
+    struct es_tombstones *tombstones;
+    uint64_t end_position;
+    int rc = esdb_end_position(db, &end_position, err);
+    if (rc == 0)
+        rc = es_tombstones_open(db, end_position, &tombstones, err);
+    if (rc != 0)
+        return rc;
+    *out = false;
+    rc = es_pass_on(err, tombstones->damage.code, &tombstones->damage);
+    for (size_t i = 0; rc == 0 && !*out && i < tombstones->slots; i++)
+        if (tombstones->slot[i].name_len > 0)
+            rc = stream_remains(db, tombstones, es_tombstones_name(tombstones, &tombstones->slot[i]), out, err);
+    es_tombstones_close(tombstones);
+    return rc;
+}

@@ -1,0 +1,12 @@
+/* erased_remains.h: an erasure hides an event at once, but its data stays in a log until that log is compacted. In a cluster, each
+ * node does that for itself. */
+#ifndef ES_RETENTION_ERASED_REMAINS_H
+#define ES_RETENTION_ERASED_REMAINS_H
+
+#include "libcore/esdb.h"
+
+/* Sets *out if the log still has the data of an erased event, or an event of a permanently deleted stream. It only reads, and
+ * costs one look-up for each such event and stream. */
+int es_log_has_erased_data(esdb *db, bool *out, struct esdb_error *err);
+
+#endif
