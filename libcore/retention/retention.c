@@ -42,8 +42,8 @@ int es_oldest_version(esdb *db, struct esdb_text stream, unsigned flags, uint64_
 bool es_index_delete(esdb *db, uint64_t segment) {
     char index[ES_NAME_SIZE];
     assert(db->holds_compaction);
-    bool is_intact = db->settings.replicated; /* a node gets a damaged segment from its peers again */
-    if (!is_intact && es_has_index(db, segment))
+    bool is_intact = false;
+    if (es_has_index(db, segment))
         (void)es_check_sealed(db, segment, &is_intact, NULL);
     es_segment_name(segment, ES_NAME_INDEX, index);
     es_segment_drop(db, segment);
