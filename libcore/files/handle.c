@@ -129,10 +129,25 @@ const char *esdb_path(const esdb *db) {
     return db->path;
 }
 
+/* Another process may have added features since this handle read the file. They are never taken away. */
+static int fill_with_settings(void *context, int fd) {
+    esdb *db = context;
+    struct es_settings now;
+    char text[1024];
+    struct stat st;
+    if (es_fstatat(db->dir, "store.yaml", &st) == 0 && st.st_size > 0) {
+        int rc = es_settings_load(db->dir, db->path, &now, NULL);
+        if (rc < 0)
+            return rc;
+        db->settings.features_optional |= now.features_optional;
+        db->settings.features_required |= now.features_required;
+    }
+    return es_pwrite(fd, text, es_settings_print(&db->settings, text, sizeof text), 0);
+}
+
 int es_settings_create(esdb *db, struct esdb_error *err) {
     assert(db->holds_append);
-    char text[1024];
-    int rc = es_create_file(db, db->dir, "store.yaml", text, es_settings_print(&db->settings, text, sizeof text));
+    int rc = es_create_durably(db, db->dir, "store.yaml", fill_with_settings, db);
     return rc < 0 ? es_fail(err, rc, "%s", db->path) : 0;
 }
 
