@@ -23,8 +23,7 @@ int es_check_settings(const struct esdb_settings *s, struct esdb_error *err) {
 
 static int choose_settings(const struct esdb_settings *wanted, struct es_settings *out, struct esdb_error *err) {
     static const unsigned char none[16];
-    struct es_settings s = {
-        .user = *wanted, .version = FMT_VERSION, .features_optional = ES_OPTION_UPGRADED, .created_us = es_clock_us()};
+    struct es_settings s = {.user = *wanted, .version = FMT_VERSION, .created_us = es_clock_us()};
     if (s.user.segment_size == 0)
         s.user.segment_size = FMT_SEGMENT_SIZE_DEFAULT;
     int rc = es_random(&s.incarnation, sizeof s.incarnation);
@@ -132,8 +131,8 @@ static int create_in(esdb *db, bool made, struct es_raft_state *state, struct es
     return es_fail(err, rc, "%s: syncing the parent directory", db->path);
 }
 
-int es_create(const char *path, const struct esdb_settings *settings, uint64_t incarnation, struct es_raft_state *state,
-              struct esdb_error *err) {
+int es_create(const char *path, const struct esdb_settings *settings, bool is_upgraded, uint64_t incarnation,
+              struct es_raft_state *state, struct esdb_error *err) {
     int rc = es_check_settings(settings, err);
     if (rc < 0)
         return rc;
@@ -141,6 +140,7 @@ int es_create(const char *path, const struct esdb_settings *settings, uint64_t i
     if (!db)
         return es_fail(err, -ENOMEM, "%s", path);
     rc = choose_settings(settings, &db->settings, err);
+    db->settings.features_optional = is_upgraded ? ES_OPTION_UPGRADED : 0;
     if (state) {
         db->settings.replicated = true;
         db->settings.incarnation = incarnation;
@@ -159,5 +159,5 @@ int es_create(const char *path, const struct esdb_settings *settings, uint64_t i
 }
 
 int esdb_create(const char *path, const struct esdb_settings *settings, struct esdb_error *err) {
-    return es_create(path, settings, 0, NULL, err);
+    return es_create(path, settings, true, 0, NULL, err);
 }

@@ -7,6 +7,7 @@
  * disk that lost synced data. It cannot detect that, but the leader can, and reports it when they connect. */
 #include <string.h>
 
+#include "format/segment_format.h"
 #include "libcore/base/error.h"
 #include "libcore/base/node_advice.h"
 #include "replicate/common/name_list.h"
@@ -44,8 +45,19 @@ const char *rd_leader_name(const struct rd_members *m, const char *none) {
  *    16  u64  its incarnation; 0 likewise
  *    24  u64  from a leader: the raft id under which the receiver has confirmed frames to it; otherwise 0
  *    32  u64  the last of those frames; otherwise 0
- *    40  u64  the term of that leader; otherwise 0, or YOU_WERE_REMOVED, which version 0.1 ignores */
+ *    40  u64  the term of that leader; otherwise 0, or YOU_WERE_REMOVED, which version 0.1 ignores
+ * A long one goes on, from version 4:
+ *    48  u64  the segment size of the sender's store
+ *    56  u64  1 if its segments may be merged, otherwise 0 */
 #define YOU_WERE_REMOVED UINT64_MAX
+
+static bool is_well_formed(const struct rd_message *in) {
+    if (in->len != RD_LONG_INTRODUCTION_SIZE)
+        return in->len == RD_INTRODUCTION_SIZE;
+    const uint64_t segment_size = fmt_get64(in->bytes + 48);
+    return segment_size >= FMT_SEGMENT_SIZE_MIN && segment_size <= FMT_SEGMENT_SIZE_MAX &&
+           fmt_get64(in->bytes + 56) <= 1;
+}
 
 void rd_own_introduction(const struct rd_members *m, unsigned char out[RD_INTRODUCTION_SIZE]) {
     memset(out, 0, RD_INTRODUCTION_SIZE);
@@ -54,12 +66,13 @@ void rd_own_introduction(const struct rd_members *m, unsigned char out[RD_INTROD
 }
 
 bool rd_introduces_cluster(const struct rd_message *in) {
-    return in->type == RD_INTRODUCTION && in->len == RD_INTRODUCTION_SIZE && fmt_get64(in->bytes + 16) != 0 &&
+    return in->type == RD_INTRODUCTION && is_well_formed(in) && fmt_get64(in->bytes + 16) != 0 &&
            fmt_get64(in->bytes + 40) != YOU_WERE_REMOVED;
 }
 
 void rd_members_introduce(struct rd_members *m, size_t peer) {
-    unsigned char out[RD_INTRODUCTION_SIZE];
+    unsigned char out[RD_LONG_INTRODUCTION_SIZE];
+    size_t len = RD_INTRODUCTION_SIZE;
     if (!rd_net_is_up(m->net, peer))
         return;
     rd_own_introduction(m, out);
@@ -72,7 +85,14 @@ void rd_members_introduce(struct rd_members *m, size_t peer) {
         fmt_put64(out + 32, match);
         fmt_put64(out + 40, m->host->term);
     }
-    rd_net_send_bytes(m->net, peer, out, sizeof out);
+    if (m->host->log && rd_net_version(m->net, peer) >= RD_VERSION_MERGES) {
+        const struct rd_store_model model = rd_store_model_of(rd_log_db(m->host->log));
+        len = RD_LONG_INTRODUCTION_SIZE;
+        rd_put_head(out, RD_INTRODUCTION, len, m->host->raft_id);
+        fmt_put64(out + 48, model.segment_size);
+        fmt_put64(out + 56, model.is_upgraded);
+    }
+    rd_net_send_bytes(m->net, peer, out, len);
 }
 
 /* Frames that this node has confirmed to the leader of its current or a later term can only be missing for one reason. */
@@ -102,11 +122,11 @@ const char *rd_members_introduced(struct rd_members *m, const struct rd_message 
     const struct rd_log_about own = rd_log_about(m->host->log);
     size_t peer = in->peer;
     struct rd_peer *p = &m->peers[peer];
-    uint64_t id = in->number, incarnation = in->len == RD_INTRODUCTION_SIZE ? fmt_get64(in->bytes + 16) : 0;
+    uint64_t id = in->number, incarnation = is_well_formed(in) ? fmt_get64(in->bytes + 16) : 0;
     unsigned version = rd_net_caller(m->net, peer).version;
     bool trusted = rd_is_trusted(m, peer), is_new = p->raft_id != id && id != 0;
     struct rd_diagnosis lost;
-    if (in->len != RD_INTRODUCTION_SIZE || (id == 0) != (incarnation == 0))
+    if (!is_well_formed(in) || (id == 0) != (incarnation == 0))
         return "sent an invalid introduction";
     if (trusted && has_lost(m, peer, in->bytes, own.last))
         return NULL;
@@ -123,6 +143,9 @@ const char *rd_members_introduced(struct rd_members *m, const struct rd_message 
         return "has a different incarnation of this store, because it was bootstrapped, restored or recovered "
                "separately; if it was lost before a recovery, see its log; otherwise " ES_SPLIT_PROCEDURE;
     p->raft_id = id;
+    if (in->len == RD_LONG_INTRODUCTION_SIZE)
+        p->model = (struct rd_store_model){.segment_size = fmt_get64(in->bytes + 48),
+                                           .is_upgraded = fmt_get64(in->bytes + 56)};
     p->reports_removal = trusted && fmt_get64(in->bytes + 40) == YOU_WERE_REMOVED;
     if (is_new)
         rd_say(m->host, "%s connected, raft id %016llx", m->book.nodes[peer].name, (unsigned long long)id);

@@ -35,6 +35,7 @@ enum rd_message_type {
     RD_ARCHIVE_CHUNK = 74,
 };
 #define RD_INTRODUCTION_SIZE 48u
+#define RD_LONG_INTRODUCTION_SIZE 64u
 #define RD_FORWARD_HEAD 40u
 #define RD_COMMITTED_SIZE 32u
 #define RD_ROSTER_TEXT_MAX (64u << 10) /* in a book or a reply; a record takes less than 700 bytes */

@@ -12,7 +12,7 @@
 static size_t size_max(void *context, unsigned type) {
     static const size_t sizes[] = {
         [ES_WIRE_ANSWER] = ES_WIRE_SIZE_MAX,
-        [RD_INTRODUCTION] = RD_INTRODUCTION_SIZE,
+        [RD_INTRODUCTION] = RD_LONG_INTRODUCTION_SIZE,
         [RD_FORWARD] = RD_FORWARD_HEAD + ES_WIRE_SIZE_MAX,
         [RD_CLOCK] = REP_MESSAGE_HEAD,
         [RD_ASK_COMMITTED] = REP_MESSAGE_HEAD,
@@ -39,7 +39,7 @@ static size_t size_max(void *context, unsigned type) {
 static const char *take_introduction(struct rd_daemon *d, const struct rd_message *in) {
     const char *why = rd_members_introduced(&d->members, in);
     if (!why && !d->host.log && rd_is_trusted(&d->members, in->peer) && d->members.peers[in->peer].incarnation != 0)
-        rd_daemon_join(d, d->members.peers[in->peer].incarnation);
+        rd_daemon_join(d, d->members.peers[in->peer].incarnation, &d->members.peers[in->peer].model);
     return why;
 }
 

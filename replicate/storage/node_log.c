@@ -168,7 +168,7 @@ int rd_log_bootstrap(const char *path, const unsigned char store_id[16], const c
     uint64_t current;
     int rc = rd_store_look_at(path, &state, &current, err);
     if (rc == 0 && state == RD_STORE_NONE) /* never standalone, even briefly: that would acknowledge appends */
-        rc = rd_store_create(path, store_id, incarnation, err);
+        rc = rd_store_create(path, store_id, incarnation, NULL, err);
     if (rc == 0 && state == RD_STORE_STANDALONE) {
         esdb *db = NULL; /* leave another store untouched */
         rc = esdb_open(path, ESDB_APPEND, &db, err);
