@@ -502,6 +502,9 @@ int es_segment_grow(esdb *db, struct es_segment *s, struct esdb_error *err) {
     bool is_sealed = s->has_index && !s->partial; /* then it lacks frames by damage, and may be borrowed */
     if (st.st_nlink == 0 && s->fd >= 0 && !is_sealed && has_no_frame(s))
         return exchange_empty(db, s, err);
+    if (st.st_nlink == 0 && st.st_mode & ES_MODE_ABANDONED)
+        return es_fail_segment(err, ESDB_EUNAVAILABLE, db, s->name, 0,
+                               "was replaced with another node's compacted copy while it was being read; try again");
     s->size = (uint64_t)st.st_size < s->map_len ? (uint64_t)st.st_size : s->map_len;
     return db->copies_up && s->map ? map_copy(db, s, err) : 0;
 }

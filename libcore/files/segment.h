@@ -122,7 +122,11 @@ int es_segment_descriptor(esdb *db, struct es_segment *s, struct esdb_error *err
  * read. */
 void es_segment_covers(struct es_segment *s, uint64_t end, uint64_t end_position);
 
-/* Updates the size of the file (the active segment grows). */
+/* A node gives its active segment this mode before it replaces the file with a peer's (replica/segment_install.c). */
+#define ES_MODE_ABANDONED S_ISVTX
+
+/* Updates the size of the file (the active segment grows). ESDB_EUNAVAILABLE: it was abandoned, and will never get its other
+ * frames; the new file has them. */
 int es_segment_grow(esdb *db, struct es_segment *s, struct esdb_error *err);
 
 /* Opens the file of a segment, or its slice (seams.h), as *out; *st is its status. */

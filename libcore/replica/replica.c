@@ -460,17 +460,28 @@ static int remove_segments(struct es_replica *r, uint64_t after, struct esdb_err
     return rc < 0 ? es_write_failed(r->db, "removing uncommitted segments", rc, err) : 0;
 }
 
+static void remove_indexes(esdb *db, uint64_t segment) {
+    char name[ES_NAME_SIZE];
+    es_segment_name(segment, ES_NAME_INDEX, name);
+    es_unlinkat(db->log, name);
+    es_live_discard(db, segment);
+}
+
+/* Makes the segment of *m the last one, and opens it. The head page is invalid afterwards. */
+static int go_back_to(struct es_replica *r, const struct fmt_mark *m, struct esdb_error *err) {
+    int rc = es_head_lower(r->db, m); /* first: an old head page must not prove frames that are being removed */
+    if (rc < 0)
+        return es_write_failed(r->db, "syncing head", rc, err);
+    rc = remove_segments(r, m->segment, err);
+    return rc == 0 ? es_active_open(r->db, m->segment, err) : rc;
+}
+
 /* Truncates the log after *m; append lock held. The end, followed by zeros, is durable before anything is
  * written after it. */
 static int cut_to(struct es_replica *r, const struct fmt_mark *m, struct esdb_error *err) {
     assert(r->db->holds_sync);
     esdb *db = r->db;
-    int rc = es_head_lower(db, m); /* first: an old head page must not prove frames that are being removed */
-    if (rc < 0)
-        return es_write_failed(db, "syncing head", rc, err);
-    rc = remove_segments(r, m->segment, err);
-    if (rc == 0)
-        rc = es_active_open(db, m->segment, err);
+    int rc = go_back_to(r, m, err);
     if (rc < 0)
         return rc;
     rc = es_ftruncate(db->active.fd, m->end_offset);
@@ -483,10 +494,7 @@ static int cut_to(struct es_replica *r, const struct fmt_mark *m, struct esdb_er
         rc = es_fdatasync(db->active.fd);
     if (rc < 0)
         return es_poison(db, "truncating uncommitted frames", rc, err);
-    char name[ES_NAME_SIZE];
-    es_segment_name(m->segment, ES_NAME_INDEX, name);
-    es_unlinkat(db->log, name);
-    es_live_discard(db, m->segment);
+    remove_indexes(db, m->segment);
     return es_head_renew(db, m, r->committed, false, err);
 }
 
@@ -539,6 +547,20 @@ int es_replica_cut(struct es_replica *r, uint64_t index, struct esdb_error *err)
         r->ring_first = 0;
     r->state.cut = 0;
     return es_replica_save(r, err);
+}
+
+int es_replica_abandon(struct es_replica *r, const struct fmt_mark *start, struct esdb_error *err) {
+    assert(r->db->holds_sync && start->index + 1 == start->segment);
+    esdb *db = r->db;
+    forget(r);
+    r->cuts++;
+    int rc = go_back_to(r, start, err);
+    if (rc < 0)
+        return rc;
+    es_set_mode(db->active.fd, db->mode | ES_MODE_ABANDONED); /* otherwise its readers report missing frames */
+    es_active_close(db);
+    remove_indexes(db, start->segment);
+    return 0;
 }
 
 /* ---- publishing ---- */

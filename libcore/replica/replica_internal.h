@@ -55,6 +55,10 @@ bool es_replica_look_behind(struct es_replica *r, uint64_t index, struct es_repl
 /* Adds the frame at the tail, which is of that kind, to the ring. */
 void es_replica_remember(struct es_replica *r, uint8_t kind);
 
+/* Prepares for the file of a segment to be replaced. `start` is its beginning; nothing in a later segment is committed. Removes
+ * those, and all that refers to offsets in this one. Sync lock held. The head page is invalid afterwards. */
+int es_replica_abandon(struct es_replica *r, const struct fmt_mark *start, struct esdb_error *err);
+
 /* Makes everything that was written durable. */
 int es_replica_sync_all(struct es_replica *r, struct esdb_error *err);
 

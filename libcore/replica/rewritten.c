@@ -46,7 +46,7 @@ static int find(struct es_replica *r, uint64_t index, struct es_segment **seg, s
     return out->kind == FMT_FRAME_HOLE || out->kind == FMT_FRAME_THINNED ? ESDB_END : 0;
 }
 
-/* A rewritten segment is not begun frame by frame: a node that has its beginning could not install the rest if a hole
+/* A rewritten segment is not begun frame by frame: a node that has its beginning would have to replace it if a hole
  * follows. Any frame of a merged segment may begin a segment on the other node. */
 int es_replica_locate(struct es_replica *r, uint64_t index, struct es_segment **seg, struct es_replica_frame *out,
                       struct esdb_error *err) {

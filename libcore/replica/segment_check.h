@@ -89,9 +89,13 @@ void es_part_remove_all(const esdb *db);
  * needed completely. *segment 0: nothing is committed. */
 void es_replica_lacks(struct es_replica *r, uint64_t *segment, struct es_part_begin *out);
 
+/* Determines where a part begins that holds the whole of that segment of the log. */
+int es_part_begin_of(esdb *db, uint64_t segment, struct es_part_begin *out, struct esdb_error *err);
+
 /* Makes the log equal to the parts, which are ascending and without gaps, up to the end of the last one; all of that is
  * committed. Identical frames stay; the first different one is removed, with all later ones. A complete segment is
- * renamed into the log; the frames of others are appended. After an interruption at any point, the log can be
+ * renamed into the log; the frames of others are appended. A part with holes must be complete, and replaces what is here of
+ * its segment. After an interruption at any point, the log can be
  * recovered, and another call continues. The newest membership in the parts replaces that of raft/state. Used parts are
  * removed. */
 int es_replica_adopt(struct es_replica *r, const struct es_part *parts, size_t count, struct esdb_error *err);

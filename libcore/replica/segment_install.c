@@ -5,17 +5,20 @@
  *
  *   1  frames for an existing segment are appended, like those of a leader, and made durable before 2
  *   2  a complete segment, durable in fetch/, is renamed into log/; this is made durable before the next one is renamed
- *   3  raft/state records the newest membership up to there, then that all of it is committed */
+ *   3  raft/state records the newest membership up to there, then that all of it is committed
+ *
+ * Holes cannot be appended. If the peers have compacted a segment of which this node has only the beginning, step 2 renames their
+ * copy over it. That loses no committed frame, so a crash leaves one valid log or the other. */
 #include <stdio.h>
 #include <string.h>
 
 #include "format/bytes.h"
-#include "libcore/base/node_advice.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/log/tail_scan.h"
 #include "libcore/os/calls.h"
 #include "libcore/replica/replica_internal.h"
 #include "libcore/replica/segment_check.h"
@@ -35,6 +38,16 @@ void es_replica_lacks(struct es_replica *r, uint64_t *segment, struct es_part_be
         *segment = r->committed + 1;
         out->base = 0;
     }
+}
+
+int es_part_begin_of(esdb *db, uint64_t segment, struct es_part_begin *out, struct esdb_error *err) {
+    struct es_segment *seg;
+    int rc = es_segment_get(db, segment, &seg, err);
+    if (rc < 0)
+        return rc;
+    const struct fmt_mark start = es_mark_after(seg, 0);
+    *out = es_part_after(&start, seg->header.last_term);
+    return 0;
 }
 
 /* Adopts a committed membership, which the next save writes to raft/state. */
@@ -74,11 +87,7 @@ static int adopt_frame(struct es_replica *r, const struct fmt_frame *f, const un
 static int adopt_frames(struct es_replica *r, const struct es_part *p, unsigned char *map, struct esdb_error *err) {
     size_t at = p->base ? (size_t)p->base : fmt_get32(map + 8), forgotten = 0; /* header_len of a checked segment */
     int rc = 0;
-    if (p->holes)
-        return es_fail(err, ESDB_EUNAVAILABLE,
-                       "%s: the missing part of segment %016llx was compacted on the other node (esdb-raftd --rejoin "
-                       "fetches everything). " ES_REJOIN_CONDITION,
-                       r->db->path, (unsigned long long)p->segment);
+    assert(!p->holes);
     while (rc == 0 && at < p->size) {
         struct fmt_frame f;
         const char *wrong = fmt_frame_decode(map + at, (size_t)p->size - at, &f);
@@ -117,7 +126,7 @@ static int move_tail(struct es_replica *r, const struct es_part *p, struct esdb_
     int rc = es_lock_sync(db, err);
     if (rc < 0)
         return rc;
-    if (before != p->segment && es_active_open(db, before, NULL) == 0)
+    if (before < p->segment && es_active_open(db, before, NULL) == 0)
         es_set_mode(db->active.fd, db->mode & 0444); /* as es_next_segment does; the new one stays writable */
     r->tail = (struct es_tail){.mark = p->end, .term = p->term, .rolled = p->rolls};
     es_head_forget_tombstones(db);
@@ -148,12 +157,45 @@ static void leave_empty(struct es_replica *r, uint64_t segment) {
     r->cuts++;
 }
 
+static int rename_into_log(esdb *db, uint64_t segment, struct esdb_error *err) {
+    char from[2 * ES_NAME_SIZE], to[ES_NAME_SIZE];
+    snprintf(from, sizeof from, "fetch/%016llx.part", (unsigned long long)segment);
+    es_segment_path(segment, ES_NAME_LOG, to);
+    int rc = es_renameat(db->dir, from, to);
+    if (rc == 0)
+        rc = es_fsync(db->log);
+    return rc < 0 ? es_write_failed(db, "installing a segment", rc, err) : 0;
+}
+
+/* Renames the part over a segment that has frames. Readers see nothing of the new file until es_replica_adopt publishes it. */
+static int replace_begun(struct es_replica *r, const struct es_part *p, struct esdb_error *err) {
+    esdb *db = r->db;
+    struct es_segment *seg;
+    struct es_part_begin unused;
+    uint64_t first_incomplete;
+    es_replica_lacks(r, &first_incomplete, &unused);
+    if (first_incomplete > p->segment)
+        return es_fail(err, ESDB_EUNAVAILABLE,
+                       "%s: the log has grown while segments were fetched; start esdb-raftd again", db->path);
+    int rc = es_segment_get(db, p->segment, &seg, err);
+    if (rc == 0)
+        rc = es_lock_sync(db, err);
+    if (rc < 0)
+        return rc;
+    const struct fmt_mark start = es_mark_after(seg, 0);
+    const uint64_t visible = r->committed < start.index ? r->committed : start.index;
+    rc = es_replica_abandon(r, &start, err);
+    if (rc == 0)
+        rc = rename_into_log(db, p->segment, err);
+    if (rc == 0)
+        rc = es_head_renew(db, &p->end, visible, false, err);
+    es_unlock_sync(db);
+    return rc;
+}
+
 static int adopt_whole(struct es_replica *r, const struct es_part *p, const unsigned char *map,
                        struct esdb_error *err) {
     esdb *db = r->db;
-    char from[2 * ES_NAME_SIZE], to[ES_NAME_SIZE];
-    snprintf(from, sizeof from, "fetch/%016llx.part", (unsigned long long)p->segment);
-    es_segment_path(p->segment, ES_NAME_LOG, to);
     struct fmt_segment header;
     bool newer;
     int rc = learn_from(r, p, map, err);
@@ -163,30 +205,34 @@ static int adopt_whole(struct es_replica *r, const struct es_part *p, const unsi
         rc = es_replica_sync_all(r, err);
     if (rc < 0)
         return rc;
-    if (!r->tail.rolled)
+    const bool is_begun = r->tail.mark.index >= p->segment;
+    if (!is_begun && !r->tail.rolled)
         leave_empty(r, p->segment);
-    rc = es_renameat(db->dir, from, to);
-    if (rc == 0)
-        rc = es_fsync(db->log);
-    return rc < 0 ? es_write_failed(db, "installing a segment", rc, err) : move_tail(r, p, err);
+    rc = is_begun ? replace_begun(r, p, err) : rename_into_log(db, p->segment, err);
+    return rc < 0 ? rc : move_tail(r, p, err);
 }
 
-/* Returns whether the part begins exactly at the end of the log, in a segment that does not exist yet. An existing
- * segment without frames is written to, because readers have it open, unless the part has holes: only closed segments
- * may contain them. */
-static bool follows(const struct es_replica *r, const struct es_part *p) {
-    return p->base == 0 && p->rolls && r->tail.mark.index + 1 == p->segment && (r->tail.rolled || p->holes);
+/* Returns whether the part's file becomes the segment. An existing segment is written to, because readers have it open, unless
+ * the part has holes: only closed segments may contain them. */
+static bool is_taken_whole(const struct es_replica *r, const struct es_part *p) {
+    const bool is_complete = p->base == 0 && p->rolls;
+    assert(is_complete || !p->holes);
+    return p->holes || (is_complete && r->tail.mark.index + 1 == p->segment && r->tail.rolled);
 }
 
 static int adopt_part(struct es_replica *r, int folder, const struct es_part *p, struct esdb_error *err) {
     struct es_replica_frame own;
     unsigned char *map;
-    if (es_replica_look(r, p->end.index, &own) && own.mark.checksum == p->end.checksum && p->configuration_at == 0)
+    const bool is_here = es_replica_look(r, p->end.index, &own) && own.mark.checksum == p->end.checksum;
+    if (is_here && p->configuration_at == 0)
         return 0;
     int rc = map_part(r, folder, p, &map, err);
     if (rc < 0)
         return rc;
-    rc = follows(r, p) ? adopt_whole(r, p, map, err) : adopt_frames(r, p, map, err);
+    if (is_here)
+        rc = learn_from(r, p, map, err);
+    else
+        rc = is_taken_whole(r, p) ? adopt_whole(r, p, map, err) : adopt_frames(r, p, map, err);
     es_munmap(map, (size_t)p->size);
     if (rc == 0)
         es_part_remove(folder, p->segment);
@@ -200,7 +246,7 @@ int es_replica_adopt(struct es_replica *r, const struct es_part *parts, size_t c
     esdb_set_lock_timeout(r->db, LOCK_TIMEOUT_MS);
     for (size_t i = 0; rc == 0 && i < count; i++) {
         const struct es_part *p = &parts[i];
-        bool whole = follows(r, p);
+        bool whole = is_taken_whole(r, p);
         decision = p->decision > decision ? p->decision : decision;
         rc = adopt_part(r, folder, p, err);
         if (rc == 0 && r->tail.mark.index < p->end.index)
@@ -208,7 +254,7 @@ int es_replica_adopt(struct es_replica *r, const struct es_part *parts, size_t c
                          (unsigned long long)r->tail.mark.index + 1);
         if (rc < 0 || (!whole && i + 1 < count))
             continue;
-        if (!whole)
+        if (!whole || es_head_synced(r->db) < p->end.index)
             rc = es_replica_sync_all(r, err);
         if (rc == 0 && decision <= p->end.index) /* readers must not see a gap before the event that explains it */
             rc = es_replica_publish(r, p->end.index, err);

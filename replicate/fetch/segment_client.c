@@ -12,7 +12,6 @@
 #include <string.h>
 
 #include "libcore/base/error.h"
-#include "libcore/base/node_advice.h"
 #include "libcore/os/calls.h"
 #include "replicate/fetch/fetch.h"
 
@@ -33,7 +32,7 @@ struct rd_fetch {
     struct rep_install want; /* the latest request of the leader; only numbers and checksum */
     uint64_t upto, checksum; /* target of the current fetch */
     size_t peer, tried;      /* the current peer, and the number of failed attempts */
-    unsigned misfits;        /* a bit for each peer whose bytes did not continue the local ones */
+    uint64_t whole_segment;  /* is fetched whole although the log has its beginning; 0: none */
     bool change;             /* switch to another peer when the threads have finished */
     uint64_t number, heard, told, rest_until, wait_until;
     struct es_outline *outline; /* of the manifest */
@@ -47,6 +46,7 @@ struct rd_fetch {
     uint64_t asked, came, written; /* offsets in the current part */
     uint64_t bytes;                /* total fetched, for messages */
     bool begun_segment, tell;      /* tell: the driver must be told again that it is done */
+    bool was_resumed;              /* the current part has bytes of an earlier attempt */
     bool full;                     /* there was no space for fetched data */
     uint64_t committed;            /* committed index when last checked; 0: not yet */
     bool clean;                    /* fetch/ contains nothing from an earlier run */
@@ -60,7 +60,7 @@ struct rd_fetch {
     struct esdb_error err;
     /* for the thread that verifies a complete segment, the one before `at` */
     uv_work_t checker;
-    bool checking;
+    bool checking, checked_was_resumed;
     int checked_fd, checked_code;
     struct es_part checked;
     struct esdb_error checked_err;
@@ -274,31 +274,42 @@ static bool keep_part(struct rd_fetch *f) {
 /* After verification. False: it does not match the leader's log. */
 static bool fits(struct rd_fetch *f) {
     const struct fmt_mark *end = &f->checked.end;
+    if (f->checked.holes && !f->checked.rolls) /* the leader will soon ask for the rest of that segment */
+        return false;
     if (f->at < f->count || (end->index == f->upto && end->checksum == f->checksum))
         return true;
     rd_say(f->host, "%s sent frames that differ from the leader's", f->members->book.nodes[f->peer].name);
     return false;
 }
 
-/* Notes that this peer cannot complete the segment at the end of the log. True: none can, and the node stops. */
-static bool note_misfit(struct rd_fetch *f, uint64_t segment) {
-    f->misfits |= 1u << f->peer;
-    for (size_t i = 0; i < f->members->book.count; i++)
-        if (usable(f->members, i) && !(f->misfits >> i & 1))
-            return false;
-    rd_stop(f->host, es_fail(f->host->err, ESDB_EUNAVAILABLE,
-                             "%s: the missing part of segment %016llx was compacted on the other nodes (esdb-raftd "
-                             "--rejoin fetches everything). " ES_REJOIN_CONDITION,
-                             f->host->store, (unsigned long long)segment));
-    return true;
+/* Returns whether the peer's bytes cannot continue the segment at the end of the log, because it has compacted that segment: they
+ * have holes, or are invalid from the first one on. A fault further on is damage, which the peer will heal. */
+static bool was_compacted(const struct rd_fetch *f) {
+    if (f->begin.base == 0)
+        return false;
+    if (f->checked_code == 0)
+        return f->checked.holes;
+    return f->checked_code == ESDB_ECORRUPT && f->checked_err.offset <= f->begin.base;
 }
 
-/* The rest of the segment at the end of the log is invalid from its first byte on, on every node: they have compacted
- * that segment, so their bytes do not continue the local ones. A fault further on is damage, which they will heal. */
-static bool was_compacted(struct rd_fetch *f) {
-    if (f->checked_code != ESDB_ECORRUPT || f->begin.base == 0 || f->checked_err.offset > f->begin.base)
-        return false;
-    return note_misfit(f, f->outline[f->at - 1].first_index);
+static void take_whole(struct rd_fetch *f, uint64_t segment) {
+    rd_say(f->host, "%s has compacted segment %016llx, of which this node has only the beginning; fetching all of it",
+           f->members->book.nodes[f->peer].name, (unsigned long long)segment);
+    es_part_remove(f->folder, segment);
+    f->whole_segment = segment;
+}
+
+/* After verification. False: the part must be fetched again. */
+static bool accept_part(struct rd_fetch *f) {
+    if (rd_is_full(f->checked_code)) /* some file systems report this only now, and have lost the written data */
+        rest(f);
+    else if (was_compacted(f))
+        take_whole(f, f->outline[f->at - 1].first_index);
+    else if (f->checked_code == 0)
+        return fits(f);
+    else if (!f->checked_was_resumed) /* otherwise its beginning may be that of another copy */
+        rd_say(f->host, "%s sent damaged data: %s", f->members->book.nodes[f->peer].name, f->checked_err.text);
+    return false;
 }
 
 static void check_done(uv_work_t *work, int status) {
@@ -310,14 +321,9 @@ static void check_done(uv_work_t *work, int status) {
     es_close(&f->checked_fd);
     if (disk_failed(f, &f->outline[f->at - 1], f->checked_code, &f->checked_err) || f->host->stopping)
         return;
-    if (rd_is_full(f->checked_code)) /* some file systems report this only now, and have lost the written data */
-        rest(f);
-    else if (f->checked_code < 0)
-        rd_say(f->host, "%s sent damaged data: %s", f->members->book.nodes[f->peer].name, f->checked_err.text);
-    if (f->checked_code < 0 || !fits(f)) {
+    if (!accept_part(f)) {
         es_part_remove(f->folder, f->outline[f->at - 1].first_index);
-        if (!was_compacted(f))
-            try_another(f);
+        try_another(f);
         return;
     }
     if (!keep_part(f)) {
@@ -337,6 +343,7 @@ static bool check_on(struct rd_fetch *f) {
     if (working(f) || !f->begun_segment || f->inbox_len > 0 || f->written < f->size)
         return false;
     f->checked_fd = f->fd;
+    f->checked_was_resumed = f->was_resumed;
     f->fd = -1;
     f->begun_segment = false;
     f->base = 0;
@@ -363,6 +370,7 @@ static bool begin_segment(struct rd_fetch *f) {
         return false;
     }
     f->asked = f->came = f->written = have < f->size ? have : f->size;
+    f->was_resumed = have > f->base;
     f->begun_segment = true;
     return true;
 }
@@ -386,7 +394,7 @@ static void ask_chunks(struct rd_fetch *f) {
 static uint64_t copied(const struct rd_fetch *f) {
     uint64_t bytes = 0;
     for (size_t i = 0; i < f->part_count; i++)
-        if (i == 0 || !f->part[i].rolls)
+        if (!f->part[i].holes && (i == 0 || !f->part[i].rolls))
             bytes += f->part[i].size - f->part[i].base;
     return bytes;
 }
@@ -480,17 +488,16 @@ static bool begin_manifest(struct rd_fetch *f) {
     while (f->at < f->count && f->outline[f->at].first_index < segment)
         f->at++;
     f->cut_before = 0;
-    if (f->at < f->count && f->outline[f->at].first_index == segment)
+    const bool is_listed = f->at < f->count && f->outline[f->at].first_index == segment;
+    if (!is_listed && f->at == 0)
+        return false;
+    if (!is_listed) /* the peer has merged that segment into an earlier one */
+        f->cut_before = f->at--;
+    if (f->begin.base == 0)
         return true;
-    if (f->at == 0)
-        return false;
-    /* The peer has merged that segment into an earlier one. */
-    if (f->begin.base != 0) {
-        note_misfit(f, segment);
-        return false;
-    }
-    f->cut_before = f->at--;
-    return true;
+    if (f->whole_segment != segment && (!is_listed || f->outline[f->at].size <= f->begin.base))
+        take_whole(f, segment);
+    return f->whole_segment != segment || es_part_begin_of(rd_log_db(f->host->log), segment, &f->begin, NULL) == 0;
 }
 
 static void take_manifest(struct rd_fetch *f, const struct rd_manifest *m) {
@@ -513,8 +520,7 @@ static void take_manifest(struct rd_fetch *f, const struct rd_manifest *m) {
         return;
     }
     if (!begin_manifest(f)) {
-        if (!f->host->stopping)
-            try_another(f);
+        try_another(f);
         return;
     }
     uint64_t bytes = 0;
@@ -551,7 +557,7 @@ void rd_fetch_want(struct rd_fetch *f, const struct rep_install *install) {
     f->want = *install;
     f->want.configuration = NULL;
     if (f->state == IDLE || (f->state == DONE && new)) {
-        f->tried = f->misfits = 0;
+        f->tried = 0;
         f->wait_until = es_monotonic_ms() + WAIT_MS; /* prefer a follower: load on the leader delays appends */
         f->bytes = f->state == IDLE ? 0 : f->bytes;
         f->state = ASKING;

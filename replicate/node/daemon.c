@@ -232,7 +232,7 @@ static void keep_trail(struct rd_host *host) {
 }
 
 /* Returns the first frame whose segment must stay open although esdb-scavenge replaces it. A leader lets connected
- * followers catch up from it, because they cannot complete a segment from its compacted form; but not one that makes no
+ * followers catch up from it, because they would otherwise have to replace the segment that they have begun; but not one that makes no
  * progress. */
 static uint64_t first_needed(struct rd_members *m) {
     uint64_t needed = UINT64_MAX, match;
@@ -250,7 +250,7 @@ static uint64_t first_needed(struct rd_members *m) {
     return needed;
 }
 
-/* A node that is away may be an older one, and could not complete a segment that was merged meanwhile. */
+/* A node that is away may be an older one, which cannot fetch merged segments. */
 static bool can_all_follow_merges(const struct rd_members *m) {
     struct rep_server servers[REP_SERVERS_MAX];
     const size_t count = rd_log_members(m->host->log, servers);

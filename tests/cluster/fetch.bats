@@ -218,29 +218,6 @@ no_old_segments() {
     wait_for 30 caught_up
 }
 
-@test "a node that was away while the others compacted what it lacks says so, and comes back by --rejoin" {
-    election_timeout=1s
-    empty_cluster
-    append a 1 -q
-    wait_for 30 caught_up
-    kill_node c TERM
-    events 2000 s | esdb-append -S a --timeout 30s -q --batch 50
-    wait_for 30 caught_up
-    for n in a b; do
-        wait_for 30 esdb-read -S "$n" --consistent --all --count
-        esdb-scavenge -S "$n" -q --before-version 1500 --no-require-snapshot s
-        kill_node "$n" TERM # or it remembers the frames as they were
-        start_node "$n"
-    done
-    wait_for 30 append a 2 -q
-    run timeout 60 esdb-raftd -c c.yaml
-    assert_failure 6
-    assert_output --partial 'was compacted on the other node'
-    start_node c --rejoin
-    wait_for 30 caught_up
-    assert_equal "$(esdb-read -S c s --count)" 500
-}
-
 @test "only what is missing travels, and a fetch that breaks off goes on where it was" {
     election_timeout=2s
     more=$slow big_cluster 60 a b
