@@ -62,7 +62,7 @@ static const struct {
     {"stalled", "check the disk of NODE"},
     {"unreadable", "run esdb-verify on NODE; esdb-raftd --rejoin there replaces a damaged store. " ES_REJOIN_CONDITION},
     {"no_store", "see the log of esdb-raftd on NODE"},
-    {"disk_full", "free some space on NODE"},
+    {"disk_full", "free some space on NODE. If its store fills the disk, " ES_FULL_NODE_PROCEDURE},
     {"no_leader", "check the network between NODE and the leader"},
     {"catching_up", "wait with esdb-cluster wait --healthy; if NODE makes no progress, see its log"},
     {"joining", "wait with esdb-cluster wait --healthy; if NODE makes no progress, see the leader's log"},

@@ -10,6 +10,8 @@
 #include "cmd/select/link_option.h"
 #include "cmd/select/query_options.h"
 #include "format/text/encoding.h"
+#include "libcore/base/node_advice.h"
+#include "libcore/ops/own_node.h"
 #include "libcore/retention/erase_ids.h"
 #include "libcore/retention/erase_selected.h"
 #include "libcore/retention/unfinished_erasures.h"
@@ -255,11 +257,34 @@ static int check_names(esdb *db, const struct cmd_scavenge_request *q) {
     return cmd_check_streams(db, &named, NULL);
 }
 
+/* A node can remove only what it knows the cluster to have decided. Returns an exit status. */
+static int catch_up(esdb *db, const struct cmd_scavenge_request *q) {
+    struct esdb_error why = {0}, err = {0};
+    int rc = es_own_node_catch_up(db, &why);
+    if (rc == 0)
+        return 0;
+    const bool is_behind = rc == ESDB_EUNAVAILABLE && es_own_node_check(db, false, NULL) == 0;
+    if (!is_behind) {
+        cmd_message("warning: what the cluster has removed lately may stay on this node: %s", why.text);
+        return 0;
+    }
+    cmd_report(compact(db, q, &err), &err); /* this may free the space that the node is waiting for */
+    why = (struct esdb_error){0};
+    if (es_own_node_catch_up(db, &why) == 0)
+        return 0;
+    cmd_message("%s", why.text);
+    cmd_message("run this again when the node has caught up. If it lacks the space for that, " ES_FULL_NODE_PROCEDURE);
+    return ES_EXIT_UNAVAILABLE;
+}
+
 int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q) {
     struct esdb_error err = {0};
     struct cmd_written written = {0};
     esdb_plan *p;
-    int status = 0, missing = cmd_link_selected() ? 0 : check_names(db, q);
+    int status = q->plan || q->dry_run || q->no_compact ? 0 : catch_up(db, q);
+    if (status != 0)
+        return status;
+    int missing = cmd_link_selected() ? 0 : check_names(db, q);
     int rc = make_plan(db, q, &p, &err);
     if (rc < 0)
         return cmd_report(rc, &err);

@@ -26,4 +26,9 @@
     "An invitation helps only while the cluster has a leader: esdb-cluster check on a member says what to do " \
     "otherwise"
 
+/* For a node that cannot receive the decisions which would let a scavenge free its disk. */
+#define ES_FULL_NODE_PROCEDURE                                                                                         \
+    "run esdb-scavenge on the other nodes, and then esdb-scavenge --compress on the full one; if that is not enough, " \
+    "see \"A full follower\" in esdb-raftd(8)"
+
 #endif

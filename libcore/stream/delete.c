@@ -247,7 +247,9 @@ static int carry_out(const struct change *c, esdb_batch *b, struct esdb_receipt 
             rc = refuse(c, ESDB_EUNAVAILABLE, "is being appended to; nothing was changed, try again", err);
         else if (is_meta || why.actual < 0) {
             flags = ESDB_USE_RESERVE; /* wait for the conflicting events, so that the next attempt sees them */
-            rc = look(c, &s, err);
+            rc = c->db->settings.replicated ? esdb_confirm(c->db, c->db->lock_timeout_ms, err) : 0;
+            if (rc == 0)
+                rc = look(c, &s, err);
         } else {
             flags = ESDB_USE_RESERVE | ES_TRIES_AGAIN;
             s.last = why.actual;

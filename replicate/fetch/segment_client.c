@@ -7,17 +7,19 @@
  *   fetching -- all are verified --> done: rep_fetched; at the leader's next request, they are moved into the log
  *
  * After a timeout, a lost connection, or if a peer lacks the frames, the next peer is asked. If the disk is full, it
- * retries periodically. Fetched data is kept until the log has caught up in another way. */
+ * retries periodically. Fetched data is kept until the log has caught up in another way, or the rest turns out not to fit. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "libcore/base/error.h"
 #include "libcore/os/calls.h"
 #include "replicate/fetch/fetch.h"
+#include "replicate/storage/disk_probe.h"
 
-#define TIMEOUT_MS 3000u /* without any answer from a peer */
-#define REST_MS 500u     /* after all peers were asked without success */
-#define FULL_MS 1000u    /* retry interval while the disk is full */
+#define TIMEOUT_MS 3000u          /* without any answer from a peer */
+#define REST_MS 500u              /* after all peers were asked without success */
+#define FULL_MS 1000u             /* retry interval while the disk is full */
+#define INSTALL_BYTES (64u << 10) /* must be free beside the parts, for store.yaml and the next segment */
 #define TELL_MS 5000u
 #define WAIT_MS 1000u                       /* initially, for a connection to a node that is not the leader */
 #define WRITE_BYTES (512u << 10)            /* written at a time, which bounds the delay of an append's fdatasync */
@@ -187,6 +189,24 @@ static void no_space(struct rd_fetch *f) {
     close_segment(f);
     f->state = ASKING;
     rest(f);
+}
+
+static void discard_parts(struct rd_fetch *f) {
+    close_segment(f);
+    es_close(&f->folder);
+    f->part_count = 0;
+    es_part_remove_all(rd_log_db(f->host->log));
+}
+
+/* Returns whether so many more bytes fit. If not, starts over later: the parts are useless without the rest, they take the space
+ * that a scavenge needs, and the peers may have smaller ones by then. */
+static bool require_space(struct rd_fetch *f, uint64_t bytes) {
+    f->host->cannot_fetch = rd_disk_available(f->folder) < bytes + INSTALL_BYTES;
+    if (f->host->cannot_fetch) {
+        discard_parts(f);
+        no_space(f);
+    }
+    return !f->host->cannot_fetch;
 }
 
 /* ---- the threads ---- */
@@ -402,6 +422,8 @@ static uint64_t copied(const struct rd_fetch *f) {
 static void finished(struct rd_fetch *f) {
     assert(f->state == FETCHING && !working(f));
     f->rest_until = 0;
+    if (!require_space(f, copied(f)))
+        return;
     if (!rd_has_space(f->host, copied(f))) {
         f->heard = es_monotonic_ms();
         f->rest_until = f->heard + FULL_MS;
@@ -526,6 +548,9 @@ static void take_manifest(struct rd_fetch *f, const struct rd_manifest *m) {
     uint64_t bytes = 0;
     for (size_t i = f->at; i < f->count; i++)
         bytes += f->outline[i].size;
+    const uint64_t first = f->outline[f->at].size - f->begin.base; /* may have to be copied */
+    if (f->full && !require_space(f, bytes - f->begin.base + first))
+        return;
     if (!f->full)
         rd_say(f->host, "too far behind: fetching %zu segments, at most %llu KB, from %s", f->count - f->at,
                (unsigned long long)((bytes - f->begin.base) >> 10), f->members->book.nodes[f->peer].name);
@@ -573,15 +598,13 @@ static void clean_up(struct rd_fetch *f) {
     f->committed = committed;
     if (!needless || working(f))
         return;
-    close_segment(f);
-    es_close(&f->folder);
+    discard_parts(f);
     f->number++; /* ignore late answers */
-    f->part_count = 0;
+    f->host->cannot_fetch = false;
     f->full = f->change = f->tell = false;
     f->rest_until = 0;
     f->state = IDLE;
     f->clean = true;
-    es_part_remove_all(rd_log_db(f->host->log));
 }
 
 void rd_fetch_tick(struct rd_fetch *f) {

@@ -56,7 +56,7 @@ bool rd_has_just_refused(const struct rd_host *host) {
 }
 
 bool rd_disk_is_full(const struct rd_host *host) {
-    return host->full || rd_is_full(host->disk.code) || rd_has_just_refused(host);
+    return host->full || host->cannot_fetch || rd_is_full(host->disk.code) || rd_has_just_refused(host);
 }
 
 bool rd_has_space_for_client(struct rd_host *host, size_t len, unsigned flags) {

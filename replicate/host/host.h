@@ -67,6 +67,7 @@ struct rd_host {
 
     /* disk_space.c */
     bool full;           /* the disk, when last checked */
+    bool cannot_fetch;   /* the segments that this node lacks do not fit */
     size_t lacks;        /* bytes that there was no space for */
     uint64_t refused_at; /* when the latest append of a client could not be indexed for lack of space; 0: it could */
 

@@ -75,12 +75,17 @@ static void tell_client(struct rd_members *m, const struct read *q, int code) {
     assert(q->client && (code != 0 || q->state == WAITING));
     struct rd_diagnosis why;
     char text[sizeof why.text + 128];
-    rd_explain(m, &why);
+    if (q->state != WAITING)
+        rd_explain(m, &why);
+    else if (rd_disk_is_full(m->host))
+        rd_diagnose(&why, "committed events cannot arrive, because its disk is full");
+    else
+        rd_diagnose(&why, "committed events have not arrived yet");
     if (code == 0)
         snprintf(text, sizeof text, "%llu\n", (unsigned long long)q->index);
     else
         snprintf(text, sizeof text, "%s: no majority confirmed in time that this node is up to date: %s",
-                 m->host->store, q->state == WAITING ? "committed events have not arrived yet" : why.text);
+                 m->host->store, why.text);
     rd_client_text(q->client, code, text);
 }
 
