@@ -21,7 +21,7 @@ typedef int cmd_cluster_action(esdb *db, const struct cluster_request *r);
 
 /* cluster_show.c */
 cmd_cluster_action cmd_cluster_status, cmd_cluster_members, cmd_cluster_health;
-/* Prints the status of a daemon that waits for its store, if there is one. */
+/* Prints the status of a daemon that waits for its store. Returns 0 if there is none, and otherwise an exit status. */
 int cmd_cluster_show_waiting(const struct cluster_request *r);
 
 /* cluster_check.c, cluster_wait.c, cluster_watch.c */

@@ -42,11 +42,13 @@ int cmd_cluster_show_waiting(const struct cluster_request *r) {
     text[len] = '\0';
     char *for_people = strchr(text, '\n');
 
-    if (for_people && r->json)
+    if (!for_people)
+        return 0;
+    if (r->json)
         for_people[1] = '\0';
-    if (for_people)
-        cmd_out_text(cmd_stdout(), r->json ? text : for_people + 1);
-    return 0;
+    cmd_out_text(cmd_stdout(), r->json ? text : for_people + 1);
+    cmd_message("%s: this node has not joined its cluster yet; see the log of esdb-raftd", path);
+    return ES_EXIT_USAGE;
 }
 
 int cmd_cluster_status(esdb *db, const struct cluster_request *r) {
