@@ -1,6 +1,8 @@
 """A cluster on loopback whose nodes come and go, with writers that check what becomes of their appends."""
 
 import atexit
+import contextlib
+import glob
 import itertools
 import json
 import os
@@ -15,6 +17,7 @@ from cluster_nodes import STORE_ID, free_port, wait_for
 from machine import Machine
 
 PATIENCE = 60  # seconds, for anything that must happen
+ERASED = 'erased'  # a stream whose events get erased, so that a node that has left may still show them
 
 
 class Stuck(Exception):
@@ -63,7 +66,17 @@ class Node:
         result = self.run('read', '--all', '--system')
         if result.returncode != 0:
             raise Stuck(f'{self.name} cannot be read: {result.stderr}')
-        return result.stdout.splitlines()
+        return [line for line in result.stdout.splitlines() if json.loads(line)['stream_id'] != ERASED]
+
+    def merged_segments(self):
+        """Returns the first and the next frame of each merged segment."""
+        found = set()
+        for path in glob.glob(f'{self.work}/{self.name}/log/*.log'):
+            with contextlib.suppress(FileNotFoundError), open(path, 'rb') as segment:
+                header = segment.read(128)
+                if header[24] & 16:
+                    found.add((header[32:40], header[80:88]))
+        return found
 
 
 class Cluster:
