@@ -6,9 +6,9 @@ import re
 
 os.chdir(os.path.dirname(os.path.abspath(__file__)) + '/../..')
 COMMAND = re.compile(r'--(rejoin|recover|bootstrap|join|expect)\b|esdb-raftd --keygen|esdb-(backup|diff|archive|scavenge|verify --)'
-                     r'|esdb-cluster (invite|replace|revoke|remove|add|finalize|transfer|%s)')
+                     r'|esdb-cluster (invite|replace|revoke|remove|add|finalize|transfer|%s)|ES_FULL_NODE_PROCEDURE')
 STRING = r'"(?:[^"\\\n]|\\.)*"'
-CAVEAT = r'ES_(?:REJOIN|RECOVER|INVITE)_(?:CONDITION|LOSS)'  # libcore/base/node_advice.h
+CAVEAT = r'ES_(?:REJOIN|RECOVER|INVITE)_(?:CONDITION|LOSS)|ES_FULL_NODE_PROCEDURE'  # libcore/base/node_advice.h
 TOKEN = re.compile(rf"/\*.*?\*/|'(?:[^'\\]|\\.)'|((?:(?:{STRING}|{CAVEAT})[\s\\]*)+)", re.S)
 # Uses of these options that recommend nothing new.
 MENTION = re.compile(r'without --re(join|cover)|--rejoin (would|has)|--recover again')

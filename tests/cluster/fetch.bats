@@ -310,7 +310,7 @@ parts_of() {
     big_cluster 80 a b
     start_node b
     wait_for 30 grep -q 'disk full: fetching will resume' b.log
-    outlast 1.5 "${node_pid[b]}" # it tries again meanwhile
+    wait_for 30 test ! -e b/fetch # it has tried again, and given the space back
     kill -0 "${node_pid[b]}"
     mount -o remount,size=64m disk
     wait_for 30 caught_up

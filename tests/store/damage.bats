@@ -228,4 +228,5 @@ overwrite() {
     mkdir -p waiting/raft
     run -2 esdb-read -S waiting --all
     assert_output --partial 'has not joined its cluster yet'
+    refute_output --partial bootstrap
 }

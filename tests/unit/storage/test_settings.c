@@ -11,6 +11,7 @@
 #include "libcore/files/handle.h"
 #include "libcore/files/raft_state.h"
 #include "libcore/files/settings.h"
+#include "libcore/log/lock.h"
 #include "libcore/replica/replica.h"
 #include "libcore/store/store.h"
 
@@ -378,6 +379,23 @@ static void a_handle_from_before_confirms_nothing(void **state) {
     test_store_close(&s);
 }
 
+static void rewriting_keeps_the_features_that_another_handle_added(void **state) {
+    (void)state;
+    struct test_store s;
+    struct esdb_error err = {0};
+    struct es_settings found;
+    test_store_open(&s, 0);
+    esdb *other = test_open(s.path, ESDB_APPEND);
+    assert_done(es_lock_append(s.db, &err), &err);
+    assert_done(es_settings_add_features(other, 0, ES_FEATURE_MERGED, &err), &err);
+    assert_done(es_settings_create(s.db, &err), &err);
+    es_unlock_append(s.db);
+    assert_done(es_settings_load(s.db->dir, s.path, &found, &err), &err);
+    assert_int_equal(found.features_required, ES_FEATURE_MERGED);
+    esdb_close(other);
+    test_store_close(&s);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_printed_is_read_back),
@@ -387,6 +405,7 @@ int main(void) {
         cmocka_unit_test(uuids_are_read_and_printed),
         cmocka_unit_test(what_is_no_store_is_refused),
         cmocka_unit_test(a_store_is_created_once),
+        cmocka_unit_test(rewriting_keeps_the_features_that_another_handle_added),
         cmocka_unit_test(one_of_many_creators_wins),
         cmocka_unit_test(a_creator_waits_for_another),
         cmocka_unit_test(unsafe_stores_are_refused),

@@ -1,0 +1,154 @@
+#!/usr/bin/env bats
+# A follower falls behind, because it is away or its disk is full, and the others scavenge what it lacks.
+# shellcheck disable=SC2154,SC2034 # variables of cluster.bash
+load ../lib/load
+load ../lib/cluster
+load ../lib/membership
+load ../lib/merging
+
+teardown() {
+    [ -z "${tail:-}" ] || kill "$tail" 2>/dev/null || true
+    cluster_stop
+    ! mountpoint -q "$PWD/c" || umount -l c
+}
+
+# The voter a, with a store that may not be merged yet, and the replica c.
+two_nodes() {
+    esdb-init --segment-size 64K --store-id "$cluster_id" a
+    as_of_old a
+    found a
+    grow a c --replica
+    export ESDB_STORE=a
+}
+
+# fill STREAM COUNT
+fill() {
+    seq -f '{"event_type":"T","data":"%080g"}' "$2" | esdb-append -q --timeout 30s --batch 20 "$1"
+}
+
+# Restarts a, which would otherwise remember the frames as they were.
+scavenge_a() {
+    esdb-scavenge -q --keep 10 --no-require-snapshot old "$@"
+    kill_node a TERM
+    start_node a
+    put a 1
+}
+
+stop_c() {
+    wait_for 30 caught_up
+    kill_node c TERM
+}
+
+has_recovered() {
+    wait_for 30 caught_up
+    put c 2
+    esdb-verify -q -S c
+    assert_equal "$(esdb-read -S c old --count)" 10
+    run -1 grep 'damaged' c.log
+}
+
+@test "a node that joins takes the segment size and the permission to merge from its cluster" {
+    two_nodes
+    assert_equal "$(grep -E '^(segment_size|features)' c/store.yaml)" "$(grep -E '^(segment_size|features)' a/store.yaml)"
+    kill_node c
+    esdb-scavenge -q --upgrade
+    start_node c --rejoin
+    wait_for 30 grep -qx 'features_optional: 0x1' c/store.yaml
+}
+
+@test "a node replaces a segment that it has begun: if the compacted one is shorter, is shifted, or has holes further on" {
+    two_nodes
+    for shape in 'old 200 0' 'old 20 200' 'kept 20 20'; do
+        read -r stream before after <<<"$shape"
+        nights "$((++night))" "$night"
+        fill "$stream" "$before"
+        stop_c
+        [ "$after" = 0 ] || fill kept "$after"
+        fill old 1000
+        scavenge_a
+        : >c.log
+        start_node c
+        has_recovered
+        grep -q 'fetching all of it' c.log
+    done
+    grep -qx 'features_required: 0x0' c/store.yaml
+}
+
+@test "a node takes a segment that it has begun out of a merged one, and its readers are told to start again" {
+    two_nodes
+    fill old 1000
+    fill kept 5
+    stop_c
+    esdb-tail -S c kept --cursor-file cursor >tailed 2>said 3>&- &
+    tail=$!
+    wait_for 30 eval '[ "$(wc -l <tailed)" = 5 ]'
+    fill kept 5
+    fill old 2000
+    esdb-cluster remove c --timeout 30s # nothing is merged while a member is away
+    wait_for 30 has_roles a a=voter
+    esdb-scavenge -q --upgrade --keep 10 --no-require-snapshot old
+    wait_for 30 eval 'esdb-scavenge -q && grep -qx "features_required: 0x10" a/store.yaml'
+    scavenge_a
+    start_node c
+    esdb-cluster add c --timeout 30s
+    has_recovered
+    grep -q 'fetching all of it' c.log
+    wait_for 30 grep -q 'compacted copy while it was being read; try again' said
+    code=0
+    wait "$tail" || code=$?
+    assert_equal "$code" 6
+    esdb-tail -S c kept --cursor-file cursor >>tailed 3>&- &
+    tail=$!
+    wait_for 30 eval '[ "$(wc -l <tailed)" -ge 10 ]'
+    assert_equal "$(jq .version tailed)" "$(seq 0 9)"
+}
+
+@test "a node that is killed just before or after it replaces a segment goes on" {
+    command -v strace >/dev/null || skip 'needs strace'
+    two_nodes
+    for synced in head log; do
+        fill old 100
+        stop_c
+        fill old 1000
+        scavenge_a
+        run strace -f -o calls -P "$PWD/c/$synced" -e trace=fsync -e inject=fsync:signal=KILL timeout 30 esdb-raftd -c c.yaml
+        assert_output --partial 'fetching all of it'
+        refute_output --partial 'installed'
+        esdb-read -S c --all --count
+        start_node c
+        has_recovered
+    done
+}
+
+with_full_follower() {
+    needs_root
+    mkdir c
+    mount -t tmpfs -o size=2m,mode=755 none c 2>/dev/null || skip 'cannot mount'
+    two_nodes
+    fill old 14000
+    wait_for 30 eval 'esdb-cluster check --timeout 1s >check; grep -q "esdb-scavenge --compress on the full one" check'
+    refute cp /dev/zero c/ballast
+    fill kept 1500
+    scavenge_a
+}
+
+@test "a follower whose store fills its disk is told the way out, which works" {
+    with_full_follower
+    run -6 esdb-scavenge -q -S c --keep 10 --no-require-snapshot old
+    assert_output --partial 'because its disk is full'
+    assert_output --partial 'esdb-scavenge --compress on the full one'
+    wait_for 60 esdb-scavenge -q -S c --compress
+    has_recovered
+    wait_for 30 esdb-cluster check
+}
+
+@test "as a last resort, a full follower rejoins without its log" {
+    with_full_follower
+    kill_node c TERM
+    run -9 esdb-cluster check --timeout 1s
+    esdb-verify -q
+    rm -r c/log
+    start_node c --rejoin
+    wait_for 30 healthy c
+    wait_for 30 caught_up
+}
