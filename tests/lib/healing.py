@@ -232,7 +232,7 @@ class Cluster:
     def merge(self, counts):
         """Each erasure ends a small segment on all nodes, and one of them merges those. A follower may then join anew."""
         node = self.draw.choice(self.nodes)
-        for _ in range(5):
+        for _ in range(6):
             self.fillers += 1
             must('append', '-q', '-S', node.store, '-t', 'F', '-d', 'n=1', '--event-id', f'f{self.fillers}', 'filler')
             for n in self.nodes:
@@ -265,7 +265,7 @@ class Cluster:
                 return chosen
 
     def run(self, counts):
-        if self.draw.random() < 0.1:
+        if self.draw.random() < 0.1 or self.fillers == 0:
             self.merge(counts)
         scavenged = self.scavenge() if self.draw.random() < 0.12 else None
         chosen = self.choose_damage()
@@ -323,6 +323,8 @@ class Cluster:
         self.writer.join()
         if self.writer.failure:
             raise Failure(self.writer.failure)
+        if not any(content(path)[24] & 16 for n in self.nodes for path in glob.glob(f'{n.store}/log/*.log')):
+            raise Failure('no segments were merged')
         logs = {must('read', '-S', n.store, '--all', '--consistent') for n in self.nodes}
         if len(logs) != 1:
             raise Failure('the nodes show different events')
