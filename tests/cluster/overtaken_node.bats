@@ -28,7 +28,7 @@ fill() {
 
 # Restarts a, which would otherwise remember the frames as they were.
 scavenge_a() {
-    esdb-scavenge -q --keep 10 --no-require-snapshot old "$@"
+    esdb-scavenge -q --keep 10 --no-require-snapshot old
     kill_node a TERM
     start_node a
     put a 1
@@ -151,4 +151,21 @@ with_full_follower() {
     start_node c --rejoin
     wait_for 30 healthy c
     wait_for 30 caught_up
+}
+
+@test "a full node does not delete the index of a damaged segment to make room" {
+    command -v strace >/dev/null || skip 'needs strace'
+    skip_if_variant
+    two_nodes
+    fill old 1500
+    stop_c
+    esdb-scavenge -q -S c # writes all indexes
+    logs=(c/log/*.log)
+    chmod u+w "${logs[1]}"
+    printf damage | dd of="${logs[1]}" bs=1 seek=9000 conv=notrunc status=none
+    exec 7<"${logs[0]%.log}.idx" 8<"${logs[1]%.log}.idx" # a deleted index is built again
+    run -1 strace -o calls -P ".${logs[0]##*/}.tmp" -P ".${logs[1]##*/}.tmp" -e inject=openat,openat2:error=ENOSPC \
+        esdb-scavenge -q -S c --compress
+    refute [ "${logs[0]%.log}.idx" -ef /dev/fd/7 ]
+    assert [ "${logs[1]%.log}.idx" -ef /dev/fd/8 ]
 }
