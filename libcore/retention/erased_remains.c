@@ -16,9 +16,10 @@ static int range_remains(esdb *db, struct esdb_text stream, struct es_version_ra
     return 0;
 }
 
-static int stream_remains(esdb *db, const struct es_tombstones *tombstones, struct esdb_text stream, bool *out,
-                          struct esdb_error *err) {
+int es_stream_has_erased_data(esdb *db, const struct es_tombstones *tombstones, struct esdb_text stream, bool *out,
+                              struct esdb_error *err) {
     int rc = 0;
+    *out = false;
     if (es_tombstones_first(tombstones, stream) == UINT64_MAX) {
         int64_t last = -1;
         rc = es_stream_version_before(db, stream, UINT64_MAX, &last, err);
@@ -44,7 +45,8 @@ int es_log_has_erased_data(esdb *db, bool *out, struct esdb_error *err) {
     rc = es_pass_on(err, tombstones->damage.code, &tombstones->damage);
     for (size_t i = 0; rc == 0 && !*out && i < tombstones->slots; i++)
         if (tombstones->slot[i].name_len > 0)
-            rc = stream_remains(db, tombstones, es_tombstones_name(tombstones, &tombstones->slot[i]), out, err);
+            rc = es_stream_has_erased_data(db, tombstones, es_tombstones_name(tombstones, &tombstones->slot[i]), out,
+                                           err);
     es_tombstones_close(tombstones);
     return rc;
 }

@@ -9,4 +9,9 @@
  * costs one look-up for each such event and stream. */
 int es_log_has_erased_data(esdb *db, bool *out, struct esdb_error *err);
 
+/* The same for one stream. */
+struct es_tombstones;
+int es_stream_has_erased_data(esdb *db, const struct es_tombstones *tombstones, struct esdb_text stream, bool *out,
+                              struct esdb_error *err);
+
 #endif

@@ -7,6 +7,7 @@
 #include "libcore/archive/archive_links.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
+#include "libcore/retention/erased_remains.h"
 
 struct survey {
     esdb *db;
@@ -18,21 +19,6 @@ struct survey {
 
 /* ---- the log ---- */
 
-/* Returns 1 if the log still has the contents of an erased event of the stream, or 0, or an error. */
-static int is_uncompacted(const struct survey *s, struct esdb_text stream, struct esdb_error *err) {
-    size_t count;
-    for (const struct es_version_range *r = es_tombstones_ranges(s->tombstones, stream, &count); count-- > 0; r++)
-        for (uint64_t version = r->from; version <= r->to; version++) {
-            struct es_event_trace trace;
-            int rc = es_stream_trace(s->db, stream, version, &trace, err);
-            if (rc < 0 && rc != ESDB_ENOTFOUND)
-                return rc;
-            if (rc == 0 && trace.checksum != 0)
-                return 1;
-        }
-    return 0;
-}
-
 /* The name of a permanently deleted stream is the last thing that compaction removes. */
 static int survey_log(const struct survey *s, struct esdb_error *err) {
     for (size_t i = 0; i < s->tombstones->slots; i++) {
@@ -41,10 +27,11 @@ static int survey_log(const struct survey *s, struct esdb_error *err) {
         char name[FMT_NAME_ROOM];
         if (e->name_len == 0 || fmt_is_system(stream))
             continue;
-        int rc = e->first_version == UINT64_MAX ? 1 : is_uncompacted(s, stream, err);
+        bool remains = e->first_version == UINT64_MAX;
+        int rc = remains ? 0 : es_stream_has_erased_data(s->db, s->tombstones, stream, &remains, err);
         if (rc < 0)
             return rc;
-        if (rc == 0)
+        if (!remains)
             continue;
         snprintf(name, sizeof name, "%.*s", (int)stream.len, stream.at);
         s->fn(s->context, ES_UNFINISHED_LOG, name);
