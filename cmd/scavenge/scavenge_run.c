@@ -268,7 +268,7 @@ static int catch_up(esdb *db, const struct cmd_scavenge_request *q) {
         cmd_message("warning: what the cluster has removed lately may stay on this node: %s", why.text);
         return 0;
     }
-    cmd_report(compact(db, q, &err), &err); /* this may free the space that the node is waiting for */
+    cmd_report(compact(db, q, false, &err), &err); /* this may free the space that the node is waiting for */
     why = (struct esdb_error){0};
     if (es_own_node_catch_up(db, &why) == 0)
         return 0;
