@@ -136,8 +136,11 @@ static int fill_with_settings(void *context, int fd) {
     char text[1024];
     struct stat st;
     if (es_fstatat(db->dir, "store.yaml", &st) == 0 && st.st_size > 0) {
-        int rc = es_settings_load(db->dir, db->path, &now, NULL);
-        if (rc < 0)
+        struct esdb_error why = {0};
+        int rc = es_settings_load(db->dir, db->path, &now, &why);
+        if (rc == ESDB_EUSAGE && strcmp(why.file, "store.yaml") == 0) /* it is damaged, and this is its repair */
+            now = db->settings;
+        else if (rc < 0)
             return rc;
         db->settings.features_optional |= now.features_optional;
         db->settings.features_required |= now.features_required;
