@@ -1,5 +1,6 @@
 /* verify.c: esdb_verify, which checks every checksum and invariant of the log and of the derived files. */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -459,6 +460,26 @@ static const char *wrong_index_remedy(const struct check *c) {
     return index_remedy(c);
 }
 
+static bool is_compacting(const esdb *db) {
+    int fd = es_openat(db->dir, "lock", O_RDONLY, 0);
+    const bool is_locked = fd >= 0 && es_is_locked(fd, ES_LOCK_COMPACTION);
+    es_close(&fd);
+    return is_locked;
+}
+
+/* A compaction replaces a segment and its index one after the other. Returns whether that explains why the index is of
+ * another version of the segment. Once the lock is free, both files are in place, so the lock is looked at first. */
+static bool is_overtaken(const esdb *db, const struct es_segment *s, const char *file, const struct fmt_table *index) {
+    struct es_table now;
+    if (index->header.log_rewritten_us == s->header.rewritten_us)
+        return false;
+    if (is_compacting(db) || es_segment_is_replaced(db, s) || es_table_open(db->log, file, &now) != 0)
+        return true;
+    const bool is_replaced = now.table.header.log_rewritten_us != index->header.log_rewritten_us;
+    es_table_close(&now);
+    return is_replaced;
+}
+
 /* Checks that the index of a sealed segment equals, byte for byte, one that is built from the segment now. */
 static int check_index(struct check *c, uint64_t name) {
     char file[ES_NAME_SIZE], path[ES_NAME_SIZE];
@@ -484,7 +505,7 @@ static int check_index(struct check *c, uint64_t name) {
     bool is_intact = true; /* if the segment is not, the difference is no fault of its index */
     if (rc == 0 && x.differs && c->r.damaged > 0)
         rc = es_check_sealed(c->db, name, &is_intact, c->err);
-    if (rc == 0 && !wrong && x.differs && is_intact)
+    if (rc == 0 && !wrong && x.differs && is_intact && !is_overtaken(c->db, s, file, &t.table))
         wrong = "does not match the log";
     if (rc == 0 && wrong)
         rc = find(c, ESDB_FINDING_DERIVED, path, (uint64_t)bad * FMT_BLOCK_SIZE, "%s (%s)", wrong,
