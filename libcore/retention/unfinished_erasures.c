@@ -9,6 +9,8 @@
 #include "libcore/query/one_event.h"
 #include "libcore/retention/erased_remains.h"
 
+#define QUICK_READS 16u /* in a copy of a store, the index knows none of the files */
+
 struct survey {
     esdb *db;
     unsigned kinds;
@@ -56,13 +58,18 @@ static int look_at_event(void *context, const struct esdb_event *e, struct esdb_
 }
 
 static int survey_archive(const struct survey *s, const struct es_archive_search *index,
-                          const struct es_archive_entry *entry, struct esdb_error *err) {
+                          const struct es_archive_entry *entry, size_t *reads, struct esdb_error *err) {
     const struct esdb_text stream = ES_ARCHIVE_STREAM(entry);
     const bool is_closed = es_archive_is_closed(s->tombstones, stream);
     const bool is_concerned =
         fmt_is_link_stream(stream) || es_tombstones_any_erased(s->tombstones, stream, entry->from, entry->to);
     if (!is_closed && (!is_concerned || es_archive_index_excludes(index, entry->key)))
         return 0;
+    if (s->kinds & ES_UNFINISHED_UNREAD && *reads == QUICK_READS) {
+        s->fn(s->context, ES_UNFINISHED_UNREAD, entry->key);
+        return 0;
+    }
+    ++*reads;
 
     struct reading r = {.survey = s, .has_erased = is_closed};
     struct es_archive_manifest m = {0};
@@ -79,7 +86,7 @@ static int survey_archive(const struct survey *s, const struct es_archive_search
 
 static int survey_own_folder(const struct survey *s, struct esdb_error *err) {
     struct es_archive_entry *list = NULL;
-    size_t count = 0;
+    size_t count = 0, reads = 0;
     esdb_archive *own;
     int rc = esdb_archive_open(s->db, NULL, ESDB_READ, &own, err);
     if (rc < 0)
@@ -89,7 +96,7 @@ static int survey_own_folder(const struct survey *s, struct esdb_error *err) {
     es_archive_index_read(&index);
     rc = es_archive_entries(own, NULL, &list, &count, err);
     for (size_t i = 0; rc == 0 && i < count; i++)
-        rc = survey_archive(s, &index, &list[i], err);
+        rc = survey_archive(s, &index, &list[i], &reads, err);
     free(list);
     es_archive_search_release(&index);
     esdb_archive_close(own);

@@ -12,6 +12,8 @@ enum es_unfinished_kind {
     ES_UNFINISHED_PLACE = 4,   /* a place outside the store: esdb-scavenge --archive=WHERE */
     ES_UNFINISHED_LOST = 8,    /* "": esdb-scavenge, once the missing archives are back or were given up */
     ES_UNFINISHED_ANY = 15,
+    /* With this in the mask, only a few archives are read. The key of each further one that is in doubt has this kind. */
+    ES_UNFINISHED_UNREAD = 16,
 };
 
 /* Calls fn for each finding of the kinds in the mask. `where` is valid during the call. Returns 0 whatever it finds. Archives that
