@@ -4,6 +4,7 @@
 #include "format/system_streams.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/link/link.h"
+#include "libcore/link/link_lag.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 
@@ -73,13 +74,13 @@ void esdb_link_info(const esdb_link *l, struct esdb_link_info *out) {
         out->events_per_second = c->events_per_second;
 }
 
-int esdb_link_lag(const esdb_link *l, uint64_t *events, uint64_t *epoch_us, struct esdb_error *err) {
+int es_link_lag_up_to(const esdb_link *l, uint64_t max, uint64_t *events, uint64_t *epoch_us, struct esdb_error *err) {
     uint64_t count = 0, first_us = 0;
     struct esdb_error why = {0};
     struct esdb_event e;
     esdb_cursor *c = NULL;
     int rc = l->record.program.at ? es_link_open_sources(l, &l->checkpoint, 0, &c, err) : ESDB_END;
-    while (rc == 0) {
+    while (rc == 0 && (count < max || first_us == 0)) {
         rc = esdb_cursor_next(c, &e, &why);
         if (rc == 0 && first_us == 0)
             first_us = e.epoch_us;
@@ -94,6 +95,10 @@ int esdb_link_lag(const esdb_link *l, uint64_t *events, uint64_t *epoch_us, stru
     *events = count;
     *epoch_us = first_us;
     return 0;
+}
+
+int esdb_link_lag(const esdb_link *l, uint64_t *events, uint64_t *epoch_us, struct esdb_error *err) {
+    return es_link_lag_up_to(l, UINT64_MAX, events, epoch_us, err);
 }
 
 int esdb_link_skipped(const esdb_link *l, void (*fn)(void *context, struct esdb_text json), void *context,
