@@ -22,7 +22,7 @@ static const struct cmd_tool tool = {
                 "esdb-stat shop --prometheus=/var/lib/prometheus/node-exporter/shop.prom",
     .notes = "The state of the head page is shown as it was found; a stale or damaged one is then rebuilt.\n"
              "A store that is poisoned after an I/O error, and a clock that is behind the newest event, are shown as\n"
-             "warnings. They do not affect the exit status.",
+             "warnings. They do not affect the exit status. The same goes for a segment that is missing or cut short.",
     .groups = es_stat_groups,
     .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(7),
 };
@@ -78,6 +78,8 @@ static int show_store(const struct request *r) {
 
     if (status == 0 && r->prometheus)
         status = cmd_stat_prometheus(r->file, &s);
+    else if (r->prometheus && s.figures.log_fault.code != 0) /* or the last good metrics would stay in the file */
+        cmd_stat_prometheus(r->file, &s);
     else if (status == 0 && r->json)
         cmd_stat_json(&s);
     else if (status == 0)

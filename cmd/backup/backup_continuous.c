@@ -295,8 +295,8 @@ int cmd_backup_check_age(uint64_t age_us) {
     }
     for (size_t i = 0; i < f.backup_count; i++) {
         const struct es_backup_figures *b = &f.backups[i];
-        bool is_old = b->success_us == 0 || b->age_us > age_us;
-        if (!b->is_continuous && f.backup_count > 1) /* an ordinary backup counts only if there is no other */
+        bool is_old = es_backup_is_older(b, age_us);
+        if (!es_backup_counts(&f, i))
             continue;
         if (is_old)
             status = ES_EXIT_INCOMPLETE;

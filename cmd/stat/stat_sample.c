@@ -23,6 +23,12 @@ static int open_subscriptions(struct stat_sample *s, struct esdb_error *err) {
     return rc;
 }
 
+static void close_subscriptions(struct stat_sample *s) {
+    for (size_t i = 0; i < s->subscription_count; i++)
+        esdb_subscription_close(s->subscriptions[i].handle);
+    s->subscription_count = 0;
+}
+
 static int describe(const struct stat_sample *s, struct stat_subscription *sub, struct esdb_error *err) {
     struct esdb_parked_entry *parked = NULL;
     int rc = esdb_subscription_info(sub->handle, &sub->info, err);
@@ -51,6 +57,8 @@ static int measure_subscriptions(struct stat_sample *s, struct esdb_error *err) 
         s->subscriptions[i].lag = lags[i];
         rc = describe(s, &s->subscriptions[i], err);
     }
+    if (rc != 0)
+        close_subscriptions(s);
     free(handles);
     free(lags);
     return rc;
@@ -71,8 +79,7 @@ int cmd_stat_take(struct stat_sample *s, bool with_subscriptions) {
 }
 
 void cmd_stat_release(struct stat_sample *s) {
-    for (size_t i = 0; i < s->subscription_count; i++)
-        esdb_subscription_close(s->subscriptions[i].handle);
+    close_subscriptions(s);
     free(s->subscriptions);
     esdb_close(s->db);
 }

@@ -115,6 +115,10 @@ static void put_warnings(struct cmd_out *out, const struct stat_sample *sample) 
     if (s->clock_behind_us > 0)
         put_line(out, "warning", CMD_WARN, "this machine's clock is %.1f s behind the newest event",
                  (double)s->clock_behind_us / 1e6);
+    if (sample->figures.log_fault.code != 0) {
+        put_line(out, "warning", CMD_BAD, "%s", sample->figures.log_fault.text);
+        put_line(out, "", CMD_PLAIN, "these figures may count lost events; esdb-doctor says what to do");
+    }
     if (s->poisoned) {
         put_line(out, "poisoned", CMD_BAD, "%s", s->poison[0] ? s->poison : "an I/O error");
         put_line(out, "", CMD_PLAIN, "appends are refused until esdb-verify --repair");
@@ -232,6 +236,8 @@ void cmd_stat_json(const struct stat_sample *sample) {
     es_put_signed(b, "clock_behind_us", s->clock_behind_us);
     es_put_bool(b, "poisoned", s->poisoned);
     es_put_string(b, "poison", s->poisoned ? s->poison : NULL);
+    if (sample->figures.log_fault.code != 0)
+        es_put_string(b, "log_fault", sample->figures.log_fault.text);
     es_put_bool(b, "replicated", sample->figures.replication != ES_STANDALONE);
     es_put_bool(b, "daemon", sample->figures.replication == ES_DAEMON_ANSWERS);
     if (sample->figures.replication != ES_STANDALONE)
@@ -292,6 +298,7 @@ void cmd_stat_row(struct cmd_out *out, const struct stat_sample *s) {
     cmd_out_plain(out, slowest == &none ? fmt_text("-") : slowest->info.name);
     cmd_out_color(out, CMD_BAD);
     cmd_out_text(out, s->figures.stat.poisoned ? "  (poisoned)" : "");
+    cmd_out_text(out, s->figures.log_fault.code != 0 ? "  (the log has a fault: run esdb-doctor)" : "");
     if (s->figures.replication == ES_DAEMON_SILENT)
         cmd_out_text(out, "  (esdb-raftd cannot be reached)");
     else if (!s->figures.is_up_to_date)

@@ -7,6 +7,7 @@
 
 #include "format/text/compare.h"
 #include "libcore/backup/continuous/backup_record.h"
+#include "libcore/ops/log_files.h"
 #include "libcore/ops/own_node.h"
 #include "libcore/os/calls.h"
 
@@ -32,6 +33,10 @@ static void find_replication(esdb *db, struct es_store_figures *f) {
     if (rc != ESDB_EUSAGE)
         f->replication = rc == 0 ? ES_DAEMON_ANSWERS : ES_DAEMON_SILENT;
     f->is_up_to_date = f->replication != ES_DAEMON_SILENT && es_own_node_up_to_date(db, NULL) == 0;
+}
+
+uint64_t es_incarnation(const esdb *db) {
+    return db->settings.incarnation;
 }
 
 void es_note_backup(const esdb *db, uint64_t began_us, uint64_t end_position) {
@@ -91,6 +96,7 @@ int es_store_figures_take(esdb *db, struct es_store_figures *out, struct esdb_er
         rc = esdb_quarantine_list(db, add_quarantined, &f, err);
     if (rc != 0)
         return rc;
+    es_check_log_files(db, &(struct es_log_files){0}, &f.log_fault);
     es_list_dir(db->dir, ES_RECORD_FOLDER, add_backup, &(struct backup_search){db, &f});
     *out = f;
     return 0;
@@ -104,6 +110,7 @@ void es_metrics_put_store(struct es_metrics *m, const struct es_store_figures *f
     es_metrics_put(m, "index_bytes", "Disk space of indexes and tables.", f->stat.index_size + f->stat.table_size);
     es_metrics_put(m, "segments", "Files of the log.", f->stat.segments);
     es_metrics_put(m, "poisoned", "1 if appends are refused after an I/O error.", f->stat.poisoned);
+    es_metrics_put(m, "log_fault", "1 if a segment is missing, cut short or unreadable.", f->log_fault.code != 0);
     es_metrics_put(m, "quarantine_files", "Files with bytes that recovery has set aside.", f->quarantine_files);
     if (f->backup_count > 0)
         put_backups(m, f);

@@ -16,6 +16,7 @@ struct es_backup_figures {
 
 struct es_store_figures {
     struct esdb_stat stat;
+    struct esdb_error log_fault; /* of es_check_log_files(); unless its code is 0, the figures may count lost events */
     uint64_t quarantine_files, quarantine_events;
     enum { ES_STANDALONE, ES_DAEMON_ANSWERS, ES_DAEMON_SILENT } replication;
     bool is_up_to_date; /* by es_own_node_up_to_date(); otherwise every lag may be greater than it seems */
@@ -25,6 +26,18 @@ struct es_store_figures {
 
 /* Waits up to a second for the daemon of a replicated store, and as long for its cluster. */
 int es_store_figures_take(esdb *db, struct es_store_figures *out, struct esdb_error *err);
+
+/* The rules for monitors. An ordinary backup counts only if there is no other. */
+static inline bool es_backup_counts(const struct es_store_figures *f, size_t i) {
+    return f->backups[i].is_continuous || f->backup_count == 1;
+}
+
+static inline bool es_backup_is_older(const struct es_backup_figures *b, uint64_t age_us) {
+    return b->success_us == 0 || b->age_us > age_us;
+}
+
+/* Unlike esdb_stat(), this works even if the log is damaged. */
+uint64_t es_incarnation(const esdb *db);
 
 /* Records an ordinary backup that began at that time, if the store may be written to. 0: its node was not up to date,
  * so the backup does not count. */

@@ -5,6 +5,7 @@ import {getObject, run} from './requests.js';
 function describe(s) {
   const tile = (title, value) => el('div.card', title, el('b', value));
   return [
+    s.log_fault && el('p.bad', 'A file of the log is missing or damaged; esdb-doctor says what to do.'),
     s.poisoned && el('p.bad', 'The store refuses appends after an I/O error; esdb-stat says more.'),
     el('div.tiles', tile('End position', number(s.end_position)), tile('Log', size(s.log_size)),
       tile('Indexes', size(s.index_size + s.table_size)), tile('Segments', number(s.segments))),

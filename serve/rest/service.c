@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcore/ops/log_files.h"
+#include "libcore/ops/own_node.h"
 #include "libcore/proof/proofs.h"
 #include "serve/http/server.h"
 #include "serve/rest/openapi.h"
@@ -48,11 +50,16 @@ static int ask_about_node(esdb *db) {
     return rc == ESDB_EUSAGE ? ask_about_cluster(db) : rc; /* version 0.1 has no other opinion */
 }
 
+/* On a node, the daemon decides: it heals segments while the node goes on serving. */
+static bool has_log_fault(esdb *db) {
+    return !es_is_node(db) && es_check_log_files(db, &(struct es_log_files){0}, NULL) != 0;
+}
+
 /* Anyone may ask, so the answer does not say more than what is wrong. */
 static void check_store(struct http_request *r, int (*ask)(esdb *db), const char *problem) {
     struct esdb_stat stat;
 
-    if (esdb_stat(r->db, &stat, NULL) != 0 || stat.poisoned) {
+    if (esdb_stat(r->db, &stat, NULL) != 0 || stat.poisoned || has_log_fault(r->db)) {
         sv_unavailable(r, "the store cannot be used; esdb-stat says why");
         return;
     }
