@@ -128,13 +128,13 @@ _esdb_operand() {
     esdb-backup:* | esdb-diff:*) compgen -d -- "$cur" ;;
     esdb-append:0 | esdb-snapshot:1 | esdb-scavenge:* | esdb-fold:* | esdb-read:* | esdb-tail:* | esdb-stream:*) _esdb_streams "$cur" ;;
     esdb-dump:*) compgen -f -- "$cur" ;;
-    esdb-init:0 | esdb-stat:0 | esdb-verify:0) compgen -d -- "$cur" ;;
+    esdb-doctor:0 | esdb-init:0 | esdb-stat:0 | esdb-verify:0) compgen -d -- "$cur" ;;
     esac
 }
 
 _esdb() {
     local cur=${COMP_WORDS[COMP_CWORD]} tool=${COMP_WORDS[0]##*/} first=1 i nth=0 short long argument option=
-    local tools='init append read tail sub stream trace snapshot fold link schema crypt scavenge archive stat verify backup diff proof dump bench raftd cluster httpd token config'
+    local tools='init append read tail sub stream trace snapshot fold link schema crypt scavenge archive doctor stat verify backup diff proof dump bench raftd cluster httpd token config'
     local -A takes=() requires=()
     local options=() found=()
     COMPREPLY=()
@@ -195,7 +195,7 @@ _esdb() {
         mapfile -t COMPREPLY < <(compgen -W "${options[*]}" -- "$cur")
         return
     fi
-    case $tool in esdb-backup | esdb-diff | esdb-dump | esdb-init | esdb-stat | esdb-verify) compopt -o filenames 2>/dev/null ;; esac
+    case $tool in esdb-backup | esdb-diff | esdb-doctor | esdb-dump | esdb-init | esdb-stat | esdb-verify) compopt -o filenames 2>/dev/null ;; esac
     mapfile -t found < <(_esdb_operand "$tool" "$nth" "$cur")
     for i in "${!found[@]}"; do
         case $tool in
@@ -206,4 +206,4 @@ _esdb() {
     if declare -F __ltrim_colon_completions >/dev/null; then __ltrim_colon_completions "$cur"; fi
 }
 
-complete -F _esdb esdb esdb-init esdb-append esdb-read esdb-tail esdb-sub esdb-stream esdb-trace esdb-snapshot esdb-fold esdb-link esdb-schema esdb-crypt esdb-scavenge esdb-archive esdb-stat esdb-verify esdb-backup esdb-diff esdb-proof esdb-dump esdb-bench esdb-raftd esdb-cluster esdb-httpd esdb-token esdb-config
+complete -F _esdb esdb esdb-init esdb-append esdb-read esdb-tail esdb-sub esdb-stream esdb-trace esdb-snapshot esdb-fold esdb-link esdb-schema esdb-crypt esdb-scavenge esdb-archive esdb-doctor esdb-stat esdb-verify esdb-backup esdb-diff esdb-proof esdb-dump esdb-bench esdb-raftd esdb-cluster esdb-httpd esdb-token esdb-config

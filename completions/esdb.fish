@@ -2,7 +2,7 @@
 
 if not set -q __esdb_completed
     set -g __esdb_completed yes
-    set -l tools init append read tail sub stream trace snapshot fold link schema crypt scavenge archive stat verify backup diff proof dump bench raftd cluster httpd token config
+    set -l tools init append read tail sub stream trace snapshot fold link schema crypt scavenge archive doctor stat verify backup diff proof dump bench raftd cluster httpd token config
 
     # The store that the command line names, as arguments.
     function __esdb_store
@@ -121,7 +121,7 @@ if not set -q __esdb_completed
     complete -c esdb -n '__fish_seen_subcommand_from help' -a "$tools"
     for tool in $tools
         command -q esdb-$tool; or continue # the daemons are optional
-        contains -- $tool backup config crypt diff dump init proof schema stat token verify; or complete -c esdb-$tool -f
+        contains -- $tool backup config crypt diff doctor dump init proof schema stat token verify; or complete -c esdb-$tool -f
         for line in (esdb-$tool --help=options 2>/dev/null)
             set -l field (string split \t -- $line)
             set -l option

@@ -186,7 +186,7 @@ static int examine(const char *path, bool existed, struct cluster_examination *e
         cmd_cluster_examine_failed(e, "diverged", message);
         return 0;
     }
-    int rc = esdb_open(path, ESDB_READ, &db, &err);
+    int rc = esdb_open(path, ESDB_EXAMINE, &db, &err);
 
     if (rc == ESDB_EUSAGE && (existed || is_awaited(path))) {
         cmd_cluster_examine_failed(e, "waiting", "this node has no store yet");

@@ -16,6 +16,7 @@ load ../lib/pages
 @test "examples of esdb-scavenge(1) run" { run_examples esdb-scavenge.1; }
 @test "examples of esdb-archive(1) run" { run_examples esdb-archive.1; }
 @test "examples of esdb-stat(1) run" { run_examples esdb-stat.1; }
+@test "examples of esdb-doctor(1) run" { run_examples esdb-doctor.1; }
 @test "examples of esdb-verify(1) run" { run_examples esdb-verify.1; }
 @test "examples of esdb-backup(1) run" { run_examples esdb-backup.1; }
 @test "examples of esdb-diff(1) run" { run_examples esdb-diff.1; }

@@ -1,0 +1,123 @@
+/* doctor_archives.c: whether all archived events are still there. */
+#include "cmd/doctor/doctor.h"
+
+#define KEYS_MAX 20u /* in one command; the next run names the next ones */
+
+enum loss { NO_LOSS, MISSING, DAMAGED, DAMAGED_SPARE };
+
+static const char *delete_command(const struct doctor *d, const struct es_archive_audit *audit, size_t place,
+                                  enum loss loss) {
+    if (loss == MISSING)
+        return cmd_doctor_text("esdb-archive delete -S %s --lost --", d->store);
+    if (place == 0)
+        return cmd_doctor_text("esdb-archive delete -S %s --", d->store);
+    return cmd_doctor_text("esdb-archive delete -S %s --archive %s --", d->store,
+                           cmd_doctor_word(audit->places[place].where));
+}
+
+static enum loss loss_of(const struct es_audit_finding *f) {
+    if (f->kind == ES_AUDIT_UNREADABLE && f->code == ESDB_ECORRUPT)
+        return f->is_needed ? DAMAGED : DAMAGED_SPARE;
+    return f->kind == ES_AUDIT_MISSING ? MISSING : NO_LOSS;
+}
+
+/* One finding covers all archives that the same commands deal with. Missing ones count for the first place. */
+static void report_losses(struct doctor *d, const struct es_archive_audit *audit, size_t place, enum loss loss) {
+    struct doctor_finding f = {DOCTOR_DAMAGED, .last_resort = delete_command(d, audit, place, loss)};
+    size_t count = 0;
+    for (size_t i = 0; i < audit->finding_count; i++) {
+        const struct es_audit_finding *found = &audit->findings[i];
+        if (loss_of(found) != loss || found->place != place)
+            continue;
+        if (count++ == 0)
+            f.text = found->text;
+        if (count <= KEYS_MAX)
+            f.last_resort = cmd_doctor_text("%s %s", f.last_resort, cmd_doctor_word(found->key));
+    }
+    if (count == 0)
+        return;
+    if (count > 1)
+        f.text = cmd_doctor_text("%s; esdb-archive verify lists %zu more", f.text, count - 1);
+    d->may_need_backup = true;
+    f.loss = "if no copy is left anywhere, give up these events for good:";
+    if (loss == DAMAGED_SPARE) {
+        f.advice = "No event is lost: they are all elsewhere too, or were given up. Move the file out of that place.";
+        f.loss = f.last_resort = NULL;
+    } else if (place > 0) {
+        f.advice = "Backups do not include this place. Put the file back from your own copy of it.";
+    } else if (d->is_node && d->backup_count == 0) {
+        f.advice = "esdb-raftd fetches it if another node has it. Otherwise run esdb-doctor again with --backup WHERE.";
+    } else {
+        cmd_doctor_advise_repair(d, &f);
+    }
+    if (loss == MISSING && audit->place_count > 1)
+        f.advice = cmd_doctor_text("If it was kept outside the store, put it back from your own copy. %s", f.advice);
+    cmd_doctor_report(d, f);
+}
+
+static void report_unreadable(struct doctor *d, const struct es_archive_audit *audit) {
+    for (size_t i = 0; i < audit->finding_count; i++) {
+        const struct es_audit_finding *found = &audit->findings[i];
+        if (found->kind == ES_AUDIT_UNREADABLE && loss_of(found) == NO_LOSS) {
+            d->may_need_backup = true;
+            cmd_doctor_report(d, (struct doctor_finding){DOCTOR_UNKNOWN, .text = found->text});
+            return;
+        }
+    }
+}
+
+static void report_place(struct doctor *d, const struct es_audit_place *p, bool is_own) {
+    struct doctor_finding f = {.state = DOCTOR_NOTE};
+    switch (p->state) {
+    case ES_PLACE_CHECKED:
+        return;
+    case ES_PLACE_NOT_CHECKED:
+        f.text = cmd_doctor_text("those in %s were not checked", p->where);
+        f.advice = "If you know and trust this place, name it with --archive.";
+        break;
+    case ES_PLACE_UNUSED:
+        f.text = cmd_doctor_text("%s does not exist, and nothing was archived there", p->where);
+        break;
+    case ES_PLACE_UNREACHABLE:
+        f.state = DOCTOR_UNKNOWN;
+        f.text = p->why.text;
+        f.advice = "Check that its disk is mounted, or that its server can be reached.";
+        if (!is_own) {
+            f.loss = "if this place is lost for good, give up all events that were archived there:";
+            f.last_resort =
+                cmd_doctor_text("esdb-archive delete -S %s --lost --archive %s", d->store, cmd_doctor_word(p->where));
+        }
+    }
+    cmd_doctor_report(d, f);
+}
+
+static void report_audit(struct doctor *d, const struct es_archive_audit *audit) {
+    size_t present = 0;
+    for (size_t place = 0; place < audit->place_count; place++) {
+        present += audit->places[place].present;
+        for (enum loss loss = MISSING; loss <= DAMAGED_SPARE; loss++)
+            report_losses(d, audit, place, loss);
+        report_place(d, &audit->places[place], place == 0);
+    }
+    report_unreadable(d, audit);
+    if (audit->counts[ES_AUDIT_ON_OTHER_NODE] > 0)
+        cmd_doctor_note(d, "this node has yet to copy some from other nodes");
+    if (audit->counts[ES_AUDIT_UNSEEN] > 0 && d->findings == 0)
+        cmd_doctor_note(d, "some may be on other hosts, and were not checked");
+    if (present == 0)
+        cmd_doctor_ok(d, "there are none");
+    else
+        cmd_doctor_ok(d, cmd_doctor_text("%s; none is missing%s", cmd_doctor_count(present, "archive"),
+                                         d->deep ? " or damaged" : ""));
+}
+
+void cmd_doctor_archives(struct doctor *d) {
+    struct es_archive_audit audit;
+    struct esdb_error err = {0};
+    const int rc = es_archive_audit(d->db, &d->audit, &audit, &err);
+    if (rc == 0)
+        report_audit(d, &audit);
+    else
+        cmd_doctor_failed(d, rc, &err);
+    es_archive_audit_release(&audit);
+}

@@ -1,0 +1,58 @@
+/* doctor_erasures.c: whether erased events are gone from all places. */
+#include "cmd/doctor/doctor.h"
+#include "libcore/retention/unfinished_erasures.h"
+
+struct search {
+    struct doctor *d;
+    size_t unread;           /* archives */
+    bool has_reported_store; /* one scavenge finishes everything in the log and in the store's own archives */
+};
+
+static bool is_named(const struct doctor *d, const char *where) {
+    for (size_t i = 0; i < d->audit.place_count; i++)
+        if (d->audit.places[i] && strcmp(cmd_doctor_absolute(d->audit.places[i]), where) == 0)
+            return true;
+    return false;
+}
+
+static void report(void *context, enum es_unfinished_kind kind, const char *where) {
+    struct search *s = context;
+    if (kind == ES_UNFINISHED_UNREAD) {
+        s->unread++;
+        return;
+    }
+    const bool is_in_store = kind == ES_UNFINISHED_LOG || kind == ES_UNFINISHED_ARCHIVE;
+    if (is_in_store && s->has_reported_store)
+        return;
+    s->has_reported_store |= is_in_store;
+
+    struct doctor_finding f = {DOCTOR_WARNING, .advice = "Finish the erasure. This removes no other events:"};
+    f.command = cmd_doctor_text("esdb-scavenge -S %s " DOCTOR_REMOVE_NOTHING, s->d->store);
+    if (is_in_store) {
+        f.text = cmd_doctor_text("erased events are still in the store's files, such as those of %s", where);
+    } else if (kind == ES_UNFINISHED_LOST) {
+        f.text = "archives were missing during an erasure, and may still hold its events";
+        f.advice = "Once they are back, or were given up, finish the erasure:";
+    } else {
+        f.text = cmd_doctor_text("erased events may still be in the archives in %s", where);
+        f.command = cmd_doctor_text("%s --archive=%s", f.command, cmd_doctor_word(where));
+    }
+    if (kind == ES_UNFINISHED_PLACE && !is_named(s->d, where)) {
+        f.advice = "If you know and trust this place, run esdb-doctor again and name it with --archive.";
+        f.command = NULL;
+    }
+    cmd_doctor_report(s->d, f);
+}
+
+void cmd_doctor_erasures(struct doctor *d) {
+    struct esdb_error err = {0};
+    struct search s = {.d = d};
+    const unsigned kinds = d->deep ? ES_UNFINISHED_ANY : ES_UNFINISHED_ANY | ES_UNFINISHED_UNREAD;
+    const int rc = es_unfinished_erasures(d->db, kinds, report, &s, &err);
+    if (rc != 0)
+        cmd_doctor_failed(d, rc, &err);
+    if (s.unread > 0)
+        cmd_doctor_note(
+            d, cmd_doctor_text("only --deep can rule out erased events in %s", cmd_doctor_count(s.unread, "archive")));
+    cmd_doctor_ok(d, "none is unfinished");
+}

@@ -1,0 +1,133 @@
+/* doctor_text.c: the pieces of which findings and commands are made. See doctor.h. */
+#include <inttypes.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cmd/doctor/doctor.h"
+
+#define PLAIN_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+./:@%,"
+
+static struct kept {
+    struct kept *next;
+    char text[];
+} * texts;
+
+const char *cmd_doctor_string(struct esdb_text text) {
+    struct kept *k = cmd_alloc(sizeof *k + text.len + 1);
+    if (text.len > 0)
+        memcpy(k->text, text.at, text.len);
+    k->next = texts;
+    texts = k;
+    return k->text;
+}
+
+void cmd_doctor_release_texts(void) {
+    while (texts) {
+        struct kept *next = texts->next;
+        free(texts);
+        texts = next;
+    }
+}
+
+static const char *take(struct es_buffer *b) {
+    const char *text = cmd_doctor_string(cmd_buffer_text(b));
+    es_buffer_release(b);
+    return text;
+}
+
+const char *cmd_doctor_text(const char *format, ...) {
+    struct es_buffer b = {0};
+    va_list args;
+    va_start(args, format);
+    es_buffer_vprintf(&b, format, args);
+    va_end(args);
+    return take(&b);
+}
+
+/* ---- quantities ---- */
+
+const char *cmd_doctor_count(uint64_t n, const char *noun) {
+    return cmd_doctor_text("%" PRIu64 " %s%s", n, noun, n == 1 ? "" : "s");
+}
+
+const char *cmd_doctor_age(uint64_t age_us) {
+    static const struct {
+        uint64_t seconds;
+        const char *name;
+    } units[] = {{86400, "day"}, {3600, "hour"}, {60, "minute"}};
+    const uint64_t seconds = age_us / 1000000;
+    for (size_t i = 0; i < sizeof units / sizeof *units; i++)
+        if (seconds >= 2 * units[i].seconds || seconds == units[i].seconds)
+            return cmd_doctor_count(seconds / units[i].seconds, units[i].name);
+    return cmd_doctor_count(seconds, "second");
+}
+
+const char *cmd_doctor_size(uint64_t bytes) {
+    static const char *const units[] = {"bytes", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
+    size_t i = 0;
+    for (; bytes >= 10240; i++)
+        bytes /= 1024;
+    return cmd_doctor_text("%" PRIu64 " %s", bytes, units[i]);
+}
+
+/* ---- words of the shell ---- */
+
+static bool is_printable(const char *text) {
+    const size_t len = strlen(text);
+    char *visible = cmd_alloc(4 * len + 1);
+    const bool is_same = cmd_make_visible(text, len, "", visible) == len;
+    free(visible);
+    return is_same;
+}
+
+/* What a terminal would not show as it is can only be pasted in the form $'\ooo'. */
+const char *cmd_doctor_word(const char *text) {
+    struct es_buffer b = {0};
+    if (*text && text[strspn(text, PLAIN_CHARACTERS)] == '\0')
+        return cmd_doctor_text("%s", text);
+    const bool needs_escapes = !is_printable(text);
+    es_buffer_add_string(&b, needs_escapes ? "$'" : "'");
+    for (const char *c = text; *c; c++) {
+        if (needs_escapes && !strchr(PLAIN_CHARACTERS, *c))
+            es_buffer_printf(&b, "\\%03o", (unsigned char)*c);
+        else if (*c == '\'')
+            es_buffer_add_string(&b, "'\\''");
+        else
+            es_buffer_add(&b, c, 1);
+    }
+    es_buffer_add_string(&b, "'");
+    return take(&b);
+}
+
+const char *cmd_doctor_operand(const char *text) {
+    return cmd_doctor_text("%s%s", *text == '-' ? "-- " : "", cmd_doctor_word(text));
+}
+
+/* ---- paths ---- */
+
+const char *cmd_doctor_absolute(const char *place) {
+    char path[PATH_MAX];
+    if (realpath(place, path))
+        return cmd_doctor_text("%s", path);
+    if (*place == '/' || fmt_begins(place, "exec:") || !getcwd(path, sizeof path))
+        return place;
+    return cmd_doctor_text("%s/%s", path, place);
+}
+
+static bool exists(const char *path) {
+    struct stat st;
+    return lstat(path, &st) == 0;
+}
+
+bool cmd_doctor_has_file(const char *directory, const char *name) {
+    return exists(cmd_doctor_text("%s/%s", directory, name));
+}
+
+const char *cmd_doctor_unused_name(const char *path, const char *suffix) {
+    const char *name = cmd_doctor_text("%s.%s", path, suffix);
+    for (unsigned n = 2; exists(name); n++)
+        name = cmd_doctor_text("%s.%s-%u", path, suffix, n);
+    return cmd_doctor_word(name);
+}
