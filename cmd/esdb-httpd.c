@@ -17,7 +17,7 @@ static const struct es_option listen_options[] = {
     {0, "stores", NULL, .help = "serve the stores of config.yaml, each under /stores/NAME/"},
     {0, "tls-cert", "FILE", .help = "serve HTTPS with this certificate chain, in PEM"},
     {0, "tls-key", "FILE", .help = "its private key, in PEM"},
-    {0, "max-connections", "N", .help = "for each address; further clients wait; default 20000"},
+    {0, "max-connections", "N", .help = "accept up to N connections per address; further clients wait; default 20000"},
     {0, "timeout", "TIME", .help = "close connections that neither send nor receive for this long; default 60s"},
     {'v', "verbose", NULL, .help = "print a line for each request on standard error"},
     {0, "routes", NULL, .help = "print all routes with their parameters, and exit"},
@@ -51,7 +51,7 @@ static const struct cmd_tool tool = {
                 "# for other hosts, which need tokens: see esdb-token\n"
                 "esdb-httpd -S shop --listen '[::]:7480' --tls-cert cert.pem --tls-key key.pem",
     .notes =
-        "A path names what a tool's argument names, parameters have the names of the tool's options, and bodies are\n"
+        "Paths correspond to the tools' arguments, parameters have the names of the tool's options, and bodies are\n"
         "the lines that the tools read and print. --routes and /openapi.json list them.\n"
         "\n"
         "Without a token, only the server's own user on this host is served. --insecure-no-token does not extend to "

@@ -17,7 +17,8 @@
 static const struct es_option options[] = {
     {'c', "config", "FILE", .help = "the node's configuration in YAML (required, except with --join)"},
     {0, "bootstrap", NULL, .help = "bootstrap the store: this node becomes the first voter (on one node, once)"},
-    {0, "expect", "NODES", "found a cluster once all these nodes (a,b,c) are empty and agree", .flags = ES_NEWER},
+    {0, "expect", "NODES", "form a cluster once all these nodes (a,b,c) run with this list and have no store",
+     .flags = ES_NEWER},
     {0, "join", "FILE", "join with an invitation from esdb-cluster invite; creates configuration and key",
      .flags = ES_NEWER},
     {0, "listen", "HOST:PORT", "with --join: the address for a new configuration; default " LISTEN, .flags = ES_NEWER},

@@ -9,7 +9,7 @@ setup() {
     local fixed port
     esdb_setup
     mkdir -p docs/operating
-    cp "$REPO/docs/operating/replication.md" docs/
+    cp "$REPO/docs/operating/replication.md" docs/operating/
     for fixed in 7411 7412 7413 7414 7415 7416 7417; do
         free_port port
         sed -i "s/127.0.0.1:$fixed/127.0.0.1:$port/g" docs/operating/replication.md

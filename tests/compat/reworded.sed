@@ -18,3 +18,9 @@ s/set a member of the data/set a field of the data/
 s/a member or column/a field or column/
 s/gets one answer/gets one reply/
 s/events are linked/events are connected/
+s/found a cluster once all these nodes (a,b,c) are empty and agree/form a cluster once all these nodes (a,b,c) run with this list and have no store/
+s/check: repeat it, and/check: keep checking, and/
+s/wait until it is done/wait until the change is complete/
+s/replace: even if the node/replace: proceed even if the node/
+s/for each address; further clients/accept up to N connections per address; further clients/
+s/with --watch: end after N times/with --watch: stop after N samples/

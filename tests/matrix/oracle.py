@@ -1,4 +1,4 @@
-"""Judges what a consumer got and was told in one round, by the laws of docs/reference/guarantees.md."""
+"""Judges what a consumer got and was told in one round, by the guarantees of docs/reference/guarantees.md."""
 
 import re
 
@@ -65,20 +65,20 @@ def judge(consumer, disturbance, wanted, before, was_held):
 
     if consumer.keeps == 'bookmark' and disturbance.lost & set(before):
         if not is_told:
-            wrong.append('law 4: it has read another history, and is not told')
+            wrong.append('guarantee 4: it has read another history, and is not told')
         if mixed := set(after) - disturbance.lost - set(before) - set(disturbance.kept):
-            wrong.append(f'law 4: it continues in another history with {sorted(mixed)}')
+            wrong.append(f'guarantee 4: it continues in another history with {sorted(mixed)}')
     if is_state and disturbance.lost & set(delivered):
-        wrong.append(f'law 4: it holds {sorted(disturbance.lost & set(delivered))} of another history')
+        wrong.append(f'guarantee 4: it holds {sorted(disturbance.lost & set(delivered))} of another history')
     if is_state and len(set(delivered)) < len(delivered):
         wrong.append('it holds events twice')
 
     if (was_held or is_state) and disturbance.erased & set(after):
-        wrong.append(f'law 7: it has got {sorted(disturbance.erased & set(after))} after their erasure')
+        wrong.append(f'guarantee 7: it has got {sorted(disturbance.erased & set(after))} after their erasure')
 
     notices = list(dict.fromkeys(consumer.notices()))
     if notices != disturbance.notices and not (9 in reports and consumer.keeps != 'checkpoint'):
-        wrong.append(f'law 7: its notices are {notices}, not {disturbance.notices}')
+        wrong.append(f'guarantee 7: its notices are {notices}, not {disturbance.notices}')
 
     missing = [i for i in wanted if consumer.selects(i) and i not in delivered and not (is_told and i in disturbance.passed_over)]
     missing = [i for i in missing if not (i == disturbance.damaged and 5 in reports)]
@@ -88,12 +88,12 @@ def judge(consumer, disturbance, wanted, before, was_held):
             wrong.append('its restore differs from the store')
     skipped = [i for i in missing if any(stream_of(j) == stream_of(i) and j in after for j in wanted[wanted.index(i):])]
     if skipped or (missing and not has_stopped):
-        wrong.append(f'law 9: it lacks {skipped or missing}' + ('' if is_told else ', and is not told'))
+        wrong.append(f'guarantee 9: it lacks {skipped or missing}' + ('' if is_told else ', and is not told'))
     elif missing and not disturbance.may_stop(consumer) and not (isinstance(consumer, Projection) and consumer.world.was_scavenged):
         wrong.append(f'it cannot continue, and lacks {missing}')
     elif missing and consumer.looks_caught_up():
-        wrong.append(f'law 9: it is stuck before {missing[0]}, and its lag is 0')
+        wrong.append(f'guarantee 9: it is stuck before {missing[0]}, and its lag is 0')
 
     if consumer.has_token and was_held and (forbidden := [i for i in after if disturbance.forbids(i)]):
-        wrong.append(f'law 10: it has got {forbidden}')
+        wrong.append(f'guarantee 10: it has got {forbidden}')
     return wrong

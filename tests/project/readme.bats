@@ -186,14 +186,15 @@ END
     assert_equal "$(grep -c '^> .' <<<"$output")" 3
 }
 
-@test "the list of peers in docs/operating/replication.md is valid" {
+@test "the list of peers in esdb-raftd(8) is valid" {
     needs_built esdb-raftd
     local node
     printf 'node: a\nstore: orders\nstore_id: 0190d3a8-6e4b-7c1f-9a3e-0123456789ab\nkey_file: orders.key\nlisten: 0.0.0.0:7411\n' >orders.yaml
-    sed -n '/^```yaml$/,/^```$/{/^```/!p}' "$REPO/docs/operating/replication.md" >>orders.yaml
+    sed -n '/^peers:$/,/^\.Ed$/{/^\./!p}' "$REPO/man/esdb-raftd.8" >>orders.yaml
+    assert_file_contains orders.yaml 'name: c,'
     for node in c b a; do
         rm -f orders.key
-        sed -i "/name: $node,/s|…|$(esdb-raftd --keygen orders.key)|" orders.yaml
+        sed -i "/name: $node,/s|\.\.\.|$(esdb-raftd --keygen orders.key)|" orders.yaml
     done
     run esdb-raftd -c orders.yaml --check-config
     assert_success
