@@ -138,7 +138,7 @@ void cmd_stat_page(struct cmd_out *out, const struct stat_sample *sample) {
     put_line(out, "segment size", CMD_PLAIN, "%s", size_of(s->settings.segment_size).text);
     put_line(out, "events", CMD_PLAIN, "%" PRIu64, s->end_position);
     if (s->end_position > 0) {
-        put_line(out, "first event", CMD_PLAIN, "%s", time_of(s->first_epoch_us).text);
+        put_line(out, "first event", CMD_PLAIN, "%s", s->first_epoch_us ? time_of(s->first_epoch_us).text : "unknown");
         put_line(out, "last event", CMD_PLAIN, "%s", time_of(s->last_epoch_us).text);
     }
     put_line(out, "frames", CMD_PLAIN, "appended %" PRIu64 ", synced %" PRIu64 ", committed %" PRIu64, s->appended,

@@ -127,3 +127,11 @@ stat_of() {
     assert_equal "$status" 2
     assert_regex "$stderr" 'both with -S and as an operand'
 }
+
+@test "the time of a first event that was scavenged is not shown as 1970" {
+    esdb-init --segment-size 64K old
+    events 2000 s | esdb-append -q -S old --batch 100
+    esdb-scavenge -q -S old --keep 1 --no-require-snapshot s
+    run -0 esdb-stat -S old
+    assert_line --regexp '^first event +unknown$'
+}
