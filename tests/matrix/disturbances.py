@@ -174,7 +174,7 @@ class EraseArchivedElsewhere(Disturbance):
         world.catch_up()
         wait_for(lambda: self.copies_of(self.erased) == 0)  # without a scavenge there
         if self.copies_of(self.erased):
-            raise Broken('law 7: the erasure does not reach the copies of the archive')
+            raise Broken('guarantee 7: the erasure does not reach the copies of the archive')
         for store in 'ab':
             world.run('esdb-scavenge', '-q', '-S', store)
         world.was_scavenged = True
