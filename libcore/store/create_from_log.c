@@ -5,9 +5,12 @@
 #include <string.h>
 
 #include "format/limits.h"
+#include "format/system_streams.h"
+#include "libcore/base/number.h"
 #include "libcore/files/segment.h"
 #include "libcore/log/lock.h"
 #include "libcore/os/calls.h"
+#include "libcore/query/one_event.h"
 #include "libcore/store/store.h"
 
 /* Takes the incarnation from the segment's frames. Where it first changes, the store was restored from a backup. */
@@ -114,6 +117,34 @@ static int refuse_others(const esdb *db, struct esdb_error *err) {
     return 0;
 }
 
+/* A summary of truncations that adds no events needs ES_FEATURE_MERGED. */
+static int stop_at_empty_summary(void *context, const struct esdb_event *e) {
+    bool *is_found = context;
+    uint64_t added, last;
+    *is_found = es_json_number(e->metadata, "added_version", &added) &&
+                es_json_number(e->metadata, "last_version", &last) && added > last;
+    return *is_found ? ESDB_END : 0;
+}
+
+/* Adds the features that only events show, and so only an open store. */
+static int add_features_of_events(const char *path, struct esdb_error *err) {
+    struct esdb_query records = es_stream_query(&FMT_TEXT(FMT_META_PREFIX "*"), 0);
+    bool has_proofs, has_summary = false;
+    esdb *db = NULL;
+    records.flags = ESDB_WITH_SYSTEM; /* a pattern */
+    int rc = esdb_open(path, ESDB_READ, &db, err);
+    if (rc == 0)
+        rc = es_has_proofs(db, &has_proofs, err);
+    if (rc == 0 && has_proofs)
+        rc = es_settings_require_proofs(db, err);
+    if (rc == 0)
+        rc = es_each_event(db, &records, stop_at_empty_summary, &has_summary, err);
+    if (has_summary)
+        rc = es_settings_add_features(db, ES_OPTION_UPGRADED, ES_FEATURE_MERGED, err);
+    esdb_close(db);
+    return rc;
+}
+
 int esdb_create_from_log(const char *path, const struct esdb_settings *settings, struct esdb_error *err) {
     esdb *db;
     int rc = es_open_bare(path, settings, &db, err);
@@ -133,5 +164,8 @@ int esdb_create_from_log(const char *path, const struct esdb_settings *settings,
         es_unlock_bare(db);
     }
     esdb_close(db);
+    struct esdb_error why = {0};
+    if (rc == 0 && add_features_of_events(path, &why) < 0) /* a damaged log needs its store.yaml to be repaired */
+        es_notice("warning: store.yaml may lack features that keep older versions of esdb out: %s", why.text);
     return rc;
 }

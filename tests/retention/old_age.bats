@@ -116,6 +116,9 @@ opened() {
     assert_equal "$(esdb-read '$meta:q' --count)" 12
     esdb-scavenge -q --upgrade
     assert_equal "$(versions '$meta:q')" '11 12'
+    rm store/store.yaml
+    esdb-init --from-log store
+    grep -x 'features_required: 0x10' store/store.yaml
     run -0 esdb-tail --name late --once
     assert_output ''
 }
