@@ -4,6 +4,7 @@
 
 struct search {
     struct doctor *d;
+    const char *named_place; /* one that the caller names and erasures have yet to reach, or NULL */
     size_t unread;           /* archives */
     bool has_reported_store; /* one scavenge finishes everything in the log and in the store's own archives */
 };
@@ -13,6 +14,18 @@ static bool is_named(const struct doctor *d, const char *where) {
         if (d->audit.places[i] && strcmp(cmd_doctor_absolute(d->audit.places[i]), where) == 0)
             return true;
     return false;
+}
+
+static void keep_named(void *context, enum es_unfinished_kind kind, const char *where) {
+    struct search *s = context;
+    (void)kind;
+    if (!s->named_place && is_named(s->d, where))
+        s->named_place = cmd_doctor_text("%s", where);
+}
+
+static const char *scavenge_command(const struct doctor *d, const char *place) {
+    const char *command = cmd_doctor_text("esdb-scavenge -S %s " DOCTOR_REMOVE_NOTHING, d->store);
+    return place ? cmd_doctor_text("%s --archive=%s", command, cmd_doctor_word(place)) : command;
 }
 
 static void report(void *context, enum es_unfinished_kind kind, const char *where) {
@@ -27,15 +40,18 @@ static void report(void *context, enum es_unfinished_kind kind, const char *wher
     s->has_reported_store |= is_in_store;
 
     struct doctor_finding f = {DOCTOR_WARNING, .advice = "Finish the erasure. This removes no other events:"};
-    f.command = cmd_doctor_text("esdb-scavenge -S %s " DOCTOR_REMOVE_NOTHING, s->d->store);
     if (is_in_store) {
         f.text = cmd_doctor_text("erased events are still in the store's files, such as those of %s", where);
+        f.command = scavenge_command(s->d, s->named_place);
     } else if (kind == ES_UNFINISHED_LOST) {
-        f.text = "archives were missing during an erasure, and may still hold its events";
-        f.advice = "Once they are back, or were given up, finish the erasure:";
+        f.text = "archives were missing or damaged during an erasure, and may still hold its events";
+        f.advice = "Once they are back, repeat the original esdb-scavenge --erase or --erase-selected, with --archive "
+                   "if they are outside the store. A plain scavenge does not search them.";
     } else {
         f.text = cmd_doctor_text("erased events may still be in the archives in %s", where);
-        f.command = cmd_doctor_text("%s --archive=%s", f.command, cmd_doctor_word(where));
+        f.advice = "If --erase or --erase-selected has left out this location, repeat that command with --archive. "
+                   "Otherwise finish the erasure. This removes no other events:";
+        f.command = scavenge_command(s->d, where);
     }
     if (kind == ES_UNFINISHED_PLACE && !is_named(s->d, where)) {
         f.advice = "If you know and trust this place, run esdb-doctor again and name it with --archive.";
@@ -48,7 +64,9 @@ void cmd_doctor_erasures(struct doctor *d) {
     struct esdb_error err = {0};
     struct search s = {.d = d};
     const unsigned kinds = d->deep ? ES_UNFINISHED_ANY : ES_UNFINISHED_ANY | ES_UNFINISHED_UNREAD;
-    const int rc = es_unfinished_erasures(d->db, kinds, report, &s, &err);
+    int rc = es_unfinished_erasures(d->db, ES_UNFINISHED_PLACE, keep_named, &s, &err);
+    if (rc == 0)
+        rc = es_unfinished_erasures(d->db, kinds, report, &s, &err);
     if (rc != 0)
         cmd_doctor_failed(d, rc, &err);
     if (s.unread > 0)

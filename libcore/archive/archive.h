@@ -235,6 +235,17 @@ struct es_archive_place {
     uint64_t examined; /* it holds nothing that was erased before this position */
 };
 
+struct es_missed_range {
+    uint64_t stream; /* as in struct es_archive_deletion */
+    uint64_t from, to;
+};
+
+/* The archived versions that searches for events to erase have missed: archive_missed.h. */
+struct es_missed {
+    bool any;
+    struct es_buffer ranges; /* struct es_missed_range; empty if there are too many */
+};
+
 struct es_archive_notes {
     struct es_buffer places;    /* struct es_archive_place */
     struct es_buffer deletions; /* struct es_archive_deletion */
@@ -242,7 +253,7 @@ struct es_archive_notes {
     uint64_t count;             /* of records */
     uint64_t lost_places;       /* how often a place was given up, which takes it out of `places` */
     uint64_t outdated;          /* erasures before this position must reach the places */
-    bool is_awaiting_lost;      /* archives were missing at an erasure, and no scavenge has found all since */
+    struct es_missed missed;
 };
 
 /* Reads all records. After a failure, *out has those before it. The caller releases *out in any case. */
@@ -261,7 +272,7 @@ int es_archive_append_reach(esdb *db, const struct es_archive_reach *r, struct e
 int es_archive_append_lost_place(esdb *db, const char *where, struct esdb_error *err);
 int es_archive_append_deletion(esdb *db, const struct es_archive_deletion *d, struct esdb_error *err);
 
-int es_archive_append_awaited(esdb *db, bool is_awaiting, struct esdb_error *err);
+int es_archive_append_awaited(esdb *db, const struct es_missed *missed, struct esdb_error *err);
 
 /* Records a position: as `examined` of that place, or as `outdated` if where is NULL. */
 int es_archive_note_position(esdb *db, const char *where, uint64_t before, struct esdb_error *err);
@@ -287,12 +298,6 @@ int es_archive_note_examined(esdb_archive *a, const struct es_tombstones *tombst
 
 /* Returns ESDB_EINCOMPLETE, with advice, for a known place that seems absent. */
 int es_archive_fail_absent(const esdb_archive *a, struct esdb_error *err);
-
-/* Records that archives were missing at an erasure. */
-int es_archives_await_lost(esdb *db, struct esdb_error *err);
-
-/* After the store's own folder was examined. ESDB_EINCOMPLETE: such archives are still missing. */
-int es_archives_check_awaited(esdb *db, struct esdb_error *err);
 
 /* The ESDB_EINCOMPLETE of the next two functions has "$archives" as its stream_id. */
 

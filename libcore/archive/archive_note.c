@@ -13,6 +13,7 @@
 #include "format/text/utf8.h"
 #include "libcore/append/roll.h"
 #include "libcore/archive/archive.h"
+#include "libcore/base/each.h"
 #include "libcore/base/number.h"
 #include "libcore/query/one_event.h"
 
@@ -123,10 +124,19 @@ int es_archive_note_position(esdb *db, const char *where, uint64_t before, struc
     return append_visibly(db, where ? EXAMINED : OUTDATED, &data, err);
 }
 
-int es_archive_append_awaited(esdb *db, bool is_awaiting, struct esdb_error *err) {
+int es_archive_append_awaited(esdb *db, const struct es_missed *missed, struct esdb_error *err) {
     struct es_buffer data = {0};
     es_put_object(&data, NULL);
-    es_put_bool(&data, "missing", is_awaiting);
+    es_put_bool(&data, "missing", missed->any);
+    es_put_array(&data, "ranges");
+    for (ES_EACH(es_missed_range, r, missed->ranges)) {
+        es_put_object(&data, NULL);
+        es_put_formatted(&data, "stream", "%016" PRIx64, r->stream);
+        es_put_number(&data, "from", r->from);
+        es_put_number(&data, "to", r->to);
+        es_put_end(&data);
+    }
+    es_put_array_end(&data);
     return append_visibly(db, AWAITED, &data, err);
 }
 
@@ -262,6 +272,23 @@ static int take_reach(struct es_archive_notes *n, struct esdb_text data) {
     return 0;
 }
 
+static int take_missed(struct es_missed *missed, struct esdb_text data) {
+    const struct esdb_text ranges = fmt_json_get(data, "ranges");
+    struct fmt_json_walk walk;
+    struct esdb_text range;
+    struct es_missed_range r;
+    missed->any = fmt_text_is(fmt_json_get(data, "missing"), "true");
+    missed->ranges.len = 0;
+    if (!missed->any || ranges.len < 2 || ranges.at[0] != '[')
+        return 0;
+    fmt_json_walk_init(&walk, ranges);
+    while (fmt_json_element(&walk, &range))
+        if (parse_hash(fmt_json_get(range, "stream"), &r.stream) && es_json_number(range, "from", &r.from) &&
+            es_json_number(range, "to", &r.to))
+            es_buffer_add(&missed->ranges, &r, sizeof r);
+    return es_buffer_check(&missed->ranges);
+}
+
 /* Returns 0 or -ENOMEM. */
 static int take_record(struct es_archive_notes *n, const struct esdb_event *e) {
     const struct esdb_text data = e->binary ? fmt_text(NULL) : e->data;
@@ -288,7 +315,7 @@ static int take_record(struct es_archive_notes *n, const struct esdb_event *e) {
     else if (fmt_text_is(e->event_type, OUTDATED) && before > n->outdated)
         n->outdated = before;
     else if (fmt_text_is(e->event_type, AWAITED))
-        n->is_awaiting_lost = fmt_text_is(fmt_json_get(data, "missing"), "true");
+        return take_missed(&n->missed, data);
     return 0;
 }
 
@@ -312,6 +339,7 @@ void es_archive_notes_release(struct es_archive_notes *n) {
     es_buffer_release(&n->places);
     es_buffer_release(&n->deletions);
     es_buffer_release(&n->reaches);
+    es_buffer_release(&n->missed.ranges);
 }
 
 int esdb_archive_places(esdb *db, const char *except, int (*fn)(void *context, const char *where), void *context,

@@ -98,35 +98,6 @@ int es_archives_outdate(esdb *db, struct esdb_error *err) {
     return rc == 0 ? es_archive_note_position(db, NULL, end, err) : rc;
 }
 
-/* ---- missing archives ---- */
-
-/* Returns 1, 0, or an error. */
-static int is_awaiting_lost(esdb *db, struct esdb_error *err) {
-    struct es_archive_notes notes;
-    int rc = es_archive_notes_load(db, &notes, err);
-    if (rc == 0)
-        rc = notes.is_awaiting_lost;
-    es_archive_notes_release(&notes);
-    return rc;
-}
-
-int es_archives_await_lost(esdb *db, struct esdb_error *err) {
-    int rc = is_awaiting_lost(db, err);
-    if (rc == 0)
-        return es_archive_append_awaited(db, true, err);
-    return rc < 0 ? rc : 0;
-}
-
-int es_archives_check_awaited(esdb *db, struct esdb_error *err) {
-    int rc = is_awaiting_lost(db, err);
-    if (rc != 1)
-        return rc;
-    rc = es_archives_check_present(db, err);
-    if (rc == 0) /* if this fails, the next scavenge looks again */
-        (void)es_archive_append_awaited(db, false, NULL);
-    return rc;
-}
-
 /* ---- places that are not open ---- */
 
 static bool is_open(const esdb *db, const char *where) {

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 
-#include "libcore/archive/archive_audit.h"
 #include "libcore/index/unexpired.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/removals.h"
@@ -162,19 +161,24 @@ static int judge(const struct es_archive_audit *audit, struct esdb_error *err) {
     return 0;
 }
 
-static int audit_open_places(esdb *db, struct esdb_error *err) {
+int es_archives_audit_open(esdb *db, struct es_archive_audit *out, struct esdb_error *err) {
     struct es_audit_request request = {.depth = ES_AUDIT_KEYS, .asks_nodes = true};
-    struct es_archive_audit audit = {0};
     struct es_buffer places = {0};
     for (const esdb_archive *a = db->archives; a; a = a->next)
         es_buffer_add(&places, &a->where, sizeof a->where);
     request.places = (const char *const *)(const void *)places.at;
     request.place_count = places.len / sizeof *request.places;
-    int rc = places.failed ? es_fail(err, -ENOMEM, "archives") : es_archive_audit(db, &request, &audit, err);
+    int rc = places.failed ? es_fail(err, -ENOMEM, "archives") : es_archive_audit(db, &request, out, err);
+    es_buffer_release(&places);
+    return rc;
+}
+
+static int audit_open_places(esdb *db, struct esdb_error *err) {
+    struct es_archive_audit audit = {0};
+    int rc = es_archives_audit_open(db, &audit, err);
     if (rc == 0)
         rc = judge(&audit, err);
     es_archive_audit_release(&audit);
-    es_buffer_release(&places);
     return rc;
 }
 

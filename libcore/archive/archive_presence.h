@@ -5,6 +5,7 @@
 #ifndef ES_ARCHIVE_PRESENCE_H
 #define ES_ARCHIVE_PRESENCE_H
 
+#include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_cluster.h"
 
 /* Checks the store's own folder and the places in db->archives. ESDB_EINCOMPLETE: an archive is missing. One that may be in
@@ -13,6 +14,9 @@ int es_archives_check_present(esdb *db, struct esdb_error *err);
 
 /* The same for a caller that has listed those places after the log had reached the position `end`. Changes *listed. */
 int es_archives_check_listed(esdb *db, struct es_coverage *listed, uint64_t end, struct esdb_error *err);
+
+/* Audits the keys of the same places. *out begins as all zeros, and the caller releases it in any case. */
+int es_archives_audit_open(esdb *db, struct es_archive_audit *out, struct esdb_error *err);
 
 /* Returns false unless the bytes are a whole tables/archived. *ranges then points into them. */
 bool es_presence_decode(struct esdb_text file, struct esdb_bookmark *end, struct esdb_text *ranges);

@@ -13,6 +13,7 @@
 #include "format/text/utf8.h"
 #include "libcore/archive/archive_erase.h"
 #include "libcore/archive/archive_index.h"
+#include "libcore/archive/archive_missed.h"
 #include "libcore/archive/archive_presence.h"
 #include "libcore/base/number.h"
 #include "libcore/index/link_stream.h"
@@ -86,6 +87,7 @@ struct erasure {
     bool is_own_current;       /* likewise, of the store's own folder */
     bool is_gathered;          /* this node has the archives of all others */
     struct es_coverage listed; /* the versions in the archives that were searched */
+    struct es_missed missed;
     struct es_doubts doubts;
     size_t failures; /* in the current location */
     /* For each id. All but `logged` are owned. */
@@ -120,6 +122,7 @@ static void release(struct erasure *x) {
     free(x->archived);
     free(x->here);
     es_coverage_release(&x->listed);
+    es_buffer_release(&x->missed.ranges);
     es_doubts_release(&x->doubts);
 }
 
@@ -154,7 +157,8 @@ static int judge_logged(struct erasure *x, uint64_t begin, struct esdb_error *er
 /* The first failure in a location is returned; the others are notices. */
 static void tell_failure(void *context, const char *key, const struct esdb_error *why) {
     struct erasure *x = context;
-    (void)key;
+    if (why->code == ESDB_ECORRUPT)
+        es_missed_add_key(&x->missed, x->db, key);
     if (++x->failures > 1)
         es_notice("%s", why->text);
 }
@@ -212,17 +216,23 @@ static int check_doubts(struct erasure *x, struct esdb_error *err) {
     return rc == 0 ? es_doubts_check(&x->doubts, x->db, err) : rc;
 }
 
-/* ESDB_EINCOMPLETE: more events may have the ids. Later scavenges report missing archives too, until they are back. */
-static int check_finished(struct erasure *x, uint64_t begin, struct esdb_error *err) {
+/* Records which archives the search has missed. Returns the failure of a location, if there was one. ESDB_EINCOMPLETE: more
+ * events may have the ids. */
+static int check_finished(struct erasure *x, uint64_t begin, const struct esdb_error *failure, struct esdb_error *err) {
     struct esdb_error why = {0};
-    int rc = es_archives_check_reached(x->db, err);
-    if (rc < 0 || !x->is_gathered)
-        return rc;
-    rc = es_archives_check_listed(x->db, &x->listed, begin, &why);
-    const int noted = rc == ESDB_EINCOMPLETE && found_any(x) ? es_archives_await_lost(x->db, err) : 0;
-    if (noted < 0)
-        return noted;
-    return rc == 0 && x->source.at ? check_doubts(x, err) : es_pass_on(err, rc, &why);
+    if (failure->code < 0) {
+        (void)es_missed_record(x->db, false, &x->missed, NULL);
+        return es_pass_on(err, failure->code, failure);
+    }
+    if (!x->is_gathered)
+        return es_archives_check_reached(x->db, err);
+    const int listed = es_archives_check_listed(x->db, &x->listed, begin, &why);
+    int rc = es_missed_record(x->db, listed == 0, &x->missed, err);
+    if (rc == 0)
+        rc = es_pass_on(err, listed, &why);
+    if (rc == 0)
+        rc = es_archives_check_reached(x->db, err);
+    return rc == 0 && x->source.at ? check_doubts(x, err) : rc;
 }
 
 /* Erases from the log and from the archives, then from the log again, in case an event was restored in between. A
@@ -252,7 +262,7 @@ static int erase(struct erasure *x, struct esdb_error *err) {
     for (size_t i = 0; i < x->count; i++)
         if (x->logged[i] < x->archived[i]) /* until compaction, the log has archived events too */
             x->logged[i] = x->archived[i];
-    return left.code < 0 ? es_pass_on(err, left.code, &left) : check_finished(x, begin, err);
+    return check_finished(x, begin, &left, err);
 }
 
 static int begin_erasing(esdb *db, struct esdb_text reason, struct esdb_error *err) {
@@ -340,10 +350,12 @@ int es_archives_forget(esdb *db, bool are_current, struct esdb_error *err) {
     if (es_tombstones_have_erasures(tombstones)) {
         int reached = are_current ? 0 : forget_in_reach(db, err);
         if (reached == 0)
-            reached = es_archives_check_awaited(db, err);
+            reached = es_missed_check(db, err);
         es_archive_index_drop_unknown(db);
         int others = es_archives_check_examined(db, tombstones, err);
         rc = reached < 0 ? reached : others;
+    } else {
+        rc = es_missed_check(db, err);
     }
     es_tombstones_close(tombstones);
     return rc;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "libcore/archive/archive_index.h"
+#include "libcore/archive/archive_missed.h"
 #include "libcore/archive/archive_presence.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/copy_source.h"
@@ -130,9 +131,9 @@ static int check_archives(struct search *s, struct esdb_error *err) {
         return 0;
     }
     int rc = es_archives_check_present(s->db, &why);
+    s->x->has_all_archives = rc == 0;
     if (rc != ESDB_EINCOMPLETE)
         return es_pass_on(err, rc, &why);
-    s->x->lacks_archives = true;
     s->x->gap = why;
     return 0;
 }
@@ -209,9 +210,19 @@ int es_erasing_find(struct es_erasing *x, esdb *db, const struct esdb_query *q, 
     return rc;
 }
 
+static int record_search(esdb *db, bool is_complete, struct esdb_error *err) {
+    struct es_missed missed = {0};
+    const int rc = es_missed_record(db, is_complete, &missed, err);
+    es_buffer_release(&missed.ranges);
+    return rc;
+}
+
+/* In case of a crash, missed archives go on record first, and come off it last. */
 int es_erasing_apply(struct es_erasing *x, esdb *db, struct esdb_text reason, struct esdb_error *err) {
-    int rc = x->lacks_archives && x->count > 0 ? es_archives_await_lost(db, err) : 0;
-    return rc == 0 ? es_events_erase(db, x->events, x->count, reason, &x->erased, err) : rc;
+    int rc = x->has_all_archives ? 0 : record_search(db, false, err);
+    if (rc == 0)
+        rc = es_events_erase(db, x->events, x->count, reason, &x->erased, err);
+    return rc == 0 && x->has_all_archives ? record_search(db, true, err) : rc;
 }
 
 void es_erasing_release(struct es_erasing *x) {

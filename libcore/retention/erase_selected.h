@@ -12,7 +12,7 @@ struct es_erasing {
     size_t count;
     size_t erased;         /* so many of them, from the first on */
     struct esdb_error gap; /* why there may be more; code 0: there are not */
-    bool lacks_archives;   /* that is the reason */
+    bool has_all_archives; /* none was missing in the locations that were searched */
     struct es_buffer list;
     struct es_pool texts;
 };

@@ -5,6 +5,7 @@
 
 #include "libcore/archive/archive_index.h"
 #include "libcore/archive/archive_links.h"
+#include "libcore/archive/archive_missed.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/erased_remains.h"
@@ -115,10 +116,12 @@ static int survey_notes(const struct survey *s, struct esdb_error *err) {
     for (size_t i = 0; rc == 0 && (p = es_archive_place_at(&notes, i)); i++)
         if (s->kinds & ES_UNFINISHED_PLACE && es_archive_place_is_outdated(p, erased))
             s->fn(s->context, ES_UNFINISHED_PLACE, p->where);
-    if (rc == 0 && s->kinds & ES_UNFINISHED_LOST && notes.is_awaiting_lost)
+    if (rc == 0 && s->kinds & ES_UNFINISHED_LOST && notes.missed.any)
+        rc = es_missed_any_expected(s->db, err);
+    if (rc == 1)
         s->fn(s->context, ES_UNFINISHED_LOST, "");
     es_archive_notes_release(&notes);
-    return rc;
+    return rc < 0 ? rc : 0;
 }
 
 int es_unfinished_erasures(esdb *db, unsigned kinds, es_on_unfinished fn, void *context, struct esdb_error *err) {
@@ -129,9 +132,9 @@ int es_unfinished_erasures(esdb *db, unsigned kinds, es_on_unfinished fn, void *
             rc = survey_log(&s, err);
         if (rc == 0 && kinds & ES_UNFINISHED_ARCHIVE)
             rc = survey_own_folder(&s, err);
-        if (rc == 0)
-            rc = survey_notes(&s, err);
     }
+    if (rc == 0)
+        rc = survey_notes(&s, err);
     es_tombstones_close(s.tombstones);
     return rc;
 }

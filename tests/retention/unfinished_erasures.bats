@@ -44,7 +44,7 @@ copy() {
     assert_prints_nothing find cold -type f
 }
 
-@test "an erasure is unfinished until a lost archive is back" {
+@test "an erasure is unfinished until a lost archive is back and was searched" {
     add a 0 3
     scavenge a --archive
     mv store/archive/a/0-2.archive lost
@@ -53,8 +53,9 @@ copy() {
     run -9 esdb-scavenge -q --erase a.3
     run -9 esdb-scavenge -q
     mv lost store/archive/a/0-2.archive
-    esdb-scavenge -q
+    run -9 esdb-scavenge -q
     esdb-scavenge -q --erase a.1
+    esdb-scavenge -q
 }
 
 @test "an archive that was written and lost since the last erasure is noticed, and can be given up" {

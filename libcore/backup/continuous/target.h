@@ -3,16 +3,12 @@
 #define ES_BACKUP_CONTINUOUS_TARGET_H
 
 #include "libcore/backup/backup_files.h"
+#include "libcore/base/each.h"
 #include "libcore/os/archive_calls.h"
 #include "libcore/os/owner.h"
 
 #define ES_KEY_ROOM 224
 #define ES_CHAIN(checksum) ((checksum)&UINT32_MAX) /* what a key has of a frame's checksum */
-
-/* for (ES_EACH(tag, p, b)) visits the structures in an es_buffer. */
-/* clang-format off */
-#define ES_EACH(tag, p, b) struct tag *p = (void *)(b).at; p && (unsigned char *)p < (b).at + (b).len; p++
-/* clang-format on */
 
 struct es_target {
     const char *where; /* a directory, or "exec:CMD"; borrowed */
