@@ -6,6 +6,7 @@
 #include "cmd/backup/backup_actions.h"
 #include "cmd/common/cmd.h"
 #include "cmd/options/limit.h"
+#include "libcore/backup/backup_kind.h"
 #include "libcore/os/calls.h"
 
 #define KEEP_MS (7 * 86400000ull)
@@ -169,6 +170,14 @@ static int show_loss(void *context, const struct esdb_finding *f) {
     return 0;
 }
 
+static bool is_salvage_of_store(const struct request *q) {
+    esdb *db = NULL;
+    const bool is_store =
+        q->salvage && esdb_open(q->backup.where, ESDB_EXAMINE, &db, NULL) == 0 && es_backup_kind_of(db) == ES_NO_BACKUP;
+    esdb_close(db);
+    return is_store;
+}
+
 static int restore(struct request *q, const char *target) {
     struct esdb_backup_result r = {0};
     struct esdb_error err = {0};
@@ -183,7 +192,7 @@ static int restore(struct request *q, const char *target) {
     int rc = es_restore_from(&q->backup, target, &how, &r, &err);
     int status = finish(q, rc == ESDB_EINCOMPLETE ? 0 : rc, &r, &err); /* the store is there all the same */
     if (status == 0 && !how.o.erasures && !how.skips_erasures)
-        cmd_backup_tell_erasures(target, !q->quiet && !q->json);
+        cmd_backup_tell_erasures(target, !q->quiet && !q->json && !is_salvage_of_store(q));
     if (status == 0 && !how.o.erasures && !q->salvage)
         status = check_revocations(target);
     if (status == 0)

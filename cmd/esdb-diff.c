@@ -4,6 +4,7 @@
 #include "cmd/common/cmd.h"
 #include "cmd/options/limit.h"
 #include "libcore/backup/comparing.h"
+#include "libcore/backup/continuous/continuous_backup.h"
 
 static const struct es_option options[] = {
     {0, "to", "WHEN", "compare up to a TIME, or up to the event at pos:N; default: everything", .flags = ES_NEWER},
@@ -108,7 +109,14 @@ static int open_one(const char *path, esdb **out) {
     const char *store;
     cmd_set_store(path);
     int status = cmd_store_path(&store);
-    return status ? status : cmd_report(esdb_open(store, ESDB_READ, out, &err), &err);
+    if (status != 0)
+        return status;
+    const int rc = esdb_open(store, ESDB_READ, out, &err);
+    if (rc == 0 || !es_is_continuous(store))
+        return cmd_report(rc, &err);
+    cmd_message("%s: is a continuous backup; restore it first with esdb-backup restore BACKUP NEW, and compare NEW",
+                store);
+    return ES_EXIT_USAGE;
 }
 
 int main(int argc, char **argv) {

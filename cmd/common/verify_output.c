@@ -75,7 +75,8 @@ int cmd_verify_archives(esdb *db, const struct es_audit_request *request, const 
         cmd_out_flush(cmd_stdout());
         cmd_message(
             "put these archives back from a backup (the store's own: esdb-verify --repair --from-backup BACKUP STORE); "
-            "if no copy is left, give them up with esdb-archive delete KEY");
+            "if no copy is left, give up a missing one with esdb-archive delete --lost KEY, "
+            "and a damaged one with esdb-archive delete KEY");
     }
     return rc;
 }

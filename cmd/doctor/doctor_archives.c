@@ -108,7 +108,7 @@ static void report_audit(struct doctor *d, const struct es_archive_audit *audit)
         cmd_doctor_ok(d, "there are none");
     else
         cmd_doctor_ok(d, cmd_doctor_text("%s; none is missing%s", cmd_doctor_count(present, "archive"),
-                                         d->deep ? " or damaged" : ""));
+                                         d->deep ? " or damaged" : " (only --deep reads all their contents)"));
 }
 
 void cmd_doctor_archives(struct doctor *d) {

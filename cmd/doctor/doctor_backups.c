@@ -164,9 +164,10 @@ void cmd_doctor_advise_repair(const struct doctor *d, struct doctor_finding *f) 
 
 /* ---- reporting ---- */
 
+/* Without --copy, an independent backup would come to share its files with the store. */
 static const char *backup_command(const struct doctor *d, const struct doctor_backup *b) {
-    return cmd_doctor_text("esdb-backup -S %s %s%s", d->store, b->kind == DOCTOR_CONTINUOUS ? "--follow --once " : "",
-                           cmd_doctor_word(b->where));
+    return cmd_doctor_text("esdb-backup -S %s %s%s", d->store,
+                           b->kind == DOCTOR_CONTINUOUS ? "--follow --once " : "--copy ", cmd_doctor_word(b->where));
 }
 
 static void advise_renewal(const struct doctor *d, const struct doctor_backup *b, struct doctor_finding *f) {
@@ -178,7 +179,7 @@ static void advise_renewal(const struct doctor *d, const struct doctor_backup *b
         return;
     }
     f->advice = b->kind == DOCTOR_CONTINUOUS
-                    ? "Stop its follower, set it aside, and make a new one. Then start the follower again:"
+                    ? "Stop the continuous backup, set its target aside, and make a new one. Then start it again:"
                     : "Set it aside, and make a new one:";
     f->command =
         cmd_doctor_text("mv %s %s && %s", where, cmd_doctor_unused_name(b->where, "damaged"), backup_command(d, b));
@@ -196,7 +197,7 @@ static void judge_age(const struct doctor *d, const struct doctor_backup *b, str
         f->command = backup_command(d, b);
     } else {
         f->state = DOCTOR_OK;
-        f->text = cmd_doctor_text(d->deep ? "%s is intact" : "%s is there; --deep reads it", b->where);
+        f->text = cmd_doctor_text(d->deep ? "%s is intact" : "%s is there (only --deep reads its contents)", b->where);
     }
 }
 
@@ -239,6 +240,8 @@ static void report_recorded(struct doctor *d, const struct es_backup_figures *b)
     if (es_backup_is_older(b, d->max_age_us)) {
         f.state = DOCTOR_WARNING;
         f.advice = "See why the timer or service of esdb-backup has stopped, and run it.";
+    } else if (d->backup_count == 0) {
+        f.text = cmd_doctor_text("%s (only --deep --backup WHERE reads its contents)", f.text);
     }
     if (f.state == DOCTOR_WARNING && b->is_continuous) {
         f.loss = "if you have given up that target, make the store forget it:";

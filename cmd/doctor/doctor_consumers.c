@@ -98,7 +98,10 @@ static int check_parked(struct doctor *d, const char *name, struct esdb_error *e
 
     f.text = cmd_doctor_text("%s has %s", name, cmd_doctor_count(count, "parked event"));
     if (marked == count) {
-        f.advice = "All are marked for another delivery. Start the subscription's consumer if it is not running.";
+        f.advice = cmd_doctor_text(
+            "All are marked for another delivery. Start the subscription's consumer if it is not running, "
+            "with its handler as COMMAND: esdb-tail -S %s --name %s --once --exec -- COMMAND",
+            d->store, cmd_doctor_word(name));
     } else {
         f.advice = "esdb-sub parked list says why its handler failed. When that is mended, deliver them again:";
         f.command = cmd_doctor_text("esdb-sub parked retry -S %s --every %s", d->store, cmd_doctor_operand(name));

@@ -50,7 +50,8 @@ static void report_settings(struct doctor *d, const char *text) {
     } else if (cmd_doctor_best_backup(d)) {
         cmd_doctor_advise_repair(d, &f);
     } else {
-        f.advice = "Stop the programs that use the store, and make the file again from the log:";
+        f.advice = "If you have a backup, run esdb-doctor again with --backup WHERE, which keeps the settings. "
+                   "Without one, stop the programs that use the store, and make the file again from the log:";
         f.command = cmd_doctor_text("esdb-init --from-log %s%s", is_shared ? "--shared=group " : "", d->store);
         if (cmd_doctor_has_file(d->path, "store.yaml"))
             f.command = cmd_doctor_text("mv %s %s && %s", cmd_doctor_word(file),
@@ -185,6 +186,7 @@ void cmd_doctor_log(struct doctor *d) {
         cmd_doctor_note(d, cmd_doctor_text("for lack of an index, only --deep can check the length of %s",
                                            cmd_doctor_count(d->files.unindexed, "segment")));
     cmd_doctor_ok(d, cmd_doctor_text("%s; %s", cmd_doctor_count(d->files.segments, "segment"),
-                                     d->deep ? "every byte is intact" : "none is missing or cut short"));
+                                     d->deep ? "every byte is intact"
+                                             : "none is missing or cut short (only --deep reads their contents)"));
     report_notes(d);
 }

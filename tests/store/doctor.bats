@@ -174,7 +174,7 @@ archive() { esdb-scavenge -q --no-require-snapshot --before-version "$@" a; }
     finds parked warning
     take_advice
     finds parked warning
-    esdb-tail --name mailer a --once --exec -- true
+    eval "$(jq -r .advice finding | sed 's/.*COMMAND: //; s/COMMAND$/true/')"
     finds parked ok
 }
 
