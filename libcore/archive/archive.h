@@ -92,6 +92,8 @@ int es_archive_find(esdb_archive *a, const char *key, struct esdb_error *err);
 bool es_archive_is_in_store(const esdb_archive *a);
 /* Deletes an archive, whoever owns it, and does not record this in the store. */
 int es_archive_remove(esdb_archive *a, const char *key, struct esdb_error *err);
+/* Fails if permissions or a read-only file system forbid that. Changes nothing. Not for a command. */
+int es_archive_check_removable(esdb_archive *a, const char *key, struct esdb_error *err);
 /* Makes sure that the store's own folder is in db->archives. The caller closes *opened, which is NULL if it was. */
 int es_archive_reach_own(esdb *db, esdb_archive **opened, struct esdb_error *err);
 /* Creates the folder if it does not exist. */

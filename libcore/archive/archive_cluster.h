@@ -48,6 +48,12 @@ void es_archive_rules_release(struct es_archive_rules *r);
 /* Returns whether the archive has a version that is not in `have`, and was neither erased nor deleted on purpose. */
 bool es_coverage_lacks(const struct es_coverage *have, const struct es_archive_rules *r,
                        const struct es_archive_entry *e);
+
+/* Narrows the versions of *e, but not its key, to the first range of them that is lacking. False: there is none. */
+bool es_coverage_narrow(const struct es_coverage *have, const struct es_archive_rules *r, struct es_archive_entry *e);
+
+/* Adds the archives in the store's own folder and in the place `a`, except the one that has this key in `a`. */
+int es_coverage_add_others(struct es_coverage *c, esdb_archive *a, const char *key, struct esdb_error *err);
 /* Counts such archives in a key list. `removed`: only those with events that have left the log. *first may be NULL. */
 size_t es_coverage_count_lacking(const struct es_coverage *have, const struct es_archive_rules *r,
                                  struct esdb_text key_list, bool removed, struct es_archive_entry *first);

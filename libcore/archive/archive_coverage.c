@@ -101,6 +101,22 @@ int es_coverage_add(struct es_coverage *c, const esdb *db, struct esdb_text key_
     return es_coverage_join(c, err);
 }
 
+int es_coverage_add_others(struct es_coverage *c, esdb_archive *a, const char *key, struct esdb_error *err) {
+    struct es_buffer here = {0}, in_store = {0};
+    struct es_archive_entry e;
+    int rc = es_key_list_of(a, &here, err);
+    for (struct esdb_text keys = es_buffer_text(&here); rc == 0 && es_key_list_next(&keys, &e);)
+        if (strcmp(e.key, key) != 0)
+            es_coverage_put(c, name_of(a->db, &e), e.from, e.to);
+    if (rc == 0 && !es_archive_is_in_store(a))
+        rc = es_key_list_of_store(a->db, &in_store, err);
+    if (rc == 0)
+        rc = es_coverage_add(c, a->db, es_buffer_text(&in_store), err);
+    es_buffer_release(&here);
+    es_buffer_release(&in_store);
+    return rc;
+}
+
 void es_coverage_release(struct es_coverage *c) {
     es_buffer_release(&c->ranges);
 }
@@ -246,6 +262,15 @@ static uint64_t first_lacking(const struct es_coverage *have, const struct es_ar
 bool es_coverage_lacks(const struct es_coverage *have, const struct es_archive_rules *r,
                        const struct es_archive_entry *e) {
     return first_lacking(have, r, e) != NONE_LACKING;
+}
+
+bool es_coverage_narrow(const struct es_coverage *have, const struct es_archive_rules *r, struct es_archive_entry *e) {
+    const uint64_t first = first_lacking(have, r, e);
+    if (first == NONE_LACKING)
+        return false;
+    e->from = first;
+    e->to = at_most(e->to, last_uncovered(have, name_of(r->db, e), first));
+    return true;
 }
 
 bool es_archive_is_needed(const struct es_coverage *have, const struct es_archive_rules *r,

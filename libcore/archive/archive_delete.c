@@ -40,36 +40,19 @@ static int record(esdb *db, const struct es_archive_entry *e, bool has_copies, s
     return rc;
 }
 
-/* Adds the archives that stay in the store's own folder. */
-static int cover_remaining(esdb_archive *a, const char *key, struct es_coverage *out, struct esdb_error *err) {
-    struct es_buffer all = {0}, kept = {0};
-    struct es_archive_entry e;
-    const bool is_there = es_archive_is_in_store(a);
-    int rc = es_key_list_of_store(a->db, &all, err);
-    for (struct esdb_text keys = es_buffer_text(&all); rc == 0 && es_key_list_next(&keys, &e);)
-        if ((!is_there || strcmp(e.key, key) != 0) && es_buffer_printf(&kept, "%s\n", e.key) < 0)
-            rc = es_fail(err, -ENOMEM, "archives");
-    if (rc == 0)
-        rc = es_coverage_add(out, a->db, es_buffer_text(&kept), err);
-    es_buffer_release(&all);
-    es_buffer_release(&kept);
-    return rc;
-}
-
 /* The cluster loses nothing with a duplicate, or with a damaged copy that another node can replace. A file that is not
  * an intact archive of the cluster never takes other copies with it. */
 static int record_in_cluster(esdb_archive *a, const struct es_archive_entry *e, struct esdb_error *err) {
     struct es_coverage remaining = {0};
     struct es_archive_rules rules;
     struct es_archive_manifest m = {0};
-    const bool is_copied = es_archive_is_in_store(a);
-    const bool is_intact = is_copied && es_archive_load(a, e->key, NULL, NULL, &m, NULL) == 0 &&
-                           es_archive_owner_by(a->db, &m) == ES_ARCHIVE_OWN;
+    const bool is_intact =
+        es_archive_load(a, e->key, NULL, NULL, &m, NULL) == 0 && es_archive_owner_by(a->db, &m) == ES_ARCHIVE_OWN;
     es_archive_manifest_release(&m);
     int rc = es_archive_rules_load(a->db, &rules, err);
     if (rc == 0)
-        rc = cover_remaining(a, e->key, &remaining, err);
-    if (rc == 0 && is_copied && !is_intact)
+        rc = es_coverage_add_others(&remaining, a, e->key, err);
+    if (rc == 0 && !is_intact)
         rc = es_census_cover_others(a->db, LISTS_MS, &remaining, err);
     if (rc == 0 && es_coverage_lacks(&remaining, &rules, e))
         rc = record(a->db, e, is_intact, err);
@@ -78,8 +61,21 @@ static int record_in_cluster(esdb_archive *a, const struct es_archive_entry *e, 
     return rc;
 }
 
+/* For an archive that no node copies: gives up only those versions that no remaining archive has. */
 static void try_to_record(esdb_archive *a, const struct es_archive_entry *e) {
-    (void)(a->db->settings.replicated ? record_in_cluster(a, e, NULL) : record(a->db, e, false, NULL));
+    struct es_coverage remaining = {0};
+    struct es_archive_rules rules;
+    struct es_archive_entry lost = *e;
+    int rc = es_archive_rules_load(a->db, &rules, NULL);
+    if (rc == 0)
+        rc = es_coverage_add_others(&remaining, a, e->key, NULL);
+    while (rc == 0 && es_coverage_narrow(&remaining, &rules, &lost)) {
+        rc = record(a->db, &lost, false, NULL);
+        lost.from = lost.to + 1;
+        lost.to = e->to;
+    }
+    es_archive_rules_release(&rules);
+    es_coverage_release(&remaining);
 }
 
 /* Deleting needs no write access to the store; without it, readers later report the archive as missing. But an archive
@@ -91,6 +87,8 @@ int esdb_archive_delete(esdb_archive *a, const char *key, struct esdb_error *err
     int rc = check_owner(a, key, err);
     if (rc == 0)
         rc = es_archive_entry_parse(key, &e, err);
+    if (rc == 0 && !a->command)
+        rc = es_archive_check_removable(a, key, err);
     if (rc == 0 && is_copied)
         rc = record_in_cluster(a, &e, err);
     if (rc == 0 && !is_copied && !a->command)

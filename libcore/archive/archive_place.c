@@ -378,6 +378,20 @@ static int remove_file(esdb_archive *a, const char *key, struct esdb_error *err)
     return 0;
 }
 
+/* Linux makes the same checks for rmdir() as for unlink() before it finds that the file is no directory. Unlike access(),
+ * these include sticky directories and immutable files. */
+int es_archive_check_removable(esdb_archive *a, const char *key, struct esdb_error *err) {
+    const char *name;
+    assert(!a->command);
+    int rc = check_key(a, key, err);
+    if (rc < 0)
+        return rc;
+    int folder = open_key_folder(a, key, false, &name);
+    rc = folder < 0 ? folder : es_rmdirat(folder, name);
+    es_close(&folder);
+    return rc == -EACCES || rc == -EPERM || rc == -EROFS ? fail_here(a, key, rc, err) : 0;
+}
+
 int es_archive_remove(esdb_archive *a, const char *key, struct esdb_error *err) {
     int rc = remove_file(a, key, err);
     if (rc == 0 && !a->target && !a->own)

@@ -56,11 +56,21 @@ static int cover_taken(struct es_archive_tally *t) {
 }
 
 /* Whatever cannot be found out counts as needed. */
-bool es_archive_tally_needs(struct es_archive_tally *t, const char *key) {
+static bool is_lacking(struct es_archive_tally *t, const char *key) {
     struct es_archive_entry e;
     if (!t->rules.db)
         t->has_rules = es_archive_rules_load(t->db, &t->rules, NULL) == 0 && cover_taken(t) == 0;
     return !t->has_rules || es_archive_entry_parse(key, &e, NULL) < 0 || es_archive_is_needed(&t->have, &t->rules, &e);
+}
+
+bool es_archive_tally_needs(struct es_archive_tally *t, const char *key) {
+    struct es_archive_entry e;
+    if (is_lacking(t, key))
+        return true;
+    for (struct esdb_text keys = es_buffer_text(&t->refused); es_key_list_next(&keys, &e);)
+        if (strcmp(e.key, key) == 0)
+            return !es_archive_is_closed(t->rules.tombstones, ES_ARCHIVE_STREAM(&e));
+    return false;
 }
 
 void es_archive_tally_keep(struct es_archive_tally *t, const char *key) {
@@ -77,7 +87,7 @@ static void count_missing(struct es_archive_tally *t, const struct es_archive_au
         const struct es_audit_finding *f = &audit->findings[i];
         if (f->kind != ES_AUDIT_MISSING)
             continue;
-        if (!es_archive_tally_needs(t, f->key)) {
+        if (!is_lacking(t, f->key)) {
             t->is_overtaken = true;
             continue;
         }
@@ -91,7 +101,7 @@ static void count_missing(struct es_archive_tally *t, const struct es_archive_au
 static void count_refused(struct es_archive_tally *t) {
     struct es_archive_entry e;
     for (struct esdb_text keys = es_buffer_text(&t->refused); es_key_list_next(&keys, &e);)
-        t->lacking += es_archive_tally_needs(t, e.key);
+        t->lacking += is_lacking(t, e.key);
 }
 
 int es_archive_tally_audit(struct es_archive_tally *t, struct esdb_error *err) {

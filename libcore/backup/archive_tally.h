@@ -1,7 +1,8 @@
 /* archive_tally.h: the rules by which every kind of backup takes the archives in the store's own folder.
  *
  *   1. A file is checked before it is copied. One that fails is left out, and the backup goes on.
- *   2. A copy from an earlier run stays for as long as events would be lost without it.
+ *   2. A copy from an earlier run stays for as long as events would be lost without it, or the store's file fails
+ *      the check. No copy of a permanently deleted stream stays.
  *   3. What the backup then lacks is found by an audit, and reported. */
 #ifndef ES_BACKUP_ARCHIVE_TALLY_H
 #define ES_BACKUP_ARCHIVE_TALLY_H

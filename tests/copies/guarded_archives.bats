@@ -265,3 +265,46 @@ assert_restores() {
     assert_line --partial 'list ignores --type'
     assert_line --partial 'list ignores --since'
 }
+
+# bats test_tags=quick
+@test "deleting an archive gives up only the versions that no other one has" {
+    put a 1 30
+    cp -a s twin
+    scavenge -S twin --archive=ext --keep 10 a
+    scavenge --archive --keep 20 a
+    scavenge --archive --keep 10 a
+    rm s/archive/a/10-19.archive
+    esdb-archive delete --archive ext a/0-19.archive
+    esdb-verify -q
+    rm s/archive/a/0-9.archive
+    run -5 esdb-verify
+    assert_line --partial 'a/0-9.archive: is missing'
+}
+
+# bats test_tags=quick
+@test "a deletion that is not permitted gives nothing up" {
+    local unprivileged=()
+    [ "$(id -u)" -ne 0 ] || unprivileged=(setpriv --bounding-set=-dac_override)
+    archive_twice
+    chmod a-w s/archive/a
+    run "${unprivileged[@]}" esdb-archive delete a/0-9.archive
+    chmod u+w s/archive/a
+    assert_failure
+    assert_output --partial 'Permission denied'
+    rm s/archive/a/0-9.archive
+    run -5 esdb-verify
+}
+
+@test "backups keep their copy of a damaged archive that was once given up" {
+    archive_twice
+    mv s/archive/a/0-9.archive saved
+    esdb-archive delete a/0-9.archive
+    mv saved s/archive/a/0-9.archive
+    esdb-backup -q backup
+    esdb-backup -q --follow --once target
+    spoil s/archive/a/0-9.archive
+    esdb-backup -q backup
+    esdb-backup -q --follow --once target
+    assert_restores backup 30
+    assert_restores target 30
+}
