@@ -70,6 +70,7 @@ struct verification {
     esdb_archive *a;
     const struct cmd_archive_request *r;
     int status;
+    bool has_foreign;
 };
 
 static int verify_one(void *context, const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {
@@ -78,6 +79,7 @@ static int verify_one(void *context, const char *key, struct esdb_text stream, u
     struct esdb_archive_info info;
     int rc = esdb_archive_verify(v->a, key, &info, &err);
     (void)stream, (void)from, (void)to;
+    v->has_foreign |= rc == 0 && !info.own;
     if (rc < 0) {
         cmd_out_flush(cmd_stdout());
         v->status = cmd_report(rc, &err);
@@ -103,8 +105,9 @@ static int tell_finding(void *context, const struct esdb_finding *f) {
     return 0;
 }
 
-static int check_complete(esdb *db, struct cmd_archive_request *r) {
-    const struct es_audit_request request = cmd_audit_request("archive", ES_AUDIT_KEYS);
+static int check_complete(esdb *db, struct cmd_archive_request *r, enum es_audit_depth depth) {
+    struct es_audit_request request = cmd_audit_request("archive", depth);
+    request.only_lists_commands = true;
     const struct esdb_verify_options o = {.finding = tell_finding, .context = r};
     struct esdb_verify_result result = {0};
     struct esdb_error err = {0};
@@ -114,14 +117,14 @@ static int check_complete(esdb *db, struct cmd_archive_request *r) {
 }
 
 static int verify(esdb *db, esdb_archive *a, struct cmd_archive_request *r, char **keys, int count) {
-    struct verification v = {a, r, 0};
+    struct verification v = {.a = a, .r = r};
     struct esdb_error err = {0};
     int rc = count == 0 ? esdb_archive_list(a, NULL, verify_one, &v, &err) : 0;
     for (int i = 0; i < count; i++)
         verify_one(&v, keys[i], (struct esdb_text){0}, 0, 0);
     if (rc < 0)
         return cmd_report(rc, &err);
-    const int status = count == 0 ? check_complete(db, r) : 0;
+    const int status = count == 0 ? check_complete(db, r, es_audit_depth_after(a, v.has_foreign)) : 0;
     return v.status != 0 ? v.status : status;
 }
 

@@ -180,6 +180,13 @@ uint64_t es_archive_history_at(esdb *db, uint64_t position);
 
 enum es_archive_owner es_archive_owner_by(esdb *db, const struct es_archive_manifest *m);
 
+/* For an archive of another history: returns the position before which its events are also this store's. */
+uint64_t es_archive_common_end(const esdb *db, const struct es_archive_manifest *m);
+
+/* For an archive in the store's own folder. ESDB_ECORRUPT: it is of another history, and its key hides that archived
+ * events of this history are missing. Other errors: that could not be found out. */
+int es_archive_check_history(esdb *db, const char *key, const struct es_archive_manifest *m, struct esdb_error *err);
+
 /* Like es_archive_load(), but fn receives no event of another store. fn NULL: reads only as much as *owner needs. */
 int es_archive_load_own(esdb_archive *a, const char *key, es_archive_take fn, void *context,
                         struct es_archive_manifest *m, enum es_archive_owner *owner, struct esdb_error *err);

@@ -141,6 +141,8 @@ static int examine_file(struct auditor *x, const struct es_archive_search *index
     if (reads != 1)
         return reads;
     int rc = es_archive_load_own(index->a, key, skip_event, NULL, &m, &owner, err);
+    if (rc == 0 && es_archive_is_in_store(index->a))
+        rc = es_archive_check_history(x->db, key, &m, err);
     es_archive_manifest_release(&m);
     return rc == 0 && owner == ES_ARCHIVE_OF_OTHER_STORE ? ESDB_ENOTFOUND : rc;
 }
@@ -335,4 +337,8 @@ int es_archive_audit_verdict(const struct es_archive_audit *audit, struct esdb_e
         return es_pass_on(err, f->code, &why);
     }
     return 0;
+}
+
+enum es_audit_depth es_audit_depth_after(const esdb_archive *a, bool has_foreign) {
+    return has_foreign && es_archive_is_in_store(a) ? ES_AUDIT_DEEP : ES_AUDIT_KEYS;
 }

@@ -77,6 +77,10 @@ void es_archive_audit_release(struct es_archive_audit *audit);
 /* Returns the error of the first unreachable place, unreadable file or missing archive (ESDB_EINCOMPLETE), or 0. */
 int es_archive_audit_verdict(const struct es_archive_audit *audit, struct esdb_error *err);
 
+/* Returns the depth that an audit needs after the caller has verified each file of a place. Keys suffice, unless the
+ * store's own folder has a file of another store or history. */
+enum es_audit_depth es_audit_depth_after(const esdb_archive *a, bool has_foreign);
+
 /* ---- archive_verify.c ---- */
 
 /* Reports an audit as esdb_verify() reports on the log, and adds to r->damaged. Returns ESDB_ECORRUPT after damage; or the

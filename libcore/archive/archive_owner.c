@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "format/system_streams.h"
-#include "libcore/archive/archive.h"
+#include "libcore/archive/archive_cluster.h"
 #include "libcore/index/bookmark.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"
@@ -83,6 +83,59 @@ static bool never_had(esdb *db, struct esdb_text stream) {
         es_tombstones_of(db, stream, UINT64_MAX, &tombstones, NULL) < 0)
         return false;
     return version < 0 && closing < 0 && tombstones.meta_version < 0;
+}
+
+/* ---- archives of another history ---- */
+
+/* One that differs even before this store was restored comes from an earlier fork, whose position is unknown. */
+uint64_t es_archive_common_end(const esdb *db, const struct es_archive_manifest *m) {
+    const struct es_settings *s = &db->settings;
+    return s->restored && m->last_position >= s->restored_position ? s->restored_position : 0;
+}
+
+struct foreign_versions {
+    struct esdb_text stream;
+    uint64_t from, to;
+    const struct es_archive_notes *notes;
+};
+
+static int stop_if_hidden(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
+    const struct foreign_versions *foreign = context;
+    const struct es_archive_entry *e = &gap->versions;
+    const struct es_archive_place *place;
+    (void)err;
+    if (e->to < foreign->from || e->from > foreign->to || !fmt_text_equal(ES_ARCHIVE_STREAM(e), foreign->stream))
+        return 0;
+    for (size_t i = 0; (place = es_archive_place_at(foreign->notes, i)); i++)
+        if (es_archive_gap_may_be_in(gap, place))
+            return 0;
+    return ESDB_END;
+}
+
+/* An ancestor's archive may span the fork, and be the only copy of the events before it. The manifest then proves only
+ * that the last event is foreign. */
+int es_archive_check_history(esdb *db, const char *key, const struct es_archive_manifest *m, struct esdb_error *err) {
+    if (es_archive_owner_by(db, m) != ES_ARCHIVE_OF_OTHER_HISTORY)
+        return 0;
+    const bool spans_fork = m->first_position < es_archive_common_end(db, m);
+    struct es_archive_rules rules;
+    struct es_coverage others = {0};
+    struct foreign_versions foreign = {ES_ARCHIVE_STREAM(m), spans_fork ? m->to : m->from, m->to, &rules.notes};
+    esdb_archive *own = NULL;
+    int rc = es_archive_rules_load(db, &rules, err);
+    if (rc == 0)
+        rc = esdb_archive_open(db, NULL, ESDB_READ, &own, err);
+    if (rc == 0)
+        rc = es_coverage_add_others(&others, own, key, err);
+    if (rc == 0)
+        rc = es_coverage_each_gap(&others, &rules, UINT64_MAX, stop_if_hidden, &foreign, err);
+    if (rc == ESDB_END)
+        rc = es_fail(err, ESDB_ECORRUPT,
+                     "%s: belongs to another history, and has taken the place of the store's own archive", key);
+    esdb_archive_close(own);
+    es_coverage_release(&others);
+    es_archive_rules_release(&rules);
+    return rc;
 }
 
 /* ---- what a handle has learnt, so that lists need not open an archive again ---- */

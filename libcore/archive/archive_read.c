@@ -113,12 +113,12 @@ static int load_tombstones(esdb_archive_cursor *c, esdb *db, struct esdb_text st
 
 /* Keeps only the common events of an archive of another history, whose places begin at `first`: those before the
  * histories diverged. */
-static void leave_out_others(esdb_archive_cursor *c, const esdb_archive *a, const char *key, size_t first) {
-    const struct es_settings *s = &a->db->settings;
+static void leave_out_others(esdb_archive_cursor *c, const esdb_archive *a, const char *key, size_t first,
+                             uint64_t common_end) {
     struct place *p = (struct place *)(void *)c->places.at;
     size_t count = place_count(c), kept = first;
     for (size_t i = first; i < count; i++)
-        if (s->restored && p[i].position < s->restored_position)
+        if (p[i].position < common_end)
             p[kept++] = p[i];
     if ((kept < count || c->never_cut) && c->other[0] == '\0')
         snprintf(c->other, sizeof c->other, "%s/%s", a->where, key);
@@ -141,7 +141,7 @@ static int gather(esdb_archive_cursor *c, esdb_archive *a, struct esdb_error *er
         c->never_cut = false;
         rc = es_archive_load_own(a, list[i].key, take, c, &m, &owner, err);
         if (rc == 0 && (c->q.flags & (ESDB_AS_SHOWN | ES_WITH_HIDDEN)) && owner == ES_ARCHIVE_OF_OTHER_HISTORY)
-            leave_out_others(c, a, list[i].key, places / sizeof(struct place));
+            leave_out_others(c, a, list[i].key, places / sizeof(struct place), es_archive_common_end(a->db, &m));
         es_archive_manifest_release(&m);
     }
     free(list);

@@ -33,6 +33,8 @@ int es_archive_check_source(esdb *db, const char *key, int fd, uint64_t *last_po
     if (rc == 0 && !es_archive_is_of(db, &m) && has_left_log(db, &m))
         rc = es_fail(err, ESDB_ECORRUPT, "%s: belongs to another store", key);
     if (rc == 0)
+        rc = es_archive_check_history(db, key, &m, err);
+    if (rc == 0)
         *last_position = es_archive_owner_by(db, &m) == ES_ARCHIVE_OWN ? m.last_position : 0;
     es_archive_manifest_release(&m);
     return rc;

@@ -28,7 +28,7 @@ struct es_archive_tally {
 esdb_archive *es_archive_tally_list(struct es_archive_tally *t, struct es_buffer *keys);
 
 /* Reads a whole archive of the store from the disk, and sets the position of its last event (0: it is not this
- * history's). ESDB_ECORRUPT: it is damaged, or another store's file has taken its place. */
+ * history's). ESDB_ECORRUPT: it is damaged, or a file of another store or history has taken its place. */
 int es_archive_check_source(esdb *db, const char *key, int fd, uint64_t *last_position, struct esdb_error *err);
 
 /* These note that a file of the store was taken, or that it cannot be. */

@@ -120,6 +120,8 @@ static int take_one(struct es_restored_archives *x, esdb_archive *from, esdb_arc
         rc = es_archive_load_file(s.fd, key, note_event, &s, &s.m, &why);
     if (rc == 0) {
         rc = x->stop == UINT64_MAX ? copy_whole(&s, err) : copy_until_stop(&s, err);
+        if (rc == 0 && s.before > 0 && es_archive_check_history(x->from, key, &s.m, &why) < 0)
+            rc = report_loss(x, why.text);
     } else if (rc == ESDB_EUSAGE) { /* the helper is not installed, which must not prevent a restore */
         es_notice("warning: %s was restored without a check: %s", key, why.text);
         rc = copy_whole(&s, err);

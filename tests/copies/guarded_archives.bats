@@ -308,3 +308,44 @@ assert_restores() {
     assert_restores backup 30
     assert_restores target 30
 }
+
+@test "an archive of a fork does not pass for the store's own" {
+    put a 1 2
+    esdb-backup restore -q s fork
+    ESDB_STORE=fork put a 103 130
+    scavenge -S fork --archive --keep 20 a
+    put a 3 30
+    scavenge --archive --keep 20 a
+    esdb-backup -q backup
+    esdb-backup -q --follow --once target
+    cp fork/archive/a/0-9.archive s/archive/a
+    run -5 esdb-verify
+    assert_line --partial 'a/0-9.archive: belongs to another history'
+    run -5 esdb-archive verify
+    for how in backup '--follow --once target'; do
+        # shellcheck disable=SC2086 # several words
+        run -0 esdb-backup -q $how
+        assert_line --partial 'keeps its earlier copy'
+        assert_restores "${how##* }" 30
+    done
+    run -9 esdb-backup restore -q s copy
+    run -9 esdb-read -S copy a --with-archive
+    refute_output --partial '"a-103"'
+
+    cp backup/archive/a/0-9.archive fork/archive/a
+    run -5 esdb-verify fork
+}
+
+@test "an ancestor's archive that spans the fork raises no alarm" {
+    put a 1 5
+    esdb-backup restore -q s fork
+    put a 6 30
+    scavenge --archive --keep 20 a
+    ESDB_STORE=fork put a 106 130
+    scavenge -S fork --archive --keep 10 a
+    cp s/archive/a/0-9.archive fork/archive/a
+    for command in 'esdb-verify fork' 'esdb-backup -S fork backup' 'esdb-backup restore backup r' 'esdb-verify r'; do
+        run -0 $command -q
+        refute_output --partial archive
+    done
+}
