@@ -7,6 +7,8 @@
 #include "libcore/backup/backup_kind.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
+#include "libcore/retention/replaced_truncations.h"
+#include "libcore/stream/origin.h"
 
 static int report_loss(struct es_restored_archives *x, const char *reason) {
     struct esdb_finding f = {.kind = ESDB_FINDING_DAMAGE};
@@ -190,6 +192,85 @@ static int give_up_later(const struct es_restored_archives *x, struct esdb_error
     return rc;
 }
 
+struct archived_part {
+    struct es_stream_tombstones tombstones;
+    struct es_removal removal;
+};
+
+static int add_if_truncated(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
+    struct archived_part *part = context;
+    (void)line, (void)err;
+    if (e->version >= part->tombstones.truncated_before)
+        return 0;
+    part->removal.last_version = e->version;
+    part->removal.last_position = e->position;
+    part->removal.last_epoch_us = e->epoch_us;
+    part->removal.own_before = e->version + 1;
+    return 0;
+}
+
+static int record_archived(esdb_archive *own, const struct es_archive_entry *e, struct esdb_error *err) {
+    struct archived_part part = {
+        .removal = {.stream = ES_ARCHIVE_STREAM(e), .first_version = e->from, .archived = 1, .own_from = e->from}};
+    struct es_archive_manifest m;
+    struct esdb_error why = {0};
+    int rc = es_tombstones_of(own->db, ES_ARCHIVE_STREAM(e), UINT64_MAX, &part.tombstones, err);
+    if (rc < 0)
+        return rc;
+    rc = es_archive_load(own, e->key, add_if_truncated, &part, &m, &why);
+    if (rc == 0 && es_archive_owner_by(own->db, &m) == ES_ARCHIVE_OWN) {
+        part.removal.first_position = m.first_position;
+        part.removal.first_epoch_us = m.first_epoch_us;
+        /* The tombstones point into the log, which was read since. */
+        rc = es_tombstones_of(own->db, ES_ARCHIVE_STREAM(e), UINT64_MAX, &part.tombstones, &why);
+        if (rc == 0)
+            rc = es_removal_append(own->db, &part.removal, &part.tombstones, &why);
+    }
+    es_archive_manifest_release(&m);
+    return rc == ESDB_EUSAGE ? 0 : es_pass_on(err, rc, &why); /* take_one() has warned that the helper is missing */
+}
+
+struct expected {
+    const esdb *db;
+    struct es_coverage versions;
+};
+
+static int add_expected(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
+    struct expected *expected = context;
+    const struct es_archive_entry *e = &gap->versions;
+    const uint64_t stream = es_origin_name(expected->db->settings.user.store_id, ES_ARCHIVE_STREAM(e));
+    (void)err;
+    es_coverage_put(&expected->versions, stream, e->from, e->to);
+    return 0;
+}
+
+/* The new log has no record of archives that were written after the stop. Without one, nothing would notice their loss. */
+static int record_later_archives(esdb *db, struct esdb_error *err) {
+    const struct es_coverage nothing = {0};
+    struct expected expected = {.db = db};
+    struct es_archive_rules rules;
+    struct es_archive_entry e;
+    struct es_buffer list = {0};
+    esdb_archive *own = NULL;
+    int rc = es_archive_rules_load(db, &rules, err);
+    if (rc == 0)
+        rc = es_coverage_each_gap(&nothing, &rules, UINT64_MAX, add_expected, &expected, err);
+    if (rc == 0)
+        rc = es_coverage_join(&expected.versions, err);
+    if (rc == 0)
+        rc = esdb_archive_open(db, NULL, ESDB_READ, &own, err);
+    if (rc == 0)
+        rc = es_key_list_of(own, &list, err);
+    for (struct esdb_text keys = es_buffer_text(&list); rc == 0 && es_key_list_next(&keys, &e);)
+        if (es_archive_is_needed(&expected.versions, &rules, &e))
+            rc = record_archived(own, &e, err);
+    esdb_archive_close(own);
+    es_buffer_release(&list);
+    es_coverage_release(&expected.versions);
+    es_archive_rules_release(&rules);
+    return rc;
+}
+
 static int report_missing(struct es_restored_archives *x) {
     struct es_archive_audit audit;
     struct esdb_error why = {0};
@@ -211,6 +292,8 @@ static int report_missing(struct es_restored_archives *x) {
 
 int es_restore_settle_archives(struct es_restored_archives *x, struct esdb_error *err) {
     int rc = x->taken > 0 ? apply_erasures(x->to, err) : 0;
+    if (rc == 0 && x->taken > 0 && x->stop != UINT64_MAX)
+        rc = record_later_archives(x->to, err);
     if (rc == 0 && x->later.len > 0)
         rc = give_up_later(x, err);
     return rc == 0 ? report_missing(x) : rc;

@@ -34,6 +34,19 @@ static int add_record(esdb_batch *b, const struct es_removal *r, const struct es
     return es_batch_add_written(b, e, &data, &metadata, err);
 }
 
+int es_removal_append(esdb *db, const struct es_removal *r, const struct es_stream_tombstones *now,
+                      struct esdb_error *err) {
+    struct esdb_receipt receipt;
+    esdb_batch *b;
+    if (esdb_batch_open(&b) < 0)
+        return es_fail(err, -ENOMEM, "%s", db->path);
+    int rc = add_record(b, r, now, err);
+    if (rc == 0)
+        rc = esdb_append(db, b, 0, &receipt, err);
+    esdb_batch_close(b);
+    return rc;
+}
+
 /* ---- summaries for a restored store ---- */
 
 struct beginning {
@@ -67,16 +80,7 @@ int es_truncations_restate(esdb *db, uint64_t end, const struct es_removal *summ
     until_cut.replaced_position = 0;
     until_cut.last_version = MIN(summary->last_version, now.truncated_before - 1);
     until_cut.last_position = MIN(summary->last_position, end - 1);
-
-    struct esdb_receipt receipt;
-    esdb_batch *b;
-    if (esdb_batch_open(&b) < 0)
-        return es_fail(err, -ENOMEM, "%s", db->path);
-    rc = add_record(b, &until_cut, &now, err);
-    if (rc == 0)
-        rc = esdb_append(db, b, 0, &receipt, err);
-    esdb_batch_close(b);
-    return rc;
+    return es_removal_append(db, &until_cut, &now, err);
 }
 
 /* ---- summaries for an old store ---- */

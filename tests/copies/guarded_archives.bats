@@ -349,3 +349,28 @@ assert_restores() {
         refute_output --partial archive
     done
 }
+
+@test "the loss of a later archive that restore --to has taken is noticed" {
+    esdb-backup restore -q s restored
+    for store in s restored; do
+        export ESDB_STORE=$store
+        put a 1 15
+        put kept 1 1
+        put a 16 30
+        scavenge --archive --keep 20 a
+        scavenge --archive --keep 10 a
+        put b 1 1
+        esdb-scavenge -q --erase b-1 # compacts the log
+        for last in 15 30; do
+            rm -rf r
+            run -9 esdb-backup restore -q --to pos:$last $store r
+            esdb-verify -q r
+            run -0 esdb-read -S r a --with-archive --count
+            assert_output $last
+            rm r/archive/a/*
+            run -5 esdb-verify r
+            assert_line --partial 'a/0-9.archive: is missing'
+            assert_line --regexp 'a/10-1[49].archive: is missing'
+        done
+    done
+}
