@@ -454,8 +454,6 @@ static int fill(struct restore *x) {
 }
 
 bool es_is_restored_file(const char *folder, const char *name) {
-    if (strcmp(folder, "tables") == 0 && strcmp(name, "archives") == 0) /* their index */
-        return true;
     return strcmp(folder[0] ? folder : name, "archive") == 0 || es_is_store_file(folder, name);
 }
 

@@ -15,6 +15,8 @@ static const char *const merge_files[] = {ES_SEAMS_FILE, "." ES_SEAMS_FILE ".tmp
                                           "." ES_MERGING_FILE ".tmp", NULL};
 static const char *const tables[] = {"#-#.tbl", NULL};
 static const char *const temporary_tables[] = {"#-#.tbl.*.tmp", NULL};
+static const char *const caches[] = {
+    "archives", "archives-#", "archived", ".archived.tmp", "unexpired", ".unexpired.tmp", "tree", ".tree.tmp", NULL};
 static const char *const top_files[] = {"store.yaml",      ".store.yaml.tmp",     "lock",   "head",
                                         FMT_REQUESTS_FILE, FMT_OLD_REQUESTS_FILE, "poison", "log",
                                         "tables",          "backup.manifest",     NULL};
@@ -59,6 +61,6 @@ bool es_is_store_file(const char *folder, const char *name) {
     if (strcmp(folder, "log") == 0)
         return is_one_of(segment_files, name) || is_one_of(merge_files, name) || es_is_index_file(name);
     if (strcmp(folder, "tables") == 0)
-        return es_is_table_file(name);
+        return es_is_table_file(name) || is_one_of(caches, name);
     return folder[0] == '\0' && is_one_of(top_files, name);
 }

@@ -374,3 +374,12 @@ assert_restores() {
         done
     done
 }
+
+# bats test_tags=quick
+@test "a restore can be repeated after one that was killed and left its caches" {
+    archive_twice
+    mkdir -p .r.esdb-new/tables
+    touch .r.esdb-new/tables/{archives,archives-0123456789abcdef,archived,unexpired,tree,.{archived,unexpired,tree}.tmp}
+    assert_restores s 30
+    [ ! -e .r.esdb-new ]
+}
