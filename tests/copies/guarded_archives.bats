@@ -14,6 +14,14 @@ spoil() {
     printf XXXX | dd of="$1" bs=1 seek=200 conv=notrunc status=none
 }
 
+teardown() {
+    [ -z "${follower-}" ] || kill -KILL "$follower"
+}
+
+has_no_lag() {
+    esdb-stat --json | jq_true '.backups[0].lag == 0' >/dev/null
+}
+
 # assert_restores BACKUP COUNT
 assert_restores() {
     rm -rf r
@@ -382,4 +390,21 @@ assert_restores() {
     touch .r.esdb-new/tables/{archives,archives-0123456789abcdef,archived,unexpired,tree,.{archived,unexpired,tree}.tmp}
     assert_restores s 30
     [ ! -e .r.esdb-new ]
+}
+
+@test "a restore that lacks both an archive and the end of the log reports both" {
+    archive_twice
+    rm s/archive/a/0-9.archive
+    esdb-backup -q --follow --interval 10ms target 2>said 3>&- &
+    follower=$!
+    wait_for 60 has_no_lag
+    put a 31 32
+    wait_for 60 has_no_lag
+    kill -KILL $follower
+    wait $follower || follower=''
+    local recent=(target/recent/*)
+    truncate -s 10 "${recent[-1]}"
+    run -9 esdb-backup restore -q target r
+    assert_line --partial 'restored without some archived events'
+    assert_line --partial 'is incomplete; restored up to position'
 }

@@ -489,7 +489,15 @@ static int restore_staged(struct reading *r, const char *directory, struct es_re
     struct esdb_error why = {0};
     how.is_fetched = true;
     how.newer = last_stage == STAGE_EARLIER ? r->stages[STAGE_NEWEST].temporary : NULL;
-    int rc = es_restore(staged, directory, &how, out, &why);
+    struct esdb_backup_result result = {.end_position = UINT64_MAX}; /* stays so unless the store is made */
+    int rc = es_restore(staged, directory, &how, &result, &why);
+    const bool is_restored = result.end_position != UINT64_MAX;
+    if (is_restored)
+        *out = result;
+    if (is_restored && rc == ESDB_EINCOMPLETE && is_damaged(r, false)) { /* the error below says where the log ends */
+        es_notice("%s", why.text);
+        rc = 0;
+    }
 
     /* The user knows nothing of the hidden directory, so the message and the figures speak of the target. */
     if (rc < 0 && strncmp(why.text, staged, strlen(staged)) == 0) {
