@@ -187,7 +187,9 @@ static int keys_change(struct es_compaction *c, struct es_view *v, struct esdb_t
 /* The same for all streams, without passing the expired ones. */
 static int unexpired_change(struct es_compaction *c, struct es_view *v, bool *out, struct esdb_error *err) {
     /* The other system streams sort before, among and after the "$meta:" streams of users' streams. */
-    static const char *const system_runs[] = {FMT_SYSTEM_PREFIX, FMT_META_PREFIX FMT_SYSTEM_PREFIX, "$meta;"};
+    char after_meta[] = FMT_META_PREFIX;
+    after_meta[FMT_LEN(FMT_META_PREFIX) - 1]++;
+    const char *const system_runs[] = {FMT_SYSTEM_PREFIX, FMT_META_PREFIX FMT_SYSTEM_PREFIX, after_meta};
     struct esdb_text name;
     int rc = 0;
     for (size_t i = 0; rc == 0 && !*out && i < sizeof system_runs / sizeof *system_runs; i++)

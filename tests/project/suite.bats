@@ -34,6 +34,7 @@ mapped() {
         grep -q -x '# bats test_tags=quick' "$folder"/*.bats || fail "$folder has no quick test"
     done
     run awk '
+        FNR == 1 { quick = 0 }
         tagged && !/^@test / { print FILENAME ":" FNR ": no test follows the tag" }
         /^@test / { quick = tagged == "quick" }
         { tagged = /^# bats test_tags=(quick|connection)$/ ? substr($3, 11) : "" }
