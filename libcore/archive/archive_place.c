@@ -133,7 +133,7 @@ int esdb_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive 
     a->half = ".new";
     a->dir = -1;
     a->writable = flags & ESDB_APPEND;
-    if (fmt_begins(a->where, EXEC))
+    if (where && fmt_begins(where, EXEC)) /* the path of a store is never a command */
         a->command = a->where + strlen(EXEC);
     int rc = a->command ? 0 : open_place(a, false, err);
     if (rc == 0 && where && !a->command && a->dir < 0 && !a->writable)
