@@ -15,7 +15,7 @@ static int check_not_hidden(esdb *db, struct esdb_text stream, uint64_t version,
         rc = es_tombstones_of(db, stream, end, &tombstones, err);
     if (rc != 0 || version >= tombstones.first_version)
         return rc;
-    const char *cause = version < tombstones.truncated_before ? "truncated" : "deleted";
+    const char *cause = version < tombstones.truncated_before ? "truncated, by retention or by hand" : "deleted";
     return es_fail_stream(err, ESDB_EINCOMPLETE, stream, "version %" PRIu64 " is missing, because the stream was %s",
                           version, cause);
 }
@@ -24,10 +24,7 @@ static int check_not_hidden(esdb *db, struct esdb_text stream, uint64_t version,
 static int check_whole(esdb *db, const struct esdb_query *q, uint64_t count, struct esdb_error *err) {
     if (q->from_version == 0 || count == q->limit)
         return 0;
-    int rc = esdb_overtaken(db, q, err);
-    if (rc == 0)
-        return check_not_hidden(db, q->streams[0], q->from_version, err);
-    return rc == 1 ? ESDB_EINCOMPLETE : rc;
+    return check_not_hidden(db, q->streams[0], q->from_version, err);
 }
 
 /* Adds the events, separated by commas. */
