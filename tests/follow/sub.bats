@@ -351,7 +351,7 @@ END
     skip_if_variant
     local line count=0
     events 2 order-1 | esdb-append -q
-    esdb-tail --name mailer 'order-*' --from start --once --exec -- true
+    esdb-tail --name mailer 'order-*' -t OrderPlaced --from start --once --exec -- true
     sed -n 's/^[0-9*][0-9/*]* [0-9*]* *\* *\* *\*  *\(esdb-.*\)/\1/p' "$REPO/docs/building/subscriptions.md" |
         sed "s|/srv/events|$ESDB_STORE|; s|/usr/local/bin/send-mail|true|" >lines
     while read -r line; do

@@ -1,5 +1,6 @@
 /* Fuzzes the encrypted values of esdb-crypt. If the input is JSON, decrypting it must give JSON, and encrypting and decrypting
  * it must give it back. Any input also serves as a forged ciphertext with a correct checksum, which must never be decrypted. */
+#include "cmd/crypt/added_members.c"
 #include "cmd/crypt/ciphertext.c"
 #include "tests/fuzz/lib/compact_json.h"
 #include "tests/fuzz/lib/tool_memory.h"

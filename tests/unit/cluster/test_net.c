@@ -2,6 +2,7 @@
 #include <dlfcn.h>
 #include <netdb.h>
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -369,6 +370,7 @@ int main(void) {
         cmocka_unit_test(test_strangers),   cmocka_unit_test(test_idle),      cmocka_unit_test(test_addresses),
         cmocka_unit_test(test_unreachable), cmocka_unit_test(test_no_answer),
     };
+    signal(SIGPIPE, SIG_IGN); /* as in the daemon: a peer may close a connection at any time */
     if (rd_crypto_begin(NULL) < 0)
         return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);
