@@ -9,6 +9,7 @@
 #include "libcore/base/error.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
+#include "libcore/files/handle.h"
 #include "libcore/import/mapping.h"
 #include "libcore/query/one_event.h"
 
@@ -86,7 +87,11 @@ int es_resume_load(esdb *db, const struct esdb_import_options *o, bool takes_fil
     snprintf(r->stream, sizeof r->stream, FMT_IMPORT_PREFIX "%s", o->resume);
     do {
         first = (struct esdb_error){0};
-        if ((rc = read_newest(db, takes_files, r, &first)) == 0)
+        /* After a conflict, a node that is behind must first receive the record that the leader has. */
+        rc = tries > 0 ? esdb_confirm(db, db->lock_timeout_ms, &first) : 0;
+        if (rc == 0)
+            rc = read_newest(db, takes_files, r, &first);
+        if (rc == 0)
             rc = check_newest(db, r, &first);
     } while (rc == ESDB_ECONFLICT && ++tries < TRIES);
     es_resume_explain_conflict(&first);

@@ -42,3 +42,16 @@ import_on() {
     done
     assert_equal "$(esdb-read -S c --consistent rows --output data)" "$(seq 12)"
 }
+
+@test "an import on a node with a slow disk waits for the progress that another node has saved" {
+    cluster_start a b c
+    kill_node c
+    strace -D -qq -f -o syncs -e trace=fdatasync -e inject=fdatasync:delay_enter=500ms esdb-raftd -c c.yaml 2>>c.log 3>&- 4>&- &
+    node_pid['c']=$!
+    wait_for 60 esdb-read -S c --consistent --all --count
+    echo 1 >web.log
+    import_on a
+    echo 2 >>web.log
+    esdb-append -S c -q --timeout 60s --lines -t Line --resume web --files 'web.log*' web
+    assert_equal "$(esdb-read -S a --consistent web --output data)" "$(seq 2)"
+}
