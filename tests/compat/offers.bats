@@ -7,6 +7,7 @@ load ../lib/http
     start_server
     python3 "$BATS_TEST_DIRNAME/offers.py" "$URL" >now
     sed -f "$BATS_TEST_DIRNAME/reworded.sed" "$BATS_TEST_DIRNAME"/*/offers.txt >released
+    [ -e "$BUILD_DIR/bin/esdb-raftd" ] || sed -i '/^option\tesdb-raftd\t/d' released # the build left it out
     run -1 grep -vxFf now released
     assert_output ''
 }
