@@ -12,7 +12,7 @@ def table(page: str, heading: str) -> list[list[str]]:
 def main() -> None:
     with open(sys.argv[1], encoding="utf-8") as f:
         page = f.read()
-    types = {row[0].strip("`"): row[1] for row in table(page, "Members")}
+    types = {row[0].strip("`"): row[1] for row in table(page, "Fields")}
     common = set(list(types)[: list(types).index("dropped") + 1])
     described = {("common", member, types[member]) for member in common}
     for op, kind, members, _ in table(page, "Operations"):
