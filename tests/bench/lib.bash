@@ -1,6 +1,6 @@
 # lib.bash: helpers shared by run and peers. Source it after defining `usage`; `begin "$@"` parses the command line.
 #
-# Each row is measured in rounds, interleaved with its floor; `judge` prints the medians, their ratio and its
+# Each row is measured in rounds, interleaved with its baseline; `judge` prints the medians, their ratio and its
 # spread.
 # Environment: BUILD (build), BENCH_DIR (where stores are created, see usage).
 # shellcheck shell=bash disable=SC2034 # the scripts use the variables
@@ -21,7 +21,7 @@ export ESDB_CONFIG=/dev/null ESDB_CONFIG_SYSTEM=/nonexistent/esdb/config.yaml ES
 
 met=0 missed=0
 quick='' json='' work='' names=()
-declare -A bars=()
+declare -A targets=()
 
 die() {
     printf '%s: %s\n' "$program" "$*" >&2
@@ -80,7 +80,7 @@ header() {
 }
 
 columns() {
-    printf '%-26s %16s %16s %8s %15s %8s  %s\n' name measured floor ratio spread bar result
+    printf '%-26s %16s %16s %8s %15s %8s  %s\n' name measured baseline ratio spread target result
 }
 
 # begin ARGUMENT...: parses the options and creates the work directory. Sets quick, json, rounds, names.
@@ -96,7 +96,7 @@ begin() {
             ;;
         --bar)
             [[ ${2:-} == *=* ]] || die '--bar needs ROW=NUMBER'
-            bars[${2%%=*}]=${2#*=}
+            targets[${2%%=*}]=${2#*=}
             shift
             ;;
         -h | --help)
@@ -148,38 +148,38 @@ run_groups() {
 
 # ---- rows ----
 
-# judge ROW UNIT min|max BAR MEASURED [FLOOR]: prints a row from the space-separated figures of the rounds. The bar
-# applies to the ratio measured : floor if there is a floor, otherwise to the measurement; min makes it a lower
+# judge ROW UNIT min|max TARGET MEASURED [BASELINE]: prints a row from the space-separated figures of the rounds. The target
+# applies to the ratio measured : baseline if there is a baseline, otherwise to the measurement; min makes it a lower
 # bound, max an upper bound. A round without a figure is a miss.
 judge() {
-    local row=$1 unit=$2 kind=$3 bar=${bars[$1]:-$4} line
-    line=$(awk -v row="$row" -v unit="$unit" -v kind="$kind" -v bar="$bar" -v json="$json" -v measured="$5" \
-        -v floors="${6:-}" -v floored="${6+1}" -v expected="${samples:-$rounds}" '
+    local row=$1 unit=$2 kind=$3 target=${targets[$1]:-$4} line
+    line=$(awk -v row="$row" -v unit="$unit" -v kind="$kind" -v target="$target" -v json="$json" -v measured="$5" \
+        -v baselines="${6:-}" -v has_baseline="${6+1}" -v expected="${samples:-$rounds}" '
         function sort(a, n,    i, j, x) {
             for (i = 2; i <= n; i++) { x = a[i]; for (j = i; j > 1 && a[j - 1] > x; j--) a[j] = a[j - 1]; a[j] = x }
         }
         function median(a, n) { sort(a, n); return n % 2 ? a[(n + 1) / 2] : (a[n / 2] + a[n / 2 + 1]) / 2 }
         function number(x) { return sprintf(x >= 100 ? "%.0f" : x >= 10 ? "%.1f" : x >= 0.1 ? "%.2f" : "%.3f", x) }
         BEGIN {
-            n = split(measured, m, " "); k = floored ? split(floors, f, " ") : n
+            n = split(measured, m, " "); k = has_baseline ? split(baselines, f, " ") : n
             bad = n != expected || k != n
-            for (i = 1; i <= n; i++) if (m[i] + 0 <= 0 || (floored && f[i] + 0 <= 0)) bad = 1
+            for (i = 1; i <= n; i++) if (m[i] + 0 <= 0 || (has_baseline && f[i] + 0 <= 0)) bad = 1
             if (bad) {
                 result = "error"
                 if (json) printf "{\"name\":\"%s\",\"error\":\"%d of %d figures\",\"met\":false}\n", row, n, expected
                 else printf "%-26s %d of %d figures  error\n", row, n, expected
                 exit 1
             }
-            for (i = 1; i <= n; i++) { m[i] += 0; f[i] += 0; r[i] = floored ? m[i] / f[i] : m[i] }
-            mid = median(m, n); low = floored ? median(f, n) : 0; ratio = median(r, n)
-            ok = kind == "min" ? ratio >= bar + 0 : ratio <= bar + 0
+            for (i = 1; i <= n; i++) { m[i] += 0; f[i] += 0; r[i] = has_baseline ? m[i] / f[i] : m[i] }
+            mid = median(m, n); low = has_baseline ? median(f, n) : 0; ratio = median(r, n)
+            ok = kind == "min" ? ratio >= target + 0 : ratio <= target + 0
             if (json) {
                 printf "{\"name\":\"%s\",\"unit\":\"%s\",\"measured\":%.6g,\"floor\":%s,\"ratio\":%s,\"spread\":[%.6g,%.6g],", \
-                    row, unit, mid, floored ? sprintf("%.6g", low) : "null", floored ? sprintf("%.6g", ratio) : "null", r[1], r[n]
-                printf "\"bar\":%s,\"kind\":\"%s\",\"met\":%s}\n", bar, kind, ok ? "true" : "false"
+                    row, unit, mid, has_baseline ? sprintf("%.6g", low) : "null", has_baseline ? sprintf("%.6g", ratio) : "null", r[1], r[n]
+                printf "\"bar\":%s,\"kind\":\"%s\",\"met\":%s}\n", target, kind, ok ? "true" : "false"
             } else
-                printf "%-26s %16s %16s %8s %15s %8s  %s\n", row, number(mid) " " unit, floored ? number(low) " " unit : "-", \
-                    floored ? number(ratio) : "-", number(r[1]) " - " number(r[n]), (kind == "min" ? ">= " : "<= ") bar, \
+                printf "%-26s %16s %16s %8s %15s %8s  %s\n", row, number(mid) " " unit, has_baseline ? number(low) " " unit : "-", \
+                    has_baseline ? number(ratio) : "-", number(r[1]) " - " number(r[n]), (kind == "min" ? ">= " : "<= ") target, \
                     ok ? "pass" : "miss"
             exit !ok
         }') && met=$((met + 1)) || missed=$((missed + 1))

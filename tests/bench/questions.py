@@ -4,7 +4,7 @@
 A line of a list is select, jq or reduce, a tab, and a program; empty lines and those that begin with # are skipped.
 Searches are also compared with ripgrep and DuckDB, if they are installed. All programs are taken from PATH.
 
-Standard error shows each question. Standard output has a line for each figure: its name, its bar, and how many times
+Standard error shows each question. Standard output has a line for each figure: its name, its target, and how many times
 as fast as the other tool esdb was. The status is 1 if answers differ or a program fails.
 """
 import argparse
@@ -18,7 +18,7 @@ import time
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-TUNED_LIST = HERE / "questions.tsv"  # esdb was tuned with these questions, so their bar is higher
+TUNED_LIST = HERE / "questions.tsv"  # esdb was tuned with these questions, so their target is higher
 READ = ["esdb-read", "--all"]
 SEARCHES = [("word", "message", "refused"), ("common-bytes", "user", "u4242"), ("absent", "message", "t-4242")]
 
@@ -46,8 +46,8 @@ def compare(ours: list[str], theirs: list[str], rounds: int) -> float:
     return ratio
 
 
-def report(name: str, bar: float, ratio: float) -> None:
-    print(f"{name} {bar} {ratio:.2f}", flush=True)
+def report(name: str, target: float, ratio: float) -> None:
+    print(f"{name} {target} {ratio:.2f}", flush=True)
 
 
 def read_list(path: Path) -> list[tuple[str, str]]:
@@ -77,8 +77,8 @@ def against_jq(lists: list[Path], lines: str, rounds: int) -> None:
     everything = []
     for path in lists:
         results = [(kind, ask(kind, program, lines, rounds)) for kind, program in read_list(path)]
-        bar = 15 if path.resolve() == TUNED_LIST else 10
-        report(path.stem, bar, statistics.geometric_mean(ratio for _, ratio in results))
+        target = 15 if path.resolve() == TUNED_LIST else 10
+        report(path.stem, target, statistics.geometric_mean(ratio for _, ratio in results))
         everything += results
     report("questions-slowest", 1, min(ratio for _, ratio in everything))
     reducers = [ratio for kind, ratio in everything if kind == "reduce"]
