@@ -32,7 +32,7 @@ static const struct cmd_tool tool = {
                 "esdb-append --map event_type=.kind --map stream_id='host-{.host}' <log.json\n"
                 "# Import history that is not in order, with its times\n"
                 "esdb-append --csv --sort --map epoch_us=.time -t Step steps <log.csv\n"
-                "# Import an export that overlaps the last one, and whose times step back\n"
+                "# Import an export that overlaps the last one, with timestamps out of order\n"
                 "esdb-append --skip-known --preserve --raise-times <export.jsonl\n"
                 "# Continue a source after the last entry that was stored\n"
                 "last=$(esdb-append --resume rows --print-cursor) &&\n"
@@ -86,7 +86,7 @@ static const struct cmd_tool tool = {
              "are optional. Its reply has exit_status, and a receipt or a detail. A failure does not end the input.\n"
              "\n"
              "STORE may be the address of esdb-httpd, or several: https://a/shop,https://b/shop\n"
-             "They are tried in this order; random: before the first spreads clients over them.",
+             "They are tried in this order; prefix the list with random: to balance the load.",
     .groups = es_append_groups,
     .statuses = CMD_STATUS_APPEND | CMD_STATUS(4) | CMD_STATUS(9),
 };

@@ -9,7 +9,7 @@
 static const struct es_option options[] = {
     {0, "archive", "WHERE", .help = "a directory, exec:CMD or file:URL; default: STORE/archive"},
     {'q', "quiet", NULL, "verify, restore, delete: print nothing", .actions = "verify, restore and delete"},
-    {0, "lost", NULL, "delete: give up lost KEYs, or else the location of --archive", .actions = "delete",
+    {0, "lost", NULL, "delete: record the KEYs, or the whole --archive location, as lost", .actions = "delete",
      .flags = ES_SINCE_0_4},
     {0, "json", NULL, .help = "print JSON objects, one per line, even on a terminal"},
     {0},
@@ -17,7 +17,7 @@ static const struct es_option options[] = {
 static const struct es_option restore_options[] = {
     {0, "into", "STREAM", "restore into this stream instead of the original one", .actions = "restore"},
     {0, "new-times", NULL, "use the current time; required if the store has newer events", .actions = "restore"},
-    {0, "erasures", "STORE", "skip events that STORE, the archives' own store, has erased", .actions = "restore"},
+    {0, "erasures", "STORE", "skip events erased in STORE, which the archives came from", .actions = "restore"},
     {0},
 };
 static const struct es_option read_options[] = {
@@ -70,7 +70,7 @@ static const struct cmd_tool tool = {
         "An archive holds a range of versions of one stream; esdb-scavenge --archive writes it. Its KEY is its path,\n"
         "STREAM/FROM-TO.archive, with special characters encoded as %XX.\n"
         "list prints key, stream_id, from and to. STREAM may be a pattern. verify checks the given archives, or all.\n"
-        "Without KEYs, it also names archives that are missing; delete gives these up.\n"
+        "Without KEYs, it also names archives that are missing; delete --lost records them as lost.\n"
         "read prints events like esdb-read; esdb-read --with-archive merges them with those in the store.\n"
         "restore appends the events with their original versions. The stream must end just before them, or not\n"
         "exist; otherwise exit 3. exists only sets the exit status.\n"

@@ -35,9 +35,10 @@ static const struct es_option continuous_options[] = {
     {0, "follow", NULL, "keep a backup up to date in TARGET: a directory, or exec:CMD", .flags = ES_NEWER},
     {0, "once", NULL, "with --follow: send what is new, and exit", .flags = ES_NEWER},
     {0, "interval", "TIME", "with --follow: how often to send; default 1s", .flags = ES_NEWER},
-    {0, "keep", "AGE", "with --follow: how long to keep what scavenges remove; default 7d", .flags = ES_NEWER},
+    {0, "keep", "AGE", "with --follow: how long the backup keeps scavenged events; default 7d", .flags = ES_NEWER},
     {0, "timeout", "TIME", "limit for each call of CMD; default 2min", .flags = ES_NEWER},
-    {0, "history", "ID", "with restore or --verify: one that list shows; default: the newest", .flags = ES_NEWER},
+    {0, "history", "ID", "with restore or --verify: a history ID from esdb-backup list; default: the newest",
+     .flags = ES_NEWER},
     {0},
 };
 static const struct es_option_group groups[] = {{"Options", options},

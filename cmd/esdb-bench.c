@@ -20,7 +20,7 @@ static const struct es_option load_options[] = {
     {'w', "writers", "N", "append, tail, floor: number of writing processes; default 1",
      .actions = "append tail floor"},
     {0, "events", "N", .help = "total number of events; default 10000 (read 100000, tail 1000)"},
-    {0, "size", "BYTES", .help = "size of an event's data, or of a record for floor; default 250"},
+    {0, "size", "BYTES", .help = "size of an event's data, or of a write for floor (the disk baseline); default 250"},
     {0, "batch", "N", "append: events per append; default 1", .actions = "append"},
     {0, "streams", "N", "append, read, tail: number of streams; default 100", .actions = "append read tail"},
     {0, "readers", "N", "read: number of reading processes; default 1", .actions = "read"},

@@ -24,10 +24,10 @@ static const struct cmd_tool tool = {
                 "# ignoring what was appended later\n"
                 "esdb-diff --to pos:2 shop shop.backup",
     .notes =
-        "A and B are stores or backups. Identical closed segments are skipped; in all others, events are compared by\n"
+        "A and B are stores or backups. Identical sealed segments are skipped; in all others, events are compared by\n"
         "position, with all their fields and including system events.\n"
         "Prints the number of events that are equal, different, or in one store only, and the first difference.\n"
-        "Then tells newer, erased and scavenged events from differences that nothing explains.\n"
+        "Differences are classified as newer, erased or scavenged events, or as unexplained.\n"
         "The exit status is 0 if the events are the same, and 9 if not.",
     .groups = groups,
     .statuses =

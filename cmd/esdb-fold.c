@@ -25,7 +25,7 @@ static const struct cmd_tool tool = {
                 "esdb-fold --upto 0 orders-1\n"
                 "# a line for each stream, in one pass over the log\n"
                 "esdb-fold --per-stream 'orders-*'\n"
-                "# in parts, then together\n"
+                "# fold each stream, then merge the states\n"
                 "esdb-fold --per-stream --no-finalize 'o-*' | jq -c .state | esdb-fold --merge\n"
                 "# a projection: each run continues where the last one stopped\n"
                 "esdb-fold --name totals --reduce '.[$event.stream_id] += $event.data.total' \\\n"

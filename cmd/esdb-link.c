@@ -31,11 +31,12 @@ static const struct cmd_tool tool = {
                 "# on which events did the program fail, and why?\n"
                 "esdb-link info --skipped large\n"
                 "esdb-link delete --with-stream large",
-    .notes = "A runner copies each selected event exactly once, in order, to the stream $link:NAME. The program gives\n"
-             "one event or none. An event on which it fails is skipped and counted; run --once then exits 8.\n"
-             "A link without a program stores only its selection and copies nothing.\n"
-             "A new link is started. Its definition cannot be changed: create another link.\n"
-             "At an address, all actions need the grant admin/link, and run needs --once.",
+    .notes =
+        "esdb-link run copies each selected event exactly once, in order, to the stream $link:NAME. The program gives\n"
+        "one event or none. An event on which it fails is skipped and counted; run --once then exits 8.\n"
+        "A link without a program stores only its selection and copies nothing.\n"
+        "A new link is started. Its definition cannot be changed: create another link.\n"
+        "On a remote store, all actions need the grant admin/link, and run needs --once.",
     .groups = es_link_groups,
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(3) | CMD_STATUS(9) | CMD_STATUS(10),
 };

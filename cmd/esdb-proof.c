@@ -9,7 +9,8 @@ static const struct es_option options[] = {
     {0, "key", "FILE", "sign with this key file, from esdb-token keygen", .actions = "checkpoint"},
     {0, "new-history", NULL, "sign even if the key has signed another history", .actions = "checkpoint"},
     {0, "signer", "DID", "the public key that you trust; repeatable", .actions = "verify and check"},
-    {0, "checkpoint", "FILE", "prove for this checkpoint; default: the newest", .flags = ES_ONCE, .actions = "prove"},
+    {0, "checkpoint", "FILE", "prove against this signed checkpoint; default: the newest", .flags = ES_ONCE,
+     .actions = "prove"},
     {0, "extends", "FILE", "the earlier checkpoint of a consistency proof", .flags = ES_ONCE,
      .actions = "prove and check"},
     {0, "archive", "WHERE", "a directory, exec:CMD or file:URL; default: STORE/archive", .flags = ES_ONCE,
@@ -34,9 +35,10 @@ static const struct cmd_tool tool = {
                 "esdb-proof prove pos:0 >first.tlog-proof\n"
                 "esdb-proof check --signer \"$did\" first.tlog-proof",
     .notes =
-        "start turns proofs on for good; esdb 0.2 then refuses the store. Give checkpoints to somebody else: they\n"
-        "protect the history only from those who cannot replace them. verify exits 5 if anything before them was\n"
-        "changed, and lists what was removed by a decision. check needs no store, and prints what is proven.\n"
+        "start turns proofs on permanently; esdb 0.2 then refuses the store. Give signed checkpoints to somebody "
+        "else:\n"
+        "they protect the history only from those who cannot replace them. verify exits 5 if anything before them was\n"
+        "changed, and lists recorded removals, such as erasures. check needs no store, and prints what is proven.\n"
         "--signer also takes a file of public keys, and a CHECKPOINT file of verify may hold several.",
     .groups = groups,
     .statuses = CMD_STATUS_READ | CMD_STATUS(9) | CMD_STATUS(10),

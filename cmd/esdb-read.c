@@ -68,7 +68,7 @@ static const struct cmd_tool tool = {
         "Damaged parts of the log are reported and skipped, and the exit status is 5.\n"
         "\n"
         "STORE may be the address of esdb-httpd, or several: https://a/shop,https://b/shop\n"
-        "They are tried in this order; random: before the first spreads clients over them.",
+        "They are tried in this order; prefix the list with random: to balance the load.",
     .groups = es_read_groups,
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(9),
 };

@@ -40,7 +40,7 @@ static const struct cmd_tool tool = {
                 "# what each codec would save; lz4 is faster to write and to read\n"
                 "esdb-scavenge --compress --dry-run\n"
                 "esdb-scavenge --compress=lz4\n"
-                "# old copies of all links; --link NAME takes one\n"
+                "# old events of all derived streams; --link NAME selects one\n"
                 "esdb-scavenge --dry-run --keep 1000 --no-require-snapshot '$link:*'\n"
                 "# obsolete checkpoints of subscriptions\n"
                 "esdb-scavenge --dry-run '$sub:*'\n"
@@ -59,7 +59,7 @@ static const struct cmd_tool tool = {
         "Events are kept until a snapshot covers them and all subscriptions have processed them. A policy needs no\n"
         "snapshot for a stream that never had one, such as a log. Exit 9: events were kept for either reason, or\n"
         "erased events may remain in archives that were not examined. Exit 4: a named stream does not exist.\n"
-        "At an address, only erasing (admin/erase) and the policies (admin/scavenge) can be used; the server's\n"
+        "On a remote store, only erasing (admin/erase) and the policies (admin/scavenge) can be used; the server's\n"
         "configuration decides on archives and compression.",
     .groups = es_scavenge_groups,
     .statuses = CMD_STATUS_READ | CMD_STATUS(3) | CMD_STATUS(8) | CMD_STATUS(9) | CMD_STATUS(10),

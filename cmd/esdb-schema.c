@@ -42,7 +42,7 @@ static const struct cmd_tool tool = {
              "register needs the whole definition each time. Repeating it changes nothing; another definition needs a\n"
              "higher version, otherwise exit 3.\n"
              "check and upcast read standard input by default, name each event that fails, continue, and exit 8.\n"
-             "At an address, this needs the grant admin/schema; files are read here, and --check-with is refused.",
+             "A remote store needs the grant admin/schema; files are read locally, and --check-with is refused.",
     .groups = es_schema_groups,
     .statuses = CMD_STATUS_READ | CMD_STATUS(3) | CMD_STATUS(8) | CMD_STATUS(10),
 };

@@ -20,9 +20,10 @@ static const struct cmd_tool tool = {
                 "esdb-stat -S shop --json | jq .end_position\n"
                 "# for the text file collector of node_exporter\n"
                 "esdb-stat shop --prometheus=/var/lib/prometheus/node-exporter/shop.prom",
-    .notes = "The state of the head page is shown as it was found; a stale or damaged one is then rebuilt.\n"
-             "A store that is poisoned after an I/O error, and a clock that is behind the newest event, are shown as\n"
-             "warnings. They do not affect the exit status. The same goes for a segment that is missing or cut short.",
+    .notes =
+        "The state of the head page is shown as it was found; a stale or damaged one is then rebuilt.\n"
+        "A store that refuses appends after an I/O error, and a clock that is behind the newest event, are shown as\n"
+        "warnings. They do not affect the exit status. The same goes for a segment that is missing or cut short.",
     .groups = es_stat_groups,
     .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(7),
 };

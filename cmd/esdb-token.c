@@ -24,7 +24,7 @@ static const struct es_option verify_options[] = {
     {0},
 };
 static const struct es_option trust_options[] = {
-    {0, "max-ttl", "DURATION", "accept tokens that live this long (default: 1d)", .actions = "trust"},
+    {0, "max-ttl", "DURATION", "the longest token lifetime to accept (default: 1d)", .actions = "trust"},
     {0, "remove", NULL, "stop trusting the issuer", .actions = "trust"},
     {0},
 };

@@ -13,7 +13,7 @@ static const struct es_option options[] = {
     {0, "repair", NULL, .help = "allow appends again after an I/O error; restore damaged segment headers"},
     {0, "from-backup", "WHERE", "with --repair: take what is damaged or missing from this backup",
      .flags = ES_SINCE_0_4},
-    {0, "rebuild", NULL, .help = "rebuild head, indexes and tables from the log"},
+    {0, "rebuild", NULL, .help = "rebuild the file 'head', indexes and tables from the log"},
     {0, "restore-quarantined", NULL, .help = "append complete events from quarantine/ again"},
     {'q', "quiet", NULL, .help = "print findings only, without a summary"},
     {0, "json", NULL, .help = "print one JSON object per line"},
@@ -41,7 +41,7 @@ static const struct cmd_tool tool = {
              "with status 5. Any other damaged append at the end of the log is moved to quarantine/.\n"
              "On a running node of a cluster, --repair heals damaged sealed segments from its peers.\n"
              "WHERE is a backup's directory, or the target of a continuous backup: a directory, or exec:CMD.\n"
-             "What was removed or erased since the backup stays so. A backup of another store or history is exit 3.\n"
+             "Events removed or erased since the backup stay removed. A backup of another store or history is exit 3.\n"
              "--restore-quarantined keeps event ids and skips events that already exist in their stream.",
     .groups = groups,
     .statuses =

@@ -8,7 +8,7 @@ const struct es_option es_fold_how_options[] = {
      .rest_help = "the state to begin with"},
     {0, "deep", NULL, "merge nested objects instead of replacing them", .flags = ES_REMOTE,
      .rest_help = "fold nested objects field by field"},
-    {0, "no-finalize", NULL, "print the state with its tags, for --merge", .flags = ES_REMOTE,
+    {0, "no-finalize", NULL, "keep $sum and $overwrite in the state, for --merge", .flags = ES_REMOTE,
      .rest_help = "keep the tags of the state"},
     {0, "skip-invalid", NULL, "skip events that cannot be folded, then exit 8", .flags = ES_REMOTE,
      .rest_help = "leave out events that cannot be folded"},
@@ -34,8 +34,8 @@ const struct es_option es_fold_instead_options[] = {
     {0, "count", "EXPR", "count the events for which this jq expression is true", .flags = ES_REMOTE,
      .rest_help = "the number of events for which this jq expression is true"},
     {0, "stats", NULL, "counts of events, types and fields of the data", .flags = ES_REMOTE},
-    {0, "merge", NULL, .help = "merge tagged states from standard input, one per line"},
-    {0, "finalize-only", NULL, .help = "remove the tags from states on standard input, one per line"},
+    {0, "merge", NULL, .help = "merge --no-finalize states from standard input, one per line"},
+    {0, "finalize-only", NULL, .help = "unwrap $sum and $overwrite in states on standard input, one per line"},
     {0, "jq-timeout", "TIME", "processor time for one event; default 1s", .flags = ES_REMOTE},
     {0},
 };
@@ -60,7 +60,7 @@ const struct es_option es_fold_snapshot_options[] = {
 
 const struct es_option_group es_fold_groups[] = {
     {"Folding", es_fold_how_options},
-    {"Instead of tagged values", es_fold_instead_options},
+    {"Instead of the default fold", es_fold_instead_options},
     {"Projections: one state of many streams", es_fold_named_options},
     {"Snapshots", es_fold_snapshot_options},
     ES_GROUP_SELECTION,

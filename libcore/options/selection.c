@@ -16,8 +16,8 @@
 
 const struct es_option es_selection_options[] = {
     {'a', "all", NULL, "select all streams", ES_OPT_ALL, .flags = ES_REMOTE, .rest_help = "all streams"},
-    {0, "link", "NAME", "select the events of this link (esdb-link)", ES_OPT_LINK,
-     .flags = ES_REMOTE | ES_ONCE | ES_NEWER, .rest_help = "the events of this link, instead of streams"},
+    {0, "link", "NAME", "select this derived stream (esdb-link)", ES_OPT_LINK, .flags = ES_REMOTE | ES_ONCE | ES_NEWER,
+     .rest_help = "the events of this link, instead of streams"},
     {0, "system", NULL, "let --all and patterns match system streams ($...)", .id = ES_OPT_SYSTEM},
     {0, "literal", NULL, "take stream names literally: *, ? and \\ are ordinary characters", ES_OPT_LITERAL,
      .flags = ES_REMOTE, .rest_help = "stream names are not patterns"},

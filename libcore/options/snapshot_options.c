@@ -30,7 +30,7 @@ const struct es_option es_snapshot_choice_options[] = {
 static const struct es_option table_options[] = {ES_TABLE_OPTIONS("list"), {0}};
 
 static const struct es_option link_options[] = {
-    {0, "link", "NAME", "instead of STREAM: the stream of this link (esdb-link)",
+    {0, "link", "NAME", "instead of STREAM: this derived stream (esdb-link)",
      .flags = ES_BY_ADDRESS | ES_ONCE | ES_NEWER},
     {0},
 };

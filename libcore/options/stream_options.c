@@ -21,7 +21,7 @@ static const struct es_option options[] = {
 };
 
 static const struct es_option link_options[] = {
-    {0, "link", "NAME", "instead of STREAM: the stream of this link (esdb-link)", .flags = ES_BY_ADDRESS | ES_NEWER,
+    {0, "link", "NAME", "instead of STREAM: this derived stream (esdb-link)", .flags = ES_BY_ADDRESS | ES_NEWER,
      .actions = "info and version and exists and set"},
     {0},
 };

@@ -18,8 +18,8 @@ const struct es_option es_tail_follow_options[] = {
 
 const struct es_option es_tail_named_options[] = {
     {0, "name", "NAME", "save progress in the store under this name, and resume from it", .flags = ES_BY_ADDRESS},
-    {0, "change", NULL, "replace the subscription's selector and, with --from, its position", .flags = ES_REMOTE,
-     .rest_help = "replace the selector of an existing one, and with from its position"},
+    {0, "change", NULL, "replace the subscription's streams and filters and, with --from, its position",
+     .flags = ES_REMOTE, .rest_help = "replace the selector of an existing one, and with from its position"},
     {0, "group", NULL, "share the subscription with other processes that use --group", .flags = ES_BY_ADDRESS},
     {0, "wait", NULL, "if another process holds it, wait instead of exiting with status 6", .flags = ES_BY_ADDRESS},
     {0, "if-free", NULL, "if another process holds it, exit 0 without a message; for cron",
@@ -58,7 +58,7 @@ const struct es_option es_tail_exec_options[] = {
     {0, "backoff-max", "TIME", "maximum delay before a retry; default 1min", .flags = ES_BY_ADDRESS},
     {0, "timeout", "TIME", "time limit for an attempt; default: none", .flags = ES_BY_ADDRESS},
     {0, "stop-timeout", "TIME", "time for commands to finish after a signal; default 10s", .flags = ES_BY_ADDRESS},
-    {0, "park", "WHAT", "after the last retry, park the event (default), its whole stream, or stop",
+    {0, "park", "WHAT", "what to set aside after the last retry: event (default), stream, or stop to exit",
      .flags = ES_BY_ADDRESS},
     {0},
 };

@@ -24,3 +24,23 @@ s/wait until it is done/wait until the change is complete/
 s/replace: even if the node/replace: proceed even if the node/
 s/for each address; further clients/accept up to N connections per address; further clients/
 s/with --watch: end after N times/with --watch: stop after N samples/
+s/skip events that STORE, the archives' own store, has erased/skip events erased in STORE, which the archives came from/
+s/how long to keep what scavenges remove/how long the backup keeps scavenged events/
+s/one that list shows; default/a history ID from esdb-backup list; default/
+s/or of a record for floor;/or of a write for floor (the disk baseline);/
+s/whom the following fields belong to/the id of the person whose fields follow/
+s/also print head, indexes and tables/also print the file 'head', indexes and tables/
+s/rebuild head, indexes and tables from/rebuild the file 'head', indexes and tables from/
+s/to the key that has sent them/to the client's public key/
+s/prove for this checkpoint;/prove against this signed checkpoint;/
+s/accept tokens that live this long/the longest token lifetime to accept/
+s/what separates the fields of --csv, or tab; default: found from/the delimiter for --csv: a character or 'tab'; default: detected from/
+s/a column without a name of its own is columnN/a column without a unique name is called columnN/
+s/print the state with its tags, for --merge/keep $sum and $overwrite in the state, for --merge/
+s/merge tagged states from standard input/merge --no-finalize states from standard input/
+s/remove the tags from states on/unwrap $sum and $overwrite in states on/
+s/the default, except for policies on logs/the default, except for policies on streams that never had one/
+s/select the events of this link (esdb-link)/select this derived stream (esdb-link)/
+s/the stream of this link (esdb-link)/this derived stream (esdb-link)/
+s/replace the subscription's selector and,/replace the subscription's streams and filters and,/
+s/after the last retry, park the event (default), its whole stream, or stop/what to set aside after the last retry: event (default), stream, or stop to exit/
