@@ -5,7 +5,7 @@ load ../lib/cluster
 load ../lib/membership
 
 election_timeout=10s
-extra='health: {interval: 200ms}'
+extra='health: {interval: 200ms, timeout: 10s}'
 key=s/0-8.archive
 
 teardown() {
@@ -208,7 +208,7 @@ only_on_stopped_c() {
         run esdb-cluster wait --healthy --timeout 300ms -S $n
         assert_failure 6
     done
-    assert_output --partial "c lacks archives that other nodes have, such as $key; it cannot copy"
+    wait_for 30 unhealthy_because c "c lacks archives that other nodes have, such as $key; it cannot copy"
     run esdb-read -S c s --with-archive --consistent
     assert_failure 9
     assert_output --partial 'versions 0..8 were archived, but are not in'

@@ -411,7 +411,7 @@ sealed() {
         wait_for 30 status_has "$n" "^c +voter +unreachable.* at 127.0.0.1:${node_port[c]}\$"
         run esdb-cluster wait --healthy -S "$n" --timeout 300ms
         assert_failure 6
-        assert_output --partial 'a node cannot be reached: c'
+        wait_for 30 unhealthy_because "$n" 'a node cannot be reached: c'
     done
     run esdb-cluster transfer c -S a --timeout 300ms
     assert_failure 6

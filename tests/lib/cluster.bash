@@ -93,6 +93,14 @@ healthy() {
     esdb-cluster wait --healthy -S "$1" --timeout 1s 2>/dev/null
 }
 
+# unhealthy_because NODE TEXT: a short wait for health fails, with that reason. Use it with wait_for: on a busy machine, the reason can
+# also be a node that was slow to respond.
+unhealthy_because() {
+    run esdb-cluster wait --healthy -S "$1" --timeout 300ms
+    # shellcheck disable=SC2154 # set by run
+    [[ $status == 6 && $output == *"$2"* ]]
+}
+
 # status_has NODE REGEX: a line of its status matches.
 status_has() {
     grep -Eq -- "$2" <<<"$(esdb-cluster status -S "$1" 2>/dev/null)"

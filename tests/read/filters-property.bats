@@ -11,11 +11,18 @@ reference() {
 }
 
 @test "results of every filter equal a brute-force reference, on random stores with deletions and truncations" {
-    reference --stores "${STORES:-1}" --queries 100 "$SEED"
-    # All ways of finding events were tried.
+    local way tried seed=$SEED
+    reference --stores "${STORES:-1}" --queries 100 "$seed"
+    tried=$output
+    # All ways of finding events must be tried. If chance has left one out, further stores follow.
     for way in 'path streams' 'path scan' 'path backward scan' 'path keys event_id' 'path keys event_type' 'path keys tags' \
         'path keys correlation_id' 'select native' 'select jq' 'status 4' 'status 8' 'esdb-tail'; do
-        assert_line --partial "$way"
+        until [[ $tried == *"$way"* ]]; do
+            ((++seed < SEED + 10)) || fail "never tried: $way"
+            rm -rf random-*
+            reference --stores 1 --queries 100 "$seed"
+            tried+=$output
+        done
     done
 }
 

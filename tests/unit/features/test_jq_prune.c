@@ -1,5 +1,6 @@
 /* Pruned events: what known programs get, and that libjq answers random programs for a pruned event exactly as for the whole
  * one, error messages included. SEED=N sets the seed; PROGRAMS=N sets the number of programs for each purpose. */
+#include "tests/unit/libjq_leaks.h"
 #include "tests/unit/store_fixture.h"
 
 #include <jq.h>

@@ -3,6 +3,7 @@
 #include <jq.h>
 #include <jv.h>
 
+#include "tests/unit/libjq_leaks.h"
 #include "tests/unit/predicate_gen.h"
 #include "tests/unit/store_fixture.h"
 
@@ -11,15 +12,6 @@
 #define DEFAULT_PAIRS 120000u
 #define EXPRESSIONS 25 /* compiled into one program: libjq takes 17 ms for any */
 #define EVENTS 40
-
-#ifdef __SANITIZE_ADDRESS__
-__attribute__((visibility("default"))) const char *__lsan_default_suppressions(void); /* called by LeakSanitizer */
-
-/* libjq itself leaks memory when some expressions fail. */
-const char *__lsan_default_suppressions(void) {
-    return "leak:libjq\n";
-}
-#endif
 
 static void no_message(void *context, jv message) {
     (void)context;

@@ -4,6 +4,7 @@
 #include <jv.h>
 #include <time.h>
 
+#include "tests/unit/libjq_leaks.h"
 #include "tests/unit/predicate_gen.h"
 #include "tests/unit/store_fixture.h"
 
@@ -15,15 +16,6 @@
 #define DEFAULT_PAIRS 24000u
 #define PROGRAMS 50 /* compiled into one: libjq takes long for any */
 #define EVENTS 80
-
-#ifdef __SANITIZE_ADDRESS__
-__attribute__((visibility("default"))) const char *__lsan_default_suppressions(void); /* called by LeakSanitizer */
-
-/* libjq itself leaks memory when some programs fail. */
-const char *__lsan_default_suppressions(void) {
-    return "leak:libjq\n";
-}
-#endif
 
 static bool is_filtering = true; /* filters do not check that an event is compact JSON */
 
