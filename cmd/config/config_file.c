@@ -397,11 +397,12 @@ void cmd_config_read_file(struct cmd_config_source *s, bool is_required) {
     }
     struct es_buffer text = {0};
     int rc = es_read_all(fd, FMT_SETTINGS_SIZE_MAX, &text);
-    s->is_unreadable = rc < 0 && rc != -EFBIG; /* the parser names the limit */
+    const struct esdb_text contents = cmd_buffer_text(&text); /* a lack of memory is no mistake in the file */
+    s->is_unreadable = rc < 0 && rc != -EFBIG;                /* the parser names the limit */
     if (s->is_unreadable)
         add_problem(s, s->path, strerror(-rc));
-    else if (text.len > 0)
-        cmd_config_parse(s, text.chars, text.len);
+    else if (contents.len > 0)
+        cmd_config_parse(s, contents.at, contents.len);
     close(fd);
     es_buffer_release(&text);
 }

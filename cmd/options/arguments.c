@@ -2,6 +2,8 @@
 #include "cmd/options/arguments.h"
 
 #include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
 
 static struct cmd_given *find(struct cmd_given *g, const struct es_option *row) {
     assert(row);
@@ -61,8 +63,13 @@ void cmd_require(const char *name, const char *needed) {
 /* ---- values ---- */
 
 void cmd_check_argument(const struct cmd_given *g, int rc, const struct esdb_error *err) {
-    if (rc != 0)
-        cmd_usage_error("%s: %s", g->option, err->text);
+    if (rc == 0)
+        return;
+    if (rc == -ENOMEM)
+        exit(cmd_report(rc, err));
+    if (!g)
+        cmd_usage_error("%s", err->text);
+    cmd_usage_error("%s: %s", g->option, err->text);
 }
 
 uint64_t cmd_value_of(const struct cmd_given *g, cmd_parser *parser) {

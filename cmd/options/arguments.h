@@ -42,7 +42,8 @@ struct es_from cmd_from(const char *name);             /* otherwise the start */
 
 /* ---- the value of one use ---- */
 
-/* Exits 2 with the text of `err` after the option's name, unless rc is 0. */
+/* Exits 2 with the text of `err` after the option's name, unless rc is 0. `g` is NULL if no single option is at fault.
+ * A lack of memory exits 1. */
 void cmd_check_argument(const struct cmd_given *g, int rc, const struct esdb_error *err);
 
 uint64_t cmd_value_of(const struct cmd_given *g, cmd_parser *parser);

@@ -106,12 +106,10 @@ void cmd_select(struct esdb_query *q, char *const *names, int count) {
     for (int i = 0; i < count; i++) {
         if (names[i][0] == '\0')
             cmd_usage_error("a stream's name is empty");
-        if (es_selection_take(&chosen, ES_OPT_STREAM, names[i], &err) != 0)
-            cmd_usage_error("%s", err.text);
+        cmd_check_argument(NULL, es_selection_take(&chosen, ES_OPT_STREAM, names[i], &err), &err);
     }
     check_options();
-    if (es_selection_finish(&chosen, q, &err) != 0)
-        cmd_usage_error("%s", err.text);
+    cmd_check_argument(NULL, es_selection_finish(&chosen, q, &err), &err);
     for (int i = 0; i < count && q->flags & ESDB_REGEX; i++)
         check_expression(names[i]);
     check_until();

@@ -127,7 +127,7 @@ void es_archive_manifest_release(struct es_archive_manifest *m);
 /* Returns whether the manifest lists the version as erased. */
 bool es_archive_has_erased(const struct es_archive_manifest *m, uint64_t version);
 int es_archive_manifest_print(const struct es_archive_manifest *m, struct es_buffer *out);
-/* Returns NULL, or what is wrong: static text. */
+/* Returns NULL, or what is wrong: static text, or es_no_memory. */
 const char *es_archive_manifest_parse(struct esdb_text text, struct es_archive_manifest *out);
 
 /* ---- files ---- */

@@ -172,22 +172,32 @@ static int examine_files(struct auditor *x, esdb_archive *a, size_t place, struc
     return rc;
 }
 
+/* Takes the error in p->why as a finding about the place, unless this process is to blame. */
+static int note_unreachable(struct es_audit_place *p, int code, struct esdb_error *err) {
+    if (es_is_shortage(code))
+        return es_pass_on(err, code, &p->why);
+    p->state = ES_PLACE_UNREACHABLE;
+    return 0;
+}
+
 static int examine_place(struct auditor *x, size_t place, struct esdb_error *err) {
     struct es_audit_place *p = &x->out->places[place];
     struct es_buffer keys = {0};
     esdb_archive *a;
-    int rc = 0;
     if (place == 0 && x->request->copied)
         return es_buffer_add_text(&x->intact_keys, *x->request->copied);
     if (is_lost(x, p->where))
         return 0;
-    const int opened = esdb_archive_open(x->db, place == 0 ? NULL : p->where, ESDB_READ, &a, &p->why);
-    if (opened < 0) {
-        p->state = opened == ESDB_ENOTFOUND ? ES_PLACE_UNUSED : ES_PLACE_UNREACHABLE;
+    int rc = esdb_archive_open(x->db, place == 0 ? NULL : p->where, ESDB_READ, &a, &p->why);
+    if (rc == ESDB_ENOTFOUND) {
+        p->state = ES_PLACE_UNUSED;
         return 0;
     }
-    if (es_key_list_of(a, &keys, &p->why) < 0)
-        p->state = ES_PLACE_UNREACHABLE;
+    if (rc < 0)
+        return note_unreachable(p, rc, err);
+    rc = es_key_list_of(a, &keys, &p->why);
+    if (rc < 0)
+        rc = note_unreachable(p, rc, err);
     else
         rc = examine_files(x, a, place, es_buffer_text(&keys), err);
     es_buffer_release(&keys);

@@ -350,6 +350,8 @@ struct unpacking {
 };
 
 static int bad(const struct unpacking *u, const char *what, struct esdb_error *err) {
+    if (what == es_no_memory)
+        return es_fail(err, -ENOMEM, "%s", u->name);
     return es_fail(err, ESDB_ECORRUPT, "%s: %s", u->name, what);
 }
 

@@ -3,6 +3,7 @@
 #include "format/text/base64.h"
 #include "format/text/json.h"
 #include "libcore/archive/archive.h"
+#include "libcore/base/error.h"
 #include "libcore/base/number.h"
 
 static bool take_number(const struct fmt_json_value *v, uint64_t *out) {
@@ -61,7 +62,7 @@ const char *es_archive_line(struct esdb_text line, struct es_buffer *room, struc
     if (fmt_envelope_scan(line.at, line.len, true, &used, &v, &wrong) != FMT_JSON_OK || used != line.len || v.unknown)
         return "a line is not an event";
     if (es_buffer_reserve(room, 2 * line.len + 64) < 0)
-        return "out of memory";
+        return es_no_memory;
     const struct fmt_json_value *k = v.key;
     if (!take_number(&k[FMT_KEY_POSITION], &e.position) || !take_number(&k[FMT_KEY_VERSION], &e.version) ||
         !take_number(&k[FMT_KEY_EPOCH_US], &e.epoch_us) || !take_text(&k[FMT_KEY_STREAM_ID], room, &e.stream_id) ||
@@ -75,7 +76,7 @@ const char *es_archive_line(struct esdb_text line, struct es_buffer *room, struc
     size_t again = esdb_event_json_room(&e);
     struct es_buffer text = {0};
     if (es_buffer_reserve(&text, again) < 0)
-        return "out of memory";
+        return es_no_memory;
     bool same = esdb_event_json(&e, (char *)text.at) == line.len && memcmp(text.at, line.at, line.len) == 0;
     es_buffer_release(&text);
     if (!same)

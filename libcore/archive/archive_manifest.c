@@ -4,6 +4,7 @@
 #include "format/text/json.h"
 #include "format/text/json_path.h"
 #include "libcore/archive/archive.h"
+#include "libcore/base/error.h"
 #include "libcore/base/number.h"
 
 void es_archive_manifest_release(struct es_archive_manifest *m) {
@@ -99,7 +100,7 @@ static const char *take(struct esdb_text all, struct es_archive_manifest *m) {
         return "its manifest is incomplete";
     memcpy(m->stream, name, m->stream_len);
     m->has_incarnation = number(all, "incarnation", &m->incarnation);
-    return es_buffer_add(&m->erased, erased.at + 1, erased.len - 2) < 0 ? "out of memory" : NULL;
+    return es_buffer_add(&m->erased, erased.at + 1, erased.len - 2) < 0 ? es_no_memory : NULL;
 }
 
 const char *es_archive_manifest_parse(struct esdb_text text, struct es_archive_manifest *out) {
@@ -111,7 +112,7 @@ const char *es_archive_manifest_parse(struct esdb_text text, struct es_archive_m
         return "its manifest is not compact JSON";
     const char *bad = take((struct esdb_text){v.at, v.len}, out);
     if (!bad && es_archive_manifest_print(out, &again) < 0)
-        bad = "out of memory";
+        bad = es_no_memory;
     if (!bad && !fmt_text_equal(es_buffer_text(&again), text))
         bad = "its manifest is not in canonical form";
     es_buffer_release(&again);

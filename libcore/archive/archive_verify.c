@@ -64,7 +64,9 @@ int es_archives_verify(esdb *db, const struct es_audit_request *request, bool ex
     const int rc = es_archive_audit(db, request, &audit, &why);
     tell_findings(&report, &audit, expects_all);
     tell_places(&report, &audit);
-    if (rc < 0 && (!has_other_faults || has_own_folder(db)))
+    if (es_is_shortage(rc))
+        es_fail(&report.failure, rc, "%s: the archives were not checked", db->path);
+    else if (rc < 0 && (!has_other_faults || has_own_folder(db)))
         tell(&report, false, "not checked: whether archives are missing: %s", why.text);
     es_archive_audit_release(&audit);
 

@@ -124,7 +124,7 @@ int es_archive_tally_audit(struct es_archive_tally *t, struct esdb_error *err) {
     es_archive_audit_release(&audit);
     if (covered < 0 || t->taken.failed || t->refused.failed || t->warnings.failed)
         return es_fail(err, -ENOMEM, "archives");
-    return 0;
+    return es_is_shortage(rc) ? es_pass_on(err, rc, &why) : 0;
 }
 
 void es_archive_tally_warn(const struct es_archive_tally *t) {

@@ -57,6 +57,12 @@ int es_fail_at(struct esdb_error *err, int code, const char *file, uint64_t offs
     return code;
 }
 
+const char es_no_memory[] = "out of memory";
+
+bool es_is_shortage(int code) {
+    return code == -ENOMEM || code == -EMFILE || code == -ENFILE;
+}
+
 int es_fail_open(struct esdb_error *err, int code, const char *store, const char *file) {
     const char *why = NULL;
     if (code == -ELOOP || code == -EXDEV)

@@ -24,6 +24,13 @@ static inline int es_pass_on(struct esdb_error *err, int code, const struct esdb
     return code;
 }
 
+/* Returns whether the process lacked memory or file descriptors. Such an error says nothing about the file that it names. */
+bool es_is_shortage(int code);
+
+/* A check that returns a description of damage returns this one when memory runs out. Callers compare the address, so that they do
+ * not report damage. */
+extern const char es_no_memory[];
+
 /* For a file of a store that cannot be opened: links and odd files are refused (ESDB_EDENIED), the rest is -errno. */
 int es_fail_open(struct esdb_error *err, int code, const char *store, const char *file);
 

@@ -7,6 +7,7 @@
 #include <unistd.h>
 #include <zstd.h>
 
+#include "libcore/base/error.h"
 #include "libcore/os/calls.h"
 
 #define KEPT_BYTES (16u << 20)   /* of decompressed blocks stay in memory, in addition to the largest request */
@@ -299,7 +300,7 @@ const char *es_compressed_check(const struct es_compressed *p, struct es_block_m
     if (wrong)
         return wrong;
     struct slot *s = free_slot(memory, p->header.block_size);
-    return s ? decompress(p, memory, &b, s->bytes) : "out of memory while decompressing it";
+    return s ? decompress(p, memory, &b, s->bytes) : es_no_memory;
 }
 
 /* ---- a single file ---- */

@@ -54,7 +54,7 @@ int es_compressed_read(const struct es_compressed *p, struct es_block_memory *me
 /* Writes block i to `out`; the first block includes the segment header. A damaged block becomes zeros. */
 void es_compressed_block(const struct es_compressed *p, struct es_block_memory *m, uint32_t i, unsigned char *out);
 
-/* Checks block i. Returns NULL or a description of the error. */
+/* Checks block i. Returns NULL, a description of the damage, or es_no_memory. */
 const char *es_compressed_check(const struct es_compressed *p, struct es_block_memory *memory, uint32_t i);
 
 /* A single segment file, compressed or not, without a store. */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "format/seam_list.h"
+#include "libcore/base/error.h"
 #include "libcore/base/number.h"
 #include "libcore/files/segment.h"
 #include "libcore/files/splice.h"
@@ -109,7 +110,7 @@ static int drop_covered(const esdb *db, struct es_buffer *buffer) {
         if (names[i] < covered_before)
             continue;
         int rc = i + 1 < count ? es_read_merged_header(db, names[i], &header) : 0;
-        if (rc == -EMFILE || rc == -ENFILE || rc == -ENOMEM)
+        if (es_is_shortage(rc))
             return rc;
         if (rc == 1)
             covered_before = header.next_index;

@@ -351,6 +351,8 @@ static int check_blocks(struct check *c, const char *path) {
         struct fmt_compressed_block b = {0};
         uint64_t from = (uint64_t)i * s->block_size, to = from + s->block_size;
         const char *wrong = es_compressed_check(p, memory, i);
+        if (wrong == es_no_memory)
+            return -ENOMEM;
         if (!wrong)
             continue;
         bool placed = fmt_compressed_entry(s, p->map, p->map_len, i, &b) && b.offset >= s->header_len &&
