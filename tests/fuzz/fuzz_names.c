@@ -34,6 +34,11 @@ void *cmd_grow(void *at, size_t size) {
     return grown;
 }
 
+struct esdb_text cmd_buffer_text(const struct es_buffer *b) {
+    assert(!b->failed);
+    return es_buffer_text(b);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct cmd_config_source s = {.name = "file", .path = "config.yaml"};
     char why[CMD_KEY_ROOM];
