@@ -263,6 +263,11 @@ $(addprefix $(BUILD)/bin/,$(DYNAMIC_TOOLS)): $(BUILD)/bin/%: $(COMPILED)/obj/cmd
 	    $(filter %.o,$^) $(CMD_LIB) $(call replicate_libs,$*) $(STATIC_LIB) $(call static_libs,$(LIBS_lib) $(LIBS_$*)) \
 	    $(addprefix -l,$(SHARED_LIBS_$*))
 
+ifeq ($(SANITIZE),thread)
+$(addprefix $(BUILD)/bin/,$(DYNAMIC_TOOLS)): $(call obj,tests/lib/visible_close.c)
+$(addprefix $(BUILD)/bin/,$(DYNAMIC_TOOLS)): private LDFLAGS_ALL += -Wl,--wrap=syscall
+endif
+
 # Each of the other tools is a static program. The linker takes from the archives only what that tool uses.
 STATIC_TOOLS := $(filter-out $(DYNAMIC_TOOLS),$(notdir $(TOOLS)))
 TOOL_LIBS := $(LIBS_lib) $(sort $(foreach tool,$(STATIC_TOOLS),$(LIBS_$(tool))))
