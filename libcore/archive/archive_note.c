@@ -15,6 +15,7 @@
 #include "libcore/archive/archive.h"
 #include "libcore/base/each.h"
 #include "libcore/base/number.h"
+#include "libcore/files/known_place.h"
 #include "libcore/query/one_event.h"
 
 #define PLACE "$archive-place"
@@ -26,29 +27,9 @@
 #define REACHED "$archive-reached"
 #define HASH_ROOM 17
 
-/* Resolves as much of a path as exists, so that a place that has vanished is still recognized. */
-static char *resolve(const char *path) {
-    struct es_buffer out = {0};
-    char *head = strdup(path), *real = NULL;
-    size_t len = strlen(path);
-    while (head && !(real = realpath(len > 0 ? head : ".", NULL)) && len > 0) {
-        do
-            head[--len] = '\0';
-        while (len > 0 && head[len - 1] != '/');
-    }
-    free(head);
-    if (!real || !path[len])
-        return real;
-    es_buffer_printf(&out, "%s/%s", strcmp(real, "/") == 0 ? "" : real, path + len);
-    free(real);
-    while (out.len > 1 && out.chars[out.len - 1] == '/')
-        out.len--;
-    return es_buffer_take(&out);
-}
-
 char *es_archive_canonical(const char *where) {
     const bool is_path = where[0] && !fmt_begins(where, "exec:") && !strstr(where, "://");
-    char *path = is_path ? resolve(where) : NULL;
+    char *path = is_path ? es_resolve_path(where) : NULL;
     return path ? path : strdup(where);
 }
 

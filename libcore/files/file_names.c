@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "format/request_page.h"
+#include "libcore/files/known_place.h"
 #include "libcore/files/seams.h"
 
 /* In a pattern, '#' matches 16 hexadecimal digits, and '*' the process id and random number of a temporary name
@@ -15,8 +16,17 @@ static const char *const merge_files[] = {ES_SEAMS_FILE, "." ES_SEAMS_FILE ".tmp
                                           "." ES_MERGING_FILE ".tmp", NULL};
 static const char *const tables[] = {"#-#.tbl", NULL};
 static const char *const temporary_tables[] = {"#-#.tbl.*.tmp", NULL};
-static const char *const caches[] = {
-    "archives", "archives-#", "archived", ".archived.tmp", "unexpired", ".unexpired.tmp", "tree", ".tree.tmp", NULL};
+static const char *const caches[] = {"archives",
+                                     "archives-#",
+                                     "archived",
+                                     ".archived.tmp",
+                                     "unexpired",
+                                     ".unexpired.tmp",
+                                     "tree",
+                                     ".tree.tmp",
+                                     ES_KNOWN_PLACES_FILE,
+                                     "." ES_KNOWN_PLACES_FILE ".tmp",
+                                     NULL};
 static const char *const top_files[] = {"store.yaml",      ".store.yaml.tmp",     "lock",   "head",
                                         FMT_REQUESTS_FILE, FMT_OLD_REQUESTS_FILE, "poison", "log",
                                         "tables",          "backup.manifest",     NULL};
