@@ -7,10 +7,8 @@
 #include "libcore/backup/backup_kind.h"
 #include "libcore/backup/continuous/continuous_backup.h"
 #include "libcore/base/error.h"
-#include "libcore/os/calls.h"
 
 #define COMMAND_TIMEOUT_MS 120000u /* as in esdb-backup */
-#define ATTEMPTS 5                 /* to read a backup that is being replaced */
 
 /* ---- ordinary backups ---- */
 
@@ -42,23 +40,29 @@ static void read_ordinary(const struct doctor *d, struct doctor_backup *b) {
     esdb_close(db);
 }
 
-static bool is_at(int fd, const char *path) {
-    struct stat held, named;
-    return es_fstat(fd, &held) == 0 && stat(path, &named) == 0 && held.st_ino == named.st_ino;
+struct examination {
+    const struct doctor *d;
+    struct doctor_backup *backup;
+};
+
+static int attempt_ordinary(struct es_backup_reader *reader, void *context, struct esdb_error *err) {
+    const struct examination *e = context;
+    (void)reader;
+    (void)err;
+    e->backup->fault = (struct esdb_error){0};
+    read_ordinary(e->d, e->backup);
+    return e->backup->fault.code == 0 ? 0 : ES_MISSING;
 }
 
-/* esdb-backup replaces the whole directory, and then deletes the files of the old one. */
 static void examine_ordinary(const struct doctor *d, struct doctor_backup *b) {
-    for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
-        int dir = es_open_directory(b->where);
-        read_ordinary(d, b);
-        const bool was_replaced = dir >= 0 && !is_at(dir, b->where);
-        es_close(&dir);
-        if (b->fault.code == 0 || !was_replaced)
-            return;
-        b->fault = (struct esdb_error){0};
-    }
-    es_fail(&b->fault, ESDB_EUNAVAILABLE, "%s: is replaced more often than it can be read", b->where);
+    struct es_backup_reader reader;
+    struct esdb_error why = {0};
+    int rc = es_backup_reader_init(&reader, &(struct es_target){.where = b->where}, false, &why);
+    if (rc == 0)
+        rc = es_backup_read(&reader, attempt_ordinary, &(struct examination){d, b}, &why);
+    es_backup_reader_release(&reader);
+    if (rc < 0)
+        b->fault = why;
 }
 
 /* One of its two marks may be lost. */
@@ -72,19 +76,15 @@ static bool is_ordinary(const char *where) {
 
 /* ---- continuous backups ---- */
 
-/* A follower may replace objects between the listing and the reading of its manifest. */
 static void list_newest(const struct es_target *t, struct es_history *out, struct esdb_error *err) {
-    for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
-        struct es_buffer histories = {0};
-        const int rc = es_continuous_list(t, &histories, err);
-        for (ES_EACH(es_history, h, histories))
-            if (h->is_newest && h->replaced_us == 0)
-                *out = *h;
-        es_buffer_release(&histories);
-        if (rc != 0 || out->is_complete)
-            return;
-    }
-    es_fail(err, ESDB_ECORRUPT, "%s: cannot be restored, because objects are missing", t->where);
+    struct es_buffer histories = {0};
+    const int rc = es_continuous_list(t, &histories, err);
+    for (ES_EACH(es_history, h, histories))
+        if (h->is_newest && h->replaced_us == 0)
+            *out = *h;
+    es_buffer_release(&histories);
+    if (rc == 0 && !out->is_complete)
+        es_fail(err, ESDB_ECORRUPT, "%s: cannot be restored, because objects are missing", t->where);
 }
 
 static void show_progress(void *context, uint64_t done, uint64_t total) {

@@ -10,6 +10,8 @@
 #include "libcore/retention/heal_segment.h"
 #include "libcore/store/store.h"
 
+#define COMMAND_TIMEOUT_MS 600000 /* for one object; generous, since no option raises it */
+
 typedef int step(struct es_repairing *r, esdb *db, struct esdb_error *err);
 
 /* Each step has a handle of its own, which remembers nothing of the damage that the earlier ones have repaired. */
@@ -35,21 +37,33 @@ static int check_history(struct es_repairing *r, esdb *db, struct esdb_error *er
     return es_check_history(db, &r->backup, err);
 }
 
+static int try_history(struct es_repairing *r, const char *store, uint64_t history, struct esdb_error *err) {
+    int rc = es_backup_reader_choose(&r->backup, history, err);
+    if (rc == 0)
+        rc = es_repair_settings(r, store, err);
+    return rc == 0 ? take_step(r, store, check_history, err) : rc;
+}
+
 /* Chooses the furthest history of the backup that leads to this store. */
 static int choose_history(struct es_repairing *r, const char *store, struct esdb_error *err) {
-    struct esdb_error first = {0};
-    for (size_t nth = 0; nth < r->backup.history_count; nth++) {
+    struct es_buffer histories = {0};
+    struct esdb_error cause = {0}; /* the first one, unless a later history fails for another reason */
+    int rc = es_backup_histories(&r->backup, &histories, &cause);
+    const uint64_t *ids = (const void *)histories.at;
+    const size_t count = rc == 0 ? histories.len / sizeof *ids : 0;
+    for (size_t i = 0; i < count; i++) {
         struct esdb_error why = {0};
-        int rc = es_backup_reader_choose(&r->backup, nth, &why);
-        if (rc == 0)
-            rc = es_repair_settings(r, store, &why);
-        if (rc == 0)
-            rc = take_step(r, store, check_history, &why);
-        if (rc != ESDB_ECONFLICT && rc != ESDB_ECORRUPT)
-            return es_pass_on(err, rc, &why);
-        es_pass_on(&first, rc, &why);
+        const int result = try_history(r, store, ids[i], &why);
+        const bool does_not_fit = result == ESDB_ECONFLICT || result == ESDB_ECORRUPT;
+        if (i == 0 || !does_not_fit) {
+            rc = result;
+            cause = why;
+        }
+        if (!does_not_fit)
+            break;
     }
-    return es_pass_on(err, first.code, &first);
+    es_buffer_release(&histories);
+    return es_pass_on(err, rc, &cause);
 }
 
 /* ---- the steps ---- */
@@ -127,8 +141,10 @@ static int require_whole_log(struct es_repairing *r, esdb *db, struct esdb_error
 int es_repair_from_backup(const char *store, const char *backup, struct esdb_error *err) {
     static step *const steps[] = {repair_by_itself, es_repair_active, es_repair_sealed, recover,
                                   remove_again,     repair_archives,  require_whole_log};
+    static const volatile sig_atomic_t never = 0;
+    const struct es_target target = {.where = backup, .limits = {.timeout_ms = COMMAND_TIMEOUT_MS, .stop = &never}};
     struct es_repairing r = {0};
-    int rc = es_backup_reader_init(&r.backup, backup, err);
+    int rc = es_backup_reader_init(&r.backup, &target, false, err);
     if (rc == 0)
         rc = choose_history(&r, store, err);
     for (size_t i = 0; rc == 0 && i < sizeof steps / sizeof *steps; i++)

@@ -6,12 +6,12 @@
 #include <fcntl.h>
 #include <inttypes.h>
 
+#include "libcore/backup/intact_frames.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/poison.h"
 #include "libcore/log/segment_chain.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
-#include "libcore/repair/intact_frames.h"
 #include "libcore/repair/repair_steps.h"
 #include "libcore/store/set_aside.h"
 

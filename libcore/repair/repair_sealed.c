@@ -5,9 +5,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "libcore/backup/intact_frames.h"
 #include "libcore/files/splice.h"
 #include "libcore/os/calls.h"
-#include "libcore/repair/intact_frames.h"
 #include "libcore/repair/repair_steps.h"
 #include "libcore/retention/heal_segment.h"
 

@@ -1,10 +1,10 @@
 /* repair_settings.c: takes a lost or damaged store.yaml from the backup, if the log shows that it is the right one. */
 #include <stdlib.h>
 
+#include "libcore/backup/intact_frames.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
-#include "libcore/repair/intact_frames.h"
 #include "libcore/repair/repair_steps.h"
 #include "libcore/replica/scrub.h"
 #include "libcore/store/store.h"

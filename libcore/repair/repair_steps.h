@@ -3,7 +3,7 @@
 #ifndef ES_REPAIR_REPAIR_STEPS_H
 #define ES_REPAIR_REPAIR_STEPS_H
 
-#include "libcore/repair/backup_reader.h"
+#include "libcore/backup/backup_reader.h"
 
 struct es_repairing {
     struct es_backup_reader backup;

@@ -4,8 +4,8 @@
  * and its holes would fit as well. So its last frame is looked for in the store: its checksum covers all before it. */
 #include <stdlib.h>
 
+#include "libcore/backup/intact_frames.h"
 #include "libcore/log/shared_head.h"
-#include "libcore/repair/intact_frames.h"
 #include "libcore/repair/repair_steps.h"
 
 enum relation { SAME, OTHER, AHEAD };

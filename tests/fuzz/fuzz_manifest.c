@@ -4,7 +4,7 @@
 
 #include "format/checksum.h"
 #include "libcore/backup/backup_manifest.h"
-#include "libcore/backup/continuous/target_manifest.c"
+#include "libcore/backup/target_manifest.c"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,11 +1,7 @@
 /* backup_target.c: lists, restores, verifies and forgets the histories at a target. TARGET.md section 5.
  *
  * A restore makes an ordinary backup of the newest state beside its destination, and restores from that by hard links.
- * If an earlier state is wanted, it fetches that too; the newest one then tells what was erased since.
- *
- * Readers take no lock, so a follower may delete an object that they are about to fetch. It does so only after a newer
- * manifest is listed. A reader that misses something therefore lists the target again: with a new manifest it starts
- * over, and without one the damage is real. */
+ * If an earlier state is wanted, it fetches that too; the newest one then tells what was erased since. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,29 +17,22 @@
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
 
-#define ATTEMPTS 10 /* a follower may delete what it has merged while we read */
-
 /* The states that a restore fetches, in this order. */
 enum { STAGE_NEWEST, STAGE_EARLIER, STAGES };
 
 struct reading {
     const struct es_target *t;
-    struct es_buffer listing;   /* struct es_object */
+    struct es_backup_reader b;
     struct es_buffer histories; /* struct es_history, in the order in which they were last written */
     struct es_history *newest;  /* in `histories` */
     struct es_history chosen;
-    struct es_target_manifest m;
+    const char *directory; /* beside which the stages are; NULL: nothing is restored */
     struct es_new_directory stages[STAGES];
     char paths[STAGES][PATH_MAX];
     struct es_owner owner; /* of the stages, and so of the restored store */
     size_t staged;         /* how many stages were begun */
     struct esdb_error *err;
 };
-
-bool es_is_continuous(const char *target) {
-    bool is_ordinary = es_path_exists(target); /* a directory may have any name */
-    return (es_target_is_command(target) && !is_ordinary) || es_target_is_directory(target);
-}
 
 /* ---- histories ---- */
 
@@ -63,8 +52,8 @@ static void count_object(struct es_history *h, const struct es_object *o) {
 
 /* Describes each history from the keys of its objects, which are next to each other in the listing. */
 static int sum_up(struct reading *r) {
-    const struct es_object *all = (void *)r->listing.at;
-    const size_t count = r->listing.len / sizeof *all;
+    const struct es_object *all = (void *)r->b.listing.at;
+    const size_t count = r->b.listing.len / sizeof *all;
     struct es_history h = {0};
     for (size_t i = 0; i < count; i++) {
         const struct es_object *o = &all[i];
@@ -115,10 +104,10 @@ static void find_newest(struct reading *r) {
 
 /* Lists the target and chooses a history; 0 means the newest. Call finish() in any case. */
 static int begin(struct reading *r, const struct es_target *t, uint64_t history, struct esdb_error *err) {
-    *r = (struct reading){.t = t, .owner = es_target_owner(t), .err = err};
+    *r = (struct reading){.t = t, .b = ES_NO_BACKUP_READER, .owner = es_target_owner(t), .err = err};
     if (!es_is_continuous(t->where))
         return es_fail(err, ESDB_EUSAGE, "%s: is not the target of a continuous backup", t->where);
-    int rc = es_target_list(t, false, &r->listing, err);
+    int rc = es_backup_reader_init(&r->b, t, true, err);
     if (rc == 0)
         rc = sum_up(r);
     if (rc < 0)
@@ -148,27 +137,26 @@ static void tell_fault(const struct reading *r, const struct es_object *o, const
 }
 
 static int finish(struct reading *r, int rc) {
-    for (ES_EACH(es_object, o, r->listing))
+    for (ES_EACH(es_object, o, r->b.listing))
         tell_fault(r, o, "a manifest");
-    for (ES_EACH(es_file_part, p, r->m.parts))
-        tell_fault(r, &p->object, ES_PATH(&r->m, p));
+    for (ES_EACH(es_file_part, p, r->b.manifest.parts))
+        tell_fault(r, &p->object, ES_PATH(&r->b.manifest, p));
     unstage(r);
-    es_target_manifest_release(&r->m);
-    es_buffer_release(&r->listing);
+    es_backup_reader_release(&r->b);
     es_buffer_release(&r->histories);
     return rc;
 }
 
 static int read_manifest(struct reading *r, uint64_t history) {
-    return es_target_manifest_get(r->t, r->listing, history, UINT64_MAX, &r->m, r->err);
+    return es_backup_read_manifest(&r->b, history, r->err);
 }
 
 /* Returns 0 if all objects of a state's log are there. */
 static int find_log(struct reading *r, const struct es_state *s) {
-    for (ES_EACH(es_file_part, p, r->m.parts)) {
+    for (ES_EACH(es_file_part, p, r->b.manifest.parts)) {
         if (!p->segment || !ES_STATE_HAS(s, p))
             continue;
-        int rc = es_target_find(r->t, r->listing, &p->object, r->err);
+        int rc = es_target_find(r->t, r->b.listing, &p->object, r->err);
         if (rc < 0 || rc == ES_MISSING)
             return rc;
     }
@@ -186,18 +174,25 @@ static int add_state(struct reading *r, struct es_history h, const struct es_sta
     return es_buffer_add(out, &h, sizeof h);
 }
 
+static int find_newest_log(struct es_backup_reader *b, void *context, struct esdb_error *err) {
+    (void)err;
+    return find_log(context, &b->manifest.now);
+}
+
 /* Adds the states of a history, the newest first. */
 static int add_history(struct reading *r, const struct es_history *h, struct es_buffer *out) {
     int rc = read_manifest(r, h->id);
     if (rc == 0)
-        rc = add_state(r, *h, &r->m.now, out);
+        rc = es_backup_read(&r->b, find_newest_log, r, r->err);
+    if (rc >= 0)
+        rc = add_state(r, *h, &r->b.manifest.now, out);
     if (rc != 0)
         return rc;
-    if (r->m.is_short)
+    if (r->b.manifest.is_short)
         es_notice("%s: history %" PRIx64 " has lost some of its latest objects", r->t->where, h->id);
 
-    const struct es_state *past = (void *)r->m.past.at;
-    for (size_t i = r->m.past.len / sizeof *past; rc == 0 && i > 0; i--)
+    const struct es_state *past = (void *)r->b.manifest.past.at;
+    for (size_t i = r->b.manifest.past.len / sizeof *past; rc == 0 && i > 0; i--)
         rc = add_state(r, *h, &past[i - 1], out);
     return rc;
 }
@@ -218,7 +213,7 @@ static int check_superseded(struct reading *r) {
     if (rc != 0)
         return rc;
     if (r->chosen.is_complete) {
-        bool has_successor = !r->chosen.is_newest && find_log(r, &r->m.now) == 0;
+        bool has_successor = !r->chosen.is_newest && find_log(r, &r->b.manifest.now) == 0;
         if (!has_successor)
             return es_fail(r->err, ESDB_ECONFLICT,
                            "%s: history %" PRIx64 " cannot be forgotten before a newer one is complete", t->where,
@@ -236,7 +231,7 @@ static int delete_chosen(struct reading *r) {
     es_notice("warning: if a store still uses history %" PRIx64 ", it loses its backup: restart its follower",
               t->history);
     uint64_t done = 0;
-    for (ES_EACH(es_object, o, r->listing)) {
+    for (ES_EACH(es_object, o, r->b.listing)) {
         if (o->history != r->chosen.id)
             continue;
         int rc = es_target_delete(t, o, r->err);
@@ -274,20 +269,20 @@ static int fail_after(struct reading *r, int code, const char *what, struct es_l
 }
 
 static bool is_damaged(const struct reading *r, bool derived_files_count) {
-    for (ES_EACH(es_file_part, p, r->m.parts))
+    for (ES_EACH(es_file_part, p, r->b.manifest.parts))
         if (p->object.fault && (derived_files_count || !p->is_derived))
             return true;
-    return r->m.is_short || !r->m.now.id;
+    return r->b.manifest.is_short || !r->b.manifest.now.id;
 }
 
 /* Damage to the runs after the manifest is no gap: the log ends before it. */
 static int refuse_gap(struct reading *r) {
     const struct es_file_part *head = NULL; /* the first part of the current file */
     const struct es_file_part *gap = NULL;  /* that of the earliest damaged segment */
-    for (ES_EACH(es_file_part, p, r->m.parts)) {
+    for (ES_EACH(es_file_part, p, r->b.manifest.parts)) {
         if (p->object.offset == 0)
             head = p;
-        bool is_after_manifest = p->object.manifest == r->m.now.id;
+        bool is_after_manifest = p->object.manifest == r->b.manifest.now.id;
         if (!p->object.fault || !p->segment || is_after_manifest)
             continue;
         if (!gap || p->segment < gap->segment)
@@ -306,13 +301,13 @@ static int hand_over(const struct reading *r, const struct es_new_directory *hid
     if (rc == 0 && (st.st_uid != r->owner.uid || st.st_gid != r->owner.gid))
         rc = es_give_tree(hidden->dir, r->owner);
     if (rc == 0)
-        rc = es_set_directory_mode(hidden->dir, 0700 | (r->m.mode & 07777));
+        rc = es_set_directory_mode(hidden->dir, 0700 | (r->b.manifest.mode & 07777));
     return rc < 0 ? es_fail(r->err, rc, "%s", hidden->temporary) : 0;
 }
 
 /* Fetches a state into a hidden directory beside `directory`. */
 static int stage(struct reading *r, struct es_state *state, const char *directory) {
-    const bool is_earlier = state != &r->m.now;
+    const bool is_earlier = state != &r->b.manifest.now;
     assert(r->staged == (is_earlier ? STAGE_EARLIER : STAGE_NEWEST));
     struct es_new_directory *hidden = &r->stages[r->staged];
     char *path = r->paths[r->staged];
@@ -326,31 +321,8 @@ static int stage(struct reading *r, struct es_state *state, const char *director
     if (rc < 0)
         return rc;
     int newest = is_earlier ? r->stages[STAGE_NEWEST].dir : -1;
-    rc = es_fetch(r->t, &r->m, state, hidden->dir, newest, r->err);
+    rc = es_fetch(r->t, &r->b.manifest, state, hidden->dir, newest, r->err);
     return rc < 0 ? rc : hand_over(r, hidden);
-}
-
-/* Returns 0 if the history has no manifest. */
-static uint64_t newest_manifest_stamp(struct es_buffer listing, uint64_t history) {
-    uint64_t stamp_us = 0;
-    for (ES_EACH(es_object, o, listing))
-        if (o->history == history && o->kind == ES_MANIFEST)
-            stamp_us = o->stamp_us;
-    return stamp_us;
-}
-
-/* Lists the target again. If it has a new manifest, keeps the new listing and returns 1. */
-static int has_advanced(struct reading *r) {
-    struct es_buffer fresh = {0};
-    int rc = es_target_list(r->t, true, &fresh, r->err);
-    bool differs = newest_manifest_stamp(fresh, r->chosen.id) != newest_manifest_stamp(r->listing, r->chosen.id);
-    if (differs) {
-        es_buffer_release(&r->listing);
-        r->listing = fresh;
-    } else {
-        es_buffer_release(&fresh);
-    }
-    return rc < 0 ? rc : differs;
 }
 
 static void tell_of_other_histories(const struct reading *r, bool is_restoring) {
@@ -365,42 +337,38 @@ static void tell_of_other_histories(const struct reading *r, bool is_restoring) 
     }
 }
 
-/* Missing and damaged objects are no error here; is_damaged() tells of them. */
-static int fetch_once(struct reading *r, const char *directory) {
+static int fetch_once(struct es_backup_reader *b, void *context, struct esdb_error *err) {
+    struct reading *r = context;
+    int rc = 0;
     unstage(r);
-    int rc = read_manifest(r, r->chosen.id);
-    if (rc != 0 || !r->m.now.id)
-        return rc;
-    if (directory)
-        return stage(r, &r->m.now, directory);
-    return es_fetch(r->t, &r->m, &r->m.now, -1, -1, r->err);
+    if (b->manifest.now.id && r->directory)
+        rc = stage(r, &b->manifest.now, r->directory);
+    else if (b->manifest.now.id)
+        rc = es_fetch(r->t, &b->manifest, &b->manifest.now, -1, -1, err);
+    return rc == 0 && is_damaged(r, true) ? ES_MISSING : rc;
 }
 
-/* Fetches the newest state; directory NULL: only reads. Damage counts if no new manifest explains it. */
+/* Fetches the newest state; directory NULL: only reads. Missing and damaged objects are no error here: is_damaged() tells
+ * of them. */
 static int fetch_newest(struct reading *r, const char *directory) {
     tell_of_other_histories(r, directory != NULL);
-    for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
-        int rc = fetch_once(r, directory);
-        if (rc == 0 && is_damaged(r, true))
-            rc = has_advanced(r);
-        if (rc == 0 && !r->m.now.id)
-            return es_fail(r->err, ESDB_ECORRUPT,
-                           "%s: history %" PRIx64 " cannot be restored: its manifest is lost, damaged or not sent yet",
-                           r->t->where, r->chosen.id);
-        if (rc <= 0)
-            return rc;
-    }
-    return es_fail(r->err, ESDB_EUNAVAILABLE,
-                   "%s: is damaged, or changes faster than it can be read; stop its follower and try again",
-                   r->t->where);
+    r->directory = directory;
+    int rc = read_manifest(r, r->chosen.id);
+    if (rc == 0)
+        rc = es_backup_read(&r->b, fetch_once, r, r->err);
+    if (rc >= 0 && !r->b.manifest.now.id)
+        return es_fail(r->err, ESDB_ECORRUPT,
+                       "%s: history %" PRIx64 " cannot be restored: its manifest is lost, damaged or not sent yet",
+                       r->t->where, r->chosen.id);
+    return rc < 0 ? rc : 0;
 }
 
 /* Compares the archives of the newest state with what the store had archived by then. */
 static int audit_archives(struct reading *r, esdb *db) {
-    struct es_archive_tally tally = {.db = db, .end = r->m.now.end.position};
-    for (ES_EACH(es_file_part, p, r->m.parts))
-        if (p->object.offset == 0 && es_file_part_archive(&r->m, p))
-            es_archive_tally_take(&tally, es_file_part_archive(&r->m, p));
+    struct es_archive_tally tally = {.db = db, .end = r->b.manifest.now.end.position};
+    for (ES_EACH(es_file_part, p, r->b.manifest.parts))
+        if (p->object.offset == 0 && es_file_part_archive(&r->b.manifest, p))
+            es_archive_tally_take(&tally, es_file_part_archive(&r->b.manifest, p));
     int rc = es_archive_tally_audit(&tally, r->err);
     if (rc == 0)
         es_archive_tally_warn(&tally);
@@ -424,14 +392,14 @@ int es_continuous_verify(const struct es_target *t, esdb *db, struct es_history 
     if (rc == 0)
         rc = refuse_gap(&r);
     if (rc == 0 && is_damaged(&r, true))
-        rc = fail_after(&r, ESDB_ECORRUPT, "is damaged; its log can be restored up to", r.m.now.end, "");
-    if (rc == 0 && (r.m.now.end.index < record.index || r.m.now.id < record.confirmed))
-        rc = fail_after(&r, ESDB_ECORRUPT, "has lost its newest objects, and ends at", r.m.now.end, "");
+        rc = fail_after(&r, ESDB_ECORRUPT, "is damaged; its log can be restored up to", r.b.manifest.now.end, "");
+    if (rc == 0 && (r.b.manifest.now.end.index < record.index || r.b.manifest.now.id < record.confirmed))
+        rc = fail_after(&r, ESDB_ECORRUPT, "has lost its newest objects, and ends at", r.b.manifest.now.end, "");
     if (rc == 0 && db)
         rc = audit_archives(&r, db);
     *out = r.chosen;
-    out->end_position = r.m.now.end.position;
-    out->last_epoch_us = r.m.now.end.last_epoch_us;
+    out->end_position = r.b.manifest.now.end.position;
+    out->last_epoch_us = r.b.manifest.now.end.last_epoch_us;
     return finish(&r, rc);
 }
 
@@ -457,7 +425,7 @@ static int go_back(struct reading *r, const char *directory, const struct esdb_r
     int rc = find_stop(r, o, &stop);
     if (rc != 0)
         return rc;
-    for (ES_EACH(es_state, s, r->m.past)) {
+    for (ES_EACH(es_state, s, r->b.manifest.past)) {
         bool has_all_wanted = s->end.position >= stop || s->end.last_epoch_us > o->until_us;
         if (!has_all_wanted)
             continue;

@@ -2,7 +2,7 @@
 #ifndef ES_BACKUP_CONTINUOUS_CONTINUOUS_BACKUP_H
 #define ES_BACKUP_CONTINUOUS_CONTINUOUS_BACKUP_H
 
-#include "libcore/backup/continuous/target.h"
+#include "libcore/backup/backup_reader.h"
 #include "libcore/backup/restore.h"
 
 /* A history at a target. */
@@ -42,8 +42,6 @@ int es_backup_follower_tidy(struct es_backup_follower *f, uint64_t deadline, str
 void es_backup_follower_advise(const struct es_backup_follower *f, const struct esdb_error *err);
 
 /* ---- backup_target.c: each missing or damaged object is named in a notice ---- */
-
-bool es_is_continuous(const char *target);
 
 /* Adds struct es_history to `out`: each history, followed by its earlier states. */
 int es_continuous_list(const struct es_target *t, struct es_buffer *out, struct esdb_error *err);

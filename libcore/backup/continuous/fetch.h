@@ -2,7 +2,7 @@
 #ifndef ES_BACKUP_CONTINUOUS_FETCH_H
 #define ES_BACKUP_CONTINUOUS_FETCH_H
 
-#include "libcore/backup/continuous/target_manifest.h"
+#include "libcore/backup/target_manifest.h"
 
 /* Makes a backup of a state in the empty directory `dir`, and sets the faults of m's objects. A damaged run ends *state
  * before it; a damaged file is left out, unless it is a segment. Files of the newest state are linked from the

@@ -2,7 +2,7 @@
 #ifndef ES_BACKUP_CONTINUOUS_SENDER_H
 #define ES_BACKUP_CONTINUOUS_SENDER_H
 
-#include "libcore/backup/continuous/target_manifest.h"
+#include "libcore/backup/target_manifest.h"
 
 enum {
     ES_AGAIN = 1,     /* nothing is wrong, but the work needs another pass */

@@ -1,4 +1,4 @@
-#include "libcore/repair/intact_frames.h"
+#include "libcore/backup/intact_frames.h"
 
 #include <fcntl.h>
 

@@ -1,8 +1,8 @@
 /* intact_frames.h: finds the intact frames of segment files that may be damaged anywhere, cut or missing. */
-#ifndef ES_REPAIR_INTACT_FRAMES_H
-#define ES_REPAIR_INTACT_FRAMES_H
+#ifndef ES_BACKUP_INTACT_FRAMES_H
+#define ES_BACKUP_INTACT_FRAMES_H
 
-#include "libcore/repair/backup_reader.h"
+#include "libcore/backup/backup_reader.h"
 
 /* One file. All zero: it has no frames. It must not move while it is open. */
 struct es_intact_frames {

@@ -1,8 +1,8 @@
 /* target_manifest.h: which objects make up which files, now and in the states that are kept. TARGET.md section 3. */
-#ifndef ES_BACKUP_CONTINUOUS_TARGET_MANIFEST_H
-#define ES_BACKUP_CONTINUOUS_TARGET_MANIFEST_H
+#ifndef ES_BACKUP_TARGET_MANIFEST_H
+#define ES_BACKUP_TARGET_MANIFEST_H
 
-#include "libcore/backup/continuous/target.h"
+#include "libcore/backup/target.h"
 
 #define ES_STILL_THERE UINT64_MAX /* as the last state of a part: the store still has this version of the file */
 

@@ -1,4 +1,4 @@
-#include "libcore/repair/backup_reader.h"
+#include "libcore/backup/backup_reader.h"
 
 #include <fcntl.h>
 #include <inttypes.h>
@@ -7,13 +7,12 @@
 
 #include "format/system_streams.h"
 #include "libcore/archive/archive_cluster.h"
-#include "libcore/backup/continuous/continuous_backup.h"
 #include "libcore/base/number.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/child.h"
 #include "libcore/store/set_aside.h"
 
-#define COMMAND_TIMEOUT_MS 600000 /* for one object; generous, since no option raises it */
-#define FETCH_ATTEMPTS 10         /* a follower may delete the objects that it has merged while we read */
+#define ATTEMPTS 10 /* to read a backup that keeps changing */
 #define ARCHIVES ES_ARCHIVE_FOLDER "/"
 
 /* ---- temporary copies ---- */
@@ -53,9 +52,20 @@ static int open_directory(struct es_backup_reader *b, struct esdb_error *err) {
         return es_fail(err, ESDB_EUSAGE, "%s: no such backup", b->where);
     if (dir < 0)
         return es_fail(err, dir, "%s", b->where);
+    es_close(&b->dir);
     b->dir = dir;
-    b->history_count = 1;
     return 0;
+}
+
+/* Returns 1, and turns to the new directory, if another one has taken the backup's name. */
+static int follow_directory(struct es_backup_reader *b, struct esdb_error *err) {
+    struct stat held, named;
+    int rc = es_fstat(b->dir, &held);
+    if (rc == 0)
+        rc = open_directory(b, err);
+    if (rc == 0)
+        rc = es_fstat(b->dir, &named);
+    return rc < 0 ? es_fail(err, rc, "%s", b->where) : held.st_ino != named.st_ino;
 }
 
 static int read_directory(struct es_backup_reader *b, struct esdb_error *err) {
@@ -73,13 +83,24 @@ static int read_directory(struct es_backup_reader *b, struct esdb_error *err) {
     return rc;
 }
 
-static int copy_file(const struct es_backup_reader *b, const char *path, struct esdb_error *err) {
-    int fd = es_openat(b->dir, path, O_RDONLY, 0);
-    if (fd < 0 && fd != -ENOENT)
-        return es_fail_open(err, fd, b->where, path);
-    const int copy = es_readable_copy(fd, err);
+/* A file of the backup, and the temporary copy of it. */
+struct copy {
+    const char *path;
+    int fd;
+};
+
+static int copy_file(struct es_backup_reader *b, void *context, struct esdb_error *err) {
+    struct copy *c = context;
+    int fd = es_openat(b->dir, c->path, O_RDONLY, 0);
+    const bool is_missing = fd == -ENOENT;
+    if (fd < 0 && !is_missing)
+        return es_fail_open(err, fd, b->where, c->path);
+    es_close(&c->fd);
+    c->fd = es_readable_copy(fd, err);
     es_close(&fd);
-    return copy;
+    if (c->fd < 0)
+        return c->fd;
+    return is_missing ? ES_MISSING : 0;
 }
 
 static int list_archive_folder(const struct es_backup_reader *b, struct es_buffer *out, struct esdb_error *err) {
@@ -111,49 +132,70 @@ static int furthest_first(const void *a, const void *b) {
 }
 
 /* The objects of a history are next to each other in the listing. */
-static int list_histories(struct es_backup_reader *b, struct esdb_error *err) {
+static int find_furthest_objects(const struct es_backup_reader *b, struct es_buffer *out) {
     struct es_object *furthest = NULL;
-    int rc = es_target_list(&b->target, true, &b->listing, err);
-    if (rc < 0)
-        return rc;
     for (ES_EACH(es_object, o, b->listing)) {
         if (o->kind == ES_PIECE)
             continue;
         if (!furthest || furthest->history != o->history) {
-            if (es_buffer_add(&b->histories, o, sizeof *o) < 0)
-                return es_fail(err, -ENOMEM, "%s", b->where);
-            furthest = (struct es_object *)(void *)b->histories.at + b->history_count++;
+            if (es_buffer_add(out, o, sizeof *o) < 0)
+                return -ENOMEM;
+            furthest = (struct es_object *)(void *)(out->at + out->len) - 1;
         }
         if (furthest_first(o, furthest) < 0)
             *furthest = *o;
     }
-    if (!furthest)
-        return es_fail(err, ESDB_EUSAGE, "%s: holds no backup", b->where);
-    qsort(b->histories.at, b->history_count, sizeof *furthest, furthest_first);
+    if (furthest)
+        qsort(out->at, out->len / sizeof *furthest, sizeof *furthest, furthest_first);
     return 0;
 }
 
-static int get_manifest(struct es_backup_reader *b, struct esdb_error *err) {
-    return es_target_manifest_get(&b->target, b->listing, b->target.history, UINT64_MAX, &b->manifest, err);
+int es_backup_read_manifest(struct es_backup_reader *b, uint64_t history, struct esdb_error *err) {
+    assert(b->dir < 0);
+    b->target.history = history;
+    return es_target_manifest_get(&b->target, b->listing, history, UINT64_MAX, &b->manifest, err);
 }
 
-static int get_newer_manifest(struct es_backup_reader *b, struct esdb_error *err) {
+/* Returns 0 if the history has no manifest. */
+static uint64_t newest_manifest_stamp(struct es_buffer listing, uint64_t history) {
+    uint64_t stamp_us = 0;
+    for (ES_EACH(es_object, o, listing))
+        if (o->history == history && o->kind == ES_MANIFEST)
+            stamp_us = o->stamp_us;
+    return stamp_us;
+}
+
+/* Returns 1, and turns to the new listing and manifest, if the chosen history has a new manifest. */
+static int follow_target(struct es_backup_reader *b, struct esdb_error *err) {
+    const uint64_t history = b->target.history;
+    struct es_buffer fresh = {0};
+    int rc = es_target_list(&b->target, !b->lists_pieces, &fresh, err);
+    if (rc < 0 || newest_manifest_stamp(fresh, history) == newest_manifest_stamp(b->listing, history)) {
+        es_buffer_release(&fresh);
+        return rc;
+    }
     es_buffer_release(&b->listing);
-    const int rc = es_target_list(&b->target, true, &b->listing, err);
-    return rc < 0 ? rc : get_manifest(b, err);
+    b->listing = fresh;
+    rc = es_backup_read_manifest(b, history, err);
+    return rc < 0 ? rc : 1;
 }
 
-static int read_history(struct es_backup_reader *b, size_t nth, struct esdb_error *err) {
+static int find_manifest(struct es_backup_reader *b, void *context, struct esdb_error *err) {
+    (void)context;
+    (void)err;
+    return b->manifest.now.id ? 0 : ES_MISSING;
+}
+
+static int read_history(struct es_backup_reader *b, uint64_t history, struct esdb_error *err) {
     const struct es_target_manifest *m = &b->manifest;
-    b->target.history = ((const struct es_object *)(const void *)b->histories.at)[nth].history;
-    int rc = get_manifest(b, err);
-    if (rc == 0 && !m->now.id) /* a follower may just have replaced it */
-        rc = get_newer_manifest(b, err);
+    int rc = es_backup_read_manifest(b, history, err);
+    if (rc == 0)
+        rc = es_backup_read(b, find_manifest, NULL, err);
+    if (rc == ES_MISSING)
+        return es_fail(err, ESDB_ECORRUPT, "%s: the manifest of history %" PRIx64 " is lost or damaged", b->where,
+                       history);
     if (rc < 0)
         return rc;
-    if (!m->now.id)
-        return es_fail(err, ESDB_ECORRUPT, "%s: the manifest of history %" PRIx64 " is lost or damaged", b->where,
-                       b->target.history);
     b->end = m->now.end;
     for (ES_EACH(es_file_part, p, m->parts))
         if (p->segment && p->object.offset == 0 && ES_STATE_HAS(&m->now, p))
@@ -172,12 +214,14 @@ static const struct es_file_part *newest_version(const struct es_target_manifest
     return newest;
 }
 
-/* Returns ES_MISSING if a part is lost or damaged. */
-static int fetch_parts(struct es_backup_reader *b, const char *path, int fd, struct esdb_error *err) {
-    const struct es_file_part *version = newest_version(&b->manifest, path);
+static int fetch_file(struct es_backup_reader *b, void *context, struct esdb_error *err) {
+    struct copy *c = context;
+    const struct es_file_part *version = newest_version(&b->manifest, c->path);
     struct es_buffer content = {0};
     bool has_fault = false;
-    int rc = es_ftruncate(fd, 0);
+    es_close(&c->fd);
+    c->fd = es_scratch_file();
+    int rc = c->fd < 0 ? c->fd : 0;
     for (ES_EACH(es_file_part, p, b->manifest.parts)) {
         if (rc < 0 || !version || p->file != version->file)
             continue;
@@ -185,7 +229,7 @@ static int fetch_parts(struct es_backup_reader *b, const char *path, int fd, str
         if (p->object.fault)
             has_fault = true;
         else if (rc == 0)
-            rc = es_pwrite(fd, content.at, content.len, p->object.offset);
+            rc = es_pwrite(c->fd, content.at, content.len, p->object.offset);
     }
     es_buffer_release(&content);
     if (rc < 0)
@@ -193,31 +237,18 @@ static int fetch_parts(struct es_backup_reader *b, const char *path, int fd, str
     return has_fault ? ES_MISSING : 0;
 }
 
-/* A fault counts only if no newer manifest explains it. */
-static int fetch_file(struct es_backup_reader *b, const char *path, struct esdb_error *err) {
-    int fd = es_scratch_file();
-    if (fd < 0)
-        return es_fail_temporary(fd, err);
-    int rc = fetch_parts(b, path, fd, err);
-    for (int attempt = 1; rc == ES_MISSING && attempt < FETCH_ATTEMPTS; attempt++) {
-        const uint64_t known = b->manifest.key.stamp_us;
-        rc = get_newer_manifest(b, err);
-        if (rc == 0 && b->manifest.key.stamp_us != known)
-            rc = fetch_parts(b, path, fd, err);
-    }
-    if (rc >= 0)
-        return fd;
-    es_close(&fd);
-    return rc;
-}
-
 /* ---- either kind ---- */
 
-int es_backup_reader_init(struct es_backup_reader *b, const char *where, struct esdb_error *err) {
-    static const volatile sig_atomic_t never = 0;
-    *b = (struct es_backup_reader){.where = where, .dir = -1, .held_fd = -1};
-    b->target = (struct es_target){.where = where, .limits = {.timeout_ms = COMMAND_TIMEOUT_MS, .stop = &never}};
-    return es_is_continuous(where) ? list_histories(b, err) : open_directory(b, err);
+bool es_is_continuous(const char *where) {
+    bool is_ordinary = es_path_exists(where); /* a directory may have any name */
+    return (es_target_is_command(where) && !is_ordinary) || es_target_is_directory(where);
+}
+
+int es_backup_reader_init(struct es_backup_reader *b, const struct es_target *t, bool lists_pieces,
+                          struct esdb_error *err) {
+    *b = (struct es_backup_reader){
+        .where = t->where, .target = *t, .dir = -1, .lists_pieces = lists_pieces, .held_fd = -1};
+    return es_is_continuous(t->where) ? es_target_list(t, !lists_pieces, &b->listing, err) : open_directory(b, err);
 }
 
 void es_backup_reader_release(struct es_backup_reader *b) {
@@ -225,16 +256,40 @@ void es_backup_reader_release(struct es_backup_reader *b) {
     es_close(&b->held_fd);
     es_buffer_release(&b->segments);
     es_buffer_release(&b->listing);
-    es_buffer_release(&b->histories);
     es_target_manifest_release(&b->manifest);
 }
 
-int es_backup_reader_choose(struct es_backup_reader *b, size_t nth, struct esdb_error *err) {
-    assert(nth < b->history_count);
+int es_backup_histories(const struct es_backup_reader *b, struct es_buffer *out, struct esdb_error *err) {
+    struct es_buffer furthest = {0};
+    const int rc =
+        b->dir >= 0 ? es_buffer_add(out, &(uint64_t){0}, sizeof(uint64_t)) : find_furthest_objects(b, &furthest);
+    for (ES_EACH(es_object, o, furthest))
+        es_buffer_add(out, &o->history, sizeof o->history);
+    es_buffer_release(&furthest);
+    if (rc < 0 || out->failed)
+        return es_fail(err, -ENOMEM, "%s", b->where);
+    return out->len > 0 ? 0 : es_fail(err, ESDB_EUSAGE, "%s: holds no backup", b->where);
+}
+
+int es_backup_reader_choose(struct es_backup_reader *b, uint64_t history, struct esdb_error *err) {
     es_close(&b->held_fd);
     es_buffer_clear(&b->segments);
-    const int rc = b->dir >= 0 ? read_directory(b, err) : read_history(b, nth, err);
+    const int rc = b->dir >= 0 ? read_directory(b, err) : read_history(b, history, err);
     return rc == 0 && b->segments.failed ? es_fail(err, -ENOMEM, "%s", b->where) : rc;
+}
+
+int es_backup_read(struct es_backup_reader *b, es_backup_attempt *attempt, void *context, struct esdb_error *err) {
+    for (int attempts = 0; attempts < ATTEMPTS; attempts++) {
+        int rc = attempt(b, context, err);
+        if (rc != ES_MISSING)
+            return rc;
+        rc = b->dir >= 0 ? follow_directory(b, err) : follow_target(b, err);
+        if (rc <= 0)
+            return rc < 0 ? rc : ES_MISSING;
+    }
+    return es_fail(err, ESDB_EUNAVAILABLE,
+                   "%s: is damaged, or changes faster than it can be read; stop its %s and try again", b->where,
+                   b->dir >= 0 ? "timer" : "follower");
 }
 
 uint64_t es_backup_segment_of(const struct es_backup_reader *b, uint64_t index) {
@@ -253,7 +308,12 @@ int es_backup_archive_keys(const struct es_backup_reader *b, struct es_buffer *o
 }
 
 static int get_file(struct es_backup_reader *b, const char *path, struct esdb_error *err) {
-    return b->dir >= 0 ? copy_file(b, path, err) : fetch_file(b, path, err);
+    struct copy c = {path, -1};
+    const int rc = es_backup_read(b, b->dir >= 0 ? copy_file : fetch_file, &c, err);
+    if (rc >= 0)
+        return c.fd;
+    es_close(&c.fd);
+    return rc;
 }
 
 int es_backup_get_archive(struct es_backup_reader *b, const char *key, struct esdb_error *err) {

@@ -3,7 +3,7 @@
  * A manifest names every piece of every file, so a reader never needs an older one. The runs that were sent after it
  * are found in the listing: each names its manifest, and begins where the previous one ended. The parser accepts only
  * paths that a backup can have, and only a manifest whose last part ends where its log does, so runs can follow. */
-#include "libcore/backup/continuous/target_manifest.h"
+#include "libcore/backup/target_manifest.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
  * A target may keep half of an object, and offers neither locks nor renames. That is enough because an object never
  * changes, and its key ends with a hash of the rest of the key and of the stored bytes. Whoever knows a key can
  * therefore tell whether the object is whole. A writer reads every object back before it relies on it. */
-#include "libcore/backup/continuous/target.h"
+#include "libcore/backup/target.h"
 
 #include <inttypes.h>
 #include <lz4.h>

@@ -1,6 +1,6 @@
 /* target.h: the objects of a continuous backup, in a directory or behind a command. TARGET.md sections 1 and 2. */
-#ifndef ES_BACKUP_CONTINUOUS_TARGET_H
-#define ES_BACKUP_CONTINUOUS_TARGET_H
+#ifndef ES_BACKUP_TARGET_H
+#define ES_BACKUP_TARGET_H
 
 #include "libcore/backup/backup_files.h"
 #include "libcore/base/each.h"
