@@ -35,6 +35,7 @@ struct doctor_backup {
     enum { DOCTOR_NO_BACKUP, DOCTOR_ORDINARY, DOCTOR_CONTINUOUS } kind;
     struct esdb_error fault;            /* code 0: none was found */
     uint64_t end_position, incarnation; /* 0: unknown */
+    uint64_t history;                   /* the newest one of a continuous backup */
 };
 
 struct doctor {

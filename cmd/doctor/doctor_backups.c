@@ -4,6 +4,7 @@
 
 #include "cmd/common/verify_output.h"
 #include "cmd/doctor/doctor.h"
+#include "libcore/backup/backup_history.h"
 #include "libcore/backup/backup_kind.h"
 #include "libcore/backup/continuous/continuous_backup.h"
 #include "libcore/base/error.h"
@@ -108,6 +109,7 @@ static void examine_continuous(const struct doctor *d, struct doctor_backup *b) 
     cmd_progress_end(&progress);
     b->end_position = h.end_position;
     b->incarnation = h.incarnation;
+    b->history = h.id;
 }
 
 static void print_notice(void *context, const char *text) {
@@ -201,6 +203,29 @@ static void judge_age(const struct doctor *d, const struct doctor_backup *b, str
     }
 }
 
+/* A copy of the store that was put back keeps its incarnation, so only the logs tell. Returns false after filling in *f. */
+static bool is_of_this_history(const struct doctor *d, const struct doctor_backup *b, struct doctor_finding *f) {
+    const struct es_target t = {.where = b->where, .limits = {COMMAND_TIMEOUT_MS, &cmd_stopped}, .history = b->history};
+    enum es_backup_relation relation;
+    struct esdb_error err = {0};
+    if (!d->has_readable_log)
+        return true;
+    if (es_compare_with_backup_at(d->db, &t, &relation, &err) != 0) {
+        f->state = DOCTOR_UNKNOWN;
+        f->text = cmd_doctor_text("%s could not be compared with the store: %s", b->where, err.text);
+        return false;
+    }
+    if (relation == ES_BACKUP_OF_STORE || (relation == ES_BACKUP_AHEAD && d->is_node))
+        return true;
+    f->text = cmd_doctor_text("%s is a backup of another history, as after an older copy of the store was put back",
+                              b->where);
+    f->advice =
+        b->kind == DOCTOR_CONTINUOUS
+            ? "It may have events that the store has lost. Its next run begins a new history, and keeps this one."
+            : "It may have events that the store has lost. Keep it, and back this store up to another place.";
+    return false;
+}
+
 static void report_named(struct doctor *d, const struct doctor_backup *b) {
     struct doctor_finding f = {.state = DOCTOR_WARNING};
     if (b->kind == DOCTOR_NO_BACKUP) {
@@ -221,7 +246,7 @@ static void report_named(struct doctor *d, const struct doctor_backup *b) {
         f.advice = cmd_doctor_text("Keep it, and back this store up to another place. If it is neither, store.yaml was "
                                    "changed, and should have the incarnation 0x%" PRIx64 ".",
                                    b->incarnation);
-    } else {
+    } else if (is_of_this_history(d, b, &f)) {
         judge_age(d, b, &f);
     }
     if (f.command && d->may_need_backup) {

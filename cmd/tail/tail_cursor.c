@@ -4,6 +4,7 @@
  *   esdb-cursor 1 STORE_ID POSITION        everything before POSITION was printed
  *   history HISTORY                        the other members of its bookmark; each may be missing
  *   checked POSITION
+ *   time EPOCH_US                          see bookmark_time.h
  *   link CREATED_US                        with --link: which one of that name was read */
 #include <errno.h>
 #include <fcntl.h>
@@ -19,6 +20,7 @@
 #include "cmd/tail/tail.h"
 #include "format/text/hex.h"
 #include "libcore/base/status.h"
+#include "libcore/index/bookmark_time.h"
 #include "libcore/os/replace.h"
 
 static void put_store_id(const esdb *db, char out[33]) {
@@ -34,7 +36,7 @@ static const char *value_of(const char *line, const char *word) {
 }
 
 /* Returns 0, or an exit status after a message. */
-static int parse(const esdb *db, const char *path, char *text, struct esdb_bookmark *b) {
+static int parse(const esdb *db, const char *path, char *text, struct esdb_bookmark *b, uint64_t *time_us) {
     char expected[64], id[33];
     uint64_t link_us = 0;
     const char *line = strsep(&text, "\n");
@@ -54,12 +56,14 @@ static int parse(const esdb *db, const char *path, char *text, struct esdb_bookm
 
     while (is_valid && (line = strsep(&text, "\n"))) {
         const char *history = value_of(line, "history "), *checked = value_of(line, "checked ");
-        const char *link = value_of(line, "link ");
+        const char *link = value_of(line, "link "), *time = value_of(line, "time ");
 
         if (history)
             is_valid = *history && snprintf(b->history, sizeof b->history, "%s", history) < (int)sizeof b->history;
         else if (checked)
             is_valid = cmd_parse_number(checked, &b->checked);
+        else if (time)
+            is_valid = cmd_parse_number(time, time_us);
         else if (link)
             is_valid = cmd_parse_number(link, &link_us);
     }
@@ -107,15 +111,16 @@ int cmd_tail_cursor_load(esdb *db, const char *path, bool *found, struct esdb_bo
     const char *sent = cmd_client_variable("CURSOR");
     char text[TAIL_CURSOR_ROOM];
     struct esdb_error err = {0};
+    uint64_t time_us = ES_TIME_UNKNOWN;
     int status = 0, rc;
 
     if (!cmd_is_served())
         status = cmd_tail_cursor_read(path, text, found);
     else if ((*found = sent != NULL))
         snprintf(text, sizeof text, "%s", sent);
-    if (status != 0 || !*found || (status = parse(db, path ? path : cmd_store_label(db), text, out)) != 0)
+    if (status != 0 || !*found || (status = parse(db, path ? path : cmd_store_label(db), text, out, &time_us)) != 0)
         return status;
-    if ((rc = esdb_bookmark_check(db, out, &err)) != 0) {
+    if ((rc = es_bookmark_check_with_time(db, out, time_us, &err)) != 0) {
         status = cmd_report(rc, &err);
         if (rc == ESDB_EHISTORY && path)
             cmd_message("remove %s and use --from to choose where to continue", path);
@@ -167,6 +172,7 @@ struct esdb_bookmark cmd_tail_bookmark(esdb *db, esdb_cursor *cursor, uint64_t p
 }
 
 static struct esdb_text describe(esdb *db, const struct esdb_bookmark *b, char text[TAIL_CURSOR_ROOM]) {
+    const uint64_t time_us = es_bookmark_time(db, b);
     char id[33];
 
     put_store_id(db, id);
@@ -177,6 +183,8 @@ static struct esdb_text describe(esdb *db, const struct esdb_bookmark *b, char t
         len += (size_t)snprintf(text + len, TAIL_CURSOR_ROOM - len, "history %s\n", b->history);
     if (b->checked > b->position)
         len += (size_t)snprintf(text + len, TAIL_CURSOR_ROOM - len, "checked %" PRIu64 "\n", b->checked);
+    if (time_us != ES_TIME_UNKNOWN)
+        len += (size_t)snprintf(text + len, TAIL_CURSOR_ROOM - len, "time %" PRIu64 "\n", time_us);
     if (cmd_link_selected())
         snprintf(text + len, TAIL_CURSOR_ROOM - len, "link %" PRIu64 "\n", cmd_link_created_us());
     return fmt_text(text);

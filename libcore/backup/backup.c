@@ -16,17 +16,20 @@
 #include <string.h>
 
 #include "libcore/backup/backup_archives.h"
+#include "libcore/backup/backup_history.h"
 #include "libcore/backup/restore.h"
 #include "libcore/files/file_names.h"
+#include "libcore/files/known_place.h"
 #include "libcore/files/new_directory.h"
 #include "libcore/files/seams.h"
-#include "libcore/index/bookmark.h"
+#include "libcore/index/history.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/log/tail_scan.h"
 #include "libcore/os/calls.h"
 
 #define ATTEMPTS 20 /* a backup starts over if compaction overtakes it */
 #define TRIES 3     /* compaction may rewrite a segment while it is copied */
+#define KEEP_IT "it may have events that the store has lost, so keep it, and back up to another directory"
 
 struct backup {
     esdb *db;
@@ -86,24 +89,16 @@ static int end_before(struct backup *b, uint64_t name, struct es_log_end *out) {
     return rc == 0 ? es_log_end_before(b->db, name, out, b->err) : rc;
 }
 
-/* Returns whether the last frame of the earlier backup is among those that this hole has replaced. */
-static bool ends_in_hole(const struct backup *b, const struct es_frame_at *hole) {
-    const struct es_backup_manifest *was = &b->was;
-    return was->end_index < hole->last_index && was->end_position >= hole->frame.first_position &&
-           was->end_position <= hole->end_position && was->last_epoch_us <= hole->frame.last_epoch_us &&
-           es_hole_is_of(b->db, hole, was->end_position, was->incarnation);
-}
-
 /* Checks that every frame of the earlier backup is in this log. The checksum chain covers all frames before the
  * compared one: the last segment is compared by its last frame, the others by the headers of the segments after
  * them. */
 static int check_history(struct backup *b) {
-    static const char other[] = "is a backup of another history, not of this store";
+    static const char other[] = "is a backup of another history, not of this store; " KEEP_IT;
     size_t n = es_manifest_count(&b->was);
     if (memcmp(b->was.store_id, b->db->settings.user.store_id, sizeof b->was.store_id) != 0)
         return fail(b, ESDB_ECONFLICT, "is a backup of another store");
     if (b->was.end_index > b->from.visible.index)
-        return fail(b, ESDB_ECONFLICT, "is ahead of the store, so it is a backup of another history");
+        return fail(b, ESDB_ECONFLICT, "is ahead of the store, so it is a backup of another history; " KEEP_IT);
     for (size_t i = 0; i < n; i++) {
         const struct es_backup_segment *s = es_manifest_segment(&b->was, i);
         size_t nth = es_segments_before(b->from.names, b->from.count, s->name);
@@ -123,8 +118,17 @@ static int check_history(struct backup *b) {
     int rc = es_frame_by_index(b->db, b->was.end_index, &end, b->err);
     if (rc < 0)
         return rc;
-    const bool is_same = end.last_index == b->was.end_index && end.checksum == b->was.end_checksum;
-    return is_same || ends_in_hole(b, &end) ? 0 : fail(b, ESDB_ECONFLICT, other);
+    const struct es_history_point point = {.incarnation = b->was.incarnation,
+                                           .index = b->was.end_index,
+                                           .position = b->was.end_position,
+                                           .checksum = b->was.end_checksum,
+                                           .last_epoch_us = b->was.last_epoch_us};
+    const enum es_history_verdict verdict = es_history_compare(b->db, &point, &end);
+    enum es_backup_relation relation = verdict == ES_HISTORY_SAME ? ES_BACKUP_OF_STORE : ES_BACKUP_OF_OTHER_HISTORY;
+    if (verdict ==
+        ES_HISTORY_UNKNOWN) /* only then is more than the manifest needed, so a damaged backup can be replaced */
+        rc = es_compare_with_backup_at(b->db, &(struct es_target){.where = b->place.path}, &relation, b->err);
+    return rc < 0 || relation == ES_BACKUP_OF_STORE ? rc : fail(b, ESDB_ECONFLICT, other);
 }
 
 /* Selects the segments of the earlier backup to reread, continuing after those of the last time. */
@@ -143,10 +147,17 @@ static void choose_reread(struct backup *b) {
     }
 }
 
+static int judge_empty_place(const struct backup *b) {
+    const int memory = es_known_place_judge(b->db, b->place.path, "its backup", b->err);
+    if (memory == ES_PLACE_EMPTIED)
+        es_notice("warning: %s: the earlier backup is no longer there; making a new one", b->place.path);
+    return memory < 0 ? memory : 0;
+}
+
 static int look_at_place(struct backup *b) {
     b->old = es_new_directory_existing(&b->place, b->err);
     if (b->old == -ENOENT)
-        return 0;
+        return judge_empty_place(b);
     if (b->old < 0)
         return b->old;
     b->from.r.incremental = true;
@@ -341,6 +352,8 @@ static int attempt(esdb *db, const char *target, const struct esdb_backup_option
             rc = es_new_directory_commit(&b.place, b.from.r.incremental, err);
         if (rc < 0)
             es_new_directory_abort(&b.place);
+        else
+            es_known_place_remember(db, target);
     }
     es_close(&b.old);
     es_manifest_release(&b.was);

@@ -15,6 +15,8 @@
 #include "libcore/base/number.h"
 #include "libcore/files/segment.h"
 #include "libcore/index/bookmark.h"
+#include "libcore/index/bookmark_time.h"
+#include "libcore/index/history.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/log/tail_scan.h"
@@ -226,37 +228,6 @@ static int other(const esdb *db, uint64_t position, const char *why, struct esdb
                    position, why);
 }
 
-/* Returns whether a frame after `at` has that incarnation. The log up to there is then the one that the incarnation had. */
-static bool leads_to(esdb *db, const struct es_frame_at *at, uint64_t incarnation) {
-    uint64_t *names;
-    size_t count;
-    bool found = false;
-    if (es_segment_list(db, &names, &count, NULL) < 0)
-        return false;
-    for (size_t i = es_segments_before(names, count, at->segment); !found && i < count; i++) {
-        struct es_segment *seg;
-        struct fmt_frame f = {0};
-        if (es_segment_open(db, names[i], &seg, NULL) < 0)
-            break;
-        for (uint64_t offset = seg->header.header_len; !found && es_segment_frame(db, seg, offset, &f);
-             offset += f.frame_len)
-            found = f.index > at->last_index && f.incarnation == incarnation;
-        if (f.incarnation == db->settings.incarnation) /* no other one follows it */
-            break;
-    }
-    free(names);
-    return found;
-}
-
-bool es_hole_is_of(esdb *db, const struct es_frame_at *at, uint64_t position, uint64_t incarnation) {
-    if (incarnation == db->settings.incarnation)
-        return true;
-    if (!db->settings.restored)
-        return false;
-    const bool is_unforked = at->frame.flags & FMT_FRAME_UNFORKED || position <= db->settings.restored_position;
-    return (is_unforked && incarnation == at->frame.incarnation) || leads_to(db, at, incarnation);
-}
-
 int es_frame_by_index(esdb *db, uint64_t index, struct es_frame_at *out, struct esdb_error *err) {
     struct es_segment *seg;
     int rc = es_segment_of_frame(db, index, &seg, err);
@@ -272,15 +243,8 @@ int es_frame_by_index(esdb *db, uint64_t index, struct es_frame_at *out, struct 
     return 0;
 }
 
-/* Returns whether `at` is the frame of the history, or a hole that has replaced it. */
-static bool has_frame(esdb *db, const struct history *h, uint64_t position, const struct es_frame_at *at) {
-    if (at->last_index == h->index)
-        return at->checksum == h->checksum;
-    return fmt_frame_is_hole(&at->frame) && h->index >= at->frame.index && h->index < at->last_index &&
-           es_hole_is_of(db, at, position, h->incarnation);
-}
-
-int esdb_history_check(esdb *db, uint64_t position, const char *history, struct esdb_error *err) {
+static int check_history(esdb *db, uint64_t position, const char *history, uint64_t last_epoch_us,
+                         struct esdb_error *err) {
     struct history h = {{0}, 0, 0, 0};
     struct es_frame_at at = {0};
     struct es_horizon v;
@@ -304,22 +268,37 @@ int esdb_history_check(esdb *db, uint64_t position, const char *history, struct 
         rc = es_frame_by_index(db, h.index, &at, err);
     if (rc < 0)
         return rc;
-    if (has_frame(db, &h, position, &at))
+    /* What cannot be told passes, because every scavenge would otherwise alarm the readers that it has overtaken. */
+    const struct es_history_point point = {h.incarnation, h.index, position, h.checksum, 0, last_epoch_us};
+    if (es_history_compare(db, &point, &at) != ES_HISTORY_OTHER)
         return 0;
     return other(db, position, "the events before it differ; the store may have been restored from an older copy", err);
 }
 
-static int check_bookmark(esdb *db, const struct esdb_bookmark *b, struct esdb_error *err) {
-    return esdb_history_check(db, b->position, b->history[0] ? b->history : NULL, err);
+int esdb_history_check(esdb *db, uint64_t position, const char *history, struct esdb_error *err) {
+    return check_history(db, position, history, ES_TIME_UNKNOWN, err);
 }
 
 /* A read that is refused here has no cursor yet, whose span would fail. */
-int esdb_bookmark_check(esdb *db, const struct esdb_bookmark *b, struct esdb_error *err) {
-    int rc = check_bookmark(db, b, err);
+int es_bookmark_check_with_time(esdb *db, const struct esdb_bookmark *b, uint64_t last_epoch_us,
+                                struct esdb_error *err) {
+    int rc = check_history(db, b->position, b->history[0] ? b->history : NULL, last_epoch_us, err);
     if (rc < 0)
         esdb_telemetry_note(&(struct esdb_span){.op = "bookmark", .store = db->path},
                             ESDB_FIELDS(ES_COUNT("position", b->position), ES_WORD("reason", esdb_strerror(rc))));
     return rc;
+}
+
+int esdb_bookmark_check(esdb *db, const struct esdb_bookmark *b, struct esdb_error *err) {
+    return es_bookmark_check_with_time(db, b, ES_TIME_UNKNOWN, err);
+}
+
+uint64_t es_bookmark_time(esdb *db, const struct esdb_bookmark *b) {
+    struct history h;
+    struct es_frame_at at;
+    const bool has_frame = b->position > 0 && b->history[0] && parse(b->history, &h) &&
+                           es_frame_at(db, b->position - 1, &at, NULL) == 0 && at.last_index == h.index;
+    return has_frame ? at.frame.last_epoch_us : ES_TIME_UNKNOWN;
 }
 
 uint64_t es_bookmark_checked(const esdb *db, const struct esdb_bookmark *b) {

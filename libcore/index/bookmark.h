@@ -31,8 +31,4 @@ uint64_t es_bookmark_checked(const esdb *db, const struct esdb_bookmark *b);
 /* Finds a frame, or its hole, by its index. If the log ends earlier or is damaged there, out->last_index is lower. */
 int es_frame_by_index(esdb *db, uint64_t index, struct es_frame_at *out, struct esdb_error *err);
 
-/* A frame that was removed together with later ones leaves no checksum. Returns whether the log up to a position in that hole is
- * known to be the one that the store had in that incarnation. */
-bool es_hole_is_of(esdb *db, const struct es_frame_at *at, uint64_t position, uint64_t incarnation);
-
 #endif

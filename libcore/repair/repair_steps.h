@@ -15,7 +15,7 @@ struct es_repairing {
 };
 
 /* ESDB_ECONFLICT: the chosen history of the backup does not lead to this store. */
-int es_check_history(const esdb *db, const struct es_backup_reader *b, struct esdb_error *err);
+int es_check_history(esdb *db, struct es_backup_reader *b, struct esdb_error *err);
 
 /* Reports and counts a segment that has got so many frames from the backup. */
 void es_tell_repaired(struct es_repairing *r, const esdb *db, uint64_t segment, uint64_t frames);

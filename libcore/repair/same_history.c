@@ -4,11 +4,13 @@
  * and its holes would fit as well. So its last frame is looked for in the store: its checksum covers all before it. */
 #include <stdlib.h>
 
+#include "libcore/backup/backup_history.h"
 #include "libcore/backup/intact_frames.h"
+#include "libcore/index/bookmark.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/repair/repair_steps.h"
 
-enum relation { SAME, OTHER, AHEAD };
+enum relation { SAME, OTHER, AHEAD, IN_HOLE };
 
 bool es_last_acknowledged(const esdb *db, struct fmt_mark *out) {
     struct fmt_mark synced;
@@ -23,7 +25,7 @@ static enum relation by_checksum(const struct es_backup_reader *b, uint64_t chec
     return ES_CHAIN(checksum) == ES_CHAIN(b->end.checksum) ? SAME : OTHER;
 }
 
-/* For a last frame that was removed or is damaged here. `later` is the first intact frame from there on, or NULL. */
+/* For a last frame that is damaged here. `later` is the first intact frame from there on, or NULL. */
 static enum relation by_incarnation(const esdb *db, const struct es_backup_reader *b,
                                     const struct es_intact_frames *later) {
     const struct es_settings *own = &db->settings;
@@ -60,10 +62,20 @@ static enum relation relate(const esdb *db, const struct es_backup_reader *b, st
         return by_checksum(b, own->end.carried_checksum);
     if (own->frame.index == last + 1)
         return by_checksum(b, own->frame.prev_checksum);
-    return by_incarnation(db, b, own);
+    return own->frame.index <= last ? IN_HOLE : by_incarnation(db, b, own);
 }
 
-int es_check_history(const esdb *db, const struct es_backup_reader *b, struct esdb_error *err) {
+static int relate_to_hole(esdb *db, struct es_backup_reader *b, const struct es_intact_frames *own, enum relation *out,
+                          struct esdb_error *err) {
+    const struct es_frame_at hole = {own->frame, own->end.last_index, own->end.carried_checksum, own->end.end_position,
+                                     own->name};
+    bool is_same = true;
+    const int rc = es_compare_frames_with_backup(db, b, &hole, &is_same, err);
+    *out = is_same ? SAME : OTHER;
+    return rc;
+}
+
+int es_check_history(esdb *db, struct es_backup_reader *b, struct esdb_error *err) {
     struct es_intact_frames own = {0};
     uint64_t *names;
     size_t count;
@@ -75,7 +87,9 @@ int es_check_history(const esdb *db, const struct es_backup_reader *b, struct es
     const size_t begun = es_segments_before(names, count, b->end.index + 2);
     rc = es_frames_of_store(&own, db, begun > 0 ? names[begun - 1] : 1, err);
     free(names);
-    const enum relation relation = rc == 0 ? relate(db, b, &own, begun == count) : SAME;
+    enum relation relation = rc == 0 ? relate(db, b, &own, begun == count) : SAME;
+    if (relation == IN_HOLE)
+        rc = relate_to_hole(db, b, &own, &relation, err);
     es_frames_release(&own);
     if (relation == OTHER)
         return es_fail(err, ESDB_ECONFLICT,

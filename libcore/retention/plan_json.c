@@ -10,6 +10,7 @@
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/index/bookmark.h"
+#include "libcore/index/bookmark_time.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/retention/retention.h"
 
@@ -31,6 +32,8 @@ int esdb_plan_write(const esdb_plan *p, char **json, struct esdb_error *err) {
     if (p->made.history[0]) {
         es_put_number(&b, "position", p->made.position);
         es_put_string(&b, "history", p->made.history);
+        if (p->made_time_us != ES_TIME_UNKNOWN)
+            es_put_number(&b, "last_epoch_us", p->made_time_us);
     }
     es_put_hex(&b, "store_id", p->store_id, sizeof p->store_id);
     es_put_bool(&b, "require_snapshot", !p->r.without_snapshot);
@@ -81,11 +84,13 @@ static int take_cut(struct esdb_plan *p, struct esdb_text value, struct esdb_err
 static int check_history(esdb *db, struct esdb_text all, struct esdb_error *err) {
     struct esdb_bookmark b = {0};
     struct esdb_text text;
+    uint64_t time_us = ES_TIME_UNKNOWN;
     if (!es_json_number(all, "position", &b.position) || !fmt_json_find(all, "history", &text))
         return 0;
     if (!es_history_from_json(text, &b))
         return es_fail(err, ESDB_EINVALID, "not a plan: history must be a history mark");
-    return esdb_bookmark_check(db, &b, err);
+    (void)es_json_number(all, "last_epoch_us", &time_us);
+    return es_bookmark_check_with_time(db, &b, time_us, err);
 }
 
 static int take_plan(struct esdb_plan *p, struct esdb_text all, struct esdb_error *err) {

@@ -9,6 +9,7 @@
 #include "libcore/append/store_clock.h"
 #include "libcore/archive/archive_cluster.h"
 #include "libcore/files/segment.h"
+#include "libcore/index/bookmark_time.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/stream_names.h"
@@ -326,6 +327,7 @@ esdb_plan *es_plan_new(esdb *db) {
     uint64_t end;
     if (esdb_end_position(db, &end, NULL) == 0)
         (void)esdb_bookmark_make(db, end, &p->made, NULL);
+    p->made_time_us = es_bookmark_time(db, &p->made);
     return p;
 }
 

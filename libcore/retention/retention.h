@@ -44,6 +44,7 @@ struct esdb_plan {
     struct esdb_retention r; /* without its streams */
     unsigned char store_id[16];
     struct esdb_bookmark made; /* the end of the store when the plan was made; without a history: unknown */
+    uint64_t made_time_us;     /* es_bookmark_time() of that */
     struct es_buffer cuts;     /* struct esdb_cut; texts point into `names` */
     struct es_buffer names;
     struct es_holds holds; /* loaded by the last esdb_plan_apply; cuts point to its names */

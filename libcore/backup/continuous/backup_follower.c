@@ -16,6 +16,7 @@
 #include "libcore/backup/continuous/continuous_backup.h"
 #include "libcore/backup/continuous/full_target.h"
 #include "libcore/backup/continuous/sender.h"
+#include "libcore/files/known_place.h"
 #include "libcore/log/moved.h"
 #include "libcore/os/calls.h"
 
@@ -111,6 +112,10 @@ static struct es_state furthest_state(const struct es_backup_follower *f) {
     return furthest;
 }
 
+static void warn_of_lost_backup(const struct es_target *t) {
+    es_notice("warning: %s: has lost the backup that was there; sending everything again", t->where);
+}
+
 /* Takes up the history that the record names. Returns ES_OTHER_HISTORY if it cannot be continued. */
 static int resume(struct es_backup_follower *f, esdb *db, struct esdb_error *err) {
     struct es_target_manifest *m = &f->s.manifest;
@@ -120,23 +125,38 @@ static int resume(struct es_backup_follower *f, esdb *db, struct esdb_error *err
     if (rc != 0)
         return rc;
     if (m->now.id < f->record.confirmed) {
-        es_notice("warning: %s: has lost the backup that was there; sending everything again", f->s.target->where);
+        warn_of_lost_backup(f->s.target);
         return ES_OTHER_HISTORY;
     }
     if (m->now.id) {
         /* Unconfirmed runs will be deleted, so the log must have their frames too. */
         const struct es_state furthest = furthest_state(f);
-        rc = es_log_continues(db, &furthest, err);
+        rc = es_log_continues(&f->s, db, &furthest, err);
         if (rc != 0)
             return rc;
     }
     return es_sender_know(&f->s, m);
 }
 
+/* Creates a directory target unless its disk is not mounted. Returns an enum es_place_memory, or an error. */
+static int make_target(const struct es_target *t, const esdb *db, struct esdb_error *err) {
+    int memory = ES_PLACE_NOT_REMEMBERED;
+    if (es_target_is_command(t->where))
+        return memory;
+    if (!es_target_is_directory(t->where))
+        memory = es_known_place_judge(db, t->where, "its backup", err);
+    const int rc = memory < 0 ? memory : es_target_make(t, db, err);
+    if (rc < 0)
+        return rc;
+    es_known_place_remember(db, t->where);
+    return memory;
+}
+
 static int lock_record(struct es_backup_follower *f, esdb *db, struct esdb_error *err) {
     if (db->settings.backup)
         return es_fail(err, ESDB_EUSAGE, "%s: is a backup; only a store can be followed", db->path);
-    int rc = es_target_make(f->s.target, db, err);
+    const int memory = make_target(f->s.target, db, err);
+    int rc = memory < 0 ? memory : 0;
     if (rc == 0)
         rc = es_record_name(f->s.target->where, f->name);
     if (rc < 0)
@@ -148,6 +168,8 @@ static int lock_record(struct es_backup_follower *f, esdb *db, struct esdb_error
     if (f->lock < 0)
         return es_fail(err, f->lock, "%s/" ES_RECORD_FOLDER "/%s", db->path, f->name);
     es_record_read(db, f->name, &f->record);
+    if (memory == ES_PLACE_EMPTIED && f->record.confirmed == 0) /* otherwise resume() says it */
+        warn_of_lost_backup(f->s.target);
     return 0;
 }
 

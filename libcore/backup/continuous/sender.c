@@ -15,6 +15,7 @@
 
 #include "format/checksum.h"
 #include "libcore/backup/archive_tally.h"
+#include "libcore/backup/backup_history.h"
 #include "libcore/backup/backup_source.h"
 #include "libcore/base/number.h"
 #include "libcore/files/seams.h"
@@ -29,6 +30,8 @@
 #define MAPPED_MAX (4u << 20)     /* of a segment stay in memory while it is checked */
 #define LARGE_PIECES_MAX 128u     /* in one segment */
 #define MERGE_FACTOR 4u           /* a small piece is merged once more than so many times its size follows it */
+
+enum { ENDS_IN_HOLE = ES_OTHER_HISTORY + 1 };
 
 /* One look at the store's files. */
 struct pass {
@@ -95,7 +98,8 @@ static void skip_to(const struct es_segment_file *file, struct fmt_walk *w, uint
         fmt_walk_resume(w, offset, &frame);
 }
 
-/* Checks the frames from the offset `from` (0: the first) up to f->end. ES_OTHER_HISTORY: they lead elsewhere. */
+/* Checks the frames from the offset `from` (0: the first) up to f->end. ES_OTHER_HISTORY: they lead elsewhere.
+ * ENDS_IN_HOLE: that frame was removed with later ones, so its checksum is gone. */
 static int check_frames(esdb *db, const struct source *f, uint64_t from, struct esdb_error *err) {
     struct es_segment_file file;
     const char *wrong;
@@ -115,9 +119,9 @@ static int check_frames(esdb *db, const struct source *f, uint64_t from, struct 
     }
     if (step != FMT_OK)
         return ES_OTHER_HISTORY;
-    bool is_in_hole = w.index > f->end.index + 1; /* which does not tell the checksums of its frames */
-    bool is_same = is_in_hole || ES_CHAIN(w.prev_checksum) == ES_CHAIN(f->end.checksum);
-    return is_same ? 0 : ES_OTHER_HISTORY;
+    if (w.index > f->end.index + 1)
+        return ENDS_IN_HOLE;
+    return ES_CHAIN(w.prev_checksum) == ES_CHAIN(f->end.checksum) ? 0 : ES_OTHER_HISTORY;
 }
 
 /* It stays the same while a segment grows, and changes when the segment is rewritten. */
@@ -149,7 +153,23 @@ static bool is_missing(const esdb *db, uint64_t segment) {
     return es_segment_stat(db, segment, ES_NAME_LOG, NULL) == -ENOENT && !es_segment_is_covered(db, segment);
 }
 
-int es_log_continues(esdb *db, const struct es_state *s, struct esdb_error *err) {
+/* A history whose manifest cannot be read cannot be continued either. */
+static int compare_with_target(const struct es_sender *s, esdb *db, struct esdb_error *err) {
+    struct es_backup_reader reader;
+    enum es_backup_relation relation = ES_BACKUP_OF_OTHER_HISTORY;
+    struct esdb_error why = {0};
+    int rc = es_backup_reader_init(&reader, s->target, false, &why);
+    if (rc == 0)
+        rc = es_backup_reader_choose(&reader, s->last.history, &why);
+    if (rc == 0)
+        rc = es_compare_with_backup(db, &reader, &relation, err);
+    else
+        rc = rc == ESDB_ECORRUPT ? 0 : es_pass_on(err, rc, &why);
+    es_backup_reader_release(&reader);
+    return rc < 0 || relation == ES_BACKUP_OF_STORE ? rc : ES_OTHER_HISTORY;
+}
+
+int es_log_continues(const struct es_sender *sender, esdb *db, const struct es_state *s, struct esdb_error *err) {
     struct es_horizon h;
     struct source f;
     int rc = es_horizon_all(db, &h, err);
@@ -170,7 +190,7 @@ int es_log_continues(esdb *db, const struct es_state *s, struct esdb_error *err)
     if (rc == 0)
         rc = check_frames(db, &f, 0, err);
     es_close(&f.fd);
-    return rc;
+    return rc == ENDS_IN_HOLE ? compare_with_target(sender, db, err) : rc;
 }
 
 /* Returns whether the log is still the one that was sent, as far as a single frame tells. */
@@ -230,7 +250,7 @@ static int check_source(struct pass *p, struct source *f, uint64_t at) {
         rc = check_frames(p->db, f, at, p->err);
     if (rc == ES_OTHER_HISTORY)
         return es_fail_segment(p->err, ESDB_ECORRUPT, p->db, f->segment, 0, "the frames after it are missing");
-    return rc;
+    return rc == ENDS_IN_HOLE ? 0 : rc;
 }
 
 /* Reads checked bytes of a file into the sender's buffer. */
@@ -696,7 +716,7 @@ int es_send(struct es_sender *s, esdb *db, struct es_target_manifest *next, stru
     struct pass p = {
         .s = s, .db = db, .found.now = state_at(&h), .tally = {.db = db, .end = h.end_position}, .err = err};
     if (s->manifest.now.id && !goes_on(&p)) {
-        rc = es_log_continues(db, &s->manifest.now, err);
+        rc = es_log_continues(s, db, &s->manifest.now, err);
         if (rc != 0)
             return rc;
     }

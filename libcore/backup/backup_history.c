@@ -1,0 +1,151 @@
+/* If the store still has the checksum of the backup's last frame, that decides. Otherwise the frame is in a hole:
+ *
+ *   store    1  2  3 [ hole       ]  9  10
+ *   backup   1  2  3  4  5  6
+ *
+ * The backup has whole frames, so the two are compared at the newest frame that both still have: here, 3. That says nothing about
+ * frames 4 to 6. But compaction removes a user's event only if a tombstone covers it. So if one of those frames has an event that
+ * no tombstone of the store covers, the store has never had that event, and the backup may be the only place that has it. */
+#include "libcore/backup/backup_history.h"
+
+#include "format/system_streams.h"
+#include "libcore/backup/intact_frames.h"
+#include "libcore/index/history.h"
+#include "libcore/index/tombstones.h"
+#include "libcore/log/read_horizon.h"
+
+struct comparison {
+    esdb *db;
+    struct es_backup_reader *backup;
+    struct es_tombstones *tombstones; /* of the store; NULL: removals are not checked */
+    bool has_unrecorded_event;
+    struct esdb_error *err;
+};
+
+static struct es_history_point point_of(const struct es_backup_reader *b, struct es_log_end end) {
+    return (struct es_history_point){.incarnation = b->settings.incarnation,
+                                     .index = end.index,
+                                     .position = end.position,
+                                     .checksum = end.checksum,
+                                     .unknown_bits = b->dir < 0 ? ~ES_CHAIN(UINT64_MAX) : 0,
+                                     .last_epoch_us = end.last_epoch_us};
+}
+
+static void check_removal(void *context, const unsigned char *at, const struct fmt_event *e, uint32_t ordinal) {
+    struct comparison *c = context;
+    struct es_stream_tombstones t;
+    (void)at;
+    (void)ordinal;
+    if (fmt_is_system(e->stream_id) || e->flags & FMT_EVENT_ERASED)
+        return;
+    es_tombstones_find(c->tombstones, e->stream_id, &t);
+    if (!t.closed && e->version >= t.truncated_before && !es_tombstones_erased(c->tombstones, e->stream_id, e->version))
+        c->has_unrecorded_event = true;
+}
+
+/* Checks the backup's intact frames from `index` up to `last`. *first is the one that has `index`, or all zero if that is
+ * damaged. */
+static int check_removed_frames(struct comparison *c, uint64_t index, uint64_t last, struct fmt_frame *first) {
+    const uint64_t *names = (const void *)c->backup->segments.at;
+    const size_t count = c->backup->segments.len / sizeof *names;
+    const uint64_t from = index, first_segment = es_backup_segment_of(c->backup, index);
+    struct es_intact_frames frames = {0};
+    int rc = 0;
+    *first = (struct fmt_frame){0};
+    for (size_t i = es_segments_before(names, count, first_segment); rc == 0 && i < count && names[i] <= last; i++) {
+        rc = es_frames_of_backup(&frames, c->backup, names[i], c->err);
+        while (rc == 0 && index <= last && es_frames_seek(&frames, index) && frames.frame.index <= last) {
+            if (frames.frame.index <= from)
+                *first = frames.frame;
+            if (c->tombstones && fmt_frame_has_events(&frames.frame))
+                fmt_frame_visit(&frames.frame, frames.bytes, check_removal, c);
+            index = frames.end.last_index + 1;
+        }
+    }
+    es_frames_release(&frames);
+    return rc;
+}
+
+/* Goes back from a hole until a checksum decides. One step suffices unless the backup has holes of its own there. */
+static int compare_from(struct comparison *c, struct es_frame_at at, bool *is_same) {
+    struct es_history_point point = point_of(c->backup, c->backup->end);
+    enum es_history_verdict verdict;
+    while ((verdict = es_history_compare(c->db, &point, &at)) == ES_HISTORY_UNKNOWN) {
+        struct fmt_frame first;
+        int rc = check_removed_frames(c, at.frame.index, point.index, &first);
+        if (rc < 0)
+            return rc;
+        if (c->has_unrecorded_event || point.position < at.frame.first_position) {
+            verdict = ES_HISTORY_OTHER;
+            break;
+        }
+        if (first.index <= 1) /* nothing earlier can be compared */
+            break;
+        assert(first.index <= point.index);
+        point = point_of(c->backup, (struct es_log_end){first.index - 1, first.first_position, first.prev_checksum,
+                                                        ES_TIME_UNKNOWN});
+        rc = es_frame_by_index(c->db, point.index, &at, c->err);
+        if (rc == 0 && at.last_index < point.index)
+            rc = es_fail_segment(c->err, ESDB_ECORRUPT, c->db, at.segment, 0, "frames are missing or unreadable");
+        if (rc < 0)
+            return rc;
+    }
+    *is_same = verdict != ES_HISTORY_OTHER;
+    return 0;
+}
+
+int es_compare_frames_with_backup(esdb *db, struct es_backup_reader *b, const struct es_frame_at *at, bool *is_same,
+                                  struct esdb_error *err) {
+    struct esdb_error why = {0};
+    const int rc = compare_from(&(struct comparison){.db = db, .backup = b, .err = &why}, *at, is_same);
+    if (rc != ESDB_ECORRUPT)
+        return es_pass_on(err, rc, &why);
+    *is_same = true; /* nothing that is intact speaks against it, and a repair takes only frames that fit the chain */
+    return 0;
+}
+
+/* The tombstones are read after the hole was seen, so they include those that led to it. */
+static int open_tombstones(struct comparison *c) {
+    struct es_horizon h;
+    int rc = es_horizon_all(c->db, &h, c->err);
+    if (rc == 0)
+        rc = es_tombstones_open(c->db, h.end_position, &c->tombstones, c->err);
+    return rc == 0 ? es_pass_on(c->err, c->tombstones->damage.code, &c->tombstones->damage) : rc;
+}
+
+int es_compare_with_backup(esdb *db, struct es_backup_reader *b, enum es_backup_relation *out, struct esdb_error *err) {
+    struct comparison c = {.db = db, .backup = b, .err = err};
+    struct es_frame_at at = {0};
+    struct es_horizon h;
+    bool is_same = false;
+    *out = ES_BACKUP_OF_OTHER_STORE;
+    if (memcmp(b->settings.user.store_id, db->settings.user.store_id, sizeof db->settings.user.store_id) != 0)
+        return 0;
+    *out = ES_BACKUP_AHEAD;
+    int rc = es_horizon_all(db, &h, err);
+    if (rc < 0 || b->end.index > h.index)
+        return rc;
+    if (b->end.index > 0)
+        rc = es_frame_by_index(db, b->end.index, &at, err);
+    if (rc == 0 && at.last_index < b->end.index)
+        rc = es_fail_segment(err, ESDB_ECORRUPT, db, at.segment, 0, "frames are missing or unreadable");
+    if (rc == 0 && at.last_index > b->end.index)
+        rc = open_tombstones(&c);
+    if (rc == 0)
+        rc = compare_from(&c, at, &is_same);
+    es_tombstones_close(c.tombstones);
+    *out = is_same ? ES_BACKUP_OF_STORE : ES_BACKUP_OF_OTHER_HISTORY;
+    return rc;
+}
+
+int es_compare_with_backup_at(esdb *db, const struct es_target *t, enum es_backup_relation *out,
+                              struct esdb_error *err) {
+    struct es_backup_reader b;
+    int rc = es_backup_reader_init(&b, t, false, err);
+    if (rc == 0)
+        rc = es_backup_reader_choose(&b, t->history, err);
+    if (rc == 0)
+        rc = es_compare_with_backup(db, &b, out, err);
+    es_backup_reader_release(&b);
+    return rc;
+}

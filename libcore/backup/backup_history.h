@@ -1,0 +1,28 @@
+/* backup_history.h: tells whether the log of a backup is the beginning of a store's log. FORMAT.md section 2. */
+#ifndef ES_BACKUP_BACKUP_HISTORY_H
+#define ES_BACKUP_BACKUP_HISTORY_H
+
+#include "libcore/backup/backup_reader.h"
+
+enum es_backup_relation {
+    ES_BACKUP_OF_STORE, /* the store has every event of it, or records its removal */
+    ES_BACKUP_AHEAD,    /* it ends after the store's log, which on a node that lags is no fault */
+    ES_BACKUP_OF_OTHER_HISTORY,
+    ES_BACKUP_OF_OTHER_STORE,
+};
+
+/* Compares the chosen history of a backup with the store. Reads segments of the backup only if the store has removed the backup's
+ * last frame together with later ones. */
+int es_compare_with_backup(esdb *db, struct es_backup_reader *b, enum es_backup_relation *out, struct esdb_error *err);
+
+/* The same for the backup at t->where, or its history t->history. */
+int es_compare_with_backup_at(esdb *db, const struct es_target *t, enum es_backup_relation *out,
+                              struct esdb_error *err);
+
+/* The same for a damaged store, in which `at` has the backup's last frame. Such a store may have lost its records of removals,
+ * so only frames are compared. */
+struct es_frame_at;
+int es_compare_frames_with_backup(esdb *db, struct es_backup_reader *b, const struct es_frame_at *at, bool *is_same,
+                                  struct esdb_error *err);
+
+#endif

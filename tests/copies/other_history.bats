@@ -1,0 +1,156 @@
+#!/usr/bin/env bats
+# An older copy of a store is put back, used and scavenged. It keeps its incarnation, and the scavenge removes the checksums
+# that would show the difference. Backups, cursor files, plans and the doctor must notice all the same.
+load ../lib/load
+
+setup() {
+    esdb_setup
+    new_store shop --segment-size 64K --durability none
+    orders 1
+    lines 1
+    cp -a shop copy
+}
+
+teardown() {
+    [ -z "${mounted-}" ] || umount "$mounted"
+}
+
+orders() {
+    local n
+    for n; do esdb-append -q -t Placed -d n="$n" orders; done
+}
+
+# lines N: appends N events of half a segment each
+lines() {
+    seq -f '%033000g' "$1" | esdb-append -q --lines -t Line --batch 1 log
+}
+
+scavenge() {
+    esdb-scavenge -q --keep 1 --no-require-snapshot log
+}
+
+# The directory keeps its inode, as when a snapshot of the disk is rolled back.
+put_back() {
+    find shop -mindepth 1 -delete
+    cp -a copy/. shop
+}
+
+orders_of() {
+    esdb-read -S "$1" orders --jq .data.n | paste -sd' '
+}
+
+# bats test_tags=quick
+@test "a backup is not overwritten if the event before the hole differs" {
+    orders 2 3 4
+    esdb-backup -q --copy bk
+    put_back
+    orders 101
+    lines 8
+    scavenge
+    run -3 esdb-backup -q --copy bk
+    assert_output --partial 'another history'
+    assert_equal "$(orders_of bk)" '1 2 3 4'
+}
+
+@test "a backup is not overwritten if the hole begins before the copy was made, and no tombstone covers its events" {
+    orders 2 3 4
+    esdb-backup -q --copy bk
+    put_back
+    lines 8
+    scavenge
+    run -3 esdb-backup -q --copy bk
+    assert_equal "$(orders_of bk)" '1 2 3 4'
+}
+
+@test "a continuous backup keeps the lost events in their own history" {
+    esdb-backup -q --follow --once target
+    cp -a shop/backup-state copy/
+    orders 2 3 4
+    esdb-backup -q --follow --once target
+    old=$(esdb-backup list --json target | jq -r .history)
+    # With this record, the target's newest manifest is no sign of another writer.
+    cp -a shop/backup-state copy/
+    put_back
+    lines 8
+    scavenge
+    run -0 esdb-backup -q --follow --once --keep 0 target
+    assert_output --partial 'beginning history'
+    esdb-backup -q restore --history "$old" target again
+    assert_equal "$(orders_of again)" '1 2 3 4'
+}
+
+@test "the doctor and a repair tell a backup of the other history" {
+    orders 2 3 4
+    esdb-backup -q --copy bk
+    esdb-backup -q --follow --once target
+    put_back
+    orders 101
+    lines 8
+    scavenge
+    for backup in bk target; do
+        run -9 esdb-doctor --backup "$backup"
+        assert_output --partial "$backup is a backup of another history"
+        run -3 esdb-verify --repair --from-backup "$backup" shop
+        assert_output --partial 'another history'
+    done
+}
+
+# bats test_tags=quick
+@test "a cursor file and a plan are refused" {
+    orders 2 3 4
+    esdb-tail 'order*' --cursor-file cursor --from start --until-end >/dev/null
+    esdb-scavenge --plan --keep 1 --no-require-snapshot orders >plan
+    put_back
+    orders 101
+    lines 8
+    orders 102 103
+    scavenge
+    run -9 esdb-tail 'order*' --cursor-file cursor --until-end
+    assert_output --partial 'another history'
+    run -9 esdb-scavenge --apply plan
+    assert_output --partial 'another history'
+}
+
+@test "ordinary scavenging alarms neither backups nor readers nor the doctor" {
+    for night in 1 2 3 4 5 6; do
+        lines 3
+        esdb-backup -q --copy bk
+        esdb-backup -q --follow --once target 2>>said
+        esdb-tail 'order*' --cursor-file cursor --from start --until-end --jq .data.n >>got
+        lines 3
+        [ $((night % 2)) = 0 ] || orders $((night + 1))
+        scavenge
+        esdb-doctor -q --backup bk --backup target
+    done
+    assert_equal "$(paste -sd' ' got)" '1 2 4 6'
+    assert_prints_nothing cat said
+    assert_equal "$(esdb-backup list --json target | jq -r .history | sort -u | wc -l)" 1
+}
+
+@test "a backup that has vanished is made again with a warning" {
+    esdb-backup -q bk
+    esdb-backup -q --follow --once target
+    rm -rf bk target
+    run -0 esdb-backup -q bk
+    assert_output --partial 'warning: bk: the earlier backup is no longer there'
+    run -0 esdb-backup -q --follow --once target
+    assert_equal "$(grep -c 'has lost the backup that was there' <<<"$output")" 1
+    run -0 esdb-backup -q bk
+    refute_output
+}
+
+@test "no backup is written under the mount point of a disk that is not mounted" {
+    needs_root
+    mkdir disk
+    mount -t tmpfs none disk || skip 'cannot mount'
+    mounted=$PWD/disk
+    esdb-backup -q disk/bk
+    esdb-backup -q --follow --once disk/target
+    umount disk
+    mounted=
+    run -6 esdb-backup -q disk/bk
+    assert_output --partial 'on another file system'
+    run -6 esdb-backup -q --follow --once disk/target
+    assert_output --partial 'on another file system'
+    assert_prints_nothing ls -A disk
+}
