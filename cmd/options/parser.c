@@ -21,7 +21,7 @@ const struct es_option cmd_help_options[] = {
 static struct {
     const struct es_option *option[OPTIONS_MAX + 1];
     char initials[OPTIONS_MAX + 1];        /* of their names, because a tool looks up most of them when it starts */
-    unsigned char generation[OPTIONS_MAX]; /* 0; 1: ES_NEWER; 2: ES_NEWEST; 3: ES_SINCE_0_4 */
+    unsigned char generation[OPTIONS_MAX]; /* see generation_of() */
     int count;
     int operands; /* found so far: moved to the beginning of argv, in order */
     struct option longs[OPTIONS_MAX + 1];
@@ -43,16 +43,22 @@ const struct es_option *cmd_find_option(const char *name) {
     return NULL;
 }
 
+/* Returns 0 for the oldest options, and a greater number for each later release. An abbreviation means the oldest that matches. */
+static unsigned char generation_of(unsigned flags) {
+    static const unsigned releases[] = {ES_NEWER, ES_NEWEST, ES_SINCE_0_4, ES_SINCE_0_5};
+    unsigned char generation = sizeof releases / sizeof *releases;
+
+    while (generation > 0 && !(flags & releases[generation - 1]))
+        generation--;
+    return generation;
+}
+
 static void add_options(const struct es_option *o, bool is_newer) {
     for (; o->help; o++) {
         if ((o->id == CMD_OPT_VERSION || o->id == ES_OPT_JSON) && cmd_find_option(o->name))
             continue; /* the tool has its own --version N, see asks_for_version(), or a --json that does more */
         assert(table.count < OPTIONS_MAX);
-        table.generation[table.count] = is_newer || o->flags & ES_NEWER;
-        if (o->flags & ES_NEWEST)
-            table.generation[table.count] = 2;
-        if (o->flags & ES_SINCE_0_4)
-            table.generation[table.count] = 3;
+        table.generation[table.count] = generation_of(o->flags | (is_newer ? ES_NEWER : 0));
         table.initials[table.count] = o->name ? o->name[0] : '-';
         table.option[table.count++] = o;
     }
