@@ -16,14 +16,10 @@
 #define SLICE_TRIES 8u  /* the covering segment may itself be merged before it is opened */
 
 struct es_seams {
-    uint64_t series, number;   /* the handle sees the merges of the seams before that number */
-    struct es_buffer later;    /* struct fmt_segment: the seams from `number` on */
-    bool are_lost;             /* some of those have left the file before they were read */
-    struct fmt_seam_list list; /* as last read; all zero: there is no such file */
-    uint64_t done;             /* the number up to which merges had happened at the last es_seams_behind() */
-    bool is_unreadable;        /* that call could not read the file */
-    bool may_have_covered;     /* the next listing must read the headers */
-    bool has_unmarked;         /* the last one found covered files, but no ES_MERGING_FILE */
+    uint64_t series, number; /* the handle sees the merges of the seams before that number */
+    struct es_buffer later;  /* struct fmt_segment: the seams from `number` on, without a gap */
+    bool are_lost;           /* the next of those has left the file before it was read */
+    bool may_have_covered;   /* a listing must read the headers even if it finds no ES_MERGING_FILE */
 };
 
 static uint64_t *names_of(const struct es_buffer *names) {
@@ -40,6 +36,12 @@ static const struct fmt_segment *later_at(const struct es_seams *s, size_t i) {
 
 static size_t later_count(const struct es_seams *s) {
     return s->later.len / sizeof(struct fmt_segment);
+}
+
+static void assert_invariants(const struct es_seams *s) {
+    assert(s->later.len % sizeof(struct fmt_segment) == 0);
+    /* Numbers count within a series, so a handle that has never seen log/seams has none to remember or to lose. */
+    assert(s->series != 0 || (s->number == 0 && later_count(s) == 0 && !s->are_lost));
 }
 
 /* ---- the files as they are ---- */
@@ -76,7 +78,8 @@ int es_read_merged_header(const esdb *db, uint64_t name, struct fmt_segment *out
 
 struct listing {
     struct es_buffer *names;
-    bool is_merging;
+    bool is_merging;  /* it has found ES_MERGING_FILE */
+    bool has_covered; /* it has left out covered files */
 };
 
 /* A segment has 16 hexadecimal digits and ".log"; all other files in the folder are not segments. */
@@ -120,27 +123,22 @@ static int drop_covered(const esdb *db, struct es_buffer *buffer) {
     return kept < count;
 }
 
-static int list_files(const esdb *db, struct es_buffer *names) {
-    struct es_seams *s = db->seams;
-    struct listing l = {.names = names};
-    int rc = es_list_dir(db->dir, "log", add_name, &l);
+static int list_files(const esdb *db, struct listing *l) {
+    int rc = es_list_dir(db->dir, "log", add_name, l);
     if (rc < 0)
         return rc;
-    sort_unique(names);
-    if (s && (l.is_merging || s->may_have_covered)) {
-        rc = drop_covered(db, names);
-        if (rc < 0)
-            return rc;
-        s->may_have_covered = rc == 1;
-        s->has_unmarked = s->may_have_covered && !l.is_merging;
-    }
-    return 0;
+    sort_unique(l->names);
+    if (!db->seams || !(l->is_merging || db->seams->may_have_covered))
+        return 0;
+    rc = drop_covered(db, l->names);
+    l->has_covered = rc == 1;
+    return rc < 0 ? rc : 0;
 }
 
 /* Opens the merged segment with a lower name that holds a frame. Returns a descriptor, -ENOENT or another -errno. */
 static int open_covering(const esdb *db, uint64_t index, struct fmt_segment *header) {
     struct es_buffer names = {0};
-    int rc = list_files(db, &names);
+    int rc = list_files(db, &(struct listing){.names = &names});
     const size_t before = rc == 0 ? es_segments_before(names_of(&names), name_count(&names), index) : 0;
     const uint64_t name = before > 0 ? names_of(&names)[before - 1] : 0;
     es_buffer_release(&names);
@@ -169,9 +167,15 @@ bool es_segment_is_covered(const esdb *db, uint64_t name) {
 }
 
 int es_note_covered_files(const esdb *db, struct esdb_error *err) {
-    if (!db->seams || !db->seams->has_unmarked)
+    struct es_buffer names = {0};
+    struct listing l = {.names = &names};
+    int rc = db->seams && db->seams->may_have_covered ? list_files(db, &l) : 0;
+    es_buffer_release(&names);
+    if (rc < 0)
+        return es_fail(err, rc, "%s/log", db->path);
+    if (!l.has_covered || l.is_merging)
         return 0;
-    int rc = es_create_file(db, db->log, ES_MERGING_FILE, "", 0);
+    rc = es_create_file(db, db->log, ES_MERGING_FILE, "", 0);
     return rc < 0 ? es_fail(err, rc, "%s/log/" ES_MERGING_FILE, db->path) : 0;
 }
 
@@ -245,60 +249,79 @@ int es_seams_announce(const esdb *db, const struct fmt_segment *headers, size_t 
     return rc;
 }
 
-/* Reads the seams that are new. A merge is announced before it happens, so these explain all files that were seen before. */
-static int read_news(const esdb *db) {
-    struct es_seams *s = db->seams;
-    int fd, rc = open_list(db, &fd, &s->list);
-    if (s->series == 0)
-        s->series = s->list.series;
-    s->are_lost |= s->series != s->list.series || s->number + later_count(s) > s->list.end;
-    while (rc == 0 && !s->are_lost && s->number + later_count(s) < s->list.end) {
+/* Remembers the seams that are new, and sets *list to the header of their file. A merge is announced before it happens, so these
+ * explain all files that were seen before. */
+static int read_news(struct es_seams *s, const esdb *db, struct fmt_seam_list *list) {
+    int fd, rc = open_list(db, &fd, list);
+    if (rc == 0 && s->series == 0)
+        s->series = list->series;
+    if (rc == 0 && (s->series != list->series || s->number + later_count(s) > list->end))
+        s->are_lost = true;
+    while (rc == 0 && !s->are_lost && s->number + later_count(s) < list->end) {
         struct fmt_segment seam;
-        s->are_lost = !read_seam(fd, &s->list, s->number + later_count(s), &seam);
+        s->are_lost = !read_seam(fd, list, s->number + later_count(s), &seam);
         if (!s->are_lost)
             rc = es_buffer_add(&s->later, &seam, sizeof seam);
     }
     es_close(&fd);
+    assert(rc < 0 || s->are_lost || s->number + later_count(s) == list->end);
+    assert_invariants(s);
     return rc;
 }
 
-static int require_news(const esdb *db, struct esdb_error *err) {
-    int rc = read_news(db);
+static int require_news(struct es_seams *s, const esdb *db, struct esdb_error *err) {
+    struct fmt_seam_list list;
+    int rc = read_news(s, db, &list);
     if (rc < 0)
         return es_fail(err, rc, "%s/log/" ES_SEAMS_FILE, db->path);
-    if (db->seams->are_lost)
+    if (s->are_lost)
         return es_fail(err, ESDB_EUNAVAILABLE,
                        "%s: too many segments were merged since this read began; start it again", db->path);
     return 0;
 }
 
-/* Returns the number up to which the merges of the list have happened, or have been given up. */
-static uint64_t find_done(const esdb *db) {
-    struct es_seams *s = db->seams;
+/* Finds the number up to which the merges of the list have happened, or have been given up. */
+static struct es_merges find_done(const esdb *db, const struct fmt_seam_list *list) {
+    struct es_merges done = {.is_known = true, .series = list->series, .number = list->end};
     struct fmt_segment header;
     struct stat st;
-    if (s->list.series == 0 || es_fstatat(db->log, ES_MERGING_FILE, &st) == -ENOENT)
-        return s->list.end;
-    s->may_have_covered = true; /* a listing may see them, and miss the marker that is removed after them */
+    done.is_merging = list->series != 0 && es_fstatat(db->log, ES_MERGING_FILE, &st) != -ENOENT;
+    if (!done.is_merging)
+        return done;
     const bool has_happened =
-        es_read_merged_header(db, s->list.merged, &header) == 1 && header.next_index >= s->list.next_index;
-    return has_happened ? s->list.end : s->list.latest;
+        es_read_merged_header(db, list->merged, &header) == 1 && header.next_index >= list->next_index;
+    if (!has_happened)
+        done.number = list->latest;
+    return done;
+}
+
+/* Forgets the seams of those merges, so that nothing hides them any longer. */
+static void move_to(struct es_seams *s, const struct es_merges *done) {
+    es_buffer_release(&s->later);
+    s->series = done->series;
+    s->number = done->number;
+    s->are_lost = false;
+    /* A listing may see the covered files, and miss the marker that is removed after them. */
+    s->may_have_covered |= done->is_merging;
+    assert_invariants(s);
 }
 
 /* ---- the segments as the handle sees them ---- */
 
 int es_seams_open(esdb *db, bool is_copy, struct esdb_error *err) {
+    struct fmt_seam_list list;
+    assert(!db->seams);
     struct es_seams *s = calloc(1, sizeof *s);
     if (!s)
         return es_fail(err, -ENOMEM, "%s", db->path);
     db->seams = s;
-    int fd, rc = open_list(db, &fd, &s->list);
+    int fd, rc = open_list(db, &fd, &list);
     es_close(&fd);
     if (rc < 0)
         return es_fail_open(err, rc, db->path, "log/" ES_SEAMS_FILE);
+    const struct es_merges done = find_done(db, &list);
     s->may_have_covered = is_copy;
-    s->series = s->list.series;
-    s->number = find_done(db);
+    move_to(s, &done);
     return 0;
 }
 
@@ -309,13 +332,17 @@ void es_seams_close(esdb *db) {
     db->seams = NULL;
 }
 
-int es_seams_list(const esdb *db, struct es_buffer *names, struct esdb_error *err) {
-    int rc = list_files(db, names);
-    if (rc == 0 && db->seams)
-        rc = require_news(db, err);
-    const size_t count = db->seams ? later_count(db->seams) : 0;
+int es_seams_list(struct es_seams *s, const esdb *db, struct es_buffer *names, struct esdb_error *err) {
+    struct listing l = {.names = names};
+    assert(s == db->seams && names->len == 0);
+    int rc = list_files(db, &l);
+    if (rc == 0 && s) {
+        s->may_have_covered = l.has_covered;
+        rc = require_news(s, db, err);
+    }
+    const size_t count = s ? later_count(s) : 0;
     for (size_t i = 0; rc == 0 && i < count; i++)
-        rc = es_buffer_add(names, &later_at(db->seams, i)->first_index, sizeof(uint64_t));
+        rc = es_buffer_add(names, &later_at(s, i)->first_index, sizeof(uint64_t));
     if (rc < 0)
         return es_fail(err, rc, "%s/log", db->path);
     if (count > 0)
@@ -342,6 +369,7 @@ static int write_slice(const esdb *db, int source, const struct fmt_segment *mer
                        struct stat *st, struct esdb_error *err) {
     struct fmt_segment next = {.first_index = merged->next_index};
     struct es_splice splice;
+    assert(fmt_is_merged(merged));
     find_seam(db->seams, first.first_index + 1, merged->next_index, &next);
     first.rewritten_us = merged->rewritten_us > 1 ? merged->rewritten_us - 1 : 1; /* no index on disk belongs to it */
     int fd = es_memory_file("slice");
@@ -360,18 +388,20 @@ static int write_slice(const esdb *db, int source, const struct fmt_segment *mer
 }
 
 /* Opens the merged segment that has taken in a missing one. Leaves *fd at -ENOENT if that is missing for another reason. */
-static int open_successor(const esdb *db, uint64_t name, int *fd, struct fmt_segment *merged, struct fmt_segment *first,
-                          struct esdb_error *err) {
-    int rc = require_news(db, err);
-    if (rc < 0 || !find_seam(db->seams, name, name + 1, first))
+static int open_successor(struct es_seams *s, const esdb *db, uint64_t name, int *fd, struct fmt_segment *merged,
+                          struct fmt_segment *first, struct esdb_error *err) {
+    int rc = require_news(s, db, err);
+    if (rc < 0 || !find_seam(s, name, name + 1, first))
         return rc;
     *fd = open_covering_patiently(db, name, merged);
     return *fd < 0 && *fd != -ENOENT ? es_fail(err, *fd, "%s/log", db->path) : 0;
 }
 
-int es_seams_slice(const esdb *db, uint64_t name, int *fd, struct stat *st, struct esdb_error *err) {
+int es_seams_slice(struct es_seams *s, const esdb *db, uint64_t name, int *fd, struct stat *st,
+                   struct esdb_error *err) {
     struct fmt_segment merged = {0}, seam;
-    if (!db->seams || (*fd < 0 && *fd != -ENOENT))
+    assert(s == db->seams);
+    if (!s || (*fd < 0 && *fd != -ENOENT))
         return 0;
     const int is_merged = read_if_merged(*fd, name, &merged);
     if (is_merged < 0 && es_seams_behind(db) > name) {
@@ -381,11 +411,11 @@ int es_seams_slice(const esdb *db, uint64_t name, int *fd, struct stat *st, stru
     if (*fd >= 0 && is_merged != 1)
         return 0;
     struct fmt_segment first = merged;
-    int rc = *fd == -ENOENT ? open_successor(db, name, fd, &merged, &first, err) : 0;
+    int rc = *fd == -ENOENT ? open_successor(s, db, name, fd, &merged, &first, err) : 0;
     if (*fd < 0)
         return rc;
-    rc = require_news(db, err);
-    if (rc == 0 && !find_seam(db->seams, merged.first_index + 1, merged.next_index, &seam))
+    rc = require_news(s, db, err);
+    if (rc == 0 && !find_seam(s, merged.first_index + 1, merged.next_index, &seam))
         return 0;
     const int slice = rc < 0 ? rc : write_slice(db, *fd, &merged, first, st, err);
     es_close(fd);
@@ -395,32 +425,45 @@ int es_seams_slice(const esdb *db, uint64_t name, int *fd, struct stat *st, stru
     return 1;
 }
 
-uint64_t es_seams_behind(const esdb *db) {
-    struct es_seams *s = db->seams;
-    uint64_t greatest = 0;
-    if (!s)
-        return 0;
-    s->is_unreadable = read_news(db) < 0;
-    if (s->is_unreadable)
-        return UINT64_MAX;
+/* ---- moving on ---- */
+
+static struct es_merges find_merges(struct es_seams *s, const esdb *db) {
+    struct fmt_seam_list list;
+    if (read_news(s, db, &list) < 0)
+        return (struct es_merges){.last = UINT64_MAX};
     if (!s->are_lost && later_count(s) == 0)
-        return 0;
-    s->done = find_done(db);
-    if (s->are_lost)
-        return UINT64_MAX;
-    for (size_t i = 0; s->number + i < s->done; i++)
-        if (later_at(s, i)->first_index > greatest)
-            greatest = later_at(s, i)->first_index;
-    return greatest;
+        return (struct es_merges){0};
+    struct es_merges done = find_done(db, &list);
+    if (s->are_lost) {
+        done.last = UINT64_MAX;
+        return done;
+    }
+    assert(done.number <= s->number + later_count(s));
+    for (size_t i = 0; s->number + i < done.number; i++)
+        if (later_at(s, i)->first_index > done.last)
+            done.last = later_at(s, i)->first_index;
+    return done;
 }
 
-bool es_seams_advance(esdb *db) {
+struct es_merges es_seams_update(esdb *db) {
+    return db->seams ? find_merges(db->seams, db) : (struct es_merges){0};
+}
+
+uint64_t es_seams_behind(const esdb *db) {
+    if (!db->seams)
+        return 0;
+    struct es_seams copy = *db->seams;
+    copy.later = (struct es_buffer){0};
+    const int rc =
+        later_count(db->seams) > 0 ? es_buffer_add(&copy.later, db->seams->later.at, db->seams->later.len) : 0;
+    const uint64_t last = rc < 0 ? UINT64_MAX : find_merges(&copy, db).last;
+    es_buffer_release(&copy.later);
+    return last;
+}
+
+void es_seams_advance(esdb *db, const struct es_merges *done) {
     struct es_seams *s = db->seams;
-    if (s->is_unreadable)
-        return false;
-    es_buffer_release(&s->later);
-    s->series = s->list.series;
-    s->number = s->done;
-    s->are_lost = false;
-    return true;
+    assert(done->is_known && done->last != 0);
+    assert(s->are_lost || (done->series == s->series && done->number > s->number)); /* it never goes back */
+    move_to(s, done);
 }

@@ -72,7 +72,7 @@ int es_fail_offset(struct esdb_error *err, int code, const esdb *db, uint64_t na
 
 int es_segment_list(const esdb *db, uint64_t **out, size_t *count, struct esdb_error *err) {
     struct es_buffer n = {0};
-    int rc = es_seams_list(db, &n, err);
+    int rc = es_seams_list(db->seams, db, &n, err);
     if (rc < 0) {
         es_buffer_release(&n);
         return rc;
@@ -180,7 +180,7 @@ static int open_file(const esdb *db, uint64_t name, int flags, int *out, struct 
             fd = -EMLINK;
         }
     }
-    const int sliced = flags == O_RDONLY ? es_seams_slice(db, name, &fd, st, err) : 0;
+    const int sliced = flags == O_RDONLY ? es_seams_slice(db->seams, db, name, &fd, st, err) : 0;
     if (sliced < 0)
         return sliced;
     if (fd == -ENOENT)

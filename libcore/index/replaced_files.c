@@ -112,15 +112,17 @@ static bool is_borrowed_until(const esdb *db, uint64_t last) {
 }
 
 enum es_following es_follow_merges(esdb *db, uint64_t needed) {
-    uint64_t last = es_seams_behind(db);
+    const struct es_merges merges = es_seams_update(db);
+    uint64_t last = merges.last;
     if (last == 0)
         return ES_NO_MERGES;
     if (last == UINT64_MAX) { /* any sealed segment may have been merged */
         const uint64_t current = current_segment(db);
         last = (current != 0 ? current : needed) - 1;
     }
-    if (last >= needed || is_borrowed_until(db, last) || !es_seams_advance(db))
+    if (last >= needed || is_borrowed_until(db, last) || !merges.is_known)
         return ES_STILL_BEHIND;
+    es_seams_advance(db, &merges);
     es_version_cache_release(db);
     es_directory_close(db->directory);
     db->directory = NULL;
@@ -137,7 +139,8 @@ enum es_following es_follow_merges(esdb *db, uint64_t needed) {
 
 int es_require_merges(esdb *db, struct esdb_error *err) {
     const bool can_follow = db->borrowers == db->replaced.borrower_count;
-    const bool is_behind = can_follow ? es_follow_merges(db, UINT64_MAX) == ES_STILL_BEHIND : es_seams_behind(db) != 0;
+    const bool is_behind =
+        can_follow ? es_follow_merges(db, UINT64_MAX) == ES_STILL_BEHIND : es_seams_update(db).last != 0;
     return is_behind ? es_fail(err, ESDB_EUNAVAILABLE,
                                "%s: segments were merged while this handle was reading; try again", db->path)
                      : 0;
