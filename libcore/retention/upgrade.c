@@ -1,5 +1,6 @@
 #include "libcore/retention/upgrade.h"
 
+#include "libcore/base/error.h"
 #include "libcore/files/handle.h"
 #include "libcore/os/calls.h"
 #include "libcore/retention/merge_segments.h"
@@ -7,7 +8,13 @@
 #define SAVINGS_MIN 8u /* fewer segments are not worth a message */
 
 int es_upgrade(esdb *db, struct esdb_error *err) {
-    return es_settings_add_features(db, ES_OPTION_UPGRADED, 0, err);
+    const bool is_new = !(db->settings.features_optional & ES_OPTION_UPGRADED);
+    int rc = es_settings_add_features(db, ES_OPTION_UPGRADED, 0, err);
+    if (rc == 0 && is_new && db->settings.replicated)
+        es_notice("warning: upgrade the programs of esdb 0.3 on the rest of the cluster too: they may report old "
+                  "removals again, "
+                  "and cannot open the store of a node that has caught up from merged segments");
+    return rc;
 }
 
 /* The file is read again, because another process may have upgraded the store since the handle was opened. */

@@ -5,7 +5,7 @@
 
 #include "libcore/esdb.h"
 
-/* Gives the permission, for good. */
+/* Gives the permission, for good. On a node of a cluster, it warns of what the other nodes may notice. */
 int es_upgrade(esdb *db, struct esdb_error *err);
 
 /* Returns whether the store has the permission and, in a cluster, all nodes are connected and recent enough. */

@@ -62,6 +62,58 @@ heals() {
     heals a 8
 }
 
+# is_for_0_3 STORE: neither its settings nor the header of a segment say that it is merged.
+is_for_0_3() {
+    local file
+    run -1 grep '^features_required: 0x1' "$1/store.yaml"
+    for file in "$1"/log/*.log; do
+        assert_equal "$(($(od -An -tu1 -j24 -N1 "$file") & 16))" 0
+    done
+}
+
+@test "a node that does not allow merging heals from a merged segment, and stays readable for version 0.3" {
+    with_small_segments a b
+    wait_for 30 merges b
+    esdb-scavenge -q -S b --compress=zstd
+    rm -f "$(segment a 7)" "$(segment a 3)" "$(segment a 1)"
+    heals a 8
+    is_for_0_3 a
+    verifies a
+    run -1 grep 'esdb 0.3' a.log
+    rm -f "$(segment b 1)"
+    heals b 8
+}
+
+@test "a node that does not allow merging warns if it has to heal with a merged segment" {
+    with_small_segments a b
+    wait_for 30 merges b
+    lost=$(segment a 3)
+    next=$(segment a 4)
+    kill_node a
+    rm -f "${lost%log}"{log,idx} "${next%log}"{log,idx}
+    start_node a
+    heals a 8
+    grep -qx 'features_required: 0x10' a/store.yaml
+    assert_equal "$(grep -c 'warning: .*esdb 0.3 can no longer open this store' a.log)" 1
+}
+
+@test "a node that does not allow merging warns if it catches up from a merged segment, as --upgrade has said" {
+    with_small_segments a b c
+    for node in a b; do
+        run -0 esdb-scavenge -q --upgrade -S "$node"
+        assert_output --partial 'on the rest of the cluster'
+        wait_for 30 merges "$node"
+        run -0 esdb-scavenge -q --upgrade -S "$node"
+        assert_output ''
+        as_of_old "$node" # so that c does not copy the permission
+    done
+    start_node c
+    wait_for 30 voters a 3
+    wait_for 30 caught_up
+    grep -qx 'features_required: 0x10' c/store.yaml
+    assert_equal "$(grep -c 'warning: .*esdb 0.3 can no longer open this store' c.log)" 1
+}
+
 @test "a node joins from merged segments, and nothing is merged while a node is away" {
     with_small_segments a b c
     wait_for 30 merges a
@@ -70,6 +122,7 @@ heals() {
     wait_for 30 voters a 3
     wait_for 30 caught_up
     grep -qx 'features_required: 0x10' c/store.yaml
+    run -1 grep 'esdb 0.3' c.log
     kill_node c
     wait_for 30 bash -c "! grep -E ':$(stat -c %i a/lock) [0-3] 3$' /proc/locks"
     nights 9 14
