@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The common beginning of make-shop and make-books. It puts the released tools in $1 on PATH, and enters the folder of their version.
+# The common beginning of make-shop, make-books and make-mill. It puts the released tools in $1 on PATH, and enters the folder of their version.
 # Ids, times and salts differ on every run, so each script is run once for a release, and fails if its files exist already.
 set -eu
 bin=$(cd "${1:?usage: $0 BIN}" && pwd)

@@ -29,10 +29,12 @@ abbreviations() {
     assert_output ''
 }
 
-@test "every abbreviation of version 0.3.0 means the same option" {
+@test "every abbreviation of a release means the same option" {
     needs_built esdb-httpd
     needs_built esdb-raftd
-    python3 "$BATS_TEST_DIRNAME/abbreviations.py" "$BATS_TEST_DIRNAME/0.3.0/offers.txt" >now
-    grep -qx 'esdb-read --ti --timeout' now
-    diff "$BATS_TEST_DIRNAME/0.3.0/abbreviations.txt" now
+    for released in "$BATS_TEST_DIRNAME"/*/abbreviations.txt; do
+        python3 "$BATS_TEST_DIRNAME/abbreviations.py" "${released%/*}/offers.txt" >now
+        grep -qx 'esdb-read --ti --timeout' now
+        diff "$released" now
+    done
 }

@@ -8,7 +8,7 @@ load released
 # for_each_release FUNCTION: calls it in a fresh copy of the files of each release.
 for_each_release() {
     local version
-    for version in 0.2.0 0.3.0; do
+    for version in 0.2.0 0.3.0 0.4.0; do
         echo "with the files of $version:"
         mkdir "$BATS_TEST_TMPDIR/$version"
         cd "$BATS_TEST_TMPDIR/$version" || return 1
@@ -37,9 +37,11 @@ compare_answers() {
 use_backup() {
     esdb-backup -q --verify backup
     run -0 esdb-backup restore -q backup restored
-    assert_output --partial 'copy the directory archive into the new store'
-    run -5 esdb-verify restored
-    cp -r shop/archive restored/
+    if [[ $version == 0.[23].0 ]]; then # their backups have no archives
+        assert_output --partial 'copy the directory archive into the new store'
+        run -5 esdb-verify restored
+        cp -r shop/archive restored/
+    fi
     esdb-verify restored
     esdb-diff -q restored shop
     note kept 7
