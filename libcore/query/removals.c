@@ -61,7 +61,12 @@ struct summing {
     uint64_t records;  /* earlier ones that it covers */
 };
 
-/* A summary keeps the latest unbroken range of them. */
+/* A record has room for one range of versions in the store's own folder. If a summary dropped a second one, a lost archive
+ * of those versions would seem to be in another place. */
+static bool has_room_for_own(const struct es_removal *sum, const struct es_removal *earlier) {
+    return sum->own_before == 0 || earlier->own_before == 0 || earlier->own_before == sum->own_from;
+}
+
 static void add_own_versions(struct es_removal *sum, const struct es_removal *earlier) {
     if (sum->own_before == 0) {
         sum->own_from = earlier->own_from;
@@ -86,7 +91,7 @@ static int add_earlier(void *context, const struct esdb_event *e) {
                                      .last_epoch_us = r.last_epoch_us,
                                      .archived = r.archived,
                                      .added_version = r.last_version + 1};
-    if (r.archived != s->sum.archived || r.last_version + 1 != s->sum.first_version)
+    if (r.archived != s->sum.archived || r.last_version + 1 != s->sum.first_version || !has_room_for_own(&s->sum, &r))
         return ESDB_END;
     s->sum.first_version = r.first_version;
     s->sum.first_position = r.first_position;
