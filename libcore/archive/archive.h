@@ -9,6 +9,8 @@
  *   archive_owner.c      decides whose an archive is
  *   archive_note.c       writes and reads what the store records about archives and their places
  *   archive_outdated.c   decides which of these places an erasure has yet to reach
+ *   archive_plan.c       archives all cuts of a plan, and refuses the streams that a place cannot keep
+ *   archive_vanished.c   notices before that if the place has lost its archives
  *   archive_cut.c        archives what scavenging removes
  *   archive_erase.c      removes erased events and permanently deleted streams
  *   archive_index.c      tells which archives an erasure need not open
@@ -102,7 +104,8 @@ int es_archive_make(esdb_archive *a, struct esdb_error *err);
 int es_archive_make_folders(const esdb_archive *a, const char *path);
 /* Lets other processes change the folder. It cannot be used until es_archive_make() has locked it again. */
 void es_archive_unlock(esdb_archive *a);
-/* Calls fn for every name, in no particular order. Not all of them need be keys. */
+/* Calls fn for every name, in no particular order. Not all of them need be keys. In a place that is open for writing, also
+ * removes what interrupted writes have left. */
 int es_archive_keys(esdb_archive *a, int (*fn)(void *context, const char *key), void *context, struct esdb_error *err);
 
 /* ---- manifests ---- */
@@ -153,7 +156,8 @@ int es_draft_save(struct es_archive_draft *d, esdb_archive *a, const char *inste
 
 /* Reads a whole archive, whoever owns it. fn may receive events before the end was checked; NULL: only checks. The event and the line
  * are valid during the call. The caller releases *m, even after a failure. ESDB_ENOTFOUND: no such archive.
- * ESDB_ECORRUPT: it is damaged, or does not match its key. */
+ * ESDB_ECORRUPT: it is damaged, or does not match its key. ESDB_ECONFLICT, with a stream_id: it is the archive of a stream whose
+ * name differs only in case. */
 typedef int (*es_archive_take)(void *context, const struct esdb_event *e, struct esdb_text line,
                                struct esdb_error *err);
 int es_archive_load(esdb_archive *a, const char *key, es_archive_take fn, void *context, struct es_archive_manifest *m,
@@ -177,6 +181,9 @@ bool es_archive_is_of(const esdb *db, const struct es_archive_manifest *m);
 /* Returns the incarnation in which the event at a position was appended, whether or not the store was ever restored. 0: the
  * log cannot tell. */
 uint64_t es_archive_history_at(esdb *db, uint64_t position);
+
+/* Returns whether the store certainly never had the stream. */
+bool es_archive_never_had(esdb *db, struct esdb_text stream);
 
 enum es_archive_owner es_archive_owner_by(esdb *db, const struct es_archive_manifest *m);
 

@@ -72,8 +72,7 @@ enum es_archive_owner es_archive_owner_by(esdb *db, const struct es_archive_mani
     return diverges(db, m) ? ES_ARCHIVE_OF_OTHER_HISTORY : ES_ARCHIVE_OWN;
 }
 
-/* Returns whether the store certainly never had the stream. */
-static bool never_had(esdb *db, struct esdb_text stream) {
+bool es_archive_never_had(esdb *db, struct esdb_text stream) {
     struct es_stream_tombstones tombstones;
     char closed[FMT_CLOSED_LEN];
     int64_t version, closing;
@@ -185,7 +184,7 @@ int es_archive_load_own(esdb_archive *a, const char *key, es_archive_take fn, vo
     struct own_events o = {a->db, m, fn, context};
     struct esdb_error why = {0};
     int rc = es_archive_load(a, key, take_own, &o, m, &why);
-    if (rc == ESDB_ECORRUPT && es_archive_is_noted(a) && never_had(a->db, ES_ARCHIVE_STREAM(m)))
+    if (rc == ESDB_ECORRUPT && es_archive_is_noted(a) && es_archive_never_had(a->db, ES_ARCHIVE_STREAM(m)))
         *owner = ES_ARCHIVE_OF_OTHER_STORE;
     else if (rc < 0 && (fn || rc != -ECANCELED))
         return es_pass_on(err, rc, &why);

@@ -18,7 +18,8 @@
 #define LIST_MAX (256u << 20) /* maximum size of a command's list */
 #define EXEC "exec:"
 #define RCLONE "esdb-rclone"
-#define POLL_MS 20 /* interval for retrying the lock */
+#define PART ".esdb-part" /* after a key: esdb-rclone has not finished uploading that archive */
+#define POLL_MS 20        /* interval for retrying the lock */
 
 static int fail_here(const esdb_archive *a, const char *key, int code, struct esdb_error *err) {
     return es_fail(err, code, "%s/%s", a->where, key);
@@ -452,6 +453,22 @@ static int check_empty_place(esdb_archive *a, struct esdb_error *err) {
     return run(a, "probe", NULL, -1, -1, -1, err);
 }
 
+/* Removes an interrupted upload, which may contain events that are erased later. A command has no lock, so the uploads of
+ * other stores are left alone. If another process of this store is still uploading, it fails and removes no event. */
+static int remove_if_part(esdb_archive *a, const char *name, struct esdb_error *err) {
+    struct es_archive_entry e;
+    struct esdb_error why = {0};
+    const size_t len = strlen(name);
+    if (!a->writable || a->target || len <= FMT_LEN(PART) || strcmp(name + len - FMT_LEN(PART), PART) != 0)
+        return 0;
+    if (!fmt_archive_key_parse((struct esdb_text){name, len - FMT_LEN(PART)}, e.stream, &e.stream_len, &e.from,
+                               &e.to) ||
+        es_archive_never_had(a->db, ES_ARCHIVE_STREAM(&e)))
+        return 0;
+    const int rc = run(a, "delete", name, -1, -1, -1, &why);
+    return rc == ESDB_ENOTFOUND ? 0 : es_pass_on(err, rc, &why);
+}
+
 static int list_command(struct walk *w, struct esdb_error *err) {
     struct stat st = {0};
     int fd, rc = run_into_scratch(w->a, "list", w->a->listed, &fd, err);
@@ -468,7 +485,9 @@ static int list_command(struct walk *w, struct esdb_error *err) {
     text[len] = '\0';
     for (char *at = text, *end; rc == 0 && (end = memchr(at, '\n', (size_t)(text + len - at))); at = end + 1) {
         *end = '\0';
-        rc = w->fn(w->context, at);
+        rc = remove_if_part(w->a, at, err);
+        if (rc == 0)
+            rc = w->fn(w->context, at);
     }
     free(text);
     if (len == 0)

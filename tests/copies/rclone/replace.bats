@@ -111,3 +111,37 @@ erase_fails_then_succeeds() {
     esdb-backup restore -q "$target" back
     esdb-read -S back a | cmp - before
 }
+
+@test "half of a first upload is no archive, and the next scavenge deletes it" {
+    serve 64
+    run -6 archive_events
+    assert_not_exists "$archive"
+    serve unlimited
+    head -c 1000 /dev/zero >"$archive.esdb-part"
+    esdb-append -q -t A -d n=1 a
+    run -0 archive_events
+    assert_output ''
+    assert_events 1001
+    assert_equal "$(find served -type f)" served/archives/a/0-999.archive
+}
+
+@test "an erasure deletes interrupted uploads, except those of other stores" {
+    archive_events
+    mkdir served/archives/foreign
+    touch served/archives/a/999-999.archive.esdb-part served/archives/foreign/0-1.archive.esdb-part
+    esdb-scavenge -q --erase e999 --archive="$place"
+    assert_equal "$(find served -name '*.esdb-part')" served/archives/foreign/0-1.archive.esdb-part
+}
+
+# When S3 fails a request for a file, rclone takes it for an empty directory, although listings name it.
+@test "an archive that is listed and reads as nothing is neither missing nor damaged" {
+    archive_events
+    mkdir bin
+    printf '#!/bin/bash\n[[ " $* " =~ \\ (cat|lsf)\\  && ${!#} = *.archive* ]] || exec %s "$@"\n' "$(command -v rclone)" >bin/rclone
+    chmod +x bin/rclone
+    PATH=$PWD/bin:$PATH run -6 esdb-scavenge -q --erase e500 --archive="$place"
+    assert_output --partial 'is listed, but cannot be read'
+    PATH=$PWD/bin:$PATH esdb-archive exists --archive "$place" a/0-998.archive
+    : >"$archive"
+    run -5 esdb-archive verify --archive "$place"
+}
