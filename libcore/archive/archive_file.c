@@ -12,6 +12,7 @@
 #include "libcore/archive/archive_index.h"
 #include "libcore/base/event_json.h"
 #include "libcore/os/archive_calls.h"
+#include "libcore/os/c_locale.h"
 #include "libcore/os/calls.h"
 
 #define TAIL_SIZE (1u << 20)
@@ -397,17 +398,29 @@ static int on_member(struct unpacking *u, const struct es_tar_member *member, st
     return 0;
 }
 
+/* A place that ignores case gives one folder to both streams, so this is no damage. */
+static int fail_similar(const struct unpacking *u, struct esdb_text other, struct esdb_error *err) {
+    return es_fail_stream(err, ESDB_ECONFLICT, ES_ARCHIVE_STREAM(u->m),
+                          "%s is an archive of the stream %.*s; a location that ignores case in names cannot keep both",
+                          u->name, (int)other.len, other.at);
+}
+
 /* Checks the complete manifest against the key, whose stream and range are in u->m. */
 static int on_manifest(struct unpacking *u, struct esdb_error *err) {
     struct es_archive_manifest said = {0}, *key = u->m;
     const char *wrong = es_archive_manifest_parse(es_buffer_text(&u->text), &said);
-    if (!wrong && !fmt_text_equal(ES_ARCHIVE_STREAM(&said), ES_ARCHIVE_STREAM(key)))
+    bool is_similar = false;
+    if (!wrong && !fmt_text_equal(ES_ARCHIVE_STREAM(&said), ES_ARCHIVE_STREAM(key))) {
         wrong = "its stream does not match its name";
+        is_similar =
+            said.stream_len == key->stream_len && es_strncasecmp(said.stream, key->stream, key->stream_len) == 0;
+    }
     if (!wrong && (said.from != key->from || said.to != key->to))
         wrong = "its versions do not match its name";
     if (wrong) {
+        const int rc = is_similar ? fail_similar(u, ES_ARCHIVE_STREAM(&said), err) : bad(u, wrong, err);
         es_archive_manifest_release(&said);
-        return bad(u, wrong, err);
+        return rc;
     }
     said.history = key->history;
     *key = said;

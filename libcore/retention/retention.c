@@ -8,6 +8,7 @@
 #include "libcore/append/roll.h"
 #include "libcore/append/store_clock.h"
 #include "libcore/archive/archive_cluster.h"
+#include "libcore/archive/archive_plan.h"
 #include "libcore/files/segment.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
@@ -412,26 +413,6 @@ void esdb_plan_set_archive(esdb_plan *p, esdb_archive *a) {
     p->archive = a;
 }
 
-/* Archives the events before they are truncated, so that they outlive this node, too. */
-static int archive_all(esdb_plan *p, struct esdb_error *err) {
-    bool noted = false;
-    int rc = 0;
-    if (!p->archive)
-        return 0;
-    es_buffer_clear(&p->archive->written);
-    for (size_t i = 0; rc == 0 && i < count_of(p); i++) {
-        const struct esdb_cut *cut = &cuts_of(p)[i];
-        if (cut->before == cut->from)
-            continue;
-        if (!noted)
-            rc = es_archive_note(p->archive, err);
-        noted = true;
-        if (rc == 0)
-            rc = es_archive_cut(p->archive, cut->stream_id, cut->from, cut->before, err);
-    }
-    return rc == 0 ? es_archives_spread(p->archive, err) : rc;
-}
-
 /* On a full disk: deletes the indexes of closed segments, which compaction rebuilds. Returns true if any was
  * deleted. */
 static bool make_room(esdb *db) {
@@ -481,20 +462,23 @@ static int truncate_all(esdb *db, esdb_plan *p, struct es_truncation *t, uint64_
 int esdb_plan_apply(esdb *db, esdb_plan *p, struct esdb_error *err) {
     struct maker m = {.db = db, .r = &p->r, .plan = p, .by_policy = p->by_policy};
     struct es_truncation *t = calloc(count_of(p) + 1, sizeof *t);
+    struct esdb_error refusal = {0}; /* of a stream that cannot be archived; the others are truncated first */
     uint64_t events = 0;
     struct esdb_span span = {.op = "scavenge", .store = db->path};
     esdb_span_start(&span);
     int rc = t ? load(&m, err) : es_fail(err, -ENOMEM, "%s", db->path);
     for (size_t i = 0; rc == 0 && i < count_of(p); i++)
         rc = look_again(&m, &cuts_of(p)[i], err);
-    if (rc == 0)
-        rc = archive_all(p, err);
+    if (rc == 0 && p->archive)
+        rc = es_archive_plan(p->archive, cuts_of(p), count_of(p), &refusal, err);
     for (size_t i = 0; rc == 0 && p->archive && i < count_of(p); i++) /* that can take hours: a snapshot may be gone */
         rc = hold_for_snapshot(&m, &cuts_of(p)[i], err);
     if (rc == 0)
         rc = truncate_all(db, p, t, &events, err);
     if (rc == 0 && p->archive) /* without this record, the cluster errs on the side of caution */
         (void)es_archive_note_reach(p->archive, NULL);
+    if (rc == 0)
+        rc = es_pass_on(err, refusal.code, &refusal);
     free(t);
     es_holds_release(&p->holds);
     p->holds = m.holds;

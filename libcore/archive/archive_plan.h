@@ -1,0 +1,19 @@
+/* archive_plan.h: archives the cuts of a plan, after making sure that the place is the one that the store knows.
+ * ARCHIVE.md section 5, W6 to W8. */
+#ifndef ES_ARCHIVE_PLAN_H
+#define ES_ARCHIVE_PLAN_H
+
+#include "libcore/archive/archive.h"
+
+/* Archives each cut that is not empty. If the place refuses only some streams, as for their names, their cuts become empty,
+ * *refusal gets the first cause, and the result is 0. After an error, no cut may be applied. */
+int es_archive_plan(esdb_archive *a, struct esdb_cut *cuts, size_t count, struct esdb_error *refusal,
+                    struct esdb_error *err);
+
+/* ---- archive_vanished.c ---- */
+
+/* Checks a place before archives are added to it. If a known place shows none of its archives, a notice warns of that.
+ * ESDB_EUNAVAILABLE: they were on another file system than the one that would be written now. */
+int es_archive_check_vanished(esdb_archive *a, struct esdb_error *err);
+
+#endif
