@@ -11,6 +11,7 @@
 
 #include "libcore/archive/archive_cluster.h"
 #include "libcore/archive/archive_index.h"
+#include "libcore/files/known_place.h"
 #include "libcore/os/calls.h"
 
 /* What a quick audit reads at most, which takes a fraction of a second. */
@@ -196,6 +197,8 @@ static int examine_place(struct auditor *x, size_t place, struct esdb_error *err
     if (rc < 0)
         return note_unreachable(p, rc, err);
     rc = es_key_list_of(a, &keys, &p->why);
+    if (rc == 0 && keys.len == 0 && !a->command) /* it may be an empty mount point */
+        rc = es_known_place_judge(x->db, p->where, "its archives", &p->why);
     if (rc < 0)
         rc = note_unreachable(p, rc, err);
     else

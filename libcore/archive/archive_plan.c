@@ -1,6 +1,7 @@
 #include "libcore/archive/archive_plan.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "libcore/archive/archive_cluster.h"
 #include "libcore/base/hash_index.h"
@@ -25,10 +26,13 @@ struct archiving {
 
 static void refuse_stream(struct archiving *x, struct esdb_cut *cut, const struct esdb_error *why) {
     cut->before = cut->from;
-    if (x->refusal->code == 0)
+    if (x->refusal->code == 0) {
         *x->refusal = *why;
-    else
+        snprintf(x->refusal->stream_id, sizeof x->refusal->stream_id, "%.*s", (int)cut->stream_id.len,
+                 cut->stream_id.at);
+    } else {
         es_notice("%s", why->text);
+    }
     if (x->streams > 1)
         es_notice("%.*s: keeps its events, because they cannot be archived", (int)cut->stream_id.len,
                   cut->stream_id.at);

@@ -6,7 +6,7 @@
 #include "libcore/archive/archive.h"
 
 /* Archives each cut that is not empty. If the place refuses only some streams, as for their names, their cuts become empty,
- * *refusal gets the first cause, and the result is 0. After an error, no cut may be applied. */
+ * *refusal gets the first cause and its stream_id, and the result is 0. After an error, no cut may be applied. */
 int es_archive_plan(esdb_archive *a, struct esdb_cut *cuts, size_t count, struct esdb_error *refusal,
                     struct esdb_error *err);
 

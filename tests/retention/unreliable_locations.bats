@@ -59,6 +59,19 @@ mount_disk() {
     assert_output --partial 'shows none of the archives'
 }
 
+@test "checks do not take an empty mount point for lost archives" {
+    mount_disk mnt
+    night mnt a
+    umount mnt
+    run -6 esdb-archive verify --archive mnt
+    assert_output --partial 'on another file system'
+    refute_output --partial 'is missing'
+    run ! esdb-doctor -q --archive mnt
+    assert_output --partial 'Check that its disk is mounted'
+    esdb-archive delete --lost --archive mnt
+    esdb-archive verify -q
+}
+
 @test "stray archives under a mount point are not taken for its disk, but a whole copy is" {
     mount_disk mnt
     night mnt a
@@ -104,7 +117,7 @@ mount_disk() {
         printf '{"event_type":"A","data":"%033000d"}\n' 1 2 | esdb-append -q --batch 1 a
         night "$([ "$n" = 4 ] && echo outside || echo store/archive)"
     done
-    esdb-read '$meta:a' --system | jq -e -s 'any(.metadata.replaced_position)'
+    esdb-read '$meta:a' --system | jq_true -s 'any(.metadata.replaced_position)'
     rm store/archive/a/1-2.archive
     run -5 esdb-archive verify -q
     assert_output --partial 'a/1-2.archive: is missing'
