@@ -34,6 +34,9 @@
 #define FMT_IMPORT_PREFIX "$import:"
 #define FMT_SCHEMA_PREFIX "$schema:"
 
+/* Followed by a number. Proofs let compaction remove events only under a fixed list of prefixes, so it uses one of these. */
+#define FMT_ERASURE_PREFIX FMT_DS_PRODUCER_PREFIX "$erasure:"
+
 /* Whole names. */
 #define FMT_LINK_CREATIONS_STREAM FMT_LINK_DEFINITION_PREFIX "$created"
 #define FMT_SCHEMAS_STREAM "$schemas"

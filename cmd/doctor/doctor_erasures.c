@@ -43,14 +43,17 @@ static void report(void *context, enum es_unfinished_kind kind, const char *wher
     if (is_in_store) {
         f.text = cmd_doctor_text("erased events are still in the store's files, such as those of %s", where);
         f.command = scavenge_command(s->d, s->named_place);
-    } else if (kind == ES_UNFINISHED_LOST) {
+    } else if (kind == ES_UNFINISHED_MISSED) {
         f.text = "archives were missing or damaged during an erasure, and may still hold its events";
-        f.advice = "Once they are back, repeat the original esdb-scavenge --erase or --erase-selected, with --archive "
-                   "if they are outside the store. A plain scavenge does not search them.";
+        f.advice = "Once they are back, finish the erasure, with --archive if they are outside the store. This removes "
+                   "no other events:";
+        f.command = scavenge_command(s->d, s->named_place);
+    } else if (kind == ES_UNFINISHED_SEARCH) {
+        f.text = cmd_doctor_text("%s", where);
+        f.advice = "Put back any archive that is lost, and repeat the original command. A plain scavenge cannot finish "
+                   "this erasure, because the log does not say what to search for.";
     } else {
         f.text = cmd_doctor_text("erased events may still be in the archives in %s", where);
-        f.advice = "If --erase or --erase-selected has left out this location, repeat that command with --archive. "
-                   "Otherwise finish the erasure. This removes no other events:";
         f.command = scavenge_command(s->d, where);
     }
     if (kind == ES_UNFINISHED_PLACE && !is_named(s->d, where)) {

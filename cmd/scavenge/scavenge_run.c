@@ -82,8 +82,7 @@ static int report(esdb *db, int rc, const struct esdb_error *err) {
     return named > 0 && es_is_unnamed_place(err) ? ES_EXIT_INCOMPLETE : cmd_report(rc, err);
 }
 
-/* Reports where a search for events to erase has not looked: in other locations, and what `gap` says. The log keeps neither ids
- * nor filters, so no later scavenge can complete the search. Returns an exit status. */
+/* Reports where a search for events to erase has not looked: in other locations, and what `gap` says. Returns an exit status. */
 static int report_search(esdb *db, const struct cmd_scavenge_request *q, const struct esdb_error *gap) {
     struct esdb_error err = {0};
     unsigned named = 0;
@@ -93,7 +92,9 @@ static int report_search(esdb *db, const struct cmd_scavenge_request *q, const s
     int status = named > 0 ? ES_EXIT_INCOMPLETE : 0;
     if (gap->code != 0 && !(named > 0 && es_is_unnamed_place(gap)))
         status = cmd_report(gap->code, gap);
-    if (named > 0)
+    if (named > 0 && q->id_count > 0)
+        cmd_message("the erasure is unfinished until esdb-scavenge has been run with each such --archive");
+    else if (named > 0)
         cmd_message("the erasure is unfinished until this command has been repeated with each such --archive");
     else if (gap->code == ESDB_EINCOMPLETE)
         cmd_message("the erasure is unfinished; repeat this command afterwards");
@@ -168,7 +169,7 @@ static int erase_selected(esdb *db, const struct cmd_scavenge_request *q, esdb_a
     struct es_erasing x = {0};
     int rc = es_erasing_find(&x, db, &selection, named, &err);
     if (rc == 0 && !q->dry_run) {
-        rc = es_erasing_apply(&x, db, fmt_text(q->reason ? q->reason : ""), &err);
+        rc = es_erasing_apply(&x, db, &selection, fmt_text(q->reason ? q->reason : ""), &err);
         *compacts = rc == 0 || x.erased > 0;
     }
     for (size_t i = 0; i < (q->dry_run ? x.count : x.erased); i++)
@@ -190,8 +191,11 @@ int cmd_scavenge_erase(esdb *db, const struct cmd_scavenge_request *q) {
     if (status == 0)
         status =
             q->id_count > 0 ? erase(db, q, &compacts, &are_archives_current) : erase_selected(db, q, named, &compacts);
+    bool has_erased = false;
+    if (named && compacts) /* compaction reports what this leaves unfinished */
+        (void)es_erasures_resume(db, &has_erased, NULL);
     esdb_archive_close(named); /* other stores may be waiting for it */
-    int rc = compacts && !q->no_compact ? compact(db, q, are_archives_current, &err) : 0;
+    int rc = compacts && !q->no_compact ? compact(db, q, are_archives_current && !has_erased, &err) : 0;
     if (rc == 0 || (rc == ESDB_EINCOMPLETE && status != 0))
         return status;
     return report(db, rc, &err);
@@ -240,9 +244,13 @@ static int forget_archived(esdb *db, const char *where) {
     struct esdb_error err = {0};
     esdb_archive *a = NULL;
     uint64_t count;
+    bool has_erased = false;
     int rc = esdb_archive_open(db, where, ESDB_APPEND, &a, &err);
-    if (rc == 0)
-        rc = esdb_archive_forget(a, &count, &err);
+    if (rc == 0) {
+        const int resumed = es_erasures_resume(db, &has_erased, &err);
+        const int forgotten = esdb_archive_forget(a, &count, &err);
+        rc = resumed < 0 ? resumed : forgotten;
+    }
     esdb_archive_close(a);
     return rc < 0 ? cmd_report(rc, &err) : 0;
 }

@@ -7,6 +7,7 @@
 #include "format/text/utf8.h"
 #include "libcore/archive/archive_index.h"
 #include "libcore/archive/archive_links.h"
+#include "libcore/base/each.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/index/unexpired.h"
 #include "libcore/os/clock.h"
@@ -14,16 +15,18 @@
 #include "libcore/stream/delete.h"
 #include "libcore/stream/origin.h"
 
-/* An event_id to erase; the list is sorted by id. */
+#define ANY_TIME UINT64_MAX /* in place of the epoch_us of an erased event */
+
+/* An event_id to erase. The list is sorted by id, or is in the order of the request's hashed ids. */
 struct wanted {
-    struct esdb_text id;
+    struct esdb_text id, reason;
     uint64_t *count; /* owned by the caller */
 };
 
 /* An event to erase in the current archive. */
 struct found {
     uint64_t version, epoch_us;
-    uint64_t *count;
+    const struct wanted *id;
 };
 
 struct erasing {
@@ -33,7 +36,7 @@ struct erasing {
     size_t id_count;
     struct es_buffer recorded;              /* without ids: the erasures to apply, struct es_erased_event */
     const struct es_tombstones *tombstones; /* likewise, to the copies of a link; borrowed */
-    struct esdb_text source, reason;
+    struct esdb_text source;
     struct es_archive_draft draft;
     const struct es_archive_manifest *old; /* from which the draft is being made */
     struct es_buffer events;               /* struct found */
@@ -53,15 +56,53 @@ bool es_archive_is_erased(const esdb *db, const struct es_buffer *erasures, cons
     const struct es_erased_event *r = (const struct es_erased_event *)(const void *)erasures->at;
     const bool by_version = db->settings.replicated && !db->settings.restored;
     for (size_t i = 0; i < erasures->len / sizeof *r; i++)
-        if (r[i].version == e->version && (r[i].epoch_us == e->epoch_us || (by_version && r[i].epoch_us == 0)))
+        if (r[i].version == e->version &&
+            (r[i].epoch_us == e->epoch_us || r[i].epoch_us == ANY_TIME || (by_version && r[i].epoch_us == 0)))
             return true;
     return false;
+}
+
+/* An archive that cannot be read is not known to be of this history. Whoever reads its events meets that failure. */
+static bool is_of_this_history(esdb_archive *a, const char *key) {
+    struct es_archive_manifest m;
+    enum es_archive_owner owner;
+    const bool is_own =
+        es_archive_load_own(a, key, NULL, NULL, &m, &owner, NULL) == 0 && owner == ES_ARCHIVE_OWN && m.has_incarnation;
+    es_archive_manifest_release(&m);
+    return is_own;
+}
+
+/* An erasure that has found only a link's copy does not know the time of the original. The time serves to tell histories
+ * apart, so it is not needed for an archive that shows its history. */
+int es_archive_erasures(esdb_archive *a, const struct es_archive_entry *entry, struct es_buffer *out,
+                        struct esdb_error *err) {
+    bool lacks_time = false;
+    const int rc = es_erased_events(a->db, ES_ARCHIVE_STREAM(entry), out, err);
+    for (ES_EACH(es_erased_event, r, *out))
+        lacks_time |= r->epoch_us == 0 && r->version >= entry->from && r->version <= entry->to;
+    if (rc < 0 || !lacks_time || !is_of_this_history(a, entry->key))
+        return rc;
+    for (ES_EACH(es_erased_event, r, *out))
+        if (r->epoch_us == 0)
+            r->epoch_us = ANY_TIME;
+    return 0;
+}
+
+static const struct wanted *wanted_by_hash(const struct erasing *x, const struct esdb_event *e) {
+    const struct es_archive_erasure *request = x->request;
+    bool is_spared;
+    const struct es_hashed_id *id = es_hashed_id_find(x->a->db, request->hashed_ids, x->id_count, e, &is_spared);
+    if (is_spared && request->spared)
+        request->spared(request->context, e);
+    return id ? &x->ids[id - request->hashed_ids] : NULL;
 }
 
 static const struct wanted *wanted(const struct erasing *x, const struct esdb_event *e) {
     const struct wanted key = {.id = e->event_id};
     if (es_archive_is_erased(x->a->db, &x->recorded, e) || es_archived_copy_is_erased(x->tombstones, e))
         return x->ids;
+    if (x->request && x->request->hashed_ids)
+        return wanted_by_hash(x, e);
     const struct wanted *id = bsearch(&key, x->ids, x->id_count, sizeof key, by_id);
     if (!id || !x->source.at || esdb_event_names(e, FMT_TEXT("source"), x->source))
         return id;
@@ -76,7 +117,7 @@ static int look(void *context, const struct esdb_event *e, struct esdb_text line
     (void)line;
     if (!id)
         return 0;
-    struct found f = {e->version, e->epoch_us, id->count};
+    struct found f = {e->version, e->epoch_us, id};
     return es_buffer_add(&x->events, &f, sizeof f) < 0 ? es_fail(err, -ENOMEM, "an archive") : 0;
 }
 
@@ -95,8 +136,8 @@ static int list_erased(const struct erasing *x, const struct es_buffer *before, 
         es_put_object(out, NULL);
         es_put_number(out, "version", f[i].version);
         es_put_number(out, "epoch_us", es_clock_us());
-        if (x->reason.len > 0)
-            es_put_text(out, "reason", x->reason);
+        if (f[i].id->reason.len > 0)
+            es_put_text(out, "reason", f[i].id->reason);
         es_put_end(out);
     }
     return es_buffer_check(out);
@@ -154,7 +195,7 @@ static int decide(struct erasing *x, const struct es_archive_entry *entry, struc
         struct esdb_error why = {0};
         if (tombstones.closed || f[i].version >= tombstones.truncated_before)
             continue;
-        rc = es_version_erase(db, stream, f[i].version, f[i].epoch_us, x->reason, &why);
+        rc = es_version_erase(db, stream, f[i].version, f[i].epoch_us, f[i].id->reason, &why);
         if (rc == ESDB_ENOTFOUND) /* permanently deleted meanwhile */
             rc = 0;
         es_pass_on(err, rc, &why);
@@ -162,24 +203,42 @@ static int decide(struct erasing *x, const struct es_archive_entry *entry, struc
     return rc;
 }
 
+static int stop_at_key(void *wanted_key, const char *key) {
+    return strcmp(wanted_key, key) == 0 ? -EEXIST : 0;
+}
+
+/* For an archive that was listed and then not found. Some remotes answer like that when they fail, so it counts as deleted
+ * only if a new listing agrees. */
+static int check_deleted(esdb_archive *a, const struct es_archive_entry *entry, struct esdb_error *err) {
+    struct es_archive_entry wanted = *entry;
+    struct esdb_error why = {0};
+    const int rc = es_archive_keys(a, stop_at_key, wanted.key, &why);
+    if (rc == -EEXIST)
+        return es_fail(err, -EIO, "%s/%s: is listed, but cannot be read", a->where, entry->key);
+    return es_pass_on(err, rc, &why);
+}
+
 static int erase_in(struct erasing *x, const struct es_archive_entry *entry, struct esdb_error *err) {
     struct es_archive_manifest m;
     enum es_archive_owner owner;
+    struct esdb_error why = {0};
     size_t count;
     x->events.len = 0;
-    int rc = es_archive_load_own(x->a, entry->key, look, x, &m, &owner, err);
+    int rc = es_archive_load_own(x->a, entry->key, look, x, &m, &owner, &why);
     es_archive_manifest_release(&m);
+    if (rc == ESDB_ENOTFOUND)
+        return check_deleted(x->a, entry, err);
+    if (rc < 0)
+        return es_pass_on(err, rc, &why);
     const struct found *f = found(x, &count);
-    if (rc == 0 && count > 0)
+    if (count > 0)
         rc = es_archive_may_change(x->a, entry->key, owner, err);
     if (rc == 0 && count > 0 && x->id_count > 0 && owner == ES_ARCHIVE_OWN)
         rc = decide(x, entry, err);
-    if (rc == ESDB_ENOTFOUND) /* deleted since it was listed */
-        return 0;
     if (rc == 0 && count > 0)
         rc = rewrite(x, entry, err);
     for (size_t i = 0; rc == 0 && i < count; i++)
-        ++*f[i].count;
+        ++*f[i].id->count;
     return rc;
 }
 
@@ -190,7 +249,7 @@ static int erase_in(struct erasing *x, const struct es_archive_entry *entry, str
 
 struct named_source {
     struct es_copy_source source;
-    uint64_t *count;
+    const struct wanted *id;
 };
 
 struct copies {
@@ -206,7 +265,7 @@ static int look_at_copy(void *context, const struct esdb_event *e, struct esdb_t
     (void)line;
     if (!es_archived_copy_is_stale(c->tombstones, e)) {
         const struct wanted *id = c->by_id ? wanted(c->by_id, e) : NULL;
-        struct named_source named = {.count = id ? id->count : NULL};
+        struct named_source named = {.id = id};
         if (!id || !es_copy_source_of(e->stream_id, e->metadata, &named.source))
             return 0;
         es_buffer_add(&c->sources, &named, sizeof named);
@@ -223,7 +282,11 @@ static int record_copies(esdb_archive *a, struct copies *c, const struct es_arch
     enum es_archive_owner owner;
     int rc = es_archive_load_own(a, entry->key, look_at_copy, c, &m, &owner, &why);
     es_archive_manifest_release(&m);
-    if (rc == ESDB_ENOTFOUND || (rc == 0 && c->versions.len == 0))
+    if (rc == ESDB_ENOTFOUND) {
+        rc = check_deleted(a, entry, err);
+        return rc < 0 ? rc : ESDB_END;
+    }
+    if (rc == 0 && c->versions.len == 0)
         return ESDB_END;
     if (rc < 0)
         return es_pass_on(err, rc, &why);
@@ -232,7 +295,7 @@ static int record_copies(esdb_archive *a, struct copies *c, const struct es_arch
                        a->where, entry->key);
     const struct named_source *named = (const struct named_source *)(const void *)c->sources.at;
     for (size_t i = 0; rc == 0 && i < c->sources.len / sizeof *named; i++)
-        rc = es_source_erase(a->db, &named[i].source, 0, c->by_id->reason, named[i].count, err);
+        rc = es_source_erase(a->db, &named[i].source, 0, named[i].id->reason, named[i].id->count, err);
     return rc == 0 ? es_link_note_erased(a->db, ES_ARCHIVE_STREAM(entry), &c->versions, err) : rc;
 }
 
@@ -321,7 +384,10 @@ static int search_ids(const struct erasing *x, struct es_archive_search *search,
         l.is_current = true;
     }
     for (size_t i = 0; i < x->id_count; i++)
-        es_hashes_add_id(&search->wanted, x->ids[i].id);
+        if (request->hashed_ids)
+            es_buffer_add(&search->wanted, &request->hashed_ids[i].index_hash, sizeof(uint32_t));
+        else
+            es_hashes_add_id(&search->wanted, x->ids[i].id);
     int rc = es_archive_search_run(search, x->a, may_have_id, &l, list, count, err);
     if (request->is_current)
         *request->is_current = rc == 0 && l.is_current && *count == 0;
@@ -354,17 +420,20 @@ static int erase_in_all(struct erasing *x, struct esdb_error *err) {
 
 int es_archive_erase_ids(esdb_archive *a, const struct es_archive_erasure *request, struct esdb_error *err) {
     const size_t id_count = request->id_count;
-    struct erasing x = {
-        .a = a, .request = request, .id_count = id_count, .source = request->source, .reason = request->reason};
-    if (!fmt_utf8_valid(x.reason.at, x.reason.len, NULL))
+    struct erasing x = {.a = a, .request = request, .id_count = id_count, .source = request->source};
+    if (!fmt_utf8_valid(request->reason.at, request->reason.len, NULL))
         return es_fail(err, ESDB_EINVALID, "the reason is not valid UTF-8");
     if (!(x.ids = calloc(id_count + 1, sizeof *x.ids)))
         return es_fail(err, -ENOMEM, "an archive");
     for (size_t i = 0; i < id_count; i++) {
-        x.ids[i] = (struct wanted){request->event_ids[i], &request->counts[i]};
+        if (request->hashed_ids)
+            x.ids[i] = (struct wanted){.reason = request->hashed_ids[i].reason, .count = &request->counts[i]};
+        else
+            x.ids[i] = (struct wanted){request->event_ids[i], request->reason, &request->counts[i]};
         request->counts[i] = 0;
     }
-    qsort(x.ids, id_count, sizeof *x.ids, by_id);
+    if (!request->hashed_ids)
+        qsort(x.ids, id_count, sizeof *x.ids, by_id);
     int rc = erase_in_all(&x, err);
     free(x.ids);
     es_buffer_release(&x.events);
@@ -414,11 +483,10 @@ static int forget_one(esdb_archive *a, const char *key, bool *gone, struct esdb_
 /* Completes erasures that did not reach an archive: they were interrupted, or made on another node. */
 static int erase_recorded(esdb_archive *a, const struct es_tombstones *tombstones, const struct es_archive_entry *entry,
                           struct esdb_error *err) {
-    const struct esdb_text stream = ES_ARCHIVE_STREAM(entry);
     uint64_t erased = 0;
     struct erasing x = {.a = a, .ids = &(struct wanted){.count = &erased}, .tombstones = tombstones};
     const bool overlaps = has_erased_version(tombstones, entry);
-    int rc = overlaps ? es_erased_events(a->db, stream, &x.recorded, err) : 0;
+    int rc = overlaps ? es_archive_erasures(a, entry, &x.recorded, err) : 0;
     if (rc == 0 && overlaps)
         rc = erase_in(&x, entry, err);
     es_buffer_release(&x.recorded);

@@ -3,6 +3,7 @@
 #define ES_ARCHIVE_ERASE_H
 
 #include "libcore/archive/archive_cluster.h"
+#include "libcore/archive/archive_hashed_ids.h"
 
 /* The members without a comment are the arguments of esdb_archive_erase_all(). */
 struct es_archive_erasure {
@@ -13,6 +14,8 @@ struct es_archive_erasure {
     void (*failed)(void *context, const char *key, const struct esdb_error *why);
     void *context;
 
+    const struct es_hashed_id *hashed_ids; /* sorted; if not NULL, they replace event_ids, source and reason */
+
     /* Each id was found in events that had never left the log. An older copy of an archive cannot have those, so the index
      * is believed without a look at every file. */
     bool were_unarchived;
@@ -22,5 +25,9 @@ struct es_archive_erasure {
 };
 
 int es_archive_erase_ids(esdb_archive *a, const struct es_archive_erasure *request, struct esdb_error *err);
+
+/* Lists the erasures of an archive's stream for es_archive_is_erased(). */
+int es_archive_erasures(esdb_archive *a, const struct es_archive_entry *entry, struct es_buffer *out,
+                        struct esdb_error *err);
 
 #endif

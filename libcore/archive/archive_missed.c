@@ -1,9 +1,12 @@
 #include "libcore/archive/archive_missed.h"
 
 #include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
 
-#include "libcore/archive/archive_presence.h"
+#include "format/text/json_path.h"
 #include "libcore/base/each.h"
+#include "libcore/base/number.h"
 #include "libcore/stream/origin.h"
 
 #define RANGES_MAX 256u /* so that a record fits into the smallest segment */
@@ -66,89 +69,225 @@ void es_missed_add_key(struct es_missed *missed, const esdb *db, const char *key
         add(missed, range_of(db, &entry));
 }
 
-/* ---- after a search ---- */
-
-/* Versions that may be in a location that is not open stay as they were. */
-static int add_absent(esdb *db, struct es_missed *missed, const struct es_missed *before, struct esdb_error *err) {
-    struct es_archive_audit audit = {0};
-    bool has_unreachable = false;
-    const int rc = es_archives_audit_open(db, &audit, err);
-    for (size_t i = 0; rc == 0 && i < audit.place_count; i++)
-        has_unreachable |= audit.places[i].state == ES_PLACE_UNREACHABLE;
-    for (size_t i = 0; rc == 0 && i < audit.finding_count; i++) {
-        const struct es_audit_finding *f = &audit.findings[i];
-        struct es_archive_entry entry;
-        if (f->kind == ES_AUDIT_MISSING || (f->kind == ES_AUDIT_UNSEEN && has_unreachable))
-            es_missed_add_key(missed, db, f->key);
-        else if (es_archive_entry_parse(f->key, &entry, NULL) == 0)
-            add_common(missed, before, range_of(db, &entry));
+void es_missed_put(struct es_buffer *out, const struct es_missed *missed) {
+    es_put_bool(out, "missing", missed->any);
+    es_put_array(out, "ranges");
+    for (ES_EACH(es_missed_range, r, missed->ranges)) {
+        es_put_object(out, NULL);
+        es_put_formatted(out, "stream", "%016" PRIx64, r->stream);
+        es_put_number(out, "from", r->from);
+        es_put_number(out, "to", r->to);
+        es_put_end(out);
     }
-    es_archive_audit_release(&audit);
-    return rc;
+    es_put_array_end(out);
 }
 
-static int replace_record(esdb *db, const struct es_missed *missed, struct esdb_error *err) {
-    const int was_unfinished = missed->any ? 0 : es_missed_any_expected(db, err);
-    const int rc = was_unfinished < 0 ? was_unfinished : es_archive_append_awaited(db, missed, err);
-    if (rc == 0 && was_unfinished)
-        es_notice("this counts as the repetition of an erasure that had missed archives; if that one had other ids or "
-                  "filters, repeat it too");
-    return rc;
+int es_missed_read(struct es_missed *missed, struct esdb_text object) {
+    const struct esdb_text ranges = fmt_json_get(object, "ranges");
+    struct fmt_json_walk walk;
+    struct esdb_text range;
+    struct es_missed_range r;
+    missed->any = fmt_text_is(fmt_json_get(object, "missing"), "true");
+    missed->ranges.len = 0;
+    if (!missed->any || ranges.len < 2 || ranges.at[0] != '[')
+        return 0;
+    fmt_json_walk_init(&walk, ranges);
+    while (fmt_json_element(&walk, &range))
+        if (es_json_hash(fmt_json_get(range, "stream"), &r.stream) && es_json_number(range, "from", &r.from) &&
+            es_json_number(range, "to", &r.to))
+            es_buffer_add(&missed->ranges, &r, sizeof r);
+    return es_buffer_check(&missed->ranges);
 }
 
-int es_missed_record(esdb *db, bool is_complete, struct es_missed *missed, struct esdb_error *err) {
-    struct es_archive_notes notes;
-    int rc = es_archive_notes_load(db, &notes, err);
-    if (rc == 0 && !is_complete)
-        add_all(missed, &notes.missed);
-    if (rc == 0 && (!is_complete || notes.missed.any))
-        rc = add_absent(db, missed, &notes.missed, err);
-    if (rc == 0 && missed->ranges.failed)
-        rc = es_fail(err, -ENOMEM, "%s", db->path);
-    if (rc == 0 && !is_same(missed, &notes.missed))
-        rc = replace_record(db, missed, err);
-    es_archive_notes_release(&notes);
-    return rc;
+bool es_json_hash(struct esdb_text value, uint64_t *out) {
+    if (value.len != FMT_LEN("\"0123456789abcdef\"") || value.at[0] != '"')
+        return false;
+    *out = strtoull(value.at + 1, NULL, 16);
+    return true;
 }
 
-/* ---- later ---- */
+struct expectation {
+    const esdb *db;
+    const struct es_missed *missed;
+};
 
 static int stop_if_missed(void *context, const struct es_archive_gap *expected, struct esdb_error *err) {
-    const struct es_archive_rules *rules = context;
-    const struct es_missed_range range = range_of(rules->db, &expected->versions);
+    const struct expectation *x = context;
+    const struct es_missed_range range = range_of(x->db, &expected->versions);
     (void)err;
-    for (ES_EACH(es_missed_range, r, rules->notes.missed.ranges))
+    for (ES_EACH(es_missed_range, r, x->missed->ranges))
         if (overlap(*r, range))
             return ESDB_END;
-    return is_unlisted(&rules->notes.missed) ? ESDB_END : 0;
+    return is_unlisted(x->missed) ? ESDB_END : 0;
 }
 
-int es_missed_any_expected(esdb *db, struct esdb_error *err) {
+int es_missed_any_expected(esdb *db, const struct es_missed *missed, struct esdb_error *err) {
     const struct es_coverage nothing = {0};
     struct es_archive_rules rules;
+    if (!missed->any)
+        return 0;
     int rc = es_archive_rules_load(db, &rules, err);
     if (rc == 0)
-        rc = es_coverage_each_gap(&nothing, &rules, UINT64_MAX, stop_if_missed, &rules, err);
+        rc = es_coverage_each_gap(&nothing, &rules, UINT64_MAX, stop_if_missed, &(struct expectation){db, missed}, err);
     es_archive_rules_release(&rules);
     return rc < 0 ? rc : rc == ESDB_END;
 }
 
-int es_missed_check(esdb *db, struct esdb_error *err) {
-    struct es_archive_notes notes;
-    int rc = es_archive_notes_load(db, &notes, err);
-    const bool is_on_record = notes.missed.any;
-    es_archive_notes_release(&notes);
-    if (rc < 0 || !is_on_record)
-        return rc;
-    rc = es_missed_any_expected(db, err);
-    if (rc == 0) /* if this fails, the next scavenge looks again */
-        (void)es_archive_append_awaited(db, &(struct es_missed){0}, NULL);
-    if (rc <= 0)
-        return rc;
-    rc = es_archives_check_present(db, err);
-    if (rc < 0)
-        return rc;
-    return es_fail(err, ESDB_EINCOMPLETE,
-                   "an erasure has not searched archives that were missing or damaged; repeat the original "
-                   "esdb-scavenge --erase or --erase-selected, with --archive if they are outside the store");
+/* ---- sets of locations ---- */
+
+static uint64_t hash_of(const char *where) {
+    return fmt_checksum(where, strlen(where));
+}
+
+static void add_place(struct es_buffer *places, const char *where) {
+    const uint64_t hash = hash_of(where);
+    es_buffer_add(places, &hash, sizeof hash);
+}
+
+static bool has_place(const struct es_buffer *places, const char *where) {
+    const uint64_t hash = hash_of(where), *all = (const uint64_t *)(const void *)places->at;
+    for (size_t i = 0; i < places->len / sizeof hash; i++)
+        if (all[i] == hash)
+            return true;
+    return false;
+}
+
+/* ---- passes ---- */
+
+/* Versions that the store expects in an archive, and that a pass has not listed. */
+struct gap {
+    struct es_missed_range range;
+    uint64_t position; /* this and the next: as in struct es_archive_gap */
+    bool was_in_store;
+};
+
+/* Without memory, the location counts as not searched. */
+void es_archive_pass_add_place(struct es_archive_pass *pass, const esdb_archive *a) {
+    char *place = a->own ? NULL : es_archive_canonical(a->where);
+    if (place)
+        add_place(&pass->places, place);
+    free(place);
+}
+
+void es_archive_pass_release(struct es_archive_pass *pass) {
+    es_coverage_release(&pass->listed);
+    es_buffer_release(&pass->unread.ranges);
+    es_buffer_release(&pass->places);
+    es_archive_rules_release(&pass->rules);
+    es_buffer_release(&pass->gaps);
+}
+
+static int add_gap(void *context, const struct es_archive_gap *found, struct esdb_error *err) {
+    struct es_archive_pass *pass = context;
+    const struct gap gap = {range_of(pass->rules.db, &found->versions), found->position, found->was_in_store};
+    return es_buffer_add(&pass->gaps, &gap, sizeof gap) < 0 ? es_fail(err, -ENOMEM, "archives") : 0;
+}
+
+static int find_gaps(esdb *db, struct es_archive_pass *pass, struct esdb_error *err) {
+    if (pass->rules.db)
+        return 0;
+    int rc = es_archive_rules_load(db, &pass->rules, err);
+    if (rc == 0)
+        rc = es_coverage_join(&pass->listed, err);
+    return rc == 0 ? es_coverage_each_gap(&pass->listed, &pass->rules, pass->end, add_gap, pass, err) : rc;
+}
+
+static bool has_seen_everything(const struct es_archive_pass *pass, const struct es_archive_notes *notes) {
+    for (ES_EACH(es_archive_place, p, notes->places))
+        if (!has_place(&pass->places, p->where))
+            return false;
+    return pass->lacks_nothing && !pass->unread.any;
+}
+
+/* ---- backlogs ---- */
+
+void es_unsearched_init(struct es_unsearched *b, const struct es_archive_notes *notes, uint64_t before) {
+    *b = (struct es_unsearched){.before = before, .versions.any = true};
+    for (ES_EACH(es_archive_place, p, notes->places))
+        add_place(&b->places, p->where);
+}
+
+void es_unsearched_release(struct es_unsearched *b) {
+    es_buffer_release(&b->versions.ranges);
+    es_buffer_release(&b->places);
+}
+
+bool es_unsearched_has_place(const struct es_unsearched *b, const struct es_archive_place *place) {
+    return place->position < b->before && has_place(&b->places, place->where);
+}
+
+/* Where else a gap may be than in the locations of a pass. */
+enum whereabouts { NOWHERE, IN_UNSEARCHED_PLACE, IN_SEARCHED_PLACE };
+
+static enum whereabouts locate(const struct gap *gap, const struct es_unsearched *b,
+                               const struct es_archive_pass *pass) {
+    const struct es_archive_gap recorded = {.position = gap->position, .was_in_store = gap->was_in_store};
+    enum whereabouts found = NOWHERE;
+    for (ES_EACH(es_archive_place, p, pass->rules.notes.places)) {
+        if (p->position >= b->before || !es_archive_gap_may_be_in(&recorded, p) || has_place(&pass->places, p->where))
+            continue;
+        if (!has_place(&b->places, p->where))
+            return IN_SEARCHED_PLACE;
+        found = IN_UNSEARCHED_PLACE;
+    }
+    return found;
+}
+
+/* Lists what is left of a backlog that has no list. If that is still too much, only the locations remember it. Then returns
+ * whether those of the pass are done, which they are not if they may lack something. */
+static bool list_versions(const struct es_unsearched *b, const struct es_archive_pass *pass, struct es_missed *left) {
+    bool is_whole = !pass->unread.any;
+    add_all(left, &pass->unread);
+    for (ES_EACH(gap, gap, pass->gaps)) {
+        const enum whereabouts where = locate(gap, b, pass);
+        if (where != IN_SEARCHED_PLACE)
+            add(left, gap->range);
+        is_whole &= where != NOWHERE;
+    }
+    return is_whole || !is_unlisted(left);
+}
+
+static void narrow_versions(const struct es_unsearched *b, const struct es_archive_pass *pass, struct es_missed *left) {
+    for (ES_EACH(es_missed_range, r, pass->unread.ranges))
+        add_common(left, &b->versions, *r);
+    for (ES_EACH(gap, gap, pass->gaps))
+        add_common(left, &b->versions, gap->range);
+    if (is_unlisted(left)) { /* the ranges were split into too many */
+        left->any = false;
+        add_all(left, &b->versions);
+    }
+}
+
+static void find_rest(const struct es_unsearched *b, const struct es_archive_pass *pass, struct es_unsearched *left) {
+    bool are_places_done = true;
+    if (is_unlisted(&b->versions))
+        are_places_done = list_versions(b, pass, &left->versions);
+    else
+        narrow_versions(b, pass, &left->versions);
+    for (ES_EACH(es_archive_place, p, pass->rules.notes.places))
+        if (es_unsearched_has_place(b, p) && !(are_places_done && has_place(&pass->places, p->where)))
+            add_place(&left->places, p->where);
+}
+
+int es_unsearched_reduce(struct es_unsearched *b, esdb *db, const struct es_archive_notes *notes,
+                         struct es_archive_pass *pass, struct esdb_error *err) {
+    struct es_unsearched left = {.before = b->before};
+    if (b->places.failed || pass->unread.ranges.failed)
+        return es_fail(err, -ENOMEM, "archives");
+    if (is_unlisted(&pass->unread)) /* any archive may be among them */
+        return 0;
+    if (!has_seen_everything(pass, notes)) {
+        const int rc = find_gaps(db, pass, err);
+        if (rc < 0)
+            return rc;
+        find_rest(b, pass, &left);
+    }
+    if (left.places.failed || left.versions.ranges.failed) {
+        es_unsearched_release(&left);
+        return es_fail(err, -ENOMEM, "archives");
+    }
+    const bool has_changed = left.places.len != b->places.len || !is_same(&left.versions, &b->versions);
+    es_unsearched_release(b);
+    *b = left;
+    return has_changed;
 }

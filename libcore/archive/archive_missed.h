@@ -1,23 +1,61 @@
-/* archive_missed.h: remembers the archived versions that a search for events to erase has missed. ARCHIVE.md section 8.
+/* archive_missed.h: works out which archives a search for events to erase has yet to see. ARCHIVE.md section 8.
  *
- * The log keeps neither the ids nor the filters of an erasure, so compaction cannot complete the search when an archive comes
- * back. Its versions stay on record until another search has reached them, or the store has stopped expecting them. */
+ * One command opens at most one location outside the store, and archives may be missing or damaged. So a search may take several
+ * *passes*. Each of them takes what it has seen off the *backlog* of that search. */
 #ifndef ES_ARCHIVE_MISSED_H
 #define ES_ARCHIVE_MISSED_H
 
-#include "libcore/archive/archive.h"
+#include "libcore/archive/archive_cluster.h"
 
 /* Adds the versions of an archive's key to *missed, whose buffer records a lack of memory. */
 void es_missed_add_key(struct es_missed *missed, const esdb *db, const char *key);
 
-/* Brings the record up to date after a search of the store's own folder and of db->archives. Only a search that has neither
- * failed nor lacked an archive there `is_complete`. *missed has the archives that were damaged; the missing ones are added. */
-int es_missed_record(esdb *db, bool is_complete, struct es_missed *missed, struct esdb_error *err);
+/* Write and read the members "missing" and "ranges" of a JSON object. The latter returns 0 or -ENOMEM. */
+void es_missed_put(struct es_buffer *out, const struct es_missed *missed);
+int es_missed_read(struct es_missed *missed, struct esdb_text object);
 
-/* Returns 1 if the store still expects one of the versions on record, 0 if not, or an error. Writes nothing. */
-int es_missed_any_expected(esdb *db, struct esdb_error *err);
+/* Reads a JSON string of 16 hexadecimal digits. */
+bool es_json_hash(struct esdb_text value, uint64_t *out);
 
-/* For compaction. ESDB_EINCOMPLETE: an erasure must be repeated. */
-int es_missed_check(esdb *db, struct esdb_error *err);
+/* What one pass has seen. Begins as all zeros. */
+struct es_archive_pass {
+    uint64_t end;              /* of the log, before anything was listed */
+    struct es_coverage listed; /* the versions of all keys */
+    struct es_missed unread;   /* those of them whose archives could not be read or rewritten */
+    struct es_buffer places;   /* uint64_t: a checksum of each location that was listed */
+    bool lacks_nothing;        /* no archive that belongs into those locations is missing; false if in doubt */
+    /* es_unsearched_reduce() fills these once: */
+    struct es_archive_rules rules;
+    struct es_buffer gaps;
+};
+void es_archive_pass_add_place(struct es_archive_pass *pass, const esdb_archive *a);
+void es_archive_pass_release(struct es_archive_pass *pass);
+
+/* What a search has yet to see. A location counts by itself, since it may have second copies of versions that were seen. */
+struct es_unsearched {
+    uint64_t before;           /* the end of the log when the search began; later locations do not concern it */
+    struct es_missed versions; /* without ranges: all, but those that may be in a location that was searched */
+    struct es_buffer places;   /* uint64_t, as above */
+};
+
+/* Makes the backlog of a search that has seen nothing. */
+void es_unsearched_init(struct es_unsearched *b, const struct es_archive_notes *notes, uint64_t before);
+void es_unsearched_release(struct es_unsearched *b);
+
+static inline bool es_unsearched_is_empty(const struct es_unsearched *b) {
+    return !b->versions.any && b->places.len == 0;
+}
+
+bool es_unsearched_has_place(const struct es_unsearched *b, const struct es_archive_place *place);
+
+/* Takes off what a pass has seen, and what was given up. Returns 1 if that has changed the backlog, 0 if not, or an error. */
+int es_unsearched_reduce(struct es_unsearched *b, esdb *db, const struct es_archive_notes *notes,
+                         struct es_archive_pass *pass, struct esdb_error *err);
+
+/* Returns 1 if the store still expects one of these versions in an archive, 0 if not, or an error. */
+int es_missed_any_expected(esdb *db, const struct es_missed *missed, struct esdb_error *err);
+
+/* Returns the ESDB_EINCOMPLETE of es_archives_check_examined() for a location. In archive_outdated.c. */
+int es_archive_fail_unexamined(const char *where, struct esdb_error *err);
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "format/system_streams.h"
+#include "libcore/archive/archive_missed.h"
 #include "libcore/archive/archive_presence.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/one_event.h"
@@ -32,7 +33,7 @@ int es_archives_erased_before(esdb *db, const struct es_archive_notes *notes, co
     return notes->places.len > 0 ? find_closings(db, tombstones, out, err) : 0;
 }
 
-static int fail_unexamined(const char *where, struct esdb_error *err) {
+int es_archive_fail_unexamined(const char *where, struct esdb_error *err) {
     struct esdb_error why = {0};
     es_fail(&why, ESDB_EINCOMPLETE, "erased events may remain in archives in %s, which were not examined", where);
     memcpy(why.stream_id, FMT_ARCHIVES_STREAM, sizeof FMT_ARCHIVES_STREAM);
@@ -51,7 +52,7 @@ static int check_examined(esdb *db, const struct es_tombstones *tombstones, cons
         rc = es_archives_erased_before(db, &notes, tombstones, &erased, err);
     for (size_t i = 0; rc == 0 && (p = es_archive_place_at(&notes, i)); i++)
         if ((!only || strcmp(only, p->where) == 0) && es_archive_place_is_outdated(p, erased))
-            rc = fail_unexamined(p->where, err);
+            rc = es_archive_fail_unexamined(p->where, err);
     *unrecorded = erased > notes.outdated ? erased : 0;
     es_archive_notes_release(&notes);
     return rc;
@@ -116,7 +117,7 @@ int es_archives_check_reached(esdb *db, struct esdb_error *err) {
     int rc = es_archive_notes_load(db, &notes, err);
     for (size_t i = 0; rc == 0 && (p = es_archive_place_at(&notes, i)); i++)
         if (!is_open(db, p->where))
-            rc = fail_unexamined(p->where, err);
+            rc = es_archive_fail_unexamined(p->where, err);
     es_archive_notes_release(&notes);
     return rc;
 }

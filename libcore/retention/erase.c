@@ -13,7 +13,6 @@
 #include "format/text/utf8.h"
 #include "libcore/archive/archive_erase.h"
 #include "libcore/archive/archive_index.h"
-#include "libcore/archive/archive_missed.h"
 #include "libcore/archive/archive_presence.h"
 #include "libcore/base/number.h"
 #include "libcore/index/link_stream.h"
@@ -24,6 +23,7 @@
 #include "libcore/query/one_event.h"
 #include "libcore/retention/erase_doubts.h"
 #include "libcore/retention/erase_ids.h"
+#include "libcore/retention/erase_progress.h"
 #include "libcore/retention/erase_related.h"
 #include "libcore/retention/retention.h"
 #include "libcore/stream/delete.h"
@@ -83,14 +83,14 @@ struct erasure {
     esdb *db;
     struct esdb_text source, reason;
     size_t count;
-    bool were_unarchived;      /* as in struct es_archive_erasure */
-    bool is_own_current;       /* likewise, of the store's own folder */
-    bool is_gathered;          /* this node has the archives of all others */
-    struct es_coverage listed; /* the versions in the archives that were searched */
-    struct es_missed missed;
+    bool were_unarchived; /* as in struct es_archive_erasure */
+    bool is_own_current;  /* likewise, of the store's own folder */
+    bool is_gathered;     /* this node has the archives of all others */
+    struct es_archive_pass pass;
     struct es_doubts doubts;
     size_t failures; /* in the current location */
-    /* For each id. All but `logged` are owned. */
+    /* For each id. All but `hashed_ids` and `logged` are owned. */
+    const struct es_hashed_id *hashed_ids; /* of unfinished erasures, which have neither `ids` nor `logged` */
     struct esdb_text *ids;
     char (*made)[37];   /* event_id has no room for long ids of CloudEvents */
     uint64_t *logged;   /* events erased in the log */
@@ -98,14 +98,18 @@ struct erasure {
     uint64_t *here;     /* in those of one location */
 };
 
+static int make_counts(struct erasure *x, struct esdb_error *err) {
+    x->archived = calloc(x->count + 1, sizeof *x->archived);
+    x->here = calloc(x->count + 1, sizeof *x->here);
+    return x->archived && x->here ? 0 : es_fail(err, -ENOMEM, "%s", x->db->path);
+}
+
 static int prepare(struct erasure *x, const struct esdb_text *ids, struct esdb_error *err) {
     x->ids = calloc(x->count + 1, sizeof *x->ids);
     x->made = calloc(x->count + 1, sizeof *x->made);
-    x->archived = calloc(x->count + 1, sizeof *x->archived);
-    x->here = calloc(x->count + 1, sizeof *x->here);
-    if (!x->ids || !x->made || !x->archived || !x->here)
+    if (!x->ids || !x->made)
         return es_fail(err, -ENOMEM, "%s", x->db->path);
-    int rc = 0;
+    int rc = make_counts(x, err);
     for (size_t i = 0; rc == 0 && i < x->count; i++) {
         x->ids[i] = ids[i];
         if (x->source.at && ids[i].len > FMT_EVENT_ID_MAX) {
@@ -121,8 +125,7 @@ static void release(struct erasure *x) {
     free(x->made);
     free(x->archived);
     free(x->here);
-    es_coverage_release(&x->listed);
-    es_buffer_release(&x->missed.ranges);
+    es_archive_pass_release(&x->pass);
     es_doubts_release(&x->doubts);
 }
 
@@ -157,8 +160,8 @@ static int judge_logged(struct erasure *x, uint64_t begin, struct esdb_error *er
 /* The first failure in a location is returned; the others are notices. */
 static void tell_failure(void *context, const char *key, const struct esdb_error *why) {
     struct erasure *x = context;
-    if (why->code == ESDB_ECORRUPT)
-        es_missed_add_key(&x->missed, x->db, key);
+    if (why->code != ESDB_EHISTORY) /* no later pass could change such an archive either */
+        es_missed_add_key(&x->pass.unread, x->db, key);
     if (++x->failures > 1)
         es_notice("%s", why->text);
 }
@@ -166,35 +169,44 @@ static void tell_failure(void *context, const char *key, const struct esdb_error
 static void note_spared(void *context, const struct esdb_event *e) {
     struct erasure *x = context;
     es_doubts_take(&x->doubts, e);
+    if (x->hashed_ids) /* only now is the id known. If this fails, a doubt is reported that the log could have settled */
+        (void)es_doubts_search(&x->doubts, x->db, e->event_id, NULL);
 }
 
 static int erase_archived(struct erasure *x, esdb_archive *a, struct esdb_error *err) {
     struct esdb_error why = {0};
     x->failures = 0;
     const struct es_archive_erasure request = {.event_ids = x->ids,
+                                               .hashed_ids = x->hashed_ids,
                                                .id_count = x->count,
                                                .source = x->source,
                                                .reason = x->reason,
                                                .counts = x->here,
                                                .failed = tell_failure,
                                                .context = x,
-                                               .listed = &x->listed,
+                                               .listed = &x->pass.listed,
                                                .spared = note_spared,
                                                .is_current = a->own ? &x->is_own_current : NULL,
                                                .were_unarchived = x->were_unarchived};
+    const size_t listed_before = x->pass.listed.ranges.len;
     int rc = es_archive_erase_ids(a, &request, &why);
+    if (rc == 0 || x->failures > 0)
+        es_archive_pass_add_place(&x->pass, a);
+    else /* the location has failed as a whole */
+        x->pass.listed.ranges.len = listed_before;
     for (size_t i = 0; i < x->count; i++)
         x->archived[i] += x->here[i];
     if (rc == 0)
         return 0;
-    es_notice("%.*s%s: may still be in archives in %s", (int)x->ids[0].len, x->ids[0].at,
-              x->count > 1 ? " and others" : "", a->where);
+    if (x->ids)
+        es_notice("%.*s%s: may still be in archives in %s", (int)x->ids[0].len, x->ids[0].at,
+                  x->count > 1 ? " and others" : "", a->where);
     return es_pass_on(err, rc, &why);
 }
 
 static bool found_any(const struct erasure *x) {
     for (size_t i = 0; i < x->count; i++)
-        if (x->logged[i] > 0 || x->archived[i] > 0)
+        if ((x->logged && x->logged[i] > 0) || x->archived[i] > 0)
             return true;
     return false;
 }
@@ -218,16 +230,21 @@ static int check_doubts(struct erasure *x, struct esdb_error *err) {
 
 /* Records which archives the search has missed. Returns the failure of a location, if there was one. ESDB_EINCOMPLETE: more
  * events may have the ids. */
-static int check_finished(struct erasure *x, uint64_t begin, const struct esdb_error *failure, struct esdb_error *err) {
+static int check_finished(struct erasure *x, const struct esdb_error *failure, struct esdb_error *err) {
     struct esdb_error why = {0};
-    if (failure->code < 0) {
-        (void)es_missed_record(x->db, false, &x->missed, NULL);
-        return es_pass_on(err, failure->code, failure);
-    }
-    if (!x->is_gathered)
+    const bool is_whole = failure->code == 0 && x->is_gathered;
+    const int listed = is_whole ? es_archives_check_listed(x->db, &x->pass.listed, x->pass.end, &why) : 0;
+    const struct es_erasure_request request = {
+        .ids = x->ids, .id_count = x->count, .source = x->source, .reason = x->reason};
+    x->pass.lacks_nothing = is_whole && listed == 0;
+    es_pass_on(err, failure->code, failure);
+    int rc = es_erasure_note_begun(x->db, &request, &x->pass, err);
+    if (rc == 0)
+        rc = es_erasure_note_repeated(x->db, &request, &x->pass, err);
+    if (failure->code < 0)
+        return failure->code;
+    if (rc == 0 && !x->is_gathered)
         return es_archives_check_reached(x->db, err);
-    const int listed = es_archives_check_listed(x->db, &x->listed, begin, &why);
-    int rc = es_missed_record(x->db, listed == 0, &x->missed, err);
     if (rc == 0)
         rc = es_pass_on(err, listed, &why);
     if (rc == 0)
@@ -239,13 +256,13 @@ static int check_finished(struct erasure *x, uint64_t begin, const struct esdb_e
  * location that fails does not keep the others from being done. */
 static int erase(struct erasure *x, struct esdb_error *err) {
     struct esdb_error left = {0};
-    uint64_t begin, related = 0;
+    uint64_t related = 0;
     bool changed = false;
-    int rc = esdb_end_position(x->db, &begin, err);
+    int rc = esdb_end_position(x->db, &x->pass.end, err);
     if (rc == 0)
         rc = erase_logged(x, false, err);
     if (rc == 0)
-        rc = judge_logged(x, begin, err);
+        rc = judge_logged(x, x->pass.end, err);
     for (esdb_archive *a = x->db->archives; rc == 0 && a; a = a->next)
         (void)erase_archived(x, a, &left);
     if (rc == 0)
@@ -258,11 +275,11 @@ static int erase(struct erasure *x, struct esdb_error *err) {
         rc = outdate_others(x, err);
     if (rc < 0)
         return rc;
-    check_snapshots(x->db, begin);
+    check_snapshots(x->db, x->pass.end);
     for (size_t i = 0; i < x->count; i++)
         if (x->logged[i] < x->archived[i]) /* until compaction, the log has archived events too */
             x->logged[i] = x->archived[i];
-    return check_finished(x, begin, &left, err);
+    return check_finished(x, &left, err);
 }
 
 static int begin_erasing(esdb *db, struct esdb_text reason, struct esdb_error *err) {
@@ -326,6 +343,54 @@ int esdb_event_erase(esdb *db, struct esdb_text event_id, struct esdb_text reaso
     return esdb_event_erase_from(db, event_id, (struct esdb_text){NULL, 0}, reason, count, err);
 }
 
+/* ---- unfinished erasures ---- */
+
+/* The events go before the records say so, in case of a crash. */
+static int search_again(struct erasure *x, struct es_erasure_records *records, struct esdb_error *err) {
+    struct esdb_error left = {0};
+    uint64_t related = 0;
+    bool changed = false;
+    int rc = esdb_end_position(x->db, &x->pass.end, err);
+    for (esdb_archive *a = x->db->archives; rc == 0 && a; a = a->next)
+        (void)erase_archived(x, a, &left);
+    if (rc == 0 && found_any(x)) {
+        rc = es_related_erase(x->db, x->db, FMT_TEXT(""), &related, &changed, err);
+        if (rc == 0)
+            rc = outdate_others(x, err);
+        check_snapshots(x->db, x->pass.end);
+    }
+    if (rc == 0)
+        rc = es_erasures_note_resumed(x->db, records, &x->pass, err);
+    if (rc == 0)
+        rc = es_pass_on(err, left.code, &left);
+    return rc == 0 ? es_doubts_check(&x->doubts, x->db, err) : rc;
+}
+
+int es_erasures_resume(esdb *db, bool *has_erased, struct esdb_error *err) {
+    struct es_erasure_records records;
+    struct es_buffer ids = {0};
+    struct erasure x = {.db = db};
+    esdb_archive *own = NULL;
+    int rc = es_erasure_records_load(db, &records, err);
+    if (rc == 0)
+        rc = es_erasure_records_ids(&records, &ids, err);
+    x.hashed_ids = (const struct es_hashed_id *)(const void *)ids.at;
+    x.count = ids.len / sizeof *x.hashed_ids;
+    if (rc == 0 && x.count > 0)
+        rc = make_counts(&x, err);
+    if (rc == 0 && x.count > 0)
+        rc = es_archive_reach_own(db, &own, err);
+    if (rc == 0 && x.count > 0) {
+        rc = search_again(&x, &records, err);
+        *has_erased |= found_any(&x);
+    }
+    esdb_archive_close(own);
+    release(&x);
+    es_buffer_release(&ids);
+    es_erasure_records_release(&records);
+    return rc;
+}
+
 /* ---- before compaction ---- */
 
 /* Returns the first failure; the other locations are still done. */
@@ -344,18 +409,23 @@ static int forget_in_reach(esdb *db, struct esdb_error *err) {
 
 int es_archives_forget(esdb *db, bool are_current, struct esdb_error *err) {
     struct es_tombstones *tombstones;
+    struct esdb_error why = {0};
+    bool has_erased = false;
+    const int resumed = es_erasures_resume(db, &has_erased, &why);
     int rc = es_tombstones_open_unexpired(db, UINT64_MAX, &tombstones, err);
     if (rc < 0)
         return rc;
-    if (es_tombstones_have_erasures(tombstones)) {
-        int reached = are_current ? 0 : forget_in_reach(db, err);
-        if (reached == 0)
-            reached = es_missed_check(db, err);
+    const bool has_erasures = es_tombstones_have_erasures(tombstones);
+    if (has_erasures && (has_erased || !are_current))
+        rc = forget_in_reach(db, err);
+    if (rc == 0)
+        rc = es_pass_on(err, resumed, &why);
+    if (rc == 0)
+        rc = es_erasures_check_finished(db, err);
+    if (has_erasures) {
         es_archive_index_drop_unknown(db);
-        int others = es_archives_check_examined(db, tombstones, err);
-        rc = reached < 0 ? reached : others;
-    } else {
-        rc = es_missed_check(db, err);
+        const int others = es_archives_check_examined(db, tombstones, err);
+        rc = rc < 0 ? rc : others;
     }
     es_tombstones_close(tombstones);
     return rc;

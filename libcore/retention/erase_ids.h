@@ -1,4 +1,5 @@
-/* erase_ids.h: esdb-scavenge --erase, which erases and then compacts, and need not list the archives for both. */
+/* erase_ids.h: esdb-scavenge --erase, which erases and then compacts, and need not list the archives for both; and the
+ * scavenges that finish such an erasure. */
 #ifndef ES_RETENTION_ERASE_IDS_H
 #define ES_RETENTION_ERASE_IDS_H
 
@@ -7,6 +8,10 @@
 /* Like esdb_event_erase_all(). *are_archives_current: it has seen that all erasures have reached the store's own folder. */
 int es_ids_erase(esdb *db, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
                  struct esdb_text reason, uint64_t *counts, bool *are_archives_current, struct esdb_error *err);
+
+/* Continues the unfinished erasures by id in the store's own archives, and in the locations that are open for writing. Sets
+ * *has_erased if it has found an event. What it cannot reach is no error. */
+int es_erasures_resume(esdb *db, bool *has_erased, struct esdb_error *err);
 
 /* Like esdb_compact(), right after such an erasure. It opens no archives. */
 int es_compact_after_erasure(esdb *db, struct esdb_compaction *out, struct esdb_error *err);

@@ -4,14 +4,15 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "format/text/utf8.h"
 #include "libcore/archive/archive_index.h"
-#include "libcore/archive/archive_missed.h"
 #include "libcore/archive/archive_presence.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/erase.h"
+#include "libcore/retention/erase_progress.h"
 
 struct search {
     struct es_erasing *x;
@@ -66,6 +67,20 @@ static int find_archived(struct search *s, esdb_archive *a, const struct esdb_qu
     if (rc == ESDB_EHISTORY) /* their versions mean other events here */
         s->x->gap = why;
     return rc == ESDB_END || rc == ESDB_EHISTORY ? 0 : es_pass_on(err, rc, &why);
+}
+
+/* Comes before the search, which thus cannot lack an archive that comes back meanwhile and is listed here. */
+static int list_archives(struct search *s, struct esdb_error *err) {
+    struct es_buffer keys = {0};
+    int rc = esdb_end_position(s->db, &s->x->pass.end, err);
+    if (rc == 0)
+        rc = es_key_list_of_store(s->db, &keys, err);
+    if (rc == 0 && s->other)
+        rc = es_key_list_of(s->other, &keys, err);
+    if (rc == 0)
+        rc = es_coverage_add(&s->x->pass.listed, s->db, es_buffer_text(&keys), err);
+    es_buffer_release(&keys);
+    return rc;
 }
 
 static int find_in_archives(struct search *s, const struct esdb_query *q, struct esdb_error *err) {
@@ -130,8 +145,12 @@ static int check_archives(struct search *s, struct esdb_error *err) {
         es_archive_fail_absent(s->other, &s->x->gap);
         return 0;
     }
-    int rc = es_archives_check_present(s->db, &why);
-    s->x->has_all_archives = rc == 0;
+    if (s->other)
+        es_archive_pass_add_place(&s->x->pass, s->other);
+    if (s->x->gap.code != 0)
+        return 0;
+    int rc = es_archives_check_listed(s->db, &s->x->pass.listed, s->x->pass.end, &why);
+    s->x->pass.lacks_nothing = rc == 0;
     if (rc != ESDB_EINCOMPLETE)
         return es_pass_on(err, rc, &why);
     s->x->gap = why;
@@ -200,32 +219,32 @@ int es_erasing_find(struct es_erasing *x, esdb *db, const struct esdb_query *q, 
     if (rc == 0 && db->flags & ESDB_APPEND)
         (void)es_archives_gather(db, &x->gap);
     if (rc == 0)
+        rc = list_archives(&s, err);
+    if (rc == 0)
         rc = find_in_archives(&s, &hidden_too, err);
     if (rc == 0)
         sort(x);
-    if (rc == 0 && x->gap.code == 0)
+    if (rc == 0)
         rc = check_archives(&s, err);
     if (rc == 0 && x->gap.code == 0)
         rc = check_copies(&s, q, err);
     return rc;
 }
 
-static int record_search(esdb *db, bool is_complete, struct esdb_error *err) {
-    struct es_missed missed = {0};
-    const int rc = es_missed_record(db, is_complete, &missed, err);
-    es_buffer_release(&missed.ranges);
-    return rc;
-}
-
-/* In case of a crash, missed archives go on record first, and come off it last. */
-int es_erasing_apply(struct es_erasing *x, esdb *db, struct esdb_text reason, struct esdb_error *err) {
-    int rc = x->has_all_archives ? 0 : record_search(db, false, err);
+/* In case of a crash, a new erasure goes on record first, and archives come off an older record last. */
+int es_erasing_apply(struct es_erasing *x, esdb *db, const struct esdb_query *q, struct esdb_text reason,
+                     struct esdb_error *err) {
+    const struct es_erasure_request request = {.selection = q, .reason = reason};
+    if (!fmt_utf8_valid(reason.at, reason.len, NULL))
+        return es_fail(err, ESDB_EINVALID, "the reason is not valid UTF-8");
+    int rc = es_erasure_note_begun(db, &request, &x->pass, err);
     if (rc == 0)
         rc = es_events_erase(db, x->events, x->count, reason, &x->erased, err);
-    return rc == 0 && x->has_all_archives ? record_search(db, true, err) : rc;
+    return rc == 0 ? es_erasure_note_repeated(db, &request, &x->pass, err) : rc;
 }
 
 void es_erasing_release(struct es_erasing *x) {
     es_buffer_release(&x->list);
     es_pool_release(&x->texts);
+    es_archive_pass_release(&x->pass);
 }

@@ -2,6 +2,7 @@
 #ifndef ES_RETENTION_ERASE_SELECTED_H
 #define ES_RETENTION_ERASE_SELECTED_H
 
+#include "libcore/archive/archive_missed.h"
 #include "libcore/base/buffer.h"
 #include "libcore/base/pool.h"
 #include "libcore/esdb.h"
@@ -12,7 +13,7 @@ struct es_erasing {
     size_t count;
     size_t erased;         /* so many of them, from the first on */
     struct esdb_error gap; /* why there may be more; code 0: there are not */
-    bool has_all_archives; /* none was missing in the locations that were searched */
+    struct es_archive_pass pass;
     struct es_buffer list;
     struct es_pool texts;
 };
@@ -23,7 +24,8 @@ int es_erasing_find(struct es_erasing *x, esdb *db, const struct esdb_query *q, 
                     struct esdb_error *err);
 
 /* Erases them, from the locations that are open for writing too. The caller reports the others: esdb_archive_places(). */
-int es_erasing_apply(struct es_erasing *x, esdb *db, struct esdb_text reason, struct esdb_error *err);
+int es_erasing_apply(struct es_erasing *x, esdb *db, const struct esdb_query *q, struct esdb_text reason,
+                     struct esdb_error *err);
 
 void es_erasing_release(struct es_erasing *x);
 

@@ -3,11 +3,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "libcore/archive/archive_erase.h"
 #include "libcore/archive/archive_index.h"
 #include "libcore/archive/archive_links.h"
-#include "libcore/archive/archive_missed.h"
+#include "libcore/base/each.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
+#include "libcore/retention/erase_progress.h"
 #include "libcore/retention/erased_remains.h"
 
 #define QUICK_READS 16u /* in a copy of a store, the index knows none of the files */
@@ -75,7 +77,7 @@ static int survey_archive(const struct survey *s, const struct es_archive_search
     struct reading r = {.survey = s, .has_erased = is_closed};
     struct es_archive_manifest m = {0};
     enum es_archive_owner owner;
-    int rc = es_erased_events(s->db, stream, &r.erasures, err);
+    int rc = es_archive_erasures(index->a, entry, &r.erasures, err);
     if (rc == 0 &&
         es_archive_load_own(index->a, entry->key, is_closed ? NULL : look_at_event, &r, &m, &owner, NULL) == 0 &&
         owner != ES_ARCHIVE_OF_OTHER_STORE && r.has_erased)
@@ -106,22 +108,50 @@ static int survey_own_folder(const struct survey *s, struct esdb_error *err) {
 
 /* ---- what the log records ---- */
 
-static int survey_notes(const struct survey *s, struct esdb_error *err) {
-    struct es_archive_notes notes;
-    const struct es_archive_place *p;
+static bool is_awaited(const struct es_erasure_records *records, const struct es_archive_place *place) {
+    for (ES_EACH(es_erasure_record, r, records->all))
+        if (r->kind == ES_ERASURE_BY_IDS && es_unsearched_has_place(&r->backlog, place))
+            return true;
+    return false;
+}
+
+static int survey_places(const struct survey *s, const struct es_erasure_records *records, struct esdb_error *err) {
     uint64_t erased = 0;
-    int rc = es_archive_notes_load(s->db, &notes, err);
-    if (rc == 0)
-        rc = es_archives_erased_before(s->db, &notes, s->tombstones, &erased, err);
-    for (size_t i = 0; rc == 0 && (p = es_archive_place_at(&notes, i)); i++)
-        if (s->kinds & ES_UNFINISHED_PLACE && es_archive_place_is_outdated(p, erased))
+    const int rc = es_archives_erased_before(s->db, &records->notes, s->tombstones, &erased, err);
+    if (rc < 0)
+        return rc;
+    for (ES_EACH(es_archive_place, p, records->notes.places))
+        if (es_archive_place_is_outdated(p, erased) || is_awaited(records, p))
             s->fn(s->context, ES_UNFINISHED_PLACE, p->where);
-    if (rc == 0 && s->kinds & ES_UNFINISHED_LOST && notes.missed.any)
-        rc = es_missed_any_expected(s->db, err);
-    if (rc == 1)
-        s->fn(s->context, ES_UNFINISHED_LOST, "");
-    es_archive_notes_release(&notes);
-    return rc < 0 ? rc : 0;
+    return 0;
+}
+
+/* An erasure by id that awaits a location is left to survey_places(). One scavenge finishes all the others. */
+static int survey_searches(const struct survey *s, const struct es_erasure_records *records, struct esdb_error *err) {
+    bool has_missed = false;
+    for (ES_EACH(es_erasure_record, r, records->all)) {
+        struct esdb_error why = {0};
+        const int rc = es_erasure_check(s->db, records, r, &why);
+        if (rc < 0 && rc != ESDB_EINCOMPLETE)
+            return es_pass_on(err, rc, &why);
+        if (rc < 0 && r->kind != ES_ERASURE_BY_IDS && s->kinds & ES_UNFINISHED_SEARCH)
+            s->fn(s->context, ES_UNFINISHED_SEARCH, why.text);
+        has_missed |= rc < 0 && r->kind == ES_ERASURE_BY_IDS && !es_is_unnamed_place(&why);
+    }
+    if (has_missed && s->kinds & ES_UNFINISHED_MISSED)
+        s->fn(s->context, ES_UNFINISHED_MISSED, "");
+    return 0;
+}
+
+static int survey_notes(const struct survey *s, struct esdb_error *err) {
+    struct es_erasure_records records;
+    int rc = es_erasure_records_load(s->db, &records, err);
+    if (rc == 0 && s->kinds & ES_UNFINISHED_PLACE)
+        rc = survey_places(s, &records, err);
+    if (rc == 0 && s->kinds & (ES_UNFINISHED_MISSED | ES_UNFINISHED_SEARCH))
+        rc = survey_searches(s, &records, err);
+    es_erasure_records_release(&records);
+    return rc;
 }
 
 int es_unfinished_erasures(esdb *db, unsigned kinds, es_on_unfinished fn, void *context, struct esdb_error *err) {

@@ -10,10 +10,11 @@ enum es_unfinished_kind {
     ES_UNFINISHED_LOG = 1,     /* a stream that this node has yet to compact: esdb-scavenge */
     ES_UNFINISHED_ARCHIVE = 2, /* a key in the store's own folder: esdb-scavenge */
     ES_UNFINISHED_PLACE = 4,   /* a place outside the store: esdb-scavenge --archive=WHERE */
-    ES_UNFINISHED_LOST = 8,    /* "": repeating the erasure once the archives are back, or giving them up */
-    ES_UNFINISHED_ANY = 15,
+    ES_UNFINISHED_MISSED = 8,  /* "": esdb-scavenge once the missed archives are back, or giving them up */
+    ES_UNFINISHED_SEARCH = 16, /* a sentence about an erasure: repeating it, or giving the archives up */
+    ES_UNFINISHED_ANY = 31,
     /* With this in the mask, only a few archives are read. The key of each further one that is in doubt has this kind. */
-    ES_UNFINISHED_UNREAD = 16,
+    ES_UNFINISHED_UNREAD = 32,
 };
 
 /* Calls fn for each finding of the kinds in the mask. `where` is valid during the call. Returns 0 whatever it finds. Archives that

@@ -268,3 +268,13 @@ def test_arguments_of_jq_programs(store, caplog):
         store.fold('s', reduce='$state', args={'state': 'CA'})
     Query(select='.event_id == env.ID')
     assert 'env.ID is null' in caplog.text
+
+
+def test_a_scavenge_finishes_an_erasure_in_a_location_outside_the_store(store, tmp_path):
+    cold = f'--archive={tmp_path}/cold'
+    tool(store, 'esdb-scavenge', '-q', cold, '--keep', '1', '--no-require-snapshot', 's')
+    for event_id in 'e0', 'e1':  # the first is still in the log, too
+        with raises(libesdb.Incomplete):
+            store.erase(event_id)
+        tool(store, 'esdb-scavenge', '-q', cold)
+    assert tool(store, 'esdb-read', 's', f'--with-archive={tmp_path}/cold', '--jq', '.version').split() == ['2', '3']

@@ -731,7 +731,7 @@ SCRIPT
     id=$(esdb-read a | head -n 1 | jq -r .event_id)
     run_split esdb-scavenge -q --erase "$id"
     assert_message 9 "esdb-scavenge: not examined: archives in $PWD/away (--archive=$PWD/away)
-esdb-scavenge: the erasure is unfinished until this command has been repeated with each such --archive"
+esdb-scavenge: the erasure is unfinished until esdb-scavenge has been run with each such --archive"
     assert_equal "$(esdb-read --all --system | grep -c '"event_type":"$archive-place"')" 1
     # the store's own folder is looked at in any case
     esdb-scavenge -q --archive=away --erase "$(esdb-archive read a | jq -r .event_id)"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# An erasure that has missed an archive stays unfinished until it is repeated, or the archive is given up.
+# An erasure that has missed an archive stays unfinished until it has searched that archive, or the archive is given up.
 load ../lib/load
 load ../lib/doctor
 
@@ -12,8 +12,18 @@ setup() {
 archived() {
     seq 0 3 | sed "s/.*/{\"event_id\":\"$1.&\",\"event_type\":\"T&\"}/" | esdb-append -q "$1"
     esdb-scavenge -q --keep 1 --no-require-snapshot "--archive${2:-}" "$1"
+    compact "--archive${2:-}"
+}
+
+# compact [OPTION]: an erasure makes even a small log be compacted.
+compact() {
     esdb-append -q -t T --no-data --event-id filler filler
-    run esdb-scavenge -q "--archive${2:-}" --erase filler # an erasure makes even a small log be compacted
+    run esdb-scavenge -q "$@" --erase filler
+}
+
+# ids_in FILE…: the ids in these archives, whether or not readers get them.
+ids_in() {
+    zstdcat "$@" | grep -ao '"event_id":"[^"]*"' | cut -d '"' -f 4 | xargs
 }
 
 must_be_repeated() {
@@ -29,27 +39,55 @@ is_finished() {
     esdb-scavenge -q
 }
 
-@test "only a repeated erasure finishes one whose archive has come back" {
+@test "a scavenge applies an erasure by id to an archive that has come back" {
     archived a
-    for search in '--erase a.1' '--erase a.1 --erase a.3' '--erase-selected a -t T1'; do
-        mv store/archive/a lost
-        run ! esdb-scavenge -q $search
-        mv lost store/archive/a
-        must_be_repeated
-        esdb-scavenge -q --dry-run --erase-selected a -t T0
-        must_be_repeated
-        run esdb-scavenge -q $search
-        assert_output --partial 'counts as the repetition'
-        is_finished
-    done
-    assert_equal "$(esdb-read a --with-archive --jq .version | xargs)" '0 2'
+    mv store/archive/a lost
+    run -4 esdb-scavenge -q --erase a.1 --reason asked
+    run -9 esdb-scavenge -q
+    mv lost store/archive/a
+    finds erasures warning
+    take_advice
+    assert_equal "$(ids_in store/archive/a/*)" 'a.0 a.2'
+    assert_equal "$(esdb-read '$meta:a' -t '$event-erased' --jq .data.reason)" '"asked"'
+    is_finished
+}
+
+@test "only the same filters finish an erasure by filters, in whatever order" {
+    archived a
+    mv store/archive/a lost
+    run -9 esdb-scavenge -q --erase-selected a -t T1 -t T7 --reason 'ticket 12'
+    run -9 esdb-scavenge -q --erase-selected a -t T2
+    mv lost store/archive/a
+    must_be_repeated
+    esdb-scavenge -q --dry-run --erase-selected a -t T1 -t T7
+    run -9 esdb-scavenge -q --erase a.3
+    run -9 esdb-scavenge -q --erase-selected a -t T2
+    run -4 esdb-scavenge -q --erase-selected a -t T7
+    must_be_repeated
+    assert_output --partial 'ticket 12'
+    esdb-scavenge -q --erase-selected a -t T7 -t T1
+    is_finished
+    assert_equal "$(ids_in store/archive/a/*)" a.0
+}
+
+@test "another erasure does not hide one whose archive was damaged and repaired" {
+    archived a
+    esdb-backup -q --copy backup
+    flip store/archive/a/0-2.archive 40
+    run -5 esdb-scavenge -q --erase a.1
+    esdb-verify -q --repair --from-backup backup
+    esdb-scavenge -q --no-compact --erase a.3
+    finds erasures warning
+    compact
+    assert_equal "$(ids_in store/archive/a/*)" 'a.0 a.2'
+    is_finished
 }
 
 @test "giving up finishes an erasure only if no missed archive is left" {
     archived a
     archived b
     mv store/archive/a store/archive/b .
-    run -4 esdb-scavenge -q --erase a.1
+    run -9 esdb-scavenge -q --erase-selected a -t T1
     mv a store/archive
     esdb-archive delete -q --lost b/0-2.archive
     must_be_repeated
@@ -57,48 +95,145 @@ is_finished() {
     is_finished
 }
 
-@test "an erasure must be repeated after a damaged archive was repaired" {
-    archived a
-    esdb-backup -q --copy backup
-    flip store/archive/a/0-2.archive 40
-    run -5 esdb-scavenge -q --erase a.1
-    esdb-verify -q --repair --from-backup backup
-    must_be_repeated
-    esdb-scavenge -q --erase a.1
-    is_finished
-}
-
 @test "the repetition must name the location of the missed archive" {
     archived a =cold
     mv cold unmounted
-    run ! esdb-scavenge -q --archive=cold --erase a.1
+    run ! esdb-scavenge -q --archive=cold --erase-selected a -t T1
     mv -T unmounted cold
-    run -4 esdb-scavenge -q --erase a.1
+    run -9 esdb-scavenge -q --erase-selected a -t T1
     must_be_repeated --archive=cold
-    esdb-scavenge -q --archive=cold --erase a.1
+    esdb-scavenge -q --archive=cold --erase-selected a -t T1
     is_finished
 }
 
-@test "with several locations, a missed archive is still noticed and can be searched" {
-    archived a
+@test "a scavenge of a location that an erasure has left out erases there, but not newer events" {
+    archived a =cold
+    run -4 esdb-scavenge -q --erase a.1
+    run -9 esdb-scavenge -q
+    assert_output --partial "--archive=$(pwd -P)/cold"
+    esdb-append -q -t T --no-data --event-id a.1 newer
+    esdb-scavenge -q --keep 0 --no-require-snapshot --archive=cold newer
+    assert_equal "$(ids_in cold/a/*)" 'a.0 a.2'
+    assert_equal "$(ids_in cold/newer/*)" a.1
+    is_finished
+}
+
+@test "an unfinished erasure keeps to its source" {
+    for source in /shop /web; do
+        echo "{\"specversion\":\"1.0\",\"id\":\"7\",\"source\":\"$source\",\"type\":\"A\"}" | esdb-append -q a
+    done
+    archived a =cold
+    run -4 esdb-scavenge -q --erase 7 --source /web
+    esdb-scavenge -q --archive=cold
+    assert_equal "$(esdb-read a --with-archive=cold -t A --jq .metadata.source)" '"/shop"'
+}
+
+@test "an erasure by filters is finished once it has been to each location" {
+    archived a =cold
+    archived b =colder
+    esdb-scavenge -q --archive=cold
+    run -9 esdb-scavenge -q --erase-selected --all -t T1 --archive=cold
+    must_be_repeated --archive=colder
+    run -9 esdb-scavenge -q --erase-selected --all -t T1 --archive=colder
+    esdb-scavenge -q --archive=cold
+    is_finished
+    assert_equal "$(ids_in cold/a/* colder/b/*)" 'a.0 a.2 b.0 b.2'
+}
+
+@test "with several locations, an archive that one of them lacks is still awaited" {
+    archived a =cold
     archived b =cold
     archived c =colder
-    esdb-scavenge -q --archive=cold
-    mv store/archive/a lost
-    run -4 esdb-scavenge -q --erase unknown
-    mv lost store/archive/a
-    must_be_repeated
-    run -4 esdb-scavenge -q --erase unknown
+    mv cold/a lost
+    run -4 esdb-scavenge -q --archive=cold --erase a.1
+    run -9 esdb-scavenge -q --archive=colder
+    run -9 esdb-scavenge -q --archive=cold
+    mv lost cold/a
+    run -9 esdb-scavenge -q --archive=cold
+    assert_equal "$(ids_in cold/a/*)" 'a.0 a.2'
+    esdb-scavenge -q --archive=colder
     is_finished
 }
 
-@test "more missed archives than a record can list are remembered too" {
-    seq 260 | sed 's/.*/{"stream_id":"s&","event_type":"T"}/' | esdb-append -q
+@test "more missed archives and ids than a record can list are remembered too" {
+    seq 260 | sed 's/.*/{"stream_id":"s&","event_id":"e&","event_type":"T"}/' | esdb-append -q
     esdb-scavenge -q --keep 0 --no-require-snapshot --archive --all
+    compact
     mv store/archive lost
-    run -4 esdb-scavenge -q --erase unknown
+    run -4 esdb-scavenge -q --erase=e1 --erase=unknown{1..300} --erase=e260
+    run -9 esdb-scavenge -q
     mv -T lost store/archive
+    finds erasures warning
+    esdb-scavenge -q
+    assert_equal "$(find store/archive -name '*.archive' | wc -l)" 258
+    is_finished
+}
+
+@test "the store holds no id or filter of an unfinished erasure, and reuses the record of a finished one" {
+    archived a =cold
+    for _ in 1 2; do
+        run -4 esdb-scavenge -q --erase secret-id --source secret-source
+        run -9 esdb-scavenge -q --erase-selected 'secret-*' -t secret-type --where secret-key=secret-value
+        run -1 grep -r secret store
+        run -4 esdb-scavenge -q --erase-selected 'secret-*' -t secret-type --where secret-key=secret-value --archive=cold
+        is_finished
+    done
+    assert_equal "$(esdb-read '$ds-producer:$erasure:*' --jq .stream_id | sort -u | wc -l)" 2
+}
+
+@test "an archive that is listed but not found is not taken for deleted" {
+    cat >remote <<'END'
+#!/bin/sh
+case $1 in
+list) cd bucket && find . -type f | cut -c 3- ;;
+put) mkdir -p "bucket/${2%/*}" && cat >"bucket/$2" ;;
+get) [ ! -e failing ] && [ -e "bucket/$2" ] || exit 4; cat "bucket/$2" ;;
+exists) [ ! -e failing ] && [ -e "bucket/$2" ] ;;
+delete) rm -f "bucket/$2" ;;
+esac
+END
+    chmod +x remote
+    mkdir bucket
+    archived a "=exec:$PWD/remote"
+    touch failing
+    run ! esdb-scavenge -q --erase a.1 "--archive=exec:$PWD/remote"
+    assert_output --partial 'listed'
+    rm failing
+    run -9 esdb-scavenge -q
+    esdb-scavenge -q "--archive=exec:$PWD/remote"
+    assert_equal "$(ids_in bucket/a/*)" 'a.0 a.2'
+}
+
+@test "an event that was erased through a link's copy leaves an old copy of its archive too" {
+    seq 0 2 | sed 's/.*/{"event_id":"early.&","event_type":"T"}/' | esdb-append -q a
+    esdb-link create l a --jq '{data}'
+    esdb-link run --once
+    esdb-scavenge -q --keep 0 --no-require-snapshot --archive a
+    esdb-append -q -t T --no-data --event-id last a
+    esdb-link run --once
+    compact
+    esdb-backup -q --copy backup
+    esdb-scavenge -q --erase early.1
+    esdb-backup restore -q --erasures store backup restored
+    assert_equal "$(ids_in restored/archive/a/*)" 'early.0 early.2'
+    cp backup/archive/a/0-2.archive store/archive/a
+    finds erasures warning
+    take_advice
+    assert_equal "$(ids_in store/archive/a/*)" 'early.0 early.2'
+}
+
+@test "an erasure that version 0.4 has left unfinished stays so until it is repeated" {
+    archived a
+    mv store/archive/a lost
+    run -9 esdb-scavenge -q --erase-selected a -t T1
+    awaited=$(esdb-read '$ds-producer:$erasure:0' --jq '.data | {missing, ranges}')
+    mv lost store/archive/a
+    esdb-scavenge -q --erase-selected a -t T1
+    is_finished
+    jq -c '{stream_id: "$archives", event_type: "$archives-awaited", version: 0, event_id: "awaited", epoch_us: (now * 1e6 | floor), data: .}' <<<"$awaited" |
+        esdb-append -q --preserve --system
     must_be_repeated
-    run -4 esdb-scavenge -q --erase unknown
+    run -0 esdb-scavenge -q --erase a.2
+    assert_output --partial 'counts as the repetition'
     is_finished
 }

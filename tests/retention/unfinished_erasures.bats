@@ -53,9 +53,8 @@ copy() {
     run -9 esdb-scavenge -q --erase a.3
     run -9 esdb-scavenge -q
     mv lost store/archive/a/0-2.archive
-    run -9 esdb-scavenge -q
-    esdb-scavenge -q --erase a.1
     esdb-scavenge -q
+    assert_equal "$(esdb-read a --with-archive --jq .version | xargs)" '0 2'
 }
 
 @test "an archive that was written and lost since the last erasure is noticed, and can be given up" {
