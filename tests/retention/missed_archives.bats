@@ -222,6 +222,25 @@ END
     assert_equal "$(ids_in store/archive/a/*)" 'early.0 early.2'
 }
 
+@test "a restored store gets the erasures that had missed an archive, wherever its backup has the events" {
+    seq 0 3 | sed 's/.*/{"event_id":"a.&","event_type":"T&"}/' | esdb-append -q a
+    esdb-backup -q --copy logged
+    esdb-scavenge -q --keep 1 --no-require-snapshot --archive a
+    compact
+    esdb-backup -q --copy archived
+    rm -r store/archive/a
+    run -4 esdb-scavenge -q --erase a.1
+    run -9 esdb-scavenge -q --erase-selected a -t T2
+    for backup in logged archived; do
+        run -0 esdb-backup restore -q --erasures store $backup from-$backup
+        assert_output --partial 'repeat the original'
+        assert_equal "$(esdb-read -S from-$backup a --with-archive --jq .version | xargs)" '0 2 3'
+    done
+    assert_equal "$(ids_in from-archived/archive/a/*)" 'a.0 a.2'
+    run -9 esdb-scavenge -q -S from-archived
+    esdb-scavenge -q -S from-archived --erase-selected a -t T2
+}
+
 @test "an erasure that version 0.4 has left unfinished stays so until it is repeated" {
     archived a
     mv store/archive/a lost
