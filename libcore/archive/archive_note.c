@@ -12,8 +12,7 @@
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
 #include "libcore/append/roll.h"
-#include "libcore/archive/archive.h"
-#include "libcore/base/each.h"
+#include "libcore/archive/archive_missed.h"
 #include "libcore/base/number.h"
 #include "libcore/query/one_event.h"
 
@@ -127,16 +126,7 @@ int es_archive_note_position(esdb *db, const char *where, uint64_t before, struc
 int es_archive_append_awaited(esdb *db, const struct es_missed *missed, struct esdb_error *err) {
     struct es_buffer data = {0};
     es_put_object(&data, NULL);
-    es_put_bool(&data, "missing", missed->any);
-    es_put_array(&data, "ranges");
-    for (ES_EACH(es_missed_range, r, missed->ranges)) {
-        es_put_object(&data, NULL);
-        es_put_formatted(&data, "stream", "%016" PRIx64, r->stream);
-        es_put_number(&data, "from", r->from);
-        es_put_number(&data, "to", r->to);
-        es_put_end(&data);
-    }
-    es_put_array_end(&data);
+    es_missed_put(&data, missed);
     return append_visibly(db, AWAITED, &data, err);
 }
 
@@ -246,47 +236,23 @@ struct es_archive_reach *es_archive_reach_find(const struct es_archive_notes *n,
     return r;
 }
 
-static bool parse_hash(struct esdb_text value, uint64_t *out) {
-    if (value.len != HASH_ROOM + 1 || value.at[0] != '"')
-        return false;
-    *out = strtoull(value.at + 1, NULL, 16);
-    return true;
-}
-
 static int take_reach(struct es_archive_notes *n, struct esdb_text data) {
     const struct esdb_text node = fmt_json_get(data, "node"), samples = fmt_json_get(data, "samples");
     struct es_archive_reach r = {.complete = fmt_text_is(fmt_json_get(data, "complete"), "true")};
     struct fmt_json_walk walk;
     struct esdb_text sample;
-    if (!parse_hash(fmt_json_get(data, "place"), &r.place) || node.len < 2 || node.at[0] != '"' || samples.len < 2 ||
+    if (!es_json_hash(fmt_json_get(data, "place"), &r.place) || node.len < 2 || node.at[0] != '"' || samples.len < 2 ||
         samples.at[0] != '[')
         return 0;
     fmt_json_decode(node, r.node, sizeof r.node - 1);
     fmt_json_walk_init(&walk, samples);
     while (r.sample_count < ES_ARCHIVE_SAMPLES_MAX && fmt_json_element(&walk, &sample))
-        r.sample_count += parse_hash(sample, &r.samples[r.sample_count]);
+        r.sample_count += es_json_hash(sample, &r.samples[r.sample_count]);
     struct es_archive_reach *older = es_archive_reach_find(n, r.place, r.node);
     if (!older)
         return es_buffer_add(&n->reaches, &r, sizeof r);
     *older = r;
     return 0;
-}
-
-static int take_missed(struct es_missed *missed, struct esdb_text data) {
-    const struct esdb_text ranges = fmt_json_get(data, "ranges");
-    struct fmt_json_walk walk;
-    struct esdb_text range;
-    struct es_missed_range r;
-    missed->any = fmt_text_is(fmt_json_get(data, "missing"), "true");
-    missed->ranges.len = 0;
-    if (!missed->any || ranges.len < 2 || ranges.at[0] != '[')
-        return 0;
-    fmt_json_walk_init(&walk, ranges);
-    while (fmt_json_element(&walk, &range))
-        if (parse_hash(fmt_json_get(range, "stream"), &r.stream) && es_json_number(range, "from", &r.from) &&
-            es_json_number(range, "to", &r.to))
-            es_buffer_add(&missed->ranges, &r, sizeof r);
-    return es_buffer_check(&missed->ranges);
 }
 
 /* Returns 0 or -ENOMEM. */
@@ -299,7 +265,7 @@ static int take_record(struct es_archive_notes *n, const struct esdb_event *e) {
     if (fmt_json_find(data, "where", &value))
         return take_place(n, value, e->position);
     if (es_json_number(data, "from", &d.from) && es_json_number(data, "to", &d.to) &&
-        parse_hash(fmt_json_get(data, "stream"), &d.stream)) {
+        es_json_hash(fmt_json_get(data, "stream"), &d.stream)) {
         d.has_copies = es_json_number(data, "copies_to", &d.copies_to);
         return es_buffer_add(&n->deletions, &d, sizeof d);
     }
@@ -315,7 +281,7 @@ static int take_record(struct es_archive_notes *n, const struct esdb_event *e) {
     else if (fmt_text_is(e->event_type, OUTDATED) && before > n->outdated)
         n->outdated = before;
     else if (fmt_text_is(e->event_type, AWAITED))
-        return take_missed(&n->missed, data);
+        return es_missed_read(&n->missed, data);
     return 0;
 }
 
