@@ -310,8 +310,12 @@ int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q) {
     esdb_plan_close(p);
     int failed = rc == 0 && q->dry_run && q->compress ? cmd_show_estimates(db, q) : 0;
     status = failed ? failed : status;
-    if (rc != 0 || q->plan || q->dry_run || q->no_compact)
-        return rc != 0 ? cmd_report(rc, &err) : status;
+    const bool has_failed = rc != 0 && !err.stream_id[0]; /* if only some streams were refused, the others were cut */
+    if (rc != 0)
+        status = cmd_report(rc, &err);
+    if (has_failed || q->plan || q->dry_run || q->no_compact)
+        return status;
+    err = (struct esdb_error){0};
     int archived = q->where ? forget_archived(db, q->where) : 0;
     rc = compact(db, q, false, &err);
     if (rc < 0 && !(rc == ESDB_EINCOMPLETE && archived != 0))
