@@ -1,0 +1,110 @@
+"""Comparisons of what the tools show, and of what the files hold, with the model."""
+
+from __future__ import annotations
+
+import glob
+import json
+import os
+import re
+import subprocess
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from model import COPIES, OWN, STREAMS, Event, History
+from world import Result, World
+
+FIELDS = ('--fields', 'position,stream_id,version,event_id,epoch_us,data.v')
+SECRET = re.compile(rb'secret-(e[0-9]+[a-z])-')
+
+
+class Reading(NamedTuple):
+    events: list[Event]
+    end: int
+    result: Result
+
+
+def names(events: Iterable[Event]) -> str:
+    return ' '.join(f'{e.name}({e.stream}@{e.version})' for e in sorted(events)[:8])
+
+
+def parse(world: World, result: Result) -> Reading:
+    events, end = [], 0
+    for line in result.out.splitlines():
+        e = json.loads(line)
+        if e['position'] < end:
+            raise world.diverged('a reader gets events twice or out of order', line)
+        end = e['position'] + 1
+        if e['stream_id'] in (*STREAMS, COPIES):
+            if e['data.v'] != f'secret-{e["event_id"]}-':
+                raise world.diverged('an event has the wrong data', line)
+            events.append(Event(e['position'], e['stream_id'], e['version'], e['event_id'], e['epoch_us']))
+    return Reading(events, end, result)
+
+
+def read_log(world: World, store: str = 's') -> Reading:
+    result = world.ask('esdb-read', '-S', store, '--all', '--system', *FIELDS)
+    world.require(result, 'reading the log', 0)
+    return parse(world, result)
+
+
+def compare(world: World, what: str, shown: Iterable[Event], wanted: set[Event], optional: Iterable[Event] = ()) -> None:
+    got = {e for e in shown if e.name not in world.store.unfinished}
+    if wanted - got:
+        raise world.diverged(f'{what} lacks events', names(wanted - got))
+    if extra := got - wanted - set(optional):
+        raise world.diverged(f'{what} shows events that it should not', names(extra))
+
+
+def check_archives(world: World, after: str) -> None:
+    """A reader gets the events of the log and of the place that it names, and status 9 if other places have more."""
+    store = world.store
+    for place in [OWN] + ([] if world.is_away else store.places):
+        result = world.ask('esdb-read', '*', '$link:*', '--with-archive' if place == OWN else f'--with-archive={place}', *FIELDS)
+        what = f'after {after}, reading with {"own" if place == OWN else "outside"} archives'
+        world.require(result, what, 0, 4, 9)
+        shown = parse(world, result).events
+        compare(world, what, shown, set(store.visible()) | store.in_archives(place), (e for e in store.spare if not store.is_erased(e)))
+        elsewhere = store.in_archives() - set(shown)
+        if elsewhere and result.status != 9:
+            world.complain('a reader is not told of archived events in another place', names(elsewhere))
+        may_be_elsewhere = store.spare or store.shared_places or set(store.archived.values()) - {place}
+        if result.status == 9 and not may_be_elsewhere:
+            world.complain('a reader is told of missing archives, but none is missing', result)
+
+
+def check_verifies(world: World, after: str) -> None:
+    result = world.ask('esdb-verify', '-q', 's')
+    if result.status != 0:
+        raise world.diverged(f'after {after}, esdb-verify exits with status {result.status}', f'{result} {result.out[:600]}')
+
+
+def secrets_in(world: World, directory: str) -> set[str]:
+    """The names of the events whose data is in any file, packed or not."""
+    paths = [os.path.join(folder, name) for folder, _, files in os.walk(world.at(directory)) for name in files]
+    contents = []
+    for path in paths:
+        with open(path, 'rb') as file:
+            contents.append(file.read())
+    if packed := b''.join(content for content in contents if content.startswith(b'\x28\xb5\x2f\xfd')):
+        contents.append(subprocess.run(['zstd', '-dc'], input=packed, capture_output=True, check=True).stdout)
+    return {name.decode() for content in contents for name in SECRET.findall(content)}
+
+
+def check_files(world: World, directory: str, history: History, after: str) -> None:
+    """No file holds an erased event, or one that is not of this history."""
+    found = secrets_in(world, directory)
+    search = "-a -o 'secret-[a-z0-9]*'"
+    world.last_question = f"grep -r {search} {directory}; find {directory} -name '*.archive' | xargs -r zstdgrep {search}"
+    if erased := found & history.erased.keys():
+        raise world.diverged(f'after {after}, a file holds an erased event', sorted(erased))
+    if later := found - {e.name for e in history.events}:
+        raise world.diverged(f'after {after}, a file holds an event from after the restored point', sorted(later))
+
+
+def count_merges_and_summaries(world: World) -> None:
+    """Both happen by themselves in a scavenge. The counts show that the steps bring them about."""
+    for path in glob.glob(world.at('s/log/*.log')):
+        with open(path, 'rb') as file:
+            content = file.read()
+        world.counts['merged segments'] += bool(content[24] & 16)
+        world.counts['summaries'] += content.count(b'"replaced_position"')

@@ -1,0 +1,116 @@
+"""Random steps. Each seed has habits of its own, since an even mixture seldom repeats one thing often enough for a summary or a merge."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Iterator
+
+from backups import Backup, Copy, PutBack, Restore, Salvage, Send
+from model import COPIES, STREAMS
+from steps import Append, Erase, Inspect, MislayArchive, Mount, RepeatErasures, RunLink, Scavenge, Step, Tail, Unmount
+
+WEIGHTS = {'append': 16, 'scavenge': 8, 'nights': 3, 'erase': 4, 'link': 3, 'backup': 5, 'send': 3, 'copy': 2, 'put back': 1.5, 'tail': 4,
+           'restore': 3, 'salvage': 0.4, 'away': 0.7, 'mislay': 2, 'inspect': 1.5, 'roll back': 0.7, 'erase again': 0.7}
+
+
+class Chooser:
+    def __init__(self, seed: int) -> None:
+        self.random = random.Random(seed)
+        self.weights = {what: weight * (1 if what == 'append' else self.random.choice((0, 1, 1, 1, 3))) for what, weight in WEIGHTS.items()}
+        self.archives = self.random.choice((['own'], ['own', ''], ['own', 'own', 'own', 'outside'], ['', 'own', 'outside'], ['', '', 'own']))
+        self.paddings = self.random.choice(([0, 0, 0, 33000], [0, 9000, 33000], [0, 33000, 33000]))
+        self.number = 0
+        self.names = ['']
+
+    def next(self) -> int:
+        self.number += 1
+        return self.number
+
+    def append(self, stream: str = '', padding: int | None = None) -> Step:
+        choice = self.random.choice
+        step = Append(self.next(), stream or choice(STREAMS), choice((1, 2, 2, 3)), choice(self.paddings) if padding is None else padding,
+                      choice((1, 1, 1, 3)))
+        self.names += [f'e{step.number}{letter}' for letter in 'abc'[:step.count]]
+        return step
+
+    def scavenge(self, stream: str = '', archive: str | None = None) -> Step:
+        choice = self.random.choice
+        return Scavenge(self.next(), stream or choice(STREAMS * 2 + (COPIES,)), choice((0, 1, 1, 2)),
+                        choice(self.archives) if archive is None else archive, self.random.random() < 0.9)
+
+    def name(self) -> str:
+        return self.random.choice(self.names[-self.random.choice((6, 20, 1000)):])
+
+    def backup(self, target: str = '') -> Step:
+        return Backup(self.next(), target or self.random.choice(('b0', 'b1')), self.random.random() < 0.7)
+
+    def restore(self) -> Iterator[Step]:
+        choice = self.random.choice
+        source = choice(('s', 'b0', 'b0', 'b1', 'continuous', 'continuous'))
+        if source != 's' and self.random.random() < 0.4:
+            yield Send(self.next()) if source == 'continuous' else self.backup(source)
+        point = self.number - self.random.randrange(min(self.number, choice((6, 15, 40, 100))) + 1)
+        yield Restore(self.next(), source, choice(('', 'position', 'position', 'time')), point, choice((0, 0, 0, 1, 2)), choice((False, True)))
+
+    def nights(self, most: int) -> Iterator[Step]:
+        stream = self.random.choice(STREAMS)
+        archive = self.random.choice(self.archives)
+        for _ in range(self.random.randint(2, most)):
+            yield self.append(stream)
+            if self.random.random() < 0.2:
+                yield self.append(padding=0)
+            yield self.scavenge(stream, archive if self.random.random() < 0.85 else None)
+
+    def away(self) -> Iterator[Step]:
+        yield Unmount(self.next())
+        for _ in range(self.random.randint(1, 3)):
+            yield self.random.choice((self.append, self.scavenge, self.erase))()
+        yield Mount(self.next())
+        for _ in range(self.random.randint(0, 3)):
+            yield self.random.choice((self.scavenge, self.erase))()
+        yield RepeatErasures(self.next())
+
+    def erase(self) -> Step:
+        return Erase(self.next(), self.name())
+
+    def roll_back(self) -> Iterator[Step]:
+        """A copy is put back and used for a while, and then the backup and the reader of the lost history meet it."""
+        yield Copy(self.next())
+        for _ in range(self.random.randint(1, 3)):
+            yield self.append()
+        yield from (self.backup('b0'), Tail(self.next()), PutBack(self.next()), self.append())
+        yield from self.nights(5)
+        yield from (self.backup('b0'), Tail(self.next()))
+
+    def erase_again(self) -> Iterator[Step]:
+        """An event is erased after the backup, and the restore has to erase it again."""
+        yield from (self.append(STREAMS[0]), RunLink(self.next()), self.scavenge(STREAMS[0]), self.backup('b1'), self.erase())
+        yield Restore(self.next(), 'b1', '', 0, 0, True)
+
+    def some_steps(self) -> Iterator[Step]:
+        match self.random.choices(list(self.weights), list(self.weights.values()))[0]:
+            case 'append': yield self.append()
+            case 'scavenge': yield self.scavenge()
+            case 'nights': yield from self.nights(10)
+            case 'erase': yield self.erase()
+            case 'link': yield RunLink(self.next())
+            case 'backup': yield self.backup()
+            case 'send': yield Send(self.next())
+            case 'copy': yield Copy(self.next())
+            case 'put back': yield PutBack(self.next())
+            case 'tail': yield Tail(self.next())
+            case 'restore': yield from self.restore()
+            case 'salvage': yield Salvage(self.next(), self.name())
+            case 'away': yield from self.away()
+            case 'mislay': yield MislayArchive(self.next(), self.random.randrange(1000))
+            case 'inspect': yield Inspect(self.next())
+            case 'erase again': yield from self.erase_again()
+            case 'roll back': yield from self.roll_back()
+
+
+def steps_of(seed: int, count: int) -> list[Step]:
+    chooser = Chooser(seed)
+    steps: list[Step] = []
+    while len(steps) < count:
+        steps += chooser.some_steps()
+    return steps[:count - 1] + [Inspect(count)]

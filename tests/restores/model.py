@@ -1,0 +1,139 @@
+"""What a store must show. The model knows nothing of segments, frames or records, and runs no tool."""
+
+from __future__ import annotations
+
+import dataclasses
+import enum
+from typing import NamedTuple
+
+STREAMS = ('orders', 'visits', 'meters')
+LINK = 'copies'  # of the first stream
+COPIES = f'$link:{LINK}'
+OWN = 's/archive'
+
+
+class Event(NamedTuple):
+    """A user's event, or a link's copy of one. Both have the same name, which is their id and part of their data."""
+
+    position: int
+    stream: str
+    version: int
+    name: str
+    epoch_us: int
+
+
+class Span(NamedTuple):
+    """The positions that one step has written."""
+
+    step: int
+    start: int
+    end: int
+
+
+class Answer(enum.Enum):
+    NO = enum.auto()
+    MAYBE = enum.auto()
+    YES = enum.auto()
+
+
+def had_happened(span: Span | None, end: int) -> Answer:
+    """Whether a log that is cut before position `end` has what a step did. Inside the step, either is right."""
+    if span is None or end <= span.start:
+        return Answer.NO
+    return Answer.YES if end >= span.end else Answer.MAYBE
+
+
+@dataclasses.dataclass
+class History:
+    """One store, backup or copy, with its archives."""
+
+    spans: list[Span] = dataclasses.field(default_factory=list)
+    events: list[Event] = dataclasses.field(default_factory=list)  # all that were ever appended
+    removed: dict[Event, Span] = dataclasses.field(default_factory=dict)
+    erased: dict[str, Span] = dataclasses.field(default_factory=dict)
+    unfinished: dict[str, Span] = dataclasses.field(default_factory=dict)  # erasures; their events may or may not show
+    archived: dict[Event, str] = dataclasses.field(default_factory=dict)  # with the place
+    spare: set[Event] = dataclasses.field(default_factory=set)  # restored into the log, but perhaps in an archive too
+    places: list[str] = dataclasses.field(default_factory=list)  # outside the store
+    shared_places: set[str] = dataclasses.field(default_factory=set)  # may hold archives of an abandoned history
+    link_runs: list[Span] = dataclasses.field(default_factory=list)
+    link_may_be_stuck: bool = False
+    incarnation: int = 0  # the step that restored the store
+
+    def copy(self) -> History:
+        members = {name: value if isinstance(value, int) else value.copy() for name, value in vars(self).items()}
+        return History(**members)
+
+    @property
+    def end(self) -> int:
+        return self.spans[-1].end if self.spans else 0
+
+    @property
+    def outside(self) -> str:
+        """Where to archive outside the store. Two histories would compete for the same keys, so each has its own place."""
+        return f'far/{self.incarnation}'
+
+    def is_erased(self, event: Event) -> bool:
+        return event.name in self.erased or event.name in self.unfinished
+
+    def visible(self, stream: str | None = None) -> list[Event]:
+        return [e for e in self.events if e not in self.removed and not self.is_erased(e) and stream in (None, e.stream)]
+
+    def in_archives(self, place: str | None = None) -> set[Event]:
+        return {e for e, where in self.archived.items() if place in (None, where) and not self.is_erased(e)}
+
+    def readable(self) -> set[Event]:
+        return set(self.visible()) | self.in_archives()
+
+    def continues(self, earlier: History) -> bool:
+        return self.spans[:len(earlier.spans)] == earlier.spans
+
+    def records_removal_of(self, stream: str, version: int) -> bool:
+        """Whether a truncation or an erasure covers this version, whichever event had it."""
+        return any(e.stream == stream and (e in self.removed and e.version >= version or self.is_erased(e) and e.version == version)
+                   for e in self.events)
+
+    def cut(self, end: int) -> History:
+        """This history as it was before position `end`, except that erasures stay, and so do the archives of later times."""
+        past = self.copy()
+        past.spans = [span._replace(end=min(span.end, end)) for span in self.spans if span.start < end]
+        past.events = [e for e in self.events if e.position < end]
+        names = {e.name for e in past.events}
+        past.removed = {e: span for e, span in self.removed.items() if e.position < end}
+        past.archived = {e: place for e, place in self.archived.items() if e.position < end}
+        past.erased = {name: span for name, span in self.erased.items() if name in names}
+        past.unfinished = {name: span for name, span in self.unfinished.items() if name in names}
+        past.link_runs = [span for span in self.link_runs if span.start < end]
+        past.shared_places |= {place for e, place in self.archived.items() if place != OWN and self.removed[e].end > end}
+        past.link_may_be_stuck |= past.link_runs != self.link_runs
+        return past
+
+
+class Losses(NamedTuple):
+    """The streams that a restore has to name, and those that it may name."""
+
+    removed: set[str]
+    erased: set[str]
+    possible: set[str]
+
+
+def losses_of(past: History, shown: set[Event]) -> Losses:
+    """What a reader could see at the end of `past`, in the log or in archives, and cannot see in a restored store whose log has `shown`."""
+    losses = Losses(set(), set(), {COPIES} if past.link_may_be_stuck else set())
+    for event in set(past.events) - shown:
+        was_erased = had_happened(past.erased.get(event.name), past.end)
+        was_removed = had_happened(past.removed.get(event), past.end)
+        place = past.archived.get(event)
+        if was_erased is Answer.YES or (was_removed is Answer.YES and not place):
+            continue
+        was_there = was_erased is Answer.NO and (was_removed is Answer.NO or place is not None)
+        if event.name in past.erased:  # an erasure always takes the copies along, so it is enough to name their source
+            (losses.erased if was_there and event.stream != COPIES else losses.possible).add(event.stream)
+        elif event.name in past.unfinished:
+            losses.possible.add(event.stream)
+        elif not place:
+            (losses.removed if was_there else losses.possible).add(event.stream)
+        elif place != OWN and was_removed is not Answer.YES:  # a restore cannot see whether that archive still exists
+            losses.possible.add(event.stream)
+    losses.possible.update(losses.removed, losses.erased)
+    return losses

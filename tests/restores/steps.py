@@ -1,0 +1,256 @@
+"""The steps of a store's daily life. Each runs tools, tells the model, and checks the outcome.
+
+A step refers to others by their numbers, and does nothing if what it needs is not there. So any steps can be left out of a run."""
+
+from __future__ import annotations
+
+import dataclasses
+import glob
+import json
+import os
+import shlex
+
+from checks import FIELDS, check_archives, check_files, check_verifies, compare, count_merges_and_summaries, names, parse, read_log, secrets_in
+from model import COPIES, LINK, OWN, STREAMS, Span
+from world import Result, World
+
+FOLLOWED = STREAMS[:2]  # not all, so that some scavenges are none of the reader's business
+
+
+@dataclasses.dataclass(frozen=True)
+class Step:
+    number: int
+
+    def apply(self, world: World) -> None:
+        raise NotImplementedError
+
+
+def begin(world: World) -> None:
+    world.shell('esdb-init --segment-size 64K --durability none >/dev/null; mkdir far')
+
+
+@dataclasses.dataclass(frozen=True)
+class Append(Step):
+    stream: str
+    count: int
+    padding: int
+    batch: int
+
+    def apply(self, world: World) -> None:
+        ids = [f'e{self.number}{letter}' for letter in 'abcdefgh'[:self.count]]
+        lines = [{'event_id': name, 'event_type': 'T', 'data': {'v': f'secret-{name}-', 'pad': ' ' * self.padding}} for name in ids]
+        command = ['esdb-append', '-q', '--batch', str(self.batch), self.stream]
+        result = world.run(*command, text=''.join(json.dumps(line, separators=(',', ':')) + '\n' for line in lines),
+                           shown=f'events {self.padding} {" ".join(ids)} | {shlex.join(command)}')
+        world.require(result, 'an append', 0)
+        log = read_log(world)
+        new = [e for e in log.events if e.position >= world.store.end]
+        used = max((e.version for e in world.store.readable() if e.stream == self.stream), default=-1)
+        if [e.name for e in new] != ids or new[0].version <= used:
+            raise world.diverged('appended events are hidden, or get versions that are in use', names(new))
+        world.store.events += new
+        world.note_end(log.end)
+        compare(world, 'after an append, the log', log.events, set(world.store.visible()))
+
+
+def run_scavenge(world: World, *options: str) -> Result:
+    return world.run('esdb-scavenge', '-q', *options)
+
+
+def place_option(place: str) -> list[str]:
+    return [] if not place else ['--archive'] if place == OWN else [f'--archive={place}']
+
+
+def check_status_tells_of_erasures(world: World, result: Result) -> None:
+    """Status 0 says that no erasure is unfinished."""
+    if result.status != 0 or not world.store.unfinished:
+        return
+    found = secrets_in(world, 's') | secrets_in(world, 'away' if world.is_away else 'far')
+    if left := found & world.store.unfinished.keys():
+        world.complain('a scavenge exits with status 0 although an erasure is unfinished', sorted(left))
+
+
+@dataclasses.dataclass(frozen=True)
+class Scavenge(Step):
+    stream: str
+    keep: int  # 0: the stream expires
+    archive: str  # '', 'own' or 'outside'
+    compacts: bool
+
+    def apply(self, world: World) -> None:
+        store = world.store
+        events = store.visible(self.stream)
+        old = events[:max(0, len(events) - self.keep)]
+        place = {'': '', 'own': OWN, 'outside': store.outside}[self.archive]
+        is_unmounted = world.is_away and self.archive == 'outside'
+        if not old or (is_unmounted and not store.in_archives(place)):
+            return
+        is_uncertain = any(e.name in store.unfinished for e in store.events if e.stream == self.stream)
+        rule = ['--keep', str(self.keep)] if self.keep and not is_uncertain else ['--before-version', str(old[-1].version + 1)]
+        result = run_scavenge(world, *place_option(place), *rule, '--no-require-snapshot', *['--ignore-subscriptions'] * bool(store.link_runs),
+                              *['--no-compact'] * (not self.compacts), *(['--link', LINK] if self.stream == COPIES else [self.stream]))
+        log = read_log(world)
+        span = world.note_end(log.end)
+        if is_unmounted and not result.err:
+            world.complain('a scavenge silently archives to a place that shows none of its archives', result)
+        if is_unmounted and result.status != 0 and old[0] in log.events:
+            old = []
+        else:
+            world.require(result, 'a scavenge', 0, *[9] * bool(store.unfinished or store.shared_places or is_unmounted))
+        if result.status == 0 and result.err and not (world.is_away or store.shared_places or store.unfinished):
+            world.complain('an ordinary scavenge prints a warning', result)
+        store.removed.update(dict.fromkeys(old, span))
+        if place:
+            store.archived.update(dict.fromkeys(old, place))
+        if old and self.archive == 'outside' and place not in store.places:
+            store.places.append(place)
+        compare(world, 'after a scavenge, the log', log.events, set(store.visible()))
+        if self.compacts:
+            check_status_tells_of_erasures(world, result)
+
+
+@dataclasses.dataclass(frozen=True)
+class Inspect(Step):
+    """The checks that take too long to follow every step."""
+
+    def apply(self, world: World) -> None:
+        check_archives(world, 'daily use')
+        check_verifies(world, 'daily use')
+        count_merges_and_summaries(world)
+
+
+def erase(world: World, ids: list[str]) -> None:
+    """Erases in every place, as the manual says, and finds out with a plain scavenge whether that was all."""
+    store = world.store
+    options = [word for name in ids for word in ('--erase', name)]
+    for place in store.places or ['']:
+        result = run_scavenge(world, *place_option(place), *options)
+        world.require(result, 'an erasure', 0, *[4, 9] * bool(store.places or store.unfinished))
+    for place in store.places[:-1]:  # a later run may have found the event, and then asks for the earlier places again
+        world.require(run_scavenge(world, *place_option(place)), 'a scavenge', 0, 9)
+    if store.places:
+        result = run_scavenge(world)
+    log = read_log(world)
+    span = world.note_end(log.end)
+    for name in ids:
+        first = store.unfinished.get(name, span)
+        store.unfinished[name] = Span(span.step, first.start, span.end)
+    if left := [e for e in log.events if e.name in ids and e.stream != COPIES]:
+        raise world.diverged('an erased event is still in the log', names(left))
+    check_status_tells_of_erasures(world, result)
+    if world.is_away:
+        return
+    outside = secrets_in(world, 'far')
+    for name in set(ids) - outside:
+        store.erased[name] = store.unfinished.pop(name)
+    if outside & set(ids) and not store.shared_places:
+        raise world.diverged('an erasure leaves the event in a place that it was given', sorted(outside & set(ids)))
+    if result.status != 0 and not (store.unfinished or store.shared_places):
+        raise world.diverged('an erasure stays unfinished although it was repeated in every place', result)
+    compare(world, 'after an erasure, the log', log.events, set(store.visible()))
+    check_files(world, 's', store, 'an erasure')
+    check_archives(world, 'an erasure')
+
+
+@dataclasses.dataclass(frozen=True)
+class Erase(Step):
+    name: str
+
+    def apply(self, world: World) -> None:
+        if any(e.name == self.name and e.stream != COPIES for e in world.store.readable()):
+            erase(world, [self.name])
+
+
+@dataclasses.dataclass(frozen=True)
+class RepeatErasures(Step):
+    def apply(self, world: World) -> None:
+        if world.store.unfinished and not world.is_away:
+            erase(world, sorted(world.store.unfinished))
+
+
+@dataclasses.dataclass(frozen=True)
+class RunLink(Step):
+    def apply(self, world: World) -> None:
+        store = world.store
+        if store.link_may_be_stuck or not store.visible(STREAMS[0]):
+            return
+        if not store.link_runs:
+            world.require(world.run('esdb-link', 'create', LINK, STREAMS[0], '--jq', '{data}'), 'creating a link', 0, *[9] * bool(store.removed))
+        world.require(world.run('esdb-link', 'run', '--once'), 'running a link', 0, *[9] * bool(store.removed))
+        log = read_log(world)
+        new = [e for e in log.events if e.position >= store.end]
+        copied = {e.name for e in store.events if e.stream == COPIES}
+        if [e.name for e in new] != [e.name for e in store.visible(STREAMS[0]) if e.name not in copied]:
+            raise world.diverged('a link does not copy each event once', names(new))
+        store.events += new
+        store.link_runs.append(world.note_end(log.end))
+
+
+@dataclasses.dataclass(frozen=True)
+class Unmount(Step):
+    def apply(self, world: World) -> None:
+        if world.store.places and not world.is_away:
+            world.shell('mv far away; mkdir far')
+            world.is_away = True
+
+
+@dataclasses.dataclass(frozen=True)
+class Mount(Step):
+    """What was archived under the mount point in spite of a warning is moved to the disk."""
+
+    def apply(self, world: World) -> None:
+        if world.is_away:
+            world.shell('cp -a far/. away; rm -rf far; mv away far')
+            world.is_away = False
+
+
+@dataclasses.dataclass(frozen=True)
+class MislayArchive(Step):
+    """The loss of an archive in the store is noticed."""
+
+    choice: int
+
+    def apply(self, world: World) -> None:
+        if not (events := sorted(world.store.in_archives(OWN) - world.store.spare)):
+            return
+        event = events[self.choice % len(events)]
+        folder = event.stream.replace('$', '%24').replace(':', '%3A')
+        for path in glob.glob(f'{OWN}/{folder}/*.archive', root_dir=world.path):
+            first, last = map(int, os.path.basename(path).removesuffix('.archive').split('-'))
+            if first <= event.version <= last:
+                check_verifies(world, 'daily use')
+                os.rename(world.at(path), world.at('mislaid'))
+                if world.ask('esdb-verify', '-q', 's').status != 5:
+                    world.last_question = f'rm {path}; {world.last_question}'
+                    world.complain('esdb-verify misses the loss of an archive', path)
+                os.rename(world.at('mislaid'), world.at(path))
+
+
+@dataclasses.dataclass(frozen=True)
+class Tail(Step):
+    """A reader with a cursor file. It gets status 9 once for removed events, and every time for another history."""
+
+    def apply(self, world: World) -> None:
+        store, before = world.store, world.cursor
+        command = ('esdb-tail', *(f'{stream}*' for stream in FOLLOWED), '--cursor-file', 'cursor', '--from', 'start', '--until-end', *FIELDS)
+        result = world.run(*command)
+        world.require(result, 'a reader with a cursor file', 0, 4, 9)
+        got = parse(world, result).events
+        world.cursor = store.copy()
+        known = set(before.events if before else ())
+        unread = {e for e in store.events if e not in known and e.stream in FOLLOWED}
+        if result.status == 9 and (again := world.run(*command)).status != 0:
+            if before is None or store.continues(before):
+                world.complain('a cursor file of the same history is refused', again)
+            world.shell('rm -f cursor')
+            world.cursor = None
+            world.counts['refused cursor files'] += 1
+        elif before is None or store.continues(before):
+            compare(world, 'a reader with a cursor file', got, unread & set(store.visible()))
+            removed = unread & store.removed.keys()
+            if before and result.status != 9 and any(not store.is_erased(e) for e in removed):
+                world.complain('a cursor file silently skips removed events', names(removed))
+            if result.status == 9 and not removed:
+                world.complain('a reader with a cursor file is told of a loss, but has missed nothing', result)
+        elif skipped := unread & set(store.visible()) - set(got):
+            world.complain(f'a cursor file of another history skips events, with status {result.status}', names(skipped))
