@@ -211,10 +211,22 @@ static bool found_any(const struct erasure *x) {
     return false;
 }
 
+/* Returns whether a record takes the search to every location anyway. The copies of an event have its id, so a location that
+ * was searched before the event turned up has none left. But a copy may lack the source, and is then found only by the tombstone. */
+static bool is_followed_up(const struct erasure *x) {
+    if (!x->hashed_ids)
+        return !x->source.at &&
+               es_erasure_is_on_record(x->db, &(struct es_erasure_request){.ids = x->ids, .id_count = x->count});
+    for (size_t i = 0; i < x->count; i++)
+        if (x->hashed_ids[i].source != 0)
+            return false;
+    return true;
+}
+
 /* Leaves those known locations outdated that are not open. Compaction reports one in which this fails. */
 static int outdate_others(const struct erasure *x, struct esdb_error *err) {
     uint64_t count;
-    int rc = found_any(x) ? es_archives_outdate(x->db, err) : 0;
+    int rc = found_any(x) && !is_followed_up(x) ? es_archives_outdate(x->db, err) : 0;
     for (esdb_archive *a = x->db->archives; rc == 0 && a; a = a->next)
         if (es_archive_is_noted(a))
             (void)esdb_archive_forget(a, &count, NULL);

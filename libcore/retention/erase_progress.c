@@ -128,6 +128,16 @@ static bool keep_news(esdb *db, const struct es_erasure_records *records, struct
     return true;
 }
 
+bool es_erasure_is_on_record(esdb *db, const struct es_erasure_request *request) {
+    struct es_erasure_records records;
+    struct es_erasure_record r = {0};
+    const bool is_on_record = es_erasure_records_load(db, &records, NULL) == 0 &&
+                              describe(db, request, &r, NULL) == 0 && !keep_news(db, &records, &r);
+    es_erasure_record_release(&r);
+    es_erasure_records_release(&records);
+    return is_on_record;
+}
+
 static int add_in_parts(esdb *db, const struct es_erasure_records *records, const struct es_erasure_record *whole,
                         struct esdb_error *err) {
     const size_t part_size = ES_RECORD_IDS_MAX * sizeof(struct es_hashed_id);

@@ -15,6 +15,9 @@ struct es_erasure_request {
     struct esdb_text source, reason;
 };
 
+/* Returns whether an unfinished erasure already looks for all that the request does. False if in doubt. */
+bool es_erasure_is_on_record(esdb *db, const struct es_erasure_request *request);
+
 /* Records what the pass of a request has left out, unless the request repeats an unfinished erasure. */
 int es_erasure_note_begun(esdb *db, const struct es_erasure_request *request, struct es_archive_pass *pass,
                           struct esdb_error *err);

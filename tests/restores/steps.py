@@ -126,8 +126,6 @@ def erase(world: World, ids: list[str]) -> None:
     for place in store.places or ['']:
         result = run_scavenge(world, *place_option(place), *options)
         world.require(result, 'an erasure', 0, *[4, 9] * bool(store.places or store.unfinished))
-    for place in store.places[:-1]:  # a later run may have found the event, and then asks for the earlier places again
-        world.require(run_scavenge(world, *place_option(place)), 'a scavenge', 0, 9)
     if store.places:
         result = run_scavenge(world)
     log = read_log(world)

@@ -128,6 +128,20 @@ is_finished() {
     assert_equal "$(esdb-read a --with-archive=cold -t A --jq .metadata.source)" '"/shop"'
 }
 
+@test "an erasure by id is finished once it has been to each location, even if the event was in the last" {
+    archived a =cold
+    archived b =colder
+    esdb-scavenge -q --archive=cold
+    run -4 esdb-scavenge -q --erase b.1 --archive=cold
+    run esdb-scavenge -q --erase b.1 --archive=colder
+    is_finished
+    run -4 esdb-scavenge -q --erase b.2
+    run -9 esdb-scavenge -q --archive=cold
+    esdb-scavenge -q --archive=colder
+    is_finished
+    assert_equal "$(ids_in colder/b/*)" b.0
+}
+
 @test "an erasure by filters is finished once it has been to each location" {
     archived a =cold
     archived b =colder
