@@ -20,7 +20,8 @@ void es_erased_event_put(const struct es_erased_event *x, struct es_buffer *out)
 bool es_erased_event_read(const struct esdb_event *e, struct es_erased_event *out);
 
 /* Like es_stream_trace(), but omits the checksum if the event's time came from the clock: that time is unique, and it
- * survives a restore from an archive, which the checksum does not. */
+ * survives a restore from an archive, which the checksum does not. The placeholder that a restore gives the version of a
+ * removed event is no trace of it. */
 int es_event_identity(esdb *db, struct esdb_text stream, uint64_t version, struct es_event_trace *out,
                       struct esdb_error *err);
 
