@@ -188,6 +188,7 @@ static int restore(struct request *q, const char *target) {
     const struct es_restoring how = {.o = {cmd_has("copy"), to.position, to.until_us, cmd_text("erasures")},
                                      .salvage = q->salvage ? &salvage : NULL,
                                      .checks_past = true,
+                                     .names_erased = !q->quiet || cmd_has("to"),
                                      .skips_erasures = cmd_has("no-erasures")};
     cmd_progress_begin(&q->progress, "restored");
     int rc = es_restore_from(&q->backup, target, &how, &r, &err);

@@ -38,11 +38,11 @@ struct loss {
 /* ---- finding losses ---- */
 
 /* Sets *out to the position after the segment's last frame that lacks events, if it has one. */
-static int find_removed_in(struct check *m, uint64_t name, uint64_t *out) {
+static int find_removed_in(esdb *db, uint64_t name, uint64_t *out, struct esdb_error *err) {
     struct es_segment *seg;
     struct fmt_walk w;
     struct fmt_frame f;
-    int rc = es_segment_get(m->to, name, &seg, m->err);
+    int rc = es_segment_get(db, name, &seg, err);
     if (rc < 0)
         return rc;
     es_segment_walk(seg, &w);
@@ -54,17 +54,15 @@ static int find_removed_in(struct check *m, uint64_t name, uint64_t *out) {
     return 0;
 }
 
-static int find_removed(struct check *m) {
+int es_removed_end(esdb *db, uint64_t *out, struct esdb_error *err) {
     uint64_t *names;
     size_t count;
-    if (m->removed_end != UNKNOWN)
-        return 0;
-    int rc = es_segment_list(m->to, &names, &count, m->err);
+    int rc = es_segment_list(db, &names, &count, err);
     if (rc < 0)
         return rc;
-    m->removed_end = 0;
-    while (rc == 0 && count > 0 && m->removed_end == 0)
-        rc = find_removed_in(m, names[--count], &m->removed_end);
+    *out = 0;
+    while (rc == 0 && count > 0 && *out == 0)
+        rc = find_removed_in(db, names[--count], out, err);
     free(names);
     return rc;
 }
@@ -87,7 +85,7 @@ static int is_lost_by_restore(struct check *m, const struct loss *l, bool *out) 
             return rc;
         after_kept = trace.position + 1;
     }
-    rc = find_removed(m);
+    rc = m->removed_end == UNKNOWN ? es_removed_end(m->to, &m->removed_end, m->err) : 0;
     *out = m->removed_end > after_kept;
     return rc;
 }

@@ -18,4 +18,7 @@
 int es_lost_records_replace(esdb *from, esdb *to, const struct es_log_end *end, bool salvaged,
                             const struct esdb_verify_options *o, struct esdb_error *err);
 
+/* Finds the position after the last frame from which events were removed; 0: there is none. */
+int es_removed_end(esdb *db, uint64_t *out, struct esdb_error *err);
+
 #endif

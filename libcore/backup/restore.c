@@ -10,7 +10,7 @@
  * esdb_salvage writes a new log instead (salvage.h).
  *
  * Then the new store is opened once as by a writer, which creates head and the missing indexes, and gets what it
- * needs of the rest of the backup (lost_records.h, restore_archives.h, replay_erasures.h). Everything is written to a new directory, which
+ * needs of the rest of the backup (lost_records.h, restore_tombstones.h). Everything is written to a new directory, which
  * then replaces the target atomically (new_directory.h). */
 #include "libcore/backup/restore.h"
 
@@ -22,7 +22,8 @@
 #include "format/bookkeeping.h"
 #include "format/checksum.h"
 #include "libcore/backup/lost_records.h"
-#include "libcore/backup/restore_archives.h"
+#include "libcore/backup/restore_source.h"
+#include "libcore/backup/restore_tombstones.h"
 #include "libcore/backup/salvage.h"
 #include "libcore/files/file_names.h"
 #include "libcore/files/new_directory.h"
@@ -33,11 +34,9 @@
 #include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/owner.h"
-#include "libcore/retention/replay_erasures.h"
 #include "libcore/store/store.h"
-#include "libcore/token/access.h"
 
-#define LACKS_EVENTS "--to: restored without some events: %s"
+#define TRIES 3 /* while scavenges rewrite the source */
 
 struct restore {
     esdb *from;
@@ -55,7 +54,10 @@ struct restore {
     struct es_settings settings; /* of the new store */
     struct es_log_end end;
     uint64_t lost_records;
-    bool lacks_archives;
+    struct es_restored_tombstones tombstones;
+    struct es_buffer files; /* of the source when the restore began: restore_source.h */
+    bool is_overtaken;      /* they have changed since */
+    bool lacks_erasures;    /* the store of o.erasures is damaged */
     struct esdb_error *err;
 };
 
@@ -327,20 +329,6 @@ static int open_once(struct restore *x) {
     return rc;
 }
 
-static int take_decisions(struct restore *x, esdb *from, esdb *db, bool *changed) {
-    int rc = es_erasures_take(from, db, &x->r.erased, changed, x->err);
-    return rc == 0 ? es_revocations_take(from, db, x->err) : rc;
-}
-
-static int take_decisions_at(struct restore *x, const char *path, esdb *db, bool *changed) {
-    esdb *other = NULL;
-    int rc = esdb_open(path, ESDB_READ, &other, x->err);
-    if (rc == 0)
-        rc = take_decisions(x, other, db, changed);
-    esdb_close(other);
-    return rc;
-}
-
 static int tell_lost(void *context, const struct esdb_finding *f) {
     struct restore *x = context;
     x->lost_records++;
@@ -358,47 +346,6 @@ static int replace_lost_records(struct restore *x) {
         return rc;
     rc = es_lost_records_replace(x->from, db, &x->end, x->how.salvage != NULL, x->how.salvage ? x->how.salvage : &told,
                                  x->err);
-    esdb_close(db);
-    return rc;
-}
-
-/* Archives elsewhere are left to a scavenge of the restored store, which knows that they are outdated. */
-static int compact_log(esdb *db, struct esdb_error *err) {
-    struct esdb_compaction c;
-    struct esdb_error why = {0};
-    int rc = esdb_compact(db, &c, &why);
-    return rc == ESDB_EINCOMPLETE || rc == ESDB_EHISTORY ? 0 : es_pass_on(err, rc, &why);
-}
-
-/* Takes the archives. Applies the erasures and revocations that were recorded later, in the rest of the backup or in another store. */
-static int erase_again(struct restore *x) {
-    bool changed = false;
-    esdb *db;
-    int rc = esdb_open(x->place.temporary, ESDB_APPEND, &db, x->err);
-    if (rc < 0)
-        return rc;
-    struct es_restored_archives archives = {.from = x->from,
-                                            .to = db,
-                                            .stop = x->cuts ? x->stop : UINT64_MAX,
-                                            .manifest = &x->manifest,
-                                            .losses = x->how.salvage};
-    rc = es_restore_archives(&archives, x->err);
-    if (rc == 0 && x->cuts && !x->how.skips_erasures)
-        rc = take_decisions(x, x->from, db, &changed);
-    if (rc == 0 && x->cuts)
-        rc = es_truncations_take(x->from, db, x->stop, x->err);
-    if (rc == 0 && x->how.newer && !x->how.skips_erasures)
-        rc = take_decisions_at(x, x->how.newer, db, &changed);
-    if (rc == 0 && x->how.o.erasures)
-        rc = take_decisions_at(x, x->how.o.erasures, db, &changed);
-    if (rc == 0)
-        rc = es_restore_settle_archives(&archives, x->err);
-    x->lacks_archives = archives.lost > 0;
-    es_buffer_release(&archives.later);
-    if (rc == 0 && changed)
-        rc = compact_log(db, x->err);
-    if (rc == 0 && changed)
-        rc = esdb_seal(db, x->err);
     esdb_close(db);
     return rc;
 }
@@ -432,26 +379,91 @@ static int set_owners(struct restore *x) {
     return rc;
 }
 
-static int fill(struct restore *x) {
+/* Makes a store of the log alone. */
+static int make_store(struct restore *x) {
     x->log = es_new_directory_folder(&x->place, "log");
     x->tables = x->log < 0 ? x->log : es_new_directory_folder(&x->place, "tables");
     int rc = x->tables < 0 ? fail(x, x->tables, "creating directories") : copy_log(x);
+    /* Segments from before and after a compaction would leave gaps in streams, and no tombstone to account for them. */
+    if (rc == 0 && es_source_was_rewritten(x->from, &x->files))
+        rc = ESDB_EUNAVAILABLE;
     if (rc < 0)
         return rc;
     rc = write_settings(x);
     if (rc == 0)
         rc = set_owners(x);
+    return rc < 0 ? fail(x, rc, "writing the store") : open_once(x);
+}
+
+static int choose_settings(struct restore *x) {
+    uint64_t chance;
+    int rc = es_random(&chance, sizeof chance);
+    x->settings = x->from->settings;
+    x->settings.backup = x->settings.replicated = false; /* not replicated until it is bootstrapped */
+    x->settings.incarnation = 1 + chance % FMT_WORD_MAX;
+    return rc < 0 ? es_fail(x->err, rc, "random numbers") : 0;
+}
+
+/* ---- tombstones ---- */
+
+static int take_tombstones(struct restore *x, const char *erasures) {
+    x->tombstones = (struct es_restored_tombstones){.from = x->from,
+                                                    .how = &x->how,
+                                                    .manifest = &x->manifest,
+                                                    .end = x->end,
+                                                    .cuts = x->cuts,
+                                                    .erasures = erasures};
+    int rc = esdb_open(x->place.temporary, ESDB_APPEND, &x->tombstones.to, x->err);
     if (rc < 0)
-        return fail(x, rc, "writing the store");
-    rc = open_once(x);
+        return rc;
+    rc = es_restore_tombstones(&x->tombstones, x->err);
+    x->r.erased = x->tombstones.erased;
+    esdb_close(x->tombstones.to);
+    return rc;
+}
+
+/* Takes the erasures of a damaged store from a salvage of it, which is made next to the target and never put in place. */
+static int take_tombstones_salvaging(struct restore *x) {
+    const struct esdb_verify_options untold = {0};
+    struct restore s = {.how.salvage = &untold, .err = x->err, .log = -1, .tables = -1};
+    char *path;
+    if (asprintf(&path, "%s-erasures", x->place.temporary) < 0)
+        return fail(x, -ENOMEM, "salvaging erasures");
+    int rc = esdb_open(x->how.o.erasures, ESDB_READ, &s.from, x->err);
+    if (rc == 0)
+        rc = choose_settings(&s);
+    if (rc == 0) {
+        rc = es_new_directory_begin(&s.place, path, s.from->uid, es_is_restored_file, x->err);
+        if (rc == 0)
+            rc = make_store(&s);
+        if (rc == 0)
+            rc = take_tombstones(x, s.place.temporary);
+        es_new_directory_abort(&s.place);
+    }
+    es_close(&s.log);
+    es_close(&s.tables);
+    esdb_close(s.from);
+    free(path);
+    return rc;
+}
+
+static int fill(struct restore *x) {
+    struct esdb_error damage = {0};
+    int rc = make_store(x);
     if (rc == 0)
         rc = replace_lost_records(x);
-    if (rc == 0)
-        rc = erase_again(x);
+    if (rc < 0)
+        return rc;
+    x->lacks_erasures = x->how.o.erasures && es_source_has_damaged_erasures(x->how.o.erasures, &damage);
+    rc = x->lacks_erasures ? take_tombstones_salvaging(x) : take_tombstones(x, x->how.o.erasures);
+    if (rc == 0 && x->lacks_erasures)
+        es_notice("%s", damage.text);
     if (rc == 0 && (rc = es_fsync(x->log)) < 0)
         fail(x, rc, "log");
     return rc;
 }
+
+/* ---- the whole restore ---- */
 
 bool es_is_restored_file(const char *folder, const char *name) {
     return strcmp(folder[0] ? folder : name, "archive") == 0 || es_is_store_file(folder, name);
@@ -472,15 +484,6 @@ static int into_place(struct restore *x, const char *target) {
     return rc;
 }
 
-static int choose_settings(struct restore *x) {
-    uint64_t chance;
-    int rc = es_random(&chance, sizeof chance);
-    x->settings = x->from->settings;
-    x->settings.backup = x->settings.replicated = false; /* not replicated until it is bootstrapped */
-    x->settings.incarnation = 1 + chance % FMT_WORD_MAX;
-    return rc < 0 ? es_fail(x->err, rc, "random numbers") : 0;
-}
-
 /* Determines what to restore of an intact backup. */
 static int choose_end(struct restore *x) {
     int rc = x->has_manifest ? es_manifest_load(x->from->dir, x->from->path, &x->manifest, x->err) : 0;
@@ -494,20 +497,28 @@ static int choose_end(struct restore *x) {
     return rc == 0 ? find_last(x) : rc;
 }
 
-/* Returns 1, with the reason, if the backup no longer has all events that were wanted. */
-static int check_past(const struct restore *x, struct esdb_error *why) {
-    struct esdb_query q;
-    esdb_query_init(&q);
-    q.flags = ESDB_ALL;
-    q.as_of = x->end.position - 1;
-    return x->how.skips_erasures ? esdb_past_is_whole(x->from, &q, why)
-                                 : esdb_restorable(x->from, x->end.position, why);
+/* Returns ESDB_EINCOMPLETE for the gravest of the losses that notices have named. */
+static int sum_up_losses(const struct restore *x, const char *target) {
+    if (x->lacks_erasures)
+        return es_fail(x->err, ESDB_EINCOMPLETE,
+                       "--erasures: %s is damaged; its intact erasures and revocations were repeated in %s, but you "
+                       "must repeat any that were recorded in the damaged part",
+                       x->how.o.erasures, target);
+    if (x->lost_records > 0)
+        return es_fail(x->err, ESDB_EINCOMPLETE, "%s: restored without the records of %llu system stream%s", target,
+                       (unsigned long long)x->lost_records, x->lost_records == 1 ? "" : "s");
+    if (x->how.checks_past && x->tombstones.losses > 0)
+        return es_fail(x->err, ESDB_EINCOMPLETE, "--to: restored without some events: they have since been removed");
+    if (x->tombstones.lacks_archives && !x->how.salvage)
+        return es_fail(x->err, ESDB_EINCOMPLETE, "%s: restored without some archived events", target);
+    return 0;
 }
 
 static int restore(struct restore *x, const char *backup, const char *target, struct esdb_backup_result *out) {
     int rc = esdb_open(backup, ESDB_READ, &x->from, x->err);
     if (rc < 0)
         return rc;
+    es_source_list_files(x->from, &x->files);
     x->has_manifest = x->from->settings.backup;
     if (!x->how.salvage)
         rc = choose_end(x);
@@ -517,32 +528,29 @@ static int restore(struct restore *x, const char *backup, const char *target, st
         rc = choose_settings(x);
     if (rc == 0)
         rc = into_place(x, target);
-    struct esdb_error why = {0};
-    if (rc == 0 && x->how.checks_past && x->cuts)
-        rc = es_pass_on(x->err, check_past(x, &why), &why);
+    x->is_overtaken = rc < 0 && es_source_was_rewritten(x->from, &x->files);
     esdb_close(x->from);
     free(x->names);
+    es_buffer_release(&x->files);
     es_manifest_release(&x->manifest);
     if (rc < 0)
         return rc;
     x->r.end_position = x->end.position;
     x->r.last_epoch_us = x->end.last_epoch_us;
     *out = x->r;
-    if (rc == 1 && x->lost_records == 0)
-        return es_fail(x->err, ESDB_EINCOMPLETE, LACKS_EVENTS, why.text);
-    if (rc == 1)
-        es_notice(LACKS_EVENTS, why.text);
-    if (x->lost_records > 0)
-        return es_fail(x->err, ESDB_EINCOMPLETE, "%s: restored without the records of %llu system stream%s", target,
-                       (unsigned long long)x->lost_records, x->lost_records == 1 ? "" : "s");
-    if (x->lacks_archives && !x->how.salvage)
-        return es_fail(x->err, ESDB_EINCOMPLETE, "%s: restored without some archived events", target);
-    return 0;
+    return sum_up_losses(x, target);
 }
 
 int es_restore(const char *backup, const char *target, const struct es_restoring *how, struct esdb_backup_result *out,
                struct esdb_error *err) {
-    return restore(&(struct restore){.how = *how, .err = err, .log = -1, .tables = -1}, backup, target, out);
+    for (int tries = 0; tries < TRIES; tries++) {
+        struct esdb_error why = {0};
+        struct restore x = {.how = *how, .err = &why, .log = -1, .tables = -1};
+        int rc = restore(&x, backup, target, out);
+        if (!x.is_overtaken)
+            return es_pass_on(err, rc, &why);
+    }
+    return es_fail(err, ESDB_EUNAVAILABLE, "%s: its segments keep being rewritten; try again", backup);
 }
 
 int esdb_restore(const char *backup, const char *target, const struct esdb_restore_options *o,

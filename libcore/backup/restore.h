@@ -8,6 +8,7 @@ struct es_restoring {
     struct esdb_restore_options o;
     const struct esdb_verify_options *salvage; /* receives the losses; NULL: damage is an error */
     bool checks_past;    /* ESDB_EINCOMPLETE also if events that the store had at that end were removed since */
+    bool names_erased;   /* notices name the streams that lack events because of later erasures */
     bool skips_erasures; /* and revocations, that the backup has recorded after that end */
     bool is_fetched;     /* from a continuous backup: its sealed segments are checked and durable */
     const char *newer;   /* a later state of that, whose erasures and revocations apply; NULL: none */

@@ -1,14 +1,20 @@
 #include "libcore/backup/restore_archives.h"
 
+#include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_cluster.h"
 #include "libcore/backup/backup_kind.h"
+#include "libcore/base/each.h"
+#include "libcore/index/tombstones.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
-#include "libcore/retention/replaced_truncations.h"
+#include "libcore/query/removals.h"
+#include "libcore/retention/replay_truncations.h"
 #include "libcore/stream/origin.h"
+#include "libcore/subscription/system_events.h"
 
 static int report_loss(struct es_restored_archives *x, const char *reason) {
     struct esdb_finding f = {.kind = ESDB_FINDING_DAMAGE};
@@ -29,6 +35,7 @@ struct source {
     int fd;
     struct es_archive_manifest m;
     uint64_t before; /* the version after its last event that precedes the stop; 0: none does */
+    uint64_t later;  /* the version of its first event that does not; UINT64_MAX: all do */
     struct es_archive_draft draft;
 };
 
@@ -46,8 +53,10 @@ static int copy_whole(const struct source *s, struct esdb_error *err) {
 static int note_event(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
     struct source *s = context;
     (void)line, (void)err;
-    if (e->position < s->x->stop)
+    if (e->position < s->x->stop && (s->x->stop == UINT64_MAX || e->epoch_us <= s->x->until_us))
         s->before = e->version + 1;
+    else
+        s->later = MIN(s->later, e->version);
     return 0;
 }
 
@@ -75,22 +84,6 @@ static int copy_beginning(struct source *s, struct esdb_error *err) {
     return rc;
 }
 
-static int count_event(void *count, const struct esdb_event *e) {
-    (void)e;
-    ++*(uint64_t *)count;
-    return 0;
-}
-
-/* Returns whether the new log shows all versions of the archive that precede the stop. */
-static bool is_in_log(const struct source *s) {
-    const struct esdb_text stream = ES_ARCHIVE_STREAM(&s->m);
-    struct esdb_query q = es_stream_query(&stream, 0);
-    uint64_t count = 0;
-    q.from_version = s->m.from;
-    q.to_version = s->before - 1;
-    return es_each_event(s->x->to, &q, count_event, &count, NULL) == 0 && count == s->before - s->m.from;
-}
-
 /* An archive that was written after the stop belongs to the store only for earlier events that compaction has taken
  * from the log. */
 static int copy_until_stop(struct source *s, struct esdb_error *err) {
@@ -99,23 +92,22 @@ static int copy_until_stop(struct source *s, struct esdb_error *err) {
         return 0;
     if (owner == ES_ARCHIVE_OF_OTHER_HISTORY)
         return s->before > 0 ? copy_whole(s, err) : 0;
-    const bool has_later = s->before <= s->m.to;
-    if (has_later) {
-        char key[FMT_ARCHIVE_KEY_ROOM];
-        fmt_archive_key(ES_ARCHIVE_STREAM(&s->m), s->before > 0 ? s->before : s->m.from, s->m.to, key);
-        if (es_buffer_printf(&s->x->later, "%s\n", key) < 0)
-            return es_fail(err, -ENOMEM, "%s", key);
-    }
-    if (s->before == 0 || is_in_log(s))
-        return 0;
-    return has_later ? copy_beginning(s, err) : copy_whole(s, err);
+    const struct es_stream_length length = {fmt_checksum(s->m.stream, s->m.stream_len), s->before, s->later};
+    uint64_t intact = 0;
+    if (es_buffer_add(s->x->lengths, &length, sizeof length) < 0)
+        return es_fail(err, -ENOMEM, "%s", s->key);
+    int rc = s->before > 0 ? es_intact_from(s->x->from, s->x->to, ES_ARCHIVE_STREAM(&s->m), &intact, err) : 0;
+    s->before = MIN(s->before, intact);
+    if (rc < 0 || s->before <= s->m.from)
+        return rc;
+    return s->before <= s->m.to ? copy_beginning(s, err) : copy_whole(s, err);
 }
 
 /* ---- copying ---- */
 
 static int take_one(struct es_restored_archives *x, esdb_archive *from, esdb_archive *to, const char *key,
                     struct esdb_error *err) {
-    struct source s = {.x = x, .folder = to, .key = key, .fd = -1};
+    struct source s = {.x = x, .folder = to, .key = key, .fd = -1, .later = UINT64_MAX};
     struct esdb_error why = {0};
     int rc = es_archive_get(from, key, &s.fd, &why);
     if (rc == 0)
@@ -158,6 +150,72 @@ int es_restore_archives(struct es_restored_archives *x, struct esdb_error *err) 
     return rc;
 }
 
+/* ---- outside locations ---- */
+
+static int copy_note(const struct es_restored_archives *x, uint64_t position, struct esdb_error *err) {
+    const struct esdb_text stream = FMT_TEXT(FMT_ARCHIVES_STREAM);
+    struct es_buffer data = {0};
+    struct esdb_query q;
+    struct esdb_event e;
+    esdb_cursor *c;
+    esdb_query_init(&q);
+    q.from_position = q.to_position = position;
+    int rc = es_newest_event(x->from, stream, &q, &c, &e, err);
+    if (rc != 0)
+        return rc == ESDB_END ? 0 : rc;
+    es_buffer_add(&data, e.data.at, e.data.len - 1); /* without the brace */
+    rc = es_append_record(x->to, stream, e.event_type, &data, 0, err);
+    esdb_cursor_close(c);
+    return rc;
+}
+
+struct place_search {
+    const struct es_restored_archives *x;
+    uint64_t last_record; /* the position of the last one that may have sent wanted events outside */
+};
+
+static int note_if_outside(void *context, const struct es_removal *r, struct esdb_error *err) {
+    struct place_search *s = context;
+    uint64_t intact = 0;
+    if (!r->archived || (r->own_from <= r->first_version && r->own_before > r->last_version))
+        return 0;
+    int rc = es_intact_from(s->x->from, s->x->to, r->stream, &intact, err);
+    if (r->first_version < intact)
+        s->last_record = r->position;
+    return rc;
+}
+
+static int find_last_outside(struct place_search *s, struct esdb_error *err) {
+    struct es_stream_filter all;
+    struct esdb_query q;
+    esdb_query_init(&q);
+    q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
+    q.to_position = s->x->stop - 1;
+    int rc = es_stream_filter_init(&all, &q, err);
+    if (rc < 0)
+        return rc;
+    rc = es_removals_each(s->x->from, &all, &q, s->x->stop, UINT64_MAX, note_if_outside, s, err);
+    es_stream_filter_release(&all);
+    return rc;
+}
+
+int es_restore_archive_places(struct es_restored_archives *x, struct esdb_error *err) {
+    struct es_archive_notes later, known = {0};
+    struct place_search s = {.x = x};
+    int rc = es_archive_notes_load(x->from, &later, err);
+    if (rc == 0)
+        rc = es_archive_notes_load(x->to, &known, err);
+    if (rc == 0 && later.places.len > 0 && x->stop > 0)
+        rc = find_last_outside(&s, err);
+    x->has_outside = s.last_record > 0;
+    for (ES_EACH(es_archive_place, p, later.places))
+        if (rc == 0 && p->position < s.last_record && !es_archive_place_find(&known, p->where))
+            rc = copy_note(x, p->position, err);
+    es_archive_notes_release(&later);
+    es_archive_notes_release(&known);
+    return rc;
+}
+
 /* ---- afterwards ---- */
 
 /* A backup keeps its copy of a lost archive, which may be older than an erasure. */
@@ -178,96 +236,64 @@ static int apply_erasures(esdb *db, struct esdb_error *err) {
 
 static const struct es_audit_request own_keys = {.depth = ES_AUDIT_KEYS};
 
-/* A summary of truncations can make the store expect versions from after the stop (FORMAT.md section 6). */
-static int give_up_later(const struct es_restored_archives *x, struct esdb_error *err) {
-    struct es_archive_audit audit;
-    struct es_archive_entry e;
-    int rc = es_archive_audit(x->to, &own_keys, &audit, err);
-    for (struct esdb_text keys = es_buffer_text(&x->later); rc == 0 && es_key_list_next(&keys, &e);) {
-        struct esdb_error why = {0};
-        rc = es_archive_give_up(x->to, &audit, e.key, true, &why);
-        rc = rc == ESDB_ENOTFOUND ? 0 : es_pass_on(err, rc, &why);
+/* Gives up what `absent` has of the versions from .. to. */
+static int give_up(struct es_restored_archives *x, const struct es_archive_entry *absent, uint64_t from, uint64_t to,
+                   bool is_news, struct esdb_error *err) {
+    const struct esdb_text stream = ES_ARCHIVE_STREAM(absent);
+    const struct es_archive_deletion d = {.stream = es_origin_name(x->to->settings.user.store_id, stream),
+                                          .from = MAX(from, absent->from),
+                                          .to = MIN(to, absent->to)};
+    struct es_stream_tombstones now;
+    if (d.from > d.to)
+        return 0;
+    int rc = es_tombstones_of(x->to, stream, UINT64_MAX, &now, err);
+    if (rc == 0 && is_news && d.to >= now.deleted_before) {
+        es_notice("%.*s: lacks versions %" PRIu64 "..%" PRIu64 ", whose archive was deleted or given up later",
+                  (int)stream.len, stream.at, MAX(d.from, now.deleted_before), d.to);
+        x->lost++;
     }
-    es_archive_audit_release(&audit);
+    return rc == 0 ? es_archive_append_deletion(x->to, &d, err) : rc;
+}
+
+static int give_up_like_source(struct es_restored_archives *x, const struct es_archive_rules *source,
+                               const struct es_audit_finding *f, struct esdb_error *err) {
+    struct es_stream_tombstones later;
+    struct es_archive_entry absent;
+    size_t count;
+    int rc = es_archive_entry_parse(f->key, &absent, err);
+    const struct esdb_text stream = ES_ARCHIVE_STREAM(&absent);
+    if (rc == 0)
+        rc = es_tombstones_of(x->from, stream, UINT64_MAX, &later, err);
+    if (rc != 0)
+        return rc;
+    const uint64_t unwanted_before = later.closed ? UINT64_MAX : later.archived_from;
+    if (f->kind == ES_AUDIT_MISSING && unwanted_before > absent.from) {
+        rc = give_up(x, &absent, 0, unwanted_before - 1, true, err);
+        absent.from = unwanted_before;
+    }
+    const uint64_t name = es_origin_name(x->to->settings.user.store_id, stream);
+    for (ES_EACH(es_archive_deletion, d, source->notes.deletions))
+        if (rc == 0 && d->stream == name)
+            rc = give_up(x, &absent, d->from, d->to, true, err);
+    /* The erasures that were not repeated. They were named as such. */
+    for (const struct es_version_range *r = es_tombstones_ranges(source->tombstones, stream, &count); count-- > 0; r++)
+        if (rc == 0 && f->kind == ES_AUDIT_MISSING)
+            rc = give_up(x, &absent, r->from, r->to, false, err);
     return rc;
 }
 
-struct archived_part {
-    struct es_stream_tombstones tombstones;
-    struct es_removal removal;
-};
-
-static int add_if_truncated(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
-    struct archived_part *part = context;
-    (void)line, (void)err;
-    if (e->version >= part->tombstones.truncated_before)
-        return 0;
-    part->removal.last_version = e->version;
-    part->removal.last_position = e->position;
-    part->removal.last_epoch_us = e->epoch_us;
-    part->removal.own_before = e->version + 1;
-    return 0;
-}
-
-static int record_archived(esdb_archive *own, const struct es_archive_entry *e, struct esdb_error *err) {
-    struct archived_part part = {
-        .removal = {.stream = ES_ARCHIVE_STREAM(e), .first_version = e->from, .archived = 1, .own_from = e->from}};
-    struct es_archive_manifest m;
-    struct esdb_error why = {0};
-    int rc = es_tombstones_of(own->db, ES_ARCHIVE_STREAM(e), UINT64_MAX, &part.tombstones, err);
-    if (rc < 0)
-        return rc;
-    rc = es_archive_load(own, e->key, add_if_truncated, &part, &m, &why);
-    if (rc == 0 && es_archive_owner_by(own->db, &m) == ES_ARCHIVE_OWN) {
-        part.removal.first_position = m.first_position;
-        part.removal.first_epoch_us = m.first_epoch_us;
-        /* The tombstones point into the log, which was read since. */
-        rc = es_tombstones_of(own->db, ES_ARCHIVE_STREAM(e), UINT64_MAX, &part.tombstones, &why);
-        if (rc == 0)
-            rc = es_removal_append(own->db, &part.removal, &part.tombstones, &why);
-    }
-    es_archive_manifest_release(&m);
-    return rc == ESDB_EUSAGE ? 0 : es_pass_on(err, rc, &why); /* take_one() has warned that the helper is missing */
-}
-
-struct expected {
-    const esdb *db;
-    struct es_coverage versions;
-};
-
-static int add_expected(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
-    struct expected *expected = context;
-    const struct es_archive_entry *e = &gap->versions;
-    const uint64_t stream = es_origin_name(expected->db->settings.user.store_id, ES_ARCHIVE_STREAM(e));
-    (void)err;
-    es_coverage_put(&expected->versions, stream, e->from, e->to);
-    return 0;
-}
-
-/* The new log has no record of archives that were written after the stop. Without one, nothing would notice their loss. */
-static int record_later_archives(esdb *db, struct esdb_error *err) {
-    const struct es_coverage nothing = {0};
-    struct expected expected = {.db = db};
-    struct es_archive_rules rules;
-    struct es_archive_entry e;
-    struct es_buffer list = {0};
-    esdb_archive *own = NULL;
-    int rc = es_archive_rules_load(db, &rules, err);
-    if (rc == 0)
-        rc = es_coverage_each_gap(&nothing, &rules, UINT64_MAX, add_expected, &expected, err);
-    if (rc == 0)
-        rc = es_coverage_join(&expected.versions, err);
-    if (rc == 0)
-        rc = esdb_archive_open(db, NULL, ESDB_READ, &own, err);
-    if (rc == 0)
-        rc = es_key_list_of(own, &list, err);
-    for (struct esdb_text keys = es_buffer_text(&list); rc == 0 && es_key_list_next(&keys, &e);)
-        if (es_archive_is_needed(&expected.versions, &rules, &e))
-            rc = record_archived(own, &e, err);
-    esdb_archive_close(own);
-    es_buffer_release(&list);
-    es_coverage_release(&expected.versions);
-    es_archive_rules_release(&rules);
+/* The new store would take for damage the absence of archives that its source has dropped on purpose since. */
+static int give_up_dropped(struct es_restored_archives *x, struct esdb_error *err) {
+    struct es_archive_rules source = {0};
+    struct es_archive_audit audit;
+    int rc = es_archive_audit(x->to, &own_keys, &audit, err);
+    if (rc == 0 && audit.finding_count > 0)
+        rc = es_archive_rules_load(x->from, &source, err);
+    for (size_t i = 0; rc == 0 && i < audit.finding_count; i++)
+        if (audit.findings[i].kind == ES_AUDIT_MISSING || audit.findings[i].kind == ES_AUDIT_UNSEEN)
+            rc = give_up_like_source(x, &source, &audit.findings[i], err);
+    es_archive_rules_release(&source);
+    es_archive_audit_release(&audit);
     return rc;
 }
 
@@ -292,9 +318,7 @@ static int report_missing(struct es_restored_archives *x) {
 
 int es_restore_settle_archives(struct es_restored_archives *x, struct esdb_error *err) {
     int rc = x->taken > 0 ? apply_erasures(x->to, err) : 0;
-    if (rc == 0 && x->taken > 0 && x->stop != UINT64_MAX)
-        rc = record_later_archives(x->to, err);
-    if (rc == 0 && x->later.len > 0)
-        rc = give_up_later(x, err);
+    if (rc == 0 && x->stop != UINT64_MAX)
+        rc = give_up_dropped(x, err);
     return rc == 0 ? report_missing(x) : rc;
 }

@@ -2,10 +2,12 @@
  * restored from an older backup or up to an earlier position. They are recorded as events in "$meta:STREAM". */
 #include "libcore/retention/replay_erasures.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "format/system_streams.h"
+#include "libcore/base/each.h"
 #include "libcore/index/bookmark.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
@@ -187,5 +189,110 @@ int es_erasures_are_missing(esdb *from, esdb *to, bool *out, struct esdb_error *
     struct taking t = {.from = from, .to = to, .only_counts = true, .err = err};
     int rc = take_all(&t);
     *out = t.count > 0;
+    return rc;
+}
+
+/* ---- imports ---- */
+
+/* An import of which `from` has more progress than `to`. */
+struct import {
+    struct esdb_text name;
+    uint64_t position, epoch_us; /* of its newest record in `from` */
+    uint64_t resumed_us;         /* the time of its newest record in `to`; 0: it has none */
+    uint64_t erased;             /* decisions on events that it may have written in between */
+};
+
+static int find_newest(esdb *db, struct esdb_text stream, struct es_event_trace *out, struct esdb_error *err) {
+    int64_t last;
+    int rc = es_stream_version_before(db, stream, UINT64_MAX, &last, err);
+    *out = (struct es_event_trace){0};
+    return rc == 0 && last >= 0 ? es_stream_trace(db, stream, (uint64_t)last, out, err) : rc;
+}
+
+static int add_if_ahead(const struct taking *t, struct esdb_text stream, struct es_buffer *imports) {
+    const struct esdb_text name = fmt_name_after(stream, FMT_IMPORT_PREFIX);
+    struct es_event_trace there, here;
+    if (memmem(name.at, name.len, ":$", 2)) /* a table that belongs to an import */
+        return 0;
+    int rc = find_newest(t->from, stream, &there, t->err);
+    if (rc == 0)
+        rc = find_newest(t->to, stream, &here, t->err);
+    if (rc != 0 || there.checksum == here.checksum)
+        return rc;
+    const bool is_own = here.epoch_us > there.epoch_us; /* the restore has recorded that the progress is lost */
+    const struct import import = {name, there.position, there.epoch_us, is_own ? 0 : here.epoch_us, 0};
+    return es_buffer_add(imports, &import, sizeof import) < 0 ? es_fail(t->err, -ENOMEM, "imports") : 0;
+}
+
+/* Records do not say which events an import wrote. But these share their frames with records, which the frame's flag still shows
+ * after compaction. Without a trace, the time must do. */
+static int count_erasure(struct taking *t, struct esdb_text stream, const struct es_erased_event *x,
+                         struct es_buffer *imports) {
+    struct es_event_trace trace;
+    struct es_frame_at at = {.frame.flags = FMT_FRAME_WHOLE};
+    bool is_recorded;
+    int rc = es_version_is_gone(t->to, stream, x->version, &is_recorded, t->err);
+    if (rc < 0 || is_recorded)
+        return rc;
+    if (es_stream_trace(t->from, stream, x->version, &trace, NULL) == 0)
+        rc = es_frame_at(t->from, trace.position, &at, t->err);
+    else
+        trace = (struct es_event_trace){.epoch_us = x->epoch_us};
+    for (ES_EACH(import, i, *imports))
+        i->erased += at.frame.flags & FMT_FRAME_WHOLE && trace.position < i->position &&
+                     trace.epoch_us <= i->epoch_us && (trace.epoch_us == 0 || trace.epoch_us >= i->resumed_us);
+    return rc;
+}
+
+/* A stream that is closed in `to` accepts no events. Of one that is not, nothing shows who wrote it. */
+static void count_closing(struct esdb_text stream, const struct es_tombstones *now, struct es_buffer *imports) {
+    uint64_t wanted, hash;
+    if (!es_subject_hash(stream, &wanted))
+        return;
+    for (size_t i = 0; i < now->slots; i++)
+        if (now->slot[i].name_len && now->slot[i].first_version == UINT64_MAX &&
+            es_subject_hash(es_tombstones_name(now, &now->slot[i]), &hash) && hash == wanted)
+            return;
+    for (ES_EACH(import, i, *imports))
+        i->erased++;
+}
+
+static int count_erasures(struct taking *t, struct es_buffer *imports) {
+    struct es_tombstones *now = NULL;
+    struct esdb_event e;
+    esdb_cursor *c = NULL;
+    int rc = es_tombstones_open(t->to, UINT64_MAX, &now, t->err);
+    if (rc == 0)
+        rc = es_open_erasures(t->from, 0, &c, t->err);
+    while (rc == 0 && (rc = esdb_cursor_next(c, &e, t->err)) == 0) {
+        const struct esdb_text stream = fmt_name_after(e.stream_id, FMT_META_PREFIX);
+        struct es_erased_event x;
+        if (es_erased_event_read(&e, &x))
+            rc = count_erasure(t, stream, &x, imports);
+        else if (fmt_text_is(e.event_type, fmt_tombstone_type(FMT_TOMBSTONE_CLOSED)))
+            count_closing(stream, now, imports);
+    }
+    esdb_cursor_close(c);
+    es_tombstones_close(now);
+    return rc == ESDB_END ? 0 : rc;
+}
+
+int es_erasures_warn_of_imports(esdb *from, esdb *to, struct esdb_error *err) {
+    struct taking t = {.from = from, .to = to, .err = err};
+    struct es_buffer imports = {0};
+    struct esdb_text *names = NULL;
+    size_t count = 0;
+    int rc = es_stream_names(from, FMT_TEXT(FMT_IMPORT_PREFIX), &names, &count, err);
+    for (size_t i = 0; rc == 0 && i < count; i++)
+        rc = add_if_ahead(&t, names[i], &imports);
+    if (rc == 0 && imports.len > 0)
+        rc = count_erasures(&t, &imports);
+    for (ES_EACH(import, i, imports))
+        if (rc == 0 && i->erased > 0)
+            es_notice("warning: the import %.*s continues from an earlier point, and may bring back events that were "
+                      "erased; repeat those erasures after it has run",
+                      (int)i->name.len, i->name.at);
+    es_buffer_release(&imports);
+    free(names);
     return rc;
 }

@@ -12,9 +12,8 @@ int es_erasures_take(esdb *from, esdb *to, uint64_t *count, bool *changed, struc
 /* Sets *out if `to` shows an event that es_erasures_take() would remove. Changes nothing. */
 int es_erasures_are_missing(esdb *from, esdb *to, bool *out, struct esdb_error *err);
 
-/* Truncates the streams of `to` whose first events are missing because `from` has truncated and removed them
- * (replay_truncations.c). `to` has the positions of `from` before `end`. A stream of which nothing is left goes on
- * after the versions that were removed. */
-int es_truncations_take(esdb *from, esdb *to, uint64_t end, struct esdb_error *err);
+/* Warns, in notices, of events that `from` has erased, that `to` never had, and that an import may write again because `to` has
+ * less of its progress. Call it after es_erasures_take(). */
+int es_erasures_warn_of_imports(esdb *from, esdb *to, struct esdb_error *err);
 
 #endif

@@ -613,3 +613,19 @@ int es_tombstone_add(esdb_batch *b, struct esdb_text stream, enum fmt_tombstone_
     free(data);
     return rc;
 }
+
+int es_removal_add(esdb_batch *b, const struct es_removal *r, const struct es_stream_tombstones *state,
+                   struct esdb_error *err) {
+    const struct fmt_tombstone t = {FMT_TOMBSTONE_TRUNCATED, state->deleted_before, state->truncated_before,
+                                    state->erased, state->archived_from};
+    char name[FMT_NAME_ROOM];
+    struct es_buffer data = {0}, metadata = {0};
+    const struct esdb_new_event e = {.stream_id = fmt_name_join(name, FMT_META_PREFIX, r->stream),
+                                     .event_type = fmt_text(fmt_tombstone_type(t.kind)),
+                                     .system = true};
+    if (es_buffer_reserve(&data, FMT_TOMBSTONE_ROOM + t.erased.len) < 0)
+        return es_fail(err, -ENOMEM, "a truncation");
+    data.len = fmt_tombstone_encode(&t, data.chars);
+    es_removal_put(r, &metadata);
+    return es_batch_add_written(b, e, &data, &metadata, err);
+}

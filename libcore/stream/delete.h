@@ -5,6 +5,7 @@
 #include "libcore/esdb.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/query/removals.h"
 
 /* es_stream_undelete_if() without its notices. */
 int es_stream_undelete(esdb *db, struct esdb_text stream_id, int64_t expected, struct esdb_receipt *out,
@@ -58,5 +59,9 @@ int es_closed_position(esdb *db, struct esdb_text stream, uint64_t *out, struct 
 /* Adds the event of "$meta:STREAM" that records this state to a batch. epoch_us 0: now. */
 int es_tombstone_add(esdb_batch *b, struct esdb_text stream, enum fmt_tombstone_kind kind,
                      const struct es_stream_tombstones *state, uint64_t epoch_us, struct esdb_error *err);
+
+/* The same for a truncation that records a removal. */
+int es_removal_add(esdb_batch *b, const struct es_removal *r, const struct es_stream_tombstones *state,
+                   struct esdb_error *err);
 
 #endif

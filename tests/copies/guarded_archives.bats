@@ -243,7 +243,7 @@ assert_restores() {
     put b 1 1
     put a 1501 3000
     scavenge --archive --keep 1 a
-    run -9 esdb-backup restore -q --to pos:1500 s r
+    run -0 esdb-backup restore -q --to pos:1500 s r
     esdb-archive verify -S r | jq_true '.key == "a/0-1499.archive" and .own'
     ESDB_STORE=r put a 5001 5003
     scavenge -S r --archive --keep 1 a
@@ -371,7 +371,7 @@ assert_restores() {
         esdb-scavenge -q --erase b-1 # compacts the log
         for last in 15 30; do
             rm -rf r
-            run -9 esdb-backup restore -q --to pos:$last $store r
+            run -0 esdb-backup restore -q --to pos:$last $store r
             esdb-verify -q r
             run -0 esdb-read -S r a --with-archive --count
             assert_output $last

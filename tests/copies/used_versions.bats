@@ -60,14 +60,14 @@ copies_outlive() {
     assert_equal "$(ids --link l)" 'a1 a2'
 }
 
-@test "--to: a stream of which nothing is left goes on after the removed versions" {
+@test "--to: a stream of which nothing is left goes on after the versions that it had" {
     restore_removed
     add n1
-    assert_equal "$(esdb-read a --jq '[.version, .event_id]')" '[3,"n1"]'
+    assert_equal "$(esdb-read a --jq '[.version, .event_id]')" '[2,"n1"]'
 }
 
 @test "--to: erasing a new event spares the link copies of removed ones" {
-    copies_outlive restore_removed 9 # the link reports the version that is skipped
+    copies_outlive restore_removed 9 # the backup does not show that the link had passed the removed events
 }
 
 @test "--salvage: a snapshot of a lost version does not stand for a new event" {

@@ -58,7 +58,7 @@ load counted
 @test "a store restored to before a scavenge knows that the stream lacks its beginning" {
     put a 1 1500
     scavenge --archive --keep 10 a
-    run -9 esdb-backup restore --to pos:1499 s t
+    run -0 esdb-backup restore --to pos:1499 s t
     run -9 esdb-fold -S t a
     assert_equal "$(esdb-fold -S t a --with-archive=s/archive)" '{"n":1500}'
     esdb-verify -q t

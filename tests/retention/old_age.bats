@@ -265,7 +265,7 @@ opened() {
     seal
     esdb-scavenge -q
     esdb-backup -q backup
-    run -9 esdb-backup restore --to "pos:$cut" backup past
+    run -0 esdb-backup restore --to "pos:$cut" backup past
     esdb-verify -S past
     esdb-read -S past --with-archive q --count
     rm -r past/archive

@@ -121,8 +121,8 @@ position_time() {
     esdb-read --all --as-of "$t" --with-archive | cmp - <(head -n 50 before)
     esdb-backup -q backup
     run_split esdb-backup -q restore --to "$t" backup restored
-    assert_failure 9
-    [[ $stderr == 'esdb-backup: --to: restored without some events: '* ]]
+    assert_message 0 'esdb-backup: some events of that time were archived later; read them with --with-archive'
+    esdb-read -S restored --all --with-archive | cmp - <(head -n 50 before)
 }
 
 @test "times, and the version at a time, are answered from what is left" {

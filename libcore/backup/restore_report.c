@@ -1,0 +1,163 @@
+/* restore_report.c: see restore_report.h. */
+#include "libcore/backup/restore_report.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "format/system_streams.h"
+#include "libcore/index/link_stream.h"
+#include "libcore/query/hidden.h"
+#include "libcore/query/one_event.h"
+#include "libcore/query/removals.h"
+
+void es_report_removed(void *count, const struct es_lost_versions *lost) {
+    ++*(uint64_t *)count;
+    es_notice("%.*s: %s versions %" PRIu64 "..%" PRIu64 ", which were removed without an archive",
+              (int)lost->stream.len, lost->stream.at, lost->is_certain ? "lacks" : "may lack some of the", lost->from,
+              lost->to);
+}
+
+/* ---- erased events ---- */
+
+/* Counts the versions of one stream that readers saw, in the log or in archives, and that were erased. */
+struct erased_count {
+    esdb *db;
+    struct esdb_text stream;
+    const struct es_tombstones *earlier; /* what these hide does not count */
+    const struct es_version_range *ranges;
+    size_t range_count;
+    uint64_t hidden_before; /* even in archives */
+    uint64_t counted_before;
+    uint64_t count;
+};
+
+/* Returns whether the log has the event whole, and no tombstone hides it. */
+static bool is_shown(const struct erased_count *c, uint64_t version) {
+    struct es_event_trace trace;
+    bool is_gone = false;
+    return es_version_is_gone(c->db, c->stream, version, &is_gone, NULL) == 0 && !is_gone &&
+           es_stream_trace(c->db, c->stream, version, &trace, NULL) == 0 && trace.checksum != 0;
+}
+
+static void count_within(struct erased_count *c, uint64_t from, uint64_t before, bool is_in_log) {
+    from = MAX(from, MAX(c->hidden_before, c->counted_before));
+    for (size_t i = 0; i < c->range_count; i++)
+        for (uint64_t v = MAX(from, c->ranges[i].from); v <= c->ranges[i].to && v < before; v++)
+            c->count += !es_tombstones_erased(c->earlier, c->stream, v) && !(is_in_log && is_shown(c, v));
+    c->counted_before = MAX(c->counted_before, before);
+}
+
+static int count_if_archived(void *context, const struct esdb_event *e) {
+    struct es_removal r;
+    if (es_removal_read(e, &r) && r.archived)
+        count_within(context, r.first_version, r.last_version + 1, false);
+    return 0;
+}
+
+static int count_erased(struct erased_count *c, struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    const struct esdb_text meta = fmt_name_join(room, FMT_META_PREFIX, c->stream);
+    const struct esdb_query q = es_stream_query(&meta, ESDB_WITH_SYSTEM | ES_MAY_SKIP);
+    struct es_stream_tombstones now;
+    int64_t last;
+    int rc = es_tombstones_of(c->db, c->stream, UINT64_MAX, &now, err);
+    if (rc == 0)
+        rc = es_stream_version_before(c->db, c->stream, UINT64_MAX, &last, err);
+    if (rc != 0 || now.closed)
+        return rc;
+    c->hidden_before = MAX(now.deleted_before, now.archived_from);
+    rc = es_each_event(c->db, &q, count_if_archived, c, err);
+    count_within(c, now.truncated_before, (uint64_t)(last + 1), true);
+    return rc;
+}
+
+/* Names the stream if `later` has erased events of it that `earlier` has not, and that `db` does not show. */
+static int name_if_erased(esdb *db, struct esdb_text stream, const struct es_tombstones *earlier,
+                          const struct es_tombstones *later, uint64_t *named, struct esdb_error *err) {
+    struct erased_count c = {.db = db, .stream = stream, .earlier = earlier};
+    c.ranges = es_tombstones_ranges(later, stream, &c.range_count);
+    int rc = c.range_count > 0 && es_is_data_stream(stream) ? count_erased(&c, err) : 0;
+    if (rc < 0 || c.count == 0)
+        return rc;
+    es_notice("%.*s: lacks %" PRIu64 " event%s erased later", (int)stream.len, stream.at, c.count,
+              c.count == 1 ? " that was" : "s that were");
+    ++*named;
+    return 0;
+}
+
+int es_report_erased(esdb *db, const struct es_tombstones *earlier, struct esdb_error *err) {
+    struct es_tombstones *now = NULL;
+    uint64_t named = 0;
+    int rc = es_tombstones_open(db, UINT64_MAX, &now, err);
+    for (size_t i = 0; rc == 0 && i < now->slots; i++) {
+        const struct es_tombstones_entry *e = &now->slot[i];
+        const struct esdb_text stream = es_tombstones_name(now, e);
+        if (e->name_len == 0 || !es_is_data_stream(stream) || es_tombstones_first(earlier, stream) == UINT64_MAX)
+            continue;
+        if (e->first_version == UINT64_MAX)
+            es_notice("%.*s: lacks all events, because it was permanently deleted later", (int)stream.len, stream.at);
+        else
+            rc = name_if_erased(db, stream, earlier, now, &named, err);
+    }
+    es_tombstones_close(now);
+    return rc;
+}
+
+/* ---- what the new store does not record ---- */
+
+static int compare_hashes(const void *a, const void *b) {
+    return memcmp(a, b, sizeof(uint64_t));
+}
+
+/* Lists, sorted, the hashes of the streams that are closed, under their names or hashed. */
+static int list_closed(const struct es_tombstones *l, struct es_buffer *out) {
+    for (size_t i = 0; i < l->slots; i++) {
+        uint64_t hash;
+        if (l->slot[i].name_len && l->slot[i].first_version == UINT64_MAX &&
+            es_subject_hash(es_tombstones_name(l, &l->slot[i]), &hash))
+            es_buffer_add(out, &hash, sizeof hash);
+    }
+    if (out->len > 0)
+        qsort(out->at, out->len / sizeof(uint64_t), sizeof(uint64_t), compare_hashes);
+    return es_buffer_check(out);
+}
+
+/* Nothing is left of such a stream that would tell whether it began before the cut. */
+static int name_closed(const struct es_tombstones *later, const struct es_tombstones *now, uint64_t *named,
+                       struct esdb_error *err) {
+    struct es_buffer closed = {0};
+    uint64_t forgotten = 0, hash;
+    int rc = list_closed(now, &closed) < 0 ? es_fail(err, -ENOMEM, "deleted streams") : 0;
+    for (size_t i = 0; rc == 0 && i < later->slots; i++) {
+        const struct esdb_text stream = es_tombstones_name(later, &later->slot[i]);
+        if (stream.len == 0 || later->slot[i].first_version != UINT64_MAX || !es_subject_hash(stream, &hash) ||
+            (closed.len > 0 && bsearch(&hash, closed.at, closed.len / sizeof hash, sizeof hash, compare_hashes)))
+            continue;
+        ++*named;
+        if (fmt_is_system(stream))
+            forgotten++;
+        else
+            es_notice("%.*s: may lack events, because it was permanently deleted later", (int)stream.len, stream.at);
+    }
+    if (forgotten > 0)
+        es_notice("%" PRIu64 " stream%s permanently deleted later may be missing; the backup no longer has %s",
+                  forgotten, forgotten == 1 ? " that was" : "s that were", forgotten == 1 ? "its name" : "their names");
+    es_buffer_release(&closed);
+    return rc;
+}
+
+int es_report_unrecorded(esdb *from, esdb *db, bool has_holes, uint64_t *count, struct esdb_error *err) {
+    struct es_tombstones *later = NULL, *now = NULL;
+    int rc = es_tombstones_open(from, UINT64_MAX, &later, err);
+    if (rc == 0)
+        rc = es_tombstones_open(db, UINT64_MAX, &now, err);
+    for (size_t i = 0; rc == 0 && i < later->slots; i++)
+        if (later->slot[i].name_len > 0)
+            rc = name_if_erased(db, es_tombstones_name(later, &later->slot[i]), now, later, count, err);
+    if (rc == 0 && has_holes)
+        rc = name_closed(later, now, count, err);
+    es_tombstones_close(later);
+    es_tombstones_close(now);
+    return rc;
+}

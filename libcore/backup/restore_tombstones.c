@@ -1,0 +1,123 @@
+/* restore_tombstones.c: see restore_tombstones.h. */
+#include "libcore/backup/restore_tombstones.h"
+
+#include "libcore/backup/lost_records.h"
+#include "libcore/backup/restore_archives.h"
+#include "libcore/backup/restore_report.h"
+#include "libcore/retention/replay_erasures.h"
+#include "libcore/token/access.h"
+
+struct replay {
+    struct es_restored_tombstones *x;
+    struct es_truncation_replay truncations;
+    bool needs_compaction;
+    struct esdb_error *err;
+};
+
+static int take_truncations(struct replay *r, struct es_restored_archives *archives) {
+    struct es_truncation_replay *t = &r->truncations;
+    uint64_t removed_end = 0;
+    int rc = es_removed_end(t->to, &removed_end, r->err);
+    t->has_holes = removed_end > 0;
+    if (rc == 0)
+        rc = es_restore_archive_places(archives, r->err);
+    if (rc == 0)
+        rc = es_truncations_take(t, r->err);
+    if (rc == 0 && t->has_archived)
+        es_notice("some events of that time were archived later; read them with --with-archive");
+    if (rc == 0 && t->has_archived && t->last_epoch_us > r->x->how->o.until_us &&
+        (t->until_us == UINT64_MAX || archives->has_outside))
+        es_notice("warning: --to: events from before and after that time were compacted together, so archives may show "
+                  "some later ones");
+    return rc;
+}
+
+static int take_erasures_of(struct replay *r, esdb *from, bool is_newest) {
+    int rc = es_erasures_take(from, r->x->to, &r->x->erased, &r->needs_compaction, r->err);
+    if (rc == 0 && is_newest)
+        rc = es_erasures_warn_of_imports(from, r->x->to, r->err);
+    return rc == 0 ? es_revocations_take(from, r->x->to, r->err) : rc;
+}
+
+static int take_erasures_at(struct replay *r, const char *path, bool is_newest) {
+    esdb *other = NULL;
+    int rc = esdb_open(path, ESDB_READ, &other, r->err);
+    if (rc == 0)
+        rc = take_erasures_of(r, other, is_newest);
+    esdb_close(other);
+    return rc;
+}
+
+/* Takes them from the rest of the backup, from a later state of it, and from another store. */
+static int take_erasures(struct replay *r) {
+    const struct es_restored_tombstones *x = r->x;
+    const struct es_restoring *how = x->how;
+    struct es_tombstones *earlier = NULL;
+    int rc = how->names_erased ? es_tombstones_open(x->to, UINT64_MAX, &earlier, r->err) : 0;
+    if (rc == 0 && x->cuts && !how->skips_erasures)
+        rc = take_erasures_of(r, x->from, !how->newer && !x->erasures);
+    if (rc == 0 && how->newer && !how->skips_erasures)
+        rc = take_erasures_at(r, how->newer, !x->erasures);
+    if (rc == 0 && x->erasures)
+        rc = take_erasures_at(r, x->erasures, true);
+    if (rc == 0 && earlier)
+        rc = es_report_erased(x->to, earlier, r->err);
+    es_tombstones_close(earlier);
+    return rc;
+}
+
+/* Names what the source has erased and the new store does not record. That is a loss only if erasures were to be undone. */
+static int report_unrecorded(struct replay *r) {
+    struct es_restored_tombstones *x = r->x;
+    uint64_t intended = 0;
+    if (!x->how->skips_erasures && !x->how->names_erased)
+        return 0;
+    return es_report_unrecorded(x->from, x->to, r->truncations.has_holes,
+                                x->how->skips_erasures ? &x->losses : &intended, r->err);
+}
+
+/* Archives elsewhere are left to a scavenge of the restored store, which knows that they are outdated. */
+static int compact_log(esdb *db, struct esdb_error *err) {
+    struct esdb_compaction c;
+    struct esdb_error why = {0};
+    int rc = esdb_compact(db, &c, &why);
+    rc = rc == ESDB_EINCOMPLETE || rc == ESDB_EHISTORY ? 0 : es_pass_on(err, rc, &why);
+    return rc == 0 ? esdb_seal(db, err) : rc;
+}
+
+int es_restore_tombstones(struct es_restored_tombstones *x, struct esdb_error *err) {
+    /* The log cannot end inside a hole, so it may go beyond the wanted time. Archives need not, unless the hole has entries. */
+    const uint64_t until_us = x->to->settings.features_required & ES_FEATURE_PROOFS ? UINT64_MAX : x->how->o.until_us;
+    struct replay r = {.x = x,
+                       .truncations = {.from = x->from,
+                                       .to = x->to,
+                                       .end = x->end.position,
+                                       .last_epoch_us = x->end.last_epoch_us,
+                                       .until_us = until_us,
+                                       .lost = es_report_removed,
+                                       .context = &x->losses},
+                       .err = err};
+    struct es_restored_archives archives = {.from = x->from,
+                                            .to = x->to,
+                                            .stop = x->cuts ? x->end.position : UINT64_MAX,
+                                            .until_us = until_us,
+                                            .manifest = x->manifest,
+                                            .losses = x->how->salvage,
+                                            .lengths = &r.truncations.lengths};
+    int rc = es_restore_archives(&archives, err);
+    if (rc == 0 && x->cuts)
+        rc = take_truncations(&r, &archives);
+    if (rc == 0)
+        rc = take_erasures(&r);
+    if (rc == 0 && x->cuts)
+        rc = report_unrecorded(&r);
+    if (rc == 0 && x->cuts)
+        rc = es_closed_entries_cover(x->from, x->to, x->end.position, err);
+    if (rc == 0)
+        rc = es_restore_settle_archives(&archives, err);
+    if (rc == 0 && r.needs_compaction)
+        rc = compact_log(x->to, err);
+    x->lacks_archives = archives.lost > 0;
+    es_buffer_release(&r.truncations.lengths);
+    return rc;
+}

@@ -1,0 +1,201 @@
+#!/usr/bin/env bats
+# A restored store shows what readers saw at its point, and the restore names each stream that lacks events.
+# shellcheck disable=SC2154 # $stderr is set by run_split
+load ../lib/load
+
+setup() {
+    esdb_setup
+    new_store s --segment-size 64K --durability none
+}
+
+# add STREAM N...: appends events with the ids STREAM-N, two of which fill a segment
+add() {
+    local stream=$1 n
+    shift
+    for n; do
+        printf '{"event_id":"%s","event_type":"T","data":{"n":%d,"pad":"%33000s"}}\n' "$stream-$n" "$n" ''
+    done | esdb-append -q --batch 1 "$stream"
+}
+
+# mark: sets `point` to a new position that stays in the log
+mark() {
+    esdb-append -q -t Marked --no-data marks
+    point=pos:$(esdb-read marks -r -n 1 --jq .position)
+}
+
+remove() {
+    esdb-scavenge -q --no-require-snapshot "$@"
+}
+
+# restore STATUS OPTION... SOURCE: goes on in the new store
+restore() {
+    run_split esdb-backup restore -q "${@:2}" r
+    assert_equal "$status" "$1"
+    export ESDB_STORE=$PWD/r
+    esdb-verify -q r
+}
+
+assert_shows() {
+    run -0 esdb-read "$1" "${3:---with-archive}" --jq .data.n
+    assert_equal "$(xargs <<<"$output")" "$2"
+}
+
+@test "a stream that expired later is read from its archive, and goes on" {
+    add a 1 2 3
+    mark
+    add a 4 5
+    add filler 1 2 3
+    remove --archive --before-version 5 a
+    restore 0 --to "$point" s
+    assert_equal "$stderr" 'esdb-backup: some events of that time were archived later; read them with --with-archive'
+    assert_shows a '1 2 3'
+    add a 6 7
+    assert_equal "$(esdb-read a --jq .version | xargs)" '3 4'
+    remove --archive --keep 1 a
+    assert_shows a '1 2 3 6 7'
+    esdb-verify -q r
+}
+
+@test "a time among events that were compacted together brings no later ones from the archive" {
+    echo '{"event_type":"T","data":{"n":1}}' | esdb-append -q a
+    local time
+    time=$(esdb-read a --jq .epoch_us)
+    add a 2 3 4 5
+    remove --archive --keep 1 a
+    restore 0 --to "$time" s
+    assert_shows a 1
+    add a 6
+    assert_equal "$(esdb-read a --jq .version)" 1
+}
+
+@test "a stream whose last event was emptied can be scavenged again" {
+    add a 1 2 3
+    mark
+    add filler 1 2 3
+    remove --archive --before-version 3 a
+    restore 0 --to "$point" s
+    add a 4 5
+    remove --archive --keep 1 a
+    assert_equal "$(esdb-fold --with-archive --sum .data.n a)" 15
+}
+
+@test "a stream that had expired before the point goes on without a gap" {
+    add a 1 2
+    remove --archive --before-version 2 a
+    mark
+    add a 3 4 5 6
+    remove --archive --keep 1 a
+    restore 0 --to "$point" s
+    assert_equal "$stderr" ''
+    add a 7
+    assert_equal "$(esdb-fold --with-archive --sum .data.n a)" 10
+}
+
+@test "the last archived event can be erased before, during and after the restore" {
+    add a 1 2 3
+    mark
+    add a 4 5 6
+    remove --archive --keep 1 a
+    esdb-backup -q --copy b
+    esdb-scavenge -q --erase a-3
+    for source in s '--erasures s b' b; do
+        rm -rf r
+        # shellcheck disable=SC2086 # several words
+        restore 0 --to "$point" $source
+        if [ "$source" = b ]; then
+            esdb-scavenge -q --erase a-3
+        else
+            [[ $stderr == *'a: lacks 1 event that was erased later'* ]]
+        fi
+        assert_shows a '1 2'
+        assert_equal "$(tar -xOf r/archive/a/*.archive events.jsonl | jq .data.n | xargs)" '1 2'
+    done
+}
+
+@test "each stream that lacks events is named, and no other" {
+    add one 1 2
+    add two 1 2
+    add archived 1 2
+    add deleted 1 2
+    esdb-stream delete deleted
+    mark
+    add later 1 2 3
+    add deleted 3 4
+    add filler 1 2 3
+    remove --keep 1 one later deleted
+    esdb-stream truncate two --before 1
+    remove --archive --keep 1 archived
+    restore 9 --to "$point" s
+    assert_equal "$(grep lack <<<"$stderr" | sort)" "\
+esdb-backup: one: lacks versions 0..0, which were removed without an archive
+esdb-backup: two: lacks versions 0..0, which were removed without an archive"
+    run -4 esdb-read deleted
+    run -4 esdb-read later
+}
+
+@test "an archive that was deleted later is named, and is no damage" {
+    add a 1 2 3 4
+    remove --archive --keep 2 a
+    mark
+    esdb-archive delete a/0-1.archive
+    restore 9 --to "$point" s
+    [[ $stderr == *'a: lacks versions 0..1, whose archive was deleted'* ]]
+}
+
+@test "the new store knows of events that were archived outside later" {
+    add a 1 2
+    mark
+    add filler 1 2 3
+    remove --archive=far --keep 1 a
+    restore 0 --to "$point" s
+    assert_shows a '1 2' --with-archive=far
+    run -9 esdb-read a --with-archive
+    run -9 esdb-scavenge -q --erase a-2
+    assert_output --partial far
+}
+
+@test "erasures are taken from a damaged store" {
+    add a 1 2
+    esdb-backup -q --copy b
+    esdb-scavenge -q --erase a-1
+    add filler 1 2 3 4
+    local segments=(s/log/*.log)
+    rm "${segments[-1]}"
+    restore 9 --erasures s b
+    [[ $stderr == *'--erasures: s is damaged; its intact erasures'* ]]
+    assert_shows a 2
+    assert_equal "$(find . -name '*.esdb-new*')" ''
+}
+
+@test "a restore warns if an import may bring an erased line back" {
+    import() { esdb-append -q --lines -t Line --resume app --files app.log app; }
+    echo started >app.log
+    import
+    esdb-backup -q --copy b
+    echo secret >>app.log
+    import
+    add other 1
+    esdb-scavenge -q --erase other-1
+    run_split esdb-backup restore -q --erasures s b unaffected
+    assert_message 0 ''
+    esdb-scavenge -q --erase "$(esdb-read app --grep secret -R --jq .event_id)"
+    restore 0 --erasures s b
+    [[ $stderr == *'warning: the import app continues from an earlier point'* ]]
+}
+
+@test "a restore begins again if a merge takes a segment from its source" {
+    strace -qq -o /dev/null true || skip 'strace cannot run'
+    for n in 1 2 3 4 5 6 7 8; do
+        esdb-append -q -t Placed -d n=$n orders
+        add log $n
+    done
+    remove --keep 1 --no-compact log
+    strace -qq -o calls -e trace=linkat -e inject=linkat:signal=STOP:when=1 esdb-backup restore -q s r 3>&- &
+    local tracer=$!
+    wait_for 60 grep -q 'stopped by' calls
+    esdb-scavenge -q
+    kill -CONT "$(xargs <"/proc/$tracer/task/$tracer/children")"
+    wait "$tracer"
+    esdb-verify -q r
+    esdb-diff s r
+}
