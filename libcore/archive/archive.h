@@ -188,7 +188,7 @@ bool es_archive_never_had(esdb *db, struct esdb_text stream);
 enum es_archive_owner es_archive_owner_by(esdb *db, const struct es_archive_manifest *m);
 
 /* For an archive of another history: returns the position before which its events are also this store's. */
-uint64_t es_archive_common_end(const esdb *db, const struct es_archive_manifest *m);
+uint64_t es_archive_common_end(esdb *db, const struct es_archive_manifest *m);
 
 /* For an archive in the store's own folder. ESDB_ECORRUPT: it is of another history, and its key hides that archived
  * events of this history are missing. Other errors: that could not be found out. */

@@ -86,10 +86,29 @@ bool es_archive_never_had(esdb *db, struct esdb_text stream) {
 
 /* ---- archives of another history ---- */
 
-/* One that differs even before this store was restored comes from an earlier fork, whose position is unknown. */
-uint64_t es_archive_common_end(const esdb *db, const struct es_archive_manifest *m) {
+/* Returns the position up to which the log goes on in the archive's history from its first event; 0: it is not in it there. */
+static uint64_t end_of_history(esdb *db, const struct es_archive_manifest *m) {
+    struct es_frame_at at;
+    uint64_t low = m->first_position, high;
+    if (m->history == 0 || esdb_end_position(db, &high, NULL) < 0)
+        return 0;
+    for (uint64_t probe = low; low < high; probe = low + (high - low) / 2) { /* no incarnation ever returns */
+        if (es_frame_at(db, probe, &at, NULL) == 0 && at.frame.incarnation == m->history)
+            low = probe + 1;
+        else
+            high = probe;
+    }
+    return low > m->first_position ? low : 0;
+}
+
+/* The settings know only the earliest position to which the store was restored. One that differs even before that comes from
+ * an earlier fork, whose position is unknown. */
+uint64_t es_archive_common_end(esdb *db, const struct es_archive_manifest *m) {
     const struct es_settings *s = &db->settings;
-    return s->restored && m->last_position >= s->restored_position ? s->restored_position : 0;
+    if (!s->restored || m->last_position < s->restored_position)
+        return 0;
+    const uint64_t end = end_of_history(db, m);
+    return end > s->restored_position ? end : s->restored_position;
 }
 
 struct foreign_versions {

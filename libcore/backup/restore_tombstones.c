@@ -4,6 +4,7 @@
 #include "libcore/backup/lost_records.h"
 #include "libcore/backup/restore_archives.h"
 #include "libcore/backup/restore_report.h"
+#include "libcore/retention/erase_inherited.h"
 #include "libcore/retention/replay_erasures.h"
 #include "libcore/token/access.h"
 
@@ -34,6 +35,8 @@ static int take_truncations(struct replay *r, struct es_restored_archives *archi
 
 static int take_erasures_of(struct replay *r, esdb *from, bool is_newest) {
     int rc = es_erasures_take(from, r->x->to, &r->x->erased, &r->needs_compaction, r->err);
+    if (rc == 0)
+        rc = es_unfinished_erasures_take(from, r->x->to, &r->x->erased, &r->needs_compaction, r->err);
     if (rc == 0 && is_newest)
         rc = es_erasures_warn_of_imports(from, r->x->to, r->err);
     return rc == 0 ? es_revocations_take(from, r->x->to, r->err) : rc;

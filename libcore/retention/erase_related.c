@@ -86,7 +86,7 @@ static int erase_in(struct walk *w, struct esdb_text stream, const struct target
     int rc = es_tombstones_of(w->db, stream, UINT64_MAX, &tombstones, w->err);
     if (rc < 0 || tombstones.closed || es_tombstones_in_ranges(tombstones.erased, t->version))
         return rc;
-    rc = es_stream_trace(w->db, stream, t->version, &there, w->err);
+    rc = es_event_identity(w->db, stream, t->version, &there, w->err);
     if (rc == ESDB_ENOTFOUND) { /* a truncated event may have left snapshots and the like, or be in an archive */
         there.epoch_us = t->first_epoch_us == t->last_epoch_us ? t->first_epoch_us : 0;
         spared = t->version >= tombstones.truncated_before;

@@ -18,24 +18,13 @@
 static int add_record(esdb_batch *b, const struct es_removal *r, const struct es_stream_tombstones *now,
                       struct esdb_error *err) {
     char room[FMT_NAME_ROOM];
-    struct es_buffer data = {0}, metadata = {0};
-    const struct fmt_tombstone same = {FMT_TOMBSTONE_TRUNCATED, now->deleted_before, now->truncated_before, now->erased,
-                                       now->archived_from};
-    const struct esdb_new_event e = {.stream_id = fmt_name_join(room, FMT_META_PREFIX, r->stream),
-                                     .event_type = fmt_text(fmt_tombstone_type(same.kind)),
-                                     .system = true};
-    int rc = esdb_batch_expect(b, e.stream_id, now->meta_version, err);
-    if (rc < 0)
-        return rc;
-    if (es_buffer_reserve(&data, FMT_TOMBSTONE_ROOM + same.erased.len) < 0)
-        return es_fail(err, -ENOMEM, "a truncation");
-    data.len = fmt_tombstone_encode(&same, data.chars);
-    es_removal_put(r, &metadata);
-    return es_batch_add_written(b, e, &data, &metadata, err);
+    const int rc = esdb_batch_expect(b, fmt_name_join(room, FMT_META_PREFIX, r->stream), now->meta_version, err);
+    return rc < 0 ? rc : es_removal_add(b, r, now, err);
 }
 
-int es_removal_append(esdb *db, const struct es_removal *r, const struct es_stream_tombstones *now,
-                      struct esdb_error *err) {
+/* Records the removal of versions that are already truncated. `now` are the tombstones of the stream, which stay as they are. */
+static int append_record(esdb *db, const struct es_removal *r, const struct es_stream_tombstones *now,
+                         struct esdb_error *err) {
     struct esdb_receipt receipt;
     esdb_batch *b;
     if (esdb_batch_open(&b) < 0)
@@ -80,7 +69,7 @@ int es_truncations_restate(esdb *db, uint64_t end, const struct es_removal *summ
     until_cut.replaced_position = 0;
     until_cut.last_version = MIN(summary->last_version, now.truncated_before - 1);
     until_cut.last_position = MIN(summary->last_position, end - 1);
-    return es_removal_append(db, &until_cut, &now, err);
+    return append_record(db, &until_cut, &now, err);
 }
 
 /* ---- summaries for an old store ---- */

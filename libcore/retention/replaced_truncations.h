@@ -18,10 +18,6 @@ bool es_truncations_sum_up(esdb *db, const struct es_tombstones *tombstones);
  * Then this records the removal again, so that readers still know what is missing, and what the archives must hold. */
 int es_truncations_restate(esdb *db, uint64_t end, const struct es_removal *summary, struct esdb_error *err);
 
-/* Records the removal of versions that are already truncated. `now` are the tombstones of the stream, which stay as they are. */
-int es_removal_append(esdb *db, const struct es_removal *r, const struct es_stream_tombstones *now,
-                      struct esdb_error *err);
-
 /* All zero: nothing is replaced. */
 struct es_replaced_truncations {
     struct es_buffer streams;

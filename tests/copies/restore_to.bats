@@ -154,6 +154,18 @@ esdb-backup: two: lacks versions 0..0, which were removed without an archive"
     assert_output --partial far
 }
 
+@test "after a second restore, an outside archive that reaches past the point is read up to there" {
+    add first 1
+    restore 0 s
+    mv r s2
+    export ESDB_STORE=$PWD/s2
+    add a 1 2 3 4
+    remove --archive=far --keep 1 a
+    restore 0 --to pos:2 s2
+    run esdb-read a --with-archive=far --jq .data.n
+    assert_equal "$(grep -x '[0-9]' <<<"$output" | xargs)" '1 2'
+}
+
 @test "erasures are taken from a damaged store" {
     add a 1 2
     esdb-backup -q --copy b
