@@ -161,7 +161,9 @@ static int look_at_place(struct backup *b) {
     if (b->old < 0)
         return b->old;
     b->from.r.incremental = true;
-    int rc = es_manifest_load(b->old, b->place.path, &b->was, b->err);
+    int rc = es_known_place_check_mounted(b->db, b->place.path, "its backup", b->err);
+    if (rc == 0)
+        rc = es_manifest_load(b->old, b->place.path, &b->was, b->err);
     if (rc == 0 && es_manifest_count(&b->was) == 0)
         rc = fail(b, ESDB_ECORRUPT, "the manifest lists no segments");
     if (rc == 0)

@@ -4,21 +4,19 @@
  *   backup   1  2  3  4  5  6
  *
  * The backup has whole frames, so the two are compared at the newest frame that both still have: here, 3. That says nothing about
- * frames 4 to 6. But compaction removes a user's event only if a tombstone covers it. So if one of those frames has an event that
- * no tombstone of the store covers, the store has never had that event, and the backup may be the only place that has it. */
+ * frames 4 to 6. So the store must also account for each of their events (backup_removals.h). If it does not, it has never had
+ * that event, and the backup may be the only place that has it. */
 #include "libcore/backup/backup_history.h"
 
-#include "format/system_streams.h"
+#include "libcore/backup/backup_removals.h"
 #include "libcore/backup/intact_frames.h"
 #include "libcore/index/history.h"
-#include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"
 
 struct comparison {
     esdb *db;
     struct es_backup_reader *backup;
-    struct es_tombstones *tombstones; /* of the store; NULL: removals are not checked */
-    bool has_unrecorded_event;
+    struct es_removal_check *removals; /* NULL: they are not checked */
     struct esdb_error *err;
 };
 
@@ -29,18 +27,6 @@ static struct es_history_point point_of(const struct es_backup_reader *b, struct
                                      .checksum = end.checksum,
                                      .unknown_bits = b->dir < 0 ? ~ES_CHAIN(UINT64_MAX) : 0,
                                      .last_epoch_us = end.last_epoch_us};
-}
-
-static void check_removal(void *context, const unsigned char *at, const struct fmt_event *e, uint32_t ordinal) {
-    struct comparison *c = context;
-    struct es_stream_tombstones t;
-    (void)at;
-    (void)ordinal;
-    if (fmt_is_system(e->stream_id) || e->flags & FMT_EVENT_ERASED)
-        return;
-    es_tombstones_find(c->tombstones, e->stream_id, &t);
-    if (!t.closed && e->version >= t.truncated_before && !es_tombstones_erased(c->tombstones, e->stream_id, e->version))
-        c->has_unrecorded_event = true;
 }
 
 /* Checks the backup's intact frames from `index` up to `last`. *first is the one that has `index`, or all zero if that is
@@ -57,12 +43,14 @@ static int check_removed_frames(struct comparison *c, uint64_t index, uint64_t l
         while (rc == 0 && index <= last && es_frames_seek(&frames, index) && frames.frame.index <= last) {
             if (frames.frame.index <= from)
                 *first = frames.frame;
-            if (c->tombstones && fmt_frame_has_events(&frames.frame))
-                fmt_frame_visit(&frames.frame, frames.bytes, check_removal, c);
+            if (c->removals)
+                rc = es_removal_check_frame(c->removals, &frames.frame, frames.bytes, c->err);
             index = frames.end.last_index + 1;
         }
     }
     es_frames_release(&frames);
+    if (rc == 0 && c->removals)
+        es_removal_check_archive(c->removals);
     return rc;
 }
 
@@ -75,7 +63,7 @@ static int compare_from(struct comparison *c, struct es_frame_at at, bool *is_sa
         int rc = check_removed_frames(c, at.frame.index, point.index, &first);
         if (rc < 0)
             return rc;
-        if (c->has_unrecorded_event || point.position < at.frame.first_position) {
+        if ((c->removals && c->removals->is_refuted) || point.position < at.frame.first_position) {
             verdict = ES_HISTORY_OTHER;
             break;
         }
@@ -104,17 +92,9 @@ int es_compare_frames_with_backup(esdb *db, struct es_backup_reader *b, const st
     return 0;
 }
 
-/* The tombstones are read after the hole was seen, so they include those that led to it. */
-static int open_tombstones(struct comparison *c) {
-    struct es_horizon h;
-    int rc = es_horizon_all(c->db, &h, c->err);
-    if (rc == 0)
-        rc = es_tombstones_open(c->db, h.end_position, &c->tombstones, c->err);
-    return rc == 0 ? es_pass_on(c->err, c->tombstones->damage.code, &c->tombstones->damage) : rc;
-}
-
 int es_compare_with_backup(esdb *db, struct es_backup_reader *b, enum es_backup_relation *out, struct esdb_error *err) {
-    struct comparison c = {.db = db, .backup = b, .err = err};
+    struct es_removal_check removals = {0};
+    struct comparison c = {.db = db, .backup = b, .removals = &removals, .err = err};
     struct es_frame_at at = {0};
     struct es_horizon h;
     bool is_same = false;
@@ -130,10 +110,10 @@ int es_compare_with_backup(esdb *db, struct es_backup_reader *b, enum es_backup_
     if (rc == 0 && at.last_index < b->end.index)
         rc = es_fail_segment(err, ESDB_ECORRUPT, db, at.segment, 0, "frames are missing or unreadable");
     if (rc == 0 && at.last_index > b->end.index)
-        rc = open_tombstones(&c);
+        rc = es_removal_check_init(&removals, db, b->settings.incarnation == db->settings.incarnation, err);
     if (rc == 0)
         rc = compare_from(&c, at, &is_same);
-    es_tombstones_close(c.tombstones);
+    es_removal_check_release(&removals);
     *out = is_same ? ES_BACKUP_OF_STORE : ES_BACKUP_OF_OTHER_HISTORY;
     return rc;
 }

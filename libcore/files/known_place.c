@@ -156,7 +156,7 @@ void es_known_place_remember(const esdb *db, const char *path) {
     free(place);
 }
 
-int es_known_place_judge(const esdb *db, const char *path, const char *contents, struct esdb_error *err) {
+static int judge(const esdb *db, const char *path, const char *contents, bool has_contents, struct esdb_error *err) {
     struct es_buffer records = {0};
     struct record was, now;
     char *place = es_resolve_path(path);
@@ -164,7 +164,8 @@ int es_known_place_judge(const esdb *db, const char *path, const char *contents,
         return es_fail(err, errno == ENOENT ? -ENOENT : -ENOMEM, "%s", path);
     load_records(db, &records);
     int rc = find_record(&records, place, &was) ? ES_PLACE_EMPTIED : ES_PLACE_NOT_REMEMBERED;
-    if (rc == ES_PLACE_EMPTIED && describe(db, place, &now) && !is_same_file_system(&was, &now))
+    if (rc == ES_PLACE_EMPTIED && describe(db, place, &now) && !is_same_file_system(&was, &now) &&
+        (!has_contents || now.mount_len < was.mount_len))
         rc = es_fail(err, ESDB_EUNAVAILABLE,
                      "%s: had %s on another file system, mounted at %.*s; mount it, or accept the present one: "
                      "rm %s/tables/" ES_KNOWN_PLACES_FILE,
@@ -172,4 +173,13 @@ int es_known_place_judge(const esdb *db, const char *path, const char *contents,
     es_buffer_release(&records);
     free(place);
     return rc;
+}
+
+int es_known_place_judge(const esdb *db, const char *path, const char *contents, struct esdb_error *err) {
+    return judge(db, path, contents, false, err);
+}
+
+int es_known_place_check_mounted(const esdb *db, const char *path, const char *contents, struct esdb_error *err) {
+    const int rc = judge(db, path, contents, true, err);
+    return rc < 0 ? rc : 0;
 }

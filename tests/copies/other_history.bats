@@ -62,6 +62,37 @@ orders_of() {
     assert_equal "$(orders_of bk)" '1 2 3 4'
 }
 
+@test "a backup is not overwritten if it has the lost events only in its archives" {
+    orders 2 3
+    lines 2
+    esdb-scavenge -q --archive --before-version 3 --no-require-snapshot orders
+    esdb-scavenge -q --archive --keep 1 --no-require-snapshot log
+    esdb-backup -q --copy bk
+    put_back
+    lines 12
+    scavenge
+    run -3 esdb-backup -q --copy bk
+    assert_equal "$(esdb-read -S bk orders --with-archive --count)" 3
+}
+
+@test "a backup is not overwritten if the store has archived other events under the versions of the lost ones" {
+    lines 1
+    esdb-backup -q --copy bk
+    put_back
+    lines 8
+    esdb-scavenge -q --archive --keep 1 --no-require-snapshot log
+    run -3 esdb-backup -q --copy bk
+}
+
+@test "a backup is not overwritten if it has an erasure that the store has lost" {
+    esdb-scavenge -q --erase "$(esdb-read orders -R --jq .event_id)"
+    esdb-backup -q --copy bk
+    put_back
+    lines 8
+    scavenge
+    run -3 esdb-backup -q --copy bk
+}
+
 @test "a continuous backup keeps the lost events in their own history" {
     esdb-backup -q --follow --once target
     cp -a shop/backup-state copy/
@@ -127,6 +158,20 @@ orders_of() {
     assert_equal "$(esdb-backup list --json target | jq -r .history | sort -u | wc -l)" 1
 }
 
+@test "nor do archiving, checkpoints, summaries and permanent deletions" {
+    for night in $(seq 10); do
+        lines 2
+        esdb-append -q -t Opened --no-data "session-$night"
+        esdb-tail --name reader log --from start --once >/dev/null
+        esdb-backup -q --copy bk
+        lines 2
+        esdb-tail --name reader --once >/dev/null
+        esdb-stream delete -q --hard "session-$night"
+        esdb-scavenge -q --archive --keep 1 --no-require-snapshot log
+    done
+    esdb-backup -q --copy bk
+}
+
 @test "a backup that has vanished is made again with a warning" {
     esdb-backup -q bk
     esdb-backup -q --follow --once target
@@ -153,4 +198,13 @@ orders_of() {
     run -6 esdb-backup -q --follow --once disk/target
     assert_output --partial 'on another file system'
     assert_prints_nothing ls -A disk
+
+    # Nor into backups that were written there by mistake.
+    cp shop/tables/places remembered
+    rm shop/tables/places
+    esdb-backup -q disk/bk
+    esdb-backup -q --follow --once disk/target
+    cp remembered shop/tables/places
+    run -6 esdb-backup -q disk/bk
+    run -6 esdb-backup -q --follow --once disk/target
 }

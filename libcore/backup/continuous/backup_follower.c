@@ -140,12 +140,13 @@ static int resume(struct es_backup_follower *f, esdb *db, struct esdb_error *err
 
 /* Creates a directory target unless its disk is not mounted. Returns an enum es_place_memory, or an error. */
 static int make_target(const struct es_target *t, const esdb *db, struct esdb_error *err) {
-    int memory = ES_PLACE_NOT_REMEMBERED;
     if (es_target_is_command(t->where))
+        return ES_PLACE_NOT_REMEMBERED;
+    const bool exists = es_target_is_directory(t->where);
+    const int memory = exists ? ES_PLACE_NOT_REMEMBERED : es_known_place_judge(db, t->where, "its backup", err);
+    if (memory < 0)
         return memory;
-    if (!es_target_is_directory(t->where))
-        memory = es_known_place_judge(db, t->where, "its backup", err);
-    const int rc = memory < 0 ? memory : es_target_make(t, db, err);
+    const int rc = exists ? es_known_place_check_mounted(db, t->where, "its backup", err) : es_target_make(t, db, err);
     if (rc < 0)
         return rc;
     es_known_place_remember(db, t->where);
