@@ -164,6 +164,7 @@ active() {
 }
 
 @test "a target with another store, another history or foreign files is refused and left unchanged" {
+    local keep_it='; it may have events that the store has lost, so keep it, and back up to another directory'
     filled
     esdb-backup -q bk
     before=$(sums bk)
@@ -172,15 +173,15 @@ active() {
     assert_message 3 'esdb-backup: bk: is a backup of another store'
     esdb-backup -q restore --to pos:1000 bk fork
     run_split esdb-backup -S fork bk
-    assert_message 3 'esdb-backup: bk: is ahead of the store, so it is a backup of another history'
+    assert_message 3 'esdb-backup: bk: is ahead of the store, so it is a backup of another history'"$keep_it"
     numbered 1 2000 | esdb-append -q --batch 7 -S fork
     run_split esdb-backup -S fork bk
-    assert_message 3 'esdb-backup: bk: is a backup of another history, not of this store'
+    assert_message 3 'esdb-backup: bk: is a backup of another history, not of this store'"$keep_it"
     # parted within the last segment
     esdb-backup -q restore --to pos:1990 bk late
     numbered 1 100 | esdb-append -q --batch 7 -S late
     run_split esdb-backup -S late bk
-    assert_message 3 'esdb-backup: bk: is a backup of another history, not of this store'
+    assert_message 3 'esdb-backup: bk: is a backup of another history, not of this store'"$keep_it"
     echo mine >bk/notes
     run_split esdb-backup bk
     assert_message 2 "esdb-backup: bk: holds 'notes', which is not part of a backup and would be lost"

@@ -166,7 +166,7 @@ orders_of() {
         esdb-backup -q --copy bk
         lines 2
         esdb-tail --name reader --once >/dev/null
-        esdb-stream delete -q --hard "session-$night"
+        esdb-stream delete --hard --confirm="session-$night" "session-$night"
         esdb-scavenge -q --archive --keep 1 --no-require-snapshot log
     done
     esdb-backup -q --copy bk
