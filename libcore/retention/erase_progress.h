@@ -5,7 +5,7 @@
 #ifndef ES_RETENTION_ERASE_PROGRESS_H
 #define ES_RETENTION_ERASE_PROGRESS_H
 
-#include "libcore/retention/erase_records.h"
+#include "libcore/archive/archive_erasure_records.h"
 
 /* What the user has asked to erase: a selection, or else ids. */
 struct es_erasure_request {

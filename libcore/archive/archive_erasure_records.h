@@ -1,9 +1,9 @@
-/* erase_records.h: what the log says about the erasures that have yet to search some archives. ARCHIVE.md section 8.
+/* archive_erasure_records.h: what the log says about the erasures that have yet to search some archives. ARCHIVE.md section 8.
  *
  * Each has a stream "$ds-producer:$erasure:N", whose newest event is its state. Compaction keeps only that one, so the hashes go once the
  * erasure is finished. The next unfinished erasure then takes over the stream. */
-#ifndef ES_RETENTION_ERASE_RECORDS_H
-#define ES_RETENTION_ERASE_RECORDS_H
+#ifndef ES_ARCHIVE_ERASURE_RECORDS_H
+#define ES_ARCHIVE_ERASURE_RECORDS_H
 
 #include "libcore/archive/archive_hashed_ids.h"
 #include "libcore/archive/archive_missed.h"

@@ -1,4 +1,4 @@
-#include "libcore/retention/erase_records.h"
+#include "libcore/archive/archive_erasure_records.h"
 
 #include <errno.h>
 #include <inttypes.h>
