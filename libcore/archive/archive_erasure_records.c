@@ -106,6 +106,7 @@ static int load_one(esdb *db, struct esdb_text stream, struct es_erasure_records
     if (rc != 0) /* ESDB_END: its first event is not visible yet */
         return rc < 0 ? rc : 0;
     r.version = (int64_t)e.version;
+    r.position = e.position;
     if (fmt_text_is(e.event_type, UNFINISHED) && !e.binary)
         rc = read_unfinished(&r, e.data, &out->reasons);
     esdb_cursor_close(c);
@@ -156,27 +157,15 @@ int es_erasure_records_ids(const struct es_erasure_records *records, struct es_b
 
 /* ---- writing ---- */
 
-/* Waits until this node shows the event, since the next check must see it. ESDB_ECONFLICT: the stream has another version. */
-static int append(esdb *db, uint64_t number, int64_t version, const struct es_erasure_record *r,
-                  struct esdb_error *err) {
-    const bool is_finished = es_unsearched_is_empty(&r->backlog);
-    char stream[FMT_NAME_ROOM];
-    struct es_buffer data = {0};
+int es_erasure_stream_append(esdb *db, struct esdb_text stream, int64_t version, const char *type,
+                             const struct es_buffer *data, struct esdb_error *err) {
+    const struct esdb_new_event e = {
+        .stream_id = stream, .event_type = fmt_text(type), .data = es_buffer_text(data), .system = true};
     struct esdb_receipt receipt;
     esdb_batch *b = NULL;
-    snprintf(stream, sizeof stream, FMT_ERASURE_PREFIX "%" PRIu64, number);
-    es_put_object(&data, NULL);
-    if (!is_finished)
-        put_unfinished(&data, r);
-    es_put_end(&data);
-
-    const struct esdb_new_event e = {.stream_id = fmt_text(stream),
-                                     .event_type = fmt_text(is_finished ? FINISHED : UNFINISHED),
-                                     .data = es_buffer_text(&data),
-                                     .system = true};
-    int rc = data.failed || esdb_batch_open(&b) < 0 ? es_fail(err, -ENOMEM, "%s", db->path) : 0;
-    if (rc == 0)
-        rc = esdb_batch_expect(b, e.stream_id, version, err);
+    int rc = data->failed || esdb_batch_open(&b) < 0 ? es_fail(err, -ENOMEM, "%s", db->path) : 0;
+    if (rc == 0 && version != ESDB_ANY)
+        rc = esdb_batch_expect(b, stream, version, err);
     if (rc == 0)
         rc = esdb_batch_add(b, &e, err);
     if (rc == 0)
@@ -184,6 +173,21 @@ static int append(esdb *db, uint64_t number, int64_t version, const struct es_er
     if (rc == 0 && db->settings.replicated)
         rc = es_await_visible(db, receipt.frame_index, err);
     esdb_batch_close(b);
+    return rc;
+}
+
+static int append(esdb *db, uint64_t number, int64_t version, const struct es_erasure_record *r,
+                  struct esdb_error *err) {
+    const bool is_finished = es_unsearched_is_empty(&r->backlog);
+    char stream[FMT_NAME_ROOM];
+    struct es_buffer data = {0};
+    snprintf(stream, sizeof stream, FMT_ERASURE_PREFIX "%" PRIu64, number);
+    es_put_object(&data, NULL);
+    if (!is_finished)
+        put_unfinished(&data, r);
+    es_put_end(&data);
+    const int rc =
+        es_erasure_stream_append(db, fmt_text(stream), version, is_finished ? FINISHED : UNFINISHED, &data, err);
     es_buffer_release(&data);
     return rc;
 }

@@ -69,6 +69,14 @@ void es_missed_add_key(struct es_missed *missed, const esdb *db, const char *key
         add(missed, range_of(db, &entry));
 }
 
+bool es_missed_lists(const struct es_missed *missed, const esdb *db, const struct es_archive_entry *entry) {
+    const struct es_missed_range range = range_of(db, entry);
+    for (ES_EACH(es_missed_range, r, missed->ranges))
+        if (overlap(*r, range))
+            return true;
+    return false;
+}
+
 void es_missed_put(struct es_buffer *out, const struct es_missed *missed) {
     es_put_bool(out, "missing", missed->any);
     es_put_array(out, "ranges");
@@ -113,12 +121,8 @@ struct expectation {
 
 static int stop_if_missed(void *context, const struct es_archive_gap *expected, struct esdb_error *err) {
     const struct expectation *x = context;
-    const struct es_missed_range range = range_of(x->db, &expected->versions);
     (void)err;
-    for (ES_EACH(es_missed_range, r, x->missed->ranges))
-        if (overlap(*r, range))
-            return ESDB_END;
-    return is_unlisted(x->missed) ? ESDB_END : 0;
+    return is_unlisted(x->missed) || es_missed_lists(x->missed, x->db, &expected->versions) ? ESDB_END : 0;
 }
 
 int es_missed_any_expected(esdb *db, const struct es_missed *missed, struct esdb_error *err) {
@@ -210,6 +214,14 @@ void es_unsearched_init(struct es_unsearched *b, const struct es_archive_notes *
 void es_unsearched_release(struct es_unsearched *b) {
     es_buffer_release(&b->versions.ranges);
     es_buffer_release(&b->places);
+}
+
+bool es_unsearched_is_unlisted(const struct es_unsearched *b) {
+    return is_unlisted(&b->versions);
+}
+
+bool es_unsearched_may_have(const struct es_unsearched *b, const esdb *db, const struct es_archive_entry *entry) {
+    return b->places.len > 0 || is_unlisted(&b->versions) || es_missed_lists(&b->versions, db, entry);
 }
 
 bool es_unsearched_has_place(const struct es_unsearched *b, const struct es_archive_place *place) {

@@ -10,6 +10,9 @@
 /* Adds the versions of an archive's key to *missed, whose buffer records a lack of memory. */
 void es_missed_add_key(struct es_missed *missed, const esdb *db, const char *key);
 
+/* Returns whether one of the listed ranges has a version of that archive. */
+bool es_missed_lists(const struct es_missed *missed, const esdb *db, const struct es_archive_entry *entry);
+
 /* Write and read the members "missing" and "ranges" of a JSON object. The latter returns 0 or -ENOMEM. */
 void es_missed_put(struct es_buffer *out, const struct es_missed *missed);
 int es_missed_read(struct es_missed *missed, struct esdb_text object);
@@ -45,6 +48,12 @@ void es_unsearched_release(struct es_unsearched *b);
 static inline bool es_unsearched_is_empty(const struct es_unsearched *b) {
     return !b->versions.any && b->places.len == 0;
 }
+
+/* True for a search that was interrupted before its first pass was over, and for one that has missed too much to list. */
+bool es_unsearched_is_unlisted(const struct es_unsearched *b);
+
+/* Returns false if the search is known to have seen the archive. */
+bool es_unsearched_may_have(const struct es_unsearched *b, const esdb *db, const struct es_archive_entry *entry);
 
 bool es_unsearched_has_place(const struct es_unsearched *b, const struct es_archive_place *place);
 

@@ -13,6 +13,8 @@
 
 #include "format/system_streams.h"
 #include "libcore/archive/archive.h"
+#include "libcore/archive/archive_erasure_records.h"
+#include "libcore/base/each.h"
 #include "libcore/base/event_json.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
@@ -116,12 +118,59 @@ static int flag_erased_versions(struct restoring *r, esdb *by, struct esdb_text 
     return rc;
 }
 
-/* Flags the events that `by` has erased. */
+static int flag_hashed_ids(struct restoring *r, const esdb *by, const struct es_buffer *ids, struct esdb_error *err) {
+    const struct es_hashed_id *all = (const struct es_hashed_id *)(const void *)ids->at;
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < place_count(r); i++) {
+        struct esdb_event e;
+        bool is_spared;
+        rc = read_event(r, i, &e, err);
+        if (rc == 0 && es_hashed_id_find(by, all, ids->len / sizeof *all, &e, &is_spared))
+            place_at(r, i)->erased = true;
+    }
+    return rc;
+}
+
+/* Only the erasures by id say what they are looking for. */
+static bool may_have_selected(const struct restoring *r, const esdb *by, const struct es_erasure_records *records) {
+    struct es_archive_entry entry = {.stream_len = r->m.stream_len, .from = r->m.from, .to = r->m.to};
+    memcpy(entry.stream, r->m.stream, entry.stream_len);
+    for (ES_EACH(es_erasure_record, x, records->all))
+        if (x->kind != ES_ERASURE_BY_IDS && r->m.first_position < x->backlog.before &&
+            es_unsearched_may_have(&x->backlog, by, &entry))
+            return true;
+    return false;
+}
+
+/* Flags the events that the unfinished erasures of `by` are looking for. They would spare the copies as newer events. */
+static int flag_unfinished(struct restoring *r, esdb *by, struct esdb_error *err) {
+    struct es_erasure_records records;
+    struct es_buffer ids = {0};
+    if (!es_archive_is_of(by, &r->m))
+        return 0;
+    int rc = es_erasure_records_load(by, &records, err);
+    if (rc == 0)
+        rc = es_erasure_records_ids(&records, &ids, err);
+    if (rc == 0 && ids.len > 0)
+        rc = flag_hashed_ids(r, by, &ids, err);
+    if (rc == 0 && may_have_selected(r, by, &records))
+        es_notice(
+            "warning: an unfinished erasure of %s may have yet to search this archive; repeat it for the restored "
+            "stream %.*s too",
+            by->path, (int)r->stream.len, r->stream.at);
+    es_buffer_release(&ids);
+    es_erasure_records_release(&records);
+    return rc;
+}
+
+/* Flags the events that `by` has erased, or is about to. */
 static int flag_erased(struct restoring *r, esdb *by, struct esdb_error *err) {
     struct es_stream_tombstones tombstones;
     struct esdb_text source = ES_ARCHIVE_STREAM(&r->m);
     bool own = es_archive_is_of(by, &r->m);
-    int rc = flag_erased_copies(r, by, err);
+    int rc = flag_unfinished(r, by, err);
+    if (rc == 0)
+        rc = flag_erased_copies(r, by, err);
     if (rc == 0)
         rc = es_tombstones_of(by, source, UINT64_MAX, &tombstones, err);
     if (rc == 0 && own && tombstones.closed)

@@ -14,6 +14,7 @@
 #include "libcore/archive/archive_erase.h"
 #include "libcore/archive/archive_index.h"
 #include "libcore/archive/archive_presence.h"
+#include "libcore/base/each.h"
 #include "libcore/base/number.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/stream_names.h"
@@ -23,8 +24,10 @@
 #include "libcore/query/one_event.h"
 #include "libcore/retention/erase_doubts.h"
 #include "libcore/retention/erase_ids.h"
+#include "libcore/retention/erase_inherited.h"
 #include "libcore/retention/erase_progress.h"
 #include "libcore/retention/erase_related.h"
+#include "libcore/retention/erase_returned.h"
 #include "libcore/retention/retention.h"
 #include "libcore/stream/delete.h"
 
@@ -86,9 +89,11 @@ struct erasure {
     bool were_unarchived; /* as in struct es_archive_erasure */
     bool is_own_current;  /* likewise, of the store's own folder */
     bool is_gathered;     /* this node has the archives of all others */
+    bool was_on_record;   /* it repeats an unfinished erasure */
     struct es_archive_pass pass;
     struct es_doubts doubts;
-    size_t failures; /* in the current location */
+    uint64_t logged_by_hash; /* events that unfinished erasures have erased in the log */
+    size_t failures;         /* in the current location */
     /* For each id. All but `hashed_ids` and `logged` are owned. */
     const struct es_hashed_id *hashed_ids; /* of unfinished erasures, which have neither `ids` nor `logged` */
     struct esdb_text *ids;
@@ -208,15 +213,14 @@ static bool found_any(const struct erasure *x) {
     for (size_t i = 0; i < x->count; i++)
         if ((x->logged && x->logged[i] > 0) || x->archived[i] > 0)
             return true;
-    return false;
+    return x->logged_by_hash > 0;
 }
 
 /* Returns whether a record takes the search to every location anyway. The copies of an event have its id, so a location that
  * was searched before the event turned up has none left. But a copy may lack the source, and is then found only by the tombstone. */
 static bool is_followed_up(const struct erasure *x) {
     if (!x->hashed_ids)
-        return !x->source.at &&
-               es_erasure_is_on_record(x->db, &(struct es_erasure_request){.ids = x->ids, .id_count = x->count});
+        return !x->source.at && x->was_on_record;
     for (size_t i = 0; i < x->count; i++)
         if (x->hashed_ids[i].source != 0)
             return false;
@@ -240,14 +244,24 @@ static int check_doubts(struct erasure *x, struct esdb_error *err) {
     return rc == 0 ? es_doubts_check(&x->doubts, x->db, err) : rc;
 }
 
+static struct es_erasure_request request_of(const struct erasure *x) {
+    return (struct es_erasure_request){.ids = x->ids, .id_count = x->count, .source = x->source, .reason = x->reason};
+}
+
+static int note_intended(struct erasure *x, struct esdb_error *err) {
+    const struct es_erasure_request request = request_of(x);
+    const int rc = es_erasure_note_intended(x->db, &request, x->pass.end, err);
+    x->was_on_record = rc == 1;
+    return rc < 0 ? rc : 0;
+}
+
 /* Records which archives the search has missed. Returns the failure of a location, if there was one. ESDB_EINCOMPLETE: more
  * events may have the ids. */
 static int check_finished(struct erasure *x, const struct esdb_error *failure, struct esdb_error *err) {
     struct esdb_error why = {0};
     const bool is_whole = failure->code == 0 && x->is_gathered;
     const int listed = is_whole ? es_archives_check_listed(x->db, &x->pass.listed, x->pass.end, &why) : 0;
-    const struct es_erasure_request request = {
-        .ids = x->ids, .id_count = x->count, .source = x->source, .reason = x->reason};
+    const struct es_erasure_request request = request_of(x);
     x->pass.lacks_nothing = is_whole && listed == 0;
     es_pass_on(err, failure->code, failure);
     int rc = es_erasure_note_begun(x->db, &request, &x->pass, err);
@@ -271,6 +285,8 @@ static int erase(struct erasure *x, struct esdb_error *err) {
     uint64_t related = 0;
     bool changed = false;
     int rc = esdb_end_position(x->db, &x->pass.end, err);
+    if (rc == 0)
+        rc = note_intended(x, err);
     if (rc == 0)
         rc = erase_logged(x, false, err);
     if (rc == 0)
@@ -357,12 +373,23 @@ int esdb_event_erase(esdb *db, struct esdb_text event_id, struct esdb_text reaso
 
 /* ---- unfinished erasures ---- */
 
+/* Such an erasure may not have got through the log. */
+static bool may_be_interrupted(const struct es_erasure_records *records) {
+    for (ES_EACH(es_erasure_record, r, records->all))
+        if (r->kind == ES_ERASURE_BY_IDS && es_unsearched_is_unlisted(&r->backlog))
+            return true;
+    return false;
+}
+
 /* The events go before the records say so, in case of a crash. */
-static int search_again(struct erasure *x, struct es_erasure_records *records, struct esdb_error *err) {
+static int search_again(struct erasure *x, struct es_erasure_records *records, const struct es_buffer *ids,
+                        struct esdb_error *err) {
     struct esdb_error left = {0};
     uint64_t related = 0;
     bool changed = false;
     int rc = esdb_end_position(x->db, &x->pass.end, err);
+    if (rc == 0 && may_be_interrupted(records))
+        rc = es_hashed_ids_erase(x->db, ids, &x->logged_by_hash, err);
     for (esdb_archive *a = x->db->archives; rc == 0 && a; a = a->next)
         (void)erase_archived(x, a, &left);
     if (rc == 0 && found_any(x)) {
@@ -393,10 +420,12 @@ int es_erasures_resume(esdb *db, bool *has_erased, struct esdb_error *err) {
     if (rc == 0 && x.count > 0)
         rc = es_archive_reach_own(db, &own, err);
     if (rc == 0 && x.count > 0) {
-        rc = search_again(&x, &records, err);
+        rc = search_again(&x, &records, &ids, err);
         *has_erased |= found_any(&x);
     }
     esdb_archive_close(own);
+    if (rc == 0)
+        rc = es_returned_archives_check(db, &records, err);
     release(&x);
     es_buffer_release(&ids);
     es_erasure_records_release(&records);

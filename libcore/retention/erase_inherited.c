@@ -8,27 +8,39 @@
 #include "libcore/retention/erase_related.h"
 #include "libcore/stream/delete.h"
 
+/* Sets *out to the id that wants the event, or to NULL if none does or it is erased already. */
+static int find_id(esdb *db, const struct es_buffer *ids, const struct esdb_event *e, const struct es_hashed_id **out,
+                   struct esdb_error *err) {
+    const struct es_hashed_id *all = (const struct es_hashed_id *)(const void *)ids->at;
+    bool is_spared, is_gone = false;
+    const struct es_hashed_id *id = es_hashed_id_find(db, all, ids->len / sizeof *all, e, &is_spared);
+    const int rc = id ? es_version_is_gone(db, e->stream_id, e->version, &is_gone, err) : 0;
+    *out = rc < 0 || is_gone ? NULL : id;
+    return rc;
+}
+
 static int erase_if_wanted(esdb *db, const struct es_buffer *ids, const struct esdb_event *e, uint64_t *count,
                            struct esdb_error *err) {
-    const struct es_hashed_id *all = (const struct es_hashed_id *)(const void *)ids->at;
-    bool is_spared, is_gone;
-    const struct es_hashed_id *id = es_hashed_id_find(db, all, ids->len / sizeof *all, e, &is_spared);
+    const struct es_hashed_id *id;
+    int rc = find_id(db, ids, e, &id, err);
     if (!id)
-        return 0;
-    int rc = es_version_is_gone(db, e->stream_id, e->version, &is_gone, err);
-    if (rc < 0 || is_gone)
         return rc;
     rc = es_version_erase(db, e->stream_id, e->version, e->epoch_us, id->reason, err);
     *count += rc == 0;
     return rc;
 }
 
-static int erase_logged(esdb *db, const struct es_buffer *ids, uint64_t *count, struct esdb_error *err) {
+static struct esdb_query all_with_hidden(void) {
     struct esdb_query all;
-    struct esdb_event e;
-    esdb_cursor *c = NULL;
     esdb_query_init(&all);
     all.flags = ESDB_ALL | ES_WITH_HIDDEN;
+    return all;
+}
+
+int es_hashed_ids_erase(esdb *db, const struct es_buffer *ids, uint64_t *count, struct esdb_error *err) {
+    const struct esdb_query all = all_with_hidden();
+    struct esdb_event e;
+    esdb_cursor *c = NULL;
     int rc = esdb_cursor_resume(db, &all, NULL, ESDB_IGNORE_REMOVALS, &c, err);
     while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0)
         rc = erase_if_wanted(db, ids, &e, count, err);
@@ -55,18 +67,25 @@ static int add_record(esdb *db, const struct es_erasure_record *inherited, struc
     return rc;
 }
 
-static int take_record(esdb *from, esdb *to, const struct es_erasure_records *records,
-                       const struct es_erasure_record *r, struct esdb_error *err) {
+/* Returns 1 after a warning if the erasure is unfinished and has no ids, 0 if not, or an error. */
+static int warn_if_to_repeat(esdb *from, const struct es_erasure_records *records, const struct es_erasure_record *r,
+                             struct esdb_error *err) {
     struct esdb_error why = {0};
-    if (r->kind == ES_ERASURE_FINISHED)
+    if (r->kind == ES_ERASURE_FINISHED || r->kind == ES_ERASURE_BY_IDS)
         return 0;
-    if (r->kind == ES_ERASURE_BY_IDS)
-        return add_record(to, r, err);
     const int rc = es_erasure_check(from, records, r, &why);
     if (rc != ESDB_EINCOMPLETE && rc != ESDB_ECORRUPT)
         return es_pass_on(err, rc, &why);
     es_notice("warning: the restored store may have events that were to be erased: %s", why.text);
-    return r->kind == ES_ERASURE_BY_SELECTION ? add_record(to, r, err) : 0;
+    return 1;
+}
+
+static int take_record(esdb *from, esdb *to, const struct es_erasure_records *records,
+                       const struct es_erasure_record *r, struct esdb_error *err) {
+    const int rc = warn_if_to_repeat(from, records, r, err);
+    if (rc < 0)
+        return rc;
+    return r->kind == ES_ERASURE_BY_IDS || (rc == 1 && r->kind == ES_ERASURE_BY_SELECTION) ? add_record(to, r, err) : 0;
 }
 
 /* Damage is often the reason for the restore, and must not prevent it. */
@@ -90,11 +109,60 @@ int es_unfinished_erasures_take(esdb *from, esdb *to, uint64_t *count, bool *cha
         if (rc == 0)
             rc = take_record(from, to, &records, r, err);
     if (rc == 0 && ids.len > 0)
-        rc = erase_logged(to, &ids, &erased, err);
+        rc = es_hashed_ids_erase(to, &ids, &erased, err);
     if (rc == 0 && erased > 0)
         rc = es_related_erase(to, to, FMT_TEXT(""), &erased, changed, err);
     *count += erased;
     *changed |= ids.len > 0;
+    es_buffer_release(&ids);
+    es_erasure_records_release(&records);
+    return rc;
+}
+
+/* ---- a restore that has not taken them ---- */
+
+static int find_logged(esdb *db, const struct es_buffer *ids, const struct es_hashed_id **out, struct esdb_error *err) {
+    const struct esdb_query all = all_with_hidden();
+    struct esdb_event e;
+    esdb_cursor *c = NULL;
+    int rc = esdb_cursor_resume(db, &all, NULL, ESDB_IGNORE_REMOVALS, &c, err);
+    while (rc == 0 && !*out && (rc = esdb_cursor_next(c, &e, err)) == 0)
+        rc = find_id(db, ids, &e, out, err);
+    esdb_cursor_close(c);
+    return rc < 0 ? rc : 0;
+}
+
+static int find_archived(esdb *db, const struct es_buffer *ids, const struct es_hashed_id **out,
+                         struct esdb_error *err) {
+    const struct esdb_query all = all_with_hidden();
+    struct esdb_event e;
+    esdb_archive *own = NULL;
+    esdb_archive_cursor *c = NULL;
+    int rc = esdb_archive_open(db, NULL, ESDB_READ, &own, err);
+    if (rc == 0)
+        rc = esdb_archive_cursor_open(own, &all, &c, err);
+    while (rc == 0 && !*out && (rc = esdb_archive_cursor_next(c, &e, err)) == 0)
+        rc = find_id(db, ids, &e, out, err);
+    esdb_archive_cursor_close(c);
+    esdb_archive_close(own);
+    return rc < 0 ? rc : 0;
+}
+
+int es_unfinished_erasures_are_missing(esdb *from, esdb *to, bool *out, struct esdb_error *err) {
+    struct es_erasure_records records;
+    struct es_buffer ids = {0};
+    const struct es_hashed_id *found = NULL;
+    int rc = es_erasure_records_load(from, &records, err);
+    for (ES_EACH(es_erasure_record, r, records.all))
+        if (rc >= 0)
+            rc = warn_if_to_repeat(from, &records, r, err);
+    if (rc >= 0)
+        rc = es_erasure_records_ids(&records, &ids, err);
+    if (rc == 0 && ids.len > 0)
+        rc = find_logged(to, &ids, &found, err);
+    if (rc == 0 && ids.len > 0 && !found)
+        rc = find_archived(to, &ids, &found, err);
+    *out = found != NULL;
     es_buffer_release(&ids);
     es_erasure_records_release(&records);
     return rc;

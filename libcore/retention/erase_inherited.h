@@ -4,10 +4,17 @@
 #ifndef ES_RETENTION_ERASE_INHERITED_H
 #define ES_RETENTION_ERASE_INHERITED_H
 
+#include "libcore/base/buffer.h"
 #include "libcore/esdb.h"
+
+/* Erases from the log what es_erasure_records_ids() has listed, and adds the number of events to *count. Reads the whole log. */
+int es_hashed_ids_erase(esdb *db, const struct es_buffer *ids, uint64_t *count, struct esdb_error *err);
 
 /* Erases their events from the log of `to`, adds their number to *count, and records there that all archives are yet to be
  * searched. Sets *changed if `to` must be compacted, which searches its own. Warns of the erasures that must be repeated. */
 int es_unfinished_erasures_take(esdb *from, esdb *to, uint64_t *count, bool *changed, struct esdb_error *err);
+
+/* Sets *out if `to` has one of their events in its log or its own archives. Warns like the above, and changes nothing. */
+int es_unfinished_erasures_are_missing(esdb *from, esdb *to, bool *out, struct esdb_error *err);
 
 #endif

@@ -128,16 +128,6 @@ static bool keep_news(esdb *db, const struct es_erasure_records *records, struct
     return true;
 }
 
-bool es_erasure_is_on_record(esdb *db, const struct es_erasure_request *request) {
-    struct es_erasure_records records;
-    struct es_erasure_record r = {0};
-    const bool is_on_record = es_erasure_records_load(db, &records, NULL) == 0 &&
-                              describe(db, request, &r, NULL) == 0 && !keep_news(db, &records, &r);
-    es_erasure_record_release(&r);
-    es_erasure_records_release(&records);
-    return is_on_record;
-}
-
 static int add_in_parts(esdb *db, const struct es_erasure_records *records, const struct es_erasure_record *whole,
                         struct esdb_error *err) {
     const size_t part_size = ES_RECORD_IDS_MAX * sizeof(struct es_hashed_id);
@@ -150,6 +140,37 @@ static int add_in_parts(esdb *db, const struct es_erasure_records *records, cons
         part.ids.len = left - part_size;
     }
     return rc == 0 ? es_erasure_record_add(db, records, &part, err) : rc;
+}
+
+/* Those that were given up count, since they may come back (erase_returned.h). True if in doubt. */
+static bool has_archives(esdb *db, const struct es_archive_notes *notes) {
+    struct es_buffer keys = {0};
+    const bool has_some = notes->count > 0 || es_key_list_of_store(db, &keys, NULL) < 0 || keys.len > 0;
+    es_buffer_release(&keys);
+    return has_some;
+}
+
+static int add_unsearched(esdb *db, const struct es_erasure_records *records, struct es_erasure_record *r, uint64_t end,
+                          struct esdb_error *err) {
+    es_unsearched_init(&r->backlog, &records->notes, end);
+    return r->backlog.places.failed ? es_fail(err, -ENOMEM, "%s", db->path) : add_in_parts(db, records, r, err);
+}
+
+int es_erasure_note_intended(esdb *db, const struct es_erasure_request *request, uint64_t end, struct esdb_error *err) {
+    struct es_erasure_records records;
+    struct es_erasure_record r = {0};
+    struct esdb_error why = {0};
+    int rc = es_erasure_records_load(db, &records, &why);
+    if (rc == 0 && has_archives(db, &records.notes)) {
+        rc = describe(db, request, &r, &why);
+        if (rc == 0)
+            rc = keep_news(db, &records, &r) ? add_unsearched(db, &records, &r, end, &why) : 1;
+    }
+    es_erasure_record_release(&r);
+    es_erasure_records_release(&records);
+    if (rc == ESDB_ECORRUPT) /* damage must not keep events from being erased; es_erasure_note_begun() reports it */
+        return 0;
+    return rc < 0 ? es_pass_on(err, rc, &why) : rc;
 }
 
 int es_erasure_note_begun(esdb *db, const struct es_erasure_request *request, struct es_archive_pass *pass,
@@ -235,6 +256,8 @@ static const char *find_awaited_place(const struct es_erasure_records *records, 
 /* The time and the reason are all that can remind the user of the command. */
 static int ask_for_repetition(const struct es_erasure_record *r, const char *place, struct esdb_error *err) {
     const time_t seconds = (time_t)(r->began_us / 1000000);
+    const char *unsearched =
+        es_unsearched_is_unlisted(&r->backlog) ? "all archives" : "archives that were missing or damaged";
     char when[32] = "";
     struct tm utc;
     if (gmtime_r(&seconds, &utc))
@@ -242,7 +265,7 @@ static int ask_for_repetition(const struct es_erasure_record *r, const char *pla
     return es_fail(err, ESDB_EINCOMPLETE,
                    "the erasure of %s has not searched %s%s; repeat the original esdb-scavenge --erase-selected, with "
                    "--archive if they are outside the store%s%.*s",
-                   when, place ? "the archives in " : "archives that were missing or damaged", place ? place : "",
+                   when, place ? "the archives in " : unsearched, place ? place : "",
                    r->reason.len > 0 ? "; its reason was: " : "", (int)r->reason.len,
                    r->reason.len ? r->reason.at : "");
 }

@@ -15,10 +15,11 @@ struct es_erasure_request {
     struct esdb_text source, reason;
 };
 
-/* Returns whether an unfinished erasure already looks for all that the request does. False if in doubt. */
-bool es_erasure_is_on_record(esdb *db, const struct es_erasure_request *request);
+/* Records a request before it changes anything, so that an interruption leaves it unfinished. It concerns what is before the
+ * position `end`. Does nothing in a store without archives. Returns 1 if it was on record already, 0 if not, or an error. */
+int es_erasure_note_intended(esdb *db, const struct es_erasure_request *request, uint64_t end, struct esdb_error *err);
 
-/* Records what the pass of a request has left out, unless the request repeats an unfinished erasure. */
+/* Records what the pass of a request has left out, unless the request is on record already. */
 int es_erasure_note_begun(esdb *db, const struct es_erasure_request *request, struct es_archive_pass *pass,
                           struct esdb_error *err);
 

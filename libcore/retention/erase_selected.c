@@ -237,10 +237,17 @@ int es_erasing_apply(struct es_erasing *x, esdb *db, const struct esdb_query *q,
     const struct es_erasure_request request = {.selection = q, .reason = reason};
     if (!fmt_utf8_valid(reason.at, reason.len, NULL))
         return es_fail(err, ESDB_EINVALID, "the reason is not valid UTF-8");
-    int rc = es_erasure_note_begun(db, &request, &x->pass, err);
-    if (rc == 0)
-        rc = es_events_erase(db, x->events, x->count, reason, &x->erased, err);
-    return rc == 0 ? es_erasure_note_repeated(db, &request, &x->pass, err) : rc;
+    int rc = es_erasure_note_intended(db, &request, x->pass.end, err);
+    if (rc >= 0)
+        rc = es_erasure_note_begun(db, &request, &x->pass, err);
+    if (rc < 0)
+        return rc;
+    rc = es_events_erase(db, x->events, x->count, reason, &x->erased, err);
+    if (x->erased < x->count)
+        return rc;
+    /* The log has them all now, so compaction makes up for a failure in the archives. */
+    const int noted = es_erasure_note_repeated(db, &request, &x->pass, err);
+    return rc < 0 ? rc : noted;
 }
 
 void es_erasing_release(struct es_erasing *x) {

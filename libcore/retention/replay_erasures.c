@@ -14,6 +14,7 @@
 #include "libcore/log/read_horizon.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
+#include "libcore/retention/erase_inherited.h"
 #include "libcore/retention/erase_related.h"
 #include "libcore/retention/erased_remains.h"
 #include "libcore/stream/delete.h"
@@ -189,7 +190,7 @@ int es_erasures_are_missing(esdb *from, esdb *to, bool *out, struct esdb_error *
     struct taking t = {.from = from, .to = to, .only_counts = true, .err = err};
     int rc = take_all(&t);
     *out = t.count > 0;
-    return rc;
+    return rc == 0 && !*out ? es_unfinished_erasures_are_missing(from, to, out, err) : rc;
 }
 
 /* ---- imports ---- */

@@ -163,9 +163,8 @@ is_finished() {
     run -9 esdb-scavenge -q --archive=colder
     run -9 esdb-scavenge -q --archive=cold
     mv lost cold/a
-    run -9 esdb-scavenge -q --archive=cold
+    esdb-scavenge -q --archive=cold # it has been to the other location already
     assert_equal "$(ids_in cold/a/*)" 'a.0 a.2'
-    esdb-scavenge -q --archive=colder
     is_finished
 }
 
@@ -269,4 +268,92 @@ END
     run -0 esdb-scavenge -q --erase a.2
     assert_output --partial 'counts as the repetition'
     is_finished
+}
+
+@test "restoring an archive skips what an unfinished erasure is looking for, in the same store and in another" {
+    archived a =cold
+    run -4 esdb-scavenge -q --erase a.1
+    esdb-archive restore -q --archive=cold --into copy --new-times a/0-2.archive
+    assert_equal "$(esdb-read copy --jq .event_id | xargs)" 'a.0 a.2'
+    esdb-init --durability none other 2>/dev/null
+    esdb-archive restore -q -S other --erasures store --archive=cold a/0-2.archive
+    assert_equal "$(esdb-read -S other a --jq .event_id | xargs)" 'a.0 a.2'
+    run -9 esdb-scavenge -q --erase-selected a -t T2
+    run -0 esdb-archive restore -q --archive=cold --into second --new-times a/0-2.archive
+    assert_output --partial 'repeat it for the restored stream second'
+}
+
+@test "a restore without --erasures warns if it brings back what an unfinished erasure is looking for" {
+    seq 0 3 | sed 's/.*/{"event_id":"a.&","event_type":"T&"}/' | esdb-append -q a
+    esdb-backup -q --copy logged
+    esdb-scavenge -q --keep 1 --no-require-snapshot --archive a
+    compact
+    esdb-backup -q --copy archived
+    rm -r store/archive/a
+    run -4 esdb-scavenge -q --erase unknown
+    assert_prints_nothing esdb-backup restore -q logged harmless
+    run -4 esdb-scavenge -q --erase a.1
+    run -9 esdb-scavenge -q --erase-selected a -t T2
+    for backup in logged archived; do
+        run -0 esdb-backup restore -q $backup from-$backup
+        assert_output --partial "is back in from-$backup"
+        assert_output --partial 'repeat the original'
+    done
+}
+
+# killed_at_first_removal FOLDER ARGUMENT…: runs a scavenge that is killed when it deletes an archive in that folder.
+killed_at_first_removal() {
+    strace -o /dev/null true || skip 'needs strace'
+    ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 run -137 strace -o calls -P "$PWD/$1" -e trace=unlinkat \
+        -e inject=unlinkat:signal=KILL esdb-scavenge -q "${@:2}"
+}
+
+@test "the next scavenge finishes an erasure by id that was killed" {
+    archived a
+    archived b
+    killed_at_first_removal store/archive/a --erase a.0 --erase b.1
+    finds erasures warning
+    esdb-scavenge -q
+    assert_equal "$(ids_in store/archive/?/*)" 'a.1 a.2 b.0 b.2'
+    is_finished
+}
+
+@test "an erasure in a store without archives writes no record of its progress" {
+    seq 0 1 | sed 's/.*/{"event_id":"a.&","event_type":"T&"}/' | esdb-append -q a
+    esdb-scavenge -q --erase a.0
+    esdb-scavenge -q --erase-selected a -t T1
+    assert_prints_nothing esdb-read --all --system -t '$erasure-*'
+}
+
+@test "a scavenge warns once of an archive that was given up and is back, if an erasure has missed it" {
+    archived a
+    archived b
+    archived c
+    mv store/archive/a .
+    run -4 esdb-scavenge -q --erase a.1
+    esdb-archive delete -q --lost a/0-2.archive
+    is_finished
+    mv store/archive/b .
+    esdb-archive delete -q --lost b/0-2.archive
+    run -4 esdb-scavenge -q --erase b.1
+    mv store/archive/c .
+    esdb-archive delete -q --lost c/0-2.archive
+    mv a b c store/archive
+    run -0 esdb-scavenge -q
+    assert_output --partial 'a/0-2.archive was given up and is back'
+    assert_output --partial 'b/0-2.archive was given up and is back'
+    refute_output --partial c/0-2.archive
+    assert_prints_nothing esdb-scavenge -q --erase a.1 --erase b.1
+    assert_equal "$(ids_in store/archive/[ab]/*)" 'a.0 a.2 b.0 b.2'
+}
+
+@test "a scavenge warns of a location that was given up and is back" {
+    archived a =cold
+    mv cold tape
+    run -9 esdb-scavenge -q --erase-selected a -t T1
+    esdb-archive delete -q --lost --archive=cold
+    mv tape cold
+    run -0 esdb-scavenge -q --archive=cold
+    assert_output --partial 'a/0-2.archive was given up and is back'
+    assert_prints_nothing esdb-scavenge -q --archive=cold
 }
