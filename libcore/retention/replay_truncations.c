@@ -13,6 +13,7 @@
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
+#include "libcore/append/append.h"
 #include "libcore/base/each.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
@@ -265,12 +266,12 @@ static int flush(struct writer *w, struct esdb_error *err) {
     int64_t version = -1;
     if (esdb_batch_count(w->batch) == 0)
         return 0;
-    /* This expectation lets a placeholder pass while schemas are enforced. It has no content to check. */
+    /* A placeholder has no content to check, so it bypasses esdb_append(). The expectation lets it pass while schemas are enforced. */
     int rc = w->has_placeholder ? es_stream_version_before(w->db, schemas, UINT64_MAX, &version, err) : 0;
     if (rc == 0 && version >= 0)
         rc = esdb_batch_expect(w->batch, schemas, version, err);
     if (rc == 0)
-        rc = esdb_append(w->db, w->batch, 0, &receipt, err);
+        rc = es_append(w->db, w->batch, 0, &receipt, err);
     esdb_batch_clear(w->batch);
     w->has_placeholder = false;
     return rc;
