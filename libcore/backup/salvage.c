@@ -187,15 +187,34 @@ static int skip_lost(struct salvage *s, uint64_t count) {
     return es_salvage_skip(s->writer, count, 0, (struct esdb_text){(const char *)&mark, len});
 }
 
-static int fill_gap(struct salvage *s, size_t gap, bool first) {
+/* Returns whether a blank of this gap does not follow the last event of its stream, as after a truncation. */
+static bool skips_versions(const struct salvage *s, size_t gap) {
     const struct versions *b = ITEMS(s->blanks, struct versions);
-    int rc = gap < COUNT(s->gaps, size_t) ? 0 : -ESTALE;
+    for (size_t i = s->pass.blanks; i < COUNT(s->blanks, struct versions) && b[i].gap == gap; i++)
+        if (b[i].from > ITEMS(s->streams, struct stream)[b[i].stream].next)
+            return true;
+    return false;
+}
+
+static int put_blanks(struct salvage *s, size_t gap) {
+    const struct versions *b = ITEMS(s->blanks, struct versions);
+    int rc = 0;
     for (size_t *i = &s->pass.blanks; *i < COUNT(s->blanks, struct versions) && b[*i].gap == gap; ++*i)
         for (uint64_t version = b[*i].from; rc == 0 && version < b[*i].before; version++)
             rc = es_salvage_put_blank(s->writer, name_of(s, b[*i].stream), version);
-    if (rc == 0 && first && loss_of(s, gap)->count != UNKNOWN)
-        rc = skip_lost(s, loss_of(s, gap)->unused);
     return rc;
+}
+
+/* A stream may skip versions only after a hole, and the damage may have taken the one that compaction had left. */
+static int fill_gap(struct salvage *s, size_t gap, bool first) {
+    if (gap >= COUNT(s->gaps, size_t))
+        return -ESTALE;
+    const uint64_t unused = first && loss_of(s, gap)->count != UNKNOWN ? loss_of(s, gap)->unused : 0;
+    const uint64_t before = skips_versions(s, gap) ? unused : 0;
+    int rc = skip_lost(s, before);
+    if (rc == 0)
+        rc = put_blanks(s, gap);
+    return rc == 0 ? skip_lost(s, unused - before) : rc;
 }
 
 static int on_gap(struct salvage *s, uint64_t offset) {

@@ -129,3 +129,16 @@ is_sound() {
     run -2 esdb-backup --salvage bk
     run -2 esdb-backup restore --salvage --to pos:1 shop again
 }
+
+@test "the store is sound if the damage takes the first hole and the rest of its stream" {
+    new_store packed --segment-size 64K
+    export ESDB_STORE=$PWD/packed
+    seq 4 | esdb-append -q --lines -t T --batch 1 a
+    seq 2000 | esdb-append -q --lines -t T --batch 100 filler
+    esdb-scavenge -q --no-require-snapshot --archive --compress --keep 1 a
+    flip packed/log/0000000000000001.log 2000
+    run_split esdb-backup restore -q --salvage packed again
+    assert_equal "$status" 9
+    assert_regex "$stderr" 'a: lost versions 3\.\.3'
+    is_sound again
+}
