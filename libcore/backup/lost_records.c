@@ -7,6 +7,7 @@
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "libcore/base/number.h"
+#include "libcore/index/link_stream.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/link/link.h"
@@ -273,6 +274,40 @@ int es_lost_records_replace(esdb *from, esdb *to, const struct es_log_end *end, 
         return salvaged && rc == ESDB_ECORRUPT ? 0 : rc;
     for (size_t i = 0; rc == 0 && i < count; i++)
         rc = check_stream(&m, names[i]);
+    free(names);
+    return rc;
+}
+
+/* ---- snapshots ---- */
+
+static int name_if_snapshot_lost(struct check *m, struct esdb_text snapshots, uint64_t *count) {
+    const struct esdb_text stream = fmt_name_after(snapshots, FMT_SNAPSHOT_PREFIX);
+    struct loss l = {.stream = snapshots};
+    struct es_stream_tombstones now;
+    bool is_lost = false;
+    int rc = es_tombstones_of(m->to, stream, UINT64_MAX, &now, m->err);
+    if (rc < 0 || now.closed || now.truncated_before <= es_stream_begin(stream, &now))
+        return rc;
+    rc = es_stream_version_before(m->to, snapshots, m->end->position, &l.kept, m->err);
+    if (rc == 0)
+        rc = is_lost_by_restore(m, &l, &is_lost);
+    if (rc < 0 || !is_lost)
+        return rc;
+    es_notice("%.*s: may lack its snapshot of that time, which was removed later", (int)stream.len, stream.at);
+    ++*count;
+    return 0;
+}
+
+int es_lost_snapshots_report(esdb *from, esdb *to, const struct es_log_end *end, uint64_t *count,
+                             struct esdb_error *err) {
+    struct check m = {.from = from, .to = to, .end = end, .removed_end = UNKNOWN, .err = err};
+    struct esdb_text *names;
+    size_t name_count;
+    int rc = es_stream_names(from, FMT_TEXT(FMT_SNAPSHOT_PREFIX), &names, &name_count, err);
+    if (rc < 0)
+        return rc;
+    for (size_t i = 0; rc == 0 && i < name_count; i++)
+        rc = name_if_snapshot_lost(&m, names[i], count);
     free(names);
     return rc;
 }

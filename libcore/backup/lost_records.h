@@ -18,6 +18,11 @@
 int es_lost_records_replace(esdb *from, esdb *to, const struct es_log_end *end, bool salvaged,
                             const struct esdb_verify_options *o, struct esdb_error *err);
 
+/* Names, in notices, and counts the streams whose newest snapshot before `end` may have been removed since. A stream that still
+ * has all its events needs no snapshot, so call this once `to` has its truncations. */
+int es_lost_snapshots_report(esdb *from, esdb *to, const struct es_log_end *end, uint64_t *count,
+                             struct esdb_error *err);
+
 /* Finds the position after the last frame from which events were removed; 0: there is none. */
 int es_removed_end(esdb *db, uint64_t *out, struct esdb_error *err);
 

@@ -24,6 +24,8 @@ static int take_truncations(struct replay *r, struct es_restored_archives *archi
         rc = es_restore_archive_places(archives, r->err);
     if (rc == 0)
         rc = es_truncations_take(t, r->err);
+    if (rc == 0)
+        rc = es_lost_snapshots_report(t->from, t->to, &r->x->end, &r->x->losses, r->err);
     if (rc == 0 && t->has_archived)
         es_notice("some events of that time were archived later; read them with --with-archive");
     if (rc == 0 && t->has_archived && t->last_epoch_us > r->x->how->o.until_us &&

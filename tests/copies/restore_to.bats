@@ -211,3 +211,45 @@ esdb-backup: two: lacks versions 0..0, which were removed without an archive"
     esdb-verify -q r
     esdb-diff s r
 }
+
+@test "a stream that expired later is restored while schemas are registered or enforced" {
+    echo '.data.n > 0' >check.jq
+    esdb-schema register T --version 1 --check check.jq
+    add a 1 2 3
+    mark
+    local registered=$point
+    esdb-schema enforce T
+    mark
+    add a 4
+    add filler 1 2 3
+    remove --archive --keep 1 a
+    for point in "$registered" "$point"; do
+        rm -rf r
+        restore 0 --to "$point" s
+        assert_shows a '1 2 3'
+    done
+    run ! esdb-append -q -t T -d n:=0 a
+    assert_regex "$output" check
+}
+
+@test "a snapshot that was removed later is named if the stream lacks the events that it stood for" {
+    local stream
+    for stream in a whole; do
+        add "$stream" 1 2 3
+        echo 1 | esdb-snapshot save --version 2 "$stream"
+    done
+    esdb-scavenge -q --keep 1 a
+    mark
+    for stream in a whole; do
+        add "$stream" 4
+        echo 2 | esdb-snapshot save --version 3 "$stream"
+    done
+    esdb-backup restore -q --to "$point" s complete
+    # shellcheck disable=SC2016 # the name of a stream
+    esdb-stream set --max-count 1 '$snapshot:*'
+    add filler 1 2 3
+    esdb-scavenge -q
+    restore 9 --to "$point" s
+    assert_equal "${stderr%%$'\n'*}" 'esdb-backup: a: may lack its snapshot of that time, which was removed later'
+    [[ $stderr != *whole* ]]
+}
