@@ -35,7 +35,7 @@ def parse(world: World, result: Result) -> Reading:
             raise world.diverged('a reader gets events twice or out of order', line)
         end = e['position'] + 1
         if e['stream_id'] in (*STREAMS, COPIES):
-            if e['data.v'] != f'secret-{e["event_id"]}-':
+            if e.get('data.v') != f'secret-{e["event_id"]}-':
                 raise world.diverged('an event has the wrong data', line)
             events.append(Event(e['position'], e['stream_id'], e['version'], e['event_id'], e['epoch_us']))
     return Reading(events, end, result)

@@ -6,6 +6,7 @@ import contextlib
 import dataclasses
 import tempfile
 import time
+import traceback
 from collections.abc import Iterator
 
 from steps import Step, begin
@@ -15,13 +16,23 @@ SIMPLEST = {'padding': 0, 'count': 1, 'batch': 1, 'compacts': True, 'archive': '
             'source': 's'}
 
 
+def apply(step: Step, world: World) -> None:
+    """Output that a step cannot make sense of is a failure of the seed, and does not end the search."""
+    try:
+        step.apply(world)
+    except Diverged:
+        raise
+    except Exception as error:
+        raise world.diverged(f'the step {type(step).__name__} raises {type(error).__name__}', traceback.format_exc(limit=-3)) from None
+
+
 def play(tools: str, work: str, steps: list[Step]) -> World:
     with tempfile.TemporaryDirectory(dir=work) as path, contextlib.suppress(Diverged):
         world = World(tools, path)
         begin(world)
         for step in steps:
             world.step = step.number
-            step.apply(world)
+            apply(step, world)
             world.counts['steps'] += 1
     return world
 
