@@ -21,6 +21,7 @@
 
 #include "format/bookkeeping.h"
 #include "format/checksum.h"
+#include "format/system_streams.h"
 #include "libcore/backup/lost_records.h"
 #include "libcore/backup/restore_source.h"
 #include "libcore/backup/restore_tombstones.h"
@@ -35,6 +36,7 @@
 #include "libcore/os/calls.h"
 #include "libcore/os/owner.h"
 #include "libcore/store/store.h"
+#include "libcore/stream/delete.h"
 
 #define TRIES 3 /* while scavenges rewrite the source */
 
@@ -116,6 +118,20 @@ static int cannot_end(struct restore *x, uint64_t first, uint64_t end, const cha
                    (unsigned long long)first, (unsigned long long)end - 1, why);
 }
 
+/* Returns whether the first `keep` events of a frame end with a placeholder, or among the truncations that hide it. */
+static bool exposes_placeholder(const unsigned char *bytes, const struct fmt_frame *f, uint32_t keep) {
+    struct esdb_text stream = {0}; /* of a placeholder that only its tombstones have followed */
+    struct fmt_event e;
+    size_t at = f->header_len;
+    for (uint32_t i = 0; i <= keep && !fmt_event_decode(bytes + at, f->frame_len - at, &e); i++, at += e.event_len) {
+        if (!fmt_is_meta(e.stream_id) || !fmt_text_equal(fmt_name_after(e.stream_id, FMT_META_PREFIX), stream))
+            stream = (struct esdb_text){0};
+        if (i < keep && fmt_text_is(e.event_type, ES_PLACEHOLDER_TYPE))
+            stream = e.stream_id;
+    }
+    return stream.len > 0;
+}
+
 /* Makes a frame with the first events of another one, up to position `stop`, in a buffer. */
 static int cut_frame(struct restore *x, const unsigned char *bytes, struct fmt_frame f, struct es_buffer *out) {
     unsigned char header[FMT_FRAME_HEADER_SIZE];
@@ -126,6 +142,8 @@ static int cut_frame(struct restore *x, const unsigned char *bytes, struct fmt_f
     if (fmt_has_bookkeeping(f.flags, bytes, at, f.frame_len))
         return cannot_end(x, f.first_position, f.first_position + f.count,
                           "belong to one batch with its bookkeeping, as of a resumable import or a link");
+    if (exposes_placeholder(bytes, &f, keep))
+        return cannot_end(x, f.first_position, f.first_position + f.count, "were written together by a restore");
     for (uint32_t i = 0; i < keep; i++) { /* already checked with their frame */
         if (fmt_event_decode(bytes + at, f.frame_len - at, &e))
             return fail(x, ESDB_ECORRUPT, "an event of the frame to be cut");

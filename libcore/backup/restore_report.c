@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "format/system_streams.h"
+#include "libcore/base/each.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
@@ -27,9 +28,9 @@ struct erased_count {
     const struct es_tombstones *earlier; /* what these hide does not count */
     const struct es_version_range *ranges;
     size_t range_count;
-    uint64_t hidden_before; /* even in archives */
-    uint64_t counted_before;
-    uint64_t count;
+    uint64_t certain_before;   /* later versions may have been appended after the cut */
+    struct es_buffer archived; /* struct es_version_range, in any order; a summary overlaps others */
+    uint64_t certain, possible;
 };
 
 /* Returns whether the log has the event whole, and no tombstone hides it. */
@@ -40,19 +41,31 @@ static bool is_shown(const struct erased_count *c, uint64_t version) {
            es_stream_trace(c->db, c->stream, version, &trace, NULL) == 0 && trace.checksum != 0;
 }
 
-static void count_within(struct erased_count *c, uint64_t from, uint64_t before, bool is_in_log) {
-    from = MAX(from, MAX(c->hidden_before, c->counted_before));
-    for (size_t i = 0; i < c->range_count; i++)
-        for (uint64_t v = MAX(from, c->ranges[i].from); v <= c->ranges[i].to && v < before; v++)
-            c->count += !es_tombstones_erased(c->earlier, c->stream, v) && !(is_in_log && is_shown(c, v));
-    c->counted_before = MAX(c->counted_before, before);
+static bool is_archived(const struct erased_count *c, uint64_t version) {
+    for (ES_EACH(es_version_range, r, c->archived))
+        if (r->from <= version && version <= r->to)
+            return true;
+    return false;
 }
 
-static int count_if_archived(void *context, const struct esdb_event *e) {
+static int note_if_archived(void *context, const struct esdb_event *e) {
+    struct erased_count *c = context;
     struct es_removal r;
-    if (es_removal_read(e, &r) && r.archived)
-        count_within(context, r.first_version, r.last_version + 1, false);
-    return 0;
+    if (!es_removal_read(e, &r) || !r.archived)
+        return 0;
+    const struct es_version_range versions = {r.first_version, r.last_version};
+    return es_buffer_add(&c->archived, &versions, sizeof versions);
+}
+
+static void count_if_lacking(struct erased_count *c, uint64_t version, uint64_t truncated_before) {
+    if (es_tombstones_erased(c->earlier, c->stream, version))
+        return;
+    if (version < truncated_before ? !is_archived(c, version) : is_shown(c, version))
+        return;
+    if (version < c->certain_before)
+        c->certain++;
+    else
+        c->possible++;
 }
 
 static int count_erased(struct erased_count *c, struct esdb_error *err) {
@@ -66,30 +79,38 @@ static int count_erased(struct erased_count *c, struct esdb_error *err) {
         rc = es_stream_version_before(c->db, c->stream, UINT64_MAX, &last, err);
     if (rc != 0 || now.closed)
         return rc;
-    c->hidden_before = MAX(now.deleted_before, now.archived_from);
-    rc = es_each_event(c->db, &q, count_if_archived, c, err);
-    count_within(c, now.truncated_before, (uint64_t)(last + 1), true);
-    return rc;
+    const uint64_t hidden_before = MAX(now.deleted_before, now.archived_from); /* even in archives */
+    const uint64_t before = MAX(now.truncated_before, (uint64_t)(last + 1));
+    rc = es_each_event(c->db, &q, note_if_archived, c, err);
+    for (size_t i = 0; rc == 0 && i < c->range_count; i++)
+        for (uint64_t v = MAX(hidden_before, c->ranges[i].from); v <= c->ranges[i].to && v < before; v++)
+            count_if_lacking(c, v, now.truncated_before);
+    es_buffer_release(&c->archived);
+    return rc == -ENOMEM ? es_fail(err, rc, "%s", c->db->path) : rc;
 }
 
-/* Names the stream if `later` has erased events of it that `earlier` has not, and that `db` does not show. */
-static int name_if_erased(esdb *db, struct esdb_text stream, const struct es_tombstones *earlier,
-                          const struct es_tombstones *later, uint64_t *named, struct esdb_error *err) {
-    struct erased_count c = {.db = db, .stream = stream, .earlier = earlier};
+/* Names the stream if `later` has erased events of it that `earlier` has not, and that the new store does not show. */
+static int name_if_erased(const struct es_truncation_replay *t, struct esdb_text stream,
+                          const struct es_tombstones *earlier, const struct es_tombstones *later, uint64_t *named,
+                          struct esdb_error *err) {
+    struct erased_count c = {
+        .db = t->to, .stream = stream, .earlier = earlier, .certain_before = es_certain_before(t, stream)};
     c.ranges = es_tombstones_ranges(later, stream, &c.range_count);
     int rc = c.range_count > 0 && es_is_data_stream(stream) ? count_erased(&c, err) : 0;
-    if (rc < 0 || c.count == 0)
+    const uint64_t count = c.certain + c.possible;
+    if (rc < 0 || count == 0)
         return rc;
-    es_notice("%.*s: lacks %" PRIu64 " event%s erased later", (int)stream.len, stream.at, c.count,
-              c.count == 1 ? " that was" : "s that were");
+    es_notice("%.*s: %s %" PRIu64 " event%s erased later", (int)stream.len, stream.at,
+              c.possible == 0 ? "lacks" : "may lack up to", count, count == 1 ? " that was" : "s that were");
     ++*named;
     return 0;
 }
 
-int es_report_erased(esdb *db, const struct es_tombstones *earlier, struct esdb_error *err) {
+int es_report_erased(const struct es_truncation_replay *t, const struct es_tombstones *earlier,
+                     struct esdb_error *err) {
     struct es_tombstones *now = NULL;
     uint64_t named = 0;
-    int rc = es_tombstones_open(db, UINT64_MAX, &now, err);
+    int rc = es_tombstones_open(t->to, UINT64_MAX, &now, err);
     for (size_t i = 0; rc == 0 && i < now->slots; i++) {
         const struct es_tombstones_entry *e = &now->slot[i];
         const struct esdb_text stream = es_tombstones_name(now, e);
@@ -98,7 +119,7 @@ int es_report_erased(esdb *db, const struct es_tombstones *earlier, struct esdb_
         if (e->first_version == UINT64_MAX)
             es_notice("%.*s: lacks all events, because it was permanently deleted later", (int)stream.len, stream.at);
         else
-            rc = name_if_erased(db, stream, earlier, now, &named, err);
+            rc = name_if_erased(t, stream, earlier, now, &named, err);
     }
     es_tombstones_close(now);
     return rc;
@@ -147,15 +168,15 @@ static int name_closed(const struct es_tombstones *later, const struct es_tombst
     return rc;
 }
 
-int es_report_unrecorded(esdb *from, esdb *db, bool has_holes, uint64_t *count, struct esdb_error *err) {
+int es_report_unrecorded(const struct es_truncation_replay *t, uint64_t *count, struct esdb_error *err) {
     struct es_tombstones *later = NULL, *now = NULL;
-    int rc = es_tombstones_open(from, UINT64_MAX, &later, err);
+    int rc = es_tombstones_open(t->from, UINT64_MAX, &later, err);
     if (rc == 0)
-        rc = es_tombstones_open(db, UINT64_MAX, &now, err);
+        rc = es_tombstones_open(t->to, UINT64_MAX, &now, err);
     for (size_t i = 0; rc == 0 && i < later->slots; i++)
         if (later->slot[i].name_len > 0)
-            rc = name_if_erased(db, es_tombstones_name(later, &later->slot[i]), now, later, count, err);
-    if (rc == 0 && has_holes)
+            rc = name_if_erased(t, es_tombstones_name(later, &later->slot[i]), now, later, count, err);
+    if (rc == 0 && t->has_holes)
         rc = name_closed(later, now, count, err);
     es_tombstones_close(later);
     es_tombstones_close(now);

@@ -8,12 +8,12 @@
 /* For struct es_truncation_replay. `count` is a uint64_t, which is incremented. */
 void es_report_removed(void *count, const struct es_lost_versions *lost);
 
-/* Names the streams in which `db` has hidden events by erasures and permanent deletions since it had the tombstones `earlier`.
+/* Names the streams in which t->to has hidden events by erasures and permanent deletions since it had the tombstones `earlier`.
  * Call it before a compaction forgets the names. */
-int es_report_erased(esdb *db, const struct es_tombstones *earlier, struct esdb_error *err);
+int es_report_erased(const struct es_truncation_replay *t, const struct es_tombstones *earlier, struct esdb_error *err);
 
-/* Names the streams from which erasures and permanent deletions of `from` have taken events, although `db` does not record
- * them. Adds their number to *count. has_holes: events were removed from the log of `db`. */
-int es_report_unrecorded(esdb *from, esdb *db, bool has_holes, uint64_t *count, struct esdb_error *err);
+/* Names the streams from which erasures and permanent deletions of t->from have taken events, although t->to does not record
+ * them. Adds their number to *count. */
+int es_report_unrecorded(const struct es_truncation_replay *t, uint64_t *count, struct esdb_error *err);
 
 #endif

@@ -66,7 +66,7 @@ static int take_erasures(struct replay *r) {
     if (rc == 0 && x->erasures)
         rc = take_erasures_at(r, x->erasures, true);
     if (rc == 0 && earlier)
-        rc = es_report_erased(x->to, earlier, r->err);
+        rc = es_report_erased(&r->truncations, earlier, r->err);
     es_tombstones_close(earlier);
     return rc;
 }
@@ -77,8 +77,7 @@ static int report_unrecorded(struct replay *r) {
     uint64_t intended = 0;
     if (!x->how->skips_erasures && !x->how->names_erased)
         return 0;
-    return es_report_unrecorded(x->from, x->to, r->truncations.has_holes,
-                                x->how->skips_erasures ? &x->losses : &intended, r->err);
+    return es_report_unrecorded(&r->truncations, x->how->skips_erasures ? &x->losses : &intended, r->err);
 }
 
 /* Archives elsewhere are left to a scavenge of the restored store, which knows that they are outdated. */
@@ -124,5 +123,6 @@ int es_restore_tombstones(struct es_restored_tombstones *x, struct esdb_error *e
         rc = compact_log(x->to, err);
     x->lacks_archives = archives.lost > 0;
     es_buffer_release(&r.truncations.lengths);
+    es_buffer_release(&r.truncations.estimates);
     return rc;
 }

@@ -13,6 +13,7 @@
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "libcore/append/append.h"
 #include "libcore/base/each.h"
 #include "libcore/base/json_writer.h"
@@ -35,9 +36,10 @@ struct stream {
     struct es_stream_tombstones then; /* at the cut */
     struct es_buffer erased;          /* a copy of then.erased, since reading may remap the log */
     struct es_stream_length length;
-    bool is_empty;          /* nothing of it is in the new log */
-    uint64_t gone_before;   /* the versions from then.truncated_before up to this one need a truncation */
-    struct es_buffer parts; /* struct es_removal: those versions, the newest first */
+    uint64_t placeholder_before; /* the truncation of a placeholder that would follow the record read last */
+    bool is_empty;               /* nothing of it is in the new log */
+    uint64_t gone_before;        /* the versions from then.truncated_before up to this one need a truncation */
+    struct es_buffer parts;      /* struct es_removal: those versions, the newest first */
     struct esdb_error *err;
 };
 
@@ -121,11 +123,25 @@ static bool precedes_cut(const struct es_truncation_replay *x, uint64_t position
     return position < x->end && epoch_us <= x->until_us;
 }
 
+/* The placeholder of an earlier restore directly precedes the record that both truncates and erases it: add_placeholder(). */
+static void narrow_by_placeholder(struct stream *s, const struct esdb_event *e) {
+    struct esdb_text erased = {0}, array;
+    uint64_t before;
+    if (!es_json_number(e->data, "truncated_before", &before))
+        return;
+    if (fmt_json_find(e->data, "erased", &array) && array.len >= 2)
+        erased = (struct esdb_text){array.at + 1, array.len - 2};
+    if (before > 0 && before == s->placeholder_before && es_tombstones_in_ranges(erased, before - 1))
+        narrow(&s->length, before - 1, e->position < s->x->end);
+    s->placeholder_before = es_tombstones_in_ranges(erased, before) ? 0 : before + 1;
+}
+
 static int narrow_by_record(void *context, const struct esdb_event *e) {
     struct stream *s = context;
     const struct es_truncation_replay *x = s->x;
     struct es_erased_event erased;
     struct es_removal r;
+    narrow_by_placeholder(s, e);
     if (es_erased_event_read(e, &erased) && e->position < x->end)
         narrow(&s->length, erased.version, true);
     else if (erased.epoch_us != 0 && erased.epoch_us != x->last_epoch_us)
@@ -165,7 +181,15 @@ static int estimate_length(struct stream *s, uint64_t truncated_later) {
         narrow(&s->length, truncated_later - 1, false);
     int rc = es_each_event(s->x->from, &q, narrow_by_record, s, s->err);
     s->length.at_most = s->x->has_holes ? MAX(s->length.at_most, s->length.at_least) : s->length.at_least;
+    if (rc == 0 && s->length.at_least < s->length.at_most &&
+        es_buffer_add(&s->x->estimates, &s->length, sizeof s->length) < 0)
+        rc = es_fail(s->err, -ENOMEM, "a truncation");
     return rc;
+}
+
+uint64_t es_certain_before(const struct es_truncation_replay *x, struct esdb_text stream) {
+    const struct es_stream_length length = known_length(&x->estimates, fmt_checksum(stream.at, stream.len));
+    return length.at_most == UINT64_MAX ? UINT64_MAX : length.at_least;
 }
 
 static int measure(struct stream *s, uint64_t truncated_later) {
@@ -458,6 +482,7 @@ int es_truncations_take(struct es_truncation_replay *x, struct esdb_error *err) 
     }
     if (rc == 0)
         rc = flush(&w, err);
+    sort_lengths(&x->estimates);
     es_tombstones_close(later);
     esdb_batch_close(w.batch);
     return rc;

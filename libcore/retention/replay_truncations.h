@@ -28,12 +28,16 @@ struct es_truncation_replay {
     struct es_buffer lengths; /* struct es_stream_length: what archives show; the caller releases it */
     void (*lost)(void *context, const struct es_lost_versions *lost);
     void *context;
-    bool has_archived; /* result: events that the log had at the cut are now in archives only */
+    bool has_archived;          /* result: events that the log had at the cut are now in archives only */
+    struct es_buffer estimates; /* result, struct es_stream_length: those that stay inexact; the caller releases it */
 };
 
 /* Truncates each stream of `to` as far as its events are gone, and records which of them `from` has archived. Afterwards every
  * stream that is known to have existed at the cut has an event in the log, so call this before es_erasures_take(). */
 int es_truncations_take(struct es_truncation_replay *x, struct esdb_error *err);
+
+/* Returns the first version of a stream that `to` accounts for although it may follow the cut. UINT64_MAX: there is none. */
+uint64_t es_certain_before(const struct es_truncation_replay *x, struct esdb_text stream);
 
 /* Finds the first version from which `to` has all events of a stream that were not erased. Only versions that `from` has
  * truncated can be gone. UINT64_MAX: nothing is left of the stream. */
