@@ -253,3 +253,81 @@ esdb-backup: two: lacks versions 0..0, which were removed without an archive"
     assert_equal "${stderr%%$'\n'*}" 'esdb-backup: a: may lack its snapshot of that time, which was removed later'
     [[ $stderr != *whole* ]]
 }
+
+@test "an erased event is named although only a summary says that it was archived" {
+    local n
+    add a 1
+    for n in {2..10}; do
+        add a "$n"
+        remove --archive --keep 1 a
+        [ "$n" != 3 ] || esdb-scavenge -q --erase a-1
+        [ "$n" != 8 ] || esdb-scavenge -q --erase a-7
+    done
+    add filler 1 2 3
+    esdb-scavenge -q
+    mark
+    esdb-scavenge -q --erase a-2
+    restore 0 --to "$point" s
+    assert_equal "$stderr" 'esdb-backup: a: lacks 1 event that was erased later'
+}
+
+@test "an erased event that may have followed the point is not said to be missing for certain" {
+    add a 1
+    mark
+    add a 2 3
+    esdb-link create copies a --jq '{data: .data.n}'
+    esdb-link run --once
+    add filler 1 2 3
+    remove --archive --ignore-subscriptions --before-version 3 a
+    esdb-scavenge -q --erase a-2
+    run_split esdb-backup restore -q --to "$point" s r
+    assert_regex "$stderr" 'a: may lack up to 1 event that was erased later'
+}
+
+@test "the placeholder of an earlier restore is not named as a loss" {
+    add a 1 2
+    add filler 1 2 3
+    remove --before-version 2 a
+    mark
+    add a 3 4
+    add filler 4 5 6
+    remove --keep 1 a
+    esdb-backup restore -q --to "$point" s first
+    export ESDB_STORE=$PWD/first
+    add a 5
+    add filler 7 8 9
+    esdb-scavenge -q
+    restore 0 --to "$point" first
+    assert_equal "$stderr" ''
+}
+
+@test "a restore does not end between a placeholder and its truncation" {
+    add a 1 2
+    mark
+    add a 3
+    add filler 1 2 3
+    remove --archive --keep 1 a
+    esdb-backup restore -q --to "$point" s first
+    local placeholder=$((${point#pos:} + 1))
+    run_split esdb-backup restore -q --to "pos:$placeholder" first r
+    assert_equal "$status" 4
+    assert_regex "$stderr" "positions $placeholder to $((placeholder + 1)) were written together by a restore"
+    restore 0 --to "pos:$((placeholder + 1))" first
+    assert_shows a '1 2'
+}
+
+@test "--erasures spares a removed event and its copies if the other store gave its version to a new one" {
+    mark
+    esdb-backup restore -q --to "$point" s other
+    add a 1 2
+    esdb-link create copies a --jq '{data: {n: .data.n}}'
+    esdb-link run --once
+    add filler 1 2 3
+    remove --archive --keep 1 a
+    ESDB_STORE=$PWD/other add a 7 8
+    esdb-scavenge -q -S other --erase a-7
+    restore 0 --erasures other s
+    assert_shows a '1 2'
+    # shellcheck disable=SC2016 # the name of a stream
+    assert_shows '$link:copies' '1 2'
+}
