@@ -7,7 +7,7 @@ import re
 import shlex
 
 from checks import check_archives, check_files, check_verifies, compare, names, read_log, secrets_in
-from model import COPIES, STREAMS, Answer, Event, History, Losses, Span, had_happened, losses_of
+from model import COPIES, STREAMS, Answer, Event, History, Losses, Span, had_happened, losses_of, of_unknown_length
 from steps import Mount, RepeatErasures, Step, run_scavenge
 from world import Result, Saved, World
 
@@ -152,7 +152,8 @@ class Restore(Step):
         result, end = self.restore(world, source.history, ['--erasures', 's'] * takes_erasures)
         world.require(result, 'a restore', 0, 9)
         world.counts['restores'] += 1
-        past = self.state_at(world, source, end).cut(end)
+        state = self.state_at(world, source, end)
+        past = state.cut(end)
         newest = source.history.cut(end)
         past.link_may_be_stuck, past.shared_places = newest.link_may_be_stuck, newest.shared_places
         later = Span(world.step, end, end + 1)
@@ -161,6 +162,8 @@ class Restore(Step):
             past.erased = {name: later for name in common & newer.erased.keys()} | past.erased
             past.unfinished = {name: later for name in common & newer.unfinished.keys() - past.erased.keys()} | past.unfinished
         losses = use_restored(world, past, source, set(past.visible()))
+        unknown = of_unknown_length(state, end, set(world.store.visible()))
+        losses.possible.update(stream for stream in unknown if f'{stream}: may lack' in result.err)
         check_report(world, result, losses if self.to and end < source.history.end else losses._replace(erased=set()))
         check_restored(world)
 

@@ -117,6 +117,13 @@ class Losses(NamedTuple):
     possible: set[str]
 
 
+def of_unknown_length(history: History, end: int, shown: set[Event]) -> set[str]:
+    """The streams of which a restore cannot tell how long they were before position `end`: its log shows nothing of them, and
+    their next event is neither in the log nor in an archive of the store. It may warn that they lack events."""
+    following = {e.stream: e for e in reversed(history.events) if e.position >= end}
+    return {stream for stream, e in following.items() if e in history.removed and e not in history.in_archives(OWN)} - {e.stream for e in shown}
+
+
 def losses_of(past: History, shown: set[Event]) -> Losses:
     """What a reader could see at the end of `past`, in the log or in archives, and cannot see in a restored store whose log has `shown`."""
     losses = Losses(set(), set(), {COPIES} if past.link_may_be_stuck else set())
