@@ -217,15 +217,15 @@ esdb-backup: two: lacks versions 0..0, which were removed without an archive"
     esdb-schema register T --version 1 --check check.jq
     add a 1 2 3
     mark
-    local registered=$point
+    local registered=$point to
     esdb-schema enforce T
     mark
     add a 4
     add filler 1 2 3
     remove --archive --keep 1 a
-    for point in "$registered" "$point"; do
+    for to in "$registered" "$point"; do
         rm -rf r
-        restore 0 --to "$point" s
+        restore 0 --to "$to" s
         assert_shows a '1 2 3'
     done
     run ! esdb-append -q -t T -d n:=0 a
@@ -292,11 +292,11 @@ esdb-backup: two: lacks versions 0..0, which were removed without an archive"
     add a 3 4
     add filler 4 5 6
     remove --keep 1 a
-    esdb-backup restore -q --to "$point" s first
-    export ESDB_STORE=$PWD/first
+    restore 0 --to "$point" s
     add a 5
     add filler 7 8 9
     esdb-scavenge -q
+    mv r first
     restore 0 --to "$point" first
     assert_equal "$stderr" ''
 }

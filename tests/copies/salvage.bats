@@ -132,7 +132,6 @@ is_sound() {
 
 @test "the store is sound if the damage takes the first hole and the rest of its stream" {
     new_store packed --segment-size 64K
-    export ESDB_STORE=$PWD/packed
     seq 4 | esdb-append -q --lines -t T --batch 1 a
     seq 2000 | esdb-append -q --lines -t T --batch 100 filler
     esdb-scavenge -q --no-require-snapshot --archive --compress --keep 1 a
