@@ -24,6 +24,8 @@ static int take_truncations(struct replay *r, struct es_restored_archives *archi
         rc = es_restore_archive_places(archives, r->err);
     if (rc == 0)
         rc = es_truncations_take(t, r->err);
+    if (rc == 0)
+        rc = es_lost_snapshots_report(t->from, t->to, &r->x->end, &r->x->losses, r->err);
     if (rc == 0 && t->has_archived)
         es_notice("some events of that time were archived later; read them with --with-archive");
     if (rc == 0 && t->has_archived && t->last_epoch_us > r->x->how->o.until_us &&
@@ -64,7 +66,7 @@ static int take_erasures(struct replay *r) {
     if (rc == 0 && x->erasures)
         rc = take_erasures_at(r, x->erasures, true);
     if (rc == 0 && earlier)
-        rc = es_report_erased(x->to, earlier, r->err);
+        rc = es_report_erased(&r->truncations, earlier, r->err);
     es_tombstones_close(earlier);
     return rc;
 }
@@ -75,8 +77,7 @@ static int report_unrecorded(struct replay *r) {
     uint64_t intended = 0;
     if (!x->how->skips_erasures && !x->how->names_erased)
         return 0;
-    return es_report_unrecorded(x->from, x->to, r->truncations.has_holes,
-                                x->how->skips_erasures ? &x->losses : &intended, r->err);
+    return es_report_unrecorded(&r->truncations, x->how->skips_erasures ? &x->losses : &intended, r->err);
 }
 
 /* Archives elsewhere are left to a scavenge of the restored store, which knows that they are outdated. */
@@ -122,5 +123,6 @@ int es_restore_tombstones(struct es_restored_tombstones *x, struct esdb_error *e
         rc = compact_log(x->to, err);
     x->lacks_archives = archives.lost > 0;
     es_buffer_release(&r.truncations.lengths);
+    es_buffer_release(&r.truncations.estimates);
     return rc;
 }
