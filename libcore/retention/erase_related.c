@@ -61,19 +61,21 @@ static int is_spared(struct walk *w, struct esdb_text stream, uint64_t version, 
 
 static int compare_removal(void *context, const struct es_removal *r, struct esdb_error *err) {
     const struct target *t = context;
+    const bool is_older = r->last_epoch_us != 0 && r->last_epoch_us < t->first_epoch_us;
     (void)err;
-    return r->last_epoch_us < t->first_epoch_us || r->first_epoch_us > t->last_epoch_us ? ESDB_END : 0;
+    return is_older || r->first_epoch_us > t->last_epoch_us ? ESDB_END : 0;
 }
 
-/* Sets *out if the event that retention removed at that version had a different time. */
-static int is_other_removed(struct walk *w, struct esdb_text stream, struct target t, bool *out) {
+int es_removed_had_other_time(esdb *db, struct esdb_text stream, uint64_t version, uint64_t first_epoch_us,
+                              uint64_t last_epoch_us, bool *out, struct esdb_error *err) {
+    struct target t = {.first_epoch_us = first_epoch_us, .last_epoch_us = last_epoch_us};
     struct esdb_query q = es_stream_query(&stream, 0);
     struct es_stream_filter filter;
-    q.from_version = q.to_version = t.version;
-    int rc = es_stream_filter_init(&filter, &q, w->err);
+    q.from_version = q.to_version = version;
+    int rc = es_stream_filter_init(&filter, &q, err);
     if (rc < 0)
         return rc;
-    rc = es_removals_each(w->db, &filter, &q, 0, q.to_position, compare_removal, &t, w->err);
+    rc = es_removals_each(db, &filter, &q, 0, q.to_position, compare_removal, &t, err);
     es_stream_filter_release(&filter);
     *out = rc == ESDB_END;
     return rc < 0 ? rc : 0;
@@ -90,7 +92,9 @@ static int erase_in(struct walk *w, struct esdb_text stream, const struct target
     if (rc == ESDB_ENOTFOUND) { /* a truncated event may have left snapshots and the like, or be in an archive */
         there.epoch_us = t->first_epoch_us == t->last_epoch_us ? t->first_epoch_us : 0;
         spared = t->version >= tombstones.truncated_before;
-        rc = spared ? 0 : is_other_removed(w, stream, *t, &spared);
+        rc = spared ? 0
+                    : es_removed_had_other_time(w->db, stream, t->version, t->first_epoch_us, t->last_epoch_us, &spared,
+                                                w->err);
     } else if (rc == 0 && (there.epoch_us < t->first_epoch_us || there.epoch_us > t->last_epoch_us)) {
         spared = true;
     } else if (rc == 0) {

@@ -13,9 +13,7 @@
 #include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/query/erased_event.h"
-#include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
-#include "libcore/query/removals.h"
 #include "libcore/retention/erase_inherited.h"
 #include "libcore/retention/erase_related.h"
 #include "libcore/retention/erased_remains.h"
@@ -52,34 +50,17 @@ static bool stands_in(const struct taking *t, struct esdb_text stream, uint64_t 
            erased.position == emptied.position;
 }
 
-struct removal_search {
-    const struct es_erased_event *erased;
-    bool is_other; /* the event that had its version was older or newer */
-};
-
-static int compare_times(void *context, const struct esdb_event *e) {
-    struct removal_search *s = context;
-    const struct es_erased_event *x = s->erased;
-    struct es_removal r;
-    if (es_removal_read(e, &r) && r.first_version <= x->version && x->version <= r.last_version)
-        s->is_other |= x->epoch_us < r.first_epoch_us || (r.last_epoch_us != 0 && x->epoch_us > r.last_epoch_us);
-    return 0;
-}
-
 /* Sets *out if `to` has truncated that version, unless its record shows that a different event had it. An archive may still hold
  * the event, and links their copies. */
 static int is_truncated(struct taking *t, struct esdb_text stream, const struct es_erased_event *x, bool *out) {
-    char room[FMT_NAME_ROOM];
-    const struct esdb_text meta = fmt_name_join(room, FMT_META_PREFIX, stream);
-    const struct esdb_query q = es_stream_query(&meta, ESDB_WITH_SYSTEM | ES_MAY_SKIP);
-    struct removal_search s = {.erased = x};
+    bool is_other = false;
     struct es_stream_tombstones tombstones;
     int rc = es_tombstones_of(t->to, stream, UINT64_MAX, &tombstones, t->err);
     *out = rc == 0 && !tombstones.closed && x->version < tombstones.truncated_before;
     if (!*out || x->epoch_us == 0 || es_tombstones_in_ranges(tombstones.erased, x->version))
         return rc;
-    rc = es_each_event(t->to, &q, compare_times, &s, t->err);
-    *out = !s.is_other;
+    rc = es_removed_had_other_time(t->to, stream, x->version, x->epoch_us, x->epoch_us, &is_other, t->err);
+    *out = !is_other;
     return rc;
 }
 
