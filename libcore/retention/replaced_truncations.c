@@ -69,6 +69,9 @@ int es_truncations_restate(esdb *db, uint64_t end, const struct es_removal *summ
     until_cut.replaced_position = 0;
     until_cut.last_version = MIN(summary->last_version, now.truncated_before - 1);
     until_cut.last_position = MIN(summary->last_position, end - 1);
+    until_cut.own_before = MIN(summary->own_before, until_cut.last_version + 1);
+    if (until_cut.own_from >= until_cut.own_before)
+        until_cut.own_from = until_cut.own_before = 0;
     return append_record(db, &until_cut, &now, err);
 }
 

@@ -324,13 +324,14 @@ static int write_stream(struct stream *s, struct writer *w) {
 static int restate_if_summary(void *context, const struct esdb_event *e) {
     const struct stream *s = context;
     struct es_removal r;
-    if (!es_removal_read(e, &r) || r.replaced_position == 0)
+    if (!es_removal_read(e, &r) || r.first_version >= s->then.truncated_before)
         return 0;
     r.stream = s->name;
     return es_truncations_restate(s->x->to, s->x->end, &r, s->err);
 }
 
-/* Records again the removals before the cut whose own records a later summary has replaced. */
+/* Records again the removals before the cut whose own records a later summary has replaced. What an earlier restore has recorded
+ * again counts as a summary, too. */
 static int restate_summaries(struct stream *s) {
     struct esdb_query q = es_stream_query(&s->meta, ESDB_WITH_SYSTEM | ES_MAY_SKIP);
     q.from_position = s->x->end;
