@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "format/text/utf8.h"
+#include "libcore/archive/archive_fork.h"
 #include "libcore/archive/archive_index.h"
 #include "libcore/archive/archive_links.h"
 #include "libcore/base/each.h"
@@ -27,6 +28,7 @@ struct wanted {
 struct found {
     uint64_t version, epoch_us;
     const struct wanted *id;
+    bool is_of_this_history;
 };
 
 struct erasing {
@@ -40,6 +42,8 @@ struct erasing {
     struct es_archive_draft draft;
     const struct es_archive_manifest *old; /* from which the draft is being made */
     struct es_buffer events;               /* struct found */
+    const struct es_archive_fork *fork;    /* of the current archive; NULL: it is not known to be of another history */
+    bool spares_other_history;             /* the current archive may lose only events that this store shares */
 };
 
 static const struct found *found(const struct erasing *x, size_t *count) {
@@ -117,14 +121,17 @@ static int look(void *context, const struct esdb_event *e, struct esdb_text line
     (void)line;
     if (!id)
         return 0;
-    struct found f = {e->version, e->epoch_us, id};
+    struct found f = {e->version, e->epoch_us, id, !x->fork || es_archive_fork_shares(x->a->db, x->fork, e)};
+    if (x->spares_other_history && !f.is_of_this_history)
+        return 0;
     return es_buffer_add(&x->events, &f, sizeof f) < 0 ? es_fail(err, -ENOMEM, "an archive") : 0;
 }
 
 static int keep(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
     struct erasing *x = context;
     (void)line;
-    return wanted(x, e) ? 0 : es_draft_add(&x->draft, e, x->old->salt, err);
+    const bool goes = wanted(x, e) && (!x->spares_other_history || es_archive_fork_shares(x->a->db, x->fork, e));
+    return goes ? 0 : es_draft_add(&x->draft, e, x->old->salt, err);
 }
 
 /* Lists the erased events in a manifest, after those that the old one lists. */
@@ -193,7 +200,7 @@ static int decide(struct erasing *x, const struct es_archive_entry *entry, struc
     const struct found *f = found(x, &count);
     for (size_t i = 0; rc == 0 && i < count; i++) {
         struct esdb_error why = {0};
-        if (tombstones.closed || f[i].version >= tombstones.truncated_before)
+        if (!f[i].is_of_this_history || tombstones.closed || f[i].version >= tombstones.truncated_before)
             continue;
         rc = es_version_erase(db, stream, f[i].version, f[i].epoch_us, f[i].id->reason, &why);
         if (rc == ESDB_ENOTFOUND) /* permanently deleted meanwhile */
@@ -218,28 +225,59 @@ static int check_deleted(esdb_archive *a, const struct es_archive_entry *entry, 
     return es_pass_on(err, rc, &why);
 }
 
-static int erase_in(struct erasing *x, const struct es_archive_entry *entry, struct esdb_error *err) {
+/* Fills x->events. */
+static int find_events(struct erasing *x, const char *key, struct es_archive_fork *fork, enum es_archive_owner *owner,
+                       struct esdb_error *err) {
     struct es_archive_manifest m;
-    enum es_archive_owner owner;
-    struct esdb_error why = {0};
-    size_t count;
     x->events.len = 0;
-    int rc = es_archive_load_own(x->a, entry->key, look, x, &m, &owner, &why);
+    const int rc = es_archive_load_own(x->a, key, look, x, &m, owner, err);
+    if (rc == 0 && fork && x->events.len > 0 && *owner == ES_ARCHIVE_OF_OTHER_HISTORY)
+        *fork = es_archive_fork_find(x->a->db, &m);
     es_archive_manifest_release(&m);
-    if (rc == ESDB_ENOTFOUND)
-        return check_deleted(x->a, entry, err);
-    if (rc < 0)
-        return es_pass_on(err, rc, &why);
+    return rc;
+}
+
+static int erase_found(struct erasing *x, const struct es_archive_entry *entry, struct esdb_error *err) {
+    size_t count;
     const struct found *f = found(x, &count);
-    if (count > 0)
-        rc = es_archive_may_change(x->a, entry->key, owner, err);
-    if (rc == 0 && count > 0 && x->id_count > 0 && owner == ES_ARCHIVE_OWN)
-        rc = decide(x, entry, err);
+    int rc = count > 0 && x->id_count > 0 ? decide(x, entry, err) : 0;
     if (rc == 0 && count > 0)
         rc = rewrite(x, entry, err);
     for (size_t i = 0; rc == 0 && i < count; i++)
         ++*f[i].id->count;
     return rc;
+}
+
+/* The events before the fork belong to both histories, so either may erase them, as in an archive that ends before the fork.
+ * Later ones are left to their own history, unless the archive is in this store's folder. */
+static int erase_across_fork(struct erasing *x, const struct es_archive_entry *entry,
+                             const struct es_archive_fork *fork, struct esdb_error *err) {
+    const size_t all = x->events.len;
+    struct esdb_error refusal = {0};
+    enum es_archive_owner owner;
+    x->fork = fork;
+    x->spares_other_history = es_archive_may_change(x->a, entry->key, ES_ARCHIVE_OF_OTHER_HISTORY, &refusal) < 0;
+    int rc = find_events(x, entry->key, NULL, &owner, err);
+    if (rc == 0)
+        rc = erase_found(x, entry, err);
+    x->fork = NULL;
+    x->spares_other_history = false;
+    return rc == 0 && x->events.len < all ? es_pass_on(err, refusal.code, &refusal) : rc;
+}
+
+static int erase_in(struct erasing *x, const struct es_archive_entry *entry, struct esdb_error *err) {
+    struct es_archive_fork fork;
+    enum es_archive_owner owner;
+    struct esdb_error why = {0};
+    int rc = find_events(x, entry->key, &fork, &owner, &why);
+    if (rc == ESDB_ENOTFOUND)
+        return check_deleted(x->a, entry, err);
+    if (rc < 0 || x->events.len == 0)
+        return es_pass_on(err, rc, &why);
+    if (owner == ES_ARCHIVE_OF_OTHER_HISTORY)
+        return erase_across_fork(x, entry, &fork, err);
+    rc = es_archive_may_change(x->a, entry->key, owner, err);
+    return rc == 0 ? erase_found(x, entry, err) : rc;
 }
 
 /* ---- copies of links ----
@@ -257,12 +295,17 @@ struct copies {
     const struct es_tombstones *tombstones;
     struct es_buffer sources;  /* struct named_source */
     struct es_buffer versions; /* struct es_version_range */
+    esdb *db;
+    const struct es_archive_fork *fork; /* only copies that this store shares count; NULL: all do */
+    bool has_others;                    /* copies of another history were passed over */
 };
 
 static int look_at_copy(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
     struct copies *c = context;
     const struct es_version_range version = {e->version, e->version};
     (void)line;
+    if (c->fork && !es_archive_fork_shares(c->db, c->fork, e))
+        return 0;
     if (!es_archived_copy_is_stale(c->tombstones, e)) {
         const struct wanted *id = c->by_id ? wanted(c->by_id, e) : NULL;
         struct named_source named = {.id = id};
@@ -274,13 +317,31 @@ static int look_at_copy(void *context, const struct esdb_event *e, struct esdb_t
     return c->sources.failed || c->versions.failed ? es_fail(err, -ENOMEM, "an archive") : 0;
 }
 
-/* ESDB_END: there is nothing to remove. In another history, the same versions stand for other events. */
+/* Looks again at an archive of another history, in which the versions after the fork stand for other events. */
+static int keep_shared_copies(esdb_archive *a, struct copies *c, const char *key, const struct es_archive_manifest *m,
+                              struct esdb_error *err) {
+    const struct es_archive_fork fork = es_archive_fork_find(a->db, m);
+    const size_t all = c->versions.len;
+    struct es_archive_manifest again;
+    enum es_archive_owner owner;
+    c->sources.len = c->versions.len = 0;
+    c->fork = &fork;
+    const int rc = es_archive_load_own(a, key, look_at_copy, c, &again, &owner, err);
+    c->fork = NULL;
+    c->has_others = c->versions.len < all;
+    es_archive_manifest_release(&again);
+    return rc;
+}
+
+/* ESDB_END: there is nothing to remove. */
 static int record_copies(esdb_archive *a, struct copies *c, const struct es_archive_entry *entry,
                          struct esdb_error *err) {
     struct es_archive_manifest m;
     struct esdb_error why = {0};
     enum es_archive_owner owner;
     int rc = es_archive_load_own(a, entry->key, look_at_copy, c, &m, &owner, &why);
+    if (rc == 0 && c->versions.len > 0 && owner != ES_ARCHIVE_OWN)
+        rc = keep_shared_copies(a, c, entry->key, &m, &why);
     es_archive_manifest_release(&m);
     if (rc == ESDB_ENOTFOUND) {
         rc = check_deleted(a, entry, err);
@@ -290,9 +351,6 @@ static int record_copies(esdb_archive *a, struct copies *c, const struct es_arch
         return ESDB_END;
     if (rc < 0)
         return es_pass_on(err, rc, &why);
-    if (owner != ES_ARCHIVE_OWN)
-        return es_fail(err, ESDB_EHISTORY, "%s/%s: not changed, because it belongs to another history of the store",
-                       a->where, entry->key);
     const struct named_source *named = (const struct named_source *)(const void *)c->sources.at;
     for (size_t i = 0; rc == 0 && i < c->sources.len / sizeof *named; i++)
         rc = es_source_erase(a->db, &named[i].source, 0, named[i].id->reason, named[i].id->count, err);
@@ -301,7 +359,7 @@ static int record_copies(esdb_archive *a, struct copies *c, const struct es_arch
 
 static int erase_copies(esdb_archive *a, const struct erasing *by_id, const struct es_tombstones *tombstones,
                         const struct es_archive_entry *entry, struct esdb_error *err) {
-    struct copies c = {.by_id = by_id, .tombstones = tombstones};
+    struct copies c = {.by_id = by_id, .tombstones = tombstones, .db = a->db};
     struct es_tombstones *now = NULL;
     bool gone;
     int rc = record_copies(a, &c, entry, err);
@@ -312,6 +370,9 @@ static int erase_copies(esdb_archive *a, const struct erasing *by_id, const stru
     es_tombstones_close(now);
     es_buffer_release(&c.sources);
     es_buffer_release(&c.versions);
+    if (rc >= 0 && c.has_others)
+        return es_fail(err, ESDB_EHISTORY, "%s/%s: not changed, because it belongs to another history of the store",
+                       a->where, entry->key);
     return rc == ESDB_END ? 0 : rc;
 }
 

@@ -5,6 +5,7 @@
 
 #include "format/system_streams.h"
 #include "libcore/archive/archive.h"
+#include "libcore/archive/archive_fork.h"
 #include "libcore/archive/archive_links.h"
 #include "libcore/filter/filter.h"
 #include "libcore/filter/jq_filter.h"
@@ -111,18 +112,34 @@ static int load_tombstones(esdb_archive_cursor *c, esdb *db, struct esdb_text st
     return rc;
 }
 
-/* Keeps only the common events of an archive of another history, whose places begin at `first`: those before the
- * histories diverged. */
-static void leave_out_others(esdb_archive_cursor *c, const esdb_archive *a, const char *key, size_t first,
-                             uint64_t common_end) {
-    struct place *p = (struct place *)(void *)c->places.at;
-    size_t count = place_count(c), kept = first;
-    for (size_t i = first; i < count; i++)
-        if (p[i].position < common_end)
-            p[kept++] = p[i];
-    if ((kept < count || c->never_cut) && c->other[0] == '\0')
+struct sharing {
+    esdb_archive_cursor *c;
+    esdb *db;
+    struct es_archive_fork fork;
+};
+
+static int take_if_shared(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
+    const struct sharing *s = context;
+    return es_archive_fork_shares(s->db, &s->fork, e) ? take(s->c, e, line, err) : 0;
+}
+
+/* Keeps only the shared events of an archive of another history, whose places begin at `first`. An omitted event is reported
+ * if it stands where this store has removed one. Otherwise nothing is missing, and after a restore it is no surprise either. */
+static int leave_out_others(esdb_archive_cursor *c, esdb_archive *a, const char *key, size_t first,
+                            const struct es_archive_manifest *m, struct esdb_error *err) {
+    struct sharing s = {c, a->db, es_archive_fork_find(a->db, m)};
+    const size_t count = place_count(c);
+    int rc = 0;
+    c->places.len = first * sizeof(struct place);
+    if (count > first && s.fork.certain_end > 0) {
+        struct es_archive_manifest again;
+        enum es_archive_owner owner;
+        rc = es_archive_load_own(a, key, take_if_shared, &s, &again, &owner, err);
+        es_archive_manifest_release(&again);
+    }
+    if ((place_count(c) < count || (c->never_cut && s.fork.certain_end == 0)) && c->other[0] == '\0')
         snprintf(c->other, sizeof c->other, "%s/%s", a->where, key);
-    c->places.len = kept * sizeof *p;
+    return rc;
 }
 
 static int gather(esdb_archive_cursor *c, esdb_archive *a, struct esdb_error *err) {
@@ -141,7 +158,7 @@ static int gather(esdb_archive_cursor *c, esdb_archive *a, struct esdb_error *er
         c->never_cut = false;
         rc = es_archive_load_own(a, list[i].key, take, c, &m, &owner, err);
         if (rc == 0 && (c->q.flags & (ESDB_AS_SHOWN | ES_WITH_HIDDEN)) && owner == ES_ARCHIVE_OF_OTHER_HISTORY)
-            leave_out_others(c, a, list[i].key, places / sizeof(struct place), es_archive_common_end(a->db, &m));
+            rc = leave_out_others(c, a, list[i].key, places / sizeof(struct place), &m, err);
         es_archive_manifest_release(&m);
     }
     free(list);

@@ -160,7 +160,7 @@ static int judge_logged(struct erasure *x, uint64_t begin, struct esdb_error *er
 /* The first failure in a location is returned; the others are notices. */
 static void tell_failure(void *context, const char *key, const struct esdb_error *why) {
     struct erasure *x = context;
-    if (why->code != ESDB_EHISTORY) /* no later pass could change such an archive either */
+    if (why->code != ESDB_EHISTORY) /* what is left there is of another history, and no later pass would erase it */
         es_missed_add_key(&x->pass.unread, x->db, key);
     if (++x->failures > 1)
         es_notice("%s", why->text);

@@ -1,0 +1,91 @@
+#!/usr/bin/env bats
+# Archives outside the store that have events from both sides of the point to which it was restored.
+load ../lib/load
+
+setup() {
+    esdb_setup
+    new_store store --segment-size 64K
+}
+
+add() {
+    local id
+    for id in "${@:2}"; do esdb-append -q -t A --event-id "$id" -d "v=secret-$id" "$1"; done
+}
+
+last_position() {
+    esdb-read --all --system -r -n 1 --jq .position
+}
+
+restore_to() {
+    esdb-backup restore -q --to "pos:$1" store new || (($? == 9)) # a link has lost its checkpoint
+    rm -r store
+    mv new store
+}
+
+# archive OPTION...: moves events to the directory "out", and compacts them away.
+archive() {
+    events 1000 filler | esdb-append -q --batch 100
+    esdb-scavenge -q --no-require-snapshot --archive=out --keep 1 "$@"
+}
+
+ids() {
+    esdb-read "$1" --with-archive=out --fields event_id >shown
+    jq -r .event_id shown | paste -sd ' '
+}
+
+# Leaves a0 to a4 in an archive, and the store at the time of a3.
+restore_into_archive() {
+    local point
+    add a a0 a1 a2 a3
+    add z z
+    point=$(last_position)
+    add a a4 a5
+    archive a
+    restore_to "$point"
+}
+
+@test "a restored store reads its part of an archive, and succeeds" {
+    restore_into_archive
+    run -0 esdb-read a --with-archive=out --count
+    assert_output 4
+}
+
+@test "an event before the fork is erased from the archive, and one after it is reported" {
+    restore_into_archive
+    run -9 esdb-scavenge -q --archive=out --erase a1 --erase a4
+    assert_output --partial 'belongs to another history'
+    run -0 esdb-scavenge -q --archive=out --erase a2
+    assert_equal "$(esdb-archive read --archive out a | jq -r .event_id | paste -sd ' ')" 'a0 a3 a4'
+    assert_equal "$(ids a)" 'a0 a3'
+    esdb-verify -q
+}
+
+@test "a link's copy before the fork is erased with its source" {
+    local point
+    esdb-link create copies a --jq '{data}' >/dev/null
+    add a a0 a1 a2
+    esdb-link run --once
+    add z z
+    point=$(last_position)
+    add a a3 a4
+    esdb-link run --once
+    archive --link copies
+    restore_to "$point"
+    run -0 esdb-scavenge -q --archive=out --erase a1
+    assert_equal "$(zstd -dc out/*/*.archive | grep -ao 'secret-a.' | paste -sd ' ')" 'secret-a0 secret-a2 secret-a3'
+}
+
+@test "the fork is found although the store was restored before and after its events" {
+    local point
+    add z z1
+    restore_to "$(last_position)"
+    add a a0 a1
+    add z z2
+    point=$(last_position)
+    add z z3
+    restore_to "$(last_position)"
+    add a a2 a3
+    archive a
+    restore_to "$point"
+    assert_equal "$(ids a)" 'a0 a1'
+}
