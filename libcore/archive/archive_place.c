@@ -69,12 +69,14 @@ static int make_named(const esdb_archive *a) {
     return fd;
 }
 
-/* Opens the folder; `make`: creates it if it does not exist. -ENOENT: it does not exist. */
+/* Opens the folder; `make`: creates it if it does not exist. -ENOENT: it does not exist. -ENOLINK: it cannot be created,
+ * because a symbolic link that leads nowhere has its name. */
 static int open_folder(const esdb_archive *a, bool make) {
     int fd = a->own ? es_open_trusted(a->db->dir, ES_ARCHIVE_FOLDER) : es_open_directory(a->where);
     if (fd != -ENOENT || !make)
         return fd;
-    return a->own ? make_folder(a->db, a->db->dir, ES_ARCHIVE_FOLDER) : make_named(a);
+    fd = a->own ? make_folder(a->db, a->db->dir, ES_ARCHIVE_FOLDER) : make_named(a);
+    return fd == -ELOOP ? -ENOLINK : fd;
 }
 
 /* Locks the folder, because only one process may change archives at a time. */
@@ -104,7 +106,11 @@ static int open_place(esdb_archive *a, bool make, struct esdb_error *err) {
         a->dir = -1;
         return 0;
     }
-    if (a->dir == -ELOOP)
+    if (a->dir == -ENOLINK)
+        return es_fail(err, ESDB_EUNAVAILABLE,
+                       "%s: is a symbolic link to a directory that does not exist; mount its disk, or create it",
+                       a->where);
+    if (a->dir == -ELOOP && a->own)
         return es_fail(err, ESDB_EDENIED,
                        "%s: is another user's symbolic link; name the directory: --archive=DIRECTORY", a->where);
     if (a->dir >= 0 && is_of_a_store(a))
