@@ -11,7 +11,7 @@ import os
 import shlex
 
 from checks import FIELDS, check_archives, check_files, check_verifies, compare, count_merges_and_summaries, names, parse, read_log, secrets_in
-from model import COPIES, LINK, OWN, STREAMS, Span
+from model import COPIES, LINK, OWN, STREAMS, Event, History, Span
 from world import Result, World
 
 FOLLOWED = STREAMS[:2]  # not all, so that some scavenges are none of the reader's business
@@ -87,11 +87,13 @@ class Scavenge(Step):
             return
         is_uncertain = any(e.name in store.unfinished for e in store.events if e.stream == self.stream)
         rule = ['--keep', str(self.keep)] if self.keep and not is_uncertain else ['--before-version', str(old[-1].version + 1)]
+        # Once a scavenge has warned and gone on, the place shows an archive, just as if the older ones had been moved to tape.
+        shows_nothing = is_unmounted and not glob.glob(f'{place}/*/*.archive', root_dir=world.path)
         result = run_scavenge(world, *place_option(place), *rule, '--no-require-snapshot', *['--ignore-subscriptions'] * bool(store.link_runs),
                               *['--no-compact'] * (not self.compacts), *(['--link', LINK] if self.stream == COPIES else [self.stream]))
         log = read_log(world)
         span = world.note_end(log.end)
-        if is_unmounted and not result.err:
+        if shows_nothing and not result.err:
             world.complain('a scavenge silently archives to a place that shows none of its archives', result)
         if is_unmounted and result.status != 0 and old[0] in log.events:
             old = []
@@ -224,6 +226,13 @@ class MislayArchive(Step):
                 os.rename(world.at('mislaid'), world.at(path))
 
 
+def truncates_erased(store: History, before: History | None, unread: set[Event]) -> bool:
+    """Whether a new truncation covers an unread event that had been erased. It records only the positions of its first and last
+    event, so a reader that stands between them cannot tell whether it has missed any other."""
+    truncated = {e.stream for e in store.removed.keys() - (before.removed.keys() if before else set())}
+    return any(e.stream in truncated and store.is_erased(e) and all(e.version < kept.version for kept in store.visible(e.stream)) for e in unread)
+
+
 @dataclasses.dataclass(frozen=True)
 class Tail(Step):
     """A reader with a cursor file. It gets status 9 once for removed events, and every time for another history."""
@@ -248,7 +257,7 @@ class Tail(Step):
             removed = unread & store.removed.keys()
             if before and result.status != 9 and any(not store.is_erased(e) for e in removed):
                 world.complain('a cursor file silently skips removed events', names(removed))
-            if result.status == 9 and not removed:
+            if result.status == 9 and not removed and not truncates_erased(store, before, unread):
                 world.complain('a reader with a cursor file is told of a loss, but has missed nothing', result)
         elif skipped := unread & set(store.visible()) - set(got):
             world.complain(f'a cursor file of another history skips events, with status {result.status}', names(skipped))
