@@ -248,6 +248,7 @@ struct es_archive_reach {
 struct es_archive_place {
     char *where;       /* owned */
     uint64_t position; /* of its record */
+    uint64_t since; /* it may have what was archived after this position: its own, or that of a place that moved here */
     uint64_t examined; /* it holds nothing that was erased before this position */
 };
 
@@ -286,6 +287,13 @@ struct es_archive_reach *es_archive_reach_find(const struct es_archive_notes *n,
 
 int es_archive_append_reach(esdb *db, const struct es_archive_reach *r, struct esdb_error *err);
 int es_archive_append_lost_place(esdb *db, const char *where, struct esdb_error *err);
+
+/* Records that a recorded place has taken over archives that were written after the position `since`. */
+int es_archive_append_move(esdb *db, const char *where, uint64_t since, struct esdb_error *err);
+
+/* Before the recorded place `from` is given up: records the place `to` (NULL: the store's own folder), if that has some of its
+ * archives. Otherwise they would count as missing, and erasures would not ask for them. */
+int es_archive_note_move(esdb *db, const char *from, const char *to, struct esdb_error *err);
 int es_archive_append_deletion(esdb *db, const struct es_archive_deletion *d, struct esdb_error *err);
 
 int es_archive_append_awaited(esdb *db, const struct es_missed *missed, struct esdb_error *err);
@@ -301,7 +309,7 @@ struct es_tombstones;
 int es_archives_erased_before(esdb *db, const struct es_archive_notes *notes, const struct es_tombstones *tombstones,
                               uint64_t *out, struct esdb_error *err);
 static inline bool es_archive_place_is_outdated(const struct es_archive_place *p, uint64_t erased_before) {
-    return p->position < erased_before && p->examined < erased_before;
+    return p->since < erased_before && p->examined < erased_before;
 }
 
 /* Records that the known places may hold events that were erased up to now. */

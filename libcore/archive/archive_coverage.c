@@ -386,9 +386,9 @@ int es_coverage_each_gap(const struct es_coverage *have, const struct es_archive
     return rc;
 }
 
-/* A place is recorded before its first archive is written. */
+/* A place is recorded before its first archive is written, or takes over the position of one that was. */
 bool es_archive_gap_may_be_in(const struct es_archive_gap *gap, const struct es_archive_place *place) {
-    return !gap->was_in_store && place->position < gap->position;
+    return !gap->was_in_store && place->since < gap->position;
 }
 
 static int take_first(void *first, const struct es_archive_gap *gap, struct esdb_error *err) {

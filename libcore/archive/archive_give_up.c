@@ -94,6 +94,8 @@ int es_archive_give_up_place(esdb *db, const struct es_audit_request *request, c
     int rc = check_recorded(db, place, err);
     if (rc == 0)
         rc = check_lost(db, place, err);
+    for (size_t i = 0; rc == 0 && i < request->place_count; i++)
+        rc = es_archive_note_move(db, place, request->places[i], err);
     if (rc == 0)
         rc = give_up_versions(db, request, place, err);
     if (rc == 0)

@@ -19,6 +19,7 @@
 
 #define PLACE "$archive-place"
 #define PLACE_LOST "$archive-place-lost"
+#define PLACE_MOVED "$archives-moved"
 #define DELETED "$archive-deleted"
 #define OUTDATED "$archives-outdated"
 #define EXAMINED "$archive-examined"
@@ -132,6 +133,15 @@ int es_archive_append_lost_place(esdb *db, const char *where, struct esdb_error 
     return append_visibly(db, PLACE_LOST, &data, err);
 }
 
+int es_archive_append_move(esdb *db, const char *where, uint64_t since, struct esdb_error *err) {
+    struct es_buffer data = {0};
+    char hash[HASH_ROOM];
+    es_put_object(&data, NULL);
+    es_put_string(&data, "place", hash_of(where, hash));
+    es_put_number(&data, "since", since);
+    return append_visibly(db, PLACE_MOVED, &data, err);
+}
+
 int es_archive_append_deletion(esdb *db, const struct es_archive_deletion *d, struct esdb_error *err) {
     struct es_buffer data = {0};
     es_put_object(&data, NULL);
@@ -187,7 +197,7 @@ static void take_lost_place(struct es_archive_notes *n, struct esdb_text named) 
 }
 
 static int take_place(struct es_archive_notes *n, struct esdb_text where, uint64_t position) {
-    const struct es_archive_place p = {.where = calloc(1, where.len + 1), .position = position};
+    const struct es_archive_place p = {.where = calloc(1, where.len + 1), .position = position, .since = position};
     if (!p.where)
         return -ENOMEM;
     fmt_json_decode(where, p.where, where.len);
@@ -202,6 +212,14 @@ static void take_examined(struct es_archive_notes *n, struct esdb_text named, ui
     for (size_t i = 0; named.at && (p = es_archive_place_at(n, i)); i++)
         if (before > p->examined && fmt_json_string_equal(named, fmt_text(hash_of(p->where, hash))))
             p->examined = before;
+}
+
+static void take_move(struct es_archive_notes *n, struct esdb_text named, uint64_t since) {
+    struct es_archive_place *p;
+    char hash[HASH_ROOM];
+    for (size_t i = 0; named.at && (p = es_archive_place_at(n, i)); i++)
+        if (since < p->since && fmt_json_string_equal(named, fmt_text(hash_of(p->where, hash))))
+            p->since = since;
 }
 
 struct es_archive_reach *es_archive_reach_at(const struct es_archive_notes *n, size_t nth) {
@@ -241,7 +259,7 @@ static int take_record(struct es_archive_notes *n, const struct esdb_event *e) {
     const struct esdb_text data = e->binary ? fmt_text(NULL) : e->data;
     struct es_archive_deletion d = {.position = e->position};
     struct esdb_text value;
-    uint64_t before;
+    uint64_t before, since;
     n->count++;
     if (fmt_json_find(data, "where", &value))
         return take_place(n, value, e->position);
@@ -252,6 +270,10 @@ static int take_record(struct es_archive_notes *n, const struct esdb_event *e) {
     }
     if (fmt_text_is(e->event_type, PLACE_LOST)) {
         take_lost_place(n, fmt_json_get(data, "place"));
+        return 0;
+    }
+    if (fmt_text_is(e->event_type, PLACE_MOVED) && es_json_number(data, "since", &since)) {
+        take_move(n, fmt_json_get(data, "place"), since);
         return 0;
     }
     if (fmt_text_is(e->event_type, REACHED))

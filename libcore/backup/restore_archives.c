@@ -209,7 +209,7 @@ int es_restore_archive_places(struct es_restored_archives *x, struct esdb_error 
         rc = find_last_outside(&s, err);
     x->has_outside = s.last_record > 0;
     for (ES_EACH(es_archive_place, p, later.places))
-        if (rc == 0 && p->position < s.last_record && !es_archive_place_find(&known, p->where))
+        if (rc == 0 && p->since < s.last_record && !es_archive_place_find(&known, p->where))
             rc = copy_note(x, p->position, err);
     es_archive_notes_release(&later);
     es_archive_notes_release(&known);

@@ -189,3 +189,32 @@ SCRIPT
     assert_equal "$(grep -c '^get s' calls)" 1
     assert_equal "$(esdb-read --all --count)" 150
 }
+
+# ---- locations that have moved ----
+
+@test "a symbolic link to a directory that is gone is refused as such" {
+    mkdir disk
+    ln -s disk link
+    night link a
+    mv disk away
+    run -6 night link a
+    assert_output --partial 'link: is a symbolic link to a directory that does not exist'
+    mv away disk
+    night link
+    assert_equal "$(esdb-read a --with-archive=link --count)" 10
+}
+
+@test "a location that has the archives of one that is given up takes its place" {
+    night old a
+    mv old new
+    mkdir unrelated
+    esdb-archive delete --lost --archive=unrelated --archive=new --archive=old
+    esdb-verify -q
+    run -9 esdb-scavenge -q --erase "$(esdb-archive read --archive new a | jq -rs '.[1].event_id')"
+    assert_output --partial "$(pwd -P)/new"
+    refute_output --partial unrelated
+    rm new/a/*.archive
+    run esdb-archive verify --archive=new
+    assert_failure
+    assert_output --partial "is missing"
+}
