@@ -44,6 +44,13 @@ static bool names_other_history(esdb *db, const struct es_archive_manifest *m, u
            es_archive_history_at(db, at.end_position) != m->history;
 }
 
+/* Returns whether the archive's last event is older than the frame before a hole. Times never decrease, so it was not in the hole. */
+static bool predates(esdb *db, const struct es_archive_manifest *m, const struct es_frame_at *hole) {
+    struct es_frame_at previous;
+    return hole->frame.first_position > 0 && es_frame_at(db, hole->frame.first_position - 1, &previous, NULL) == 0 &&
+           m->last_epoch_us < previous.frame.last_epoch_us;
+}
+
 /* Returns whether the archive's last event belongs to another history: one that it names, or because either store was restored
  * from an older copy in between. If this can no longer be determined, the event counts as this store's own. */
 static bool diverges(esdb *db, const struct es_archive_manifest *m) {
@@ -62,7 +69,7 @@ static bool diverges(esdb *db, const struct es_archive_manifest *m) {
         return true; /* appended to the original after this store was restored from it */
     if (s->restored && m->last_position >= s->restored_position &&
         (es_frame_at(db, m->last_position, &at, NULL) < 0 || at.last_index != at.frame.index))
-        return false; /* one hole replaces several frames */
+        return predates(db, m, &at); /* one hole replaces several frames */
     return at.frame.incarnation != m->incarnation;
 }
 
