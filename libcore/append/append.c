@@ -161,8 +161,10 @@ int es_append_locked(esdb *db, esdb_batch *b, unsigned flags, struct es_tail *ta
     if (rc == 0)
         rc = es_append_check(db, b, flags, &tail->mark, import ? es_version_cache_base(db) : &tail->mark, clock_us, out,
                              err);
-    if (rc == 0 && rolls)
+    if (rc == 0 && rolls) {
         rc = roll(db, b, flags, tail, import, err);
+        clock_us = es_clock_us(); /* a hole may keep only the clock of that barrier, and searches by time rely on it */
+    }
     if (rc == 0)
         rc = allocate(db, tail->mark.end_offset + b->frame.len, flags, err);
     if (rc != 0)
