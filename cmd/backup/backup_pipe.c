@@ -13,6 +13,7 @@
 #include "cmd/backup/backup_actions.h"
 #include "cmd/backup/compressor.h"
 #include "libcore/base/status.h"
+#include "libcore/files/known_place.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/replace.h"
 
@@ -138,11 +139,14 @@ static void remove_on_signal(const char *temporary) {
 }
 
 static int write_file(esdb *db, struct archive *a, const char *file, const char *name, struct esdb_backup_result *r) {
-    char temporary[PATH_MAX];
+    char temporary[PATH_MAX], directory[PATH_MAX];
+    struct esdb_error err = {0};
     int n = snprintf(temporary, sizeof temporary, "%s.esdb-new", file);
     if (n < 0 || (size_t)n >= sizeof temporary)
         cmd_usage_error("--tar: the path is too long");
-    int status = claim(temporary, &a->fd);
+    int status = cmd_report(es_known_place_check_mounted(db, directory_of(file, directory), "its backups", &err), &err);
+    if (status == 0)
+        status = claim(temporary, &a->fd);
     if (status != 0)
         return status;
     remove_on_signal(temporary);
@@ -157,6 +161,8 @@ static int write_file(esdb *db, struct archive *a, const char *file, const char 
         status = ES_EXIT_SYSTEM;
     }
     close(a->fd);
+    if (status == 0)
+        es_known_place_remember(db, directory);
     return status;
 }
 

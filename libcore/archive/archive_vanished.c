@@ -71,7 +71,7 @@ int es_archive_check_vanished(esdb_archive *a, struct esdb_error *err) {
     struct esdb_error why = {0};
     bool is_empty = true;
     if (!names_own_folder(a) && !es_archive_is_noted(a)) /* it is new, or was given up */
-        return 0;
+        return a->command ? 0 : es_known_place_check_mounted(a->db, a->where, "its archives", err);
     if (es_archive_keys(a, stop_at_archive, &is_empty, &why) < 0) {
         es_notice("warning: cannot tell whether the earlier archives are still there: %s", why.text);
         return 0;

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -143,33 +144,58 @@ static void save_with(const esdb *db, const struct es_buffer *records, const str
     es_buffer_release(&file);
 }
 
-void es_known_place_remember(const esdb *db, const char *path) {
+static void remember(const esdb *db, const char *place, struct record *now) {
     struct es_buffer records = {0};
-    struct record was, now;
-    if (db->tables < 0 || db->settings.backup)
-        return;
-    char *place = es_resolve_path(path);
+    struct record was;
     load_records(db, &records);
-    if (place && describe(db, place, &now) && !(find_record(&records, place, &was) && was.checksum == now.checksum))
-        save_with(db, &records, &now);
+    if (describe(db, place, now) && !(find_record(&records, place, &was) && was.checksum == now->checksum))
+        save_with(db, &records, now);
     es_buffer_release(&records);
+}
+
+/* The mount point gets a record too, since the next directory on that disk may have another name, such as the date. */
+void es_known_place_remember(const esdb *db, const char *path) {
+    struct record now = {0};
+    char *place = db->tables < 0 || db->settings.backup ? NULL : es_resolve_path(path);
+    if (!place)
+        return;
+    remember(db, place, &now);
+    if (now.mount_len > 0 && !now.with_store) {
+        place[now.mount_len] = '\0';
+        remember(db, place, &now);
+    }
     free(place);
 }
 
-static int judge(const esdb *db, const char *path, const char *contents, bool has_contents, struct esdb_error *err) {
+/* Finds the record of a mount point above a resolved path, if that is no mount point now. */
+static bool find_unmounted(const struct es_buffer *records, const char *place, const struct record *now,
+                           struct record *out) {
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s", place);
+    for (bool is_below = true; is_below && strlen(path) > now->mount_len; is_below = go_up(path))
+        if (find_record(records, path, out) && out->mount_len > now->mount_len && !(out->with_store && now->with_store))
+            return true;
+    return false;
+}
+
+static int judge(const esdb *db, const char *path, const char *contents, bool accepts_other_disk,
+                 struct esdb_error *err) {
     struct es_buffer records = {0};
     struct record was, now;
     char *place = es_resolve_path(path);
     if (!place)
         return es_fail(err, errno == ENOENT ? -ENOENT : -ENOMEM, "%s", path);
     load_records(db, &records);
-    int rc = find_record(&records, place, &was) ? ES_PLACE_EMPTIED : ES_PLACE_NOT_REMEMBERED;
-    if (rc == ES_PLACE_EMPTIED && describe(db, place, &now) && !is_same_file_system(&was, &now) &&
-        (!has_contents || now.mount_len < was.mount_len))
+    const bool is_known = find_record(&records, place, &was);
+    int rc = is_known ? ES_PLACE_EMPTIED : ES_PLACE_NOT_REMEMBERED;
+    if (records.len > 0 && describe(db, place, &now) &&
+        ((is_known && !accepts_other_disk && !is_same_file_system(&was, &now)) ||
+         find_unmounted(&records, place, &now, &was)))
         rc = es_fail(err, ESDB_EUNAVAILABLE,
-                     "%s: had %s on another file system, mounted at %.*s; mount it, or accept the present one: "
+                     "%s: %s %s on another file system, mounted at %.*s; mount it, or accept the present one: "
                      "rm %s/tables/" ES_KNOWN_PLACES_FILE,
-                     path, contents, was.mount_len > 0 ? (int)was.mount_len : 1, place, db->path);
+                     path, is_known ? "had" : "would have", contents, was.mount_len > 0 ? (int)was.mount_len : 1, place,
+                     db->path);
     es_buffer_release(&records);
     free(place);
     return rc;

@@ -23,8 +23,8 @@ enum es_place_memory {
  * `contents` is for that message: "its archives", "its backup". */
 int es_known_place_judge(const esdb *db, const char *path, const char *contents, struct esdb_error *err);
 
-/* The same for a directory that has contents, which may be strays under a mount point. Returns 0, or ESDB_EUNAVAILABLE if it was
- * on a disk that is not mounted now. Another disk at the same mount point is accepted, since people rotate the disks of backups. */
+/* The same for a directory that is new, or whose contents may be strays under a mount point. Returns 0, or ESDB_EUNAVAILABLE if
+ * its disk is not mounted now. Another disk at the same mount point is accepted, since people rotate the disks of backups. */
 int es_known_place_check_mounted(const esdb *db, const char *path, const char *contents, struct esdb_error *err);
 
 /* Records where a directory is that has its contents. Writes only if that is news. Failures are ignored, since a user who may

@@ -197,6 +197,10 @@ orders_of() {
     assert_output --partial 'on another file system'
     run -6 esdb-backup -q --follow --once disk/target
     assert_output --partial 'on another file system'
+    run -6 esdb-backup -q disk/tuesday
+    run -6 esdb-backup -q --tar disk/bk.tar
+    orders 2
+    run -6 esdb-scavenge -q --archive=disk/archives --keep 1 --no-require-snapshot orders
     assert_prints_nothing ls -A disk
 
     # Nor into backups that were written there by mistake.
