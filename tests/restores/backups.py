@@ -7,7 +7,7 @@ import re
 import shlex
 
 from checks import check_archives, check_files, check_verifies, compare, names, read_log, secrets_in
-from model import COPIES, STREAMS, Answer, Event, History, Losses, Span, had_happened, losses_of, of_unknown_length
+from model import COPIES, OWN, STREAMS, Answer, Event, History, Losses, Span, had_happened, losses_of, of_unknown_length
 from steps import Mount, RepeatErasures, Step, run_scavenge
 from world import Result, Saved, World
 
@@ -162,6 +162,8 @@ class Restore(Step):
             past.erased = {name: later for name in common & newer.erased.keys()} | past.erased
             past.unfinished = {name: later for name in common & newer.unfinished.keys() - past.erased.keys()} | past.unfinished
         losses = use_restored(world, past, source, set(past.visible()))
+        if self.to == 'time' and 'archives may show some later ones' in result.err:  # a restore cannot cut those outside the store
+            world.store.spare |= {e for e, place in state.archived.items() if place != OWN and end <= e.position < world.store.end}
         unknown = of_unknown_length(state, end, set(world.store.visible()))
         losses.possible.update(stream for stream in unknown if f'{stream}: may lack' in result.err)
         check_report(world, result, losses if self.to and end < source.history.end else losses._replace(erased=set()))
@@ -171,7 +173,10 @@ class Restore(Step):
         """A continuous backup takes its oldest state that includes the point."""
         if self.source != 'continuous' or not self.to:
             return source.history
-        return next(s.history for s in world.sent if s.directory == source.directory and s.history.end >= end)
+        # If the next event was removed, its time is lost, and nothing shows that a state which ends before it includes the time.
+        following = next((e for e in source.history.events if e.position >= end), None)
+        wanted = end + (self.to == 'time' and following in source.history.removed)
+        return next(s.history for s in world.sent if s.directory == source.directory and s.history.end >= wanted)
 
     def restore(self, world: World, history: History, options: list[str]) -> tuple[Result, int]:
         """Returns the outcome and the position after the last restored one. Follows the advice to end elsewhere."""

@@ -61,11 +61,16 @@ def place_option(place: str) -> list[str]:
     return [] if not place else ['--archive'] if place == OWN else [f'--archive={place}']
 
 
+def secrets_outside(world: World) -> set[str]:
+    """What is in the places of this store. Those that only an abandoned history has used are like its backups."""
+    return {name for place in world.store.places for name in secrets_in(world, place.replace('far', 'away') if world.is_away else place)}
+
+
 def check_status_tells_of_erasures(world: World, result: Result) -> None:
     """Status 0 says that no erasure is unfinished."""
     if result.status != 0 or not world.store.unfinished:
         return
-    found = secrets_in(world, 's') | secrets_in(world, 'away' if world.is_away else 'far')
+    found = secrets_in(world, 's') | secrets_outside(world)
     if left := found & world.store.unfinished.keys():
         world.complain('a scavenge exits with status 0 although an erasure is unfinished', sorted(left))
 
@@ -121,6 +126,16 @@ class Inspect(Step):
         count_merges_and_summaries(world)
 
 
+def give_up_emptied_places(world: World) -> bool:
+    """Follows the advice for places from which erasures have taken every archive. What tells them from a disk that is not mounted
+    is a derived file, which a restored store lacks."""
+    emptied = [place for place in world.store.places if not glob.glob(f'{place}/*/*.archive', root_dir=world.path)]
+    for place in emptied:
+        world.require(world.run('esdb-archive', 'delete', '-q', '--lost', f'--archive={place}'), 'giving up an empty place', 0)
+        world.store.places.remove(place)
+    return bool(emptied)
+
+
 def erase(world: World, ids: list[str]) -> None:
     """Erases in every place, as the manual says, and finds out with a plain scavenge whether that was all."""
     store = world.store
@@ -129,6 +144,8 @@ def erase(world: World, ids: list[str]) -> None:
         result = run_scavenge(world, *place_option(place), *options)
         world.require(result, 'an erasure', 0, *[4, 9] * bool(store.places or store.unfinished))
     if store.places:
+        result = run_scavenge(world)
+    if result.status == 9 and store.incarnation and not world.is_away and give_up_emptied_places(world):
         result = run_scavenge(world)
     log = read_log(world)
     span = world.note_end(log.end)
@@ -140,7 +157,7 @@ def erase(world: World, ids: list[str]) -> None:
     check_status_tells_of_erasures(world, result)
     if world.is_away:
         return
-    outside = secrets_in(world, 'far')
+    outside = secrets_outside(world)
     for name in set(ids) - outside:
         store.erased[name] = store.unfinished.pop(name)
     if outside & set(ids) and not store.shared_places:
