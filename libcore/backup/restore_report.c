@@ -12,8 +12,19 @@
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
 
-void es_report_removed(void *count, const struct es_lost_versions *lost) {
-    ++*(uint64_t *)count;
+void es_report_archived(void *report, struct esdb_text stream, uint64_t last_position) {
+    const struct es_removal_report *r = report;
+    struct esdb_text holder;
+    if (es_holds_find(&r->holds, stream, &holder) > last_position)
+        return;
+    ++*r->losses;
+    es_notice("%.*s: the subscription or link %.*s may miss events that it had not processed, because they were "
+              "archived later",
+              (int)stream.len, stream.at, (int)holder.len, holder.at);
+}
+
+void es_report_removed(void *report, const struct es_lost_versions *lost) {
+    ++*((struct es_removal_report *)report)->losses;
     es_notice("%.*s: %s versions %" PRIu64 "..%" PRIu64 ", which were removed without an archive",
               (int)lost->stream.len, lost->stream.at, lost->is_certain ? "lacks" : "may lack some of the", lost->from,
               lost->to);

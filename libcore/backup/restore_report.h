@@ -4,9 +4,17 @@
 
 #include "libcore/index/tombstones.h"
 #include "libcore/retention/replay_truncations.h"
+#include "libcore/retention/retention.h"
 
-/* For struct es_truncation_replay. `count` is a uint64_t, which is incremented. */
-void es_report_removed(void *count, const struct es_lost_versions *lost);
+/* The context of the next two functions, which are for struct es_truncation_replay. */
+struct es_removal_report {
+    struct es_holds holds; /* of the restored store */
+    uint64_t *losses;      /* is incremented with each notice */
+};
+void es_report_removed(void *report, const struct es_lost_versions *lost);
+
+/* Subscriptions, links and projections do not read archives, so one that had not reached such events will miss them. */
+void es_report_archived(void *report, struct esdb_text stream, uint64_t last_position);
 
 /* Names the streams in which t->to has hidden events by erasures and permanent deletions since it had the tombstones `earlier`.
  * Call it before a compaction forgets the names. */

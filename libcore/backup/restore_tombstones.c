@@ -17,13 +17,21 @@ struct replay {
 
 static int take_truncations(struct replay *r, struct es_restored_archives *archives) {
     struct es_truncation_replay *t = &r->truncations;
+    struct es_removal_report report = {.losses = &r->x->losses};
     uint64_t removed_end = 0;
+    t->lost = es_report_removed;
+    t->archived = es_report_archived;
+    t->context = &report;
     int rc = es_removed_end(t->to, &removed_end, r->err);
     t->has_holes = removed_end > 0;
     if (rc == 0)
         rc = es_restore_archive_places(archives, r->err);
+    if (rc == 0 && t->has_holes)
+        rc = es_holds_load(t->to, &report.holds, r->err);
     if (rc == 0)
         rc = es_truncations_take(t, r->err);
+    es_holds_release(&report.holds);
+    t->context = NULL;
     if (rc == 0)
         rc = es_lost_snapshots_report(t->from, t->to, &r->x->end, &r->x->losses, r->err);
     if (rc == 0 && t->has_archived)
@@ -97,9 +105,7 @@ int es_restore_tombstones(struct es_restored_tombstones *x, struct esdb_error *e
                                        .to = x->to,
                                        .end = x->end.position,
                                        .last_epoch_us = x->end.last_epoch_us,
-                                       .until_us = until_us,
-                                       .lost = es_report_removed,
-                                       .context = &x->losses},
+                                       .until_us = until_us},
                        .err = err};
     struct es_restored_archives archives = {.from = x->from,
                                             .to = x->to,

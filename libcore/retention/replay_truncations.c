@@ -270,8 +270,9 @@ static void report_part(const struct stream *s, const struct es_removal *part) {
     if (lost.from > lost.to)
         return;
     lost.is_certain = lost.to < s->length.at_least && knows_tombstones(s);
+    s->x->has_archived |= part->archived != 0;
     if (part->archived)
-        s->x->has_archived = true;
+        s->x->archived(s->x->context, s->name, part->last_position);
     else
         s->x->lost(s->x->context, &lost);
 }

@@ -27,6 +27,8 @@ struct es_truncation_replay {
     bool has_holes;           /* events were removed from those positions */
     struct es_buffer lengths; /* struct es_stream_length: what archives show; the caller releases it */
     void (*lost)(void *context, const struct es_lost_versions *lost);
+    /* Called for the events that are now in archives only, with a bound on the position of the last one. */
+    void (*archived)(void *context, struct esdb_text stream, uint64_t last_position);
     void *context;
     bool has_archived;          /* result: events that the log had at the cut are now in archives only */
     struct es_buffer estimates; /* result, struct es_stream_length: those that stay inexact; the caller releases it */

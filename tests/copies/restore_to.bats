@@ -68,6 +68,19 @@ assert_shows() {
     assert_equal "$(esdb-read a --jq .version)" 1
 }
 
+@test "a subscription that had not processed the events that were archived later is named" {
+    add a 1 2 3
+    add passed 1 2 3
+    esdb-sub create waiting a
+    esdb-sub create other passed --from end
+    add filler 1 2 3
+    mark
+    remove --archive --ignore-subscriptions --keep 1 a passed
+    restore 9 --to "$point" s
+    assert_regex "$stderr" 'a: the subscription or link waiting may miss events'
+    refute_regex "$stderr" passed
+}
+
 @test "a stream whose last event was emptied can be scavenged again" {
     add a 1 2 3
     mark
@@ -330,4 +343,13 @@ esdb-backup: two: lacks versions 0..0, which were removed without an archive"
     assert_shows a '1 2'
     # shellcheck disable=SC2016 # the name of a stream
     assert_shows '$link:copies' '1 2'
+}
+
+# A merge can join both frames in one hole, which keeps only the first clock. A restore to the event's time would end before it.
+@test "an event that begins a segment is not older than the barrier that closed the previous one" {
+    mark
+    printf '{"event_type":"T","data":"%66000s"}\n' '' | esdb-append -q a
+    local barrier
+    barrier=$(esdb-dump --json s/log/0000000000000001.log | jq 'select(.kind == "barrier") | .clock_us')
+    assert [ "$(esdb-read a --jq .epoch_us)" -ge "$barrier" ]
 }
