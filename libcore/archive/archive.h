@@ -182,6 +182,9 @@ bool es_archive_is_of(const esdb *db, const struct es_archive_manifest *m);
  * log cannot tell. */
 uint64_t es_archive_history_at(esdb *db, uint64_t position);
 
+/* Sets the incarnation and the history in *m, the manifest of an archive that has lost some events of `was`. */
+void es_archive_carry_history(esdb *db, const struct es_archive_manifest *was, struct es_archive_manifest *m);
+
 /* Returns whether the store certainly never had the stream. */
 bool es_archive_never_had(esdb *db, struct esdb_text stream);
 

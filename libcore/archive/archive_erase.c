@@ -150,21 +150,6 @@ static int list_erased(const struct erasing *x, const struct es_buffer *before, 
     return es_buffer_check(out);
 }
 
-/* Returns whether the event at a position is known to be of the same incarnation as the last one of its archive. */
-static bool keeps_incarnation(const esdb *db, const struct es_archive_manifest *was, uint64_t position) {
-    if (!was->has_incarnation)
-        return false;
-    return position == was->last_position || was->incarnation == 0 ||
-           (db->settings.restored && position >= db->settings.restored_position);
-}
-
-/* Returns the history that an archive names once its last event is the one at this position. */
-static uint64_t history_after(esdb *db, const struct es_archive_manifest *was, uint64_t position) {
-    if (was->history == 0 || position == was->last_position || es_archive_owner_by(db, was) != ES_ARCHIVE_OWN)
-        return was->history;
-    return es_archive_history_at(db, position);
-}
-
 /* Rewrites an archive without the erased events, then deletes the old one if its key differs. */
 static int rewrite(struct erasing *x, const struct es_archive_entry *entry, struct esdb_error *err) {
     struct es_archive_manifest was;
@@ -174,9 +159,7 @@ static int rewrite(struct erasing *x, const struct es_archive_entry *entry, stru
         x->old = &was;
         rc = es_archive_load(x->a, entry->key, keep, x, &was, err);
         x->old = NULL;
-        m->has_incarnation = keeps_incarnation(x->a->db, &was, m->last_position);
-        m->incarnation = was.incarnation;
-        m->history = history_after(x->a->db, &was, m->last_position);
+        es_archive_carry_history(x->a->db, &was, m);
         if (rc == 0 && list_erased(x, &was.erased, &m->erased) < 0)
             rc = es_fail(err, -ENOMEM, "an archive");
         es_archive_manifest_release(&was);

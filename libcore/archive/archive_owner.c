@@ -8,6 +8,7 @@
 #include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/query/one_event.h"
+#include "libcore/query/removals.h"
 
 bool es_archive_is_of(const esdb *db, const struct es_archive_manifest *m) {
     return memcmp(m->store_id, db->settings.user.store_id, sizeof m->store_id) == 0;
@@ -44,11 +45,17 @@ static bool names_other_history(esdb *db, const struct es_archive_manifest *m, u
            es_archive_history_at(db, at.end_position) != m->history;
 }
 
-/* Returns whether the archive's last event is older than the frame before a hole. Times never decrease, so it was not in the hole. */
-static bool predates(esdb *db, const struct es_archive_manifest *m, const struct es_frame_at *hole) {
+/* Returns whether the time of the archive's last event shows that it was not in a hole: times never decrease, and the record of
+ * the removal has those of its first and last event. */
+static bool has_other_time(esdb *db, const struct es_archive_manifest *m, const struct es_frame_at *hole) {
     struct es_frame_at previous;
-    return hole->frame.first_position > 0 && es_frame_at(db, hole->frame.first_position - 1, &previous, NULL) == 0 &&
-           m->last_epoch_us < previous.frame.last_epoch_us;
+    bool is_other = false;
+    if (hole->frame.first_position > 0 && es_frame_at(db, hole->frame.first_position - 1, &previous, NULL) == 0 &&
+        m->last_epoch_us < previous.frame.last_epoch_us)
+        return true;
+    return es_removed_had_other_time(db, ES_ARCHIVE_STREAM(m), m->to, m->last_epoch_us, m->last_epoch_us, &is_other,
+                                     NULL) == 0 &&
+           is_other;
 }
 
 /* Returns whether the archive's last event belongs to another history: one that it names, or because either store was restored
@@ -69,7 +76,7 @@ static bool diverges(esdb *db, const struct es_archive_manifest *m) {
         return true; /* appended to the original after this store was restored from it */
     if (s->restored && m->last_position >= s->restored_position &&
         (es_frame_at(db, m->last_position, &at, NULL) < 0 || at.last_index != at.frame.index))
-        return predates(db, m, &at); /* one hole replaces several frames */
+        return has_other_time(db, m, &at); /* one hole replaces several frames */
     return at.frame.incarnation != m->incarnation;
 }
 
@@ -77,6 +84,26 @@ enum es_archive_owner es_archive_owner_by(esdb *db, const struct es_archive_mani
     if (!es_archive_is_of(db, m))
         return ES_ARCHIVE_OF_OTHER_STORE;
     return diverges(db, m) ? ES_ARCHIVE_OF_OTHER_HISTORY : ES_ARCHIVE_OWN;
+}
+
+/* The log says in which incarnation the new last event of the store's own archive was appended. Of another history, that is known
+ * only if no restore can lie between the two last events. */
+void es_archive_carry_history(esdb *db, const struct es_archive_manifest *was, struct es_archive_manifest *m) {
+    const uint64_t position = m->last_position;
+    m->has_incarnation = was->has_incarnation;
+    m->incarnation = was->incarnation;
+    m->history = was->history;
+    if (position == was->last_position)
+        return;
+    if (es_archive_owner_by(db, was) != ES_ARCHIVE_OWN) {
+        m->has_incarnation &=
+            was->incarnation == 0 || (db->settings.restored && position >= db->settings.restored_position);
+        return;
+    }
+    if (was->incarnation != 0)
+        m->has_incarnation &= esdb_fork_of(db, position, &m->incarnation, NULL) == 0;
+    if (was->history != 0)
+        m->history = es_archive_history_at(db, position);
 }
 
 bool es_archive_never_had(esdb *db, struct esdb_text stream) {

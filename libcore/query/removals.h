@@ -48,4 +48,8 @@ int es_removals_each(esdb *db, struct es_stream_filter *streams, const struct es
 int es_removals_check(esdb *db, struct es_stream_filter *streams, const struct esdb_query *q, uint64_t from,
                       uint64_t end, struct esdb_error *err);
 
+/* Sets *out if the record of a removal shows that the event with that version had a time outside the range. */
+int es_removed_had_other_time(esdb *db, struct esdb_text stream, uint64_t version, uint64_t first_epoch_us,
+                              uint64_t last_epoch_us, bool *out, struct esdb_error *err);
+
 #endif

@@ -59,28 +59,6 @@ static int is_spared(struct walk *w, struct esdb_text stream, uint64_t version, 
     return rc;
 }
 
-static int compare_removal(void *context, const struct es_removal *r, struct esdb_error *err) {
-    const struct target *t = context;
-    const bool is_older = r->last_epoch_us != 0 && r->last_epoch_us < t->first_epoch_us;
-    (void)err;
-    return is_older || r->first_epoch_us > t->last_epoch_us ? ESDB_END : 0;
-}
-
-int es_removed_had_other_time(esdb *db, struct esdb_text stream, uint64_t version, uint64_t first_epoch_us,
-                              uint64_t last_epoch_us, bool *out, struct esdb_error *err) {
-    struct target t = {.first_epoch_us = first_epoch_us, .last_epoch_us = last_epoch_us};
-    struct esdb_query q = es_stream_query(&stream, 0);
-    struct es_stream_filter filter;
-    q.from_version = q.to_version = version;
-    int rc = es_stream_filter_init(&filter, &q, err);
-    if (rc < 0)
-        return rc;
-    rc = es_removals_each(db, &filter, &q, 0, q.to_position, compare_removal, &t, err);
-    es_stream_filter_release(&filter);
-    *out = rc == ESDB_END;
-    return rc < 0 ? rc : 0;
-}
-
 static int erase_in(struct walk *w, struct esdb_text stream, const struct target *t) {
     struct es_stream_tombstones tombstones;
     struct es_event_trace there;

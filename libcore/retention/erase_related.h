@@ -9,8 +9,4 @@
 int es_related_erase(esdb *by, esdb *db, struct esdb_text reason, uint64_t *count, bool *changed,
                      struct esdb_error *err);
 
-/* Sets *out if the record of a removal shows that the event with that version had a time outside the range. */
-int es_removed_had_other_time(esdb *db, struct esdb_text stream, uint64_t version, uint64_t first_epoch_us,
-                              uint64_t last_epoch_us, bool *out, struct esdb_error *err);
-
 #endif

@@ -14,6 +14,7 @@
 #include "libcore/log/read_horizon.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
+#include "libcore/query/removals.h"
 #include "libcore/retention/erase_inherited.h"
 #include "libcore/retention/erase_related.h"
 #include "libcore/retention/erased_remains.h"

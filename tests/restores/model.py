@@ -127,6 +127,7 @@ def of_unknown_length(history: History, end: int, shown: set[Event]) -> set[str]
 def losses_of(past: History, shown: set[Event]) -> Losses:
     """What a reader could see at the end of `past`, in the log or in archives, and cannot see in a restored store whose log has `shown`."""
     losses = Losses(set(), set(), {COPIES} if past.link_may_be_stuck else set())
+    copied = {e.name for e in past.events if e.stream == COPIES}
     for event in set(past.events) - shown:
         was_erased = had_happened(past.erased.get(event.name), past.end)
         was_removed = had_happened(past.removed.get(event), past.end)
@@ -140,6 +141,10 @@ def losses_of(past: History, shown: set[Event]) -> Losses:
             losses.possible.add(event.stream)
         elif not place:
             (losses.removed if was_there else losses.possible).add(event.stream)
+        elif event.stream == STREAMS[0] and past.link_runs and was_removed is not Answer.YES:
+            # The link does not read archives. Whether it had reached the event may not be known, since the record has only a bound.
+            is_missed = was_there and event.name not in copied and had_happened(past.link_runs[-1], past.end) is Answer.YES
+            (losses.removed if is_missed else losses.possible).add(event.stream)
         elif place != OWN and was_removed is not Answer.YES:  # a restore cannot see whether that archive still exists
             losses.possible.add(event.stream)
     losses.possible.update(losses.removed, losses.erased)

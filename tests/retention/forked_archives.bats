@@ -89,3 +89,29 @@ restore_into_archive() {
     restore_to "$point"
     assert_equal "$(ids a)" 'a0 a1'
 }
+
+@test "an archive that spans two restores stays the store's own when it loses its last event" {
+    add a a0
+    restore_to 0
+    add a a1
+    restore_to 1
+    add a a2 a3
+    esdb-scavenge -q --no-require-snapshot --archive=out --keep 1 a
+    esdb-scavenge -q --archive=out --erase a2
+    assert_equal "$(ids a)" 'a0 a1 a3'
+}
+
+@test "an archive of an abandoned history is not shown for versions that the store has removed since" {
+    add z z
+    restore_to 0
+    add a old0 old1
+    esdb-scavenge -q --no-require-snapshot --archive=out --keep 1 a
+    restore_to 0
+    add a a0 a1 a2
+    esdb-scavenge -q --no-require-snapshot --keep 1 a
+    add z gone
+    esdb-scavenge -q --archive=out --erase gone
+    run esdb-read a --with-archive=out --fields event_id
+    assert_output --partial a2
+    refute_output --partial old0
+}
