@@ -107,7 +107,8 @@ def redone(span: Span, again: Span) -> Span:
 
 def check_report(world: World, result: Result, losses: Losses) -> None:
     world.last_question = ''
-    named = {stream for stream in (*STREAMS, COPIES) if stream.removeprefix('$link:') in result.err}
+    said = result.err.replace(f'link {COPIES} may miss', '')  # such a line is about the link's source
+    named = {stream for stream in (*STREAMS, COPIES) if stream.removeprefix('$link:') in said}
     if losses.removed - named:
         world.complain('a restore does not name a stream that lacks removed events', f'{sorted(losses.removed - named)}, {result}')
     if losses.erased - named:
