@@ -167,6 +167,8 @@ class Restore(Step):
             world.store.spare |= {e for e, place in state.archived.items() if place != OWN and end <= e.position < world.store.end}
         unknown = of_unknown_length(state, end, set(world.store.visible()))
         losses.possible.update(stream for stream in unknown if f'{stream}: may lack' in result.err)
+        if past.link_may_be_stuck and f'link {COPIES} may miss' in result.err:  # its checkpoint of that time is lost
+            losses.possible.add(STREAMS[0])
         check_report(world, result, losses if self.to and end < source.history.end else losses._replace(erased=set()))
         check_restored(world)
 
