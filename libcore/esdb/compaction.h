@@ -51,7 +51,8 @@ ESDB_API int esdb_plan_write(const esdb_plan *p, char **json, struct esdb_error 
 ESDB_API int esdb_plan_read(esdb *db, struct esdb_text json, esdb_plan **out, struct esdb_error *err);
 
 /* Plans applied after this call archive events before they remove them, and verify the archive by reading it back. If
- * that fails, nothing is removed. `a` (NULL: none) is borrowed until the plan is closed. */
+ * that fails, nothing is removed. If the location refuses only some streams, as for their names, the others are cut, and
+ * the error has the first one's stream_id. `a` (NULL: none) is borrowed until the plan is closed. */
 ESDB_API void esdb_plan_set_archive(esdb_plan *p, esdb_archive *a);
 
 /* Applies a plan. Snapshots and subscriptions that hold events are checked again. Streams deleted since the plan was
