@@ -71,6 +71,10 @@ class Case:
         new = self.model.learn(done.stdout)
         if not isinstance(step, Consume):  # compaction lets subscriptions say again where they are
             new = [e for e in new if not e.stream.startswith("$sub:")]
+        if isinstance(step, Erase):  # with archives, it goes on record before it knows whether it will find anything
+            progress = [e for e in new if e.stream.startswith("$ds-producer:$erasure:")]
+            expect(not progress or '"$erasure-finished"' in progress[-1].line, f"the erasure is unfinished: {progress}")
+            new = [e for e in new if e not in progress]
         if status == 0:
             step.apply(self.model, new)
         else:
