@@ -13,6 +13,7 @@ import argparse
 import collections
 import dataclasses
 import io
+import json
 import os
 import random
 import re
@@ -31,6 +32,8 @@ from model_questions import Question, Version  # noqa: E402
 from model_selection import Moment  # noqa: E402
 from model_steps import Append, Command, Consume, Erase, Form, Maker, Restore, Scavenge, Step  # noqa: E402
 from store_model import Model, Wrong, expect  # noqa: E402
+
+ERASURE = "$ds-producer:$erasure:0"  # the progress of erasures in a store with archives
 
 
 class Places(esdb_decode.Log):
@@ -68,11 +71,11 @@ class Case:
         if isinstance(step, Restore):
             self.model.rewind(step.end(self.model))
         done = Command(("esdb-read", "--all", "--system", f"--from={len(self.model.events)}")).run(".")
-        new = self.model.learn(done.stdout)
+        new = self.model.learn(self.with_erasure_begun(done.stdout) if isinstance(step, Erase) else done.stdout)
         if not isinstance(step, Consume):  # compaction lets subscriptions say again where they are
             new = [e for e in new if not e.stream.startswith("$sub:")]
         if isinstance(step, Erase):  # with archives, it goes on record before it knows whether it will find anything
-            progress = [e for e in new if e.stream.startswith("$ds-producer:$erasure:")]
+            progress = [e for e in new if e.stream == ERASURE]
             expect(not progress or '"$erasure-finished"' in progress[-1].line, f"the erasure is unfinished: {progress}")
             new = [e for e in new if e not in progress]
         if status == 0:
@@ -81,6 +84,16 @@ class Case:
             expect(not new, f"events were written: {new}")
         if isinstance(step, (Scavenge, Form, Restore)) or (isinstance(step, Erase) and step.compact):
             self.look_at_log()
+
+    def with_erasure_begun(self, output: str) -> str:
+        """Adds the first record of an erasure if the erasure's own compaction has removed it."""
+        events = [json.loads(line) for line in output.splitlines()]
+        position, version = len(self.model.events), self.model.next_version(ERASURE)
+        if not any(e["stream_id"] == ERASURE for e in events) or events[0]["position"] == position:
+            return output
+        begun = {"position": position, "stream_id": ERASURE, "version": version, "event_id": f"begun-{position}",
+                 "event_type": "$erasure-unfinished", "epoch_us": events[0]["epoch_us"], "data": {}}
+        return json.dumps(begun, separators=(",", ":")) + "\n" + output
 
     def look_at_log(self) -> None:
         """Which events were removed, as the second reader of the format says. None that is shown may be."""
@@ -93,7 +106,7 @@ class Case:
             e.removed = e.position not in there
             e.lost = e.removed and e.position not in log.emptied
             expect(e.removed or there[e.position] == e.line, f"position {e.position} has changed")
-            replaced = e.stream.startswith(("$sub:", "$snapshot:"))  # by newer ones
+            replaced = e.stream.startswith(("$sub:", "$snapshot:", ERASURE))  # by newer ones
             expect(not e.removed or e.position not in shown or replaced, f"position {e.position} is lost")
 
     def ask(self, question: Question) -> None:

@@ -100,7 +100,7 @@ class Streams:
     def about(self, model: Model, stream: str) -> str:
         events = [e for e in model.events if e.stream == stream]
         first, last = model.life(stream).first, events[-1]
-        if stream.startswith("$sub:"):  # compaction removes superseded records without a tombstone
+        if stream.startswith(("$sub:", "$ds-producer:")):  # compaction removes superseded records without a tombstone
             first = next(e.version for e in events if not e.removed)
         shown = [e for e in events if e.version >= first] or [last]
         count = last.version + 1 - first - sum(first <= v <= last.version for v in model.life(stream).erased)
