@@ -81,7 +81,7 @@ struct listing {
 static uint32_t hash_without_case(const char *key) {
     char lower[FMT_ARCHIVE_KEY_ROOM];
     size_t len = 0;
-    for (; key[len] && len < sizeof lower; len++)
+    for (; len < sizeof lower && key[len]; len++)
         lower[len] = (char)(key[len] | 0x20); /* this changes other characters too, which does not harm a hash */
     return (uint32_t)fmt_checksum(lower, len);
 }
