@@ -215,7 +215,8 @@ esdb-backup: two: lacks versions 0..0, which were removed without an archive"
         add log $n
     done
     remove --keep 1 --no-compact log
-    strace -qq -o calls -e trace=linkat -e inject=linkat:signal=STOP:when=1 esdb-backup restore -q s r 3>&- &
+    : >calls
+    ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 strace -qq -o calls -e trace=linkat -e inject=linkat:signal=STOP:when=1 esdb-backup restore -q s r 3>&- &
     local tracer=$!
     wait_for 60 grep -q 'stopped by' calls
     esdb-scavenge -q
