@@ -34,8 +34,8 @@ def write(path, text):
         file.write(text)
 
 
-def shown(store):
-    return {json.loads(line)['position']: line for line in must('read', '-S', store, '--all').stdout.splitlines()}
+def shown(store, *options):
+    return {json.loads(line)['position']: line for line in must('read', '-S', store, '--all', *options).stdout.splitlines()}
 
 
 def stat():
@@ -51,6 +51,7 @@ class Trial:
         self.follower = None
         self.events, self.visible = {}, {}  # lines by position
         self.hidden_at, self.erased = {}, set()  # for a position, that of the decision to remove it
+        self.archived = set()
         self.reported = 0
         shutil.copy(f'{REPO}/tests/lib/target', 'transport')
         must('init', 's', '--segment-size', '64K')
@@ -85,6 +86,8 @@ class Trial:
             self.hidden_at |= dict.fromkeys(gone, min(p for line in decisions if (p := json.loads(line)['position']) >= end))
         if '--erase' in how:
             self.erased |= gone
+        if '--archive' in how:
+            self.archived |= gone
 
     def shown_before(self, end):
         return {p: line for p, line in self.events.items() if p < end <= self.hidden_at.get(p, end)}
@@ -129,7 +132,10 @@ class Trial:
     def check_past(self):
         position = self.rng.choice(list(self.events))
         if self.restore('--to', f'pos:{position}', 't', ok=(0, 4, 9)).returncode == 0:
-            assert shown('r') == {p: line for p, line in self.shown_before(position + 1).items() if p not in self.erased}, f'--to pos:{position}'
+            then = {p: line for p, line in self.shown_before(position + 1).items() if p not in self.erased}
+            archived = {p: self.events[p] for p in self.archived if p <= position}
+            assert shown('r').items() <= then.items(), f'--to pos:{position} shows too much'
+            assert shown('r', '--with-archive') == then | archived, f'--to pos:{position} with its archives'
             counts['to the past'] += 1
 
     def spoil(self, path):
