@@ -8,7 +8,7 @@ import os
 import re
 import time
 
-from consumers import Backup, DurableStream, Link, Projection, Pull, Sql
+from consumers import Backup, CursorFile, DurableStream, Link, Projection, Pull, Sql
 from world import Broken, wait_for
 
 
@@ -418,6 +418,27 @@ class OlderCopy(Replacement):
         os.rename(f'{self.world.work}/copy-{self.world.round}', self.world.store)
 
 
+class OlderCopyScavenged(OlderCopy):
+    """The frames that would show the difference disappear in a hole. Only the time of the event before it still does."""
+    name = 'older copy scavenged'
+    is_slow = is_last = True
+
+    @staticmethod
+    def not_applicable(consumer, running):
+        if not issubclass(consumer, (CursorFile, Backup)):
+            return 'only cursor files and backups have room for the time that tells histories apart in a hole'
+
+    def replace(self, consumers):
+        super().replace(consumers)
+        world = self.world
+        world.append([world.event('secret-1')])
+        end = world.end_position()
+        while world.end_position() < end + 100:
+            world.append([world.event('filler') for _ in range(20)])
+        world.run('esdb-scavenge', '-q', '--keep', '1', '--no-require-snapshot', '--ignore-subscriptions', 'filler')
+        world.compact()
+
+
 class OtherStore(Replacement):
     name = 'other store'
     tells = {2, 7, 9}  # of a cursor file, of a token, of other bookmarks
@@ -582,4 +603,5 @@ class RevokedToken(Disturbance):
 ALL = [Disturbance, Scavenge, Erase, EraseByAddress, EraseArchived, EraseArchivedElsewhere, EraseCopied, EraseInBacklog,
        ScavengeCopies, ScavengeInBacklog, LateRepeat, HardDelete, Undelete, Restore, RestoreInsideFrame, ClockBehind,
        EraseAndTell, HardDeleteAndTell, EraseWithProofs, Merge, ScavengeAndMerge, RepairFromBackup,
-       OlderCopy, OtherStore, Rejoin, Heal, HealFromCompacted, SchemaChange, FailingFilter, LinkRedefined, RevokedToken, NameTaken]
+       OlderCopy, OlderCopyScavenged, OtherStore, Rejoin, Heal, HealFromCompacted, SchemaChange, FailingFilter, LinkRedefined,
+       RevokedToken, NameTaken]
