@@ -217,8 +217,8 @@ static bool is_of_this_history(const struct doctor *d, const struct doctor_backu
     }
     if (relation == ES_BACKUP_OF_STORE || (relation == ES_BACKUP_AHEAD && d->is_node))
         return true;
-    f->text = cmd_doctor_text("%s is a backup of another history, as after an older copy of the store was put back",
-                              b->where);
+    f->text = cmd_doctor_text("%s %s a backup of another history, as after an older copy of the store was put back",
+                              b->where, relation == ES_BACKUP_FORGOTTEN ? "may be" : "is");
     f->advice =
         b->kind == DOCTOR_CONTINUOUS
             ? "It may have events that the store has lost. Its next run begins a new history, and keeps this one."

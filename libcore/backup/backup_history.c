@@ -5,9 +5,13 @@
  *
  * The backup has whole frames, so the two are compared at the newest frame that both still have: here, 3. That says nothing about
  * frames 4 to 6. So the store must also account for each of their events (backup_removals.h). If it does not, it has never had
- * that event, and the backup may be the only place that has it. */
+ * that event, and the backup may be the only place that has it.
+ *
+ * Even that is no proof: a copy that was put back may have given the same versions to other events, and truncated those. Such a
+ * copy does not remember making the backup (backup_ends.h). */
 #include "libcore/backup/backup_history.h"
 
+#include "libcore/backup/backup_ends.h"
 #include "libcore/backup/backup_removals.h"
 #include "libcore/backup/intact_frames.h"
 #include "libcore/index/history.h"
@@ -50,7 +54,7 @@ static int check_removed_frames(struct comparison *c, uint64_t index, uint64_t l
     }
     es_frames_release(&frames);
     if (rc == 0 && c->removals)
-        es_removal_check_archive(c->removals);
+        es_removal_check_times(c->removals);
     return rc;
 }
 
@@ -92,6 +96,13 @@ int es_compare_frames_with_backup(esdb *db, struct es_backup_reader *b, const st
     return 0;
 }
 
+/* It matters only if the backup has a user's event that could not be compared. */
+static bool is_forgotten(const struct comparison *c) {
+    const struct es_backup_reader *b = c->backup;
+    return c->removals->newest.stream[0] && c->removals->is_same_incarnation && b->is_end_listed &&
+           es_backup_end_is_lost(c->db, b->end.index, b->end.checksum);
+}
+
 int es_compare_with_backup(esdb *db, struct es_backup_reader *b, enum es_backup_relation *out, struct esdb_error *err) {
     struct es_removal_check removals = {0};
     struct comparison c = {.db = db, .backup = b, .removals = &removals, .err = err};
@@ -113,8 +124,10 @@ int es_compare_with_backup(esdb *db, struct es_backup_reader *b, enum es_backup_
         rc = es_removal_check_init(&removals, db, b->settings.incarnation == db->settings.incarnation, err);
     if (rc == 0)
         rc = compare_from(&c, at, &is_same);
-    es_removal_check_release(&removals);
     *out = is_same ? ES_BACKUP_OF_STORE : ES_BACKUP_OF_OTHER_HISTORY;
+    if (is_same && is_forgotten(&c))
+        *out = ES_BACKUP_FORGOTTEN;
+    es_removal_check_release(&removals);
     return rc;
 }
 

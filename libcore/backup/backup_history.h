@@ -5,8 +5,9 @@
 #include "libcore/backup/backup_reader.h"
 
 enum es_backup_relation {
-    ES_BACKUP_OF_STORE, /* the store has every event of it, or records its removal */
-    ES_BACKUP_AHEAD,    /* it ends after the store's log, which on a node that lags is no fault */
+    ES_BACKUP_OF_STORE,  /* the store has every event of it, or records its removal */
+    ES_BACKUP_AHEAD,     /* it ends after the store's log, which on a node that lags is no fault */
+    ES_BACKUP_FORGOTTEN, /* the store has lost its record of it, and has removed what would tell whose events it has */
     ES_BACKUP_OF_OTHER_HISTORY,
     ES_BACKUP_OF_OTHER_STORE,
 };

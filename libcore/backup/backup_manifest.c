@@ -71,6 +71,8 @@ int es_manifest_print(const struct es_backup_manifest *m, struct es_buffer *out)
         es_buffer_printf(out, "segment: %016" PRIx64 " %" PRIu64 " %016" PRIx64 " %016" PRIx64 " %" PRIu64 "\n",
                          s->name, s->size, s->digest, s->checksum, s->inode);
     }
+    if (m->end_listed > 0)
+        es_buffer_printf(out, "end_listed: %" PRIu64 "\n", m->end_listed);
     if (m->archive_runs > 0)
         es_buffer_printf(out, "archive_runs: %" PRIu64 "\n", m->archive_runs);
     for (size_t i = 0; i < es_manifest_archive_count(m); i++) {
@@ -135,6 +137,8 @@ static const char *parse_line(const char *line, struct es_backup_manifest *m, un
         *seen |= 1u << STORE_ID;
         return es_uuid_parse(value, m->store_id) ? NULL : "invalid store id";
     }
+    if (fmt_text_is(key, "end_listed"))
+        return parse_number(value, &m->end_listed);
     if (fmt_text_is(key, "archive_runs"))
         return parse_number(value, &m->archive_runs);
     if (fmt_text_is(key, "archive"))

@@ -77,6 +77,7 @@ static int read_directory(struct es_backup_reader *b, struct esdb_error *err) {
                     m.incarnation != b->settings.incarnation))
         rc = es_fail(err, ESDB_ECORRUPT, "%s/store.yaml: does not match the backup's manifest", b->where);
     b->end = (struct es_log_end){m.end_index, m.end_position, m.end_checksum, m.last_epoch_us};
+    b->is_end_listed = m.end_listed > 0;
     for (size_t i = 0; rc == 0 && i < es_manifest_count(&m); i++)
         es_buffer_add(&b->segments, &es_manifest_segment(&m, i)->name, sizeof(uint64_t));
     es_manifest_release(&m);

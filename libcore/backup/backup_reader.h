@@ -18,6 +18,7 @@ struct es_backup_reader {
     /* set by es_backup_reader_choose() */
     struct es_settings settings;
     struct es_log_end end;     /* only ES_CHAIN() of its checksum is known */
+    bool is_end_listed;        /* backup_ends.h */
     struct es_buffer segments; /* uint64_t: their names, ascending */
     /* internal */
     int dir; /* -1: it is continuous */

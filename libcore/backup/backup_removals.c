@@ -2,6 +2,7 @@
 
 #include "libcore/log/read_horizon.h"
 #include "libcore/query/one_event.h"
+#include "libcore/query/removals.h"
 #include "libcore/retention/compact_system_streams.h"
 #include "libcore/stream/origin.h"
 
@@ -27,20 +28,24 @@ void es_removal_check_release(struct es_removal_check *c) {
     es_coverage_release(&c->one_version);
 }
 
+static void note_event(struct es_dated_event *out, const struct fmt_event *e) {
+    fmt_name_join(out->stream, "", e->stream_id);
+    out->version = e->version;
+    out->epoch_us = e->epoch_us;
+}
+
 static void note_if_archived(struct es_removal_check *c, const struct fmt_event *e) {
     es_buffer_clear(&c->one_version.ranges);
     es_coverage_put(&c->one_version, es_origin_name(c->db->settings.user.store_id, e->stream_id), e->version,
                     e->version);
-    if (c->one_version.ranges.failed || !es_coverage_includes(&c->archived, &c->one_version))
-        return;
-    fmt_name_join(c->newest_archived.stream, "", e->stream_id);
-    c->newest_archived.version = e->version;
-    c->newest_archived.epoch_us = e->epoch_us;
+    if (!c->one_version.ranges.failed && es_coverage_includes(&c->archived, &c->one_version))
+        note_event(&c->newest_archived, e);
 }
 
 /* Compaction removes a user's event only if a tombstone covers it. */
 static bool covers_user_event(struct es_removal_check *c, const struct fmt_event *e) {
     struct es_stream_tombstones t;
+    note_event(&c->newest, e);
     es_tombstones_find(c->tombstones, e->stream_id, &t);
     if (t.closed || es_tombstones_erased(c->tombstones, e->stream_id, e->version))
         return true;
@@ -84,9 +89,7 @@ int es_removal_check_frame(struct es_removal_check *c, const struct fmt_frame *f
     return es_pass_on(err, c->error.code, &c->error);
 }
 
-/* A tombstone covers versions, and after a copy was put back, other events may have had them. The archive shows which did.
- * The newest event suffices, because two histories never agree again once they have parted. */
-void es_removal_check_archive(struct es_removal_check *c) {
+static void compare_with_archive(struct es_removal_check *c) {
     const struct esdb_text stream = fmt_text(c->newest_archived.stream);
     struct esdb_query q = es_stream_query(&stream, ESDB_AS_SHOWN);
     esdb_archive_cursor *cursor = NULL;
@@ -101,4 +104,15 @@ void es_removal_check_archive(struct es_removal_check *c) {
     esdb_archive_cursor_close(cursor);
     esdb_archive_close(own);
     c->newest_archived.stream[0] = '\0';
+}
+
+/* A tombstone covers versions, and after a copy was put back, other events may have had them. A truncation records between which
+ * times its events were, and an archive has the time of each. The newest event suffices, because two histories never agree again
+ * once they have parted. */
+void es_removal_check_times(struct es_removal_check *c) {
+    const struct es_dated_event *e = &c->newest;
+    if (!c->is_refuted && c->is_same_incarnation && e->stream[0])
+        (void)es_removed_had_other_time(c->db, fmt_text(e->stream), e->version, e->epoch_us, e->epoch_us,
+                                        &c->is_refuted, NULL);
+    compare_with_archive(c);
 }

@@ -7,19 +7,21 @@
 #include "libcore/archive/archive_cluster.h"
 #include "libcore/index/tombstones.h"
 
+struct es_dated_event {
+    char stream[FMT_NAME_ROOM]; /* "": none so far */
+    uint64_t version, epoch_us;
+};
+
 struct es_removal_check {
     esdb *db;
-    bool
-        is_same_incarnation; /* otherwise a restore has removed records in ways of its own, and only users' events count */
-    bool is_refuted;         /* the store does not account for one of the events */
+    bool is_same_incarnation;     /* otherwise only users' events count, since a restore removes records too */
+    bool is_refuted;              /* the store does not account for one of the events */
+    struct es_dated_event newest; /* of the users' events that were checked */
     /* internal */
     struct es_tombstones *tombstones;
     struct es_coverage archived, one_version;
     struct esdb_error error; /* the first one that an event has met */
-    struct {
-        char stream[FMT_NAME_ROOM]; /* "": none so far */
-        uint64_t version, epoch_us;
-    } newest_archived;
+    struct es_dated_event newest_archived;
 };
 
 /* Call it after the hole was seen, so that the tombstones include those that led to it. Release *c in any case. */
@@ -30,7 +32,7 @@ void es_removal_check_release(struct es_removal_check *c);
 int es_removal_check_frame(struct es_removal_check *c, const struct fmt_frame *f, const unsigned char *bytes,
                            struct esdb_error *err);
 
-/* After the last frame: compares the newest of their events that the store has archived with its archive. */
-void es_removal_check_archive(struct es_removal_check *c);
+/* After the last frame: compares the times of their newest events with what the store knows of those versions. */
+void es_removal_check_times(struct es_removal_check *c);
 
 #endif

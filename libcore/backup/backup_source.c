@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "libcore/backup/backup_ends.h"
 #include "libcore/backup/backup_kind.h"
 #include "libcore/os/calls.h"
 
@@ -52,6 +53,7 @@ int es_backup_manifest(struct es_backup_source *s, struct es_buffer *out) {
     m->end_position = s->r.end_position = s->end.position;
     m->end_checksum = s->end.checksum;
     m->last_epoch_us = s->r.last_epoch_us = s->end.last_epoch_us;
+    m->end_listed = es_backup_end_add(s->db, m->end_index, m->end_checksum);
     return es_manifest_print(m, out);
 }
 

@@ -30,7 +30,7 @@ int es_backup_add(struct es_backup_source *s, const struct es_backup_segment *se
 /* Prints store.yaml. Returns its length. */
 size_t es_backup_settings(const struct es_backup_source *s, char *text, size_t room);
 
-/* After the last segment: completes and prints the manifest. 0 or -ENOMEM. */
+/* After the last segment: lists the end in the store, and completes and prints the manifest. 0 or -ENOMEM. */
 int es_backup_manifest(struct es_backup_source *s, struct es_buffer *out);
 
 /* Releases s, and sets *out unless rc is an error. Returns rc, or ESDB_EINCOMPLETE if the backup lacks archives. */

@@ -84,6 +84,60 @@ orders_of() {
     run -3 esdb-backup -q --copy bk
 }
 
+# bats test_tags=quick
+@test "a backup is not overwritten if the store has truncated other events with the versions of the lost ones" {
+    esdb-backup -q --copy bk
+    rm -r copy
+    cp -a shop copy
+    lines 2
+    esdb-backup -q --copy bk
+    put_back
+    lines 8
+    scavenge
+    run -3 esdb-backup -q --copy bk
+    assert_output --partial 'does not remember making this backup'
+    assert_equal "$(esdb-read -S bk log --count)" 3
+    run -9 esdb-doctor --backup bk
+    assert_output --partial 'bk may be a backup of another history'
+    esdb-backup -q --copy new
+}
+
+@test "nor if the copy is older than the first backup, and the archives are outside the store" {
+    lines 2
+    esdb-backup -q --copy bk
+    put_back
+    lines 8
+    esdb-scavenge -q --archive=outside --keep 1 --no-require-snapshot log
+    run -3 esdb-backup -q --copy bk
+}
+
+@test "the time of a truncation protects a backup that the store could not list" {
+    seq -f '%033000g' 2 | esdb-append -q --lines -t Line --batch 1 other
+    mkdir -p shop/backup-state/ends
+    esdb-backup -q --copy bk
+    run ! grep end_listed bk/backup.manifest
+    put_back
+    seq -f '%033000g' 8 | esdb-append -q --lines -t Line --batch 1 other
+    esdb-scavenge -q --keep 1 --no-require-snapshot other
+    run -3 esdb-backup -q --copy bk
+    assert_output --partial 'another history'
+}
+
+@test "a backup on a disk that was away for long is still accepted" {
+    lines 2
+    esdb-backup -q --copy away
+    cp -a away longer
+    lines 8
+    scavenge
+    esdb-backup -q --copy bk
+    esdb-backup -q --copy away
+
+    # A full list of later ends.
+    python3 -c 'import struct, sys; sys.stdout.buffer.write(struct.pack("<QQ", 9, 9) * 1024)' >shop/backup-state/ends
+    esdb-backup -q --copy longer
+    assert_equal "$(stat -c %s shop/backup-state/ends)" 16384
+}
+
 @test "a backup is not overwritten if it has an erasure that the store has lost" {
     esdb-scavenge -q --erase "$(esdb-read orders -R --jq .event_id)"
     esdb-backup -q --copy bk

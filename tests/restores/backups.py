@@ -28,7 +28,8 @@ class Backup(Step):
         store, old = world.store, world.saved.get(self.target)
         result = world.run('esdb-backup', '-q', self.target)
         if old and result.status == 3:
-            if store.continues(old.history) and store.incarnation == old.history.incarnation:
+            may_be_forgotten = world.has_unmarked_fork and 'does not remember' in result.err
+            if store.continues(old.history) and store.incarnation == old.history.incarnation and not may_be_forgotten:
                 world.complain('a backup of the same history is refused', result)
             compare(world, 'a backup that was refused', read_log(world, self.target).events, set(old.history.visible()))
             world.counts['refused backups'] += 1
@@ -39,8 +40,8 @@ class Backup(Step):
         world.require(result, 'a backup', 0)
         if old:
             abandoned = set(old.history.visible()) - set(store.events)
-            if dropped := [e for e in abandoned if e.stream != COPIES and not store.records_removal_of(e.stream, e.version)]:
-                world.complain('a backup drops events whose removal the store does not record', names(dropped))
+            if dropped := [e for e in abandoned if e.stream != COPIES]:
+                world.complain('a backup drops events that the store has lost', names(dropped))
         compare(world, 'a backup', read_log(world, self.target).events, set(store.visible()))
         if store.erased:
             check_files(world, self.target, store, 'a backup')

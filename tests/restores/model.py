@@ -88,11 +88,6 @@ class History:
     def continues(self, earlier: History) -> bool:
         return self.spans[:len(earlier.spans)] == earlier.spans
 
-    def records_removal_of(self, stream: str, version: int) -> bool:
-        """Whether a truncation or an erasure covers this version, whichever event had it."""
-        return any(e.stream == stream and (e in self.removed and e.version >= version or self.is_erased(e) and e.version == version)
-                   for e in self.events)
-
     def cut(self, end: int) -> History:
         """This history as it was before position `end`, except that erasures stay, and so do the archives of later times."""
         past = self.copy()

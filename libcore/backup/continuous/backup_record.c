@@ -59,7 +59,7 @@ int es_record_lock(const esdb *db, const char *name) {
     return fd;
 }
 
-static int open_record(const esdb *db, const char *name) {
+int es_record_open(const esdb *db, const char *name) {
     int folder = es_opendirat(db->dir, ES_RECORD_FOLDER);
     if (folder < 0)
         return folder;
@@ -70,7 +70,7 @@ static int open_record(const esdb *db, const char *name) {
 
 bool es_record_is_at(const esdb *db, const char *name, int fd) {
     struct stat named, held;
-    int named_fd = open_record(db, name);
+    int named_fd = es_record_open(db, name);
     bool both_exist = es_fstat(named_fd, &named) == 0 && es_fstat(fd, &held) == 0;
     es_close(&named_fd);
     return both_exist && named.st_dev == held.st_dev && named.st_ino == held.st_ino;
@@ -96,7 +96,7 @@ static bool read_valid(const esdb *db, int fd, struct es_backup_record *out) {
 
 bool es_record_read(const esdb *db, const char *name, struct es_backup_record *out) {
     *out = (struct es_backup_record){0};
-    int fd = open_record(db, name);
+    int fd = es_record_open(db, name);
     if (fd < 0)
         return false;
     bool is_valid = read_valid(db, fd, out);

@@ -20,6 +20,9 @@ int es_record_name(const char *target, char out[ES_NAME_SIZE]);
 int es_record_lock(const esdb *db, const char *name);
 bool es_record_is_at(const esdb *db, const char *name, int fd);
 
+/* Returns a descriptor for reading a record. */
+int es_record_open(const esdb *db, const char *name);
+
 /* False, and *out is zero, if there is none, or it was made for another directory or incarnation. */
 bool es_record_read(const esdb *db, const char *name, struct es_backup_record *out);
 int es_record_write(const esdb *db, int fd, const struct es_backup_record *r); /* without a sync */
