@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "libcore/backup/continuous/backup_record.h"
+#include "libcore/backup/backup_record.h"
 #include "libcore/os/calls.h"
 
 #define NAME "ends"

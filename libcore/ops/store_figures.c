@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "format/text/compare.h"
-#include "libcore/backup/continuous/backup_record.h"
+#include "libcore/backup/backup_record.h"
 #include "libcore/ops/log_files.h"
 #include "libcore/ops/own_node.h"
 #include "libcore/os/calls.h"

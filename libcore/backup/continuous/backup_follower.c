@@ -12,7 +12,7 @@
 
 #include "format/checksum.h"
 #include "libcore/append/remote.h"
-#include "libcore/backup/continuous/backup_record.h"
+#include "libcore/backup/backup_record.h"
 #include "libcore/backup/continuous/continuous_backup.h"
 #include "libcore/backup/continuous/full_target.h"
 #include "libcore/backup/continuous/sender.h"

@@ -9,7 +9,7 @@
 
 #include "libcore/backup/archive_tally.h"
 #include "libcore/backup/backup_kind.h"
-#include "libcore/backup/continuous/backup_record.h"
+#include "libcore/backup/backup_record.h"
 #include "libcore/backup/continuous/continuous_backup.h"
 #include "libcore/backup/continuous/fetch.h"
 #include "libcore/files/new_directory.h"

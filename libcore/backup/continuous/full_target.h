@@ -2,7 +2,7 @@
 #ifndef ES_BACKUP_CONTINUOUS_FULL_TARGET_H
 #define ES_BACKUP_CONTINUOUS_FULL_TARGET_H
 
-#include "libcore/backup/continuous/backup_record.h"
+#include "libcore/backup/backup_record.h"
 #include "libcore/backup/continuous/sender.h"
 
 /* Deletes the objects of the sender's history that nothing needs. `listing` is a new one of the whole target. With

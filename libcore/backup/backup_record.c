@@ -11,7 +11,7 @@
  * The holder of the lock overwrites the record in place. That is safe because a record with a wrong check counts as
  * absent, and a follower without a record begins a new history. Since the check covers the inode, a copy of the store
  * has no valid record, and never writes to the history of the original. */
-#include "libcore/backup/continuous/backup_record.h"
+#include "libcore/backup/backup_record.h"
 
 #include <fcntl.h>
 #include <stdio.h>

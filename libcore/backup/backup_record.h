@@ -1,6 +1,6 @@
 /* backup_record.h: what a store knows of a backup of it: a file in backup-state/. TARGET.md section 6. */
-#ifndef ES_BACKUP_CONTINUOUS_BACKUP_RECORD_H
-#define ES_BACKUP_CONTINUOUS_BACKUP_RECORD_H
+#ifndef ES_BACKUP_BACKUP_RECORD_H
+#define ES_BACKUP_BACKUP_RECORD_H
 
 #include "libcore/files/handle.h"
 
