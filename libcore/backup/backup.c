@@ -129,8 +129,9 @@ static int check_history(struct backup *b) {
         ES_HISTORY_UNKNOWN) /* only then is more than the manifest needed, so a damaged backup can be replaced */
         rc = es_compare_with_backup_at(b->db, &(struct es_target){.where = b->place.path}, &relation, b->err);
     if (rc == 0 && relation == ES_BACKUP_FORGOTTEN)
-        return fail(b, ESDB_ECONFLICT,
-                    "the store does not remember making this backup, as after an older copy was put back; " KEEP_IT);
+        return fail(
+            b, ESDB_ECONFLICT,
+            "the store does not remember making this backup, as after it went back to an older state; " KEEP_IT);
     return rc < 0 || relation == ES_BACKUP_OF_STORE ? rc : fail(b, ESDB_ECONFLICT, other);
 }
 

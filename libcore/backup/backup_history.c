@@ -99,7 +99,7 @@ int es_compare_frames_with_backup(esdb *db, struct es_backup_reader *b, const st
 /* It matters only if the backup has a user's event that could not be compared. */
 static bool is_forgotten(const struct comparison *c) {
     const struct es_backup_reader *b = c->backup;
-    return c->removals->newest.stream[0] && c->removals->is_same_incarnation && b->is_end_listed &&
+    return c->removals->newest.stream[0] && b->is_end_listed &&
            es_backup_end_is_lost(c->db, b->end.index, b->end.checksum);
 }
 

@@ -22,6 +22,7 @@
 #include "format/bookkeeping.h"
 #include "format/checksum.h"
 #include "format/system_streams.h"
+#include "libcore/backup/backup_ends.h"
 #include "libcore/backup/lost_records.h"
 #include "libcore/backup/restore_source.h"
 #include "libcore/backup/restore_tombstones.h"
@@ -487,6 +488,15 @@ bool es_is_restored_file(const char *folder, const char *name) {
     return strcmp(folder[0] ? folder : name, "archive") == 0 || es_is_store_file(folder, name);
 }
 
+/* The new store continues its backup, and may therefore replace it. Without the entry, that is at worst refused. */
+static void list_backup_end(const struct restore *x, const char *target) {
+    esdb *db;
+    if (!x->has_manifest || x->cuts || x->how.salvage || esdb_open(target, ESDB_READ, &db, NULL) < 0)
+        return;
+    (void)es_backup_end_add(db, x->manifest.end_index, x->manifest.end_checksum);
+    esdb_close(db);
+}
+
 static int into_place(struct restore *x, const char *target) {
     int rc = es_new_directory_begin(&x->place, target, x->from->uid, es_is_restored_file, x->err);
     if (rc == 0)
@@ -497,6 +507,8 @@ static int into_place(struct restore *x, const char *target) {
         rc = es_new_directory_commit(&x->place, false, x->err);
     if (rc < 0)
         es_new_directory_abort(&x->place);
+    else
+        list_backup_end(x, target);
     es_close(&x->log);
     es_close(&x->tables);
     return rc;

@@ -111,6 +111,21 @@ orders_of() {
     run -3 esdb-backup -q --copy bk
 }
 
+@test "nor after that copy was restored, which may still replace the backup that it came from" {
+    lines 2
+    esdb-backup -q --copy bk
+    put_back
+    lines 4
+    esdb-backup -q --copy own
+    rm -r shop
+    esdb-backup -q restore --copy own shop
+    lines 8
+    scavenge
+    run -3 esdb-backup -q --copy bk
+    assert_output --partial 'does not remember making this backup'
+    esdb-backup -q --copy own
+}
+
 @test "the time of a truncation protects a backup that the store could not list" {
     seq -f '%033000g' 2 | esdb-append -q --lines -t Line --batch 1 other
     mkdir -p shop/backup-state/ends
