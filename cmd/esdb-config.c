@@ -9,6 +9,7 @@
 #include "cmd/common/cmd.h"
 #include "cmd/config/addresses.h"
 #include "cmd/config/config.h"
+#include "cmd/options/action.h"
 #include "cmd/options/memory_settings.h"
 
 static const struct es_option options[] = {
@@ -237,9 +238,8 @@ int main(int argc, char **argv) {
     cmd_prepare(&tool);
     cmd_parse(&tool, &args, argc, argv);
     struct request q = {.all = cmd_has("all"), .json = cmd_has("json")};
-    const char *action = args.count > 0 ? args.operands[0] : "show";
-    if (!es_has_word("show get check", action))
-        cmd_usage_error("unknown action '%s'; use show, get or check", action);
+    static const char *const actions[] = {"show", "get", "check"};
+    const char *action = args.count > 0 ? actions[CMD_FIND_ACTION(&args, actions)] : "show";
     if (strcmp(action, "show") != 0 && (q.all || q.json))
         cmd_usage_error("%s can only be used with show", q.all ? "--all" : "--json");
     if (strcmp(action, "check") == 0)

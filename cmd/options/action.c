@@ -1,8 +1,13 @@
 #include "cmd/options/action.h"
 
+#include <unistd.h>
+
+#include "libcore/base/nearest_name.h"
+
 size_t cmd_find_action(const struct cmd_args *args, const void *table, size_t count, size_t row_size,
                        const char *hint) {
     struct es_buffer names = {0};
+    struct es_nearest_name nearest = {.given = fmt_text(args->count > 0 ? args->operands[0] : "")};
 
     for (size_t i = 0; i < count; i++) {
         const char *name = *(const char *const *)(const void *)((const char *)table + i * row_size);
@@ -11,12 +16,15 @@ size_t cmd_find_action(const struct cmd_args *args, const void *table, size_t co
             es_buffer_release(&names);
             return i;
         }
+        es_nearest_name_offer(&nearest, fmt_text(name));
         if (i > 0)
             es_buffer_add_string(&names, i + 1 < count ? ", " : " or ");
         es_buffer_add_string(&names, name);
     }
     if (args->count == 0)
         cmd_usage_error("missing action; use %.*s", (int)names.len, names.chars);
+    if (nearest.name[0] && isatty(STDERR_FILENO))
+        cmd_usage_error("unknown action '%s'; did you mean %s?", args->operands[0], nearest.name);
     cmd_usage_error("unknown action '%s'; use %.*s%s", args->operands[0], (int)names.len, names.chars, hint);
 }
 

@@ -4,7 +4,9 @@
 #include <assert.h>
 #include <getopt.h>
 #include <stdio.h>
+#include <unistd.h>
 
+#include "libcore/base/nearest_name.h"
 #include "libcore/options/common_options.h"
 
 const struct es_option cmd_help_options[] = {
@@ -143,6 +145,19 @@ static void suggest(const char *word, size_t len) {
             cmd_usage_error("unknown option %s; use %s", habits[i].word, habits[i].advice);
 }
 
+/* Rejects a long option by naming the one that is spelt nearly the same, if a person reads the message. */
+static void suggest_nearest(const char *word, size_t len) {
+    if (len <= 2 || !isatty(STDERR_FILENO))
+        return;
+    struct es_nearest_name nearest = {.given = {word + 2, len - 2}};
+
+    for (int i = 0; i < table.count; i++)
+        if (table.option[i]->name)
+            es_nearest_name_offer(&nearest, fmt_text(table.option[i]->name));
+    if (nearest.name[0])
+        cmd_usage_error("unknown option %.*s; did you mean --%s?", (int)len, word, nearest.name);
+}
+
 static void refuse(const struct cmd_args *args, int answer) {
     const char *word = args->argv[optind > 0 ? optind - 1 : 0];
 
@@ -167,6 +182,8 @@ static void refuse(const struct cmd_args *args, int answer) {
         if (table.option[i]->name && len > 2 && strncmp(table.option[i]->name, word + 2, len - 2) == 0)
             near++;
     suggest(word, len);
+    if (near == 0)
+        suggest_nearest(word, len);
     cmd_usage_error("%s option %.*s", near > 1 ? "ambiguous" : "unknown", (int)len, word);
 }
 
