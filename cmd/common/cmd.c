@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "cmd/options/abbreviations.h"
 #include "cmd/options/program_arguments.h"
 #include "cmd/output/pager.h"
 #include "cmd/process/served.h"
@@ -53,6 +54,8 @@ void cmd_begin(const struct cmd_tool *tool, struct cmd_args *args, int argc, cha
     cmd_parse(tool, args, argc, argv);
     cmd_add_configured_options();
     cmd_consistency_options();
+    if (cmd_has_namesake() && cmd_store_is_remote())
+        (void)cmd_check_abbreviations(NULL); /* without the store, it can only warn */
     if (args->count > 0 && es_has_word(tool->lists, args->operands[0]) && !cmd_was_given("json") && !cmd_output_given())
         cmd_page_if_long();
 }
@@ -63,6 +66,8 @@ int cmd_open_store(unsigned flags, esdb **out) {
     int status = cmd_open_directory(flags, out);
 
     if (status == 0 && (status = cmd_consistency_wait(*out, flags & ESDB_APPEND)) != 0)
+        cmd_leave_store(*out);
+    if (status == 0 && (status = cmd_check_abbreviations(*out)) != 0)
         cmd_leave_store(*out);
     if (status == 0)
         cmd_give_hints(*out);

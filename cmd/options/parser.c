@@ -211,10 +211,17 @@ static char *new_word(const char *dashes, const char *name, const char *rest) {
     return w->text;
 }
 
+/* Returns the word that getopt_long takes next, or NULL. */
+static char *next_word(const struct cmd_args *args) {
+    int at = optind > 0 ? optind : 1;
+
+    return at < args->argc ? args->argv[at] : NULL;
+}
+
 /* Treats "-20" as "-n 20", as head and tail do, if the tool has -n. */
 static void take_bare_number(const struct cmd_args *args) {
     int at = optind > 0 ? optind : 1;
-    char *word = at < args->argc ? args->argv[at] : NULL;
+    char *word = next_word(args);
     const struct es_option *n = find_option('n');
 
     if (!n || !n->argument || !word || word[0] != '-' || word[1] < '1' || word[1] > '9' ||
@@ -226,7 +233,7 @@ static void take_bare_number(const struct cmd_args *args) {
 /* Expands an abbreviation that matches newer options, too, but only one older one. */
 static void expand(const struct cmd_args *args) {
     int at = optind > 0 ? optind : 1, matches = 0, oldest = 0, generation = 0;
-    char *word = at < args->argc ? args->argv[at] : NULL;
+    char *word = next_word(args);
     const char *name = NULL;
     size_t len = word ? strcspn(word, "=") : 0;
 
@@ -280,9 +287,11 @@ static void end_options(struct cmd_args *args) {
 struct cmd_given *cmd_parse_option(struct cmd_args *args) {
     static struct cmd_given unnamed;
     static char name[64];
+    const char *word;
     int answer;
 
     do {
+        word = next_word(args);
         take_bare_number(args);
         expand(args);
         answer = getopt_long(args->argc, args->argv, table.shorts, table.longs, NULL);
@@ -313,6 +322,8 @@ struct cmd_given *cmd_parse_option(struct cmd_args *args) {
 
     struct cmd_given *g = cmd_give(o, name, take_value(args, o));
 
+    if (answer >= VAL_BASE)
+        g->typed = (struct esdb_text){word + 2, strcspn(word + 2, "=")};
     if (!optarg && optind < args->argc && args->argv[optind][0] != '-')
         g->operand_after = args->argv[optind];
     return g;

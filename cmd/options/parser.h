@@ -18,8 +18,9 @@ struct cmd_args {
 struct cmd_given {
     struct cmd_given *next; /* of any option */
     const struct es_option *row;
-    const char *option; /* for messages: "-n", "--limit", or the file, line and key of a setting */
-    const char *value;  /* NULL: none */
+    const char *option;     /* for messages: "-n", "--limit", or the file, line and key of a setting */
+    const char *value;      /* NULL: none */
+    struct esdb_text typed; /* a long option's name as it was typed, perhaps abbreviated; otherwise empty */
     /* An optional argument must follow '='. After a space it is an operand, which is an easy mistake. */
     const char *operand_after; /* directly after an option without a value; NULL: none */
     bool is_configured;        /* it is not from the command line */

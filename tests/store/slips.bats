@@ -1,0 +1,68 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2154 # stderr is set by run
+# Slips on the command line: misspelt options and actions, and options of another tool.
+load ../lib/load
+load ../lib/http
+
+setup() {
+    esdb_setup
+    new_store
+    events 3 orders | esdb-append -q
+}
+
+at_terminal() { script -qec "$1" /dev/null </dev/null; }
+
+@test "at a terminal, the nearest option or action is suggested" {
+    run -2 at_terminal 'esdb-read --revrese orders'
+    assert_output --partial 'unknown option --revrese; did you mean --reverse?'
+    run -2 at_terminal 'esdb-scavenge --kep=1 orders'
+    assert_output --partial 'unknown option --kep; did you mean --keep?'
+    run -2 at_terminal 'esdb-stream lsit'
+    assert_output --partial "unknown action 'lsit'; did you mean list?"
+    run -2 at_terminal 'esdb-config chekc'
+    assert_output --partial "unknown action 'chekc'; did you mean check?"
+}
+
+@test "nothing is suggested to a script, or if nothing is near" {
+    run -2 esdb-read --revrese orders
+    assert_line 'esdb-read: unknown option --revrese'
+    run -2 esdb-stream lsit
+    assert_output --partial "unknown action 'lsit'; use list"
+    run -2 at_terminal 'esdb-read --pineapple orders'
+    refute_output --partial 'did you mean'
+}
+
+@test "esdb-tail refuses --until TIME before it runs a command" {
+    for option in --until --unt; do
+        run -2 esdb-tail orders --from start "$option" 2001-01-01 --exec -- touch handled
+        assert_output --partial "--until TIME is an option of esdb-read; here $option means --until-end"
+    done
+    [ ! -e handled ]
+}
+
+@test "--until still means --until-end before a stream, even one that is named like a time" {
+    events 2 2001-01-01 | esdb-append -q
+    run -0 --separate-stderr esdb-tail --from start --until orders
+    assert_equal "${#lines[@]} $stderr" '3 '
+    run -0 --separate-stderr esdb-tail --from start orders --until 2001-01-01
+    assert_equal "${#lines[@]} $stderr" '5 '
+    run -0 --separate-stderr esdb-tail --from start orders --until
+    assert_equal "${#lines[@]} $stderr" '3 '
+}
+
+@test "where the stream cannot decide, an option of another tool gets a warning" {
+    run -0 esdb-append -q -t A --no-data --at 2001-01-01
+    assert_output --partial 'warning: --at TIME is an option of esdb-stream; here --at means --atomic'
+    run -0 esdb-append -q -t A --no-data --atomic 2001-01-02
+    assert_output ''
+    start_server
+    run -0 esdb-tail -S "$URL" --from start orders --until 2001-01-01
+    assert_output --partial 'warning: --until TIME is an option of esdb-read'
+}
+
+@test "an abbreviation that takes the same kind of value as another tool's option is pointed out only at a terminal" {
+    run -0 at_terminal 'esdb-tail --name a --from start --once --max 2 orders'
+    assert_output --partial 'warning: here --max means --max-queue'
+    run -0 --separate-stderr esdb-tail --name b --from start --once --max 2 orders
+    assert_equal "$stderr" ''
+}
