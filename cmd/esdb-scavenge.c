@@ -19,6 +19,7 @@
 static const struct cmd_tool tool = {
     .name = "esdb-scavenge",
     .synopsis = "[options] [PATTERN...]\n"
+                "--compact-only [options]\n"
                 "--apply FILE [options]\n"
                 "--erase EVENT_ID [--source URI] [--reason TEXT] [options]\n"
                 "--erase-selected FILTER... [options] PATTERN...|--all",
@@ -36,7 +37,7 @@ static const struct cmd_tool tool = {
                 "esdb-scavenge --plan --before -90d 'orders-*' > plan.json\n"
                 "esdb-scavenge --apply plan.json\n"
                 "# keep everything, in a fifth of the space\n"
-                "esdb-scavenge --compress --all --before-version 0\n"
+                "esdb-scavenge --compact-only --compress\n"
                 "# what each codec would save; lz4 is faster to write and to read\n"
                 "esdb-scavenge --compress --dry-run\n"
                 "# apply the policies, and compress with lz4\n"
@@ -60,8 +61,8 @@ static const struct cmd_tool tool = {
         "Events are kept until a snapshot covers them and all subscriptions have processed them. A policy needs no\n"
         "snapshot for a stream that never had one, such as a log. Exit 9: events were kept for either reason, or\n"
         "erased events may remain in archives that were not examined. Exit 4: a named stream does not exist.\n"
-        "On a remote store, only erasing (admin/erase) and the policies (admin/scavenge) can be used; the server's\n"
-        "configuration decides on archives and compression.",
+        "On a remote store, only erasing (admin/erase), the policies and --compact-only (admin/scavenge) can be used;\n"
+        "the server's configuration decides on archives and compression.",
     .groups = es_scavenge_groups,
     .statuses = CMD_STATUS_READ | CMD_STATUS(3) | CMD_STATUS(8) | CMD_STATUS(9) | CMD_STATUS(10),
 };
@@ -71,7 +72,8 @@ static void take_rules(struct cmd_scavenge_request *q) {
     q->r.before_us = cmd_value("before", es_parse_time, q->r.before_us);
     if (cmd_has("before") && q->r.before_us == 0) /* 0 means no such rule; no event is older than 1 */
         q->r.before_us = 1;
-    q->r.before_version = cmd_number("before-version", q->r.before_version);
+    /* No version is below 0, and any rule takes the place of the policies. */
+    q->r.before_version = cmd_has("compact-only") ? 0 : cmd_number("before-version", q->r.before_version);
     q->r.keep = cmd_number("keep", q->r.keep);
     q->has_rule = cmd_has("before") || cmd_has("before-version") || cmd_has("keep");
     q->r.ignore_subscriptions = cmd_has("ignore-subscriptions");
@@ -164,7 +166,31 @@ static void check_selection(const struct cmd_scavenge_request *q, char *const *o
             cmd_usage_error("'%s': is a system stream; copies are erased with their sources", operands[i]);
 }
 
+static void check_compacting(int patterns) {
+    static const char *const others[] = {"before",
+                                         "before-version",
+                                         "keep",
+                                         "require-snapshot",
+                                         "no-require-snapshot",
+                                         "ignore-subscriptions",
+                                         "all",
+                                         "link",
+                                         "literal",
+                                         "erase",
+                                         "erase-selected",
+                                         "plan",
+                                         "apply",
+                                         "no-compact"};
+
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+        cmd_refuse_both("compact-only", others[i]);
+    if (patterns > 0)
+        cmd_usage_error("--compact-only works on the whole log, and takes no PATTERN");
+}
+
 static void check(const struct cmd_scavenge_request *q, char *const *operands, int patterns) {
+    if (cmd_has("compact-only"))
+        check_compacting(patterns);
     if (q->apply && (patterns > 0 || q->all || q->has_rule || q->plan || q->r.without_snapshot ||
                      q->r.ignore_subscriptions || q->r.flags))
         cmd_usage_error("--apply cannot be combined with rules or patterns");
@@ -244,7 +270,7 @@ static bool has_archives(esdb *db) {
 static void archive_if_in_doubt(esdb *db, struct cmd_scavenge_request *q) {
     const char *key = "defaults.retention.archive";
 
-    if (q->archive || q->plan || q->dry_run || q->erases)
+    if (q->archive || q->plan || q->dry_run || q->erases || cmd_has("compact-only"))
         return;
     if (cmd_config_is_unknown(key))
         cmd_message("warning: archiving removed events in the store, in case that file asks for an archive");

@@ -181,7 +181,8 @@ static int check_purge(esdb *db) {
     int rc = es_log_has_erased_data(db, &remains, &err);
     if (rc != 0 || !remains)
         return cmd_report(rc, &err);
-    cmd_message("erased data is still in the files of this store, and so stays in the backup; run esdb-scavenge -S %s, "
+    cmd_message("erased data is still in the files of this store, and so stays in the backup; run esdb-scavenge -S %s "
+                "--compact-only, "
                 "and then this command again",
                 esdb_path(db));
     return ES_EXIT_INCOMPLETE;

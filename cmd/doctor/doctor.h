@@ -14,9 +14,9 @@
 #include "libcore/ops/log_files.h"
 #include "libcore/ops/store_figures.h"
 
-/* Options with which esdb-scavenge removes no further events. Without them it would apply the retention policies, and perhaps
+/* The option with which esdb-scavenge removes no further events. Without it, it would apply the retention policies, and perhaps
  * without the --archive that its timer gives it. */
-#define DOCTOR_REMOVE_NOTHING "--all --before-version 0"
+#define DOCTOR_REMOVE_NOTHING "--compact-only"
 
 /* In ascending order of gravity. The first two are no problems. */
 enum doctor_state { DOCTOR_OK, DOCTOR_NOTE, DOCTOR_UNKNOWN, DOCTOR_WARNING, DOCTOR_DAMAGED };

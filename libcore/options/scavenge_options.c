@@ -51,6 +51,8 @@ static const struct es_option steps[] = {
     {0, "compress", "[CODEC]",
      .help = "also compress sealed segments and new archives: zstd (default) or lz4, optionally with :LEVEL"},
     {0, "decompress", NULL, .help = "also decompress compressed segments"},
+    {0, "compact-only", NULL, "only reclaim space, or compress: apply no policies, and keep every visible event",
+     .flags = ES_BY_ADDRESS | ES_SINCE_0_5},
     {0, "upgrade", NULL, "let an old store merge small segments; esdb 0.3 and older can then no longer open it",
      .flags = ES_NEWEST},
     {0, "allow-kept", NULL, "exit with status 0 even if snapshots or subscriptions keep events",

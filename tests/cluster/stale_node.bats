@@ -126,7 +126,7 @@ last_success() {
         read -r text command <<<"$removal"
         ESDB_STORE=a $command
         run -9 esdb-backup --follow --once --keep 0 target
-        assert_output --partial 'run esdb-scavenge -S r, and then this command again'
+        assert_output --partial 'run esdb-scavenge -S r --compact-only, and then this command again'
         esdb-backup restore -q --erasures a target "erased-$text"
         esdb-scavenge -S r
         esdb-backup --follow --once --keep 0 target
