@@ -7,6 +7,7 @@
 #include "cmd/common/cmd.h"
 #include "cmd/options/limit.h"
 #include "libcore/backup/backup_kind.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/os/calls.h"
 
 #define KEEP_MS (7 * 86400000ull)
@@ -272,7 +273,8 @@ static void check_place(const struct request *q) {
         cmd_message("warning: making a backup in ./%s; the action '%s' takes a TARGET", where, where);
     bool is_remote = !exists && (is_command ? strcmp(where, "exec:") == 0 : where[strcspn(where, ":/")] == ':');
     if (is_remote && q->action != BACK_UP)
-        cmd_usage_error("%s: write 'exec:esdb-rclone REMOTE:PATH' for a remote, or ./%s for a directory", where, where);
+        cmd_usage_error("%s: write 'exec:esdb-rclone REMOTE:PATH' for a remote, or ./%s for a directory", where,
+                        ES_SHELL_WORD(where));
     if (cmd_has("timeout") && (!is_command || !q->is_continuous || q->action == BACK_UP))
         cmd_usage_error("--timeout requires a continuous backup at exec:CMD");
 }

@@ -9,6 +9,7 @@
 #include "cmd/options/config_options.h"
 #include "format/bytes.h"
 #include "format/limits.h"
+#include "libcore/base/shell_word.h"
 
 static const struct es_option options[] = {
     {0, "segment-size", "SIZE", .help = "size of a log file, 64K .. 1G; default 128M"},
@@ -116,7 +117,7 @@ static void warn_if_shadowing(const char *name) {
     cmd_message("warning: in this directory, -S %s now means ./%s instead of the configured store, %s", name, name,
                 e->value);
     if (!cmd_is_address(e->value) && !is_store(e->value))
-        cmd_message("to create that one, remove ./%s and run: esdb-init -S %s", name, name);
+        cmd_message("to create that one, remove ./%s and run: esdb-init -S %s", name, ES_SHELL_WORD(name));
 }
 
 int main(int argc, char **argv) {

@@ -13,6 +13,7 @@
 #include "cmd/select/query_options.h"
 #include "format/system_streams.h"
 #include "libcore/append/leader_time.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/options/tools.h"
 #include "libcore/retention/upgrade.h"
 
@@ -137,8 +138,8 @@ static void check_own(const struct cmd_scavenge_request *q, const char *pattern)
         cmd_usage_error("'%s': only the newest event of this system stream is kept; the only valid rule is --keep 1",
                         pattern);
     if (fmt_is_kept_by_policy(row) && q->has_rule)
-        cmd_usage_error("'%s': can only be scavenged by a policy (esdb-stream set '%s' --max-count N)", pattern,
-                        pattern);
+        cmd_usage_error("'%s': can only be scavenged by a policy (esdb-stream set %s --max-count N)", pattern,
+                        ES_SHELL_WORD(pattern));
 }
 
 static void check_erasing(int patterns) {
@@ -238,7 +239,7 @@ static int check_arguments(esdb *db, const struct cmd_scavenge_request *q) {
     if (!(is_codec || (is_place && !strpbrk(word, "*?"))) ||
         esdb_stream_info(db, fmt_text(word), &info, NULL) != ESDB_ENOTFOUND)
         return 0;
-    cmd_message("%s: no such stream; write %s=%s", word, is_codec ? "--compress" : "--archive", word);
+    cmd_message("%s: no such stream; write %s=%s", word, is_codec ? "--compress" : "--archive", ES_SHELL_WORD(word));
     return ES_EXIT_USAGE;
 }
 

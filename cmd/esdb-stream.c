@@ -5,6 +5,7 @@
 #include "cmd/options/action.h"
 #include "cmd/select/link_option.h"
 #include "cmd/stream/stream_actions.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/options/tools.h"
 
 static const struct cmd_tool tool = {
@@ -83,7 +84,7 @@ static void check(const struct cmd_stream_request *r, const struct cmd_args *arg
     if (cmd_has("output") && (r->count || (r->action == SET && count > 0)))
         cmd_usage_error("--output is for a list: it cannot be used with %s", r->count ? "--count" : "set PATTERN");
     if (r->hard && !confirm)
-        cmd_usage_error("--hard is permanent and requires --confirm=%s", stream);
+        cmd_usage_error("--hard is permanent and requires --confirm=%s", ES_SHELL_WORD(stream));
     cmd_require("confirm", "hard");
     if (confirm && strcmp(confirm, stream) != 0)
         cmd_usage_error("--confirm=%s does not match STREAM %s: nothing was deleted", confirm, stream);

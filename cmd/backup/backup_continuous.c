@@ -10,6 +10,7 @@
 #include "cmd/backup/backup_actions.h"
 #include "cmd/process/notify.h"
 #include "libcore/backup/backup_kind.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/ops/own_node.h"
 #include "libcore/retention/erased_remains.h"
 
@@ -184,7 +185,7 @@ static int check_purge(esdb *db) {
     cmd_message("erased data is still in the files of this store, and so stays in the backup; run esdb-scavenge -S %s "
                 "--compact-only, "
                 "and then this command again",
-                esdb_path(db));
+                ES_SHELL_WORD(esdb_path(db)));
     return ES_EXIT_INCOMPLETE;
 }
 

@@ -4,6 +4,7 @@
 
 #include "cmd/backup/backup_actions.h"
 #include "libcore/backup/comparing.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/ops/own_node.h"
 
 #define CONFIRM_MS 5000
@@ -91,7 +92,7 @@ void cmd_backup_tell_erasures(const char *target, bool has_summary) {
     enum es_erased_data data = original ? es_compare_erasures(original, target) : ES_ERASED_DATA_UNKNOWN;
     if (data == ES_ERASED_DATA_BACK)
         cmd_message("warning: data that was erased from %s is back in %s; remove %s, and restore with --erasures %s",
-                    original, target, target, original);
+                    original, target, target, ES_SHELL_WORD(original));
     else if (data == ES_ERASED_DATA_UNKNOWN && has_summary)
         cmd_out_text(cmd_stdout(),
                      "if anything was erased after the backup, it is back; --erasures STORE prevents that\n");

@@ -6,8 +6,7 @@
 #include <unistd.h>
 
 #include "cmd/doctor/doctor.h"
-
-#define PLAIN_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+./:@%,"
+#include "libcore/base/shell_word.h"
 
 static struct kept {
     struct kept *next;
@@ -74,30 +73,9 @@ const char *cmd_doctor_size(uint64_t bytes) {
 
 /* ---- words of the shell ---- */
 
-static bool is_printable(const char *text) {
-    const size_t len = strlen(text);
-    char *visible = cmd_alloc(4 * len + 1);
-    const bool is_same = cmd_make_visible(text, len, "", visible) == len;
-    free(visible);
-    return is_same;
-}
-
-/* What a terminal would not show as it is can only be pasted in the form $'\ooo'. */
 const char *cmd_doctor_word(const char *text) {
     struct es_buffer b = {0};
-    if (*text && text[strspn(text, PLAIN_CHARACTERS)] == '\0')
-        return cmd_doctor_text("%s", text);
-    const bool needs_escapes = !is_printable(text);
-    es_buffer_add_string(&b, needs_escapes ? "$'" : "'");
-    for (const char *c = text; *c; c++) {
-        if (needs_escapes && !strchr(PLAIN_CHARACTERS, *c))
-            es_buffer_printf(&b, "\\%03o", (unsigned char)*c);
-        else if (*c == '\'')
-            es_buffer_add_string(&b, "'\\''");
-        else
-            es_buffer_add(&b, c, 1);
-    }
-    es_buffer_add_string(&b, "'");
+    es_shell_word_add(&b, fmt_text(text));
     return take(&b);
 }
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cmd/process/process.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/os/calls.h"
 
 static const char *store;
@@ -32,7 +33,6 @@ void cmd_full_disk_advise(const struct esdb_error *err) {
             "delete other files, or stop the store's programs and move %s to a larger disk; then scavenge again",
             store);
     else
-        cmd_message(
-            "to free space, delete other files, or remove old events with 'esdb-scavenge -S %s --keep N STREAM'",
-            store);
+        cmd_message("to free space, delete other files, or remove old events with: esdb-scavenge -S %s --keep N STREAM",
+                    ES_SHELL_WORD(store));
 }

@@ -11,6 +11,7 @@
 #include "cmd/select/query_options.h"
 #include "format/text/encoding.h"
 #include "libcore/base/node_advice.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/ops/own_node.h"
 #include "libcore/retention/erase_ids.h"
 #include "libcore/retention/erase_selected.h"
@@ -65,7 +66,7 @@ static int print_plan(const esdb_plan *p, struct esdb_error *err) {
 
 static int show_place(void *context, const char *where) {
     ++*(unsigned *)context;
-    cmd_message("not examined: archives in %s (--archive=%s)", where, where);
+    cmd_message("not examined: archives in %s (--archive=%s)", where, ES_SHELL_WORD(where));
     return 0;
 }
 

@@ -7,6 +7,7 @@
 #include "format/system_streams.h"
 #include "libcore/archive/archive_missed.h"
 #include "libcore/archive/archive_presence.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/one_event.h"
 
@@ -69,8 +70,8 @@ int es_archives_check_examined(esdb *db, const struct es_tombstones *tombstones,
 int es_archive_fail_absent(const esdb_archive *a, struct esdb_error *err) {
     return es_fail(err, ESDB_EINCOMPLETE,
                    "not examined: a location shows none of the archives that were written to it; mount it, or give it "
-                   "up: esdb-archive delete --lost --archive='%s'",
-                   a->where);
+                   "up: esdb-archive delete --lost --archive=%s",
+                   ES_SHELL_WORD(a->where));
 }
 
 int es_archive_note_examined(esdb_archive *a, const struct es_tombstones *tombstones, uint64_t end, bool seems_absent,

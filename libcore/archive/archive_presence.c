@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 
+#include "libcore/base/shell_word.h"
 #include "libcore/index/unexpired.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/removals.h"
@@ -157,7 +158,8 @@ static int judge(const struct es_archive_audit *audit, struct esdb_error *err) {
             return es_fail(err, ESDB_EINCOMPLETE,
                            "not examined: a missing archive%s may have events to erase; put it back, or give it up: "
                            "esdb-archive delete --lost %s",
-                           audit->counts[ES_AUDIT_MISSING] > 1 ? ", one of several," : "", audit->findings[i].key);
+                           audit->counts[ES_AUDIT_MISSING] > 1 ? ", one of several," : "",
+                           ES_SHELL_OPERAND(audit->findings[i].key));
     return 0;
 }
 

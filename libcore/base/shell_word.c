@@ -1,5 +1,6 @@
 #include "libcore/base/shell_word.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "format/text/utf8.h"
@@ -54,4 +55,9 @@ const char *es_shell_word(struct esdb_text text, char room[ES_SHELL_WORD_ROOM]) 
     }
     es_buffer_release(&word);
     return fits ? room : "...";
+}
+
+const char *es_shell_operand(const char *string, char room[ES_SHELL_WORD_ROOM + 3]) {
+    snprintf(room, ES_SHELL_WORD_ROOM + 3, "%s%s", string[0] == '-' ? "-- " : "", ES_SHELL_WORD(string));
+    return room;
 }

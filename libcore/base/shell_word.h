@@ -13,7 +13,11 @@ void es_shell_word_add(struct es_buffer *out, struct esdb_text text);
 #define ES_SHELL_TEXT(text) es_shell_word((text), (char[ES_SHELL_WORD_ROOM]){0})
 #define ES_SHELL_WORD(string) ES_SHELL_TEXT(fmt_text(string))
 
+/* For the first operand, where no option follows: a word that begins with a dash gets "-- " before it. */
+#define ES_SHELL_OPERAND(string) es_shell_operand((string), (char[ES_SHELL_WORD_ROOM + 3]){0})
+
 #define ES_SHELL_WORD_ROOM 1024
 const char *es_shell_word(struct esdb_text text, char room[ES_SHELL_WORD_ROOM]);
+const char *es_shell_operand(const char *string, char room[ES_SHELL_WORD_ROOM + 3]);
 
 #endif

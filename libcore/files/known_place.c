@@ -10,6 +10,7 @@
 
 #include "format/checksum.h"
 #include "libcore/base/each.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/os/calls.h"
 
 #define RECORDS_MAX 1024 /* backups with the date in their names are a new place every day; the oldest record goes */
@@ -195,7 +196,7 @@ static int judge(const esdb *db, const char *path, const char *contents, bool ac
                      "%s: %s %s on another file system, mounted at %.*s; mount it, or accept the present one: "
                      "rm %s/tables/" ES_KNOWN_PLACES_FILE,
                      path, is_known ? "had" : "would have", contents, was.mount_len > 0 ? (int)was.mount_len : 1, place,
-                     db->path);
+                     ES_SHELL_OPERAND(db->path));
     es_buffer_release(&records);
     free(place);
     return rc;

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "libcore/base/shell_word.h"
 #include "libcore/files/header_repair.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/poison.h"
@@ -135,7 +136,7 @@ static int require_whole_log(struct es_repairing *r, esdb *db, struct esdb_error
     return es_fail(err, ESDB_ECORRUPT,
                    "%s: the log is still damaged. Try another backup, or give up the lost events: "
                    "esdb-backup restore --salvage %s NEW",
-                   db->path, db->path);
+                   db->path, ES_SHELL_OPERAND(db->path));
 }
 
 int es_repair_from_backup(const char *store, const char *backup, struct esdb_error *err) {

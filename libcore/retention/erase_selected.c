@@ -7,6 +7,7 @@
 #include "format/text/utf8.h"
 #include "libcore/archive/archive_index.h"
 #include "libcore/archive/archive_presence.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/query/hidden.h"
@@ -184,8 +185,8 @@ static int note_if_orphan(struct search *s, const struct esdb_event *copy, struc
     if (rc < 0 || is_gone)
         return rc;
     es_fail(&s->x->gap, ESDB_EINCOMPLETE,
-            "not erased: a link has a matching copy of an event that was scavenged; erase it by its id: --erase %.*s",
-            (int)copy->event_id.len, copy->event_id.at);
+            "not erased: a link has a matching copy of an event that was scavenged; erase it by its id: --erase %s",
+            ES_SHELL_TEXT(copy->event_id));
     return ESDB_END;
 }
 

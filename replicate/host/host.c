@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "libcore/base/shell_word.h"
+
 #define STUCK_MS 300u /* without a commit although frames wait for one: a node that lags may be needed for a majority */
 
 void rd_act(struct rd_host *host, int rc) {
@@ -32,8 +34,8 @@ const char *rd_own_role(const struct rd_host *host) {
 const char *rd_own_command(const struct rd_host *host, char out[RD_COMMAND_SIZE]) {
     const struct rd_daemon_options *o = host->options;
     bool configured = strcmp(o->store, host->config->store) == 0;
-    snprintf(out, RD_COMMAND_SIZE, "esdb-raftd -c %s%s%s", o->config_file, configured ? "" : " -S ",
-             configured ? "" : o->store);
+    snprintf(out, RD_COMMAND_SIZE, "esdb-raftd -c %s%s%s", ES_SHELL_WORD(o->config_file), configured ? "" : " -S ",
+             configured ? "" : ES_SHELL_WORD(o->store));
     return out;
 }
 

@@ -10,6 +10,7 @@
 #include "libcore/base/error.h"
 #include "libcore/base/node_advice.h"
 #include "libcore/base/node_files.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 #include "replicate/net/call.h"
@@ -77,7 +78,7 @@ void rd_last_words_say(struct rd_members *m, int code) {
         rd_say(host,
                "check the disk, run esdb-verify --repair %s, and start this node again. If that finds damage, "
                "start it with --rejoin instead. " ES_REJOIN_CONDITION,
-               host->store);
+               ES_SHELL_OPERAND(host->store));
     if (code != ESDB_ECORRUPT)
         return;
     rd_own_command(host, command);
@@ -86,7 +87,7 @@ void rd_last_words_say(struct rd_members *m, int code) {
                "this node may have acknowledged events that no other node has, so it no longer participates. Keep "
                "them with esdb-backup restore --salvage %s RESCUED (a backup may lack the newest), and find them "
                "with esdb-diff; then run %s --rejoin. " ES_REJOIN_LOSS,
-               host->store, command);
+               ES_SHELL_OPERAND(host->store), command);
     } else {
         rd_say(host,
                "this node's store %s, so it no longer participates. To rebuild its store from the other nodes, run "

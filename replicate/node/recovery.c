@@ -11,6 +11,7 @@
 #include "libcore/base/error.h"
 #include "libcore/base/node_advice.h"
 #include "libcore/base/number.h"
+#include "libcore/base/shell_word.h"
 #include "replicate/common/name_list.h"
 #include "replicate/discovery/sightings.h"
 #include "replicate/net/call.h"
@@ -310,7 +311,7 @@ static void explain_salvage(struct rd_members *m, uint64_t shared) {
            "before writers resume, get back what is intact in each store of a lost node, even if it is damaged or was "
            "set aside as STORE.damaged-TIME: esdb-backup restore --salvage OLD RESCUED; esdb-read -S RESCUED --all "
            "--from %llu | esdb-append -S %s -q --idempotent --batch 1",
-           (unsigned long long)shared, m->host->store);
+           (unsigned long long)shared, ES_SHELL_WORD(m->host->store));
 }
 
 bool rd_recovery_is_unfinished(const struct rd_members *m) {

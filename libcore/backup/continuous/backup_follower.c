@@ -16,6 +16,7 @@
 #include "libcore/backup/continuous/continuous_backup.h"
 #include "libcore/backup/continuous/full_target.h"
 #include "libcore/backup/continuous/sender.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/files/known_place.h"
 #include "libcore/log/moved.h"
 #include "libcore/os/calls.h"
@@ -429,8 +430,8 @@ void es_backup_follower_advise(const struct es_backup_follower *f, const struct 
     const char *state = es_is_full(err->code) ? "the target is full:" : "if the target is full,";
     if (f->s.manifest.past.len > 0 && t->keep_us > 0)
         es_notice("%s free some space there, or stop this backup and give up the states from before scavenges with: "
-                  "esdb-backup -S %s --follow --once --keep 0 '%s'",
-                  state, f->store, t->where);
+                  "esdb-backup -S %s --follow --once --keep 0 %s",
+                  state, ES_SHELL_WORD(f->store), ES_SHELL_OPERAND(t->where));
     else
         es_notice("%s free some space there, or back up to a new target on a larger disk", state);
 }

@@ -26,6 +26,12 @@ static void test_a_word_is_quoted_only_if_necessary(void **unused) {
         assert_string_equal(ES_SHELL_WORD(words[i][0]), words[i][1]);
 }
 
+static void test_an_operand_is_not_taken_for_an_option(void **unused) {
+    (void)unused;
+    assert_string_equal(ES_SHELL_OPERAND("a-b"), "a-b");
+    assert_string_equal(ES_SHELL_OPERAND("-a b"), "-- '-a b'");
+}
+
 static void test_a_long_word_is_not_cut(void **unused) {
     char text[ES_SHELL_WORD_ROOM];
     (void)unused;
@@ -36,6 +42,7 @@ static void test_a_long_word_is_not_cut(void **unused) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_word_is_quoted_only_if_necessary),
+                                       cmocka_unit_test(test_an_operand_is_not_taken_for_an_option),
                                        cmocka_unit_test(test_a_long_word_is_not_cut)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
