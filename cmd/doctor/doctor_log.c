@@ -1,4 +1,5 @@
 /* doctor_log.c: whether the store can be opened, and its log is whole and takes appends. */
+#include <errno.h>
 #include <inttypes.h>
 #include <sys/stat.h>
 
@@ -90,14 +91,21 @@ static void report_error(struct doctor *d, const struct esdb_error *err) {
 /* ---- reading every byte ---- */
 
 struct verification {
+    const char *store;
     const char *first[ESDB_FINDING_NOTE]; /* of each kind of finding but notes */
     uint64_t missing_indexes;             /* which is normal for a while after a segment was sealed */
     struct cmd_progress progress;
 };
 
+static bool is_missing_index(const struct verification *v, const struct esdb_finding *f) {
+    struct stat st;
+    return f->kind == ESDB_FINDING_DERIVED && fmt_begins(f->file, "log/") &&
+           lstat(cmd_doctor_text("%s/%s", v->store, f->file), &st) != 0 && errno == ENOENT;
+}
+
 static int keep_first(void *context, const struct esdb_finding *f) {
     struct verification *v = context;
-    if (f->kind == ESDB_FINDING_DERIVED && fmt_begins(f->text, "is missing"))
+    if (is_missing_index(v, f))
         v->missing_indexes++;
     else if (f->kind != ESDB_FINDING_NOTE && !v->first[f->kind])
         v->first[f->kind] = cmd_doctor_text("%s, offset %" PRIu64 ": %s", f->file, f->offset, f->text);
@@ -123,7 +131,7 @@ static void report_derived(struct doctor *d, enum doctor_state state, const char
 
 /* Returns whether the log is intact. */
 static bool verify(struct doctor *d) {
-    struct verification v = {0};
+    struct verification v = {.store = d->path};
     const struct esdb_verify_options o = {.finding = keep_first, .progress = show_progress, .context = &v};
     struct esdb_verify_result r = {0};
     struct esdb_error err = {0};

@@ -12,20 +12,13 @@ void cmd_full_disk_watch(const char *path) {
     store = path;
 }
 
-/* The full disk may also be that of a temporary file, or of archives elsewhere. A message begins with its place. */
-static bool is_about_store(const struct esdb_error *err) {
-    if (!store || !fmt_begins(err->text, store))
-        return false;
-    const char next = err->text[strlen(store)];
-    return next == ':' || next == '/';
-}
-
 void cmd_full_disk_advise(const struct esdb_error *err) {
-    if (!es_is_full(err->code) || !is_about_store(err))
+    /* The full disk may also be that of a temporary file, or of archives elsewhere. Those are no files of the store. */
+    if (!es_is_full(err->code) || !store || !err->file[0])
         return;
     if (strcmp(err->file, "head") == 0) /* without it, not even a scavenge can write */
         cmd_message("free some space on this disk: delete other files, or snapshots of the file system");
-    else if (fmt_begins(err->text + strlen(store), "/archive"))
+    else if (strcmp(err->file, "archive") == 0)
         cmd_message("put the archives on another disk with --archive=DIRECTORY, or free some space on this one");
     else if (strcmp(cmd_tool_name(), "esdb-scavenge") == 0)
         cmd_message(

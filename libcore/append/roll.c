@@ -198,7 +198,7 @@ int es_seal(esdb *db, uint64_t segment, struct esdb_error *err) {
     if (rc < 0)
         return rc;
     if ((rc = write_index(db, seg, err)) < 0)
-        es_fail(err, rc, "%s/%s", db->path, path);
+        es_fail_at(err, rc, path, 0, "%s/%s", db->path, path);
     es_segment_forget(seg, 0, (size_t)seg->size); /* many segments in a row would fill memory */
     if (rc == 0) {
         es_live_discard(db, segment);

@@ -21,8 +21,13 @@
 #define PART ".esdb-part" /* after a key: esdb-rclone has not finished uploading that archive */
 #define POLL_MS 20        /* interval for retrying the lock */
 
+/* The store's own folder is a file of the store, as far as an error is concerned. Other locations are not. */
+static const char *file_in_store(const esdb_archive *a) {
+    return a->own ? ES_ARCHIVE_FOLDER : NULL;
+}
+
 static int fail_here(const esdb_archive *a, const char *key, int code, struct esdb_error *err) {
-    return es_fail(err, code, "%s/%s", a->where, key);
+    return es_fail_at(err, code, file_in_store(a), 0, "%s/%s", a->where, key);
 }
 
 static int fail_missing(const esdb_archive *a, const char *key, struct esdb_error *err) {
@@ -120,7 +125,7 @@ static int open_place(esdb_archive *a, bool make, struct esdb_error *err) {
         es_close(&a->dir);
         return es_fail(err, ESDB_EUNAVAILABLE, "%s: another process is changing these archives", a->where);
     }
-    return rc < 0 ? es_fail(err, rc, "%s", a->where) : 0;
+    return rc < 0 ? es_fail_at(err, rc, file_in_store(a), 0, "%s", a->where) : 0;
 }
 
 int esdb_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive **out, struct esdb_error *err) {

@@ -179,7 +179,7 @@ int es_settings_add_features(esdb *db, uint64_t optional, uint64_t required, str
     int rc =
         es_create_durably(db, db->dir, "store.yaml", fill_with_features, &(struct features){db, optional, required});
     if (rc < 0)
-        return es_fail(err, rc, "%s: rewriting store.yaml", db->path);
+        return es_fail_at(err, rc, "store.yaml", 0, "%s: rewriting store.yaml", db->path);
     db->settings.features_optional |= optional;
     db->settings.features_required |= required;
     return 0;

@@ -100,7 +100,7 @@ static int replace(esdb *db, struct damaged *d, struct esdb_error *err) {
     int rc = es_create_durably(db, db->log, file, fill, d);
     es_unlock(db->lock, ES_LOCK_COMPACTION);
     if (rc < 0)
-        return es_fail(err, rc, "%s/log/%s: restoring the segment header", db->path, file);
+        return es_fail_at(err, rc, "log", 0, "%s/log/%s: restoring the segment header", db->path, file);
     es_notice("%s/log/%s: restored the segment header", db->path, file);
     return 0;
 }

@@ -176,7 +176,7 @@ int es_note_covered_files(const esdb *db, struct esdb_error *err) {
     if (!l.has_covered || l.is_merging)
         return 0;
     rc = es_create_file(db, db->log, ES_MERGING_FILE, "", 0);
-    return rc < 0 ? es_fail(err, rc, "%s/log/" ES_MERGING_FILE, db->path) : 0;
+    return rc < 0 ? es_fail_at(err, rc, "log/" ES_MERGING_FILE, 0, "%s/log/" ES_MERGING_FILE, db->path) : 0;
 }
 
 /* ---- log/seams ---- */

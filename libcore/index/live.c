@@ -431,7 +431,7 @@ int es_live_prepare(esdb *db, const struct es_tail *tail, uint32_t more_events, 
     es_live_close(db);
     if (rc == ESDB_ECORRUPT)
         return es_fail_offset(err, rc, db, segment, at, "a frame is damaged; nothing was written");
-    return must ? es_fail(err, rc, "%s: growing the index; this frame was not written", db->path) : 0;
+    return must ? es_fail_at(err, rc, "log", 0, "%s: growing the index; this frame was not written", db->path) : 0;
 }
 
 /* ---- a new frame, whose batch knows its streams ---- */

@@ -29,7 +29,7 @@ int es_write_failed(esdb *db, const char *what, int code, struct esdb_error *err
     for (size_t i = 0; i < sizeof harmless / sizeof *harmless; i++)
         lost = lost && code != -harmless[i];
     if (!lost)
-        return es_fail(err, code, "%s: %s; this frame was not written", db->path, what);
+        return es_fail_at(err, code, "log", 0, "%s: %s; this frame was not written", db->path, what);
     return es_poison(db, what, code, err);
 }
 

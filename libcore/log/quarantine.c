@@ -65,7 +65,7 @@ int es_set_aside(esdb *db, const struct es_tail_scan *s, struct esdb_error *err)
         rc = es_fsync(db->dir); /* the folder may be new */
     es_close(&dir);
     if (rc < 0)
-        return es_fail(err, rc, "%s/" ES_QUARANTINE ": saving an incomplete append", db->path);
+        return es_fail_at(err, rc, ES_QUARANTINE, 0, "%s/" ES_QUARANTINE ": saving an incomplete append", db->path);
     es_notice("%s/log/%016" PRIx64 ".log, offset %" PRIu64 ": incomplete append (%s); moved its %" PRIu64
               " bytes to " ES_QUARANTINE "/%s; see esdb-verify",
               db->path, end->segment, end->end_offset, c.reason, s->rest_end - end->end_offset, name);

@@ -137,7 +137,7 @@ static int renew_derived(struct es_compaction *c, const uint64_t *names, size_t 
     free(rewritten);
     if (rc == 0)
         es_directory_tidy(c->db, c->visible.segment);
-    return rc < 0 ? es_fail(err, rc, "%s: rebuilding indexes after compaction", c->db->path) : 0;
+    return rc < 0 ? es_fail_at(err, rc, "log", 0, "%s: rebuilding indexes after compaction", c->db->path) : 0;
 }
 
 /* ---- all segments ---- */
@@ -278,7 +278,9 @@ static int forget_closed(struct es_compaction *c, const uint64_t *names, size_t 
         c->out->forgotten = forgotten;
         rc = each(c, names, count, err);
     }
-    return rc < 0 ? es_fail(err, rc, "%s: removing the names of permanently deleted streams", c->db->path) : 0;
+    return rc < 0
+               ? es_fail_at(err, rc, "tables", 0, "%s: removing the names of permanently deleted streams", c->db->path)
+               : 0;
 }
 
 /* Returns whether the event was erased or belongs to a permanently deleted stream. */
@@ -346,7 +348,7 @@ static int compact_twice(struct es_compaction *c, struct esdb_error *err) {
         rc = compact(c, err);
     }
     if (rc == 0 && c->unrolled)
-        rc = es_fail(err, -ENOSPC, "%s: closing the active segment", c->db->path);
+        rc = es_fail_at(err, -ENOSPC, "log", 0, "%s: closing the active segment", c->db->path);
     /* The most records that stay of a stream are the one before a summary, that summary, and those up to the next. */
     const bool replaces = !c->has_proofs && es_may_replace_truncations(c->db);
     es_unexpired_save(&c->unexpired, c->db, replaces ? ES_SUMMARY_RECORDS + 1 : UINT64_MAX);
