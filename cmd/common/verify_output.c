@@ -89,6 +89,7 @@ int cmd_verify_all(esdb *db, const struct esdb_verify_options *o, struct esdb_ve
         return of_log;
     if (es_backup_kind_of(db) == ES_NO_BACKUP) /* a backup must be whole by itself */
         request = cmd_audit_request(NULL, ES_AUDIT_DEEP);
+    request.notes_unread = !cmd_was_given("quiet"); /* a nightly job stays silent */
     const int of_archives = cmd_verify_archives(db, &request, o, r, err);
     return of_log != 0 ? of_log : of_archives;
 }

@@ -22,11 +22,16 @@
 /* Sizes are measured if they are printed. Events that cannot be read for that do not keep retention from working. */
 static int make_measured_plan(esdb *db, const struct cmd_scavenge_request *q, esdb_plan **out, struct esdb_error *err) {
     struct esdb_retention measured = q->r;
+    struct esdb_error why = {0};
 
     measured.with_bytes = true;
-    if (!q->r.with_bytes && !q->quiet && esdb_plan_make(db, &measured, out, NULL) == 0)
+    if (!q->r.with_bytes && !q->quiet && esdb_plan_make(db, &measured, out, &why) == 0)
         return 0;
-    return esdb_plan_make(db, &q->r, out, err);
+    const int rc = esdb_plan_make(db, &q->r, out, err);
+    if (rc == 0 && why.code != 0)
+        cmd_message("warning: the sizes of the events are shown as 0, because they could not be measured: %s",
+                    why.text);
+    return rc;
 }
 
 static int make_plan(esdb *db, const struct cmd_scavenge_request *q, esdb_plan **out, struct esdb_error *err) {

@@ -22,6 +22,7 @@ struct es_audit_request {
     size_t place_count;
     bool asks_nodes;          /* in a cluster, asks the daemon whether other nodes have what is absent here */
     bool only_lists_commands; /* even a deep audit fetches nothing through a command */
+    bool notes_unread;        /* es_archives_verify() then names the commands that were only listed */
     const char *lost_place;   /* counts as empty, and is not opened; as the log records it. NULL: none */
     /* To audit a backup by the log of its store: */
     const struct esdb_text *copied; /* keys, each followed by a newline, that stand in for the own folder; NULL: none */

@@ -24,13 +24,18 @@ __attribute__((format(printf, 3, 4))) static void tell(struct report *r, bool is
         r->stopped = r->o->finding(r->o->context, &f);
 }
 
-static void tell_places(struct report *r, const struct es_archive_audit *audit) {
+static void tell_places(struct report *r, const struct es_audit_request *request,
+                        const struct es_archive_audit *audit) {
     for (size_t i = 0; i < audit->place_count; i++) {
         const struct es_audit_place *p = &audit->places[i];
         if (p->state == ES_PLACE_NOT_CHECKED)
             tell(r, false, "not checked: the archives in %s; use esdb-archive verify --archive=WHERE", p->where);
         else if (p->state == ES_PLACE_UNREACHABLE)
             es_fail(&r->failure, ESDB_EUNAVAILABLE, "archives cannot be reached: %s", p->why.text);
+        else if (request->only_lists_commands && request->notes_unread && p->present > 0 &&
+                 fmt_begins(p->where, "exec:"))
+            tell(r, false, "listed, but not read: the archives in %s; use esdb-archive verify --archive=WHERE",
+                 p->where);
     }
 }
 
@@ -63,7 +68,7 @@ int es_archives_verify(esdb *db, const struct es_audit_request *request, bool ex
     const bool has_other_faults = r->damaged > 0 || r->derived > 0; /* which explain that the log cannot be read */
     const int rc = es_archive_audit(db, request, &audit, &why);
     tell_findings(&report, &audit, expects_all);
-    tell_places(&report, &audit);
+    tell_places(&report, request, &audit);
     if (es_is_shortage(rc))
         es_fail(&report.failure, rc, "%s: the archives were not checked", db->path);
     else if (rc < 0 && (!has_other_faults || has_own_folder(db)))

@@ -28,6 +28,7 @@ static int take_step(struct es_repairing *r, const char *store, step *fn, struct
 
 void es_tell_repaired(struct es_repairing *r, const esdb *db, uint64_t segment, uint64_t frames) {
     r->repaired++;
+    r->has_taken_frames = true;
     es_notice("%s/log/%016" PRIx64 ".log: repaired with %" PRIu64 " frame%s from the backup", db->path, segment, frames,
               frames == 1 ? "" : "s");
 }
@@ -109,6 +110,9 @@ static int remove_again(struct es_repairing *r, esdb *db, struct esdb_error *err
         rc = esdb_seal(db, &why);
     if (rc == 0) /* this also completes a store.yaml from before the proofs began */
         rc = es_has_proofs(db, &has_proofs, &why);
+    if (rc == 0 && has_proofs && r->has_taken_frames && !(r->backup.settings.features_required & ES_FEATURE_PROOFS))
+        es_notice("warning: the backup was made before proofs were turned on, and may have brought back system records "
+                  "that no signed checkpoint covers; check with esdb-proof verify");
     return rc == ESDB_ECORRUPT && r->segments_left > 0 ? 0 : es_pass_on(err, rc, &why);
 }
 

@@ -7,7 +7,8 @@
 
 struct es_repairing {
     struct es_backup_reader backup;
-    uint64_t repaired;      /* files */
+    uint64_t repaired; /* files */
+    bool has_taken_frames;
     uint64_t segments_left; /* that remain damaged or missing */
     bool end_is_damaged;    /* so the newest erasures may be unknown */
     bool backup_has_more;   /* the newest segment is lost, and the backup has every frame that the store still has */

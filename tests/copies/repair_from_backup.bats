@@ -285,6 +285,18 @@ archive() {
     fails 2 'the store has format 2'
 }
 
+@test "frames from a backup that is older than the proofs get a warning" {
+    esdb-proof start
+    esdb-backup -q --copy newer
+    remember
+    spoil 5
+    repairs bk
+    assert_output --partial 'warning: the backup was made before proofs were turned on'
+    spoil 5
+    repairs newer
+    refute_output --partial warning
+}
+
 @test "a restored store does not get the store.yaml of its ancestor" {
     rm -rf shop
     esdb-backup restore -q bk shop

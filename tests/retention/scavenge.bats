@@ -654,3 +654,12 @@ PYTHON
     run -0 script -qec 'esdb-scavenge --erase wrong' /dev/null
     assert_output --regexp $'^wrong: 1 event erased\r\n[0-9]+ segments? rewritten, [0-9]+ bytes reclaimed\r$'
 }
+
+@test "sizes that damage keeps from being measured get a warning" {
+    new_store damaged --segment-size 64K
+    events 2000 a | esdb-append -q --batch 100
+    segment=$(grep -l '"n":1000' damaged/log/*.log)
+    flip "$segment" "$(grep -abo '"n":1000' "$segment" | cut -d: -f1)"
+    run -0 esdb-scavenge --no-compact --keep 1 --no-require-snapshot a
+    assert_output --partial 'warning: the sizes of the events are shown as 0'
+}

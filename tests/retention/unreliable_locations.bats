@@ -218,3 +218,16 @@ SCRIPT
     assert_failure
     assert_output --partial "is missing"
 }
+
+@test "esdb-verify says that it has only listed the archives of a configured command" {
+    new_store listed
+    mkdir far
+    echo "defaults: {retention: {archive: 'exec:$REPO/tests/lib/target far'}}" >listed.yaml
+    export ESDB_CONFIG=$PWD/listed.yaml
+    events 3 a | esdb-append -q
+    esdb-scavenge -q --keep 1 --no-require-snapshot a
+    run -0 esdb-verify
+    assert_output --partial 'listed, but not read: the archives in exec:'
+    run -0 esdb-verify -q
+    assert_output ''
+}
