@@ -4,7 +4,9 @@
 #include <assert.h>
 #include <getopt.h>
 #include <stdio.h>
+#include <unistd.h>
 
+#include "libcore/base/nearest_name.h"
 #include "libcore/options/common_options.h"
 
 const struct es_option cmd_help_options[] = {
@@ -143,6 +145,19 @@ static void suggest(const char *word, size_t len) {
             cmd_usage_error("unknown option %s; use %s", habits[i].word, habits[i].advice);
 }
 
+/* Rejects a long option by naming the one that is spelt nearly the same, if a person reads the message. */
+static void suggest_nearest(const char *word, size_t len) {
+    if (len <= 2 || !isatty(STDERR_FILENO))
+        return;
+    struct es_nearest_name nearest = {.given = {word + 2, len - 2}};
+
+    for (int i = 0; i < table.count; i++)
+        if (table.option[i]->name)
+            es_nearest_name_offer(&nearest, fmt_text(table.option[i]->name));
+    if (nearest.name[0])
+        cmd_usage_error("unknown option %.*s; did you mean --%s?", (int)len, word, nearest.name);
+}
+
 static void refuse(const struct cmd_args *args, int answer) {
     const char *word = args->argv[optind > 0 ? optind - 1 : 0];
 
@@ -167,6 +182,8 @@ static void refuse(const struct cmd_args *args, int answer) {
         if (table.option[i]->name && len > 2 && strncmp(table.option[i]->name, word + 2, len - 2) == 0)
             near++;
     suggest(word, len);
+    if (near == 0)
+        suggest_nearest(word, len);
     cmd_usage_error("%s option %.*s", near > 1 ? "ambiguous" : "unknown", (int)len, word);
 }
 
@@ -194,10 +211,17 @@ static char *new_word(const char *dashes, const char *name, const char *rest) {
     return w->text;
 }
 
+/* Returns the word that getopt_long takes next, or NULL. */
+static char *next_word(const struct cmd_args *args) {
+    int at = optind > 0 ? optind : 1;
+
+    return at < args->argc ? args->argv[at] : NULL;
+}
+
 /* Treats "-20" as "-n 20", as head and tail do, if the tool has -n. */
 static void take_bare_number(const struct cmd_args *args) {
     int at = optind > 0 ? optind : 1;
-    char *word = at < args->argc ? args->argv[at] : NULL;
+    char *word = next_word(args);
     const struct es_option *n = find_option('n');
 
     if (!n || !n->argument || !word || word[0] != '-' || word[1] < '1' || word[1] > '9' ||
@@ -209,7 +233,7 @@ static void take_bare_number(const struct cmd_args *args) {
 /* Expands an abbreviation that matches newer options, too, but only one older one. */
 static void expand(const struct cmd_args *args) {
     int at = optind > 0 ? optind : 1, matches = 0, oldest = 0, generation = 0;
-    char *word = at < args->argc ? args->argv[at] : NULL;
+    char *word = next_word(args);
     const char *name = NULL;
     size_t len = word ? strcspn(word, "=") : 0;
 
@@ -263,9 +287,11 @@ static void end_options(struct cmd_args *args) {
 struct cmd_given *cmd_parse_option(struct cmd_args *args) {
     static struct cmd_given unnamed;
     static char name[64];
+    const char *word;
     int answer;
 
     do {
+        word = next_word(args);
         take_bare_number(args);
         expand(args);
         answer = getopt_long(args->argc, args->argv, table.shorts, table.longs, NULL);
@@ -296,6 +322,8 @@ struct cmd_given *cmd_parse_option(struct cmd_args *args) {
 
     struct cmd_given *g = cmd_give(o, name, take_value(args, o));
 
+    if (answer >= VAL_BASE)
+        g->typed = (struct esdb_text){word + 2, strcspn(word + 2, "=")};
     if (!optarg && optind < args->argc && args->argv[optind][0] != '-')
         g->operand_after = args->argv[optind];
     return g;

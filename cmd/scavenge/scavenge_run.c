@@ -11,6 +11,7 @@
 #include "cmd/select/query_options.h"
 #include "format/text/encoding.h"
 #include "libcore/base/node_advice.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/ops/own_node.h"
 #include "libcore/retention/erase_ids.h"
 #include "libcore/retention/erase_selected.h"
@@ -21,11 +22,16 @@
 /* Sizes are measured if they are printed. Events that cannot be read for that do not keep retention from working. */
 static int make_measured_plan(esdb *db, const struct cmd_scavenge_request *q, esdb_plan **out, struct esdb_error *err) {
     struct esdb_retention measured = q->r;
+    struct esdb_error why = {0};
 
     measured.with_bytes = true;
-    if (!q->r.with_bytes && !q->quiet && esdb_plan_make(db, &measured, out, NULL) == 0)
+    if (!q->r.with_bytes && !q->quiet && esdb_plan_make(db, &measured, out, &why) == 0)
         return 0;
-    return esdb_plan_make(db, &q->r, out, err);
+    const int rc = esdb_plan_make(db, &q->r, out, err);
+    if (rc == 0 && why.code != 0)
+        cmd_message("warning: the sizes of the events are shown as 0, because they could not be measured: %s",
+                    why.text);
+    return rc;
 }
 
 static int make_plan(esdb *db, const struct cmd_scavenge_request *q, esdb_plan **out, struct esdb_error *err) {
@@ -65,7 +71,7 @@ static int print_plan(const esdb_plan *p, struct esdb_error *err) {
 
 static int show_place(void *context, const char *where) {
     ++*(unsigned *)context;
-    cmd_message("not examined: archives in %s (--archive=%s)", where, where);
+    cmd_message("not examined: archives in %s (--archive=%s)", where, ES_SHELL_WORD(where));
     return 0;
 }
 

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "libcore/base/shell_word.h"
 #include "libcore/files/header_repair.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/poison.h"
@@ -27,6 +28,7 @@ static int take_step(struct es_repairing *r, const char *store, step *fn, struct
 
 void es_tell_repaired(struct es_repairing *r, const esdb *db, uint64_t segment, uint64_t frames) {
     r->repaired++;
+    r->has_taken_frames = true;
     es_notice("%s/log/%016" PRIx64 ".log: repaired with %" PRIu64 " frame%s from the backup", db->path, segment, frames,
               frames == 1 ? "" : "s");
 }
@@ -108,6 +110,9 @@ static int remove_again(struct es_repairing *r, esdb *db, struct esdb_error *err
         rc = esdb_seal(db, &why);
     if (rc == 0) /* this also completes a store.yaml from before the proofs began */
         rc = es_has_proofs(db, &has_proofs, &why);
+    if (rc == 0 && has_proofs && r->has_taken_frames && !(r->backup.settings.features_required & ES_FEATURE_PROOFS))
+        es_notice("warning: the backup was made before proofs were turned on, and may have brought back system records "
+                  "that no signed checkpoint covers; check with esdb-proof verify");
     return rc == ESDB_ECORRUPT && r->segments_left > 0 ? 0 : es_pass_on(err, rc, &why);
 }
 
@@ -135,7 +140,7 @@ static int require_whole_log(struct es_repairing *r, esdb *db, struct esdb_error
     return es_fail(err, ESDB_ECORRUPT,
                    "%s: the log is still damaged. Try another backup, or give up the lost events: "
                    "esdb-backup restore --salvage %s NEW",
-                   db->path, db->path);
+                   db->path, ES_SHELL_OPERAND(db->path));
 }
 
 int es_repair_from_backup(const char *store, const char *backup, struct esdb_error *err) {
