@@ -3,16 +3,20 @@
 load ../../lib/load
 load ../../lib/recipes
 
+FIRST_BOOT=11111111111111111111111111111111
+SECOND_BOOT=22222222222222222222222222222222
+THIS_BOOT=$(tr -d - </proc/sys/kernel/random/boot_id)
+
 setup() {
     recipes_setup
     mkdir journal
 }
 
-# log FILE FIRST LAST: writes numbered entries with messages of 5000 bytes.
+# log FILE FIRST LAST [BOOT]: writes numbered entries with messages of 5000 bytes.
 log() {
-    seq "$2" "$3" | awk '{
+    seq "$2" "$3" | awk -v boot="${4:-$FIRST_BOOT}" -v machine="${MACHINE:-1}" '{
         printf "__REALTIME_TIMESTAMP=1700000000%06d\n__MONOTONIC_TIMESTAMP=%d\n", $1, $1 + 1
-        printf "_BOOT_ID=%032d\nN=%d\nMESSAGE=%05000d\n\n", 1, $1, $1
+        printf "_BOOT_ID=%s\n_MACHINE_ID=%032d\nN=%d\nMESSAGE=%05000d\n\n", boot, machine, $1, $1
     }' >fields
     /lib/systemd/systemd-journal-remote -o "$PWD/journal/$1.journal" - <fields
 }
@@ -34,6 +38,62 @@ log() {
     from-journal -D journal
     rm journal/first.journal
     log second 5 9
+    run -0 from-journal -D journal
+    assert_output --partial 'warning: the last imported entry was deleted'
+    assert_prints_nothing from-journal -D journal
+    assert_imported 10 .data.N
+}
+
+@test "the import continues when a crash has taken the newest entries away" {
+    log first 0 2
+    log second 3 4
     from-journal -D journal
+    rm journal/second.journal
+    log third 5 9 "$SECOND_BOOT"
+    assert_prints_nothing from-journal -D journal
+    assert_imported 10 .data.N
+}
+
+@test "the import fails if a new journal begins before the cursor, and a new name continues" {
+    log first 5 9
+    from-journal -D journal
+    rm journal/first.journal
+    log second 0 4 "$SECOND_BOOT"
+    run -1 from-journal -D journal
+    assert_output --partial 'gone back in time'
+    RESUME=journal-2 from-journal -D journal
+    assert_equal "$(esdb-read journal | jq -r .data.N | xargs)" '5 6 7 8 9 0 1 2 3 4'
+}
+
+@test "the import fails if the current boot begins before the cursor, on the same machine" {
+    log first 5 9
+    from-journal -D journal
+    log second 10 14 "$THIS_BOOT"
+    mv journal/second.journal punctual
+    MACHINE=2 log other 0 4 "$THIS_BOOT"
+    assert_prints_nothing from-journal -D journal
+    mv journal/other.journal other
+    log second 3 14 "$THIS_BOOT"
+    run -1 from-journal -D journal
+    assert_output --partial 'gone back in time'
+    mv punctual journal/second.journal
+    assert_prints_nothing from-journal -D journal
+    assert_equal "$(esdb-read journal --count)" 10
+}
+
+@test "the import fails if the user may read only a part of the journal" {
+    log first 0 4
+    log second 5 9
+    chmod 644 journal/second.journal
+    chmod 000 journal/first.journal
+    WRAPPED=$PATH
+    if [ "$(id -u)" -eq 0 ]; then
+        # shellcheck disable=SC2016 # the wrapper expands its own variables
+        wrap journalctl 'exec setpriv --reuid=65534 --regid=65534 --clear-groups "$real" "$@"'
+    fi
+    run -1 env PATH="$WRAPPED" from-journal -D journal
+    assert_output --partial 'cannot read the whole journal'
+    chmod 644 journal/first.journal
+    PATH=$WRAPPED from-journal -D journal
     assert_imported 10 .data.N
 }

@@ -15,13 +15,20 @@ received() { unless_it_hangs kcat -b "$BROKERS" -t "$TOPIC" -C -q -e -o beginnin
 # produce PARTITION FIRST LAST
 produce() { seq "$2" "$3" | unless_it_hangs kcat -b "$BROKERS" -t "$TOPIC" -P -p "$1"; }
 
-setup() {
-    recipes_setup
+# Starts a broker with an empty topic.
+new_broker() {
+    end_process "$SERVER"
+    rm -f to-broker from-broker
     mkfifo to-broker from-broker
     python3 "$BATS_TEST_DIRNAME/mock_broker.py" >from-broker <to-broker 3>&- &
     SERVER=$!
     exec {FROM_BROKER}<from-broker {TO_BROKER}>to-broker
     read -r -t 60 -u "$FROM_BROKER" BROKERS
+}
+
+setup() {
+    recipes_setup
+    new_broker
     export BROKERS TOPIC=events HOME=$PWD
     unset KCAT_CONFIG KAFKACAT_CONFIG
 }
@@ -55,7 +62,54 @@ teardown() {
 }
 
 @test "each event is exported, in order and with its stream as the key, through kills and outages" {
-    export_through_trouble kafka kcat
+    export_through_trouble kafka bash
     assert_equal "$(awk '!seen[$0]++' numbers)" "$(seq 0 99)"
     assert_equal "$(received -f '%k\n' | uniq)" a
+}
+
+@test "the import fails if the topic was created again, however long it is, and a new name continues" {
+    produce 0 0 4
+    unless_it_hangs from-kafka
+    new_broker
+    produce 0 5 7
+    run -1 unless_it_hangs from-kafka
+    produce 0 8 19
+    run -1 unless_it_hangs from-kafka
+    assert_output --partial 'partition 0 has gone back in time'
+    RESUME=kafka-2 unless_it_hangs from-kafka
+    assert_imported 20 .data.payload
+}
+
+@test "a batch is not acknowledged if kcat is stopped while it waits for the broker" {
+    events 50 a | esdb-append -q
+    switch_broker slow
+    # shellcheck disable=SC2016 # the wrapper expands its own variables
+    wrap kcat 'timeout --preserve-status 1 "$real" "$@"'
+    run -123 unless_it_hangs env PATH="$WRAPPED" to-kafka --once --retries 0 --batch 1
+    assert_output --partial 'Kafka has not confirmed all events'
+}
+
+@test "a batch is not acknowledged if the broker denies idempotent writes" {
+    events 50 a | esdb-append -q
+    switch_broker deny
+    run -123 unless_it_hangs to-kafka --once --retries 0
+    assert_output --partial 'Kafka has not confirmed all events'
+    new_broker
+    retry-parked kafka
+    unless_it_hangs to-kafka --once
+    assert_equal "$(received | jq .data.n | sort -nu)" "$(seq 0 49)"
+}
+
+@test "events and keys are exported unchanged" {
+    esdb-append -q -t Paid --data-json '[9007199254740993,1250.123456789012345678]' 'a "b\ é'
+    unless_it_hangs to-kafka --once
+    assert_equal "$(received -f '%k %s')" "a \"b\\ é $(esdb-read --all)"
+}
+
+@test "the import continues after a cursor that is only an offset" {
+    produce 0 0 9
+    esdb-append -q --resume kafka-events --cursor .offset --cursor-per .partition -t Message \
+        --map stream_id='{.topic}-{.partition}' <<<'{"topic":"events","partition":0,"offset":0,"payload":0}'
+    assert_prints_nothing from-kafka
+    assert_imported 10 .data.payload
 }

@@ -58,3 +58,58 @@ teardown() {
     export_through_trouble nats jetstream
     assert_equal "$(<numbers)" "$(seq 0 99)"
 }
+
+@test "the import fails if the stream was created again, however long it is, and a new name continues" {
+    jetstream create EVENTS events
+    publish 0 4
+    from-nats
+    server_down
+    rm -r nats
+    server_up
+    jetstream create EVENTS events
+    for range in '5 7' '8 19'; do
+        publish "${range% *}" "${range#* }"
+        run -1 from-nats
+        assert_output --partial 'EVENTS has gone back in time'
+    done
+    RESUME=nats-2 from-nats
+    assert_imported 20 '.data.payload | fromjson | .position'
+}
+
+# purge: removes all messages of the stream.
+purge() {
+    local connection
+    exec {connection}<>"/dev/tcp/${NATS/://}"
+    # shellcheck disable=SC2016 # the dollar sign belongs to the subject
+    printf 'CONNECT {}\r\nSUB done 1\r\nPUB $JS.API.STREAM.PURGE.EVENTS done 0\r\n\r\n' >&"$connection"
+    unless_it_hangs grep -q '"success":true' <&"$connection"
+    exec {connection}>&-
+}
+
+@test "without the message of the cursor, the age of the stream shows whether it is the same" {
+    jetstream create EVENTS events
+    publish 0 4
+    from-nats
+    purge
+    server_down
+    server_up
+    publish 5 9
+    assert_prints_nothing from-nats
+    assert_imported 10 '.data.payload | fromjson | .position'
+    server_down
+    rm -r nats
+    server_up
+    jetstream create EVENTS events
+    publish 10 19
+    purge
+    run -1 from-nats
+    assert_output --partial 'EVENTS has gone back in time'
+}
+
+@test "the import continues after a cursor that is only a sequence number" {
+    jetstream create EVENTS events
+    publish 0 9
+    jetstream read EVENTS 0 | sed -n 1,5p | esdb-append -q --resume nats --cursor .seq -t Message --map stream_id=.subject
+    assert_prints_nothing from-nats
+    assert_imported 10 '.data.payload | fromjson | .position'
+}

@@ -8,7 +8,7 @@ setup() {
     recipes_setup
 }
 
-contents() { esdb-read --all "$@" --output csv --fields stream_id,version,event_id,event_type,data,metadata,data_content_type; }
+contents() { esdb-read --all "$@" --output csv --fields stream_id,version,event_id,event_type,data,metadata,data_content_type --exact; }
 
 @test "events come back from overlapping files once, and a failed export keeps the last file" {
     esdb-init copy
@@ -18,6 +18,8 @@ contents() { esdb-read --all "$@" --output csv --fields stream_id,version,event_
     printf '\377\0' | esdb-append -q --raw -t Binary b
     echo 'a "line"' | esdb-append -q --lines -t Line b
     esdb-append -q b <<<'{"event_type":"A","data":[9007199254740993,null],"metadata":{"by":"é"}}'
+    esdb-append -q b <<<'{"event_type":"A"} {"event_type":"A","data":null} {"event_type":"A","data":"},\"\n"}'
+    esdb-append -q b <<<'{"event_type":"A","data":{"metadata":1250.123456789012345678},"metadata":{"rate":1.50,"n":1e400}}'
     to-parquet
     run ! env ESDB_STORE=absent to-parquet
     ESDB_STORE=copy from-parquet

@@ -73,3 +73,57 @@ rows() {
     unless_it_hangs to-postgres --once
     assert_equal "$(sql -c "SELECT event->'data' FROM events WHERE event->>'stream_id' = 'odd'")" "$data"
 }
+
+assert_went_back() {
+    run ! from-postgres
+    assert_output --partial 'the outbox has gone back in time'
+}
+
+@test "the import fails on a server that lacks the newest transactions, and a new name imports the rest once" {
+    sql -c "$(rows 0 1)"
+    postgres_tool pg_basebackup -D lagging -c fast --no-sync
+    sql -c "$(rows 2 2)" -c "$(rows 3 3)"
+    from-postgres
+    server_down
+    rm -r "$PGDATA"
+    mv "$PGHOST/lagging" "$PGDATA"
+    server_up
+    assert_went_back
+    for n in 4 5 6 7; do
+        sql -c "$(rows $n $n)"
+        assert_went_back
+    done
+    export RESUME=outbox-2
+    from-postgres
+    sql -c "$(rows 8 9)"
+    assert_prints_nothing from-postgres
+    assert_imported 10 .data.n
+}
+
+@test "the import fails on an outbox that was loaded from a dump" {
+    sql -c "$(rows 0 1)"
+    from-postgres
+    postgres_tool pg_dump --clean -t outbox >dump.sql
+    sql -f dump.sql
+    assert_went_back
+    RESUME=outbox-2 from-postgres
+    assert_imported 2 .data.n
+}
+
+@test "imported rows may be deleted and vacuumed" {
+    sql -c "$(rows 0 4)"
+    from-postgres
+    sql -c 'DELETE FROM outbox WHERE id < 3' -c 'VACUUM (FULL, FREEZE) outbox' -c "$(rows 5 6)"
+    assert_prints_nothing from-postgres
+    sql -c 'DELETE FROM outbox' -c "$(rows 7 9)"
+    assert_prints_nothing from-postgres
+    assert_imported 10 .data.n
+}
+
+@test "the import continues after a cursor that is only a transaction and an id" {
+    sql -c "$(rows 0 9)"
+    sql -c "SELECT json_build_object('cursor', concat(tx, ' ', id), 'stream', stream, 'data', data) FROM outbox WHERE id = 1" |
+        esdb-append -q --resume outbox --cursor .cursor -t Row --map stream_id=.stream --map data=.data
+    assert_prints_nothing from-postgres
+    assert_imported 10 .data.n
+}
