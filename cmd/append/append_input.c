@@ -16,6 +16,7 @@
 #include "cmd/append/coprocess.h"
 #include "cmd/append/decompress.h"
 #include "cmd/common/cmd.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/import/importing.h"
 
 #define RECEIPTS_SHOWN 10u /* at a terminal; after that, progress is shown */
@@ -174,12 +175,12 @@ static int check_name(const struct cmd_append *a, esdb *db) {
     if (!is_file)
         return 0;
     if (isatty(STDIN_FILENO)) {
-        cmd_message("%s is a file, not a stream; to import it, use esdb-append <%s", name.at, name.at);
+        cmd_message("%s is a file, not a stream; to import it, use esdb-append <%s", name.at, ES_SHELL_TEXT(name));
         return ES_EXIT_USAGE;
     }
     if (!is_text) /* a log file and its stream may well have the same name */
         cmd_message("warning: %s is taken as the name of a new stream; to import the file, use esdb-append <%s",
-                    name.at, name.at);
+                    name.at, ES_SHELL_TEXT(name));
     return 0;
 }
 
@@ -236,10 +237,10 @@ static void say_written(const struct run *r, const struct esdb_import_result *re
                         : "start again in a new store, or import only later ones");
     else if (r->a->cursor.path)
         cmd_message("%llu event%s written; continue after the cursor that --resume %s --print-cursor prints", events, s,
-                    o->resume);
+                    ES_SHELL_WORD(o->resume));
     else if (o->resume && lines > 0)
         cmd_message("%llu event%s written, up to line %llu: --resume %s continues from there", events, s, lines,
-                    o->resume);
+                    ES_SHELL_WORD(o->resume));
     else if (lines == 0)
         cmd_message("%llu event%s written", events, s);
     else if (is_unknown(rc))
@@ -273,7 +274,8 @@ static int tell_empty(const struct esdb_import_options *o, bool is_quiet) {
 }
 
 static int report_missing_cause(const char *id) {
-    cmd_message("--caused-by: no event has the id %s; for an event of another store, use -m causation_id=%s", id, id);
+    cmd_message("--caused-by: no event has the id %s; for an event of another store, use -m causation_id=%s", id,
+                ES_SHELL_WORD(id));
     return ES_EXIT_NOT_FOUND;
 }
 

@@ -13,6 +13,7 @@
 
 #include "format/text/compare.h"
 #include "format/text/digits.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/os/c_locale.h"
 #include "libcore/os/clock.h"
 
@@ -66,9 +67,14 @@ __attribute__((format(printf, 2, 3))) static bool refuse(struct scan *s, const c
 /* Refuses the time, and shows the template that adds what it lacks. */
 static bool advise(struct scan *s, const char *problem, const char *before, const char *after, const char *effect) {
     bool is_path = fmt_text_begins(s->from, ".");
+    struct es_buffer pattern = {0};
 
-    return refuse(s, "%s: %s'%s%s%.*s%s%s' %s", problem, is_path ? "--map epoch_us=" : "the template ", before,
-                  is_path ? "{" : "", (int)s->from.len, s->from.at, is_path ? "}" : "", after, effect);
+    es_buffer_printf(&pattern, "%s%s%.*s%s%s", before, is_path ? "{" : "", (int)s->from.len, s->from.at,
+                     is_path ? "}" : "", after);
+    refuse(s, "%s: %s%s %s", problem, is_path ? "--map epoch_us=" : "the template ",
+           pattern.failed ? "..." : ES_SHELL_TEXT(es_buffer_text(&pattern)), effect);
+    es_buffer_release(&pattern);
+    return false;
 }
 
 /* ---- characters and words ---- */

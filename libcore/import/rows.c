@@ -8,6 +8,7 @@
 #include "format/text/json.h"
 #include "format/text/table_start.h"
 #include "format/text/utf8.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/import/row_fields.h"
 
 #define EXPONENT_MAX 308 /* of a double */
@@ -67,19 +68,9 @@ static bool has_separator(struct esdb_text text) {
     return found;
 }
 
-/* Returns the quote that a shell needs around the name of a column, if any. */
-static const char *shell_quote(const struct es_column *c) {
-    if (memchr(c->key, '\'', c->len))
-        return "\"";
-    for (size_t i = 0; i < c->name.len; i++)
-        if (strchr(" !#$&()*;<>?[`{|~", c->name.at[i]))
-            return "'";
-    return "";
-}
-
 /* Warns once about a column whose numbers are partly stored as text, which readers may not expect. */
 static void watch(struct es_rows *r, struct es_column *c, struct esdb_text text, bool is_number) {
-    int key_len = (int)(c->len < 100 ? c->len - 1 : 100), name_len = (int)(c->len < 100 ? c->len - 3 : 98);
+    int key_len = (int)(c->len < 100 ? c->len - 1 : 100);
     bool was_mixed = c->has_number && c->has_text, is_comma = !is_number && !was_mixed && has_separator(text);
 
     if (was_mixed || text.len == 0 || r->warning[0]) /* one warning per row; the next row reports this one */
@@ -91,9 +82,8 @@ static void watch(struct es_rows *r, struct es_column *c, struct esdb_text text,
                  "column %.*s has numbers with a comma or space, as in %.*s, which stay text", key_len, c->key,
                  (int)(text.len < 40 ? text.len : 40), text.at);
     else if (c->has_number && c->has_text)
-        snprintf(r->warning, sizeof r->warning,
-                 "column %.*s mixes numbers and text; --text %s%.*s%s makes all of it text", key_len, c->key,
-                 shell_quote(c), name_len, c->key + 1, shell_quote(c));
+        snprintf(r->warning, sizeof r->warning, "column %.*s mixes numbers and text; --text %s makes all of it text",
+                 key_len, c->key, ES_SHELL_TEXT(c->name));
 }
 
 static char *put_exact(char *p, const struct es_column *c, const struct field *f) {

@@ -8,6 +8,8 @@
 #include "format/text/json.h"
 #include "format/text/table_start.h"
 #include "format/text/utf8.h"
+#include "libcore/base/json_writer.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/import/mapping.h"
 #include "libcore/import/row_fields.h"
 
@@ -169,14 +171,27 @@ static enum es_ingest_result refuse_option(struct es_ingest *g, const char *head
                          value.at, names, i < r->count ? " ..." : "");
 }
 
+static enum es_ingest_result refuse_unquoted(struct es_ingest *g, const char *header, struct esdb_text name) {
+    struct es_buffer path = {0};
+
+    es_buffer_add_string(&path, ".");
+    es_put_text(&path, NULL, name);
+    enum es_ingest_result result = path.failed
+                                       ? ES_INGEST_FAILED
+                                       : es_ingest_bad(g, header, "the name of this column needs quotes in a path: %s",
+                                                       ES_SHELL_TEXT(es_buffer_text(&path)));
+
+    es_buffer_release(&path);
+    return result;
+}
+
 /* Checks that the columns that the options name exist, and flags those of --text. */
 static enum es_ingest_result check_columns(struct es_ingest *g, const char *header) {
     for (size_t i = 0; i < g->o->map_count; i++) {
         struct esdb_text path = es_mapping_unknown_column(&g->o->maps[i], is_column, &g->rows);
 
         if (path.at && is_column(&g->rows, (struct esdb_text){path.at + 1, path.len - 1}))
-            return es_ingest_bad(g, header, "the name of this column needs quotes in a path: '.\"%.*s\"'",
-                                 (int)path.len - 1, path.at + 1);
+            return refuse_unquoted(g, header, (struct esdb_text){path.at + 1, path.len - 1});
         if (path.at)
             return refuse_option(g, header, g->has_sort_map && i + 1 == g->o->map_count ? "--sort" : "--map", path);
     }
