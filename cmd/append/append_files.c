@@ -32,7 +32,7 @@ struct run {
     bool has_hurried;                   /* the look went past something for which a patient one waits */
     const char *path;                   /* of the file being imported */
     struct es_buffer said, said_before; /* u64: hashes of the reports since the last complete look, and in it */
-    struct es_buffer warnings;          /* u64: hashes of those about the options */
+    uint64_t reported_maps;             /* each look is an import of its own, which would repeat these warnings */
     int status;
 };
 
@@ -144,17 +144,9 @@ static void print_receipts(void *context, struct esdb_text lines) {
     cmd_out_flush(cmd_stdout());
 }
 
-/* Each look is an import of its own, which would repeat the warnings about the options. */
 static void tell(void *context, const char *text) {
-    struct run *r = context;
+    const struct run *r = context;
 
-    if (fmt_text_begins(fmt_text(text), "warning: --")) {
-        uint64_t hash = XXH64(text, strlen(text), 0);
-
-        if (contains(&r->warnings, hash))
-            return;
-        es_buffer_add(&r->warnings, &hash, sizeof hash);
-    }
     cmd_message("%s: %s", r->path, text);
 }
 
@@ -251,7 +243,7 @@ static void feed(esdb_import *import, struct cmd_log_reader *reader, bool is_com
 
 static int import_text(struct run *r, struct cmd_log_reader *reader, bool is_complete, struct esdb_error *err) {
     struct cmd_log *log = reader->log;
-    struct es_file_import file = {&r->records, &r->records.at[log->file.record], &log->mark};
+    struct es_file_import file = {&r->records, &r->records.at[log->file.record], &log->mark, &r->reported_maps};
     struct esdb_import_result result;
     esdb_import *import;
     int rc = es_import_open_file(r->db, &r->options, &file, &import, err);
@@ -426,6 +418,5 @@ int cmd_append_files(struct cmd_append *a, esdb *db) {
     es_file_records_release(&r.records);
     es_buffer_release(&r.said);
     es_buffer_release(&r.said_before);
-    es_buffer_release(&r.warnings);
     return follows && outcome != FAILED ? 0 : r.status;
 }

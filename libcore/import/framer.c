@@ -481,8 +481,10 @@ void es_framer_finish(const struct es_framer *f) {
         const struct esdb_import_map *map = &f->o->maps[k];
         char text[300];
 
-        if (f->ingest.used_maps >> k & 1)
+        if (f->ingest.used_maps >> k & 1 || (f->reported_maps && *f->reported_maps >> k & 1))
             continue;
+        if (f->reported_maps)
+            *f->reported_maps |= UINT64_C(1) << k;
         snprintf(text, sizeof text, "warning: --map %.*s: no event of the input has %.*s", (int)map->key.len,
                  map->key.at, (int)map->from.len, map->from.at);
         f->o->tell(f->o->context, text);

@@ -69,6 +69,7 @@ struct es_framer {
     struct es_sorter *sorter; /* holds all events back until the input has ended; owned */
     bool drops_times;         /* they are only for the sorter */
     struct es_source_cursor *cursor; /* follows the events that are added to frames; owned */
+    uint64_t *reported_maps; /* bit N: an import has warned that map N is unused; borrowed; NULL: there is no other */
     /* Sees each event first, with o->context, and may change it. ES_INGEST_BAD: after es_ingest_refuse(). */
     enum es_ingest_result (*admit)(void *context, struct esdb_new_event *e);
 

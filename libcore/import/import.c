@@ -428,6 +428,7 @@ int es_import_open_file(esdb *db, const struct esdb_import_options *o, const str
     struct esdb_import *i = *out;
 
     i->file = *file;
+    i->framer.reported_maps = file->reported_maps;
     i->resume.bytes = file->record->bytes;
     i->passed = i->resume.bytes == 0;
     i->framer.ingest.array = ES_ARRAY_NONE;

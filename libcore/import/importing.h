@@ -47,6 +47,7 @@ struct es_file_import {
     struct es_file_records *records;
     struct es_file_record *record;
     struct es_input_mark *mark; /* up to which the caller has verified the file */
+    uint64_t *reported_maps; /* shared by the imports of a run, so that each unused map is reported once; at first 0 */
 };
 
 /* Like esdb_import_open(), for the text of a file from its beginning. */

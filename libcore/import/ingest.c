@@ -366,6 +366,12 @@ enum es_ingest_result es_ingest_bad_encoding(struct es_ingest *g, const char *at
     return ES_INGEST_BAD;
 }
 
+static bool is_invalid_utf8(const struct es_input *in, const char *at) {
+    const char *end = in->at + in->end;
+
+    return at < end && (unsigned char)*at >= 0x80 && fmt_utf8_sequence(at, end) == 0;
+}
+
 /* Reports invalid JSON, and recognizes input in another format. */
 static enum es_ingest_result bad_json(struct es_ingest *g, const char *at, const char *what) {
     const struct es_input *in = &g->in;
@@ -382,7 +388,7 @@ static enum es_ingest_result bad_json(struct es_ingest *g, const char *at, const
         len > 0 && in->at[begin] != '{' && es_input_place(in, begin).line == 1 && g->o->form == ESDB_IMPORT_JSON;
     const char *remedy = is_other ? "; for other input, use --lines or --csv" : "";
 
-    if (!is_other && strstr(what, "UTF-8") && g->o->form == ESDB_IMPORT_JSON)
+    if (!is_other && is_invalid_utf8(in, at) && g->o->form == ESDB_IMPORT_JSON)
         remedy = "; if the file is in Windows-1252, use --encoding windows-1252";
     es_ingest_bad(g, at, "invalid JSON: %s%s", what, remedy);
     g->bad.syntax = true;
