@@ -188,10 +188,20 @@ static bool read_all(struct run *r) {
     return false;
 }
 
+static void tell(void *context, const char *text) {
+    const struct run *r = context;
+
+    cmd_message("line %" PRIu64 ": %s", r->answered + r->held_count + 1, text);
+}
+
 int cmd_append_commands(struct cmd_append *a, esdb *db) {
     struct run r = {.db = db};
     struct esdb_error err = {0};
-    int rc = es_append_parser_open(&a->import, &r.parser, &err);
+    struct esdb_import_options options = a->import;
+
+    options.tell = tell;
+    options.context = &r;
+    int rc = es_append_parser_open(&options, &r.parser, &err);
 
     if (rc != 0)
         return cmd_report(rc, &err);

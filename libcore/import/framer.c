@@ -121,6 +121,18 @@ static void warn_row(struct es_framer *f) {
     f->o->tell(f->o->context, text);
 }
 
+/* Warns, once, that an event is appended although an option cannot do its work on it. */
+static void warn_of_unserved_options(struct es_framer *f, const struct esdb_new_event *e) {
+    if (f->o->idempotent && e->event_id.len == 0 && !f->has_lacked_id) {
+        f->has_lacked_id = true;
+        f->o->tell(f->o->context, "warning: an event has no event_id, so --idempotent cannot recognize a repeat of it");
+    }
+    if (f->o->source_event_id.len > 0 && e->metadata.at && *e->metadata.at != '{' && !f->has_lacked_object) {
+        f->has_lacked_object = true;
+        f->o->tell(f->o->context, "warning: an event's metadata is not an object, so --source cannot record its cause");
+    }
+}
+
 /* Reports an event that the batch has rejected. */
 static void refuse(struct es_framer *f, const struct esdb_new_event *e, const char *text) {
     char room[ES_WRONG_ROOM];
@@ -265,6 +277,8 @@ static enum es_ingest_result add_event(struct es_framer *f, const struct esdb_ne
     }
     f->last_us = e->epoch_us;
     f->has_cloudevents |= f->ingest.is_cloudevent;
+    if (f->o->tell)
+        warn_of_unserved_options(f, e);
     if (f->o->tell && f->o->form == ESDB_IMPORT_LINES)
         warn_line(f, e);
     else if (f->o->tell && f->ingest.rows.warning[0])

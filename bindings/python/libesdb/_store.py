@@ -209,6 +209,8 @@ class Store:
         if after is not None and fail_if is None:
             raise UsageError("after needs fail_if")
         encoded = [encode_event(stream, event) for stream, event in events]  # before the turn: a generator may block
+        if idempotent and not all(event.event_id.len for event in encoded):
+            logger.warning("an event has no event_id, so idempotent cannot recognize a repeat of it")
         versions: dict[Any, int] = {} if expect is None else dict(expect)
         return self._append(encoded, versions, seen, fail_if, after, idempotent)
 

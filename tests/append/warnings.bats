@@ -1,0 +1,74 @@
+#!/usr/bin/env bats
+# esdb-append says when an option cannot do its work, and its advice can be pasted into a shell.
+load ../lib/load
+load ../lib/http
+
+A='{"event_type":"A"}'
+NO_ID='warning: an event has no event_id, so --idempotent cannot recognize a repeat of it'
+
+# assert_advised BEFORE AFTER WORD: between these texts, the output has what the shell reads as WORD.
+assert_advised() {
+    local advice=${output##*"$1"}
+    assert_equal "$(eval "printf '<%s>' ${advice%%"$2"*}")" "<$3>"
+}
+
+@test "--idempotent warns once of events without ids, in each form of input and by address" {
+    start_server
+    for store in "$ESDB_STORE" "$URL"; do
+        local append=(esdb-append -S "$store" --idempotent s)
+        run_split "${append[@]}" -q <<<"$A$A"
+        assert_message 0 "esdb-append: $NO_ID"
+        run_split "${append[@]}" -q -t A --no-data
+        assert_message 0 "esdb-append: $NO_ID"
+        run_split "${append[@]}" -q -t A --lines <<<line
+        assert_message 0 "esdb-append: $NO_ID"
+        run_split "${append[@]}" -q -t A --csv <<<$'n\n1'
+        assert_message 0 "esdb-append: $NO_ID"
+        printf '{"events":[%s]}\n' '' "$A" "$A" | "${append[@]}" --commands >replies 2>messages
+        assert_equal "$(<messages)" "esdb-append: line 2: $NO_ID"
+        assert_prints_nothing "${append[@]}" -q -t A --no-data --event-id one
+    done
+    assert_equal "$(esdb-read s --count)" 15
+}
+
+@test "?idempotent warns of events without ids, unless Idempotency-Key gives them some" {
+    start_server
+    expect 200 POST '/streams/s?idempotent' -d "$A"
+    assert_equal "$(header Esdb-Message)" "\"$NO_ID\""
+    expect 200 POST '/streams/s?idempotent' -H 'Idempotency-Key: k' -d "$A"
+    assert_equal "$(header Esdb-Message)" ''
+}
+
+@test "--source warns once if it cannot record the cause" {
+    export ESDB_POSITION=4 ESDB_EVENT_ID=a
+    assert_prints_nothing esdb-append -q --source mail:4 s <<<"$A"
+    run_split esdb-append -q --source bill:4 -t A s <<<'{"metadata":[1]} {"metadata":2}'
+    assert_message 0 "esdb-append: warning: an event's metadata is not an object, so --source cannot record its cause"
+}
+
+@test "--files reports an unused map once for all files" {
+    echo '{"n":1}' >a.log
+    echo '{"n":2}' >b.log
+    run -0 esdb-append -q --resume logs --files '*.log' -t A --map metadata.by=.by s
+    assert_regex "$output" '^esdb-append: [ab].log: warning: --map metadata.by: no event of the input has .by$'
+    assert_equal "$(esdb-read s --count)" 2
+}
+
+@test "advice quotes names for the shell" {
+    local name="it's \$HOME; x"
+    run -4 esdb-append --caused-by "$name" -t A --no-data s
+    assert_advised 'use -m ' $'\n' "causation_id=$name"
+    touch "$name"
+    run -0 esdb-append -q "$name" <<<"$A"
+    assert_advised 'esdb-append <' $'\n' "$name"
+    run -8 esdb-append -q --resume "$name" s <<<"$A"$'\n{}'
+    assert_advised ': --resume ' ' continues' "$name"
+    run -8 esdb-append -q --resume "$name 2" --cursor .n -t A --map data=.n s <<<'{"n":1} {}'
+    assert_advised 'that --resume ' ' --print-cursor' "$name 2"
+    run -0 esdb-append -q --csv -t A s <<<"$name,b"$'\n1,1\nx,1'
+    assert_advised '--text ' ' makes' "$name"
+    run -8 esdb-append --csv -t A --map metadata.a=.a.b s <<<$'a.b,c\n1,1'
+    assert_advised 'in a path: ' $'\n' '."a.b"'
+    run -8 esdb-append --csv -t A --map "epoch_us=.\"$name\"" s <<<"$name,b"$'\n2024-03-04 13:00,1'
+    assert_output --partial "--map epoch_us='{.\"it'\\''s \$HOME; x\"}Z' "
+}
