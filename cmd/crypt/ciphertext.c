@@ -143,6 +143,16 @@ static bool next_part(struct fmt_json_walk *walk, bool is_object, struct esdb_te
     return fmt_json_element(walk, part);
 }
 
+/* A string that holds JSON is left as it is, because its reader may be another store, which is to get ciphertext. */
+static void warn_of_quoted_ciphertext(struct esdb_text string) {
+    static const char quoted[] = "\\\"" MEMBER "\\\":";
+    static bool has_warned;
+    if (has_warned || !memmem(string.at, string.len, quoted, sizeof quoted - 1))
+        return;
+    has_warned = true;
+    cmd_message("warning: ciphertext inside a string is not decrypted; decrypt before you convert JSON to a string");
+}
+
 int cmd_crypt_decrypt(struct esdb_text value, struct es_buffer *out, struct esdb_error *err) {
     struct fmt_json_walk walk;
     struct esdb_text key = {0}, part;
@@ -150,6 +160,8 @@ int cmd_crypt_decrypt(struct esdb_text value, struct es_buffer *out, struct esdb
     const size_t before = out->len;
     const bool is_object = *value.at == '{';
     bool is_extended = false; /* it is ciphertext with added members */
+    if (*value.at == '"')
+        warn_of_quoted_ciphertext(value);
     fmt_json_walk_init(&walk, value);
     while (next_part(&walk, is_object, &key, &part)) {
         if (is_ciphertext_key(key)) {

@@ -63,3 +63,12 @@ newest() {
     run -5 --separate-stderr esdb-crypt decrypt <doubled
     assert_output "$(<doubled)"
 }
+
+@test "decrypt warns once of ciphertext that a CloudEvent has packed into a string" {
+    { sealed '{"ip":1}' && sealed '{"ip":2}'; } | esdb-append -q
+    esdb-read s --output cloudevents >packed
+    esdb-crypt decrypt <packed >printed 2>messages
+    cmp packed printed
+    assert_equal "$(<messages)" \
+        'esdb-crypt: warning: ciphertext inside a string is not decrypted; decrypt before you convert JSON to a string'
+}
