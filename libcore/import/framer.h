@@ -54,6 +54,7 @@ struct es_framer {
     bool is_merging;  /* the sorter has the whole input */
     bool has_swapped; /* sorting has changed the order within a stream */
     struct es_stream_order order;
+    bool has_lacked_id, has_lacked_object; /* an event, which was reported */
     struct esdb_error err;
     const struct esdb_import_expectation *unnamed; /* applies to the input's only stream; NULL: none */
     struct es_buffer only;                         /* that stream, once it is known */
@@ -69,6 +70,7 @@ struct es_framer {
     struct es_sorter *sorter; /* holds all events back until the input has ended; owned */
     bool drops_times;         /* they are only for the sorter */
     struct es_source_cursor *cursor; /* follows the events that are added to frames; owned */
+    uint64_t *reported_maps; /* bit N: an import has warned that map N is unused; borrowed; NULL: there is no other */
     /* Sees each event first, with o->context, and may change it. ES_INGEST_BAD: after es_ingest_refuse(). */
     enum es_ingest_result (*admit)(void *context, struct esdb_new_event *e);
 
