@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "cmd/common/cmd.h"
-#include "cmd/config/spelling.h"
 #include "cmd/output/pager.h"
+#include "libcore/base/nearest_name.h"
 #include "libcore/os/spawn.h"
 
 static const struct {
@@ -123,7 +123,7 @@ static int unknown(const char *name) {
     for (size_t i = 0; i < TOOLS; i++) {
         size_t len = strlen(near);
 
-        if (cmd_edit_distance(name, tools[i].name) <= 2 ||
+        if (es_edit_distance(fmt_text(name), fmt_text(tools[i].name)) <= 2 ||
             (strlen(name) > 1 && strncmp(tools[i].name, name, strlen(name)) == 0))
             snprintf(near + len, sizeof near - len, "%s%s", len > 0 ? ", " : "", tools[i].name);
     }

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/config/spelling.h"
+#include "libcore/base/nearest_name.h"
 #include "libcore/options/common_options.h"
 #include "libcore/options/value.h"
 
@@ -163,7 +163,8 @@ static void consider(struct guess *g, const char *known) {
         copy_part(known + at, part);
         len = strlen(part);
         bool is_sibling = at == g->section_len && strncmp(known, g->name, at) == 0;
-        unsigned distance = cmd_edit_distance(g->word, part), score = distance + (is_sibling ? 0 : ELSEWHERE);
+        unsigned distance = es_edit_distance(fmt_text(g->word), fmt_text(part));
+        unsigned score = distance + (is_sibling ? 0 : ELSEWHERE);
         if (distance <= (is_sibling && len > 4 ? 2u : 1u) && (!g->best || score < g->score)) {
             g->best = is_sibling ? known + at : known;
             g->best_len = (int)(is_sibling ? len : at + len);
