@@ -1,6 +1,7 @@
 /* jq_child.c: see jq_child.h; jq_wire.h has the messages. */
 #include "libcore/filter/libjq/jq_child.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -447,7 +448,11 @@ static int open_program(struct esdb_text program, const struct es_jq_options *o,
         return es_fail(err, -ENOMEM, "a jq program");
     set_options(jq, o);
     struct es_buffer source = {0};
-    es_jq_source_add(&source, program);
+    size_t guard_len = jq->options.guard_len;
+    assert(guard_len <= program.len);
+    es_jq_source_add(&source, (struct esdb_text){program.at, guard_len});
+    jq->options.guard_len = (uint32_t)source.len; /* the helper cuts the source, which may be longer than the program */
+    es_jq_source_add(&source, (struct esdb_text){program.at + guard_len, program.len - guard_len});
     int rc = source.failed ? es_fail(err, -ENOMEM, "a jq program") : make_greeting(jq, es_buffer_text(&source), err);
     es_buffer_release(&source);
     if (rc == 0)
