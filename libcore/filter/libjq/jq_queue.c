@@ -170,16 +170,12 @@ int es_jq_queue_send(struct es_jq_queue *q, struct esdb_error *err) {
 
 /* ---- receiving ---- */
 
-static void count_failures(struct es_jq_queue *q, const struct es_jq_entries *b) {
-    const struct es_jq_results *r = &q->results;
-    if (r->failed > 0 && q->failures.count == 0) {
-        for (size_t i = 0, lines = 0; lines <= r->first_failed; i++) {
-            q->failures.position = entry_at(b, i).position;
-            lines += has_line(b, i);
-        }
-        snprintf(q->failures.text, sizeof q->failures.text, "%.*s", (int)r->failure.len, r->failure.at);
-    }
-    q->failures.count += r->failed;
+/* Only an answer that is given counts, so that it does not matter how far the queue has read ahead of a caller that stops. */
+static void count_failure(struct es_jq_queue *q, const struct es_jq_reply *r) {
+    if (q->failures.count++ > 0)
+        return;
+    q->failures.position = r->position;
+    snprintf(q->failures.text, sizeof q->failures.text, "%.*s", (int)r->failure.len, r->failure.at);
 }
 
 static int receive_batch(struct es_jq_queue *q, const struct es_jq_entries *b, struct esdb_error *err) {
@@ -191,7 +187,6 @@ static int receive_batch(struct es_jq_queue *q, const struct es_jq_entries *b, s
         return es_pass_on(err, rc, &why);
     assert(rc == 0 && q->results.count == b->asked); /* jq_child.c refuses other answers */
     q->result = 0;
-    count_failures(q, b);
     return 0;
 }
 
@@ -250,10 +245,12 @@ static int give(struct es_jq_queue *q, const struct es_jq_entries *b, struct es_
                                 .note = part_of(&b->notes, before.note_end, e.note_end),
                                 .was_asked = e.line_end > before.line_end};
     if (out->was_asked && q->is_one_by_one)
-        return ask_alone(q, part_of(&b->lines, before.line_end, e.line_end), out, err);
-    if (out->was_asked)
+        rc = ask_alone(q, part_of(&b->lines, before.line_end, e.line_end), out, err);
+    else if (out->was_asked)
         take_result(q, out);
-    return 0;
+    if (rc == 0 && out->verdict == ES_JQ_FAILED)
+        count_failure(q, out);
+    return rc;
 }
 
 int es_jq_queue_next(struct es_jq_queue *q, struct es_jq_reply *out, struct esdb_error *err) {

@@ -40,7 +40,7 @@ struct es_jq_queue {
 
     struct es_jq_entries open;        /* the batch being filled */
     uint64_t asked;                   /* lines that were sent */
-    struct esdb_jq_failures failures; /* without retries: of all batches that jq has answered */
+    struct esdb_jq_failures failures; /* of the answers that were given */
 
     struct es_pruner *pruner; /* owned; NULL: not needed yet */
     struct es_jq *jq;         /* owned; NULL: not running */
