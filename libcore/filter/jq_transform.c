@@ -20,7 +20,7 @@
 
 struct esdb_jq {
     struct es_jq_queue queue;
-    struct es_pool memory;           /* the program */
+    struct es_pool memory;           /* the program and its arguments */
     struct es_predicate *native;     /* NULL: the program has no native form */
     _Atomic enum es_numbers numbers; /* asked for when an output first depends on it */
     size_t waiting;                  /* entries in the open batch */
@@ -41,9 +41,12 @@ struct failed_header {
 /* Only libjq checks arguments, and explains syntax errors. */
 static int compile(struct esdb_jq *t, struct esdb_error *err) {
     struct es_jq_queue *q = &t->queue;
-    if (q->options.arguments.at || es_predicate_compile(q->program, &t->native, NULL) != 0)
+    struct esdb_text *arguments = &q->options.arguments;
+    if (es_pool_keep(&t->memory, &q->program) < 0 || (arguments->at && es_pool_keep(&t->memory, arguments) < 0))
+        return es_fail(err, -ENOMEM, "jq");
+    if (arguments->at || es_predicate_compile(q->program, &t->native, NULL) != 0)
         return es_jq_queue_start(q, err);
-    return es_pool_keep(&t->memory, &q->program) < 0 ? es_fail(err, -ENOMEM, "jq") : 0;
+    return 0;
 }
 
 int esdb_jq_open(struct esdb_text program, const struct esdb_jq_options *o, esdb_jq **out, struct esdb_error *err) {

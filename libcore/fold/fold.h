@@ -97,6 +97,7 @@ struct esdb_fold {
     struct es_jq_queue jq;
     struct es_fold_window filling, sent; /* reducing: see fold_reduce.c */
     struct es_pruner *pruner;            /* reducing; owned */
+    struct es_buffer wrapped;            /* reducing: the program as jq gets it */
     struct es_fold_archive archive;
     struct es_fold_copies copies;
     esdb_schemas *schemas; /* of a fold that upcasts and can have snapshots, else NULL; owned */

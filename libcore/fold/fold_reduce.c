@@ -116,7 +116,6 @@ static bool may_reach_out(struct esdb_text program) {
 }
 
 int es_fold_reduce_open(esdb_fold *f, struct esdb_error *err) {
-    struct es_buffer program = {0};
     struct esdb_error why = {0};
     if (fmt_space(f->program.at, f->program.len) == f->program.len)
         return es_fail(err, ESDB_EUSAGE, "the program is empty");
@@ -124,12 +123,11 @@ int es_fold_reduce_open(esdb_fold *f, struct esdb_error *err) {
     if (rc < 0)
         return rc;
     f->pruner = es_pruner_open(f->program, ES_JQ_REDUCES);
-    rc = f->pruner ? wrap(f->program, &program) : -ENOMEM;
-    f->jq.program = es_buffer_text(&program); /* without retries, jq is not started again */
+    rc = f->pruner ? wrap(f->program, &f->wrapped) : -ENOMEM;
+    f->jq.program = es_buffer_text(&f->wrapped);
     f->jq.options.transform = true;
     f->jq.options.reduces = true;
     rc = rc < 0 ? es_fail(&why, rc, "fold") : es_jq_queue_start(&f->jq, &why);
-    es_buffer_release(&program);
     if (rc == ESDB_EUSAGE)
         compile_alone(f, err);
     return es_pass_on(err, rc, &why);
@@ -137,6 +135,7 @@ int es_fold_reduce_open(esdb_fold *f, struct esdb_error *err) {
 
 void es_fold_reduce_release(esdb_fold *f) {
     es_pruner_close(f->pruner);
+    es_buffer_release(&f->wrapped);
     es_buffer_release(&f->filling.items);
     es_buffer_release(&f->filling.json);
     es_buffer_release(&f->sent.items);

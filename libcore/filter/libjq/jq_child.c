@@ -58,6 +58,7 @@ struct es_jq {
     uint64_t first, end;           /* batches in progress: first .. end - 1 */
     struct es_buffer text;         /* text of a READY or REFUSED */
     int failed;                    /* the code of the first error */
+    bool has_faulted;              /* that error is a fault of libjq on an input */
 };
 
 /* ---- termination of helpers ---- */
@@ -110,6 +111,7 @@ static int fail_ended(struct es_jq *jq, struct helper *h, struct esdb_error *err
     case SIGABRT:
     case SIGILL:
     case SIGFPE:
+        jq->has_faulted = h->ready;
         return es_fail(err, ESDB_EUSAGE, "jq crashed while %s the program (signal %d)", doing, WTERMSIG(status));
     default:
         return es_fail(err, ESDB_EUNAVAILABLE, "the helper %s was killed (signal %d) while %s the jq program", HELPER,
@@ -512,6 +514,10 @@ void es_jq_close(struct es_jq *jq) {
 
 unsigned es_jq_in_flight(const struct es_jq *jq) {
     return (unsigned)(jq->end - jq->first);
+}
+
+bool es_jq_has_faulted(const struct es_jq *jq) {
+    return jq->has_faulted;
 }
 
 unsigned es_jq_room(const struct es_jq *jq) {

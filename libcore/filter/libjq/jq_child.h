@@ -56,6 +56,9 @@ struct es_jq_options {
 int es_jq_open(struct esdb_text program, const struct es_jq_options *o, struct es_jq **out, struct esdb_error *err);
 void es_jq_close(struct es_jq *jq); /* NULL is allowed; ends the helpers, but for one that stays compiled */
 
+/* After an error: returns whether libjq aborted or faulted while it worked on a batch. */
+bool es_jq_has_faulted(const struct es_jq *jq);
+
 /* Return how many batches can be sent now, and how many are in progress. */
 unsigned es_jq_room(const struct es_jq *jq);
 unsigned es_jq_in_flight(const struct es_jq *jq);

@@ -88,7 +88,9 @@ static int has_failed(const struct es_jq_queue *q, struct esdb_error *err) {
 
 /* Returns whether a line may be to blame for an error of jq, and is to be looked for. */
 static bool is_crash(const struct es_jq_queue *q, int rc) {
-    return q->retry != ES_JQ_NO_RETRY && (rc == ESDB_EUSAGE || rc == ESDB_EDENIED || rc == ESDB_EINVALID);
+    if (q->retry == ES_JQ_RETRY_FAULTS)
+        return rc < 0 && es_jq_has_faulted(q->jq);
+    return rc == ESDB_EUSAGE || rc == ESDB_EDENIED || rc == ESDB_EINVALID;
 }
 
 static int go_one_by_one(struct es_jq_queue *q) {
@@ -141,9 +143,7 @@ static int send_lines(struct es_jq_queue *q, struct es_jq_entries *b, struct esd
     int rc = es_jq_queue_start(q, err);
     if (rc < 0)
         return rc;
-    if (q->retry == ES_JQ_NO_RETRY)
-        return es_jq_send(q->jq, &b->lines, b->asked, err);
-    if (q->count == 1 && b->asked == 1) { /* a second try would be the same */
+    if (q->retry == ES_JQ_RETRY_CRASHES && q->count == 1 && b->asked == 1) { /* it would use up its time twice */
         q->is_one_by_one = true;
         return 0;
     }

@@ -20,8 +20,8 @@ struct es_pruner;
 
 /* When the lines in jq are sent again, each by itself, so that only the one that is to blame fails. */
 enum es_jq_retry {
-    ES_JQ_NO_RETRY,
-    ES_JQ_RETRY_CRASHES, /* if jq crashes or exceeds a limit, which is then no error of the queue */
+    ES_JQ_RETRY_FAULTS,  /* if libjq aborts or faults, which is then no error of the queue; exceeding a limit is one */
+    ES_JQ_RETRY_CRASHES, /* also if jq exceeds a limit */
 };
 
 struct es_jq_entries {
@@ -31,7 +31,7 @@ struct es_jq_entries {
     size_t whole_size;        /* transforming: of the events before they were pruned */
 };
 
-/* Zero-initialized, except for the first four members, whose texts are borrowed while jq may be started. */
+/* Zero-initialized, except for the first four members, whose texts are borrowed: jq is started again after a crash. */
 struct es_jq_queue {
     struct esdb_text program;
     struct es_jq_options options;
