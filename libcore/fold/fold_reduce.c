@@ -271,17 +271,24 @@ static int refuse_inexact(esdb_fold *f, const struct esdb_event *e, struct esdb_
     return rc < 0 ? rc : es_fold_invalid(f, e->stream_id, e->version, e->position, what, err);
 }
 
+/* Returns a number of the event that jq would round, if the program can read one. `pruned` is what jq gets of the event. It
+ * is searched second, because its time is a long number that would be examined in vain for nearly every event. */
+static struct esdb_text find_inexact(const struct esdb_event *e, struct esdb_text pruned) {
+    bool has_one = (!e->binary && es_fold_inexact(e->data, false).at) || es_fold_inexact(e->metadata, false).at;
+    return has_one ? es_fold_inexact(pruned, false) : fmt_text(NULL);
+}
+
 int es_fold_reduce_put(esdb_fold *f, uint32_t state, const struct esdb_event *e, struct esdb_error *err) {
     struct es_fold_window *w = &f->filling;
     struct item item = {.state = state, .at = w->json.len, .position = e->position, .version = e->version};
-    struct esdb_text inexact = e->binary ? fmt_text(NULL) : es_fold_inexact(e->data, false);
-    if (!inexact.at)
-        inexact = es_fold_inexact(e->metadata, false);
-    if (inexact.at)
-        return refuse_inexact(f, e, inexact, err);
     if (es_pruner_put(f->pruner, e, ES_JQ_SEPARATOR, &w->json) < 0)
         return es_fail(err, -ENOMEM, "fold");
     item.len = (uint32_t)(w->json.len - item.at - 1); /* without the newline */
+    struct esdb_text inexact = find_inexact(e, (struct esdb_text){w->json.chars + item.at, item.len});
+    if (inexact.at) {
+        w->json.len = item.at;
+        return refuse_inexact(f, e, inexact, err);
+    }
     if (es_buffer_add(&w->items, &item, sizeof item) < 0)
         return es_fail(err, -ENOMEM, "fold");
     w->whole_size += es_jq_whole_size(e);
