@@ -255,7 +255,8 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
                     const struct esdb_text *names, size_t count, struct esdb_error *err) {
     bool of_one = names && count == 1 && es_is_data_stream(names[0]), per_stream = f->flags & ESDB_FOLD_PER_STREAM;
     bool makes_state = f->kind == ESDB_FOLD_TAGGED || f->kind == ESDB_FOLD_REDUCE;
-    bool needs_all = makes_state && (per_stream || of_one) && es_query_takes_all(q);
+    bool takes_streams_whole = (per_stream || of_one) && es_query_takes_all(q);
+    bool needs_all = makes_state && takes_streams_whole;
     bool resumable = needs_all && !(q->flags & ESDB_REVERSE);
     int rc = esdb_end_position(db, &f->begun, err);
     if (rc < 0)
@@ -292,7 +293,7 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
         rc = read_events(f, db, &rest, err);
     if (rc == 0 && names && (per_stream || of_one) && q->as_of == UINT64_MAX && q->to_version == UINT64_MAX)
         rc = complete(f, db, names, count, err);
-    if (rc == 0 && needs_all && f->count > 0)
+    if (rc == 0 && takes_streams_whole && f->count > 0)
         rc = count_erased_after(f, db, filter, q->to_version, err);
     return rc;
 }
