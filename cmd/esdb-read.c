@@ -57,6 +57,7 @@ static const struct cmd_tool tool = {
         "Each event is a line of JSON, in order of positions: position, stream_id, version, event_id, event_type,\n"
         "epoch_us, data, metadata, data_content_type, metadata_content_type. Absent fields are omitted;\n"
         "binary data is data_base64. --output data prints the data alone: text without quotes, binary data unchanged.\n"
+        "A line feed follows, unless binary data has a content type such as image/png.\n"
         "\n"
         "--output csv and tsv print a header and rows. Text that a spreadsheet would run, like =1+1, gets an\n"
         "apostrophe, unless --exact is given. --fields also takes time, and paths like data.customer.\n"

@@ -288,17 +288,28 @@ static void print_string(struct cmd_out *out, struct esdb_text json) {
         free(text);
 }
 
-static void print_data(struct cmd_out *out, const struct esdb_event *e) {
-    bool is_text = e->data_content_type.len > 5 && memcmp(e->data_content_type.at, "text/", 5) == 0;
+static bool has_text_type(const struct esdb_event *e) {
+    return e->data_content_type.len > 5 && fmt_text_begins(e->data_content_type, "text/");
+}
 
+/* Returns whether the data is a file such as a picture, which a further byte would change. The default type of binary data does
+ * not say so, because lines that are not UTF-8 have it too. */
+static bool is_binary_file(const struct esdb_event *e) {
+    struct esdb_text type = e->data_content_type;
+
+    return e->binary && type.len > 0 && !has_text_type(e) && !fmt_text_is(type, "application/octet-stream");
+}
+
+static void print_data(struct cmd_out *out, const struct esdb_event *e) {
     if (e->binary) {
         cmd_out_plain(out, e->data);
-    } else if (e->data.at && is_text && e->data.at[0] == '"') {
+    } else if (e->data.at && has_text_type(e) && e->data.at[0] == '"') {
         print_string(out, e->data);
     } else if (e->data.at) {
         cmd_out_stored_json(out, e->data);
     }
-    cmd_out_add(out, &terminator, 1);
+    if (!is_binary_file(e) || terminator != '\n' || out->terminal)
+        cmd_out_add(out, &terminator, 1);
 }
 
 /* ---- table ---- */
