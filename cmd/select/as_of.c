@@ -11,6 +11,8 @@
 #include "libcore/base/pattern.h"
 #include "libcore/ops/reader_checks.h"
 
+#define UNIX_TIME_MIN UINT64_C(1000000000) /* September 2001, in seconds */
+
 static uint64_t as_of_end = UINT64_MAX; /* --as-of: the position after the newest event at that time */
 
 bool cmd_stream_was_absent(void) {
@@ -30,6 +32,24 @@ static void keep_to_tagged_version(struct esdb_query *q) {
         q->to_version = version;
 }
 
+/* A bare number is a position. But if it is as large as a Unix time, and the store has no such position, then it was meant
+ * as a time, and reading up to it would show the present. Returns an exit status. */
+static int refuse_unix_time(esdb *db, uint64_t position) {
+    struct esdb_error err = {0};
+    uint64_t end;
+
+    if (position < UNIX_TIME_MIN || !cmd_was_given("as-of") || fmt_begins(cmd_text("as-of"), "pos:"))
+        return 0;
+
+    int rc = esdb_end_position(db, &end, &err);
+
+    if (rc != 0 || position < end)
+        return cmd_report(rc, &err);
+    cmd_message("--as-of: the store has no position %" PRIu64 "; for a time in seconds since 1970, write @%s", position,
+                position < 10 * UNIX_TIME_MIN ? cmd_text("as-of") : "SECONDS");
+    return ES_EXIT_USAGE;
+}
+
 int cmd_select_as_of(esdb *db, struct esdb_query *q) {
     struct esdb_error err = {0};
     uint64_t us;
@@ -38,7 +58,7 @@ int cmd_select_as_of(esdb *db, struct esdb_query *q) {
     keep_to_tagged_version(q);
     if (!cmd_as_of_time(&us)) {
         as_of_end = q->as_of < UINT64_MAX ? q->as_of + 1 : UINT64_MAX;
-        return 0;
+        return refuse_unix_time(db, q->as_of);
     }
     if ((rc = esdb_position_at(db, us + 1, &as_of_end, &err)) != 0)
         return cmd_report(rc, &err);

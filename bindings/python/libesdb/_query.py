@@ -231,6 +231,7 @@ def encode_query(selection: Selection, db: c_void_p, *, is_fail_if: bool = False
         q.link = _Link()
         call(c.link_open, db, query._link, q.link.native)
         call(c.link_narrow, q.link.native, q)
+    _refuse_unix_time(q.as_of, db)
     if query._as_of_us is not None:
         end = c_uint64()
         call(c.position_at, db, query._as_of_us + 1, end)
@@ -238,6 +239,15 @@ def encode_query(selection: Selection, db: c_void_p, *, is_fail_if: bool = False
         if end.value == 0:  # the store was still empty
             q.limit = 0
     return q
+
+
+def _refuse_unix_time(as_of: int, db: c_void_p) -> None:
+    """A time in seconds or finer units that is taken for a position would show the present."""
+    if 10**9 <= as_of < 2**62:
+        end = c_uint64()
+        call(c.end_position, db, end)
+        if as_of >= end.value:
+            raise UsageError(f"as_of: the store has no position {as_of}; give a time as a datetime or as '@SECONDS'")
 
 
 def leave_out_later_archives(query: Query, q: Any) -> None:
