@@ -148,6 +148,7 @@ static int check_past(esdb *db, const struct cmd_fold_request *r, const esdb_fol
 
 int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
     struct esdb_error err = {0};
+    char warning[ES_FOLD_WARNING_ROOM];
     esdb_fold *fold;
     int missing, skipped, status, past, rc;
 
@@ -175,8 +176,8 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
         esdb_fold_close(fold);
         return status;
     }
-    if (es_fold_warning(fold))
-        cmd_message("%s (if that is intended, add --no-snapshot)", es_fold_warning(fold));
+    if (es_fold_take_warning(fold, warning))
+        cmd_message("%s", warning);
     missing = r->absent.at || r->name || cmd_link_selected() ? 0 : cmd_check_streams(db, &r->query, "no such stream");
     /* A single missing stream has no state. */
     status = missing && !(r->options.flags & ESDB_FOLD_PER_STREAM) ? missing : print_states(db, r, fold);

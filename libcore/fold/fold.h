@@ -3,6 +3,7 @@
  *   fold.c         the handle, the states, events one by one
  *   fold_read.c    where events and snapshots come from, where snapshots go
  *   fold_signature.c  how a state was made, and which snapshots fit
+ *   fold_warning.c why a result may not be what was asked for
  *   fold_named.c   a state that is kept under a name, with its position
  *   fold_path.c    numbers at a path (ESDB_FOLD_SUM)
  *   fold_reduce.c  jq programs (ESDB_FOLD_REDUCE): events wait in a window, the state goes along with each batch
@@ -19,6 +20,7 @@
 #include "libcore/query/preparer.h"
 
 struct es_predicate;
+struct es_stream_filter;
 
 /* tally.c: what finds the key and the summand of events in other threads; and esdb_tally_add() for its result, which
  * returns false, and counts nothing, if it needs the event itself. */
@@ -77,6 +79,12 @@ struct es_fold_copies {
     void *context;
 };
 
+/* The first reason to doubt the result. esdb_fold_next() reports it as a notice, unless a tool has taken it. */
+struct es_fold_warning {
+    struct esdb_error what; /* code 0: there is none */
+    char advice[200];       /* in terms of the options of the tools */
+};
+
 /* Events that wait for a reducer. */
 struct es_fold_window {
     struct es_buffer items, json;
@@ -102,7 +110,7 @@ struct esdb_fold {
     struct es_fold_copies copies;
     esdb_schemas *schemas; /* of a fold that upcasts and can have snapshots, else NULL; owned */
     bool is_projection;
-    struct esdb_error warning; /* about the first stream whose removed events the initial state stands for */
+    struct es_fold_warning warning;
     struct es_buffer states;
     struct es_fold_state *state; /* the contents of that */
     size_t count;
@@ -168,6 +176,18 @@ int es_fold_note_type(const esdb_fold *f, struct es_fold_state *s, struct esdb_t
 
 /* Writes the metadata for a snapshot of the state. 0 or -ENOMEM. */
 int es_fold_describe(const esdb_fold *f, struct es_fold_state *s, struct es_buffer *metadata);
+
+/* ---- fold_warning.c ---- */
+
+/* The initial state stands for the events of a stream before this version. */
+void es_fold_warn_of_init(esdb_fold *f, struct esdb_text stream, uint64_t removed_before);
+
+/* A state starts from this snapshot: warns if the snapshot does not say how it was computed. */
+void es_fold_check_origin(esdb_fold *f, struct esdb_text stream, const struct esdb_snapshot *s);
+
+/* After a fold that uses no snapshots has read its events: warns if retention has removed some in the range of the query. */
+int es_fold_check_removals(esdb_fold *f, esdb *db, struct es_stream_filter *streams, const struct esdb_query *q,
+                           struct esdb_error *err);
 
 /* ---- jq ---- */
 

@@ -48,6 +48,7 @@ static int begin_with_snapshot(esdb_fold *f, esdb *db, struct esdb_text stream, 
             rc = rc == ESDB_EINVALID ? bad_snapshot(stream, s.version, why.text, err) : es_fail(err, rc, "fold");
         state->version = state->snapshot_version = (int64_t)s.version;
         state->begin = s.version + 1;
+        es_fold_check_origin(f, stream, &s);
     }
     esdb_snapshot_release(&s);
     return rc;
@@ -121,9 +122,7 @@ static int note_lacking(esdb_fold *f, esdb *db, const struct es_tombstones *tomb
         return rc;
     rc = init_stands_for_removed(f, db, stream, e->truncated_before, q, err);
     if (rc == 1 && !f->archive.source)
-        es_fail_stream(&f->warning, ESDB_EINCOMPLETE, stream,
-                       "events before version %llu were removed; the initial state takes their place",
-                       (unsigned long long)e->truncated_before);
+        es_fold_warn_of_init(f, stream, e->truncated_before);
     if (rc != 0)
         return rc < 0 ? rc : 0;
     uint32_t s = es_fold_state_of(f, stream);
@@ -295,6 +294,8 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
         rc = complete(f, db, names, count, err);
     if (rc == 0 && takes_streams_whole && f->count > 0)
         rc = count_erased_after(f, db, filter, q->to_version, err);
+    if (rc == 0 && !needs_all && !f->resumes && !(f->flags & ESDB_FOLD_NO_SNAPSHOTS))
+        rc = es_fold_check_removals(f, db, filter, &now, err);
     return rc;
 }
 

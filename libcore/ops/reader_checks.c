@@ -103,6 +103,10 @@ int es_followed_link_check(struct es_followed_link *w, esdb *store, struct esdb_
     return why.code;
 }
 
-const char *es_fold_warning(const esdb_fold *f) {
-    return f->warning.code != 0 ? f->warning.text : NULL;
+bool es_fold_take_warning(esdb_fold *f, char text[ES_FOLD_WARNING_ROOM]) {
+    if (f->warning.what.code == 0)
+        return false;
+    snprintf(text, ES_FOLD_WARNING_ROOM, "%s (%s)", f->warning.what.text, f->warning.advice);
+    f->warning.what.code = 0;
+    return true;
 }

@@ -8,8 +8,10 @@
  * bookmark, does not say what its reader has seen, so that is worth no more than a warning. */
 int es_check_bare_position(esdb *db, const struct esdb_query *q, struct esdb_error *err);
 
-/* Returns a warning if a fold has taken its initial state for the removed events of a stream, else NULL. The fold owns it. */
-const char *es_fold_warning(const esdb_fold *f);
+/* Returns whether there is a reason to doubt the result of a fold. Then `text` is a warning with advice for the user of a tool, and
+ * esdb_fold_next() does not report it as a notice. */
+#define ES_FOLD_WARNING_ROOM 1024
+bool es_fold_take_warning(esdb_fold *f, char text[ES_FOLD_WARNING_ROOM]);
 
 /* Returns whether the query names "$link:NAME" of a link without a program, which never has events. Then `text` is a warning. */
 #define ES_LINK_WARNING_ROOM 640

@@ -59,6 +59,7 @@ static bool put_state(struct http_request *r, const struct esdb_query *q) {
     struct esdb_error err = {0};
     struct esdb_fold_result result;
     struct esdb_stream_info now;
+    char warning[ES_FOLD_WARNING_ROOM]; /* the tool passes it on */
     esdb_fold *f = NULL;
     int rc = esdb_fold_open(&o, &f, &err);
 
@@ -66,9 +67,8 @@ static bool put_state(struct http_request *r, const struct esdb_query *q) {
         rc = esdb_fold_read(f, r->db, q, &err);
     if (rc == 0) /* it may have been deleted meanwhile */
         rc = esdb_stream_info(r->db, q->streams[0], &now, &err);
-    if (rc == 0)
-        rc = esdb_fold_next(f, &result, &err);
-    bool is_done = rc == 0 && !es_fold_warning(f) && result.state.len <= BYTES_MAX;
+    bool is_done = rc == 0 && !es_fold_take_warning(f, warning) && esdb_fold_next(f, &result, &err) == 0 &&
+                   result.state.len <= BYTES_MAX;
 
     if (is_done) {
         es_buffer_add_text(&r->out, result.state);
