@@ -91,3 +91,14 @@ copy_licences() {
         [ ! -e "/usr/share/doc/$package/copyright" ] || install -D -m 644 "/usr/share/doc/$package/copyright" "$1/$package"
     done
 }
+
+# copy_locale FOLDER: the characters of the locale C.UTF-8, for --ignore-case and --regex. They are a part of glibc.
+copy_locale() {
+    local file
+    for file in /usr/lib/locale/C.{utf8,UTF-8}/LC_CTYPE; do
+        [ -f "$file" ] || continue
+        install -D -m 644 "$file" "$1/C.utf8/LC_CTYPE"
+        return
+    done
+    die 'needs the locale C.UTF-8'
+}

@@ -2,7 +2,6 @@
 #include "libcore/filter/grep.h"
 
 #include <assert.h>
-#include <locale.h>
 #include <stdlib.h>
 #include <wctype.h>
 
@@ -11,6 +10,7 @@
 #include "libcore/base/error.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/filter/native/literal.h"
+#include "libcore/os/utf8_locale.h"
 
 /* Data that must be decoded or lowered is searched piece by piece, so that a search allocates nothing and cannot fail. Each piece
  * begins with the end of the previous one. */
@@ -113,7 +113,7 @@ static int prepare_text(struct es_grep *g, struct esdb_text text, struct esdb_er
         g->has_short_escape |= c < ' ' || c == '"' || c == '\\' || c == '/';
     }
     if (g->ignores_case && !is_ascii && !g->utf8) {
-        g->utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
+        g->utf8 = es_utf8_locale_open();
         if (!g->utf8)
             return es_fail(err, ESDB_EUSAGE, "--ignore-case needs the locale C.UTF-8 for a text that is not ASCII");
     }

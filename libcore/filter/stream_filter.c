@@ -1,6 +1,7 @@
 #include "libcore/filter/stream_filter.h"
 
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,6 +11,7 @@
 #include "format/text/compare.h"
 #include "libcore/os/c_locale.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/utf8_locale.h"
 
 #define CACHE_SLOTS 4096u /* a regular expression takes a microsecond, and the same streams recur */
 
@@ -39,7 +41,7 @@ static int compile_each(struct es_stream_filter *f, struct esdb_error *err) {
 }
 
 static int compile(struct es_stream_filter *f, struct esdb_error *err) {
-    f->utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
+    f->utf8 = es_utf8_locale_open();
     f->regexes = calloc(f->stream_count, sizeof *f->regexes);
     f->decided = calloc(CACHE_SLOTS, sizeof *f->decided);
     if (!f->regexes || !f->decided)
@@ -90,12 +92,24 @@ void es_stream_filter_release(struct es_stream_filter *f) {
 
 /* ---- matching ---- */
 
+/* Only a name that is not ASCII can be judged wrongly. */
+static void warn_of_missing_locale(const char *name) {
+    static atomic_bool has_warned;
+    while (*name && (unsigned char)*name < 0x80)
+        name++;
+    if (*name && !atomic_exchange(&has_warned, true))
+        es_notice("warning: the locale C.UTF-8 is missing, so regular expressions match the bytes of stream names, not "
+                  "their characters");
+}
+
 static bool regex_matches(const struct es_stream_filter *f, struct esdb_text stream) {
     char name[FMT_STREAM_NAME_MAX + 1];
     if (stream.len >= sizeof name)
         return false;
     memcpy(name, stream.at, stream.len);
     name[stream.len] = '\0';
+    if (!f->utf8)
+        warn_of_missing_locale(name);
     locale_t before = use_own_locale(f);
     bool found = false;
     for (size_t i = 0; !found && i < f->regex_count; i++)
