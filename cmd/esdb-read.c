@@ -14,6 +14,7 @@
 #include "cmd/select/archive_option.h"
 #include "cmd/select/hints.h"
 #include "cmd/select/link_option.h"
+#include "cmd/select/misspelt.h"
 #include "cmd/select/seen_option.h"
 #include "libcore/fold/tally.h"
 #include "libcore/ops/scanning.h"
@@ -355,6 +356,8 @@ int main(int argc, char **argv) {
         status = past ? past : missing;
     if (status == 0)
         cmd_hint_at_result(db, &q, a.count);
+    if (status == 0 && a.count == 0)
+        cmd_suggest_for_empty(db, &q);
     if (status == 0 && (a.exit_status || a.any) && a.count == 0)
         status = ES_EXIT_NOT_FOUND;
     cmd_leave_store(db);

@@ -12,6 +12,7 @@
 #include "cmd/fold/fold_rows.h"
 #include "cmd/process/served.h"
 #include "cmd/select/link_option.h"
+#include "cmd/select/misspelt.h"
 #include "format/text/encoding.h"
 #include "format/text/json.h"
 #include "libcore/ops/reader_checks.h"
@@ -82,6 +83,10 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
     if (rc < 0) {
         cmd_out_flush(cmd_stdout());
         return cmd_report(rc, &err);
+    }
+    if (status == 0 && folded == 0 && !r->name) {
+        cmd_out_flush(cmd_stdout());
+        cmd_suggest_for_empty(db, &r->query);
     }
     return status == 0 && r->exit_status && folded == 0 ? ES_EXIT_NOT_FOUND : status;
 }

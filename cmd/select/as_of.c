@@ -7,8 +7,11 @@
 #include <string.h>
 
 #include "cmd/process/served.h"
+#include "cmd/select/misspelt.h"
 #include "cmd/select/query_options.h"
+#include "format/system_streams.h"
 #include "libcore/base/pattern.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/ops/reader_checks.h"
 
 #define UNIX_TIME_MIN UINT64_C(1000000000) /* September 2001, in seconds */
@@ -129,14 +132,20 @@ static int find_stream(esdb *db, struct esdb_text name, struct esdb_error *err) 
     return rc == 1 ? 0 : rc; /* 1: unknown, because events were removed */
 }
 
-/* Names the equivalent of a system stream of EventStoreDB. */
-static void suggest(struct esdb_text name) {
-    if (fmt_text_is(name, "$all"))
+/* Names the equivalent of a system stream of EventStoreDB, or else a stream with a similar name. */
+static void suggest(esdb *db, struct esdb_text name) {
+    char pattern[ES_SHELL_WORD_ROOM];
+
+    if (fmt_text_is(name, "$all")) {
         cmd_message("for all streams, use --all");
-    else if (name.len > 4 && fmt_text_begins(name, "$ce-"))
-        cmd_message("for a category, use the pattern '%.*s-*'", (int)name.len - 4, name.at + 4);
-    else if (name.len > 4 && fmt_text_begins(name, "$et-"))
-        cmd_message("for an event type, use --all --type %.*s", (int)name.len - 4, name.at + 4);
+    } else if (name.len > 4 && fmt_text_begins(name, "$ce-")) {
+        snprintf(pattern, sizeof pattern, "%.*s-*", (int)name.len - 4, name.at + 4);
+        cmd_message("for a category, use the pattern %s%s", *pattern == '-' ? "-- " : "", ES_SHELL_WORD(pattern));
+    } else if (name.len > 4 && fmt_text_begins(name, "$et-")) {
+        cmd_message("for an event type, use --all --type %s", ES_SHELL_TEXT(fmt_name_after(name, "$et-")));
+    } else {
+        cmd_suggest_stream(db, name);
+    }
 }
 
 /* A backslash before an ordinary character was probably meant as a part of the name. */
@@ -169,7 +178,7 @@ int cmd_check_streams(esdb *db, const struct esdb_query *q, const char *text) {
                 cmd_message("%.*s: %s", (int)name.len, name.at, text);
             else
                 cmd_message("%s", err.text);
-            suggest(name);
+            suggest(db, name);
             if (has_needless_escape(q->streams[i]))
                 cmd_message("a backslash escapes the next character; if it is part of the name, use --literal");
             status = ES_EXIT_NOT_FOUND;

@@ -5,6 +5,7 @@
 
 #include "format/system_streams.h"
 #include "format/text/compare.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/fold/fold.h"
 #include "libcore/os/clock.h"
 
@@ -49,8 +50,8 @@ bool es_names_absent_link_stream(esdb *db, const struct esdb_query *q, char text
 
         if (lacks_program(db, name)) {
             snprintf(text, ES_LINK_WARNING_ROOM,
-                     "warning: link %.*s has no program, and therefore no stream; use --link %.*s", (int)name.len,
-                     name.at, (int)name.len, name.at);
+                     "warning: link %.*s has no program, and therefore no stream; use --link %.300s", (int)name.len,
+                     name.at, ES_SHELL_TEXT(name));
             return true;
         }
     }
