@@ -4,6 +4,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 
@@ -11,6 +12,7 @@
 #include "libcore/base/error.h"
 #include "libcore/base/pool.h"
 #include "libcore/filter/jq_filter.h"
+#include "libcore/filter/libjq/jq_numbers.h"
 #include "libcore/filter/native/predicate.h"
 
 #define ROOM_PER_BYTE 16     /* of an event: enough for outputs that are four times as large */
@@ -28,6 +30,7 @@ struct esdb_jq {
     struct es_buffer output;         /* output not taken yet, or what was last taken: see `taken` */
     struct es_buffer silent;         /* u64 positions of events without output, likewise */
     bool taken;
+    bool has_large_number;   /* an output had one, and was examined */
     bool keeps_failed;       /* then the note of an entry with a line is its event, from es_event_save() */
     struct es_buffer failed; /* for each failure: struct failed_header, the reason, that note */
     size_t dropped;          /* bytes at the beginning of `failed` */
@@ -183,9 +186,21 @@ static void clear_taken(struct esdb_jq *t) {
     t->taken = false;
 }
 
+/* The native evaluator leaves such numbers to libjq, so only its outputs need to be searched. */
+static void warn_of_rounding(struct esdb_jq *t, const struct es_jq_reply *r) {
+    struct esdb_text rest = r->output, n;
+    while (!t->has_large_number && es_json_next_number(&rest, &n)) {
+        t->has_large_number = !es_number_is_short(n) && es_number_is_beyond_doubles(n);
+        if (t->has_large_number && ask_about_numbers() != ES_NUMBERS_KEPT)
+            es_notice("warning: jq rounds numbers from 2^53 on, such as %.*s in the output for position %" PRIu64,
+                      (int)n.len, n.at, r->position);
+    }
+}
+
 static int keep(void *context, const struct es_jq_reply *r, struct esdb_error *err) {
     struct esdb_jq *t = context;
     clear_taken(t);
+    warn_of_rounding(t, r);
     struct esdb_text lines = r->was_asked ? r->output : r->note;
     int rc = es_buffer_add_text(&t->output, lines);
     if (rc == 0 && t->keeps_failed && r->verdict == ES_JQ_FAILED)

@@ -9,11 +9,11 @@
 
 #include "format/text/encoding.h"
 #include "libcore/base/number.h"
+#include "libcore/filter/libjq/jq_numbers.h"
 #include "libcore/filter/libjq/jq_wire.h"
 #include "libcore/filter/prune/pruner.h"
 #include "libcore/fold/fold.h"
 #include "libcore/os/c_locale.h"
-#include "libcore/schema/large_numbers.h"
 
 #define WINDOW_SIZE (1u << 20)
 
@@ -42,14 +42,9 @@ static bool survives(const char *at, size_t len) {
     return false;
 }
 
-static bool is_beyond(struct esdb_text number) {
-    return es_number_compare(number, FMT_TEXT("9007199254740992")) >= 0 ||
-           es_number_compare(number, FMT_TEXT("-9007199254740992")) <= 0;
-}
-
 struct esdb_text es_fold_inexact(struct esdb_text json, bool beyond) {
     for (struct esdb_text n; es_json_next_number(&json, &n);)
-        if (!es_number_is_short(n) && (!survives(n.at, n.len) || (beyond && is_beyond(n))))
+        if (!es_number_is_short(n) && (!survives(n.at, n.len) || (beyond && es_number_is_beyond_doubles(n))))
             return n;
     return (struct esdb_text){NULL, 0};
 }

@@ -7,10 +7,10 @@
 
 #include "format/text/compare.h"
 #include "libcore/base/number.h"
+#include "libcore/filter/libjq/jq_numbers.h"
 #include "libcore/os/c_locale.h"
 #include "libcore/os/memory_budget.h"
 
-#define DIGITS_SURE 15u /* that a double preserves */
 #define DIGITS_MAX 768u /* of those that follow, it only matters to a double whether all are 0 */
 
 struct number {
@@ -19,22 +19,6 @@ struct number {
     bool kept;         /* the result has exactly this text */
     bool is_ambiguous; /* a different number has the same value */
 };
-
-bool es_json_next_number(struct esdb_text *json, struct esdb_text *out) {
-    size_t i = 0;
-    for (; i < json->len && json->at[i] != '-' && !fmt_is_digit(json->at[i]); i++)
-        if (json->at[i] == '"')
-            for (i++; i < json->len && json->at[i] != '"'; i++)
-                i += json->at[i] == '\\';
-    if (i >= json->len)
-        return false;
-    size_t first = i;
-    while (i < json->len && (fmt_is_digit(json->at[i]) || memchr("+-.eE", json->at[i], 5)))
-        i++;
-    *out = (struct esdb_text){json->at + first, i - first};
-    *json = (struct esdb_text){json->at + i, json->len - i};
-    return true;
-}
 
 /* Returns what jq makes of a number. Moves the decimal point into the exponent, so that excess digits can be dropped. */
 static double value_of(struct esdb_text n) {
@@ -60,10 +44,6 @@ static double value_of(struct esdb_text n) {
     if (value > DBL_MAX)
         value = DBL_MAX;
     return is_negative ? -value : value;
-}
-
-bool es_number_is_short(struct esdb_text n) {
-    return n.len <= DIGITS_SURE && !memchr(n.at, 'e', n.len) && !memchr(n.at, 'E', n.len);
 }
 
 static bool may_be_rounded(struct esdb_text n) {

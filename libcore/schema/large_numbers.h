@@ -8,12 +8,6 @@
 
 #define ES_LARGE_NUMBERS_MERGED "jq rounds a number of the event so that it cannot be told from another"
 
-/* Finds the next number of a JSON text, and removes everything up to its end. */
-bool es_json_next_number(struct esdb_text *json, struct esdb_text *out);
-
-/* Returns whether a number has so few digits, and no exponent, that jq certainly keeps its value. */
-bool es_number_is_short(struct esdb_text n);
-
 /* If jq may round a number of the event's data and metadata, adds all of them to `list`, each followed by a comma.
  * 0 or -ENOMEM. */
 int es_large_numbers_note(const struct esdb_event *e, struct es_buffer *list);
