@@ -19,7 +19,7 @@
 #define OVERLAP (TEXT_MAX + CHARACTER_MAX)
 #define PIECE 4000u
 
-static_assert(PIECE > 2 * OVERLAP, "most of a piece is new");
+static_assert(PIECE > 3 * OVERLAP, "a piece outlasts the overlap even if lowering shrinks it to a third");
 
 struct es_grep {
     struct es_pool memory;
@@ -47,28 +47,45 @@ static void lower_ascii(char *text, size_t len) {
             text[i] += 'a' - 'A';
 }
 
-/* Lowers one sequence of UTF-8 in place. The few letters whose other case has another length stay as they are. */
-static void lower_sequence(unsigned char *at, int len, locale_t utf8) {
-    static const wint_t first_of_length[] = {0, 0, 0x80, 0x800, 0x10000, 0x110000};
-    unsigned first_bits = 0x7fu >> len;
-    wint_t code = at[0] & first_bits;
-    for (int i = 1; i < len; i++)
-        code = code << 6 | (at[i] & 0x3fu);
-    code = towlower_l(towupper_l(code, utf8), utf8); /* the Greek sigma has two lower cases */
-    if (code < first_of_length[len] || code >= first_of_length[len + 1])
-        return;
-    for (int i = len - 1; i > 0; i--, code >>= 6)
-        at[i] = (unsigned char)(0x80 | (code & 0x3f));
-    at[0] = (unsigned char)((at[0] & ~first_bits) | code);
+static int utf8_length(wint_t code) {
+    return 1 + (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
 }
 
-static void lower(const struct es_grep *g, char *text, size_t len) {
+/* Writes one case for all cases of a sequence of UTF-8, and returns its length, which is at most `len`. `to` may overlap it. */
+static int fold_sequence(const unsigned char *at, int len, unsigned char *to, locale_t utf8) {
+    static const unsigned char first_byte[] = {0, 0, 0xc0, 0xe0, 0xf0};
+    wint_t given = at[0] & (0x7fu >> len);
+    for (int i = 1; i < len; i++)
+        given = given << 6 | (at[i] & 0x3fu);
+    wint_t upper = towupper_l(given, utf8); /* the Greek sigma has two lower cases */
+    wint_t code = towlower_l(upper, utf8);
+    if (utf8_length(upper) < utf8_length(code))
+        code = upper;
+    if (utf8_length(code) > len)
+        code = given;
+    int folded_len = utf8_length(code);
+    for (int i = folded_len - 1; i > 0; i--, code >>= 6)
+        to[i] = (unsigned char)(0x80 | (code & 0x3f));
+    to[0] = (unsigned char)(first_byte[folded_len] | code);
+    return folded_len;
+}
+
+/* Works in place, and returns the new length. Of the few letters whose cases differ in length, the shorter case is taken. */
+static size_t lower(const struct es_grep *g, char *text, size_t len) {
+    unsigned char *to = (unsigned char *)text;
     lower_ascii(text, len);
-    for (size_t i = 0; g->utf8 && i < len; i++) {
-        int bytes = (unsigned char)text[i] < 0x80 ? 1 : fmt_utf8_sequence(text + i, text + len);
-        if (bytes > 1)
-            lower_sequence((unsigned char *)text + i, bytes, g->utf8);
+    if (!g->utf8)
+        return len;
+    for (const char *at = text, *end = text + len; at < end;) {
+        int bytes = (unsigned char)*at < 0x80 ? 1 : fmt_utf8_sequence(at, end);
+        if (bytes > 1) {
+            to += fold_sequence((const unsigned char *)at, bytes, to, g->utf8);
+            at += bytes;
+        } else {
+            *to++ = (unsigned char)*at++;
+        }
     }
+    return (size_t)((char *)to - text);
 }
 
 /* ---- writing and compiling ---- */
@@ -105,7 +122,8 @@ static int take_members(struct es_grep *g, struct esdb_text json) {
 }
 
 /* The text is in the pool, and is lowered there. */
-static int prepare_text(struct es_grep *g, struct esdb_text text, struct esdb_error *err) {
+static int prepare_text(struct es_grep *g, struct esdb_text *own, struct esdb_error *err) {
+    struct esdb_text text = *own;
     bool is_ascii = true;
     for (size_t i = 0; i < text.len; i++) {
         unsigned char c = (unsigned char)text.at[i];
@@ -117,16 +135,17 @@ static int prepare_text(struct es_grep *g, struct esdb_text text, struct esdb_er
         if (!g->utf8)
             return es_fail(err, ESDB_EUSAGE, "--ignore-case needs the locale C.UTF-8 for a text that is not ASCII");
     }
-    if (g->ignores_case)
-        lower(g, (char *)text.at, text.len);
-    return es_grep_check(text, err);
+    int rc = es_grep_check(text, err);
+    if (rc == 0 && g->ignores_case)
+        own->len = lower(g, (char *)text.at, text.len);
+    return rc;
 }
 
 int es_grep_open(struct esdb_text json, struct es_grep **out, struct esdb_error *err) {
     struct es_grep *g = calloc(1, sizeof *g);
     int rc = g ? take_members(g, json) : -ENOMEM;
     for (size_t i = 0; rc == 0 && i < g->count; i++)
-        rc = prepare_text(g, g->texts[i], err);
+        rc = prepare_text(g, (struct esdb_text *)&g->texts[i], err);
     if (rc == 0) {
         *out = g;
         return 0;
@@ -170,7 +189,7 @@ static bool search_in_pieces(const struct es_grep *g, struct esdb_text data, boo
                 len += fmt_json_next_character(&at, end, piece + len);
         }
         if (g->ignores_case)
-            lower(g, piece, len);
+            len = lower(g, piece, len);
         if (has_a_text(g, (struct esdb_text){piece, len}))
             return true;
         if (at >= end)
