@@ -196,6 +196,9 @@ void cmd_hint_at_result(esdb *db, const struct esdb_query *q, uint64_t count) {
     if (count == 0 && greps_for_pattern() && are_hints_wanted())
         cmd_message("hint: --grep finds plain text; for a regular expression, write --select '.data | tostring | "
                     "test(\"a|b\")'");
+    if (count == 0 && !cmd_has("with-archive") && !cmd_has("from") && isatty(STDERR_FILENO) &&
+        esdb_overtaken(db, q, NULL) == 1)
+        cmd_message("hint: retention has removed events in the selected range; --with-archive includes archived ones");
     if (checks_time && are_hints_wanted() && is_before_first_event(db, has_until ? q->until_us : q->since_us))
         cmd_message("hint: %s is before the first event was appended; for the time in the log itself, add "
                     "--log-time .data, or a path such as .data.time",

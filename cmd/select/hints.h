@@ -16,7 +16,8 @@ void cmd_give_hints(esdb *db);
 /* Given the first event that --count-by counts, points out that its data is text if a key is a member of the data. */
 void cmd_hint_at_text_data(const struct esdb_event *e);
 
-/* After a read that found `count` events, points out a --grep, --since or --until that was probably meant otherwise. */
+/* After a read that found `count` events, points out a --grep, --since or --until that was probably meant otherwise, and removed
+ * events that may have matched. */
 void cmd_hint_at_result(esdb *db, const struct esdb_query *q, uint64_t count);
 
 #endif
