@@ -60,6 +60,7 @@ maintainer() {
 
     tar -x -p -C root -f "$layer"
     assert_file_executable "root$(jq -r '.config.Entrypoint[0]' "$config")"
+    assert_file_exist root/usr/lib/locale/C.utf8/LC_CTYPE
     assert_equal "$(stat -c %a "root$(jq -r .config.WorkingDir "$config")")" 1777
     for tool in "$BUILD_DIR"/bin/*; do
         readelf -d "$tool" | grep -q NEEDED || assert_equal "$("root/usr/bin/${tool##*/}" --version)" "$("$tool" --version)"

@@ -78,6 +78,18 @@ make_shop() {
     assert_output "$(cat 0?.out)"
 }
 
+@test "the portable archive ignores case and matches characters without an installed locale" {
+    needs_root
+    enter_bare_root
+    esdb-init shop
+    esdb-append -q -S shop -t Noted -d note=ÄRGER büro
+    run -0 esdb-read -S shop --regex '^b.ro$' --grep ärger -i --count
+    assert_output 1
+    rm -r "$BARE_ROOT$TOP/share/esdb/locale"
+    run -0 esdb-read -S shop --regex '^b.ro$' --count
+    assert_output --partial 'the locale C.UTF-8 is missing'
+}
+
 @test "the portable archive runs a jq program with a regular expression, also through symbolic links" {
     needs_root
     enter_bare_root

@@ -20,6 +20,7 @@ pytest() {
 
 @test "the operations of a store" { pytest test_store.py; }
 @test "threads, signals and forks" { pytest test_sharing.py; }
+@test "doubtful answers cause an error or a warning" { pytest test_doubtful_answers.py; }
 @test "queries, conditions and removed events" { pytest test_queries.py; }
 @test "no event is skipped under signals, time-outs and cancellations" { pytest test_interruptions.py; }
 @test "collecting a closed reader cannot swallow Ctrl-C" { pytest test_collecting.py; }
