@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cmd/common/cmd.h"
+#include "cmd/options/arguments.h"
 #include "libcore/base/nearest_name.h"
 #include "libcore/base/shell_word.h"
 

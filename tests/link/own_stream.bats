@@ -102,7 +102,10 @@ assert_nowhere() {
     esdb-link run --once
     assert_fold 01234 l
     echo '"7"' | esdb-snapshot save -q --link l --version 3
-    assert_fold 74 l
+    run_split fold l
+    assert_equal "$status: ${output//word/}" '0: "74"'
+    # shellcheck disable=SC2154 # set by run_split
+    assert_regex "$stderr" 'which a program saved'
     esdb-snapshot delete -q --link l
     run -9 fold l
 }

@@ -160,7 +160,7 @@ put_times() {
     warns '{"steps":1,"n":2}' 'a: the fold starts from the snapshot of version 0, .* -m .?fold=tagged' esdb-fold a
     answers '{"n":3}' esdb-fold a --no-snapshot
     start_server
-    expect 200 GET /streams/a/state
+    expect 200 GET /state/a
     assert_regex "$(header Esdb-Message)" 'starts from the snapshot'
 
     warns '{"steps":2}' "-m 'fold=jq [0-9a-f]{16}'" esdb-fold a --reduce '.steps += 1'
@@ -199,7 +199,7 @@ ledger() {
     answers 5 esdb-fold account-a -t T --reduce '. + $event.data.n' --no-snapshot
     start_server
     warns 5 "$removed" esdb-fold -S "$URL" account-a --sum .data.n
-    expect 200 GET '/streams/account-a/state?sum=.data.n'
+    expect 200 GET '/state/account-a?sum=.data.n'
     assert_regex "$(header Esdb-Message)" "$removed"
 }
 

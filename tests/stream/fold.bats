@@ -247,8 +247,9 @@ put() {
 @test "a fold starts from a foreign snapshot; an unsuitable one is an error" {
     put a '{"n":{"$sum":1}}' '{"n":{"$sum":2}}'
     esdb-snapshot save -q --version 0 a <<<'{"n":1000}'
-    run esdb-fold a
+    run_split esdb-fold a
     assert_output '{"n":1002}'
+    assert_regex "$stderr" 'which a program saved'
     esdb-snapshot save -q --version 1 a <<<'[1]'
     run_split esdb-fold a
     assert_message 8 'esdb-fold: a: cannot continue from the snapshot of version 1: the data is not an object'
