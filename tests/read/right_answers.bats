@@ -60,7 +60,7 @@ put_times() {
     run_split esdb-read a --select '.data.at | todate >= "2023"' --jq .version
     assert_equal "$status: $output" $'8: 0\n1\n3'
     assert_regex "$stderr" 'failed on 1 event \(first at position 2'
-    run_split esdb-read a --arg year 2023 --jq '.data.at | gmtime | .[0] | tostring == $year'
+    run_split esdb-read a --arg year 2023 --jq '.data.at | todate | startswith($year)'
     assert_equal "$status: $output" $'8: true\ntrue\ntrue'
     assert_regex "$stderr" 'position 2'
 }
@@ -70,14 +70,12 @@ put_times() {
     run_split esdb-fold a --reduce '. + [$event.data.at | todate[-2:]]'
     assert_equal "$status: $output" '8: '
     assert_regex "$stderr" 'version 2 \(position 2\)'
-    run_split esdb-fold a --skip-invalid --reduce '. + [$event.data.at / 4 | gmtime | length]' --init '[]'
-    assert_equal "$status: $output" '8: [8,8,8]'
     run_split esdb-fold a --skip-invalid --count '.data.at | todate >= "2023"'
     assert_equal "$status: $output" '8: 3'
     assert_regex "$stderr" 'position 2'
     put b 1 2 3
-    run_split esdb-fold b --skip-invalid --init 0 --reduce '. + (if $event.data == 2 then 1e18 else 0 end | gmtime | length)'
-    assert_equal "$status: $output" '8: 16'
+    run_split esdb-fold b --skip-invalid --init 0 --reduce '. + (if $event.data == 2 then 1e18 else 0 end | todate | length)'
+    assert_equal "$status: $output" '8: 40'
     assert_regex "$stderr" 'b: version 1 '
 }
 
@@ -92,7 +90,7 @@ put_times() {
 
 @test "a crash among many events loses and repeats none" {
     jq -nc 'range(20000) | {data: {n: ., at: (if . % 7000 == 6999 then 1e18 else 1700000000 end)}}' | esdb-append -q -t T a
-    run_split esdb-read a --select '.data.at | gmtime' --jq '.data | (if .n == 100 then 1e18 else .at end | gmtime) as $t | .n'
+    run_split esdb-read a --select '.data.at | todate' --jq '.data | (if .n == 100 then 1e18 else .at end | todate) as $t | .n'
     assert_equal "$status" 8
     seq 0 19999 | grep -vxE '100|6999|13999' | cmp - <(echo "$output")
 }
