@@ -14,6 +14,7 @@
 #include "cmd/select/archive_option.h"
 #include "cmd/select/hints.h"
 #include "cmd/select/link_option.h"
+#include "cmd/select/misspelt.h"
 #include "cmd/select/seen_option.h"
 #include "libcore/fold/tally.h"
 #include "libcore/ops/scanning.h"
@@ -57,6 +58,7 @@ static const struct cmd_tool tool = {
         "Each event is a line of JSON, in order of positions: position, stream_id, version, event_id, event_type,\n"
         "epoch_us, data, metadata, data_content_type, metadata_content_type. Absent fields are omitted;\n"
         "binary data is data_base64. --output data prints the data alone: text without quotes, binary data unchanged.\n"
+        "A line feed follows, unless binary data has a content type such as image/png.\n"
         "\n"
         "--output csv and tsv print a header and rows. Text that a spreadsheet would run, like =1+1, gets an\n"
         "apostrophe, unless --exact is given. --fields also takes time, and paths like data.customer.\n"
@@ -354,6 +356,8 @@ int main(int argc, char **argv) {
         status = past ? past : missing;
     if (status == 0)
         cmd_hint_at_result(db, &q, a.count);
+    if (status == 0 && a.count == 0)
+        cmd_suggest_for_empty(db, &q);
     if (status == 0 && (a.exit_status || a.any) && a.count == 0)
         status = ES_EXIT_NOT_FOUND;
     cmd_leave_store(db);

@@ -12,6 +12,7 @@
 #include "cmd/fold/fold_rows.h"
 #include "cmd/process/served.h"
 #include "cmd/select/link_option.h"
+#include "cmd/select/misspelt.h"
 #include "format/text/encoding.h"
 #include "format/text/json.h"
 #include "libcore/ops/reader_checks.h"
@@ -83,6 +84,10 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
         cmd_out_flush(cmd_stdout());
         return cmd_report(rc, &err);
     }
+    if (status == 0 && folded == 0 && !r->name) {
+        cmd_out_flush(cmd_stdout());
+        cmd_suggest_for_empty(db, &r->query);
+    }
     return status == 0 && r->exit_status && folded == 0 ? ES_EXIT_NOT_FOUND : status;
 }
 
@@ -148,6 +153,7 @@ static int check_past(esdb *db, const struct cmd_fold_request *r, const esdb_fol
 
 int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
     struct esdb_error err = {0};
+    char warning[ES_FOLD_WARNING_ROOM];
     esdb_fold *fold;
     int missing, skipped, status, past, rc;
 
@@ -175,8 +181,8 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
         esdb_fold_close(fold);
         return status;
     }
-    if (es_fold_warning(fold))
-        cmd_message("%s (if that is intended, add --no-snapshot)", es_fold_warning(fold));
+    if (es_fold_take_warning(fold, warning))
+        cmd_message("%s", warning);
     missing = r->absent.at || r->name || cmd_link_selected() ? 0 : cmd_check_streams(db, &r->query, "no such stream");
     /* A single missing stream has no state. */
     status = missing && !(r->options.flags & ESDB_FOLD_PER_STREAM) ? missing : print_states(db, r, fold);

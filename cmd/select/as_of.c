@@ -7,9 +7,14 @@
 #include <string.h>
 
 #include "cmd/process/served.h"
+#include "cmd/select/misspelt.h"
 #include "cmd/select/query_options.h"
+#include "format/system_streams.h"
 #include "libcore/base/pattern.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/ops/reader_checks.h"
+
+#define UNIX_TIME_MIN UINT64_C(1000000000) /* September 2001, in seconds */
 
 static uint64_t as_of_end = UINT64_MAX; /* --as-of: the position after the newest event at that time */
 
@@ -30,6 +35,24 @@ static void keep_to_tagged_version(struct esdb_query *q) {
         q->to_version = version;
 }
 
+/* A bare number is a position. But if it is as large as a Unix time, and the store has no such position, then it was meant
+ * as a time, and reading up to it would show the present. Returns an exit status. */
+static int refuse_unix_time(esdb *db, uint64_t position) {
+    struct esdb_error err = {0};
+    uint64_t end;
+
+    if (position < UNIX_TIME_MIN || !cmd_was_given("as-of") || fmt_begins(cmd_text("as-of"), "pos:"))
+        return 0;
+
+    int rc = esdb_end_position(db, &end, &err);
+
+    if (rc != 0 || position < end)
+        return cmd_report(rc, &err);
+    cmd_message("--as-of: the store has no position %" PRIu64 "; for a time in seconds since 1970, write @%s", position,
+                position < 10 * UNIX_TIME_MIN ? cmd_text("as-of") : "SECONDS");
+    return ES_EXIT_USAGE;
+}
+
 int cmd_select_as_of(esdb *db, struct esdb_query *q) {
     struct esdb_error err = {0};
     uint64_t us;
@@ -38,7 +61,7 @@ int cmd_select_as_of(esdb *db, struct esdb_query *q) {
     keep_to_tagged_version(q);
     if (!cmd_as_of_time(&us)) {
         as_of_end = q->as_of < UINT64_MAX ? q->as_of + 1 : UINT64_MAX;
-        return 0;
+        return refuse_unix_time(db, q->as_of);
     }
     if ((rc = esdb_position_at(db, us + 1, &as_of_end, &err)) != 0)
         return cmd_report(rc, &err);
@@ -109,14 +132,20 @@ static int find_stream(esdb *db, struct esdb_text name, struct esdb_error *err) 
     return rc == 1 ? 0 : rc; /* 1: unknown, because events were removed */
 }
 
-/* Names the equivalent of a system stream of EventStoreDB. */
-static void suggest(struct esdb_text name) {
-    if (fmt_text_is(name, "$all"))
+/* Names the equivalent of a system stream of EventStoreDB, or else a stream with a similar name. */
+static void suggest(esdb *db, struct esdb_text name) {
+    char pattern[ES_SHELL_WORD_ROOM];
+
+    if (fmt_text_is(name, "$all")) {
         cmd_message("for all streams, use --all");
-    else if (name.len > 4 && fmt_text_begins(name, "$ce-"))
-        cmd_message("for a category, use the pattern '%.*s-*'", (int)name.len - 4, name.at + 4);
-    else if (name.len > 4 && fmt_text_begins(name, "$et-"))
-        cmd_message("for an event type, use --all --type %.*s", (int)name.len - 4, name.at + 4);
+    } else if (name.len > 4 && fmt_text_begins(name, "$ce-")) {
+        snprintf(pattern, sizeof pattern, "%.*s-*", (int)name.len - 4, name.at + 4);
+        cmd_message("for a category, use the pattern %s%s", *pattern == '-' ? "-- " : "", ES_SHELL_WORD(pattern));
+    } else if (name.len > 4 && fmt_text_begins(name, "$et-")) {
+        cmd_message("for an event type, use --all --type %s", ES_SHELL_TEXT(fmt_name_after(name, "$et-")));
+    } else {
+        cmd_suggest_stream(db, name);
+    }
 }
 
 /* A backslash before an ordinary character was probably meant as a part of the name. */
@@ -149,7 +178,7 @@ int cmd_check_streams(esdb *db, const struct esdb_query *q, const char *text) {
                 cmd_message("%.*s: %s", (int)name.len, name.at, text);
             else
                 cmd_message("%s", err.text);
-            suggest(name);
+            suggest(db, name);
             if (has_needless_escape(q->streams[i]))
                 cmd_message("a backslash escapes the next character; if it is part of the name, use --literal");
             status = ES_EXIT_NOT_FOUND;

@@ -9,11 +9,11 @@
 
 #include "format/text/encoding.h"
 #include "libcore/base/number.h"
+#include "libcore/filter/libjq/jq_numbers.h"
 #include "libcore/filter/libjq/jq_wire.h"
 #include "libcore/filter/prune/pruner.h"
 #include "libcore/fold/fold.h"
 #include "libcore/os/c_locale.h"
-#include "libcore/schema/large_numbers.h"
 
 #define WINDOW_SIZE (1u << 20)
 
@@ -42,14 +42,9 @@ static bool survives(const char *at, size_t len) {
     return false;
 }
 
-static bool is_beyond(struct esdb_text number) {
-    return es_number_compare(number, FMT_TEXT("9007199254740992")) >= 0 ||
-           es_number_compare(number, FMT_TEXT("-9007199254740992")) <= 0;
-}
-
 struct esdb_text es_fold_inexact(struct esdb_text json, bool beyond) {
     for (struct esdb_text n; es_json_next_number(&json, &n);)
-        if (!es_number_is_short(n) && (!survives(n.at, n.len) || (beyond && is_beyond(n))))
+        if (!es_number_is_short(n) && (!survives(n.at, n.len) || (beyond && es_number_is_beyond_doubles(n))))
             return n;
     return (struct esdb_text){NULL, 0};
 }
@@ -116,7 +111,6 @@ static bool may_reach_out(struct esdb_text program) {
 }
 
 int es_fold_reduce_open(esdb_fold *f, struct esdb_error *err) {
-    struct es_buffer program = {0};
     struct esdb_error why = {0};
     if (fmt_space(f->program.at, f->program.len) == f->program.len)
         return es_fail(err, ESDB_EUSAGE, "the program is empty");
@@ -124,12 +118,11 @@ int es_fold_reduce_open(esdb_fold *f, struct esdb_error *err) {
     if (rc < 0)
         return rc;
     f->pruner = es_pruner_open(f->program, ES_JQ_REDUCES);
-    rc = f->pruner ? wrap(f->program, &program) : -ENOMEM;
-    f->jq.program = es_buffer_text(&program); /* without retries, jq is not started again */
+    rc = f->pruner ? wrap(f->program, &f->wrapped) : -ENOMEM;
+    f->jq.program = es_buffer_text(&f->wrapped);
     f->jq.options.transform = true;
     f->jq.options.reduces = true;
     rc = rc < 0 ? es_fail(&why, rc, "fold") : es_jq_queue_start(&f->jq, &why);
-    es_buffer_release(&program);
     if (rc == ESDB_EUSAGE)
         compile_alone(f, err);
     return es_pass_on(err, rc, &why);
@@ -137,6 +130,7 @@ int es_fold_reduce_open(esdb_fold *f, struct esdb_error *err) {
 
 void es_fold_reduce_release(esdb_fold *f) {
     es_pruner_close(f->pruner);
+    es_buffer_release(&f->wrapped);
     es_buffer_release(&f->filling.items);
     es_buffer_release(&f->filling.json);
     es_buffer_release(&f->sent.items);
@@ -272,17 +266,24 @@ static int refuse_inexact(esdb_fold *f, const struct esdb_event *e, struct esdb_
     return rc < 0 ? rc : es_fold_invalid(f, e->stream_id, e->version, e->position, what, err);
 }
 
+/* Returns a number of the event that jq would round, if the program can read one. `pruned` is what jq gets of the event. It
+ * is searched second, because its time is a long number that would be examined in vain for nearly every event. */
+static struct esdb_text find_inexact(const struct esdb_event *e, struct esdb_text pruned) {
+    bool has_one = (!e->binary && es_fold_inexact(e->data, false).at) || es_fold_inexact(e->metadata, false).at;
+    return has_one ? es_fold_inexact(pruned, false) : fmt_text(NULL);
+}
+
 int es_fold_reduce_put(esdb_fold *f, uint32_t state, const struct esdb_event *e, struct esdb_error *err) {
     struct es_fold_window *w = &f->filling;
     struct item item = {.state = state, .at = w->json.len, .position = e->position, .version = e->version};
-    struct esdb_text inexact = e->binary ? fmt_text(NULL) : es_fold_inexact(e->data, false);
-    if (!inexact.at)
-        inexact = es_fold_inexact(e->metadata, false);
-    if (inexact.at)
-        return refuse_inexact(f, e, inexact, err);
     if (es_pruner_put(f->pruner, e, ES_JQ_SEPARATOR, &w->json) < 0)
         return es_fail(err, -ENOMEM, "fold");
     item.len = (uint32_t)(w->json.len - item.at - 1); /* without the newline */
+    struct esdb_text inexact = find_inexact(e, (struct esdb_text){w->json.chars + item.at, item.len});
+    if (inexact.at) {
+        w->json.len = item.at;
+        return refuse_inexact(f, e, inexact, err);
+    }
     if (es_buffer_add(&w->items, &item, sizeof item) < 0)
         return es_fail(err, -ENOMEM, "fold");
     w->whole_size += es_jq_whole_size(e);

@@ -1,6 +1,7 @@
 /* jq_child.c: see jq_child.h; jq_wire.h has the messages. */
 #include "libcore/filter/libjq/jq_child.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -57,6 +58,7 @@ struct es_jq {
     uint64_t first, end;           /* batches in progress: first .. end - 1 */
     struct es_buffer text;         /* text of a READY or REFUSED */
     int failed;                    /* the code of the first error */
+    bool has_faulted;              /* that error is a fault of libjq on an input */
 };
 
 /* ---- termination of helpers ---- */
@@ -109,6 +111,7 @@ static int fail_ended(struct es_jq *jq, struct helper *h, struct esdb_error *err
     case SIGABRT:
     case SIGILL:
     case SIGFPE:
+        jq->has_faulted = h->ready;
         return es_fail(err, ESDB_EUSAGE, "jq crashed while %s the program (signal %d)", doing, WTERMSIG(status));
     default:
         return es_fail(err, ESDB_EUNAVAILABLE, "the helper %s was killed (signal %d) while %s the jq program", HELPER,
@@ -447,7 +450,11 @@ static int open_program(struct esdb_text program, const struct es_jq_options *o,
         return es_fail(err, -ENOMEM, "a jq program");
     set_options(jq, o);
     struct es_buffer source = {0};
-    es_jq_source_add(&source, program);
+    size_t guard_len = jq->options.guard_len;
+    assert(guard_len <= program.len);
+    es_jq_source_add(&source, (struct esdb_text){program.at, guard_len});
+    jq->options.guard_len = (uint32_t)source.len; /* the helper cuts the source, which may be longer than the program */
+    es_jq_source_add(&source, (struct esdb_text){program.at + guard_len, program.len - guard_len});
     int rc = source.failed ? es_fail(err, -ENOMEM, "a jq program") : make_greeting(jq, es_buffer_text(&source), err);
     es_buffer_release(&source);
     if (rc == 0)
@@ -507,6 +514,10 @@ void es_jq_close(struct es_jq *jq) {
 
 unsigned es_jq_in_flight(const struct es_jq *jq) {
     return (unsigned)(jq->end - jq->first);
+}
+
+bool es_jq_has_faulted(const struct es_jq *jq) {
+    return jq->has_faulted;
 }
 
 unsigned es_jq_room(const struct es_jq *jq) {
