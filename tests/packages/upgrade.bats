@@ -31,7 +31,7 @@ add_user() {
 assert_as_released() {
     local unit
     cut -d ' ' -f 1 "$released" | uniq | while read -r unit; do
-        sed -n "/^Description=/d; s|/usr/local|@PREFIX@|; s/ \$ESDB_CHECK$//; s/^[A-Z]/$unit &/p" "$units/$unit"
+        sed -n "/^Description=/d; s|/usr/local|@PREFIX@|; s/ \$ESDB_CHECK$//; s/ 123 124$//; s/^[A-Z]/$unit &/p" "$units/$unit"
     done | grep -v -e ' ExecReload=' -e ' KillMode=mixed$' -e ' LimitCORE=0$' -e ' ReadWritePaths=-/var/lib/esdb$' >directives
     run diff "$released" directives
     assert_success
