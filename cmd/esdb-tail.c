@@ -38,10 +38,12 @@ static const struct cmd_tool tool = {
              "A stream that does not exist yet is waited for (with --until-end: exit 4).\n"
              "The marker line of --heartbeat is {\"heartbeat\":true,\"position\":N,\"epoch_us\":NOW}: every matching\n"
              "event before position N was printed.\n"
-             "The tool stops when its output is closed, and exits with status 0 on SIGINT and SIGTERM.\n"
+             "The tool stops when its output is closed, and exits with status 0 on SIGINT and SIGTERM;\n"
+             "with --until-end, it ends by the signal.\n"
              "With --exec, exit status 0 acknowledges the event. Arguments may contain {position}, {stream_id},\n"
              "{version}, {event_id}, {event_type}, {epoch_us}, {correlation_id}, {attempt}, {subscription} and\n"
-             "{source}; the environment has the same as ESDB_POSITION and so on.\n"
+             "{source}; the environment has the same as ESDB_POSITION and so on. In the script of sh -c, use\n"
+             "those variables: an event whose value the shell would interpret fails.\n"
              "--jq, --output, --fields and -0 determine what the command reads on its standard input.\n"
              "Damaged parts of the log are reported, with status 5. A subscription stops there; others skip them.\n"
              "\n"
@@ -171,6 +173,19 @@ static void tell(void *context, const char *text) {
     cmd_message("%s", text);
 }
 
+/* A signal is the normal end of a follower, and a subscription continues at its checkpoint. But whoever asked for all events up to
+ * the end must not take a part for the whole. Returns the exit status. */
+static int conclude(const struct tail *t, int status) {
+    if (t->until_end && cmd_stopped && cmd_is_served() && status == 0) {
+        cmd_message("stopped before the end");
+        return cmd_finish(ES_EXIT_UNAVAILABLE);
+    }
+    status = cmd_finish(status); /* the signal may come while the last output is written */
+    if (t->until_end && cmd_stopped && !cmd_is_served() && (status == 0 || status == ES_EXIT_UNAVAILABLE))
+        cmd_end_by_signal(cmd_stopped);
+    return status;
+}
+
 int main(int argc, char **argv) {
     struct tail t = {.o = {.command = {.batch = 1, .window = 1, .workers = 1, .stop_timeout_ms = STOP_TIMEOUT_MS},
                            .queue.max = MAX_QUEUE,
@@ -206,5 +221,5 @@ int main(int argc, char **argv) {
     else
         status = cmd_tail_remote(&t);
     cmd_leave_store(db);
-    return cmd_finish(status != 0 ? status : cmd_link_stop_status());
+    return conclude(&t, status != 0 ? status : cmd_link_stop_status());
 }
