@@ -9,6 +9,7 @@
 #include "cmd/append/append_input.h"
 #include "cmd/append/append_remote.h"
 #include "cmd/append/cursor_options.h"
+#include "cmd/append/delivered_input.h"
 #include "cmd/append/event_options.h"
 #include "cmd/config/addresses.h"
 #include "libcore/import/importing.h"
@@ -230,6 +231,7 @@ static void parse(struct parsed *p, struct cmd_args *args) {
     }
     find_source_event(o);
     check(p);
+    cmd_check_delivered_input(o);
 }
 
 static int open_directory(bool create, esdb **out) {

@@ -49,4 +49,5 @@ void cmd_exec_format_begin(struct tail *t) {
     es_buffer_add_text(&header, cmd_buffer_text(&printed));
     cmd_transform_keep_failures();
     t->o.command.format = format;
+    t->o.command.reshapes = !cmd_output_is_json();
 }

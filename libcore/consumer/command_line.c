@@ -1,6 +1,7 @@
-/* command_line.c: arguments and environment of a child. They are never passed through a shell. */
+/* command_line.c: arguments and environment of a child. They are not passed through a shell, but the command may be one. */
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -8,13 +9,15 @@
 
 #include "format/text/json_path.h"
 #include "libcore/consumer/command_worker.h"
+#include "libcore/consumer/script_arguments.h"
 #include "libcore/observe/spans.h"
 #include "libcore/os/c_locale.h"
+#include "libcore/os/input_mark.h"
 #include "libcore/os/spawn.h"
 
 extern char **environ;
 
-enum { VARIABLES_MAX = 12, WORDS_ROOM = 4096 /* enough for the variables */ };
+enum { VARIABLES_MAX = 13, WORDS_ROOM = 4096 /* enough for the variables */ };
 
 enum field {
     POSITION,
@@ -48,6 +51,16 @@ static const struct {
 static const char *const batch_variables[] = {"ESDB_COUNT", "ESDB_FIRST_POSITION", "ESDB_LAST_POSITION"};
 enum { BATCH_VARIABLES = 3 };
 
+static void warn_of_correlation(struct es_commands *s, const struct esdb_event *e) {
+    if (!s->has_replaced_correlation)
+        es_command_say(
+            s,
+            "warning: position %llu: the correlation id is longer than 1 KiB or contains a NUL; for such events, "
+            "the command gets the event's id instead",
+            (unsigned long long)e->position);
+    s->has_replaced_correlation = true;
+}
+
 int es_command_note(struct es_commands *s, struct es_worker *w, const struct esdb_event *e) {
     struct esdb_text id = {NULL, 0};
     size_t len = 0;
@@ -58,6 +71,8 @@ int es_command_note(struct es_commands *s, struct es_worker *w, const struct esd
         else if (*id.at != 'n')
             memcpy(w->correlation, id.at, len = id.len);
     }
+    if (id.len > ES_CORRELATION_MAX || memchr(w->correlation, '\0', len))
+        warn_of_correlation(s, e);
     if (len == 0 || memchr(w->correlation, '\0', len))
         memcpy(w->correlation, e->event_id.at, len = e->event_id.len);
     w->correlation[len] = '\0';
@@ -113,8 +128,24 @@ static enum field placeholder(const char *at, size_t *len, bool *unknown) {
     return FIELDS;
 }
 
+/* Returns whether the value would be a part of a script, in place of the placeholder at `at` in argv[index], and says so in `why`. */
+static bool becomes_code(const struct es_commands *s, size_t index, const char *at, enum field field,
+                         struct esdb_text value, char why[ES_REASON_MAX]) {
+    const char *interpreter = es_find_interpreter_of(s->o->argv, index, (size_t)(at - s->o->argv[index]), value);
+
+    if (interpreter)
+        snprintf(
+            why, ES_REASON_MAX,
+            "%.200s would interpret the value of {%s} as code; use the environment variable %s in the script instead",
+            interpreter, fields[field].placeholder, fields[field].variable);
+    return interpreter != NULL;
+}
+
 /* Checks the placeholders of an argument. Returns 0, or exit status 2 after a message. */
-static int check_argument(struct es_commands *s, const char *text) {
+static int check_argument(struct es_commands *s, size_t index) {
+    const char *text = s->o->argv[index];
+    char why[ES_REASON_MAX];
+
     for (const char *at = text; (at = strchr(at, '{')); at++) {
         size_t len = 0;
         bool unknown;
@@ -141,8 +172,44 @@ static int check_argument(struct es_commands *s, const char *text) {
             es_command_say(s, "%s: %.*s cannot be used with --batch or --exec-loop", text, (int)len, at);
             return ES_EXIT_USAGE;
         }
+        if ((field == SUBSCRIPTION || field == SOURCE) &&
+            becomes_code(s, index, at, field, es_consumer_name(&s->t->c), why)) {
+            es_command_say(s, "%s", why);
+            return ES_EXIT_USAGE;
+        }
     }
     return 0;
+}
+
+/* Returns the value of a field that is chosen by whoever appends; otherwise an absent text. */
+static struct esdb_text chosen_value(enum field field, const struct es_worker *w, const struct es_delivery *d) {
+    switch (field) {
+    case STREAM_ID:
+        return d->stream_id;
+    case EVENT_ID:
+        return d->event_id;
+    case EVENT_TYPE:
+        return d->event_type;
+    case CORRELATION_ID:
+        return fmt_text(w->correlation);
+    default:
+        return (struct esdb_text){0};
+    }
+}
+
+bool es_command_would_run_values(const struct es_commands *s, const struct es_worker *w, const struct es_delivery *d,
+                                 char why[ES_REASON_MAX]) {
+    for (size_t i = 0; s->o->argv[i]; i++)
+        for (const char *at = s->o->argv[i]; (at = strchr(at, '{')); at += at[1] == '{' ? 2 : 1) {
+            size_t len;
+            bool unknown;
+            enum field field = placeholder(at, &len, &unknown);
+            struct esdb_text value = chosen_value(field, w, d);
+
+            if (value.at && becomes_code(s, i, at, field, value, why))
+                return true;
+        }
+    return false;
 }
 
 /* Adds an argument with its placeholders replaced. */
@@ -172,7 +239,7 @@ static bool is_ours(const char *entry) {
     for (int i = 0; i < BATCH_VARIABLES; i++)
         if (fmt_text_is(name, batch_variables[i]))
             return true;
-    return fmt_text_is(name, ES_PARENT_VARIABLE) && esdb_telemetry_is_on();
+    return fmt_text_is(name, ES_INPUT_VARIABLE) || (fmt_text_is(name, ES_PARENT_VARIABLE) && esdb_telemetry_is_on());
 }
 
 /* The command is looked up only once, so that a missing one is reported before any event is taken. */
@@ -181,7 +248,7 @@ int es_command_line_open(struct es_commands *s) {
     int rc;
 
     for (; s->o->argv[arguments]; arguments++)
-        if ((rc = check_argument(s, s->o->argv[arguments])) != 0)
+        if ((rc = check_argument(s, arguments)) != 0)
             return rc;
     while (environ[count])
         count++;
@@ -213,9 +280,9 @@ static bool is_set(const struct es_commands *s, enum field field) {
            (field == ATTEMPT && s->o->mode == ES_COMMAND_BATCH);
 }
 
-static void add_variables(struct es_commands *s, const struct es_worker *w) {
+static void add_variables(struct es_commands *s, const struct es_worker *w, int input) {
     struct es_buffer *b = &s->words;
-    char parent[ES_SPAN_ID_ROOM];
+    char parent[ES_SPAN_ID_ROOM], mark[ES_INPUT_MARK_ROOM];
 
     for (enum field i = 0; i < FIELDS; i++)
         if (is_set(s, i)) {
@@ -230,6 +297,8 @@ static void add_variables(struct es_commands *s, const struct es_worker *w) {
         for (int i = 0; i < BATCH_VARIABLES; i++)
             es_buffer_printf(b, "%s=%" PRIu64 "%c", batch_variables[i], values[i], '\0');
     }
+    if (!s->o->reshapes && es_get_input_mark(input, mark))
+        es_buffer_printf(b, ES_INPUT_VARIABLE "=%s%c", mark, '\0');
     if (w->span.id != 0) {
         es_span_id_text(w->span.id, parent);
         es_buffer_printf(b, ES_PARENT_VARIABLE "=%s%c", parent, '\0');
@@ -237,13 +306,13 @@ static void add_variables(struct es_commands *s, const struct es_worker *w) {
 }
 
 /* Fills `argv` and the rest of `env` for the worker's events. 0 or -ENOMEM. */
-static int make_words(struct es_commands *s, const struct es_worker *w) {
+static int make_words(struct es_commands *s, const struct es_worker *w, int input) {
     char **env = s->env + s->env_count;
 
     es_buffer_clear(&s->words);
     for (char *const *arg = s->o->argv; *arg; arg++)
         add_argument(s, *arg, w);
-    add_variables(s, w);
+    add_variables(s, w, input);
     if (es_buffer_check(&s->words) != 0)
         return -ENOMEM;
     for (size_t at = 0, i = 0; at < s->words.len; at += strlen(s->words.chars + at) + 1)
@@ -274,7 +343,7 @@ int es_command_spawn(struct es_commands *s, struct es_worker *w, const int fds[3
 
     start_span(s, w);
 
-    int rc = make_words(s, w);
+    int rc = make_words(s, w, fds[0]);
 
     if (rc == 0)
         rc = es_spawn(&command, &w->pid);

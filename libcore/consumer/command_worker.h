@@ -71,14 +71,15 @@ struct es_commands {
     const struct es_event_source *source; /* NULL: the consumer */
     int status, rc;                       /* why it stops */
     bool stopping;
-    bool has_hinted;          /* that a loop may not flush its answers */
-    uint64_t stop_ms;         /* when children are told to end */
-    uint64_t batches;         /* number of failed batches */
-    uint64_t answers;         /* total number */
-    uint64_t erasures;        /* es_pull_count_erasures(), before the lines that wait were read */
-    uint64_t wake_ms;         /* when to try again to give events */
-    struct es_worker *worker; /* o->workers; owned */
-    struct pollfd *fds;       /* owned */
+    bool has_replaced_correlation; /* and has warned of it */
+    bool has_hinted;               /* that a loop may not flush its answers */
+    uint64_t stop_ms;              /* when children are told to end */
+    uint64_t batches;              /* number of failed batches */
+    uint64_t answers;              /* total number */
+    uint64_t erasures;             /* es_pull_count_erasures(), before the lines that wait were read */
+    uint64_t wake_ms;              /* when to try again to give events */
+    struct es_worker *worker;      /* o->workers; owned */
+    struct pollfd *fds;            /* owned */
     /* starting children */
     char path[PATH_MAX];
     struct es_buffer words; /* the arguments of the next child, then its own variables, each with a NUL */
@@ -133,6 +134,9 @@ int es_command_line_open(struct es_commands *s);
 void es_command_line_close(struct es_commands *s);
 /* Notes what the environment says about the worker's single event, beyond its es_delivery. 0 or a code. */
 int es_command_note(struct es_commands *s, struct es_worker *w, const struct esdb_event *e);
+/* After that: returns whether a value of the event would become a part of a script among the arguments, and says so in `why`. */
+bool es_command_would_run_values(const struct es_commands *s, const struct es_worker *w, const struct es_delivery *d,
+                                 char why[ES_REASON_MAX]);
 /* Starts the command with arguments and environment for the worker's events, and with `fds` as descriptors 0, 1 (-1:
  * ours) and 2. Returns 0 or an errno. */
 int es_command_spawn(struct es_commands *s, struct es_worker *w, const int fds[3]);

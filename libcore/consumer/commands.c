@@ -200,7 +200,7 @@ static int add_line(struct es_worker *w, const struct esdb_event *e) {
     return 0;
 }
 
-/* Parks an event at once, because formatting it again would fail in the same way. */
+/* Parks an event at once, because another attempt would fail in the same way. */
 static void refuse(struct es_commands *s, struct es_delivery *d, struct esdb_text reason) {
     if (!es_follows_from_parking(d->stream_id)) {
         answer(s, d, ESDB_REFUSED, &(struct es_failure){.reason = reason, .exit_status = -1});
@@ -239,6 +239,16 @@ static int add_formatted(struct es_commands *s, struct es_worker *w, struct es_d
     return ESDB_PAUSED;
 }
 
+/* ESDB_PAUSED: the command must not run for the worker's single event, which has been answered. */
+static int check_values(struct es_commands *s, struct es_worker *w, struct es_delivery *d) {
+    char why[ES_REASON_MAX];
+
+    if (!es_command_would_run_values(s, w, d, why))
+        return 0;
+    refuse(s, d, fmt_text(why));
+    return ESDB_PAUSED;
+}
+
 /* Gives the worker another event. ESDB_END: none is available to it. */
 static int give(struct es_commands *s, struct es_worker *w) {
     uint64_t begin = w->written + w->input.len - w->sent;
@@ -254,6 +264,8 @@ static int give(struct es_commands *s, struct es_worker *w) {
         rc = es_command_note(s, w, &taken.event);
     if (rc == 0)
         rc = s->o->format ? add_formatted(s, w, d, &taken.event) : add_line(w, &taken.event);
+    if (rc == 0 && s->o->mode == ES_COMMAND_EVENT)
+        rc = check_values(s, w, d);
     if (rc == ESDB_PAUSED) {
         w->passed++;
         s->wake_ms = 0; /* there may be no child whose end begins the next round */

@@ -84,7 +84,7 @@ struct es_command_options {
     uint32_t window;     /* ES_COMMAND_LOOP: unanswered events per child, 1 .. 65536 */
     uint32_t workers;    /* concurrent children, 1 .. 128 */
     bool any_order;      /* even within a stream */
-    bool park_stops;     /* stop when an event is parked: status 123 */
+    bool reshapes;       /* format() gives something else than whole events in JSON */
     int timeout_ms;      /* limit of an attempt; 0: none */
     int stop_timeout_ms; /* after a signal: time for children to finish, before SIGTERM and later SIGKILL */
     char *const *argv;   /* the command, terminated by NULL; borrowed */

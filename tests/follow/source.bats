@@ -266,7 +266,7 @@ c "1"=c "1"
 @test "a correlation id that the environment cannot hold is replaced by the event's id" {
     order 1 --event-id a -m correlation_id="$(printf 'x%.0s' {1..2000})"
     esdb-append -q orders <<<'{"event_type":"Placed","event_id":"b","metadata":{"correlation_id":"x\u0000y"}}'
-    run esdb-tail orders --from start --until-end --exec -- echo '{correlation_id}'
+    run_split esdb-tail orders --from start --until-end --exec -- echo '{correlation_id}'
     assert_output $'a\nb'
 }
 

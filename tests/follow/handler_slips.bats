@@ -1,0 +1,138 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2016,SC2154 # commands expand their own variables; run sets stderr
+# Commands of esdb-tail --exec that would do something else than they seem to: values that become code, and an inherited input.
+load ../lib/load
+load ../lib/http
+
+# deliver STREAM COMMAND…: runs the command for one event of that stream.
+deliver() {
+    esdb-append -q -t Placed --no-data -- "$1"
+    run_split esdb-tail --all -n 1 --until-end --exec -- "${@:2}"
+}
+
+# is_refused STREAM COMMAND…
+is_refused() {
+    deliver "$@"
+    assert_failure 123
+    [[ $stderr == *'failed after 1 attempt: '*' would interpret the value of {stream_id} as code; use the environment variable ESDB_STREAM_ID'* ]]
+    assert_output ''
+}
+
+# arrives STREAM COMMAND…: the command prints the name.
+arrives() {
+    deliver "$@"
+    assert_success
+    assert_equal "$output$stderr" "$1"
+}
+
+# Programs of these names only print their last argument, so that nothing connects anywhere or changes its user.
+stand_ins() {
+    mkdir bin
+    for name; do
+        printf '#!/bin/sh\nfor last; do :; done\nprintf "%%s\\n" "$last"\n' >"bin/$name"
+        chmod +x "bin/$name"
+    done
+    PATH=$PWD/bin:$PATH
+}
+
+@test "a value that a shell would interpret never reaches its script" {
+    local name
+    for name in 'a$(touch ran)' 'a`touch ran`' 'a;touch ran' 'a|touch ran' 'a&touch ran' 'a>ran' 'a b' 'a*' '~' '#a' 'a\b'; do
+        is_refused "$name" sh -c 'echo {stream_id}'
+    done
+    is_refused 'a$(touch ran)' sh -c 'echo "{stream_id}"'
+    is_refused 'a";touch ran;"' sh -c 'echo "{stream_id}"'
+    is_refused "a';touch ran;'" sh -c "echo '{stream_id}'"
+    for name in "echo \"'\"{stream_id}" "echo \\'{stream_id}" $'# it\'s\necho {stream_id}' 'echo "$(echo {stream_id})"' \
+        'eval "echo {stream_id}"' 'echo "echo {stream_id}" | sh' 'sh -c "echo {stream_id}"'; do
+        is_refused 'a;touch ran' sh -c "$name"
+    done
+    is_refused 'a$(touch ran)' sh -c $'cat <<E\n\'{stream_id}\'\nE'
+    assert_file_not_exists ran
+}
+
+@test "scripts are found behind options and other commands, and in other languages" {
+    local words
+    stand_ins zsh sudo ssh su python3.11 perl node awk sed psql with-lock
+    for words in 'bash -ec' 'bash -ce' '/bin/sh -c --' 'bash --norc -euo pipefail -c' 'bash -c -o pipefail' 'zsh -c' \
+        'env A=1 timeout 60 nice -n 1 sh -c' 'sudo -u bob sh -c' 'sudo -i' 'with-lock sh -c' 'ssh -p 22 host' 'su bob -c' 'env -S' \
+        'python3.11 -W ignore -uc' 'perl -Mfeature=say -ne' 'node --eval' 'awk -vname=1 -F ,' 'sed -n -e p -e' 'psql db -c'; do
+        # shellcheck disable=SC2086 # several words
+        is_refused 'a;b' $words 'echo {stream_id}'
+    done
+    is_refused 'a;b' su '--command=echo {stream_id}'
+    is_refused 'a;b' ssh host sh -c "'echo {stream_id}'"
+    is_refused -oa=b ssh '{stream_id}'
+    is_refused id/e sed 's/a/{stream_id}/'
+    is_refused 'a")' python3.11 -c 'print("{stream_id}")'
+}
+
+@test "values that stay text arrive" {
+    stand_ins python3 awk notify sudo
+    for name in order-1 'a_b.c:d/e@f+g,h%i=j#k' größe; do
+        arrives "$name" sh -c 'echo {stream_id}'
+    done
+    arrives 'a (b); c' sh -c 'echo "{stream_id}" | sed s/x/y/'
+    arrives 'a $b "c"' sh -c "echo '{stream_id}'"
+    name='a$(touch ran) "b'
+    arrives "$name" echo '{stream_id}'
+    arrives "$name" sh -c 'echo "$1"' - '{stream_id}'
+    arrives "$name" sh -c 'echo "$ESDB_STREAM_ID"; : {{stream_id} {position}'
+    arrives "$name" python3 -u handler.py -c '{stream_id}'
+    arrives "$name" awk -f program '{stream_id}'
+    arrives "$name" notify watch '{stream_id}'
+    arrives "$name" sudo -u bob notify -s '{stream_id}'
+}
+
+@test "a subscription parks such an event, whichever field has the value, also at an address" {
+    esdb-append -q -t 'a;b' --no-data s
+    esdb-append -q -t A --event-id 'a;b' --no-data s
+    esdb-append -q -t A -m 'correlation_id=a;b' --no-data s
+    esdb-append -q -t A --no-data s
+    start_server
+    for store in "$ESDB_STORE" "$URL"; do
+        run_split esdb-tail -S "$store" --name n s --once --exec -- sh -c 'echo {position}; : {event_type} {event_id} {correlation_id}'
+        assert_failure 123
+        assert_output 3
+        assert_equal "$(esdb-sub parked list n | jq -r .reason | grep -o '{.*}' | xargs)" '{event_type} {event_id} {correlation_id}'
+        esdb-sub remove n
+    done
+    run -2 esdb-tail --name 'a;b' s --once --exec --batch 2 -- sh -c 'echo {subscription}'
+    assert_output --partial 'use the environment variable ESDB_SUBSCRIPTION'
+}
+
+@test "esdb-append -t TYPE STREAM does not copy the event that it inherits" {
+    esdb-append -q -t Paid order-1 -d total=12
+    start_server
+    for store in "$ESDB_STORE" "$URL"; do
+        run -123 esdb-tail -S "$store" order-1 --until-end --retries 0 --exec -- esdb-append -S "$store" -t Shipped '{stream_id}'
+        assert_output --partial 'would be copied with its type Paid; for a new event, add --no-data'
+    done
+    run -123 esdb-tail order-1 --until-end --retries 0 --json --exec -- sh -c 'true && esdb-append -t Shipped order-1'
+    assert_equal "$(esdb-read order-1 --count)" 1
+    run -0 esdb-tail order-1 --until-end --exec --batch 2 -- esdb-append -q -S copy --create -t Shipped
+    assert_output --partial 'warning: -t Shipped has no effect'
+}
+
+@test "a command can forward, pipe or reshape its event for esdb-append" {
+    esdb-append -q -t Paid order-1 -d total=12
+    esdb-init copy
+    forward() {
+        run -0 esdb-tail order-1 --until-end --retries 0 "$@"
+        assert_output ''
+    }
+    forward --exec -- esdb-append -q -S copy
+    forward --exec -- esdb-append -q -S copy -t '{event_type}' '{stream_id}'
+    forward --exec -- sh -c 'jq -c {{data} | esdb-append -q -S copy -t Piped order-1'
+    forward --jq '{data}' --exec -- esdb-append -q -S copy -t Shaped order-1
+    forward --exec -- esdb-append -q -S copy -t Mapped --map data=.data order-1
+    forward --exec -- esdb-append -q -S copy -t Line --lines order-1
+    forward --exec -- esdb-append -q -S copy -t New --no-data order-1
+    assert_equal "$(esdb-read -S copy order-1 | jq -r .event_type | xargs)" 'Paid Paid Piped Shaped Mapped Line New'
+}
+
+@test "a correlation id that cannot be passed on is reported once" {
+    for _ in 1 2; do esdb-append -q -t A -m "correlation_id=$(printf 'x%.0s' {1..1100})" --no-data s; done
+    run -0 esdb-tail s --until-end --exec -- true
+    assert_output --regexp "^esdb-tail: warning: position 0: the correlation id is longer than 1 KiB[^:]*$"
+}
