@@ -4,6 +4,7 @@
 #include "cmd/output/text_table.h"
 #include "cmd/process/served.h"
 #include "cmd/select/as_of.h"
+#include "cmd/select/file_names.h"
 #include "cmd/sub/sub.h"
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
@@ -36,6 +37,7 @@ int cmd_sub_create(esdb *db, const struct sub_request *r, char **operands, int c
     esdb_subscription_close(s);
     if (rc == 0) {
         cmd_warn_of_absent_link_stream(db, &r->query);
+        cmd_warn_of_file_names(db, &r->query);
         say(r, name, "create", "checkpoint", start);
     }
     return cmd_report(rc, &err);

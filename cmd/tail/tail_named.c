@@ -2,13 +2,16 @@
  * or passed to a command. */
 #include <poll.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "cmd/output/transform.h"
 #include "cmd/process/notify.h"
 #include "cmd/process/served.h"
 #include "cmd/select/as_of.h"
+#include "cmd/select/file_names.h"
 #include "cmd/select/link_option.h"
 #include "cmd/tail/tail.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/ops/own_node.h"
 
 static int report(int rc, const struct esdb_error *err) {
@@ -201,8 +204,9 @@ static int explain(const struct tail *t, const struct es_follower_state *s) {
                     info.parts, info.parts);
     else
         cmd_message("%s: is not partitioned", name);
-    cmd_message("to repartition it, stop all its followers, run 'esdb-sub remove %s', and begin with --from pos:%llu",
-                name, (unsigned long long)info.position);
+    cmd_message(
+        "to repartition it, stop all its followers, and run: esdb-sub remove %s%s; then begin with --from pos:%llu",
+        name[0] == '-' ? "-- " : "", ES_SHELL_WORD(name), (unsigned long long)info.position);
     return ES_EXIT_USAGE;
 }
 
@@ -219,9 +223,26 @@ static int set_start(esdb *db, struct tail *t) {
     return 0;
 }
 
+/* Only for people: a script may well give the same command line for the first run and for all later ones. */
+static void warn_of_slips(esdb *db, const struct tail *t) {
+    esdb_subscription *s = NULL;
+
+    if (!isatty(STDERR_FILENO) && !cmd_client_variable("WATCHED"))
+        return;
+
+    int rc = t->o.consume.change ? ESDB_ENOTFOUND : esdb_subscription_open(db, fmt_text(t->name), 0, &s, NULL);
+
+    if (rc == ESDB_ENOTFOUND)
+        cmd_warn_of_file_names(db, &t->q);
+    else if (rc == 0 && t->has_from)
+        cmd_message("warning: %s continues at its checkpoint; to move it with %s, add --change", t->name,
+                    cmd_has("from") ? "--from" : "--since");
+    esdb_subscription_close(s);
+}
+
 int cmd_tail_named(esdb *db, struct tail *t) {
     struct esdb_bookmark sent;
-    bool was_sent;
+    bool was_sent = false;
 
     cmd_link_check_subscription(t->name);
 
@@ -233,6 +254,8 @@ int cmd_tail_named(esdb *db, struct tail *t) {
         status = es_follower_check_command(&t->o);
     if (status != 0)
         return status;
+    if (!was_sent) /* otherwise the client has only connected again */
+        warn_of_slips(db, t);
     if (cmd_is_served() && !t->executes && !t->acks_by_stdin)
         cmd_served_confirm_output();
     t->o.hooks = (struct es_consumer_hooks){t, t->executes ? NULL : write_out, stand_by, alive, cmd_lease_keep};

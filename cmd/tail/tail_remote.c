@@ -12,6 +12,7 @@
 #include "cmd/output/cloudevents.h"
 #include "cmd/process/notify.h"
 #include "cmd/select/consistency.h"
+#include "cmd/select/file_names.h"
 #include "cmd/tail/tail_calls.h"
 
 #define FULL_MS 20    /* while the tool does not read its input */
@@ -102,6 +103,7 @@ static int begin(struct following *f) {
     cmd_add_variable(&request, "CLAIM", f->claim[0] ? f->claim : NULL);
     if (t->executes)
         cmd_add_variable(&request, "COMMAND", t->o.command.mode == ES_COMMAND_LOOP ? "exec-loop" : "exec");
+    cmd_add_variable(&request, "FILES", t->name && !f->is_established ? cmd_file_operands() : NULL);
     cmd_add_variable(&request, "MAY_MOVE", cmd_address_count() > 1 ? "1" : NULL);
     f->run.at_once = cmd_prefers_next_address(&f->attempts, t->name || f->is_established || cmd_wants_consistency());
     rc = cmd_run_begin(&f->run, cmd_buffer_text(&request));
