@@ -9,6 +9,7 @@
 #include "cmd/select/consistency.h"
 #include "cmd/sub/sub.h"
 #include "format/system_streams.h"
+#include "libcore/subscription/park_mode.h"
 
 #define HOLDER_ROOM 300 /* for a process id and a host name */
 
@@ -85,6 +86,8 @@ static void print_json(const struct shown *s, enum sub_action action) {
         es_put_number(b, "dropped", i->counts.dropped);
         es_put_number(b, "warned", i->counts.warned);
     }
+    if (action == INFO && es_sub_park_mode(s->sub) != ES_PARK_EVENT)
+        es_put_string(b, "park", es_park_mode_name(es_sub_park_mode(s->sub)));
     if (action == LIST || action == INFO)
         es_put_json(b, "selector", i->selector);
     cmd_print_record(b);
@@ -112,6 +115,8 @@ static void put_page(struct cmd_out *out, const struct shown *s) {
     cmd_out_plain(out, i->name);
     cmd_out_printf(out, "\n%-12s ", "selector");
     cmd_out_plain(out, i->selector);
+    if (es_sub_park_mode(s->sub) != ES_PARK_EVENT)
+        cmd_out_printf(out, "\n%-12s %s", "park", es_park_mode_name(es_sub_park_mode(s->sub)));
     cmd_out_printf(out, "\n%-12s %llu of %llu\n%-12s %llu events, %llu s\n%-12s ", "checkpoint",
                    (unsigned long long)i->position, (unsigned long long)s->lag.end_position, "lag",
                    (unsigned long long)s->lag.events, (unsigned long long)seconds_behind(&s->lag), "holder");

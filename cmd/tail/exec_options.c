@@ -13,8 +13,6 @@ enum {
 };
 
 static void take_settings(struct es_follower_options *o) {
-    int park = cmd_choice("park", "event, stream, stop");
-
     o->command.batch = (uint32_t)cmd_number_in("batch", 1, BATCH_MAX, o->command.batch);
     o->command.window = (uint32_t)cmd_number_in("window", 1, WINDOW_MAX, o->command.window);
     o->command.workers = (uint32_t)cmd_number_in("workers", 1, WORKERS_MAX, o->command.workers);
@@ -23,8 +21,7 @@ static void take_settings(struct es_follower_options *o) {
     o->consume.backoff_ms = cmd_milliseconds("backoff", o->consume.backoff_ms);
     o->backoff_max_ms = cmd_milliseconds("backoff-max", o->backoff_max_ms);
     o->command.stop_timeout_ms = (int)cmd_milliseconds("stop-timeout", (uint64_t)o->command.stop_timeout_ms);
-    o->holds_streams = park == 1;
-    o->command.park_stops = park == 2;
+    o->parking.mode = (enum es_park_mode)cmd_choice("park", "event, stream, stop");
     for (const struct cmd_given *g = cmd_first("timeout"); g; g = cmd_next(g)) {
         o->command.timeout_ms = (int)cmd_value_of(g, es_parse_duration);
         if (o->command.timeout_ms == 0)
@@ -54,6 +51,7 @@ void cmd_exec_options(struct tail *t, struct cmd_args *args) {
     if (t->o.backoff_max_ms < t->o.consume.backoff_ms)
         t->o.backoff_max_ms = t->o.consume.backoff_ms;
     t->executes = true;
+    t->o.parking.origin = cmd_has("park") ? ES_PARKING_GIVEN : ES_PARKING_RECALLED;
     t->o.is_verbose = isatty(STDERR_FILENO) || cmd_client_variable("WATCHED"); /* the user sees messages at once */
     t->o.command.mode = cmd_has("batch") ? ES_COMMAND_BATCH : ES_COMMAND_EVENT;
     if (has_loop)

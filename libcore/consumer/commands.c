@@ -99,7 +99,7 @@ static void answer(struct es_commands *s, struct es_delivery *d, enum esdb_handl
     s->answers++;
     if (rc != 0)
         es_commands_stop(s, 0, rc);
-    if (s->o->park_stops && count_parked(s) > parked)
+    if (s->t->c.parking.mode == ES_PARK_STOP && count_parked(s) > parked)
         es_commands_stop(s, ES_EXIT_EVENTS_FAILED, 0);
 }
 

@@ -30,7 +30,7 @@ uint64_t es_command_in_flight(const struct es_command_options *o, uint64_t max_q
 int es_commands_check(struct esdb_consumer *t, const struct es_command_options *o);
 
 /* Runs until c.o->stop is set or, with `once`, everything is done. 0 or a code of the consumer. *status: 0, or why it
- * stopped, after a message: 123 (park_stops), 124 (a child exited with 255), 126 and 127 (the command cannot be run, or
+ * stopped, after a message: 123 (ES_PARK_STOP), 124 (a child exited with 255), 126 and 127 (the command cannot be run, or
  * found), 2 (invalid placeholder in its arguments), 1 (the reader of our stdout is gone).
  *
  * With a source, the events come from there, and `t` has only its options and an empty `flight`. */

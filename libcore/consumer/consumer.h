@@ -26,6 +26,7 @@ struct es_consumer {
     esdb *db;
     const struct esdb_consume_options *o;
     struct es_queue_options queueing;
+    struct es_parking parking;
     struct es_consumer_hooks hooks;
     struct es_claim given_up; /* on another node; not for a group, whose members share a lease */
 
@@ -51,6 +52,7 @@ struct es_consumer {
     struct esdb_subscription_counts more; /* since the checkpoint */
     uint64_t *retries;                    /* positions of parked events that are being delivered again; owned */
     size_t retry_count;
+    bool has_warned_of_overtaking;
     struct es_recorded_answers recorded; /* by an earlier holder */
 
     bool may_be_overtaken;           /* the checkpoints have yet to be compared with what retention has removed */
@@ -181,6 +183,8 @@ int es_consumer_park(struct es_consumer *c, const struct esdb_parked *p);
 int es_consumer_park_undelivered(struct es_consumer *c, const struct esdb_event *e, struct esdb_text reason);
 /* Likewise for an event that es_consumer_print() has already counted and settled. Never returns ESDB_END. */
 int es_consumer_park_unprinted(struct es_consumer *c, const struct esdb_event *e, struct esdb_text reason);
+/* With ES_PARK_STOP: warns once that it goes on although events are parked. Call when it begins or takes partitions over. */
+int es_consumer_warn_of_overtaking(struct es_consumer *c);
 /* Records that a parked event was delivered again and is settled. */
 int es_consumer_retried(struct es_consumer *c, uint64_t position);
 /* Calls give() for each parked event that must be delivered again and is not in flight. An event that no longer exists

@@ -23,14 +23,16 @@ static int find_start(struct es_consumer *c, uint64_t *position) {
 
 static int make(struct es_consumer *c) {
     const struct esdb_consume_options *o = c->o;
-    uint64_t start;
+    struct es_sub_record record = {.parts = o->group ? ESDB_GROUP_PARTS : o->partitions,
+                                   .group = o->group,
+                                   .owner = ES_SUB_OWNER_CONSUMER,
+                                   .park = c->parking.mode};
     int rc;
 
     if (!o->query)
         return refuse(c, ES_REFUSED_ABSENT, ESDB_ENOTFOUND, "no such subscription");
-    if ((rc = find_start(c, &start)) == 0)
-        rc = esdb_subscription_create(c->db, es_consumer_name(c), o->query, start,
-                                      o->group ? ESDB_GROUP_PARTS : o->partitions, o->group, &c->sub, &c->err);
+    if ((rc = find_start(c, &record.start)) == 0)
+        rc = es_sub_create(c->db, es_consumer_name(c), o->query, &record, &c->sub, &c->err);
     if (rc == ESDB_ECONFLICT) { /* created by another process meanwhile */
         c->err = (struct esdb_error){0};
         rc = esdb_subscription_open(c->db, es_consumer_name(c), 0, &c->sub, &c->err);
@@ -167,11 +169,29 @@ static int begin(struct es_consumer *c) {
     return rc;
 }
 
+/* Call once the subscription is held, so that a run that is refused changes nothing. */
+static int agree_on_parking(struct es_consumer *c) {
+    esdb_subscription *whole;
+    int rc;
+
+    if (c->parking.origin == ES_PARKING_RECALLED)
+        c->parking.mode = es_sub_park_mode(c->sub);
+    if (c->parking.origin == ES_PARKING_FIXED || c->parking.mode == es_sub_park_mode(c->sub))
+        return 0;
+    if (c->sub->part == 0)
+        return es_sub_save_park_mode(c->sub, c->parking.mode, &c->err);
+    if ((rc = esdb_subscription_open(c->db, es_consumer_name(c), 0, &whole, &c->err)) != 0)
+        return rc;
+    rc = es_sub_save_park_mode(whole, c->parking.mode, &c->err);
+    esdb_subscription_close(whole);
+    return rc;
+}
+
 static int open_subscription(struct es_consumer *c) {
     struct esdb_subscription_info info;
     int rc = begin(c);
 
-    if (rc != 0 || es_consumer_stopped(c))
+    if (rc != 0 || es_consumer_stopped(c) || (rc = agree_on_parking(c)) != 0)
         return rc;
     if (c->shared)
         return es_group_open(c);

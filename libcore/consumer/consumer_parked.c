@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "format/system_streams.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/consumer/consumer.h"
 #include "libcore/consumer/rereader.h"
 #include "libcore/subscription/parked.h"
@@ -85,6 +86,26 @@ int es_consumer_park_unprinted(struct es_consumer *c, const struct esdb_event *e
         return rc;
     if (was_counted && counts->delivered > 0) /* a record of dropped events may have taken the count along */
         counts->delivered--;
+    return 0;
+}
+
+int es_consumer_warn_of_overtaking(struct es_consumer *c) {
+    struct esdb_parked_entry *list;
+    size_t count, left = 0;
+    int rc;
+
+    if (c->parking.mode != ES_PARK_STOP || c->has_warned_of_overtaking || c->parked > 0)
+        return 0;
+    if ((rc = esdb_parked_list(c->db, es_consumer_name(c), &list, &count, &c->err)) != 0)
+        return rc;
+    for (size_t i = 0; i < count; i++)
+        left += !list[i].retry;
+    free(list);
+    c->has_warned_of_overtaking = left > 0;
+    if (left > 0)
+        es_consumer_tell(
+            c, "warning: %zu event%s still parked, and later events go first; see: esdb-sub parked list %s%s", left,
+            left == 1 ? " is" : "s are", c->o->name[0] == '-' ? "-- " : "", ES_SHELL_WORD(c->o->name));
     return 0;
 }
 

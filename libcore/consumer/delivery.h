@@ -4,6 +4,7 @@
 #define ES_CONSUMER_DELIVERY_H
 
 #include "libcore/esdb.h"
+#include "libcore/subscription/park_mode.h"
 
 #define ES_CONSUMER_SLICE_MS 1000 /* maximum wait, in case a signal arrives between checking and waiting */
 #define ES_BACKOFF_MAX_MS 60000   /* unless a program says otherwise */
@@ -41,6 +42,16 @@ struct es_queue_options {
     } overflow;
     uint64_t max;     /* maximum number of waiting events */
     uint64_t warn_at; /* 0: never */
+};
+
+/* What follows when an event is parked. */
+struct es_parking {
+    enum es_parking_origin {
+        ES_PARKING_FIXED,   /* the subscription's mode is neither used nor changed */
+        ES_PARKING_GIVEN,   /* the subscription saves `mode` */
+        ES_PARKING_RECALLED /* opening sets `mode` to that of the subscription */
+    } origin;
+    enum es_park_mode mode;
 };
 
 /* Why the subscription cannot be followed as requested. */

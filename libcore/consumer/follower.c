@@ -35,12 +35,12 @@ static struct esdb_consumer consumer_for(esdb *db, const struct es_follower_opti
     return (struct esdb_consumer){.c = {.db = db,
                                         .o = &o->consume,
                                         .queueing = o->queue,
+                                        .parking = o->parking,
                                         .hooks = o->hooks,
                                         .given_up = o->given_up,
                                         .cursor = o->cursor},
                                   .max = o->queue.max,
                                   .backoff_max_ms = o->backoff_max_ms,
-                                  .holds_streams = o->holds_streams,
                                   .is_verbose = o->is_verbose};
 }
 
@@ -74,6 +74,7 @@ struct es_follower_state es_follower_state(const struct es_follower *f) {
                                       .cursor = c->cursor,
                                       .selector = c->selector,
                                       .position = f->o->cursor ? es_pull_position(&f->t) : 0,
+                                      .park = c->parking.mode,
                                       .settled = c->settled,
                                       .parked = c->parked,
                                       .unselected = c->unselected,

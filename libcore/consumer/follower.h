@@ -22,8 +22,8 @@ struct es_follower_options {
     struct es_queue_options queue; /* its `max` also limits the events without an answer; */
     bool has_queue_max;            /* for commands only if this is set */
     uint64_t backoff_max_ms;
-    bool holds_streams; /* park later events of a stream that has a parked event */
-    bool is_verbose;    /* tell of each failed attempt */
+    struct es_parking parking;
+    bool is_verbose; /* tell of each failed attempt */
 };
 
 /* Pointers are valid until the follower is closed. */
@@ -35,6 +35,7 @@ struct es_follower_state {
     esdb_subscription *sub;  /* NULL: none */
     esdb_cursor *cursor;     /* NULL: it has not begun to follow */
     const char *selector;    /* JSON, of a subscription that it follows */
+    enum es_park_mode park;
     uint64_t settled, parked, unselected, unanswered;
 
     /* Without a subscription. */

@@ -13,6 +13,17 @@ enum { AHEAD_MAX = 1000 /* events in flight that wait because other clients hold
  * once, or a large take would be handed out one by one whenever a host is switched off. */
 enum { SUSPECT_EXPIRIES = 2 };
 
+static bool holds_streams(const struct esdb_consumer *t) {
+    return t->c.parking.mode == ES_PARK_STREAM;
+}
+
+/* Takes note of the events that other holders have parked. */
+static int take_over_parked(struct esdb_consumer *t) {
+    if (!t->c.sub)
+        return 0;
+    return holds_streams(t) ? es_held_load(&t->held, &t->c) : es_consumer_warn_of_overtaking(&t->c);
+}
+
 int es_pull_open(struct esdb_consumer *t, uint32_t lanes) {
     uint64_t end = 0;
     int rc = es_in_flight_init(&t->flight, lanes);
@@ -24,7 +35,7 @@ int es_pull_open(struct esdb_consumer *t, uint32_t lanes) {
     es_erasure_watch_init(&t->erasures, t->c.db, end);
     if (rc == 0 && !t->c.cursor)
         rc = es_consumer_open(&t->c);
-    return rc == 0 && t->holds_streams && t->c.cursor && t->c.sub ? es_held_load(&t->held, &t->c) : rc;
+    return rc == 0 && t->c.cursor ? take_over_parked(t) : rc;
 }
 
 void es_pull_close(struct esdb_consumer *t) {
@@ -104,7 +115,7 @@ static int park(struct esdb_consumer *t, const struct es_delivery *d, const stru
                             .attempts = d->attempts,
                             .exit_status = why->exit_status};
 
-    if (t->holds_streams && es_held_add(&t->held, d->stream_id, d->position) != 0)
+    if (holds_streams(t) && es_held_add(&t->held, d->stream_id, d->position) != 0)
         return -ENOMEM;
 
     int rc = es_consumer_park(&t->c, &p);
@@ -216,7 +227,7 @@ int es_pull_maintain(struct esdb_consumer *t, int *timeout_ms) {
     if (es_consumer_again(&t->c)) {
         t->at_end = false;
         t->look = true;
-        if (t->holds_streams && (rc = es_held_load(&t->held, &t->c)) != 0)
+        if ((rc = take_over_parked(t)) != 0)
             return rc;
     }
     t->maintained_ms = now;
@@ -290,7 +301,7 @@ static int go_on_briefly(const struct esdb_consumer *t) {
 }
 
 static int pass_unselected(struct esdb_consumer *t, const struct esdb_event *e) {
-    if (t->holds_streams && t->c.sub && es_held_add(&t->held, e->stream_id, e->position) != 0)
+    if (holds_streams(t) && t->c.sub && es_held_add(&t->held, e->stream_id, e->position) != 0)
         return -ENOMEM;
     return go_on_briefly(t);
 }
@@ -328,7 +339,7 @@ static int read_one(struct esdb_consumer *t, uint64_t client, struct es_delivery
         (may_need_backlog(t) && (rc = es_backlog_reserve(&t->backlog)) != 0))
         return rc;
     /* Later events of a held stream must follow those that are delivered again. */
-    if ((t->at_end || (t->look && t->holds_streams)) && ((rc = look_at_parked(t)) != ESDB_END || t->at_end))
+    if ((t->at_end || (t->look && holds_streams(t))) && ((rc = look_at_parked(t)) != ESDB_END || t->at_end))
         return rc;
     rc = es_consumer_next(&t->c, e);
     if (rc == 0 && set_aside(t, client, e))

@@ -22,9 +22,8 @@ struct esdb_consumer {
     struct es_consumer c; /* the caller sets the members that consumer.h names */
     uint64_t max;         /* limit of events in flight */
     uint64_t backoff_max_ms;
-    bool holds_streams; /* park later events of a stream that has a parked event */
-    bool is_verbose;    /* report each failed attempt */
-    bool reads_past;    /* streams that have to wait; needs ES_LANES, and neither a group nor a queue */
+    bool is_verbose; /* report each failed attempt */
+    bool reads_past; /* streams that have to wait; needs ES_LANES, and neither a group nor a queue */
 
     struct es_in_flight flight;
     struct es_backlog backlog;

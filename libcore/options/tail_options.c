@@ -58,7 +58,7 @@ const struct es_option es_tail_exec_options[] = {
     {0, "backoff-max", "TIME", "maximum delay before a retry; default 1min", .flags = ES_BY_ADDRESS},
     {0, "timeout", "TIME", "time limit for an attempt; default: none", .flags = ES_BY_ADDRESS},
     {0, "stop-timeout", "TIME", "time for commands to finish after a signal; default 10s", .flags = ES_BY_ADDRESS},
-    {0, "park", "WHAT", "what to set aside after the last retry: event (default), stream, or stop to exit",
+    {0, "park", "WHAT", "after the last retry: event (default), stream, or stop to exit; --name saves it",
      .flags = ES_BY_ADDRESS},
     {0},
 };

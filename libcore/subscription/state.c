@@ -62,6 +62,8 @@ static void put_record(struct es_buffer *b, const struct es_sub_record *r) {
         es_put_number(b, r->group ? "group" : "partitions", r->parts);
     if (r->owner != ES_SUB_OWNER_UNKNOWN)
         es_put_bool(b, "projection", r->owner == ES_SUB_OWNER_PROJECTION);
+    if (r->park != ES_PARK_EVENT)
+        es_put_string(b, "park", es_park_mode_name(r->park));
     if (r->made_since)
         es_put_number(b, "made_since", r->made_since);
     es_put_number(b, "created_us", r->created_us);
@@ -155,6 +157,14 @@ bool es_sub_decode(const struct esdb_event *e, struct es_sub_state *out) {
     return true;
 }
 
+static enum es_park_mode find_park_mode(struct esdb_text data) {
+    struct esdb_text value = fmt_json_get(data, "park");
+    for (enum es_park_mode mode = 0; mode < ES_PARK_MODES && value.len > 2; mode++)
+        if (fmt_text_is((struct esdb_text){value.at + 1, value.len - 2}, es_park_mode_name(mode)))
+            return mode;
+    return ES_PARK_EVENT;
+}
+
 int es_sub_decode_record(const struct esdb_event *e, struct es_sub_record *out) {
     struct esdb_text data = e->data, selector = fmt_json_get(data, "selector");
     struct es_sub_record r = {.version = e->version};
@@ -172,6 +182,7 @@ int es_sub_decode_record(const struct esdb_event *e, struct es_sub_record *out) 
     struct esdb_text projection = fmt_json_get(data, "projection");
     if (projection.at)
         r.owner = fmt_text_is(projection, "true") ? ES_SUB_OWNER_PROJECTION : ES_SUB_OWNER_CONSUMER;
+    r.park = find_park_mode(data);
     (void)es_json_number(data, "made_since", &r.made_since);
     r.selector = strndup(selector.at, selector.len);
     if (!r.selector)

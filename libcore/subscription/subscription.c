@@ -116,6 +116,11 @@ static int load_record_of(esdb_subscription *s, struct es_sub_state *state, stru
     }
 }
 
+int es_sub_load_record(esdb_subscription *s, struct esdb_error *err) {
+    assert(s->part == 0);
+    return load_record(s, s->state.record, err);
+}
+
 /* Reads state and record of the whole. `absent`: what to say if there is none. */
 static int load_whole(esdb_subscription *s, struct es_sub_state *state, const char *absent, struct esdb_error *err) {
     int rc = es_sub_load_state(s, 0, state, err);
@@ -494,9 +499,12 @@ int esdb_subscription_change(esdb_subscription *s, const struct esdb_query *q, u
     return 0;
 }
 
-static int create(esdb *db, struct esdb_text name, const struct esdb_query *q, const struct es_sub_record *record,
+int es_sub_create(esdb *db, struct esdb_text name, const struct esdb_query *q, const struct es_sub_record *record,
                   esdb_subscription **out, struct esdb_error *err) {
     esdb_subscription *s;
+    if (record->parts > ES_SUB_PARTS_MAX)
+        return es_fail(err, ESDB_EUSAGE, "a subscription can have at most %u partitions, not %u", ES_SUB_PARTS_MAX,
+                       record->parts);
     int rc = open_bare(db, name, &s, err);
     if (rc < 0)
         return rc;
@@ -531,13 +539,10 @@ static int create(esdb *db, struct esdb_text name, const struct esdb_query *q, c
 int esdb_subscription_create(esdb *db, struct esdb_text name, const struct esdb_query *q, uint64_t start,
                              uint32_t parts, bool group, esdb_subscription **out, struct esdb_error *err) {
     struct es_sub_record record = {.start = start, .parts = parts, .group = group, .owner = ES_SUB_OWNER_CONSUMER};
-    if (parts > ES_SUB_PARTS_MAX)
-        return es_fail(err, ESDB_EUSAGE, "a subscription can have at most %u partitions, not %u", ES_SUB_PARTS_MAX,
-                       parts);
-    return create(db, name, q, &record, out, err);
+    return es_sub_create(db, name, q, &record, out, err);
 }
 
 int es_sub_create_projection(esdb *db, struct esdb_text name, const struct esdb_query *q, esdb_subscription **out,
                              struct esdb_error *err) {
-    return create(db, name, q, &(struct es_sub_record){.owner = ES_SUB_OWNER_PROJECTION}, out, err);
+    return es_sub_create(db, name, q, &(struct es_sub_record){.owner = ES_SUB_OWNER_PROJECTION}, out, err);
 }

@@ -18,6 +18,7 @@
 #include "format/text/compare.h"
 #include "libcore/files/handle.h"
 #include "libcore/subscription/lease.h"
+#include "libcore/subscription/park_mode.h"
 #include "libcore/subscription/system_events.h"
 
 #define ES_SUB_PARTS_MAX 64u    /* lock bytes 1 .. 64 of the subscription's; byte 0 is that of the whole */
@@ -73,6 +74,7 @@ struct es_sub_record {
     uint32_t parts;   /* 0: whole */
     bool group;
     enum es_sub_owner owner;
+    enum es_park_mode park;
     uint64_t made_since; /* of a projection: its state has nothing of what was truncated before this position */
     char *selector;      /* JSON; owned; NULL: not read yet */
 };
@@ -140,6 +142,9 @@ int es_sub_decode_record(const struct esdb_event *e, struct es_sub_record *out);
 
 /* ---- subscription.c ---- */
 
+/* As esdb_subscription_create(). `record` has no selector. */
+int es_sub_create(esdb *db, struct esdb_text name, const struct esdb_query *q, const struct es_sub_record *record,
+                  esdb_subscription **out, struct esdb_error *err);
 /* Creates the subscription of a projection. *out has is_of_fold. */
 int es_sub_create_projection(esdb *db, struct esdb_text name, const struct esdb_query *q, esdb_subscription **out,
                              struct esdb_error *err);
@@ -148,6 +153,9 @@ int es_sub_create_projection(esdb *db, struct esdb_text name, const struct esdb_
 int es_sub_load(esdb_subscription *s, struct esdb_error *err);
 /* Likewise that of one of its parts, or of the whole (0). */
 int es_sub_load_state(const esdb_subscription *s, uint32_t part, struct es_sub_state *out, struct esdb_error *err);
+
+/* Reads the record that the state of the whole refers to, unless the handle has it. */
+int es_sub_load_record(esdb_subscription *s, struct esdb_error *err);
 
 /* The name of the stream of a part, or of the whole (0), in `room`. */
 struct esdb_text es_sub_stream(const esdb_subscription *s, uint32_t part, char room[FMT_STREAM_NAME_MAX + 1]);

@@ -221,3 +221,15 @@ held() {
     run esdb-tail -S alone --name work --lease 10ms
     assert_failure 2
 }
+
+@test "a --park that a holder saves on one node is remembered on another" {
+    cluster_start a b c
+    append a 1
+    for options in '--name one' '--name many --group'; do
+        # shellcheck disable=SC2086 # several words
+        esdb-tail -S a stream $options --once --exec -- true
+        # shellcheck disable=SC2086
+        esdb-tail -S b $options --once --wait --park stream --exec -- true
+    done
+    assert_equal "$(esdb-sub info one many -S c --consistent | jq -r .park | xargs)" 'stream stream'
+}

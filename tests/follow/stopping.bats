@@ -1,0 +1,138 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2016,SC2154 # commands expand their own variables; run sets stderr
+# How esdb-tail stops, and what a subscription keeps for its next run: signals, --park, and slips at a terminal.
+load ../lib/load
+load ../lib/http
+
+# handle NAME OPTION…: the command fails on the second event of the stream a.
+handle() {
+    run_split unless_it_hangs esdb-tail --once --retries 0 --name "$@" --exec -- \
+        sh -c 'test {stream_id}{version} != a1 && echo {stream_id}{version}'
+}
+
+saved_mode() { esdb-sub info "$1" | jq -r .park; }
+
+at_terminal() { run script -qec "$*" /dev/null; }
+
+@test "--until-end that is cut short by a signal ends by that signal; a subscription exits with 0" {
+    seq 200000 | esdb-append -q --lines -t Line numbers
+    start_server
+    mkfifo pipe
+    interrupted() {
+        esdb-tail "$@" >pipe 3>&- &
+        local tail=$!
+        { read -r _ && kill "$tail" && wc -l >rest; } <pipe
+        status=0
+        wait "$tail" || status=$?
+    }
+    for store in "$ESDB_STORE" "$URL"; do
+        interrupted -S "$store" numbers --from start --until-end
+        assert_equal "$status" 143
+        interrupted -S "$store" numbers --from start --until-end --exec -- echo
+        assert_equal "$status" 143
+        interrupted -S "$store" numbers --from start
+        assert_equal "$status" 0
+        interrupted -S "$store" numbers --name n --once --exec -- echo
+        assert_equal "$status" 0
+    done
+}
+
+@test "the unit stays down after --park stop and after status 255" {
+    events 3 a | esdb-append -q
+    stays_down() { assert_file_contains "$REPO/packaging/systemd/esdb-tail@.service" "^RestartPreventExitStatus=.*\b$status\b"; }
+    handle n a --park stop
+    stays_down
+    run esdb-tail --name other a --once --exec -- sh -c 'exit 255'
+    stays_down
+}
+
+@test "a run that goes on after --park stop warns, unless the parked events are to be retried" {
+    events 3 a | esdb-append -q
+    for options in '' --group; do
+        # shellcheck disable=SC2086 # no word, or one
+        handle 'my mail' a --park stop $options
+        assert_failure 123
+        [[ $stderr != *warning* ]]
+        handle 'my mail'
+        assert_success
+        assert_output a2
+        assert_equal "$stderr" "esdb-tail: my mail: warning: 1 event is still parked, and later events go first; see: esdb-sub parked list 'my mail'"
+        esdb-sub parked retry 'my mail' --every
+        run -0 esdb-tail --name 'my mail' --once --exec -- true
+        assert_output ''
+        esdb-sub remove 'my mail'
+    done
+}
+
+@test "a subscription remembers --park: also with partitions, in a group and at an address" {
+    start_server
+    for store in "$ESDB_STORE" "$URL"; do
+        for options in '' '--partition 1/1' --group; do
+            for mode in stream stop; do
+                # shellcheck disable=SC2086 # several words
+                set -- n -S "$store" $options
+                esdb-sub create "$@" a --from end
+                handle "$@" --park "$mode"
+                assert_success
+                assert_equal "$(saved_mode n)" "$mode"
+                [ -e appended ] || events 3 a | esdb-append -q
+                touch appended
+                esdb-sub seek n start
+                handle "$@"
+                assert_failure 123
+                assert_output a0
+                assert_equal "$(esdb-sub parked list n | wc -l)" "$([ $mode = stream ] && echo 2 || echo 1)"
+                esdb-sub remove n
+            done
+        done
+    done
+}
+
+@test "a given --park wins and is saved; nothing else changes it" {
+    events 3 a | esdb-append -q
+    handle n a --park stream
+    esdb-tail --name n --once
+    esdb-tail --name n a b --change --once
+    seq 120 | esdb-append -q --lines -t Line b
+    esdb-tail --name n --once --ack-every 1 >/dev/null
+    esdb-scavenge -q
+    handle n c --park stop
+    assert_failure 2
+    assert_equal "$(saved_mode n)" stream
+    events 1 a | esdb-append -q
+    handle n --park event
+    assert_success
+    assert_output a3
+    assert_equal "$(saved_mode n)" null
+}
+
+@test "at a terminal, a new subscription to the name of a file gets a warning" {
+    local warning='warning: order-notes is a file, and no stream has that name'
+    touch order-notes log
+    events 1 log | esdb-append -q
+    start_server
+    for command in 'esdb-sub create n' 'esdb-tail --once --name n' "esdb-tail -S $URL --once --name n"; do
+        at_terminal "$command log order-*"
+        assert_success
+        assert_output --partial "$warning"
+        at_terminal 'esdb-tail --once --name n log order-*'
+        refute_output --partial warning
+        esdb-sub remove n
+        at_terminal "$command log \"order-*\" absent"
+        refute_output --partial warning
+        esdb-sub remove n
+    done
+    run -0 esdb-sub create n order-*
+    assert_output ''
+}
+
+@test "at a terminal, --from for a subscription that exists gets a warning" {
+    at_terminal esdb-tail --name n a --once --from end
+    assert_output ''
+    at_terminal esdb-tail --name n --once --from start
+    assert_output --partial 'warning: n continues at its checkpoint; to move it with --from, add --change'
+    at_terminal esdb-tail --name n --once --from start --change
+    assert_output ''
+    run -0 esdb-tail --name n --once --from start
+    assert_output ''
+}
