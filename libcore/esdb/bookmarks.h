@@ -48,7 +48,7 @@ enum esdb_ignore_flags {
  * esdb_cursor_next() returns each of these in its place among the events, and the next call continues after it:
  *
  *   ESDB_EINCOMPLETE  retention has removed events of the selected streams, whatever their type or content, before the
- *                     reader reached them. A cursor that reads backwards ends there
+ *                     reader reached them
  *   ESDB_ESELECT      `select` failed on the event at position err->offset, of err->stream_id, which is in *out
  *   ESDB_EINVALID     that event cannot be upcast
  *   ESDB_ECORRUPT     a part of the log is damaged

@@ -288,6 +288,13 @@ static uint64_t first_uncertain_notice(const struct esdb_cursor *c) {
     return c->from_position > 0 ? c->from_position : 1;
 }
 
+/* Of a cursor that reads backwards: the highest position that it has yet to examine, or 0 if there is none. */
+static uint64_t last_unread_backwards(const struct esdb_cursor *c) {
+    if (c->explain.events_read == 0)
+        return c->to_position;
+    return c->seen > 1 ? c->seen - 2 : 0; /* the last event was at seen - 1 */
+}
+
 /* Returns ESDB_EINCOMPLETE if a removal that is recorded from `from` up to `end` concerns events that are still to be
  * read. */
 static int check_removals(struct esdb_cursor *c, uint64_t from, uint64_t end, struct esdb_error *err) {
@@ -297,10 +304,10 @@ static int check_removals(struct esdb_cursor *c, uint64_t from, uint64_t end, st
                                 .to_version = c->to_version,
                                 .since_us = c->since_us,
                                 .until_us = c->until_us};
-    if (!(c->flags & ESDB_REVERSE))
+    if (c->flags & ESDB_REVERSE)
+        unread.to_position = last_unread_backwards(c);
+    else
         unread.from_position = c->seen;
-    else if (c->explain.events_read > 0)
-        unread.to_position = c->seen > 1 ? c->seen - 2 : 0;
     int rc = 0;
     if (c->flags & ESDB_WITH_ERASURES && !(c->flags & ESDB_REVERSE))
         rc = es_notices_check_forgotten(c->db, &c->streams, first_uncertain_notice(c), from, end, err);
@@ -347,7 +354,10 @@ static bool may_lack_beginning(const struct esdb_cursor *c) {
 static int plan_again(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
     enter(c, PLAN);
     release_plan(c);
-    c->from_position = c->seen;
+    if (c->flags & ESDB_REVERSE)
+        c->to_position = last_unread_backwards(c);
+    else
+        c->from_position = c->seen;
     int rc = choose(c, v, err);
     if (rc < 0) {
         enter(c, DONE);
@@ -364,8 +374,9 @@ static int plan_again(struct esdb_cursor *c, const struct es_horizon *v, struct 
 static int pass_gap(struct esdb_cursor *c, struct esdb_error *err) {
     struct esdb_error why = {0};
     struct es_horizon v;
+    const bool has_read_position_0 = c->flags & ESDB_REVERSE && c->explain.events_read > 0 && c->seen == 1;
     enter(c, DONE);
-    if (!c->removals.resumes || c->flags & ESDB_REVERSE)
+    if (!c->removals.resumes || has_read_position_0)
         return ESDB_EINCOMPLETE;
     int rc = es_horizon(c->db, &v, &why);
     if (rc == 0)

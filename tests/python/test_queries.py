@@ -104,6 +104,32 @@ def test_removed_events_are_not_left_out_silently(store, caplog):
     raises(libesdb.Incomplete, store.fold, Query('b', as_of=5))
 
 
+@pytest.mark.parametrize('archive', [False, True])
+@pytest.mark.parametrize('query', [Query(), Query(['log', 'orders']), Query(types='T'), Query(upcast=True), Query(select='.version >= 0')],
+                         ids=['scan', 'streams', 'keys', 'upcast', 'select'])
+def test_a_reverse_reader_goes_on_after_retention_has_overtaken_it(tmp_path, query, archive):
+    subprocess.run(['esdb-init', '--segment-size', '64K', '--durability', 'none', tmp_path / 's'], check=True)
+    with libesdb.Store(tmp_path / 's') as store:
+        for _ in range(8):
+            store.append('orders', NewEvent('T'))
+            store.append('log', NewEvent('T', 'x' * 33000))
+        tool(store, 'esdb-scavenge -q --archive --keep 7 --no-require-snapshot log')
+        store.load('orders')  # which builds the directory of streams
+    with libesdb.Store(tmp_path / 's') as store:  # it has no old segment open, in which removed events would stay readable
+        reader = store.read(query, reverse=True, archive=archive)
+        events, reports = [next(reader)], 0
+        tool(store, 'esdb-scavenge -q --archive --keep 1 --no-require-snapshot log')
+        for _ in range(3):
+            try:
+                events.extend(reader)
+            except libesdb.Incomplete:
+                reports += 1
+        assert list(reader) == []
+    assert positions(events) == sorted(set(positions(events)), reverse=True)
+    assert [event.version for event in events if event.stream_id == 'orders'] == [7, 6, 5, 4, 3, 2, 1, 0]
+    assert reports > 0
+
+
 @pytest.mark.parametrize('removal, cause', [('delete', 'deleted'), ('truncate --before 4', 'truncated')])
 def test_loading_after_a_snapshot_notices_a_removal_by_hand(store, removal, cause):
     seen = store.seen('a')
