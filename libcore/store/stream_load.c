@@ -6,25 +6,39 @@
 #include "libcore/base/error.h"
 #include "libcore/index/tombstones.h"
 
-/* Looks at the present end of the store, because the cursor also obeys a deletion that came after the load began. */
-static int check_not_hidden(esdb *db, struct esdb_text stream, uint64_t version, struct esdb_error *err) {
-    struct es_stream_tombstones tombstones;
-    uint64_t end;
-    int rc = esdb_end_position(db, &end, err);
-    if (rc == 0)
-        rc = es_tombstones_of(db, stream, end, &tombstones, err);
-    if (rc != 0 || version >= tombstones.first_version)
-        return rc;
-    const char *cause = version < tombstones.truncated_before ? "truncated, by retention or by hand" : "deleted";
+/* A caller that begins after version 0 continues a state, and needs all events from there on. */
+static int check_not_hidden(struct esdb_text stream, uint64_t version, const struct es_stream_tombstones *t,
+                            struct esdb_error *err) {
+    if (version >= t->first_version)
+        return 0;
+    const char *cause = version < t->truncated_before ? "truncated, by retention or by hand" : "deleted";
     return es_fail_stream(err, ESDB_EINCOMPLETE, stream, "version %" PRIu64 " is missing, because the stream was %s",
                           version, cause);
 }
 
-/* A caller that begins after version 0 continues a state, and needs all events from there on. It has got `count` of them. */
+/* A caller that begins at version 0 may be content with what is left, as of a log. */
+static void warn_if_truncated(struct esdb_text stream, const struct es_stream_tombstones *t) {
+    if (!t->closed && t->truncated_before > t->deleted_before)
+        es_notice("warning: %.*s: loaded without the events before version %" PRIu64 ", which were removed",
+                  (int)stream.len, stream.at, t->truncated_before);
+}
+
+/* The caller has got `count` events. Looks at the present end of the store, because the cursor also obeys a deletion that
+ * came after the load began. */
 static int check_whole(esdb *db, const struct esdb_query *q, uint64_t count, struct esdb_error *err) {
-    if (q->from_version == 0 || count == q->limit)
+    struct es_stream_tombstones tombstones;
+    uint64_t end;
+    if (count == q->limit)
         return 0;
-    return check_not_hidden(db, q->streams[0], q->from_version, err);
+    int rc = esdb_end_position(db, &end, err);
+    if (rc == 0)
+        rc = es_tombstones_of(db, q->streams[0], end, &tombstones, err);
+    if (rc != 0)
+        return rc;
+    if (q->from_version > 0)
+        return check_not_hidden(q->streams[0], q->from_version, &tombstones, err);
+    warn_if_truncated(q->streams[0], &tombstones);
+    return 0;
 }
 
 /* Adds the events, separated by commas. */

@@ -90,7 +90,8 @@ def test_removed_events_are_not_left_out_silently(store, caplog):
     store.erase('e3')
     tool(store, 'esdb-scavenge -q --keep 2 --no-require-snapshot --archive a')
     assert raises(libesdb.Incomplete, store.load, 'a', from_version=1).value.stream_id == 'a'
-    assert positions(store.load('a')[0]) == positions(store.load('a', from_version=2)[0]) == [4, 6]
+    assert positions(store.load('a', from_version=2)[0]) == [4, 6]
+    assert positions(store.load('b')[0]) == [1, 5, 7]
     assert positions(store.load('b', from_version=1)[0]) == [5, 7]
     assert positions(store.read('a', from_version=2)) == [4, 6]
     assert positions(store.read('a', archive=True)) == [0, 2, 4, 6]
@@ -98,6 +99,8 @@ def test_removed_events_are_not_left_out_silently(store, caplog):
     assert caplog.text == ''
     assert positions(store.read('a', from_version=1)) == [4, 6]
     assert 'retention removed' in caplog.text
+    assert positions(store.load('a')[0]) == [4, 6]
+    assert 'a: loaded without the events before version 2' in caplog.text
     past = store.read(Query('a', as_of=5))
     raises(libesdb.Incomplete, list, past)
     assert list(past) == []
