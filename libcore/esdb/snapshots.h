@@ -47,6 +47,28 @@ struct esdb_snapshot_query {
 ESDB_API int esdb_snapshot_load(esdb *db, struct esdb_text stream_id, const struct esdb_snapshot_query *q,
                                 struct esdb_snapshot *out, struct esdb_error *err);
 
+/* What a command needs to decide. */
+struct esdb_aggregate {
+    struct esdb_snapshot snapshot; /* the latest one that no fold has saved; all zero: none */
+    char *events;                  /* the later events as a JSON array, each as by esdb_event_json() */
+    int64_t version;               /* to expect when appending; ESDB_NO_STREAM: no such stream, or it is deleted */
+};
+ESDB_API void esdb_aggregate_release(struct esdb_aggregate *a);
+
+enum esdb_aggregate_flags {
+    ESDB_AGGREGATE_UPCAST = 1,       /* as ESDB_UPCAST */
+    ESDB_AGGREGATE_SKIP_ERASED = 2,  /* erased events are left out, and do not count as missing */
+    ESDB_AGGREGATE_WITH_ARCHIVE = 4, /* events that retention has removed are taken from `archive` */
+};
+
+/* Loads a stream as it was at one moment, for bindings to other languages. A stream that was deleted and appended to begins
+ * after the deletion. archive: as for esdb_archive_open(); it is opened only if it is needed. Release *out with
+ * esdb_aggregate_release(). ESDB_EINCOMPLETE: an event that the snapshot does not cover is missing. ESDB_EUNAVAILABLE:
+ * events of the stream kept being removed until the lock timeout. ESDB_EUSAGE: a system stream. Whatever the cursor of
+ * esdb_cursor_resume() would report is an error too. */
+ESDB_API int esdb_aggregate_load(esdb *db, struct esdb_text stream_id, unsigned flags, const char *archive,
+                                 struct esdb_aggregate *out, struct esdb_error *err);
+
 /* Returns all snapshots of a stream without their states, highest version first. Free *out, an array of *count, with
  * esdb_snapshots_free(). Returns 0 even if there are none. */
 ESDB_API int esdb_snapshots_list(esdb *db, struct esdb_text stream_id, uint64_t as_of, struct esdb_snapshot **out,

@@ -23,13 +23,14 @@ from ._native import ANY, EXISTS, NO_STREAM
 from ._query import Query
 from ._readers import Reader, Subscription
 from ._store import Store
-from ._values import Event, NewEvent, Receipt, State
+from ._values import Aggregate, Event, NewEvent, Receipt, State
 
 __version__ = "0.4.0"
 __all__ = [
     "ANY",
     "EXISTS",
     "NO_STREAM",
+    "Aggregate",
     "Event",
     "NewEvent",
     "Query",

@@ -57,6 +57,11 @@ FOLD_TAGGED = 0
 FOLD_REDUCE = 1
 FOLD_WILL_SAVE = 32
 
+# Flags for loading an aggregate
+AGGREGATE_UPCAST = 1
+AGGREGATE_SKIP_ERASED = 2
+AGGREGATE_WITH_ARCHIVE = 4
+
 # Where a consumer begins, and its answers
 FROM_END = UINT64_MAX
 HANDLED = 0
@@ -273,8 +278,16 @@ SnapshotQuery = struct(
     no_state=c_bool,
 )
 
+Aggregate = struct(
+    "aggregate",
+    snapshot=Snapshot,
+    events=c_char_p,
+    version=c_int64,
+)
+
 _advice = (
-    "libesdb needs the C library of esdb 0.4 or newer: install the Debian packages libesdb0 and esdb, "
+    "libesdb needs the C library of its own version of esdb, or a newer one: "
+    "install the Debian packages libesdb0 and esdb, "
     "or run 'make install' and 'ldconfig' in esdb's source, or set ESDB_LIBRARY to the path of libesdb.so.0"
 )
 try:
@@ -366,6 +379,8 @@ fold_close = function("fold_close", None, c_void_p)
 snapshot_save_of = function("snapshot_save_of", c_int, c_void_p, Text, P(NewSnapshot), c_uint64, P(Receipt), P(Error))
 snapshot_load = function("snapshot_load", c_int, c_void_p, Text, P(SnapshotQuery), P(Snapshot), P(Error))
 snapshot_release = function("snapshot_release", None, P(Snapshot))
+aggregate_load = function("aggregate_load", c_int, c_void_p, Text, c_uint, c_char_p, P(Aggregate), P(Error))
+aggregate_release = function("aggregate_release", None, P(Aggregate))
 
 event_erase_all = function("event_erase_all", c_int, c_void_p, P(Text), c_size_t, Text, Text, P(c_uint64), P(Error))
 

@@ -43,11 +43,13 @@ from ._query import (
 )
 from ._readers import ArchiveReader, Reader, Source, Subscription
 from ._values import (
+    Aggregate,
     Event,
     NewEvent,
     Receipt,
     State,
     decode_event,
+    decode_snapshot,
     encode_event,
     encode_program,
     json_or_bytes,
@@ -120,6 +122,11 @@ def _warn_of_removals(handle: Handle, q: Any) -> None:
             return  # the usual case, which need not search the removals of all streams
     if missing := ask(c.overtaken, handle.db, q):
         logger.warning("%s", missing)
+
+
+def _location(archive: bool | str | os.PathLike[str]) -> bytes | None:
+    """None stands for the store's own archive."""
+    return None if isinstance(archive, bool) else c.string(os.fspath(archive))
 
 
 def _copy_receipt(receipt: Any) -> Receipt:
@@ -253,6 +260,38 @@ class Store:
         return c.take(condition)
 
     @_in_turn
+    def load_aggregate(
+        self,
+        stream: str | UUID,
+        *,
+        upcast: bool = False,
+        skip_erased: bool = False,
+        archive: bool | str | os.PathLike[str] = False,
+        consistent: bool = False,
+    ) -> Aggregate:
+        """The stream's latest snapshot from save_snapshot(), all later events, and the version to expect.
+
+        Raises Incomplete if one of these events is missing. With `skip_erased`, erased events are left out instead.
+        `archive` says where to find events that retention has removed, as for read()."""
+        chosen = {c.AGGREGATE_UPCAST: upcast, c.AGGREGATE_SKIP_ERASED: skip_erased, c.AGGREGATE_WITH_ARCHIVE: archive}
+        flags = sum(flag for flag, is_set in chosen.items() if is_set)
+        query = Query([stream], literal=True, upcast=upcast)
+        condition = c_char_p()
+        read_at = c_uint64()
+        loaded = c.Aggregate()
+        try:
+            with self._borrow(consistent) as handle:
+                call(c.end_position, handle.db, read_at)
+                call(c.seen, handle.db, encode_query(query, handle.db), condition)
+                seen = c.take(condition)
+                call(c.aggregate_load, handle.db, c.text(stream), flags, _location(archive), loaded)
+            snapshot = decode_snapshot(loaded.snapshot) if loaded.snapshot.memory else None
+            events = [decode_event(members) for members in json.loads(loaded.events)]
+            return Aggregate(snapshot, events, loaded.version, seen, read_at.value)
+        finally:
+            c.aggregate_release(loaded)
+
+    @_in_turn
     def load(
         self,
         stream: str | UUID,
@@ -264,7 +303,8 @@ class Store:
         """The events of one stream, and the version to expect when appending to it: NO_STREAM if it does not exist.
 
         Raises Incomplete if `from_version` is above 0 and the stream exists, but retention, a truncation or a deletion
-        has removed versions from there on."""
+        has removed versions from there on. From version 0 it returns what is left, and logs a warning if the stream
+        was truncated. To decide on a stream's state, use load_aggregate()."""
         array = c_char_p()
         version = c_int64()
         with self._borrow(consistent) as handle:
@@ -304,8 +344,7 @@ class Store:
         if not archive:
             return self._reader(handle, q, after, follows=False, timeout=timeout)
         leave_out_later_archives(query, q)
-        where = None if isinstance(archive, bool) else c.string(os.fspath(archive))
-        return self._track(ArchiveReader(handle, q, where, timeout))
+        return self._track(ArchiveReader(handle, q, _location(archive), timeout))
 
     @_in_turn
     def follow(
@@ -436,7 +475,7 @@ class Store:
 
     @_in_turn
     def load_snapshot(self, stream: str | UUID, *, consistent: bool = False) -> State | None:
-        """The stream's latest snapshot, if it has one."""
+        """The stream's latest snapshot, whether a program or a fold has saved it. See also load_aggregate()."""
         latest = c.SnapshotQuery(min_version=0, max_version=c.UINT64_MAX, as_of=c.UINT64_MAX)
         snapshot = c.Snapshot()
         try:
@@ -444,13 +483,10 @@ class Store:
                 call(c.snapshot_load, handle.db, c.text(stream), latest, snapshot)
         except NotFound:
             return None
-        value = c.bytes_of(snapshot.state)
-        is_json = snapshot.json
-        version = snapshot.version
-        c.snapshot_release(snapshot)
-        if is_json:
-            return State(json.loads(value), version)
-        return State(value, version)
+        try:
+            return decode_snapshot(snapshot)
+        finally:
+            c.snapshot_release(snapshot)
 
     @_in_turn
     def delete(self, stream: str | UUID, *, expect: int = c.ANY, hard: bool = False) -> None:
@@ -473,6 +509,7 @@ class Store:
             call(c.event_erase_all, handle.db, ids, id_count, any_source, c.text(reason), counts)
         return sum(counts)
 
+    load_aggregate_async = _awaitable(load_aggregate)
     load_async = _awaitable(load)
     append_async = _awaitable(append)
     append_all_async = _awaitable(append_all)

@@ -56,6 +56,18 @@ class State(NamedTuple):
     version: int
 
 
+@dataclass
+class Aggregate:
+    """From Store.load_aggregate(): the state of a stream is its `snapshot`, if it has one, followed by `events`.
+
+    Pass `version` and `seen` to append() as `expect` and `seen`, or `version` and `read_at` to save_snapshot()."""
+    snapshot: State | None
+    events: list[Event]
+    version: int
+    seen: str
+    read_at: int
+
+
 def json_text(value: Any) -> Any:
     return c.text(_encode(value))
 
@@ -91,6 +103,11 @@ def encode_event(stream: str | UUID, event: NewEvent) -> Any:
     if event.data_content_type is not None:
         new.data_content_type = c.text(event.data_content_type)
     return new
+
+
+def decode_snapshot(snapshot: Any) -> State:
+    value = c.bytes_of(snapshot.state)
+    return State(json.loads(value) if snapshot.json else value, snapshot.version)
 
 
 def decode_event(members: dict[str, Any]) -> Event:

@@ -1,0 +1,249 @@
+/* aggregate_load.c: a stream's snapshot and all later events in one call, or an error if one of them is missing.
+ *
+ * The result is judged by its versions: each one after the snapshot must be there, whatever may have removed it. The
+ * stream's tombstones only say where the state begins, and why a version is missing. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "format/system_streams.h"
+#include "format/text/json_path.h"
+#include "libcore/os/calls.h"
+#include "libcore/query/one_event.h"
+#include "libcore/snapshot/snapshot.h"
+
+#define ALL_FLAGS (ESDB_AGGREGATE_UPCAST | ESDB_AGGREGATE_SKIP_ERASED | ESDB_AGGREGATE_WITH_ARCHIVE)
+
+struct request {
+    esdb *db;
+    struct esdb_text stream;
+    unsigned flags;
+    const char *archive;
+};
+
+/* One attempt. */
+struct loading {
+    const struct request *request;
+    struct es_stream_tombstones tombstones; /* when it began */
+    struct es_buffer erased;                /* a copy of tombstones.erased, whose segment may be closed meanwhile */
+    struct esdb_snapshot snapshot;
+    struct es_buffer events; /* a JSON array */
+    uint64_t next;           /* all lower versions are accounted for */
+    int64_t last;            /* the stream's version */
+};
+
+static void release_loading(struct loading *l) {
+    es_buffer_release(&l->erased);
+    es_buffer_release(&l->events);
+    esdb_snapshot_release(&l->snapshot);
+}
+
+/* ---- missing versions ---- */
+
+/* Returns the first version from `version` on that was not erased. */
+static uint64_t first_not_erased(const struct loading *l, uint64_t version) {
+    struct esdb_text ranges = es_buffer_text(&l->erased);
+    for (uint64_t from, to; ranges.len > 0 && fmt_tombstone_next_erased(&ranges, &from, &to);)
+        if (from <= version && version <= to)
+            version = to + 1;
+    return version;
+}
+
+static const char *why_missing(const struct loading *l, uint64_t version) {
+    if (first_not_erased(l, version) > version)
+        return "was erased";
+    if (version >= l->tombstones.truncated_before)
+        return "is not in the log";
+    if (version < l->tombstones.archived_from)
+        return "was truncated";
+    if (l->request->flags & ESDB_AGGREGATE_WITH_ARCHIVE)
+        return "was removed by retention and is not in this archive";
+    return "was removed by retention";
+}
+
+/* Fails unless the versions from l->next up to `before`, of which no event was read, may be left out. */
+static int check_gap(const struct loading *l, uint64_t before, struct esdb_error *err) {
+    if (l->next >= before)
+        return 0;
+    uint64_t missing = l->request->flags & ESDB_AGGREGATE_SKIP_ERASED ? first_not_erased(l, l->next) : l->next;
+    if (missing >= before)
+        return 0;
+    return es_fail_stream(err, ESDB_EINCOMPLETE, l->request->stream,
+                          "version %" PRIu64 " %s, and no snapshot of a program covers it", missing,
+                          why_missing(l, missing));
+}
+
+/* ---- events ---- */
+
+static int add_event(struct loading *l, const struct esdb_event *e, struct esdb_error *err) {
+    struct es_buffer *b = &l->events;
+    int rc = check_gap(l, e->version, err);
+    if (rc < 0)
+        return rc;
+    if (es_buffer_reserve(b, 1 + esdb_event_json_room(e)) < 0)
+        return es_fail(err, -ENOMEM, "%s", esdb_path(l->request->db));
+    if (b->len > FMT_LEN("["))
+        b->chars[b->len++] = ',';
+    b->len += esdb_event_json(e, b->chars + b->len);
+    l->next = e->version + 1;
+    return 0;
+}
+
+/* merged: the cursor that adds archived events to `stored`; NULL: none. */
+static int add_events(struct loading *l, esdb_cursor *stored, esdb_archive_cursor *merged, struct esdb_error *err) {
+    int rc = 0;
+    while (rc == 0 && l->next <= (uint64_t)l->last) {
+        struct esdb_event e;
+        rc = merged ? esdb_archive_cursor_next(merged, &e, err) : esdb_cursor_next(stored, &e, err);
+        if (rc == 0)
+            rc = add_event(l, &e, err);
+    }
+    return rc == ESDB_END ? check_gap(l, (uint64_t)l->last + 1, err) : rc;
+}
+
+static int add_events_with_archive(struct loading *l, const struct esdb_query *q, esdb_cursor *stored,
+                                   struct esdb_error *err) {
+    esdb_archive *archive;
+    esdb_archive_cursor *merged = NULL;
+    int rc = esdb_archive_open(l->request->db, l->request->archive, ESDB_READ, &archive, err);
+    if (rc < 0)
+        return rc;
+    rc = esdb_archive_cursor_merge(archive, q, stored, &merged, err);
+    if (rc == 0)
+        rc = add_events(l, stored, merged, err);
+    esdb_archive_cursor_close(merged);
+    esdb_archive_close(archive);
+    return rc;
+}
+
+/* Reads the versions from l->next to l->last, which lie before the position `end`. */
+static int read_events(struct loading *l, uint64_t end, struct esdb_error *err) {
+    const struct request *r = l->request;
+    struct esdb_query q = es_stream_query(&r->stream, r->flags & ESDB_AGGREGATE_UPCAST ? ESDB_UPCAST : 0);
+    esdb_cursor *stored;
+    q.from_version = l->next;
+    q.to_position = end - 1;
+    int rc = esdb_cursor_resume(r->db, &q, NULL, 0, &stored, err);
+    if (rc < 0)
+        return rc;
+    if (r->flags & ESDB_AGGREGATE_WITH_ARCHIVE && l->next < l->tombstones.truncated_before)
+        rc = add_events_with_archive(l, &q, stored, err);
+    else
+        rc = add_events(l, stored, NULL, err);
+    esdb_cursor_close(stored);
+    return rc;
+}
+
+/* ---- one attempt ---- */
+
+/* A fold's state has a form of its own, from which a program could not continue. */
+static bool is_programs_snapshot(void *unused, struct esdb_text metadata) {
+    (void)unused;
+    return !fmt_json_get(metadata, "fold").at;
+}
+
+static int load_snapshot(struct loading *l, struct esdb_error *err) {
+    const struct esdb_snapshot_query latest = {.max_version = UINT64_MAX, .as_of = UINT64_MAX};
+    int rc =
+        es_snapshot_find(l->request->db, l->request->stream, &latest, is_programs_snapshot, NULL, &l->snapshot, err);
+    l->next = rc == 0 ? l->snapshot.version + 1 : l->tombstones.deleted_before;
+    return rc == ESDB_ENOTFOUND ? 0 : rc;
+}
+
+static int load_once(struct loading *l, struct esdb_error *err) {
+    const struct request *r = l->request;
+    uint64_t end;
+    int rc = es_tombstones_of(r->db, r->stream, UINT64_MAX, &l->tombstones, err);
+    if (rc < 0)
+        return rc;
+    if (es_buffer_add_text(&l->erased, l->tombstones.erased) < 0 || es_buffer_add_string(&l->events, "[") < 0)
+        return es_fail(err, -ENOMEM, "%s", esdb_path(r->db));
+    rc = load_snapshot(l, err); /* before the version, which therefore cannot be lower than the snapshot's */
+    if (rc == 0)
+        rc = esdb_end_position(r->db, &end, err);
+    if (rc == 0)
+        rc = esdb_stream_version_at(r->db, r->stream, end, &l->last, err);
+    if (rc == 0 && (int64_t)l->next <= l->last)
+        rc = read_events(l, end, err);
+    if (rc == 0 && es_buffer_add_string(&l->events, "]") < 0)
+        rc = es_fail(err, -ENOMEM, "%s", esdb_path(r->db));
+    return rc;
+}
+
+/* ---- races ---- */
+
+/* The versions of the system streams that record what happens to a stream. */
+struct records {
+    int64_t tombstones, snapshots;
+};
+
+static int count_records(const struct request *r, struct records *out, struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    struct es_stream_tombstones tombstones;
+    uint64_t end;
+    int rc = esdb_end_position(r->db, &end, err);
+    if (rc == 0)
+        rc = es_tombstones_of(r->db, r->stream, end, &tombstones, err);
+    if (rc < 0)
+        return rc;
+    out->tombstones = tombstones.meta_version;
+    return es_stream_version_before(r->db, fmt_name_join(room, FMT_SNAPSHOT_PREFIX, r->stream), end, &out->snapshots,
+                                    err);
+}
+
+/* Returns 1 if the attempt must be repeated. After an erasure, deletion or truncation, its parts may not fit together. A
+ * new snapshot cannot spoil a result, but may cover what was missing, or have let compaction remove the one that was sought. */
+static int load_undisturbed(struct loading *l, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    struct records before, after;
+    int rc = count_records(l->request, &before, err);
+    if (rc < 0)
+        return rc;
+    const int result = load_once(l, &why);
+    if (result < 0 && result != ESDB_EINCOMPLETE)
+        return es_pass_on(err, result, &why);
+    rc = count_records(l->request, &after, err);
+    if (rc < 0)
+        return rc;
+    if (after.tombstones != before.tombstones || (result < 0 && after.snapshots != before.snapshots))
+        return 1;
+    return es_pass_on(err, result, &why);
+}
+
+static int hand_over(struct loading *l, struct esdb_aggregate *out, struct esdb_error *err) {
+    char *events = es_buffer_take(&l->events);
+    if (!events)
+        return es_fail(err, -ENOMEM, "%s", esdb_path(l->request->db));
+    *out = (struct esdb_aggregate){.snapshot = l->snapshot, .events = events, .version = l->last};
+    l->snapshot = (struct esdb_snapshot){0};
+    return 0;
+}
+
+int esdb_aggregate_load(esdb *db, struct esdb_text stream_id, unsigned flags, const char *archive,
+                        struct esdb_aggregate *out, struct esdb_error *err) {
+    const struct request r = {.db = db, .stream = stream_id, .flags = flags, .archive = archive};
+    const uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms;
+    if (flags & ~(unsigned)ALL_FLAGS)
+        return es_fail(err, ESDB_EUSAGE, "loading an aggregate takes only enum esdb_aggregate_flags");
+    if (fmt_is_system(stream_id))
+        return es_fail_stream(err, ESDB_EUSAGE, stream_id, "is a system stream");
+    int rc = es_snapshot_check_name(stream_id, err);
+    if (rc < 0)
+        return rc;
+    do {
+        struct loading l = {.request = &r};
+        rc = load_undisturbed(&l, err);
+        if (rc == 0)
+            rc = hand_over(&l, out, err);
+        release_loading(&l);
+    } while (rc == 1 && es_monotonic_ms() <= deadline);
+    if (rc == 1)
+        return es_fail_stream(err, ESDB_EUNAVAILABLE, stream_id, "events were removed while it was loaded; try again");
+    return rc;
+}
+
+void esdb_aggregate_release(struct esdb_aggregate *a) {
+    esdb_snapshot_release(&a->snapshot);
+    free(a->events);
+    a->events = NULL;
+}
