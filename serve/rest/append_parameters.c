@@ -1,6 +1,7 @@
 /* append_parameters.c: see append_parameters.h. */
 #include "serve/rest/append_parameters.h"
 
+#include "libcore/base/shell_word.h"
 #include "serve/auth/access.h"
 #include "serve/http/server.h"
 #include "serve/rest/binary_cloudevent.h"
@@ -20,7 +21,8 @@ bool sv_refuse_missing_cause(struct http_request *r) {
     const char *id = sv_parameter(r, "caused-by");
 
     return sv_problem(r, 404, ES_EXIT_NOT_FOUND,
-                      "--caused-by: no event has the id %s; of one in another store: -m causation_id=%s", id, id);
+                      "--caused-by: no event has the id %s; of one in another store: -m causation_id=%s", id,
+                      ES_SHELL_WORD(id));
 }
 
 /* An event that the client may not read does not exist for it. */

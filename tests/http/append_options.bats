@@ -17,6 +17,8 @@ load ../lib/http
     expect 400 POST "/streams/s?caused-by=$cause" -d "$other"
     run -8 esdb-append -S "$URL" --caused-by "$cause" s <<<"$other"
     assert_equal "$(esdb-read s --count)" 2
+    expect 404 POST '/streams/s?caused-by=a%20b' -d '{"event_type":"X"}'
+    assert_json '.detail | split("-m ")[1]' "causation_id='a b'"
 }
 
 @test "a repeat gets its receipt when its cause is gone, and nothing new is written" {

@@ -240,6 +240,8 @@ same_as() {
     assert_equal "$(header Esdb-Message)" '"--max-age 90: seconds; write 90d for days"'
     same_as /policies esdb-stream set
     expect 400 DELETE '/streams/s?hard'
+    expect 400 DELETE '/streams/a%20b?hard'
+    assert_json .detail "--hard is permanent and requires --confirm='a b'"
     expect 204 DELETE '/streams/s?hard&confirm=s'
     expect 409 POST /streams/s -d '{"event_type":"A"}'
 }
