@@ -80,6 +80,7 @@ def test_changing_a_subscription(store):
     assert taken(Query('a', from_position=3)) == [4, 6]
     new = store.append('b', NewEvent('T')).position
     assert raises(libesdb.UsageError, taken, 'b').match('pass change=True')
+    assert 'change' not in str(raises(libesdb.UsageError, taken, 'a', group=True).value)
     assert taken('b', change=True) == [new]
     assert taken(Query('b', since=f'@{SECOND + 5}'), change=True, restart=True) == [5, 7, new]
     part = Query(partition=(2, 3))

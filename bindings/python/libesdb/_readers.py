@@ -495,7 +495,8 @@ class Subscription(Source):
         try:
             call(c.consumer_open, self._db, self._options, self._native)
         except UsageError as error:
-            if str(error).endswith("exists with a different selector"):
+            if error.stream_id:  # the library names the subscription there if its selector is another one
+                error.stream_id = ""
                 error.args = (f"{error}; pass change=True to replace its query",)
             raise
 
