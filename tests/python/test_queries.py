@@ -80,6 +80,7 @@ def test_changing_a_subscription(store):
     assert taken(Query('a', from_position=3)) == [4, 6]
     new = store.append('b', NewEvent('T')).position
     assert raises(libesdb.UsageError, taken, 'b').match('pass change=True')
+    assert 'change' not in str(raises(libesdb.UsageError, taken, 'a', group=True).value)
     assert taken('b', change=True) == [new]
     assert taken(Query('b', since=f'@{SECOND + 5}'), change=True, restart=True) == [5, 7, new]
     part = Query(partition=(2, 3))
@@ -90,7 +91,8 @@ def test_removed_events_are_not_left_out_silently(store, caplog):
     store.erase('e3')
     tool(store, 'esdb-scavenge -q --keep 2 --no-require-snapshot --archive a')
     assert raises(libesdb.Incomplete, store.load, 'a', from_version=1).value.stream_id == 'a'
-    assert positions(store.load('a')[0]) == positions(store.load('a', from_version=2)[0]) == [4, 6]
+    assert positions(store.load('a', from_version=2)[0]) == [4, 6]
+    assert positions(store.load('b')[0]) == [1, 5, 7]
     assert positions(store.load('b', from_version=1)[0]) == [5, 7]
     assert positions(store.read('a', from_version=2)) == [4, 6]
     assert positions(store.read('a', archive=True)) == [0, 2, 4, 6]
@@ -98,10 +100,38 @@ def test_removed_events_are_not_left_out_silently(store, caplog):
     assert caplog.text == ''
     assert positions(store.read('a', from_version=1)) == [4, 6]
     assert 'retention removed' in caplog.text
+    assert positions(store.load('a')[0]) == [4, 6]
+    assert 'a: loaded without the events before version 2' in caplog.text
     past = store.read(Query('a', as_of=5))
     raises(libesdb.Incomplete, list, past)
     assert list(past) == []
     raises(libesdb.Incomplete, store.fold, Query('b', as_of=5))
+
+
+@pytest.mark.parametrize('archive', [False, True])
+@pytest.mark.parametrize('query', [Query(), Query(['log', 'orders']), Query(types='T'), Query(upcast=True), Query(select='.version >= 0')],
+                         ids=['scan', 'streams', 'keys', 'upcast', 'select'])
+def test_a_reverse_reader_goes_on_after_retention_has_overtaken_it(tmp_path, query, archive):
+    subprocess.run(['esdb-init', '--segment-size', '64K', '--durability', 'none', tmp_path / 's'], check=True)
+    with libesdb.Store(tmp_path / 's') as store:
+        for _ in range(8):
+            store.append('orders', NewEvent('T'))
+            store.append('log', NewEvent('T', 'x' * 33000))
+        tool(store, 'esdb-scavenge -q --archive --keep 7 --no-require-snapshot log')
+        store.load('orders')  # which builds the directory of streams
+    with libesdb.Store(tmp_path / 's') as store:  # it has no old segment open, in which removed events would stay readable
+        reader = store.read(query, reverse=True, archive=archive)
+        events, reports = [next(reader)], 0
+        tool(store, 'esdb-scavenge -q --archive --keep 1 --no-require-snapshot log')
+        for _ in range(3):
+            try:
+                events.extend(reader)
+            except libesdb.Incomplete:
+                reports += 1
+        assert list(reader) == []
+    assert positions(events) == sorted(set(positions(events)), reverse=True)
+    assert [event.version for event in events if event.stream_id == 'orders'] == [7, 6, 5, 4, 3, 2, 1, 0]
+    assert reports > 0
 
 
 @pytest.mark.parametrize('removal, cause', [('delete', 'deleted'), ('truncate --before 4', 'truncated')])
