@@ -194,7 +194,8 @@ void cmd_usage_error(const char *format, ...) {
     va_start(args, format);
     message(format, args);
     va_end(args);
-    cmd_message("try '%s --help'", cmd_tool_name());
+    if (!cmd_client_variable("ROUTE")) /* the client of a route has no command line */
+        cmd_message("try '%s --help'", cmd_tool_name());
 #ifdef __SANITIZE_ADDRESS__ /* callers free nothing before this exit, which is not a leak */
     fflush(NULL);
     _exit(is_plugin ? PLUGIN_UNKNOWN : ES_EXIT_USAGE);

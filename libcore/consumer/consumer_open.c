@@ -9,6 +9,8 @@
 
 static int refuse(struct es_consumer *c, enum es_refusal why, int code, const char *text) {
     c->refusal = why;
+    if (why == ES_REFUSED_SELECTOR) /* programs see only the error, and know this refusal by its stream_id */
+        return es_fail_stream(&c->err, code, es_consumer_name(c), "%s", text);
     return es_fail(&c->err, code, "%s: %s", c->o->name, text);
 }
 

@@ -88,7 +88,7 @@ static bool pass_on(struct http_request *r, bool has_ended) {
     return true;
 }
 
-/* Copies the tool's messages without its name before each, and without the advice to try --help. */
+/* Copies the tool's messages without its name before each. */
 static void clean_messages(struct esdb_text messages, char out[MESSAGES_MAX]) {
     char text[MESSAGES_MAX], *rest = text, *line;
     size_t len = 0;
@@ -98,7 +98,7 @@ static void clean_messages(struct esdb_text messages, char out[MESSAGES_MAX]) {
     while ((line = strsep(&rest, "\n")) != NULL) {
         if (fmt_begins(line, PREFIX) && strstr(line, ": "))
             line = strstr(line, ": ") + 2;
-        if (*line && !fmt_begins(line, "try '" PREFIX))
+        if (*line)
             len += (size_t)snprintf(out + len, MESSAGES_MAX - len, "%s%s", len > 0 ? "\n" : "", line);
     }
 }
