@@ -25,7 +25,7 @@ ESDB_API int esdb_jq_open(struct esdb_text program, const struct esdb_jq_options
 ESDB_API void esdb_jq_close(esdb_jq *jq); /* NULL is allowed */
 
 /* Passes a copy of an event to the program. Events are processed in batches: see esdb_jq_take(). ESDB_EUSAGE: the
- * program exceeded its time or memory, or crashed. After any error the handle can only be closed. */
+ * program exceeded its time or memory. A crash is a failure on one event. After any error the handle can only be closed. */
 ESDB_API int esdb_jq_put(esdb_jq *jq, const struct esdb_event *e, struct esdb_error *err);
 
 /* Returns the output so far: compact JSON texts, each followed by a newline, or nothing. all: first wait until every

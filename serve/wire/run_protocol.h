@@ -23,6 +23,7 @@ enum sv_run_request {
  *   AT_ONCE      the client would rather try another address than wait for this node's daemon or leader: RUN_DECLINED
  *   MAY_MOVE     likewise for esdb-tail, once it follows
  *   CLAIM        the last RUN_CLAIM: the client takes no more events from that run, so its lease need not expire first
+ *   FILES        the operands that are files on the client, between line feeds
  *   HAS_HEADER   an earlier run has printed the header of --output csv or tsv
  *   SEEN         --seen was given
  *   CURSOR_FILE  the name of --cursor-file                         CURSOR   its content, or the last RUN_BOOKMARK
