@@ -1,7 +1,7 @@
 /* events.c: esdb_events(store, since, until, options).
  *
  * Each round of a statement is one query of the library. It ends at the bookmark `until`, or else where the log ended
- * when the store was opened, so events that are appended meanwhile do not appear in later rounds of a join. */
+ * when the statement first used the store, so events that are appended meanwhile do not appear in later rounds of a join. */
 #include <string.h>
 #include <sys/param.h>
 
@@ -12,6 +12,10 @@ enum { POSITION, STREAM, VERSION, ID, TYPE, EPOCH_US, DATA, METADATA, DATA_TYPE,
 struct events {
     esdb_cursor *cursor;
     struct esdb_event event;
+    struct esdb_query query; /* of the cursor */
+    uint64_t rows;
+    bool has_first_version; /* of those that the query asks for */
+    int last_result;        /* of the cursor */
 };
 
 static bool has(const struct sql_cursor *c, enum sql_argument a) {
@@ -86,14 +90,40 @@ static int begin(struct sql_cursor *c, struct esdb_error *err) {
 
     if (!(c->options.flags & ESDB_WITH_SYSTEM))
         exclude_system_streams(&c->wanted[STREAM]);
-    const struct esdb_query q = make_query(c, c->options.flags, until.position);
+    s->query = make_query(c, c->options.flags, until.position);
     const struct esdb_bookmark *after = has(c, SQL_SINCE) ? &since : NULL;
-    return esdb_cursor_resume(c->db, &q, after, c->options.ignore, &s->cursor, err);
+    return esdb_cursor_resume(c->db, &s->query, after, c->options.ignore, &s->cursor, err);
 }
 
 static int next(struct sql_cursor *c, struct esdb_error *err) {
     struct events *s = c->state;
-    return esdb_cursor_next(s->cursor, &s->event, err);
+    s->last_result = esdb_cursor_next(s->cursor, &s->event, err);
+    s->rows += s->last_result == 0;
+    s->has_first_version |= s->last_result == 0 && s->event.version == s->query.from_version;
+    return s->last_result;
+}
+
+/* Returns whether the rows show that nothing is missing. Retention removes a stream's oldest events first. */
+static bool has_found_all(const struct events *s) {
+    const struct esdb_query *q = &s->query;
+    if (s->has_first_version && sql_names_one_stream(q))
+        return true;
+    return q->id_count > 0 ? s->rows >= q->id_count : s->rows > q->to_position - q->from_position;
+}
+
+/* Only now is it known how far SQLite has read: the newest ten events are complete without the oldest ones. With `since`,
+ * the cursor has reported removals itself. */
+static void finish(struct sql_cursor *c) {
+    const struct events *s = c->state;
+    if (!s->cursor || s->last_result < 0 || has(c, SQL_SINCE) || c->options.ignore & ESDB_IGNORE_REMOVALS ||
+        has_found_all(s))
+        return;
+    struct esdb_query covered = s->query;
+    if (s->last_result != ESDB_END && c->is_reversed)
+        covered.from_position = s->event.position;
+    else if (s->last_result != ESDB_END)
+        covered.to_position = s->event.position;
+    sql_warn_of_removals(c, &covered);
 }
 
 static int column(struct sql_cursor *c, int n, sqlite3_context *out) {
@@ -157,5 +187,5 @@ const struct sql_table sql_events = {
              [TYPE] = {.kind = SQL_PATTERN, .share = 0.1},
              [EPOCH_US] = {.kind = SQL_NUMBER, .share = 1e-5, .ascends = true}},
     .state_size = sizeof(struct events),
-    .methods = {.begin = begin, .next = next, .column = column, .release = release},
+    .methods = {.begin = begin, .next = next, .column = column, .finish = finish, .release = release},
 };

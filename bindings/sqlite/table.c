@@ -10,16 +10,30 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "bindings/sqlite/table.h"
+#include "bindings/sqlite/statement.h"
 
 SQLITE_EXTENSION_INIT1
 
 #define OLDEST_SQLITE 3040000   /* 3.40.0 */
 #define CONFIRM_TIMEOUT_MS 5000 /* as in the tools */
 
+static const struct sql_table *const tables[] = {&sql_events, &sql_streams, &sql_subscriptions, &sql_end};
+#define TABLE_COUNT (sizeof tables / sizeof *tables)
+
+/* The extension in one connection. SQLite drops the module of each table by itself, and the last one frees this. */
+struct extension {
+    struct sql_connection connection;
+    size_t users;
+    struct module {
+        const struct sql_table *table;
+        struct extension *extension;
+    } modules[TABLE_COUNT];
+};
+
 struct connected {
     sqlite3_vtab base;
     const struct sql_table *table;
+    struct sql_connection *connection;
 };
 
 /* Always SQLITE_ERROR: a program would take SQLITE_CORRUPT or SQLITE_IOERR to be about its own database. */
@@ -33,7 +47,8 @@ static int report(struct sql_cursor *c, int rc) {
 }
 
 static int connect_table(sqlite3 *db, void *data, int argc, const char *const *argv, sqlite3_vtab **out, char **why) {
-    const struct sql_table *table = data;
+    const struct module *module = data;
+    const struct sql_table *table = module->table;
     (void)argc;
     (void)argv;
     (void)why;
@@ -46,6 +61,7 @@ static int connect_table(sqlite3 *db, void *data, int argc, const char *const *a
     if (!t)
         return SQLITE_NOMEM;
     t->table = table;
+    t->connection = &module->extension->connection;
     *out = &t->base;
     return SQLITE_OK;
 }
@@ -65,11 +81,14 @@ static int open_cursor(sqlite3_vtab *vtab, sqlite3_vtab_cursor **out) {
     if (!c)
         return SQLITE_NOMEM;
     *c = (struct sql_cursor){.table = t, .state = c + 1};
+    c->statement = sql_statement_join(((struct connected *)vtab)->connection);
     *out = &c->base;
     return SQLITE_OK;
 }
 
 static void clear(struct sql_cursor *c) {
+    if (c->table->methods.finish)
+        c->table->methods.finish(c);
     if (c->table->methods.release)
         c->table->methods.release(c->state);
     memset(c->state, 0, c->table->state_size);
@@ -80,6 +99,7 @@ static int close_cursor(sqlite3_vtab_cursor *base) {
     struct sql_cursor *c = (struct sql_cursor *)base;
     clear(c);
     esdb_close(c->db);
+    sql_statement_leave(c->statement);
     free(c);
     return SQLITE_OK;
 }
@@ -117,10 +137,11 @@ static int open_store(struct sql_cursor *c, struct esdb_error *err) {
     esdb_close(c->db);
     c->db = NULL;
     c->is_confirmed = false;
+    c->removals = (struct sql_removals){0};
     int rc = esdb_open(path, ESDB_READ, &c->db, err);
-    if (rc != 0)
-        return rc;
-    return esdb_end_position(c->db, &c->end, err);
+    if (rc == 0)
+        rc = esdb_end_position(c->db, &c->end, err);
+    return rc == 0 ? sql_statement_share_end(c) : rc;
 }
 
 /* Moves the end past all that any node has committed. Once is enough for all rounds of a join. */
@@ -129,7 +150,7 @@ static int confirm(struct sql_cursor *c, struct esdb_error *err) {
     if (rc == 0)
         rc = esdb_end_position(c->db, &c->end, err);
     c->is_confirmed = rc == 0;
-    return rc;
+    return rc == 0 ? sql_statement_share_end(c) : rc;
 }
 
 static int next(sqlite3_vtab_cursor *base) {
@@ -186,9 +207,15 @@ static int column(sqlite3_vtab_cursor *base, sqlite3_context *out, int n) {
     return report(c, rc);
 }
 
+static void drop_module(void *data) {
+    struct extension *extension = ((struct module *)data)->extension;
+    assert(extension->users > 0);
+    if (--extension->users == 0)
+        free(extension);
+}
+
 ESDB_API int sqlite3_extension_init(sqlite3 *db, char **why, const sqlite3_api_routines *api);
 int sqlite3_extension_init(sqlite3 *db, char **why, const sqlite3_api_routines *api) {
-    static const struct sql_table *const tables[] = {&sql_events, &sql_streams, &sql_subscriptions, &sql_end};
     static const sqlite3_module module = {.xConnect = connect_table,
                                           .xDisconnect = disconnect_table,
                                           .xBestIndex = best_index,
@@ -203,8 +230,15 @@ int sqlite3_extension_init(sqlite3 *db, char **why, const sqlite3_api_routines *
         *why = sqlite3_mprintf("esdb needs SQLite 3.40 or newer, not %s", sqlite3_libversion());
         return SQLITE_ERROR;
     }
+    struct extension *extension = calloc(1, sizeof *extension);
+    if (!extension)
+        return SQLITE_NOMEM;
+    extension->connection.db = db;
     int rc = SQLITE_OK;
-    for (size_t i = 0; rc == SQLITE_OK && i < sizeof tables / sizeof *tables; i++)
-        rc = sqlite3_create_module(db, tables[i]->name, &module, (void *)tables[i]);
+    for (size_t i = 0; rc == SQLITE_OK && i < TABLE_COUNT; i++) {
+        extension->modules[i] = (struct module){tables[i], extension};
+        extension->users++; /* SQLite also drops a module that it fails to create */
+        rc = sqlite3_create_module_v2(db, tables[i]->name, &module, &extension->modules[i], drop_module);
+    }
     return rc;
 }

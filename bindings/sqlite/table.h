@@ -9,6 +9,7 @@
 
 #include <assert.h>
 #include <sqlite3ext.h>
+#include <string.h>
 SQLITE_EXTENSION_INIT3
 
 #define SQL_KEYS_MAX 6
@@ -34,13 +35,21 @@ struct sql_wanted {
     size_t count;
 };
 
+/* What a cursor has learnt about the removals in its store; see removals.c. */
+struct sql_removals {
+    unsigned checks;
+    uint64_t whole_from_position, whole_from_us;
+};
+
 struct sql_cursor {
     sqlite3_vtab_cursor base;
     const struct sql_table *table;
-    esdb *db;                           /* its own, so that a statement reads the store that is at the path now */
-    uint64_t end;                       /* of the log when db was opened: every round of a join stops there */
-    bool is_confirmed;                  /* `end` was found after esdb_confirm() */
+    struct sql_statement *statement;
+    esdb *db;          /* its own, so that a statement reads the store that is at the path now */
+    uint64_t end;      /* of the log when the statement first used the store: every round stops there */
+    bool is_confirmed; /* `end` was found after esdb_confirm() */
     char *arguments[SQL_ARGUMENTS_MAX]; /* owned; NULL: not given */
+    struct sql_removals removals;
     struct sql_options options;
     struct sql_wanted wanted[SQL_KEYS_MAX];
     bool wants_nothing; /* no further row can match */
@@ -59,7 +68,8 @@ struct sql_table {
         int (*begin)(struct sql_cursor *c, struct esdb_error *err); /* may be NULL */
         int (*next)(struct sql_cursor *c, struct esdb_error *err);
         int (*column)(struct sql_cursor *c, int column, sqlite3_context *out);
-        void (*release)(void *state); /* may be NULL */
+        void (*finish)(struct sql_cursor *c); /* after a round, which SQLite may have left early; may be NULL */
+        void (*release)(void *state);         /* may be NULL */
     } methods;
     struct sql_key keys[SQL_KEYS_MAX];
 };
@@ -77,6 +87,9 @@ int sql_plan(const struct sql_table *t, sqlite3_index_info *info);
 int sql_plan_apply(struct sql_cursor *c, const char *plan, int count, sqlite3_value **values);
 void sql_plan_clear(struct sql_cursor *c);
 
+/* Warns if retention has removed events in the range of the query, unless the statement has had its warning. */
+void sql_warn_of_removals(struct sql_cursor *c, const struct esdb_query *q);
+
 /* Sets the text of an error, and evaluates to its code. */
 #define SQL_FAIL(err, code, ...) (sqlite3_snprintf(sizeof((err)->text), (err)->text, __VA_ARGS__), (code))
 
@@ -93,6 +106,10 @@ static inline void sql_result_integer(sqlite3_context *out, uint64_t n) {
 /* The library shows a system stream to whoever names it, but a condition must not add rows to a table. */
 static inline bool sql_names_system_stream(struct esdb_text pattern) {
     return pattern.len > 0 && pattern.at[0] == '$';
+}
+
+static inline bool sql_names_one_stream(const struct esdb_query *q) {
+    return q->stream_count == 1 && !memchr(q->streams[0].at, '*', q->streams[0].len);
 }
 
 #endif

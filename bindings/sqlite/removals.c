@@ -1,0 +1,83 @@
+/* removals.c: warns of a result that lacks events which retention has removed. */
+#include <string.h>
+
+#include "bindings/sqlite/statement.h"
+
+/* check_whole() goes through the removals of all streams, which is too slow for each round of a join. After so many calls,
+ * it pays to find out where the removals end. */
+#define CHECKS_BEFORE_BOUNDS 16
+
+/* Returns ESDB_EINCOMPLETE if events in the range of the query were removed. A reader that continues at the start of the log
+ * is told so before its first event. */
+static int check_whole(esdb *db, const struct esdb_query *range, struct esdb_error *err) {
+    const struct esdb_bookmark start = {0};
+    struct esdb_query q = *range;
+    struct esdb_event e;
+    esdb_cursor *cursor;
+    q.flags &= ESDB_ALL | ESDB_WITH_SYSTEM;
+    q.step_max = 1;
+    int rc = esdb_cursor_resume(db, &q, &start, 0, &cursor, err);
+    if (rc < 0)
+        return rc;
+    rc = esdb_cursor_next(cursor, &e, err);
+    esdb_cursor_close(cursor);
+    return rc < 0 ? rc : 0;
+}
+
+/* Returns the lowest position, or time, from which on the store is known to have lost nothing. Bisects. */
+static uint64_t find_whole_from(esdb *db, bool is_time) {
+    struct esdb_query q;
+    esdb_query_init(&q);
+    q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
+    uint64_t *from = is_time ? &q.since_us : &q.from_position;
+    uint64_t low = 0, high = UINT64_MAX;
+    while (low < high) {
+        *from = low + (high - low) / 2;
+        if (check_whole(db, &q, NULL) == 0)
+            high = *from;
+        else
+            low = *from + 1;
+    }
+    return high;
+}
+
+static bool is_after_all_removals(struct sql_cursor *c, const struct esdb_query *q) {
+    struct sql_removals *r = &c->removals;
+    if (r->checks < CHECKS_BEFORE_BOUNDS) {
+        if (++r->checks < CHECKS_BEFORE_BOUNDS)
+            return false;
+        r->whole_from_position = find_whole_from(c->db, false);
+        r->whole_from_us = find_whole_from(c->db, true);
+    }
+    return q->from_position >= r->whole_from_position || q->since_us >= r->whole_from_us;
+}
+
+/* Takes only one lookup. A stream that does not exist would have no rows with its removed events either. */
+static bool is_whole_stream(esdb *db, const struct esdb_query *q) {
+    struct esdb_stream_info info;
+    if (!sql_names_one_stream(q) || memchr(q->streams[0].at, '\\', q->streams[0].len))
+        return false;
+    const int rc = esdb_stream_info(db, q->streams[0], &info, NULL);
+    return rc == ESDB_ENOTFOUND || (rc == 0 && info.count == info.last_version + 1);
+}
+
+void sql_warn_of_removals(struct sql_cursor *c, const struct esdb_query *q) {
+    struct esdb_error why = {0};
+    char text[sizeof why.text + 200];
+    if (c->statement->has_warned || is_after_all_removals(c, q) || is_whole_stream(c->db, q))
+        return;
+    const int rc = check_whole(c->db, q, &why);
+    if (rc == 0)
+        return;
+    if (rc != ESDB_EINCOMPLETE)
+        sqlite3_snprintf(sizeof text, text,
+                         "cannot tell whether retention has removed events in the selected range: %s",
+                         why.text[0] ? why.text : esdb_strerror(rc));
+    else
+        sqlite3_snprintf(
+            sizeof text, text,
+            "%s: retention has removed events in the selected range, so the result covers only the remaining "
+            "ones (if that is intended, add the option 'ignore-removals')",
+            why.stream_id);
+    sql_statement_warn(c, text);
+}

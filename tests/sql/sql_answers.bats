@@ -1,0 +1,85 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2154 # stderr is set by run
+# The SQLite extension warns of results that lack removed events, and reads one state of a store in a statement.
+load ../lib/load
+
+setup() {
+    esdb_setup
+    needs_built esdb.so
+    if is_variant && [[ ${CC:-} == *clang* ]]; then skip "clang's sanitizers cannot be loaded into sqlite3"; fi
+    new_store s
+    { events 3 a && events 2 b; } | esdb-append -q
+}
+
+sql() {
+    "$REPO/tests/sql/with-extension" "${SQLITE3:-sqlite3}" -batch -init /dev/null :memory: '.load esdb' "$@"
+}
+
+# Runs the program on standard input. In its statements, append() adds an event to the store.
+program() {
+    "$REPO/tests/sql/with-extension" /usr/bin/python3 -c '
+import sqlite3, subprocess, sys
+db = sqlite3.connect(":memory:")
+db.enable_load_extension(True)
+db.load_extension("esdb")
+db.create_function("append", 0, lambda: subprocess.call("esdb-append -q -t A --no-data b".split()))
+exec(sys.stdin.read())'
+}
+
+# warns COUNT STATEMENT...
+warns() {
+    run -0 --separate-stderr sql "${@:2}"
+    assert_equal "$2: $(grep -c '^esdb_events: warning: a: retention has removed' <<<"$stderr")" "$2: $1"
+    [ "$1" != 0 ] || assert_equal "$stderr" ''
+}
+
+@test "a statement that reaches removed events warns once, and no other does" {
+    local all="esdb_events('s')" rest
+    warns 0 "SELECT count(*) FROM $all"
+    esdb-scavenge -q --keep 1 --no-require-snapshot a
+    warns 1 "SELECT count(*) FROM $all"
+    assert_output 3
+    warns 2 "SELECT count(*) FROM $all" "SELECT sum(version) FROM $all"
+    for rest in "WHERE stream_id = 'a'" "WHERE stream_id GLOB 'a*'" "WHERE stream_id IN ('a', 'b')" 'WHERE position = 1' \
+        "WHERE event_id = 'gone'" 'LIMIT 1' 'ORDER BY position DESC' "x JOIN $all y USING (stream_id)" \
+        "UNION ALL SELECT * FROM $all" "x WHERE (SELECT count(*) FROM $all y WHERE y.position <= x.position) > 0"; do
+        warns 1 "SELECT * FROM $all $rest"
+    done
+    for rest in "WHERE stream_id = 'b'" "WHERE stream_id GLOB 'b*'" 'WHERE position >= 2' "WHERE stream_id = 'a' AND version > 1" \
+        "WHERE event_id = '$(esdb-read a -R --jq .event_id)'" 'ORDER BY position DESC LIMIT 3' \
+        "WHERE epoch_us > $(esdb-read a --jq .epoch_us)"; do
+        warns 0 "SELECT * FROM $all $rest"
+    done
+    # The last of many rounds of a join.
+    for rest in '1 1' '2 0'; do
+        warns "${rest#* }" "SELECT count(*) FROM json_each('[$(seq -s , 40 -1 "${rest% *}")]') CROSS JOIN $all WHERE position >= value"
+    done
+    warns 0 "SELECT count(*) FROM esdb_events('s', '', '', 'ignore-removals')"
+    esdb-scavenge -q --before-version 3 --no-require-snapshot a
+    warns 1 "SELECT count(*) FROM $all WHERE stream_id = 'a'"
+    assert_output 0
+}
+
+@test "the warning reaches SQLite's log, and a program that runs several statements at once" {
+    esdb-scavenge -q --keep 1 --no-require-snapshot a
+    warns 1 '.log stdout' "SELECT count(*) FROM esdb_events('s')"
+    assert_line --partial '(28) esdb_events: a: retention has removed'
+    run -0 program <<'END'
+unfinished = db.execute("VALUES (1), (2), (3)")
+db.execute("SELECT (SELECT count(*) FROM esdb_events('s') WHERE position < value) FROM json_each('[7, 8, 9]')").fetchall()
+END
+    assert_equal "${#lines[@]}" 1
+    assert_output --partial 'retention has removed'
+}
+
+@test "all uses of a store in a statement end at the same event, and a later statement sees more" {
+    run -0 program <<'END'
+count = "(SELECT count(*) FROM esdb_events('s'))"
+print(db.execute(f"SELECT {count}, append(), (SELECT count(*) FROM esdb_events('./s')), (SELECT position FROM esdb_end('s'))").fetchall())
+print(db.execute(f"SELECT {count}, append(), (SELECT count(*) FROM esdb_events('s', '', '', 'consistent'))").fetchall())
+unfinished = db.execute("SELECT * FROM esdb_events('s')")
+db.execute("SELECT append()").fetchall()
+print(db.execute(f"SELECT {count}").fetchall(), len(unfinished.fetchall()))
+END
+    assert_output $'[(5, 0, 5, 5)]\n[(6, 0, 7)]\n[(8,)] 7'
+}
