@@ -22,6 +22,7 @@ pytest() {
 @test "threads, signals and forks" { pytest test_sharing.py; }
 @test "queries, conditions and removed events" { pytest test_queries.py; }
 @test "an aggregate is loaded whole or not at all" { pytest test_aggregates.py; }
+@test "a number is not rounded silently" { pytest test_numbers.py; }
 @test "no event is skipped under signals, time-outs and cancellations" { pytest test_interruptions.py; }
 @test "collecting a closed reader cannot swallow Ctrl-C" { pytest test_collecting.py; }
 @test "200 threads work with 1,024 open files" { pytest test_many_threads.py; }

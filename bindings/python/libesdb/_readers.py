@@ -31,6 +31,7 @@ from typing import Any, Self, TypeVar
 from . import _native as c
 from ._errors import Closed, Corrupt, Error, Incomplete, Invalid, NotFound, Timeout, UsageError, ask, call, check
 from ._handles import Finalized, Handle, in_sources
+from ._numbers import Rounded, parse_exactly, warn_of_rounding
 from ._values import Event, decode_event
 
 T = TypeVar("T")
@@ -87,6 +88,7 @@ class Source(Finalized, Iterator[Event], AsyncIterator[Event]):
         self._is_closed = False
         self._is_in_use = False
         self._must_sleep = False  # _advance() has left the waiting to its caller
+        self._has_warned_of_rounding = False
         self._key = object()
         self._db = handle.db
         self._lock = handle.lock
@@ -149,13 +151,22 @@ class Source(Finalized, Iterator[Event], AsyncIterator[Event]):
             if is_locked == [True]:
                 self._lock.release()
 
+    def _parse(self, text: str) -> Any:
+        if not self._has_warned_of_rounding:
+            try:
+                return parse_exactly(text)
+            except Rounded:
+                warn_of_rounding(f"position {self._event.position}, and perhaps later events")
+                self._has_warned_of_rounding = True
+        return json.loads(text)
+
     def _copy_event(self) -> Event | Invalid:
         assert self._is_in_use  # the event points into the library's memory
         line = create_string_buffer(c.event_json_room(self._event))
         length = c.event_json(self._event, line)
         text = line.raw[:length].decode()
         try:
-            members = json.loads(text)
+            members = self._parse(text)
         except ValueError as cause:
             if not _has_overlong_integer(text):
                 raise  # it is from a signal handler

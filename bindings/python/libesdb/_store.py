@@ -6,7 +6,6 @@ memory is copied before the handle goes back. Readers and subscriptions keep the
 
 import errno
 import functools
-import json
 import os
 import time
 import weakref
@@ -32,6 +31,7 @@ from ._errors import (
     warn,
 )
 from ._handles import Handle, Pool
+from ._numbers import parse_json
 from ._query import (
     Query,
     Selection,
@@ -285,8 +285,8 @@ class Store:
                 call(c.seen, handle.db, encode_query(query, handle.db), condition)
                 seen = c.take(condition)
                 call(c.aggregate_load, handle.db, c.text(stream), flags, _location(archive), loaded)
-            snapshot = decode_snapshot(loaded.snapshot) if loaded.snapshot.memory else None
-            events = [decode_event(members) for members in json.loads(loaded.events)]
+            snapshot = decode_snapshot(stream, loaded.snapshot) if loaded.snapshot.memory else None
+            events = [decode_event(members) for members in parse_json(loaded.events.decode(), stream)]
             return Aggregate(snapshot, events, loaded.version, seen, read_at.value)
         finally:
             c.aggregate_release(loaded)
@@ -310,7 +310,7 @@ class Store:
         with self._borrow(consistent) as handle:
             flags = c.UPCAST if upcast else 0
             call(c.stream_load, handle.db, c.text(stream), c.number(from_version), flags, array, version)
-        objects = json.loads(c.take(array))
+        objects = parse_json(c.take(array), stream)
         events = [decode_event(members) for members in objects]
         return events, version.value
 
@@ -439,7 +439,7 @@ class Store:
                 if q.limit > 0 and (missing := ask(c.fold_past_is_whole, fold, handle.db, q)):
                     raise Incomplete(f"as_of: {missing}")
                 call(c.fold_next, fold, result)
-                value = json.loads(c.bytes_of(result.state))
+                value = parse_json(c.bytes_of(result.state).decode(), "the result of a fold")
                 state = State(value, result.version)
                 if save_every is not None:
                     call(c.fold_save, fold, handle.db, c.number(save_every, least=1))
@@ -484,7 +484,7 @@ class Store:
         except NotFound:
             return None
         try:
-            return decode_snapshot(snapshot)
+            return decode_snapshot(stream, snapshot)
         finally:
             c.snapshot_release(snapshot)
 

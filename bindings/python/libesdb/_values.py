@@ -10,6 +10,7 @@ from uuid import UUID
 
 from . import _native as c
 from ._errors import UsageError, call
+from ._numbers import parse_json
 
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
 
@@ -105,9 +106,9 @@ def encode_event(stream: str | UUID, event: NewEvent) -> Any:
     return new
 
 
-def decode_snapshot(snapshot: Any) -> State:
+def decode_snapshot(stream: str | UUID, snapshot: Any) -> State:
     value = c.bytes_of(snapshot.state)
-    return State(json.loads(value) if snapshot.json else value, snapshot.version)
+    return State(parse_json(value.decode(), f"the snapshot of {stream}") if snapshot.json else value, snapshot.version)
 
 
 def decode_event(members: dict[str, Any]) -> Event:

@@ -1,0 +1,50 @@
+"""Parses JSON, and notices numbers that a float cannot hold. A store keeps numbers as they were written."""
+
+import json
+import math
+import sys
+from typing import Any
+
+from ._errors import logger
+
+_EXACT_LENGTH = sys.float_info.dig + 1  # so many digits survive, and the point
+
+
+class Rounded(Exception):
+    pass
+
+
+def _digits(text: str) -> str:
+    return text.lower().partition("e")[0].replace(".", "").strip("-0")
+
+
+def _is_written_as(number: float, text: str) -> bool:
+    """Programs print a float with the fewest digits that identify it, or with a fixed number of them."""
+    digits = _digits(text)
+    if not digits:
+        return True
+    return math.isfinite(number) and digits in (_digits(repr(number)), _digits(f"{number:.{len(digits) - 1}e}"))
+
+
+def _exact_float(text: str) -> float:
+    number = float(text)
+    if len(text) <= _EXACT_LENGTH and 1e-300 < abs(number) < 1e300:
+        return number
+    if repr(number) == text or _is_written_as(number, text):
+        return number
+    raise Rounded
+
+
+parse_exactly = json.JSONDecoder(parse_float=_exact_float).decode
+
+
+def warn_of_rounding(place: object) -> None:
+    logger.warning("%s: a number was rounded, because a float cannot hold it", place)
+
+
+def parse_json(text: str, place: object) -> Any:
+    try:
+        return parse_exactly(text)
+    except Rounded:
+        warn_of_rounding(place)
+    return json.loads(text)
