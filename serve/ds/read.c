@@ -2,14 +2,17 @@
  *
  * Every step loads the stream and reads one chunk, so a reader that waits is only an offset. */
 #include <inttypes.h>
+#include <stdatomic.h>
 #include <time.h>
 
+#include "libcore/base/error.h"
 #include "libcore/query/one_event.h"
 #include "serve/ds/stream.h"
 #include "serve/http/bookmarks.h"
 
 #define CHUNK_SIZE (1u << 20) /* an answer ends with the message that reaches this size */
 #define CHUNK_EVENTS 65536    /* since messages can be empty */
+#define COMPLAINT_INTERVAL_MS 60000
 
 /* The protocol's cursor, which keeps caches from repeating an answer: the number of an interval since 2024-10-09. */
 #define CURSOR_EPOCH_S 1728432000
@@ -24,6 +27,7 @@ struct reader {
     enum { CATCH_UP, LONG_POLL, SSE } mode;
     enum { FROM_START, FROM_NOW, FROM_OFFSET } from; /* as requested */
     bool has_begun;
+    bool has_warned_of_ttl;
     struct ds_offset offset; /* advances */
     struct es_ds_generation generation;
     uint64_t cursor; /* the lowest to answer with */
@@ -167,11 +171,34 @@ static bool check_offset(struct http_request *r) {
     return rc == 0 || refuse(r, rc, &err);
 }
 
+/* The server's log gets the warning too, since the operator can mend the cause, and a follower's headers may be gone. */
+static void prolong(struct http_request *r) {
+    static _Atomic uint64_t next_complaint_ms;
+    struct reader *d = r->state;
+    struct esdb_error why = {0};
+
+    if (sv_ds_prolong(r->db, &d->stream, &why))
+        return;
+    if (!d->has_warned_of_ttl)
+        sv_warn(r, why.text);
+    d->has_warned_of_ttl = true;
+
+    uint64_t now_ms = es_monotonic_ms(), due_ms = next_complaint_ms;
+
+    if (now_ms >= due_ms && atomic_compare_exchange_strong(&next_complaint_ms, &due_ms, now_ms + COMPLAINT_INTERVAL_MS))
+        es_notice("warning: %s", why.text);
+}
+
 /* False: the answer is a problem. */
 static bool prepare(struct http_request *r) {
+    const struct reader *d = r->state;
+    bool is_first = !d->has_begun;
+
     if (!load(r) || !check_offset(r))
         return false;
-    sv_ds_prolong(r->db, &((struct reader *)r->state)->stream);
+    if (is_first)
+        sv_ds_warn_of_lost_lifetime(r, &d->stream);
+    prolong(r);
     return true;
 }
 

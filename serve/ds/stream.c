@@ -5,6 +5,7 @@
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
 #include "format/tombstone_record.h"
+#include "libcore/base/error.h"
 #include "libcore/query/one_event.h"
 #include "serve/http/bookmarks.h"
 #include "serve/http/server.h"
@@ -81,6 +82,11 @@ static bool take_foreign(void *context, const struct esdb_event *e) {
     return true;
 }
 
+static void drop_lifetime(struct ds_stream *s) {
+    s->has_lost_lifetime |= s->settings.ttl_s != ES_DS_NEVER || s->settings.expires_us != ES_DS_NEVER;
+    s->settings.ttl_s = s->settings.expires_us = ES_DS_NEVER;
+}
+
 /* Other tools know nothing of lifetimes, and may append after the end. A reader must not delete what they were told is stored, so
  * the stream then has no end. The messages of the record's own frame have its time; so has every event while the clock is behind. */
 static int lift_expiry(esdb *db, struct ds_stream *s, uint64_t newest_us, struct esdb_error *err) {
@@ -92,7 +98,7 @@ static int lift_expiry(esdb *db, struct ds_stream *s, uint64_t newest_us, struct
     if (!is_later)
         rc = read_back(db, fmt_text(s->name), s->end_position, take_foreign, &is_later, err);
     if (is_later)
-        s->settings.expires_us = ES_DS_NEVER;
+        drop_lifetime(s);
     return rc;
 }
 
@@ -120,7 +126,7 @@ static bool take_undelete(void *context, const struct esdb_event *e) {
     if (!fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_UNDELETED)))
         return false;
     if (e->epoch_us >= s->settings.expires_us)
-        s->settings.expires_us = ES_DS_NEVER;
+        drop_lifetime(s);
     if (e->epoch_us > s->used_us)
         s->used_us = e->epoch_us;
     return true;
@@ -131,7 +137,7 @@ static int honour_undelete(esdb *db, struct ds_stream *s, struct esdb_error *err
     char system[FMT_NAME_ROOM];
 
     if (s->start < s->generation.first)
-        s->settings.ttl_s = s->settings.expires_us = ES_DS_NEVER;
+        drop_lifetime(s);
     if (!is_expired(s))
         return 0;
     return read_back(db, fmt_name_join(system, FMT_META_PREFIX, fmt_text(s->name)), UINT64_MAX, take_undelete, s, err);
@@ -319,13 +325,30 @@ static int expire(esdb *db, const struct ds_stream *s, struct esdb_error *err) {
     return rc == ESDB_ENOTFOUND || sv_ds_is_outdated(rc, err) ? 0 : rc;
 }
 
-void sv_ds_prolong(esdb *db, const struct ds_stream *s) {
-    if (s->settings.ttl_s == ES_DS_NEVER || sv_options.read_only ||
-        es_store_clock_guess(&s->clock) < s->used_us + SLACK_US(s->settings.ttl_s))
-        return;
-    esdb_set_lock_timeout(db, PROLONG_TIMEOUT_MS);
-    save(db, s, NULL); /* after a conflict, somebody else has prolonged it */
-    esdb_set_lock_timeout(db, HTTP_LOCK_MS);
+bool sv_ds_prolong(esdb *db, const struct ds_stream *s, struct esdb_error *why) {
+    struct esdb_error err = {0};
+    const char *cause = "the server is read-only";
+
+    if (s->settings.ttl_s == ES_DS_NEVER || es_store_clock_guess(&s->clock) < s->used_us + SLACK_US(s->settings.ttl_s))
+        return true;
+    if (!sv_options.read_only) {
+        esdb_set_lock_timeout(db, PROLONG_TIMEOUT_MS);
+        int rc = save(db, s, &err);
+
+        esdb_set_lock_timeout(db, HTTP_LOCK_MS);
+        if (rc == 0 || rc == ESDB_ECONFLICT) /* after a conflict, somebody else has prolonged it */
+            return true;
+        cause = err.text[0] ? err.text : esdb_strerror(rc);
+    }
+    es_fail(why, ESDB_EUNAVAILABLE,
+            "%s: the stream may expire although it is being read, because reads cannot be recorded: %s", s->name,
+            cause);
+    return false;
+}
+
+void sv_ds_warn_of_lost_lifetime(struct http_request *r, const struct ds_stream *s) {
+    if (s->has_lost_lifetime)
+        sv_warn(r, "the stream no longer expires, because events outside its lifetime were appended or undeleted");
 }
 
 int sv_ds_wait_ms(const struct ds_stream *s, int max_ms) {
@@ -401,6 +424,7 @@ void sv_ds_set_tail(struct http_request *r, const struct ds_stream *s) {
 
     sv_ds_make_offset(r->db, s, s->tail.version, s->tail.position, &offset);
     sv_ds_set_offset(r, s, &offset);
+    sv_ds_warn_of_lost_lifetime(r, s);
 }
 
 bool sv_ds_not_found(struct http_request *r) {

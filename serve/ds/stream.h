@@ -24,7 +24,8 @@ struct ds_tail {
 struct ds_stream {
     const char *name;
     bool exists;
-    bool is_forbidden; /* permanently deleted */
+    bool is_forbidden;      /* permanently deleted */
+    bool has_lost_lifetime; /* through an append or undelete by another tool */
     struct es_ds_generation generation;
     struct es_ds_settings settings;
     uint64_t deleted_before;
@@ -73,8 +74,11 @@ int sv_ds_delete(esdb *db, const struct ds_stream *s, struct esdb_error *err);
 
 /* ---- lifetimes ---- */
 
-/* Records that a stream with a TTL is being read, if that is due and possible. */
-void sv_ds_prolong(esdb *db, const struct ds_stream *s);
+/* Records that a stream with a TTL is being read, if that is due. False: it cannot be recorded, and `why` is a warning. */
+bool sv_ds_prolong(esdb *db, const struct ds_stream *s, struct esdb_error *why);
+
+/* Warns the client if the stream no longer has the lifetime that it was given. */
+void sv_ds_warn_of_lost_lifetime(struct http_request *r, const struct ds_stream *s);
 
 /* Returns how long a reader may wait before it must load the stream again, to prolong it or see it expire. */
 int sv_ds_wait_ms(const struct ds_stream *s, int max_ms);
@@ -84,7 +88,7 @@ int sv_ds_wait_ms(const struct ds_stream *s, int max_ms);
 /* Makes the offset before a version. `position`: as in struct ds_tail. */
 void sv_ds_make_offset(esdb *db, const struct ds_stream *s, uint64_t version, uint64_t position, struct ds_offset *out);
 
-/* Set Stream-Next-Offset, and Stream-Closed if that is the end of a closed stream. */
+/* Set Stream-Next-Offset, and Stream-Closed if that is the end of a closed stream. The second also warns of a lost lifetime. */
 void sv_ds_set_offset(struct http_request *r, const struct ds_stream *s, const struct ds_offset *offset);
 void sv_ds_set_tail(struct http_request *r, const struct ds_stream *s);
 

@@ -228,6 +228,7 @@ is_gone() {
         expect 201 PUT /ds/$name "${JSON[@]}" -H 'Stream-Expires-At: 2001-01-01T00:00:00Z' -d 1
         esdb-append -q -t A --data-json 2 $name
         holds $name '[1,2]'
+        assert_regex "$(header Esdb-Message)" 'no longer expires'
         expect 200 HEAD /ds/$name
         assert_equal "$(header Stream-Expires-At)" ''
         jq -nc '{event_type: "T", epoch_us: ((now + 3600) * 1e6 | floor)}' | esdb-append -q --preserve future
@@ -374,4 +375,23 @@ is_gone() {
     esdb-stream undelete old
     expect 200 HEAD /ds/old
     assert_equal "$(header Stream-TTL)" ''
+    assert_regex "$(header Esdb-Message)" 'no longer expires'
+    holds past '[1]'
+    assert_regex "$(header Esdb-Message)" 'no longer expires'
+    holds idle '[1]'
+    assert_equal "$(header Esdb-Message)" ''
+}
+
+@test "a read that cannot keep a stream alive warns the client, and the operator once" {
+    jq -nc '{stream_id: "$ds:s", event_type: "$ds-state", epoch_us: ((now - 1200) * 1e6 | floor),
+        data: {first: 0, created: 1, content_type: "text/plain", ttl: 3600}}' | esdb-append -q --system --preserve
+    start_server --read-only
+    for _ in 1 2; do
+        holds s ''
+        assert_regex "$(header Esdb-Message)" '^"s: the stream may expire .* read-only"$'
+    done
+    assert_equal "$(grep -c 'may expire' server.err)" 1
+    second_server
+    holds s ''
+    assert_equal "$(header Esdb-Message)" ''
 }
