@@ -3,6 +3,7 @@ import {el, fill} from './elements.js';
 import {request} from './requests.js';
 import {locate} from './selection.js';
 
+// The label that marks a message as a hint; see cmd/select/hints.h. Nothing here depends on what a hint says.
 const PREFIX = 'hint: ';
 
 async function hintsFor(selection, signal) {
