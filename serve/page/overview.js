@@ -1,7 +1,7 @@
 // What a selection contains: how many events and when, its types and categories, and the values of one member.
 // Each part narrows the selection.
 import {chart} from './chart.js';
-import {address, count, el, fill, number, updateRows, visible} from './elements.js';
+import {address, count, el, fill, number, time, updateRows, visible} from './elements.js';
 import {ValueCounts, namesIn, valueText} from './members.js';
 import {escapePattern, token} from './requests.js';
 import {locate} from './selection.js';
@@ -11,6 +11,7 @@ import {utcText} from './times.js';
 
 const [NAMES_FIRST, NAMES_MAX] = [8, 500];
 const UPDATE_MS = 1000;
+const FRESH_MS = 5000; // after this, the page says how old its counts are
 const KEEP_MS = 300000;
 
 // Counts that took a while are kept, for the way back from an event or a narrower selection. Not for long: they miss deletions.
@@ -46,20 +47,22 @@ function names(title, addressOf, {kind = title.toLowerCase(), labelOf = name => 
 // the lines of all selected events, if the caller has them.
 export function overview(view, filters, selection, lifetime) {
   const narrowed = more => address(view, {...filters, ...more}), key = `${token} ${JSON.stringify(selection)}`;
-  const total = el('b.total'), top = el('div.summary', total);
+  const total = el('b.total'), began = el('span'), top = el('div.summary', total);
+  const age = el('p.age.quiet', 'Events deleted since ', began, ' are still counted. ', el('button', {onclick: countAgain}, 'Count again'));
   const bars = chart((since, before) => { location.hash = narrowed({since: utcText(since), before: utcText(before)}); });
   const types = names('Types', name => narrowed({type: escapePattern(name)}));
   const categories = view === 'events' && names('Categories', name => narrowed({category: name || '-'}));
   const [member] = namesIn(filters.by);
   const values = member && names(member, json => narrowed({value: `${member}=${json}`}),
     {kind: 'values', labelOf: json => json === 'null' ? '(none)' : valueText(json)});
-  const card = el('section.overview.card', {ariaLabel: 'Overview'}, top, bars, types, categories, values);
-  let tally = kept.get(key), valueCounts, known, updates = 0, counted = 0;
+  const card = el('section.overview.card', {ariaLabel: 'Overview'}, top, bars, types, categories, values, age);
+  let tally = kept.get(key), valueCounts, known, updates = 0, counted = 0, mustRestart = false;
 
   function show() {
     const sum = tally.counts.reduce((a, b) => a + b, 0);
     card.hidden = sum === 0 && tally.pending.size === 0;
     fill(total, count(sum, 'event'), tally.pending.size > 0 && ' so far');
+    fill(began, time(tally.beganMs * 1000));
     bars.show(tally);
     types.show(tally.types);
     if (categories) categories.show(tally.categories);
@@ -67,10 +70,13 @@ export function overview(view, filters, selection, lifetime) {
 
   async function load(signal, progress) {
     const update = updates;
+    if (tally) age.hidden = Date.now() - tally.beganMs < FRESH_MS;
     if (counted === update) return;
     const extent = known?.length === 0 ? undefined : await locate(selection, signal);
     if (extent) {
-      if (!tally?.canExtend(extent)) {
+      if (mustRestart || !tally?.canExtend(extent)) {
+        mustRestart = false;
+        kept.delete(key);
         tally = new Tally(extent);
         valueCounts = undefined;
       }
@@ -92,10 +98,16 @@ export function overview(view, filters, selection, lifetime) {
     counted = update;
   }
 
+  function countAgain() {
+    mustRestart = true;
+    update();
+  }
+
   function update(lines) {
     known = lines;
     if (updates++ === 0) top.append(task(lifetime, 'Counting', load, {again: true, pollMs: UPDATE_MS}));
   }
+  age.hidden = true;
   if (tally) show();
   return Object.assign(card, {update});
 }

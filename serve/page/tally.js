@@ -18,17 +18,20 @@ export class Tally {
   types = new Map();
   categories = new Map(); // null: there are too many
   pending = new Set();    // of {from, to, index}: the events between two positions, in one period or in all
+  beganMs = Date.now();   // what is deleted after this may have been counted already
 
   // `extent` is from locate().
   constructor(extent) {
     this.period = periodOf(extent);
     this.edges = [this.period.begin(extent.first.ms, 0)];
+    this.first = extent.first;
     this.last = {position: extent.first.position - 1, ms: extent.first.ms};
   }
 
-  // False if the chart needs longer periods by now, or the store has gone back.
+  // False if the chart needs longer periods by now, or events at either end are gone.
   canExtend(extent) {
-    return periodOf(extent) === this.period && extent.first.ms >= this.edges[0] && extent.last.position >= this.last.position;
+    return periodOf(extent) === this.period && extent.first.ms >= this.edges[0] && extent.first.position === this.first.position &&
+      extent.last.position >= this.last.position;
   }
 
   // Counts what has not been counted yet, newest first. `known`: the lines of all selected events, if the caller has them.

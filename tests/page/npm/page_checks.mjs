@@ -426,6 +426,19 @@ test('the nodes of a cluster are listed', async t => {
   assert.deepEqual(await onPhone(page), ['Node', 'Role', 'Connection']);
 });
 
+test('counts say that they miss deletions, and can be made again', async t => {
+  const store = newStore('recounted', ['a', 'b', 'c'].map(stream => event(stream, 'A')));
+  const {url} = await serve(t, ['-S', store]), page = await open(t, url + '#/events');
+  await page.shows('.total', ['3 events']);
+  tool('stream', ['delete', '-S', store, 'b']);
+  await page.shows('.age:not([hidden])', /Events deleted since .* are still counted/);
+  await page.activate('.age button');
+  await page.shows('.total', ['2 events']);
+  tool('stream', ['delete', '-S', store, 'a']);
+  append(store, [event('c', 'B')]);
+  await page.shows('.total, .types .chip', ['2 events', 'A 1', 'B 1']);
+});
+
 test('members of the data are columns and are counted, times may be relative, and slips get hints', async t => {
   const daysAgo = days => (Date.now() - days * 86400000) * 1000;
   const store = newStore('requests', [
