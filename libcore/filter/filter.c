@@ -60,6 +60,20 @@ static int add_type(struct es_filter *f, struct esdb_text type, bool as_is) {
     return rc;
 }
 
+/* Nobody escapes a letter, so such a backslash separates the parts of a name, as in App\Seat. */
+static bool is_namespaced(struct esdb_text type) {
+    bool found = false;
+    for (size_t i = 0; i < type.len; i++) {
+        if (type.at[i] == '*' || type.at[i] == '?')
+            return false;
+        if (type.at[i] == '\\' && ++i < type.len) {
+            const unsigned char next = (unsigned char)type.at[i];
+            found |= next >= 0x80 || ((next | 0x20) >= 'a' && (next | 0x20) <= 'z');
+        }
+    }
+    return found;
+}
+
 /* Every type selects itself. As a pattern, a type with a backslash does not match its own spelling, so it is also added as a name. */
 static int copy_types(struct es_filter *f, const struct esdb_query *q) {
     f->types = calloc(2 * q->type_count + 1, sizeof *f->types);
@@ -68,7 +82,8 @@ static int copy_types(struct es_filter *f, const struct esdb_query *q) {
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < q->type_count; i++) {
         struct esdb_text type = q->types[i];
-        rc = add_type(f, type, false);
+        if (!is_namespaced(type))
+            rc = add_type(f, type, false);
         if (rc == 0 && type.len > 0 && memchr(type.at, '\\', type.len))
             rc = add_type(f, type, true);
     }

@@ -42,11 +42,11 @@ selects() {
 # bats test_tags=quick
 @test "backslashes still escape in patterns of types" {
     add "$TYPE" AppSeatReserved 'a*' ab
-    selects '0 1' --all -t "$TYPE"
-    selects '2 3' --all -v -t "$TYPE"
+    selects 0 --all -t "$TYPE"
+    selects '1 2 3' --all -v -t "$TYPE"
     selects 0 --all -t 'App\\Seat\\Reserved'
     selects 0 --all -t 'App\\Seat\\*'
-    selects '0 1' --all -t "$TYPE" -t 'App\\Seat\\Reserved'
+    selects 0 --all -t "$TYPE" -t 'App\\Seat\\Reserved'
     selects 2 --all -t 'a\*'
 }
 
