@@ -1,4 +1,5 @@
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "libcore/base/error.h"
@@ -21,7 +22,7 @@ struct walk {
     struct es_trace_set seen; /* its positions lead from the event to its root */
     struct es_buffer id;      /* id of the next cause */
     uint64_t repeated;        /* the position that occurred twice */
-    bool is_cycle, is_broken;
+    bool is_cycle, is_broken, has_warned;
     uint64_t event_max;
 };
 
@@ -44,8 +45,30 @@ static int step(struct walk *w, const struct esdb_event *e, struct esdb_error *e
     return rc < 0 ? es_fail(err, rc, "%s", esdb_path(w->lookup->db)) : rc;
 }
 
+/* Warns of the first id for which the chain has to choose an event. Call it before looking up that event, which it would
+ * invalidate. Damage that only this search meets does not make the chain incomplete. */
+static void warn_if_shared(struct walk *w, struct esdb_text id) {
+    struct es_found found;
+    struct esdb_event e;
+    if (w->has_warned)
+        return;
+    const struct esdb_error damage = w->lookup->damage;
+    es_found_open(&found, w->lookup, FMT_EVENT_KEY_ID, id, false, 0, UINT64_MAX);
+    if (es_found_next(&found, &e, NULL) == 0) {
+        const uint64_t first = e.position;
+        w->has_warned = es_found_next(&found, &e, NULL) == 0;
+        if (w->has_warned)
+            es_notice("warning: several events have the id %.*s (first at positions %" PRIu64 " and %" PRIu64
+                      "), and the chain follows only one of them",
+                      (int)id.len, id.at, first, e.position);
+    }
+    es_found_close(&found);
+    w->lookup->damage = damage;
+}
+
 static int climb(struct walk *w, struct esdb_text id, struct esdb_error *err) {
     struct esdb_event e;
+    warn_if_shared(w, id);
     int rc = es_found_first(w->lookup, id, false, 0, UINT64_MAX, &e, err);
     if (rc == ESDB_END)
         return w->lookup->damage.code ? 0 : es_fail(err, ESDB_ENOTFOUND, "no event has this id");
@@ -54,6 +77,7 @@ static int climb(struct walk *w, struct esdb_text id, struct esdb_error *err) {
         rc = step(w, &e, err);
         if (rc != 1)
             return rc;
+        warn_if_shared(w, es_buffer_text(&w->id));
         rc = find_cause(w->lookup, es_buffer_text(&w->id), position, &e, err);
     }
     w->is_broken = rc == ESDB_END;
