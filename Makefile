@@ -47,7 +47,7 @@ LIBS_esdb-backup := xxhash
 LIBS_esdb-bench := m
 LIBS_esdb-http := curl
 LIBS_esdb-httpd := z
-LIBS_esdb-jq := jq dl
+LIBS_esdb-jq := jq dl m
 LIBS_esdb-tar := archive
 # Peers that tests compare with: linked as they come.
 LIBS_fuzz_decompress := z

@@ -5,6 +5,7 @@
  * Works with jq 1.6 to 1.8.
  */
 #include <errno.h>
+#include <fenv.h>
 #include <jq.h>
 #include <malloc.h>
 #include <stdbool.h>
@@ -15,6 +16,7 @@
 #include <unistd.h>
 
 #include "cmd/helpers/jq/answer_cache.h"
+#include "cmd/helpers/jq/large_number.h"
 #include "cmd/helpers/jq/time_limit.h"
 #include "cmd/helpers/sandbox.h"
 #include "cmd/helpers/socket.h"
@@ -395,6 +397,7 @@ static jv reduce_one(jv state, struct esdb_text json) {
         jv_free(state);
         return jv_invalid();
     }
+    feclearexcept(FE_INEXACT); /* see reduce_line() */
     jq_start(program.jq, state, 0);
     for (; jv_is_valid(v = jq_next(program.jq)); count++) {
         jv_free(next);
@@ -409,8 +412,11 @@ static jv reduce_one(jv state, struct esdb_text json) {
     return jv_invalid();
 }
 
+/* The caller checks only the last state of a line, and after a failure sends the events one by one. So the line fails if an
+ * earlier state has a large number that may have been rounded. The processor tells whether anything was rounded. Fractions
+ * nearly always are, so the search may visit only as many values as the line has bytes: it must not take quadratic time. */
 static enum verdict reduce_line(struct esdb_text line) {
-    size_t whole_len = line.len;
+    size_t whole_len = line.len, visits_left = line.len;
     struct esdb_text first = take_text(&line);
 
     begin_input(first.len);
@@ -421,6 +427,11 @@ static enum verdict reduce_line(struct esdb_text line) {
 
         begin_input(first.len + json.len);
         state = reduce_one(state, json);
+        if (line.len > 0 && fetestexcept(FE_INEXACT) && has_large_number(jv_copy(state), &visits_left)) {
+            jv_free(state);
+            set_message(jv_string("a number was rounded"));
+            return FAILED;
+        }
     }
     if (!jv_is_valid(state))
         return FAILED;
