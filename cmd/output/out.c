@@ -251,9 +251,13 @@ int cmd_finish_printing(int status) {
     return status;
 }
 
-static void warn_of_untimed(void) {
+static void warn_of_log_times(void) {
     struct es_untimed untimed = es_untimed_so_far();
+    const char *zone = es_foreign_zone_so_far();
 
+    if (zone)
+        cmd_message("warning: --log-time: times in %s were read as local time, which differs; set TZ to the log's zone",
+                    zone);
     if (untimed.count > 0)
         cmd_message("warning: --log-time: left out %llu event%s without a readable time (first at position %llu)",
                     (unsigned long long)untimed.count, untimed.count == 1 ? "" : "s",
@@ -266,7 +270,7 @@ int cmd_finish(int status) {
         cmd_pager_finish();
         if (cmd_out_flush(&standard) != 0 && status == 0)
             status = ES_EXIT_SYSTEM;
-        warn_of_untimed(); /* before closing: under a server, messages take the same descriptor */
+        warn_of_log_times(); /* before closing: under a server, messages take the same descriptor */
         if (close(standard.fd) != 0 && errno != EINTR && !standard.failed) {
             cmd_message("closing standard output: %s", strerror(errno));
             if (status == 0)
@@ -274,7 +278,7 @@ int cmd_finish(int status) {
         }
         standard = (struct cmd_out){.fd = -1};
     } else {
-        warn_of_untimed();
+        warn_of_log_times();
     }
     return status;
 }

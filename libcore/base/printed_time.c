@@ -13,6 +13,7 @@
 
 #include "format/text/compare.h"
 #include "format/text/digits.h"
+#include "libcore/base/zone_names.h"
 #include "libcore/os/c_locale.h"
 #include "libcore/os/clock.h"
 
@@ -609,11 +610,15 @@ bool es_event_time_is_ahead(uint64_t epoch_us) {
 
 /* ---- lines of logs ---- */
 
-/* Takes a zone only if it cannot be the beginning of the message, as "INFO" or "-12 degrees" could. */
+/* Takes a zone only if it cannot be the beginning of the message, as "INFO" or "-12 degrees" could. Notes a word
+ * that may be an abbreviation. */
 static void take_certain_zone(struct scan *s) {
     skip_blanks(s);
     bool is_attached = fmt_is_digit(s->at[-1]);
+    struct esdb_text word = next_word(s);
 
+    if (!s->zone.at && (word.at + word.len == s->end || is_delimiter(word.at[word.len]) || word.at[word.len] == ':'))
+        s->zone = word;
     s->has_offset = take_word(s, "UTC") || take_word(s, "GMT") || (is_attached && take_word(s, "Z"));
     const char *sign = s->at;
     int64_t offset;
@@ -636,7 +641,6 @@ static bool take_with_year(struct scan *s) {
         return false;
     if (!ahead.has_offset)
         take_certain_zone(&ahead);
-    ahead.zone = (struct esdb_text){NULL, 0};
     *s = ahead;
     return true;
 }
@@ -683,6 +687,21 @@ static bool recall_local_offset(struct scan *s, int64_t shown, struct es_offset_
     return true;
 }
 
+/* The time is local whatever its abbreviation, which only decides between the two occurrences when the clocks go back. */
+static bool find_logged_offset(struct scan *s, int64_t shown, struct es_offset_cache *offsets) {
+    const struct esdb_text word = s->zone;
+
+    s->zone = (struct esdb_text){NULL, 0};
+    if (!recall_local_offset(s, shown, offsets))
+        return false;
+    const char *foreign = es_zone_contradicting(word, s->offset);
+
+    s->zone = word;
+    if (foreign && !find_local_offset(s, shown) && !offsets->foreign_zone)
+        offsets->foreign_zone = foreign;
+    return true;
+}
+
 static bool settle_logged(struct scan *s, struct es_offset_cache *offsets, uint64_t *epoch_us) {
     const char *order = order_of(s);
     int64_t days;
@@ -691,7 +710,7 @@ static bool settle_logged(struct scan *s, struct es_offset_cache *offsets, uint6
         return false;
     int64_t shown_us = days * DAY_SECONDS * SECOND + s->clock_us;
 
-    if (!s->has_offset && !recall_local_offset(s, shown_us / SECOND, offsets))
+    if (!s->has_offset && !find_logged_offset(s, shown_us / SECOND, offsets))
         return false;
     return settle(s, shown_us, epoch_us);
 }

@@ -28,6 +28,7 @@ struct es_log_time {
 };
 
 static _Thread_local struct es_untimed untimed;
+static const char *_Atomic foreign_zone; /* of the process, since threads that read ahead find it */
 
 /* ---- writing and compiling ---- */
 
@@ -144,8 +145,11 @@ bool es_log_time_read(struct es_log_time *t, const struct esdb_event *e, uint64_
         struct esdb_text text = text_at(&s->path, e, room);
         if (text.len > BEGINNING)
             text.len = BEGINNING;
-        if (text.at && es_logged_time(text, s->order, e->epoch_us, &t->offsets, epoch_us))
-            return true;
+        if (!text.at || !es_logged_time(text, s->order, e->epoch_us, &t->offsets, epoch_us))
+            continue;
+        if (t->offsets.foreign_zone && !foreign_zone)
+            foreign_zone = t->offsets.foreign_zone;
+        return true;
     }
     return false;
 }
@@ -167,4 +171,8 @@ void es_untimed_add(const struct esdb_event *e) {
 
 struct es_untimed es_untimed_so_far(void) {
     return untimed;
+}
+
+const char *es_foreign_zone_so_far(void) {
+    return foreign_zone;
 }
