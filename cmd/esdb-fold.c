@@ -103,9 +103,8 @@ static void check(const struct cmd_fold_request *r) {
 
     if (kind != ESDB_FOLD_TAGGED && flags & (ESDB_FOLD_DEEP | ESDB_FOLD_KEEP_TAGS))
         cmd_usage_error("--deep and --no-finalize only apply to tagged values");
-    if (kind != ESDB_FOLD_TAGGED && kind != ESDB_FOLD_REDUCE &&
-        (r->options.init.at || r->save_every || reverse || flags & ESDB_FOLD_NO_SNAPSHOTS))
-        cmd_usage_error("--init, --right, --save-snapshot and --no-snapshot only apply to tagged values and --reduce");
+    if (kind != ESDB_FOLD_TAGGED && kind != ESDB_FOLD_REDUCE && (r->options.init.at || r->save_every || reverse))
+        cmd_usage_error("--init, --right and --save-snapshot only apply to tagged values and --reduce");
     if (r->options.timeout_ms && kind != ESDB_FOLD_REDUCE && kind != ESDB_FOLD_COUNT)
         cmd_usage_error("--jq-timeout requires --reduce or --count");
     cmd_refuse_both("right", "save-snapshot");

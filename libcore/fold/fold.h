@@ -185,9 +185,14 @@ void es_fold_warn_of_init(esdb_fold *f, struct esdb_text stream, uint64_t remove
 /* A state starts from this snapshot: warns if the snapshot does not say how it was computed. */
 void es_fold_check_origin(esdb_fold *f, struct esdb_text stream, const struct esdb_snapshot *s);
 
-/* After a fold that uses no snapshots has read its events: warns if retention has removed some in the range of the query. */
+/* After a fold that uses no snapshots has read its events: warns if retention or a truncation has removed some in the range of the query. */
 int es_fold_check_removals(esdb_fold *f, esdb *db, struct es_stream_filter *streams, const struct esdb_query *q,
                            struct esdb_error *err);
+
+/* After a projection has continued from the position `passed`: warns if events were truncated before it could fold them, or
+ * if a stream that is in its state has been deleted since. */
+int es_fold_check_continued(esdb_fold *f, esdb *db, const struct esdb_query *q, uint64_t passed,
+                            struct esdb_error *err);
 
 /* ---- jq ---- */
 

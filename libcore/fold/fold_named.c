@@ -293,6 +293,7 @@ static int save_first(struct named *n, bool is_partial, struct esdb_error *err) 
 
 static int go_on(struct named *n, struct esdb_error *err) {
     esdb_fold *f = n->fold;
+    const bool wants_warnings = !(f->flags & ESDB_FOLD_NO_SNAPSHOTS);
     bool is_partial =
         !n->is_kept && es_projection_check_whole(n->db, n->made.query, 0, false, NULL) == ESDB_EINCOMPLETE;
     /* A new projection of a stream that has lost its first events needs a snapshot, like any fold of that stream. */
@@ -301,6 +302,8 @@ static int go_on(struct named *n, struct esdb_error *err) {
     int rc = fold_events(n, err);
     if (rc == 0 && n->rebuilds)
         rc = check_rebuilt(n, err);
+    if (rc == 0 && n->is_kept && wants_warnings)
+        rc = es_fold_check_continued(f, n->db, n->made.query, n->made.passed, err);
     if (rc < 0 || f->end == UINT64_MAX || f->state[0].missing) /* nothing was ever appended, or there is no state */
         return rc;
     struct esdb_subscription_counts counts = {.delivered = f->state[0].events};
