@@ -79,7 +79,8 @@ static char *print_decimal(char *p, uint64_t digits, size_t decimals) {
 static struct esdb_text print_double(double x, char room[ES_DOUBLE_ROOM]) {
     double size = fabs(x);
     char *p = signbit(x) ? mempcpy(room, "-", 1) : room;
-    if (size <= (double)ES_NUMBER_SMALL && size == (double)(int64_t)size)
+    /* 2^53 itself may be what the next integer was rounded to, and only outputs of libjq are searched for that. */
+    if (size < (double)ES_NUMBER_SMALL && size == (double)(int64_t)size)
         return (struct esdb_text){room, (size_t)(es_number_print(p, (uint64_t)size) - room)};
     if (!(size >= 1e-4 && size < powers[DIGITS_EXACT]))
         return ABSENT;
