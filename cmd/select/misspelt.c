@@ -8,9 +8,9 @@
 #include "libcore/base/nearest_name.h"
 #include "libcore/base/shell_word.h"
 
-/* These bound the search to some milliseconds in a store of any size. */
-#define STREAMS_MAX 50000 /* the first names */
-#define EVENTS_MAX 20000  /* the newest events */
+/* These bound the search to a fraction of a second in a store of any size. */
+#define STREAMS_MAX 150000 /* the first names */
+#define EVENTS_MAX 20000   /* the newest events */
 
 static bool has_wildcard(struct esdb_text text) {
     return memchr(text.at, '*', text.len) || memchr(text.at, '?', text.len) || memchr(text.at, '\\', text.len);
@@ -56,7 +56,6 @@ static struct esdb_text type_of(const struct esdb_event *e) {
  * given name itself. */
 static bool find_nearest(esdb *db, struct esdb_query *q, struct esdb_text (*name_of)(const struct esdb_event *),
                          struct es_nearest_name *nearest) {
-    struct esdb_explain done = {0};
     struct esdb_event e;
     esdb_cursor *cursor;
     bool exists = false;
@@ -65,10 +64,9 @@ static bool find_nearest(esdb *db, struct esdb_query *q, struct esdb_text (*name
     q->step_max = EVENTS_MAX;
     if (esdb_cursor_resume(db, q, NULL, 0, &cursor, NULL) != 0)
         return false;
-    while (!exists && done.events_read < EVENTS_MAX && esdb_cursor_next(cursor, &e, NULL) == 0) {
+    for (int n = 0; !exists && n < EVENTS_MAX && esdb_cursor_next(cursor, &e, NULL) == 0; n++) {
         exists = fmt_text_equal(name_of(&e), nearest->given);
         es_nearest_name_offer(nearest, name_of(&e));
-        esdb_cursor_explain(cursor, &done);
     }
     esdb_cursor_close(cursor);
     return !exists && nearest->name[0];
