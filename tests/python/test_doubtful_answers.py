@@ -29,3 +29,10 @@ def test_a_filtered_fold_warns_of_removed_events(esdb_store, caplog):
     subprocess.run(['esdb-scavenge', '-S', esdb_store.path, '-q', '--no-require-snapshot', '--before-version', '1', 's'], check=True)
     assert esdb_store.fold(Query('s', types='T')).value == {'n': 2}
     assert 'retention has removed events' in caplog.text
+
+
+def test_a_filtered_fold_warns_of_truncated_events(esdb_store, caplog):
+    esdb_store.append('s', *(NewEvent('T', {'n': {'$sum': n}}) for n in (1, 2)))
+    subprocess.run(['esdb-stream', 'truncate', '-S', esdb_store.path, '--before', '1', 's'], check=True)
+    assert esdb_store.fold(Query('s', types='T')).value == {'n': 2}
+    assert 'before version 1 were truncated' in caplog.text

@@ -1,0 +1,140 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2016,SC2154 # jq programs; $stderr is set by run_split
+# Answers that rest on a choice, a rounded number or hidden events come with a message.
+load ../lib/load
+load ../lib/http
+
+setup() {
+    esdb_setup
+    new_store
+}
+
+# put STREAM DATA…: an event for each.
+put() {
+    printf '{"event_type":"T","data":%s}\n' "${@:2}" | esdb-append -q "$1"
+}
+
+# answers OUTPUT COMMAND…: the command succeeds without a message.
+answers() {
+    run_split "${@:2}"
+    assert_equal "$status: $output, messages: $stderr" "0: $1, messages: "
+}
+
+# warns OUTPUT TEXT COMMAND…: it succeeds with one message.
+warns() {
+    run_split "${@:3}"
+    assert_equal "$status: $output" "0: $1"
+    assert_regex "$stderr" "$2"
+    assert_equal "$(wc -l <<<"$stderr")" 1
+}
+
+truncated_ledger() {
+    printf '{"event_type":"T","epoch_us":%s000000,"data":{"n":%s}}\n' 1700000000 100 1700000010 -90 1700000020 5 1700000030 2 |
+        esdb-append -q --preserve account
+    put other '{"n":1}'
+    esdb-stream truncate --before 2 account
+}
+
+TRUNCATED='account: events before version 2 were truncated'
+
+@test "a sum warns if its range reaches truncated events" {
+    truncated_ledger
+    warns 7 "$TRUNCATED" esdb-fold account --sum .data.n
+    warns 3 "$TRUNCATED" esdb-fold --all --count true
+    warns 7 "$TRUNCATED" esdb-fold account --sum .data.n --since @1700000010
+    answers 7 esdb-fold account --sum .data.n --since @1700000011
+    answers 0 esdb-fold account --sum .data.n --until @1600000000
+    answers 17 esdb-fold account --sum .data.n --as-of 3
+    answers 7 esdb-fold account --sum .data.n --no-snapshot
+    answers 1 esdb-fold other --sum .data.n
+    esdb-scavenge -q --all --before-version 0
+    warns 7 "$TRUNCATED" esdb-fold account --sum .data.n
+    answers 2 esdb-fold account --sum .data.n --since @1700000021
+    esdb-stream delete account
+    put account '{"n":3}'
+    answers 3 esdb-fold account --sum .data.n
+}
+
+@test "a sum over truncated events warns by address and over HTTP" {
+    truncated_ledger
+    start_server
+    warns 7 "$TRUNCATED" esdb-fold -S "$URL" account --sum .data.n
+    answers 7 esdb-fold -S "$URL" account --sum .data.n --no-snapshot
+    expect 200 GET '/state/account?sum=.data.n'
+    assert_regex "$(header Esdb-Message)" "$TRUNCATED"
+    expect 200 GET '/state/account?sum=.data.n&no-snapshot=true'
+    assert_equal "$(header Esdb-Message)" ''
+}
+
+@test "a projection warns of events that were removed before it folded them" {
+    truncated_ledger
+    warns 7 "$TRUNCATED" esdb-fold --name total account --sum .data.n
+    esdb-stream truncate --before 4 account
+    answers 7 esdb-fold --name total --sum .data.n
+    put account '{"n":10}' '{"n":20}'
+    esdb-stream truncate --before 5 account
+    warns 27 'before version 5 were truncated' esdb-fold --name total --sum .data.n
+    put other '{"n":2}'
+    esdb-scavenge -q --no-require-snapshot --before-version 1 other
+    warns 2 'retention has removed' esdb-fold --name late other --sum .data.n
+    answers 2 esdb-fold --name meant other --sum .data.n --no-snapshot
+}
+
+@test "a projection warns when a stream in its state is deleted" {
+    put a-1 '{"n":1}'
+    put a-2 '{"n":2}'
+    put b '{"n":4}'
+    esdb-append -q -t Other --no-data a-3
+    answers 3 esdb-fold --name total 'a-*' -t T --sum .data.n
+    answers 3 esdb-fold --name meant 'a-*' --sum .data.n
+    put a-4 '{"n":8}'
+    for stream in b a-3 a-4 a-2; do esdb-stream delete "$stream"; done
+    esdb-stream undelete a-2
+    answers 3 esdb-fold --name total --sum .data.n
+    esdb-stream delete a-1
+    warns 3 'a-1: was deleted, but .*--change' esdb-fold --name total --sum .data.n
+    answers 2 esdb-fold --name total --sum .data.n --change
+    answers 3 esdb-fold --name meant --sum .data.n --no-snapshot
+}
+
+@test "a reducer fails on a number that is rounded between two events" {
+    put a '{"n":9007199254740991}' '{"n":2}' '{"n":-9007199254740991}'
+    run_split esdb-fold a --reduce '.sums[0] += $event.data.n'
+    assert_equal "$status" 8
+    assert_regex "$stderr" 'version 1 .*which jq rounds'
+    put b '{"n":0.1}' '{"n":0.2}' '{"n":1}'
+    answers 1.3 esdb-fold b --reduce '. + $event.data.n'
+}
+
+@test "a chain warns if it has to choose among events with one id" {
+    echo '{"event_id":"x","event_type":"T"}' | esdb-append -q a
+    echo '{"event_id":"y","event_type":"T","metadata":{"causation_id":"x"}}' | esdb-append -q b
+    answers $'0\n1' esdb-trace chain y --jq .position
+    echo '{"event_id":"x","event_type":"T"}' | esdb-append -q c
+    warns $'0\n1' 'several events have the id x .*0 and 2' esdb-trace chain y --jq .position
+    warns 0 'several events have the id x' esdb-trace chain x --jq .position
+}
+
+@test "a type with a backslash before a letter selects only itself" {
+    for type in 'App\Seat' AppSeat App.Seat; do esdb-append -q -t "$type" --no-data a; done
+    answers 0 esdb-read a -t 'App\Seat' --jq .position
+    answers 2 esdb-read a -t 'App\.Seat' --jq .position
+}
+
+@test "--log-time warns once of an abbreviation that contradicts TZ" {
+    local pacific=PST8PDT,M3.2.0,M11.1.0 read=(esdb-read --log-time .data --jq '.epoch_us / 1e6')
+    put a '"2024-11-03 01:30:00 PDT one"' '"2024-11-03 01:30:00 PST two"' '"Sun Nov  3 03:00:00 PST 2024 three"'
+    put b '"2024-01-01 00:00:00 INFO PST"' '"2024-01-01 00:00:00 EST_5 up"' '"2024-01-01 00:00:00 +0000 PST"'
+    warns $'1730597400\n1730597400\n1730602800' 'times in P[DS]T were read as local time' env TZ=UTC "${read[@]}" a
+    answers $'1730622600\n1730626200\n1730631600' env TZ=$pacific "${read[@]}" a
+    answers $'1704067200\n1704067200\n1704067200' env TZ=UTC "${read[@]}" b
+}
+
+@test "esdb-tail and esdb-archive warn of a number that --jq has rounded" {
+    put a '{"n":9007199254740993}' '{"n":1}'
+    run_split esdb-read a --first --jq .data.n
+    [ "$output" = 9007199254740992 ] || skip 'this libjq keeps large numbers'
+    warns $'9007199254740992\n1' 'jq rounds numbers' esdb-tail a --from 0 --until-end --jq .data.n
+    esdb-scavenge -q --no-require-snapshot --before-version 1 --archive a
+    warns 9007199254740992 'jq rounds numbers' esdb-archive read a --jq .data.n
+}
