@@ -247,3 +247,7 @@ int es_union_write(struct es_pool *pool, const struct es_union *u, struct esdb_t
     es_buffer_release(&b);
     return es_fail(err, ESDB_EUSAGE, "a type or tag is not valid UTF-8");
 }
+
+struct esdb_text es_union_log_time(struct esdb_text match) {
+    return fmt_json_get(match, LOG_TIME_KEY);
+}

@@ -33,4 +33,7 @@ void es_union_sort(struct es_union *u);
 /* Writes a `match` into the pool. ESDB_EUSAGE: the sets or the pattern cannot be joined with the other parts as JSON. */
 int es_union_write(struct es_pool *pool, const struct es_union *u, struct esdb_text *match, struct esdb_error *err);
 
+/* Returns the value of "$log_time" in a `match`; at == NULL: it has none. */
+struct esdb_text es_union_log_time(struct esdb_text match);
+
 #endif

@@ -5,6 +5,7 @@
 #include "format/system_streams.h"
 #include "libcore/base/number.h"
 #include "libcore/base/shell_word.h"
+#include "libcore/filter/union.h"
 #include "libcore/fold/fold.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/tombstones.h"
@@ -188,8 +189,7 @@ int es_fold_check_removals(esdb_fold *f, esdb *db, struct es_stream_filter *stre
     if (f->warning.what.code != 0 || q->limit == 0)
         return 0;
     /* A line is logged before it is appended, so what was appended before this time was not asked for. */
-    if (es_json_number(fmt_json_get(q->match, "$log_time"), "since_us", &logged_since_us) &&
-        logged_since_us > range.since_us)
+    if (es_json_number(es_union_log_time(q->match), "since_us", &logged_since_us) && logged_since_us > range.since_us)
         range.since_us = logged_since_us;
     int rc = es_removals_each(db, streams, &range, 0, f->end - 1, warn_of_removal, &search, err);
     return rc < 0 ? rc : each_tombstone(&search, FMT_TOMBSTONE_TRUNCATED, warn_of_truncation);
