@@ -9,7 +9,6 @@
 #include "libcore/fold/fold.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/tombstones.h"
-#include "libcore/query/cursor.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
 
@@ -80,7 +79,7 @@ static int each_tombstone(struct removal_search *search, enum fmt_tombstone_kind
     records.since_us = search->range->since_us;
     records.to_position = search->fold->end - 1;
     esdb_cursor *c = NULL;
-    int rc = es_cursor_open(search->db, &records, NULL, &c, search->err);
+    int rc = esdb_cursor_resume(search->db, &records, NULL, 0, &c, search->err);
     while (rc == 0) {
         struct esdb_error why = {0};
         struct esdb_event e;

@@ -1,4 +1,5 @@
 #!/usr/bin/env bats
+# shellcheck disable=SC2154 # $stderr is set by run_split
 # esdb-trace: what caused what.
 load ../lib/load
 
@@ -417,9 +418,10 @@ esdb-trace: placed is not a known cause of orphan'
         event effect '"same"' s3
         event same '' s4
     } | esdb-append -q
-    run esdb-trace chain effect --fields stream_id
+    run_split esdb-trace chain effect --fields stream_id
     assert_output '{"stream_id":"s2"}
 {"stream_id":"s3"}'
+    assert_regex "$stderr" 'several events have the id same'
     run esdb-trace cause effect --fields stream_id
     assert_output '{"stream_id":"s1"}
 {"stream_id":"s2"}
