@@ -117,7 +117,8 @@ static void warn_if_shadowing(const char *name) {
     cmd_message("warning: in this directory, -S %s now means ./%s instead of the configured store, %s", name, name,
                 e->value);
     if (!cmd_is_address(e->value) && !is_store(e->value))
-        cmd_message("to create that one, remove ./%s and run: esdb-init -S %s", name, ES_SHELL_WORD(name));
+        cmd_message("to create that one, remove ./%s and run: esdb-init -S %s", ES_SHELL_WORD(name),
+                    ES_SHELL_WORD(name));
 }
 
 int main(int argc, char **argv) {

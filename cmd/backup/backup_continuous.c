@@ -305,7 +305,7 @@ int cmd_backup_check_age(uint64_t age_us) {
         if (is_old || !cmd_has("quiet"))
             cmd_out_printf(cmd_stdout(), "%s: %s\n", is_old ? "too old" : "ok", b->text);
         if (b->success_us == 0)
-            cmd_message("if that target was a mistake, remove backup-state/%s from the store", b->name);
+            cmd_message("if that target was a mistake, remove backup-state/%s from the store", ES_SHELL_WORD(b->name));
     }
     return status;
 }

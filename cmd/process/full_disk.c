@@ -24,7 +24,7 @@ void cmd_full_disk_advise(const struct esdb_error *err) {
         cmd_message(
             "a scavenge needs space for what remains of one segment: add --compress, remove more events, "
             "delete other files, or stop the store's programs and move %s to a larger disk; then scavenge again",
-            store);
+            ES_SHELL_WORD(store));
     else
         cmd_message("to free space, delete other files, or remove old events with: esdb-scavenge -S %s --keep N STREAM",
                     ES_SHELL_WORD(store));

@@ -12,6 +12,7 @@
 #include "libcore/base/error.h"
 #include "libcore/base/jq_words.h"
 #include "libcore/base/json_writer.h"
+#include "libcore/base/shell_word.h"
 
 #define NAME_SHOWN_MAX 60      /* bytes of a name in a message */
 #define ARGUMENTS_MAX 256      /* bounds the time that the server spends on looking them up */
@@ -258,8 +259,9 @@ bool es_jq_reads_environment(struct esdb_text program, char warning[ES_JQ_WARNIN
         if (len == 0 || fmt_text_is(name, "TZ")) /* the time zone is the one variable that programs get */
             continue;
         snprintf(warning, ES_JQ_WARNING_ROOM,
-                 "%s.%.*s is null, because jq programs get no environment; write $%.*s and add --arg %.*s \"$%.*s\"",
-                 is_variable ? "$ENV" : "env", len, name.at, len, name.at, len, name.at, len, name.at);
+                 "%s.%.*s is null, because jq programs get no environment; write $%.*s and add --arg %s \"$%.*s\"",
+                 is_variable ? "$ENV" : "env", len, name.at, len, name.at,
+                 ES_SHELL_TEXT(((struct esdb_text){name.at, (size_t)len})), len, name.at);
         return true;
     }
     return false;

@@ -1,4 +1,5 @@
 /* tool_routes.c: the routes of esdb-stream, esdb-fold, esdb-snapshot and esdb-trace. */
+#include "libcore/base/shell_word.h"
 #include "libcore/stream/delete.h"
 #include "libcore/stream/delete_reason.h"
 #include "serve/auth/access.h"
@@ -20,7 +21,7 @@ static bool check_confirmation(struct http_request *r) {
     bool hard = sv_parameter(r, "hard");
 
     if (hard && !confirm)
-        return sv_invalid(r, "--hard is permanent and requires --confirm=%s", stream);
+        return sv_invalid(r, "--hard is permanent and requires --confirm=%s", ES_SHELL_WORD(stream));
     if (confirm && !hard)
         return sv_invalid(r, "--confirm requires --hard");
     if (confirm && strcmp(confirm, stream) != 0)
