@@ -1,5 +1,6 @@
 /* stream_about.c: esdb-stream info, version and exists. */
 #include "cmd/stream/stream_actions.h"
+#include "libcore/ops/stream_count.h"
 
 static void put_time(struct cmd_out *out, const char *label, uint64_t epoch_us) {
     char text[CMD_TIME_ROOM];
@@ -72,6 +73,8 @@ int cmd_stream_about(esdb *db, const struct cmd_stream_request *r, char **stream
         struct esdb_stream_info info;
         struct esdb_error err = {0};
         int rc = esdb_stream_info(db, fmt_text(streams[i]), &info, &err);
+        if (rc == 0)
+            rc = es_stream_recount(db, &info, &err);
         if (rc == ESDB_ENOTFOUND && r->action == EXISTS) {
             status = status ? status : ES_EXIT_NOT_FOUND;
         } else if (rc != 0) {

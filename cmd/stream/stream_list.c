@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "cmd/stream/stream_actions.h"
+#include "libcore/ops/stream_count.h"
 
 struct source {
     esdb_stream_list *list;
@@ -52,13 +53,15 @@ static struct source *least(struct source *sources, int count) {
 }
 
 /* Merges the sorted lists of all patterns. A stream that matches several of them is printed once. */
-static int merge(struct source *sources, int count, const struct cmd_stream_request *r, uint64_t *printed,
+static int merge(esdb *db, struct source *sources, int count, const struct cmd_stream_request *r, uint64_t *printed,
                  struct esdb_error *err) {
     struct cmd_out *out = cmd_stdout();
     int rc = 0;
     for (int i = 0; i < count && rc == 0; i++)
         rc = advance(&sources[i], err);
     for (struct source *s; rc == 0 && !out->failed && (s = least(sources, count)) != NULL;) {
+        if (!r->count && (rc = es_stream_recount(db, &s->info, err)) != 0)
+            break;
         if (!r->count)
             put_stream(out, &s->info, r->json);
         if (++*printed == 1)
@@ -92,7 +95,7 @@ int cmd_stream_list(esdb *db, const struct cmd_stream_request *r, char **pattern
         cmd_out_color(out, CMD_PLAIN);
     }
     if (rc == 0)
-        rc = merge(sources, opened, r, &printed, &err);
+        rc = merge(db, sources, opened, r, &printed, &err);
     while (opened > 0)
         esdb_stream_list_close(sources[--opened].list);
     free(sources);

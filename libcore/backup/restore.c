@@ -317,6 +317,8 @@ static int write_settings(struct restore *x) {
     if (!s->restored || x->end.position < s->restored_position) /* positions from there on are reused */
         s->restored_position = x->end.position;
     s->restored = true;
+    if (x->how.salvage)
+        s->features_optional |= ES_OPTION_SALVAGED;
     es_take_features(x->from, s);
     size_t len = es_settings_print(s, text, sizeof text);
     return es_write_file(x->from, x->place.dir, "store.yaml", text, len);

@@ -8,6 +8,7 @@
 #define ES_FEATURE_MERGED UINT64_C(16) /* required: compaction may have written what version 0.3 cannot read */
 #define ES_FEATURES_KNOWN (ES_FEATURE_PROOFS | ES_FEATURE_MERGED)
 #define ES_OPTION_UPGRADED UINT64_C(1) /* optional: compaction may add ES_FEATURE_MERGED */
+#define ES_OPTION_SALVAGED UINT64_C(2) /* optional: versions may be blank without a tombstone */
 
 struct es_settings {
     struct esdb_settings user;

@@ -42,6 +42,17 @@ is_sound() {
     done
 }
 
+@test "the count of a stream leaves out what a salvage has lost, also after a backup" {
+    spoil shop '"n502."'
+    run -9 esdb-backup restore -q --salvage shop saved
+    esdb-backup -q -S saved bk
+    esdb-backup restore -q bk again
+    for store in saved again; do
+        assert_equal "$(esdb-stream list -S "$store" | jq .count | xargs)" '240 240 239 240 240'
+        assert_equal "$(esdb-stream info -S "$store" s-2 | jq .count)" 239
+    done
+}
+
 @test "salvaging an intact store loses nothing, even after compaction, and cannot replace the old backup" {
     esdb-stream delete s-4
     esdb-scavenge -q --no-require-snapshot --keep 10 s-1 s-2
