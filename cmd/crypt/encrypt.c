@@ -4,7 +4,10 @@
  * if it is absent without --optional, or its path leads through a duplicate key or a value of another type. For the
  * same reason, messages never quote the input. All paths are looked up in the unchanged line, so a field can also serve
  * as a subject. */
+#include <unistd.h>
+
 #include "cmd/crypt/crypt.h"
+#include "format/text/json_path.h"
 #include "libcore/filter/native/path.h"
 
 struct field {
@@ -179,6 +182,21 @@ static int encrypt_field(const struct field *f, struct esdb_text line, struct es
     return 0;
 }
 
+/* Without its schema_version, an event is upcast wrongly. The other members only cannot be searched for, which a script may intend. */
+static void warn_of_hidden_members(const struct field *f, struct esdb_text line) {
+    static const char *const names[] = {"schema_version", "tags", "causation_id", "correlation_id"};
+    static bool has_met[sizeof names / sizeof *names];
+    for (size_t i = 0; i < sizeof names / sizeof *names && *f->value.at == '{'; i++) {
+        if (has_met[i] || !fmt_json_get(f->value, names[i]).at || fmt_json_get(line, "metadata").at != f->value.at)
+            continue;
+        has_met[i] = true;
+        if (i == 0 || isatty(STDERR_FILENO))
+            cmd_message(
+                "warning: esdb cannot act on %s inside the ciphertext of %s; encrypt the other fields one by one",
+                names[i], f->path);
+    }
+}
+
 static int line_order(const void *a, const void *b) {
     const struct field *x = a, *y = b;
     const uintptr_t left = (uintptr_t)x->value.at;
@@ -205,6 +223,7 @@ int cmd_crypt_encrypt(struct esdb_text line, struct es_buffer *out, struct esdb_
         int rc = encrypt_field(f, line, out, err);
         if (rc < 0)
             return rc;
+        warn_of_hidden_members(f, line);
         done = f->value.at + f->value.len;
     }
     es_buffer_add(out, done, (size_t)(line.at + line.len - done));

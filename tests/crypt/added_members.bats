@@ -72,3 +72,15 @@ newest() {
     assert_equal "$(<messages)" \
         'esdb-crypt: warning: ciphertext inside a string is not decrypted; decrypt before you convert JSON to a string'
 }
+
+@test "encrypt warns once of members that it hides from esdb; a script hears only of schema_version" {
+    local encrypt='esdb-crypt encrypt --subject .stream_id --field .metadata'
+    printf '{"stream_id":"s","metadata":{"schema_version":%d}}\n' 2 3 >versioned
+    echo '{"stream_id":"s","metadata":{"tags":["a"]}}' >tagged
+    $encrypt <versioned 2>warnings >sealed
+    assert_equal "$(grep -c 'warning: esdb cannot act on schema_version' warnings)" 1
+    $encrypt <tagged 2>warnings >sealed
+    [ ! -s warnings ]
+    run -0 script -qec "$encrypt <tagged" /dev/null </dev/null
+    assert_output --partial 'warning: esdb cannot act on tags'
+}
