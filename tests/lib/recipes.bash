@@ -2,6 +2,7 @@
 # recipes.bash: runs the scripts of docs/operating/recipes.md, and kills them at chosen moments.
 #
 # A file that tests a server defines server_up, server_down, and `received`, which prints the events that the server has.
+# One whose import also writes other streams names that of the imported events in IMPORTED.
 
 # Puts each script of the page on PATH, under the name in its second line.
 recipes_setup() {
@@ -36,17 +37,17 @@ wrap() {
 kill_imports() {
     local call
     for call in fdatasync pwrite64 fdatasync; do
-        wrap esdb-append '[[ $* != *--print-cursor* ]] || exec "$real" "$@"
+        wrap esdb-append '[[ $* == *--resume* && $* != *--print-cursor* ]] || exec "$real" "$@"
             sed -n 1,10p >entries
             strace -f -o /dev/null -e inject='$call':signal=KILL "$real" "$@" <entries'
         run -137 unless_it_hangs env PATH="$WRAPPED" "$@"
     done
-    assert_equal "$(esdb-read --all --consistent --count)" 20
+    assert_equal "$(esdb-read "${IMPORTED:---all}" --consistent --count)" 20
 }
 
 # assert_imported COUNT PROGRAM: the jq program finds the numbers from 0 in the store, once each and in order.
 assert_imported() {
-    esdb-read --all >imported
+    esdb-read "${IMPORTED:---all}" >imported
     assert_equal "$(jq -r "$2" imported | xargs)" "$(seq 0 $(($1 - 1)) | xargs)"
 }
 

@@ -10,6 +10,7 @@ THIS_BOOT=$(tr -d - </proc/sys/kernel/random/boot_id)
 setup() {
     recipes_setup
     mkdir journal
+    IMPORTED=journal
 }
 
 # log FILE FIRST LAST [BOOT]: writes numbered entries with messages of 5000 bytes.
@@ -65,20 +66,38 @@ log() {
     assert_equal "$(esdb-read journal | jq -r .data.N | xargs)" '5 6 7 8 9 0 1 2 3 4'
 }
 
-@test "the import fails if the current boot begins before the cursor, on the same machine" {
+@test "the import fails if the current boot begins before the cursor" {
     log first 5 9
     from-journal -D journal
     log second 10 14 "$THIS_BOOT"
     mv journal/second.journal punctual
-    MACHINE=2 log other 0 4 "$THIS_BOOT"
-    assert_prints_nothing from-journal -D journal
-    mv journal/other.journal other
     log second 3 14 "$THIS_BOOT"
     run -1 from-journal -D journal
     assert_output --partial 'gone back in time'
     mv punctual journal/second.journal
     assert_prints_nothing from-journal -D journal
     assert_equal "$(esdb-read journal --count)" 10
+}
+
+@test "the import fails if a boot without a run begins before the cursor" {
+    log first 5 9
+    from-journal -D journal
+    log second 0 4 "$SECOND_BOOT"
+    log third 10 14 "$THIS_BOOT"
+    run -1 from-journal -D journal
+    assert_output --partial 'gone back in time'
+    assert_equal "$(esdb-read journal --count)" 5
+}
+
+@test "each machine gets its own import" {
+    log first 5 9
+    from-journal -D journal
+    MACHINE=2 log other 0 4 "$SECOND_BOOT"
+    run -1 from-journal -D journal
+    assert_output --partial 'import each machine by itself'
+    assert_prints_nothing from-journal -D journal "_MACHINE_ID=$(printf %032d 1)"
+    RESUME=other from-journal -D journal "_MACHINE_ID=$(printf %032d 2)"
+    assert_equal "$(esdb-read journal | jq -r .data.N | xargs)" '5 6 7 8 9 0 1 2 3 4'
 }
 
 @test "the import fails if the user may read only a part of the journal" {
