@@ -6,6 +6,7 @@
 #include "cmd/options/memory_settings.h"
 #include "cmd/stat/stat_sample.h"
 #include "libcore/options/tools.h"
+#include "libcore/os/pressure_files.h"
 
 #define INTERVAL_MS 2000
 #define INTERVAL_MIN_MS 100
@@ -89,6 +90,16 @@ static int show_store(const struct request *r) {
     return status;
 }
 
+static void warn_of_hidden_group(void) {
+    static bool has_looked; /* --watch warns only once */
+
+    if (!has_looked && es_cgroup_is_hidden(""))
+        cmd_message(
+            "warning: cannot tell the limit of this control group, because /sys/fs/cgroup was mounted outside its "
+            "namespace; mount it again inside, or name the group with --memory=CGROUP");
+    has_looked = true;
+}
+
 static int show_memory(const struct request *r) {
     struct esdb_memory_settings settings;
     struct esdb_error err = {0};
@@ -98,6 +109,8 @@ static int show_memory(const struct request *r) {
     cmd_memory_settings(&settings);
     if (r->cgroup)
         settings.cgroup = r->cgroup;
+    if (!settings.cgroup)
+        warn_of_hidden_group();
     if ((rc = esdb_memory_measure(&settings, &m, &err)) != 0)
         return cmd_report(rc, &err);
     if (r->prometheus)

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "cmd/options/parser.h"
+#include "cmd/process/served.h"
 #include "libcore/options/value.h"
 
 /* Where a mistaken value is not rejected anyway, as it is after "esdb-read --wait" or "esdb-fold --jq". */
@@ -63,11 +64,37 @@ static int check(esdb *db, const struct cmd_given *g, const struct namesake *n) 
     return 0;
 }
 
+const char *cmd_time_as_stream(void) {
+    uint64_t epoch_us;
+
+    for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next)
+        if (namesake_of(g) && namesake_of(g)->kind == TIME_BECOMES_STREAM && g->operand_after &&
+            es_parse_time(g->operand_after, &epoch_us, NULL) == 0)
+            return g->operand_after;
+    return NULL;
+}
+
+/* A served tool gets whole option names, so its client points the operand out, and has explained the doubt already. Only an
+ * operand is looked up, since the client's grants were checked for those. */
+static int check_client(esdb *db) {
+    const struct cmd_args *args = cmd_command_line()->args;
+    const char *word = cmd_client_variable("MAYBE_TIME");
+    struct esdb_stream_info info;
+
+    for (int i = 0; word && i < args->count; i++) {
+        if (strcmp(args->operands[i], word) != 0 || esdb_stream_info(db, fmt_text(word), &info, NULL) != ESDB_ENOTFOUND)
+            continue;
+        cmd_message("'%s' is a time, and no stream has that name", word);
+        return ES_EXIT_USAGE;
+    }
+    return 0;
+}
+
 int cmd_check_abbreviations(esdb *db) {
     int status = 0;
 
     for (const struct cmd_given *g = cmd_command_line()->given; g && status == 0; g = g->next)
         if (namesake_of(g))
             status = check(db, g, namesake_of(g));
-    return status;
+    return status == 0 && db && cmd_is_served() ? check_client(db) : status;
 }

@@ -13,4 +13,7 @@ bool cmd_has_namesake(void);
  * `db` is NULL for a store at an address. */
 int cmd_check_abbreviations(esdb *db);
 
+/* Returns the operand that may have been meant as the time of another tool's option, or NULL. */
+const char *cmd_time_as_stream(void);
+
 #endif

@@ -1,4 +1,6 @@
 /* timespec.c: points in time as people write them: esdb_time_parse. */
+#include "libcore/base/timespec.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -20,6 +22,7 @@ struct scan {
     const char *start, *at, *end;
     uint64_t now_us;
     struct esdb_error *err;
+    bool has_clock, is_unclear; /* the latter: the local clock shows that time twice, or never */
 };
 
 /* "byte 6: there is no month 13": the place counts from 1. */
@@ -120,6 +123,12 @@ static int64_t from_local(int64_t as_utc) {
     return as_utc - before;
 }
 
+static bool occurs_once(int64_t as_utc) {
+    const int64_t before = offset_at(as_utc - 86400), after = offset_at(as_utc + 86400);
+
+    return before == after || (offset_at(as_utc - before) == before) != (offset_at(as_utc - after) == after);
+}
+
 static int64_t to_seconds(unsigned year, unsigned month, unsigned day, int64_t second_of_day) {
     struct tm tm = {.tm_year = (int)year - 1900, .tm_mon = (int)month - 1, .tm_mday = (int)day};
 
@@ -180,6 +189,7 @@ static int take_clock(struct scan *s, int64_t *second_of_day, uint64_t *us) {
     /* 60: a leap second, which Unix time counts as the first one of the next minute. */
     if (take(s, ':') && ((rc = take_digits(s, 2, 0, 60, "second", &second)) != 0 || (rc = take_fraction(s, us)) != 0))
         return rc;
+    s->has_clock = true;
     *second_of_day = (int64_t)hour * 3600 + minute * 60 + second;
     return 0;
 }
@@ -195,6 +205,7 @@ static int finish_date(struct scan *s, int64_t as_utc, uint64_t us, uint64_t *ou
     if (!at_end(s))
         return wrong(s, s->at, "time out of range");
     seconds = has_zone ? as_utc - zone : from_local(as_utc);
+    s->is_unclear = s->has_clock && !has_zone && !occurs_once(as_utc); /* a day has only one beginning */
     if (seconds < 0)
         return wrong(s, s->start, "times before 1970 are not supported");
     *out = (uint64_t)seconds * SECOND + us;
@@ -393,7 +404,7 @@ static int parse_number(struct scan *s, uint64_t *out) {
 
 int esdb_time_parse(struct esdb_text text, uint64_t now_us, uint64_t *epoch_us, struct esdb_error *err) {
     static const char *const days[] = {"yesterday", "today", "tomorrow"};
-    struct scan s = {text.at, text.at, text.at + text.len, now_us, err};
+    struct scan s = {text.at, text.at, text.at + text.len, now_us, err, false, false};
     uint64_t us = now_us;
     int rc = 0;
 
@@ -419,4 +430,12 @@ int esdb_time_parse(struct esdb_text text, uint64_t now_us, uint64_t *epoch_us, 
     if (rc == 0)
         *epoch_us = us;
     return rc;
+}
+
+bool es_time_is_unclear(const char *text, uint64_t now_us, uint64_t *epoch_us) {
+    struct scan s = {.start = text, .at = text, .end = text + strlen(text), .now_us = now_us};
+
+    tzset();
+    skip_blanks(&s);
+    return next_is_digit(&s) && parse_number(&s, epoch_us) == 0 && s.is_unclear;
 }

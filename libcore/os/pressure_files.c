@@ -211,6 +211,33 @@ bool es_pressure_read(const char *cgroup, struct esdb_memory *out) {
     return es_pressure_read_below("", cgroup, out);
 }
 
+/* The fourth field of a mount is its root, as seen from the namespace. Of several at one place, the last is on top. */
+bool es_cgroup_is_hidden(const char *root) {
+    char lines[TEXT_ROOM], file[PATH_MAX];
+    const char *path;
+    const struct version *v = read_text(root, "proc/self/cgroup", lines) ? find_group(lines, &path) : NULL;
+    bool is_hidden = false;
+    snprintf(file, sizeof file, "%s/proc/self/mountinfo", root);
+    const int fd = v ? es_above_stdio(open(file, O_RDONLY | O_CLOEXEC)) : -1;
+    if (fd < 0)
+        return false;
+    char *all = NULL;
+    FILE *in = fdopen(fd, "r");
+    for (size_t room = 0; in && getline(&all, &room, in) > 0;) {
+        char *rest = all, *field[5] = {0};
+        for (int i = 0; i < 5; i++)
+            field[i] = strsep(&rest, " ");
+        if (field[4] && strcmp(field[4], v->mount) == 0)
+            is_hidden = strncmp(field[3], "/..", 3) == 0;
+    }
+    free(all);
+    if (in)
+        fclose(in);
+    else
+        close(fd);
+    return is_hidden;
+}
+
 /* ---- room for an allocation ---- */
 
 struct tightest {

@@ -11,6 +11,9 @@ bool es_pressure_read(const char *cgroup, struct esdb_memory *out);
 /* Like es_pressure_read(), with /proc and /sys below the directory `root`. */
 bool es_pressure_read_below(const char *root, const char *cgroup, struct esdb_memory *out);
 
+/* Returns whether the mounted tree of control groups begins above the process's namespace, which hides its place in it. */
+bool es_cgroup_is_hidden(const char *root);
+
 /* Finds the process's memory control group, or the one above it, that has the least room. *limit: its limit plus the swap
  * that it may use; *held: what the kernel cannot reclaim there (anonymous and shared memory).
  * Returns false if there is no limit. */

@@ -60,9 +60,44 @@ at_terminal() { script -qec "$1" /dev/null </dev/null; }
     assert_output --partial 'warning: --until TIME is an option of esdb-read'
 }
 
+@test "by address too, esdb-tail refuses --until TIME before it runs a command, unless a stream has that name" {
+    start_server
+    run -2 esdb-tail -S "$URL" orders --from start --until 2001-01-01 --exec -- touch handled
+    assert_output --partial "'2001-01-01' is a time, and no stream has that name"
+    [ ! -e handled ]
+    events 1 2001-01-01 | esdb-append -q
+    run -0 esdb-tail -S "$URL" orders --from start --until 2001-01-01 --exec -- touch handled
+    [ -e handled ]
+}
+
+@test "a local time that the clocks repeat or skip gets a warning, once" {
+    export TZ='CET-1CEST,M3.5.0,M10.5.0/3'
+    run -0 --separate-stderr esdb-read orders --since 2025-10-26T02:30 --count
+    assert_equal "$output ${#stderr_lines[@]}" '3 1'
+    assert_regex "$stderr" 'warning: --since: .* is taken as 2025-10-26T00:30:00Z'
+    start_server
+    run -0 --separate-stderr esdb-read -S "$URL" orders --since '2025-03-30 02:30' --count
+    assert_equal "$output ${#stderr_lines[@]}" '3 1'
+    assert_regex "$stderr" 'is taken as 2025-03-30T01:30:00Z'
+    for time in 2025-10-26T02:30+01:00 2025-10-26T01:59 2025-10-26T03:00 2025-03-30T03:00 2025-03-30; do
+        run -0 esdb-read orders --since "$time" --count
+        assert_output 3
+    done
+}
+
 @test "an abbreviation that takes the same kind of value as another tool's option is pointed out only at a terminal" {
     run -0 at_terminal 'esdb-tail --name a --from start --once --max 2 orders'
     assert_output --partial 'warning: here --max means --max-queue'
     run -0 --separate-stderr esdb-tail --name b --from start --once --max 2 orders
     assert_equal "$stderr" ''
+}
+
+@test "esdb-stat --memory warns if the mounted control groups begin above its namespace" {
+    group=$(grep -E '^[0-9]+:([^:]*,)?memory[,:]' /proc/self/cgroup || grep '^0::' /proc/self/cgroup) || skip 'needs control groups'
+    [ "${group##*:}" != / ] || skip 'needs a control group below the root'
+    unshare --user --map-root-user --cgroup true || skip 'needs namespaces'
+    run -0 unshare --user --map-root-user --cgroup esdb-stat --memory
+    assert_output --partial 'warning: cannot tell the limit of this control group'
+    run -0 esdb-stat --memory
+    refute_output --partial warning
 }
