@@ -105,9 +105,10 @@ static int tell_finding(void *context, const struct esdb_finding *f) {
     return 0;
 }
 
-static int check_complete(esdb *db, struct cmd_archive_request *r, enum es_audit_depth depth) {
-    struct es_audit_request request = cmd_audit_request("archive", depth);
-    request.only_lists_commands = true;
+static int check_complete(esdb *db, struct cmd_archive_request *r, const esdb_archive *verified) {
+    struct es_audit_request request = cmd_audit_request("archive", ES_AUDIT_DEEP);
+    request.verified = verified;
+    request.notes_unread = true;
     const struct esdb_verify_options o = {.finding = tell_finding, .context = r};
     struct esdb_verify_result result = {0};
     struct esdb_error err = {0};
@@ -124,7 +125,7 @@ static int verify(esdb *db, esdb_archive *a, struct cmd_archive_request *r, char
         verify_one(&v, keys[i], (struct esdb_text){0}, 0, 0);
     if (rc < 0)
         return cmd_report(rc, &err);
-    const int status = count == 0 ? check_complete(db, r, es_audit_depth_after(a, v.has_foreign)) : 0;
+    const int status = count == 0 ? check_complete(db, r, es_audit_verified(a, v.has_foreign)) : 0;
     return v.status != 0 ? v.status : status;
 }
 

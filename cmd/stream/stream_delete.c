@@ -3,6 +3,7 @@
 
 #include "cmd/process/served.h"
 #include "cmd/stream/stream_actions.h"
+#include "libcore/archive/archive_audit.h"
 #include "libcore/link/undelete.h"
 #include "libcore/stream/delete_reason.h"
 
@@ -12,12 +13,21 @@ static int64_t expected_by_route(void) {
     return text ? strtoll(text, NULL, 10) : ESDB_ANY;
 }
 
+static int delete_stream(esdb *db, const struct cmd_stream_request *r, struct esdb_text name, struct esdb_error *err) {
+    uint64_t end;
+    const bool checks_archives = r->hard && esdb_end_position(db, &end, NULL) == 0;
+    const int rc = es_stream_delete_because(db, name, r->expected, r->hard, r->reason, NULL, err);
+    if (rc == 0 && checks_archives)
+        es_archives_warn_of_missing(db, end);
+    return rc;
+}
+
 int cmd_stream_change(esdb *db, const struct cmd_stream_request *r, const char *stream) {
     struct esdb_text name = fmt_text(stream);
     struct esdb_error err = {0};
     int rc = 0;
     if (r->action == DELETE)
-        rc = es_stream_delete_because(db, name, r->expected, r->hard, r->reason, NULL, &err);
+        rc = delete_stream(db, r, name, &err);
     else if (r->action == UNDELETE)
         rc = es_stream_undelete_if(db, name, expected_by_route(), NULL, &err);
     else

@@ -124,6 +124,7 @@ struct es_archive_manifest {
     struct es_buffer erased; /* JSON objects, separated by commas: events that were erased from the archive */
     char salts_digest[33];   /* "": it has no salts */
     struct es_buffer salts;
+    bool is_lz4;               /* of the file; a draft that has this set is packed with lz4 too */
     const unsigned char *salt; /* of the event that an es_archive_take is given; NULL: none */
 };
 void es_archive_manifest_release(struct es_archive_manifest *m);

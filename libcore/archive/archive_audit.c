@@ -159,7 +159,7 @@ static int examine_files(struct auditor *x, esdb_archive *a, size_t place, struc
         struct esdb_error why = {0};
         if (x->is_second_look && !es_coverage_lacks(&x->found, &x->rules, &e))
             continue;
-        const int fault = examine_file(x, &index, e.key, &why);
+        const int fault = x->out->places[place].is_verified ? 0 : examine_file(x, &index, e.key, &why);
         if (fault == 0) {
             x->out->places[place].present++;
             es_buffer_printf(&x->intact_keys, "%s\n", e.key);
@@ -181,6 +181,16 @@ static int note_unreachable(struct es_audit_place *p, int code, struct esdb_erro
     return 0;
 }
 
+static bool is_verified(const struct auditor *x, size_t place) {
+    const esdb_archive *a = x->request->verified;
+    if (!a || es_archive_is_in_store(a))
+        return a && place == 0;
+    char *where = es_archive_canonical(a->where);
+    const bool is_same = where && strcmp(where, x->out->places[place].where) == 0;
+    free(where);
+    return is_same;
+}
+
 static int examine_place(struct auditor *x, size_t place, struct esdb_error *err) {
     struct es_audit_place *p = &x->out->places[place];
     struct es_buffer keys = {0};
@@ -196,6 +206,7 @@ static int examine_place(struct auditor *x, size_t place, struct esdb_error *err
     }
     if (rc < 0)
         return note_unreachable(p, rc, err);
+    p->is_verified = is_verified(x, place);
     rc = es_key_list_of(a, &keys, &p->why);
     if (rc == 0 && keys.len == 0 && !a->command) /* it may be an empty mount point */
         rc = es_known_place_judge(x->db, p->where, "its archives", &p->why);
@@ -225,7 +236,8 @@ static int look(struct auditor *x, struct esdb_error *err) {
     if (rc < 0)
         return rc;
     es_archive_rules_release(&x->rules);
-    rc = es_archive_rules_before(x->db, x->request->copied ? x->end : UINT64_MAX, &x->rules, err);
+    const uint64_t as_of_end = x->request->as_of_end > 0 ? x->request->as_of_end : UINT64_MAX;
+    rc = es_archive_rules_before(x->db, x->request->copied ? x->end : as_of_end, &x->rules, err);
     return rc == 0 ? add_recorded_places(x, err) : rc;
 }
 
@@ -352,6 +364,6 @@ int es_archive_audit_verdict(const struct es_archive_audit *audit, struct esdb_e
     return 0;
 }
 
-enum es_audit_depth es_audit_depth_after(const esdb_archive *a, bool has_foreign) {
-    return has_foreign && es_archive_is_in_store(a) ? ES_AUDIT_DEEP : ES_AUDIT_KEYS;
+const esdb_archive *es_audit_verified(const esdb_archive *a, bool has_foreign) {
+    return has_foreign && es_archive_is_in_store(a) ? NULL : a;
 }

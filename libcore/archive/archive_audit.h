@@ -20,10 +20,12 @@ struct es_audit_request {
     enum es_audit_depth depth;
     const char *const *places; /* further ones, as for esdb_archive_open(); NULLs and repetitions are skipped */
     size_t place_count;
-    bool asks_nodes;          /* in a cluster, asks the daemon whether other nodes have what is absent here */
-    bool only_lists_commands; /* even a deep audit fetches nothing through a command */
-    bool notes_unread;        /* es_archives_verify() then names the commands that were only listed */
-    const char *lost_place;   /* counts as empty, and is not opened; as the log records it. NULL: none */
+    bool asks_nodes;              /* in a cluster, asks the daemon whether other nodes have what is absent here */
+    bool only_lists_commands;     /* even a deep audit fetches nothing through a command */
+    bool notes_unread;            /* es_archives_verify() then names the commands that were only listed */
+    const esdb_archive *verified; /* the caller has read its files, so they are only listed. NULL: none */
+    uint64_t as_of_end;           /* erasures and deletions from this position on are ignored; 0: none are */
+    const char *lost_place;       /* counts as empty, and is not opened; as the log records it. NULL: none */
     /* To audit a backup by the log of its store: */
     const struct esdb_text *copied; /* keys, each followed by a newline, that stand in for the own folder; NULL: none */
     uint64_t copied_end;            /* the position before which the backup's log ends */
@@ -39,6 +41,7 @@ enum es_audit_place_state {
 struct es_audit_place {
     char *where; /* in the form in which the log records places */
     enum es_audit_place_state state;
+    bool is_verified;      /* it is request->verified */
     size_t present;        /* archives in which no fault was found */
     size_t unreadable;     /* the others */
     struct esdb_error why; /* ES_PLACE_UNREACHABLE: the reason */
@@ -78,9 +81,13 @@ void es_archive_audit_release(struct es_archive_audit *audit);
 /* Returns the error of the first unreachable place, unreadable file or missing archive (ESDB_EINCOMPLETE), or 0. */
 int es_archive_audit_verdict(const struct es_archive_audit *audit, struct esdb_error *err);
 
-/* Returns the depth that an audit needs after the caller has verified each file of a place. Keys suffice, unless the
- * store's own folder has a file of another store or history. */
-enum es_audit_depth es_audit_depth_after(const esdb_archive *a, bool has_foreign);
+/* Returns request->verified for a caller that has verified each file of a place. The store's own folder is read again if
+ * it has a file of another store or history. */
+const esdb_archive *es_audit_verified(const esdb_archive *a, bool has_foreign);
+
+/* Call this after erasures or permanent deletions from a position on, before they reach the archives. It warns of missing
+ * archives that the store no longer expects because of them, since nothing would name those later. In archive_presence.c. */
+void es_archives_warn_of_missing(esdb *db, uint64_t position);
 
 /* ---- archive_verify.c ---- */
 

@@ -160,6 +160,7 @@ static int rewrite(struct erasing *x, const struct es_archive_entry *entry, stru
         rc = es_archive_load(x->a, entry->key, keep, x, &was, err);
         x->old = NULL;
         es_archive_carry_history(x->a->db, &was, m);
+        m->is_lz4 = was.is_lz4;
         if (rc == 0 && list_erased(x, &was.erased, &m->erased) < 0)
             rc = es_fail(err, -ENOMEM, "an archive");
         es_archive_manifest_release(&was);

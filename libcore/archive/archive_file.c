@@ -17,6 +17,7 @@
 
 #define TAIL_SIZE (1u << 20)
 #define CHUNK_SIZE ES_TAR_DATA_MAX
+#define LZ4_MAGIC "\x04\x22\x4d\x18"
 #define HISTORY_PREFIX "history-"
 
 /* ---- unnamed temporary files ---- */
@@ -287,7 +288,8 @@ static int check_packed(const struct packing *p, const char *key, struct esdb_er
 static int pack_and_put(struct packing *p, esdb_archive *a, const char *key, bool damaged, struct esdb_error *err) {
     struct esdb_error why = {0};
     bool same;
-    int rc = pack(p, &a->codec, key, err);
+    const struct esdb_codec lz4 = {.kind = ESDB_LZ4};
+    int rc = pack(p, p->draft->manifest.is_lz4 ? &lz4 : &a->codec, key, err);
     if (rc == 0 && p->replaces)
         rc = check_packed(p, key, err);
     if (rc == 0 && damaged && !is_begun(a, key, &p->tar))
@@ -361,6 +363,8 @@ static int next_packed(void *context, struct es_tar_message *m, const void **byt
     ssize_t n = es_pread(u->fd, u->chunk, CHUNK_SIZE, u->at);
     if (n < 0)
         return es_fail(err, (int)n, "%s", u->name);
+    if (u->at == 0)
+        u->m->is_lz4 = fmt_text_begins((struct esdb_text){(const char *)u->chunk, (size_t)n}, LZ4_MAGIC);
     u->at += (uint64_t)n;
     *m = (struct es_tar_message){n > 0 ? ES_TAR_DATA : ES_TAR_END, (uint32_t)n};
     *bytes = u->chunk;
@@ -423,6 +427,7 @@ static int on_manifest(struct unpacking *u, struct esdb_error *err) {
         return rc;
     }
     said.history = key->history;
+    said.is_lz4 = key->is_lz4;
     *key = said;
     u->text.len = 0;
     return 0;

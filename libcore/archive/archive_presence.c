@@ -3,9 +3,13 @@
 #include <errno.h>
 #include <fcntl.h>
 
+#include "format/system_streams.h"
+#include "libcore/base/number.h"
 #include "libcore/base/shell_word.h"
+#include "libcore/index/tombstones.h"
 #include "libcore/index/unexpired.h"
 #include "libcore/os/calls.h"
+#include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
 #include "libcore/stream/origin.h"
 
@@ -163,8 +167,8 @@ static int judge(const struct es_archive_audit *audit, struct esdb_error *err) {
     return 0;
 }
 
-int es_archives_audit_open(esdb *db, struct es_archive_audit *out, struct esdb_error *err) {
-    struct es_audit_request request = {.depth = ES_AUDIT_KEYS, .asks_nodes = true};
+static int audit_as_of(esdb *db, uint64_t end, struct es_archive_audit *out, struct esdb_error *err) {
+    struct es_audit_request request = {.depth = ES_AUDIT_KEYS, .asks_nodes = true, .as_of_end = end};
     struct es_buffer places = {0};
     for (const esdb_archive *a = db->archives; a; a = a->next)
         es_buffer_add(&places, &a->where, sizeof a->where);
@@ -173,6 +177,10 @@ int es_archives_audit_open(esdb *db, struct es_archive_audit *out, struct esdb_e
     int rc = places.failed ? es_fail(err, -ENOMEM, "archives") : es_archive_audit(db, &request, out, err);
     es_buffer_release(&places);
     return rc;
+}
+
+int es_archives_audit_open(esdb *db, struct es_archive_audit *out, struct esdb_error *err) {
+    return audit_as_of(db, 0, out, err);
 }
 
 static int audit_open_places(esdb *db, struct esdb_error *err) {
@@ -208,4 +216,46 @@ int es_archives_check_present(esdb *db, struct esdb_error *err) {
     es_coverage_release(&listed);
     es_buffer_release(&keys);
     return rc;
+}
+
+/* ---- archives that are no longer expected ---- */
+
+/* Returns whether something that may have been archived was erased or permanently deleted from a position on. */
+static bool has_erased_truncated(esdb *db, uint64_t position) {
+    struct esdb_event e;
+    esdb_cursor *c;
+    bool found = false;
+    if (es_open_erasures(db, position, &c, NULL) < 0)
+        return false;
+    while (!found && esdb_cursor_next(c, &e, NULL) == 0) {
+        struct es_stream_tombstones before;
+        uint64_t version = 0; /* a permanent deletion has none */
+        (void)es_json_number(e.data, "version", &version);
+        found = es_tombstones_of(db, fmt_name_after(e.stream_id, FMT_META_PREFIX), position, &before, NULL) == 0 &&
+                version < before.truncated_before;
+    }
+    esdb_cursor_close(c);
+    return found;
+}
+
+void es_archives_warn_of_missing(esdb *db, uint64_t position) {
+    const struct es_coverage nothing = {0};
+    struct es_archive_audit before = {0};
+    struct es_archive_rules now = {0};
+    if (!has_erased_truncated(db, position))
+        return;
+    int rc = audit_as_of(db, position, &before, NULL);
+    if (rc == 0 && before.counts[ES_AUDIT_MISSING] > 0)
+        rc = es_archive_rules_load(db, &now, NULL);
+    for (size_t i = 0; rc == 0 && i < before.finding_count; i++) {
+        const struct es_audit_finding *f = &before.findings[i];
+        struct es_archive_entry e;
+        if (f->kind == ES_AUDIT_MISSING && es_archive_entry_parse(f->key, &e, NULL) == 0 &&
+            !es_coverage_lacks(&nothing, &now, &e))
+            es_notice("warning: the archive %s is missing, so its events could not be erased from it. The store no "
+                      "longer expects it; if you find it, delete it",
+                      f->key);
+    }
+    es_archive_rules_release(&now);
+    es_archive_audit_release(&before);
 }

@@ -32,7 +32,7 @@ static void tell_places(struct report *r, const struct es_audit_request *request
             tell(r, false, "not checked: the archives in %s; use esdb-archive verify --archive=WHERE", p->where);
         else if (p->state == ES_PLACE_UNREACHABLE)
             es_fail(&r->failure, ESDB_EUNAVAILABLE, "archives cannot be reached: %s", p->why.text);
-        else if (request->only_lists_commands && request->notes_unread && p->present > 0 &&
+        else if (request->only_lists_commands && request->notes_unread && p->present > 0 && !p->is_verified &&
                  fmt_begins(p->where, "exec:"))
             tell(r, false, "listed, but not read: the archives in %s; use esdb-archive verify --archive=WHERE",
                  p->where);

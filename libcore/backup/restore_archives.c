@@ -77,6 +77,7 @@ static int copy_beginning(struct source *s, struct esdb_error *err) {
         rc = es_archive_load_file(s->fd, s->key, add_event, s, &s->m, err);
     if (rc == 0) {
         m->history = es_archive_history_at(db, m->last_position);
+        m->is_lz4 = s->m.is_lz4;
         rc = es_draft_save(&s->draft, s->folder, NULL, err);
     }
     s->x->taken++;

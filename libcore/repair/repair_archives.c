@@ -42,6 +42,7 @@ static int complete_manifest(struct copying *c, struct esdb_error *err) {
     }
     if (m->erased.failed)
         return es_fail(err, -ENOMEM, "an archive");
+    m->is_lz4 = c->old.is_lz4;
     m->has_incarnation = true;
     m->history = es_archive_history_at(c->rules->db, m->last_position);
     return esdb_fork_of(c->rules->db, m->last_position, &m->incarnation, err);

@@ -52,6 +52,7 @@ static int note_unawaited(esdb *db, struct es_pool *memory, struct esdb_text *na
         rc = es_closed_position(db, names[i], &closed_at, err);
         if (rc == 0 && needed > closed_at) {
             rc = make_metadata(&holds, names[i], closed_at, memory, &metadata[kept]);
+            es_holds_warn_of_name(&holds, names[i]);
             names[kept++] = names[i];
         } else if (rc == 0) {
             es_notice("warning: %.*s: its name is kept until the subscription %.*s has processed the deletion",

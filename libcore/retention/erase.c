@@ -45,7 +45,8 @@ static void warn_if_uncovered(esdb *db, struct esdb_text stream) {
         return;
     if (info.first_version > begin && info.first_version > (uint64_t)(snapshot + 1))
         es_notice("warning: %.*s: no snapshot is left of the events before version %" PRIu64 "; if they were archived, "
-                  "esdb-fold --with-archive --save-snapshot makes a new one",
+                  "save a new one from the archives with the program that saved the old one (for esdb-fold, "
+                  "use --with-archive --save-snapshot)",
                   (int)stream.len, stream.at, info.first_version);
 }
 
@@ -291,6 +292,8 @@ static int erase(struct erasure *x, struct esdb_error *err) {
         rc = erase_logged(x, false, err);
     if (rc == 0)
         rc = judge_logged(x, x->pass.end, err);
+    if (rc == 0)
+        es_archives_warn_of_missing(x->db, x->pass.end);
     for (esdb_archive *a = x->db->archives; rc == 0 && a; a = a->next)
         (void)erase_archived(x, a, &left);
     if (rc == 0)

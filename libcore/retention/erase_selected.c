@@ -2,6 +2,7 @@
 #include "libcore/retention/erase_selected.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "format/text/utf8.h"
@@ -20,6 +21,8 @@ struct search {
     esdb *db;
     esdb_archive *other;             /* may be NULL */
     struct es_stream_filter streams; /* that are selected */
+    esdb_upcaster *upcaster;         /* NULL: events are taken as they are stored */
+    uint64_t left_out;               /* with it: the position of a match that is not in x->events; UINT64_MAX: none */
     int (*take)(struct search *s, const struct esdb_event *e, struct esdb_error *err);
 };
 
@@ -46,12 +49,16 @@ static int find_logged(struct search *s, const struct esdb_query *q, struct esdb
     esdb_cursor *c = NULL;
     int rc = esdb_cursor_resume(s->db, q, NULL, 0, &c, err);
     while (rc == 0) {
-        rc = esdb_cursor_next(c, &e, err);
+        rc = s->upcaster ? esdb_upcaster_read(s->upcaster, c, &e, err) : esdb_cursor_next(c, &e, err);
         if (rc == 0)
             rc = s->take(s, &e, err);
     }
     esdb_cursor_close(c);
     return rc < 0 ? rc : 0;
+}
+
+static int next_archived(void *cursor, struct esdb_event *e, struct esdb_error *err) {
+    return esdb_archive_cursor_next(cursor, e, err);
 }
 
 static int find_archived(struct search *s, esdb_archive *a, const struct esdb_query *q, struct esdb_error *err) {
@@ -60,7 +67,7 @@ static int find_archived(struct search *s, esdb_archive *a, const struct esdb_qu
     esdb_archive_cursor *c = NULL;
     int rc = esdb_archive_cursor_open(a, q, &c, &why);
     while (rc == 0) {
-        rc = esdb_archive_cursor_next(c, &e, &why);
+        rc = s->upcaster ? esdb_upcaster_next(s->upcaster, next_archived, c, &e, &why) : next_archived(c, &e, &why);
         if (rc == 0)
             rc = s->take(s, &e, &why);
     }
@@ -136,6 +143,50 @@ static void warn_of_former_types(esdb *db, const struct esdb_query *q) {
     for (size_t i = 0; esdb_schemas_at(schemas, i); i++)
         warn_if_left_out(q, esdb_schemas_at(schemas, i));
     esdb_schemas_close(schemas);
+}
+
+static bool has_upcast_steps(esdb *db, const struct esdb_query *q) {
+    const struct esdb_schema *def;
+    esdb_schemas *schemas;
+    bool found = false;
+    if (esdb_schemas_open(db, UINT64_MAX, &schemas, NULL) < 0)
+        return true; /* the upcaster then says why */
+    for (size_t i = 0; !found && (def = esdb_schemas_at(schemas, i)); i++)
+        found = def->version > 1 && (q->type_count == 0 || selects_type(q, def->event_type));
+    esdb_schemas_close(schemas);
+    return found;
+}
+
+static int note_if_left_out(struct search *s, const struct esdb_event *e, struct esdb_error *err) {
+    bool is_gone = false;
+    if (s->left_out != UINT64_MAX || (s->x->count > 0 && bsearch(e, s->x->events, s->x->count, sizeof *e, by_position)))
+        return 0;
+    const int rc = es_version_is_gone(s->db, e->stream_id, e->version, &is_gone, err);
+    if (rc == 0 && !is_gone)
+        s->left_out = e->position;
+    return rc;
+}
+
+/* An upcast may move a field, so the search is repeated with upcast events. Nothing more is erased for that. */
+static void warn_of_former_paths(struct search s, struct esdb_query q) {
+    struct esdb_error why = {0};
+    struct esdb_query stored;
+    q.flags |= ESDB_UPCAST;
+    s.take = note_if_left_out;
+    s.left_out = UINT64_MAX;
+    int rc = esdb_upcaster_open(s.db, &q, &stored, &s.upcaster, &why);
+    if (rc == 0)
+        rc = find_logged(&s, &stored, &why);
+    if (rc == 0)
+        rc = find_in_archives(&s, &stored, &why);
+    esdb_upcaster_close(s.upcaster);
+    if (s.left_out != UINT64_MAX)
+        es_notice(
+            "warning: events that match only after upcasting are not selected, such as the one at position %" PRIu64
+            "; repeat this command with the fields and types as they are stored",
+            s.left_out);
+    else if (rc < 0) /* its text may quote an event */
+        es_notice("warning: cannot tell whether more events match after upcasting; esdb-read --upcast says why");
 }
 
 /* ---- what the search cannot reach ---- */
@@ -225,6 +276,8 @@ int es_erasing_find(struct es_erasing *x, esdb *db, const struct esdb_query *q, 
         rc = find_in_archives(&s, &hidden_too, err);
     if (rc == 0)
         sort(x);
+    if (rc == 0 && esdb_query_has_filter(q) && has_upcast_steps(db, q))
+        warn_of_former_paths(s, hidden_too);
     if (rc == 0)
         rc = check_archives(&s, err);
     if (rc == 0 && x->gap.code == 0)

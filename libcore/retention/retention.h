@@ -18,6 +18,7 @@ struct es_hold {
     bool all;             /* every stream, because names alone do not determine what it selects */
     bool with_system;     /* `all` and wildcards include system streams */
     bool literal;
+    bool is_parked;                  /* of a parked event, rather than of a selector */
     bool takes_notices;              /* ESDB_WITH_ERASURES */
     size_t name_at, name_len;        /* in es_holds.text */
     size_t streams_at, stream_count; /* each: u32 length, text; in es_holds.text */
@@ -34,6 +35,8 @@ void es_holds_release(struct es_holds *h);
 uint64_t es_holds_find(const struct es_holds *h, struct esdb_text stream, struct esdb_text *holder);
 /* The same among those that take notices of erasures. */
 uint64_t es_holds_find_notices(const struct es_holds *h, struct esdb_text stream, struct esdb_text *holder);
+/* Warns of each subscription, projection and link whose selector spells out the name of the stream. */
+void es_holds_warn_of_name(const struct es_holds *h, struct esdb_text stream);
 /* Adds the JSON members by which those that have not passed `closed_at` can tell that the stream was none of theirs. */
 void es_holds_rule_out(const struct es_holds *h, struct esdb_text stream, uint64_t closed_at,
                        struct es_buffer *metadata);

@@ -6,6 +6,7 @@
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
+#include "libcore/base/each.h"
 #include "libcore/base/number.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/stream_names.h"
@@ -143,7 +144,7 @@ static int add_parked(esdb *db, struct es_holds *h, struct es_hold hold, struct 
         return rc == ESDB_END ? 0 : rc;
     hold.position = entry->position;
     hold.streams_at = h->text.len;
-    hold.literal = true;
+    hold.literal = hold.is_parked = true;
     hold.takes_notices = es_is_notice_type(p.event_type);
     add_stream(h, &hold, p.stream_id);
     add_hold(h, &hold);
@@ -231,6 +232,14 @@ static int add_link(esdb *db, struct es_holds *h, struct esdb_text link, struct 
     return rc < 0 ? rc : 0;
 }
 
+/* A link without a program has no checkpoint. It needs no event, but its selector may name streams. */
+static void add_view(struct es_holds *h, struct esdb_text link, struct esdb_text selector) {
+    struct es_hold hold = hold_of(h, FMT_LINK_PREFIX, link);
+    hold.position = UINT64_MAX;
+    add_streams(h, &hold, selector);
+    add_hold(h, &hold);
+}
+
 static int load_link(esdb *db, struct es_holds *h, struct esdb_text stream, struct esdb_error *err) {
     struct es_link_record record;
     esdb_cursor *cursor;
@@ -241,6 +250,8 @@ static int load_link(esdb *db, struct es_holds *h, struct esdb_text stream, stru
     (void)es_link_decode_record(&e, &record); /* one of a newer version holds events too */
     if (record.kind != ES_LINK_DELETED && record.program.at)
         rc = add_link(db, h, fmt_name_after(stream, FMT_LINK_DEFINITION_PREFIX), record.selector, err);
+    else if (record.kind != ES_LINK_DELETED)
+        add_view(h, fmt_name_after(stream, FMT_LINK_DEFINITION_PREFIX), record.selector);
     esdb_cursor_close(cursor);
     return rc;
 }
@@ -351,4 +362,22 @@ void es_holds_rule_out(const struct es_holds *h, struct esdb_text stream, uint64
     for (size_t i = 0; i < h->hold.len / sizeof *hold; i++)
         if (hold[i].takes_notices && hold[i].position <= closed_at)
             rule_out(h, &hold[i], stream, metadata);
+}
+
+static bool spells_out(const struct es_holds *h, const struct es_hold *hold, struct esdb_text stream) {
+    size_t at = hold->streams_at;
+    for (size_t i = 0; i < hold->stream_count; i++)
+        if (fmt_text_equal(next_pattern(h, &at), stream))
+            return true;
+    return false;
+}
+
+void es_holds_warn_of_name(const struct es_holds *h, struct esdb_text stream) {
+    for (ES_EACH(es_hold, hold, h->hold)) {
+        const struct esdb_text name = {h->text.chars + hold->name_at, hold->name_len};
+        if (!hold->is_parked && hold->part <= 1 && spells_out(h, hold, stream))
+            es_notice("warning: %.*s: its name stays in the %s %.*s, which selects it, until that is removed",
+                      (int)stream.len, stream.at, fmt_is_link_stream(name) ? "link" : "subscription or projection",
+                      (int)name.len, name.at);
+    }
 }

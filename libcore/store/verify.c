@@ -18,6 +18,7 @@
 #include "libcore/index/replaced_files.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
+#include "libcore/index/tombstones.h"
 #include "libcore/log/recover.h"
 #include "libcore/log/segment_chain.h"
 #include "libcore/log/shared_head.h"
@@ -133,13 +134,30 @@ static int note_beginning(struct check *c, const struct fmt_event *e) {
     return 0;
 }
 
+/* Compaction removes only what a tombstone hides, so any other gap comes from a segment of a later state of the store. */
+static int check_gap(struct check *c, const char *path, uint64_t offset, const struct fmt_event *e, uint64_t from) {
+    struct es_stream_tombstones tombstones;
+    if (c->r.damaged > 0 || fmt_is_system(e->stream_id) ||
+        es_tombstones_of(c->db, e->stream_id, UINT64_MAX, &tombstones, NULL) < 0 ||
+        tombstones.first_version >= e->version)
+        return 0;
+    return find(c, ESDB_FINDING_NOTE, path, offset,
+                "%.*s: versions %llu to %llu are missing, and no removal is on record; the segments may be from "
+                "before and after a scavenge",
+                (int)e->stream_id.len, e->stream_id.at,
+                (unsigned long long)(from > tombstones.first_version ? from : tombstones.first_version),
+                (unsigned long long)e->version - 1);
+}
+
 static int check_version(struct check *c, const char *path, uint64_t offset, const struct fmt_event *e) {
     uint64_t *next;
     if (slot_of(&c->versions, fmt_checksum(e->stream_id.at, e->stream_id.len), &next) < 0)
         return -ENOMEM;
     int rc = 0;
     bool gap = e->version > *next && (c->holes || c->r.damaged > 0); /* after damage, gaps are its consequence */
-    if (e->version != *next && !gap)
+    if (gap)
+        rc = check_gap(c, path, offset, e, *next);
+    else if (e->version != *next)
         rc = find(c, ESDB_FINDING_DAMAGE, path, offset, "%.*s: found version %llu, expected %llu",
                   (int)e->stream_id.len, e->stream_id.at, (unsigned long long)e->version, (unsigned long long)*next);
     *next = e->version + 1;

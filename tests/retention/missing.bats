@@ -147,6 +147,7 @@ END
     assert_message 0 ''
     run -0 esdb-scavenge -q --erase a-19
     assert_output --partial 'warning: a: no snapshot is left of the events before version 17'
+    assert_output --partial 'with the program that saved the old one'
 }
 
 @test "a cursor file that retention has overtaken is status 9, once; a subscription warns" {
