@@ -43,6 +43,7 @@ struct check {
     const struct esdb_verify_options *o;
     struct esdb_verify_result r;
     struct versions versions;
+    struct es_buffer gaps; /* struct gap */
     struct es_horizon visible;
     uint64_t total, told;
     struct fmt_walk walk;   /* over the current segment */
@@ -134,19 +135,43 @@ static int note_beginning(struct check *c, const struct fmt_event *e) {
     return 0;
 }
 
-/* Compaction removes only what a tombstone hides, so any other gap comes from a segment of a later state of the store. */
-static int check_gap(struct check *c, const char *path, uint64_t offset, const struct fmt_event *e, uint64_t from) {
-    struct es_stream_tombstones tombstones;
-    if (c->r.damaged > 0 || fmt_is_system(e->stream_id) ||
-        es_tombstones_of(c->db, e->stream_id, UINT64_MAX, &tombstones, NULL) < 0 ||
-        tombstones.first_version >= e->version)
+/* Versions that a stream skips. In check.gaps, the stream's name follows. */
+struct gap {
+    uint64_t segment, offset, from, before;
+    size_t name_len;
+};
+
+static int note_gap(struct check *c, uint64_t offset, const struct fmt_event *e, uint64_t from) {
+    const struct gap gap = {c->seg->name, offset, from, e->version, e->stream_id.len};
+    if (fmt_is_system(e->stream_id))
         return 0;
-    return find(c, ESDB_FINDING_NOTE, path, offset,
-                "%.*s: versions %llu to %llu are missing, and no removal is on record; the segments may be from "
-                "before and after a scavenge",
-                (int)e->stream_id.len, e->stream_id.at,
-                (unsigned long long)(from > tombstones.first_version ? from : tombstones.first_version),
-                (unsigned long long)e->version - 1);
+    es_buffer_add(&c->gaps, &gap, sizeof gap);
+    es_buffer_add_text(&c->gaps, e->stream_id);
+    return es_buffer_check(&c->gaps);
+}
+
+/* Compaction removes only what a tombstone hides, so any other gap comes from a segment of a later state of the store. This
+ * comes after the walk, because a look-up may map the segments anew. */
+static int check_gaps(struct check *c) {
+    int rc = 0;
+    struct gap gap;
+    for (size_t at = 0; rc == 0 && at < c->gaps.len; at += sizeof gap + gap.name_len) {
+        struct es_stream_tombstones tombstones;
+        char path[ES_NAME_SIZE];
+        memcpy(&gap, c->gaps.at + at, sizeof gap);
+        const struct esdb_text stream = {c->gaps.chars + at + sizeof gap, gap.name_len};
+        if (es_tombstones_of(c->db, stream, UINT64_MAX, &tombstones, NULL) < 0 ||
+            tombstones.first_version >= gap.before)
+            continue;
+        es_segment_path(gap.segment, ES_NAME_LOG, path);
+        rc = find(c, ESDB_FINDING_NOTE, path, gap.offset,
+                  "%.*s: versions %llu to %llu are missing, and no removal is on record; the segments may be from "
+                  "before and after a scavenge",
+                  (int)stream.len, stream.at,
+                  (unsigned long long)(gap.from > tombstones.first_version ? gap.from : tombstones.first_version),
+                  (unsigned long long)gap.before - 1);
+    }
+    return rc;
 }
 
 static int check_version(struct check *c, const char *path, uint64_t offset, const struct fmt_event *e) {
@@ -156,7 +181,7 @@ static int check_version(struct check *c, const char *path, uint64_t offset, con
     int rc = 0;
     bool gap = e->version > *next && (c->holes || c->r.damaged > 0); /* after damage, gaps are its consequence */
     if (gap)
-        rc = check_gap(c, path, offset, e, *next);
+        rc = note_gap(c, offset, e, *next);
     else if (e->version != *next)
         rc = find(c, ESDB_FINDING_DAMAGE, path, offset, "%.*s: found version %llu, expected %llu",
                   (int)e->stream_id.len, e->stream_id.at, (unsigned long long)e->version, (unsigned long long)*next);
@@ -602,6 +627,8 @@ static int run(struct check *c, struct esdb_error *err) {
         rc = check_directory(c, names[count - 1]);
     if (rc == 0)
         rc = check_head(c);
+    if (rc == 0 && c->r.damaged == 0)
+        rc = check_gaps(c);
     if (rc == 0 && es_backup_is_unfinished(c->db))
         rc = find(c, ESDB_FINDING_DAMAGE, "store.yaml", 0, "%s", es_unfinished_backup);
     free(names);
@@ -615,6 +642,7 @@ int esdb_verify(esdb *db, const struct esdb_verify_options *o, struct esdb_verif
     (void)es_require_merges(db, NULL);
     int rc = run(&c, err);
     es_reader_close(&c.bytes);
+    es_buffer_release(&c.gaps);
     es_munmap(c.versions.slot, c.versions.slots * sizeof *c.versions.slot);
     if (rc == -ENOMEM)
         es_fail(err, rc, "%s", db->path);

@@ -10,7 +10,7 @@ THIS_BOOT=$(tr -d - </proc/sys/kernel/random/boot_id)
 setup() {
     recipes_setup
     mkdir journal
-    IMPORTED=journal
+    export IMPORTED=journal
 }
 
 # log FILE FIRST LAST [BOOT]: writes numbered entries with messages of 5000 bytes.
