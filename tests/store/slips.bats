@@ -95,6 +95,7 @@ at_terminal() { script -qec "$1" /dev/null </dev/null; }
 @test "esdb-stat --memory warns if the mounted control groups begin above its namespace" {
     group=$(grep -E '^[0-9]+:([^:]*,)?memory[,:]' /proc/self/cgroup || grep '^0::' /proc/self/cgroup) || skip 'needs control groups'
     [ "${group##*:}" != / ] || skip 'needs a control group below the root'
+    if grep -q ' /\.\.[^ ]* /sys/fs/cgroup' /proc/self/mountinfo; then skip 'they begin above this namespace already'; fi
     unshare --user --map-root-user --cgroup true || skip 'needs namespaces'
     run -0 unshare --user --map-root-user --cgroup esdb-stat --memory
     assert_output --partial 'warning: cannot tell the limit of this control group'
