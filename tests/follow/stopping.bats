@@ -111,7 +111,7 @@ at_terminal() { run script -qec "$*" /dev/null; }
     touch order-notes log
     events 1 log | esdb-append -q
     start_server
-    for command in 'esdb-sub create n' 'esdb-tail --once --name n' "esdb-tail -S $URL --once --name n"; do
+    for command in 'esdb-sub create n' "esdb-sub create -S $URL n" 'esdb-tail --once --name n' "esdb-tail -S $URL --once --name n"; do
         at_terminal "$command log order-*"
         assert_success
         assert_output --partial "$warning"
