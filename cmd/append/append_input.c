@@ -15,6 +15,7 @@
 #include "cmd/append/append_remote.h"
 #include "cmd/append/coprocess.h"
 #include "cmd/append/decompress.h"
+#include "cmd/append/reused_source.h"
 #include "cmd/common/cmd.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/import/importing.h"
@@ -38,6 +39,7 @@ struct run {
     bool is_merging;  /* the input was sorted, and its events are being appended */
     bool is_unsorted; /* it is not in order of time, and was not sorted */
     const char *continuing_needs;
+    uint64_t input_hash; /* with --source */
 };
 
 bool cmd_has_input(int timeout_ms) {
@@ -146,6 +148,8 @@ static void read_all(struct run *r) {
             return;
         }
         r->is_one_line = n > 0 && (size_t)n == r->input.read && memchr(at, '\n', (size_t)n) == at + n - 1;
+        if (r->a->import.source.at)
+            r->input_hash = cmd_hash_input(r->input_hash, (struct esdb_text){at, (size_t)n});
         if (esdb_import_put(r->import, at, (size_t)n) != 0 || n == 0)
             return;
         if (r->is_file || r->a->quiet || r->receipts > RECEIPTS_SHOWN || !cmd_stdout()->terminal)
@@ -386,6 +390,8 @@ int cmd_append(struct cmd_append *a, esdb *db) {
     rc = esdb_import_close(r.import, &result, &err);
     r.is_unsorted &= rc == ESDB_ECONFLICT && !err.stream_id[0];
     cmd_progress_end(&r.progress);
+    if (rc == 0 && options.source.at && result.events > 0)
+        cmd_check_reused_source(&options, r.input_hash);
     summarize(&r, &result);
     free(r.first);
     return conclude(&r, rc, &result, &err);

@@ -1,5 +1,6 @@
 /* link_edit.c: esdb-link create, start, stop and delete. */
 #include "cmd/link/link_actions.h"
+#include "libcore/retention/parked_copies.h"
 
 int cmd_link_create(esdb *db, const struct link_request *r) {
     struct esdb_link_definition d = {
@@ -15,6 +16,8 @@ int cmd_link_create(esdb *db, const struct link_request *r) {
 }
 
 static int change(esdb *db, const struct link_request *r, struct esdb_text name, struct esdb_error *err) {
+    if (r->action == LINK_DELETE && r->with_stream)
+        es_warn_of_all_parked_copies(db, name);
     if (r->action == LINK_DELETE)
         return esdb_link_delete(db, name, r->with_stream, err);
     return r->action == LINK_START ? esdb_link_start(db, name, err) : esdb_link_stop(db, name, err);

@@ -15,6 +15,7 @@
 #include "libcore/ops/own_node.h"
 #include "libcore/retention/erase_ids.h"
 #include "libcore/retention/erase_selected.h"
+#include "libcore/retention/parked_copies.h"
 #include "libcore/retention/unfinished_erasures.h"
 #include "libcore/retention/upgrade.h"
 #include "serve/wire/run_protocol.h"
@@ -302,6 +303,7 @@ int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q) {
     int rc = make_plan(db, q, &p, &err);
     if (rc < 0)
         return cmd_report(rc, &err);
+    es_warn_of_parked_copies(db, p);
     if (q->plan)
         rc = print_plan(p, &err);
     else if (!q->dry_run)

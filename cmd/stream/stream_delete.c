@@ -4,7 +4,7 @@
 #include "cmd/process/served.h"
 #include "cmd/stream/stream_actions.h"
 #include "libcore/link/undelete.h"
-#include "libcore/stream/delete_reason.h"
+#include "libcore/link/unreached.h"
 
 /* From the preconditions of a route. */
 static int64_t expected_by_route(void) {
@@ -17,7 +17,7 @@ int cmd_stream_change(esdb *db, const struct cmd_stream_request *r, const char *
     struct esdb_error err = {0};
     int rc = 0;
     if (r->action == DELETE)
-        rc = es_stream_delete_because(db, name, r->expected, r->hard, r->reason, NULL, &err);
+        rc = es_stream_delete_and_warn(db, name, r->expected, r->hard, r->reason, NULL, &err);
     else if (r->action == UNDELETE)
         rc = es_stream_undelete_if(db, name, expected_by_route(), NULL, &err);
     else

@@ -12,6 +12,7 @@
 #include "libcore/consumer/script_arguments.h"
 #include "libcore/observe/spans.h"
 #include "libcore/os/c_locale.h"
+#include "libcore/os/calls.h"
 #include "libcore/os/input_mark.h"
 #include "libcore/os/spawn.h"
 
@@ -239,7 +240,15 @@ static bool is_ours(const char *entry) {
     for (int i = 0; i < BATCH_VARIABLES; i++)
         if (fmt_text_is(name, batch_variables[i]))
             return true;
-    return fmt_text_is(name, ES_INPUT_VARIABLE) || (fmt_text_is(name, ES_PARENT_VARIABLE) && esdb_telemetry_is_on());
+    return fmt_text_is(name, ES_INPUT_VARIABLE) || fmt_text_is(name, ES_RUN_VARIABLE) ||
+           (fmt_text_is(name, ES_PARENT_VARIABLE) && esdb_telemetry_is_on());
+}
+
+static bool is_set(const struct es_commands *s, enum field field) {
+    if ((field == SUBSCRIPTION || field == SOURCE) && !s->t->c.o->name)
+        return false;
+    return s->o->mode == ES_COMMAND_EVENT || field == SUBSCRIPTION ||
+           (field == ATTEMPT && s->o->mode == ES_COMMAND_BATCH);
 }
 
 /* The command is looked up only once, so that a missing one is reported before any event is taken. */
@@ -247,6 +256,7 @@ int es_command_line_open(struct es_commands *s) {
     size_t arguments = 0, count = 0;
     int rc;
 
+    s->notes = -1;
     for (; s->o->argv[arguments]; arguments++)
         if ((rc = check_argument(s, arguments)) != 0)
             return rc;
@@ -264,20 +274,16 @@ int es_command_line_open(struct es_commands *s) {
     for (size_t i = 0; i < count; i++)
         if (!is_ours(environ[i]))
             s->env[s->env_count++] = environ[i];
+    if (is_set(s, SOURCE) && (rc = es_memory_file("sources")) >= 0) /* the commands work without it too */
+        s->notes = rc;
     return 0;
 }
 
 void es_command_line_close(struct es_commands *s) {
+    es_close(&s->notes);
     es_buffer_release(&s->words);
     free(s->argv);
     free(s->env);
-}
-
-static bool is_set(const struct es_commands *s, enum field field) {
-    if ((field == SUBSCRIPTION || field == SOURCE) && !s->t->c.o->name)
-        return false;
-    return s->o->mode == ES_COMMAND_EVENT || field == SUBSCRIPTION ||
-           (field == ATTEMPT && s->o->mode == ES_COMMAND_BATCH);
 }
 
 static void add_variables(struct es_commands *s, const struct es_worker *w, int input) {
@@ -299,6 +305,8 @@ static void add_variables(struct es_commands *s, const struct es_worker *w, int 
     }
     if (!s->o->reshapes && es_get_input_mark(input, mark))
         es_buffer_printf(b, ES_INPUT_VARIABLE "=%s%c", mark, '\0');
+    if (s->notes >= 0 && es_get_input_mark(s->notes, mark))
+        es_buffer_printf(b, ES_RUN_VARIABLE "=%" PRIu64 ":%d:%d:%s%c", ++s->runs, (int)getpid(), s->notes, mark, '\0');
     if (w->span.id != 0) {
         es_span_id_text(w->span.id, parent);
         es_buffer_printf(b, ES_PARENT_VARIABLE "=%s%c", parent, '\0');

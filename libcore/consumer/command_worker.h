@@ -74,6 +74,8 @@ struct es_commands {
     bool has_replaced_correlation; /* and has warned of it */
     bool has_hinted;               /* that a loop may not flush its answers */
     uint64_t stop_ms;              /* when children are told to end */
+    uint64_t runs;                 /* number of commands started */
+    int notes;                     /* a file in memory, where esdb-append notes the sources of each run; -1: none */
     uint64_t batches;              /* number of failed batches */
     uint64_t answers;              /* total number */
     uint64_t erasures;             /* es_pull_count_erasures(), before the lines that wait were read */

@@ -6,9 +6,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "libcore/filter/stream_filter.h"
 #include "libcore/link/link.h"
-#include "libcore/query/one_event.h"
+#include "libcore/link/unreached.h"
 #include "libcore/stream/delete.h"
 
 /* The events that are visible again. */
@@ -27,35 +26,18 @@ struct reader {
 
 static int tell_if_past(const struct returned *r, const struct reader *reader, struct esdb_error *err) {
     struct esdb_query q = *reader->selection;
-    struct es_stream_filter streams;
-    struct esdb_error why = {0};
-    struct esdb_event e;
-    esdb_cursor *cursor;
-    int rc = es_stream_filter_init(&streams, &q, err);
-    if (rc < 0)
-        return rc;
-    bool is_selected = es_stream_filter_wants(&streams, r->stream);
-    es_stream_filter_release(&streams);
-    if (!is_selected || reader->end <= reader->start)
+    uint64_t position = 0;
+    if (reader->end <= reader->start)
         return 0;
-
-    q.flags &= ~(unsigned)(ESDB_ALL | ESDB_REGEX);
-    q.flags |= ESDB_LITERAL;
-    q.streams = &r->stream;
-    q.stream_count = 1;
     q.to_version = r->last_version;
     q.from_position = reader->start;
     q.to_position = reader->end - 1;
-    rc = esdb_cursor_resume(r->db, &q, NULL, 0, &cursor, err);
-    if (rc < 0)
-        return rc;
-    rc = es_cursor_next_unquoted(cursor, &e, &why);
+    int rc = es_first_selected(r->db, &q, r->stream, &position, err);
     if (rc == 0)
         es_notice("warning: %.*s: %s %.*s may have passed its events while they were deleted, from position %" PRIu64
                   " on, and does not get them again",
-                  (int)r->stream.len, r->stream.at, reader->kind, (int)reader->name.len, reader->name.at, e.position);
-    esdb_cursor_close(cursor);
-    return rc < 0 ? es_pass_on(err, rc, &why) : 0;
+                  (int)r->stream.len, r->stream.at, reader->kind, (int)reader->name.len, reader->name.at, position);
+    return rc < 0 ? rc : 0;
 }
 
 /* Opens the subscription, or the partition to which the stream belongs. *out must be closed after an error too. */

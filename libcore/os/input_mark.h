@@ -6,6 +6,7 @@
 #include <stdbool.h>
 
 #define ES_INPUT_VARIABLE "ESDB_INPUT" /* the mark of an input that has the events of esdb-tail, unchanged */
+#define ES_RUN_VARIABLE "ESDB_RUN"     /* RUN:PID:DESCRIPTOR:MARK of the file in which a run notes its appends */
 #define ES_INPUT_MARK_ROOM 48
 
 /* False: the descriptor cannot be examined. */

@@ -502,6 +502,20 @@ static bool wanted(struct esdb_cursor *c, const struct fmt_event *e, uint64_t po
            !es_tombstones_hides_copy(c->present ? c->present : c->tombstones, e);
 }
 
+/* Warns, once for each cursor, of an appended event that would have been a candidate without ESDB_WITH_ERASURES. */
+static void warn_if_omitted(struct esdb_cursor *c, const struct fmt_event *e, uint64_t position) {
+    struct esdb_event shown;
+    if (c->flags & ES_OMITS_SILENTLY || fmt_is_meta(e->stream_id) || !wanted(c, e, position))
+        return;
+    es_event_show(e, position, &shown);
+    if (es_filter_judge(&c->filter, &shown) == ES_VERDICT_NO)
+        return;
+    c->flags |= ES_OMITS_SILENTLY;
+    es_notice("warning: the event at position %llu was appended with the type %.*s; such events are left out, because "
+              "they would pass for notices of erasures",
+              (unsigned long long)position, (int)e->event_type.len, e->event_type.at);
+}
+
 /* What retention truncates lies behind a forward scan. A follower that noted it would grow with every stream that expires. */
 static bool may_hide_unread(const struct esdb_cursor *c, const struct fmt_event *e) {
     if (!fmt_is_meta(e->stream_id))
@@ -562,6 +576,7 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
             *verdict = ES_VERDICT_YES;
             if (show_notice(c, &e, position, out))
                 return 0;
+            warn_if_omitted(c, &e, position);
             continue;
         }
         if (!wanted(c, &e, position))

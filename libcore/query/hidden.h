@@ -20,6 +20,9 @@ const unsigned char *es_cursor_salt(const esdb_cursor *c);
 /* ESDB_ESELECT for each event on which `select` fails. */
 #define ES_REPORTS_SELECT (1u << 29)
 
+/* With ESDB_WITH_ERASURES: no warning of appended events that have the type of a notice. For cursors that deliver nothing. */
+#define ES_OMITS_SILENTLY (1u << 28)
+
 /* Returns `checked` of esdb_cursor_bookmark(), for checkpoints in the log. It also holds for lower positions, down to
  * the one at which the cursor began. */
 uint64_t es_cursor_checked(const esdb_cursor *c);

@@ -306,11 +306,6 @@ int es_stream_delete_because(esdb *db, struct esdb_text stream_id, int64_t expec
     return change(&c, out, err);
 }
 
-int esdb_stream_delete(esdb *db, struct esdb_text stream_id, int64_t expected, bool hard, struct esdb_receipt *out,
-                       struct esdb_error *err) {
-    return es_stream_delete_because(db, stream_id, expected, hard, FMT_TEXT(""), out, err);
-}
-
 int es_stream_undelete(esdb *db, struct esdb_text stream_id, int64_t expected, struct esdb_receipt *out,
                        struct esdb_error *err) {
     const struct change c = {.db = db, .stream = stream_id, .kind = FMT_TOMBSTONE_UNDELETED, .expected = expected};
@@ -322,11 +317,6 @@ int es_stream_truncate_if(esdb *db, struct esdb_text stream_id, uint64_t before,
     const struct change c = {
         .db = db, .stream = stream_id, .kind = FMT_TOMBSTONE_TRUNCATED, .expected = expected, .before = before};
     return change(&c, out, err);
-}
-
-int esdb_stream_truncate(esdb *db, struct esdb_text stream_id, uint64_t before, struct esdb_receipt *out,
-                         struct esdb_error *err) {
-    return es_stream_truncate_if(db, stream_id, before, ESDB_ANY, out, err);
 }
 
 /* ---- many at once ---- */

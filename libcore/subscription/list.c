@@ -4,6 +4,7 @@
 
 #include "format/system_streams.h"
 #include "libcore/index/stream_names.h"
+#include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 #include "libcore/subscription/subscription.h"
 
@@ -129,7 +130,9 @@ static int count_with(struct counted *c, const struct esdb_query *q, uint64_t ma
     struct esdb_error why = {0};
     esdb_cursor *cursor;
     struct esdb_event e;
-    int rc = esdb_cursor_resume(db, q, NULL, 0, &cursor, err);
+    struct esdb_query counting = *q;
+    counting.flags |= ES_OMITS_SILENTLY;
+    int rc = esdb_cursor_resume(db, &counting, NULL, 0, &cursor, err);
     if (rc < 0)
         return rc;
     while (rc == 0 && c->events < max) {

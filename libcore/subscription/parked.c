@@ -11,6 +11,7 @@
 #include "libcore/observe/spans.h"
 #include "libcore/query/copies.h"
 #include "libcore/query/erasure_notice.h"
+#include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 #include "libcore/subscription/subscription.h"
 
@@ -86,7 +87,7 @@ static int expect_copy(esdb *db, const struct esdb_parked *p, esdb_batch *b, str
 
 /* The type alone does not tell: an appended event may have it too. */
 static int find_notice(esdb *db, const struct esdb_parked *p, bool *found, struct esdb_error *err) {
-    struct esdb_query q = es_stream_query(&p->stream_id, ESDB_WITH_ERASURES);
+    struct esdb_query q = es_stream_query(&p->stream_id, ESDB_WITH_ERASURES | ES_OMITS_SILENTLY);
     struct esdb_event e;
     esdb_cursor *cursor;
     *found = false;

@@ -1,5 +1,6 @@
 /* tool_routes.c: the routes of esdb-stream, esdb-fold, esdb-snapshot and esdb-trace. */
 #include "libcore/base/shell_word.h"
+#include "libcore/link/unreached.h"
 #include "libcore/stream/delete.h"
 #include "libcore/stream/delete_reason.h"
 #include "serve/auth/access.h"
@@ -29,22 +30,34 @@ static bool check_confirmation(struct http_request *r) {
     return true;
 }
 
+static void warn_client(void *context, const char *text) {
+    sv_warn(context, text);
+}
+
 /* These two are not left to the tool, which could not report both versions of a conflict. */
 static void delete_stream(struct http_request *r) {
     const struct esdb_text reason = fmt_text(sv_parameter(r, "reason"));
     const bool hard = sv_parameter(r, "hard");
     int64_t expected;
 
-    if (check_confirmation(r) && sv_expected_version(r, &expected))
-        sv_ok(r, es_stream_delete_because(r->db, fmt_text(r->names[0]), expected, hard, reason, NULL, sv_error()));
+    if (!check_confirmation(r) || !sv_expected_version(r, &expected))
+        return;
+    const struct esdb_text stream = fmt_text(r->names[0]);
+    const uint64_t first = es_first_visible(r->db, stream);
+    if (sv_ok(r, es_stream_delete_because(r->db, stream, expected, hard, reason, NULL, sv_error())) && !hard)
+        es_warn_of_unreached(r->db, stream, first, warn_client, r);
 }
 
 static void truncate_stream(struct http_request *r) {
     uint64_t before = 0;
     int64_t expected;
 
-    if (sv_number(r, "before", 0, UINT64_MAX, &before) && sv_expected_version(r, &expected))
-        sv_ok(r, es_stream_truncate_if(r->db, fmt_text(r->names[0]), before, expected, NULL, sv_error()));
+    if (!sv_number(r, "before", 0, UINT64_MAX, &before) || !sv_expected_version(r, &expected))
+        return;
+    const struct esdb_text stream = fmt_text(r->names[0]);
+    const uint64_t first = es_first_visible(r->db, stream);
+    if (sv_ok(r, es_stream_truncate_if(r->db, stream, before, expected, NULL, sv_error())))
+        es_warn_of_unreached(r->db, stream, first, warn_client, r);
 }
 
 /* By the tool, because it runs the selectors of all subscriptions to find those that are past the events. */

@@ -63,7 +63,7 @@ in_order() {
 #!/bin/bash
 printf '%s|' "$@"
 echo
-env | grep ^ESDB_ | grep -v -e ^ESDB_STORE -e ^ESDB_CONFIG -e ^ESDB_MEMORY_WATCH -e ^ESDB_INPUT | sort
+env | grep ^ESDB_ | grep -v -e ^ESDB_STORE -e ^ESDB_CONFIG -e ^ESDB_MEMORY_WATCH -e ^ESDB_INPUT -e ^ESDB_RUN | sort
 cat
 SH
     ESDB_SUBSCRIPTION=old ESDB_SOURCE=old run_split deliver --exec -- ./show '{stream_id}' 'x{event_type}{{y}' '{{stream_id}' '{print $1}' '{}' \

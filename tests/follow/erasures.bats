@@ -40,7 +40,8 @@ close_stream() {
 
 @test "an appended event is no notice, and what has none is refused" {
     esdb-append -q -t '$stream-closed' --no-data other
-    run -0 brief esdb-read --erasures other
+    run_split brief esdb-read --erasures other
+    assert_success
     assert_output 'other 0 A'
     esdb-link create copy other --jq .
     run -2 esdb-read --erasures --link copy

@@ -1,0 +1,153 @@
+/* unreached.c: see unreached.h. */
+#include "libcore/link/unreached.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "libcore/filter/stream_filter.h"
+#include "libcore/link/link.h"
+#include "libcore/query/hidden.h"
+#include "libcore/query/one_event.h"
+#include "libcore/stream/delete.h"
+#include "libcore/stream/delete_reason.h"
+
+int es_first_selected(esdb *db, const struct esdb_query *selection, struct esdb_text stream, uint64_t *position,
+                      struct esdb_error *err) {
+    struct esdb_query q = *selection;
+    struct es_stream_filter streams;
+    struct esdb_error why = {0};
+    struct esdb_event e;
+    esdb_cursor *cursor;
+    int rc = es_stream_filter_init(&streams, &q, err);
+    if (rc < 0)
+        return rc;
+    bool is_selected = es_stream_filter_wants(&streams, stream);
+    es_stream_filter_release(&streams);
+    if (!is_selected)
+        return ESDB_END;
+
+    q.flags &= ~(unsigned)(ESDB_ALL | ESDB_REGEX);
+    q.flags |= ESDB_LITERAL | ES_OMITS_SILENTLY;
+    q.streams = &stream;
+    q.stream_count = 1;
+    rc = esdb_cursor_resume(db, &q, NULL, 0, &cursor, err);
+    if (rc < 0)
+        return rc;
+    rc = es_cursor_next_unquoted(cursor, &e, &why);
+    if (rc == 0)
+        *position = e.position;
+    esdb_cursor_close(cursor);
+    return rc < 0 ? es_pass_on(err, rc, &why) : rc;
+}
+
+/* A deletion must not start jq, which a server leaves to its tools. So what only jq could rule out counts as selected. */
+static struct esdb_query selection_without_jq(const esdb_link *l) {
+    const struct esdb_query *selection = esdb_selector_query(l->selector);
+    struct esdb_query q = *selection;
+    q.select = (struct esdb_text){0};
+    if (selection->flags & ESDB_UPCAST || (selection->select.at && selection->flags & ESDB_INVERT)) {
+        esdb_query_init(&q);
+        q.flags = selection->flags & (ESDB_ALL | ESDB_LITERAL | ESDB_REGEX);
+        q.streams = selection->streams;
+        q.stream_count = selection->stream_count;
+    }
+    return q;
+}
+
+/* The versions from `first` up to `before`, which were just hidden. */
+struct hidden {
+    esdb *db;
+    struct esdb_text stream;
+    uint64_t first, before;
+};
+
+/* The checkpoint is read after the events were hidden, so what a runner copied meanwhile does not count. One that is still
+ * running may have read more than it has saved. Returns 0 with a text in `found`, ESDB_END or an error. */
+static int find_unreached(const struct hidden *h, struct esdb_text name, struct esdb_error *found) {
+    uint64_t position = 0;
+    esdb_link *l;
+    int rc = esdb_link_open(h->db, name, &l, found);
+    if (rc != 0)
+        return rc == ESDB_ENOTFOUND ? ESDB_END : rc;
+    struct esdb_query q = selection_without_jq(l);
+    q.flags |= ES_WITH_HIDDEN;
+    q.from_position = l->checkpoint.position;
+    q.from_version = h->first;
+    q.to_version = h->before - 1;
+    rc = l->record.program.at ? es_first_selected(h->db, &q, h->stream, &position, found) : ESDB_END;
+    if (rc == 0)
+        snprintf(found->text, sizeof found->text,
+                 "link %.*s had not processed the removed events from position %" PRIu64 " on, and %s copy them",
+                 (int)name.len, name.at, position, es_link_state(l) == ESDB_LINK_RUNNING ? "may not" : "will not");
+    esdb_link_close(l);
+    return rc;
+}
+
+static int find_first_visible(esdb *db, struct esdb_text stream, uint64_t *out, struct esdb_error *err) {
+    struct es_stream_tombstones t;
+    int rc = es_tombstones_of(db, stream, UINT64_MAX, &t, err);
+    if (rc == 0)
+        *out = t.deleted_before > t.truncated_before ? t.deleted_before : t.truncated_before;
+    return rc;
+}
+
+uint64_t es_first_visible(esdb *db, struct esdb_text stream) {
+    uint64_t first = 0;
+    if (stream.len > 0 && stream.len <= FMT_STREAM_ID_MAX)
+        (void)find_first_visible(db, stream, &first, NULL);
+    return first;
+}
+
+static void warn(const struct hidden *h, int rc, const struct esdb_error *found,
+                 void (*tell)(void *context, const char *text), void *context) {
+    char text[FMT_STREAM_ID_MAX + sizeof found->text + 100];
+    snprintf(text, sizeof text, "warning: %.*s: %s%s", (int)h->stream.len, h->stream.at,
+             rc < 0 ? "cannot tell whether all links had processed the removed events: " : "", found->text);
+    if (tell)
+        tell(context, text);
+    else
+        es_notice("%s", text);
+}
+
+void es_warn_of_unreached(esdb *db, struct esdb_text stream, uint64_t first,
+                          void (*tell)(void *context, const char *text), void *context) {
+    struct hidden h = {db, stream, first, first};
+    struct esdb_error found = {0};
+    struct esdb_text *names = NULL;
+    size_t count = 0;
+    int rc = esdb_link_names(db, &names, &count, &found);
+    if (rc == 0 && count > 0)
+        rc = find_first_visible(db, stream, &h.before, &found);
+    if (rc < 0)
+        warn(&h, rc, &found, tell, context);
+    for (size_t i = 0; h.first < h.before && i < count; i++) {
+        found.code = 0;
+        if ((rc = find_unreached(&h, names[i], &found)) != ESDB_END)
+            warn(&h, rc, &found, tell, context);
+    }
+    free(names);
+}
+
+int es_stream_delete_and_warn(esdb *db, struct esdb_text stream_id, int64_t expected, bool hard,
+                              struct esdb_text reason, struct esdb_receipt *out, struct esdb_error *err) {
+    const uint64_t first = hard ? 0 : es_first_visible(db, stream_id);
+    int rc = es_stream_delete_because(db, stream_id, expected, hard, reason, out, err);
+    if (rc == 0 && !hard) /* a permanent deletion would remove the copies too */
+        es_warn_of_unreached(db, stream_id, first, NULL, NULL);
+    return rc;
+}
+
+int esdb_stream_delete(esdb *db, struct esdb_text stream_id, int64_t expected, bool hard, struct esdb_receipt *out,
+                       struct esdb_error *err) {
+    return es_stream_delete_and_warn(db, stream_id, expected, hard, FMT_TEXT(""), out, err);
+}
+
+int esdb_stream_truncate(esdb *db, struct esdb_text stream_id, uint64_t before, struct esdb_receipt *out,
+                         struct esdb_error *err) {
+    const uint64_t first = es_first_visible(db, stream_id);
+    int rc = es_stream_truncate_if(db, stream_id, before, ESDB_ANY, out, err);
+    if (rc == 0)
+        es_warn_of_unreached(db, stream_id, first, NULL, NULL);
+    return rc;
+}

@@ -1,0 +1,23 @@
+/* unreached.h: what links lose when events are deleted or truncated by hand, which does not wait for them as retention does. */
+#ifndef ES_LINK_UNREACHED_H
+#define ES_LINK_UNREACHED_H
+
+#include "libcore/esdb.h"
+
+/* Returns the lowest version that is neither deleted nor truncated; 0 also if that is unknown. */
+uint64_t es_first_visible(esdb *db, struct esdb_text stream);
+
+/* Call it after a truncation, or a deletion that is not permanent; `first` is what es_first_visible() returned before. Warns of
+ * each link that had yet to process one of the events. tell NULL: as a notice. */
+void es_warn_of_unreached(esdb *db, struct esdb_text stream, uint64_t first,
+                          void (*tell)(void *context, const char *text), void *context);
+
+/* es_stream_delete_because(), with those warnings as notices. */
+int es_stream_delete_and_warn(esdb *db, struct esdb_text stream_id, int64_t expected, bool hard,
+                              struct esdb_text reason, struct esdb_receipt *out, struct esdb_error *err);
+
+/* Finds the first event of one stream that `selection` selects. ESDB_END: there is none. */
+int es_first_selected(esdb *db, const struct esdb_query *selection, struct esdb_text stream, uint64_t *position,
+                      struct esdb_error *err);
+
+#endif
