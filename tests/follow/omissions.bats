@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # Events that a subscription, a link or a handler does not get or write: each loss has a warning, and nothing else has.
-# shellcheck disable=SC2016,SC2154 # $link: is part of a stream's name, and handlers expand their own variables
+# shellcheck disable=SC2016,SC2086,SC2154 # $link: is part of a stream's name, and handlers expand their own variables
 load ../lib/load
 load ../lib/http
 
