@@ -5,7 +5,7 @@
 #include "cmd/stream/stream_actions.h"
 #include "libcore/archive/archive_audit.h"
 #include "libcore/link/undelete.h"
-#include "libcore/stream/delete_reason.h"
+#include "libcore/link/unreached.h"
 
 /* From the preconditions of a route. */
 static int64_t expected_by_route(void) {
@@ -16,7 +16,7 @@ static int64_t expected_by_route(void) {
 static int delete_stream(esdb *db, const struct cmd_stream_request *r, struct esdb_text name, struct esdb_error *err) {
     uint64_t end;
     const bool checks_archives = r->hard && esdb_end_position(db, &end, NULL) == 0;
-    const int rc = es_stream_delete_because(db, name, r->expected, r->hard, r->reason, NULL, err);
+    const int rc = es_stream_delete_and_warn(db, name, r->expected, r->hard, r->reason, NULL, err);
     if (rc == 0 && checks_archives)
         es_archives_warn_of_missing(db, end);
     return rc;
