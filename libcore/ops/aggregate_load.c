@@ -5,9 +5,10 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "format/system_streams.h"
-#include "format/text/json_path.h"
+#include "libcore/ops/aggregate_schemas.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 #include "libcore/snapshot/snapshot.h"
@@ -27,6 +28,7 @@ struct loading {
     struct es_stream_tombstones tombstones; /* when it began */
     struct es_buffer erased;                /* a copy of tombstones.erased, whose segment may be closed meanwhile */
     struct esdb_snapshot snapshot;
+    uint64_t unfit_before;   /* lower versions are in a snapshot that does not fit the schemas */
     struct es_buffer events; /* a JSON array */
     uint64_t next;           /* all lower versions are accounted for */
     int64_t last;            /* the stream's version */
@@ -68,9 +70,10 @@ static int check_gap(const struct loading *l, uint64_t before, struct esdb_error
     uint64_t missing = l->request->flags & ESDB_AGGREGATE_SKIP_ERASED ? first_not_erased(l, l->next) : l->next;
     if (missing >= before)
         return 0;
-    return es_fail_stream(err, ESDB_EINCOMPLETE, l->request->stream,
-                          "version %" PRIu64 " %s, and no snapshot of a program covers it", missing,
-                          why_missing(l, missing));
+    return es_fail_stream(err, ESDB_EINCOMPLETE, l->request->stream, "version %" PRIu64 " %s, and %s", missing,
+                          why_missing(l, missing),
+                          missing < l->unfit_before ? "the snapshot that covers it was made with other schemas"
+                                                    : "no snapshot of a program covers it");
 }
 
 /* ---- events ---- */
@@ -136,18 +139,30 @@ static int read_events(struct loading *l, uint64_t end, struct esdb_error *err) 
 
 /* ---- one attempt ---- */
 
-/* A fold's state has a form of its own, from which a program could not continue. */
-static bool is_programs_snapshot(void *unused, struct esdb_text metadata) {
-    (void)unused;
-    return !fmt_json_get(metadata, "fold").at;
+/* Returns 1 if the snapshot fits, 0, or an error. */
+static int check_snapshot(const struct loading *l, struct esdb_error *err) {
+    return es_aggregate_snapshot_fits(l->request->db, &l->snapshot, l->request->flags & ESDB_AGGREGATE_UPCAST, err);
 }
 
 static int load_snapshot(struct loading *l, struct esdb_error *err) {
-    const struct esdb_snapshot_query latest = {.max_version = UINT64_MAX, .as_of = UINT64_MAX};
-    int rc =
-        es_snapshot_find(l->request->db, l->request->stream, &latest, is_programs_snapshot, NULL, &l->snapshot, err);
-    l->next = rc == 0 ? l->snapshot.version + 1 : l->tombstones.deleted_before;
-    return rc == ESDB_ENOTFOUND ? 0 : rc;
+    const struct request *r = l->request;
+    struct esdb_snapshot_query q = {.max_version = UINT64_MAX, .as_of = UINT64_MAX};
+    l->next = l->tombstones.deleted_before;
+    while (true) {
+        int rc = es_snapshot_find(r->db, r->stream, &q, es_snapshot_is_programs, NULL, &l->snapshot, err);
+        if (rc == 0)
+            rc = check_snapshot(l, err);
+        if (rc == 1)
+            l->next = l->snapshot.version + 1;
+        if (rc != 0)
+            return rc == 1 || rc == ESDB_ENOTFOUND ? 0 : rc;
+        const uint64_t version = l->snapshot.version;
+        esdb_snapshot_release(&l->snapshot);
+        l->unfit_before = MAX(l->unfit_before, version + 1);
+        if (version == 0)
+            return 0;
+        q.max_version = version - 1;
+    }
 }
 
 static int load_once(struct loading *l, struct esdb_error *err) {
@@ -207,6 +222,9 @@ static int load_undisturbed(struct loading *l, struct esdb_error *err) {
         return rc;
     if (after.tombstones != before.tombstones || (result < 0 && after.snapshots != before.snapshots))
         return 1;
+    if (result == 0 && l->snapshot.memory &&
+        (rc = check_snapshot(l, err)) != 1) /* a schema may have changed meanwhile */
+        return rc < 0 ? rc : 1;
     return es_pass_on(err, result, &why);
 }
 

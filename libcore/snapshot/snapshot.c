@@ -9,6 +9,7 @@
 
 #include "format/system_streams.h"
 #include "format/text/json.h"
+#include "format/text/json_path.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/observe/spans.h"
 #include "libcore/query/one_event.h"
@@ -203,6 +204,11 @@ int es_snapshot_find(esdb *db, struct esdb_text stream, const struct esdb_snapsh
     else
         esdb_snapshot_release(&best);
     return rc;
+}
+
+bool es_snapshot_is_programs(void *unused, struct esdb_text metadata) {
+    (void)unused;
+    return !fmt_json_get(metadata, "fold").at;
 }
 
 /* Reports what was not found: the requested snapshot, any snapshot, or the stream. */

@@ -36,6 +36,13 @@ int es_snapshot_find(esdb *db, struct esdb_text stream, const struct esdb_snapsh
                      bool (*accept)(void *context, struct esdb_text metadata), void *context, struct esdb_snapshot *out,
                      struct esdb_error *err);
 
+/* For es_snapshot_find(): no fold has saved the snapshot. A fold's state has a form of its own, from which a program could not
+ * continue. */
+bool es_snapshot_is_programs(void *unused, struct esdb_text metadata);
+
+/* The member of a snapshot's metadata that says how the state's events were loaded as an aggregate. */
+#define ES_SNAPSHOT_AGGREGATE "$aggregate"
+
 /* Like esdb_snapshot_save_of(), for a state of the events that were visible when the store ended at as_of_end, read when it ended
  * at read_end or later: events that were erased in between are not in it. */
 int es_snapshot_save(esdb *db, struct esdb_text stream, const struct esdb_new_snapshot *s, uint64_t as_of_end,

@@ -82,7 +82,25 @@ def test_an_erasure_takes_the_snapshot_that_stood_for_archived_events(store, tmp
 
 def test_upcasting(store):
     tool(store, "esdb-schema register -q T --version 2 --step-jq '1=.data *= 10'")
-    assert state(store.load_aggregate('a', upcast=True)) == [0, 1, 2, 30, 40]
+    aggregate = store.load_aggregate('a', upcast=True)
+    assert state(aggregate) == [0, 10, 20, 30, 40]
+    save(store, aggregate)
+    assert state(store.load_aggregate('a')) == [0, 1, 2, 3, 4]
+    tool(store, "esdb-schema register -q Other --version 2 --step-jq '1=.data *= 10'")
+    assert store.load_aggregate('a', upcast=True).snapshot == ([0, 10, 20, 30, 40], 4)
+
+    tool(store, "esdb-schema register -q T --version 3 --step-jq '1=.data *= 10' --step-jq '2=.data += 1'")
+    save(store, aggregate)
+    assert state(store.load_aggregate('a', upcast=True)) == [1, 11, 21, 31, 41]
+    tool(store, 'esdb-scavenge -q --keep 1 a')
+    assert raises(Incomplete, store.load_aggregate, 'a', upcast=True).match('was made with other schemas')
+
+
+def test_a_snapshot_from_elsewhere_serves_until_a_schema_changes(store):
+    store.save_snapshot('a', ['given'], 4, read_at=store.end_position())
+    assert state(store.load_aggregate('a', upcast=True)) == ['given']
+    tool(store, "esdb-schema register -q T --version 2 --step-jq '1=.data *= 10'")
+    assert state(store.load_aggregate('a', upcast=True)) == [0, 10, 20, 30, 40]
 
 
 @pytest.mark.parametrize('change', ['esdb-scavenge -q --erase e4', 'esdb-stream delete a'])
@@ -111,6 +129,7 @@ def test_a_restore(store, tmp_path):
         aggregate = restored.load_aggregate('a')
         assert (state(aggregate), aggregate.version) == ([0, 1, 2, 3, 4, 6], lost.version)
         raises(libesdb.OtherHistory, add, restored, 7, expect=lost.version, seen=lost.seen)
+        raises(libesdb.OtherHistory, save, restored, lost)
 
 
 class Model:

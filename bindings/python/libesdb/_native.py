@@ -351,6 +351,8 @@ cursor_recheck = function("cursor_recheck", c_int, c_void_p, P(Event), P(Error))
 cursor_wait = function("cursor_wait", c_int, c_void_p, c_int, P(Error))
 cursor_bookmark = function("cursor_bookmark", None, c_void_p, P(Bookmark))
 cursor_close = function("cursor_close", None, c_void_p)
+bookmark_make = function("bookmark_make", c_int, c_void_p, c_uint64, P(Bookmark), P(Error))
+bookmark_check = function("bookmark_check", c_int, c_void_p, P(Bookmark), P(Error))
 bookmark_parse = function("bookmark_parse", c_int, Text, P(Bookmark), P(Error))
 bookmark_print = function("bookmark_print", c_size_t, P(Bookmark), c_char_p)
 

@@ -46,10 +46,12 @@ from ._values import (
     Aggregate,
     Event,
     NewEvent,
+    ReadAt,
     Receipt,
     State,
     decode_event,
     decode_snapshot,
+    describe_aggregate,
     encode_event,
     encode_program,
     json_or_bytes,
@@ -279,17 +281,20 @@ class Store:
         flags = sum(flag for flag, is_set in chosen.items() if is_set)
         query = Query([stream], literal=True, upcast=upcast)
         condition = c_char_p()
-        read_at = c_uint64()
+        begin, end, bookmark = c_uint64(), c_uint64(), c.Bookmark()
         loaded = c.Aggregate()
         try:
             with self._borrow(consistent) as handle:
-                call(c.end_position, handle.db, read_at)
+                call(c.end_position, handle.db, begin)
                 call(c.seen, handle.db, encode_query(query, handle.db), condition)
                 seen = c.take(condition)
                 call(c.aggregate_load, handle.db, c.text(stream), flags, _location(archive), loaded)
+                call(c.end_position, handle.db, end)
+                call(c.bookmark_make, handle.db, end.value, bookmark)
             snapshot = decode_snapshot(stream, loaded.snapshot) if loaded.snapshot.memory else None
             events = [decode_event(members) for members in parse_json(loaded.events.decode(), stream)]
-            return Aggregate(snapshot, events, loaded.version, seen, read_at.value)
+            metadata = describe_aggregate(loaded.snapshot, events, begin.value if upcast else None)
+            return Aggregate(snapshot, events, loaded.version, seen, ReadAt(begin.value, bytes(bookmark), metadata))
         finally:
             c.aggregate_release(loaded)
 
@@ -466,13 +471,18 @@ class Store:
             time.sleep(CATCH_UP_SECONDS)  # without a handle, so that waiting threads do not keep the others out
 
     @_in_turn
-    def save_snapshot(self, stream: str | UUID, value: Any, version: int, *, read_at: int) -> None:
+    def save_snapshot(self, stream: str | UUID, value: Any, version: int, *, read_at: int | ReadAt) -> None:
         """Saves a state, JSON or bytes.
 
-        `read_at` is end_position() before its events were read: a later erasure is a Conflict."""
+        `read_at` is that of an Aggregate, or end_position() before the events were read: a later erasure is a Conflict.
+        With the former, a restore from a backup raises OtherHistory."""
         is_json = not isinstance(value, bytes)
         snapshot = c.NewSnapshot(version=c.number(version), state=json_or_bytes(value), json=is_json)
         with self._pool.borrow() as handle:
+            if isinstance(read_at, ReadAt):
+                call(c.bookmark_check, handle.db, c.Bookmark.from_buffer_copy(read_at.bookmark))
+                snapshot.metadata = json_text(read_at.metadata)
+                read_at = read_at.position
             call(c.snapshot_save_of, handle.db, c.text(stream), snapshot, c.number(read_at), None)
 
     @_in_turn

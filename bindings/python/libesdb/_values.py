@@ -57,6 +57,14 @@ class State(NamedTuple):
     version: int
 
 
+@dataclass(frozen=True)
+class ReadAt:
+    """What save_snapshot() must know of how an Aggregate was loaded. Its members are internal."""
+    position: int  # where the store ended before
+    bookmark: bytes  # of its end afterwards
+    metadata: dict[str, Any]  # for the snapshot
+
+
 @dataclass
 class Aggregate:
     """From Store.load_aggregate(): the state of a stream is its `snapshot`, if it has one, followed by `events`.
@@ -66,7 +74,7 @@ class Aggregate:
     events: list[Event]
     version: int
     seen: str
-    read_at: int
+    read_at: ReadAt
 
 
 def json_text(value: Any) -> Any:
@@ -109,6 +117,17 @@ def encode_event(stream: str | UUID, event: NewEvent) -> Any:
 def decode_snapshot(stream: str | UUID, snapshot: Any) -> State:
     value = c.bytes_of(snapshot.state)
     return State(parse_json(value.decode(), f"the snapshot of {stream}") if snapshot.json else value, snapshot.version)
+
+
+def describe_aggregate(snapshot: Any, events: list[Event], upcast_at: int | None) -> dict[str, Any]:
+    """The metadata for a snapshot of the state, from which later loads tell whether its schemas still apply."""
+    types = []
+    if snapshot.memory:
+        earlier = json.loads(c.bytes_of(snapshot.metadata) or "{}").get("$aggregate")
+        types = earlier.get("types") if isinstance(earlier, dict) else None
+    if types is not None:
+        types = sorted({*types, *(event.event_type for event in events)})
+    return {"$aggregate": {"types": types, "upcast_at": upcast_at}}
 
 
 def decode_event(members: dict[str, Any]) -> Event:
