@@ -185,6 +185,21 @@ static int keep_highest(esdb *db, struct esdb_text stream, uint64_t end_position
     return rc == ESDB_END ? 0 : rc;
 }
 
+/* Likewise for the snapshot from which the stream is loaded as an aggregate, which cannot start from that of a fold. */
+static int keep_aggregate(esdb *db, struct esdb_text stream, struct esdb_text records, uint64_t end_position,
+                          uint64_t *before, struct esdb_error *err) {
+    struct esdb_snapshot s;
+    int64_t earlier;
+    int rc = es_snapshot_find_aggregate(db, stream, 0, end_position - 1, &s, err);
+    if (rc < 0)
+        return rc == ESDB_ENOTFOUND ? 0 : rc;
+    rc = es_stream_version_before(db, records, s.position, &earlier, err);
+    if (rc == 0)
+        *before = MIN(*before, (uint64_t)(earlier + 1));
+    esdb_snapshot_release(&s);
+    return rc;
+}
+
 /* Only the last version is kept, because the name can be used again, and others may expect that version. */
 static int without_owner(struct es_superseded *s, esdb *db, const struct fmt_system_stream *row,
                          struct esdb_text stream, uint64_t end_position, uint64_t *before, struct esdb_error *err) {
@@ -220,6 +235,8 @@ static int find(struct es_superseded *s, esdb *db, struct esdb_text stream, uint
         rc = by_policy(s, db, stream, end_position, before, err);
     if (rc == 0 && row->keeps == FMT_KEEPS_BY_POLICY_AND_LATEST && *before > 0)
         rc = keep_highest(db, fmt_system_stream_owner(row, stream), end_position, before, err);
+    if (rc == 0 && row->keeps == FMT_KEEPS_BY_POLICY_AND_LATEST && *before > 0)
+        rc = keep_aggregate(db, fmt_system_stream_owner(row, stream), stream, end_position, before, err);
     return rc;
 }
 

@@ -1,4 +1,5 @@
 #include "libcore/retention/retention.h"
+#include "libcore/snapshot/snapshot.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -115,6 +116,20 @@ static void lower(struct esdb_cut *cut, uint64_t before) {
     cut->before = before > cut->from ? before : cut->from;
 }
 
+/* A load of an aggregate cannot start from a fold's snapshot. Its own is of no use once the next event is gone. */
+static int hold_for_aggregate(struct maker *m, struct esdb_cut *cut, struct esdb_error *err) {
+    struct esdb_snapshot s;
+    int rc = es_snapshot_find_aggregate(m->db, cut->stream_id, cut->from > 0 ? cut->from - 1 : 0, UINT64_MAX, &s, err);
+    if (rc < 0)
+        return rc == ESDB_ENOTFOUND ? 0 : rc;
+    if (s.version + 1 < cut->before) {
+        lower(cut, s.version + 1);
+        cut->held = ESDB_HELD_BY_SNAPSHOT;
+    }
+    esdb_snapshot_release(&s);
+    return 0;
+}
+
 /* Keeps events that no snapshot covers, so that no state is lost. */
 static int hold_for_snapshot(struct maker *m, struct esdb_cut *cut, struct esdb_error *err) {
     int64_t snapshot;
@@ -126,7 +141,7 @@ static int hold_for_snapshot(struct maker *m, struct esdb_cut *cut, struct esdb_
         lower(cut, (uint64_t)(snapshot + 1));
         cut->held = ESDB_HELD_BY_SNAPSHOT;
     }
-    return rc;
+    return rc == 0 && snapshot >= 0 ? hold_for_aggregate(m, cut, err) : rc;
 }
 
 /* Lowers cut->before to what snapshots and subscriptions allow. */
@@ -461,6 +476,24 @@ static int truncate_all(esdb *db, esdb_plan *p, struct es_truncation *t, uint64_
     return es_pass_on(err, rc, &why);
 }
 
+/* Other programs' snapshots hold nothing back behind a fold's, because they may only have given the fold its first state. */
+static void warn_of_outrun_program(esdb *db, const struct esdb_cut *cut) {
+    const struct esdb_snapshot_query q = {.min_version = cut->from > 0 ? cut->from - 1 : 0,
+                                          .max_version = UINT64_MAX,
+                                          .as_of = UINT64_MAX,
+                                          .no_state = true};
+    struct esdb_snapshot s;
+    if (cut->before <= cut->from ||
+        es_snapshot_find(db, cut->stream_id, &q, es_snapshot_is_programs, NULL, &s, NULL) < 0)
+        return;
+    if (s.version + 1 < cut->before)
+        es_notice("warning: %.*s: only a fold's snapshot covers the removed events after version %llu; a program can "
+                  "no longer "
+                  "continue from its own snapshot of that version",
+                  (int)cut->stream_id.len, cut->stream_id.at, (unsigned long long)s.version);
+    esdb_snapshot_release(&s);
+}
+
 int esdb_plan_apply(esdb *db, esdb_plan *p, struct esdb_error *err) {
     struct maker m = {.db = db, .r = &p->r, .plan = p, .by_policy = p->by_policy};
     struct es_truncation *t = calloc(count_of(p) + 1, sizeof *t);
@@ -477,6 +510,8 @@ int esdb_plan_apply(esdb *db, esdb_plan *p, struct esdb_error *err) {
         rc = hold_for_snapshot(&m, &cuts_of(p)[i], err);
     if (rc == 0)
         rc = truncate_all(db, p, t, &events, err);
+    for (size_t i = 0; rc == 0 && !p->r.without_snapshot && i < count_of(p); i++)
+        warn_of_outrun_program(db, &cuts_of(p)[i]);
     if (rc == 0 && p->archive) /* without this record, the cluster errs on the side of caution */
         (void)es_archive_note_reach(p->archive, NULL);
     if (rc == 0)

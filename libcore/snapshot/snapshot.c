@@ -211,6 +211,17 @@ bool es_snapshot_is_programs(void *unused, struct esdb_text metadata) {
     return !fmt_json_get(metadata, "fold").at;
 }
 
+int es_snapshot_find_aggregate(esdb *db, struct esdb_text stream, uint64_t min_version, uint64_t as_of,
+                               struct esdb_snapshot *out, struct esdb_error *err) {
+    const struct esdb_snapshot_query q = {
+        .min_version = min_version, .max_version = UINT64_MAX, .as_of = as_of, .no_state = true};
+    const int rc = es_snapshot_find(db, stream, &q, es_snapshot_is_programs, NULL, out, err);
+    if (rc < 0 || fmt_json_get(out->metadata, ES_SNAPSHOT_AGGREGATE).at)
+        return rc;
+    esdb_snapshot_release(out);
+    return ESDB_ENOTFOUND;
+}
+
 /* Reports what was not found: the requested snapshot, any snapshot, or the stream. */
 static int missing(esdb *db, struct esdb_text stream, const struct esdb_snapshot_query *q, struct esdb_error *err) {
     struct esdb_stream_info info;

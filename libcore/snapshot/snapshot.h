@@ -43,6 +43,11 @@ bool es_snapshot_is_programs(void *unused, struct esdb_text metadata);
 /* The member of a snapshot's metadata that says how the state's events were loaded as an aggregate. */
 #define ES_SNAPSHOT_AGGREGATE "$aggregate"
 
+/* Finds the latest snapshot from which an aggregate is loaded, without its state. min_version and as_of: as in
+ * struct esdb_snapshot_query. ESDB_ENOTFOUND: there is none, or that program does not load aggregates. */
+int es_snapshot_find_aggregate(esdb *db, struct esdb_text stream, uint64_t min_version, uint64_t as_of,
+                               struct esdb_snapshot *out, struct esdb_error *err);
+
 /* Like esdb_snapshot_save_of(), for a state of the events that were visible when the store ended at as_of_end, read when it ended
  * at read_end or later: events that were erased in between are not in it. */
 int es_snapshot_save(esdb *db, struct esdb_text stream, const struct esdb_new_snapshot *s, uint64_t as_of_end,

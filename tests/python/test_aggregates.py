@@ -64,8 +64,18 @@ def test_a_new_stream(esdb_store):
 def test_the_snapshot_of_a_fold_is_not_taken(store):
     store.fold('a', reduce='. + 1', init=0, save_every=1)
     assert store.load_aggregate('a').snapshot == ([0, 1, 2], 2)
-    tool(store, 'esdb-scavenge -q --keep 1 a')
+    tool(store, 'esdb-scavenge -q --keep 1 --no-require-snapshot a')
     raises(Incomplete, store.load_aggregate, 'a')
+
+
+def test_the_snapshot_of_a_fold_lets_retention_remove_nothing_that_a_load_needs(store):
+    store.fold('a', reduce='. + 1', init=0, save_every=1)
+    store.append('filler', *(NewEvent('T', os.urandom(30000)) for _ in range(2)))
+    tool(store, "esdb-stream set --max-count 1 a")
+    tool(store, "esdb-stream set --max-count 1 $snapshot:a")
+    assert subprocess.run(['esdb-scavenge', '-q', '-S', store.path], check=False).returncode == 9
+    assert [event.data for event in store.read('a')] == [3, 4]
+    assert state(store.load_aggregate('a')) == [0, 1, 2, 3, 4]
 
 
 def test_an_erasure_takes_the_snapshot_that_stood_for_archived_events(store, tmp_path):

@@ -244,6 +244,18 @@ put() {
     assert_output '{"stream_id":"a","version":2,"events":2,"state":{"n":102}}'
 }
 
+@test "retention warns once when a fold's snapshot lets it pass that of a program" {
+    put a '{"n":1}' '{"n":2}' '{"n":3}' '{"n":4}'
+    esdb-snapshot save -q --version 0 a <<<'[1]'
+    esdb-fold --no-snapshot --save-snapshot a
+    run_split esdb-scavenge -q --keep 2 a
+    assert_success
+    assert_regex "$stderr" "only a fold's snapshot covers the removed events after version 0"
+    run esdb-scavenge -q --keep 1 a
+    assert_success
+    assert_output ''
+}
+
 @test "a fold starts from a foreign snapshot; an unsuitable one is an error" {
     put a '{"n":{"$sum":1}}' '{"n":{"$sum":2}}'
     esdb-snapshot save -q --version 0 a <<<'{"n":1000}'
