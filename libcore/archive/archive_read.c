@@ -5,6 +5,7 @@
 
 #include "format/system_streams.h"
 #include "libcore/archive/archive.h"
+#include "libcore/archive/archive_erasure_records.h"
 #include "libcore/archive/archive_fork.h"
 #include "libcore/archive/archive_links.h"
 #include "libcore/filter/filter.h"
@@ -33,6 +34,14 @@ struct source {
     struct esdb_event event;
 };
 
+/* The events that unfinished erasures have yet to find. No tombstone names them, since their versions are not known. */
+struct awaited {
+    esdb *db;
+    struct es_erasure_records records;
+    struct es_buffer ids; /* struct es_hashed_id */
+    bool was_found;
+};
+
 struct esdb_archive_cursor {
     struct esdb_query q; /* only a merge uses its pointers after opening */
     struct es_stream_filter streams;
@@ -48,6 +57,7 @@ struct esdb_archive_cursor {
     uint64_t origin;                      /* name of that stream in them */
     bool never_cut;                       /* the archive being read contains events that this store has not removed */
     char other[WHERE_ROOM + FMT_ARCHIVE_KEY_ROOM]; /* the first archive with events of another history; "": none */
+    struct awaited awaited;                        /* with ESDB_AS_SHOWN */
     struct es_scratch lines;
     struct es_buffer places; /* struct place */
     size_t next;
@@ -71,6 +81,18 @@ static bool is_erased(const esdb_archive_cursor *c, const struct esdb_event *e) 
            es_origin_is_erased(&c->origins, c->origin, e->version, e->epoch_us);
 }
 
+static int load_awaited(struct awaited *w, esdb *db, struct esdb_error *err) {
+    w->db = db;
+    const int rc = es_erasure_records_load(db, &w->records, err);
+    return rc == 0 ? es_erasure_records_ids(&w->records, &w->ids, err) : rc;
+}
+
+static bool is_awaited(const struct awaited *w, const struct esdb_event *e) {
+    bool is_spared;
+    return w->ids.len > 0 &&
+           es_hashed_id_find(w->db, (const void *)w->ids.at, w->ids.len / sizeof(struct es_hashed_id), e, &is_spared);
+}
+
 static int take(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
     esdb_archive_cursor *c = context;
     const struct esdb_query *q = &c->q;
@@ -78,6 +100,10 @@ static int take(void *context, const struct esdb_event *e, struct esdb_text line
         e->version < q->from_version || e->version > q->to_version || e->epoch_us < q->since_us ||
         e->epoch_us > q->until_us || e->version < c->first_version || is_erased(c, e))
         return 0;
+    if (is_awaited(&c->awaited, e)) {
+        c->awaited.was_found = true;
+        return 0;
+    }
     enum es_verdict verdict = es_filter_judge(&c->filter, e);
     if (verdict == ES_VERDICT_NO)
         return 0;
@@ -236,12 +262,19 @@ int esdb_archive_cursor_open(esdb_archive *a, const struct esdb_query *q, esdb_a
     es_erasure_watch_init(&c->erasures, a->db, end);
     if (rc == 0)
         rc = es_origins_load(a->db, &c->origins, err);
+    if (rc == 0 && q->flags & ESDB_AS_SHOWN)
+        rc = load_awaited(&c->awaited, a->db, err);
     if (rc == 0)
         rc = gather_all(c, a, err);
     if (rc < 0) {
         esdb_archive_cursor_close(c);
         return rc;
     }
+    if (c->awaited.was_found)
+        es_notice(
+            "warning: %s: an erased event is still in these archives, and counts as missing until a scavenge with them "
+            "finishes the erasure",
+            a->where);
     sort(c);
     *out = c;
     return 0;
@@ -259,6 +292,8 @@ void esdb_archive_cursor_close(esdb_archive_cursor *c) {
     es_stream_filter_release(&c->streams);
     es_scratch_release(&c->lines);
     es_buffer_release(&c->origins);
+    es_buffer_release(&c->awaited.ids);
+    es_erasure_records_release(&c->awaited.records);
     es_buffer_release(&c->places);
     free(c);
 }

@@ -90,6 +90,18 @@ def test_an_erasure_takes_the_snapshot_that_stood_for_archived_events(store, tmp
     assert state(store.load_aggregate('a')) == [0, 1, 3, 4]
 
 
+def test_an_event_whose_erasure_is_unfinished_is_not_read_from_its_archive(esdb_store, tmp_path, caplog):
+    store, elsewhere = esdb_store, tmp_path / 'elsewhere'
+    add(store, 0, 1, 2)
+    tool(store, f'esdb-scavenge -q --keep 1 --no-require-snapshot --archive={elsewhere} a')
+    raises(Incomplete, store.erase, 'e0')
+    assert [event.data for event in store.read('a', archive=elsewhere)] == [1, 2]
+    raises(Incomplete, store.load_aggregate, 'a', skip_erased=True, archive=elsewhere)
+    assert 'an erased event is still in these archives' in caplog.text
+    tool(store, f'esdb-scavenge -q --archive={elsewhere}')
+    assert state(store.load_aggregate('a', skip_erased=True, archive=elsewhere)) == [1, 2]
+
+
 def test_upcasting(store):
     tool(store, "esdb-schema register -q T --version 2 --step-jq '1=.data *= 10'")
     aggregate = store.load_aggregate('a', upcast=True)
