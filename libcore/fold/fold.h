@@ -53,6 +53,7 @@ struct es_fold_state {
     uint64_t lacks;   /* events of lower versions were removed, and no snapshot has them: there is no state; 0: none */
     uint64_t missing; /* how many of those were not found in archives */
     uint64_t events;
+    bool is_from_program;      /* it goes back to a snapshot that does not say how it was computed */
     struct es_buffer *schemas; /* that its events were upcast with, for its snapshot; owned; NULL: none */
     union {
         struct es_tagged tagged;
@@ -169,6 +170,9 @@ struct esdb_text es_fold_signature(const esdb_fold *f, char out[ES_FOLD_SIGNATUR
 bool es_fold_fits(void *fold, struct esdb_text metadata);
 bool es_fold_fits_plain(void *fold, struct esdb_text metadata);
 bool es_fold_had_init(void *unused, struct esdb_text metadata);
+
+/* Returns whether a program has saved the snapshot, or one from which its state was folded, without saying how it was computed. */
+bool es_fold_is_from_program(struct esdb_text metadata);
 
 /* Note what goes into a state: a snapshot that fits, and then the type of each event. 0 or -ENOMEM. */
 int es_fold_note_snapshot(const esdb_fold *f, struct es_fold_state *s, struct esdb_text metadata);

@@ -16,6 +16,7 @@
 
 #define INIT " init "
 #define SKIPS " skip-invalid"
+#define FROM_PROGRAM "from_program"
 #define ALL_TYPES "*"          /* no schema has this name */
 #define SCHEMAS_SIZE_MAX 4096u /* the list is searched for each event; ALL_TYPES ends a longer one */
 #define CHECKSUM_ROOM 17u
@@ -109,6 +110,7 @@ static int begin_schemas(struct es_fold_state *s, struct esdb_text recorded) {
 }
 
 int es_fold_note_snapshot(const esdb_fold *f, struct es_fold_state *s, struct esdb_text metadata) {
+    s->is_from_program = es_fold_is_from_program(metadata);
     return records_schemas(f) ? begin_schemas(s, fmt_json_get(metadata, "schemas")) : 0;
 }
 
@@ -136,6 +138,8 @@ int es_fold_describe(const esdb_fold *f, struct es_fold_state *s, struct es_buff
     if (f->skipped.count > 0 && es_fold_note_type(f, s, FMT_TEXT(ALL_TYPES)) < 0)
         return -ENOMEM;
     es_object_add_text(metadata, FMT_TEXT("fold"), sign(f, f->init, f->schemas != NULL, room));
+    if (s->is_from_program)
+        es_object_add_json(metadata, FMT_TEXT(FROM_PROGRAM), FMT_TEXT("true"));
     if (s->schemas)
         es_object_add_json(metadata, FMT_TEXT("schemas"), es_buffer_text(s->schemas));
     return es_buffer_check(metadata);
@@ -162,4 +166,8 @@ bool es_fold_had_init(void *unused, struct esdb_text metadata) {
     struct esdb_text recorded = fmt_json_get(metadata, "fold");
     (void)unused;
     return recorded.at && fmt_text_find(recorded, FMT_TEXT(INIT));
+}
+
+bool es_fold_is_from_program(struct esdb_text metadata) {
+    return !fmt_json_get(metadata, "fold").at || fmt_json_get(metadata, FROM_PROGRAM).at;
 }

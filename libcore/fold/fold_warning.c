@@ -27,12 +27,12 @@ void es_fold_warn_of_init(esdb_fold *f, struct esdb_text stream, uint64_t remove
 void es_fold_check_origin(esdb_fold *f, struct esdb_text stream, const struct esdb_snapshot *s) {
     struct es_fold_warning *w = &f->warning;
     char room[ES_FOLD_SIGNATURE_ROOM], pair[sizeof "fold=" + ES_FOLD_SIGNATURE_ROOM];
-    if (w->what.code != 0 || fmt_json_get(s->metadata, "fold").at)
+    if (w->what.code != 0 || !es_fold_is_from_program(s->metadata))
         return;
     es_fail_stream(&w->what, ESDB_EINCOMPLETE, stream,
                    "the fold starts from the snapshot of version %" PRIu64
-                   ", which a program saved, and which may hold a different kind of state",
-                   s->version);
+                   ", which %sa program saved, and which may hold a different kind of state",
+                   s->version, fmt_json_get(s->metadata, "fold").at ? "goes back to one that " : "");
     snprintf(pair, sizeof pair, "fold=%s", es_fold_signature(f, room).at);
     snprintf(w->advice, sizeof w->advice, "--no-snapshot ignores it; if it suits this fold, save it with -m %.100s",
              ES_SHELL_WORD(pair));
