@@ -30,3 +30,10 @@ def test_floats_cause_no_warning(tmp_path, caplog):
         store.append('a', NewEvent('T', floats))
         assert list(store.read('a'))[2].data == store.load('a')[0][2].data == floats
     assert caplog.text == ''
+
+
+@pytest.mark.parametrize('summands, warnings', [((0.1 + 0.2, 1000.0), 0), ((99999999999999, 0.99), 1)])
+def test_a_sum_warns_only_if_it_loses_more_than_the_noise_of_floats(esdb_store, caplog, summands, warnings):
+    esdb_store.append('a', *(NewEvent('T', {'n': {'$sum': n}}) for n in summands))
+    assert esdb_store.fold('a').value == {'n': sum(summands)}
+    assert caplog.text.count('a number was rounded') == warnings

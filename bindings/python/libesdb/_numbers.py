@@ -35,16 +35,23 @@ def _exact_float(text: str) -> float:
     raise Rounded
 
 
+def _float_of_sum(text: str) -> float:
+    """The exact sum of floats has more digits than any of them. The nearest float will do if it has the thousandths."""
+    number = float(text)
+    return number if number != 0 and math.ulp(number) < 0.001 else _exact_float(text)
+
+
 parse_exactly = json.JSONDecoder(parse_float=_exact_float).decode
+_parse_sums = json.JSONDecoder(parse_float=_float_of_sum).decode
 
 
 def warn_of_rounding(place: object) -> None:
     logger.warning("%s: a number was rounded, because a float cannot hold it", place)
 
 
-def parse_json(text: str, place: object) -> Any:
+def parse_json(text: str, place: object, *, has_sums: bool = False) -> Any:
     try:
-        return parse_exactly(text)
+        return _parse_sums(text) if has_sums else parse_exactly(text)
     except Rounded:
         warn_of_rounding(place)
     return json.loads(text)

@@ -446,7 +446,7 @@ class Store:
                 if q.limit > 0 and (missing := ask(c.fold_past_is_whole, fold, handle.db, q)):
                     raise Incomplete(f"as_of: {missing}")
                 call(c.fold_next, fold, result)
-                value = parse_json(c.bytes_of(result.state).decode(), "the result of a fold")
+                value = parse_json(c.bytes_of(result.state).decode(), "the result of a fold", has_sums=reduce is None)
                 state = State(value, result.version)
                 if save_every is not None:
                     call(c.fold_save, fold, handle.db, c.number(save_every, least=1))
