@@ -57,7 +57,7 @@ struct esdb_archive_cursor {
     uint64_t origin;                      /* name of that stream in them */
     bool never_cut;                       /* the archive being read contains events that this store has not removed */
     char other[WHERE_ROOM + FMT_ARCHIVE_KEY_ROOM]; /* the first archive with events of another history; "": none */
-    struct awaited awaited;                        /* with ESDB_AS_SHOWN */
+    struct awaited awaited;                        /* of a merge */
     struct es_scratch lines;
     struct es_buffer places; /* struct place */
     size_t next;
@@ -245,8 +245,8 @@ static int open_filters(esdb_archive_cursor *c, esdb *db, struct esdb_error *err
     return rc;
 }
 
-int esdb_archive_cursor_open(esdb_archive *a, const struct esdb_query *q, esdb_archive_cursor **out,
-                             struct esdb_error *err) {
+static int open_cursor(esdb_archive *a, const struct esdb_query *q, bool is_merge, esdb_archive_cursor **out,
+                       struct esdb_error *err) {
     if (q->flags & ESDB_WITH_ERASURES)
         return es_fail(err, ESDB_EUSAGE, "archives cannot be read with notices of erasures");
     esdb_archive_cursor *c = calloc(1, sizeof *c);
@@ -262,7 +262,7 @@ int esdb_archive_cursor_open(esdb_archive *a, const struct esdb_query *q, esdb_a
     es_erasure_watch_init(&c->erasures, a->db, end);
     if (rc == 0)
         rc = es_origins_load(a->db, &c->origins, err);
-    if (rc == 0 && q->flags & ESDB_AS_SHOWN)
+    if (rc == 0 && is_merge)
         rc = load_awaited(&c->awaited, a->db, err);
     if (rc == 0)
         rc = gather_all(c, a, err);
@@ -278,6 +278,11 @@ int esdb_archive_cursor_open(esdb_archive *a, const struct esdb_query *q, esdb_a
     sort(c);
     *out = c;
     return 0;
+}
+
+int esdb_archive_cursor_open(esdb_archive *a, const struct esdb_query *q, esdb_archive_cursor **out,
+                             struct esdb_error *err) {
+    return open_cursor(a, q, false, out, err);
 }
 
 void esdb_archive_cursor_close(esdb_archive_cursor *c) {
@@ -343,7 +348,7 @@ int esdb_archive_cursor_merge(esdb_archive *a, const struct esdb_query *q, esdb_
                               esdb_archive_cursor **out, struct esdb_error *err) {
     struct esdb_query shown = *q;
     shown.flags |= ESDB_AS_SHOWN | (stored->flags & ES_REPORTS_SELECT);
-    int rc = esdb_archive_cursor_open(a, &shown, out, err);
+    int rc = open_cursor(a, &shown, true, out, err);
     if (rc == 0) {
         (*out)->stored = stored;
         (*out)->location = a;

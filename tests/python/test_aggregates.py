@@ -43,6 +43,19 @@ def store(esdb_store):
     return esdb_store
 
 
+@pytest.fixture
+def small_store(tmp_path):
+    subprocess.run(['esdb-init', '--segment-size', '64K', tmp_path / 'small'], check=True, capture_output=True)
+    with Store(tmp_path / 'small') as store:
+        yield store
+
+
+def seal(store):
+    """Fills a segment of the small store, so that a scavenge compacts it."""
+    for _ in range(3):
+        store.append('filler', NewEvent('T', os.urandom(30000)))
+
+
 def test_a_snapshot_and_the_later_events(store):
     aggregate = store.load_aggregate('a', consistent=True)
     assert (aggregate.snapshot, aggregate.events, aggregate.version) == (([0, 1, 2], 2), store.load('a')[0][3:], 4)
@@ -68,9 +81,13 @@ def test_the_snapshot_of_a_fold_is_not_taken(store):
     raises(Incomplete, store.load_aggregate, 'a')
 
 
-def test_the_snapshot_of_a_fold_lets_retention_remove_nothing_that_a_load_needs(store):
+def test_the_snapshot_of_a_fold_lets_retention_remove_nothing_that_a_load_needs(small_store):
+    store = small_store
+    add(store, 0, 1, 2)
+    save(store, store.load_aggregate('a'))
+    add(store, 3, 4)
     store.fold('a', reduce='. + 1', init=0, save_every=1)
-    store.append('filler', *(NewEvent('T', os.urandom(30000)) for _ in range(2)))
+    seal(store)
     tool(store, "esdb-stream set --max-count 1 a")
     tool(store, "esdb-stream set --max-count 1 $snapshot:a")
     assert subprocess.run(['esdb-scavenge', '-q', '-S', store.path], check=False).returncode == 9
@@ -90,9 +107,10 @@ def test_an_erasure_takes_the_snapshot_that_stood_for_archived_events(store, tmp
     assert state(store.load_aggregate('a')) == [0, 1, 3, 4]
 
 
-def test_an_event_whose_erasure_is_unfinished_is_not_read_from_its_archive(esdb_store, tmp_path, caplog):
-    store, elsewhere = esdb_store, tmp_path / 'elsewhere'
+def test_an_event_whose_erasure_is_unfinished_is_not_read_from_its_archive(small_store, tmp_path, caplog):
+    store, elsewhere = small_store, tmp_path / 'elsewhere'
     add(store, 0, 1, 2)
+    seal(store)
     tool(store, f'esdb-scavenge -q --keep 1 --no-require-snapshot --archive={elsewhere} a')
     raises(Incomplete, store.erase, 'e0')
     assert [event.data for event in store.read('a', archive=elsewhere)] == [1, 2]
