@@ -94,6 +94,17 @@ static int parse(struct esdb_text object, struct condition *c, struct esdb_error
     return 0;
 }
 
+int es_condition_end(struct esdb_text text, struct esdb_bookmark *out, struct esdb_error *err) {
+    struct fmt_json_value value;
+    struct fmt_json_error wrong;
+    struct condition c = {0};
+    if (fmt_json_scan(text.at, text.len, &value, &wrong) != FMT_JSON_OK || value.at[0] != '{' || value.has_space)
+        return invalid("expected one object without white space", err);
+    const int rc = parse((struct esdb_text){value.at, value.len}, &c, err);
+    *out = c.end;
+    return rc;
+}
+
 /* Calls fn for each condition of a text, until one call fails. */
 static int each(struct esdb_text text, int (*fn)(void *context, const struct condition *c, struct esdb_error *err),
                 void *context, struct esdb_error *err) {

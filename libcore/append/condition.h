@@ -15,6 +15,9 @@
 /* Writes the condition for a query that has read everything before end_position. The caller frees *out. */
 int es_condition_write(esdb *db, const struct esdb_query *q, uint64_t end_position, char **out, struct esdb_error *err);
 
+/* Finds where the store ended before the read of one condition, as es_condition_write() wrote it. ESDB_EUSAGE: it is not one. */
+int es_condition_end(struct esdb_text text, struct esdb_bookmark *out, struct esdb_error *err);
+
 /* Checks the histories of the conditions. Errors as for esdb_bookmark_check. */
 int es_conditions_check_history(esdb *db, const esdb_batch *b, struct esdb_error *err);
 

@@ -8,6 +8,7 @@
 #include "format/text/base64.h"
 #include "format/text/json.h"
 #include "format/text/json_path.h"
+#include "libcore/append/condition.h"
 #include "serve/auth/access.h"
 #include "serve/rest/query.h"
 
@@ -141,6 +142,20 @@ bool sv_expect_seen(struct http_request *r, esdb_batch *b) {
             is_valid = sv_expect_conditions(r, b, es_buffer_text(&json));
         at = *end == ',' ? end + 1 : NULL;
     }
+    es_buffer_release(&json);
+    return is_valid;
+}
+
+bool sv_print_seen_end(struct http_request *r, char out[ESDB_BOOKMARK_SIZE]) {
+    struct es_buffer json = {0};
+    struct esdb_bookmark end;
+    const bool is_valid =
+        decode(fmt_text(sv_header(r, HTTP_SEEN)), &json) && es_condition_end(es_buffer_text(&json), &end, NULL) == 0;
+
+    if (is_valid)
+        esdb_bookmark_print(&end, out);
+    else if (sv_check_buffer(r, &json))
+        sv_invalid(r, HTTP_SEEN ": not the header of one read with the parameter seen");
     es_buffer_release(&json);
     return is_valid;
 }

@@ -25,6 +25,9 @@ bool sv_expect_conditions(struct http_request *r, esdb_batch *b, struct esdb_tex
 /* Likewise for the condition in the parameter fail-if, if the request has it. */
 bool sv_expect_fail_if(struct http_request *r, esdb_batch *b);
 
+/* Prints where the store ended before the read that the request's header describes, which must be a single one. */
+bool sv_print_seen_end(struct http_request *r, char out[ESDB_BOOKMARK_SIZE]);
+
 /* Keeps r->appended from telling of streams that the client must not know. */
 bool sv_screen_appended(struct http_request *r);
 

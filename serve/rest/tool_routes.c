@@ -104,6 +104,13 @@ static void load_snapshot(struct http_request *r) {
     sv_run_tool(r);
 }
 
+static void save_snapshot(struct http_request *r) {
+    struct http_tool_extras extras = {0};
+
+    if (!sv_header(r, HTTP_SEEN) || sv_print_seen_end(r, extras.history))
+        sv_run_tool_with(r, &extras);
+}
+
 /* ---- traces ---- */
 
 static void trace_events(struct http_request *r) {
@@ -165,8 +172,9 @@ const struct http_route sv_tool_routes[] = {
     {"GET", "/snapshots/{stream}", "loadSnapshot", "Load a snapshot of a stream", "esdb-snapshot load", load_snapshot,
      .parameters = {{es_snapshot_choice_options, "at upto json"}, HTTP_ALL(es_as_of_options), FRESH},
      .gives = "application/octet-stream", .negotiates = true},
-    {"PUT", "/snapshots/{stream}", "saveSnapshot", "Save a snapshot of a stream", "esdb-snapshot save", sv_run_tool,
-     .parameters = {HTTP_ALL(es_snapshot_save_options)}, .collects_body = true, .takes = HTTP_JSON, .gives = HTTP_JSON},
+    {"PUT", "/snapshots/{stream}", "saveSnapshot", "Save a snapshot of a stream", "esdb-snapshot save", save_snapshot,
+     .parameters = {HTTP_ALL(es_snapshot_save_options)}, .headers = HTTP_SEEN, .collects_body = true,
+     .takes = HTTP_JSON, .gives = HTTP_JSON},
     {"DELETE", "/snapshots/{stream}", "deleteSnapshots", "Delete snapshots of a stream", "esdb-snapshot delete",
      sv_run_tool, .parameters = {{es_snapshot_choice_options, "at"}}, .gives = HTTP_JSON},
     {"GET", "/snapshots/{stream}/list", "listSnapshots", "List the snapshots of a stream", "esdb-snapshot list",

@@ -59,6 +59,8 @@ static void make_words(const struct http_request *r, struct es_buffer *words) {
     add_word(words, "--", "store", r->store->path);
     if (selects_all(r))
         add_word(words, "--", "all", NULL);
+    if (extras_of(r)->history[0])
+        add_word(words, "--", "history", extras_of(r)->history);
     add_parameters(r, false, words);
     add_word(words, "--", "", NULL);
     for (; name < 2 && r->names[name]; name++)
@@ -110,7 +112,7 @@ static void report_exit(struct http_request *r, int how, struct esdb_text messag
     clean_messages(messages, text);
     if (WIFSIGNALED(how))
         sv_problem(r, 500, ES_EXIT_SYSTEM, "%.*s was ended by signal %d", (int)c->tool.len, c->tool.at, WTERMSIG(how));
-    else if (WEXITSTATUS(how) == ES_EXIT_CONFLICT && extras_of(r)->has_expected)
+    else if (WEXITSTATUS(how) == ES_EXIT_CONFLICT && (extras_of(r)->has_expected || extras_of(r)->history[0]))
         sv_problem(r, 412, ES_EXIT_CONFLICT, "%s", text);
     else if (WEXITSTATUS(how) == ES_EXIT_UNAVAILABLE && extras_of(r)->if_unavailable)
         sv_unavailable(r, "%s; %s", text, extras_of(r)->if_unavailable);

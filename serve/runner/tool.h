@@ -14,8 +14,9 @@ struct http_tool_extras {
     bool has_version;
     int64_t version; /* of its only stream: the variable VERSION of wire/run_protocol.h */
     bool has_expected;
-    int64_t expected;           /* likewise, EXPECT. A conflict then has status 412 */
-    const char *if_unavailable; /* advice to follow the tool's message then; static; NULL: none */
+    int64_t expected;                 /* likewise, EXPECT. A conflict then has status 412 */
+    const char *if_unavailable;       /* advice to follow the tool's message then; static; NULL: none */
+    char history[ESDB_BOOKMARK_SIZE]; /* for the option --history; "": none. A conflict then has status 412 */
 };
 void sv_run_tool_with(struct http_request *r, const struct http_tool_extras *extras);
 

@@ -37,6 +37,22 @@ encode() {
     expect 404 GET /streams/t
 }
 
+@test "a snapshot with Esdb-Seen is refused if an event was erased after the read" {
+    esdb-append -q -t A --event-id first -d n=1 s
+    esdb-append -q -t A -d n=2 s
+    start_server
+    see 200 '/streams/s?seen'
+    esdb-append -q -t A -d n=4 s
+    expect 200 PUT '/snapshots/s?version=1' -d '{"n":3}' -H "Esdb-Seen: $SEEN"
+    esdb-scavenge -q --erase first
+    expect 412 PUT '/snapshots/s?version=1' -d '{"n":3}' -H "Esdb-Seen: $SEEN"
+    assert_problem 3 's: an event was erased in the meantime; the state was not saved'
+    expect 400 PUT '/snapshots/s?version=1' -d '{"n":3}' -H "Esdb-Seen: $SEEN, $SEEN"
+    expect 404 GET /snapshots/s
+    see 200 '/streams/s?seen'
+    expect 200 PUT '/snapshots/s?version=2' -d '{"n":6}' -H "Esdb-Seen: $SEEN"
+}
+
 @test "Esdb-Seen is the line of esdb-read --seen, also for a missing stream, and may be repeated" {
     esdb-append -q -t A --no-data s
     esdb-read s -t A --seen file

@@ -216,11 +216,11 @@ A='{"event_type":"A"}'
     esdb-append -q -t A --no-data x
     before=$(esdb-read --all --system --count)
     esdb-httpd --routes | awk '$1 ~ /^(POST|PUT|DELETE)$/ { gsub(/\{[a-z.]+\}/, "x", $2); print $1, $2 }' |
-        sed 's/truncate$/&?before=6/' >routes
+        sed 's/truncate$/&?before=6/; s,^PUT /snapshots/x$,&?version=5 1,' >routes
     assert [ "$(lines_of routes)" -gt 25 ]
     for condition in 'If-Match: "1"' 'If-None-Match: *' 'If-Unmodified-Since: Sat, 01 Jan 2000 00:00:00 GMT' "Esdb-Seen: $seen"; do
-        while read -r method path; do
-            http "$method" "$path" -H "$condition"
+        while read -r method path body; do
+            http "$method" "$path" -H "$condition" ${body:+-d "$body"}
             [ "$CODE" = 412 ] || assert_output --partial "${condition%%:*} is not supported with $method"
         done <routes
     done
