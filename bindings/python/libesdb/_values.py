@@ -121,7 +121,7 @@ def decode_snapshot(stream: str | UUID, snapshot: Any) -> State:
 
 def describe_aggregate(snapshot: Any, events: list[Event], upcast_at: int | None) -> dict[str, Any]:
     """The metadata for a snapshot of the state, from which later loads tell whether its schemas still apply."""
-    types = []
+    types: list[str] | None = []
     if snapshot.memory:
         earlier = json.loads(c.bytes_of(snapshot.metadata) or "{}").get("$aggregate")
         types = earlier.get("types") if isinstance(earlier, dict) else None
