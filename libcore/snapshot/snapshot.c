@@ -9,6 +9,7 @@
 
 #include "format/system_streams.h"
 #include "format/text/json.h"
+#include "format/text/json_path.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/observe/spans.h"
 #include "libcore/query/one_event.h"
@@ -203,6 +204,22 @@ int es_snapshot_find(esdb *db, struct esdb_text stream, const struct esdb_snapsh
     else
         esdb_snapshot_release(&best);
     return rc;
+}
+
+bool es_snapshot_is_programs(void *unused, struct esdb_text metadata) {
+    (void)unused;
+    return !fmt_json_get(metadata, "fold").at;
+}
+
+int es_snapshot_find_aggregate(esdb *db, struct esdb_text stream, uint64_t min_version, uint64_t as_of,
+                               struct esdb_snapshot *out, struct esdb_error *err) {
+    const struct esdb_snapshot_query q = {
+        .min_version = min_version, .max_version = UINT64_MAX, .as_of = as_of, .no_state = true};
+    const int rc = es_snapshot_find(db, stream, &q, es_snapshot_is_programs, NULL, out, err);
+    if (rc < 0 || fmt_json_get(out->metadata, ES_SNAPSHOT_AGGREGATE).at)
+        return rc;
+    esdb_snapshot_release(out);
+    return ESDB_ENOTFOUND;
 }
 
 /* Reports what was not found: the requested snapshot, any snapshot, or the stream. */

@@ -43,6 +43,19 @@ def store(esdb_store):
     return esdb_store
 
 
+@pytest.fixture
+def small_store(tmp_path):
+    subprocess.run(['esdb-init', '--segment-size', '64K', tmp_path / 'small'], check=True, capture_output=True)
+    with Store(tmp_path / 'small') as store:
+        yield store
+
+
+def seal(store):
+    """Fills a segment of the small store, so that a scavenge compacts it."""
+    for _ in range(3):
+        store.append('filler', NewEvent('T', os.urandom(30000)))
+
+
 def test_a_snapshot_and_the_later_events(store):
     aggregate = store.load_aggregate('a', consistent=True)
     assert (aggregate.snapshot, aggregate.events, aggregate.version) == (([0, 1, 2], 2), store.load('a')[0][3:], 4)
@@ -64,8 +77,22 @@ def test_a_new_stream(esdb_store):
 def test_the_snapshot_of_a_fold_is_not_taken(store):
     store.fold('a', reduce='. + 1', init=0, save_every=1)
     assert store.load_aggregate('a').snapshot == ([0, 1, 2], 2)
-    tool(store, 'esdb-scavenge -q --keep 1 a')
+    tool(store, 'esdb-scavenge -q --keep 1 --no-require-snapshot a')
     raises(Incomplete, store.load_aggregate, 'a')
+
+
+def test_the_snapshot_of_a_fold_lets_retention_remove_nothing_that_a_load_needs(small_store):
+    store = small_store
+    add(store, 0, 1, 2)
+    save(store, store.load_aggregate('a'))
+    add(store, 3, 4)
+    store.fold('a', reduce='. + 1', init=0, save_every=1)
+    seal(store)
+    tool(store, "esdb-stream set --max-count 1 a")
+    tool(store, "esdb-stream set --max-count 1 $snapshot:a")
+    assert subprocess.run(['esdb-scavenge', '-q', '-S', store.path], check=False).returncode == 9
+    assert [event.data for event in store.read('a')] == [3, 4]
+    assert state(store.load_aggregate('a')) == [0, 1, 2, 3, 4]
 
 
 def test_an_erasure_takes_the_snapshot_that_stood_for_archived_events(store, tmp_path):
@@ -80,9 +107,40 @@ def test_an_erasure_takes_the_snapshot_that_stood_for_archived_events(store, tmp
     assert state(store.load_aggregate('a')) == [0, 1, 3, 4]
 
 
+def test_an_event_whose_erasure_is_unfinished_is_not_read_from_its_archive(small_store, tmp_path, caplog):
+    store, elsewhere = small_store, tmp_path / 'elsewhere'
+    add(store, 0, 1, 2)
+    seal(store)
+    tool(store, f'esdb-scavenge -q --keep 1 --no-require-snapshot --archive={elsewhere} a')
+    raises(Incomplete, store.erase, 'e0')
+    assert [event.data for event in store.read('a', archive=elsewhere)] == [1, 2]
+    raises(Incomplete, store.load_aggregate, 'a', skip_erased=True, archive=elsewhere)
+    assert 'an erased event is still in these archives' in caplog.text
+    tool(store, f'esdb-scavenge -q --archive={elsewhere}')
+    assert state(store.load_aggregate('a', skip_erased=True, archive=elsewhere)) == [1, 2]
+
+
 def test_upcasting(store):
     tool(store, "esdb-schema register -q T --version 2 --step-jq '1=.data *= 10'")
-    assert state(store.load_aggregate('a', upcast=True)) == [0, 1, 2, 30, 40]
+    aggregate = store.load_aggregate('a', upcast=True)
+    assert state(aggregate) == [0, 10, 20, 30, 40]
+    save(store, aggregate)
+    assert state(store.load_aggregate('a')) == [0, 1, 2, 3, 4]
+    tool(store, "esdb-schema register -q Other --version 2 --step-jq '1=.data *= 10'")
+    assert store.load_aggregate('a', upcast=True).snapshot == ([0, 10, 20, 30, 40], 4)
+
+    tool(store, "esdb-schema register -q T --version 3 --step-jq '1=.data *= 10' --step-jq '2=.data += 1'")
+    save(store, aggregate)
+    assert state(store.load_aggregate('a', upcast=True)) == [1, 11, 21, 31, 41]
+    tool(store, 'esdb-scavenge -q --keep 1 a')
+    assert raises(Incomplete, store.load_aggregate, 'a', upcast=True).match('was made with other schemas')
+
+
+def test_a_snapshot_from_elsewhere_serves_until_a_schema_changes(store):
+    store.save_snapshot('a', ['given'], 4, read_at=store.end_position())
+    assert state(store.load_aggregate('a', upcast=True)) == ['given']
+    tool(store, "esdb-schema register -q T --version 2 --step-jq '1=.data *= 10'")
+    assert state(store.load_aggregate('a', upcast=True)) == [0, 10, 20, 30, 40]
 
 
 @pytest.mark.parametrize('change', ['esdb-scavenge -q --erase e4', 'esdb-stream delete a'])
@@ -111,6 +169,7 @@ def test_a_restore(store, tmp_path):
         aggregate = restored.load_aggregate('a')
         assert (state(aggregate), aggregate.version) == ([0, 1, 2, 3, 4, 6], lost.version)
         raises(libesdb.OtherHistory, add, restored, 7, expect=lost.version, seen=lost.seen)
+        raises(libesdb.OtherHistory, save, restored, lost)
 
 
 class Model:
