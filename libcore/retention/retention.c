@@ -1,5 +1,4 @@
 #include "libcore/retention/retention.h"
-#include "libcore/snapshot/snapshot.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -23,6 +22,7 @@
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/compact_system_streams.h"
+#include "libcore/snapshot/snapshot.h"
 #include "libcore/stream/delete.h"
 
 void esdb_retention_init(struct esdb_retention *r) {
@@ -488,8 +488,7 @@ static void warn_of_outrun_program(esdb *db, const struct esdb_cut *cut) {
         return;
     if (s.version + 1 < cut->before)
         es_notice("warning: %.*s: only a fold's snapshot covers the removed events after version %llu; a program can "
-                  "no longer "
-                  "continue from its own snapshot of that version",
+                  "no longer continue from its own snapshot of that version",
                   (int)cut->stream_id.len, cut->stream_id.at, (unsigned long long)s.version);
     esdb_snapshot_release(&s);
 }

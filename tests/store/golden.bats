@@ -19,9 +19,10 @@ said() {
     { echo "status $status"; sed 's/^note: head: .*//;/^$/d' said; } | diff -u "$file" -
 }
 
-# kind, file and offset of what esdb-verify or the decoder found in the log
+# kind, file and offset of what esdb-verify or the decoder found in the log. The format allows any version to be missing after
+# a hole, so only esdb-verify asks for a record of its removal.
 places() {
-    sed -En 's/^((damage|torn|note): log[^:]*: [0-9]+): .*/\1/p' "$1"
+    sed -En '/no removal is on record/d; s/^((damage|torn|note): log[^:]*: [0-9]+): .*/\1/p' "$1"
 }
 
 # golden NAME: verify, the decoder and read say what is expected of that store.
