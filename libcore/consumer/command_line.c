@@ -141,6 +141,13 @@ static bool becomes_code(const struct es_commands *s, size_t index, const char *
     return interpreter != NULL;
 }
 
+/* Returns what can be said about a field's value before there is an event. A digit stands for any number. */
+static struct esdb_text known_part(const struct es_commands *s, enum field field) {
+    if (field == SUBSCRIPTION || field == SOURCE)
+        return es_consumer_name(&s->t->c);
+    return fmt_text(field == POSITION || field == VERSION || field == EPOCH_US || field == ATTEMPT ? "0" : "");
+}
+
 /* Checks the placeholders of an argument. Returns 0, or exit status 2 after a message. */
 static int check_argument(struct es_commands *s, size_t index) {
     const char *text = s->o->argv[index];
@@ -172,9 +179,8 @@ static int check_argument(struct es_commands *s, size_t index) {
             es_command_say(s, "%s: %.*s cannot be used with --batch or --exec-loop", text, (int)len, at);
             return ES_EXIT_USAGE;
         }
-        if ((field == SUBSCRIPTION || field == SOURCE) &&
-            becomes_code(s, index, at, field, es_consumer_name(&s->t->c), why)) {
-            es_command_say(s, "%s", why);
+        if (becomes_code(s, index, at, field, known_part(s, field), why)) {
+            es_command_say(s, "%s, or write {{ for a literal {", why);
             return ES_EXIT_USAGE;
         }
     }

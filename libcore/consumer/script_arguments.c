@@ -5,11 +5,15 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "libcore/consumer/script_quotes.h"
+
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define DIGITS "0123456789"
 
 enum language {
-    SHELL,  /* with the quotes of POSIX */
+    SHELL, /* with the quotes of POSIX */
+    JQ,
+    PERL,   /* and others that expand variables in strings, and have many forms of quotes */
     OTHER,  /* with strings in quotes */
     UNSURE, /* quotes protect nothing, for example because a second program interprets the text after the first */
 };
@@ -37,20 +41,24 @@ static const struct interpreter {
     {"sudo", UNSURE, REST, "is", "--login --shell", "CDghpRrTtUu", false},
     {"env", UNSURE, REST, "S", "--split-string", "Cu", true},
     {"python pypy", OTHER, OF_OPTION, "c", "", "WX", false},
-    {"perl", OTHER, OF_OPTION, "eE", "", "I", false},
-    {"ruby lua luajit Rscript", OTHER, OF_OPTION, "e", "", "Ilr", false},
+    {"perl", PERL, OF_OPTION, "eE", "", "I", false},
+    {"ruby", PERL, OF_OPTION, "e", "", "Ilr", false},
+    {"lua luajit Rscript", OTHER, OF_OPTION, "e", "", "Ilr", false},
     {"node nodejs bun", OTHER, OF_OPTION, "ep", "--eval --print", "r", false},
-    {"php", OTHER, OF_OPTION, "rRBE", "--run", "cd", false},
+    {"php", PERL, OF_OPTION, "rRBE", "--run", "cd", false},
     {"psql", OTHER, OF_OPTION, "c", "--command", NULL, false},
     {"mysql mariadb", OTHER, OF_OPTION, "e", "--execute", NULL, false},
     {"sqlite duckdb", OTHER, REST, "", "", NULL, true},
     {"awk gawk mawk nawk", OTHER, FIRST_OPERAND, "e", "--source", "Fv", true},
     {"sed", UNSURE, FIRST_OPERAND, "e", "--expression", "l", true},
+    {"jq gojq jaq", JQ, FIRST_OPERAND, "", "", "", true},
+    {"esdb esdb-read esdb-tail esdb-fold", JQ, OF_OPTION, "", "--jq --select", NULL, true},
 };
 
 static const char wrappers[] =
     "env sudo doas timeout nice ionice chrt taskset nohup setsid stdbuf time chronic flock runuser "
     "setpriv chroot unshare nsenter xargs busybox systemd-run docker podman kubectl";
+static const char printers[] = "echo printf logger";
 
 /* ---- programs ---- */
 
@@ -78,27 +86,23 @@ static const struct interpreter *find_interpreter(struct esdb_text path) {
     return NULL;
 }
 
+static bool is_known_command(const char *path) {
+    return find_interpreter(fmt_text(path)) || is_listed(wrappers, program_name(fmt_text(path)));
+}
+
 /* Any word may name the program, because the options of all that can come before it cannot be known. */
 static const struct interpreter *interpreter_at(char *const *argv, size_t index) {
     const struct interpreter *found = find_interpreter(fmt_text(argv[index]));
-    struct esdb_text command = fmt_text(argv[0]);
 
-    if (!found || !found->is_common_word)
-        return found;
-    return find_interpreter(command) || is_listed(wrappers, program_name(command)) ? found : NULL;
+    return found && (!found->is_common_word || is_known_command(argv[0])) ? found : NULL;
 }
 
-/* Common words count only before `offset`, where they may have the text there as their argument. */
-static bool names_interpreter(const char *script, size_t offset) {
-    for (size_t at = 0, len; script[at]; at += len + (script[at + len] != '\0')) {
-        len = strspn(script + at, LETTERS DIGITS "/._-");
+/* In "notify --via ssh NAME", ssh is the value of an option: as a program, it would have no command to run. */
+static bool is_option_value(char *const *argv, size_t at, size_t index) {
+    const char *next = argv[at + 1];
 
-        const struct interpreter *p = find_interpreter((struct esdb_text){script + at, len});
-
-        if (p && (at < offset || !p->is_common_word))
-            return true;
-    }
-    return false;
+    return at > 1 && !is_known_command(argv[0]) && argv[at - 1][0] == '-' && strcmp(argv[at - 1], "--") != 0 &&
+           (next[0] == '-' ? next[1] == '-' && next[2] != '\0' : index == at + 1 && !argv[index + 1]);
 }
 
 /* ---- their arguments ---- */
@@ -131,12 +135,29 @@ static bool takes_next(const struct interpreter *p, char *const *word, bool is_s
     return strchr(p->with_value, (*word)[strlen(*word) - 1]) && !is_option(p, word[1]);
 }
 
+static bool is_jq_program(char *const *word, char *const *wanted) {
+    for (; word < wanted; word++) {
+        int values = is_listed("--indent -L", fmt_text(*word));
+
+        if (**word != '-' || has_letter(*word, "f") || strcmp(*word, "--from-file") == 0)
+            return false;
+        if (is_listed("--arg --argjson --argfile --slurpfile --rawfile", fmt_text(*word)))
+            values = 2;
+        if (wanted - word <= values)
+            return false;
+        word += values;
+    }
+    return true;
+}
+
 /* Returns whether *wanted, which is one of the program's arguments from `word` on, is its script or a part of that. */
 static bool is_script(const struct interpreter *p, char *const *word, char *const *wanted) {
     bool is_script_due = p->place == FIRST_OPERAND; /* as the next operand */
 
     if (p->place == REST && p->letters[0] == '\0')
         return true;
+    if (p->language == JQ && p->place == FIRST_OPERAND)
+        return is_jq_program(word, wanted);
     for (; word < wanted; word++) {
         if (p->place == REST && is_script_option(p, *word))
             return true;
@@ -159,73 +180,203 @@ static bool is_script(const struct interpreter *p, char *const *word, char *cons
     return is_script_option(p, *wanted) || (is_script_due && !is_option(p, *wanted));
 }
 
-/* ---- their scripts ---- */
+/* ---- interpreters that a script starts ---- */
 
-/* Returns whether a construct begins here in which quotes follow other rules. "${NAME}" has none. */
-static bool changes_quoting(const char *at, char quote) {
-    if (fmt_begins(at, "${"))
-        return at[1 + strspn(at + 1, "{" LETTERS DIGITS "_")] != '}';
-    if (at[0] == '`' || fmt_begins(at, "$(") || fmt_begins(at, "$["))
-        return true;
-    return !quote && (at[0] == '#' || fmt_begins(at, "$'") || fmt_begins(at, "<<") || fmt_begins(at, "(("));
+/* Returns whether the arguments at `at` are flags and the name of a file. The script must not name that again, as it would to
+ * write it. */
+static bool runs_file(const struct interpreter *p, const char *script, const char *at) {
+    if (p->place == REST || p->place == FIRST_OPERAND || !p->with_value)
+        return false;
+    while (fmt_begins(at, " -") && at[2] && strchr("uBEOwx", at[2]) && !strchr(p->letters, at[2]))
+        at += 3;
+    if (*at++ != ' ' || *at == '-' || fmt_begins(at, "/dev/") || fmt_begins(at, "/proc/"))
+        return false;
+
+    size_t len = strspn(at, LETTERS DIGITS "/._-");
+    const char *slash = memrchr(at, '/', len), *name = slash ? slash + 1 : at;
+
+    return (slash || memchr(at, '.', len)) && strchr(" \n;|&", at[len]) &&
+           !memmem(script, (size_t)(name - script), name, (size_t)(at + len - name));
 }
 
-/* Returns the quote that is open at `offset`. 0: none is, or that is not certain. */
-static char find_open_quote(const char *script, size_t offset) {
-    char quote = 0;
+/* Returns whether the word at `offset` in a shell's script is a part of a comment or of a message. */
+static bool is_prose(const char *script, size_t offset) {
+    struct es_shell_place place;
 
-    for (size_t i = 0; i < offset; i++) {
-        if (quote && script[i] == quote)
-            quote = 0;
-        else if (quote == '\'')
-            continue;
-        else if (changes_quoting(script + i, quote))
-            return 0;
-        else if (script[i] == '\\')
-            i++;
-        else if (!quote && strchr("'\"", script[i]))
-            quote = script[i];
+    es_find_shell_place(script, offset, &place);
+    return place.is_comment ||
+           (place.count > 1 && is_listed(printers, fmt_text(place.words[0])) && !strpbrk(script + offset, "|("));
+}
+
+/* Common words count only before `offset`, where they may have the text there as their argument. */
+static bool names_interpreter(const char *script, size_t offset, enum language language) {
+    for (size_t at = 0, len; script[at]; at += len + (script[at + len] != '\0')) {
+        len = strspn(script + at, LETTERS DIGITS "/._-");
+
+        const struct interpreter *p = find_interpreter((struct esdb_text){script + at, len});
+
+        if (p && (at < offset || !p->is_common_word) &&
+            !(language == SHELL && (runs_file(p, script, script + at + len) || is_prose(script, at))))
+            return true;
     }
-    return quote;
+    return false;
 }
 
-static bool is_interpreted(char c, bool is_first, enum language language, char quote) {
-    if ((unsigned char)c < ' ')
-        return true;
-    if (language == SHELL && quote)
-        return strchr(quote == '"' ? "\"$`\\" : "'", c);
-    if ((unsigned char)c >= 0x80 || strchr(LETTERS DIGITS "_-.,:/@+%", c))
-        return false;
-    if (quote)
-        return !strchr(" =#~", c);
-    return is_first || !strchr(language == SHELL ? "=#~" : "=", c);
-}
+/* Returns the program of a command in a shell's script that has the last word as its own script. NULL: none has. */
+static const struct interpreter *find_inner_interpreter(struct es_shell_place *place) {
+    char *words[ES_SCRIPT_WORDS_MAX + 1] = {0};
 
-static bool stays_text(const char *script, size_t offset, enum language language, struct esdb_text value) {
-    char quote = language == UNSURE ? 0 : find_open_quote(script, offset);
+    for (size_t i = 0; i < place->count; i++)
+        words[i] = place->words[i];
+    for (size_t i = 0; i + 1 < place->count && !is_listed(printers, fmt_text(words[0])); i++) {
+        const struct interpreter *p = find_interpreter(fmt_text(words[i]));
 
-    if (offset == 0 && fmt_text_begins(value, "-")) /* an option, which can name a command too */
-        return false;
-    for (size_t i = 0; i < value.len; i++)
-        if (is_interpreted(value.at[i], i == 0, language, quote))
-            return false;
-    return true;
-}
-
-/* A slash would end the pattern or the replacement in "s/old/new/". */
-static bool ends_pattern(const struct interpreter *p, const char *script, size_t offset, struct esdb_text value) {
-    bool has_patterns = p->place == FIRST_OPERAND || p->language == OTHER;
-
-    return has_patterns && memchr(value.at, '/', value.len) && memchr(script, '/', offset) &&
-           strchr(script + offset, '/') && !find_open_quote(script, offset);
+        if (p && is_script(p, words + i + 1, words + place->count - 1))
+            return p;
+    }
+    return NULL;
 }
 
 /* Where all arguments are joined, a quote in an earlier one may still be open, and a word may name another interpreter. */
 static bool are_simple(char *const *word, char *const *end) {
     for (; word < end; word++)
-        if (strpbrk(*word, "'\"\\`(<#") || names_interpreter(*word, SIZE_MAX))
+        if (strpbrk(*word, "'\"\\`(<#") || names_interpreter(*word, SIZE_MAX, UNSURE))
             return false;
     return true;
+}
+
+/* ---- values in scripts ---- */
+
+static bool has_any(struct esdb_text value, const char *characters) {
+    for (size_t i = 0; i < value.len; i++)
+        if ((unsigned char)value.at[i] < ' ' || strchr(characters, value.at[i]))
+            return true;
+    return false;
+}
+
+/* Returns whether the value has only letters, digits, harmless signs and `others`, which must not come first if !is_quoted. */
+static bool is_plain(struct esdb_text value, const char *others, bool is_quoted) {
+    for (size_t i = 0; i < value.len; i++) {
+        char c = value.at[i];
+
+        if ((unsigned char)c < 0x80 && !strchr(LETTERS DIGITS "_-.,:/@+%", c) &&
+            !(strchr(others, c) && (is_quoted || i > 0)))
+            return false;
+    }
+    return !has_any(value, "");
+}
+
+static size_t count_before(const char *script, size_t offset, const char *characters) {
+    size_t n = 0;
+
+    while (n < offset && strchr(characters, script[offset - n - 1]))
+        n++;
+    return n;
+}
+
+static bool is_escaped(const char *script, size_t offset) {
+    return count_before(script, offset, "\\") % 2 == 1;
+}
+
+/* Returns whether the value would begin an expansion behind one of `sigils`, or continue the name of a variable. A backslash
+ * before the sigil prevents that only if the script is interpreted once. */
+static bool joins_variable(const char *script, size_t offset, struct esdb_text value, const char *sigils,
+                           bool is_nested) {
+    size_t name_len = count_before(script, offset, LETTERS DIGITS "_"), name = offset - name_len;
+    size_t count = count_before(script, name, sigils);
+
+    if (count > 0 && !is_nested && is_escaped(script, name - count))
+        count--;
+    if (count % 2 == 0) /* "$$" is complete */
+        return false;
+    return name_len == 0 || (!fmt_is_digit(script[name]) && value.len > 0 && strchr(LETTERS DIGITS "_[", value.at[0]));
+}
+
+static bool stays_text_anywhere(const char *script, size_t offset, struct esdb_text value) {
+    return is_plain(value, "=", false) && !joins_variable(script, offset, value, "$", true) &&
+           !(value.len > 0 && count_before(script, offset, "\\") > 0);
+}
+
+static bool stays_text_in_jq(const char *script, size_t offset, struct esdb_text value) {
+    if (es_find_string_quote(script, offset, "\"", "#"))
+        return !has_any(value, "\"\\") && !is_escaped(script, offset);
+    return stays_text_anywhere(script, offset, value);
+}
+
+static bool stays_text_in_shell(const char *script, size_t offset, struct esdb_text value) {
+    struct es_shell_place place;
+
+    es_find_shell_place(script, offset, &place);
+    if (place.is_comment)
+        return !has_any(value, "");
+
+    const struct interpreter *inner = find_inner_interpreter(&place);
+
+    if (names_interpreter(script, place.count > 0 ? 0 : offset, SHELL) || (inner && inner->language != JQ))
+        return stays_text_anywhere(script, offset, value) && !(inner && inner->language == PERL && has_any(value, "@"));
+    if (inner && !stays_text_in_jq(place.words[place.count - 1], strlen(place.words[place.count - 1]), value))
+        return false;
+    if (place.quote == '\'')
+        return !has_any(value, "'");
+    if (joins_variable(script, offset, value, "$", false))
+        return false;
+    return place.quote ? !has_any(value, "\"$`\\") : is_plain(value, "=#~", false);
+}
+
+/* Perl expands "@name" in a string, and Ruby "#@name". */
+static bool stays_text_in_perl(const char *script, size_t offset, struct esdb_text value, bool has_arrays) {
+    char quote = es_find_string_quote(script, offset, "'\"", "#`");
+    bool has_variable = has_arrays ? has_any(value, "@") : memmem(value.at, value.len, "#@", 2) != NULL;
+
+    if (quote != '\'' && (has_variable || (value.len > 0 && is_escaped(script, offset)) ||
+                          joins_variable(script, offset, value, has_arrays ? "$@" : "$", false)))
+        return false;
+    return is_plain(value, quote ? " =#~" : "=", quote);
+}
+
+/* Returns whether the script may hand a string to a shell or an interpreter, or has strings that are hard to delimit. */
+static bool is_intricate(const char *script) {
+    static const char *const signs[] = {"system", "popen",    "exec",   "spawn",   "subprocess", "child_process",
+                                        "eval",   "function", "shell",  "program", "prepare",    "query",
+                                        "load",   "pipe",     "edit",   "|",       "\\",         "--",
+                                        "\n.",    "'''",      "\"\"\"", "f'",      "f\""};
+
+    for (size_t i = 0; i < sizeof signs / sizeof *signs; i++)
+        if (strcasestr(script, signs[i]))
+            return true;
+    return script[0] == '.'; /* a command of sqlite3 */
+}
+
+static bool stays_text_in_other(const char *script, size_t offset, struct esdb_text value) {
+    char quote = es_find_string_quote(script, offset, "'\"", "#`");
+
+    if (!is_intricate(script) && es_find_string_quote(script, offset, "'\"", "#`/$["))
+        return !has_any(value, quote == '"' ? "\"\\|" : "'\\|"); /* a file's name with "|" may be a command */
+    if (!quote)
+        return stays_text_anywhere(script, offset, value);
+    return is_plain(value, " =#~", true) && !(value.len > 0 && is_escaped(script, offset));
+}
+
+/* A slash would end the pattern or the replacement in "s/old/new/". */
+static bool ends_pattern(const char *script, size_t offset, struct esdb_text value) {
+    return has_any(value, "/") && memchr(script, '/', offset) && strchr(script + offset, '/') &&
+           !es_find_string_quote(script, offset, "'\"", "#`");
+}
+
+static bool stays_text(const struct interpreter *p, const char *name, const char *script, size_t offset,
+                       struct esdb_text value) {
+    if (p->language == SHELL)
+        return stays_text_in_shell(script, offset, value);
+    if (p->language == JQ)
+        return stays_text_in_jq(script, offset, value);
+    if ((p->language != UNSURE || p->place == FIRST_OPERAND) && ends_pattern(script, offset, value))
+        return false;
+    if (p->language == PERL &&
+        !stays_text_in_perl(script, offset, value, fmt_text_is(program_name(fmt_text(name)), "perl")))
+        return false;
+    if (p->language == UNSURE || names_interpreter(script, offset, p->language))
+        return stays_text_anywhere(script, offset, value);
+    return p->language == PERL || stays_text_in_other(script, offset, value);
 }
 
 const char *es_find_interpreter_of(char *const *argv, size_t index, size_t offset, struct esdb_text value) {
@@ -237,12 +388,13 @@ const char *es_find_interpreter_of(char *const *argv, size_t index, size_t offse
 
         if (!p || !is_script(p, argv + i + 1, argv + index))
             continue;
-
-        bool is_nested =
-            names_interpreter(script, offset) || (p->place == REST && !are_simple(argv + i + 1, argv + index));
-
-        if (!stays_text(script, offset, is_nested ? UNSURE : p->language, value) ||
-            ends_pattern(p, script, offset, value))
+        if (offset == 0 && fmt_text_begins(value, "-")) /* an option, which can name a command too */
+            return argv[i];
+        if (p->place == REST && is_option_value(argv, i, index))
+            continue;
+        if (!stays_text(p, argv[i], script, offset, value) ||
+            (p->place == REST && !are_simple(argv + i + 1, argv + index) &&
+             !stays_text_anywhere(script, offset, value)))
             return argv[i];
     }
     return NULL;

@@ -27,6 +27,7 @@ arrives() {
 
 # Programs of these names only print their last argument, so that nothing connects anywhere or changes its user.
 stand_ins() {
+    local name
     mkdir bin
     for name; do
         printf '#!/bin/sh\nfor last; do :; done\nprintf "%%s\\n" "$last"\n' >"bin/$name"
@@ -82,6 +83,56 @@ stand_ins() {
     arrives "$name" awk -f program '{stream_id}'
     arrives "$name" notify watch '{stream_id}'
     arrives "$name" sudo -u bob notify -s '{stream_id}'
+}
+
+@test "a placeholder does not join a variable or an escape before it" {
+    local script
+    for script in 'echo "${stream_id}"' 'echo ${version}' 'echo "$v{position}"' 'eval "echo \${stream_id}"'; do
+        deliver '(touch ran)' sh -c "$script"
+        assert_failure 2
+        [[ $stderr == *'write {{ for a literal {'* ]]
+    done
+    assert_file_not_exists ran
+    stand_ins python3
+    is_refused order sh -c 'echo "$prefix{stream_id}"'
+    is_refused new python3 -c 'print("\{stream_id}")'
+    arrives /a sh -c 'echo "$unset{stream_id}"'
+    arrives a sh -c 'stream_id=$ESDB_STREAM_ID; echo "${{stream_id}"'
+    arrives a sh -c ": \\\${stream_id} \$\${version} '\${position}'; echo \$1{stream_id}"
+}
+
+@test "a quoted value arrives behind substitutions, comments and programs that do not interpret it" {
+    local script name='R&D; team'
+    echo 'echo "$1"' >h.sh
+    for script in 'echo "$(printf "" | cat)${x:-}`true`{stream_id}"' $'# it\'s for bash\necho "{stream_id}"' 'sh -u h.sh "{stream_id}"' \
+        'echo "node {stream_id}" >log; cut -c6- log' 'x=$(echo "{stream_id}"); echo "$x"' 'sed d; : $((1 + 2)); echo "{stream_id}"' \
+        "jq -r --arg s \"{stream_id}\" '\$s'" 'jq -r "\"{stream_id}\""' 'jq -r .stream_id >"{stream_id}"; cat "{stream_id}"'; do
+        arrives "$name" sh -c "$script"
+    done
+    stand_ins notify
+    arrives "$name" notify --via ssh '{stream_id}'
+    is_refused "$name" notify -e ssh host '{stream_id}'
+    for script in 'echo "{stream_id}" >x.sh; sh x.sh' 'echo "{stream_id}" | sh /dev/stdin' 'echo "$(: ")"; echo {stream_id})"' \
+        'eval "$(echo "{stream_id}")"' 'echo "$(case a in a) echo {stream_id};; esac)"' 'sed 2>log "s/a/{stream_id}/"'; do
+        is_refused "$name" sh -c "$script"
+    done
+}
+
+@test "strings of other languages take what they do not interpret" {
+    stand_ins sqlite3 python3 perl
+    deliver 'R&D team' sqlite3 :memory: "select '{stream_id}'"
+    assert_output "select 'R&D team'"
+    is_refused "a'b" sqlite3 :memory: "select '{stream_id}'"
+    is_refused 'a;b' sqlite3 :memory: ".shell echo '{stream_id}'"
+    is_refused 'a;b' python3 -c 'import os; os.system("echo {stream_id}")'
+    is_refused ann@example.com perl -e 'print "{stream_id}"'
+    deliver ann@example.com perl -e "print '{stream_id}'"
+    assert_output "print 'ann@example.com'"
+    is_refused 'x" | .paid="yes' jq --arg a b '.s="{stream_id}"'
+    is_refused 'x" | .paid="yes' sh -c "jq '.s=\"{stream_id}\"'"
+    is_refused 'x" or "' esdb-read --all --select '.stream_id == "{stream_id}"'
+    arrives "it's \$a (b)" jq -r '"\(.data | values){stream_id}", "{stream_id}"'
+    arrives 'a"b' jq -r --arg s '{stream_id}' '$s'
 }
 
 @test "a subscription parks such an event, whichever field has the value, also at an address" {
