@@ -231,7 +231,7 @@ static void parse(struct parsed *p, struct cmd_args *args) {
     }
     find_source_event(o);
     check(p);
-    cmd_check_delivered_input(o);
+    cmd_check_delivered_input(o, &p->request.dialect);
 }
 
 static int open_directory(bool create, esdb **out) {

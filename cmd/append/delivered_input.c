@@ -8,13 +8,17 @@
 #include "libcore/base/shell_word.h"
 #include "libcore/os/input_mark.h"
 
-void cmd_check_delivered_input(const struct esdb_import_options *o) {
+void cmd_check_delivered_input(const struct esdb_import_options *o, struct es_dialect *dialect) {
     const char *delivered_type = getenv("ESDB_EVENT_TYPE"); /* batches and loops have none */
     bool reads_events = o->form == ESDB_IMPORT_JSON && o->map_count == 0 && !cmd_has("files") && !cmd_has("commands");
 
-    if (!reads_events || !o->event_type.at || (delivered_type && fmt_text_is(o->event_type, delivered_type)) ||
-        !es_has_input_mark(STDIN_FILENO, getenv(ES_INPUT_VARIABLE)))
+    if (!reads_events || !o->event_type.at || (delivered_type && fmt_text_is(o->event_type, delivered_type)))
         return;
+    if (!es_has_input_mark(STDIN_FILENO, getenv(ES_INPUT_VARIABLE))) {
+        dialect->delivered_id = delivered_type ? getenv("ESDB_EVENT_ID") : NULL;
+        dialect->delivered_type = delivered_type;
+        return;
+    }
     if (delivered_type && o->stream_id.at)
         cmd_usage_error("standard input is the event that esdb-tail delivered, which would be copied with its type %s; "
                         "for a new event, add --no-data or -d KEY=VALUE; for a copy, leave out -t %s",

@@ -127,6 +127,11 @@ static void warn_of_unserved_options(struct es_framer *f, const struct esdb_new_
         f->has_lacked_id = true;
         f->o->tell(f->o->context, "warning: an event has no event_id, so --idempotent cannot recognize a repeat of it");
     }
+    if (es_ingest_is_delivered(&f->ingest, e) && !f->has_kept_type) {
+        f->has_kept_type = true;
+        f->o->tell(f->o->context, "warning: -t has no effect: the input has the type of the event that esdb-tail "
+                                  "delivered; for a new event, pass only its data, as with jq '{data}'");
+    }
     if (f->o->source_event_id.len > 0 && e->metadata.at && *e->metadata.at != '{' && !f->has_lacked_object) {
         f->has_lacked_object = true;
         f->o->tell(f->o->context, "warning: an event's metadata is not an object, so --source cannot record its cause");

@@ -54,7 +54,7 @@ struct es_framer {
     bool is_merging;  /* the sorter has the whole input */
     bool has_swapped; /* sorting has changed the order within a stream */
     struct es_stream_order order;
-    bool has_lacked_id, has_lacked_object; /* an event, which was reported */
+    bool has_kept_type, has_lacked_id, has_lacked_object; /* an event, which was reported */
     struct esdb_error err;
     const struct esdb_import_expectation *unnamed; /* applies to the input's only stream; NULL: none */
     struct es_buffer only;                         /* that stream, once it is known */

@@ -183,6 +183,11 @@ static const char *take_data(struct es_ingest *g, struct esdb_new_event *e, enum
     return NULL;
 }
 
+bool es_ingest_is_delivered(const struct es_ingest *g, const struct esdb_new_event *e) {
+    return g->dialect.delivered_id && fmt_text_is(e->event_type, g->dialect.delivered_type) &&
+           (!g->envelope.key[FMT_KEY_EVENT_ID].at || fmt_text_is(e->event_id, g->dialect.delivered_id));
+}
+
 /* Takes the keys of the envelope, except data and metadata. */
 static const char *take_names(struct es_ingest *g, struct esdb_new_event *e, enum fmt_envelope_key *key) {
     const struct fmt_json_value *k = g->envelope.key;
@@ -205,6 +210,10 @@ static const char *take_names(struct es_ingest *g, struct esdb_new_event *e, enu
     *key = FMT_KEY_EVENT_ID;
     if (k[*key].at && (wrong = take_text(g, &k[*key], &e->event_id)))
         return wrong;
+    *key = FMT_KEY_EVENT_TYPE;
+    if (g->o->stream_id.at && k[FMT_KEY_EVENT_ID].at && es_ingest_is_delivered(g, e))
+        return "is that of the event that esdb-tail delivered, which would be copied; for a new event, pass only its "
+               "data, as with jq '{data}'; for a copy, leave out -t";
     *key = FMT_KEY_METADATA_CONTENT_TYPE;
     if (k[*key].at && (wrong = take_text(g, &k[*key], &e->metadata_content_type)))
         return wrong;

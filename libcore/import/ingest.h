@@ -84,6 +84,9 @@ enum es_ingest_result es_ingest_next(struct es_ingest *g, struct esdb_new_event 
  * at == NULL: out of memory. */
 struct esdb_text es_ingest_object(struct es_ingest *g, const struct esdb_new_event *e);
 
+/* Returns whether the last event has the type of the dialect's delivered event, and its id or none. */
+bool es_ingest_is_delivered(const struct es_ingest *g, const struct esdb_new_event *e);
+
 /* Rejects the last event. The second function names a key, and `wrong` says what is wrong with it, as in "is empty". */
 void es_ingest_refuse(struct es_ingest *g, const char *text);
 void es_ingest_refuse_key(struct es_ingest *g, enum fmt_envelope_key key, const char *wrong);

@@ -165,6 +165,23 @@ stand_ins() {
     assert_output --partial 'warning: -t Shipped has no effect'
 }
 
+@test "esdb-append -t TYPE STREAM does not copy the event that reaches it in another way" {
+    esdb-append -q -t Paid order-1 -d total=12
+    start_server
+    for store in "$ESDB_STORE" "$URL"; do
+        run -123 esdb-tail order-1 --until-end --retries 0 --exec -- \
+            sh -c 'jq -c .data.sent=true | esdb-append -S "$0" -t Shipped order-1' "$store"
+        assert_output --partial 'event_type is that of the event that esdb-tail delivered'
+    done
+    for option in --jq=. --output=cloudevents; do
+        run -123 esdb-tail order-1 --until-end --retries 0 "$option" --exec -- esdb-append -t Shipped order-1
+        assert_output --partial 'the event that esdb-tail delivered'
+    done
+    assert_equal "$(esdb-read order-1 --count)" 1
+    run -0 esdb-tail order-1 --until-end --jq 'del(.event_id)' --exec -- esdb-append -q -S copy --create -t Shipped order-1
+    assert_output --partial 'warning: -t has no effect'
+}
+
 @test "a command can forward, pipe or reshape its event for esdb-append" {
     esdb-append -q -t Paid order-1 -d total=12
     esdb-init copy
@@ -176,10 +193,11 @@ stand_ins() {
     forward --exec -- esdb-append -q -S copy -t '{event_type}' '{stream_id}'
     forward --exec -- sh -c 'jq -c {{data} | esdb-append -q -S copy -t Piped order-1'
     forward --jq '{data}' --exec -- esdb-append -q -S copy -t Shaped order-1
+    forward --exec -- sh -c 'jq -c .data.n=1 | esdb-append -q -S copy order-1'
     forward --exec -- esdb-append -q -S copy -t Mapped --map data=.data order-1
     forward --exec -- esdb-append -q -S copy -t Line --lines order-1
     forward --exec -- esdb-append -q -S copy -t New --no-data order-1
-    assert_equal "$(esdb-read -S copy order-1 | jq -r .event_type | xargs)" 'Paid Paid Piped Shaped Mapped Line New'
+    assert_equal "$(esdb-read -S copy order-1 | jq -r .event_type | xargs)" 'Paid Paid Piped Shaped Paid Mapped Line New'
 }
 
 @test "a correlation id that cannot be passed on is reported once" {
