@@ -116,3 +116,14 @@ log() {
     PATH=$WRAPPED from-journal -D journal
     assert_imported 10 .data.N
 }
+
+@test "filters are not given together with -F, which journalctl 262 refuses" {
+    log first 0 4
+    mkdir spy
+    # shellcheck disable=SC2016 # the script expands its own arguments
+    printf '#!/bin/sh\necho "$*" >>calls\nexec %s "$@"\n' "$(command -v journalctl)" >spy/journalctl
+    chmod +x spy/journalctl
+    PATH=$PWD/spy:$PATH from-journal --since 2020-01-01 -D journal --until=2030-01-01 "_BOOT_ID=$FIRST_BOOT"
+    assert_equal "$(grep -e ' -F ' calls)" $'-D journal -F _MACHINE_ID\n-D journal -F _BOOT_ID'
+    assert_imported 5 .data.N
+}

@@ -27,3 +27,14 @@ contents() { esdb-read --all "$@" --output csv --fields stream_id,version,event_
     contents -S copy >actual
     diff expected actual
 }
+
+@test "an id that is repeated in a stream is refused, or imported with --once" {
+    esdb-init copy
+    for type in Placed Paid; do esdb-append -q -t $type --no-data --event-id order-7 a; done
+    to-parquet
+    run ! env ESDB_STORE=copy from-parquet
+    assert_output --partial 'the stream a has the id order-7 twice'
+    assert_equal "$(esdb-read -S copy --all --count)" 0
+    ESDB_STORE=copy from-parquet --once
+    assert_equal "$(contents -S copy)" "$(contents)"
+}

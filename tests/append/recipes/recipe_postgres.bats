@@ -101,13 +101,29 @@ assert_went_back() {
 }
 
 @test "the import fails on an outbox that was loaded from a dump" {
+    use_transactions() { seq "$1" | sed 's/.*/SELECT pg_current_xact_id();/' | sql >/dev/null; }
+    postgres_tool pg_basebackup -D other -c fast --no-sync
+    use_transactions 50
     sql -c "$(rows 0 1)"
     from-postgres
     postgres_tool pg_dump --clean -t outbox >dump.sql
+    server_down
+    rm -r "$PGDATA"
+    mv "$PGHOST/other" "$PGDATA"
+    server_up
     sql -f dump.sql
+    use_transactions 100
     assert_went_back
     RESUME=outbox-2 from-postgres
     assert_imported 2 .data.n
+}
+
+@test "the import continues after ALTER TABLE has rewritten the rows" {
+    sql -c "$(rows 0 1)"
+    from-postgres
+    sql -c 'ALTER TABLE outbox ADD COLUMN created timestamptz DEFAULT clock_timestamp()' -c "$(rows 2 3)"
+    assert_prints_nothing from-postgres
+    assert_imported 4 .data.n
 }
 
 @test "imported rows may be deleted and vacuumed" {
