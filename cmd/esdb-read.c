@@ -342,6 +342,8 @@ int main(int argc, char **argv) {
     if ((status = cmd_open_store(ESDB_READ, &db)) != 0 || (status = cmd_select_as_of(db, &q)) != 0 ||
         (status = cmd_seen_begin(db, &q)) != 0)
         return cmd_finish(status);
+    cmd_warn_of_unix_time(db, "from");
+    cmd_warn_of_unix_time(db, "to");
     status = read_events(db, &q, &a);
     cmd_out_flush(cmd_stdout());
     past = cmd_check_past_archived(db, a.archive, &q);

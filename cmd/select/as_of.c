@@ -13,6 +13,7 @@
 #include "libcore/base/pattern.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/ops/reader_checks.h"
+#include "libcore/ops/unix_time_position.h"
 
 #define UNIX_TIME_MIN UINT64_C(1000000000) /* September 2001, in seconds */
 
@@ -233,6 +234,13 @@ int cmd_check_archived(struct esdb_archive *place, const struct esdb_query *q) {
     if (rc < 0)
         return cmd_report(rc, &err);
     return rc == 0 && m.count > 0 ? ES_EXIT_NOT_FOUND : 0;
+}
+
+void cmd_warn_of_unix_time(esdb *db, const char *option) {
+    char text[ES_UNIX_TIME_WARNING_ROOM];
+
+    if (cmd_was_given(option) && es_is_unix_time_position(db, option, cmd_text(option), text))
+        cmd_message("warning: %s", text);
 }
 
 void cmd_warn_of_removals(esdb *db, const struct esdb_query *q) {

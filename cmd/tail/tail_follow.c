@@ -6,6 +6,7 @@
 #include "cmd/process/served.h"
 #include "cmd/select/as_of.h"
 #include "cmd/select/link_option.h"
+#include "cmd/select/misspelt.h"
 #include "cmd/tail/tail.h"
 
 #define SAVE_EVENTS 10000         /* events between two updates of the cursor file */
@@ -260,6 +261,13 @@ static int find_range(struct tail *t, esdb *db, int *missing, struct esdb_error 
     return 0;
 }
 
+static bool has_found_nothing(const esdb_cursor *cursor) {
+    struct esdb_explain x;
+
+    esdb_cursor_explain(cursor, &x);
+    return x.events == 0;
+}
+
 int cmd_tail_follow(esdb *db, struct tail *t) {
     struct esdb_error err = {0};
     esdb_cursor *cursor;
@@ -270,6 +278,7 @@ int cmd_tail_follow(esdb *db, struct tail *t) {
         return status;
     if ((rc = find_range(t, db, &missing, &err)) != 0)
         return cmd_report(rc, &err);
+    cmd_warn_of_unix_time(db, "from");
     if (!t->has_cursor && t->has_from && t->from.is_position)
         cmd_warn_of_removals(db, &t->q);
     if ((rc = esdb_cursor_resume(db, &t->q, t->has_cursor ? &t->saved : NULL, 0, &cursor, &err)) != 0)
@@ -281,6 +290,8 @@ int cmd_tail_follow(esdb *db, struct tail *t) {
     status = cmd_report_select(cursor);
     if (t->status == 0)
         t->status = status;
+    if (t->status == 0 && missing == 0 && t->until_end && !cmd_stopped && has_found_nothing(cursor))
+        cmd_suggest_for_empty(db, &t->q);
     esdb_cursor_close(cursor);
     return t->status != 0 ? t->status : missing; /* as in esdb-read: errors while reading take precedence */
 }

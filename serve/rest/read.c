@@ -4,6 +4,7 @@
 
 #include "libcore/base/pattern.h"
 #include "libcore/ops/reader_checks.h"
+#include "libcore/ops/unix_time_position.h"
 #include "libcore/options/value.h"
 #include "serve/rest/consistency.h"
 #include "serve/rest/seen.h"
@@ -48,9 +49,13 @@ bool sv_warn_of_removals(struct http_request *r, const struct esdb_query *q) {
     struct esdb_error err = {0};
     uint64_t position;
     int rc = from && es_parse_position(from, &position, NULL) == 0 ? es_check_bare_position(r->db, q, &err) : 0;
+    char text[ES_UNIX_TIME_WARNING_ROOM];
 
     if (rc == ESDB_EINCOMPLETE)
         sv_warn(r, err.text);
+    else if (es_is_unix_time_position(r->db, "from", from, text) ||
+             es_is_unix_time_position(r->db, "to", sv_parameter(r, "to"), text))
+        sv_warn(r, text);
     return rc == 0 || rc == ESDB_EINCOMPLETE || sv_fail(r, rc, &err);
 }
 

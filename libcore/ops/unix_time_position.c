@@ -1,0 +1,32 @@
+/* unix_time_position.c: see unix_time_position.h. */
+#include "libcore/ops/unix_time_position.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "format/text/compare.h"
+#include "libcore/base/number.h"
+#include "libcore/os/clock.h"
+
+#define BILLION UINT64_C(1000000000) /* as seconds, September 2001 */
+#define YEAR_SECONDS (366 * 86400)
+
+bool es_is_unix_time_position(esdb *db, const char *option, const char *value, char text[ES_UNIX_TIME_WARNING_ROOM]) {
+    uint64_t position, end;
+
+    if (!value || !es_digits_parse(fmt_text(value), &position))
+        return false;
+
+    uint64_t seconds = position;
+
+    for (int unit = 0; unit < 2 && seconds >= 1000 * BILLION; unit++)
+        seconds /= 1000;
+    /* A number that stands for "no limit" is round, or lies far in the future. */
+    if (seconds < BILLION || seconds % BILLION == 0 || seconds > es_clock_us() / 1000000 + YEAR_SECONDS ||
+        esdb_end_position(db, &end, NULL) != 0 || position <= end)
+        return false;
+    snprintf(text, ES_UNIX_TIME_WARNING_ROOM, "--%s: the store has no position %llu; for a time, use --%s @%llu",
+             option, (unsigned long long)position, strcmp(option, "to") == 0 ? "until" : "since",
+             (unsigned long long)seconds);
+    return true;
+}
