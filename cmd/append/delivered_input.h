@@ -2,7 +2,7 @@
 #ifndef CMD_APPEND_DELIVERED_INPUT_H
 #define CMD_APPEND_DELIVERED_INPUT_H
 
-#include "libcore/import/dialect.h"
+#include "libcore/import/importing.h"
 
 /* Those events have types of their own, so -t would be ignored, and a subscription would get its own copies without end. Exits 2
  * if a new event was clearly meant, and warns if that is not certain. An input that was not inherited may

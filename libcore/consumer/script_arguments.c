@@ -204,18 +204,18 @@ static bool is_prose(const char *script, size_t offset) {
     struct es_shell_place place;
 
     es_find_shell_place(script, offset, &place);
-    return place.is_comment ||
-           (place.count > 1 && is_listed(printers, fmt_text(place.words[0])) && !strpbrk(script + offset, "|("));
+    return place.is_comment || (place.count > 1 && place.unread_end == 0 &&
+                                is_listed(printers, fmt_text(place.words[0])) && !strpbrk(script + offset, "|("));
 }
 
-/* Common words count only before `offset`, where they may have the text there as their argument. */
-static bool names_interpreter(const char *script, size_t offset, enum language language) {
+/* Common words count only from `begin` to `end`, where they may have the placeholder as their argument. */
+static bool names_interpreter(const char *script, size_t begin, size_t end, enum language language) {
     for (size_t at = 0, len; script[at]; at += len + (script[at + len] != '\0')) {
         len = strspn(script + at, LETTERS DIGITS "/._-");
 
         const struct interpreter *p = find_interpreter((struct esdb_text){script + at, len});
 
-        if (p && (at < offset || !p->is_common_word) &&
+        if (p && ((at >= begin && at < end) || !p->is_common_word) &&
             !(language == SHELL && (runs_file(p, script, script + at + len) || is_prose(script, at))))
             return true;
     }
@@ -240,7 +240,7 @@ static const struct interpreter *find_inner_interpreter(struct es_shell_place *p
 /* Where all arguments are joined, a quote in an earlier one may still be open, and a word may name another interpreter. */
 static bool are_simple(char *const *word, char *const *end) {
     for (; word < end; word++)
-        if (strpbrk(*word, "'\"\\`(<#") || names_interpreter(*word, SIZE_MAX, UNSURE))
+        if (strpbrk(*word, "'\"\\`(<#") || names_interpreter(*word, 0, SIZE_MAX, UNSURE))
             return false;
     return true;
 }
@@ -312,7 +312,7 @@ static bool stays_text_in_shell(const char *script, size_t offset, struct esdb_t
 
     const struct interpreter *inner = find_inner_interpreter(&place);
 
-    if (names_interpreter(script, place.count > 0 ? 0 : offset, SHELL) || (inner && inner->language != JQ))
+    if (names_interpreter(script, place.unread_begin, place.unread_end, SHELL) || (inner && inner->language != JQ))
         return stays_text_anywhere(script, offset, value) && !(inner && inner->language == PERL && has_any(value, "@"));
     if (inner && !stays_text_in_jq(place.words[place.count - 1], strlen(place.words[place.count - 1]), value))
         return false;
@@ -374,7 +374,7 @@ static bool stays_text(const struct interpreter *p, const char *name, const char
     if (p->language == PERL &&
         !stays_text_in_perl(script, offset, value, fmt_text_is(program_name(fmt_text(name)), "perl")))
         return false;
-    if (p->language == UNSURE || names_interpreter(script, offset, p->language))
+    if (p->language == UNSURE || names_interpreter(script, 0, offset, p->language))
         return stays_text_anywhere(script, offset, value);
     return p->language == PERL || stays_text_in_other(script, offset, value);
 }

@@ -40,6 +40,8 @@ char es_find_string_quote(const char *script, size_t offset, const char *quotes,
 struct scan {
     struct es_shell_place *place;
     const char *end;
+    const char *command;          /* where the outermost one begins */
+    const char *inner[DEPTH_MAX]; /* behind each open "$(" */
     char outer_quotes[DEPTH_MAX]; /* around each open "$(" */
     size_t depth;
     bool is_in_word;
@@ -91,6 +93,7 @@ static size_t take_expansion(struct scan *s, const char *at) {
         return expansion_length(at, s->end);
     if (s->depth == DEPTH_MAX)
         return 0;
+    s->inner[s->depth] = at + 2;
     s->outer_quotes[s->depth++] = s->place->quote;
     s->place->quote = 0;
     s->is_in_word = false;
@@ -113,6 +116,7 @@ static size_t take_operator(struct scan *s, const char *at) {
     } else if (s->depth == 0 && !strchr(" \t", *at)) {
         s->place->count = s->redirected = 0;
         s->has_lost_words = false;
+        s->command = at;
     }
     return 1;
 }
@@ -145,7 +149,7 @@ static size_t take_next(struct scan *s, const char *at) {
 }
 
 void es_find_shell_place(const char *script, size_t offset, struct es_shell_place *out) {
-    struct scan s = {.place = out, .end = script + offset};
+    struct scan s = {.place = out, .end = script + offset, .command = script};
     size_t len = 1;
 
     out->quote = 0;
@@ -158,4 +162,12 @@ void es_find_shell_place(const char *script, size_t offset, struct es_shell_plac
         out->quote = 0;
     if (len == 0 || s.depth > 0 || s.has_lost_words || (s.redirected > 0 && out->count > s.redirected))
         out->count = 0;
+    out->unread_end = out->count > 0 ? 0 : offset;
+    if (len > 0 && s.depth > 0) {
+        size_t inner = (size_t)(s.inner[s.depth - 1] - script);
+
+        es_find_shell_place(script + inner, offset - inner, out);
+        out->unread_end += inner;
+    }
+    out->unread_begin = (size_t)(s.command - script);
 }

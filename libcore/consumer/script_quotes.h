@@ -9,9 +9,11 @@
 enum { ES_SCRIPT_WORDS_MAX = 32, ES_SCRIPT_WORD_ROOM = 256 };
 
 struct es_shell_place {
-    char quote;                                           /* 0: none is open, or that is not certain */
-    bool is_comment;                                      /* certainly */
-    size_t count;                                         /* of `words`; 0: they are not known */
+    char quote;      /* 0: none is open, or that is not certain */
+    bool is_comment; /* certainly */
+    size_t unread_begin,
+        unread_end; /* the text before the place that may belong to its command, but is not in `words` */
+    size_t count;   /* of `words`; 0: they are not known */
     char words[ES_SCRIPT_WORDS_MAX][ES_SCRIPT_WORD_ROOM]; /* without their quotes; the last one ends at the place */
 };
 

@@ -106,6 +106,7 @@ stand_ins() {
     echo 'echo "$1"' >h.sh
     for script in 'echo "$(printf "" | cat)${x:-}`true`{stream_id}"' $'# it\'s for bash\necho "{stream_id}"' 'sh -u h.sh "{stream_id}"' \
         'echo "node {stream_id}" >log; cut -c6- log' 'x=$(echo "{stream_id}"); echo "$x"' 'sed d; : $((1 + 2)); echo "{stream_id}"' \
+        'jq .a >log; echo $x "{stream_id}"' 'echo "$(esdb-read "{stream_id}" -n 1 -R --jq .stream_id)"' \
         "jq -r --arg s \"{stream_id}\" '\$s'" 'jq -r "\"{stream_id}\""' 'jq -r .stream_id >"{stream_id}"; cat "{stream_id}"'; do
         arrives "$name" sh -c "$script"
     done
