@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cmd/process/advice.h"
 #include "cmd/process/full_disk.h"
 #include "cmd/process/served.h"
 #include "cmd/process/write_behind.h"
@@ -173,9 +172,6 @@ static void message(const char *format, va_list args) {
 
     if (n >= 0 && hidden_path && cmd_client_variable("ADDRESS")) {
         sv_replace_path(text, sizeof text, hidden_path, cmd_client_variable("ADDRESS"));
-        len = strlen(text);
-    } else if (n >= 0 && hidden_path && !cmd_is_served() && strlen(text) == len) {
-        cmd_add_store_to_advice(text, sizeof text, hidden_path);
         len = strlen(text);
     }
     memcpy(line, prefix, begin);

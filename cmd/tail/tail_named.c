@@ -175,7 +175,7 @@ static int follow(struct tail *t, struct es_follower *f) {
 }
 
 /* Explains why the subscription cannot be followed, and what to do. Returns an exit status. */
-static int explain(const struct tail *t, const struct es_follower_state *s) {
+static int explain(const esdb *db, const struct tail *t, const struct es_follower_state *s) {
     struct esdb_subscription_info info;
     const char *name = t->name;
     char *json;
@@ -205,8 +205,8 @@ static int explain(const struct tail *t, const struct es_follower_state *s) {
     else
         cmd_message("%s: is not partitioned", name);
     cmd_message(
-        "to repartition it, stop all its followers, and run: esdb-sub remove %s%s; then begin with --from pos:%llu",
-        name[0] == '-' ? "-- " : "", ES_SHELL_WORD(name), (unsigned long long)info.position);
+        "to repartition it, stop all its followers, and run: esdb-sub remove -S %s %s; then begin with --from pos:%llu",
+        ES_SHELL_WORD(esdb_path(db)), ES_SHELL_OPERAND(name), (unsigned long long)info.position);
     return ES_EXIT_USAGE;
 }
 
@@ -271,7 +271,7 @@ int cmd_tail_named(esdb *db, struct tail *t) {
     struct es_follower_state opened = es_follower_state(f);
 
     if (opened.failure != 0)
-        status = explain(t, &opened);
+        status = explain(db, t, &opened);
     else if (opened.cursor)
         status = follow(t, f);
     status = cmd_lease_end(t, status);

@@ -104,8 +104,8 @@ int es_consumer_warn_of_overtaking(struct es_consumer *c) {
     c->has_warned_of_overtaking = left > 0;
     if (left > 0)
         es_consumer_tell(
-            c, "warning: %zu event%s still parked, and later events go first; see: esdb-sub parked list %s%s", left,
-            left == 1 ? " is" : "s are", c->o->name[0] == '-' ? "-- " : "", ES_SHELL_WORD(c->o->name));
+            c, "warning: %zu event%s still parked, and later events go first; see: esdb-sub parked list -S %s %s", left,
+            left == 1 ? " is" : "s are", ES_SHELL_WORD(esdb_path(c->db)), ES_SHELL_OPERAND(c->o->name));
     return 0;
 }
 

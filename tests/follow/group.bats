@@ -226,7 +226,7 @@ END
     run_split esdb-tail --name p --partition 1/4 --once
     assert_equal "$status" 2
     [[ $stderr == *'has 3 partitions; follow them with --partition 1/3 to 3/3'* ]]
-    [[ $stderr == *'run: esdb-sub remove p; then begin with --from pos:'* ]]
+    [[ $stderr == *'run: esdb-sub remove -S '*' p; then begin with --from pos:'* ]]
     local from=${stderr##*--from }
     for bad in '' '--group' '--partition 1/2'; do
         # shellcheck disable=SC2086 # words

@@ -245,7 +245,7 @@ SH
     sign | cmp - c1
     esdb-init other
     run -2 sign -S other
-    assert_output --partial 'run esdb-proof -S other start'
+    assert_output --partial 'run esdb-proof start'
     run -5 verify -S other c1
     run -2 esdb-proof verify c1
     run -2 esdb-proof check --signer nobody c1
