@@ -4,15 +4,12 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <inttypes.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#include "format/text/compare.h"
 #include "libcore/base/error.h"
 #include "libcore/base/pool.h"
 #include "libcore/filter/jq_filter.h"
-#include "libcore/filter/libjq/jq_numbers.h"
 #include "libcore/filter/native/predicate.h"
 
 #define ROOM_PER_BYTE 16     /* of an event: enough for outputs that are four times as large */
@@ -30,7 +27,6 @@ struct esdb_jq {
     struct es_buffer output;         /* output not taken yet, or what was last taken: see `taken` */
     struct es_buffer silent;         /* u64 positions of events without output, likewise */
     bool taken;
-    bool has_large_number;   /* an output had one, and was examined */
     bool keeps_failed;       /* then the note of an entry with a line is its event, from es_event_save() */
     struct es_buffer failed; /* for each failure: struct failed_header, the reason, that note */
     size_t dropped;          /* bytes at the beginning of `failed` */
@@ -88,22 +84,6 @@ void es_jq_stop(esdb_jq *t) {
 
 /* ---- native evaluation ---- */
 
-/* Shows libjq a number. The helper does not compile the program ".", which is what takes the time. */
-static enum es_numbers ask_about_numbers(void) {
-    struct es_jq_queue q = {.program = FMT_TEXT("."), .options = {.transform = true, .helpers = 1}};
-    enum es_numbers numbers = ES_NUMBERS_OTHER;
-    struct es_jq_reply r;
-    es_buffer_add_string(&q.open.lines, "12.50\n");
-    if (es_jq_queue_add(&q, 0, NULL) == 0 && es_jq_queue_send(&q, NULL) == 0 && es_jq_queue_next(&q, &r, NULL) == 0) {
-        if (fmt_text_is(r.output, "12.5\n"))
-            numbers = ES_NUMBERS_ROUNDED;
-        if (fmt_text_is(r.output, "12.50\n"))
-            numbers = ES_NUMBERS_KEPT;
-    }
-    es_jq_queue_release(&q);
-    return numbers;
-}
-
 bool es_jq_is_native(const esdb_jq *t) {
     return t->native != NULL;
 }
@@ -113,7 +93,7 @@ struct esdb_text es_jq_at_once(esdb_jq *t, const struct esdb_event *e, char *roo
     struct esdb_text lines = es_predicate_print(t->native, e, &numbers, room, size);
     if (numbers != ES_NUMBERS_WANTED)
         return lines;
-    t->numbers = numbers = ask_about_numbers();
+    t->numbers = numbers = es_jq_ask_about_numbers();
     return es_predicate_print(t->native, e, &numbers, room, size);
 }
 
@@ -186,21 +166,9 @@ static void clear_taken(struct esdb_jq *t) {
     t->taken = false;
 }
 
-/* The native evaluator leaves such numbers to libjq, so only its outputs need to be searched. */
-static void warn_of_rounding(struct esdb_jq *t, const struct es_jq_reply *r) {
-    struct esdb_text rest = r->output, n;
-    while (!t->has_large_number && es_json_next_number(&rest, &n)) {
-        t->has_large_number = !es_number_is_short(n) && es_number_is_beyond_doubles(n);
-        if (t->has_large_number && ask_about_numbers() != ES_NUMBERS_KEPT)
-            es_notice("warning: jq rounds numbers from 2^53 on, such as %.*s in the output for position %" PRIu64,
-                      (int)n.len, n.at, r->position);
-    }
-}
-
 static int keep(void *context, const struct es_jq_reply *r, struct esdb_error *err) {
     struct esdb_jq *t = context;
     clear_taken(t);
-    warn_of_rounding(t, r);
     struct esdb_text lines = r->was_asked ? r->output : r->note;
     int rc = es_buffer_add_text(&t->output, lines);
     if (rc == 0 && t->keeps_failed && r->verdict == ES_JQ_FAILED)

@@ -13,38 +13,14 @@
 #include "libcore/filter/libjq/jq_wire.h"
 #include "libcore/filter/prune/pruner.h"
 #include "libcore/fold/fold.h"
-#include "libcore/os/c_locale.h"
 
 #define WINDOW_SIZE (1u << 20)
 
 /* ---- numbers ---- */
 
-/* Returns whether a double would be printed as the same number. */
-static bool survives(const char *at, size_t len) {
-    char text[400], back[40];
-    if (len >= sizeof text)
-        return false;
-    memcpy(text, at, len);
-    text[len] = '\0';
-    double d = es_strtod(text, NULL);
-    for (int digits = 15; digits <= 17; digits++) {
-        int n = es_print_significant(back, sizeof back, d, digits);
-        char *plus = strchr(back, '+');
-        if (plus) { /* 1e+20 */
-            memmove(plus, plus + 1, (size_t)(back + n - plus));
-            n--;
-        }
-        if (back[n - 1] == 'f' || back[n - 1] == 'n')
-            return false;
-        if (es_number_compare((struct esdb_text){at, len}, (struct esdb_text){back, (size_t)n}) == 0)
-            return true;
-    }
-    return false;
-}
-
 struct esdb_text es_fold_inexact(struct esdb_text json, bool beyond) {
     for (struct esdb_text n; es_json_next_number(&json, &n);)
-        if (!es_number_is_short(n) && (!survives(n.at, n.len) || (beyond && es_number_is_beyond_doubles(n))))
+        if (!es_number_is_short(n) && (!es_number_survives_double(n) || (beyond && es_number_is_beyond_doubles(n))))
             return n;
     return (struct esdb_text){NULL, 0};
 }

@@ -138,3 +138,15 @@ TRUNCATED='account: events before version 2 were truncated'
     esdb-scavenge -q --no-require-snapshot --before-version 1 --archive a
     warns 9007199254740992 'jq rounds numbers' esdb-archive read a --jq .data.n
 }
+
+@test "jq warns once of a large number that it may read, even if no output shows it" {
+    local first='such as 1234567890123456789 in the event at position 0$'
+    put a '{"n":1,"id":1234567890123456789,"far":1e20}' '{"n":2,"id":1234567890123456787}'
+    run_split esdb-read a --first --jq .data.id
+    [ "$output" = 1234567890123456800 ] || skip 'this libjq keeps large numbers'
+    warns $'"1234567890123456800"\n"1234567890123456800"' "$first" esdb-read a --jq '[.data.id] | @csv'
+    assert_equal "$(wc -l <<<"$stderr")" 1
+    warns 2 "$first" esdb-read a --count --select '.data.id == 1234567890123456788'
+    warns 2 "$first" esdb-fold a --count '.data.id | tostring | endswith("00")'
+    answers 1 esdb-read a --count --select '[.data.n, .data.far] | @csv | startswith("1")'
+}

@@ -4,6 +4,7 @@
 
 #include "format/text/compare.h"
 #include "libcore/base/number.h"
+#include "libcore/os/c_locale.h"
 
 #define DIGITS_SURE 15u /* that a double preserves */
 
@@ -30,4 +31,26 @@ bool es_number_is_short(struct esdb_text n) {
 bool es_number_is_beyond_doubles(struct esdb_text n) {
     return es_number_compare(n, FMT_TEXT("9007199254740992")) >= 0 ||
            es_number_compare(n, FMT_TEXT("-9007199254740992")) <= 0;
+}
+
+bool es_number_survives_double(struct esdb_text number) {
+    char text[400], back[40];
+    if (number.len >= sizeof text)
+        return false;
+    memcpy(text, number.at, number.len);
+    text[number.len] = '\0';
+    double d = es_strtod(text, NULL);
+    for (int digits = 15; digits <= 17; digits++) {
+        int n = es_print_significant(back, sizeof back, d, digits);
+        char *plus = strchr(back, '+');
+        if (plus) { /* 1e+20 */
+            memmove(plus, plus + 1, (size_t)(back + n - plus));
+            n--;
+        }
+        if (back[n - 1] == 'f' || back[n - 1] == 'n')
+            return false;
+        if (es_number_compare(number, (struct esdb_text){back, (size_t)n}) == 0)
+            return true;
+    }
+    return false;
 }

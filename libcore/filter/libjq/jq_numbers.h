@@ -13,4 +13,7 @@ bool es_number_is_short(struct esdb_text n);
 /* Returns whether its magnitude is 2^53 or more, where several integers share one double. */
 bool es_number_is_beyond_doubles(struct esdb_text n);
 
+/* Returns whether a double would be printed as the same number. */
+bool es_number_survives_double(struct esdb_text number);
+
 #endif

@@ -1,14 +1,17 @@
 #include "libcore/filter/libjq/jq_queue.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
+#include "libcore/filter/libjq/jq_numbers.h"
 #include "libcore/filter/libjq/jq_wire.h"
 #include "libcore/filter/prune/pruner.h"
 
-#define ENVELOPE_SIZE 112u /* the keys and numbers in the line of an event */
+#define ENVELOPE_SIZE 112u  /* the keys and numbers in the line of an event */
+#define NUMBER_SHOWN_MAX 60 /* bytes of a number in a message */
 
 /* Its line and its note begin where those of the previous entry end. */
 struct entry {
@@ -78,8 +81,11 @@ void es_jq_queue_release(struct es_jq_queue *q) {
         release_entries(&q->sent[i]);
     es_buffer_release(&q->copy);
     es_pruner_close(q->pruner);
-    *q = (struct es_jq_queue){
-        .program = q->program, .options = q->options, .retry = q->retry, .takes_events = q->takes_events};
+    *q = (struct es_jq_queue){.program = q->program,
+                              .options = q->options,
+                              .retry = q->retry,
+                              .takes_events = q->takes_events,
+                              .has_met_large_number = q->has_met_large_number};
 }
 
 static int has_failed(const struct es_jq_queue *q, struct esdb_error *err) {
@@ -168,6 +174,44 @@ int es_jq_queue_send(struct es_jq_queue *q, struct esdb_error *err) {
     return q->failed;
 }
 
+/* ---- numbers ---- */
+
+/* Shows libjq a number. The helper does not compile the program ".", which is what takes the time. */
+enum es_numbers es_jq_ask_about_numbers(void) {
+    struct es_jq_queue q = {.program = FMT_TEXT("."), .options = {.transform = true, .helpers = 1}};
+    enum es_numbers numbers = ES_NUMBERS_OTHER;
+    struct es_jq_reply r;
+    es_buffer_add_string(&q.open.lines, "12.50\n");
+    if (es_jq_queue_add(&q, 0, NULL) == 0 && es_jq_queue_send(&q, NULL) == 0 && es_jq_queue_next(&q, &r, NULL) == 0) {
+        if (fmt_text_is(r.output, "12.5\n"))
+            numbers = ES_NUMBERS_ROUNDED;
+        if (fmt_text_is(r.output, "12.50\n"))
+            numbers = ES_NUMBERS_KEPT;
+    }
+    es_jq_queue_release(&q);
+    return numbers;
+}
+
+/* Finds a number of 2^53 or more. `is_input`: only one that a double does not keep; an output may be rounded already. */
+static bool find_large_number(struct esdb_text json, bool is_input, struct esdb_text *out) {
+    while (es_json_next_number(&json, out))
+        if (!es_number_is_short(*out) && es_number_is_beyond_doubles(*out) &&
+            !(is_input && es_number_survives_double(*out)))
+            return true;
+    return false;
+}
+
+/* The line has only what the program may read. The native evaluator leaves such numbers to libjq. */
+static void warn_of_rounding(struct es_jq_queue *q, struct esdb_text line, const struct es_jq_reply *r) {
+    struct esdb_text n;
+    const bool is_in_output = find_large_number(r->output, false, &n);
+    q->has_met_large_number = is_in_output || find_large_number(line, true, &n);
+    if (q->has_met_large_number && es_jq_ask_about_numbers() != ES_NUMBERS_KEPT)
+        es_notice("warning: jq rounds numbers from 2^53 on, such as %.*s in the %s position %" PRIu64,
+                  n.len > NUMBER_SHOWN_MAX ? NUMBER_SHOWN_MAX : (int)n.len, n.at,
+                  is_in_output ? "output for" : "event at", r->position);
+}
+
 /* ---- receiving ---- */
 
 /* Only an answer that is given counts, so that it does not matter how far the queue has read ahead of a caller that stops. */
@@ -250,6 +294,8 @@ static int give(struct es_jq_queue *q, const struct es_jq_entries *b, struct es_
         take_result(q, out);
     if (rc == 0 && out->verdict == ES_JQ_FAILED)
         count_failure(q, out);
+    if (rc == 0 && out->was_asked && q->takes_events && !q->has_met_large_number)
+        warn_of_rounding(q, part_of(&b->lines, before.line_end, e.line_end), out);
     return rc;
 }
 

@@ -15,6 +15,7 @@
 #define ES_FILTER_LIBJQ_JQ_QUEUE_H
 
 #include "libcore/filter/libjq/jq_child.h"
+#include "libcore/filter/native/predicate.h"
 
 struct es_pruner;
 
@@ -52,6 +53,7 @@ struct es_jq_queue {
     bool is_one_by_one;           /* none of the sent batches is in jq: each line goes there when it is its turn */
     struct es_buffer copy;        /* of lines that may be needed again, for jq */
     char crash[512];              /* the reason of the last one */
+    bool has_met_large_number;    /* and has warned of it, if libjq rounds */
     int failed;                   /* the first error */
 };
 
@@ -76,6 +78,9 @@ void es_jq_queue_release(struct es_jq_queue *q);
 
 /* Writes the line for an event, with only what the program can read. es_jq_queue_add() reports a lack of memory. */
 void es_jq_queue_put_event(struct es_jq_queue *q, const struct esdb_event *e);
+
+/* Returns how the installed libjq prints numbers. Starts a helper. */
+enum es_numbers es_jq_ask_about_numbers(void);
 
 /* Returns about how long the line of a whole event is. */
 size_t es_jq_whole_size(const struct esdb_event *e);
