@@ -493,6 +493,19 @@ static int place_all(struct salvage *s) {
     return rc;
 }
 
+/* Returns whether a lost event may have been a tombstone: it was in such a stream, or its stream is unknown. */
+static bool may_lack_tombstone(const struct salvage *s) {
+    for (size_t i = 0; i < COUNT(s->losses, struct loss); i++)
+        if (ITEMS(s->losses, struct loss)[i].unused > 0)
+            return true;
+    for (size_t i = 0; i < COUNT(s->needs, struct versions); i++) {
+        const struct versions *v = &ITEMS(s->needs, struct versions)[i];
+        if (v->from < v->before && fmt_is_meta(name_of(s, v->stream)))
+            return true;
+    }
+    return false;
+}
+
 static int report(const struct salvage *s, bool end_is_lost, const struct esdb_verify_options *o) {
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < COUNT(s->losses, struct loss); i++) {
@@ -518,6 +531,14 @@ static int report(const struct salvage *s, bool end_is_lost, const struct esdb_v
     if (rc == 0 && end_is_lost) {
         struct esdb_finding f = {.kind = ESDB_FINDING_DAMAGE};
         snprintf(f.text, sizeof f.text, "the end of the log is damaged; an unknown number of events may be lost");
+        rc = o->finding(o->context, &f);
+    }
+    if (rc == 0 && (end_is_lost || may_lack_tombstone(s))) {
+        struct esdb_finding f = {.kind = ESDB_FINDING_NOTE};
+        snprintf(f.text, sizeof f.text,
+                 "a lost event may have recorded an erasure, a deletion or a truncation, so erased or deleted events "
+                 "may be back; "
+                 "check, and repeat any such operation");
         rc = o->finding(o->context, &f);
     }
     return rc;
