@@ -76,6 +76,7 @@ int esdb_fold_open(const struct esdb_fold_options *o, esdb_fold **out, struct es
         return es_fail(err, -ENOMEM, "fold");
     f->kind = o->kind;
     f->flags = o->flags;
+    f->accepts_losses = o->flags & ESDB_FOLD_NO_SNAPSHOTS;
     f->jq.options = (struct es_jq_options){
         .stays_compiled = true, .timeout_ms = o->timeout_ms, .timeout_option = o->timeout_option};
     es_buffer_add_text(&f->program_text, o->program);

@@ -110,6 +110,7 @@ struct esdb_fold {
     struct es_fold_copies copies;
     esdb_schemas *schemas; /* of a fold that upcasts and can have snapshots, else NULL; owned */
     bool is_projection;
+    bool accepts_losses; /* it was opened with ESDB_FOLD_NO_SNAPSHOTS, which a projection may also set by itself */
     struct es_fold_warning warning;
     struct es_buffer states;
     struct es_fold_state *state; /* the contents of that */
@@ -182,12 +183,18 @@ int es_fold_describe(const esdb_fold *f, struct es_fold_state *s, struct es_buff
 /* The initial state stands for the events of a stream before this version. */
 void es_fold_warn_of_init(esdb_fold *f, struct esdb_text stream, uint64_t removed_before);
 
+/* The projection of this name is given archives, but continues a state that was begun without them. */
+void es_fold_warn_of_unused_archive(esdb_fold *f, struct esdb_text name);
+
 /* A state starts from this snapshot: warns if the snapshot does not say how it was computed. */
 void es_fold_check_origin(esdb_fold *f, struct esdb_text stream, const struct esdb_snapshot *s);
 
 /* After a fold that uses no snapshots has read its events: warns if retention or a truncation has removed some in the range of the query. */
 int es_fold_check_removals(esdb_fold *f, esdb *db, struct es_stream_filter *streams, const struct esdb_query *q,
                            struct esdb_error *err);
+
+/* After a fold has read its events: warns if a salvage has left a gap among them. This replaces any other warning. */
+int es_fold_check_losses(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err);
 
 /* After a projection has continued from the position `passed`: warns if events were truncated before it could fold them, or
  * if a stream that is in its state has been deleted since. */

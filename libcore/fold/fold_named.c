@@ -302,6 +302,8 @@ static int go_on(struct named *n, struct esdb_error *err) {
     int rc = fold_events(n, err);
     if (rc == 0 && n->rebuilds)
         rc = check_rebuilt(n, err);
+    if (rc == 0 && n->is_kept && wants_warnings && f->archive.source && n->sub->record.made_since > 0)
+        es_fold_warn_of_unused_archive(f, n->name);
     if (rc == 0 && n->is_kept && wants_warnings)
         rc = es_fold_check_continued(f, n->db, n->made.query, n->made.passed, err);
     if (rc < 0 || f->end == UINT64_MAX || f->state[0].missing) /* nothing was ever appended, or there is no state */

@@ -9,6 +9,7 @@
 #include "libcore/fold/fold.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/query/lost_versions.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
 
@@ -38,6 +39,16 @@ void es_fold_check_origin(esdb_fold *f, struct esdb_text stream, const struct es
              ES_SHELL_WORD(pair));
 }
 
+void es_fold_warn_of_unused_archive(esdb_fold *f, struct esdb_text name) {
+    struct es_fold_warning *w = &f->warning;
+    if (w->what.code != 0)
+        return;
+    es_fail_stream(
+        &w->what, ESDB_EINCOMPLETE, name,
+        "the saved state was computed without events that had been removed, and archives do not add them to it");
+    snprintf(w->advice, sizeof w->advice, "--change --with-archive starts over; " IF_INTENDED);
+}
+
 /* ---- what retention has removed ---- */
 
 struct removal_search {
@@ -47,6 +58,23 @@ struct removal_search {
     const struct esdb_query *range;
     struct esdb_error *err;
 };
+
+/* The store does not know what removed events contained, so it cannot tell whether they would have passed a filter. */
+static const char *effect_on_result(const struct esdb_query *range) {
+    if (esdb_query_has_filter(range) || range->flags & ESDB_INVERT)
+        return "so the result may be incomplete, if any of them matched the filters";
+    return "so the result covers only the remaining ones";
+}
+
+/* A projection takes no range, and keeps its state unless it is told to start over. */
+static void advise_on_removal(const struct removal_search *search, bool is_archived) {
+    const esdb_fold *f = search->fold;
+    struct es_fold_warning *w = &search->fold->warning;
+    const char *archive = f->is_projection ? "--change --with-archive starts over and includes archived events; "
+                                           : "--with-archive includes archived events; ";
+    snprintf(w->advice, sizeof w->advice, "%s%s--no-snapshot accepts the result without this warning",
+             is_archived ? archive : "", f->is_projection ? "" : "--since selects a later range; ");
+}
 
 /* Returns ESDB_END after a warning. */
 static int warn_of_removal(void *context, const struct es_removal *r, struct esdb_error *err) {
@@ -59,9 +87,8 @@ static int warn_of_removal(void *context, const struct es_removal *r, struct esd
     if (rc < 0 || tombstones.closed || r->last_version < tombstones.deleted_before) /* they would not count anyway */
         return rc;
     es_fail_stream(&f->warning.what, ESDB_EINCOMPLETE, r->stream,
-                   "retention has removed events in the selected range, so the result covers only the remaining ones");
-    snprintf(f->warning.advice, sizeof f->warning.advice, "%s--since selects a later range; " IF_INTENDED,
-             r->archived ? "--with-archive includes archived events; " : "");
+                   "retention has removed events in the selected range, %s", effect_on_result(search->range));
+    advise_on_removal(search, r->archived);
     return ESDB_END;
 }
 
@@ -129,11 +156,9 @@ static int warn_of_truncation(const struct removal_search *search, const struct 
     if (rc < 0 || now.closed || before <= es_stream_begin(stream, &now) || before <= (uint64_t)(passed + 1) ||
         !may_reach(search->db, search->range, stream, es_stream_begin(stream, &now), before - 1))
         return rc;
-    es_fail_stream(&w->what, ESDB_EINCOMPLETE, stream,
-                   "events before version %" PRIu64 " were truncated, so the result covers only the remaining ones",
-                   before);
-    snprintf(w->advice, sizeof w->advice, "%s" IF_INTENDED,
-             search->fold->is_projection ? "" : "--since selects a later range; ");
+    es_fail_stream(&w->what, ESDB_EINCOMPLETE, stream, "events before version %" PRIu64 " were truncated, %s", before,
+                   effect_on_result(search->range));
+    advise_on_removal(search, false);
     return ESDB_END;
 }
 
@@ -179,6 +204,20 @@ static int warn_of_deletion(const struct removal_search *search, const struct es
 }
 
 /* ---- the checks ---- */
+
+static uint64_t first_needed(const void *fold, struct esdb_text stream) {
+    return es_fold_first_needed(fold, stream);
+}
+
+int es_fold_check_losses(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    int rc = es_lost_versions_check(db, q, (struct es_needed_versions){first_needed, f}, &why);
+    if (rc != ESDB_EINCOMPLETE)
+        return es_pass_on(err, rc, &why);
+    f->warning.what = why;
+    snprintf(f->warning.advice, sizeof f->warning.advice, "the result covers only the remaining events; " IF_INTENDED);
+    return 0;
+}
 
 int es_fold_check_removals(esdb_fold *f, esdb *db, struct es_stream_filter *streams, const struct esdb_query *q,
                            struct esdb_error *err) {

@@ -14,6 +14,7 @@
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/link_snapshot.h"
+#include "libcore/query/lost_versions.h"
 #include "libcore/query/one_event.h"
 
 /* One check. */
@@ -87,7 +88,7 @@ static int erased_since(const struct past *p, struct esdb_text stream, bool *gon
     const struct es_version_range *r = es_tombstones_ranges(p->now, stream, &count);
     int rc = count > 0 ? es_stream_version_before(p->db, stream, p->q->as_of + 1, &last, err) : 0;
     for (size_t i = 0; rc == 0 && there && i < count; i++)
-        for (uint64_t v = r[i].from; rc == 0 && there && v <= r[i].to && (int64_t)v <= last; v++)
+        for (uint64_t v = r[i].from; rc == 0 && there && v <= MIN(r[i].to, p->q->to_version) && (int64_t)v <= last; v++)
             if (v >= first_needed(p, stream) && !es_tombstones_hides(p->then, stream, v))
                 rc = is_there(p, stream, v, &there, err);
     *gone = !there;
@@ -295,6 +296,17 @@ int esdb_restorable(esdb *db, uint64_t end_position, struct esdb_error *err) {
 }
 
 int esdb_past_is_whole_archived(esdb *db, esdb_archive *a, const struct esdb_query *q, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    uint64_t end = 0;
+    if (q->as_of == UINT64_MAX)
+        return 0;
+    int rc = es_lost_versions_check(db, q, (struct es_needed_versions){0}, &why);
+    if (rc == ESDB_EINCOMPLETE)
+        return tell(err, why.text, (struct esdb_text){0});
+    if (rc == 0)
+        rc = esdb_end_position(db, &end, &why);
+    if (rc < 0 || q->as_of >= end) /* nothing was recorded since, so nothing was removed */
+        return es_pass_on(err, rc, &why);
     return is_whole(db, a, NULL, q, false, err);
 }
 

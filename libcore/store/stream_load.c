@@ -5,6 +5,7 @@
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/query/lost_versions.h"
 
 /* A caller that begins after version 0 continues a state, and needs all events from there on. */
 static int check_not_hidden(struct esdb_text stream, uint64_t version, const struct es_stream_tombstones *t,
@@ -23,6 +24,15 @@ static void warn_if_truncated(struct esdb_text stream, const struct es_stream_to
                   (int)stream.len, stream.at, t->truncated_before);
 }
 
+static int warn_if_lost(esdb *db, const struct esdb_query *q, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    int rc = es_lost_versions_check(db, q, (struct es_needed_versions){0}, &why);
+    if (rc != ESDB_EINCOMPLETE)
+        return es_pass_on(err, rc, &why);
+    es_notice("warning: %s; loaded the remaining events", why.text);
+    return 0;
+}
+
 /* The caller has got `count` events. Looks at the present end of the store, because the cursor also obeys a deletion that
  * came after the load began. */
 static int check_whole(esdb *db, const struct esdb_query *q, uint64_t count, struct esdb_error *err) {
@@ -31,6 +41,8 @@ static int check_whole(esdb *db, const struct esdb_query *q, uint64_t count, str
     if (count == q->limit)
         return 0;
     int rc = esdb_end_position(db, &end, err);
+    if (rc == 0)
+        rc = warn_if_lost(db, q, err);
     if (rc == 0)
         rc = es_tombstones_of(db, q->streams[0], end, &tombstones, err);
     if (rc != 0)

@@ -152,3 +152,30 @@ is_sound() {
     assert_regex "$stderr" 'a: lost versions 3\.\.3'
     is_sound again
 }
+
+@test "a fold warns if a salvage has left a gap among its events" {
+    spoil shop '"n502."'
+    run -9 esdb-backup restore -q --salvage shop saved
+    export ESDB_STORE=saved
+    for selection in s-2 --all 's-* -t T' 's-2 --name p'; do
+        read -ra words <<<"$selection"
+        run_split esdb-fold "${words[@]}" --count true
+        assert_regex "$status $stderr" '^0 esdb-fold: s-2: version 100 was lost .*--no-snapshot'
+    done
+    run -9 esdb-read s-2 --as-of pos:600
+    esdb-scavenge -q --erase "$(esdb-read s-3 --versions 7 --jq .event_id -R)"
+    esdb-stream delete s-4
+    for selection in s-3 's-[34] --regex' 's-2 --upto 99' 's-2 --no-snapshot' '--name p'; do
+        read -ra words <<<"$selection"
+        run_split esdb-fold "${words[@]}" --count true
+        assert_equal "$selection: $status $stderr" "$selection: 0 "
+    done
+}
+
+@test "a salvage that may have lost a tombstone says that deleted events may be back" {
+    esdb-stream delete --reason MARK s-4
+    esdb-append -q -t T -d n=1 s-0
+    spoil shop MARK
+    run -9 esdb-backup restore -q --salvage shop saved
+    assert_output --partial 'erased or deleted events may be back'
+}

@@ -242,3 +242,23 @@ ledger() {
     assert_message 4 'esdb-read: ordr-1: no such stream'
     answers '' esdb-read --all -t step1
 }
+
+# ---- advice ----
+
+@test "the advice of a new projection's warning gives the whole sum" {
+    ledger --archive
+    warns 5 '\(--change --with-archive starts over[^;]*; --no-snapshot' esdb-fold --name p account-a --sum .data.n
+    warns 5 'p: the saved state was computed without .*--change' esdb-fold --name p --sum .data.n --with-archive
+    answers 5 esdb-fold --name p --sum .data.n --with-archive --no-snapshot
+    answers 15 esdb-fold --name p --sum .data.n --change --with-archive
+    answers 15 esdb-fold --name p --sum .data.n --with-archive
+    answers 5 esdb-fold --name q account-a --sum .data.n --no-snapshot
+}
+
+@test "a fold with a filter cannot tell whether removed events would have passed it" {
+    ledger
+    esdb-append -q -t Sale -d n=7 sales
+    warns 7 'may be incomplete.*--no-snapshot' esdb-fold --all -t Sale --sum .data.n
+    answers 7 esdb-fold --all -t Sale --sum .data.n --no-snapshot
+    answers 7 esdb-fold sales -t Sale --sum .data.n
+}
