@@ -13,6 +13,7 @@ struct events {
     esdb_cursor *cursor;
     struct esdb_event event;
     struct esdb_query query; /* of the cursor */
+    uint64_t since_position;
     uint64_t rows;
     bool has_first_version; /* of those that the query asks for */
     int last_result;        /* of the cursor */
@@ -92,6 +93,7 @@ static int begin(struct sql_cursor *c, struct esdb_error *err) {
         exclude_system_streams(&c->wanted[STREAM]);
     s->query = make_query(c, c->options.flags, until.position);
     const struct esdb_bookmark *after = has(c, SQL_SINCE) ? &since : NULL;
+    s->since_position = after ? after->position : 0;
     return esdb_cursor_resume(c->db, &s->query, after, c->options.ignore, &s->cursor, err);
 }
 
@@ -103,11 +105,9 @@ static int next(struct sql_cursor *c, struct esdb_error *err) {
     return s->last_result;
 }
 
-/* Returns whether the rows show that nothing is missing. Retention removes a stream's oldest events first. */
+/* Returns whether the rows show that nothing is missing. */
 static bool has_found_all(const struct events *s) {
     const struct esdb_query *q = &s->query;
-    if (s->has_first_version && sql_names_one_stream(q))
-        return true;
     return q->id_count > 0 ? s->rows >= q->id_count : s->rows > q->to_position - q->from_position;
 }
 
@@ -115,15 +115,18 @@ static bool has_found_all(const struct events *s) {
  * the cursor has reported removals itself. */
 static void finish(struct sql_cursor *c) {
     const struct events *s = c->state;
-    if (!s->cursor || s->last_result < 0 || has(c, SQL_SINCE) || c->options.ignore & ESDB_IGNORE_REMOVALS ||
-        has_found_all(s))
+    if (!s->cursor || s->last_result < 0 || c->options.ignore & ESDB_IGNORE_REMOVALS || has_found_all(s))
         return;
     struct esdb_query covered = s->query;
     if (s->last_result != ESDB_END && c->is_reversed)
         covered.from_position = s->event.position;
     else if (s->last_result != ESDB_END)
         covered.to_position = s->event.position;
-    sql_warn_of_removals(c, &covered);
+    covered.from_position = MAX(covered.from_position, s->since_position);
+    sql_warn_of_losses(c, &covered);
+    /* Retention removes a stream's oldest events first. */
+    if (!has(c, SQL_SINCE) && !(s->has_first_version && sql_names_one_stream(&s->query)))
+        sql_warn_of_removals(c, &covered);
 }
 
 static int column(struct sql_cursor *c, int n, sqlite3_context *out) {

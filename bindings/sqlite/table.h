@@ -37,7 +37,7 @@ struct sql_wanted {
 
 /* What a cursor has learnt about the removals in its store; see removals.c. */
 struct sql_removals {
-    unsigned checks;
+    unsigned checks, loss_checks;
     uint64_t whole_from_position, whole_from_us;
 };
 
@@ -89,6 +89,9 @@ void sql_plan_clear(struct sql_cursor *c);
 
 /* Warns if retention has removed events in the range of the query, unless the statement has had its warning. */
 void sql_warn_of_removals(struct sql_cursor *c, const struct esdb_query *q);
+
+/* The same if a salvage has lost events in that range. */
+void sql_warn_of_losses(struct sql_cursor *c, const struct esdb_query *range);
 
 /* Sets the text of an error, and evaluates to its code. */
 #define SQL_FAIL(err, code, ...) (sqlite3_snprintf(sizeof((err)->text), (err)->text, __VA_ARGS__), (code))

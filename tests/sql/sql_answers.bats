@@ -83,3 +83,27 @@ print(db.execute(f"SELECT {count}").fetchall(), len(unfinished.fetchall()))
 END
     assert_output $'[(5, 0, 5, 5)]\n[(6, 0, 7)]\n[(8,)] 7'
 }
+
+@test "events that were removed before their stream was deleted are not missed" {
+    local all="esdb_events('s')"
+    events 3 0 | esdb-append -q
+    esdb-scavenge -q --keep 1 --no-require-snapshot 0
+    esdb-stream delete 0
+    warns 0 "SELECT count(*) FROM $all"
+    events 1 0 | esdb-append -q
+    warns 0 "SELECT count(*) FROM $all WHERE stream_id = '0'" "SELECT count(*) FROM $all"
+    esdb-scavenge -q --keep 1 --no-require-snapshot a
+    warns 1 "SELECT count(*) FROM $all"
+}
+
+@test "a statement warns of a gap that a salvage has left" {
+    local log
+    for text in first MARK last; do esdb-append -q -t T -d "text=$text" c; done
+    log=$(grep -la MARK s/log/*.log)
+    flip "$log" "$(grep -boa MARK "$log" | cut -d: -f1)"
+    run -9 esdb-backup restore -q --salvage s saved
+    run -0 --separate-stderr sql "SELECT count(*) FROM esdb_events('saved') WHERE stream_id = 'c'"
+    assert_regex "$output $stderr" '^2 esdb_events: warning: c: version 1 was lost'
+    warns 0 "SELECT count(*) FROM esdb_events('saved') WHERE stream_id = 'a'" \
+        "SELECT count(*) FROM esdb_events('saved', NULL, NULL, 'ignore-removals')"
+}
