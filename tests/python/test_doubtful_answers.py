@@ -3,7 +3,7 @@
 import subprocess
 import time
 
-from libesdb import NewEvent, Query, UsageError
+from libesdb import Incomplete, NewEvent, Query, Store, UsageError
 from pytest import raises
 
 
@@ -36,3 +36,31 @@ def test_a_filtered_fold_warns_of_truncated_events(esdb_store, caplog):
     subprocess.run(['esdb-stream', 'truncate', '-S', esdb_store.path, '--before', '1', 's'], check=True)
     assert esdb_store.fold(Query('s', types='T')).value == {'n': 2}
     assert 'before version 1 were truncated' in caplog.text
+
+
+def test_as_of_tells_of_removed_events_only_if_the_reader_passes_them(esdb_store, caplog):
+    for n in range(3):
+        esdb_store.append('s', NewEvent('T', {'n': n}))
+    subprocess.run(['esdb-scavenge', '-q', '-S', esdb_store.path, '--keep', '1', '--no-require-snapshot', 's'], check=True)
+    past = Query('s', as_of=2)
+    assert [event.version for event in esdb_store.read(past, reverse=True, limit=1)] == [2]
+    raises(Incomplete, list, esdb_store.read(past, reverse=True, limit=2))
+    assert caplog.text == ''
+    assert next(esdb_store.read(past)).version == 2
+    assert 'may not be the first event' in caplog.text
+    raises(Incomplete, list, esdb_store.read(past, limit=1))
+
+
+def test_load_warns_of_a_gap_that_a_salvage_has_left(tmp_path, caplog):
+    subprocess.run(['esdb-init', tmp_path / 'bad'], check=True)
+    with Store(tmp_path / 'bad') as store:
+        for text in 'first', 'MARK', 'last':
+            store.append('s', NewEvent('T', text))
+    for log in (tmp_path / 'bad/log').glob('*.log'):
+        log.write_bytes(log.read_bytes().replace(b'MARK', b'MURK'))
+    assert subprocess.run(['esdb-backup', 'restore', '-q', '--salvage', tmp_path / 'bad', tmp_path / 'saved']).returncode == 9
+    with Store(tmp_path / 'saved') as store:
+        assert len(store.load('s', from_version=2)[0]) == 1
+        assert caplog.text == ''
+        assert len(store.load('s')[0]) == 2
+        assert 's: version 1 was lost' in caplog.text

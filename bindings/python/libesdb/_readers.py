@@ -25,11 +25,11 @@ from abc import abstractmethod
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from ctypes import c_uint64, c_void_p, create_string_buffer
+from ctypes import c_uint64, c_void_p, create_string_buffer, string_at
 from typing import Any, Self, TypeVar
 
 from . import _native as c
-from ._errors import Closed, Corrupt, Error, Incomplete, Invalid, NotFound, Timeout, UsageError, ask, call, check
+from ._errors import Closed, Corrupt, Error, Incomplete, Invalid, NotFound, Timeout, UsageError, ask, call, check, logger
 from ._handles import Finalized, Handle, in_sources
 from ._numbers import Rounded, parse_exactly, warn_of_rounding
 from ._values import Event, decode_event
@@ -313,6 +313,8 @@ class Reader(Source):
         self._is_reversed = bool(query.flags & c.REVERSE)
         self._shares_handle = handle.is_shared
         self._fetch = Fetch(c.Bookmark())
+        self._count = 0  # with as_of: the events so far,
+        self._last: tuple[int, int] | None = None  # and the position and version of the last one
         query.step_max = self._step_max
         super().__init__(handle, timeout)
 
@@ -338,8 +340,26 @@ class Reader(Source):
     def _call_cursor(self, fetch: Fetch) -> None:
         c.call_into(fetch.code, c.cursor_next, self._native, self._event, fetch.cause)
 
-    def _find_missing_past(self) -> str | None:
-        return ask(c.past_is_whole, self._db, self._query)
+    def _find_missing_past(self, query: Any) -> str | None:
+        return ask(c.past_is_whole, self._db, query)
+
+    def _covered_so_far(self) -> Any:
+        """Returns the query without the versions after the last event, if it names one stream; or else all of it."""
+        query = c.Query.from_buffer_copy(self._query)
+        if self._last is None or query.stream_count != 1 or query.flags & c.REGEX:
+            return query
+        name = string_at(query.streams[0].at, query.streams[0].len)
+        if query.flags & c.LITERAL or not (b"*" in name or b"?" in name):
+            setattr(query, "from_version" if self._is_reversed else "to_version", self._last[1])
+        return query
+
+    def _note_past_event(self) -> None:
+        """Incomplete comes at the end, which a program that takes only the first event never reaches."""
+        place = (self._event.position, self._event.version)
+        if place != self._last:
+            self._last, self._count = place, self._count + 1
+        if self._count == 1 and (missing := self._find_missing_past(self._covered_so_far())):
+            logger.warning("as_of: %s, so this may not be the first event of the answer", missing)
 
     def _advance(self, wait_ms: int) -> Delivery:
         if self._is_stopped:
@@ -386,12 +406,16 @@ class Reader(Source):
             fetch.content = report.with_traceback(None)
             return
         self._note_bookmark(fetch.after)
+        reads_past = self._query.as_of != c.UINT64_MAX and self._query.limit > 0
         if code == 0:
-            fetch.content = self._copy_event()
+            event = self._copy_event()
+            if reads_past:
+                self._note_past_event()
+            fetch.content = event
         elif code == c.END:
             fetch.is_last = not self._follows or fetch.after.position > self._query.to_position
-            reads_past = self._query.as_of != c.UINT64_MAX and self._query.limit > 0
-            if reads_past and (missing := self._find_missing_past()):
+            covered = self._covered_so_far() if self._count == self._query.limit else self._query
+            if reads_past and (missing := self._find_missing_past(covered)):
                 fetch.content = Incomplete(f"as_of: {missing}")
 
     def _wait(self, wait_ms: int) -> None:
@@ -429,8 +453,8 @@ class ArchiveReader(Reader):
     def _call_cursor(self, fetch: Fetch) -> None:
         c.call_into(fetch.code, c.archive_cursor_next, self._merged, self._event, fetch.cause)
 
-    def _find_missing_past(self) -> str | None:
-        return ask(c.past_is_whole_archived, self._db, self._archive, self._query)
+    def _find_missing_past(self, query: Any) -> str | None:
+        return ask(c.past_is_whole_archived, self._db, self._archive, query)
 
     def _release(self) -> None:
         merged, self._merged = self._merged, c_void_p()
