@@ -37,6 +37,7 @@ static int start_wrapped(struct esdb_text program, struct esdb_text select, uint
     q->options = (struct es_jq_options){.transform = true, .timeout_ms = timeout_ms, .timeout_option = "--jq-timeout"};
     q->retry = ES_JQ_RETRY_CRASHES;
     q->takes_events = true;
+    q->ignores_rounding = true; /* a link restores such numbers, or the event fails */
     return es_buffer_check(text) ? es_fail(err, -ENOMEM, "jq") : es_jq_queue_start(q, err);
 }
 

@@ -85,7 +85,7 @@ void es_jq_queue_release(struct es_jq_queue *q) {
                               .options = q->options,
                               .retry = q->retry,
                               .takes_events = q->takes_events,
-                              .has_met_large_number = q->has_met_large_number};
+                              .ignores_rounding = q->ignores_rounding};
 }
 
 static int has_failed(const struct es_jq_queue *q, struct esdb_error *err) {
@@ -205,8 +205,8 @@ static bool find_large_number(struct esdb_text json, bool is_input, struct esdb_
 static void warn_of_rounding(struct es_jq_queue *q, struct esdb_text line, const struct es_jq_reply *r) {
     struct esdb_text n;
     const bool is_in_output = find_large_number(r->output, false, &n);
-    q->has_met_large_number = is_in_output || find_large_number(line, true, &n);
-    if (q->has_met_large_number && es_jq_ask_about_numbers() != ES_NUMBERS_KEPT)
+    q->ignores_rounding = is_in_output || find_large_number(line, true, &n);
+    if (q->ignores_rounding && es_jq_ask_about_numbers() != ES_NUMBERS_KEPT)
         es_notice("warning: jq rounds numbers from 2^53 on, such as %.*s in the %s position %" PRIu64,
                   n.len > NUMBER_SHOWN_MAX ? NUMBER_SHOWN_MAX : (int)n.len, n.at,
                   is_in_output ? "output for" : "event at", r->position);
@@ -294,7 +294,7 @@ static int give(struct es_jq_queue *q, const struct es_jq_entries *b, struct es_
         take_result(q, out);
     if (rc == 0 && out->verdict == ES_JQ_FAILED)
         count_failure(q, out);
-    if (rc == 0 && out->was_asked && q->takes_events && !q->has_met_large_number)
+    if (rc == 0 && out->was_asked && q->takes_events && !q->ignores_rounding)
         warn_of_rounding(q, part_of(&b->lines, before.line_end, e.line_end), out);
     return rc;
 }

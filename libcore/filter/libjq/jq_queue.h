@@ -53,7 +53,7 @@ struct es_jq_queue {
     bool is_one_by_one;           /* none of the sent batches is in jq: each line goes there when it is its turn */
     struct es_buffer copy;        /* of lines that may be needed again, for jq */
     char crash[512];              /* the reason of the last one */
-    bool has_met_large_number;    /* and has warned of it, if libjq rounds */
+    bool ignores_rounding;        /* set after the first large number, or by a caller that sees to them itself */
     int failed;                   /* the first error */
 };
 
