@@ -155,8 +155,8 @@ is_sound() {
 
 @test "a fold warns if a salvage has left a gap among its events" {
     spoil shop '"n502."'
-    run -9 esdb-backup restore -q --salvage shop saved
-    export ESDB_STORE=saved
+    mv shop damaged
+    run -9 esdb-backup restore -q --salvage damaged shop
     for selection in s-2 --all 's-* -t T' 's-2 --name p'; do
         read -ra words <<<"$selection"
         run_split esdb-fold "${words[@]}" --count true

@@ -38,17 +38,22 @@ def test_a_filtered_fold_warns_of_truncated_events(esdb_store, caplog):
     assert 'before version 1 were truncated' in caplog.text
 
 
-def test_as_of_tells_of_removed_events_only_if_the_reader_passes_them(esdb_store, caplog):
-    for n in range(3):
-        esdb_store.append('s', NewEvent('T', {'n': n}))
-    subprocess.run(['esdb-scavenge', '-q', '-S', esdb_store.path, '--keep', '1', '--no-require-snapshot', 's'], check=True)
+def test_as_of_tells_of_removed_events_only_if_the_reader_passes_them(tmp_path, caplog):
+    subprocess.run(['esdb-init', '--segment-size', '64K', tmp_path / 's'], check=True)
+    with Store(tmp_path / 's') as store:
+        for stream in 's', 's', 's', 'pad', 'pad', 'pad':
+            store.append(stream, NewEvent('T', 'x' * 33000))
+    subprocess.run(['esdb-scavenge', '-q', '-S', tmp_path / 's', '--keep', '1', '--no-require-snapshot', 's'], check=True)
     past = Query('s', as_of=2)
-    assert [event.version for event in esdb_store.read(past, reverse=True, limit=1)] == [2]
-    raises(Incomplete, list, esdb_store.read(past, reverse=True, limit=2))
-    assert caplog.text == ''
-    assert next(esdb_store.read(past)).version == 2
-    assert 'may not be the first event' in caplog.text
-    raises(Incomplete, list, esdb_store.read(past, limit=1))
+    with Store(tmp_path / 's') as store:
+        assert [event.version for event in store.read(past, reverse=True, limit=1)] == [2]
+        raises(Incomplete, list, store.read(past, reverse=True, limit=2))
+        assert caplog.text == ''
+        raises(Incomplete, list, store.read(past, limit=1))
+        caplog.clear()
+        with store.read(past) as reader:
+            assert next(reader).version == 2
+        assert 'may not be the first event' in caplog.text
 
 
 def test_load_warns_of_a_gap_that_a_salvage_has_left(tmp_path, caplog):
