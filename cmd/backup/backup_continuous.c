@@ -183,8 +183,7 @@ static int check_purge(esdb *db) {
     if (rc != 0 || !remains)
         return cmd_report(rc, &err);
     cmd_message("erased data is still in the files of this store, and so stays in the backup; run esdb-scavenge -S %s "
-                "--compact-only, "
-                "and then this command again",
+                "--compact-only, and then this command again",
                 ES_SHELL_WORD(esdb_path(db)));
     return ES_EXIT_INCOMPLETE;
 }

@@ -537,8 +537,7 @@ static int report(const struct salvage *s, bool end_is_lost, const struct esdb_v
         struct esdb_finding f = {.kind = ESDB_FINDING_NOTE};
         snprintf(f.text, sizeof f.text,
                  "a lost event may have recorded an erasure, a deletion or a truncation, so erased or deleted events "
-                 "may be back; "
-                 "check, and repeat any such operation");
+                 "may be back; check, and repeat any such operation");
         rc = o->finding(o->context, &f);
     }
     return rc;
