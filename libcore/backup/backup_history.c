@@ -11,9 +11,9 @@
  * copy does not remember making the backup (backup_ends.h). */
 #include "libcore/backup/backup_history.h"
 
-#include "libcore/backup/backup_ends.h"
 #include "libcore/backup/backup_removals.h"
 #include "libcore/backup/intact_frames.h"
+#include "libcore/index/backup_ends.h"
 #include "libcore/index/history.h"
 #include "libcore/log/read_horizon.h"
 
@@ -100,7 +100,7 @@ int es_compare_frames_with_backup(esdb *db, struct es_backup_reader *b, const st
 static bool is_forgotten(const struct comparison *c) {
     const struct es_backup_reader *b = c->backup;
     return c->removals->newest.stream[0] && b->is_end_listed &&
-           es_backup_end_is_lost(c->db, b->end.index, b->end.checksum);
+           es_backup_end_is_lost(c->db, (struct es_listed_end){b->end.index, b->end.checksum});
 }
 
 int es_compare_with_backup(esdb *db, struct es_backup_reader *b, enum es_backup_relation *out, struct esdb_error *err) {

@@ -9,7 +9,9 @@
 
 #include "format/checksum.h"
 #include "format/text/compare.h"
+#include "libcore/base/each.h"
 #include "libcore/base/number.h"
+#include "libcore/index/backup_ends.h"
 #include "libcore/os/calls.h"
 
 #define SIZE_MAX_MANIFEST (1u << 30) /* over ten million segments and archives */
@@ -50,6 +52,7 @@ const struct es_backup_archive *es_manifest_find_archive(const struct es_backup_
 }
 
 void es_manifest_release(struct es_backup_manifest *m) {
+    es_buffer_release(&m->known_ends);
     es_buffer_release(&m->archives);
     es_buffer_release(&m->segments);
 }
@@ -73,6 +76,8 @@ int es_manifest_print(const struct es_backup_manifest *m, struct es_buffer *out)
     }
     if (m->end_listed > 0)
         es_buffer_printf(out, "end_listed: %" PRIu64 "\n", m->end_listed);
+    for (ES_EACH(es_listed_end, end, m->known_ends))
+        es_buffer_printf(out, "known_end: %016" PRIx64 " %016" PRIx64 "\n", end->index, end->checksum);
     if (m->archive_runs > 0)
         es_buffer_printf(out, "archive_runs: %" PRIu64 "\n", m->archive_runs);
     for (size_t i = 0; i < es_manifest_archive_count(m); i++) {
@@ -111,6 +116,14 @@ static const char *parse_archive(const char *value, struct es_backup_manifest *m
     return es_buffer_add(&m->archives, &a, sizeof a) < 0 ? no_memory : NULL;
 }
 
+static const char *parse_known_end(const char *value, struct es_backup_manifest *m) {
+    struct es_listed_end known;
+    int end = 0;
+    if (sscanf(value, "%16" SCNx64 " %16" SCNx64 "%n", &known.index, &known.checksum, &end) != 2 || value[end] != '\0')
+        return "invalid line of a known end";
+    return es_buffer_add(&m->known_ends, &known, sizeof known) < 0 ? no_memory : NULL;
+}
+
 static const char *parse_number(const char *value, void *out) {
     char *end;
     errno = 0;
@@ -139,6 +152,8 @@ static const char *parse_line(const char *line, struct es_backup_manifest *m, un
     }
     if (fmt_text_is(key, "end_listed"))
         return parse_number(value, &m->end_listed);
+    if (fmt_text_is(key, "known_end"))
+        return parse_known_end(value, m);
     if (fmt_text_is(key, "archive_runs"))
         return parse_number(value, &m->archive_runs);
     if (fmt_text_is(key, "archive"))

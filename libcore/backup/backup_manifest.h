@@ -31,12 +31,13 @@ struct es_backup_manifest {
     uint64_t end_index; /* of the last frame */
     uint64_t end_position;
     uint64_t last_epoch_us;
-    uint64_t end_checksum;     /* of the last frame; through the chain, it covers the entire history */
-    uint64_t checked;          /* last kept segment that was reread; the next backup continues after it; 0: none yet */
-    uint64_t end_listed;       /* 1: the store has listed the last frame (backup_ends.h) */
-    struct es_buffer segments; /* struct es_backup_segment, ascending */
-    uint64_t archive_runs;     /* how many backups to this target have included archives; 0: this one does not */
-    struct es_buffer archives; /* struct es_backup_archive; ascending once it was parsed */
+    uint64_t end_checksum; /* of the last frame; through the chain, it covers the entire history */
+    uint64_t checked;      /* last kept segment that was reread; the next backup continues after it; 0: none yet */
+    uint64_t end_listed;   /* 1: the store has listed the last frame (backup_ends.h) */
+    struct es_buffer known_ends; /* struct es_listed_end: the store's list, for a store that is restored */
+    struct es_buffer segments;   /* struct es_backup_segment, ascending */
+    uint64_t archive_runs;       /* how many backups to this target have included archives; 0: this one does not */
+    struct es_buffer archives;   /* struct es_backup_archive; ascending once it was parsed */
 };
 
 static inline size_t es_manifest_count(const struct es_backup_manifest *m) {

@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "libcore/backup/backup_ends.h"
 #include "libcore/backup/backup_kind.h"
+#include "libcore/index/backup_ends.h"
 #include "libcore/os/calls.h"
 
 int es_backup_begin(struct es_backup_source *s, esdb *db, const struct esdb_backup_options *o, struct esdb_error *err) {
@@ -53,7 +53,8 @@ int es_backup_manifest(struct es_backup_source *s, struct es_buffer *out) {
     m->end_position = s->r.end_position = s->end.position;
     m->end_checksum = s->end.checksum;
     m->last_epoch_us = s->r.last_epoch_us = s->end.last_epoch_us;
-    m->end_listed = es_backup_end_add(s->db, m->end_index, m->end_checksum);
+    m->end_listed = es_backup_ends_add(s->db, &(struct es_listed_end){m->end_index, m->end_checksum}, 1);
+    es_backup_ends_get(s->db, &m->known_ends);
     return es_manifest_print(m, out);
 }
 

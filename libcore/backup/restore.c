@@ -22,13 +22,14 @@
 #include "format/bookkeeping.h"
 #include "format/checksum.h"
 #include "format/system_streams.h"
-#include "libcore/backup/backup_ends.h"
 #include "libcore/backup/lost_records.h"
 #include "libcore/backup/restore_source.h"
 #include "libcore/backup/restore_tombstones.h"
 #include "libcore/backup/salvage.h"
+#include "libcore/base/each.h"
 #include "libcore/files/file_names.h"
 #include "libcore/files/new_directory.h"
+#include "libcore/index/backup_ends.h"
 #include "libcore/log/commit.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/log_tail.h"
@@ -490,13 +491,25 @@ bool es_is_restored_file(const char *folder, const char *name) {
     return strcmp(folder[0] ? folder : name, "archive") == 0 || es_is_store_file(folder, name);
 }
 
-/* The new store continues its backup, and may therefore replace it. Without the entry, that is at worst refused. */
-static void list_backup_end(const struct restore *x, const char *target) {
+/* The new store may replace the backups that it continues. Without their entries, that is at worst refused. */
+static void list_backup_ends(struct restore *x, const char *target) {
+    struct es_buffer *known = &x->manifest.known_ends, continued = {0};
+    const struct es_listed_end own = {x->manifest.end_index, x->manifest.end_checksum};
     esdb *db;
-    if (!x->has_manifest || x->cuts || x->how.salvage || esdb_open(target, ESDB_READ, &db, NULL) < 0)
+    if (x->how.salvage)
         return;
-    (void)es_backup_end_add(db, x->manifest.end_index, x->manifest.end_checksum);
-    esdb_close(db);
+    if (x->has_manifest)
+        es_buffer_add(known, &own, sizeof own);
+    else
+        es_backup_ends_get(x->from, known);
+    for (ES_EACH(es_listed_end, end, *known))
+        if (end->index < x->end.index || (end->index == x->end.index && end->checksum == x->end.checksum))
+            es_buffer_add(&continued, end, sizeof *end);
+    if (continued.len > 0 && esdb_open(target, ESDB_READ, &db, NULL) == 0) {
+        (void)es_backup_ends_add(db, (const void *)continued.at, continued.len / sizeof own);
+        esdb_close(db);
+    }
+    es_buffer_release(&continued);
 }
 
 static int into_place(struct restore *x, const char *target) {
@@ -510,7 +523,7 @@ static int into_place(struct restore *x, const char *target) {
     if (rc < 0)
         es_new_directory_abort(&x->place);
     else
-        list_backup_end(x, target);
+        list_backup_ends(x, target);
     es_close(&x->log);
     es_close(&x->tables);
     return rc;

@@ -5,6 +5,7 @@
 
 #include "libcore/files/compress.h"
 #include "libcore/files/compressed_segment.h"
+#include "libcore/index/backup_ends.h"
 #include "libcore/os/calls.h"
 #include "libcore/retention/compact_frames.h"
 
@@ -171,6 +172,7 @@ static int rewrite(struct es_compaction *c, int source, uint64_t name, uint64_t 
 
 int es_rewrite_segment(struct es_compaction *c, uint64_t name, uint64_t next, bool nothing_new,
                        struct esdb_error *err) {
+    es_backup_ends_check(c->db, name, next);
     return rewrite(c, -1, name, next, nothing_new, err);
 }
 

@@ -126,6 +126,35 @@ orders_of() {
     esdb-backup -q --copy own
 }
 
+@test "nor if the copy was copied over the store, whose list of backups survives that" {
+    orders 2
+    cp -a shop recent
+    orders 3
+    esdb-backup -q --copy bk
+    cp -a recent/. shop
+    orders 101
+    lines 8
+    esdb-scavenge -q --keep 0 --no-require-snapshot orders log
+    run -3 esdb-backup -q --copy bk
+    assert_equal "$(orders_of bk)" '1 2 3'
+}
+
+@test "a restored store may replace the earlier backups of its history" {
+    for source in daily old; do
+        rm -rf weekly daily old
+        lines 2
+        esdb-backup -q --copy weekly
+        lines 2
+        esdb-backup -q --copy daily
+        mv shop old
+        esdb-backup -q restore --copy "$source" shop
+        lines 8
+        scavenge
+        esdb-backup -q --copy daily
+        esdb-backup -q --copy weekly
+    done
+}
+
 @test "the time of a truncation protects a backup that the store could not list" {
     seq -f '%033000g' 2 | esdb-append -q --lines -t Line --batch 1 other
     mkdir -p shop/backup-state/ends
