@@ -132,10 +132,11 @@ orders_of() {
     orders 3
     esdb-backup -q --copy bk
     cp -a recent/. shop
-    orders 101
+    orders 101 102
     lines 8
     esdb-scavenge -q --keep 0 --no-require-snapshot orders log
     run -3 esdb-backup -q --copy bk
+    assert_output --partial 'does not remember making this backup'
     assert_equal "$(orders_of bk)" '1 2 3'
 }
 
