@@ -9,12 +9,14 @@
 
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define DIGITS "0123456789"
+#define ECHO_ESCAPES "\\abcefnrtuvx" DIGITS
 
 enum language {
     SHELL, /* with the quotes of POSIX */
     JQ,
     PERL,   /* and others that expand variables in strings, and have many forms of quotes */
     OTHER,  /* with strings in quotes */
+    SQL,    /* like OTHER, and often read from standard input */
     UNSURE, /* quotes protect nothing, for example because a second program interprets the text after the first */
 };
 
@@ -46,9 +48,9 @@ static const struct interpreter {
     {"lua luajit Rscript", OTHER, OF_OPTION, "e", "", "Ilr", false},
     {"node nodejs bun", OTHER, OF_OPTION, "ep", "--eval --print", "r", false},
     {"php", PERL, OF_OPTION, "rRBE", "--run", "cd", false},
-    {"psql", OTHER, OF_OPTION, "c", "--command", NULL, false},
-    {"mysql mariadb", OTHER, OF_OPTION, "e", "--execute", NULL, false},
-    {"sqlite duckdb", OTHER, REST, "", "", NULL, true},
+    {"psql", SQL, OF_OPTION, "c", "--command", NULL, false},
+    {"mysql mariadb", SQL, OF_OPTION, "e", "--execute", NULL, false},
+    {"sqlite duckdb", SQL, REST, "", "", NULL, true},
     {"awk gawk mawk nawk", OTHER, FIRST_OPERAND, "e", "--source", "Fv", true},
     {"sed", UNSURE, FIRST_OPERAND, "e", "--expression", "l", true},
     {"jq gojq jaq", JQ, FIRST_OPERAND, "", "", "", true},
@@ -208,15 +210,14 @@ static bool is_prose(const char *script, size_t offset) {
                                 is_listed(printers, fmt_text(place.words[0])) && !strpbrk(script + offset, "|("));
 }
 
-/* Common words count only from `begin` to `end`, where they may have the placeholder as their argument. */
-static bool names_interpreter(const char *script, size_t begin, size_t end, enum language language) {
+/* Common words count only before `end`, where they may have the placeholder as their argument. */
+static bool names_interpreter(const char *script, size_t end) {
     for (size_t at = 0, len; script[at]; at += len + (script[at + len] != '\0')) {
         len = strspn(script + at, LETTERS DIGITS "/._-");
 
         const struct interpreter *p = find_interpreter((struct esdb_text){script + at, len});
 
-        if (p && ((at >= begin && at < end) || !p->is_common_word) &&
-            !(language == SHELL && (runs_file(p, script, script + at + len) || is_prose(script, at))))
+        if (p && (at < end || !p->is_common_word))
             return true;
     }
     return false;
@@ -240,7 +241,7 @@ static const struct interpreter *find_inner_interpreter(struct es_shell_place *p
 /* Where all arguments are joined, a quote in an earlier one may still be open, and a word may name another interpreter. */
 static bool are_simple(char *const *word, char *const *end) {
     for (; word < end; word++)
-        if (strpbrk(*word, "'\"\\`(<#") || names_interpreter(*word, 0, SIZE_MAX, UNSURE))
+        if (strpbrk(*word, "'\"\\`(<#") || names_interpreter(*word, SIZE_MAX))
             return false;
     return true;
 }
@@ -303,26 +304,6 @@ static bool stays_text_in_jq(const char *script, size_t offset, struct esdb_text
     return stays_text_anywhere(script, offset, value);
 }
 
-static bool stays_text_in_shell(const char *script, size_t offset, struct esdb_text value) {
-    struct es_shell_place place;
-
-    es_find_shell_place(script, offset, &place);
-    if (place.is_comment)
-        return !has_any(value, "");
-
-    const struct interpreter *inner = find_inner_interpreter(&place);
-
-    if (names_interpreter(script, place.unread_begin, place.unread_end, SHELL) || (inner && inner->language != JQ))
-        return stays_text_anywhere(script, offset, value) && !(inner && inner->language == PERL && has_any(value, "@"));
-    if (inner && !stays_text_in_jq(place.words[place.count - 1], strlen(place.words[place.count - 1]), value))
-        return false;
-    if (place.quote == '\'')
-        return !has_any(value, "'");
-    if (joins_variable(script, offset, value, "$", false))
-        return false;
-    return place.quote ? !has_any(value, "\"$`\\") : is_plain(value, "=#~", false);
-}
-
 /* Perl expands "@name" in a string, and Ruby "#@name". */
 static bool stays_text_in_perl(const char *script, size_t offset, struct esdb_text value, bool has_arrays) {
     char quote = es_find_string_quote(script, offset, "'\"", "#`");
@@ -357,6 +338,201 @@ static bool stays_text_in_other(const char *script, size_t offset, struct esdb_t
     return is_plain(value, " =#~", true) && !(value.len > 0 && is_escaped(script, offset));
 }
 
+/* ---- values in the scripts of shells ---- */
+
+static bool has_word(const struct es_shell_place *place, const char *list) {
+    for (size_t i = 0; i + 1 < place->count; i++)
+        if (is_listed(list, fmt_text(place->words[i])))
+            return true;
+    return false;
+}
+
+/* Returns whether the value may reach another command, through a variable, a function, a pipe or a file. */
+static bool may_leave_command(const char *script, const struct es_shell_place *place) {
+    if (place->count == 0 || place->unread_end > 0 || strpbrk(script, "|<>") || strstr(script, "()") ||
+        strstr(script, "function ") || strstr(script, "$_"))
+        return true;
+
+    const char *word = place->words[place->count - 1];
+
+    return word[strspn(word, LETTERS DIGITS "_+[]")] == '=' || strchr(word, '$') ||
+           has_word(place, "set for select -v");
+}
+
+/* Returns whether the value is an argument that its command, which may be an interpreter, gives no sign of running. */
+static bool is_mere_argument(const struct es_shell_place *place, struct esdb_text value) {
+    for (size_t i = 0; i + 1 < place->count; i++) {
+        const char *word = place->words[i];
+
+        if (find_interpreter(fmt_text(word)) &&
+            !is_plain(value, " =#~", true)) /* Perl runs a "file" that ends with "|" */
+            return false;
+        if (strpbrk(word, "$`") || (strpbrk(word, " (") && (is_intricate(word) || names_interpreter(word, SIZE_MAX))))
+            return false;
+    }
+    return !fmt_text_begins(value, "-");
+}
+
+/* Returns whether the command at `at` has fixed statements as its last argument, so that it takes none from its input. */
+static bool has_own_statements(const char *script, size_t at) {
+    struct es_shell_place place;
+    size_t end = at;
+
+    for (;; end++) {
+        end += strcspn(script + end, ";|&>\n");
+        es_find_shell_place(script, end, &place);
+        if (!place.quote || script[end] == '\0')
+            break;
+    }
+
+    size_t count = place.count - (place.count > 0 && place.words[place.count - 1][0] == '\0');
+
+    return count > 2 && at + strcspn(script + at, "$`<") >= end && !strstr(script + at, ".read") &&
+           !strstr(script + at, "-init") && strchr(place.words[count - 1], ' ') && place.words[count - 2][0] != '-' &&
+           !find_interpreter(fmt_text(place.words[count - 2]));
+}
+
+/* Returns whether the word of a script is a command that takes code from a variable, a file or its input. */
+static bool takes_code(const char *script, struct esdb_text word, const struct interpreter *p) {
+    size_t at = (size_t)(word.at - script), start = at - count_before(script, at, " \t");
+    struct es_shell_place place;
+
+    if (p && p->language == SQL)
+        return !is_prose(script, at) && !has_own_statements(script, at);
+    if (fmt_text_is(word, "eval"))
+        return !is_prose(script, at);
+    if (!is_listed(". source su at batch crontab parallel", word) ||
+        (start > 0 && !strchr(";|&(\n", script[start - 1])))
+        return false;
+    es_find_shell_place(script, at, &place);
+    return !place.quote && !place.is_comment;
+}
+
+/* Returns whether the text at `at` may run later than what follows it. */
+static bool may_run_later(const char *script, size_t at) {
+    static const char *const signs[] = {"()", "function ", "trap ", "for ", "while ", "until "};
+
+    for (size_t i = 0; i < sizeof signs / sizeof *signs; i++)
+        if (memmem(script, at, signs[i], strlen(signs[i])))
+            return true;
+    return false;
+}
+
+/* Returns the language in which the value may be interpreted after the shell has passed it on. SHELL: it is not. */
+static enum language find_second_language(const char *script, size_t offset, const struct es_shell_place *place,
+                                          struct esdb_text value) {
+    bool may_leave = may_leave_command(script, place), is_apart = !may_leave && is_mere_argument(place, value);
+    enum language found = SHELL;
+
+    for (size_t at = 0, len; script[at] && !is_apart; at += len + (script[at + len] != '\0')) {
+        struct esdb_text word = {script + at, len = strspn(script + at, LETTERS DIGITS "/._-")};
+        const struct interpreter *p = find_interpreter(word);
+        bool is_in_command = at >= place->unread_begin && at < place->unread_end, gets_value;
+
+        if (p && (is_in_command || !p->is_common_word))
+            gets_value = !runs_file(p, script, word.at + len) && !is_prose(script, at);
+        else
+            gets_value =
+                may_leave && (is_in_command || at > offset || may_run_later(script, at)) && takes_code(script, word, p);
+        if (gets_value && !(p && p->language == SQL))
+            return UNSURE;
+        if (gets_value)
+            found = SQL;
+    }
+    return found;
+}
+
+/* Returns whether the value is in the format of printf. */
+static bool is_format(const struct es_shell_place *place) {
+    size_t n = place->count - (place->count > 2 && strcmp(place->words[place->count - 2], "--") == 0);
+
+    return n > 1 && fmt_text_is(program_name(fmt_text(place->words[n - 2])), "printf");
+}
+
+/* Returns whether the value is an argument of printf whose format puts each one between single quotes. */
+static bool is_quoted_by_format(const struct es_shell_place *place) {
+    const char *format = place->words[1];
+
+    if (place->count < 3 || strcmp(place->words[0], "printf") != 0 || !strchr(format, '%') || format[0] == '.')
+        return false;
+    for (const char *at = format; (at = strchr(at, '%')); at++)
+        if (at[1] != 's' || es_find_string_quote(format, (size_t)(at - format), "'\"", "#`") != '\'')
+            return false;
+    return true;
+}
+
+/* The commands of the clients, which begin with a dot or a backslash, have quotes of their own. */
+static bool is_in_sql_string(const char *script, size_t offset, const struct es_shell_place *place,
+                             struct esdb_text value) {
+    if (is_quoted_by_format(place))
+        return is_plain(value, " =#~", true);
+    if (place->count == 0 && place->document == 0)
+        return false;
+
+    const char *text = place->document ? script + place->document : place->words[place->count - 1];
+    size_t len = place->document ? offset - place->document : strlen(text);
+
+    return text[0] != '.' && !strstr(text, "\n.") && !memchr(text, '\\', len) &&
+           es_find_string_quote(text, len, "'\"", "#`") && stays_text_in_other(text, len, value);
+}
+
+/* Returns whether the value has a backslash at its end, or before one of the characters. */
+static bool has_escape(struct esdb_text value, const char *characters) {
+    for (size_t i = 0; i < value.len; i++)
+        if (value.at[i] == '\\' && (i + 1 == value.len || strchr(characters, value.at[i + 1])))
+            return true;
+    return false;
+}
+
+/* Returns whether the value may make its line the last one of the here-document. */
+static bool ends_document(const char *script, size_t offset, const struct es_shell_place *place,
+                          struct esdb_text value) {
+    const char *line = memrchr(script, '\n', offset);
+
+    return value.len > 0 && memmem(place->delimiter.at, place->delimiter.len, value.at, value.len) &&
+           !memchr(line + 1, ' ', strcspn(line + 1, "\n"));
+}
+
+/* Returns whether the shell itself, with its echo and printf, leaves the value as it is. */
+static bool passes_shell(const char *script, size_t offset, const struct es_shell_place *place,
+                         struct esdb_text value) {
+    bool may_be_echoed = place->count == 0 || has_word(place, "echo");
+
+    if (is_format(place) && (has_any(value, "%") || has_escape(value, ECHO_ESCAPES "EU\"'?")))
+        return false;
+    if (place->quote == '\'')
+        return !has_any(value, "'");
+    if (joins_variable(script, offset, value, "$", false))
+        return false;
+    if (place->document)
+        return is_plain(value, " =#~", true) && !ends_document(script, offset, place, value);
+    if (place->quote)
+        return !has_any(value, "\"$`") && !has_escape(value, may_be_echoed ? ECHO_ESCAPES : "\\");
+    return is_plain(value, "=#~", false);
+}
+
+static bool stays_text_in_shell(const char *script, size_t offset, struct esdb_text value) {
+    struct es_shell_place place;
+
+    es_find_shell_place(script, offset, &place);
+    if (place.is_comment)
+        return !has_any(value, "");
+    if (!passes_shell(script, offset, &place, value))
+        return false;
+
+    const struct interpreter *inner = find_inner_interpreter(&place);
+    enum language second = find_second_language(script, offset, &place, value);
+
+    if (inner && inner->language != JQ && second != UNSURE)
+        second = inner->language == SQL ? SQL : UNSURE;
+    if (second != SHELL && !(second == SQL && is_in_sql_string(script, offset, &place, value)))
+        return stays_text_anywhere(script, offset, value) && !(inner && inner->language == PERL && has_any(value, "@"));
+    return !inner || inner->language != JQ ||
+           stays_text_in_jq(place.words[place.count - 1], strlen(place.words[place.count - 1]), value);
+}
+
+/* ---- values in any script ---- */
+
 /* A slash would end the pattern or the replacement in "s/old/new/". */
 static bool ends_pattern(const char *script, size_t offset, struct esdb_text value) {
     return has_any(value, "/") && memchr(script, '/', offset) && strchr(script + offset, '/') &&
@@ -374,7 +550,7 @@ static bool stays_text(const struct interpreter *p, const char *name, const char
     if (p->language == PERL &&
         !stays_text_in_perl(script, offset, value, fmt_text_is(program_name(fmt_text(name)), "perl")))
         return false;
-    if (p->language == UNSURE || names_interpreter(script, 0, offset, p->language))
+    if (p->language == UNSURE || names_interpreter(script, offset))
         return stays_text_anywhere(script, offset, value);
     return p->language == PERL || stays_text_in_other(script, offset, value);
 }

@@ -3,8 +3,6 @@
 
 #include <string.h>
 
-#include "format/text/compare.h"
-
 enum { DEPTH_MAX = 8 };
 
 /* Returns the length of the text in parentheses at `at`. 0: it has quotes or escapes, or does not end before `end`. */
@@ -39,7 +37,7 @@ char es_find_string_quote(const char *script, size_t offset, const char *quotes,
 
 struct scan {
     struct es_shell_place *place;
-    const char *end;
+    const char *begin, *end;
     const char *command;          /* where the outermost one begins */
     const char *inner[DEPTH_MAX]; /* behind each open "$(" */
     char outer_quotes[DEPTH_MAX]; /* around each open "$(" */
@@ -83,6 +81,30 @@ static size_t expansion_length(const char *at, const char *end) {
     return at[1] == '[' ? 0 : at[1] == '$' || at[1] == '#' ? 2 : 1;
 }
 
+/* Notes whether the place is in the text of the here-document whose operator ends at `at`. */
+static void find_document(struct scan *s, const char *at) {
+    const char *line_end = at + strcspn(at, "\n"), *word = at + (*at == '-');
+
+    word += strspn(word, " \t");
+
+    bool is_quoted = *word == '\'' || *word == '"';
+    struct esdb_text delimiter = {word + is_quoted, strcspn(word + is_quoted, " \t\n;&|<>(){}'\"`$\\")};
+    const char *rest = delimiter.at + delimiter.len;
+
+    if (line_end >= s->end || (is_quoted && *rest++ != *word) || !strchr(" \t\n;&|>", *rest) ||
+        rest + strcspn(rest, "\\(`\n") < line_end || es_find_string_quote(rest, (size_t)(line_end - rest), "'\"", "") ||
+        memmem(line_end, (size_t)(s->end - line_end), delimiter.at, delimiter.len))
+        return;
+    for (size_t len; line_end < s->end; line_end += len) {
+        len = !is_quoted && strchr("$`", *line_end) ? expansion_length(line_end, s->end) : 1;
+        if (len == 0 || fmt_begins(line_end, "\\\n") ||
+            (!is_quoted && fmt_begins(line_end, "$(") && !plain_group_length(line_end + 1, s->end)))
+            return;
+    }
+    s->place->document = (size_t)(strchr(at, '\n') + 1 - s->begin);
+    s->place->delimiter = delimiter;
+}
+
 /* The functions take_* return the number of characters that they have passed. 0: the quotes cannot be followed any further. */
 static size_t take_expansion(struct scan *s, const char *at) {
     if (!s->place->quote && at[0] == '$' && at[1] == '\'')
@@ -102,6 +124,8 @@ static size_t take_expansion(struct scan *s, const char *at) {
 
 static size_t take_operator(struct scan *s, const char *at) {
     s->is_in_word = false;
+    if (fmt_begins(at, "<<") && at[2] != '<' && s->depth == 0)
+        find_document(s, at + 2);
     if (fmt_begins(at, "<<"))
         return at[2] == '<' ? 3 : 0;
     if (*at == '(' && (s->depth > 0 || at[1] == '(' || s->place->count > 0)) /* not a plain subshell */
@@ -149,12 +173,12 @@ static size_t take_next(struct scan *s, const char *at) {
 }
 
 void es_find_shell_place(const char *script, size_t offset, struct es_shell_place *out) {
-    struct scan s = {.place = out, .end = script + offset, .command = script};
+    struct scan s = {.place = out, .begin = script, .end = script + offset, .command = script};
     size_t len = 1;
 
     out->quote = 0;
     out->is_comment = false;
-    out->count = 0;
+    out->count = out->document = 0;
     for (const char *at = script; at < s.end && len > 0; at += len)
         len = take_next(&s, at);
     add_to_word(&s, "", 0);

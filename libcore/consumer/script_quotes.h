@@ -6,11 +6,15 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "format/text/compare.h"
+
 enum { ES_SCRIPT_WORDS_MAX = 32, ES_SCRIPT_WORD_ROOM = 256 };
 
 struct es_shell_place {
-    char quote;      /* 0: none is open, or that is not certain */
-    bool is_comment; /* certainly */
+    char quote;                 /* 0: none is open, or that is not certain */
+    bool is_comment;            /* certainly */
+    size_t document;            /* where the here-document begins that certainly has the place as its text; 0: none */
+    struct esdb_text delimiter; /* of that */
     size_t unread_begin,
         unread_end; /* the text before the place that may belong to its command, but is not in `words` */
     size_t count;   /* of `words`; 0: they are not known */
