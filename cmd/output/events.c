@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "cmd/config/config.h"
 #include "cmd/options/store.h"
@@ -292,12 +293,30 @@ static bool has_text_type(const struct esdb_event *e) {
     return e->data_content_type.len > 5 && fmt_text_begins(e->data_content_type, "text/");
 }
 
+/* Returns whether the type is that of a format of text, such as text/csv, application/xml or image/svg+xml. */
+static bool is_textual_format(struct esdb_text type) {
+    static const char *const endings[] = {"xml", "json", "jsonl", "jsonlines", "json-seq", "yaml",       "toml",  "csv",
+                                          "sql", "-sh",  "log",   "text",      "graphql",  "urlencoded", "script"};
+    size_t end = 0;
+
+    while (end < type.len && type.at[end] != ';' && type.at[end] != ' ')
+        end++;
+    for (size_t i = 0; i < sizeof endings / sizeof *endings; i++) {
+        size_t len = strlen(endings[i]);
+
+        /* The dot is that of a vendor's archive, such as application/vnd.oasis.opendocument.text. */
+        if (end > len && type.at[end - len - 1] != '.' && strncasecmp(type.at + end - len, endings[i], len) == 0)
+            return true;
+    }
+    return end > 5 && strncasecmp(type.at, "text/", 5) == 0;
+}
+
 /* Returns whether the data is a file such as a picture, which a further byte would change. The default type of binary data does
  * not say so, because lines that are not UTF-8 have it too. */
 static bool is_binary_file(const struct esdb_event *e) {
     struct esdb_text type = e->data_content_type;
 
-    return e->binary && type.len > 0 && !has_text_type(e) && !fmt_text_is(type, "application/octet-stream");
+    return e->binary && type.len > 0 && !is_textual_format(type) && !fmt_text_is(type, "application/octet-stream");
 }
 
 static void print_data(struct cmd_out *out, const struct esdb_event *e) {
