@@ -97,7 +97,7 @@ numbers() {
     esdb-schema register -q Big --version 2 --step 1=1.jq
     esdb-link create l big --jq .
     run esdb-link run --once
-    refute_output --partial 'warning: jq rounds'
+    refute_output --partial 'jq rounds numbers from'
     local expected=$exact$'\n'$close # jq 1.7 keeps both
     [ "$status" = 0 ] || expected=$exact
     assert_equal "$(esdb-read --link l --output data)" "$expected"

@@ -148,5 +148,10 @@ TRUNCATED='account: events before version 2 were truncated'
     assert_equal "$(wc -l <<<"$stderr")" 1
     warns 2 "$first" esdb-read a --count --select '.data.id == 1234567890123456788'
     warns 2 "$first" esdb-fold a --count '.data.id | tostring | endswith("00")'
+    warns '"2009-02-13T23:31:30Z"' 'may be inexact .*"# may round"' esdb-read a --first --jq '.data.id / 1e9 | floor | todate'
+    answers '"2009-02-13T23:31:30Z"' esdb-read a --first --jq '.data.id / 1e9 | floor | todate # may round'
+    answers '{"n":2}' esdb-tail a --from 1 --until-end --jq '.data | del(.id) # may round'
+    answers 2 esdb-read a --count --select '.data.id > 5 # may round'
+    answers 2 esdb-fold a --count '.data.id | tostring | endswith("00") # may round'
     answers 1 esdb-read a --count --select '[.data.n, .data.far] | @csv | startswith("1")'
 }

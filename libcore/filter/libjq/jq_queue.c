@@ -176,6 +176,9 @@ int es_jq_queue_send(struct es_jq_queue *q, struct esdb_error *err) {
 
 /* ---- numbers ---- */
 
+/* A comment goes wherever the program goes: into every tool, a subscription, and a request to a server. */
+#define ACCEPTS_ROUNDING "# may round"
+
 /* Shows libjq a number. The helper does not compile the program ".", which is what takes the time. */
 enum es_numbers es_jq_ask_about_numbers(void) {
     struct es_jq_queue q = {.program = FMT_TEXT("."), .options = {.transform = true, .helpers = 1}};
@@ -206,10 +209,13 @@ static void warn_of_rounding(struct es_jq_queue *q, struct esdb_text line, const
     struct esdb_text n;
     const bool is_in_output = find_large_number(r->output, false, &n);
     q->ignores_rounding = is_in_output || find_large_number(line, true, &n);
-    if (q->ignores_rounding && es_jq_ask_about_numbers() != ES_NUMBERS_KEPT)
-        es_notice("warning: jq rounds numbers from 2^53 on, such as %.*s in the %s position %" PRIu64,
-                  n.len > NUMBER_SHOWN_MAX ? NUMBER_SHOWN_MAX : (int)n.len, n.at,
-                  is_in_output ? "output for" : "event at", r->position);
+    if (q->ignores_rounding && !memmem(q->program.at, q->program.len, ACCEPTS_ROUNDING, strlen(ACCEPTS_ROUNDING)) &&
+        es_jq_ask_about_numbers() != ES_NUMBERS_KEPT)
+        es_notice(
+            "warning: the result may be inexact (if that is fine, end the program with the comment \"" ACCEPTS_ROUNDING
+            "\"): jq rounds numbers from 2^53 on, such as %.*s in the %s position %" PRIu64,
+            n.len > NUMBER_SHOWN_MAX ? NUMBER_SHOWN_MAX : (int)n.len, n.at, is_in_output ? "output for" : "event at",
+            r->position);
 }
 
 /* ---- receiving ---- */
