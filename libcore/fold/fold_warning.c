@@ -67,13 +67,18 @@ static const char *effect_on_result(const struct esdb_query *range) {
 }
 
 /* A projection takes no range, and keeps its state unless it is told to start over. */
-static void advise_on_removal(const struct removal_search *search, bool is_archived) {
+static void advise_on_removal(const struct removal_search *search, const struct es_removal *archived) {
     const esdb_fold *f = search->fold;
     struct es_fold_warning *w = &search->fold->warning;
-    const char *archive = f->is_projection ? "--change --with-archive starts over and includes archived events; "
-                                           : "--with-archive includes archived events; ";
-    snprintf(w->advice, sizeof w->advice, "%s%s--no-snapshot accepts the result without this warning",
-             is_archived ? archive : "", f->is_projection ? "" : "--since selects a later range; ");
+    char archive[104] = "";
+    if (archived) { /* the record does not name a location outside the store */
+        bool is_own = archived->own_from <= archived->first_version && archived->own_before > archived->last_version;
+        snprintf(archive, sizeof archive, "%s--with-archive%s %sincludes archived events%s; ",
+                 f->is_projection ? "--change " : "", is_own ? "" : "=WHERE",
+                 f->is_projection ? "starts over and " : "", is_own ? "" : " from the location WHERE");
+    }
+    snprintf(w->advice, sizeof w->advice, "%s%s--no-snapshot accepts the result without this warning", archive,
+             f->is_projection ? "" : "--since selects a later range; ");
 }
 
 /* Returns ESDB_END after a warning. */
@@ -88,7 +93,7 @@ static int warn_of_removal(void *context, const struct es_removal *r, struct esd
         return rc;
     es_fail_stream(&f->warning.what, ESDB_EINCOMPLETE, r->stream,
                    "retention has removed events in the selected range, %s", effect_on_result(search->range));
-    advise_on_removal(search, r->archived);
+    advise_on_removal(search, r->archived ? r : NULL);
     return ESDB_END;
 }
 
@@ -158,7 +163,7 @@ static int warn_of_truncation(const struct removal_search *search, const struct 
         return rc;
     es_fail_stream(&w->what, ESDB_EINCOMPLETE, stream, "events before version %" PRIu64 " were truncated, %s", before,
                    effect_on_result(search->range));
-    advise_on_removal(search, false);
+    advise_on_removal(search, NULL);
     return ESDB_END;
 }
 

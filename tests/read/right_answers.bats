@@ -102,7 +102,7 @@ put_times() {
     run_split esdb-read a --jq '.data.id // empty'
     assert_success
     [[ $output != 612345678901234567* ]] || skip 'this libjq keeps the digits'
-    assert_equal "$stderr" "esdb-read: warning: jq rounds numbers from 2^53 on, such as ${lines[0]} in the output for position 1"
+    assert_equal "$stderr" "esdb-read: warning: the result may be inexact (if that is fine, end the program with the comment \"# may round\"): jq rounds numbers from 2^53 on, such as ${lines[0]} in the output for position 1"
 }
 
 # ---- options ----
@@ -130,6 +130,10 @@ put_times() {
     esdb-append -q --lines -t L --content-type text/x-log typed <log
     esdb-read plain --output data | cmp - log
     esdb-read typed --output data | cmp - log
+    for type in application/xml 'application/atom+xml; charset=latin1' application/x-ndjson application/yaml; do
+        esdb-append -q --lines -t L --content-type "$type" "$type" <log
+        esdb-read "$type" --output data | cmp - <(printf 'caf\xe9\n"tea"\n')
+    done
     start_server
     esdb-read -S "$URL" pictures --output data | cmp - picture
 }
@@ -244,6 +248,12 @@ ledger() {
 }
 
 # ---- advice ----
+
+@test "the advice of a sum's warning asks for the location of archives outside the store" {
+    ledger --archive=cold
+    warns 5 '\(--with-archive=WHERE includes' esdb-fold account-a --sum .data.n
+    answers 15 esdb-fold account-a --sum .data.n --with-archive=cold
+}
 
 @test "the advice of a new projection's warning gives the whole sum" {
     ledger --archive
