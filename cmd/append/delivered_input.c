@@ -17,6 +17,7 @@ void cmd_check_delivered_input(const struct esdb_import_options *o, struct es_di
     if (!es_has_input_mark(STDIN_FILENO, getenv(ES_INPUT_VARIABLE))) {
         dialect->delivered_id = delivered_type ? getenv("ESDB_EVENT_ID") : NULL;
         dialect->delivered_type = delivered_type;
+        dialect->may_be_delivered = !delivered_type && (getenv(ES_INPUT_VARIABLE) || getenv("ESDB_FIRST_POSITION"));
         return;
     }
     if (delivered_type && o->stream_id.at)

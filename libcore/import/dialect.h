@@ -22,6 +22,7 @@ struct es_dialect {
     bool may_step_back;         /* its times may decrease, and are then raised */
     /* Of the event that esdb-tail delivered, if the input may have it although a new type was given. NULL: none. */
     const char *delivered_id, *delivered_type;
+    bool may_be_delivered; /* the same for a batch or a loop, whose ids and types are not known */
 };
 
 #endif

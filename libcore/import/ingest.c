@@ -184,6 +184,8 @@ static const char *take_data(struct es_ingest *g, struct esdb_new_event *e, enum
 }
 
 bool es_ingest_is_delivered(const struct es_ingest *g, const struct esdb_new_event *e) {
+    if (g->dialect.may_be_delivered) /* only an event that was read from a store has a position */
+        return g->envelope.key[FMT_KEY_POSITION].at && !fmt_text_equal(e->event_type, g->o->event_type);
     return g->dialect.delivered_id && fmt_text_is(e->event_type, g->dialect.delivered_type) &&
            (!g->envelope.key[FMT_KEY_EVENT_ID].at || fmt_text_is(e->event_id, g->dialect.delivered_id));
 }
@@ -211,7 +213,7 @@ static const char *take_names(struct es_ingest *g, struct esdb_new_event *e, enu
     if (k[*key].at && (wrong = take_text(g, &k[*key], &e->event_id)))
         return wrong;
     *key = FMT_KEY_EVENT_TYPE;
-    if (g->o->stream_id.at && k[FMT_KEY_EVENT_ID].at && es_ingest_is_delivered(g, e))
+    if (g->dialect.delivered_id && g->o->stream_id.at && k[FMT_KEY_EVENT_ID].at && es_ingest_is_delivered(g, e))
         return "is that of the event that esdb-tail delivered, which would be copied; for a new event, pass only its "
                "data, as with jq '{data}'; for a copy, leave out -t";
     *key = FMT_KEY_METADATA_CONTENT_TYPE;
