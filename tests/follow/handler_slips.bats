@@ -119,6 +119,52 @@ stand_ins() {
     done
 }
 
+@test "a value does not become code in a later command" {
+    local script
+    for script in 'c="echo {stream_id}"; eval "$c"' 'f() { eval "$1"; }; f "echo {stream_id}"' 'set -- "{stream_id}"; eval "$1"' \
+        'echo "echo {stream_id}" >f; . ./f' 'c=sh; "$c" -c "echo {stream_id}"' 'sh -c "eval \$1" - "{stream_id}"' \
+        'bash <<<"echo {stream_id}"' 'export c="{stream_id}"; sh -c "$c"'; do
+        is_refused 'a;touch ran' bash -c "$script"
+    done
+    assert_file_not_exists ran
+    stand_ins sqlite3 python3
+    for script in "echo \"select '{stream_id}';\" | sqlite3 db" "echo \"select '{stream_id}';\" | sqlite3 'my db'" \
+        "printf \"select '%s';\" \"{stream_id}\" | sqlite3 db" "v=\"{stream_id}\"; sqlite3 db \"select '\$v'\"" \
+        $'cat <<E | sqlite3 db\nselect \'{stream_id}\';\nE' "sqlite3 db \"select '{stream_id}'\""; do
+        is_refused "x';drop table t;--" sh -c "$script"
+    done
+    is_refused '1 or 1' sh -c 'echo "delete from t where n={stream_id}" | sqlite3 db'
+    is_refused 'a b' sh -c "sqlite3 db \".shell rm '{stream_id}'\""
+    is_refused '-cprint(1)' sh -c 'python3 "{stream_id}"'
+    is_refused 'a;b' sh -c 'python3 -c "import os, sys; os.system(sys.argv[1])" "{stream_id}"'
+    is_refused 'touch ran|' sh -c 'perl -ne print "{stream_id}"'
+    is_refused 100%d sh -c 'printf "{stream_id}\n"'
+    is_refused 'a\nb' sh -c 'echo "{stream_id}"'
+    is_refused $'a\\' sh -c 'printf %s "{stream_id}"'
+    is_refused END sh -c $'cat <<END\n{stream_id}\ntouch ran\nEND'
+    for script in $'cat <<END | sh\necho {stream_id}\nEND' $'cat <<END\n$(echo {stream_id})\nEND' $'cat <<END\nEND\necho {stream_id}'; do
+        is_refused 'a b' sh -c "$script"
+    done
+}
+
+@test "spaces and backslashes arrive where no program interprets them" {
+    local script
+    stand_ins sqlite3 python3
+    echo 'echo "$1"' >h
+    for script in $'cat <<END\n{stream_id}\nEND' $'cat <<-\'END\' | cat\n\t{stream_id}\n\tEND' 'bash h "{stream_id}"' \
+        'python3 -c "import sys; print(sys.argv[1])" "{stream_id}"' 'echo "{stream_id}"; /bin/sh -c true' \
+        'eval "$(true)"; echo "{stream_id}" | cat' 'echo "{stream_id}" >log; sqlite3 db "select 1" >out; cat log'; do
+        arrives 'a b' sh -c "$script"
+    done
+    for script in "sqlite3 db \"select '{stream_id}'\"" "echo \"select '{stream_id}';\" | sqlite3 db" \
+        "printf \"select '%s';\" \"{stream_id}\" | sqlite3 db" $'sqlite3 db <<END\nselect \'{stream_id}\';\nEND'; do
+        deliver 'a b' sh -c "$script"
+        assert_success
+    done
+    arrives 'App\Seat' sh -c 'echo "{stream_id}"'
+    arrives 'app\new 5%' sh -c 'printf "%s\n" "{stream_id}"'
+}
+
 @test "strings of other languages take what they do not interpret" {
     stand_ins sqlite3 python3 perl
     deliver 'R&D team' sqlite3 :memory: "select '{stream_id}'"
@@ -181,6 +227,17 @@ stand_ins() {
     assert_equal "$(esdb-read order-1 --count)" 1
     run -0 esdb-tail order-1 --until-end --jq 'del(.event_id)' --exec -- esdb-append -q -S copy --create -t Shipped order-1
     assert_output --partial 'warning: -t has no effect'
+}
+
+@test "esdb-append -t TYPE warns if the events of a batch reach it through a pipe" {
+    esdb-append -q -t Paid order-1 -d total=12
+    esdb-init copy
+    run -0 esdb-tail order-1 --until-end --exec --batch 2 -- sh -c 'jq -c .data.sent=true | esdb-append -q -S copy -t Shipped'
+    assert_output --partial 'warning: -t has no effect'
+    for program in 'del(.event_type, .event_id)' '{{stream_id, event_type: "Own"}'; do
+        run -0 esdb-tail order-1 --until-end --exec --batch 2 -- sh -c "jq -c '$program' | esdb-append -q -S copy -t Shipped"
+        assert_output ''
+    done
 }
 
 @test "a command can forward, pipe or reshape its event for esdb-append" {
