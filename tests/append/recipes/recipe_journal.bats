@@ -127,3 +127,22 @@ log() {
     assert_equal "$(grep -e ' -F ' calls)" $'-D journal -F _MACHINE_ID\n-D journal -F _BOOT_ID'
     assert_imported 5 .data.N
 }
+
+@test "imports with different filters do not share a cursor" {
+    log first 0 4
+    from-journal -D journal N=3 --since 2020-01-01
+    assert_prints_nothing from-journal -D journal N=3
+    run -1 from-journal -D journal N=1
+    assert_output --partial 'give each filter its own RESUME'
+    RESUME=other from-journal -D journal N=1
+    assert_equal "$(esdb-read journal | jq -r .data.N | xargs)" '3 1'
+}
+
+@test "a pattern that matches nothing is no failure" {
+    log first 0 4
+    assert_prints_nothing from-journal -D journal -g '7$'
+    log second 5 9
+    assert_prints_nothing from-journal -D journal -g '7$'
+    assert_prints_nothing from-journal -D journal -g '7$'
+    assert_equal "$(esdb-read journal | jq -r .data.N | xargs)" 7
+}

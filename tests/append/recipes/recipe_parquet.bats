@@ -38,3 +38,14 @@ contents() { esdb-read --all "$@" --output csv --fields stream_id,version,event_
     ESDB_STORE=copy from-parquet --once
     assert_equal "$(contents -S copy)" "$(contents)"
 }
+
+@test "a repeated import does not bring an erased event back" {
+    for id in e1 e2; do esdb-append -q -t T --no-data --event-id $id a; done
+    to-parquet
+    esdb-scavenge -q --erase e1
+    run -1 from-parquet
+    assert_output --partial 'events were removed from a,'
+    to-parquet
+    assert_prints_nothing from-parquet --checked
+    assert_equal "$(esdb-read a --count)" 1
+}
