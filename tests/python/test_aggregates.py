@@ -136,6 +136,20 @@ def test_upcasting(store):
     assert raises(Incomplete, store.load_aggregate, 'a', upcast=True).match('was made with other schemas')
 
 
+def test_a_snapshot_of_a_later_version_depends_on_the_types_that_were_not_loaded(store):
+    read_at = store.load_aggregate('a', upcast=True).read_at
+    store.append('a', NewEvent('New', 5))
+    store.save_snapshot('a', [0, 1, 2, 3, 4, 5], 5, read_at=read_at)
+    assert store.load_aggregate('a', upcast=True).events == []
+    tool(store, "esdb-schema register -q New --version 2 --step-jq '1=.data *= 10'")
+    assert state(store.load_aggregate('a', upcast=True)) == [0, 1, 2, 3, 4, 50]
+
+
+def test_read_at_of_another_stream_is_refused(store):
+    read_at = store.load_aggregate('b').read_at
+    assert raises(libesdb.UsageError, store.save_snapshot, 'a', [], 4, read_at=read_at).match('another stream')
+
+
 def test_a_snapshot_from_elsewhere_serves_until_a_schema_changes(store):
     store.save_snapshot('a', ['given'], 4, read_at=store.end_position())
     assert state(store.load_aggregate('a', upcast=True)) == ['given']

@@ -294,7 +294,8 @@ class Store:
             snapshot = decode_snapshot(stream, loaded.snapshot) if loaded.snapshot.memory else None
             events = [decode_event(members) for members in parse_json(loaded.events.decode(), stream)]
             metadata = describe_aggregate(loaded.snapshot, events, begin.value if upcast else None)
-            return Aggregate(snapshot, events, loaded.version, seen, ReadAt(begin.value, bytes(bookmark), metadata))
+            read_at = ReadAt(begin.value, bytes(bookmark), metadata, str(stream), loaded.version)
+            return Aggregate(snapshot, events, loaded.version, seen, read_at)
         finally:
             c.aggregate_release(loaded)
 
@@ -481,7 +482,7 @@ class Store:
         with self._pool.borrow() as handle:
             if isinstance(read_at, ReadAt):
                 call(c.bookmark_check, handle.db, c.Bookmark.from_buffer_copy(read_at.bookmark))
-                snapshot.metadata = json_text(read_at.metadata)
+                snapshot.metadata = json_text(read_at.metadata_for(stream, version))
                 read_at = read_at.position
             call(c.snapshot_save_of, handle.db, c.text(stream), snapshot, c.number(read_at), None)
 

@@ -63,6 +63,16 @@ class ReadAt:
     position: int  # where the store ended before
     bookmark: bytes  # of its end afterwards
     metadata: dict[str, Any]  # for the snapshot
+    stream: str
+    version: int  # of the last event that was loaded
+
+    def metadata_for(self, stream: str | UUID, version: int) -> dict[str, Any]:
+        """A state of a later version also includes events that were not loaded, and whose types are not known."""
+        if str(stream) != self.stream:
+            raise UsageError(f"{stream}: read_at is that of another stream, {self.stream}")
+        if version <= self.version:
+            return self.metadata
+        return {"$aggregate": {**self.metadata["$aggregate"], "types": None}}
 
 
 @dataclass
