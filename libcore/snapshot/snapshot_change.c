@@ -284,6 +284,21 @@ static size_t split(const struct esdb_snapshot *list, size_t count, struct fmt_s
     return gone;
 }
 
+/* Narrows the range of a pruning so that it spares the snapshot from which an aggregate is loaded, which that of a fold
+ * cannot replace. If snapshots lie on both sides of it, the lower ones are left for another round. */
+static int spare_aggregate(esdb *db, struct esdb_text stream, struct fmt_snapshot *s, struct esdb_error *err) {
+    struct esdb_snapshot spared;
+    int rc = es_snapshot_find_aggregate(db, stream, 0, UINT64_MAX, &spared, err);
+    if (rc < 0)
+        return rc == ESDB_ENOTFOUND ? 0 : rc;
+    if (spared.version == s->last && s->last > 0)
+        s->last--;
+    else if (spared.version <= s->last)
+        s->first = spared.version + 1;
+    esdb_snapshot_release(&spared);
+    return 0;
+}
+
 /* keep > 0: deletes all but that many; otherwise first .. last. A single attempt. */
 static int delete_once(esdb *db, struct esdb_text stream, uint64_t first, uint64_t last, uint64_t keep, size_t *gone,
                        struct esdb_error *err) {
@@ -298,12 +313,14 @@ static int delete_once(esdb *db, struct esdb_text stream, uint64_t first, uint64
     if (rc < 0)
         return rc;
     bool nothing = keep > 0 && count <= keep;
-    if (keep > 0 && !nothing)
+    if (keep > 0 && !nothing) {
         s.last = list[keep].version; /* the first one to be deleted */
-    *gone = nothing ? 0 : split(list, count, &s);
+        rc = spare_aggregate(db, stream, &s, err);
+    }
+    *gone = nothing || rc < 0 ? 0 : split(list, count, &s);
     esdb_snapshots_free(list, count);
     if (*gone == 0)
-        return nothing ? 0 : ESDB_ENOTFOUND;
+        return keep > 0 ? rc : ESDB_ENOTFOUND;
     return write_event(db, stream, &s, (struct esdb_text){NULL, 0}, w.stream_version, NULL, &r, err);
 }
 
@@ -344,10 +361,12 @@ int esdb_snapshot_prune(esdb *db, struct esdb_text stream_id, uint64_t keep, siz
     struct esdb_stream_info info;
     if (keep == 0)
         return es_fail(err, ESDB_EUSAGE, "at least one snapshot must be kept");
-    size_t gone = 0;
+    size_t gone = 0, lower = 0;
     int rc = delete_all(db, stream_id, 0, 0, keep, &gone, err);
+    if (rc == 0 && gone > 0) /* see spare_aggregate() */
+        rc = delete_all(db, stream_id, 0, 0, keep, &lower, err);
     if (rc == 0 && count)
-        *count = gone;
+        *count = gone + lower;
     if (rc == 0 && gone == 0 && esdb_stream_info(db, stream_id, &info, NULL) == ESDB_ENOTFOUND)
         return fail(stream_id, ESDB_ENOTFOUND, "no such stream", err);
     return rc;

@@ -4,6 +4,7 @@ Each event has a number as its data, and a state is the list of the numbers so f
 
 import asyncio
 import contextlib
+import json
 import os
 import random
 import shlex
@@ -93,6 +94,21 @@ def test_the_snapshot_of_a_fold_lets_retention_remove_nothing_that_a_load_needs(
     assert subprocess.run(['esdb-scavenge', '-q', '-S', store.path], check=False).returncode == 9
     assert [event.data for event in store.read('a')] == [3, 4]
     assert state(store.load_aggregate('a')) == [0, 1, 2, 3, 4]
+
+
+@pytest.mark.parametrize('own', [0, 2, 3])
+def test_pruning_spares_the_snapshot_that_a_load_needs(esdb_store, own):
+    store = esdb_store
+    for number in range(5):
+        add(store, number)
+        if number == own:
+            save(store, store.load_aggregate('a'))
+        store.fold('a', reduce='. + 1', init=0, save_every=1)
+    for _ in range(2):
+        tool(store, 'esdb-snapshot prune --keep 1 a')
+        listed = subprocess.check_output(['esdb-snapshot', 'list', '-S', store.path, 'a'])
+        assert sorted(json.loads(line)['version'] for line in listed.splitlines()) == [own, 4]
+        assert store.load_aggregate('a').snapshot == (list(range(own + 1)), own)
 
 
 def test_an_erasure_takes_the_snapshot_that_stood_for_archived_events(store, tmp_path):
