@@ -9,6 +9,8 @@
 #include "libcore/fold/fold.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/query/copies.h"
+#include "libcore/query/lost_versions.h"
+#include "libcore/query/one_event.h"
 #include "libcore/query/selected_tombstones.h"
 #include "libcore/snapshot/snapshot.h"
 
@@ -337,6 +339,17 @@ int esdb_fold_read(esdb_fold *f, esdb *db, const struct esdb_query *q, struct es
 
 /* ---- saving ---- */
 
+/* Returns ESDB_END if a salvage has left a gap among the events of the state. A snapshot would hide it from later folds. */
+static int check_no_gap(const esdb_fold *f, esdb *db, const struct es_fold_state *s, struct esdb_error *err) {
+    const struct esdb_text stream = es_fold_name(f, s);
+    struct esdb_query q = es_stream_query(&stream, 0);
+    struct esdb_error why = {0};
+    q.from_version = s->begin;
+    q.to_version = (uint64_t)s->version;
+    int rc = es_lost_versions_check(db, &q, (struct es_needed_versions){0}, &why);
+    return rc == ESDB_EINCOMPLETE ? ESDB_END : es_pass_on(err, rc, &why);
+}
+
 int esdb_fold_save(esdb_fold *f, esdb *db, uint64_t every, struct esdb_error *err) {
     struct es_buffer text = {0}, metadata = {0};
     if (!f->savable || f->next == 0)
@@ -346,7 +359,10 @@ int esdb_fold_save(esdb_fold *f, esdb *db, uint64_t every, struct esdb_error *er
     struct es_fold_state *s = &f->state[f->order[f->next - 1]];
     if (s->version < 0 || s->events < every)
         return ESDB_END;
-    int rc = es_fold_describe(f, s, &metadata);
+    int rc = f->accepts_losses ? 0 : check_no_gap(f, db, s, err);
+    if (rc != 0)
+        return rc;
+    rc = es_fold_describe(f, s, &metadata);
     es_fold_put(&text, NULL, f, s, true);
     struct esdb_new_snapshot snapshot = {.version = (uint64_t)s->version,
                                          .state = es_buffer_text(&text),

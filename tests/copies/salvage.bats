@@ -172,6 +172,20 @@ is_sound() {
     done
 }
 
+@test "a fold saves no state with a gap that a salvage has left, unless it accepts the gap" {
+    spoil shop '"n502."'
+    mv shop damaged
+    run -9 esdb-backup restore -q --salvage damaged shop
+    for _ in 1 2; do
+        run_split esdb-fold 's-*' --per-stream --reduce '. + 1' --save-snapshot
+        assert_regex "$status $stderr" '^0 esdb-fold: s-2: version 100 was lost'
+    done
+    esdb-snapshot load s-3
+    esdb-fold s-2 --reduce '. + 1' --save-snapshot --no-snapshot
+    run_split esdb-fold s-2 --reduce '. + 1'
+    assert_equal "$status $output $stderr" '0 239 '
+}
+
 @test "a salvage that may have lost a tombstone says that deleted events may be back" {
     esdb-stream delete --reason MARK s-4
     esdb-append -q -t T -d n=1 s-0
