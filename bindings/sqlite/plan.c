@@ -173,14 +173,33 @@ static bool plan_arguments(const struct sql_table *t, sqlite3_index_info *info, 
     return has_null;
 }
 
+/* Returns whether the statement names one stream. Any value but a literal text may turn out to be a number, which can equal
+ * several names; see narrow_text(). */
+static bool names_one_stream(const struct sql_table *t, sqlite3_index_info *info) {
+    for (int i = 0; i < info->nConstraint; i++) {
+        const int column = info->aConstraint[i].iColumn;
+        sqlite3_value *value;
+        if (column >= 0 && column < SQL_KEYS_MAX && t->keys[column].is_stream &&
+            comparison_of(info, i, column, &t->keys[column]) == EQUAL &&
+            sqlite3_vtab_rhs_value(info, i, &value) == SQLITE_OK && sqlite3_value_type(value) == SQLITE_TEXT)
+            return true;
+    }
+    return false;
+}
+
+static bool column_ascends(const struct sql_table *t, sqlite3_index_info *info, int column) {
+    if (column >= SQL_KEYS_MAX)
+        return false;
+    return t->keys[column].ascends || (t->keys[column].ascends_in_stream && names_one_stream(t, info));
+}
+
 /* Returns whether the table can give its rows in the order that the statement asks for. */
-static bool is_ordered(const struct sql_table *t, const sqlite3_index_info *info, bool can_reverse) {
+static bool is_ordered(const struct sql_table *t, sqlite3_index_info *info, bool can_reverse) {
     if (info->nOrderBy == 0)
         return false;
     for (int i = 0; i < info->nOrderBy; i++) {
         const struct sqlite3_index_orderby by = info->aOrderBy[i];
-        const bool ascends = by.iColumn < SQL_KEYS_MAX && t->keys[by.iColumn].ascends;
-        if (!ascends || by.desc != info->aOrderBy[0].desc)
+        if (!column_ascends(t, info, by.iColumn) || by.desc != info->aOrderBy[0].desc)
             return false;
     }
     return can_reverse || !info->aOrderBy[0].desc;

@@ -24,8 +24,10 @@ struct sql_options {
 /* A column by which the library can select. */
 struct sql_key {
     enum { SQL_NO_KEY, SQL_NUMBER, SQL_NAME, SQL_PATTERN } kind;
-    double share; /* of the work that is left if its value is known: a guess, for the order of joins */
-    bool ascends; /* it never decreases from row to row, and the table can be read backwards */
+    double share;           /* of the work that is left if its value is known: a guess, for the order of joins */
+    bool ascends;           /* it never decreases from row to row, and the table can be read backwards */
+    bool ascends_in_stream; /* the same among the rows of one stream */
+    bool is_stream;         /* the column names that stream */
 };
 
 /* The values that a key may have. */

@@ -60,6 +60,18 @@ warns() {
     assert_output 0
 }
 
+@test "the newest versions of a stream are complete without the oldest ones" {
+    local all="esdb_events('s')"
+    esdb-scavenge -q --keep 2 --no-require-snapshot a
+    warns 0 "SELECT version FROM $all WHERE stream_id = 'a' ORDER BY version DESC LIMIT 1" \
+        "SELECT max(version) FROM $all WHERE stream_id = 'a'"
+    assert_output $'2\n2'
+    warns 1 "SELECT version FROM $all WHERE stream_id = 'a' ORDER BY version DESC LIMIT 3"
+    warns 1 "SELECT version FROM $all WHERE stream_id = 'a' ORDER BY version LIMIT 1"
+    warns 1 "SELECT version FROM $all WHERE stream_id IN ('a', 'b') ORDER BY version"
+    assert_output $'0\n1\n1\n2'
+}
+
 @test "the warning reaches SQLite's log, and a program that runs several statements at once" {
     esdb-scavenge -q --keep 1 --no-require-snapshot a
     warns 1 '.log stdout' "SELECT count(*) FROM esdb_events('s')"
