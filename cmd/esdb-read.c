@@ -275,11 +275,12 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
     struct esdb_event e;
     esdb_cursor *stored = NULL;
     esdb_archive_cursor *merged = NULL;
+    const bool has_start = cmd_has("from") || (cmd_has("versions") && q->from_version > 0);
     int status = 0, failed, rc;
 
     out->writes_behind = true;
     begin_progress(db, q, a);
-    if (cmd_has("from") && !a->with_archive && q->as_of == UINT64_MAX) /* those two have stricter checks */
+    if (has_start && !a->with_archive && q->as_of == UINT64_MAX) /* those two have stricter checks */
         cmd_warn_of_removals(db, q);
     rc = esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &stored, &err); /* report_select() sums them up */
     if (rc == 0)

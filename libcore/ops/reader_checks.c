@@ -2,6 +2,7 @@
 #include "libcore/ops/reader_checks.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "format/system_streams.h"
 #include "format/text/compare.h"
@@ -11,12 +12,27 @@
 
 #define WATCH_MS 1000
 
+static bool may_be_pattern(struct esdb_text name) {
+    return memchr(name.at, '*', name.len) || memchr(name.at, '?', name.len) || memchr(name.at, '\\', name.len);
+}
+
+/* The usual case for a reader that continues at a version, which need not search the removals of all streams. */
+static bool begins_within_stream(esdb *db, const struct esdb_query *q) {
+    struct esdb_stream_info info;
+
+    return q->from_version > 0 && q->stream_count == 1 && !(q->flags & (ESDB_ALL | ESDB_REGEX)) &&
+           (q->flags & ESDB_LITERAL || !may_be_pattern(q->streams[0])) &&
+           esdb_stream_info(db, q->streams[0], &info, NULL) == 0 && (uint64_t)info.first_version <= q->from_version;
+}
+
 /* A cursor reports removals before its first event, whatever its filters. */
 int es_check_bare_position(esdb *db, const struct esdb_query *q, struct esdb_error *err) {
     struct esdb_query none = *q;
     struct esdb_event e;
     esdb_cursor *cursor;
 
+    if (begins_within_stream(db, q))
+        return 0;
     none.flags &= ~(unsigned)(ESDB_REVERSE | ESDB_UPCAST);
     none.select = fmt_text(NULL);
     none.limit = 0;

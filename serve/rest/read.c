@@ -48,7 +48,9 @@ bool sv_warn_of_removals(struct http_request *r, const struct esdb_query *q) {
     const char *from = sv_parameter(r, "from");
     struct esdb_error err = {0};
     uint64_t position;
-    int rc = from && es_parse_position(from, &position, NULL) == 0 ? es_check_bare_position(r->db, q, &err) : 0;
+    const bool has_start =
+        (from && es_parse_position(from, &position, NULL) == 0) || (sv_parameter(r, "versions") && q->from_version > 0);
+    int rc = has_start ? es_check_bare_position(r->db, q, &err) : 0;
     char text[ES_UNIX_TIME_WARNING_ROOM];
 
     if (rc == ESDB_EINCOMPLETE)

@@ -4,6 +4,17 @@
 load ../lib/load
 load counted
 
+@test "--versions warns if retention has removed some of them" {
+    put a 1 6
+    scavenge --keep 2 a
+    for selection in a 'a*'; do
+        run_split esdb-read "$selection" --versions 3.. --count
+        assert_regex "$status $output $stderr" '^0 2 esdb-read: warning: a: retention removed events up to version 3'
+        run_split esdb-read "$selection" --versions 4.. --count
+        assert_equal "$status $output $stderr" '0 2 '
+    done
+}
+
 @test "--with-archive names archived versions that are missing, if the query needs them" {
     put a 1 100
     put b 1 5
