@@ -436,6 +436,11 @@ static enum verdict reduce_line(struct esdb_text line) {
     if (!jv_is_valid(state))
         return FAILED;
     begin_input(whole_len);
+    if (has_nan(jv_copy(state))) { /* it would be printed as null */
+        jv_free(state);
+        set_string("the state would contain NaN (not a number), which JSON cannot represent");
+        return FAILED;
+    }
     add_output(state);
     return YES;
 }

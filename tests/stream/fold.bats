@@ -394,6 +394,13 @@ put() {
     assert_equal "$status" 2
 }
 
+@test "--reduce: NaN is refused, and does not become null" {
+    put a '{"n":4}' '{"n":-4}' '{"n":9}'
+    run_split esdb-fold --reduce '.sum += ($event.data.n | sqrt)' a
+    assert_equal "$status $output" '8 '
+    assert_regex "$stderr" '^esdb-fold: a: version 1 .*the state would contain NaN'
+}
+
 @test "--reduce: a state deeper than jq reads is refused, the same with and without a snapshot" {
     events 300 a | esdb-append -q
     local program want
