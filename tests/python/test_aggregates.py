@@ -4,6 +4,7 @@ Each event has a number as its data, and a state is the list of the numbers so f
 
 import asyncio
 import contextlib
+import json
 import os
 import random
 import shlex
@@ -95,6 +96,21 @@ def test_the_snapshot_of_a_fold_lets_retention_remove_nothing_that_a_load_needs(
     assert state(store.load_aggregate('a')) == [0, 1, 2, 3, 4]
 
 
+@pytest.mark.parametrize('own', [0, 2, 3])
+def test_pruning_spares_the_snapshot_that_a_load_needs(esdb_store, own):
+    store = esdb_store
+    for number in range(5):
+        add(store, number)
+        if number == own:
+            save(store, store.load_aggregate('a'))
+        store.fold('a', reduce='. + 1', init=0, save_every=1)
+    for _ in range(2):
+        tool(store, 'esdb-snapshot prune --keep 1 a')
+        listed = subprocess.check_output(['esdb-snapshot', 'list', '-S', store.path, 'a'])
+        assert sorted(json.loads(line)['version'] for line in listed.splitlines()) == [own, 4]
+        assert store.load_aggregate('a').snapshot == (list(range(own + 1)), own)
+
+
 def test_an_erasure_takes_the_snapshot_that_stood_for_archived_events(store, tmp_path):
     elsewhere = tmp_path / 'elsewhere'
     tool(store, f'esdb-scavenge -q --keep 3 --archive={elsewhere} a')
@@ -134,6 +150,20 @@ def test_upcasting(store):
     assert state(store.load_aggregate('a', upcast=True)) == [1, 11, 21, 31, 41]
     tool(store, 'esdb-scavenge -q --keep 1 a')
     assert raises(Incomplete, store.load_aggregate, 'a', upcast=True).match('was made with other schemas')
+
+
+def test_a_snapshot_of_a_later_version_depends_on_the_types_that_were_not_loaded(store):
+    read_at = store.load_aggregate('a', upcast=True).read_at
+    store.append('a', NewEvent('New', 5))
+    store.save_snapshot('a', [0, 1, 2, 3, 4, 5], 5, read_at=read_at)
+    assert store.load_aggregate('a', upcast=True).events == []
+    tool(store, "esdb-schema register -q New --version 2 --step-jq '1=.data *= 10'")
+    assert state(store.load_aggregate('a', upcast=True)) == [0, 1, 2, 3, 4, 50]
+
+
+def test_read_at_of_another_stream_is_refused(store):
+    read_at = store.load_aggregate('b').read_at
+    assert raises(libesdb.UsageError, store.save_snapshot, 'a', [], 4, read_at=read_at).match('another stream')
 
 
 def test_a_snapshot_from_elsewhere_serves_until_a_schema_changes(store):
