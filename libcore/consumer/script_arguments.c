@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "libcore/consumer/script_quotes.h"
+#include "libcore/os/c_locale.h"
 
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define DIGITS "0123456789"
@@ -323,8 +324,9 @@ static bool is_intricate(const char *script) {
                                         "\n.",    "'''",      "\"\"\"", "f'",      "f\""};
 
     for (size_t i = 0; i < sizeof signs / sizeof *signs; i++)
-        if (strcasestr(script, signs[i]))
-            return true;
+        for (const char *at = script; *at; at++)
+            if (es_strncasecmp(at, signs[i], strlen(signs[i])) == 0)
+                return true;
     return script[0] == '.'; /* a command of sqlite3 */
 }
 

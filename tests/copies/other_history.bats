@@ -132,7 +132,7 @@ orders_of() {
     orders 3
     esdb-backup -q --copy bk
     cp -a recent/. shop
-    orders 101 102
+    orders 101 102 103
     lines 8
     esdb-scavenge -q --keep 0 --no-require-snapshot orders log
     run -3 esdb-backup -q --copy bk

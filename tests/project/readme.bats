@@ -135,7 +135,7 @@ README.md: no link to docs/d.md'
 @test "options, tools and make targets named in the pages exist" {
     needs_built esdb-raftd esdb-httpd
     local tool target
-    (cd "$REPO" && cat README.md docs/*/*.md) | sed 's/--skip-old-files//; s/--l2c//' >text # options of tar and Miller
+    (cd "$REPO" && cat README.md docs/*/*.md) | sed 's/--skip-old-files//; s/--l2c//; s/--checked//; s/--file\>//' >text # of tar, Miller, a recipe and journalctl
     for tool in "$BUILD_DIR"/bin/*; do "$tool" --help; done | grep -o -e '--[a-z][a-z-]*' | sort -u >options
     run comm -13 options <(grep -v 'curl \|apt-get\|podman \|kubectl \|pkg-config\|systemctl\|with_value\|tests/bench/' text | grep -o -e '--[a-z][a-z-]*' | sort -u)
     assert_output ''
