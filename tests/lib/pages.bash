@@ -99,6 +99,7 @@ run_examples() {
         esac
         run timeout 60 bash -c "set -o pipefail; $command" </dev/null
         [ "$status" -eq 0 ] || fail "$1: $command: status $status: $output"
+        [[ $output != *": warning: "* ]] || fail "$1: $command: $output"
         count=$((count + 1))
     done 3< <(examples "$1")
     [ "$count" -gt 0 ] || fail "$1 has no examples"
