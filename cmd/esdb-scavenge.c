@@ -20,7 +20,6 @@
 static const struct cmd_tool tool = {
     .name = "esdb-scavenge",
     .synopsis = "[options] [PATTERN...]\n"
-                "--compact-only [options]\n"
                 "--apply FILE [options]\n"
                 "--erase EVENT_ID [--source URI] [--reason TEXT] [options]\n"
                 "--erase-selected FILTER... [options] PATTERN...|--all",

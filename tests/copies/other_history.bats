@@ -131,7 +131,7 @@ orders_of() {
     cp -a shop recent
     orders 3
     esdb-backup -q --copy bk
-    cp -a recent/. shop
+    cp -af recent/. shop
     orders 101 102 103
     lines 8
     esdb-scavenge -q --keep 0 --no-require-snapshot orders log

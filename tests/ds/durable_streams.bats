@@ -382,6 +382,7 @@ is_gone() {
     assert_equal "$(header Esdb-Message)" ''
 }
 
+# bats test_tags=connection
 @test "a read that cannot keep a stream alive warns the client, and the operator once" {
     jq -nc '{stream_id: "$ds:s", event_type: "$ds-state", epoch_us: ((now - 1200) * 1e6 | floor),
         data: {first: 0, created: 1, content_type: "text/plain", ttl: 3600}}' | esdb-append -q --system --preserve

@@ -5,7 +5,6 @@
 /* Fuzz targets are not linked with the tools' code. */
 #include "cmd/config/config_file.c"
 #include "cmd/config/config_keys.c"
-#include "cmd/config/spelling.c"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -87,7 +87,7 @@ keep() { esdb-scavenge -q --no-require-snapshot --keep "$@" u; }
     keep 1
     run -0 esdb-verify shop
     refute_output --partial 'are missing'
-    cp shop/log/0000000000000001.{log,idx} before/log/
+    cp -f shop/log/0000000000000001.{log,idx} before/log/
     run esdb-verify before
     assert_output --regexp 'u: versions 0 to [0-9]+ are missing, and no removal is on record'
 }
