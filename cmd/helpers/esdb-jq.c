@@ -416,7 +416,8 @@ static jv reduce_one(jv state, struct esdb_text json) {
  * earlier state has a large number that may have been rounded. The processor tells whether anything was rounded. Fractions
  * nearly always are, so the search may visit only as many values as the line has bytes: it must not take quadratic time. */
 static enum verdict reduce_line(struct esdb_text line) {
-    size_t whole_len = line.len, visits_left = line.len;
+    const size_t whole_len = line.len;
+    size_t visits_left = whole_len;
     struct esdb_text first = take_text(&line);
 
     begin_input(first.len);

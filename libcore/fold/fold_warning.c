@@ -191,7 +191,7 @@ static int warn_of_deletion(const struct removal_search *search, const struct es
     const struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
     struct es_fold_warning *w = &search->fold->warning;
     struct es_stream_tombstones then, now;
-    int64_t last;
+    int64_t last = -1;
     if (!es_stream_filter_wants(search->streams, stream))
         return 0;
     int rc = es_tombstones_of(search->db, stream, search->range->from_position, &then, search->err);

@@ -7,7 +7,7 @@
 #define DEPTH_MAX 256u /* a deeper state is refused anyway */
 
 static bool is_large(double n) {
-    return n >= 0x1p53 || n <= -0x1p53;
+    return fabs(n) >= 9007199254740992.0;
 }
 
 static bool is_nan(double n) {
