@@ -7,6 +7,10 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+void cmd_message(const char *format, ...) {
+    (void)format;
+}
+
 static const struct crypt_key only_key = {.id = "the id of the only key", .cipher_key = {1}, .nonce_key = {2}};
 
 /* Stands in for the key directory. The first byte of the hash says whether the key is destroyed or missing. */
