@@ -1,5 +1,6 @@
 #include "libcore/backup/backup_source.h"
 
+#include <errno.h>
 #include <stdlib.h>
 
 #include "libcore/backup/backup_kind.h"
@@ -53,7 +54,8 @@ int es_backup_manifest(struct es_backup_source *s, struct es_buffer *out) {
     m->end_position = s->r.end_position = s->end.position;
     m->end_checksum = s->end.checksum;
     m->last_epoch_us = s->r.last_epoch_us = s->end.last_epoch_us;
-    m->end_listed = es_backup_ends_add(s->db, &(struct es_listed_end){m->end_index, m->end_checksum}, 1);
+    s->listing_error = es_backup_ends_add(s->db, &(struct es_listed_end){m->end_index, m->end_checksum}, 1);
+    m->end_listed = s->listing_error == 0;
     es_backup_ends_get(s->db, &m->known_ends);
     return es_manifest_print(m, out);
 }
@@ -63,6 +65,10 @@ int es_backup_finish(struct es_backup_source *s, int rc, struct esdb_backup_resu
     es_manifest_release(&s->manifest);
     if (rc >= 0)
         *out = s->r;
+    if (rc >= 0 && (es_is_full(s->listing_error) || s->listing_error == -EIO))
+        es_notice("warning: %s: could not record this backup in the store: %s; if an older copy of the store is put "
+                  "back, a later backup may overwrite this one, so back up again once the store's disk can be written",
+                  s->db->path, esdb_strerror(s->listing_error));
     if (rc == 0 && s->lacking_archives > 0)
         return es_fail(err, ESDB_EINCOMPLETE, ES_LACKS_ARCHIVES);
     return rc;

@@ -19,6 +19,7 @@ struct es_backup_source {
     struct es_backup_manifest manifest;
     struct esdb_backup_result r;
     size_t lacking_archives;
+    int listing_error; /* why the store has not listed the end */
 };
 
 /* Call es_backup_finish() in any case. */
@@ -33,7 +34,8 @@ size_t es_backup_settings(const struct es_backup_source *s, char *text, size_t r
 /* After the last segment: lists the end in the store, and completes and prints the manifest. 0 or -ENOMEM. */
 int es_backup_manifest(struct es_backup_source *s, struct es_buffer *out);
 
-/* Releases s, and sets *out unless rc is an error. Returns rc, or ESDB_EINCOMPLETE if the backup lacks archives. */
+/* Releases s, and sets *out unless rc is an error. Returns rc, or ESDB_EINCOMPLETE if the backup lacks archives.
+ * Warns if the store's disk kept it from listing the end. */
 int es_backup_finish(struct es_backup_source *s, int rc, struct esdb_backup_result *out, struct esdb_error *err);
 
 #endif

@@ -50,29 +50,32 @@ static size_t find_slot(const struct list *list, struct es_listed_end wanted) {
     return list->count < ENDS_MAX ? list->count : oldest;
 }
 
-static bool write_slot(int fd, struct list *list, size_t slot, struct es_listed_end end) {
+static int write_slot(int fd, struct list *list, size_t slot, struct es_listed_end end) {
     list->at[slot] = end;
     list->count += slot == list->count;
-    return es_pwrite(fd, &end, sizeof end, slot * sizeof end) == 0;
+    return es_pwrite(fd, &end, sizeof end, slot * sizeof end);
 }
 
 /* The file and its folder may be new. */
-static bool sync_names(const esdb *db) {
+static int sync_names(const esdb *db) {
     int folder = es_opendirat(db->dir, ES_RECORD_FOLDER);
-    const bool is_synced = folder >= 0 && es_fsync(folder) == 0 && es_fsync(db->dir) == 0;
+    const int rc = folder < 0 ? folder : es_fsync(folder);
     es_close(&folder);
-    return is_synced;
+    return rc < 0 ? rc : es_fsync(db->dir);
 }
 
-bool es_backup_ends_add(const esdb *db, const struct es_listed_end *ends, size_t count) {
+int es_backup_ends_add(const esdb *db, const struct es_listed_end *ends, size_t count) {
     struct list list;
-    int fd = keeps_list(db) ? es_record_lock(db, NAME) : -1;
-    bool is_listed = fd >= 0 && read_list(fd, &list) == 0;
-    for (size_t i = 0; is_listed && i < count; i++)
-        is_listed = write_slot(fd, &list, find_slot(&list, ends[i]), ends[i]);
-    is_listed = is_listed && es_fsync(fd) == 0 && sync_names(db);
+    int fd = keeps_list(db) ? es_record_lock(db, NAME) : -ENOTSUP;
+    int rc = fd < 0 ? fd : read_list(fd, &list);
+    for (size_t i = 0; rc == 0 && i < count; i++)
+        rc = write_slot(fd, &list, find_slot(&list, ends[i]), ends[i]);
+    if (rc == 0)
+        rc = es_fsync(fd);
+    if (rc == 0)
+        rc = sync_names(db);
     es_close(&fd);
-    return is_listed;
+    return rc;
 }
 
 void es_backup_ends_get(const esdb *db, struct es_buffer *out) {
@@ -97,7 +100,8 @@ static void take_off(const esdb *db, struct es_listed_end end) {
     int fd = es_record_lock(db, NAME);
     if (fd >= 0 && read_list(fd, &list) == 0) {
         const size_t slot = find_slot(&list, end);
-        if (slot < list.count && is_same(list.at[slot], end) && write_slot(fd, &list, slot, (struct es_listed_end){0}))
+        if (slot < list.count && is_same(list.at[slot], end) &&
+            write_slot(fd, &list, slot, (struct es_listed_end){0}) == 0)
             (void)es_fsync(fd);
     }
     es_close(&fd);

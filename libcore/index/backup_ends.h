@@ -12,9 +12,9 @@ struct es_listed_end {
     uint64_t index, checksum; /* index 0: the slot is free */
 };
 
-/* Lists frames durably; call it before the backup is committed. Returns false if it could not, as for a user who may only
+/* Lists frames durably; call it before the backup is committed. Returns an error if it could not, as for a user who may only
  * read the store. The backup must then not say that it is listed. */
-bool es_backup_ends_add(const esdb *db, const struct es_listed_end *ends, size_t count);
+int es_backup_ends_add(const esdb *db, const struct es_listed_end *ends, size_t count);
 
 /* Adds the list to a buffer of struct es_listed_end. Nothing is added if it cannot be read. */
 void es_backup_ends_get(const esdb *db, struct es_buffer *out);
