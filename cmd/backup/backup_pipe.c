@@ -150,7 +150,9 @@ static int write_file(esdb *db, struct archive *a, const char *file, const char 
     if (status != 0)
         return status;
     remove_on_signal(temporary);
-    status = write_archive(db, a, name, r);
+    status = cmd_backup_check_earlier_tar(db, file);
+    if (status == 0)
+        status = write_archive(db, a, name, r);
     int rc = -ECANCELED;
     if (status == 0)
         rc = fsync(a->fd) == 0 ? 0 : -errno;

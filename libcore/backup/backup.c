@@ -29,7 +29,6 @@
 
 #define ATTEMPTS 20 /* a backup starts over if compaction overtakes it */
 #define TRIES 3     /* compaction may rewrite a segment while it is copied */
-#define KEEP_IT "it may have events that the store has lost, so keep it, and back up to another directory"
 
 struct backup {
     esdb *db;
@@ -89,30 +88,33 @@ static int end_before(struct backup *b, uint64_t name, struct es_log_end *out) {
     return rc == 0 ? es_log_end_before(b->db, name, out, b->err) : rc;
 }
 
+static int refuse(struct backup *b, enum es_backup_relation relation) {
+    return es_refuse_backup(b->place.path, relation, "directory", b->err);
+}
+
 /* Checks that every frame of the earlier backup is in this log. The checksum chain covers all frames before the
  * compared one: the last segment is compared by its last frame, the others by the headers of the segments after
  * them. */
 static int check_history(struct backup *b) {
-    static const char other[] = "is a backup of another history, not of this store; " KEEP_IT;
     size_t n = es_manifest_count(&b->was);
     if (memcmp(b->was.store_id, b->db->settings.user.store_id, sizeof b->was.store_id) != 0)
-        return fail(b, ESDB_ECONFLICT, "is a backup of another store");
+        return refuse(b, ES_BACKUP_OF_OTHER_STORE);
     if (b->was.end_index > b->from.visible.index)
-        return fail(b, ESDB_ECONFLICT, "is ahead of the store, so it is a backup of another history; " KEEP_IT);
+        return refuse(b, ES_BACKUP_AHEAD);
     for (size_t i = 0; i < n; i++) {
         const struct es_backup_segment *s = es_manifest_segment(&b->was, i);
         size_t nth = es_segments_before(b->from.names, b->from.count, s->name);
         if (nth == b->from.count || b->from.names[nth] != s->name) {
             if (es_segment_is_covered(b->db, s->name))
                 continue;
-            return fail(b, ESDB_ECONFLICT, other);
+            return refuse(b, ES_BACKUP_OF_OTHER_HISTORY);
         }
         struct es_log_end before;
         int rc = end_before(b, s->name, &before);
         if (rc < 0)
             return rc;
         if (i > 0 && before.checksum != es_manifest_segment(&b->was, i - 1)->checksum)
-            return fail(b, ESDB_ECONFLICT, other);
+            return refuse(b, ES_BACKUP_OF_OTHER_HISTORY);
     }
     struct es_frame_at end;
     int rc = es_frame_by_index(b->db, b->was.end_index, &end, b->err);
@@ -128,11 +130,7 @@ static int check_history(struct backup *b) {
     if (verdict ==
         ES_HISTORY_UNKNOWN) /* only then is more than the manifest needed, so a damaged backup can be replaced */
         rc = es_compare_with_backup_at(b->db, &(struct es_target){.where = b->place.path}, &relation, b->err);
-    if (rc == 0 && relation == ES_BACKUP_FORGOTTEN)
-        return fail(
-            b, ESDB_ECONFLICT,
-            "the store does not remember making this backup, as after it went back to an older state; " KEEP_IT);
-    return rc < 0 || relation == ES_BACKUP_OF_STORE ? rc : fail(b, ESDB_ECONFLICT, other);
+    return rc < 0 || relation == ES_BACKUP_OF_STORE ? rc : refuse(b, relation);
 }
 
 /* Selects the segments of the earlier backup to reread, continuing after those of the last time. */

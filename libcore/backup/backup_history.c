@@ -13,7 +13,6 @@
 
 #include "libcore/backup/backup_removals.h"
 #include "libcore/backup/intact_frames.h"
-#include "libcore/index/backup_ends.h"
 #include "libcore/index/history.h"
 #include "libcore/log/read_horizon.h"
 
@@ -29,7 +28,7 @@ static struct es_history_point point_of(const struct es_backup_reader *b, struct
                                      .index = end.index,
                                      .position = end.position,
                                      .checksum = end.checksum,
-                                     .unknown_bits = b->dir < 0 ? ~ES_CHAIN(UINT64_MAX) : 0,
+                                     .unknown_bits = b->dir < 0 && !b->unpack ? ~ES_CHAIN(UINT64_MAX) : 0,
                                      .last_epoch_us = end.last_epoch_us};
 }
 
@@ -141,4 +140,31 @@ int es_compare_with_backup_at(esdb *db, const struct es_target *t, enum es_backu
         rc = es_compare_with_backup(db, &b, out, err);
     es_backup_reader_release(&b);
     return rc;
+}
+
+bool es_store_confirms_end(esdb *db, struct es_listed_end end) {
+    struct es_frame_at at;
+    struct es_horizon h;
+    if (end.index == 0)
+        return true;
+    if (es_horizon_all(db, &h, NULL) < 0 || end.index > h.index || es_frame_by_index(db, end.index, &at, NULL) < 0)
+        return false;
+    if (at.last_index == end.index)
+        return at.checksum == end.checksum;
+    return at.last_index > end.index && es_backup_end_is_listed(db, end);
+}
+
+int es_refuse_backup(const char *where, enum es_backup_relation relation, const char *kind, struct esdb_error *err) {
+    static const char *const reasons[] = {
+        [ES_BACKUP_AHEAD] = "is ahead of the store, so it is a backup of another history",
+        [ES_BACKUP_FORGOTTEN] =
+            "the store does not remember making this backup, as after it went back to an older state",
+        [ES_BACKUP_OF_OTHER_HISTORY] = "is a backup of another history, not of this store",
+    };
+    assert(relation != ES_BACKUP_OF_STORE);
+    if (relation == ES_BACKUP_OF_OTHER_STORE)
+        return es_fail(err, ESDB_ECONFLICT, "%s: is a backup of another store", where);
+    return es_fail(err, ESDB_ECONFLICT,
+                   "%s: %s; it may have events that the store has lost, so keep it, and back up to another %s", where,
+                   reasons[relation], kind);
 }

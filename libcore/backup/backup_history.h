@@ -2,7 +2,14 @@
 #ifndef ES_BACKUP_BACKUP_HISTORY_H
 #define ES_BACKUP_BACKUP_HISTORY_H
 
+#include <inttypes.h>
+
 #include "libcore/backup/backup_reader.h"
+#include "libcore/index/backup_ends.h"
+
+/* The first line of store.yaml in a tar archive: the index and checksum of the last frame. FORMAT.md section 2. */
+#define ES_END_NOTE "# backup end: %016" PRIx64 " %016" PRIx64 "\n"
+#define ES_END_NOTE_SIZE sizeof "# backup end: 0123456789abcdef 0123456789abcdef\n"
 
 enum es_backup_relation {
     ES_BACKUP_OF_STORE,  /* the store has every event of it, or records its removal */
@@ -25,5 +32,11 @@ int es_compare_with_backup_at(esdb *db, const struct es_target *t, enum es_backu
 struct es_frame_at;
 int es_compare_frames_with_backup(esdb *db, struct es_backup_reader *b, const struct es_frame_at *at, bool *is_same,
                                   struct esdb_error *err);
+
+/* Returns whether the store has a backup's last frame, or has removed it and remembers making that backup. False proves nothing. */
+bool es_store_confirms_end(esdb *db, struct es_listed_end end);
+
+/* Says why the backup at `where` must not be replaced. `kind` is "directory" or "file". Returns ESDB_ECONFLICT. */
+int es_refuse_backup(const char *where, enum es_backup_relation relation, const char *kind, struct esdb_error *err);
 
 #endif

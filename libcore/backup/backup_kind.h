@@ -4,6 +4,8 @@
 
 #include "libcore/esdb.h"
 
+#define ES_BACKUP_MANIFEST "backup.manifest"
+#define ES_MANIFEST_SIZE_MAX (1u << 30) /* over ten million segments and archives */
 #define ES_LACKS_ARCHIVES "the backup has the whole log, but lacks archived events; run esdb-verify on the store"
 
 enum es_backup_kind {

@@ -14,7 +14,6 @@
 #include "libcore/index/backup_ends.h"
 #include "libcore/os/calls.h"
 
-#define SIZE_MAX_MANIFEST (1u << 30) /* over ten million segments and archives */
 #define LINE_MAX_MANIFEST 160
 
 static const char no_memory[] = "no memory";
@@ -214,7 +213,7 @@ int es_manifest_load(int dir, const char *path, struct es_backup_manifest *out, 
         return es_fail(err, ESDB_EUSAGE, "%s: is not a backup (it has no " ES_BACKUP_MANIFEST ")", path);
     if (fd < 0)
         return es_fail_open(err, fd, path, ES_BACKUP_MANIFEST);
-    size_t size = (uint64_t)st.st_size > SIZE_MAX_MANIFEST ? SIZE_MAX_MANIFEST : (size_t)st.st_size;
+    size_t size = (uint64_t)st.st_size > ES_MANIFEST_SIZE_MAX ? ES_MANIFEST_SIZE_MAX : (size_t)st.st_size;
     char *text = malloc(size + 1);
     ssize_t n = text ? es_pread(fd, text, size, 0) : -ENOMEM;
     es_close(&fd);

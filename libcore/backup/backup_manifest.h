@@ -3,10 +3,9 @@
 #ifndef ES_BACKUP_MANIFEST_H
 #define ES_BACKUP_MANIFEST_H
 
+#include "libcore/backup/backup_kind.h"
 #include "libcore/base/buffer.h"
 #include "libcore/files/handle.h"
-
-#define ES_BACKUP_MANIFEST "backup.manifest"
 
 /* A segment in the backup. */
 struct es_backup_segment {

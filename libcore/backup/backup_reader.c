@@ -68,6 +68,13 @@ static int follow_directory(struct es_backup_reader *b, struct esdb_error *err) 
     return rc < 0 ? es_fail(err, rc, "%s", b->where) : held.st_ino != named.st_ino;
 }
 
+static void take_manifest(struct es_backup_reader *b, const struct es_backup_manifest *m) {
+    b->end = (struct es_log_end){m->end_index, m->end_position, m->end_checksum, m->last_epoch_us};
+    b->is_end_listed = m->end_listed > 0;
+    for (size_t i = 0; i < es_manifest_count(m); i++)
+        es_buffer_add(&b->segments, &es_manifest_segment(m, i)->name, sizeof(uint64_t));
+}
+
 static int read_directory(struct es_backup_reader *b, struct esdb_error *err) {
     struct es_backup_manifest m = {0};
     int rc = es_manifest_load(b->dir, b->where, &m, err);
@@ -76,10 +83,8 @@ static int read_directory(struct es_backup_reader *b, struct esdb_error *err) {
     if (rc == 0 && (memcmp(m.store_id, b->settings.user.store_id, sizeof m.store_id) != 0 ||
                     m.incarnation != b->settings.incarnation))
         rc = es_fail(err, ESDB_ECORRUPT, "%s/store.yaml: does not match the backup's manifest", b->where);
-    b->end = (struct es_log_end){m.end_index, m.end_position, m.end_checksum, m.last_epoch_us};
-    b->is_end_listed = m.end_listed > 0;
-    for (size_t i = 0; rc == 0 && i < es_manifest_count(&m); i++)
-        es_buffer_add(&b->segments, &es_manifest_segment(&m, i)->name, sizeof(uint64_t));
+    if (rc == 0)
+        take_manifest(b, &m);
     es_manifest_release(&m);
     return rc;
 }
@@ -122,6 +127,31 @@ bool es_backup_shares_segment(const struct es_backup_reader *b, const esdb *db, 
     es_segment_path(name, ES_NAME_LOG, path);
     return b->dir >= 0 && es_fstatat(b->dir, path, &other) == 0 && es_fstatat(db->dir, path, &own) == 0 &&
            own.st_dev == other.st_dev && own.st_ino == other.st_ino;
+}
+
+/* ---- an ordinary backup in a tar archive ---- */
+
+int es_backup_reader_init_packed(struct es_backup_reader *b, const char *where, struct esdb_text manifest,
+                                 es_backup_unpack *unpack, void *context, struct esdb_error *err) {
+    *b = (struct es_backup_reader){.where = where, .dir = -1, .unpack = unpack, .context = context, .held_fd = -1};
+    struct es_backup_manifest m;
+    const char *wrong = es_manifest_parse(manifest.at, manifest.len, &m);
+    if (wrong)
+        return es_fail(err, ESDB_ECORRUPT, "%s: " ES_BACKUP_MANIFEST ": %s", where, wrong);
+    memcpy(b->settings.user.store_id, m.store_id, sizeof m.store_id);
+    b->settings.incarnation = m.incarnation;
+    take_manifest(b, &m);
+    es_manifest_release(&m);
+    return b->segments.failed ? es_fail(err, -ENOMEM, "%s", where) : 0;
+}
+
+static int unpack_file(struct es_backup_reader *b, const char *path, struct esdb_error *err) {
+    int copy = es_scratch_file();
+    const int rc = copy < 0 ? copy : b->unpack(b->context, path, copy);
+    if (rc == 0)
+        return copy;
+    es_close(&copy);
+    return es_fail_temporary(rc, err);
 }
 
 /* ---- a continuous backup ---- */
@@ -330,6 +360,6 @@ int es_backup_get_segment(struct es_backup_reader *b, uint64_t name, struct esdb
     es_close(&b->held_fd);
     es_segment_path(name, ES_NAME_LOG, path);
     b->held = name;
-    b->held_fd = get_file(b, path, err);
+    b->held_fd = b->unpack ? unpack_file(b, path, err) : get_file(b, path, err);
     return b->held_fd;
 }

@@ -9,6 +9,9 @@
 
 #include "libcore/backup/target_manifest.h"
 
+/* Writes what is readable of a file of a packed backup into the empty file `copy`. Returns 0, or the error of writing. */
+typedef int es_backup_unpack(void *context, const char *path, int copy);
+
 struct es_backup_reader {
     const char *where;       /* borrowed */
     struct es_target target; /* its history is the chosen one */
@@ -21,7 +24,9 @@ struct es_backup_reader {
     bool is_end_listed;        /* backup_ends.h */
     struct es_buffer segments; /* uint64_t: their names, ascending */
     /* internal */
-    int dir; /* -1: it is continuous */
+    int dir;                  /* -1: it is continuous or packed */
+    es_backup_unpack *unpack; /* NULL: it is not packed */
+    void *context;
     bool lists_pieces;
     uint64_t held; /* the segment that was opened last */
     int held_fd;
@@ -37,6 +42,11 @@ bool es_is_continuous(const char *where);
 int es_backup_reader_init(struct es_backup_reader *b, const struct es_target *t, bool lists_pieces,
                           struct esdb_error *err);
 void es_backup_reader_release(struct es_backup_reader *b);
+
+/* The same for an ordinary backup in a tar archive, which the caller reads. Its history is chosen already. It offers only segments,
+ * and of the settings only the store's id and incarnation. ESDB_ECORRUPT: the text is no intact manifest. */
+int es_backup_reader_init_packed(struct es_backup_reader *b, const char *where, struct esdb_text manifest,
+                                 es_backup_unpack *unpack, void *context, struct esdb_error *err);
 
 /* Adds the ids of the histories to `out`, the furthest first. An ordinary backup has one, whose id is 0. ESDB_EUSAGE: the
  * target has none. */

@@ -8,10 +8,13 @@
 #include "format/checksum.h"
 #include "libcore/archive/archive.h"
 #include "libcore/backup/backup_archives.h"
+#include "libcore/backup/backup_history.h"
 #include "libcore/base/tar.h"
+#include "libcore/index/bookmark.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/clock.h"
 
+#define SETTINGS_SIZE 1024
 #define PIECE (1u << 20)
 #define NAME_MAX_TAR 60u /* of the directory, so that paths fit into a tar header */
 
@@ -110,17 +113,29 @@ static int put_manifest(struct stream *s) {
 
 /* If the store has gained a feature meanwhile, a second store.yaml replaces the first on extraction. */
 static int update_settings(struct stream *s, const char *written) {
-    char text[1024];
+    char text[SETTINGS_SIZE];
     size_t len = es_backup_settings(&s->from, text, sizeof text);
     return strcmp(text, written) == 0 ? 0 : put_file(s, "store.yaml", 0600, text, len);
 }
 
+/* The note tells a later run what the archive holds, so that it need not read as far as the manifest. */
+static int put_settings(struct stream *s, const char *settings) {
+    char text[ES_END_NOTE_SIZE + SETTINGS_SIZE];
+    struct es_frame_at end = {0};
+    const uint64_t index = s->from.visible.index;
+    const int rc = index > 0 ? es_frame_by_index(s->from.db, index, &end, s->err) : 0;
+    if (rc < 0)
+        return rc;
+    snprintf(text, sizeof text, ES_END_NOTE "%s", index, end.checksum, settings);
+    return put_file(s, "store.yaml", 0600, text, strlen(text));
+}
+
 static int put_all(struct stream *s) {
-    char text[1024];
-    size_t len = es_backup_settings(&s->from, text, sizeof text);
+    char text[SETTINGS_SIZE];
+    es_backup_settings(&s->from, text, sizeof text);
     int rc = put_directory(s, "");
     if (rc == 0)
-        rc = put_file(s, "store.yaml", 0600, text, len);
+        rc = put_settings(s, text);
     if (rc == 0)
         rc = put_directory(s, "log/");
     if (rc == 0)

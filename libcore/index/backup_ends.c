@@ -86,6 +86,13 @@ void es_backup_ends_get(const esdb *db, struct es_buffer *out) {
             es_buffer_add(out, &list.at[i], sizeof *list.at);
 }
 
+bool es_backup_end_is_listed(const esdb *db, struct es_listed_end end) {
+    struct list list;
+    (void)load_list(db, &list);
+    const size_t slot = find_slot(&list, end);
+    return slot < list.count && is_same(list.at[slot], end);
+}
+
 bool es_backup_end_is_lost(const esdb *db, struct es_listed_end end) {
     struct list list;
     const int rc = load_list(db, &list);

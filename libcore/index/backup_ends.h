@@ -19,6 +19,9 @@ int es_backup_ends_add(const esdb *db, const struct es_listed_end *ends, size_t 
 /* Adds the list to a buffer of struct es_listed_end. Nothing is added if it cannot be read. */
 void es_backup_ends_get(const esdb *db, struct es_buffer *out);
 
+/* Returns false if the list cannot be read. */
+bool es_backup_end_is_listed(const esdb *db, struct es_listed_end end);
+
 /* Returns whether a frame that was listed is known to be missing from the list, and not merely displaced by later ones. */
 bool es_backup_end_is_lost(const esdb *db, struct es_listed_end end);
 
