@@ -179,7 +179,7 @@ sqlite: $(BUILD)/esdb.so
 tools: $(call buildable,$(TOOLS)) $(LIBEXECS) $(BUILD)/libexec/esdb/esdb-rclone
 UNIT_WANTED := $(UNIT_TESTS)
 unit: $(call buildable,$(UNIT_WANTED))
-helpers: $(HELPERS) $(SHIMS) $(call buildable,$(SIM))
+helpers: $(HELPERS) $(SHIMS) $(BUILD)/faults/append-in-turns $(call buildable,$(SIM))
 fuzzers: $(FUZZERS)
 lib sqlite tools unit helpers fuzzers launchers:
 	@:
@@ -312,6 +312,8 @@ $(HELPERS): $(BUILD)/%: $$(call test_obj,$$*) $(STATIC_LIB)
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< $(STATIC_LIB) $(call static_libs,$(LIBS_lib) m)
+
+include tests/rotators/link.mk
 
 # The simulator links the driver and the real log. RAFT_LIB: another build of libraft, as scripts/raft-asserts makes it.
 RAFT_LIB ?= -l:libraft.a

@@ -1,0 +1,95 @@
+"""Chooses the programs of a seed, and when the importer runs."""
+
+from __future__ import annotations
+
+import argparse
+import collections
+import os
+import random
+import subprocess
+import tempfile
+
+from importer import Run
+from mirrors import MIRRORS, Mirror
+from verdict import Fault, Verdict
+from world import DAY, SECOND, World
+from writers import LONG_BANNER, SHORT_BANNER, WRITERS, Steady
+
+KINDS = (*WRITERS, *MIRRORS)
+LONG_NAME = 'checkout-7d9f5c6b8d-x2k4q_production_checkout-' + '0123456789abcdef' * 5
+STEMS = (('app', 'db', 'mail'), ('web1', 'web2', 'web10'), ('worker', 'worker-11', 'worker-12'), ('app', 'app-error', 'app_2'),
+         ('10.0.0.1', '10.0.0.2', '10.0.0.11'), tuple(LONG_NAME + end for end in 'abc'))
+
+
+def start_programs(world: World, only: list[str]) -> None:
+    rng = world.rng
+    kinds = [kind for kind in KINDS if not only or any(kind.startswith(wanted) for wanted in only)]
+    stems, banner = rng.choice(STEMS), rng.choice((b'', b'', b'', SHORT_BANNER, LONG_BANNER))
+    has_folders, is_uniform, kind = rng.random() < 0.2, rng.random() < 0.5, rng.choice(kinds)
+    for number in range(rng.choice((1, 2, 2, 3))):
+        kind = kind if is_uniform else rng.choice(kinds)
+        folder, stem = (f'logs/host{number}', stems[0]) if has_folders else ('logs', stems[number])
+        if kind in MIRRORS:
+            while True:
+                source = rng.choice(list(WRITERS))
+                writer = WRITERS[source](world, source, f'remote{number}', stem, banner)
+                if writer.may_be_mirrored:
+                    break
+                world.logs.pop()
+            Mirror(writer, kind, folder)
+        else:
+            writer = WRITERS[kind](world, kind, folder, stem, banner)
+            writer.log.patterns = writer.patterns()
+        world.say(f'LOG {writer.tag}: {writer.log.kind}, keeps {writer.keeps}, {writer.options}, {writer.log.patterns}')
+        world.start(writer.run())
+    share_patterns(world)
+    idle = Steady(world, 'idle', 'logs-idle', 'idle', b'')  # so that some file always matches
+    idle.log.patterns = [idle.path]
+    next(idle.open())
+    idle.put_lines(1)
+
+
+def share_patterns(world: World) -> None:
+    """The pattern of one log may match the files of another."""
+    patterns = sorted({pattern for log in world.logs for pattern in log.patterns})
+    for log in world.logs:
+        log.patterns = patterns
+
+
+def import_meanwhile(verdict: Verdict, options: argparse.Namespace, rng: random.Random) -> None:
+    world = verdict.world
+    follow_chance, kill_chance, gap = rng.choice((0, 0, 0.3, 1)), rng.choice((0, 0.3)), rng.choice((4, 8, 20))
+    earlier_runs = rng.randint(1, 5) if options.begin_with else 0
+    while world.programs:
+        for _ in range(rng.randint(1, gap)):
+            if world.programs:
+                world.step()
+        world.pass_time(int(min(world.next_time() - world.now, 2 * DAY) * rng.choice((0, 0.5, 0.999))))
+        follows = rng.random() < follow_chance
+        steps = rng.randint(0, 40) if follows else rng.randint(0, 3) if rng.random() < kill_chance else None
+        verdict.is_lenient = earlier_runs > 0
+        Run(verdict, rng, options.begin_with if earlier_runs > 0 else options.importer, follows, steps).finish()
+        earlier_runs -= 1
+    verdict.is_lenient = False
+    for pause in SECOND, 600 * SECOND, 2 * DAY:
+        world.pass_time(pause)
+        Run(verdict, rng, options.importer, False, None).finish()
+
+
+def play(options: argparse.Namespace, seed: int) -> tuple[tuple[str, str, str] | None, collections.Counter[str]]:
+    """Returns the kind, the writer and the description of the first fault, and the counts."""
+    with tempfile.TemporaryDirectory(prefix='esdb-rotators.', dir='/dev/shm' if os.access('/dev/shm', os.W_OK) else None) as work:
+        os.chdir(work)
+        subprocess.run([f'{options.tools}/esdb-init', '--segment-size', '1M', 'store'], check=True, stdout=subprocess.DEVNULL)
+        world = World(random.Random(seed), options.verbose)
+        try:
+            start_programs(world, options.only)
+            verdict = Verdict(world, options.tools)
+            import_meanwhile(verdict, options, random.Random(world.rng.random()))
+            verdict.judge_store()
+            return None, world.counts
+        except Fault as fault:
+            return (fault.kind, fault.writer, str(fault)), world.counts
+        finally:
+            world.close()
+            os.chdir('/')
