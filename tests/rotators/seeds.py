@@ -59,7 +59,8 @@ def share_patterns(world: World) -> None:
 def import_meanwhile(verdict: Verdict, options: argparse.Namespace, rng: random.Random) -> None:
     world = verdict.world
     follow_chance, kill_chance, gap = rng.choice((0, 0, 0.3, 1)), rng.choice((0, 0.3)), rng.choice((4, 8, 20))
-    earlier_runs = rng.randint(1, 5) if options.begin_with else 0
+    earlier_runs = rng.randint(1, 5)
+    verdict.is_lenient = bool(options.begin_with)
     while world.programs:
         for _ in range(rng.randint(1, gap)):
             if world.programs:
@@ -67,10 +68,10 @@ def import_meanwhile(verdict: Verdict, options: argparse.Namespace, rng: random.
         world.pass_time(int(min(world.next_time() - world.now, 2 * DAY) * rng.choice((0, 0.5, 0.999))))
         follows = rng.random() < follow_chance
         steps = rng.randint(0, 40) if follows else rng.randint(0, 3) if rng.random() < kill_chance else None
-        verdict.is_lenient = earlier_runs > 0
-        Run(verdict, rng, options.begin_with if earlier_runs > 0 else options.importer, follows, steps).finish()
+        Run(verdict, rng, options.begin_with if verdict.is_lenient else options.importer, follows, steps).finish()
         earlier_runs -= 1
-    verdict.is_lenient = False
+        if verdict.is_lenient and (earlier_runs == 0 or not world.programs):
+            verdict.end_lenience()
     for pause in SECOND, 600 * SECOND, 2 * DAY:
         world.pass_time(pause)
         Run(verdict, rng, options.importer, False, None).finish()

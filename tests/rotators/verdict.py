@@ -32,7 +32,7 @@ def first_sighting(text: Text, end: int) -> int:
 
 
 def describe(text: Text, line: bytes) -> str:
-    return f'{line[:30]!r} of {", ".join(sorted(text.paths))}'
+    return f'{line[:30]!r} of {text.last_path}'
 
 
 class Verdict:
@@ -41,6 +41,8 @@ class Verdict:
         self.named: set[Text] = set()
         self.excuses: set[tuple[str, Text | None]] = set()
         self.is_lenient = False  # an earlier importer runs, which is not judged
+        self.inherited: collections.Counter[bytes] = collections.Counter()  # what that importer stored
+        self.spoiled: set[Text] = set()  # by that importer
         self.checked: dict[Text, int] = {}  # the bytes that are known to have been stored in time
 
     def stored(self) -> list[bytes]:
@@ -51,12 +53,27 @@ class Verdict:
         if (reason, text) not in self.excuses:
             self.excuses.add((reason, text))
             self.world.counts[f'excused: {reason}'] += 1
-            self.world.say(f'EXCUSED: {reason}: {sorted(text.paths) if text else ""}')
+            self.world.say(f'EXCUSED: {reason}: {text.last_path if text else ""}')
 
     def blame(self, kind: str, text: Text, detail: str) -> None:
-        if text not in self.named:
+        if text in self.spoiled:
+            self.excuse('the earlier importer went wrong', text)
+        elif text in self.named:
+            self.excuse(f'a message named the file ({kind})', text)
+        else:
             raise Fault(kind, detail, text.log)
-        self.excuse(f'a message named the file ({kind})', text)
+
+    def end_lenience(self) -> None:
+        """Notes what the earlier importer has doubled or cut."""
+        self.is_lenient = False
+        self.inherited = collections.Counter(self.stored())
+        texts = [text for log in self.world.logs for text in log.texts]
+        whole = {line.rstrip(b'\n') for text in texts for line in text.data.splitlines(True) if line.endswith(b'\n')}
+        pieces = [line for line in self.inherited if line not in whole]
+        for text in texts:
+            if any(self.inherited[line] > 1 for line, _ in own_lines(text)) or any(piece in text.data for piece in pieces):
+                self.spoiled.add(text)
+                text.log.may_be_cut = True
 
     # ---- while the importer runs ----
 
@@ -71,7 +88,7 @@ class Verdict:
         texts = self.texts_named(message)
         self.named.update(texts)
         logs = [text.log for text in texts] or self.world.logs
-        if not self.is_lenient and not any(log.may_be_lost or log.oddities for log in logs):
+        if not self.is_lenient and not any(log.may_be_lost or log.may_be_cut or log.oddities for log in logs):
             raise Fault('needless message', message, logs[0] if texts else None)
 
     def judge_status(self, status: int, messages: list[str]) -> None:
@@ -81,22 +98,25 @@ class Verdict:
         if status != INCOMPLETE or self.is_lenient:
             return
         self.world.counts['reports of loss'] += 1
-        if not any(log.may_be_lost or log.garbage or 'half a line' in log.oddities for log in logs):
+        if not any(log.may_be_lost or log.may_be_cut or log.garbage for log in logs):
             raise Fault('false report of loss', ' | '.join(messages), logs[0])
 
     def settle(self, watch: tuple[int, dict[Text, int]]) -> None:
         """If other logs are changing, checks that the lines of those at rest have been stored."""
-        settled = self.world.end_watch(watch)
+        settled = [] if self.is_lenient else self.world.end_watch(watch)
         texts = [text for log in settled for text in log.texts if text.due > self.checked.get(text, 0)]
         is_disturbed = any(log.is_moving for log in self.world.logs) or self.world.acted > watch[0]
-        if self.is_lenient or not texts or not is_disturbed:
+        if not texts or not is_disturbed:
             return
         stored = set(self.stored())
         for text in texts:
             self.checked[text] = text.due
+            has_half_line = any(older.data and not older.data.endswith(b'\n') for older in text.log.texts[:-1])
+            if has_half_line or not self.named.isdisjoint(text.log.texts):
+                continue
             for line, end in own_lines(text):
-                if end <= text.due and line not in stored and self.named.isdisjoint(text.log.texts) \
-                        and all(older.data.endswith(b'\n') or not older.data for older in text.log.texts[:-1]):
+                is_cut = line not in stored and any(line.startswith(piece) for piece in stored if piece)
+                if end <= text.due and line not in stored and not is_cut:
                     raise Fault('held back', f'{describe(text, line)} is at rest, but not stored', text.log)
 
     # ---- at the end ----
@@ -125,9 +145,12 @@ class Verdict:
             self.excuse('a file was shredded before it was known')
             return
         sources = [text for text in texts if line in text.data]
+        if not sources and line in self.inherited:
+            self.excuse('the earlier importer went wrong')
+            return
         if not sources:
             raise Fault('not a line', f'{line[:40]!r} is stored, which no program wrote')
-        text = next((text for text in sources if text in self.named), sources[0])
+        text = next((text for text in sources if text in self.named | self.spoiled), sources[0])
         self.blame('cut', text, f'the piece {describe(text, line)} is stored as a line')
 
     def judge_missing(self, text: Text, line: bytes, end: int) -> None:
@@ -153,7 +176,7 @@ class Verdict:
 
         least, seen = sum(map(is_certain, texts)), sum(bool(text.sightings) for text in texts)
         if not least <= times[line] <= seen + sum(text.banner_copies for text in texts):
-            text = next((text for text in texts if text in self.named), texts[0])
+            text = next((text for text in texts if text in self.named | self.spoiled), texts[0])
             self.blame('banner lost' if times[line] < least else 'banner doubled', text,
                        f'{line[:30]!r} is stored {times[line]} times; {seen} files were seen with it, and {least} for certain')
         elif times[line] != seen:
@@ -173,6 +196,8 @@ class Verdict:
                 latest.setdefault(text.log, (line, text, end))
             elif first_sighting(text, end) > first_sighting(newer, its_end):
                 self.excuse('the newer file arrived first', text)
+            elif other in self.inherited:
+                self.excuse('the earlier importer went wrong', text)
             elif not text.log.has_order:
                 self.excuse('a mirror without times hides the order', text)
             else:

@@ -27,7 +27,8 @@ class Text:
         self.log, self.born = log, now
         self.data = b''
         self.banner = b''  # the beginning that other texts have too
-        self.paths: set[str] = set()  # of all files that ever held it
+        self.paths: set[str] = set()  # of all files within the patterns that ever held it
+        self.last_path = ''
         self.reached = -1  # the most bytes that a file within the patterns ever held
         self.visible = -1  # the most bytes that such a file held in the importer's last turn
         self.sightings: list[tuple[int, int]] = []  # the time and the length, whenever the importer could see more
@@ -48,8 +49,8 @@ class File:
         self.text: Text | None = None
         self.length = 0  # of the text that can be read from it
         self.is_matched = False
-        self.is_unfinished = False  # it is being copied, compressed or shredded
-        self.was_settled = False
+        self.unfinished_since = 0  # while it is being copied, compressed or shredded
+        self.was_settled = False  # the importer had time to see it with its text
 
 
 class Log:
@@ -65,6 +66,7 @@ class Log:
         self.has_order = True  # the names or the times of its files show their order
         self.rewrites = False  # a file's bytes may be replaced, or copied
         self.may_be_lost = False  # the looks do not show that nothing was lost
+        self.may_be_cut = False  # half a line rested in a file that seemed finished
         self.oddities: set[str] = set()  # what may deserve a warning
         self.garbage: list[bytes] = []  # shredded files that the importer had no time to get to know
 
@@ -126,6 +128,7 @@ class World:
                          file.changed)
         if file.is_matched and file.text:
             file.text.paths.add(file.path)
+            file.text.last_path = file.path
             file.text.reached = max(file.text.reached, file.length)
         if is_move:
             file.log.moved = self.now
@@ -209,8 +212,8 @@ class World:
         """Notes what the importer can see in the turn that it now gets."""
         struct.pack_into('Q', self.shared, 0, self.now)
         for file in self.files.values():
-            if file.is_unfinished and self.now - file.born >= REST:
-                file.log.oddities.add('a slow copy')
+            if file.is_matched and self.now - min(file.modified, file.unfinished_since or self.now) >= REST:
+                self.show_resting(file)
         if not self.has_changed:
             return
         self.has_changed = False
@@ -221,6 +224,15 @@ class World:
         for log in self.logs:
             for text in log.texts:
                 self.show_text(text, holders.get(text, []))
+
+    def show_resting(self, file: File) -> None:
+        log = file.log
+        if file.unfinished_since and self.now - file.unfinished_since >= REST:
+            log.oddities.add('a slow copy')
+        if file.text and file.length > 0 and not file.text.data.startswith(b'\n', file.length - 1):
+            log.may_be_cut |= log.is_moving or log.is_mirrored
+            if self.now - file.modified >= DAY:
+                log.oddities.add('half a line for a day')
 
     def show_text(self, text: Text, holders: list[File]) -> None:
         log = text.log

@@ -88,15 +88,14 @@ class Writer:
         text = self.log.texts[-1]
         if not text.data and self.banner:
             text.banner = self.rest = self.banner
-            self.log.oddities.add('equal beginnings')
+            if self.banner == LONG_BANNER:
+                self.log.oddities.add('a long equal beginning')
         filler = 'x' * 3000 if self.is_large and count > 9 else 'was served ' * (1 if count < 9 else 14)
         data = self.rest + ''.join(f'{self.tag}{n:04} {filler}{self.tag}{n:04}\n'
                                    for n in range(self.lines, self.lines + count)).encode()
         self.lines += count
         end = len(data) - (9 if may_cut and count > 0 and self.buffers and self.rng.random() < 0.6 else 0)
         self.rest = data[end:]
-        if self.rest:
-            self.log.oddities.add('half a line')
         if data:
             self.put(data[:end])
 
@@ -162,14 +161,14 @@ class Writer:
             data = zlib.compress(data, 1, 31)
         self.log.rewrites |= not compresses
         file = self.world.create(self.log, new, text)
-        file.is_unfinished = True
+        file.unfinished_since = self.world.now
         yield self.moment()
         cut = self.rng.randrange(len(data)) if data and self.rng.random() < 0.6 else 0
         if cut:
             self.world.write(file, data[:cut], cut if is_plain else 0)
             yield self.copying_time()
         self.world.write(file, data[cut:], length)
-        file.is_unfinished = False
+        file.unfinished_since = 0
         if text and not compresses and 0 < length <= len(text.banner):
             text.banner_copies += 1
         yield self.moment()
@@ -216,7 +215,7 @@ class Logrotate(Writer):
     def remove(self, path: str) -> Steps:
         file = self.world.files.get(path)
         if file and self.shreds and file.content:
-            file.is_unfinished = True
+            file.unfinished_since = self.world.now
             for _ in range(2):
                 garbage = self.rng.randbytes(-(-len(file.content) // 4096) * 4096)
                 if not file.was_settled:
