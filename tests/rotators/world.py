@@ -64,6 +64,7 @@ class Log:
         self.is_moving = False
         self.is_mirrored = False
         self.has_order = True  # the names or the times of its files show their order
+        self.shows_succession = True  # names or renames show that a file was left for a newer one
         self.rewrites = False  # a file's bytes may be replaced, or copied
         self.may_be_lost = False  # the looks do not show that nothing was lost
         self.may_be_cut = False  # half a line rested in a file that seemed finished
@@ -259,7 +260,7 @@ class World:
                 length = lengths.get(text, -1)
                 text.due = max(text.due, text.data.rfind(b'\n', 0, max(length, 0)) + 1)
                 text.is_closed |= is_followed and length >= 0 and text.due == len(text.data)
-                is_followed |= length > 0
+                is_followed |= length > 0 and log.shows_succession
         for file in self.files.values():
             file.was_settled |= file.is_matched and file.length > 0 and file.log in settled and file.changed <= began
         return settled

@@ -414,7 +414,7 @@ class Rotatelogs(Writer):
     keeps_choices = (2, 3, 9)
 
     def configure(self) -> None:
-        self.has_dates = not self.option('-n')
+        self.has_dates = self.log.shows_succession = not self.option('-n')
         self.base = self.path
         self.path = self.next_path()
 
