@@ -1,5 +1,7 @@
 /* esdb-append: appends events from standard input, or one from its arguments. */
 #include <errno.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -13,6 +15,7 @@
 #include "cmd/append/event_options.h"
 #include "cmd/config/addresses.h"
 #include "libcore/import/importing.h"
+#include "libcore/import/mapping.h"
 #include "libcore/options/append_options.h"
 
 static const struct cmd_tool tool = {
@@ -47,6 +50,9 @@ static const struct cmd_tool tool = {
                 "    esdb-append --commands cart-1\n"
                 "# Import each line of a rotated log once: from cron, or with --follow\n"
                 "esdb-append -q --lines -t Line --resume app --files 'app.log*' app\n"
+                "# A stream for each host's folder; first see what that would do\n"
+                "esdb-append --dry-run --lines -t Line --resume hosts \\\n"
+                "    --files 'hosts/**/*.log*' --exclude '*.xz' --map 'stream_id={file.folder}'\n"
                 "# Append each line of a log file as it is written\n"
                 "tail -F /var/log/syslog | esdb-append --lines -t Line syslog\n"
                 "esdb-append --raw --content-type image/png -t Scan scans <page.png\n"
@@ -189,6 +195,8 @@ static void check(struct parsed *p) {
     o->atomic |= p->append.seen != NULL;
     if (esdb_import_options_check(o, &err) != 0 || es_append_check_dialect(&p->request, &err) != 0)
         cmd_usage_error("%s", err.text);
+    if (es_mapping_names_file(o) && !cmd_has("files"))
+        cmd_usage_error("--map: {file.path}, {file.name} and {file.folder} require --files");
     if (es_import_check_fitting(o, &p->request.dialect, &err) != 0)
         cmd_usage_error("%s", err.text);
     p->append.cursor = cmd_cursor_options(o);
@@ -248,6 +256,23 @@ static int open_directory(bool create, esdb **out) {
     return status != 0 ? status : cmd_open_store(ESDB_APPEND, out);
 }
 
+static bool is_store(const char *path) {
+    char settings[PATH_MAX];
+
+    snprintf(settings, sizeof settings, "%s/store.yaml", path);
+    return access(settings, F_OK) == 0 || errno != ENOENT;
+}
+
+/* *out stays NULL if the store would be created. */
+static int open_for_dry_run(esdb **out) {
+    const char *path;
+    int status = cmd_store_path(&path);
+
+    if (status != 0 || (cmd_has("create") && !is_store(path)))
+        return status;
+    return cmd_open_store(ESDB_READ, out);
+}
+
 /* *out is NULL for a store at an address. */
 static int open_store(const struct parsed *p, esdb **out) {
     int status;
@@ -262,6 +287,8 @@ static int open_store(const struct parsed *p, esdb **out) {
         cmd_remote_store_open(p->request.has_timeout ? p->request.timeout_ms : CMD_RETRY_MS, cmd_has("check"));
         return 0;
     }
+    if (cmd_has("dry-run"))
+        return open_for_dry_run(out);
     if ((status = open_directory(cmd_has("create"), out)) != 0)
         return status;
     esdb_set_checking(*out, cmd_has("check"));

@@ -2,75 +2,83 @@
 #include "cmd/append/file_survey.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
+#include "cmd/append/file_patterns.h"
 #include "cmd/common/cmd.h"
-#include "libcore/base/number.h"
+#include "format/text/container.h"
 
-#define COMPARED_BYTES (256u << 10) /* of a file and what may be its copy */
+#define COMPARED_BYTES (256u << 10) /* at a time */
 
-bool cmd_is_recent(uint64_t then_us, uint64_t now_us, uint64_t span_us) {
-    return then_us + span_us > now_us && then_us < now_us + span_us;
-}
-
-const struct cmd_log *cmd_log_successor(const struct cmd_logs *logs, const struct cmd_log *log) {
-    const struct cmd_log *found = NULL;
-
-    for (size_t i = 0; i < logs->count && (!found || found->file.status.size == 0); i++)
-        if (es_file_is_followed_by(&log->file, &logs->at[i].file))
-            found = &logs->at[i];
-    return found;
-}
-
-/* ---- comparing a file with records ---- */
-
-struct candidate {
-    uint64_t bytes; /* first, for es_by_number() */
-    size_t record;
-};
-
-static void need_memory(bool has_it) {
+void cmd_need_memory(bool has_it) {
     if (!has_it)
         exit(cmd_finish(cmd_report(-ENOMEM, &(struct esdb_error){0})));
 }
+
+/* ---- comparing a file with records ---- */
 
 /* False: the text is shorter, or cannot be read. */
 static bool consume_until(struct cmd_log_reader *r, struct es_input *in, uint64_t offset) {
     while (!in->at || in->base + in->end < offset) {
         size_t room;
 
+        in->begin = in->end;
         if (in->eof)
             return false;
-        in->begin = in->end;
         char *at = es_input_room(in, &room);
 
-        need_memory(at != NULL);
+        cmd_need_memory(at != NULL);
         ssize_t n = cmd_log_read(r, at, room);
 
         if (n < 0)
             return false;
-        need_memory(es_input_add(in, at, (size_t)n) == 0);
+        cmd_need_memory(es_input_add(in, at, (size_t)n) == 0);
     }
-    in->begin = (size_t)(offset - in->base);
+    if (offset > in->base + in->begin)
+        in->begin = (size_t)(offset - in->base);
     return true;
 }
 
-/* Adds to log->fits those of the sorted candidates with whose text the file begins. */
-static void compare(const struct cmd_survey *s, struct cmd_log *log, const struct candidate *candidates, size_t count) {
-    struct es_input in = {.may_have_mark = true, .encoding = s->encoding, .has_hash = true};
+static void probe_text(const struct cmd_survey *s, struct cmd_log_reader *reader, struct es_input *in,
+                       struct es_probe *probes, size_t count) {
+    for (struct es_probe *p = probes; count > 0 && p < probes + count && consume_until(reader, in, p->bytes); p++) {
+        p->fits = es_file_record_fits(&s->look.records->at[p->record], in);
+        if (p->fits)
+            reader->log->mark = es_input_mark(in);
+    }
+}
+
+static void scan(void *context, struct es_file *f, struct es_probe *probes, size_t count, uint64_t at_least) {
+    const struct cmd_survey *s = context;
+    const struct es_file_records *records = s->look.records;
+    struct cmd_log *log = (struct cmd_log *)f;
+    struct es_input in = {.may_have_mark = true, .encoding = log->encoding, .has_hash = true};
     struct cmd_log_reader reader;
 
+    f->start.is_known = true;
     if (!cmd_log_open(&reader, log))
         return;
-    if (s->records->count > 0 && s->records->at[0].state == ES_FILE_FROM_INPUT)
+    if (records->count > 0 && records->at[0].state == ES_FILE_FROM_INPUT)
         es_input_start_sum(&in);
-    bool is_readable = consume_until(&reader, &in, 0);
+    if (consume_until(&reader, &in, 0)) {
+        if (!log->is_compressed && es_text_is_noise((struct esdb_text){in.at, in.end}, f->was_overwritten))
+            f->condition = ES_FILE_IS_NOISE;
+        const char *container = fmt_container((struct esdb_text){in.at, in.end});
 
-    for (size_t i = 0; is_readable && i < count && consume_until(&reader, &in, candidates[i].bytes); i++) {
-        if (!es_file_record_fits(&s->records->at[candidates[i].record], &in))
-            continue;
-        need_memory(es_buffer_add(&log->fits, &candidates[i].record, sizeof(size_t)) == 0);
-        log->mark = es_input_mark(&in);
+        if (container)
+            cmd_log_refuse(log, container);
+        probe_text(s, &reader, &in, probes, count);
+        uint64_t wanted = count > 0 && probes[count - 1].bytes >= at_least ? probes[count - 1].bytes + 1 : at_least;
+
+        f->start.is_whole = !consume_until(&reader, &in, wanted) && in.eof;
+        es_input_advance(&in, in.begin);
+        struct es_input_mark end = es_input_mark(&in);
+
+        f->start.text = es_text_sum_of(&end);
+        f->start.ends_within_line = end.line_start < end.bytes;
     }
+    for (size_t i = 0; i < count; i++)
+        probes[i].has_more = f->start.text.bytes > probes[i].bytes;
     es_input_release(&in);
     cmd_log_close(&reader);
 }
@@ -79,7 +87,7 @@ static void compare(const struct cmd_survey *s, struct cmd_log *log, const struc
 static bool is_still_verified(struct cmd_log *log, const struct cmd_log *before, const struct es_file_record *r) {
     struct cmd_log_reader reader;
 
-    if (!before || !es_file_record_is_at(r, &before->mark) || !cmd_log_open(&reader, log))
+    if (!before || !es_file_record_is_at(r, &before->mark) || before->guard.end == 0 || !cmd_log_open(&reader, log))
         return false;
     bool has_guard = cmd_log_has_guard(&reader, before->guard);
 
@@ -89,154 +97,150 @@ static bool is_still_verified(struct cmd_log *log, const struct cmd_log *before,
     return has_guard;
 }
 
-static bool continues_own(const struct cmd_survey *s, struct cmd_log *log, size_t index) {
-    const struct es_file_record *r = &s->records->at[index];
-    const struct cmd_log *before =
-        s->earlier->count > 0 ? bsearch(log, s->earlier->at, s->earlier->count, sizeof *log, cmd_log_by_inode) : NULL;
+/* Writing to a mapped file may change neither its size nor its time, so only reading shows whether its reserve has shrunk. */
+static bool is_as_recorded(struct cmd_log *log, const struct es_file_record *r) {
+    struct cmd_log_reader reader;
 
-    if (es_file_is_unchanged(&log->file.status, &r->status) && r->state != ES_FILE_UNFINISHED) {
-        if (before && es_file_is_unchanged(&log->file.status, &before->file.status)) {
-            log->mark = before->mark;
+    if (!es_file_is_unchanged(&log->file.status, &r->status) || r->state == ES_FILE_UNFINISHED)
+        return false;
+    if (r->status.reserved > 0 && cmd_log_open(&reader, log))
+        cmd_log_close(&reader);
+    return log->file.status.reserved == r->status.reserved;
+}
+
+static bool still_fits(void *context, struct es_file *f, size_t record) {
+    const struct cmd_survey *s = context;
+    struct cmd_log *log = (struct cmd_log *)f;
+    const struct es_file_record *r = &s->look.records->at[record];
+    const struct cmd_log *before = cmd_logs_find_same(s->earlier, log);
+    struct es_probe probe = {.bytes = r->text.bytes, .record = record};
+
+    if (is_as_recorded(log, r)) {
+        log->is_trusted = !log->is_measured;
+        if (before && es_file_is_unchanged(&f->status, &before->file.status) && !log->is_measured)
             log->guard = before->guard;
-        }
+        if (before && es_file_is_unchanged(&f->status, &before->file.status))
+            log->mark = before->mark;
         return true;
     }
     if (is_still_verified(log, before, r))
         return true;
-    compare(s, log, &(struct candidate){r->bytes, index}, 1);
-    bool fits = log->fits.len > 0;
-
-    es_buffer_clear(&log->fits);
-    return fits || log->error != 0;
+    scan(context, f, &probe, 1, 0);
+    f->start = (struct es_file_start){0}; /* that was too little to judge a new file by */
+    return probe.fits && f->condition != ES_FILE_IS_NOISE;
 }
 
-/* An inode that is truncated again and again has had several records, of which only the newest can be its own. */
-static void find_own(const struct cmd_survey *s, struct cmd_log *log) {
-    for (size_t k = s->records->count; k-- > 0;) {
-        if (!es_file_is_same(&log->file.status, &s->records->at[k].status))
-            continue;
-        if (continues_own(s, log, k))
-            log->file.own = k;
-        return;
-    }
-}
+/* ---- comparing two files ---- */
 
-static void find_fits(const struct cmd_survey *s, struct cmd_log *log, const struct es_file *const *owners) {
-    struct candidate *candidates = cmd_alloc((s->records->count + 1) * sizeof *candidates);
-    size_t count = 0;
-
-    for (size_t k = 0; k < s->records->count; k++)
-        if (!owners[k] || es_file_may_be_copy(&log->file, owners[k]))
-            candidates[count++] = (struct candidate){s->records->at[k].bytes, k};
-    qsort(candidates, count, sizeof *candidates, es_by_number);
-    compare(s, log, candidates, count);
-    free(candidates);
-    log->file.fits = (const void *)log->fits.at;
-    log->file.fit_count = log->fits.len / sizeof(size_t);
-}
-
-/* ---- copies ---- */
-
-/* Returns how much of the beginning of the text can be read. */
-static size_t read_start(struct cmd_log *log, char *at) {
-    struct cmd_log_reader reader;
+/* Returns how much could be read. */
+static size_t read_fully(struct cmd_log_reader *reader, char *at) {
     size_t len = 0;
     ssize_t n;
 
-    if (log->file.status.size == 0 || !cmd_log_open(&reader, log))
-        return 0;
-    while (len < COMPARED_BYTES && (n = cmd_log_read(&reader, at + len, COMPARED_BYTES - len)) > 0)
+    while (len < COMPARED_BYTES && (n = cmd_log_read(reader, at + len, COMPARED_BYTES - len)) > 0)
         len += (size_t)n;
-    cmd_log_close(&reader);
     return len;
 }
 
-/* A short file that stays beside one that begins like it is a file of its own. */
-static bool is_copy(const struct cmd_survey *s, struct cmd_log *log, struct cmd_log *original) {
-    char *own = cmd_grow(NULL, COMPARED_BYTES), *other = cmd_grow(NULL, COMPARED_BYTES);
-    size_t len = read_start(log, own);
-    bool is_alike = read_start(original, other) >= len && memcmp(own, other, len) == 0;
+/* A large copy that is still being made is compared again at every look, so its beginning must do. */
+static enum es_likeness compare_texts(struct cmd_log_reader *first, struct cmd_log_reader *second, bool is_young,
+                                      struct es_common_text *common) {
+    char *a = cmd_grow(NULL, COMPARED_BYTES), *b = cmd_grow(NULL, COMPARED_BYTES);
+    size_t a_len, b_len, len;
+    bool is_alike, is_enough;
 
-    free(own);
-    free(other);
-    if (!is_alike || es_file_is_compressed_from(&log->file, &original->file))
-        return is_alike;
-    if (len == 0 || log->file.status.modified_us < original->file.status.born_us)
-        return false;
-    return len > ES_ALIKE_BYTES ||
-           (!log->is_compressed && cmd_is_recent(log->file.status.modified_us, s->now_us, CMD_REST_US));
+    do {
+        a_len = read_fully(first, a);
+        b_len = read_fully(second, b);
+        len = a_len < b_len ? a_len : b_len;
+        is_alike = memcmp(a, b, len) == 0;
+        common->bytes += len;
+        common->ends_within_line = len > 0 ? a[len - 1] != '\n' : common->ends_within_line;
+        is_enough = len == COMPARED_BYTES && is_young &&
+                    (first->log->is_compressed || first->log->file.status.size <= second->log->file.status.size);
+    } while (is_alike && len == COMPARED_BYTES && !is_enough);
+    free(a);
+    free(b);
+    if (!is_alike)
+        return ES_TEXTS_DIFFER;
+    return a_len < b_len || is_enough ? ES_FIRST_IS_SHORTER : a_len == b_len ? ES_TEXTS_ARE_EQUAL : ES_FIRST_IS_LONGER;
 }
 
-static void find_original(const struct cmd_survey *s, struct cmd_log *log) {
-    struct cmd_log *all = s->logs->at;
+static enum es_likeness compare(void *context, struct es_file *first, struct es_file *second,
+                                struct es_common_text *common) {
+    const struct cmd_survey *s = context;
+    struct cmd_log_reader a, b;
+    enum es_likeness likeness = ES_TEXTS_DIFFER;
 
-    for (size_t i = 0; i < s->logs->count && !log->original; i++)
-        if (es_file_is_compressed_from(&log->file, &all[i].file) && is_copy(s, log, &all[i]))
-            log->original = &all[i];
-    for (size_t i = 0; i < s->logs->count && !log->original; i++) {
-        if (!es_file_may_be_copy(&log->file, &all[i].file))
-            continue;
-        log->must_rest = true;
-        if (log->file.status.size > 0 && is_copy(s, log, &all[i]))
-            log->original = &all[i];
+    *common = (struct es_common_text){0};
+    if (!cmd_log_open(&a, (struct cmd_log *)first))
+        return likeness;
+    if (cmd_log_open(&b, (struct cmd_log *)second)) {
+        likeness = compare_texts(&a, &b, es_is_recent(first->changed_us, s->look.now_us, ES_REST_US), common);
+        cmd_log_close(&b);
     }
+    cmd_log_close(&a);
+    if (second->condition == ES_FILE_HAS_MOVED) /* so nothing is known about the first one either */
+        first->condition = ES_FILE_HAS_MOVED;
+    return likeness;
 }
 
 /* ---- the whole look ---- */
 
-/* The original of a fresh copy is about to be truncated. If more of it were imported than the copy has, the copy would no longer
- * fit the record. A fresh file that cannot be read may be incomplete, or may still get its permissions. */
-static bool is_in_rotation(const struct cmd_survey *s, const struct cmd_log *log) {
-    if (log->has_moved)
-        return true;
-    if (log->original)
-        return !es_file_is_compressed_from(&log->file, &log->original->file) &&
-               cmd_is_recent(log->changed_us, s->now_us, CMD_COPYING_US);
-    return s->is_patient && log->error != 0 && log->error != ENOTSUP &&
-           cmd_is_recent(log->changed_us, s->now_us, CMD_REST_US);
+static bool is_in_place(const struct cmd_log *log, const struct cmd_log *same) {
+    return same && es_file_is_same(&log->file.status, &same->file.status) &&
+           strcmp(log->file.path, same->file.path) == 0;
 }
 
-/* A directory cannot be read at one instant, so the evidence counts only if a second listing agrees with the first. */
-static bool is_confirmed(const struct cmd_survey *s) {
+static bool is_rewritten(const struct es_file_status *then, const struct es_file_status *now) {
+    return now->size < then->size ||
+           (now->size == then->size && now->modified_us != then->modified_us && then->reserved == 0);
+}
+
+/* A directory cannot be read at one instant, so the evidence about a log counts only if a second listing agrees with the first. */
+static void confirm_listing(struct cmd_survey *s) {
     struct cmd_logs again;
 
-    cmd_logs_find(&again);
-    bool agrees = again.count == s->logs->count;
+    cmd_logs_find(&again, s->logs->encoding);
+    for (struct cmd_log *log = s->logs->at; log && log < s->logs->at + s->logs->count; log++) {
+        const struct cmd_log *same = cmd_logs_find_same(&again, log);
 
-    for (size_t i = 0; agrees && i < again.count; i++) {
-        const struct cmd_log *log = &s->logs->at[i];
-        const struct es_file_status *then = &log->file.status, *now = &again.at[i].file.status;
-
-        agrees = !is_in_rotation(s, log) && es_file_is_same(then, now) && strcmp(log->path, again.at[i].path) == 0 &&
-                 now->size >= then->size;
-        if (agrees && now->size > then->size)
-            agrees = !log->must_rest && (log->original || !s->is_patient || !cmd_log_successor(s->logs, log));
+        if (!is_in_place(log, same) || is_rewritten(&log->file.status, &same->file.status))
+            log->file.condition = ES_FILE_HAS_MOVED;
+        else
+            log->has_grown = same->file.status.size > log->file.status.size;
     }
+    for (size_t i = 0; i < again.count; i++)
+        if (!is_in_place(&again.at[i], cmd_logs_find_same(s->logs, &again.at[i])))
+            cmd_need_memory(es_files_disturb(&s->look, again.at[i].file.path, &again.at[i].file.status) == 0);
     cmd_logs_release(&again);
-    return agrees;
 }
 
-bool cmd_survey_files(const struct cmd_survey *s) {
-    const struct es_file **owners = (const struct es_file **)calloc(s->records->count + 1, sizeof(struct es_file *));
+/* An excluded file keeps its record for as long as it exists, in case the exclusion is lifted. */
+static void note_exclusions(const struct es_look *look) {
+    for (size_t k = 0; k < look->records->count; k++) {
+        const struct es_file_record *r = &look->records->at[k];
+        struct es_record_view *view = &look->views[k];
 
-    need_memory(owners != NULL);
-    for (size_t i = 0; i < s->logs->count; i++) {
-        struct cmd_log *log = &s->logs->at[i];
-
-        if (log->file.status.size > 0)
-            find_own(s, log);
-        if (log->file.own != ES_NO_RECORD)
-            owners[log->file.own] = &log->file;
-    }
-    for (size_t i = 0; i < s->logs->count; i++) {
-        struct cmd_log *log = &s->logs->at[i];
-
-        if (log->file.own != ES_NO_RECORD)
+        if (view->holder || r->gone_us != 0 || !*r->path || !cmd_is_excluded(r->path))
             continue;
-        find_original(s, log);
-        if (!log->original && log->file.status.size > 0)
-            find_fits(s, log, owners);
+        view->is_excluded = true;
+        view->is_awaited |= access(r->path, F_OK) == 0;
     }
-    free((void *)owners);
-    return is_confirmed(s);
+}
+
+void cmd_survey_files(struct cmd_survey *s) {
+    struct es_look *look = &s->look;
+
+    look->reader = (struct es_file_reader){s, still_fits, scan, compare};
+    look->is_incomplete = s->logs->error != 0;
+    look->count = s->logs->count;
+    look->files = (struct es_file **)es_pool_alloc(&look->memory, (look->count + 1) * sizeof(struct es_file *));
+    cmd_need_memory(look->files != NULL);
+    for (size_t i = 0; i < look->count; i++)
+        look->files[i] = &s->logs->at[i].file;
+    cmd_need_memory(es_files_match(look) == 0);
+    confirm_listing(s);
+    note_exclusions(look);
+    cmd_need_memory(es_files_conclude(look) == 0);
 }

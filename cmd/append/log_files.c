@@ -2,18 +2,21 @@
 #include "cmd/append/log_files.h"
 
 #include <assert.h>
-#include <dirent.h>
 #include <fcntl.h>
-#include <fnmatch.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cmd/append/file_patterns.h"
 #include "cmd/common/cmd.h"
+#include "libcore/import/log_names.h"
 
+#define RESERVE_LEAST 4 /* fewer NUL bytes may end a character of UTF-16 or UTF-32 */
+#define MAGIC_BYTES 4
+#define RESERVE_BLOCK (64u << 10)
 #define GUARD_BYTES 4096
+#define PATHS_MAX (4 * ES_FILES_MAX) /* several may lead to one file */
 #define WANTED (STATX_BASIC_STATS | STATX_BTIME)
 
 /* ---- finding ---- */
@@ -29,78 +32,37 @@ static struct es_file_status status_of(const struct statx *s) {
                                    .modified_us = microseconds(s->stx_mtime)};
 }
 
-static void note_failure(struct cmd_logs *logs, const char *path, int error) {
-    if (error == 0 || error == ENOENT || error == ENOTDIR || logs->error != 0)
+static void note_failure(void *context, const char *path, int error) {
+    struct cmd_logs *logs = context;
+
+    if (error == ENOENT || error == ENOTDIR || logs->error != 0)
         return;
     logs->error = error;
     snprintf(logs->wrong, sizeof logs->wrong, "%.300s: %s", path, strerror(error));
 }
 
-static void add_file(struct cmd_logs *logs, const char *path) {
+static void add_file(void *context, const char *path, size_t pattern) {
+    struct cmd_logs *logs = context;
     struct statx s;
 
     if (statx(AT_FDCWD, path, 0, WANTED, &s) != 0) {
         note_failure(logs, path, errno);
         return;
     }
-    if (!S_ISREG(s.stx_mode) || logs->count > ES_FILES_MAX)
+    if (!S_ISREG(s.stx_mode) || logs->count > PATHS_MAX)
         return;
-    const char *slash = strrchr(path, '/');
-    size_t size = strlen(path) + 1, folder_len = slash ? (size_t)(slash + 1 - path) : 0;
-    char *copy = memcpy(cmd_alloc(size), path, size);
+    size_t size = strlen(path) + 1;
 
     logs->at = cmd_grow(logs->at, (logs->count + 1) * sizeof *logs->at);
-    logs->at[logs->count++] = (struct cmd_log){.file = {.name = copy + folder_len,
-                                                        .folder = (uint32_t)XXH64(path, folder_len, 0),
+    logs->at[logs->count++] = (struct cmd_log){.file = {.path = memcpy(cmd_alloc(size), path, size),
+                                                        .pattern = pattern,
                                                         .status = status_of(&s),
-                                                        .own = ES_NO_RECORD,
-                                                        .record = ES_NO_RECORD},
-                                               .path = copy,
+                                                        .changed_us = microseconds(s.stx_ctime)},
                                                .device = (uint64_t)s.stx_dev_major << 32 | s.stx_dev_minor,
-                                               .changed_us = microseconds(s.stx_ctime)};
+                                               .encoding = logs->encoding};
 }
 
-static void expand(struct cmd_logs *logs, char path[PATH_MAX], size_t len, const char *pattern);
-
-/* Adds a name to the first `len` bytes of the path. `rest` of the pattern is empty, or begins with a slash. */
-static void descend(struct cmd_logs *logs, char path[PATH_MAX], size_t len, const char *name, const char *rest) {
-    len += (size_t)snprintf(path + len, PATH_MAX - len, "%s%.1s", name, rest);
-    if (len >= PATH_MAX)
-        note_failure(logs, path, ENAMETOOLONG);
-    else if (*rest)
-        expand(logs, path, len, rest + 1);
-    else
-        add_file(logs, path);
-}
-
-/* glob(3) is not used, because it looks up users, for which a static program would have to load modules. */
-static void expand(struct cmd_logs *logs, char path[PATH_MAX], size_t len, const char *pattern) {
-    const char *rest = strchrnul(pattern, '/');
-    char part[NAME_MAX + 2];
-
-    snprintf(part, sizeof part, "%.*s", (int)(rest - pattern), pattern);
-    if (!strpbrk(part, "*?[\\")) {
-        descend(logs, path, len, part, rest);
-        return;
-    }
-    DIR *dir = opendir(len > 0 ? path : ".");
-
-    while (dir) {
-        errno = 0;
-        const struct dirent *entry = readdir(dir);
-
-        if (!entry)
-            break;
-        if (fnmatch(part, entry->d_name, FNM_PERIOD) == 0)
-            descend(logs, path, len, entry->d_name, rest);
-    }
-    path[len] = '\0';
-    note_failure(logs, len > 0 ? path : ".", errno);
-    if (dir)
-        closedir(dir);
-}
-
-int cmd_log_by_inode(const void *left, const void *right) {
+static int by_inode(const void *left, const void *right) {
     const struct cmd_log *a = left, *b = right;
 
     if (a->file.status.inode != b->file.status.inode)
@@ -110,56 +72,75 @@ int cmd_log_by_inode(const void *left, const void *right) {
 
 static int by_inode_and_path(const void *left, const void *right) {
     const struct cmd_log *a = left, *b = right;
-    int order = cmd_log_by_inode(a, b);
+    int order = by_inode(a, b);
 
-    return order != 0 ? order : strcmp(a->path, b->path);
+    return order != 0 ? order : strcmp(a->file.path, b->file.path);
 }
 
-void cmd_logs_find(struct cmd_logs *logs) {
-    char path[PATH_MAX];
+void cmd_logs_find(struct cmd_logs *logs, enum fmt_encoding encoding) {
     size_t kept = 1;
 
-    *logs = (struct cmd_logs){0};
-    for (const struct cmd_given *g = cmd_first("files"); g; g = cmd_next(g))
-        expand(logs, path, 0, g->value);
-    if (logs->count == 0 || logs->count > ES_FILES_MAX)
+    *logs = (struct cmd_logs){.encoding = encoding};
+    cmd_walk_patterns(&(struct cmd_pattern_walk){logs, add_file, note_failure});
+    if (logs->count == 0 || logs->count > PATHS_MAX)
         return;
     qsort(logs->at, logs->count, sizeof *logs->at, by_inode_and_path);
     for (size_t i = 1; i < logs->count; i++) {
-        if (cmd_log_by_inode(&logs->at[i], &logs->at[kept - 1]) == 0)
-            free(logs->at[i].path);
+        if (by_inode(&logs->at[i], &logs->at[kept - 1]) == 0)
+            free((char *)logs->at[i].file.path);
         else
             logs->at[kept++] = logs->at[i];
     }
     logs->count = kept;
 }
 
+struct cmd_log *cmd_logs_find_same(const struct cmd_logs *logs, const struct cmd_log *log) {
+    return logs->count > 0 ? bsearch(log, logs->at, logs->count, sizeof *log, by_inode) : NULL;
+}
+
 void cmd_logs_release(struct cmd_logs *logs) {
-    for (size_t i = 0; i < logs->count; i++) {
-        free(logs->at[i].path);
-        es_buffer_release(&logs->at[i].fits);
-    }
+    for (size_t i = 0; i < logs->count; i++)
+        free((char *)logs->at[i].file.path);
     free(logs->at);
     *logs = (struct cmd_logs){0};
 }
 
 /* ---- reading ---- */
 
+/* A file that has moved explains any other failure. */
 static void fail(struct cmd_log *log, int error, const char *wrong) {
+    if (log->file.condition == ES_FILE_HAS_MOVED)
+        return;
+    log->file.condition = error == ENOTSUP ? ES_FILE_IS_UNSUPPORTED : ES_FILE_IS_UNREADABLE;
     log->error = error;
     snprintf(log->wrong, sizeof log->wrong, "%s", wrong ? wrong : strerror(error));
 }
 
-static bool read_guard(const struct cmd_log_reader *r, uint64_t end, struct cmd_log_guard *out) {
-    char bytes[GUARD_BYTES];
-    size_t len = end < sizeof bytes ? (size_t)end : sizeof bytes;
-    ssize_t n = pread(r->input.fd, bytes, len, (off_t)(end - len));
+void cmd_log_refuse(struct cmd_log *log, const char *why) {
+    fail(log, ENOTSUP, why);
+}
+
+static bool note_move(struct cmd_log *log) {
+    log->file.condition = ES_FILE_HAS_MOVED;
+    return false;
+}
+
+/* False: it is shorter, or cannot be read. */
+static bool read_at(const struct cmd_log_reader *r, char *at, size_t len, uint64_t offset) {
+    ssize_t n = pread(r->input.fd, at, len, (off_t)offset);
 
     if (n < 0)
         fail(r->log, errno, NULL);
-    if (n != (ssize_t)len)
+    return n == (ssize_t)len;
+}
+
+static bool read_guard(const struct cmd_log_reader *r, uint64_t end, struct cmd_log_guard *out) {
+    char bytes[2 * GUARD_BYTES];
+    size_t len = end < GUARD_BYTES ? (size_t)end : GUARD_BYTES;
+
+    if (!read_at(r, bytes, len, end - len) || !read_at(r, bytes + len, len, 0))
         return false;
-    *out = (struct cmd_log_guard){end, XXH64(bytes, len, 0)};
+    *out = (struct cmd_log_guard){end, XXH64(bytes, 2 * len, 0)};
     return true;
 }
 
@@ -169,8 +150,62 @@ bool cmd_log_has_guard(const struct cmd_log_reader *r, struct cmd_log_guard guar
     return read_guard(r, guard.end, &now) && now.hash == guard.hash;
 }
 
+/* Returns where the holes at the end of the file begin. */
+static uint64_t find_end_of_data(const struct cmd_log_reader *r) {
+    uint64_t size = r->log->file.status.size;
+    off_t end = 0, data;
+
+    while ((data = lseek(r->input.fd, end, SEEK_DATA)) >= 0 && (uint64_t)data < size)
+        if ((end = lseek(r->input.fd, data, SEEK_HOLE)) < 0)
+            return size;
+    return (data < 0 && errno != ENXIO) || (uint64_t)end > size ? size : (uint64_t)end;
+}
+
+/* Moves *end back to after the last byte that is not NUL. */
+static bool skip_zeros_backwards(const struct cmd_log_reader *r, uint64_t *end) {
+    char block[RESERVE_BLOCK];
+    size_t len = 0;
+
+    while (len == 0 && *end > 0) {
+        len = *end < sizeof block ? (size_t)*end : sizeof block;
+        if (!read_at(r, block, len, *end - len))
+            return false;
+        for (; len > 0 && block[len - 1] == '\0'; len--)
+            --*end;
+    }
+    return true;
+}
+
+/* A logger that maps its file into memory extends it in advance, and fills the NUL bytes in as it writes. */
+static bool measure_reserve(const struct cmd_log_reader *r) {
+    struct es_file_status *status = &r->log->file.status;
+    enum fmt_encoding encoding = r->log->encoding;
+    char last[RESERVE_LEAST], first[RESERVE_LEAST];
+
+    if (status->size < RESERVE_LEAST)
+        return true;
+    if (!read_at(r, last, sizeof last, status->size - sizeof last))
+        return false;
+    if (memcmp(last, (char[RESERVE_LEAST]){0}, sizeof last) != 0)
+        return true;
+    if (!read_at(r, first, sizeof first, 0))
+        return false;
+    if (sv_detect_compression((struct esdb_text){first, sizeof first}) != SV_PLAIN)
+        return true;
+    uint64_t end = find_end_of_data(r);
+
+    if (!skip_zeros_backwards(r, &end))
+        return false;
+    fmt_marked_encoding((struct esdb_text){first, sizeof first}, true, &encoding);
+    if (encoding == FMT_UTF16LE || encoding == FMT_UTF16BE)
+        end += end % 2 && end < status->size;
+    status->reserved = status->size - end;
+    return true;
+}
+
 static bool is_as_found(const struct cmd_log_reader *r) {
     struct cmd_log *log = r->log;
+    const struct es_file_status *found = &log->file.status;
     struct statx s;
 
     if (statx(r->input.fd, "", AT_EMPTY_PATH, WANTED, &s) != 0) {
@@ -179,23 +214,31 @@ static bool is_as_found(const struct cmd_log_reader *r) {
     }
     struct es_file_status status = status_of(&s);
 
-    return es_file_is_same(&status, &log->file.status) &&
-           (log->guard.end > 0 || read_guard(r, log->file.status.size, &log->guard));
+    if (log->is_trusted ? !es_file_is_unchanged(&status, found) : !es_file_is_same(&status, found))
+        return note_move(log);
+    if (log->is_measured)
+        return true;
+    /* A guard that comes from the last look also shows whether the file has changed since that. */
+    log->is_measured =
+        measure_reserve(r) && (log->guard.end > 0 || read_guard(r, found->size - found->reserved, &log->guard));
+    return log->is_measured || (log->error == 0 && note_move(log));
 }
 
 bool cmd_log_open(struct cmd_log_reader *r, struct cmd_log *log) {
-    int fd = open(log->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+    int fd = open(log->file.path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
 
-    assert(log->file.status.size > 0);
-    *r = (struct cmd_log_reader){.log = log, .input = {.fd = fd, .end = log->file.status.size}};
-    if (fd < 0 && errno != ENOENT)
+    *r = (struct cmd_log_reader){.log = log, .input = {.fd = fd}};
+    if (fd < 0 && errno == ENOENT)
+        return note_move(log);
+    if (fd < 0) {
         fail(log, errno, NULL);
-    if (fd < 0 || !is_as_found(r)) {
-        log->has_moved = log->error == 0;
-        if (fd >= 0)
-            close(fd);
         return false;
     }
+    if (!is_as_found(r)) {
+        close(fd);
+        return false;
+    }
+    r->input.end = log->file.status.size - log->file.status.reserved;
     off_t data = lseek(fd, 0, SEEK_DATA);
 
     if (data > 0)
@@ -223,28 +266,39 @@ static size_t skip_hole(struct cmd_log_reader *r, char *at, size_t len) {
     return len - zeros;
 }
 
-/* Not every compression has a magic number that is known here, and such bytes must not become lines. */
+/* Not every compression has a magic number that is known here, and such bytes must not become lines. A file that is too short
+ * for one may have only just been begun. */
 static bool has_other_compression(const struct cmd_log_reader *r, ssize_t n, int error) {
-    return !r->input.d && (n < 0 ? error == EBADMSG : es_file_has_compressed_name(&r->log->file));
+    return !r->input.d && (n < 0 ? error == EBADMSG : es_name_is_compressed(r->log->file.path));
+}
+
+/* Returns whether what was read is text of the file that the look has found. */
+static bool is_valid(struct cmd_log_reader *r, ssize_t n, int error) {
+    struct cmd_log *log = r->log;
+    int earlier_error = log->error;
+
+    if (cmd_stopped || !cmd_log_has_guard(r, log->guard))
+        return log->error == earlier_error && note_move(log);
+    if (has_other_compression(r, n, error) && r->input.end < MAGIC_BYTES)
+        fail(log, EBADMSG, "the compressed data is truncated");
+    else if (has_other_compression(r, n, error))
+        fail(log, ENOTSUP, "only gzip and zstd can be read; decompress this file, or leave it out with --exclude");
+    else if (n < 0)
+        fail(log, error, r->input.wrong);
+    else
+        return true;
+    return false;
 }
 
 ssize_t cmd_log_read(struct cmd_log_reader *r, char *at, size_t room) {
-    struct cmd_log *log = r->log;
-
-    for (;;) {
+    while (r->input.end > 0) {
         ssize_t n = cmd_input_read(&r->input, at, room);
         int error = errno;
 
         if (n < 0 && error == EINTR)
             continue;
-        log->is_compressed = r->input.d != NULL;
-        if (cmd_stopped || !cmd_log_has_guard(r, log->guard))
-            log->has_moved = log->error == 0;
-        else if (has_other_compression(r, n, error))
-            fail(log, ENOTSUP, "only gzip and zstd can be read; decompress this file, or leave it out of --files");
-        else if (n < 0)
-            fail(log, error, r->input.wrong);
-        if (log->has_moved || log->error != 0)
+        r->log->is_compressed = r->input.d != NULL;
+        if (!is_valid(r, n, error))
             return -1;
         if (n == 0 || r->has_text)
             return n;
@@ -253,6 +307,7 @@ ssize_t cmd_log_read(struct cmd_log_reader *r, char *at, size_t room) {
         if (len > 0)
             return (ssize_t)len;
     }
+    return 0;
 }
 
 void cmd_log_seek(struct cmd_log_reader *r, uint64_t offset) {

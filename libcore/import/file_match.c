@@ -1,76 +1,15 @@
 /* file_match.c: see file_match.h. */
-#include "libcore/import/file_match.h"
-
+#include <assert.h>
 #include <stdlib.h>
 
-#include "format/text/compare.h"
+#include "format/text/encoding.h"
 #include "libcore/base/number.h"
+#include "libcore/import/file_rules.h"
 
-#define SECOND_US UINT64_C(1000000)
-#define LATE_US (60 * SECOND_US) /* for so long, a program may go on writing to a rotated file */
-#define HOUR_US (3600 * SECOND_US)
-#define MONTH_US (HOUR_US * 24 * 30)
-#define GONE_KEPT 100
-#define GENERATION_MAX 999 /* a larger number in a name is a date */
-#define SEPARATORS ".-_"
-#define DIGITS "0123456789"
-
-/* ---- names ---- */
-
-static struct esdb_text without_compression(const char *name) {
-    static const char *const suffixes[] = {".gz",  ".zst",  ".xz", ".bz2", ".lz4", ".lz",
-                                           ".lzo", ".lzma", ".br", ".Z",   ".zip"};
-    const char *dot = strrchr(name, '.');
-
-    for (size_t i = 0; dot && i < sizeof suffixes / sizeof *suffixes; i++)
-        if (dot[1] == suffixes[i][1] && strcmp(dot, suffixes[i]) == 0)
-            return (struct esdb_text){name, (size_t)(dot - name)};
-    return fmt_text(name);
-}
-
-bool es_file_has_compressed_name(const struct es_file *f) {
-    return without_compression(f->name).len < strlen(f->name);
-}
-
-/* Of app.log, these are names like app.log.1, app.log-20240305.gz and app.1.log. */
-static bool is_rotated_name(const char *name, const char *original) {
-    size_t len = strlen(original);
-
-    if (strlen(name) <= len)
-        return false;
-    if (memcmp(name, original, len) == 0)
-        return strchr(SEPARATORS, name[len]) != NULL;
-    const char *extension = strrchr(original, '.');
-    size_t stem = extension ? (size_t)(extension - original) : len;
-
-    return extension && memcmp(name, original, stem) == 0 && strchr(SEPARATORS, name[stem]) &&
-           strspn(name + stem + 1, DIGITS) > 0 && strstr(name + stem + 1, extension);
-}
-
-/* Returns whether the names differ only in numbers and compression. */
-static bool is_same_log(const struct es_file *a, const struct es_file *b) {
-    struct esdb_text x = without_compression(a->name), y = without_compression(b->name);
-
-    for (size_t i = 0, k = 0;; i++, k++) {
-        i += strspn(x.at + i, SEPARATORS DIGITS);
-        k += strspn(y.at + k, SEPARATORS DIGITS);
-        if (i >= x.len || k >= y.len)
-            return i >= x.len && k >= y.len && a->folder == b->folder;
-        if (x.at[i] != y.at[k])
-            return false;
-    }
-}
-
-/* Finds the 2 of app.log.2.gz. */
-static bool find_generation(const struct es_file *f, uint64_t *out) {
-    struct esdb_text name = without_compression(f->name);
-    const char *dot = memrchr(name.at, '.', name.len);
-
-    return dot && es_digits_parse((struct esdb_text){dot + 1, (size_t)(name.at + name.len - dot - 1)}, out) &&
-           *out <= GENERATION_MAX;
-}
-
-/* ---- two files ---- */
+#define OLD_NAME_MAX 99 /* version 0.4 kept so much of a name, in whole characters */
+#define OLD_NAME_LEAST (OLD_NAME_MAX - 3)
+#define NOISE_LEAST 512 /* bytes; shred(1) writes whole blocks */
+#define NOISE_SAMPLE 4096
 
 bool es_file_is_same(const struct es_file_status *a, const struct es_file_status *b) {
     return a->inode == b->inode && a->born_us == b->born_us;
@@ -80,142 +19,316 @@ bool es_file_is_unchanged(const struct es_file_status *a, const struct es_file_s
     return es_file_is_same(a, b) && a->size == b->size && a->modified_us == b->modified_us;
 }
 
-bool es_file_is_compressed_from(const struct es_file *f, const struct es_file *original) {
-    return f != original && f->folder == original->folder && fmt_text_is(without_compression(f->name), original->name);
+bool es_is_recent(uint64_t then_us, uint64_t now_us, uint64_t span_us) {
+    return then_us + span_us > now_us && then_us < now_us + span_us;
 }
 
-bool es_file_may_be_copy(const struct es_file *f, const struct es_file *original) {
-    return f->status.born_us >= original->status.born_us && is_rotated_name(f->name, original->name);
+/* Files of records, such as wtmp, pad their fields with NUL bytes. A crash leaves only one run of them in a log. */
+static bool has_padded_fields(const unsigned char *at, size_t len) {
+    size_t zeros = 0, runs = 0;
+
+    for (size_t i = 1; i < len; i++) {
+        zeros += at[i] == '\0';
+        runs += i > 2 && at[i - 3] != '\0' && at[i - 2] == '\0' && at[i - 1] == '\0' && at[i] == '\0';
+    }
+    return runs >= 3 && zeros > len / 2 && !fmt_wide_encoding((const char *)at, len);
 }
 
-bool es_file_is_followed_by(const struct es_file *f, const struct es_file *next) {
-    return is_rotated_name(f->name, next->name) || (f != next && next->status.born_us > f->status.modified_us &&
-                                                    !is_rotated_name(next->name, f->name) && is_same_log(f, next));
-}
+/* Of random bytes, half are above 127, and a tenth are control characters that no text has. The patterns repeat three bytes,
+ * as a line of text may do too. */
+bool es_text_is_noise(struct esdb_text start, bool was_overwritten) {
+    const unsigned char *at = (const unsigned char *)start.at;
+    size_t len = start.len < NOISE_SAMPLE ? start.len : NOISE_SAMPLE, high = 0, control = 0;
 
-/* ---- order ---- */
-
-/* Some programs number their files upwards, so numbers count only where the times are too close to decide. */
-static bool is_older_by_name(const struct es_file *a, const struct es_file *b) {
-    uint64_t a_us = a->status.modified_us, b_us = b->status.modified_us, a_number, b_number;
-
-    if (is_rotated_name(a->name, b->name))
+    if (has_padded_fields(at, len))
         return true;
-    if (a_us > b_us + LATE_US)
+    if (len < NOISE_LEAST)
         return false;
-    return find_generation(a, &a_number) && find_generation(b, &b_number) && a_number > b_number && is_same_log(a, b);
+    for (size_t i = 0; i < len; i++) {
+        high += at[i] > 127;
+        control += at[i] != '\0' && at[i] < ' ' && !strchr("\t\n\r\f\b\033", at[i]);
+    }
+    if (high > len * 2 / 5 && high < len * 3 / 5 && control > len / 25 && control < len / 6)
+        return true;
+    return was_overwritten && !memchr(at, '\n', len) && memcmp(at, at + 3, len - 3) == 0;
 }
 
-static int by_age(const void *left, const void *right) {
+/* ---- for all rules ---- */
+
+void es_file_set_log(struct es_file *f, const char *log) {
+    f->log = log;
+    f->series = es_path_series(f->root ? f->root : log);
+}
+
+/* Such a file is of the log that its new path says. */
+static bool has_moved_with_folder(const struct es_file *f, const struct es_file_record *r) {
+    return !es_is_same_path(f->path, r->path) && es_is_same_path(es_path_name(f->path), es_path_name(r->path)) &&
+           !es_path_is_in_archive(f->path);
+}
+
+/* app-1.log may have been taken for a rotation by its name and times, but a rotation does not grow. */
+static bool has_proved_to_be_current(const struct es_file *f, const struct es_file_record *r) {
+    enum es_name_addition addition;
+
+    return !(r->flags & ES_FILE_WAS_ROTATED) && es_file_is_same(&f->status, &r->status) &&
+           es_is_same_path(f->path, r->path) && f->status.size > r->status.size &&
+           es_name_may_be_rotation(r->path, r->log, &addition) && addition == ES_ADDS_INNER_NUMBER;
+}
+
+void es_file_take_record(struct es_look *look, struct es_file *f, size_t record) {
+    const struct es_file_record *r = es_look_record(look, record);
+    struct es_file *before = look->views[record].holder;
+
+    if (before) {
+        before->verdict = ES_FILE_IS_NEW;
+        before->record = ES_NO_RECORD;
+        before->is_own = false;
+    }
+    look->views[record].holder = f;
+    f->record = record;
+    f->verdict = r->original != 0 ? ES_FILE_IS_COPY : ES_FILE_CONTINUES;
+    if (r->folder == 0 && *r->log && !has_moved_with_folder(f, r) && !has_proved_to_be_current(f, r))
+        es_file_set_log(f, r->log);
+}
+
+const struct es_checkpoints *es_file_checkpoints(const struct es_look *look, struct es_file *f) {
+    if (!f->start.is_known && f->record != ES_NO_RECORD)
+        return &es_look_record(look, f->record)->text.checkpoints;
+    if (!f->start.is_known)
+        look->reader.scan(look->reader.context, f, NULL, 0, ES_START_BYTES);
+    return &f->start.text.checkpoints;
+}
+
+size_t es_look_find_record(const struct es_look *look, uint64_t id) {
+    const struct es_file_records *all = look->records;
+    const struct es_file_record *r = all->count > 0 ? bsearch(&id, all->at, all->count, sizeof *r, es_by_number) : NULL;
+
+    return r ? (size_t)(r - all->at) : ES_NO_RECORD;
+}
+
+bool es_series_are_listed(const struct es_buffer *list, uint64_t series) {
+    const uint64_t *at = (const void *)list->at;
+
+    for (size_t i = 0; i < list->len / sizeof series; i++)
+        if (at[i] == series)
+            return true;
+    return false;
+}
+
+void es_look_hold(struct es_look *look, uint64_t series) {
+    if (!es_series_are_listed(&look->held_series, series))
+        es_buffer_add(&look->held_series, &series, sizeof series);
+}
+
+bool es_look_is_patient(const struct es_look *look, uint64_t series) {
+    return !look->is_final && !es_series_are_listed(&look->overdue_series, series);
+}
+
+size_t es_look_series_end(const struct es_look *look, size_t begin) {
+    size_t end = begin + 1;
+
+    while (end < look->count && look->files[end]->series == look->files[begin]->series)
+        end++;
+    return end;
+}
+
+void es_look_release(struct es_look *look) {
+    es_buffer_release(&look->overdue_series);
+    es_buffer_release(&look->held_series);
+    es_pool_release(&look->memory);
+}
+
+/* ---- records of version 0.4 ---- */
+
+static uint32_t hash_folder(const char *path) {
+    struct esdb_text folder = es_path_folder(path);
+
+    return (uint32_t)XXH64(folder.at, folder.len, 0);
+}
+
+static bool is_shortened(const struct es_file_record *r) {
+    return strlen(r->path) >= OLD_NAME_LEAST;
+}
+
+bool es_file_has_shortened_name(const struct es_file *f, const struct es_file_record *r) {
+    return r->folder != 0 && is_shortened(r) && fmt_begins(es_path_name(f->path), r->path) &&
+           hash_folder(f->path) == r->folder;
+}
+
+/* Finds the path that the hash of a folder and a name stand for. A shortened name may fit several files, so the inode must decide.
+ * The log stays to be found. */
+static int complete_path(struct es_look *look, struct es_file_record *r, const uint32_t *folders) {
+    const struct es_file *f = NULL;
+    struct es_buffer path = {0};
+
+    for (size_t i = 0; i < look->count && !f; i++)
+        if (folders[i] == r->folder && (!is_shortened(r) || es_file_is_same(&look->files[i]->status, &r->status)))
+            f = look->files[i];
+    if (!f)
+        return 0;
+    es_buffer_add_text(&path, es_path_folder(f->path));
+    es_buffer_add_string(&path, is_shortened(r) ? es_path_name(f->path) : r->path);
+    char *whole = es_buffer_take(&path);
+
+    if (!whole)
+        return -ENOMEM;
+    free(r->path);
+    r->path = whole;
+    r->folder = 0;
+    r->log[0] = '\0';
+    return 0;
+}
+
+static int complete_paths(struct es_look *look) {
+    uint32_t *folders = es_pool_alloc(&look->memory, (look->count + 1) * sizeof *folders);
+    int rc = folders ? 0 : -ENOMEM;
+
+    for (size_t i = 0; rc == 0 && i < look->count; i++)
+        folders[i] = hash_folder(look->files[i]->path);
+    for (size_t k = 0; rc == 0 && k < look->records->count; k++)
+        if (es_look_record(look, k)->folder != 0)
+            rc = complete_path(look, es_look_record(look, k), folders);
+    return rc;
+}
+
+/* ---- files with the inode of a record ---- */
+
+static int by_inode(const void *left, const void *right) {
     const struct es_file *a = *(struct es_file *const *)left, *b = *(struct es_file *const *)right;
 
-    if (a->order_us != b->order_us)
-        return a->order_us < b->order_us ? -1 : 1;
-    if (a->older_count != b->older_count)
-        return a->older_count < b->older_count ? -1 : 1;
-    return strverscmp(a->name, b->name);
+    return (a->status.inode > b->status.inode) - (a->status.inode < b->status.inode);
 }
 
-void es_files_sort(struct es_file **files, size_t count) {
-    for (size_t i = 0; i < count; i++) {
-        struct es_file *f = files[i];
+/* Returns the index of the first of the sorted files whose inode is not less than this one. */
+static size_t find_inode(const struct es_look *look, uint64_t inode) {
+    size_t low = 0, high = look->count;
 
-        f->order_us = f->status.modified_us;
-        f->older_count = 0;
-        for (size_t k = 0; k < count; k++) {
-            if (files[k]->status.modified_us + 2 * LATE_US < f->status.modified_us || !is_older_by_name(files[k], f))
-                continue;
-            f->older_count++;
-            if (f->order_us < files[k]->status.modified_us)
-                f->order_us = files[k]->status.modified_us;
-        }
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (look->files[middle]->status.inode < inode)
+            low = middle + 1;
+        else
+            high = middle;
     }
-    if (count > 1)
-        qsort((void *)files, count, sizeof(struct es_file *), by_age);
+    return low;
 }
 
-/* ---- records ---- */
-
-/* Compression keeps the time of the last write, but some programs keep only its seconds. */
-static bool has_time_of(const struct es_file *f, const struct es_file_record *r) {
-    uint64_t then_us = r->status.modified_us;
-
-    return f->status.modified_us == then_us || f->status.modified_us == then_us - then_us % SECOND_US;
-}
-
-/* After copytruncate, the imported text is in the copy, even if the original begins with the same text again. */
-static bool takes_over(const struct es_file *f, const struct es_file *holder, const struct es_file_record *r) {
-    return holder->own == holder->record && es_file_may_be_copy(f, holder) &&
-           f->status.modified_us >= r->status.modified_us;
-}
-
-/* A short text proves little, so the file must also stand where the record's file would stand in the order of rotation. */
-static bool is_plausible(struct es_file *const *files, size_t index, const struct es_file_records *records,
-                         const struct es_file_record *r) {
-    const struct es_file *f = files[index];
-
-    if (r->bytes > ES_ALIKE_BYTES || r->state == ES_FILE_FROM_INPUT || has_time_of(f, r))
-        return true;
-    bool has_name = r->bytes > 0 && strcmp(f->name, r->name) == 0;
-    bool is_rotated = f->is_rotated || es_file_has_compressed_name(f);
-
-    if (has_name && r->gone_us == 0 && !is_rotated) /* it was written anew, as rsync and editors do */
-        return true;
-    for (size_t k = 0; k < index; k++)
-        if (files[k]->record != ES_NO_RECORD && records->at[files[k]->record].id > r->id && is_same_log(files[k], f))
-            return false;
-    return has_name || is_rotated;
-}
-
-static bool is_better(const struct es_file *f, const struct es_file_record *a, const struct es_file_record *b) {
-    if (a->bytes != b->bytes)
-        return a->bytes > b->bytes;
-    if (has_time_of(f, a) != has_time_of(f, b))
-        return has_time_of(f, a);
-    if ((a->gone_us == 0) != (b->gone_us == 0))
-        return a->gone_us == 0;
-    return a->id < b->id;
-}
-
-void es_files_match(struct es_file *const *files, size_t count, const struct es_file_records *records,
-                    struct es_file **holders) {
-    for (size_t k = 0; k < records->count; k++)
-        holders[k] = NULL;
-    for (size_t i = 0; i < count; i++) {
-        struct es_file *f = files[i];
-
-        f->record = f->own != ES_NO_RECORD && !holders[f->own] ? f->own : ES_NO_RECORD;
-        if (f->record != ES_NO_RECORD)
-            holders[f->record] = f;
-    }
-    for (size_t i = 0; i < count; i++) {
-        struct es_file *f = files[i];
-        size_t best = ES_NO_RECORD;
-
-        for (size_t n = 0; n < f->fit_count; n++) {
-            size_t k = f->fits[n];
-            const struct es_file_record *r = &records->at[k];
-            bool may_continue = holders[k] ? takes_over(f, holders[k], r) : is_plausible(files, i, records, r);
-
-            if (may_continue && (best == ES_NO_RECORD || is_better(f, r, &records->at[best])))
-                best = k;
-        }
-        if (best == ES_NO_RECORD)
-            continue;
-        if (holders[best])
-            holders[best]->record = ES_NO_RECORD;
-        holders[best] = f;
-        f->record = best;
-    }
-}
-
-/* A directory without any of the files may only be unmounted. */
-bool es_file_record_has_expired(const struct es_file_record *record, struct es_file *const *files, size_t count,
-                                size_t newer_gone, uint64_t now_us) {
-    if (record->gone_us == 0 || count == 0 || now_us < record->gone_us + HOUR_US)
-        return false;
-    for (size_t i = 0; i < count && newer_gone >= GONE_KEPT; i++)
-        if (files[i]->folder == record->folder)
+/* If a fetch pauses after its first lines, these become a new file. Once it goes on, it must be compared with the longer text
+ * that was at its path before, or all of that would be imported again. */
+static bool has_longer_predecessor(const struct es_look *look, const struct es_file_record *own) {
+    for (const struct es_file_record *r = look->records->at; r < own; r++)
+        if (r->gone_us != 0 && r->text.bytes > own->text.bytes && r->text.bytes > ES_ALIKE_BYTES &&
+            r->text.checkpoints.count > 0 && own->text.checkpoints.count > 0 &&
+            es_checkpoints_agree(&r->text.checkpoints, &own->text.checkpoints) && es_is_same_path(r->path, own->path) &&
+            !(r->flags & ES_FILE_WAS_ROTATED))
             return true;
-    return now_us >= record->gone_us + MONTH_US;
+    return false;
+}
+
+static bool continues_by_inode(const struct es_look *look, struct es_file *f, size_t index) {
+    const struct es_file_record *r = es_look_record(look, index);
+    bool is_unchanged = es_file_is_unchanged(&f->status, &r->status);
+
+    if (r->original != 0) /* a copy that has changed is judged anew */
+        return is_unchanged;
+    if (!is_unchanged && r->state == ES_FILE_FINISHED && es_name_is_compressed(r->path)) /* it cannot have grown */
+        return false;
+    if (f->status.size == 0 || (!is_unchanged && has_longer_predecessor(look, r)))
+        return false;
+    if (!look->reader.still_fits(look->reader.context, f, index))
+        return f->condition == ES_FILE_HAS_MOVED || f->condition == ES_FILE_IS_UNREADABLE;
+    /* A short text may have been written again after a truncation, which only the size shows. */
+    return r->text.bytes > ES_ALIKE_BYTES || f->status.size - f->status.reserved >= r->status.size - r->status.reserved;
+}
+
+/* A copy that has only just been begun looks like any new file. */
+static bool has_outgrown_empty_record(const struct es_file *f, const struct es_file_record *r) {
+    return r->text.bytes == 0 && r->gone_us == 0 && r->status.reserved == 0 && f->status.size > r->status.size &&
+           (es_is_same_path(f->path, r->path) || !es_is_same_path(r->path, r->log)) &&
+           !(r->flags & ES_FILE_WAS_ROTATED);
+}
+
+/* An inode that is truncated again and again has had several records, of which only the newest can be its own. */
+static void find_own_records(struct es_look *look) {
+    if (look->count > 1)
+        qsort((void *)look->files, look->count, sizeof(struct es_file *), by_inode);
+    for (size_t k = look->records->count; k-- > 0;) {
+        const struct es_file_status *status = &es_look_record(look, k)->status;
+
+        for (size_t i = find_inode(look, status->inode); i < look->count && !look->views[k].holder; i++) {
+            struct es_file *f = look->files[i];
+
+            if (f->status.inode != status->inode)
+                break;
+            if (!es_file_is_same(&f->status, status))
+                continue;
+            bool is_newest = !f->is_own && !f->was_overwritten && f->empty_record == ES_NO_RECORD;
+
+            if (is_newest && has_outgrown_empty_record(f, es_look_record(look, k))) {
+                f->empty_record = k;
+                look->views[k].is_void = true;
+            } else if (is_newest && continues_by_inode(look, f, k)) {
+                es_file_take_record(look, f, k);
+                f->is_own = true;
+            } else {
+                f->was_overwritten |= !f->is_own;
+                look->views[k].has_lost_inode = true;
+            }
+        }
+    }
+}
+
+/* ---- the whole look ---- */
+
+static void read_starts(struct es_look *look) {
+    for (size_t i = 0; i < look->count; i++) {
+        struct es_file *f = look->files[i];
+
+        if (f->verdict != ES_FILE_IS_NEW)
+            continue;
+        if (f->status.size > 0 && f->condition == ES_FILE_IS_READABLE)
+            es_file_checkpoints(look, f);
+        if (f->condition == ES_FILE_IS_READABLE && f->start.text.bytes == 0)
+            f->verdict = ES_FILE_IS_EMPTY;
+    }
+}
+
+static void settle_unplaced(struct es_look *look, struct es_file *f) {
+    if (f->verdict == ES_FILE_IS_NEW && f->condition != ES_FILE_IS_READABLE)
+        f->verdict = ES_FILE_IS_SKIPPED;
+    if (f->empty_record == ES_NO_RECORD)
+        return;
+    struct es_record_view *view = &look->views[f->empty_record];
+
+    if (f->verdict == ES_FILE_IS_NEW) {
+        f->record = f->empty_record;
+        view->holder = f;
+    }
+    view->is_awaited = f->record == ES_NO_RECORD || f->verdict == ES_FILE_MAY_BE_START;
+}
+
+int es_files_match(struct es_look *look) {
+    assert(!look->views);
+    if (!(look->views = es_pool_alloc(&look->memory, (look->records->count + 1) * sizeof *look->views)))
+        return -ENOMEM;
+    for (size_t i = 0; i < look->count; i++)
+        look->files[i]->record = look->files[i]->empty_record = ES_NO_RECORD;
+    int rc = complete_paths(look);
+
+    if (rc != 0)
+        return rc;
+    find_own_records(look);
+    if ((rc = es_files_find_origins(look)) != 0)
+        return rc;
+    read_starts(look);
+    es_files_sort_by_series(look);
+    es_files_find_compressed_copies(look);
+    if ((rc = es_files_find_heirs(look)) != 0)
+        return rc;
+    es_files_sort_by_series(look);
+    es_files_find_copies(look);
+    for (size_t i = 0; i < look->count; i++)
+        settle_unplaced(look, look->files[i]);
+    return 0;
 }

@@ -2,17 +2,21 @@
 #include "libcore/import/file_records.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "format/system_streams.h"
+#include "format/text/base64.h"
 #include "format/text/json_path.h"
+#include "format/text/utf8.h"
 #include "libcore/base/error.h"
-#include "libcore/base/json_writer.h"
+#include "libcore/base/json_object.h"
 #include "libcore/base/number.h"
 #include "libcore/batch/batch.h"
 #include "libcore/import/import.h"
 #include "libcore/query/one_event.h"
 
+#define SLOT_TYPE "$imported-file"
 #define TABLE_SUFFIX ":$files"
 #define TABLE_TYPE "$imported-files"
 #define TRIES 5 /* to get a time that another writer has not passed */
@@ -22,14 +26,17 @@ static const struct member {
     size_t offset; /* of a uint64_t, which is left out if it is 0 */
 } members[] = {
     {"id", offsetof(struct es_file_record, id)},
-    {"bytes", offsetof(struct es_file_record, bytes)},
-    {"lines", offsetof(struct es_file_record, lines)},
-    {"hash", offsetof(struct es_file_record, hash)},
+    {"bytes", offsetof(struct es_file_record, text.bytes)},
+    {"lines", offsetof(struct es_file_record, text.lines)},
+    {"hash", offsetof(struct es_file_record, text.hash)},
     {"inode", offsetof(struct es_file_record, status.inode)},
     {"born_us", offsetof(struct es_file_record, status.born_us)},
     {"size", offsetof(struct es_file_record, status.size)},
     {"modified_us", offsetof(struct es_file_record, status.modified_us)},
+    {"reserved", offsetof(struct es_file_record, status.reserved)},
     {"state", offsetof(struct es_file_record, state)},
+    {"flags", offsetof(struct es_file_record, flags)},
+    {"original", offsetof(struct es_file_record, original)},
     {"folder", offsetof(struct es_file_record, folder)},
     {"gone_us", offsetof(struct es_file_record, gone_us)},
 };
@@ -41,128 +48,239 @@ static uint64_t last_id(const struct es_file_records *r) {
     return r->count > 0 ? r->at[r->count - 1].id : 0;
 }
 
-struct es_file_record *es_file_records_add(struct es_file_records *r) {
-    uint64_t id = last_id(r) + 1;
-    struct es_file_record *at = realloc(r->at, (r->count + 1) * sizeof *at);
+static void release_record(struct es_file_record *record) {
+    free(record->path);
+    free(record->log);
+}
 
-    if (!at)
+struct es_file_record *es_file_records_add(struct es_file_records *r) {
+    struct es_file_record record = {.id = last_id(r) + 1, .path = strdup(""), .log = strdup(""), .is_changed = true};
+    struct es_file_record *at = record.path && record.log ? realloc(r->at, (r->count + 1) * sizeof *at) : NULL;
+
+    if (!at) {
+        release_record(&record);
         return NULL;
+    }
     r->at = at;
-    at[r->count] = (struct es_file_record){.id = id, .is_changed = true};
+    at[r->count] = record;
     return &at[r->count++];
 }
 
 void es_file_records_drop(struct es_file_records *r, size_t index) {
     assert(index < r->count);
+    if (r->at[index].slot > 0) /* saving reports a failure */
+        es_buffer_add(&r->dropped_slots, &r->at[index].slot, sizeof(size_t));
+    release_record(&r->at[index]);
     r->count--;
     memmove(r->at + index, r->at + index + 1, (r->count - index) * sizeof *r->at);
-    r->needs_table = r->is_unsaved = true;
-}
-
-void es_file_records_note_change(struct es_file_records *r, struct es_file_record *changed) {
-    changed->is_changed = r->is_unsaved = true;
 }
 
 void es_file_records_release(struct es_file_records *r) {
+    while (r->count > 0)
+        release_record(&r->at[--r->count]);
     es_buffer_release(&r->resume.files);
+    es_buffer_release(&r->free_slots);
+    es_buffer_release(&r->dropped_slots);
     free(r->at);
     *r = (struct es_file_records){0};
 }
 
+int es_file_record_set_path(char **member, const char *path) {
+    char *copy = strdup(path);
+
+    if (!copy)
+        return -ENOMEM;
+    free(*member);
+    *member = copy;
+    return 0;
+}
+
+struct es_text_sum es_text_sum_of(const struct es_input_mark *mark) {
+    return (struct es_text_sum){mark->bytes, mark->newlines, es_line_hash_value(&mark->hash), mark->hash.checkpoints};
+}
+
 bool es_file_record_fits(const struct es_file_record *record, struct es_input *in) {
+    const struct es_text_sum *text = &record->text;
     uint64_t lines = es_input_advance(in, in->begin) - 1;
 
-    if (in->counted != record->bytes)
+    if (in->counted != text->bytes)
         return false;
     if (record->state != ES_FILE_FROM_INPUT)
-        return lines == record->lines && es_line_hash_value(&in->hash) == record->hash;
-    struct es_resume earlier = {.has_sum = record->hash != ES_NO_SUM, .sum = record->hash};
+        return lines == text->lines && es_line_hash_value(&in->hash) == text->hash;
+    struct es_resume earlier = {.has_sum = text->hash != ES_NO_SUM, .sum = text->hash};
 
     /* Such a record also counts a line of JSON whose line feed comes next. */
-    return (lines == record->lines || lines + 1 == record->lines) && !es_resume_is_other(&earlier, es_input_sum(in));
+    return (lines == text->lines || lines + 1 == text->lines) && !es_resume_is_other(&earlier, es_input_sum(in));
 }
 
 bool es_file_record_is_at(const struct es_file_record *record, const struct es_input_mark *mark) {
-    return mark->bytes > 0 && record->bytes == mark->bytes && record->hash == es_line_hash_value(&mark->hash);
-}
-
-void es_file_record_advance(struct es_file_record *record, const struct es_input_mark *to) {
-    record->bytes = to->bytes;
-    record->lines = to->newlines;
-    record->hash = es_line_hash_value(&to->hash);
+    return mark->bytes > 0 && record->text.bytes == mark->bytes && record->text.hash == es_line_hash_value(&mark->hash);
 }
 
 /* ---- reading ---- */
 
-static bool parse_record(struct esdb_text object, struct es_file_record *out) {
-    for (const struct member *m = members; m < members + MEMBER_COUNT; m++) {
-        uint64_t value;
+/* Takes the member with this key or, for a path that is not UTF-8, the one with `bytes_key`. */
+static int parse_path(struct esdb_text object, const char *key, const char *bytes_key, char **out) {
+    struct esdb_text bytes = fmt_json_body(fmt_json_get(object, bytes_key)), string = fmt_json_get(object, key);
+    size_t len;
 
-        if (!es_json_number(object, m->key, &value) && fmt_json_get(object, m->key).at)
-            return false;
-        memcpy((char *)out + m->offset, &value, sizeof value);
-    }
-    struct esdb_text name = fmt_json_get(object, "name");
+    if (!bytes.len && !string.at)
+        return 0;
+    char *path = calloc(1, bytes.len + string.len + 1);
 
-    if (name.at) /* one that is too long stays cut off */
-        (void)fmt_json_decode(name, out->name, sizeof out->name - 1);
-    return out->id > 0 && out->state <= ES_FILE_FROM_INPUT;
+    if (!path)
+        return -ENOMEM;
+    free(*out);
+    *out = path;
+    if (bytes.len == 0)
+        return fmt_json_decode(string, path, string.len) == SIZE_MAX ? ESDB_EINVALID : 0;
+    return fmt_base64_decode(bytes.at, bytes.len, path, &len, NULL) == 0 ? 0 : ESDB_EINVALID;
 }
 
-int es_file_records_parse(struct es_file_records *r, struct esdb_text data, bool is_table) {
+static bool parse_checkpoints(struct esdb_text array, struct es_checkpoints *out) {
+    struct fmt_json_walk walk;
+    struct esdb_text element;
+    uint64_t value;
+
+    out->count = 0;
+    if (!array.at)
+        return true;
+    fmt_json_walk_init(&walk, array);
+    while (fmt_json_element(&walk, &element)) {
+        if (out->count == ES_CHECKPOINTS_MAX || !es_digits_parse(element, &value) || value > UINT16_MAX)
+            return false;
+        out->at[out->count++] = (uint16_t)value;
+    }
+    return true;
+}
+
+static int parse_record(struct esdb_text object, struct es_file_record *out) {
+    for (const struct member *m = members; m < members + MEMBER_COUNT; m++) {
+        struct esdb_text digits = fmt_json_get(object, m->key);
+        uint64_t value = 0;
+
+        if (digits.at && !es_digits_parse(digits, &value))
+            return ESDB_EINVALID;
+        memcpy((char *)out + m->offset, &value, sizeof value);
+    }
+    if (out->id == 0 || out->state > ES_FILE_FROM_INPUT || out->status.reserved > out->status.size ||
+        !parse_checkpoints(fmt_json_get(object, "checkpoints"), &out->text.checkpoints))
+        return ESDB_EINVALID;
+    int rc = parse_path(object, fmt_json_get(object, "name").at ? "name" : "path", "path_base64", &out->path);
+
+    if (rc == 0)
+        rc = es_file_record_set_path(&out->log, out->path);
+    return rc != 0 ? rc : parse_path(object, "log", "log_base64", &out->log);
+}
+
+int es_file_records_parse_slot(struct es_file_records *r, struct esdb_text data, size_t slot) {
+    if (!fmt_json_get(data, "id").at)
+        return es_buffer_add(&r->free_slots, &slot, sizeof slot);
+    struct es_file_record *record = es_file_records_add(r);
+
+    if (!record)
+        return -ENOMEM;
+    record->slot = slot;
+    record->is_changed = false;
+    return parse_record(data, record);
+}
+
+int es_file_records_parse_list(struct es_file_records *r, struct esdb_text data) {
     struct esdb_text files, object;
     struct fmt_json_walk walk;
+    uint64_t id;
+    int rc = 0;
 
     if (!fmt_json_find(data, "files", &files) || !fmt_text_begins(files, "["))
         return ESDB_EINVALID;
     fmt_json_walk_init(&walk, files);
-    while (fmt_json_element(&walk, &object)) {
-        struct es_file_record record = {.is_changed = !is_table};
-
-        if (!parse_record(object, &record))
+    while (rc == 0 && fmt_json_element(&walk, &object)) {
+        if (!es_json_number(object, "id", &id) || id == 0)
             return ESDB_EINVALID;
-        bool is_new = record.id > last_id(r);
-        struct es_file_record *place =
-            is_new ? es_file_records_add(r) : bsearch(&record, r->at, r->count, sizeof record, es_by_number);
+        bool is_new = id > last_id(r);
+        struct es_file_record *record =
+            is_new ? es_file_records_add(r) : bsearch(&id, r->at, r->count, sizeof *r->at, es_by_number);
 
-        if (!place)
+        if (!record)
             return is_new ? -ENOMEM : ESDB_EINVALID;
-        *place = record;
+        record->is_changed = false;
+        rc = parse_record(object, record);
+        /* That version took NUL bytes for an unfinished line, so whatever is left must be looked at again. */
+        if (record->state < ES_FILE_FINISHED && record->status.size > record->text.bytes) {
+            record->status.reserved = record->status.size - record->text.bytes;
+            record->state = ES_FILE_UNFINISHED;
+        }
     }
-    return 0;
+    return rc;
 }
 
-static int parse(struct es_file_records *r, struct esdb_text data, bool is_table, struct esdb_error *err) {
-    int rc = es_file_records_parse(r, data, is_table);
-
+static int fail_to_parse(const struct es_file_records *r, int rc, struct esdb_error *err) {
     return rc == 0 ? 0 : es_fail(err, rc, "%s: its list of files cannot be read", r->resume.stream);
 }
 
-static struct esdb_text table_stream(const struct es_file_records *r, char room[FMT_NAME_ROOM]) {
-    return fmt_name_join(room, r->resume.stream, FMT_TEXT(TABLE_SUFFIX));
+static int fail_as_lost(const struct es_file_records *r, struct esdb_error *err) {
+    return es_fail(err, ESDB_EINCOMPLETE,
+                   "%s: its list of files is lost; see which events are there, and import the rest under another name",
+                   r->resume.stream);
 }
 
-static int load_table(esdb *db, struct es_file_records *r, struct esdb_error *err) {
+static int fail_as_overtaken(const struct es_file_records *r, struct esdb_error *err) {
+    return es_fail(err, ESDB_ECONFLICT, "%s: another import with this name is running", r->resume.stream);
+}
+
+static struct esdb_text slot_stream(const struct es_file_records *r, size_t slot, char room[FMT_NAME_ROOM]) {
+    char suffix[sizeof ":$18446744073709551615"];
+
+    snprintf(suffix, sizeof suffix, ":$%zu", slot);
+    return fmt_name_join(room, r->resume.stream, fmt_text(suffix));
+}
+
+/* A slot that is newer than the progress record does not fit the others, which matters only to a caller that `will_write`. */
+static int load_slot(esdb *db, struct es_file_records *r, size_t slot, bool will_write, struct esdb_error *err) {
     char name[FMT_NAME_ROOM];
     struct esdb_event e;
-    esdb_cursor *cursor = NULL;
+    esdb_cursor *cursor;
     uint64_t version;
-    int rc = es_one_event(db, table_stream(r, name), -1, &cursor, &e, err);
-    bool is_found = rc == 0;
+    int rc = es_one_event(db, slot_stream(r, slot, name), -1, &cursor, &e, err);
 
-    if (rc < 0)
-        return rc;
-    if (!is_found || !fmt_text_is(e.event_type, TABLE_TYPE) || !es_json_number(e.data, "table", &version))
-        rc = es_fail(
-            err, ESDB_EINCOMPLETE,
-            "%s: its table of files is lost; see which events are there, and import the rest under another name",
-            r->resume.stream);
-    else if (version != r->table_version)
-        rc = es_fail(err, ESDB_ECONFLICT, "%s: another import with this name is running", r->resume.stream);
+    if (rc != 0)
+        return rc == ESDB_END ? fail_as_lost(r, err) : rc;
+    if (!fmt_text_is(e.event_type, SLOT_TYPE) || !es_json_number(e.data, "progress", &version))
+        rc = fail_as_lost(r, err);
+    else if (will_write && version > (uint64_t)r->resume.version)
+        rc = fail_as_overtaken(r, err);
     else
-        rc = parse(r, e.data, true, err);
-    if (is_found)
-        esdb_cursor_close(cursor);
+        rc = fail_to_parse(r, es_file_records_parse_slot(r, e.data, slot), err);
+    esdb_cursor_close(cursor);
+    return rc;
+}
+
+static int load_slots(esdb *db, struct es_file_records *r, uint64_t count, bool will_write, struct esdb_error *err) {
+    int rc = count > ES_FILE_RECORDS_MAX ? fail_to_parse(r, ESDB_EINVALID, err) : 0;
+
+    while (rc == 0 && r->slot_count < count)
+        rc = load_slot(db, r, ++r->slot_count, will_write, err);
+    if (r->count > 1)
+        qsort(r->at, r->count, sizeof *r->at, es_by_number);
+    return rc;
+}
+
+static int load_table(esdb *db, struct es_file_records *r, uint64_t wanted, struct esdb_error *err) {
+    char name[FMT_NAME_ROOM];
+    struct esdb_event e;
+    esdb_cursor *cursor;
+    uint64_t version;
+    int rc = es_one_event(db, fmt_name_join(name, r->resume.stream, FMT_TEXT(TABLE_SUFFIX)), -1, &cursor, &e, err);
+
+    if (rc != 0)
+        return rc == ESDB_END ? fail_as_lost(r, err) : rc;
+    if (!fmt_text_is(e.event_type, TABLE_TYPE) || !es_json_number(e.data, "table", &version))
+        rc = fail_as_lost(r, err);
+    else if (version != wanted)
+        rc = fail_as_overtaken(r, err);
+    else
+        rc = fail_to_parse(r, es_file_records_parse_list(r, e.data), err);
+    esdb_cursor_close(cursor);
     return rc;
 }
 
@@ -172,31 +290,58 @@ static int continue_input(struct es_file_records *r, struct esdb_error *err) {
     if (!record)
         return es_fail(err, -ENOMEM, "%s", r->resume.stream);
     record->state = ES_FILE_FROM_INPUT;
-    record->bytes = r->resume.bytes;
-    record->lines = r->resume.lines;
-    record->hash = r->resume.has_sum ? r->resume.sum : ES_NO_SUM;
+    record->text.bytes = r->resume.bytes;
+    record->text.lines = r->resume.lines;
+    record->text.hash = r->resume.has_sum ? r->resume.sum : ES_NO_SUM;
     return 0;
+}
+
+static int load_files(esdb *db, struct es_file_records *r, bool will_write, struct esdb_error *err) {
+    struct esdb_text data = es_buffer_text(&r->resume.files);
+    uint64_t number;
+    int rc = 0;
+
+    if (data.len == 0)
+        return r->resume.bytes > 0 ? continue_input(r, err) : 0;
+    if (es_json_number(data, "files", &number))
+        return load_slots(db, r, number, will_write, err);
+    r->is_of_old_form = true;
+    if (es_json_number(data, "table", &number) && number > 0)
+        rc = load_table(db, r, number, err);
+    return rc != 0 ? rc : fail_to_parse(r, es_file_records_parse_list(r, data), err);
 }
 
 int es_file_records_load(esdb *db, const struct esdb_import_options *o, struct es_file_records *r,
                          struct esdb_error *err) {
     *r = (struct es_file_records){0};
     int rc = es_resume_load(db, o, true, &r->resume, err);
-    struct esdb_text data = es_buffer_text(&r->resume.files);
 
-    if (rc != 0)
-        return rc;
-    if (data.len == 0)
-        return r->resume.bytes > 0 ? continue_input(r, err) : 0;
-    if (es_json_number(data, "table", &r->table_version) && r->table_version > 0)
-        rc = load_table(db, r, err);
-    return rc != 0 ? rc : parse(r, data, false, err);
+    return rc != 0 ? rc : load_files(db, r, true, err);
+}
+
+int es_file_records_peek(esdb *db, const struct esdb_import_options *o, struct es_file_records *r,
+                         struct esdb_error *err) {
+    *r = (struct es_file_records){0};
+    int rc = es_resume_peek(db, o, &r->resume, err);
+
+    return rc != 0 ? rc : load_files(db, r, false, err);
 }
 
 /* ---- writing ---- */
 
-static void put_record(struct es_buffer *b, const struct es_file_record *record) {
-    es_put_object(b, NULL);
+/* Returns the version of the next progress record. */
+static int64_t next_version(const struct es_file_records *r) {
+    return r->resume.version == ESDB_NO_STREAM ? 0 : r->resume.version + 1;
+}
+
+static void put_path(struct es_buffer *b, const char *key, const char *bytes_key, const char *path) {
+    if (fmt_utf8_valid(path, strlen(path), NULL))
+        es_put_string(b, key, path);
+    else
+        es_put_base64(b, bytes_key, fmt_text(path));
+}
+
+static void put_members(struct es_buffer *b, const struct es_file_record *record) {
     for (const struct member *m = members; m < members + MEMBER_COUNT; m++) {
         uint64_t value;
 
@@ -204,65 +349,93 @@ static void put_record(struct es_buffer *b, const struct es_file_record *record)
         if (value != 0)
             es_put_number(b, m->key, value);
     }
-    es_put_string(b, "name", record->name);
-    es_put_end(b);
+    es_put_array(b, "checkpoints");
+    for (size_t i = 0; i < record->text.checkpoints.count; i++)
+        es_put_number(b, NULL, record->text.checkpoints.at[i]);
+    es_put_array_end(b);
+    put_path(b, "path", "path_base64", record->path);
+    if (strcmp(record->log, record->path) != 0)
+        put_path(b, "log", "log_base64", record->log);
 }
 
-static int put_event(const struct es_file_records *r, bool is_table, esdb_batch *b, uint64_t epoch_us,
-                     struct esdb_error *err) {
+/* Ends the object in `data`, and adds it as an event. */
+static int add_event(esdb_batch *b, struct esdb_text stream, const char *type, struct es_buffer *data,
+                     uint64_t epoch_us, struct esdb_error *err) {
+    struct esdb_new_event e = {.stream_id = stream, .event_type = fmt_text(type), .epoch_us = epoch_us, .system = true};
+    struct es_buffer metadata = {0};
+
+    es_put_end(data);
+    return es_batch_add_written(b, e, data, &metadata, err);
+}
+
+/* `record` NULL: the slot is empty. */
+static int add_slot(const struct es_file_records *r, size_t slot, const struct es_file_record *record, esdb_batch *b,
+                    uint64_t epoch_us, struct esdb_error *err) {
     char name[FMT_NAME_ROOM];
-    struct esdb_new_event e = {.stream_id = is_table ? table_stream(r, name) : fmt_text(r->resume.stream),
-                               .event_type = fmt_text(is_table ? TABLE_TYPE : "$imported"),
-                               .epoch_us = epoch_us,
-                               .system = true};
-    struct es_buffer data = {0}, metadata = {0};
+    struct es_buffer data = {0};
 
     es_put_object(&data, NULL);
-    es_put_array(&data, "files");
-    for (size_t i = 0; i < r->count; i++)
-        if (is_table || r->at[i].is_changed)
-            put_record(&data, &r->at[i]);
-    es_put_array_end(&data);
-    es_put_number(&data, "table", r->table_version);
+    es_put_number(&data, "progress", (uint64_t)next_version(r));
+    if (record)
+        put_members(&data, record);
+    return add_event(b, slot_stream(r, slot, name), SLOT_TYPE, &data, epoch_us, err);
+}
+
+static int add_record(struct es_file_records *r, struct es_file_record *record, esdb_batch *b, uint64_t epoch_us,
+                      struct esdb_error *err) {
+    if (record->slot == 0 && r->free_slots.len > 0) {
+        r->free_slots.len -= sizeof(size_t);
+        memcpy(&record->slot, r->free_slots.at + r->free_slots.len, sizeof(size_t));
+    } else if (record->slot == 0) {
+        if (r->slot_count == ES_FILE_RECORDS_MAX)
+            return es_fail(err, ESDB_EUSAGE, "%s: an import remembers at most %d files", r->resume.stream,
+                           ES_FILE_RECORDS_MAX);
+        record->slot = ++r->slot_count;
+    }
+    return add_slot(r, record->slot, record, b, epoch_us, err);
+}
+
+static int add_progress(const struct es_file_records *r, esdb_batch *b, uint64_t epoch_us, struct esdb_error *err) {
+    struct es_buffer data = {0};
+
+    es_put_object(&data, NULL);
+    es_put_number(&data, "files", r->slot_count);
     es_put_number(&data, "target", r->resume.target);
-    es_put_end(&data);
-    return es_batch_add_written(b, e, &data, &metadata, err);
+    return add_event(b, fmt_text(r->resume.stream), "$imported", &data, epoch_us, err);
 }
 
-/* Returns the version of the next progress record. */
-static int64_t next_version(const struct es_file_records *r) {
-    return r->resume.version == ESDB_NO_STREAM ? 0 : r->resume.version + 1;
-}
+int es_file_records_put(struct es_file_records *r, struct es_file_record *record, esdb_batch *b, uint64_t epoch_us,
+                        struct esdb_error *err) {
+    assert(!r->is_of_old_form);
+    int rc = add_record(r, record, b, epoch_us, err);
 
-int es_file_records_put(struct es_file_records *r, esdb_batch *b, uint64_t epoch_us, struct esdb_error *err) {
-    assert(!r->needs_table);
-    r->is_unsaved = false;
+    if (rc == 0)
+        rc = add_progress(r, b, epoch_us, err);
+    record->is_changed = false;
     r->resume.version = next_version(r);
-    return put_event(r, false, b, epoch_us, err);
+    return rc;
 }
 
-/* One changed record is that of the file being imported, which every frame needs anyway. */
-bool es_file_records_is_table_due(const struct es_file_records *r) {
-    uint64_t frames = (uint64_t)next_version(r) - r->table_version, changed = 0;
+static int add_changes(struct es_file_records *r, esdb_batch *b, uint64_t epoch_us, struct esdb_error *err) {
+    const size_t *dropped = (const void *)r->dropped_slots.at;
+    int rc = esdb_batch_expect(b, fmt_text(r->resume.stream), r->resume.version, err);
 
-    for (size_t i = 0; i < r->count; i++)
-        changed += r->at[i].is_changed;
-    return r->needs_table || (changed > 1 && (changed - 1) * frames >= r->count);
+    for (size_t i = 0; rc == 0 && i < r->dropped_slots.len / sizeof *dropped; i++)
+        rc = add_slot(r, dropped[i], NULL, b, epoch_us, err);
+    for (size_t i = 0; rc == 0 && i < r->count; i++)
+        if (r->at[i].is_changed || r->is_of_old_form)
+            rc = add_record(r, &r->at[i], b, epoch_us, err);
+    return rc != 0 ? rc : add_progress(r, b, epoch_us, err);
 }
 
-static int append_records(esdb *db, const struct es_file_records *r, bool has_table, uint64_t epoch_us,
-                          struct esdb_error *err) {
+static int append_changes(esdb *db, struct es_file_records *r, uint64_t epoch_us, struct esdb_error *err) {
     struct esdb_receipt receipt;
     esdb_batch *b;
-    int rc = esdb_batch_open(&b);
 
-    if (rc != 0)
-        return es_fail(err, rc, "%s", r->resume.stream);
-    rc = esdb_batch_expect(b, fmt_text(r->resume.stream), r->resume.version, err);
-    if (rc == 0 && has_table)
-        rc = put_event(r, true, b, epoch_us, err);
-    if (rc == 0)
-        rc = put_event(r, false, b, epoch_us, err);
+    if (r->dropped_slots.failed || esdb_batch_open(&b) != 0)
+        return es_fail(err, -ENOMEM, "%s", r->resume.stream);
+    int rc = add_changes(r, b, epoch_us, err);
+
     if (rc == 0)
         rc = esdb_append(db, b, 0, &receipt, err);
     esdb_batch_close(b);
@@ -276,22 +449,30 @@ static uint64_t earliest_time(esdb *db) {
     return es_newest_time(db, &newest_us) && newest_us > 0 ? newest_us : 1;
 }
 
+static bool has_changes(const struct es_file_records *r) {
+    for (size_t i = 0; i < r->count; i++)
+        if (r->at[i].is_changed)
+            return true;
+    return r->dropped_slots.len > 0;
+}
+
 int es_file_records_save(esdb *db, const struct esdb_import_options *o, struct es_file_records *r,
                          struct esdb_error *err) {
-    bool has_table = es_file_records_is_table_due(r);
     struct esdb_error why;
     int rc, tries = es_import_keeps_times(o) ? TRIES : 0;
 
-    if (has_table) {
-        r->table_version = (uint64_t)next_version(r);
-        for (size_t i = 0; i < r->count; i++)
-            r->at[i].is_changed = false;
-    }
+    if (!has_changes(r))
+        return 0;
     do {
         why = (struct esdb_error){0};
-        rc = append_records(db, r, has_table, tries > 0 ? earliest_time(db) : 0, &why);
+        rc = append_changes(db, r, tries > 0 ? earliest_time(db) : 0, &why);
     } while (rc == ESDB_ECONFLICT && tries-- > 0);
     r->resume.version = next_version(r);
-    r->needs_table = r->is_unsaved = false;
+    r->is_of_old_form = false;
+    for (size_t i = 0; i < r->count; i++)
+        r->at[i].is_changed = false;
+    es_buffer_add_text(&r->free_slots, es_buffer_text(&r->dropped_slots)); /* if it fails, the next run finds them */
+    es_buffer_clear(&r->dropped_slots);
+    es_resume_explain_conflict(&why);
     return es_pass_on(err, rc, &why);
 }

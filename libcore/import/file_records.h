@@ -1,21 +1,24 @@
 /* file_records.h: records how much of each of several files is imported. FORMAT.md, "Imports".
  *
- * A table of all files is written now and then. The progress record, which every frame has, holds only the files that have
- * changed since, so its size does not grow with the number of finished files. */
+ * Each record is the newest event of a stream of its own, its slot, so a frame holds only the records that have changed, and
+ * compaction leaves one event for each. The progress record, which every such frame has, says how many slots there are, and its
+ * version keeps two imports from writing at once. */
 #ifndef ES_IMPORT_FILE_RECORDS_H
 #define ES_IMPORT_FILE_RECORDS_H
 
 #include "libcore/import/input.h"
 #include "libcore/import/resume.h"
 
-#define ES_FILES_MAX 10000 /* their table must fit into one event */
-#define ES_FILE_NAME_ROOM 100
+#define ES_FILES_MAX 10000
+#define ES_FILE_RECORDS_MAX 99999 /* the name of a slot has room for five digits */
+#define ES_FILE_PROGRESS_EVENTS 2 /* follow the events of a file in their frame: its record, and the progress record */
 
 /* What the file system says about a file. The device is left out, because its number may change at a reboot. */
 struct es_file_status {
     uint64_t inode;
     uint64_t born_us; /* 0: the file system does not say */
     uint64_t size, modified_us;
+    uint64_t reserved; /* how many of its last bytes are NUL bytes that wait for text; known once it was read */
 };
 
 /* The numbers are stored. */
@@ -27,53 +30,77 @@ enum es_file_state {
 };
 #define ES_NO_SUM 65536
 
+/* The numbers are stored. */
+enum es_file_flag {
+    ES_FILE_WAS_ROTATED = 1,  /* its text was seen to move to another name */
+    ES_FILE_HAS_OPEN_END = 2, /* its last line was imported without a line feed */
+    ES_FILE_WAS_REPORTED = 4, /* a message has said that its last line is waiting, or that it is gone */
+    ES_FILE_IS_IN_DOUBT = 8,  /* it is taken for a copy, which a warning has yet to say */
+};
+
+/* The beginning of a text. */
+struct es_text_sum {
+    uint64_t bytes, lines, hash;
+    struct es_checkpoints checkpoints; /* none in a record of version 0.4 */
+};
+struct es_text_sum es_text_sum_of(const struct es_input_mark *mark);
+
 struct es_file_record {
     uint64_t id;                  /* counts the files in the order in which they were found */
-    uint64_t bytes, lines, hash;  /* of the imported text */
+    struct es_text_sum text;      /* what is imported, or of a copy what was compared */
     struct es_file_status status; /* when it was last seen */
     uint64_t state;               /* enum es_file_state, with that status */
-    uint64_t folder;              /* a hash of the path of its directory */
+    uint64_t flags;               /* enum es_file_flag */
+    uint64_t original;            /* the id of the record of which this one is a copy; 0: none */
     uint64_t gone_us;             /* since when no file continues it; 0: one does */
-    char name[ES_FILE_NAME_ROOM]; /* for messages */
-    bool is_changed;              /* since the table was written */
+    char *path;                   /* where it was last seen; owned */
+    char *log;                    /* where its lines were written, before any rotation; owned */
+    uint64_t folder;              /* not 0: version 0.4 kept only this hash, and `path` is up to 99 bytes of the name */
+    size_t slot;                  /* from 1; 0: it has never been written */
+    bool is_changed;              /* since it was written */
 };
 
 struct es_file_records {
     struct es_resume resume;
     struct es_file_record *at; /* in order of id; owned */
     size_t count;
-    uint64_t table_version; /* of the progress record that was written with the table; 0: there is none */
-    bool is_unsaved;
-    bool needs_table; /* a record was dropped */
+    size_t slot_count;
+    struct es_buffer free_slots, dropped_slots; /* size_t; the second still have their records in the store */
+    bool is_of_old_form;                        /* the first write must then include all records */
 };
 
 /* Errors as for es_resume_load(). Release the records either way. */
 int es_file_records_load(esdb *db, const struct esdb_import_options *o, struct es_file_records *r,
                          struct esdb_error *err);
+
+/* The same without writing, for a caller that will save nothing. */
+int es_file_records_peek(esdb *db, const struct esdb_import_options *o, struct es_file_records *r,
+                         struct esdb_error *err);
 void es_file_records_release(struct es_file_records *r);
 
-/* Takes the files of a table, and then those of a progress record. 0, ESDB_EINVALID or -ENOMEM. */
-int es_file_records_parse(struct es_file_records *r, struct esdb_text data, bool is_table);
+/* Take the record in a slot, and a list of records as version 0.4 wrote it. 0, ESDB_EINVALID or -ENOMEM. */
+int es_file_records_parse_slot(struct es_file_records *r, struct esdb_text data, size_t slot);
+int es_file_records_parse_list(struct es_file_records *r, struct esdb_text data);
 
 /* Adds an empty record, which may move the others. NULL: out of memory. */
 struct es_file_record *es_file_records_add(struct es_file_records *r);
 void es_file_records_drop(struct es_file_records *r, size_t index);
-void es_file_records_note_change(struct es_file_records *r, struct es_file_record *changed);
+
+/* Sets a record's `path` or `log` to a copy of the text. 0 or -ENOMEM. */
+int es_file_record_set_path(char **member, const char *path);
 
 /* Returns whether the text that `in` has consumed is what the record counts as imported. */
 bool es_file_record_fits(const struct es_file_record *record, struct es_input *in);
 
 /* Returns whether text was imported, and ends at the mark. */
 bool es_file_record_is_at(const struct es_file_record *record, const struct es_input_mark *mark);
-void es_file_record_advance(struct es_file_record *record, const struct es_input_mark *to);
 
-/* As es_resume_add(). */
-int es_file_records_put(struct es_file_records *r, esdb_batch *b, uint64_t epoch_us, struct esdb_error *err);
+/* As es_resume_add(), with one record. */
+int es_file_records_put(struct es_file_records *r, struct es_file_record *record, esdb_batch *b, uint64_t epoch_us,
+                        struct esdb_error *err);
 
-/* Returns whether a new table costs less than repeating the changed records in further frames. */
-bool es_file_records_is_table_due(const struct es_file_records *r);
-
-/* Appends a frame with a progress record, and with the table if that is due. `o`: as for loading. After a failure, the records must be loaded again. */
+/* Appends a frame with the records that have changed, if there are any. `o`: as for loading. After a failure, the records must
+ * be loaded again. */
 int es_file_records_save(esdb *db, const struct esdb_import_options *o, struct es_file_records *r,
                          struct esdb_error *err);
 

@@ -20,10 +20,10 @@
 /* The record has the time of the frame's last event. If that event was known, its time may lie in the store's past. */
 static void date_progress_record(struct es_fitter *fit, struct es_frame *frame) {
     struct es_batch_event *events = (void *)frame->batch->events.at;
-    uint32_t record = es_frame_input_events(frame);
 
-    if (record < esdb_batch_count(frame->batch) && events[record].epoch_us != 0)
-        events[record].epoch_us = record > 0 ? events[record - 1].epoch_us : fit->newest_us;
+    for (uint32_t record = es_frame_input_events(frame); record < esdb_batch_count(frame->batch); record++)
+        if (events[record].epoch_us != 0)
+            events[record].epoch_us = record > 0 ? events[record - 1].epoch_us : fit->newest_us;
 }
 
 static int remove_known(struct es_fitter *fit, esdb *db, struct es_frame *frame, struct esdb_error *err) {

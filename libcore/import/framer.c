@@ -6,6 +6,7 @@
 #include "format/limits.h"
 #include "format/system_streams.h"
 #include "format/text/compare.h"
+#include "format/text/json_path.h"
 #include "libcore/append/idempotent.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
@@ -121,8 +122,21 @@ static void warn_row(struct es_framer *f) {
     f->o->tell(f->o->context, text);
 }
 
+/* Returns whether maps that only name the file have made the first object data, although it is an event already. */
+static bool is_nested_by_maps(const struct es_framer *f) {
+    const struct es_ingest *g = &f->ingest;
+
+    return g->file && f->found == 1 && f->o->form == ESDB_IMPORT_JSON && g->is_mapped &&
+           es_mapping_needs_only_file(f->o) && fmt_json_get(g->mapped, "event_type").at &&
+           fmt_json_get(g->mapped, "data").at;
+}
+
 /* Warns, once, that an event is appended although an option cannot do its work on it. */
 static void warn_of_unserved_options(struct es_framer *f, const struct esdb_new_event *e) {
+    if (is_nested_by_maps(f))
+        f->o->tell(f->o->context,
+                   "warning: with --map, each object is stored whole as data, although these look like events; "
+                   "add --map event_type=.event_type --map data=.data");
     if (f->o->idempotent && e->event_id.len == 0 && !f->has_lacked_id) {
         f->has_lacked_id = true;
         f->o->tell(f->o->context, "warning: an event has no event_id, so --idempotent cannot recognize a repeat of it");

@@ -19,7 +19,6 @@
 
 #define BUSY_MS 10          /* delay until the program learns of a failure in the other thread */
 #define UNCONFIRMED_MS 2000 /* a pipe that has not caught up with earlier runs by then may be another input */
-#define HOLE_LEAST 4        /* fewer NUL bytes may begin UTF-16 or UTF-32 */
 
 struct esdb_import {
     struct esdb_import_options o;
@@ -34,6 +33,7 @@ struct esdb_import {
     struct es_resume resume;
     struct es_file_import file; /* all NULL unless the input is one of several files */
     enum es_file_state file_state;
+    bool has_cut_line; /* see es_import_has_cut_line() */
     struct es_source_event source;
     struct es_sorting sorting; /* if the framer has a sorter */
     struct es_buffer maps;     /* those of the options, and one for sorting.by */
@@ -53,15 +53,19 @@ static bool has_events(const struct esdb_import *i) {
 
 /* Call it after es_framer_end_frame(), which counts the input up to the end of the frame. */
 static void advance_file(struct esdb_import *i) {
+    struct es_file_record *record = i->file.record;
+
     *i->file.mark = es_input_mark(&i->framer.ingest.in);
-    es_file_record_advance(i->file.record, i->file.mark);
-    i->file.record->state = i->file_state;
-    es_file_records_note_change(i->file.records, i->file.record);
+    if (i->file.mark->bytes > record->text.bytes)
+        record->flags &= ~(uint64_t)ES_FILE_WAS_REPORTED;
+    record->text = es_text_sum_of(i->file.mark);
+    record->state = i->file_state;
+    record->is_changed = true;
 }
 
 static int add_file_progress(struct esdb_import *i) {
     advance_file(i);
-    return es_file_records_put(i->file.records, i->framer.frame.batch, i->framer.last_us, &i->err);
+    return es_file_records_put(i->file.records, i->file.record, i->framer.frame.batch, i->framer.last_us, &i->err);
 }
 
 /* `full`: as for es_pipeline_submit(). */
@@ -152,7 +156,7 @@ static bool pass_hole(struct esdb_import *i) {
 
     while (end < in->end && in->at[end] == '\0' && in->base + end < limit)
         end++;
-    if (in->base + end >= HOLE_LEAST)
+    if (in->base + end >= ES_HOLE_LEAST)
         in->begin = end;
     return end < in->end || in->eof;
 }
@@ -195,6 +199,27 @@ static void hold_back_unfinished(struct esdb_import *i) {
                   "warning: the last line has no line feed and was not imported; --resume imports it once it has one");
 }
 
+/* Looks at what follows a line that was taken without its end. False: more input is needed. */
+static bool pass_open_end(struct esdb_import *i) {
+    struct es_input *in = &i->framer.ingest.in;
+    struct esdb_text rest = {in->at + in->begin, in->end - in->begin};
+    char text[200];
+
+    if (!i->file.record || !(i->file.record->flags & ES_FILE_HAS_OPEN_END))
+        return true;
+    if (rest.len == 0 || fmt_text_is(rest, "\r"))
+        return in->eof;
+    i->file.record->flags &= ~(uint64_t)ES_FILE_HAS_OPEN_END;
+    i->has_cut_line = !fmt_text_skip(&rest, "\n") && !fmt_text_skip(&rest, "\r\n");
+    in->begin = in->end - rest.len;
+    snprintf(text, sizeof text,
+             "line %llu seemed complete and was imported, but it went on; it is now stored in two parts",
+             (unsigned long long)i->file.record->text.lines + 1);
+    if (i->has_cut_line && i->o.tell)
+        i->o.tell(i->o.context, text);
+    return true;
+}
+
 char *esdb_import_room(struct esdb_import *i, size_t *room) {
     char *at = es_input_room(&i->framer.ingest.in, room);
 
@@ -217,7 +242,7 @@ int esdb_import_put(struct esdb_import *i, const char *bytes, size_t len) {
         i->passed = pass_written(i);
     if (i->passed && len == 0 && i->o.resume && !i->file.record && i->o.form != ESDB_IMPORT_RAW)
         hold_back_unfinished(i);
-    return i->passed ? take(i, false) : i->rc;
+    return i->passed && pass_open_end(i) ? take(i, false) : i->rc;
 }
 
 int esdb_import_pause(struct esdb_import *i, int *wait_ms) {
@@ -278,13 +303,16 @@ static const char *wrong_options(const struct esdb_import_options *o) {
     if (is_own && (o->ignore_unknown || o->preserve))
         return "--ignore-unknown and --preserve apply only to esdb's own format; use --map epoch_us=.PATH to keep "
                "times";
-    if (o->map_count > 0 && !is_rows && o->form != ESDB_IMPORT_JSON)
-        return "--map requires JSON input, --csv or --tsv";
+    bool names_file = o->form == ESDB_IMPORT_LINES && es_mapping_needs_only_file(o);
+
+    if (o->map_count > 0 && !is_rows && o->form != ESDB_IMPORT_JSON && !names_file)
+        return "--map requires JSON input, --csv or --tsv; with --lines and --files, it can take {file.path}, "
+               "{file.name} and {file.folder}";
     if (o->text_column_count > 0 && !is_rows)
         return "--text takes KEY=VALUE, or a column name with --csv and --tsv";
-    if (is_text && !o->stream_id.at)
+    if (is_text && !is_own && !o->stream_id.at)
         return is_raw ? "--raw needs a STREAM" : "--lines needs a STREAM";
-    if (is_text && !o->event_type.at)
+    if (is_text && !is_own && !o->event_type.at)
         return is_raw ? "--raw needs -t TYPE" : "--lines needs -t TYPE";
     if (is_text && (o->ignore_unknown || o->preserve))
         return is_raw ? "--raw cannot be used with --ignore-unknown or --preserve"
@@ -388,8 +416,8 @@ static int open_with_record(esdb *db, const struct esdb_import_options *o, const
     struct esdb_import_options plain = *o;
 
     plain.resume = NULL;
-    if (plain.batch_events == FMT_FRAME_EVENTS_MAX)
-        plain.batch_events--;
+    if (plain.batch_events > FMT_FRAME_EVENTS_MAX - ES_FILE_PROGRESS_EVENTS)
+        plain.batch_events = FMT_FRAME_EVENTS_MAX - ES_FILE_PROGRESS_EVENTS;
     int rc = es_import_open(db, NULL, &plain, out, err);
 
     if (rc != 0)
@@ -429,11 +457,11 @@ int es_import_open_file(esdb *db, const struct esdb_import_options *o, const str
 
     i->file = *file;
     i->framer.reported_maps = file->reported_maps;
-    i->resume.bytes = file->record->bytes;
+    i->resume.bytes = file->record->text.bytes;
     i->passed = i->resume.bytes == 0;
     i->framer.ingest.array = ES_ARRAY_NONE;
     i->framer.ingest.in.has_hash = true;
-    i->framer.ingest.is_log_file = true;
+    i->framer.ingest.file = file->names;
     if (file->record->state == ES_FILE_FROM_INPUT)
         es_input_start_sum(&i->framer.ingest.in);
     return 0;
@@ -454,12 +482,17 @@ void es_import_end_file(esdb_import *i, bool is_complete) {
     struct es_ingest *g = &i->framer.ingest;
 
     g->scanned = 0;
+    if (i->passed && pass_open_end(i))
+        take(i, true);
+    bool has_open_end = i->passed && is_complete && g->in.begin < g->in.end && g->in.at[g->in.end - 1] != '\n';
+
+    g->scanned = 0;
     if (is_complete)
         esdb_import_put(i, NULL, 0);
-    else if (i->passed)
-        take(i, true);
     if (i->rc != 0 || !i->passed)
         return;
+    if (has_open_end)
+        i->file.record->flags |= ES_FILE_HAS_OPEN_END;
     i->file_state =
         is_complete || (g->in.begin == g->in.end && g->in.unconverted.len == 0) ? ES_FILE_FINISHED : ES_FILE_WAITING;
     if (has_events(i)) {
@@ -468,6 +501,14 @@ void es_import_end_file(esdb_import *i, bool is_complete) {
         es_framer_end_frame(&i->framer);
         advance_file(i);
     }
+}
+
+bool es_import_has_stopped(esdb_import *i) {
+    return i->framer.has_stopped;
+}
+
+bool es_import_has_cut_line(const esdb_import *i) {
+    return i->has_cut_line;
 }
 
 void es_import_rest(esdb *db) {

@@ -47,6 +47,7 @@ struct es_file_import {
     struct es_file_records *records;
     struct es_file_record *record;
     struct es_input_mark *mark; /* up to which the caller has verified the file */
+    const struct es_file_names *names;
     uint64_t *reported_maps; /* shared by the imports of a run, so that each unused map is reported once; at first 0 */
 };
 
@@ -58,8 +59,14 @@ int es_import_open_file(esdb *db, const struct esdb_import_options *o, const str
 bool es_import_jump(esdb_import *i);
 
 /* Ends the text of a file. Unless it `is_complete`, an unfinished last event is left to a later import. Progress that no frame
- * has recorded makes the records unsaved. */
+ * has recorded leaves the record changed. */
 void es_import_end_file(esdb_import *i, bool is_complete);
+
+/* Returns whether the import has ended at something that is invalid, and has appended what came before that. */
+bool es_import_has_stopped(esdb_import *i);
+
+/* Returns whether a line that an earlier import took without its end has turned out to go on. That was reported. */
+bool es_import_has_cut_line(const esdb_import *i);
 
 /* Lets go of the store's replaced files. For a program that waits between imports. */
 void es_import_rest(esdb *db);

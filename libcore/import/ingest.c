@@ -17,7 +17,6 @@
 #include "libcore/base/number.h"
 #include "libcore/import/cloudevent_input.h"
 #include "libcore/import/ingest_inside.h"
-#include "libcore/import/mapping.h"
 #include "libcore/import/source_event.h"
 
 enum es_ingest_result es_ingest_bad(struct es_ingest *g, const char *at, const char *format, ...) {
@@ -287,16 +286,17 @@ static enum es_ingest_result take_keys(struct es_ingest *g, struct esdb_new_even
     return ES_INGEST_EVENT;
 }
 
-enum es_ingest_result es_ingest_take_mapped(struct es_ingest *g, struct esdb_text object, struct esdb_new_event *e) {
-    size_t room = es_mapping_room(g->o, object.len);
+enum es_ingest_result es_ingest_take_mapped(struct es_ingest *g, struct esdb_text object, size_t spare,
+                                            struct esdb_new_event *e) {
+    size_t room = es_mapping_room(g->o, g->file, object.len);
     struct es_converted m;
     char *at;
 
-    if (!es_ingest_make_room(g, 3 * room + g->members.size)) /* names may be unescaped */
+    if (!es_ingest_make_room(g, 3 * room + g->members.size + spare)) /* names may be unescaped */
         return ES_INGEST_FAILED;
     at = es_ingest_room_end(g);
     es_ingest_keep(g, room);
-    if (!es_mapping_take(g->o, object, at, &m))
+    if (!es_mapping_take(g->o, g->file, object, at, &m))
         return es_ingest_bad(g, g->in.at + g->event_at, "%s", m.wrong);
     *e = (struct esdb_new_event){.epoch_us = m.epoch_us};
     g->used_maps |= m.used;
@@ -342,7 +342,7 @@ static enum es_ingest_result take_envelope(struct es_ingest *g, struct esdb_new_
     if (g->is_mapped) {
         struct esdb_text object = strip_whole(g);
 
-        return object.at ? es_ingest_take_mapped(g, object, e) : ES_INGEST_FAILED;
+        return object.at ? es_ingest_take_mapped(g, object, 0, e) : ES_INGEST_FAILED;
     }
     *e = (struct esdb_new_event){.system = g->o->system};
     g->is_cloudevent = false;
@@ -511,6 +511,22 @@ static bool refuse_container(struct es_ingest *g) {
     return true;
 }
 
+/* Consumes the NUL bytes that a crash has left in a log, before the lines that were written afterwards. */
+static void skip_hole(struct es_ingest *g) {
+    struct es_input *in = &g->in;
+    size_t begin = in->begin + (g->o->form == ESDB_IMPORT_JSON && in->begin < in->end && in->at[in->begin] == '\n'),
+           end = begin;
+
+    while (end < in->end && in->at[end] == '\0')
+        end++;
+    g->is_in_hole = end - begin >= ES_HOLE_LEAST || (g->is_in_hole && begin == in->begin);
+    if (!g->is_in_hole)
+        return;
+    in->begin = end;
+    g->scanned = 0;
+    g->is_in_hole = end == in->end;
+}
+
 enum es_ingest_result es_ingest_next(struct es_ingest *g, struct esdb_new_event *e, bool paused) {
     struct es_input *in = &g->in;
     enum es_ingest_result answer;
@@ -526,6 +542,8 @@ enum es_ingest_result es_ingest_next(struct es_ingest *g, struct esdb_new_event 
         if (!newline && !in->eof)
             return ES_INGEST_MORE;
     }
+    if (g->file)
+        skip_hole(g);
     switch (g->o->form) {
     case ESDB_IMPORT_JSON:
     case ESDB_IMPORT_EVENT:

@@ -8,8 +8,11 @@
 #include "libcore/import/dialect.h"
 #include "libcore/import/event_time.h"
 #include "libcore/import/input.h"
+#include "libcore/import/mapping.h"
 #include "libcore/import/metadata_members.h"
 #include "libcore/import/rows.h"
+
+#define ES_HOLE_LEAST 4 /* fewer NUL bytes may be part of UTF-16 or UTF-32 */
 
 enum es_ingest_result {
     ES_INGEST_EVENT,
@@ -38,10 +41,12 @@ struct es_ingest {
 
     struct es_input in;
     bool discarding; /* skip input up to the next newline */
+    bool is_in_hole; /* the NUL bytes that were skipped may go on */
     size_t scanned;  /* bytes after in.begin that were found incomplete */
     enum es_array_state array;
     bool expects_cloudevents; /* the driver may set it: an object of an unknown shape is an invalid CloudEvent */
-    bool is_log_file;         /* the driver may set it: rotation may have taken the header of its rows away */
+    const struct es_file_names
+        *file; /* the driver sets it for one of several files, whose header rotation may have taken */
     struct fmt_envelope envelope;
     bool is_cloudevent; /* envelope was converted from a CloudEvent */
     bool is_mapped;     /* all are converted from objects of any shape, or from rows */

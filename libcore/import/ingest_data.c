@@ -28,15 +28,30 @@ static void take_text_or_bytes(struct es_ingest *g, const char *at, size_t len, 
     e->data = es_ingest_keep(g, n);
 }
 
+/* Sets everything but the data, and leaves room for that. The maps of a line can only name its file. */
+static enum es_ingest_result begin_event(struct es_ingest *g, size_t data_size, struct esdb_new_event *e) {
+    if (g->is_mapped) {
+        g->envelope = (struct fmt_envelope){.whole = {g->in.at + g->event_at, 0}};
+        return es_ingest_take_mapped(g, FMT_TEXT("{}"), data_size, e);
+    }
+    *e = (struct esdb_new_event){.stream_id = g->o->stream_id, .event_type = g->o->event_type};
+    if (!es_ingest_make_room(g, data_size + 2 + g->members.size))
+        return ES_INGEST_FAILED;
+    if (g->members.count > 0)
+        e->metadata = es_ingest_merge_members(g, (struct esdb_text){NULL, 0});
+    return ES_INGEST_EVENT;
+}
+
 static enum es_ingest_result take_bytes(struct es_ingest *g, const char *at, size_t len, struct esdb_new_event *e) {
     bool is_json = fmt_text_equal(g->o->content_type, json_type);
 
-    *e = (struct esdb_new_event){.stream_id = g->o->stream_id, .event_type = g->o->event_type};
     g->event_at = (size_t)(at - g->in.at);
     if (len > FMT_EVENT_SIZE_MAX)
         return es_ingest_bad(g, at, "event larger than 16 MiB");
-    if (!es_ingest_make_room(g, (is_json ? len : 6 * len) + 2 + g->members.size))
-        return ES_INGEST_FAILED;
+    enum es_ingest_result begun = begin_event(g, (is_json ? len : 6 * len) + 2, e);
+
+    if (begun != ES_INGEST_EVENT)
+        return begun;
     if (is_json) {
         size_t bom = fmt_bom(at, len);
         const char *encoding = fmt_wide_encoding(at, len);
@@ -51,8 +66,6 @@ static enum es_ingest_result take_bytes(struct es_ingest *g, const char *at, siz
     } else {
         take_text_or_bytes(g, at, len, e);
     }
-    if (g->members.count > 0)
-        e->metadata = es_ingest_merge_members(g, (struct esdb_text){NULL, 0});
     return ES_INGEST_EVENT;
 }
 

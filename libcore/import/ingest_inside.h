@@ -46,8 +46,9 @@ struct esdb_text es_ingest_merge_members(struct es_ingest *g, struct esdb_text o
 /* Returns the JSON without white space between its tokens. */
 struct esdb_text es_ingest_take_json(struct es_ingest *g, const struct fmt_json_value *v);
 
-/* Makes an event from another JSON object without white space, according to the maps. */
-enum es_ingest_result es_ingest_take_mapped(struct es_ingest *g, struct esdb_text object, struct esdb_new_event *e);
+/* Makes an event from another JSON object without white space, according to the maps. `spare` bytes of room are left. */
+enum es_ingest_result es_ingest_take_mapped(struct es_ingest *g, struct esdb_text object, size_t spare,
+                                            struct esdb_new_event *e);
 
 /* ---- ingest_array.c ---- */
 

@@ -11,9 +11,26 @@
 
 #define ES_LINE_HASH_MASK ((UINT64_C(1) << 53) - 1) /* every JSON parser keeps such a number exactly */
 
+#define ES_CHECKPOINTS_MAX 40
+
+/* 16 bits of the hash after 1, 2, 4, 8 and so on lines. They can show that a text is not the beginning of one that is gone. */
+struct es_checkpoints {
+    size_t count;
+    uint16_t at[ES_CHECKPOINTS_MAX];
+};
+
+/* Returns whether the two texts are alike as far as both have checkpoints. */
+static inline bool es_checkpoints_agree(const struct es_checkpoints *a, const struct es_checkpoints *b) {
+    for (size_t i = 0; i < a->count && i < b->count; i++)
+        if (a->at[i] != b->at[i])
+            return false;
+    return true;
+}
+
 /* All zero: of an empty text. */
 struct es_line_hash {
-    uint64_t chain; /* of the lines that have ended */
+    uint64_t lines, chain; /* of the lines that have ended */
+    struct es_checkpoints checkpoints;
     bool has_part;
     XXH64_state_t part; /* of the line that has not */
 };
@@ -38,6 +55,8 @@ static inline void es_line_hash_end_line(struct es_line_hash *h, const char *at,
         es_line_hash_add(h, at, len);
     h->chain = es_line_hash_link(h->chain, h->has_part ? XXH64_digest(&h->part) : XXH64(at, len, 0));
     h->has_part = false;
+    if (++h->lines == UINT64_C(1) << h->checkpoints.count && h->checkpoints.count < ES_CHECKPOINTS_MAX)
+        h->checkpoints.at[h->checkpoints.count++] = (uint16_t)h->chain;
 }
 
 static inline uint64_t es_line_hash_value(const struct es_line_hash *h) {

@@ -87,20 +87,30 @@ static bool leads_to_null(struct esdb_text object, struct esdb_text path) {
 
 /* ---- text with paths ---- */
 
-/* Returns the next piece of "host-{.host}". False at the end; *is_path: the piece was in braces. */
-static bool next_piece(struct esdb_text *text, struct esdb_text *piece, bool *is_path) {
+enum piece_kind { LITERAL, PATH, FILE_NAME };
+
+static enum piece_kind kind_at(const char *at, const char *end) {
+    struct esdb_text rest = {at, (size_t)(end - at)};
+
+    if (*at != '{')
+        return LITERAL;
+    return fmt_text_begins(rest, "{.") ? PATH : fmt_text_begins(rest, "{file.") ? FILE_NAME : LITERAL;
+}
+
+/* Returns the next piece of "{file.folder}-{.host}", without its braces. False at the end. */
+static bool next_piece(struct esdb_text *text, struct esdb_text *piece, enum piece_kind *kind) {
     const char *end = text->at + text->len, *stop;
 
     if (text->len == 0)
         return false;
-    *is_path = text->len > 1 && text->at[0] == '{' && text->at[1] == '.';
-    if (*is_path) {
+    *kind = kind_at(text->at, end);
+    if (*kind != LITERAL) {
         stop = memchr(text->at, '}', text->len);
         *piece = (struct esdb_text){text->at + 1, stop ? (size_t)(stop - text->at - 1) : 0};
         stop = stop ? stop + 1 : end;
     } else {
-        stop = memmem(text->at + 1, text->len - 1, "{.", 2);
-        stop = stop ? stop : end;
+        for (stop = text->at + 1; stop < end && kind_at(stop, end) == LITERAL;)
+            stop++;
         *piece = (struct esdb_text){text->at, (size_t)(stop - text->at)};
     }
     *text = (struct esdb_text){stop, (size_t)(end - stop)};
@@ -109,6 +119,42 @@ static bool next_piece(struct esdb_text *text, struct esdb_text *piece, bool *is
 
 static bool is_moved(const struct esdb_import_map *map) {
     return map->from.len > 0 && map->from.at[0] == '.';
+}
+
+/* NULL: the piece names nothing. */
+static const struct esdb_text *find_file_name(const struct es_file_names *file, struct esdb_text piece) {
+    if (fmt_text_is(piece, "file.path"))
+        return &file->path;
+    if (fmt_text_is(piece, "file.name"))
+        return &file->name;
+    return fmt_text_is(piece, "file.folder") ? &file->folder : NULL;
+}
+
+static bool has_piece(const struct esdb_import_map *map, enum piece_kind wanted) {
+    struct esdb_text text = map->from, piece;
+    enum piece_kind kind;
+
+    while (!is_moved(map) && next_piece(&text, &piece, &kind))
+        if (kind == wanted)
+            return true;
+    return is_moved(map) && wanted == PATH;
+}
+
+bool es_mapping_names_file(const struct esdb_import_options *o) {
+    for (size_t i = 0; i < o->map_count; i++)
+        if (has_piece(&o->maps[i], FILE_NAME))
+            return true;
+    return false;
+}
+
+bool es_mapping_needs_only_file(const struct esdb_import_options *o) {
+    for (size_t i = 0; i < o->map_count; i++) {
+        enum fmt_envelope_key key = target_of(&o->maps[i]);
+
+        if (has_piece(&o->maps[i], PATH) || key == FMT_KEY_DATA || key == FMT_KEY_EVENT_ID || key == FMT_KEY_EPOCH_US)
+            return false;
+    }
+    return es_mapping_names_file(o);
 }
 
 struct esdb_text es_mapping_of(const struct esdb_import_options *o, enum fmt_envelope_key key) {
@@ -128,14 +174,19 @@ int es_mapping_check(const struct esdb_import_options *o, struct esdb_error *err
     for (size_t i = 0; i < o->map_count; i++) {
         const struct esdb_import_map *map = &o->maps[i];
         struct esdb_text text = map->from, piece;
-        bool is_path, ok = is_moved(map) ? path_is_valid(text) : text.len > 0 && memmem(text.at, text.len, "{.", 2);
+        enum piece_kind kind;
+        bool ok = is_moved(map) ? path_is_valid(text) : has_piece(map, PATH) || has_piece(map, FILE_NAME);
 
         if (target_of(map) == FMT_ENVELOPE_KEYS)
             return es_fail(err, ESDB_EUSAGE,
                            "--map: '%.*s' is not one of event_type, stream_id, event_id, epoch_us, data, metadata.NAME",
                            (int)map->key.len, map->key.at);
-        while (ok && !is_moved(map) && next_piece(&text, &piece, &is_path))
-            ok = !is_path || (piece.len > 0 && path_is_valid(piece));
+        while (ok && !is_moved(map) && next_piece(&text, &piece, &kind)) {
+            if (kind == FILE_NAME && !find_file_name(&(struct es_file_names){0}, piece))
+                return es_fail(err, ESDB_EUSAGE, "--map: '%.*s': a file has {file.path}, {file.name} and {file.folder}",
+                               (int)map->from.len, map->from.at);
+            ok = kind != PATH || (piece.len > 0 && path_is_valid(piece));
+        }
         if (!ok)
             return es_fail(err, ESDB_EUSAGE,
                            "--map: '%.*s' must be a path like .kind or .\"a name\", or a template like host-{.host}",
@@ -149,16 +200,16 @@ int es_mapping_check(const struct esdb_import_options *o, struct esdb_error *err
 
 /* Returns the next path of a map, and advances *from. False: none is left. */
 static bool next_path(const struct esdb_import_map *map, struct esdb_text *from, struct esdb_text *path) {
-    bool is_path = false;
+    enum piece_kind kind = LITERAL;
 
     if (is_moved(map)) {
         *path = *from;
         from->len = 0;
         return path->len > 0;
     }
-    while (!is_path && next_piece(from, path, &is_path))
+    while (kind != PATH && next_piece(from, path, &kind))
         continue;
-    return is_path;
+    return kind == PATH;
 }
 
 struct esdb_text es_mapping_unknown_column(const struct esdb_import_map *map,
@@ -175,15 +226,15 @@ struct esdb_text es_mapping_unknown_column(const struct esdb_import_map *map,
     return (struct esdb_text){NULL, 0};
 }
 
-size_t es_mapping_room(const struct esdb_import_options *o, size_t len) {
-    size_t room = len + 16;
+size_t es_mapping_room(const struct esdb_import_options *o, const struct es_file_names *file, size_t len) {
+    size_t room = len + 16, piece = len + (file ? 2 * (file->path.len + file->folder.len) : 0);
 
     for (size_t i = 0; i < o->map_count; i++) {
         const struct esdb_text *from = &o->maps[i].from;
 
         room += len + 6 * (o->maps[i].key.len + from->len) + 16;
         for (size_t k = 0; k < from->len; k++)
-            room += from->at[k] == '{' ? len : 0;
+            room += from->at[k] == '{' ? piece : 0;
     }
     return 2 * room; /* a time is also converted to text */
 }
@@ -209,11 +260,11 @@ static bool refuse_path(struct es_converted *out, const struct esdb_import_map *
 
 /* Evaluates a map: gives a JSON string or, for a path to data or metadata, the unchanged value. at == NULL: the path leads
  * nowhere. */
-static bool take_value(const struct esdb_import_map *map, struct esdb_text object, char **room,
-                       struct es_converted *out, struct esdb_text *value) {
+static bool take_value(const struct esdb_import_map *map, const struct es_file_names *file, struct esdb_text object,
+                       char **room, struct es_converted *out, struct esdb_text *value) {
     struct esdb_text text = map->from, piece, found, member;
     char *start = *room, *p = start;
-    bool is_path;
+    enum piece_kind kind;
 
     *value = (struct esdb_text){NULL, 0};
     if (is_moved(map) && !find(object, text, &found, &member))
@@ -225,8 +276,12 @@ static bool take_value(const struct esdb_import_map *map, struct esdb_text objec
     *p++ = '"';
     if (is_moved(map) && !put_scalar(&p, found))
         return refuse_path(out, map, text, "is not a string or a number");
-    while (!is_moved(map) && next_piece(&text, &piece, &is_path)) {
-        if (!is_path)
+    while (!is_moved(map) && next_piece(&text, &piece, &kind)) {
+        if (kind == FILE_NAME && !file)
+            return refuse_path(out, map, piece, "is known only with --files");
+        if (kind == FILE_NAME)
+            piece = *find_file_name(file, piece);
+        if (kind != PATH)
             p += fmt_json_escape(piece.at, piece.len, p);
         else if (!find(object, piece, &found, &member))
             return refuse_path(out, map, piece, "is missing");
@@ -300,8 +355,8 @@ static bool is_required(const struct esdb_import_options *o, const struct esdb_i
     return key == FMT_KEY_EPOCH_US || key == FMT_KEY_STREAM_ID || (key == FMT_KEY_EVENT_TYPE && !o->event_type.at);
 }
 
-bool es_mapping_take(const struct esdb_import_options *o, struct esdb_text object, char *room,
-                     struct es_converted *out) {
+bool es_mapping_take(const struct esdb_import_options *o, const struct es_file_names *file, struct esdb_text object,
+                     char *room, struct es_converted *out) {
     struct esdb_text data, values[ES_MAPS_MAX];
     bool maps_data = false;
 
@@ -309,7 +364,7 @@ bool es_mapping_take(const struct esdb_import_options *o, struct esdb_text objec
     for (size_t i = 0; i < o->map_count; i++) {
         enum fmt_envelope_key key = target_of(&o->maps[i]);
 
-        if (!take_value(&o->maps[i], object, &room, out, &values[i]))
+        if (!take_value(&o->maps[i], file, object, &room, out, &values[i]))
             return false;
         if (!values[i].at && is_required(o, &o->maps[i], object))
             return es_wrong(out, "%.*s is missing, which %s needs%s", (int)o->maps[i].from.len, o->maps[i].from.at,

@@ -7,6 +7,15 @@
 
 #define ES_MAPS_MAX 64u /* the bits of es_converted.used */
 
+/* What a template can say about the file that is being imported, as UTF-8 without control characters. */
+struct es_file_names {
+    struct esdb_text path, name, folder;
+};
+
+/* Return whether any map names the file, and whether the maps give nothing but a stream, a type or metadata from that alone. */
+bool es_mapping_names_file(const struct esdb_import_options *o);
+bool es_mapping_needs_only_file(const struct esdb_import_options *o);
+
 /* Checks the maps. 0 or ESDB_EUSAGE. */
 int es_mapping_check(const struct esdb_import_options *o, struct esdb_error *err);
 
@@ -27,11 +36,11 @@ struct esdb_text es_mapping_unknown_column(const struct esdb_import_map *map,
                                            bool (*is_column)(void *context, struct esdb_text name), void *context);
 
 /* Returns the size of the room that es_mapping_take() needs for an object of `len` bytes. */
-size_t es_mapping_room(const struct esdb_import_options *o, size_t len);
+size_t es_mapping_room(const struct esdb_import_options *o, const struct es_file_names *file, size_t len);
 
 /* Converts an object, which is valid JSON without white space. The values of out->key point into it or into `room`.
- * False: see out->wrong. */
-bool es_mapping_take(const struct esdb_import_options *o, struct esdb_text object, char *room,
-                     struct es_converted *out);
+ * `file` may be NULL. False: see out->wrong. */
+bool es_mapping_take(const struct esdb_import_options *o, const struct es_file_names *file, struct esdb_text object,
+                     char *room, struct es_converted *out);
 
 #endif

@@ -10,6 +10,7 @@
 
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
+#include "libcore/import/file_records.h"
 #include "libcore/import/fitter.h"
 #include "libcore/import/resume.h"
 #include "libcore/import/sealer.h"
@@ -129,14 +130,15 @@ static void commit(struct es_pipeline *p) {
         es_sealer_poke(p->sealer);
 }
 
-/* Returns the receipt without the progress record. */
+/* Returns the receipt without the records of the progress. */
 static struct esdb_receipt without_own(const struct es_pipeline *p, const struct esdb_receipt *r) {
     struct esdb_receipt shown = *r;
+    unsigned own = p->framer->ingest.file ? ES_FILE_PROGRESS_EVENTS : 1;
 
     if (p->o->resume && r->count > 0) {
-        shown.count--;
-        shown.last_position--;
-        shown.stream_count--;
+        shown.count -= own;
+        shown.last_position -= own;
+        shown.stream_count -= own;
     }
     return shown;
 }

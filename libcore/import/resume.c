@@ -78,13 +78,22 @@ static int check_newest(esdb *db, const struct es_resume *r, struct esdb_error *
     return rc;
 }
 
+static void begin(const struct esdb_import_options *o, struct es_resume *r) {
+    *r = (struct es_resume){.version = ESDB_NO_STREAM, .target = es_resume_target(o)};
+    snprintf(r->stream, sizeof r->stream, FMT_IMPORT_PREFIX "%s", o->resume);
+}
+
+int es_resume_peek(esdb *db, const struct esdb_import_options *o, struct es_resume *r, struct esdb_error *err) {
+    begin(o, r);
+    return read_newest(db, true, r, err);
+}
+
 int es_resume_load(esdb *db, const struct esdb_import_options *o, bool takes_files, struct es_resume *r,
                    struct esdb_error *err) {
     struct esdb_error first;
     int rc, tries = 0;
 
-    *r = (struct es_resume){.version = ESDB_NO_STREAM, .target = es_resume_target(o)};
-    snprintf(r->stream, sizeof r->stream, FMT_IMPORT_PREFIX "%s", o->resume);
+    begin(o, r);
     do {
         first = (struct esdb_error){0};
         /* After a conflict, a node that is behind must first receive the record that the leader has. */

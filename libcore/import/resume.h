@@ -23,6 +23,9 @@ uint64_t es_resume_target(const struct esdb_import_options *o);
 int es_resume_load(esdb *db, const struct esdb_import_options *o, bool takes_files, struct es_resume *r,
                    struct esdb_error *err);
 
+/* The same for files, without writing: the result may lack what a killed import has left undone. */
+int es_resume_peek(esdb *db, const struct esdb_import_options *o, struct es_resume *r, struct esdb_error *err);
+
 /* If the error is a conflict about a progress record, rewords it to name the cause. */
 void es_resume_explain_conflict(struct esdb_error *err);
 

@@ -356,13 +356,13 @@ static enum es_ingest_result next_row(struct es_ingest *g, struct esdb_new_event
     if ((answer = take_row(g, p, &o)) != ES_INGEST_EVENT)
         return answer;
     g->envelope = (struct fmt_envelope){.whole = {p.at, (size_t)(o.end - p.at)}};
-    return es_ingest_take_mapped(g, es_buffer_text(&g->rows.object), e);
+    return es_ingest_take_mapped(g, es_buffer_text(&g->rows.object), 0, e);
 }
 
 enum es_ingest_result es_ingest_next_row(struct es_ingest *g, struct esdb_new_event *e) {
     enum es_ingest_result answer = g->rows.separator ? ES_INGEST_EVENT : es_ingest_header(g);
 
-    if (answer == ES_INGEST_EVENT && g->is_log_file && g->rows.figure.at) {
+    if (answer == ES_INGEST_EVENT && g->file && g->rows.figure.at) {
         g->bad.final = true;
         return es_ingest_bad_syntax(g, g->in.at + g->in.begin,
                                     "the row above would be the header, but looks like data; if it is, use "

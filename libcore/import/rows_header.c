@@ -330,6 +330,11 @@ enum es_ingest_result es_ingest_header(struct es_ingest *g) {
     bool is_due = p.eof || len > EVENT_TEXT_MAX || memchr(p.at + g->scanned, '\n', len - g->scanned);
     enum es_ingest_result answer = is_due ? take_header(g, &p) : ES_INGEST_MORE;
 
+    /* The input of a file that may still grow does not end, so such a header would wait for ever. */
+    if (answer == ES_INGEST_MORE && g->file && len > 1 && memchr(p.end - len, '\r', len - 1) &&
+        !memchr(p.end - len, '\n', len))
+        answer = es_ingest_bad(g, p.end - len, ENDS_WITH_CR);
+
     g->scanned = answer == ES_INGEST_MORE ? len : 0;
     if (answer == ES_INGEST_EVENT)
         g->in.begin = (size_t)(p.at - g->in.at);

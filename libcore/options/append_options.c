@@ -98,7 +98,10 @@ const struct es_option es_append_frame_options[] = {
 static const struct es_option file_options[] = {
     {0, "files", "PATTERN", "import what is new in the matching files, even after rotation; repeatable",
      .flags = ES_SINCE_0_4},
+    {0, "exclude", "PATTERN", "leave out files with this name; with a slash, with this path; repeatable",
+     .flags = ES_SINCE_0_5},
     {0, "follow", NULL, "keep running, and import what is added to them", .flags = ES_SINCE_0_4},
+    {0, "dry-run", NULL, "only list the files, with what the next run would do and why", .flags = ES_SINCE_0_5},
     {0},
 };
 

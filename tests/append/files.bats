@@ -199,7 +199,7 @@ imports() {
     import --batch 1
     echo 201 >>app.log
     imports {100..1} {101..201}
-    assert_equal "$(esdb-read --system '$import:app' -r -n 1 --jq '.data.files | length')" 1
+    assert_equal "$(esdb-read --all --system -r -n 3 --jq '.event_type' | xargs)" '$imported $imported-file Line'
 }
 
 @test "the record cannot tell an erased line from a wrong guess, and erasing imports nothing again" {
@@ -208,7 +208,7 @@ imports() {
     import
     esdb-scavenge -q --erase "$(esdb-read app -R --jq .event_id | sed -n 2p)"
     esdb-append -q --lines -t Line --resume guess --files guess guess
-    run -0 esdb-read --system '$import:*' --jq '.data.files[0].hash'
+    run -0 esdb-read --system '$import:*:$1' --jq '.data | [.hash, .checkpoints]'
     assert_equal "${lines[0]}" "${lines[1]}"
     echo c >>app.log
     gzip app.log
@@ -221,7 +221,10 @@ imports() {
     echo a >app.log
     imports a
     imports a
-    assert_equal "$(esdb-read --system '$import:app:$files' -r -n 1 --jq '[.data.files[].name]')" '["app.log"]'
+    assert_equal "$(esdb-read --system '$import:app:$1' -r -n 1 --jq '.data | keys')" '["progress"]'
+    echo b >app.log.1
+    imports a b
+    assert_equal "$(esdb-read --system '$import:app' -r -n 1 --jq .data.files)" 2
 }
 
 @test "--follow waits for files, follows rotations, and yields to another import of its name" {

@@ -1,0 +1,124 @@
+/* file_reports.c: see file_reports.h. */
+#include "cmd/append/file_reports.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+
+#include "cmd/common/cmd.h"
+
+static bool contains(const struct es_buffer *hashes, uint64_t hash) {
+    return hashes->len > 0 && memmem(hashes->at, hashes->len, &hash, sizeof hash);
+}
+
+void cmd_file_report(struct cmd_file_reports *r, int status, const char *format, ...) {
+    char text[3 * PATH_MAX];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    uint64_t hash = XXH64(text, strlen(text), 0);
+
+    if (r->status == 0)
+        r->status = status;
+    if (contains(&r->said, hash))
+        return;
+    es_buffer_add(&r->said, &hash, sizeof hash);
+    if (!contains(&r->said_before, hash))
+        cmd_message("%s", text);
+}
+
+void cmd_file_reports_end_round(struct cmd_file_reports *r) {
+    es_buffer_release(&r->said_before);
+    r->said_before = r->said;
+    r->said = (struct es_buffer){0};
+}
+
+void cmd_file_reports_release(struct cmd_file_reports *r) {
+    es_buffer_release(&r->said);
+    es_buffer_release(&r->said_before);
+}
+
+/* Reports something that has happened, and will not be found again. The same words may describe the next occurrence. */
+__attribute__((format(printf, 3, 4))) static void announce(struct cmd_file_reports *r, int status, const char *format,
+                                                           ...) {
+    char text[3 * PATH_MAX];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    if (r->status == 0)
+        r->status = status;
+    cmd_message("%s", text);
+}
+
+static int status_of_error(int error) {
+    return error == EBADMSG || error == ENOTSUP ? ES_EXIT_INVALID : esdb_exit_status(-error);
+}
+
+const char *cmd_log_trouble(const struct cmd_log *log) {
+    return log->file.condition == ES_FILE_IS_NOISE ? "holds binary data instead of text; leave it out with --exclude"
+                                                   : log->wrong;
+}
+
+/* A file that is being shredded is about to be removed. */
+void cmd_report_condition(struct cmd_file_reports *r, const struct cmd_log *log, uint64_t now_us) {
+    const struct es_file *f = &log->file;
+
+    if (f->condition == ES_FILE_IS_READABLE || f->condition == ES_FILE_HAS_MOVED || f->verdict == ES_FILE_IS_COPY)
+        return;
+    if (f->condition != ES_FILE_IS_NOISE)
+        cmd_file_report(r, status_of_error(log->error), "%s: %s", f->path, cmd_log_trouble(log));
+    else if (!es_is_recent(f->changed_us, now_us, ES_COPYING_US))
+        cmd_file_report(r, ES_EXIT_INVALID, "%s: %s", f->path, cmd_log_trouble(log));
+}
+
+void cmd_report_doubt(struct cmd_file_reports *r, const struct es_file *f) {
+    if (f->doubt == ES_DOUBT_COPY)
+        announce(r, 0, "warning: %s seems to be a copy of %s, and is not imported unless it changes", f->path,
+                 f->other_path);
+    else if (f->doubt == ES_DOUBT_WAITS)
+        cmd_file_report(
+            r, 0,
+            "warning: %s looks like an unfinished fetch of what was imported from %s; it waits until it differs, "
+            "is complete, or has not changed for an hour",
+            f->path, f->other_path);
+    else if (f->doubt == ES_DOUBT_SEPARATE)
+        announce(
+            r, 0,
+            "warning: %s is imported as a file of its own; if it is a copy of %s, which begins with the same text, "
+            "those lines are stored twice",
+            f->path, f->other_path);
+    else if (f->doubt == ES_DOUBT_CONTINUES)
+        announce(r, 0,
+                 "warning: %s is taken for the file that was at %s, since it begins with the text imported from there; "
+                 "that text is not imported again",
+                 f->path, f->other_path);
+}
+
+void cmd_report_fate(struct cmd_file_reports *r, const struct es_file_record *record, enum es_record_fate fate) {
+    if (record->state == ES_FILE_FROM_INPUT)
+        announce(r, 0,
+                 "warning: no file begins with the %" PRIu64 " bytes that --resume %s imported from standard input",
+                 record->text.bytes, cmd_text("resume"));
+    else if (fate == ES_RECORD_IS_UNFINISHED)
+        announce(r, ES_EXIT_INCOMPLETE,
+                 "%s disappeared before it was finished: only its first %" PRIu64 " bytes were imported", record->path,
+                 record->text.bytes);
+    else if (fate == ES_RECORD_IS_REPLACED)
+        announce(
+            r, ES_EXIT_INCOMPLETE,
+            "%s was replaced, and the old file is not among --files or cannot be read: if it had more than %" PRIu64
+            " bytes, the rest was not imported",
+            record->path, record->text.bytes);
+}
+
+void cmd_report_listing(struct cmd_file_reports *r, const struct cmd_logs *logs) {
+    if (logs->error != 0)
+        cmd_file_report(r, status_of_error(logs->error), "%s", logs->wrong);
+    else if (logs->count == 0)
+        cmd_file_report(r, ES_EXIT_NOT_FOUND, "no file matches %s%s", cmd_first("files")->value,
+                        cmd_has("exclude") ? " that is not excluded" : "");
+}

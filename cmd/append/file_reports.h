@@ -1,0 +1,30 @@
+/* file_reports.h: tells the user what has gone wrong with the files of an import, or may have, without stopping it. */
+#ifndef CMD_APPEND_FILE_REPORTS_H
+#define CMD_APPEND_FILE_REPORTS_H
+
+#include "cmd/append/log_files.h"
+
+/* All zero at first. */
+struct cmd_file_reports {
+    struct es_buffer said, said_before; /* u64: hashes of the reports in this round, and in the one before */
+    int status;                         /* the first one that a report has asked for */
+};
+
+/* Reports something once for as long as it lasts, that is, until a round passes without it. */
+__attribute__((format(printf, 3, 4))) void cmd_file_report(struct cmd_file_reports *r, int status, const char *format,
+                                                           ...);
+void cmd_file_reports_end_round(struct cmd_file_reports *r);
+void cmd_file_reports_release(struct cmd_file_reports *r);
+
+/* Report why a file cannot be read, a doubtful verdict, and a record's fate, if there is anything to say. */
+void cmd_report_condition(struct cmd_file_reports *r, const struct cmd_log *log, uint64_t now_us);
+void cmd_report_doubt(struct cmd_file_reports *r, const struct es_file *f);
+void cmd_report_fate(struct cmd_file_reports *r, const struct es_file_record *record, enum es_record_fate fate);
+
+/* Reports a directory that cannot be read, or that there are no files. */
+void cmd_report_listing(struct cmd_file_reports *r, const struct cmd_logs *logs);
+
+/* Returns why a file is skipped. */
+const char *cmd_log_trouble(const struct cmd_log *log);
+
+#endif
