@@ -7,7 +7,7 @@ import os
 import re
 import subprocess
 
-from world import Log, Text, World
+from world import SECOND, Log, Text, World
 
 INCOMPLETE = 9  # the exit status that reports a loss
 
@@ -27,8 +27,8 @@ def own_lines(text: Text) -> list[tuple[bytes, int]]:
     return lines
 
 
-def first_sighting(text: Text, end: int) -> int:
-    return next((time for time, length in text.sightings if length >= end), 0)
+def first_time(sightings: list[tuple[int, int]], end: int) -> int:
+    return next((time for time, length in sightings if length >= end), 0)
 
 
 def describe(text: Text, line: bytes) -> str:
@@ -194,12 +194,14 @@ class Verdict:
                 del latest[text.log]
             if newer.born <= text.born:
                 latest.setdefault(text.log, (line, text, end))
-            elif first_sighting(text, end) > first_sighting(newer, its_end):
+            elif first_time(text.arrivals + text.sightings, end) > first_time(newer.sightings, its_end):
                 self.excuse('the newer file arrived first', text)
             elif other in self.inherited:
                 self.excuse('the earlier importer went wrong', text)
             elif not text.log.has_order:
                 self.excuse('a mirror without times hides the order', text)
+            elif not text.log.shows_succession and newer.born - text.born < 60 * SECOND:
+                self.excuse('numbers that count up within a minute look like a fetch', text)
             else:
                 self.blame('out of order', newer if newer in self.named else text,
                            f'{describe(text, line)} is stored after {describe(newer, other)}')

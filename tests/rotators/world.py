@@ -32,6 +32,7 @@ class Text:
         self.reached = -1  # the most bytes that a file within the patterns ever held
         self.visible = -1  # the most bytes that such a file held in the importer's last turn
         self.sightings: list[tuple[int, int]] = []  # the time and the length, whenever the importer could see more
+        self.arrivals: list[tuple[int, int]] = []  # the same, without what vanished before the importer had time for it
         self.due = 0  # the bytes that the importer had time to store
         self.is_closed = False  # the importer had time to see it whole, and followed by a newer text
         self.was_seen_left = False  # the importer could see it after its program had left it
@@ -134,7 +135,7 @@ class World:
         if is_move:
             file.log.moved = self.now
         self.has_changed = True
-        self.say(f'{file.log.kind}: {what} {file.path}')
+        self.say(f'log {chr(ord("a") + self.logs.index(file.log))}: {what} {file.path}')
 
     def place(self, file: File, path: str) -> None:
         file.path = path
@@ -240,6 +241,12 @@ class World:
         text.visible = max((file.length for file in holders), default=-1)
         if text.visible > (text.sightings[-1][1] if text.sightings else 0):
             text.sightings.append((self.now, text.visible))
+        text.arrivals = [(time, length) for time, length in text.arrivals if length <= max(text.visible, text.due)]
+        if text.visible > (text.arrivals[-1][1] if text.arrivals else 0):
+            text.arrivals.append((self.now, text.visible))
+        if 0 < text.visible == len(text.banner) and (text is not log.texts[-1] or len(holders) > 1 or log.is_mirrored
+                                                       or not log.shows_succession):
+            log.oddities.add('a file with only the banner, which may be a copy')
         if holders and (text is not log.texts[-1] or log.is_moving):
             text.was_seen_left = True
         if text.visible < text.reached and not text.is_closed:

@@ -1,0 +1,18 @@
+# log_files.bash: for tests of esdb-append --files. Load it after lib/load.
+
+# import PATTERN [OPTION…]: imports lines into the stream app.
+import() {
+    esdb-append -q --lines -t Line --resume app --files "$@" app
+}
+
+# has LINE...: the stream app consists of them.
+has() {
+    diff <(esdb-read app --output data) <(printf '%s\n' "$@")
+}
+
+# aged AGE FILE LINE...: writes a file that was last changed so long ago.
+aged() {
+    mkdir -p "$(dirname "$2")"
+    printf '%s\n' "${@:3}" >"$2"
+    touch -d "$1 ago" "$2"
+}
