@@ -5,12 +5,14 @@
 
 #include "cmd/options/program_arguments.h"
 #include "cmd/process/served.h"
-#include "libcore/base/jq_words.h"
 #include "libcore/filter/native/path.h"
+#include "libcore/filter/syntax/lexer.h"
+#include "libcore/filter/syntax/tree.h"
 
 #define SAMPLE_EVENTS 1000 /* selected events that are examined */
 #define SAMPLE_STEPS 10000 /* events after which the search for them ends */
 #define SAMPLES_MAX 4      /* comparisons of a program that are examined */
+#define DEPTH_MAX 1000     /* of the syntax tree; bounds the stack */
 #define MANY_PERCENT 10
 #define DAY_US UINT64_C(86400000000)
 
@@ -19,40 +21,6 @@ static const struct esdb_query *query;
 void cmd_hints_use_query(const struct esdb_query *q) {
     query = q;
 }
-
-/* ---- where the input of an expression is the event ---- */
-
-static bool is_among(struct es_jq_word word, const char *const *texts) {
-    for (; *texts; texts++)
-        if (es_jq_word_is(word, *texts))
-            return true;
-    return false;
-}
-
-#define IS_AMONG(word, ...) is_among(word, (const char *const[]){__VA_ARGS__, NULL})
-
-/* Returns whether a new operand begins after this word. Otherwise, a path continues the operand before it. */
-static bool precedes_operand(struct es_jq_word word) {
-    if (word.kind == ES_JQ_WORD_SIGN)
-        return !IS_AMONG(word, ")", "]", "}", "?", ".");
-    return word.kind == ES_JQ_WORD_END || IS_AMONG(word, "and", "or", "if", "then", "elif", "else", "try");
-}
-
-/* `levels` has a bit for each open bracket, the innermost lowest, which is set while the input there is certainly the event.
- * Returns them as they are after the current word. */
-static uint64_t follow_input(uint64_t levels, const struct es_jq_words *w) {
-    if (IS_AMONG(w->word, "(", "[", "{")) {
-        bool keeps_input = !es_jq_word_is(w->word, "(") || precedes_operand(w->previous) ||
-                           w->previous.kind == ES_JQ_WORD_STRING || es_jq_word_is(w->previous, "select");
-
-        return levels << 1 | (levels & keeps_input);
-    }
-    if (IS_AMONG(w->word, ")", "]", "}"))
-        return levels >> 1;
-    return IS_AMONG(w->word, "|", "|=", "def", "catch", "reduce", "foreach") ? levels & ~UINT64_C(1) : levels;
-}
-
-/* ---- the slips ---- */
 
 static bool begins_with_field(struct esdb_text path) {
     struct esdb_text name = {path.at + 1, path.len - 1};
@@ -64,13 +32,27 @@ static bool begins_with_field(struct esdb_text path) {
     return false;
 }
 
-/* Returns whether the current word is all of the smaller side of a comparison. */
-static bool is_compared_as_less(const struct es_jq_words *w) {
-    struct es_jq_word next = es_jq_words_peek(w);
+/* Returns whether a node is written like .data.total. */
+static bool is_plain_path(const struct es_syntax *s) {
+    struct es_jq_words w = {.rest = s->text};
 
-    if (IS_AMONG(w->previous, ">", ">="))
-        return next.kind == ES_JQ_WORD_END || IS_AMONG(next, ")", "and", "or");
-    return IS_AMONG(next, "<", "<=") && !IS_AMONG(w->previous, "+", "-", "*", "/", "%");
+    return es_jq_words_next(&w) && w.word.kind == ES_JQ_WORD_PATH && w.rest.len == 0;
+}
+
+/* Returns whether a part of a node certainly gets the same input as the node. */
+static bool shares_input(const struct es_syntax *s, const struct es_syntax *part) {
+    const struct es_syntax_traits *traits = &es_syntax_traits[s->kind];
+
+    if (s->kind == ES_SYNTAX_CALL)
+        return fmt_text_is(s->name, "select");
+    if (s->kind == ES_SYNTAX_ASSIGN)
+        return !fmt_text_is(part->sign, "|=");
+    return traits->flow != ES_FLOW_SPECIAL || traits->is_step || s->kind == ES_SYNTAX_IF || part == s->first;
+}
+
+static bool is_compared_as_less(const struct es_syntax *s, const struct es_syntax *part) {
+    return s->kind == ES_SYNTAX_COMPARE && part->question_marks == 0 &&
+           *s->last->sign.at == (part == s->first ? '<' : '>');
 }
 
 /* Looks at the newest events that are selected, so a condition that excludes those without the member gets no hint. Errors end
@@ -103,31 +85,56 @@ static void hint_at_missing_member(esdb *db, struct esdb_text text) {
             len, text.at, missing, count, len, text.at);
 }
 
-static void examine(esdb *db, const struct cmd_given *g) {
-    struct es_jq_words w = {.rest = es_jq_own_text(fmt_text(g->value), NULL)};
-    bool is_condition = !fmt_begins(g->row->name, "jq");
-    bool can_sample = fmt_begins(g->row->name, "select") && query && !(query->flags & ESDB_INVERT);
-    struct esdb_text unknown = {0};
-    bool assigns = false;
-    unsigned samples = 0;
+struct examination {
+    esdb *db;
+    bool is_condition, can_sample, assigns;
+    unsigned samples, depth;
+    struct esdb_text unknown; /* the first path that begins with no field of the event */
+};
 
-    for (uint64_t levels = 1; es_jq_words_next(&w); levels = follow_input(levels, &w)) {
-        bool is_path_of_event = w.word.kind == ES_JQ_WORD_PATH && levels & 1 && precedes_operand(w.previous);
-        bool is_new_member = !is_condition && IS_AMONG(es_jq_words_peek(&w), "=", "|=", "+=");
+/* The path begins at the event, and is a part of `s`. */
+static void examine_path(struct examination *x, const struct es_syntax *s, const struct es_syntax *path) {
+    struct es_jq_word next = {.kind = ES_JQ_WORD_SIGN, .text = path->next ? path->next->sign : FMT_TEXT("")};
 
-        assigns |= es_jq_word_is(w.word, "=");
-        if (!is_path_of_event || is_new_member)
-            continue;
-        if (!begins_with_field(w.word.text))
-            unknown = unknown.at ? unknown : w.word.text;
-        else if (can_sample && is_compared_as_less(&w) && samples++ < SAMPLES_MAX)
-            hint_at_missing_member(db, w.word.text);
+    if (!x->is_condition && es_jq_word_is_among(next, "= |= +=")) /* it may add a member */
+        return;
+    if (!begins_with_field(path->text))
+        x->unknown = x->unknown.at ? x->unknown : path->text;
+    else if (x->can_sample && is_compared_as_less(s, path) && x->samples++ < SAMPLES_MAX)
+        hint_at_missing_member(x->db, path->text);
+}
+
+static void examine_parts(struct examination *x, const struct es_syntax *s, bool has_event) {
+    x->depth++;
+    for (const struct es_syntax *part = s->first; part && x->depth < DEPTH_MAX; part = part->next) {
+        bool gets_event = has_event && shares_input(s, part);
+
+        x->assigns |= fmt_text_is(part->sign, "=");
+        if (gets_event && is_plain_path(part))
+            examine_path(x, s, part);
+        else
+            examine_parts(x, part, gets_event);
     }
-    if (is_condition && assigns)
+    x->depth--;
+}
+
+static void examine(esdb *db, const struct cmd_given *g) {
+    struct es_pool memory = {0};
+    struct es_syntax_tree tree = es_syntax_parse(es_jq_own_text(fmt_text(g->value), NULL), &memory);
+    struct es_syntax root = *tree.root, program = {.kind = ES_SYNTAX_GROUP, .first = &root};
+    struct examination x = {
+        .db = db,
+        .is_condition = !fmt_begins(g->row->name, "jq"),
+        .can_sample = fmt_begins(g->row->name, "select") && query && !(query->flags & ESDB_INVERT),
+    };
+
+    examine_parts(&x, &program, true);
+    es_pool_release(&memory);
+    if (x.is_condition && x.assigns)
         cmd_message("hint: = assigns a value, which counts as true for every event; to compare, write ==");
-    if (unknown.at)
-        cmd_message("hint: events have no %.*s; for a member of the data, write .data%.*s", (int)unknown.len,
-                    unknown.at, (int)unknown.len, unknown.at);
+    if (x.unknown.at)
+        cmd_message("hint: events have no %.*s; for a member of the data, write .data%.*s", (int)x.unknown.len,
+                    x.unknown.at, (int)x.unknown.len, x.unknown.at);
 }
 
 static bool are_hints_wanted(void) {

@@ -9,8 +9,8 @@
 
 #include "format/checksum.h"
 #include "format/text/json_path.h"
-#include "libcore/base/jq_words.h"
 #include "libcore/base/json_writer.h"
+#include "libcore/filter/syntax/lexer.h"
 #include "libcore/fold/fold.h"
 #include "libcore/os/c_locale.h"
 #include "libcore/os/memory_budget.h"

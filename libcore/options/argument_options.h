@@ -2,7 +2,7 @@
 #ifndef ES_OPTIONS_ARGUMENT_OPTIONS_H
 #define ES_OPTIONS_ARGUMENT_OPTIONS_H
 
-#include "libcore/base/jq_arguments.h"
+#include "libcore/filter/syntax/jq_arguments.h"
 #include "libcore/options/option.h"
 
 enum { ES_OPT_ARG = 2900, ES_OPT_ARGJSON };

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "format/text/compare.h"
-#include "libcore/base/jq_arguments.h"
+#include "libcore/filter/syntax/jq_arguments.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -10,12 +10,12 @@
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
 #include "libcore/base/helper.h"
-#include "libcore/base/jq_arguments.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/base/status.h"
 #include "libcore/filter/libjq/jq_idle.h"
 #include "libcore/filter/libjq/jq_source.h"
 #include "libcore/filter/libjq/jq_wire.h"
+#include "libcore/filter/syntax/jq_arguments.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
 

@@ -1,6 +1,6 @@
 #include "libcore/filter/libjq/jq_source.h"
 
-#include "libcore/base/jq_words.h"
+#include "libcore/filter/syntax/lexer.h"
 
 static bool begins_like_exponent(struct esdb_text text) {
     if (!fmt_text_skip(&text, "e") && !fmt_text_skip(&text, "E"))

@@ -1,133 +1,102 @@
-/* call.c: parses calls of functions and formats. Most are rows of the table in builtin.c; the few that have their own
+/* call.c: lowers calls of functions and formats. Most are rows of the table in builtin.c; the few that have their own
  * kind of node, or take only certain arguments, are here. */
-#include <assert.h>
-#include <errno.h>
-
 #include "libcore/filter/native/builtin.h"
-#include "libcore/filter/native/parser.h"
+#include "libcore/filter/native/lower.h"
 
-/* Parses jq code of our own, in which `f` stands for `argument`. */
-static struct es_node *expand(struct es_parser *s, const char *code, struct es_node *argument) {
-    size_t len = strlen(code);
-    char *copy = es_pool_alloc(s->memory, 2 * len); /* and room for decoded strings */
-    if (!copy) {
-        s->rc = -ENOMEM;
-        return NULL;
-    }
-    struct es_lexer lexer = s->lexer;
-    struct es_token token = s->token;
-    char *end = mempcpy(copy, code, len);
-    s->lexer = (struct es_lexer){copy, copy, end, end};
+/* Lowers jq code of our own, in which `f` stands for `argument`. */
+static struct es_node *expand(struct es_lowering *l, const char *code, struct es_node *argument) {
+    struct es_syntax_tree tree = es_syntax_parse(fmt_text(code), &l->trees);
+    if (!tree.is_complete) /* memory is short */
+        return es_lower_refuse(l);
     if (argument)
-        s->argument = argument;
-    es_parser_next(s);
-    struct es_node *n = es_parse_pipe(s);
-    assert(s->rc != 0 || s->token.kind == ES_TOKEN_END);
-    s->lexer = lexer;
-    s->token = token;
-    return n;
+        l->argument = argument;
+    return es_lower_nested(l, tree.root);
 }
 
-static struct es_node *call(struct es_parser *s, const struct es_builtin *builtin, struct es_node *argument) {
-    if (s->rc != 0 || !builtin)
-        return es_parser_leave_to_jq(s);
+static struct es_node *call(struct es_lowering *l, const struct es_builtin *builtin, struct es_node *argument) {
+    if (!builtin)
+        return es_lower_refuse(l);
     if (builtin->code)
-        argument = expand(s, builtin->code, argument);
+        argument = expand(l, builtin->code, argument);
     if (!builtin->function)
         return argument;
-    struct es_node *n = es_parser_new_node(s, ES_NODE_CALL, argument);
+    struct es_node *n = es_lower_node(l, ES_NODE_CALL, argument);
     n->builtin = builtin;
     return n;
 }
 
-/* ---- special forms, each parsed after its opening parenthesis ---- */
-
-/* Parses one or two arguments. The second follows the first as its `next`. */
-static struct es_node *parse_arguments(struct es_parser *s) {
-    struct es_node *first = es_parse_pipe(s);
-    if (s->rc == 0 && es_parser_take(s, ES_TOKEN_SEMICOLON))
-        first->next = es_parse_enclosed(s);
-    else if (s->rc == 0 && !es_parser_take(s, ES_TOKEN_CLOSE))
-        return es_parser_leave_to_jq(s);
-    return s->rc == 0 ? first : NULL;
-}
-
-static struct es_node *parse_select(struct es_parser *s, enum es_node_kind kind) {
-    return es_parser_new_node(s, kind, es_parse_enclosed(s));
-}
+/* ---- special forms; each gets its first argument, which a second follows as its `next` ---- */
 
 /* any and all take a condition, perhaps after a generator. */
-static struct es_node *parse_quantifier(struct es_parser *s, enum es_node_kind kind) {
-    struct es_node *first = parse_arguments(s);
-    if (!first)
-        return NULL;
-    return first->next ? es_parser_new_node(s, kind, first) : es_parser_pair(s, kind, expand(s, ".[]", NULL), first);
+static struct es_node *lower_quantifier(struct es_lowering *l, enum es_node_kind kind, struct es_node *first) {
+    return first->next ? es_lower_node(l, kind, first) : es_lower_pair(l, kind, expand(l, ".[]", NULL), first);
 }
 
-static struct es_node *parse_test(struct es_parser *s, enum es_node_kind kind) {
-    struct es_node *pattern = parse_arguments(s);
+static struct es_node *lower_test(struct es_lowering *l, enum es_node_kind kind, struct es_node *pattern) {
     (void)kind;
-    if (!pattern || !es_node_is_text(pattern) || (pattern->next && !es_node_is_text(pattern->next)))
-        return es_parser_leave_to_jq(s);
+    if (!es_node_is_text(pattern) || (pattern->next && !es_node_is_text(pattern->next)))
+        return es_lower_refuse(l);
     struct esdb_text flags = pattern->next ? pattern->next->value.text : FMT_TEXT("");
     pattern->next = NULL;
-    return call(s, es_builtin_for_test(pattern->value.text, flags), pattern);
+    return call(l, es_builtin_for_test(pattern->value.text, flags), pattern);
 }
 
-static struct es_node *parse_in(struct es_parser *s, enum es_node_kind kind) {
-    struct es_node *list = es_parse_enclosed(s);
-    if (!list)
-        return NULL;
+static struct es_node *lower_in(struct es_lowering *l, enum es_node_kind kind, struct es_node *list) {
     for (const struct es_node *part = es_node_list(list); part; part = part->next)
         if (part->kind != ES_NODE_LITERAL)
-            return expand(s, "any(f == .; .)", list);
-    return es_parser_new_node(s, kind, es_node_list(list));
+            return expand(l, "any(f == .; .)", list);
+    return es_lower_node(l, kind, es_node_list(list));
 }
 
-static struct es_node *parse_del(struct es_parser *s, enum es_node_kind kind) {
-    struct es_node *list = es_parse_enclosed(s);
-    if (!list)
-        return NULL;
+static struct es_node *lower_del(struct es_lowering *l, enum es_node_kind kind, struct es_node *list) {
     for (const struct es_node *part = es_node_list(list); part; part = part->next)
         if (part->kind == ES_NODE_DOT || !es_node_is_path(part))
-            return es_parser_leave_to_jq(s);
-    return es_parser_new_node(s, kind, es_node_list(list));
+            return es_lower_refuse(l);
+    return es_lower_node(l, kind, es_node_list(list));
 }
 
-static const struct {
+static const struct form {
     const char *name;
+    unsigned least, most; /* arguments */
     enum es_node_kind kind;
-    struct es_node *(*parse)(struct es_parser *s, enum es_node_kind kind); /* NULL: it has no arguments */
+    struct es_node *(*lower)(struct es_lowering *l, enum es_node_kind kind, struct es_node *first);
 } forms[] = {
-    {"not", ES_NODE_NOT, NULL},
-    {"length", ES_NODE_LENGTH, NULL},
-    {"type", ES_NODE_TYPE, NULL},
-    {"empty", ES_NODE_EMPTY, NULL},
-    {"@csv", ES_NODE_CSV, NULL},
-    {"@tsv", ES_NODE_TSV, NULL},
-    {"select", ES_NODE_SELECT, parse_select},
-    {"any", ES_NODE_ANY, parse_quantifier},
-    {"all", ES_NODE_ALL, parse_quantifier},
-    {"test", ES_NODE_CALL, parse_test},
-    {"IN", ES_NODE_IN, parse_in},
-    {"del", ES_NODE_DELETE, parse_del},
+    {"not", 0, 0, ES_NODE_NOT, es_lower_node},
+    {"length", 0, 0, ES_NODE_LENGTH, es_lower_node},
+    {"type", 0, 0, ES_NODE_TYPE, es_lower_node},
+    {"empty", 0, 0, ES_NODE_EMPTY, es_lower_node},
+    {"@csv", 0, 0, ES_NODE_CSV, es_lower_node},
+    {"@tsv", 0, 0, ES_NODE_TSV, es_lower_node},
+    {"select", 1, 1, ES_NODE_SELECT, es_lower_node},
+    {"any", 1, 2, ES_NODE_ANY, lower_quantifier},
+    {"all", 1, 2, ES_NODE_ALL, lower_quantifier},
+    {"test", 1, 2, ES_NODE_CALL, lower_test},
+    {"IN", 1, 1, ES_NODE_IN, lower_in},
+    {"del", 1, 1, ES_NODE_DELETE, lower_del},
 };
 
-struct es_node *es_parse_call(struct es_parser *s) {
-    bool is_format = s->token.kind == ES_TOKEN_FORMAT;
-    struct esdb_text name = {s->token.at, s->token.text.len + is_format};
-    es_parser_next(s);
-    if (s->argument && fmt_text_is(name, "f")) {
-        struct es_node *argument = s->argument;
-        s->argument = NULL;
+static const struct form *find_form(struct esdb_text name, unsigned arguments) {
+    for (const struct form *f = forms; f < forms + sizeof forms / sizeof *forms; f++)
+        if (fmt_text_is(name, f->name) && arguments >= f->least && arguments <= f->most)
+            return f;
+    return NULL;
+}
+
+struct es_node *es_lower_call(struct es_lowering *l, const struct es_syntax *s) {
+    if (l->argument && fmt_text_is(s->name, "f")) {
+        struct es_node *argument = l->argument;
+        l->argument = NULL;
         return argument;
     }
-    if (is_format && s->token.kind == ES_TOKEN_STRING) /* a format may apply to a string that follows */
-        return es_parser_leave_to_jq(s);
-    bool has_argument = es_parser_take(s, ES_TOKEN_OPEN);
-    for (size_t i = 0; i < sizeof forms / sizeof *forms; i++)
-        if (fmt_text_is(name, forms[i].name) && has_argument == (forms[i].parse != NULL))
-            return has_argument ? forms[i].parse(s, forms[i].kind) : es_parser_new_node(s, forms[i].kind, NULL);
-    const struct es_builtin *builtin = es_builtin_find(name, has_argument);
-    return call(s, builtin, builtin && has_argument ? es_parse_enclosed(s) : NULL);
+    unsigned count = s->kind == ES_SYNTAX_CALL ? s->count : 0;
+    const struct form *form = find_form(s->name, count);
+    const struct es_builtin *builtin = es_builtin_find(s->name, count);
+    if (!form && !builtin)
+        return es_lower_refuse(l);
+    struct es_node *first = count > 0 ? es_lower_nested(l, s->first) : NULL;
+    if (count > 1)
+        first->next = es_lower_nested(l, s->last);
+    if (l->rc != 0)
+        return &l->placeholder;
+    return form ? form->lower(l, form->kind, first) : call(l, builtin, first);
 }

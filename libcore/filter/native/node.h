@@ -6,9 +6,9 @@
 #include "libcore/filter/native/json_value.h"
 #include "libcore/filter/native/predicate.h"
 
-/* In groups, which plan.c tells apart by their order. */
+/* Each has a row in node.c. The order means nothing. */
 enum es_node_kind {
-    ES_NODE_LITERAL, /* those that cannot fail, unless a child does */
+    ES_NODE_LITERAL,
     ES_NODE_DOT,
     ES_NODE_FIELD, /* a field of the event, when `.` is known to be the event */
     ES_NODE_PIPE,  /* child | child->next */
@@ -18,12 +18,12 @@ enum es_node_kind {
     ES_NODE_ALTERNATIVE,
     ES_NODE_NOT,
     ES_NODE_TYPE,
-    ES_NODE_SELECT, /* child; those that may have no output */
+    ES_NODE_SELECT, /* child */
     ES_NODE_EMPTY,
-    ES_NODE_IN, /* children: literals; those that read all of `.` */
+    ES_NODE_IN, /* children: literals */
     ES_NODE_LENGTH,
     ES_NODE_CALL,       /* builtin, with child as its argument if it has one */
-    ES_NODE_MEMBER,     /* child[value.text]; those that parse, from here on */
+    ES_NODE_MEMBER,     /* child[value.text] */
     ES_NODE_INDEX,      /* child[value.integer] */
     ES_NODE_LOOKUP,     /* child[child->next] */
     ES_NODE_SLICE,      /* child[value.integer:slice_end] */
@@ -31,7 +31,7 @@ enum es_node_kind {
     ES_NODE_BIND,       /* child as slot | child->next */
     ES_NODE_IF,         /* children: the condition and both branches */
     ES_NODE_TRY,        /* child; if that fails, jq does the event */
-    ES_NODE_COMMA,      /* children; build.c from here on */
+    ES_NODE_COMMA,      /* children */
     ES_NODE_ITERATE,    /* child[] */
     ES_NODE_ARITHMETIC, /* child, child->next */
     ES_NODE_ANY,        /* any(child; child->next) */
@@ -45,6 +45,22 @@ enum es_node_kind {
     ES_NODE_CSV,    /* of `.`, or of [child] if there is one */
     ES_NODE_TSV,
 };
+
+enum es_trait {
+    ES_TRAIT_FAILS = 1,  /* it may fail or have no output, although its children do not */
+    ES_TRAIT_WALKS = 2,  /* it may read all of a value */
+    ES_TRAIT_PARSES = 4, /* it may parse JSON */
+    ES_TRAIT_BUILDS = 8, /* build.c evaluates it */
+    ES_TRAIT_LATE = 16,  /* jq never computes it when it compiles */
+};
+
+/* When a node has several outputs. Where it gets them otherwise, jq does the event. */
+enum es_many { ES_MANY_NEVER, ES_MANY_ALWAYS, ES_MANY_BY_ANY_CHILD, ES_MANY_BY_ONE_CHILD };
+
+extern const struct es_node_traits {
+    unsigned bits; /* enum es_trait */
+    enum es_many many;
+} es_node_traits[];
 
 /* The orders for which a comparison is true: bits 1 << enum es_order. */
 enum {
@@ -86,6 +102,13 @@ struct es_node {
 };
 
 #define ES_SLOTS_MAX 16 /* variables that are not literals */
+
+static inline bool es_node_has(const struct es_node *n, enum es_trait trait) {
+    return es_node_traits[n->kind].bits & trait;
+}
+
+/* Returns true only if jq does not compute the node when it compiles. There it refuses a program for some results. */
+bool es_node_is_computed_late(const struct es_node *n);
 
 /* Returns whether a node is a literal string, whose decoded text is value.text. */
 static inline bool es_node_is_text(const struct es_node *n) {

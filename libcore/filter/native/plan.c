@@ -46,7 +46,7 @@ static bool is_top_member(const struct es_node *n) {
 
 /* Returns when a node may fail although its children do not. */
 static unsigned own_failures(const struct es_node *n, enum input input) {
-    if (n->kind < ES_NODE_SELECT || n->kind == ES_NODE_IN)
+    if (!es_node_has(n, ES_TRAIT_FAILS))
         return 0;
     if (n->kind == ES_NODE_LENGTH)
         return input == IS_STRING ? 0 : ES_FAILS;
@@ -83,36 +83,12 @@ static size_t count_generators(const struct es_node *n) {
     return count;
 }
 
-/* Where a node gets several outputs otherwise, jq does the event. */
 static bool has_many_outputs(const struct es_node *n) {
-    switch (n->kind) {
-    case ES_NODE_COMMA:
-    case ES_NODE_ITERATE:
-    case ES_NODE_RECURSE:
-        return true;
-    case ES_NODE_IF:
-    case ES_NODE_BIND:
-    case ES_NODE_PIPE:
-    case ES_NODE_AND:
-    case ES_NODE_OR:
-    case ES_NODE_ALTERNATIVE:
-    case ES_NODE_COMPARE:
-    case ES_NODE_ARITHMETIC:
-    case ES_NODE_LOOKUP:
-    case ES_NODE_CALL:
-        return count_generators(n) > 0;
-    case ES_NODE_OBJECT:
-    case ES_NODE_STRING:
-        return count_generators(n) == 1;
-    case ES_NODE_MEMBER:
-    case ES_NODE_INDEX:
-    case ES_NODE_SLICE:
-    case ES_NODE_TRY:
-    case ES_NODE_SELECT:
-        return n->child->many;
-    default:
-        return false;
-    }
+    enum es_many when = es_node_traits[n->kind].many;
+    size_t count = count_generators(n);
+
+    return when == ES_MANY_ALWAYS || (when == ES_MANY_BY_ANY_CHILD && count > 0) ||
+           (when == ES_MANY_BY_ONE_CHILD && count == 1);
 }
 
 /* Returns whether jq leaves a node's children with `break`, which a `try` in them catches in version 1.6. */
@@ -136,8 +112,9 @@ static void plan(struct planner *s, struct es_node *n, enum input input) {
         n->parses |= part->parses;
     }
     n->fails |= own_failures(n, input);
-    n->parses |= n->kind >= ES_NODE_MEMBER;
-    s->walks += n->kind >= ES_NODE_IN || (n->kind == ES_NODE_COMPARE && n->child->next->kind != ES_NODE_LITERAL);
+    n->parses |= es_node_has(n, ES_TRAIT_PARSES);
+    s->walks +=
+        es_node_has(n, ES_TRAIT_WALKS) || (n->kind == ES_NODE_COMPARE && n->child->next->kind != ES_NODE_LITERAL);
     if (n->compare == ES_COMPARE_EQ || n->compare == ES_COMPARE_NE)
         n->is_searched = is_top_member(n->child) && n->child->next->kind == ES_NODE_LITERAL &&
                          n->child->next->value.kind == ES_STRING;

@@ -1,194 +1,136 @@
-/* term.c: parses the terms of jq expressions: literals, variables, paths and constructions. See parse.c for the
- * grammar. */
-#include <errno.h>
+/* term.c: lowers the terms of jq programs: literals, variables, paths and constructions. */
 #include <string.h>
 
+#include "format/text/json.h"
+#include "format/text/json_path.h"
 #include "libcore/base/number.h"
-#include "libcore/filter/native/parser.h"
+#include "libcore/filter/native/lower.h"
 #include "libcore/filter/native/print.h"
 
 #define STEPS_MAX 256    /* of a path: no value is nested deeper; also bounds the use of the stack */
 #define MEMBERS_MAX 256  /* of an object, whose keys are compared with each other */
 #define LITERAL_SPARE 32 /* bytes that the printer wants beyond what it writes */
 
-/* ---- literals ---- */
+/* ---- literals and variables ---- */
 
-/* Takes the next token, which ends a literal. */
-static struct es_node *literal(struct es_parser *s, enum es_kind kind, struct esdb_text text) {
-    struct es_node *n = es_parser_new_node(s, ES_NODE_LITERAL, NULL);
+static struct es_node *literal(struct es_lowering *l, enum es_kind kind, struct esdb_text text) {
+    struct es_node *n = es_lower_node(l, ES_NODE_LITERAL, NULL);
     n->value = (struct es_value){.kind = kind, .text = text};
-    es_parser_next(s);
     return n;
 }
 
-/* Parses the number at the next token; `negative`: it follows a minus. */
-static struct es_node *number(struct es_parser *s, bool negative) {
-    struct es_node *n = literal(s, ES_NUMBER, s->token.text);
-    n->value.small = es_number_small(n->value.text, &n->value.integer);
-    if (negative) {
-        /* The minus may be separated by white space: overwrite the character before the digits, which was already
-         * parsed. */
-        char *at = (char *)n->value.text.at - 1;
-        *at = '-';
-        n->value.text = (struct esdb_text){at, n->value.text.len + 1};
-        n->value.integer = -n->value.integer;
-        n->value.negated = true;
-    }
+static bool is_json(struct esdb_text text) {
+    struct fmt_json_value value;
+    struct fmt_json_error wrong;
+    return fmt_json_scan(text.at, text.len, &value, &wrong) == FMT_JSON_OK;
+}
+
+/* Accepts only numbers that are valid JSON: jq's grammar is wider. */
+static struct es_node *lower_number(struct es_lowering *l, struct esdb_text digits) {
+    if (!is_json(digits))
+        return es_lower_refuse(l);
+    struct es_node *n = literal(l, ES_NUMBER, digits);
+    n->value.small = es_number_small(digits, &n->value.integer);
     return n;
 }
 
-/* ---- parentheses and names ---- */
-
-struct es_node *es_parse_enclosed(struct es_parser *s) {
-    struct es_node *n = es_parse_pipe(s);
-    if (s->rc != 0 || es_parser_take(s, ES_TOKEN_CLOSE))
-        return n;
-    if (s->token.kind == ES_TOKEN_SEMICOLON || s->token.kind == ES_TOKEN_COLON)
-        return es_parser_leave_to_jq(s); /* there are more arguments */
-    return es_parser_operator_is_missing(s, ES_TOKEN_CLOSE);
+static struct es_node *lower_negation(struct es_lowering *l, const struct es_syntax *operand) {
+    struct esdb_text digits = operand->name;
+    char *text = es_lower_alloc(l, digits.len + 1);
+    if (!text || operand->kind != ES_SYNTAX_NUMBER || operand->question_marks > 0)
+        return es_lower_refuse(l);
+    struct es_node *n = lower_number(l, digits);
+    memcpy(mempcpy(text, "-", 1), digits.at, digits.len);
+    n->value.text = (struct esdb_text){text, digits.len + 1};
+    n->value.integer = -n->value.integer;
+    n->value.negated = true;
+    return n;
 }
 
-/* Returns the value that the next token names: true, false or null. ES_UNSURE: none. */
-static enum es_kind constant(const struct es_parser *s) {
-    if (es_parser_is_name(s, "true"))
-        return ES_TRUE;
-    if (es_parser_is_name(s, "false"))
-        return ES_FALSE;
-    return es_parser_is_name(s, "null") ? ES_NULL : ES_UNSURE;
+/* Control characters, escapes that JSON lacks and lone surrogates are left to jq. */
+static struct es_node *lower_string(struct es_lowering *l, struct esdb_text written) {
+    size_t len = written.len + 2;
+    char *room = es_lower_alloc(l, 2 * len); /* for the string in quotes, and for its value */
+    if (!room || !written.at)
+        return es_lower_refuse(l);
+    struct esdb_text json = {room, len};
+    room[0] = room[len - 1] = '"';
+    memcpy(room + 1, written.at, written.len);
+    if (!is_json(json) || fmt_json_has_lone_surrogate(json))
+        return es_lower_refuse(l);
+    return literal(l, ES_STRING, (struct esdb_text){room + len, fmt_json_decode(json, room + len, len)});
 }
 
-struct es_node *es_parse_scalar(struct es_parser *s) {
-    bool negative = es_parser_take(s, ES_TOKEN_MINUS);
-    if (s->token.kind == ES_TOKEN_NUMBER)
-        return number(s, negative);
-    enum es_kind kind = s->token.kind == ES_TOKEN_STRING ? ES_STRING : constant(s);
-    return negative || kind == ES_UNSURE ? es_parser_leave_to_jq(s) : literal(s, kind, s->token.text);
-}
-
-static struct es_node *dot(struct es_parser *s) {
-    return es_parser_new_node(s, ES_NODE_DOT, NULL);
-}
-
-static struct es_node *parse_variable(struct es_parser *s) {
-    for (unsigned i = s->binding_count; i > 0; i--) {
-        const struct es_binding *binding = &s->binding[i - 1];
-        if (fmt_text_equal(binding->name, s->token.text)) {
-            struct es_node *n = es_parser_new_node(s, binding->use->kind, NULL);
-            *n = *binding->use;
-            es_parser_next(s);
+static struct es_node *lower_variable(struct es_lowering *l, struct esdb_text name) {
+    for (unsigned i = l->binding_count; i > 0; i--) {
+        if (fmt_text_equal(l->binding[i - 1].name, name)) {
+            struct es_node *n = es_lower_node(l, ES_NODE_VARIABLE, NULL);
+            *n = *l->binding[i - 1].use;
             return n;
         }
     }
-    return es_parser_leave_to_jq(s);
-}
-
-static struct es_node *parse_name(struct es_parser *s) {
-    if (constant(s) != ES_UNSURE)
-        return es_parse_scalar(s);
-    if (es_parser_is_name(s, "and") || es_parser_is_name(s, "or"))
-        return es_parser_fail(s, s->token.at, "missing value");
-    return es_parse_call(s);
+    return es_lower_refuse(l);
 }
 
 /* ---- paths ---- */
-
-/* Wraps `of` into a step whose key is the next token. */
-static struct es_node *member(struct es_parser *s, struct es_node *of) {
-    struct es_node *n = es_parser_new_node(s, ES_NODE_MEMBER, of);
-    n->value.text = s->token.text;
-    es_parser_next(s);
-    return n;
-}
 
 static bool is_index(const struct es_node *n) {
     return n->kind == ES_NODE_LITERAL && es_value_is_index(&n->value);
 }
 
-/* After the colon of a slice. One of its ends may be missing. */
-static struct es_node *parse_slice(struct es_parser *s, struct es_node *of, const struct es_node *from) {
-    const struct es_node *to = s->token.kind == ES_TOKEN_BRACKET_CLOSE ? NULL : es_parse_pipe(s);
-    if (s->rc != 0 || (!from && !to) || (from && !is_index(from)) || (to && !is_index(to)))
-        return es_parser_leave_to_jq(s);
-    struct es_node *n = es_parser_new_node(s, ES_NODE_SLICE, of);
-    n->value.integer = from ? from->value.integer : 0;
-    n->slice_end = to ? to->value.integer : INT32_MAX;
+static int64_t slice_end(struct es_lowering *l, const struct es_syntax *s, int64_t if_open) {
+    if (s->kind == ES_SYNTAX_OPEN_END)
+        return if_open;
+    const struct es_node *n = es_lower_nested(l, s);
+    return is_index(n) ? n->value.integer : es_lower_refuse(l)->value.integer;
+}
+
+static struct es_node *lower_slice(struct es_lowering *l, struct es_node *of, const struct es_syntax *from) {
+    if (from->kind == ES_SYNTAX_OPEN_END && from->next->kind == ES_SYNTAX_OPEN_END)
+        return es_lower_refuse(l);
+    struct es_node *n = es_lower_node(l, ES_NODE_SLICE, of);
+    n->value.integer = slice_end(l, from, 0);
+    n->slice_end = slice_end(l, from->next, INT32_MAX);
     return n;
 }
 
-static struct es_node *parse_subscript(struct es_parser *s, struct es_node *of) {
-    if (s->token.kind == ES_TOKEN_BRACKET_CLOSE)
-        return es_parser_new_node(s, ES_NODE_ITERATE, of);
-    if (es_parser_take(s, ES_TOKEN_COLON))
-        return parse_slice(s, of, NULL);
-    struct es_node *key = es_parse_pipe(s);
-    if (!key)
-        return NULL;
-    if (es_parser_take(s, ES_TOKEN_COLON))
-        return parse_slice(s, of, key);
+static struct es_node *lower_index(struct es_lowering *l, struct es_node *of, const struct es_syntax *s) {
+    struct es_node *key = s->kind == ES_SYNTAX_STRING ? es_lower(l, s) : es_lower_nested(l, s);
     if (!es_node_is_text(key) && !is_index(key))
-        return es_parser_pair(s, ES_NODE_LOOKUP, of, key);
-    struct es_node *n = es_parser_new_node(s, is_index(key) ? ES_NODE_INDEX : ES_NODE_MEMBER, of);
+        return es_lower_pair(l, ES_NODE_LOOKUP, of, key);
+    struct es_node *n = es_lower_node(l, is_index(key) ? ES_NODE_INDEX : ES_NODE_MEMBER, of);
     n->value = key->value;
     return n;
 }
 
-/* Parses the contents of brackets, after '['. */
-static struct es_node *parse_bracket(struct es_parser *s, struct es_node *of) {
-    struct es_node *n = parse_subscript(s, of);
-    if (!n)
-        return NULL;
-    if (s->token.kind == ES_TOKEN_END)
-        return es_parser_operator_is_missing(s, ES_TOKEN_BRACKET_CLOSE);
-    return es_parser_take(s, ES_TOKEN_BRACKET_CLOSE) ? n : es_parser_leave_to_jq(s);
-}
-
-/* Parses the steps after a term: .name, ."name", ["name"], [1], []. */
-static struct es_node *parse_steps(struct es_parser *s, struct es_node *n) {
-    for (unsigned steps = 0; s->rc == 0; steps++) {
-        if (steps == STEPS_MAX)
-            return es_parser_leave_to_jq(s);
-        if (s->token.kind == ES_TOKEN_FIELD)
-            n = member(s, n);
-        else if (es_parser_take(s, ES_TOKEN_DOT))
-            n = s->token.kind == ES_TOKEN_STRING ? member(s, n) : es_parser_leave_to_jq(s);
-        else if (es_parser_take(s, ES_TOKEN_BRACKET))
-            n = parse_bracket(s, n);
-        else
-            return n;
-        if (n)
-            n->optional = es_parser_take(s, ES_TOKEN_QUESTION);
-    }
-    return NULL;
-}
-
-/* After '.'. */
-static struct es_node *parse_dot(struct es_parser *s) {
-    struct es_node *n = dot(s);
-    if (s->token.kind == ES_TOKEN_STRING) {
-        n = member(s, n);
-        n->optional = es_parser_take(s, ES_TOKEN_QUESTION);
-    }
+static struct es_node *lower_step(struct es_lowering *l, const struct es_syntax *s) {
+    bool is_known = ++l->steps < STEPS_MAX && s->first->kind != ES_SYNTAX_RECURSE;
+    struct es_node *n = is_known ? es_lower_only_term(l, s->first) : es_lower_refuse(l);
+    l->steps--;
+    if (l->rc != 0)
+        return n;
+    if (s->kind == ES_SYNTAX_ITERATE)
+        n = es_lower_node(l, ES_NODE_ITERATE, n);
+    else
+        n = s->kind == ES_SYNTAX_SLICE ? lower_slice(l, n, s->first->next) : lower_index(l, n, s->last);
+    n->optional = s->question_marks > 0;
     return n;
 }
 
 /* ---- constructions ---- */
 
-static struct es_node *parse_primary(struct es_parser *s);
-
 /* Turns an array or object of literals into one literal, so that it is not built for each event. It stays as it is if its
  * JSON depends on the version of jq, or is much longer than its `source_len` bytes in the program. */
-static void make_literal(struct es_parser *s, struct es_node *n, size_t source_len) {
+static void make_literal(struct es_lowering *l, struct es_node *n, size_t source_len) {
     bool is_array = n->kind == ES_NODE_ARRAY;
     const struct es_node *first = is_array ? es_node_list(n->child) : n->child;
     for (const struct es_node *part = first; part; part = part->next)
         if (part->kind != ES_NODE_LITERAL || part->is_key)
             return;
     size_t size = 2 * source_len + LITERAL_SPARE;
-    char *json = es_pool_alloc(s->memory, size);
-    if (!json) {
-        s->rc = -ENOMEM;
+    char *json = es_lower_alloc(l, size);
+    if (!json)
         return;
-    }
     enum es_numbers numbers = ES_NUMBERS_OTHER;
     struct es_printer p = {json, json + size, &numbers};
     bool is_done = es_print_char(&p, is_array ? '[' : '{');
@@ -206,134 +148,93 @@ static void make_literal(struct es_parser *s, struct es_node *n, size_t source_l
     n->value.printed = true;
 }
 
-/* After '['. */
-static struct es_node *parse_array(struct es_parser *s) {
-    if (s->token.kind == ES_TOKEN_BRACKET_CLOSE)
-        return literal(s, ES_ARRAY, fmt_text("[]"));
-    struct es_node *n = es_parser_new_node(s, ES_NODE_ARRAY, es_parse_pipe(s));
-    return s->rc == 0 && es_parser_take(s, ES_TOKEN_BRACKET_CLOSE) ? n : es_parser_leave_to_jq(s);
+/* In jq 1.6, other operators than pipes need parentheses there. */
+static struct es_node *lower_member_value(struct es_lowering *l, const struct es_syntax *s) {
+    bool is_pipe = s->kind == ES_SYNTAX_PIPE;
+    for (const struct es_syntax *stage = is_pipe ? s->first : s; stage; stage = is_pipe ? stage->next : NULL)
+        if (!es_syntax_is_term(stage) && stage->kind != ES_SYNTAX_NEGATE && stage->kind != ES_SYNTAX_BROKEN)
+            return es_lower_refuse(l);
+    return es_lower_nested(l, s);
 }
 
-/* Other operators need parentheses there. */
-static struct es_node *parse_member_value(struct es_parser *s) {
-    struct es_node *left = es_parse_operand(s);
-    if (s->rc != 0 || !es_parser_take(s, ES_TOKEN_PIPE))
-        return left;
-    return es_parser_pair(s, ES_NODE_PIPE, left, es_parse_nested(s, parse_member_value));
-}
-
-/* Returns whether the next token is a key that needs no escapes, and that the object does not have yet. */
-static bool is_new_key(const struct es_parser *s, const struct es_node *object) {
-    struct esdb_text key = s->token.text;
+/* Returns whether a key needs no escapes, and is not yet among these members. */
+static bool is_new_key(struct esdb_text key, const struct es_node *first) {
     size_t count = 0;
-    enum es_token_kind kind = s->token.kind;
-    if ((kind != ES_TOKEN_NAME && kind != ES_TOKEN_STRING && kind != ES_TOKEN_VARIABLE) ||
-        es_parser_is_name(s, "__loc__"))
-        return false;
     for (size_t i = 0; i < key.len; i++)
         if ((unsigned char)key.at[i] < 0x20 || strchr("\"\\\x7f", key.at[i]))
             return false;
-    for (const struct es_node *part = object->child; part; part = part->next)
+    for (const struct es_node *part = first; part; part = part->next)
         if ((part->key.at && fmt_text_equal(part->key, key)) || ++count == MEMBERS_MAX)
             return false;
     return true;
 }
 
-/* `name: value`, `name` or `$name`. */
-static struct es_node *parse_member(struct es_parser *s, const struct es_node *object) {
-    if (!is_new_key(s, object))
-        return es_parser_leave_to_jq(s);
-    struct esdb_text key = s->token.text;
-    bool needs_value = es_parser_is_keyword(s), is_variable = s->token.kind == ES_TOKEN_VARIABLE;
-    struct es_node *n = is_variable ? parse_variable(s) : member(s, dot(s));
-    if (!is_variable && es_parser_take(s, ES_TOKEN_COLON))
-        n = es_parse_nested(s, parse_member_value);
-    else if (needs_value)
-        return es_parser_leave_to_jq(s);
-    if (n)
-        n->key = key;
-    return n;
-}
-
-/* `(key): value`, or the same with an interpolated string. Returns the key, which the value follows. */
-static struct es_node *parse_computed_member(struct es_parser *s) {
-    struct es_node *key = parse_primary(s);
-    if (s->rc != 0 || !(es_node_is_text(key) || es_node_is_computed_late(key)) || !es_parser_take(s, ES_TOKEN_COLON))
-        return es_parser_leave_to_jq(s);
-    key->is_key = true;
-    key->next = es_parse_nested(s, parse_member_value);
-    return key;
-}
-
-/* After '{'. */
-static struct es_node *parse_object(struct es_parser *s) {
-    if (s->token.kind == ES_TOKEN_BRACE_CLOSE)
-        return literal(s, ES_OBJECT, fmt_text("{}"));
-    struct es_node *object = es_parser_new_node(s, ES_NODE_OBJECT, NULL), **last = &object->child;
-    do {
-        bool is_computed = s->token.kind == ES_TOKEN_OPEN || s->token.kind == ES_TOKEN_PIECE;
-        *last = is_computed ? parse_computed_member(s) : parse_member(s, object);
-        if (s->rc != 0)
-            return NULL;
-        while (*last)
-            last = &(*last)->next;
-    } while (es_parser_take(s, ES_TOKEN_COMMA));
-    return es_parser_take(s, ES_TOKEN_BRACE_CLOSE) ? object : es_parser_leave_to_jq(s);
-}
-
-/* A string with interpolations. */
-static struct es_node *parse_string(struct es_parser *s) {
-    struct es_node *string = es_parser_new_node(s, ES_NODE_STRING, NULL), **last = &string->child;
-    while (s->token.kind == ES_TOKEN_PIECE) {
-        struct es_node *piece = *last = literal(s, ES_STRING, s->token.text);
-        piece->next = es_parse_pipe(s);
-        if (s->rc != 0 || s->token.kind != ES_TOKEN_CLOSE)
-            return es_parser_leave_to_jq(s);
-        last = &piece->next->next;
-        es_lexer_resume_string(&s->lexer, &s->token);
+static struct es_node *lower_object(struct es_lowering *l, const struct es_syntax *s) {
+    struct es_node *first = NULL, **last = &first;
+    for (const struct es_syntax *part = s->first; part && l->rc == 0; part = part->next->next) {
+        struct es_node *key = es_lower(l, part);
+        bool is_named = part->kind == ES_SYNTAX_STRING;
+        if (is_named ? !is_new_key(key->value.text, first) : !es_node_is_text(key) && !es_node_is_computed_late(key))
+            return es_lower_refuse(l);
+        if (!is_named) {
+            key->is_key = true;
+            *last = key;
+            last = &key->next;
+        }
+        *last = lower_member_value(l, part->next);
+        if (is_named)
+            (*last)->key = key->value.text;
+        last = &(*last)->next;
     }
-    if (s->token.kind != ES_TOKEN_STRING)
-        return es_parser_leave_to_jq(s);
-    *last = literal(s, ES_STRING, s->token.text);
-    return string;
+    return es_lower_node(l, ES_NODE_OBJECT, first);
 }
 
-/* ---- terms ---- */
-
-/* The part of a term before its steps. */
-static struct es_node *parse_primary(struct es_parser *s) {
-    if (s->token.kind == ES_TOKEN_FIELD)
-        return dot(s); /* the step follows */
-    if (s->token.kind == ES_TOKEN_NUMBER || s->token.kind == ES_TOKEN_STRING)
-        return es_parse_scalar(s);
-    if (s->token.kind == ES_TOKEN_NAME)
-        return parse_name(s);
-    if (s->token.kind == ES_TOKEN_PIECE)
-        return parse_string(s);
-    if (s->token.kind == ES_TOKEN_FORMAT)
-        return es_parse_call(s);
-    if (s->token.kind == ES_TOKEN_VARIABLE)
-        return parse_variable(s);
-    if (es_parser_take(s, ES_TOKEN_DOT))
-        return parse_dot(s);
-    if (es_parser_take(s, ES_TOKEN_OPEN))
-        return es_parse_enclosed(s);
-    if (es_parser_take(s, ES_TOKEN_BRACKET))
-        return parse_array(s);
-    if (es_parser_take(s, ES_TOKEN_BRACE))
-        return parse_object(s);
-    return es_parser_operand_is_missing(s);
-}
-
-struct es_node *es_parse_term(struct es_parser *s) {
-    const char *start = s->token.at;
-    if (es_parser_take(s, ES_TOKEN_RECURSE))
-        return es_parser_new_node(s, ES_NODE_RECURSE, NULL);
-    struct es_node *n = parse_primary(s);
-    if (s->rc == 0 && (n->kind == ES_NODE_ARRAY || n->kind == ES_NODE_OBJECT))
-        make_literal(s, n, (size_t)(s->token.at - start));
-    n = parse_steps(s, n);
-    s->term_start = start;
-    s->term_end = s->token.at;
+static struct es_node *lower_container(struct es_lowering *l, const struct es_syntax *s) {
+    bool is_array = s->kind == ES_SYNTAX_ARRAY;
+    if (s->count == 0)
+        return literal(l, is_array ? ES_ARRAY : ES_OBJECT, fmt_text(is_array ? "[]" : "{}"));
+    struct es_node *n = is_array ? es_lower_node(l, ES_NODE_ARRAY, es_lower_nested(l, s->first)) : lower_object(l, s);
+    if (l->rc == 0)
+        make_literal(l, n, s->text.len);
     return n;
+}
+
+static struct es_node *lower_template(struct es_lowering *l, const struct es_syntax *s) {
+    struct es_node *first = NULL, **last = &first;
+    for (const struct es_syntax *part = s->first; part && l->rc == 0; part = part->next, last = &(*last)->next)
+        *last = es_lower_nested(l, part);
+    return es_lower_node(l, ES_NODE_STRING, first);
+}
+
+struct es_node *es_lower_term(struct es_lowering *l, const struct es_syntax *s) {
+    switch (s->kind) {
+    case ES_SYNTAX_INPUT:
+        return es_lower_node(l, ES_NODE_DOT, NULL);
+    case ES_SYNTAX_RECURSE:
+        return es_lower_node(l, ES_NODE_RECURSE, NULL);
+    case ES_SYNTAX_CONSTANT:
+        return literal(l, fmt_text_is(s->name, "null") ? ES_NULL : es_kind_of_bool(fmt_text_is(s->name, "true")),
+                       s->name);
+    case ES_SYNTAX_NUMBER:
+        return lower_number(l, s->name);
+    case ES_SYNTAX_NEGATE:
+        return lower_negation(l, s->first);
+    case ES_SYNTAX_STRING:
+        return lower_string(l, s->name);
+    case ES_SYNTAX_TEMPLATE:
+        return lower_template(l, s);
+    case ES_SYNTAX_VARIABLE:
+        return lower_variable(l, s->name);
+    case ES_SYNTAX_GROUP:
+        return es_lower_nested(l, s->first);
+    case ES_SYNTAX_ARRAY:
+    case ES_SYNTAX_OBJECT:
+        return lower_container(l, s);
+    case ES_SYNTAX_FORMAT:
+        return s->first->kind == ES_SYNTAX_INPUT ? es_lower_call(l, s) : es_lower_refuse(l);
+    case ES_SYNTAX_CALL:
+        return es_lower_call(l, s);
+    default:
+        return es_syntax_traits[s->kind].is_step ? lower_step(l, s) : es_lower_refuse(l);
+    }
 }

@@ -23,6 +23,11 @@ struct es_pruner {
 
 /* ---- programs ---- */
 
+static const struct es_syntax *parse(struct esdb_text program, struct es_pool *memory) {
+    struct es_syntax_tree tree = es_syntax_parse(program, memory);
+    return tree.is_complete ? tree.root : NULL;
+}
+
 static void make_view(const struct es_syntax *tree, enum es_jq_purpose purpose, struct view *v) {
     es_reads_find(tree, purpose, &v->reads);
     const struct es_place *event = &v->reads.place[0];
@@ -61,8 +66,8 @@ static void find_guard(struct es_pruner *p, const struct es_syntax *tree, struct
     const struct es_syntax *select = find_select(tree);
     if (!select)
         return;
-    struct esdb_text guard = {p->text, (size_t)(select->end - p->text)};
-    make_view(es_syntax_parse(guard, memory), ES_JQ_DECIDES, &p->guard);
+    struct esdb_text guard = {p->text, (size_t)(select->text.at + select->text.len - p->text)};
+    make_view(parse(guard, memory), ES_JQ_DECIDES, &p->guard);
     if (!p->guard.is_whole && extent(&p->guard.reads) < extent(&p->program.reads))
         p->guard_len = guard.len;
 }
@@ -74,7 +79,7 @@ struct es_pruner *es_pruner_open(struct esdb_text program, enum es_jq_purpose pu
         return NULL;
     if (program.len > 0)
         memcpy(p->text, program.at, program.len);
-    const struct es_syntax *tree = es_syntax_parse((struct esdb_text){p->text, program.len}, &memory);
+    const struct es_syntax *tree = parse((struct esdb_text){p->text, program.len}, &memory);
     make_view(tree, purpose, &p->program);
     if (purpose == ES_JQ_PRINTS)
         find_guard(p, tree, &memory);

@@ -2,8 +2,6 @@
  * expression may output unchanged. Literals, and values that are made from what was read whole, need no place in it. */
 #include "libcore/filter/prune/reads.h"
 
-#include <assert.h>
-
 #include "format/text/compare.h"
 #include "libcore/filter/prune/builtins.h"
 
@@ -135,6 +133,8 @@ static void destructure(struct analysis *a, const struct es_syntax *pattern, pla
         value = member_of(a, value, pattern->name);
     } else if (pattern->kind == ES_SYNTAX_ELEMENT_PATTERN) {
         value = each_of(a, value);
+    } else if (pattern->kind == ES_SYNTAX_UNCLEAR) {
+        give_up(a);
     }
     for (const struct es_syntax *part = pattern->first; part; part = part->next)
         destructure(a, part, value, c, outside);
@@ -196,14 +196,18 @@ static const struct es_syntax *resolve(const struct es_syntax *node, struct cont
     const struct name *variable = node->kind == ES_SYNTAX_VARIABLE ? look_up(node, c.scope, NULL) : NULL;
     if (variable && variable->source)
         node = variable->source;
-    return node->kind == ES_SYNTAX_CHOICE && node->count == 1 ? node->first : node;
+    if (es_syntax_traits[node->kind].flow == ES_FLOW_PASSES && node->count == 1)
+        node = node->first;
+    return node;
 }
 
 static place_set follow_index(struct analysis *a, const struct es_syntax *node, place_set input, struct context c) {
     place_set container = follow(a, node->first, input, c);
     const struct es_syntax *key = resolve(node->last, c);
-    if (key->kind == ES_SYNTAX_STRING)
+    if (es_syntax_is_plain_string(key))
         return member_of(a, container, key->name);
+    while (key->kind == ES_SYNTAX_NEGATE)
+        key = key->first;
     if (key->kind == ES_SYNTAX_NUMBER)
         return each_of(a, container);
     read_all(a, container); /* a key that turns out to be an array is searched for in the container */
@@ -277,14 +281,21 @@ static place_set follow_call(struct analysis *a, const struct es_syntax *call, p
     return follow(a, function->body, input, inside);
 }
 
+static place_set follow_by_flow(struct analysis *a, const struct es_syntax *node, place_set input, struct context c) {
+    enum es_flow flow = es_syntax_traits[node->kind].flow;
+    if (flow == ES_FLOW_SPECIAL)
+        return give_up(a);
+    place_set outputs = follow_each(a, node->first, input, c);
+    if (flow == ES_FLOW_COMPUTES)
+        read_all(a, outputs);
+    return flow == ES_FLOW_PASSES ? outputs : NOWHERE;
+}
+
 static place_set follow_by_kind(struct analysis *a, const struct es_syntax *node, place_set input, struct context c) {
     const struct es_syntax *first = node->first;
     switch (node->kind) {
     case ES_SYNTAX_INPUT:
         return input;
-    case ES_SYNTAX_NUMBER:
-    case ES_SYNTAX_STRING:
-        return NOWHERE;
     case ES_SYNTAX_VARIABLE:
         return follow_variable(a, node, c);
     case ES_SYNTAX_INDEX:
@@ -293,13 +304,6 @@ static place_set follow_by_kind(struct analysis *a, const struct es_syntax *node
         return each_of(a, follow(a, first, input, c));
     case ES_SYNTAX_PIPE:
         return follow_pipe(a, first, input, c);
-    case ES_SYNTAX_CHOICE:
-        return follow_each(a, first, input, c);
-    case ES_SYNTAX_LOGIC:
-        follow_each(a, first, input, c);
-        return NOWHERE;
-    case ES_SYNTAX_COMPUTE:
-        return consume(a, first, input, c);
     case ES_SYNTAX_ASSIGN:
         read_all(a, input);
         follow(a, first, NOWHERE, as_path(c));
@@ -315,9 +319,10 @@ static place_set follow_by_kind(struct analysis *a, const struct es_syntax *node
     case ES_SYNTAX_DEFINE:
         declare(a, &c, (struct name){.text = first->name, .heading = first, .body = first->next});
         return follow(a, node->last, input, c);
-    default:
-        assert(node->kind == ES_SYNTAX_CALL); /* patterns go to destructure() */
+    case ES_SYNTAX_CALL:
         return follow_call(a, node, input, c);
+    default:
+        return follow_by_flow(a, node, input, c);
     }
 }
 

@@ -4,7 +4,7 @@
 
 #include <stdint.h>
 
-#include "libcore/filter/prune/syntax.h"
+#include "libcore/filter/syntax/tree.h"
 
 #define ES_PLACES_MAX 64u /* a set of places is one word; beyond that, the enclosing value is read whole */
 

@@ -1,5 +1,5 @@
 /* jq_arguments.c: see jq_arguments.h. */
-#include "libcore/base/jq_arguments.h"
+#include "libcore/filter/syntax/jq_arguments.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -10,9 +10,9 @@
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
 #include "libcore/base/error.h"
-#include "libcore/base/jq_words.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/base/shell_word.h"
+#include "libcore/filter/syntax/lexer.h"
 
 #define NAME_SHOWN_MAX 60      /* bytes of a name in a message */
 #define ARGUMENTS_MAX 256      /* bounds the time that the server spends on looking them up */

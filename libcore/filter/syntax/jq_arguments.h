@@ -8,8 +8,8 @@
  * Only variables that the program mentions are defined, in the order in which it mentions them. The stored text therefore does
  * not depend on the order of the arguments, or on those that are meant for another program of the same command. The definitions
  * contain no line break, so lines keep their numbers. A second space marks where the user's own text begins. */
-#ifndef ES_BASE_JQ_ARGUMENTS_H
-#define ES_BASE_JQ_ARGUMENTS_H
+#ifndef ES_FILTER_SYNTAX_JQ_ARGUMENTS_H
+#define ES_FILTER_SYNTAX_JQ_ARGUMENTS_H
 
 #include "libcore/base/buffer.h"
 #include "libcore/esdb.h"
