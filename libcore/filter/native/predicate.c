@@ -288,7 +288,7 @@ void es_eval(struct es_run *r, const struct es_node *n, const struct es_value *i
         eval_sequence(r, n, input, out);
         break;
     default:
-        if (n->many || n->kind >= ES_NODE_COMMA) {
+        if (n->many || es_node_has(n, ES_TRAIT_BUILDS)) {
             es_eval_build(r, n, input, out);
         } else {
             *out = *input;
