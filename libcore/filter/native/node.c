@@ -4,7 +4,7 @@
 #define PARSES (WALKS | ES_TRAIT_PARSES)
 #define BUILDS (PARSES | ES_TRAIT_BUILDS)
 
-const struct es_node_traits es_node_traits[] = {
+const struct es_node_traits es_node_traits[ES_NODE_KINDS] = {
     [ES_NODE_LITERAL] = {0, ES_MANY_NEVER},
     [ES_NODE_DOT] = {0, ES_MANY_NEVER},
     [ES_NODE_FIELD] = {0, ES_MANY_NEVER},

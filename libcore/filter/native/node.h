@@ -44,6 +44,7 @@ enum es_node_kind {
     ES_NODE_STRING, /* children: its literal and interpolated pieces */
     ES_NODE_CSV,    /* of `.`, or of [child] if there is one */
     ES_NODE_TSV,
+    ES_NODE_KINDS
 };
 
 enum es_trait {
@@ -55,12 +56,12 @@ enum es_trait {
 };
 
 /* When a node has several outputs. Where it gets them otherwise, jq does the event. */
-enum es_many { ES_MANY_NEVER, ES_MANY_ALWAYS, ES_MANY_BY_ANY_CHILD, ES_MANY_BY_ONE_CHILD };
+enum es_many { ES_MANY_NEVER = 1, ES_MANY_ALWAYS, ES_MANY_BY_ANY_CHILD, ES_MANY_BY_ONE_CHILD };
 
 extern const struct es_node_traits {
     unsigned bits; /* enum es_trait */
     enum es_many many;
-} es_node_traits[];
+} es_node_traits[ES_NODE_KINDS];
 
 /* The orders for which a comparison is true: bits 1 << enum es_order. */
 enum {

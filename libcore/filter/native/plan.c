@@ -3,6 +3,8 @@
  * jq stops at the first false operand of `and`, so it ignores failures of later operands but not of earlier ones. A
  * cheap operand can therefore be evaluated first only if those before it cannot fail for the event. Common paths like
  * .data.name fail only if data is neither an object nor null, which is easy to check. */
+#include <assert.h>
+
 #include "libcore/filter/native/builtin.h"
 
 /* What is known about `.` at a node. */
@@ -87,6 +89,7 @@ static bool has_many_outputs(const struct es_node *n) {
     enum es_many when = es_node_traits[n->kind].many;
     size_t count = count_generators(n);
 
+    assert(when != 0); /* the kind has a row */
     return when == ES_MANY_ALWAYS || (when == ES_MANY_BY_ANY_CHILD && count > 0) ||
            (when == ES_MANY_BY_ONE_CHILD && count == 1);
 }
