@@ -6,9 +6,9 @@
 #include "format/text/utf8.h"
 #include "libcore/base/error.h"
 #include "libcore/base/json_writer.h"
+#include "libcore/base/logged_time.h"
 #include "libcore/base/number.h"
 #include "libcore/base/pool.h"
-#include "libcore/base/printed_time.h"
 #include "libcore/filter/native/path.h"
 
 #define PATHS_MAX 16u                          /* bounds what a request can cost for each event */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcore/base/logged_time.h"
 #include "libcore/esdb.h"
 #include "libcore/import/event_time.h"
 
