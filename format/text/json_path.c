@@ -304,6 +304,8 @@ const char *fmt_text_find(struct esdb_text text, struct esdb_text part) {
 
     if (part.len == 0 || part.len > text.len)
         return part.len == 0 ? text.at : NULL;
+    if (part.len == 1)
+        return memchr(text.at, *part.at, text.len);
     last = text.at + (text.len - part.len); /* last possible start */
 #ifdef __SSE2__
     /* Checks sixteen places at a time by the first and last byte of the text. */
@@ -502,27 +504,71 @@ bool fmt_json_string_has_prefix(struct esdb_text string, struct esdb_text text) 
     return text.len == 0 || compare_decoded(fmt_json_body(string), text, true) == 0;
 }
 
+/* Copies up to `most` bytes, as far as the next backslash, and returns how many. */
+static size_t copy_unescaped(const char *from, size_t most, char *out) {
+    size_t n = 0;
+
+#ifdef __SSE2__
+    for (; most - n >= 16; n += 16) {
+        __m128i bytes = _mm_loadu_si128((const __m128i *)(from + n));
+        unsigned mask = (unsigned)_mm_movemask_epi8(_mm_cmpeq_epi8(bytes, _mm_set1_epi8('\\')));
+
+        if (mask != 0) { /* writes no more than the text, since callers rely on zeros after it */
+            memmove(out + n, from + n, (size_t)__builtin_ctz(mask));
+            return n + (size_t)__builtin_ctz(mask);
+        }
+        _mm_storeu_si128((__m128i *)(out + n), bytes);
+    }
+#endif
+    for (; n < most && from[n] != '\\'; n++)
+        out[n] = from[n];
+    return n;
+}
+
+size_t fmt_json_decode_part(const char **at, const char *end, char *out, size_t room) {
+    const char *p = *at;
+    size_t len = 0;
+
+    while (p < end && len < room) {
+        size_t left = (size_t)(end - p), n;
+
+        if (*p != '\\') {
+            n = copy_unescaped(p, left < room - len ? left : room - len, out + len);
+            p += n;
+            len += n;
+        } else if (left >= 2 && p[1] == '"') { /* by far the most frequent escape */
+            out[len++] = '"';
+            p += 2;
+        } else {
+            const char *next = p;
+            char character[4];
+
+            n = fmt_json_next_character(&next, end, character);
+            if (n > room - len)
+                break;
+            memcpy(out + len, character, n);
+            p = next;
+            len += n;
+        }
+    }
+    *at = p;
+    return len;
+}
+
 size_t fmt_json_decode(struct esdb_text string, char *out, size_t room) {
     struct esdb_text body = fmt_json_body(string);
     const char *p = body.at, *end = body.at + body.len;
-    size_t len = 0;
+    size_t len = fmt_json_decode_part(&p, end, out, room);
 
-    while (p < end) {
-        char character[4];
-        size_t n = fmt_json_next_character(&p, end, character);
-
-        if (n > room - len)
-            return SIZE_MAX;
-        memcpy(out + len, character, n);
-        len += n;
-    }
-    return len;
+    return p < end ? SIZE_MAX : len;
 }
 
 bool fmt_json_has_lone_surrogate(struct esdb_text string) {
     struct esdb_text body = fmt_json_body(string);
     const char *p = body.at, *end = body.at + body.len;
 
+    if (!fmt_text_find(body, FMT_TEXT("\\u")))
+        return false;
     while (p < end && (p = memchr(p, '\\', (size_t)(end - p))) != NULL)
         if (take_escape(&p, end) == UINT32_MAX)
             return true;

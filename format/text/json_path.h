@@ -78,6 +78,10 @@ bool fmt_json_string_has_prefix(struct esdb_text string, struct esdb_text text);
  * surrogates become U+FFFD. */
 size_t fmt_json_decode(struct esdb_text string, char *out, size_t room);
 
+/* Decodes as much of a string's body as fits, advances *at, and returns the length. It may stop inside a character, but not
+ * inside an escape. */
+size_t fmt_json_decode_part(const char **at, const char *end, char *out, size_t room);
+
 /* Returns whether `string` contains the escape of a lone surrogate. */
 bool fmt_json_has_lone_surrogate(struct esdb_text string);
 

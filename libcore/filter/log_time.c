@@ -115,15 +115,11 @@ static struct esdb_text decode_beginning(struct esdb_text string, char room[BEGI
     const size_t character_max = 4;
     struct esdb_text body = fmt_json_body(string);
     const char *at = body.at, *end = body.at + body.len;
-    size_t len = 0;
     if (!memchr(at, '\\', body.len < BEGINNING ? body.len : BEGINNING))
         return body;
-    while (at < end && len + character_max <= BEGINNING) {
-        if (*at == '\\')
-            len += fmt_json_next_character(&at, end, room + len);
-        else
-            room[len++] = *at++;
-    }
+    size_t len = fmt_json_decode_part(&at, end, room, BEGINNING - (character_max - 1));
+    if (at < end && len + character_max <= BEGINNING) /* an escape that did not fit */
+        len += fmt_json_next_character(&at, end, room + len);
     return (struct esdb_text){room, len};
 }
 

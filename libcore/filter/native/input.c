@@ -144,9 +144,15 @@ bool es_json_is_printed(struct esdb_text json) {
     return is_usual(json, &m) && m.printed;
 }
 
+/* As a line of a log is stored. Its last quote ends the look at an escape. */
+static bool is_usual_string(struct esdb_text json) {
+    const char *end = json.at + json.len;
+    return json.len >= 16 && *json.at == '"' && end[-1] == '"' && skip_string(json.at, end, true) == end;
+}
+
 static bool can_read(struct esdb_text json, struct es_members *m) {
     m->object = NULL;
-    if (!json.at)
+    if (!json.at || is_usual_string(json))
         return true;
     if (!is_usual(json, m))
         return es_jq_can_read_json(json);

@@ -283,13 +283,41 @@ static void nonsense_is_survived(void **state) {
         }
 }
 
+/* Runs of every length between escapes, into every size of room; nothing after the text is written. */
+static void strings_are_decoded_in_runs(void **state) {
+    static const char *const escapes[][2] = {{"\\\"", "\""}, {"\\\\", "\\"}, {"\\u20ac", "\xe2\x82\xac"}};
+    static const char run[] = "abcdefghijklmnopqrstuvwxyz0123456789";
+
+    (void)state;
+    for (int n = 0; n < 3 * 36 * 36; n++) {
+        char json[100], wanted[100] = {0};
+        int first = n % 36, second = n / 36 % 36;
+        const char *const *escape = escapes[n / (36 * 36)];
+
+        snprintf(json, sizeof json, "\"%.*s%s%.*s%s\"", first, run, escape[0], second, run, escape[0]);
+        snprintf(wanted, sizeof wanted, "%.*s%s%.*s%s", first, run, escape[1], second, run, escape[1]);
+        for (size_t room = 0, len = strlen(wanted); room < sizeof wanted; room++) {
+            char out[sizeof wanted] = {0};
+
+            assert_true(fmt_json_decode(fmt_text(json), out, room) == (room < len ? SIZE_MAX : len));
+            assert_true(room < len ? out[room] == '\0' : memcmp(out, wanted, sizeof out) == 0);
+        }
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_member_is_found_by_its_key),  cmocka_unit_test(a_member_inside_another_value_is_not_found),
-        cmocka_unit_test(the_last_of_several_wins),      cmocka_unit_test(keys_are_compared_decoded),
-        cmocka_unit_test(elements_come_in_order),        cmocka_unit_test(strings_are_compared_as_what_they_stand_for),
-        cmocka_unit_test(prefixes_are_compared_decoded), cmocka_unit_test(two_strings_have_an_order),
-        cmocka_unit_test(strings_are_decoded),           cmocka_unit_test(searching_finds_what_walking_finds),
+        cmocka_unit_test(strings_are_decoded_in_runs),
+        cmocka_unit_test(a_member_is_found_by_its_key),
+        cmocka_unit_test(a_member_inside_another_value_is_not_found),
+        cmocka_unit_test(the_last_of_several_wins),
+        cmocka_unit_test(keys_are_compared_decoded),
+        cmocka_unit_test(elements_come_in_order),
+        cmocka_unit_test(strings_are_compared_as_what_they_stand_for),
+        cmocka_unit_test(prefixes_are_compared_decoded),
+        cmocka_unit_test(two_strings_have_an_order),
+        cmocka_unit_test(strings_are_decoded),
+        cmocka_unit_test(searching_finds_what_walking_finds),
         cmocka_unit_test(nonsense_is_survived),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
