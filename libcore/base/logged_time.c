@@ -29,31 +29,54 @@ static void take_certain_zone(struct es_time_scan *s) {
     }
 }
 
+/* The date that this thread read last, with its text up to the clock. The lines of a log mostly have the same. */
+static _Thread_local struct {
+    char text[40];
+    size_t len; /* 0: none yet */
+    struct es_date_field date[3];
+    char separator;
+} last;
+
+static void remember_date(const char *begin, const struct es_time_scan *s) {
+    if (!s->clock_at || (size_t)(s->clock_at - begin) > sizeof last.text)
+        return;
+    last.len = (size_t)(s->clock_at - begin);
+    memcpy(last.text, begin, last.len);
+    memcpy(last.date, s->date, sizeof last.date);
+    last.separator = s->separator;
+}
+
+/* Does what es_time_take_date_and_clock() would do. That reads from left to right, and before the clock it only looks
+ * ahead to see that a digit begins it, so the same text before a digit always gives the same date. */
+static bool take_last_date_and_clock(struct es_time_scan *s) {
+    const char *begin = s->at;
+
+    if (last.len == 0 || (size_t)(s->end - begin) <= last.len || *begin != *last.text ||
+        !fmt_is_digit(begin[last.len]) || memcmp(begin, last.text, last.len) != 0)
+        return false;
+    memcpy(s->date, last.date, sizeof s->date);
+    s->separator = last.separator;
+    s->at += last.len;
+    return es_time_take_clock(s);
+}
+
 /* Takes a date with its clock, or a date that is the whole text. */
 static bool take_with_year(struct es_time_scan *s) {
-    struct es_time_scan ahead = *s;
+    const char *begin = s->at;
 
-    if (!es_time_take_compact(&ahead) && !es_time_take_date_and_clock(&ahead))
+    if (!es_time_take_compact(s) && !es_time_take_date_and_clock(s))
         return false;
-    if (!ahead.has_clock && !(s->at == s->text.at && is_at_end(&ahead)))
+    if (!s->has_clock && !(begin == s->text.at && is_at_end(s)))
         return false;
-    if (!ahead.has_offset)
-        take_certain_zone(&ahead);
-    *s = ahead;
+    remember_date(begin, s);
     return true;
 }
 
 /* Takes "Mar  4 12:00:00", as syslog prints it. */
 static bool take_without_year(struct es_time_scan *s) {
-    struct es_time_scan ahead = *s;
-
-    ahead.separator = ' ';
-    if (!es_time_take_date_field(&ahead, &ahead.date[0]) || ahead.date[0].digits > 0 || !skip_blanks(&ahead) ||
-        !es_time_take_date_field(&ahead, &ahead.date[1]) || !skip_blanks(&ahead) || !es_time_take_clock(&ahead))
-        return false;
-    take_certain_zone(&ahead);
-    *s = ahead;
-    return true;
+    s->separator = ' ';
+    return is_letter(next(s)) && es_time_take_date_field(s, &s->date[0]) && skip_blanks(s) &&
+           es_time_take_date_field(s, &s->date[1]) && skip_blanks(s) && es_time_take_clock(s);
 }
 
 /* Chooses the last year in which the date had come when the line was appended, in any time zone. */
@@ -104,6 +127,8 @@ static bool settle_logged(struct es_time_scan *s, struct es_offset_cache *offset
     const char *order = es_time_order(s);
     int64_t days;
 
+    if (!s->has_offset)
+        take_certain_zone(s);
     if (!order || !es_time_count_days(s, order, &days) || days < 0)
         return false;
     int64_t shown_us = days * DAY_SECONDS * SECOND + s->clock_us;
@@ -113,14 +138,28 @@ static bool settle_logged(struct es_time_scan *s, struct es_offset_cache *offset
     return es_time_settle(s, shown_us, epoch_us);
 }
 
+/* Forgets what a failed attempt has taken. */
+static struct es_time_scan *restart(struct es_time_scan *s, const char *at) {
+    s->at = at;
+    s->separator = '\0';
+    s->clock_at = NULL;
+    s->clock_us = s->offset = 0;
+    s->has_clock = s->has_offset = s->is_local = false;
+    s->zone = (struct esdb_text){NULL, 0};
+    return s;
+}
+
 /* Returns whether the first word is a Unix time. */
-static bool begins_with_unix_time(struct es_time_scan s, uint64_t *epoch_us) {
-    const char *blank = memchr(s.at, ' ', s.text.len);
+static bool begins_with_unix_time(struct es_time_scan *s, uint64_t *epoch_us) {
+    const char *end = s->end, *blank = memchr(s->at, ' ', s->text.len);
     bool is_valid = false;
 
     if (blank)
-        s.end = blank;
-    return es_time_take_number(&s, epoch_us, &is_valid) && is_valid && (!blank || !es_event_time_is_ahead(*epoch_us));
+        s->end = blank;
+    bool is_number = es_time_take_number(s, epoch_us, &is_valid);
+
+    s->end = end;
+    return is_number && is_valid && (!blank || !es_event_time_is_ahead(*epoch_us));
 }
 
 bool es_logged_time(struct esdb_text line, const char *order, uint64_t appended_us, struct es_offset_cache *offsets,
@@ -128,15 +167,16 @@ bool es_logged_time(struct esdb_text line, const char *order, uint64_t appended_
     struct es_time_scan s = {
         .text = line, .at = line.at, .end = line.at + line.len, .order = order, .is_in_line = true};
 
-    if (!order && begins_with_unix_time(s, epoch_us))
+    if (!order && begins_with_unix_time(&s, epoch_us))
         return true;
     for (size_t i = 0; i < line.len && i < ES_LOGGED_TIME_REACH; i++) {
-        if (i > 0 && !is_delimiter(line.at[i - 1]))
+        const char *at = line.at + i;
+
+        if ((i > 0 && !is_delimiter(at[-1])) || !(fmt_is_digit(*at) || is_letter(*at)))
             continue;
-        s.at = line.at + i;
-        if (take_with_year(&s))
+        if (take_last_date_and_clock(restart(&s, at)) || take_with_year(restart(&s, at)))
             return settle_logged(&s, offsets, epoch_us);
-        if (take_without_year(&s))
+        if (take_without_year(restart(&s, at)))
             return choose_year(&s, appended_us) && settle_logged(&s, offsets, epoch_us);
     }
     return false;

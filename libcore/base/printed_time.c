@@ -71,11 +71,12 @@ static unsigned take_name(struct es_time_scan *s, const char *const *names) {
 }
 
 /* Takes up to `most` digits, and returns how many. */
-static unsigned take_digits(struct es_time_scan *s, unsigned most, unsigned *out) {
-    unsigned count = 0;
+static inline unsigned take_digits(struct es_time_scan *s, unsigned most, unsigned *out) {
+    unsigned count = 0, value = 0;
 
-    for (*out = 0; count < most && fmt_is_digit(next(s)); count++)
-        *out = *out * 10 + (unsigned)(*s->at++ - '0');
+    for (; count < most && fmt_is_digit(next(s)); count++)
+        value = value * 10 + (unsigned)(*s->at++ - '0');
+    *out = value;
     return count;
 }
 
@@ -347,7 +348,7 @@ static char take_separator(struct es_time_scan *s) {
 }
 
 /* Takes AM or PM, but not the beginning of a name like "amavis". */
-static bool take_half_day(struct es_time_scan *s, const char *text) {
+static inline bool take_half_day(struct es_time_scan *s, const char *text) {
     const char *start = s->at;
 
     if (take_text(s, text) && s->is_in_line && !is_delimiter(next(s)) && next(s) != ':')
@@ -395,12 +396,13 @@ static bool take_year_last(struct es_time_scan *s) {
 }
 
 bool es_time_take_compact(struct es_time_scan *s) {
+    for (const char *p = s->at; p - s->at < 8; p++)
+        if (p == s->end || !fmt_is_digit(*p))
+            return false;
     struct es_time_scan ahead = *s;
 
     for (size_t i = 0; i < 3; i++)
         ahead.date[i].digits = take_digits(&ahead, i == 0 ? 4 : 2, &ahead.date[i].value);
-    if (ahead.date[2].digits != 2)
-        return false;
     bool is_announced = take(&ahead, 'T');
 
     if (s->order ? *s->order != 'Y' : !is_announced)
@@ -436,7 +438,10 @@ bool es_time_take_date_and_clock(struct es_time_scan *s) {
     skip_blanks(s);
     if (take_word(s, "at"))
         skip_blanks(s);
-    return fmt_is_digit(next(s)) ? es_time_take_clock(s) : !is_announced;
+    if (!fmt_is_digit(next(s)))
+        return !is_announced;
+    s->clock_at = s->at;
+    return es_time_take_clock(s);
 }
 
 const char *es_time_order(const struct es_time_scan *s) {
@@ -451,10 +456,14 @@ const char *es_time_order(const struct es_time_scan *s) {
     return s->date[2].digits == 4 && s->separator == '.' ? "DMY" : NULL;
 }
 
+static struct es_date_field find_date_field(const struct es_time_scan *s, const char *order, char letter) {
+    return s->date[order[0] == letter ? 0 : order[1] == letter ? 1 : 2];
+}
+
 bool es_time_count_days(const struct es_time_scan *s, const char *order, int64_t *days) {
     static const unsigned short days_before[] = {0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334, 365};
-    struct es_date_field y = s->date[strchr(order, 'Y') - order], m = s->date[strchr(order, 'M') - order],
-                         d = s->date[strchr(order, 'D') - order];
+    struct es_date_field y = find_date_field(s, order, 'Y'), m = find_date_field(s, order, 'M'),
+                         d = find_date_field(s, order, 'D');
     int64_t year = y.value;
 
     if (y.digits < 2 || m.digits > 2 || d.digits < 1 || d.digits > 2 || m.value < 1 || m.value > 12 || d.value < 1)

@@ -23,7 +23,8 @@ struct es_time_scan {
 
     const char *order; /* of the date, as declared: "DMY", "MDY" or "YMD"; NULL: none */
     struct es_date_field date[3];
-    char separator; /* after the first of them; '\0': none */
+    char separator;       /* after the first of them; '\0': none */
+    const char *clock_at; /* where the clock begins, if it follows a whole date with separators; or NULL */
     int64_t clock_us;
     bool has_clock, has_offset, is_local;
     int64_t offset;        /* seconds ahead of UTC */
@@ -47,7 +48,7 @@ static inline bool take(struct es_time_scan *s, char c) {
 static inline bool take_text(struct es_time_scan *s, const char *text) {
     size_t len = strlen(text);
 
-    if ((size_t)(s->end - s->at) < len || es_strncasecmp(s->at, text, len) != 0)
+    if ((size_t)(s->end - s->at) < len || (*s->at | 0x20) != (*text | 0x20) || es_strncasecmp(s->at, text, len) != 0)
         return false;
     s->at += len;
     return true;
@@ -68,22 +69,31 @@ static inline bool is_at_end(struct es_time_scan *s) {
     return s->at == s->end;
 }
 
+static inline bool is_letter(char c) {
+    return (c | 0x20) >= 'a' && (c | 0x20) <= 'z';
+}
+
 /* Returns the letters that come next, without taking them. */
 static inline struct esdb_text next_word(const struct es_time_scan *s) {
     const char *p = s->at;
 
-    while (p < s->end && (*p | 0x20) >= 'a' && (*p | 0x20) <= 'z')
+    while (p < s->end && is_letter(*p))
         p++;
     return (struct esdb_text){s->at, (size_t)(p - s->at)};
 }
 
 static inline bool take_word(struct es_time_scan *s, const char *word) {
-    return next_word(s).len == strlen(word) && take_text(s, word);
+    return (next(s) | 0x20) == (*word | 0x20) && next_word(s).len == strlen(word) && take_text(s, word);
 }
 
 /* Returns whether the character can separate a time from the rest of a line. */
 static inline bool is_delimiter(char c) {
-    return strchr(" \t\r\n[]()<>\"'=|,;", c) != NULL;
+    static const bool delimiters[256] = {
+        ['\0'] = true, [' '] = true, ['\t'] = true, ['\r'] = true, ['\n'] = true, ['['] = true,
+        [']'] = true,  ['('] = true, [')'] = true,  ['<'] = true,  ['>'] = true,  ['"'] = true,
+        ['\''] = true, ['='] = true, ['|'] = true,  [','] = true,  [';'] = true};
+
+    return delimiters[(unsigned char)c];
 }
 
 /* ---- parts of a time (printed_time.c) ---- */

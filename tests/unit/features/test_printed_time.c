@@ -1,6 +1,7 @@
 /* Times as programs print them: read right, or refused. */
 #include <time.h>
 
+#include "libcore/base/logged_time.h"
 #include "libcore/import/event_time.h"
 #include "tests/unit/store_fixture.h"
 
@@ -158,12 +159,55 @@ static void test_what_strftime_prints(void **state) {
     }
 }
 
+/* 0: none. */
+static uint64_t logged(const char *line, const char *order) {
+    struct es_offset_cache offsets = {0};
+    uint64_t us = 0;
+
+    return es_logged_time(test_text(line), order, NOON, &offsets, &us) ? us : 0;
+}
+
+/* Each line is read after a similar one, whose date may be reused, and after one whose date cannot be. */
+static void test_the_line_before_changes_nothing(void **state) {
+    static const char *const lines[] = {"10.1.2.3 - - [04/Mar/2024:12:00:00 +0000] \"GET /\" 200",
+                                        "2024-03-04T12:00:00.250Z",
+                                        "2024-03-04 12:00:00,25 INFO 2024-03-04 13:00",
+                                        "03/04/24 1:00:00 PM up",
+                                        "Mon, 4 Mar 2024 at 12:00 GMT",
+                                        "Mon Mar 4 12:00:00 UTC 2024 up",
+                                        "Mar  4 12:00:00 host 2024-03-04 13:00",
+                                        "20240304T120000Z"};
+    static const char *const orders[] = {NULL, "DMY", "MDY"};
+    static const char bytes[] = "0123456789 :-/.TZa";
+    unsigned found = 0;
+
+    (void)state;
+    for (unsigned round = 0; round < 50000; round++) {
+        const char *before = lines[round % 8], *order = orders[round % 3];
+        size_t len = strlen(before);
+        char line[80];
+
+        memcpy(line, before, len + 1);
+        for (unsigned changes = round % 5; changes > 0; changes--)
+            line[test_random() % len] = bytes[test_random() % sizeof bytes];
+        assert_true(logged("Friday, 31 December 1999 23:59", NULL) > 0);
+        uint64_t alone = logged(line, order);
+
+        logged(before, NULL);
+        if (logged(line, order) != alone)
+            fail_msg("%s has another time after %s", line, before);
+        found += alone > 0;
+    }
+    assert_true(found > 10000);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_forms),
         cmocka_unit_test(test_nothing_is_guessed),
         cmocka_unit_test(test_local_zone),
         cmocka_unit_test(test_what_strftime_prints),
+        cmocka_unit_test(test_the_line_before_changes_nothing),
     };
     test_seed();
     return cmocka_run_group_tests(tests, NULL, NULL);
