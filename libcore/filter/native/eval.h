@@ -80,4 +80,7 @@ bool es_eval_slice(struct es_run *r, struct es_value *v, int64_t from, int64_t t
 bool es_eval_assignment(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_value *out);
 bool es_eval_deletion(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_value *out);
 
+/* Replaces *v by split(separator)[index], without making the array. False: jq must do this event. */
+bool es_eval_piece(struct es_run *r, struct es_value *v, const struct es_value *separator, int64_t index);
+
 #endif

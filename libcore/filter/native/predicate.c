@@ -193,6 +193,30 @@ static bool is_surely_not_equal(const struct es_node *n, const struct esdb_event
            !fmt_text_find(json, n->child->next->value.text) && !memchr(json.at, '\\', json.len);
 }
 
+/* Returns whether a node is a call of split(), or a pipe that ends in one. */
+static bool ends_in_split(const struct es_node *n) {
+    while (n->kind == ES_NODE_PIPE)
+        n = n->child->next;
+    return n->kind == ES_NODE_CALL && n->builtin->function == es_fn_split;
+}
+
+/* Evaluates one element of what such a node outputs. */
+static void eval_piece_of_split(struct es_run *r, const struct es_node *n, const struct es_value *input, int64_t index,
+                                struct es_value *out) {
+    struct es_value v = *input, separator;
+
+    for (; n->kind == ES_NODE_PIPE; n = n->child->next) {
+        es_eval(r, n->child, &v, out);
+        if (out->kind >= ES_EMPTY)
+            return;
+        v = *out;
+    }
+    es_eval(r, n->child, &v, &separator);
+    if (!es_run_spend(r, &v, 1) || !es_eval_piece(r, &v, &separator, index))
+        v.kind = ES_UNSURE;
+    *out = v;
+}
+
 /* Evaluates the operands of a step, and then that. */
 static void eval_operator(struct es_run *r, const struct es_node *n, const struct es_value *input,
                           struct es_value *out) {
@@ -200,6 +224,10 @@ static void eval_operator(struct es_run *r, const struct es_node *n, const struc
     struct es_value computed;
     const struct es_value *right = second && second->kind == ES_NODE_LITERAL ? &second->value : NULL;
 
+    if (n->kind == ES_NODE_INDEX && ends_in_split(n->child)) {
+        eval_piece_of_split(r, n->child, input, n->value.integer, out);
+        return;
+    }
     es_eval(r, n->child, input, out);
     if (second && !right) {
         es_eval(r, second, input, &computed);
@@ -211,12 +239,30 @@ static void eval_operator(struct es_run *r, const struct es_node *n, const struc
         es_eval_step(r, n, out, right);
 }
 
+/* Evaluates `split(s) | .[n]`, with what may follow in the pipe. False: the node has another form. */
+static bool eval_piped_piece(struct es_run *r, const struct es_node *n, const struct es_value *input,
+                             struct es_value *out) {
+    const struct es_node *second = n->child->next, *step = second->kind == ES_NODE_PIPE ? second->child : second;
+    struct es_value piece;
+
+    if (step->kind != ES_NODE_INDEX || step->child->kind != ES_NODE_DOT || !ends_in_split(n->child))
+        return false;
+    eval_piece_of_split(r, n->child, input, step->value.integer, &piece);
+    if (step == second || piece.kind >= ES_EMPTY)
+        *out = piece;
+    else
+        es_eval(r, step->next, &piece, out);
+    return true;
+}
+
 /* Evaluates the first child of a pipe, `as` or `if`, and then the child that depends on it. */
 static void eval_sequence(struct es_run *r, const struct es_node *n, const struct es_value *input,
                           struct es_value *out) {
     const struct es_node *second = n->child->next;
     struct es_value v;
 
+    if (n->kind == ES_NODE_PIPE && eval_piped_piece(r, n, input, out))
+        return;
     es_eval(r, n->child, input, &v);
     if (v.kind >= ES_EMPTY) {
         out->kind = v.kind;

@@ -1,5 +1,6 @@
 /* strings.c: jq's functions of strings, and conversions from and to them; see builtin.h. */
 #include "format/text/json.h"
+#include "format/text/utf8.h"
 #include "libcore/filter/native/builtin.h"
 
 /* ---- searching ---- */
@@ -114,23 +115,59 @@ bool es_fn_upcase(struct es_run *r, struct es_value *v, const struct es_value *a
     return change_case(r, v, 'a', 'z');
 }
 
-bool es_fn_split(struct es_run *r, struct es_value *v, const struct es_value *argument) {
+/* An iterator over what split() makes of a text. */
+struct pieces {
     struct esdb_text text, separator;
-    if (!es_run_text(r, v, &text) || !es_run_text(r, argument, &separator) || separator.len == 0)
+    size_t from;
+};
+
+static bool begin_pieces(struct es_run *r, const struct es_value *v, const struct es_value *separator,
+                         struct pieces *out) {
+    out->from = 0;
+    return es_run_text(r, v, &out->text) && es_run_text(r, separator, &out->separator) && out->separator.len > 0;
+}
+
+static bool next_piece(struct pieces *p, struct esdb_text *out) {
+    if (p->text.len == 0 || p->from > p->text.len)
+        return false;
+    *out = (struct esdb_text){p->text.at + p->from, p->text.len - p->from};
+    const char *found = fmt_text_find(*out, p->separator);
+    if (found)
+        out->len = (size_t)(found - out->at);
+    p->from += out->len + p->separator.len;
+    return true;
+}
+
+bool es_fn_split(struct es_run *r, struct es_value *v, const struct es_value *argument) {
+    struct pieces pieces;
+    struct esdb_text text;
+    if (!begin_pieces(r, v, argument, &pieces))
         return false;
     struct es_printer p = r->room;
     if (!es_print_char(&p, '['))
         return false;
-    for (size_t from = 0; text.len > 0 && from <= text.len;) {
-        struct es_value piece = es_value_of_text(text.at + from, text.len - from);
-        const char *found = fmt_text_find(piece.text, separator);
-        if (found)
-            piece.text.len = (size_t)(found - piece.text.at);
+    while (next_piece(&pieces, &text)) {
+        struct es_value piece = es_value_of_text(text.at, text.len);
         if (!es_print_element(&p, &piece))
             return false;
-        from += piece.text.len + separator.len;
     }
     return es_print_char(&p, ']') && es_run_keep(r, &p, v);
+}
+
+/* A negative index needs a count from the left, because a separator like "aa" can overlap itself. */
+bool es_eval_piece(struct es_run *r, struct es_value *v, const struct es_value *separator, int64_t index) {
+    struct pieces pieces;
+    struct esdb_text text;
+    if (!begin_pieces(r, v, separator, &pieces) || !fmt_utf8_valid(pieces.text.at, pieces.text.len, NULL))
+        return false;
+    if (index < 0)
+        for (struct pieces all = pieces; next_piece(&all, &text);)
+            index++;
+    v->kind = ES_NULL;
+    for (; index >= 0 && next_piece(&pieces, &text); index--)
+        if (index == 0)
+            *v = es_value_of_text(text.at, text.len);
+    return true;
 }
 
 bool es_fn_join(struct es_run *r, struct es_value *v, const struct es_value *argument) {

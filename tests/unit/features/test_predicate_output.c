@@ -364,6 +364,44 @@ static void built_ins_are_those_of_libjq(void **state) {
     assert_agreement(&counts, 65);
 }
 
+static const struct esdb_event *text_and_separator(unsigned n) {
+    static const char *const words[] = {" ",
+                                        "a",
+                                        "aa",
+                                        "b",
+                                        "::",
+                                        ":",
+                                        "\\\"",
+                                        "\\\\",
+                                        "\xc3\xa4",
+                                        "\\u00e4",
+                                        "\\u0000",
+                                        "\\ud83d\\ude00",
+                                        "sixteen-bytes-or-more"};
+    const size_t count = sizeof words / sizeof *words;
+    static char data[512];
+    char line[300] = "";
+
+    for (size_t i = 0, len = 0; i < n % 12; i++)
+        len += (size_t)snprintf(line + len, sizeof line - len, "%s", words[test_random() % count]);
+    snprintf(data, sizeof data, "{\"line\":\"%s\",\"by\":\"%s\"}", line, words[test_random() % count]);
+    return n < 1000 ? with_data(data) : NULL;
+}
+
+static void columns_are_those_of_libjq(void **state) {
+    static const char *const programs[] = {
+        ".data.by as $s | .data.line | split($s)[0], split($s)[1], split($s)[3]?, split($s)[20]",
+        ".data.by as $s | .data.line | split($s)[-1], split($s)[-2], split($s)[-20]",
+        ".data.by as $s | .data.line | (split($s) | first), (split($s) | .[-1] | length)",
+        "(.data.line | split(\"aa\"))[-2], (.data.line | select(length > 9) | split(\" \") | .[1])",
+    };
+    struct counts counts = {0};
+
+    (void)state;
+    compare_all(programs, sizeof programs / sizeof *programs, text_and_separator, &counts);
+    assert_agreement(&counts, 95);
+}
+
 static const char *const usual_programs[] = {
     ".",
     ".data",
@@ -545,6 +583,7 @@ int main(void) {
         cmocka_unit_test(outputs_are_those_of_libjq),
         cmocka_unit_test(numbers_are_computed_and_printed_as_in_libjq),
         cmocka_unit_test(built_ins_are_those_of_libjq),
+        cmocka_unit_test(columns_are_those_of_libjq),
         cmocka_unit_test(usual_programs_do_not_need_libjq),
         cmocka_unit_test(odd_events_are_left_to_libjq),
         cmocka_unit_test(endless_outputs_are_left_to_libjq),
