@@ -16,6 +16,7 @@
 #include "cmd/select/link_option.h"
 #include "cmd/select/misspelt.h"
 #include "cmd/select/seen_option.h"
+#include "libcore/filter/jq_transform.h"
 #include "libcore/fold/tally.h"
 #include "libcore/ops/scanning.h"
 #include "libcore/options/tools.h"
@@ -91,6 +92,7 @@ struct answer {
     unsigned threads;  /* 0: one per core */
     bool prints_lines; /* events as esdb_event_json() writes them */
     uint64_t count, begin_us;
+    struct es_scan_transform transform; /* what the threads do for --jq */
 };
 
 static void check_count_by(struct answer *a) {
@@ -228,7 +230,7 @@ static int take_event(struct answer *a, const esdb_cursor *cursor, const struct 
     struct esdb_text line = es_cursor_prepared(cursor, e);
     if (line.len > 0 && a->prints_lines)
         cmd_out_add(cmd_stdout(), line.at, line.len);
-    else if (line.len > 0)
+    else if (line.len > 0 && es_jq_is_idle(a->transform.jq))
         cmd_print_transformed(cmd_stdout(), e, line);
     else if (!is_silent(a))
         cmd_print_event(cmd_stdout(), e);
@@ -239,10 +241,11 @@ static void use_threads(struct answer *a, esdb_cursor *cursor) {
     const struct cmd_out *out = cmd_stdout();
 
     a->prints_lines = !is_silent(a) && cmd_output_is_json() && !cmd_output_is_shaped() && !out->terminal && !out->color;
-    if (a->tally && !es_tally_jq_program(a->tally))
+    a->transform = (struct es_scan_transform){cmd_native_transform(), cmd_log_time()};
+    if (a->tally)
         es_cursor_use_threads(cursor, a->threads, ES_SCAN_TALLY, a->tally);
-    else if (cmd_native_transform() && !cmd_log_time()) /* the threads know only the time of the append */
-        es_cursor_use_threads(cursor, a->threads, ES_SCAN_JQ, cmd_native_transform());
+    else if (a->transform.jq)
+        es_cursor_use_threads(cursor, a->threads, ES_SCAN_JQ, &a->transform);
     else
         es_cursor_use_threads(cursor, a->threads, a->prints_lines ? ES_SCAN_JSON : ES_SCAN_EVENTS, NULL);
 }

@@ -88,13 +88,18 @@ bool es_jq_is_native(const esdb_jq *t) {
     return t->native != NULL;
 }
 
-struct esdb_text es_jq_at_once(esdb_jq *t, const struct esdb_event *e, char *room, size_t size) {
-    enum es_numbers numbers = atomic_load_explicit(&t->numbers, memory_order_relaxed);
-    struct esdb_text lines = es_predicate_print(t->native, e, &numbers, room, size);
+struct esdb_text es_jq_print_natively(const struct es_predicate *p, _Atomic enum es_numbers *known,
+                                      const struct esdb_event *e, char *room, size_t size) {
+    enum es_numbers numbers = atomic_load_explicit(known, memory_order_relaxed);
+    struct esdb_text lines = es_predicate_print(p, e, &numbers, room, size);
     if (numbers != ES_NUMBERS_WANTED)
         return lines;
-    t->numbers = numbers = es_jq_ask_about_numbers();
-    return es_predicate_print(t->native, e, &numbers, room, size);
+    *known = numbers = es_jq_ask_about_numbers();
+    return es_predicate_print(p, e, &numbers, room, size);
+}
+
+struct esdb_text es_jq_at_once(esdb_jq *t, const struct esdb_event *e, char *room, size_t size) {
+    return es_jq_print_natively(t->native, &t->numbers, e, room, size);
 }
 
 static struct esdb_text evaluate(struct esdb_jq *t, const struct esdb_event *e) {

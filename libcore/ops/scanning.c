@@ -2,6 +2,7 @@
 
 #include "libcore/base/event_json.h"
 #include "libcore/filter/jq_transform.h"
+#include "libcore/filter/log_time.h"
 #include "libcore/fold/fold.h"
 #include "libcore/query/cursor.h"
 
@@ -13,8 +14,11 @@ static void prepare_json(const void *context, void *state, const struct esdb_eve
     es_event_json(e, out);
 }
 
-static void prepare_jq(const void *jq, void *room, const struct esdb_event *e, struct es_buffer *out) {
-    struct esdb_text lines = es_jq_at_once((esdb_jq *)jq, e, room, ES_JQ_ROOM);
+static void prepare_jq(const void *context, void *room, const struct esdb_event *e, struct es_buffer *out) {
+    const struct es_scan_transform *t = context;
+    struct esdb_event logged = *e;
+    logged.epoch_us = es_log_time_or_epoch(t->log_time, e);
+    struct esdb_text lines = es_jq_at_once(t->jq, &logged, room, ES_JQ_ROOM);
     if (lines.at)
         es_buffer_add_text(out, lines.len > 0 ? lines : FMT_TEXT("\n"));
 }

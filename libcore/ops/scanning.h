@@ -11,9 +11,14 @@ enum es_scan_purpose {
     ES_SCAN_JQ,    /* as the output of a native jq program; a single newline if there is none */
 };
 
+struct es_scan_transform {
+    esdb_jq *jq;
+    struct es_log_time *log_time; /* gives the program its epoch_us; may be NULL */
+};
+
 /* Call before the first event. If the cursor turns out to scan much of the log forwards, so many threads (0: one per
- * core) will read, check and filter it. Its results are the same. `subject`, the esdb_tally or esdb_jq of
- * the purpose, is borrowed until the cursor is closed. */
+ * core) will read, check and filter it. Its results are the same. `subject`, the esdb_tally or
+ * es_scan_transform of the purpose, is borrowed until the cursor is closed. */
 void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpose purpose, const void *subject);
 
 /* Returns what was prepared for the event that the cursor has just returned, valid as long as that. len 0: nothing. */

@@ -77,3 +77,45 @@ setup() {
     run -0 esdb-read app --grep 'a|b' --until 2020-03-06
     assert_output ''
 }
+
+# counted THREADS KEYS SUM: the output, the messages and the status.
+counted() {
+    local status=0
+    esdb-read --all --threads "$1" --count-by "$2" --sum "$3" 2>&1 || status=$?
+    echo "status $status"
+}
+
+# as_libjq KEYS SUM: `def` has no native form, so with it libjq gets every event.
+as_libjq() {
+    local wanted
+    wanted=$(counted 1 "$1" "def f: .; $2")
+    assert_equal "$(counted 1 "$1" "$2")" "$wanted"
+    assert_equal "$(counted 8 "$1" "$2")" "$wanted"
+}
+
+@test "native keys and sums give the groups and reports of libjq, on one thread and on several" {
+    awk -v seed="$SEED" 'BEGIN { srand(seed % 1000000); n = split("a|aa|aaa|\\\"q\\\"|\\u00e4|ä|\\\\|\\t||x::y", word, "|")
+        for (i = 0; i < 4000; i++) {
+            line = ""
+            for (j = int(rand() * 5); j > 0; j--)
+                line = line word[int(rand() * n) + 1] (j > 1 ? " " : "")
+            printf "{\"stream_id\":\"s\",\"event_type\":\"T%d\",\"data\":{\"line\":%s,", i % 2, rand() < 0.002 ? 7 : "\"" line "\""
+            printf "\"n\":%d.50,\"tags\":[%s],\"pad\":\"%0400d\"}}\n", i % 7, substr("1,2,2", 1, i % 4 * 2 - 1), 0
+        } }' | esdb-append -q --batch 50
+    as_libjq '.data.line | split(" ")[2]' '.data.n + 0'
+    as_libjq 'type,(.data.line | split("aa") | last),(.data.line | split("::"))[-2]' '(.data.n)'
+    as_libjq '.data.tags[],(.data.n, .data.tags[]),day' '(.version)'
+    as_libjq '.data.line | split("ä") | .[1] | length' '.data.tags[]'
+    as_libjq '.data.tags[]?' '.data.tags[]?'
+    as_libjq '(.event_type)' 'if .position == 3900 then "x" else 1 end'
+    as_libjq '(.event_type)' 'if .position > 3900 then 1e60 else 1 end'
+}
+
+@test "--jq gets the log's time in threads, also behind an event that needs libjq" {
+    seq 30000 | sed 's/^/2020-03-05T10:00:00 /; s/ 2.000$/ +5/' | esdb-append -q --batch 100 --lines -t Line many
+    for threads in 1 8; do
+        esdb-read --all --threads "$threads" --log-time .data \
+            --jq '(.data[20:] | tonumber? // 0) as $n | .epoch_us' >logged
+        assert_equal "$(uniq -c logged | xargs)" '30003 1583402400000000'
+    done
+}

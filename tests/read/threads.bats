@@ -39,6 +39,7 @@ all_agree() {
     agree --all --match '{"data":{"note":"a gate"}}' --from $((RANDOM % 5000)) --to $((RANDOM % 15000 + 15000))
     agree 's-1*' --select '.data.note == "a gate"' -n $((RANDOM % 50 + 80))
     agree --all --count-by type,day --sum .data.n
+    agree --all --count-by 'type,.data.note | split(" ")[-1]' --sum '.data.n * 2'
 }
 
 @test "threads change nothing, in plain and in compressed segments" {

@@ -1,0 +1,61 @@
+/* tally_values.h: what one event contributes to a tally. Nothing here knows the groups, so any thread can do it. */
+#ifndef ES_FOLD_TALLY_VALUES_H
+#define ES_FOLD_TALLY_VALUES_H
+
+#include "libcore/base/decimal.h"
+#include "libcore/fold/tally_plan.h"
+
+/* The values of an event are this header and then its keys: one for each combination of the outputs of the expressions. */
+struct es_tally_values {
+    struct es_decimal summand;
+    uint64_t position;
+    uint32_t keys_len; /* bytes */
+    bool needs_jq;     /* the expressions are still to be evaluated; there is one key, in which they are empty */
+};
+
+/* A key has, for each part, a u32 length, 's' (text) or 'j' (JSON), and so many bytes. */
+struct es_tally_key {
+    struct esdb_text bytes;
+    uint32_t hash;
+};
+
+/* These take the first of several from `rest`, which must have one. */
+struct es_tally_values es_tally_next_values(struct esdb_text *rest, struct esdb_text *keys);
+struct es_tally_key es_tally_next_key(struct esdb_text *rest);
+
+/* Takes the part of a key at *at. */
+struct esdb_text es_tally_next_part(const unsigned char **at, char *kind);
+
+/* What a thread keeps between events. All zero at first. */
+struct es_tally_cache {
+    struct es_time_text { /* the text of a period, which holds for one step of it */
+        uint64_t begin_us;
+        char text[24];
+        uint32_t len; /* 0: none yet */
+    } times[ES_TALLY_PARTS_MAX];
+};
+
+/* Adds the values of an event to `out`, or nothing after a failure. ESDB_EINVALID: see es_tally_sum_path(). -ENOMEM. */
+int es_tally_evaluate(struct es_tally_plan *t, struct es_tally_cache *cache, const struct esdb_event *e,
+                      struct es_buffer *out, struct esdb_error *err);
+
+/* The two halves of es_tally_evaluate() for a plan without expressions. The first adds the key to `out`; -ENOMEM. The second
+ * adds to `sum`; ESDB_EINVALID: the path has no number, or the sum does not fit. */
+int es_tally_put_key(const struct es_tally_plan *t, struct es_tally_cache *cache, const struct esdb_event *e,
+                     struct es_buffer *out);
+int es_tally_sum_path(const struct es_tally_plan *t, const struct esdb_event *e, struct es_decimal *sum,
+                      struct esdb_error *err);
+
+/* ---- results of the plan's program ---- */
+
+#define ES_TALLY_UNMATCHED "the brackets of an expression do not match"
+
+/* Reads the line for an event: adds to `summand`, and finds the array that has an object for each key. Returns what is wrong, or
+ * NULL. */
+const char *es_tally_read_result(struct esdb_text line, struct es_decimal *summand, struct esdb_text *objects);
+
+/* Adds to `out` a key that needed jq, completed with such an object. -ENOMEM. */
+int es_tally_complete_key(const struct es_tally_plan *t, struct esdb_text key, struct esdb_text object,
+                          struct es_buffer *out);
+
+#endif
