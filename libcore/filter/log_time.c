@@ -6,9 +6,9 @@
 #include "format/text/utf8.h"
 #include "libcore/base/error.h"
 #include "libcore/base/json_writer.h"
+#include "libcore/base/logged_time.h"
 #include "libcore/base/number.h"
 #include "libcore/base/pool.h"
-#include "libcore/base/printed_time.h"
 #include "libcore/filter/native/path.h"
 
 #define PATHS_MAX 16u                          /* bounds what a request can cost for each event */
@@ -115,15 +115,11 @@ static struct esdb_text decode_beginning(struct esdb_text string, char room[BEGI
     const size_t character_max = 4;
     struct esdb_text body = fmt_json_body(string);
     const char *at = body.at, *end = body.at + body.len;
-    size_t len = 0;
     if (!memchr(at, '\\', body.len < BEGINNING ? body.len : BEGINNING))
         return body;
-    while (at < end && len + character_max <= BEGINNING) {
-        if (*at == '\\')
-            len += fmt_json_next_character(&at, end, room + len);
-        else
-            room[len++] = *at++;
-    }
+    size_t len = fmt_json_decode_part(&at, end, room, BEGINNING - (character_max - 1));
+    if (at < end && len + character_max <= BEGINNING) /* an escape that did not fit */
+        len += fmt_json_next_character(&at, end, room + len);
     return (struct esdb_text){room, len};
 }
 
