@@ -55,7 +55,8 @@ bool es_live_read(const struct es_segment *seg, const struct fmt_live_entry *e, 
 int es_live_back(esdb *db, uint32_t ordinal, uint32_t nth, uint32_t *out);
 
 /* Finds the events that may have a key with this hash (fmt_event_key_hash), and adds their ordinals (u32) below
- * `events` to an empty buffer, ascending. They must be checked against the log. Returns 0, -ENOMEM or ESDB_ECORRUPT. */
-int es_live_keys(esdb *db, uint64_t hash, uint64_t events, struct es_buffer *ordinals);
+ * `events` to an empty buffer, ascending. They must be checked against the log. Returns 0, -ENOMEM or ESDB_ECORRUPT.
+ * ESDB_END: there are more than `most`. */
+int es_live_keys(esdb *db, uint64_t hash, uint64_t events, uint64_t most, struct es_buffer *ordinals);
 
 #endif

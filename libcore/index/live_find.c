@@ -110,7 +110,7 @@ int es_live_back(esdb *db, uint32_t ordinal, uint32_t nth, uint32_t *out) {
     return 0;
 }
 
-int es_live_keys(esdb *db, uint64_t hash, uint64_t events, struct es_buffer *ordinals) {
+int es_live_keys(esdb *db, uint64_t hash, uint64_t events, uint64_t most, struct es_buffer *ordinals) {
     struct es_live *l = &db->live;
     struct fmt_live_key k;
     uint32_t target;
@@ -121,8 +121,11 @@ int es_live_keys(esdb *db, uint64_t hash, uint64_t events, struct es_buffer *ord
             !es_live_get(l, es_live_key_at(l, target - 1), &k, sizeof k) ||
             k.check != fmt_live_key_check(&k, target - 1))
             return ESDB_ECORRUPT;
-        if (k.hash == (uint32_t)(hash >> 32) && k.ordinal < events &&
-            es_buffer_add(ordinals, &k.ordinal, sizeof k.ordinal) < 0)
+        if (k.hash != (uint32_t)(hash >> 32))
+            continue;
+        if (most-- == 0)
+            return ESDB_END;
+        if (k.ordinal < events && es_buffer_add(ordinals, &k.ordinal, sizeof k.ordinal) < 0)
             return -ENOMEM;
     }
     uint32_t *at = (uint32_t *)(void *)ordinals->at;

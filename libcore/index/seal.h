@@ -65,8 +65,9 @@ int es_index_frame(const struct fmt_table *t, uint32_t nth, struct es_frame_plac
 int es_index_frame_of(const struct fmt_table *t, uint32_t ordinal, struct es_frame_place *out);
 
 /* Finds the events that may have a key with this hash (fmt_event_key_hash), and adds their ordinals (u32) below
- * `events` to an empty buffer, ascending. They must be checked against the log. Also returns -ENOMEM. */
-int es_index_keys(const struct fmt_table *t, uint64_t hash, uint64_t events, struct es_buffer *ordinals);
+ * `events` to an empty buffer, ascending. They must be checked against the log. Also returns -ENOMEM.
+ * ESDB_END: there are more than `most`. */
+int es_index_keys(const struct fmt_table *t, uint64_t hash, uint64_t events, uint64_t most, struct es_buffer *ordinals);
 
 /* Part i of the data that was unreadable when the table was built. */
 struct es_index_damage {

@@ -158,7 +158,8 @@ static int first_key(const struct fmt_table *t, uint64_t count, uint32_t wanted,
     return 0;
 }
 
-int es_index_keys(const struct fmt_table *t, uint64_t hash, uint64_t events, struct es_buffer *ordinals) {
+int es_index_keys(const struct fmt_table *t, uint64_t hash, uint64_t events, uint64_t most,
+                  struct es_buffer *ordinals) {
     const struct fmt_section *s = fmt_table_find(t, FMT_SECTION_KEYS);
     uint32_t wanted = (uint32_t)(hash >> 32), found, ordinal;
     uint64_t i;
@@ -169,6 +170,8 @@ int es_index_keys(const struct fmt_table *t, uint64_t hash, uint64_t events, str
             return ESDB_ECORRUPT;
         if (found != wanted)
             break;
+        if (most-- == 0)
+            return ESDB_END;
         if (ordinal < events && es_buffer_add(ordinals, &ordinal, sizeof ordinal) < 0)
             return -ENOMEM;
     }

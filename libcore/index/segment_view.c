@@ -286,19 +286,20 @@ int es_view_event(struct es_view *v, uint32_t ordinal, struct fmt_event *out, st
     return rc < 0 ? rc : es_view_event_at(v, (struct es_event_place){ordinal, (uint32_t)(offset / 8)}, out, err);
 }
 
-static int keys_once(struct es_view *v, uint64_t hash, struct es_buffer *ordinals) {
+static int keys_once(struct es_view *v, uint64_t hash, uint64_t most, struct es_buffer *ordinals) {
     ordinals->len = 0;
-    return v->live ? es_live_keys(v->db, hash, v->events, ordinals)
-                   : es_index_keys(table(v), hash, v->events, ordinals);
+    return v->live ? es_live_keys(v->db, hash, v->events, most, ordinals)
+                   : es_index_keys(table(v), hash, v->events, most, ordinals);
 }
 
-int es_view_keys(struct es_view *v, uint64_t hash, struct es_buffer *ordinals, struct esdb_error *err) {
+int es_view_few_keys(struct es_view *v, uint64_t hash, uint64_t most, struct es_buffer *ordinals,
+                     struct esdb_error *err) {
     int rc = settle(v, err);
     if (rc == 0)
-        rc = keys_once(v, hash, ordinals);
+        rc = keys_once(v, hash, most, ordinals);
     if (rc == ESDB_ECORRUPT) {
         rc = fall_back(v, err);
-        rc = rc < 0 ? rc : final(v, keys_once(v, hash, ordinals), err);
+        rc = rc < 0 ? rc : final(v, keys_once(v, hash, most, ordinals), err);
     }
     return rc == -ENOMEM ? es_fail(err, rc, "%s", v->db->path) : rc;
 }

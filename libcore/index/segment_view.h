@@ -67,8 +67,14 @@ static inline uint64_t es_view_gap_end(const struct es_view *v, uint64_t ordinal
 int es_view_frame(struct es_view *v, uint32_t ordinal, uint64_t *offset, struct esdb_error *err);
 
 /* Finds the events that may have a key with this hash (fmt_event_key_hash), and writes their ordinals (u32) to the
- * buffer, ascending. Each must be checked against its event. */
-int es_view_keys(struct es_view *v, uint64_t hash, struct es_buffer *ordinals, struct esdb_error *err);
+ * buffer, ascending. Each must be checked against its event. ESDB_END: there are more than `most`. */
+int es_view_few_keys(struct es_view *v, uint64_t hash, uint64_t most, struct es_buffer *ordinals,
+                     struct esdb_error *err);
+
+/* The same, however many there are. */
+static inline int es_view_keys(struct es_view *v, uint64_t hash, struct es_buffer *ordinals, struct esdb_error *err) {
+    return es_view_few_keys(v, hash, UINT64_MAX, ordinals, err);
+}
 
 /* Checks an event's record, of which `room` bytes are at `at`. Returns what is wrong; NULL: nothing, and *out is the
  * event. */

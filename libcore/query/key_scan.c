@@ -55,30 +55,31 @@ static int compare(const void *a, const void *b) {
 }
 
 /* Events with several of the keys, or duplicates of one, count once. */
-static void order(struct es_key_scan *s) {
-    size_t count = s->ordinals.len / sizeof(uint32_t), kept = 0;
-    uint32_t *at = ordinals(s);
-    if (s->hash_count > 1 && count > 1)
+static void order(struct es_buffer *found, bool is_sorted) {
+    size_t count = found->len / sizeof(uint32_t), kept = 0;
+    uint32_t *at = (uint32_t *)(void *)found->at;
+    if (!is_sorted && count > 1)
         qsort(at, count, sizeof *at, compare);
     for (size_t i = 0; i < count; i++)
         if (kept == 0 || at[i] != at[kept - 1])
             at[kept++] = at[i];
-    s->ordinals.len = kept * sizeof *at;
+    found->len = kept * sizeof *at;
 }
 
-static int find(struct es_key_scan *s, struct esdb_error *err) {
+int es_keys_find(struct es_view *v, const uint64_t *hashes, size_t count, uint64_t most, struct es_buffer *found,
+                 struct esdb_error *err) {
     struct es_buffer one = {0};
     int rc = 0;
-    s->ordinals.len = 0;
-    if (s->hash_count == 1)
-        rc = es_view_keys(&s->view, s->hashes[0], &s->ordinals, err);
-    for (size_t i = 0; rc == 0 && s->hash_count > 1 && i < s->hash_count; i++) {
-        rc = es_view_keys(&s->view, s->hashes[i], &one, err);
-        if (rc == 0 && es_buffer_add(&s->ordinals, one.at, one.len) < 0)
-            rc = es_fail(err, -ENOMEM, "%s", s->db->path);
+    found->len = 0;
+    if (count == 1)
+        rc = es_view_few_keys(v, hashes[0], most, found, err);
+    for (size_t i = 0; rc == 0 && count > 1 && i < count; i++) {
+        rc = es_view_few_keys(v, hashes[i], most - found->len / sizeof(uint32_t), &one, err);
+        if (rc == 0 && es_buffer_add(found, one.at, one.len) < 0)
+            rc = es_fail(err, -ENOMEM, "%s", v->db->path);
     }
     es_buffer_release(&one);
-    order(s);
+    order(found, count == 1);
     return rc;
 }
 
@@ -90,7 +91,7 @@ static int open_segment(struct es_key_scan *s, struct esdb_error *err) {
     int rc = es_view_visible(s->db, &s->visible, name, &s->view, err);
     s->opened = rc == 0 && !was_open && !active;
     if (rc == 0)
-        rc = find(s, err);
+        rc = es_keys_find(&s->view, s->hashes, s->hash_count, UINT64_MAX, &s->ordinals, err);
     if (rc == 0 && !s->view.live && !s->told_segment && es_segment_is_whole(s->db, s->view.seg, err) < 0) {
         s->told_segment = true; /* reopen it */
         return ESDB_ECORRUPT;

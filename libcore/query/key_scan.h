@@ -37,4 +37,9 @@ int es_key_scan_next(struct es_key_scan *s, struct fmt_event *out, uint64_t *pos
 
 void es_key_scan_release(struct es_key_scan *s);
 
+/* Writes the ordinals (u32) of the events of a view that may have one of the keys: ascending, each once. ESDB_END: there
+ * are more than `most`. */
+int es_keys_find(struct es_view *v, const uint64_t *hashes, size_t count, uint64_t most, struct es_buffer *found,
+                 struct esdb_error *err);
+
 #endif

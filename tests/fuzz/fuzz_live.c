@@ -126,7 +126,8 @@ static void ask_key(uint32_t i) {
     char id[16];
     size_t len = (size_t)snprintf(id, sizeof id, "id-%u", i);
 
-    if (es_live_keys(store.db, fmt_event_key_hash(FMT_EVENT_KEY_ID, (struct esdb_text){id, len}), SHOWN, &found) == 0)
+    if (es_live_keys(store.db, fmt_event_key_hash(FMT_EVENT_KEY_ID, (struct esdb_text){id, len}), SHOWN, UINT64_MAX,
+                     &found) == 0)
         for (size_t k = 0; k < found.len / 4; k++)
             assert(((const uint32_t *)(const void *)found.at)[k] < SHOWN);
     es_buffer_release(&found);

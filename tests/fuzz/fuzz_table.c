@@ -36,7 +36,7 @@ static void ask_as_segment(const struct fmt_table *t) {
     es_index_frame_of(t, 5, &place);
     for (uint32_t i = 0; es_index_damage(t, i, &damage) == 0; i++)
         assert(i <= t->size);
-    es_index_keys(t, 1ull << 32, UINT64_MAX, &found);
+    es_index_keys(t, 1ull << 32, UINT64_MAX, UINT64_MAX, &found);
     assert(found.len <= t->size);
     es_buffer_release(&found);
 }

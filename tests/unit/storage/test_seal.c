@@ -126,7 +126,7 @@ static void check_events(const struct sample *x, const struct fmt_table *t) {
         assert_int_equal(e.version, x->version_of[i]);
         snprintf(id, sizeof id, "id-%u", i / 2);
         assert_true(text_is(e.event_id, id));
-        assert_int_equal(es_index_keys(t, id_hash(id), EVENTS, &found), 0);
+        assert_int_equal(es_index_keys(t, id_hash(id), EVENTS, UINT64_MAX, &found), 0);
         for (size_t at = 0; at < found.len; at += 4)
             seen += fmt_get32(found.at + at) / 2 == i / 2;
         es_buffer_release(&found);
@@ -177,7 +177,7 @@ static void a_segment_without_events_has_an_index(void **state) {
         index_of(&s, &t);
         assert_int_equal(es_index_stream(&t.table, text_of("a"), &slot), ESDB_ENOTFOUND);
         assert_int_equal(es_index_frame(&t.table, 0, &place), frames ? 0 : ESDB_ENOTFOUND);
-        assert_int_equal(es_index_keys(&t.table, 0, UINT64_MAX, &found), 0);
+        assert_int_equal(es_index_keys(&t.table, 0, UINT64_MAX, UINT64_MAX, &found), 0);
         assert_int_equal(found.len, 0);
         assert_int_equal(t.table.header.last_index, frames);
         es_table_close(&t);
