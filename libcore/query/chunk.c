@@ -2,10 +2,10 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "format/bytes.h"
 #include "format/system_streams.h"
-#include "libcore/index/segment_view.h"
 #include "libcore/os/calls.h"
 
 #define USUAL (512u << 10) /* small frames are gathered up to this size, which stays in the processor's cache */
@@ -119,6 +119,20 @@ static void skip(struct sifting *s, const unsigned char *at, uint64_t position) 
     s->last_position = position;
 }
 
+/* Keeps the event that was skipped last, so that the cursor's position advances. */
+static void keep_last(struct sifting *s) {
+    if (s->skipped == 0)
+        return;
+    s->skipped--;
+    keep(s, s->last, &(struct esdb_event){.position = s->last_position}, ES_VERDICT_NO);
+}
+
+static void *state_of(struct es_chunk_reader *r, const struct es_sieve *sieve) {
+    if (!r->state)
+        r->state = calloc(1, sieve->preparer.state_size + 1);
+    return r->state;
+}
+
 static void sift(void *context, const unsigned char *at, const struct fmt_event *e, uint32_t ordinal) {
     struct sifting *s = context;
     const struct es_sieve *sieve = s->sieve;
@@ -161,9 +175,7 @@ void es_chunk_read(struct es_chunk_reader *r, const struct es_chunk_source *sour
     struct fmt_frame f;
     c->has_frames = false;
     es_buffer_clear(&c->kept);
-    if (!r->state)
-        r->state = calloc(1, sieve->preparer.state_size + 1);
-    if (!w.base || !r->state || fmt_frame_decode(w.base + c->from, c->to - c->from, &c->first))
+    if (!w.base || !state_of(r, sieve) || fmt_frame_decode(w.base + c->from, c->to - c->from, &c->first))
         return;
     struct es_literal literal = sieve->literal;
     struct sifting s = {.sieve = sieve, .literal = &literal, .state = r->state, .kept = &c->kept};
@@ -172,23 +184,93 @@ void es_chunk_read(struct es_chunk_reader *r, const struct es_chunk_source *sour
         fmt_walk_pass(&w, &f);
         c->last = f;
     }
-    if (s.skipped > 0) { /* so that the cursor's position advances */
-        s.skipped--;
-        keep(&s, s.last, &(struct esdb_event){.position = s.last_position}, ES_VERDICT_NO);
-    }
+    keep_last(&s);
     c->end = w;
     c->has_frames = w.offset > c->from && es_buffer_check(&c->kept) == 0;
 }
 
-bool es_chunk_next(const struct es_chunk *c, size_t *at, struct fmt_event *event, struct es_kept *out) {
+/* ---- excerpts ---- */
+
+static size_t offset_of(const struct es_excerpt *x, size_t i) {
+    return (size_t)x->places[i].offset8 * 8;
+}
+
+static size_t distance(const struct es_excerpt *x, size_t i, size_t k) {
+    return MAX(offset_of(x, i), offset_of(x, k)) - MIN(offset_of(x, i), offset_of(x, k));
+}
+
+/* Returns the end of the events, from `first` on, that lie so close together that one read is cheaper than several. */
+static size_t run_end(const struct es_excerpt *x, const struct es_chunk_source *source, size_t first) {
+    size_t gap = source->compressed ? source->compressed->header.block_size : PAGE, end = first + 1;
+    while (end < x->count && distance(x, end - 1, end) <= gap && distance(x, first, end) <= 2 * USUAL)
+        end++;
+    return end;
+}
+
+/* Loads the bytes from `from` up to the end of the event at `last`. *to is that end. */
+static const unsigned char *load_run(struct es_chunk_reader *r, const struct es_chunk_source *source, size_t from,
+                                     size_t last, size_t *to) {
+    if (from == 0 || last + FMT_EVENT_HEADER_SIZE > source->size)
+        return NULL;
+    size_t guess = source->compressed ? FMT_EVENT_HEADER_SIZE : PAGE / 4; /* saves a second read for most events */
+    const unsigned char *base = load(r, source, from, MIN(last + guess, source->size));
+    if (!base)
+        return NULL;
+    *to = last + fmt_event_len(base + last);
+    return load(r, source, from, *to);
+}
+
+/* Returns false at an unusual event. */
+static bool sift_run(struct sifting *s, const struct es_excerpt *x, size_t first, size_t end, const unsigned char *base,
+                     size_t to) {
+    for (size_t i = first; i < end; i++) {
+        struct fmt_event e;
+        size_t offset = offset_of(x, i);
+        if (offset >= to || fmt_event_decode(base + offset, to - offset, &e) || !fmt_event_intact(base + offset, &e) ||
+            !fmt_text_equal(e.stream_id, x->stream))
+            return false;
+        if (e.flags & FMT_EVENT_ERASED) /* the cursor learns of retention from these */
+            keep(s, base + offset, &(struct esdb_event){.position = s->first_position + x->places[i].ordinal},
+                 ES_VERDICT_NO);
+        else
+            sift(s, base + offset, &e, x->places[i].ordinal);
+    }
+    return true;
+}
+
+void es_excerpt_read(struct es_chunk_reader *r, const struct es_chunk_source *source, const struct es_sieve *sieve,
+                     struct es_excerpt *x) {
+    struct es_literal literal = sieve->literal;
+    struct es_buffer kept = x->kept;
+    es_buffer_clear(&kept);
+    r->len = 0; /* it may be of another segment */
+    struct sifting s = {.sieve = sieve,
+                        .literal = &literal,
+                        .state = state_of(r, sieve),
+                        .kept = &kept,
+                        .first_position = x->first_position};
+    bool is_usual = s.state != NULL;
+    for (size_t first = 0, end, to; is_usual && first < x->count && kept.len < LARGEST; first = end) {
+        end = run_end(x, source, first);
+        size_t one = offset_of(x, first), other = offset_of(x, end - 1);
+        const unsigned char *base = load_run(r, source, MIN(one, other), MAX(one, other), &to);
+        is_usual = base && sift_run(&s, x, first, end, base, to);
+        keep_last(&s); /* while its bytes are there */
+    }
+    if (es_buffer_check(&kept) != 0)
+        es_buffer_clear(&kept);
+    x->kept = kept;
+}
+
+bool es_chunk_next(const struct es_buffer *kept, size_t *at, struct fmt_event *event, struct es_kept *out) {
     struct record record;
-    if (*at == c->kept.len)
+    if (*at == kept->len)
         return false;
-    memcpy(&record, c->kept.at + *at, sizeof record);
+    memcpy(&record, kept->at + *at, sizeof record);
     size_t begin = *at + sizeof record;
-    const char *wrong = fmt_event_decode(c->kept.at + begin, c->kept.len - begin, event);
+    const char *wrong = fmt_event_decode(kept->at + begin, kept->len - begin, event);
     assert(!wrong);
-    struct esdb_text prepared = {c->kept.chars + begin + event->event_len, record.prepared_len};
+    struct esdb_text prepared = {kept->chars + begin + event->event_len, record.prepared_len};
     *out = (struct es_kept){record.position, record.skipped, record.verdict, prepared};
     *at = begin + event->event_len + prepared.len;
     return true;

@@ -2,7 +2,8 @@
  * part of a scan that needs no handle, so that any thread can do it (read_ahead.h).
  *
  * A chunk reports nothing and decides nothing about what is visible. It ends before the first frame that is damaged,
- * unreadable or otherwise unusual, which the scan then reads itself. */
+ * unreadable or otherwise unusual, which the scan then reads itself. An excerpt is the same for events of one stream,
+ * which its index has located. */
 #ifndef ES_QUERY_CHUNK_H
 #define ES_QUERY_CHUNK_H
 
@@ -11,6 +12,7 @@
 #include "libcore/filter/filter.h"
 #include "libcore/filter/native/literal.h"
 #include "libcore/filter/stream_filter.h"
+#include "libcore/index/segment_view.h"
 #include "libcore/query/preparer.h"
 
 /* What the cursor is looking for. The pointers are borrowed, and only read. */
@@ -45,6 +47,16 @@ struct es_chunk {
     struct es_buffer kept;        /* for es_chunk_next() */
 };
 
+#define ES_EXCERPT_MAX 2048u /* events */
+
+struct es_excerpt {
+    struct esdb_text stream; /* borrowed */
+    uint64_t first_position; /* of the segment */
+    size_t count;
+    struct es_event_place places[ES_EXCERPT_MAX]; /* in the order of reading, which may be backwards */
+    struct es_buffer kept;                        /* for es_chunk_next() */
+};
+
 /* What a chunk knows of an event. It keeps those that may pass, those of system streams, and its last one. */
 struct es_kept {
     uint64_t position;
@@ -63,7 +75,11 @@ size_t es_chunk_bound(struct es_chunk_reader *r, const struct es_chunk_source *s
 void es_chunk_read(struct es_chunk_reader *r, const struct es_chunk_source *source, const struct es_sieve *sieve,
                    struct es_chunk *c);
 
-/* Returns the kept event at *at (0 at first), which points into the chunk, and advances. False: there are no more. */
-bool es_chunk_next(const struct es_chunk *c, size_t *at, struct fmt_event *event, struct es_kept *out);
+/* Fills `kept`, up to the first event that is unusual. It also keeps those that were emptied. */
+void es_excerpt_read(struct es_chunk_reader *r, const struct es_chunk_source *source, const struct es_sieve *sieve,
+                     struct es_excerpt *x);
+
+/* Returns the kept event at *at (0 at first), which points into `kept`, and advances. False: there are no more. */
+bool es_chunk_next(const struct es_buffer *kept, size_t *at, struct fmt_event *event, struct es_kept *out);
 
 #endif

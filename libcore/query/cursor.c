@@ -79,6 +79,9 @@ static int open_merge(struct esdb_cursor *c, const struct es_horizon *v, const s
         range.to_version = UINT64_MAX;
     }
     int rc = es_merge_init(&c->merge, c->db, names, count, &range, v, err);
+    struct es_merge_paths *paths = &c->merge.paths;
+    if (rc == 0 && es_filter_keys(&c->filter, &paths->hashes, &paths->hash_count, &c->merge_key) < 0)
+        return es_fail(err, -ENOMEM, "%s", c->db->path);
     bool by_event = c->merge.erased || c->merge.damage.code != 0; /* with damage, a merge may not know all deletions */
     for (size_t i = 0; i < count; i++)                            /* copies are hidden with their sources */
         by_event |= fmt_is_link_stream(names[i]);
@@ -105,7 +108,8 @@ static int open_scan(struct esdb_cursor *c, const struct es_horizon *v, struct e
     return es_scan_init(&c->scan, c->db, c->from_position, v, err);
 }
 
-/* Chooses the method that examines the fewest events: by id, by stream, by another key, or else all of them. */
+/* Chooses the method that examines the fewest events: by id, by stream, by another key, or else all of them. A
+ * merge weighs its streams against the other keys in each segment. */
 static int choose(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
     struct esdb_text *names = NULL;
     uint64_t *hashes = NULL;
@@ -566,7 +570,8 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
             enter(c, DONE);
             return ESDB_END;
         }
-        uint32_t skipped = c->scan.chunk ? c->scan.kept.skipped : 0;
+        const struct es_kept *kept = es_cursor_kept(c);
+        uint32_t skipped = kept ? kept->skipped : 0;
         c->stepped += skipped;
         c->explain.events_read += skipped + 1;
         c->seen = position + 1;
@@ -583,14 +588,14 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
             continue;
         es_event_show(&e, position, out);
         c->salt = e.salt;
-        *verdict = c->scan.chunk ? es_filter_confirm(c->scan.kept.verdict, out) : es_filter_judge(&c->filter, out);
+        *verdict = kept ? es_filter_confirm(kept->verdict, out) : es_filter_judge(&c->filter, out);
         if (*verdict != ES_VERDICT_NO)
             return 0;
     }
 }
 
 const unsigned char *es_cursor_salt(const esdb_cursor *c) {
-    assert(!c->upcaster && !c->filter.program.at && !c->scan.ahead);
+    assert(!c->upcaster && !c->filter.program.at && !c->scan.ahead && !c->merge.paths.ahead);
     return c->salt;
 }
 
@@ -706,6 +711,10 @@ void esdb_cursor_explain(const esdb_cursor *c, struct esdb_explain *out) {
         return;
     }
     *out = c->explain;
+    if (c->merge.paths.by_key > 0) {
+        out->path = "keys";
+        out->key = c->merge_key;
+    }
     if (es_segment_list(c->db, &names, &count, NULL) == 0)
         free(names);
     out->segments = count;

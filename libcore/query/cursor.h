@@ -69,6 +69,7 @@ struct esdb_cursor {
     uint64_t late_ms;        /* when this call must end; 0: not set yet */
     uint64_t seen;           /* everything before this position was considered (forwards) */
     struct es_merge merge;
+    const char *merge_key; /* the name of the index that the merge may use */
     struct es_key_scan keys;
     struct es_scan scan;
     struct es_back_scan back;
@@ -82,6 +83,13 @@ struct esdb_cursor {
     struct esdb_span span; /* owns its stream */
     int failure;           /* the last error, for the span */
 };
+
+/* Returns what threads know of the event that was examined last; NULL: nothing. */
+static inline const struct es_kept *es_cursor_kept(const struct esdb_cursor *c) {
+    if (c->state == MERGE)
+        return es_merge_kept(&c->merge);
+    return c->scan.chunk ? &c->scan.kept : NULL;
+}
 
 /* For a cursor that may not be read for a long time: moves it from replaced segments to their new files, unless events that it
  * has yet to read were removed. Its last event becomes invalid. */

@@ -4,18 +4,25 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/system_streams.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/os/memory_budget.h"
+#include "libcore/query/key_scan.h"
 
 #define PIECE 1024u         /* places fetched at a time */
 #define KEPT8 (2u << 20)    /* 16 MiB of a mapped segment may stay in memory behind a reader */
 #define SMALL8 (128u << 10) /* so little of it is left alone: forgetting takes time too */
 #define SHORT_READ 256u     /* so many events map little, however far apart; a server will be asked for them again */
 #define FIRST_INDEX 1u      /* generation of the one that was opened, which is what the directory read */
+#define FAULT8 (8u << 10)   /* what one page fault maps */
+#define FEW 64u             /* events cost about as much as a look-up of a key */
+#define KEY_COST 8u         /* a search in the stream's index and a lone read, where threads would read in sequence */
 
 /* ---- one stream ---- */
 
 static void reader_release(struct es_stream_reader *r) {
+    es_excerpt_queue_free(r->queue); /* first: threads use the name */
+    es_buffer_release(&r->hits);
     free(r->name);
     free(r->places);
     free(r->piece);
@@ -214,14 +221,15 @@ static int next_place(struct es_stream_reader *r, struct esdb_error *err) {
 }
 
 static int fetch_piece(struct es_stream_reader *r, struct esdb_error *err) {
+    uint64_t size = r->path == ES_PATH_BY_KEY ? 1 : PIECE;
     if (r->range.reverse) { /* pieces grow, because many readers only want the newest event */
-        uint64_t size = 8 * (r->piece_to - r->piece_from) + 1;
-        size = size < PIECE ? size : PIECE;
-        r->piece_to = r->piece_from;
+        uint64_t grown = 8 * (r->piece_to - r->piece_from) + 1;
+        size = grown < size ? grown : size;
+        r->piece_to = r->to;
         r->piece_from = r->piece_to - r->from > size ? r->piece_to - size : r->from;
     } else {
-        r->piece_from = r->piece_to;
-        r->piece_to = r->to - r->piece_from > PIECE ? r->piece_from + PIECE : r->to;
+        r->piece_from = r->from;
+        r->piece_to = r->to - r->piece_from > size ? r->piece_from + size : r->to;
     }
     int rc = es_view_places(&r->view, &r->slot, r->piece_from, r->piece_to, r->piece, err);
     const struct es_event_place *last = &r->piece[r->piece_to - r->piece_from - 1];
@@ -232,41 +240,140 @@ static int fetch_piece(struct es_stream_reader *r, struct esdb_error *err) {
     return rc;
 }
 
-/* Reads the next event. Returns 0, ESDB_END, or an error, after which the next call continues. */
-static int read_next(struct es_stream_reader *r, struct esdb_error *err) {
-    for (;;) {
-        if (r->open && r->from >= r->to)
-            r->open = false;
-        if (!r->open) {
-            int rc = next_place(r, err);
-            if (rc != 0)
-                return rc;
-            continue;
-        }
-        uint64_t nth = r->range.reverse ? r->to - 1 : r->from;
-        if (nth < r->piece_from || nth >= r->piece_to) {
-            int rc = fetch_piece(r, err);
-            if (rc < 0) {
-                r->open = false;
-                return rc;
-            }
-        }
-        struct es_event_place at = r->piece[nth - r->piece_from];
-        if (r->range.reverse)
-            r->to--;
-        else
-            r->from++;
-        uint64_t then = r->range.reverse ? nth - 1 : nth + 1; /* wraps around if it is not in the piece */
-        if (then >= r->piece_from && then < r->piece_to)
-            es_window_expect(&r->window, at, r->piece[then - r->piece_from]);
-        r->position = r->view.seg->header.first_position + at.ordinal;
-        int rc = es_view_read_at(&r->view, at, &r->window, &r->event, err);
-        if (rc == 0 && !fmt_text_equal(r->event.stream_id, (struct esdb_text){r->name, r->name_len}))
-            rc = es_fail(err, ESDB_ECORRUPT, "%s: position %llu: the index refers to an event of another stream",
-                         r->db->path, (unsigned long long)r->position);
-        return rc;
-    }
+static void pass(struct es_stream_reader *r, uint64_t count) {
+    if (r->range.reverse)
+        r->to -= count;
+    else
+        r->from += count;
 }
+
+/* Reads the next event of the open place. */
+static int read_one(struct es_stream_reader *r, struct esdb_error *err) {
+    uint64_t nth = r->range.reverse ? r->to - 1 : r->from;
+    if (nth < r->piece_from || nth >= r->piece_to) {
+        int rc = fetch_piece(r, err);
+        if (rc < 0) {
+            r->open = false;
+            return rc;
+        }
+    }
+    struct es_event_place at = r->piece[nth - r->piece_from];
+    pass(r, 1);
+    uint64_t then = r->range.reverse ? nth - 1 : nth + 1; /* wraps around if it is not in the piece */
+    if (then >= r->piece_from && then < r->piece_to)
+        es_window_expect(&r->window, at, r->piece[then - r->piece_from]);
+    r->position = r->view.seg->header.first_position + at.ordinal;
+    int rc = es_view_read_at(&r->view, at, &r->window, &r->event, err);
+    if (rc == 0 && !fmt_text_equal(r->event.stream_id, (struct esdb_text){r->name, r->name_len}))
+        rc = es_fail(err, ESDB_ECORRUPT, "%s: position %llu: the index refers to an event of another stream",
+                     r->db->path, (unsigned long long)r->position);
+    r->has_first = true;
+    r->read++;
+    return rc;
+}
+
+/* ---- the cheapest way through a segment ---- */
+
+/* Asks the index for the keys, and gives up as soon as they would cost more than the events that are left. An index of
+ * damaged data does not know the keys of all events. */
+static void choose_path(struct es_stream_reader *r) {
+    const struct es_merge_paths *p = r->paths;
+    uint64_t left = r->to - r->from;
+    if (!p || !r->has_first || r->read < p->few / 4 || left < p->few)
+        return;
+    uint64_t most = p->key_cost > 0 ? left / p->key_cost : UINT64_MAX;
+    bool by_key = p->hash_count > 0 && es_keys_find(&r->view, p->hashes, p->hash_count, most, &r->hits, NULL) == 0 &&
+                  (r->view.live || es_segment_is_whole(r->db, r->view.seg, NULL) == 0);
+    r->path = by_key ? ES_PATH_BY_KEY : ES_PATH_EVERY_EVENT;
+    r->next_hit = 0;
+}
+
+/* Counts the unread events before the next one that has a key, or else before the last one. */
+static int count_keyless(struct es_stream_reader *r, uint64_t *out) {
+    const uint32_t *hits = (const uint32_t *)(const void *)r->hits.at;
+    const size_t count = r->hits.len / sizeof *hits;
+    const bool reverse = r->range.reverse;
+    *out = r->to - r->from - 1;
+    while (r->next_hit < count) {
+        uint32_t hit = hits[reverse ? count - 1 - r->next_hit : r->next_hit], ordinal;
+        uint64_t position = r->view.seg->header.first_position + hit, nth;
+        r->next_hit++;
+        if (reverse ? position >= r->position : position <= r->position)
+            continue;
+        int rc = es_view_search(&r->view, &r->slot, r->from, r->to, position, &nth, NULL);
+        if (rc == 0 && nth == r->to)
+            continue;
+        if (rc < 0 || (rc = es_view_ordinal(&r->view, &r->slot, nth, &ordinal, NULL)) < 0)
+            return rc;
+        if (ordinal == hit) { /* else it is in another stream */
+            *out = reverse ? r->to - 1 - nth : nth - r->from;
+            break;
+        }
+    }
+    return 0;
+}
+
+/* After any failure, the events are read one by one, so that it is reported at the usual point. */
+static bool read_by_key(struct es_stream_reader *r) {
+    const uint64_t from = r->from, to = r->to;
+    uint64_t keyless;
+    if (count_keyless(r, &keyless) == 0) {
+        pass(r, keyless);
+        r->fetched += keyless;
+        r->touched8 += FAULT8;
+        r->window.lone = true;
+        if (read_one(r, NULL) == 0) {
+            r->passed = keyless;
+            r->paths->by_key += keyless;
+            return true;
+        }
+    }
+    r->from = from;
+    r->to = to;
+    r->open = true;
+    r->path = ES_PATH_EVERY_EVENT;
+    return false;
+}
+
+static bool read_by_threads(struct es_stream_reader *r) {
+    if (!r->queue && es_stream_ahead_threads(r->paths->ahead) > 0)
+        r->queue = es_excerpt_queue_new(r->paths->ahead);
+    struct es_unread unread = {&r->view, &r->slot, {r->name, r->name_len}, r->from, r->to, r->range.reverse};
+    r->is_kept = r->queue && es_excerpt_queue_next(r->queue, &unread, &r->event, &r->kept);
+    if (!r->is_kept)
+        return false;
+    r->position = r->kept.position;
+    r->passed = r->kept.skipped;
+    pass(r, r->passed + 1);
+    r->paths->by_threads += r->passed + 1;
+    r->fetched += r->passed + 1;
+    r->touched8 += r->passed + 1; /* an entry of the index each */
+    return true;
+}
+
+/* Reads the next event that may be wanted. Returns 0, ESDB_END, or an error, after which the next call continues. */
+static int read_next(struct es_stream_reader *r, struct esdb_error *err) {
+    r->passed = 0;
+    r->is_kept = false;
+    while (!r->open || r->from >= r->to) {
+        es_excerpt_queue_leave(r->queue);
+        r->open = r->has_first = false;
+        r->path = ES_PATH_UNDECIDED;
+        int rc = next_place(r, err);
+        if (rc != 0)
+            return rc;
+    }
+    if (r->path == ES_PATH_UNDECIDED)
+        choose_path(r);
+    if ((r->path == ES_PATH_BY_KEY && read_by_key(r)) || (r->path == ES_PATH_EVERY_EVENT && read_by_threads(r)))
+        return 0;
+    int rc = read_one(r, err);
+    if (rc == 0 && r->paths && r->paths->ahead)
+        es_stream_ahead_note(r->paths->ahead, &r->event);
+    return rc;
+}
+
+/* ---- gaps ---- */
 
 /* Returns ESDB_EINCOMPLETE if a version that was visible when reading began has been truncated since. */
 static int check_not_truncated(const struct es_stream_reader *r, uint64_t version, struct esdb_error *err) {
@@ -285,7 +392,7 @@ static int reader_next(struct es_stream_reader *r, struct esdb_error *err) {
     bool started = r->started, reverse = r->range.reverse;
     int rc = read_next(r, err);
     r->started = rc == 0;
-    uint64_t wanted = reverse ? last - 1 : last + 1;
+    uint64_t wanted = reverse ? last - 1 - r->passed : last + 1 + r->passed;
     bool ends_early = rc == ESDB_END && reverse && last > r->range.from_version && r->range.from_position == 0;
     bool has_gap = started && (ends_early || (rc == 0 && r->event.version != wanted));
     if (!has_gap || check_not_truncated(r, wanted, err) == 0)
@@ -343,13 +450,14 @@ static int advance_first(struct es_merge *m, struct esdb_error *err) {
 
 int es_merge_init(struct es_merge *m, esdb *db, const struct esdb_text *names, size_t count,
                   const struct es_stream_range *range, const struct es_horizon *visible, struct esdb_error *err) {
-    *m = (struct es_merge){.stale = count};
+    *m = (struct es_merge){.stale = count, .paths = {.few = FEW, .key_cost = KEY_COST}};
     m->reader = es_calloc(count ? count : 1, sizeof *m->reader);
     if (!m->reader)
         return es_fail(err, -ENOMEM, "%s", db->path);
     while (m->room < count) {
         struct es_stream_reader *r = &m->reader[m->room];
         *r = (struct es_stream_reader){.db = db, .range = *range, .visible = *visible, .segments = &m->segments};
+        r->paths = fmt_is_system(names[m->room]) ? NULL : &m->paths;
         int rc = reader_init(r, names[m->room++], &m->damage, err);
         if (rc < 0) {
             es_merge_release(m);
@@ -363,6 +471,8 @@ int es_merge_init(struct es_merge *m, esdb *db, const struct esdb_text *names, s
 void es_merge_release(struct es_merge *m) {
     for (size_t i = 0; i < m->room; i++)
         reader_release(&m->reader[i]);
+    es_stream_ahead_free(m->paths.ahead);
+    free(m->paths.hashes);
     free(m->reader);
     *m = (struct es_merge){0};
 }

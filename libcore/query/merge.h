@@ -1,10 +1,15 @@
-/* merge.h: reads the events of named streams in position order, using the indexes. */
+/* merge.h: reads the events of named streams in position order, using the indexes.
+ *
+ * In each segment, a reader takes the cheapest way to the events that a query may want: it reads a few one by one, leaps
+ * to those that have a key if they are rare, or lets threads read and filter the rest. It always reads its first and its
+ * last event in a segment, so that it notices in the same way whether retention has removed versions. */
 #ifndef ES_QUERY_MERGE_H
 #define ES_QUERY_MERGE_H
 
 #include "libcore/index/directory.h"
 #include "libcore/index/point_read.h"
 #include "libcore/log/recover.h"
+#include "libcore/query/stream_ahead.h"
 
 /* The part of the streams to read; all bounds are inclusive. */
 struct es_stream_range {
@@ -13,6 +18,18 @@ struct es_stream_range {
     uint64_t tombstones_end; /* deletions from this position on are ignored */
     bool reverse;
 };
+
+/* What the readers of a merge choose from, and what they have chosen. */
+struct es_merge_paths {
+    uint64_t few;      /* so many events of a stream are read without looking for a cheaper way */
+    uint64_t key_cost; /* of finding an event by a key, in events that could be read instead */
+    uint64_t *hashes;  /* owned; of keys, one of which a wanted event has */
+    size_t hash_count;
+    struct es_stream_ahead *ahead; /* owned; NULL: no threads */
+    uint64_t by_key, by_threads;   /* events that were never read, and that threads have read */
+};
+
+enum es_stream_path { ES_PATH_UNDECIDED, ES_PATH_BY_KEY, ES_PATH_EVERY_EVENT };
 
 /* One stream, read in one direction. */
 struct es_stream_reader {
@@ -37,7 +54,17 @@ struct es_stream_reader {
     uint64_t touched8; /* bytes / 8 of mapped files that this reader may have brought into memory */
     uint64_t position; /* of `event` */
     struct es_window window;
-    struct fmt_event event; /* may point into the window */
+    struct fmt_event event;         /* may point into the window, or the queue */
+    struct es_merge_paths *paths;   /* borrowed; NULL for a system stream, of which the cursor needs every event */
+    enum es_stream_path path;       /* in the open place */
+    bool has_first;                 /* its first event was read */
+    uint64_t read;                  /* events that this reader has read itself */
+    uint64_t passed;                /* events left out just before `event` */
+    struct es_buffer hits;          /* u32: ordinals of the place that have a key, in any stream */
+    size_t next_hit;                /* in the direction of reading */
+    struct es_excerpt_queue *queue; /* owned; NULL: none yet */
+    bool is_kept;                   /* `event` is from the queue */
+    struct es_kept kept;
 };
 
 /* Readers in a heap: the first one has the next event. */
@@ -46,11 +73,12 @@ struct es_merge {
     struct es_stream_reader *reader; /* owned */
     size_t count;                    /* readers that have an event */
     size_t room;
-    size_t stale;      /* further readers, which have not read their first event yet */
-    bool told;         /* damage in the indexes was reported */
-    uint64_t segments; /* number of segments read by all readers */
-    bool erased;       /* one of the streams has erased events, which the caller must filter out */
-    bool given;        /* the first reader's event was returned; the next call advances it */
+    size_t stale;                /* further readers, which have not read their first event yet */
+    bool told;                   /* damage in the indexes was reported */
+    uint64_t segments;           /* number of segments read by all readers */
+    bool erased;                 /* one of the streams has erased events, which the caller must filter out */
+    bool given;                  /* the first reader's event was returned; the next call advances it */
+    struct es_merge_paths paths; /* the caller may set keys and threads before the first event */
 };
 
 /* names: literal stream names. Reads what is visible. */
@@ -61,5 +89,10 @@ int es_merge_init(struct es_merge *m, esdb *db, const struct esdb_text *names, s
  * that were still to be read) or another error. */
 int es_merge_next(struct es_merge *m, struct fmt_event *out, uint64_t *position, struct esdb_error *err);
 void es_merge_release(struct es_merge *m);
+
+/* Returns what threads know of the event that was just returned; NULL: nothing. */
+static inline const struct es_kept *es_merge_kept(const struct es_merge *m) {
+    return m->given && m->reader[0].is_kept ? &m->reader[0].kept : NULL;
+}
 
 #endif

@@ -7,9 +7,8 @@
 #include "libcore/os/pressure_files.h"
 #include "libcore/os/thread.h"
 
-#define BEGIN_AFTER (768u << 10) /* bytes; shorter scans are over before threads would help */
-#define REST_MIN (32u << 10)     /* of a segment */
-#define DEFAULT_MAX 16u          /* threads; more only wait for the memory, and for the scan */
+#define REST_MIN (32u << 10) /* of a segment */
+#define DEFAULT_MAX 16u      /* threads; more only wait for the memory, and for the scan */
 #define SLOTS_EACH 3u
 
 struct worker {
@@ -91,17 +90,18 @@ struct es_read_ahead *es_read_ahead_new(const struct es_sieve *sieve, unsigned t
     return a;
 }
 
-static unsigned default_threads(void) {
+unsigned es_read_ahead_threads(unsigned wanted) {
+    if (wanted > 0 || es_memory_is_short() || es_address_space() != UINT64_MAX)
+        return wanted;
     unsigned cores = (unsigned)es_cores();
     return es_cgroup_cores("", cores < DEFAULT_MAX ? cores : DEFAULT_MAX);
 }
 
-/* Works with as many threads as can be had. Where memory is scarce, the scan needs it more. */
+/* Works with as many threads as can be had. */
 static void begin(struct es_read_ahead *a, struct esdb_text sample) {
-    if (a->threads == 0 && (es_memory_is_short() || es_address_space() != UINT64_MAX))
-        return;
+    a->threads = es_read_ahead_threads(a->threads);
     if (a->threads == 0)
-        a->threads = default_threads();
+        return;
     a->slot_count = a->threads == 1 ? 1 : a->threads * (size_t)SLOTS_EACH;
     if (!(a->slots = calloc(a->slot_count, sizeof *a->slots)) || !(a->workers = calloc(a->threads, sizeof *a->workers)))
         return;
@@ -115,7 +115,7 @@ static void begin(struct es_read_ahead *a, struct esdb_text sample) {
 }
 
 void es_read_ahead_note(struct es_read_ahead *a, struct esdb_text frame) {
-    if (a->noted < BEGIN_AFTER && (a->noted += frame.len) >= BEGIN_AFTER)
+    if (a->noted < ES_READ_AHEAD_AFTER && (a->noted += frame.len) >= ES_READ_AHEAD_AFTER)
         begin(a, frame);
 }
 

@@ -5,7 +5,12 @@
 
 #include "libcore/query/chunk.h"
 
+#define ES_READ_AHEAD_AFTER (768u << 10) /* bytes; shorter reads are over before threads would help */
+
 struct es_read_ahead;
+
+/* Returns `wanted`, or for 0 the default. That is 0 where memory is scarce, since the reader needs it more. */
+unsigned es_read_ahead_threads(unsigned wanted);
 
 /* Starts nothing yet. threads 0: as many as the process has cores. NULL: no memory. */
 struct es_read_ahead *es_read_ahead_new(const struct es_sieve *sieve, unsigned threads);

@@ -408,7 +408,7 @@ static int next_frame(struct es_scan *s, struct esdb_error *err) {
 
 int es_scan_next(struct es_scan *s, struct fmt_event *out, uint64_t *position, struct esdb_error *err) {
     for (;;) {
-        if (s->chunk && es_chunk_next(s->chunk, &s->chunk_at, out, &s->kept)) {
+        if (s->chunk && es_chunk_next(&s->chunk->kept, &s->chunk_at, out, &s->kept)) {
             *position = s->kept.position;
             s->position = s->kept.position + 1;
             return 0;
