@@ -26,7 +26,9 @@ void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpos
                              .streams = by_name ? &reader->streams : NULL,
                              .to_position = reader->to_position,
                              .until_us = reader->until_us};
-    if (reader->state != SCAN || (c->left < FEW_EVENTS && !reader->filter.any && reader->flags & ESDB_ALL))
+    bool is_merge = reader->state == MERGE;
+    bool wants_each = !reader->filter.any && (is_merge || reader->flags & ESDB_ALL);
+    if ((reader->state != SCAN && !is_merge) || (c->left < FEW_EVENTS && wants_each))
         return;
     if (purpose == ES_SCAN_JSON && !c->stored)
         sieve.preparer.prepare = prepare_json;
@@ -34,11 +36,15 @@ void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpos
         sieve.preparer = es_tally_preparer(subject);
     if (purpose == ES_SCAN_JQ && !c->stored)
         sieve.preparer = (struct es_preparer){prepare_jq, subject, ES_JQ_ROOM};
-    reader->scan.ahead = es_read_ahead_new(&sieve, threads);
+    if (is_merge)
+        reader->merge.paths.ahead = es_stream_ahead_new(&sieve, threads, reader->merge.room, ES_READ_AHEAD_AFTER);
+    else
+        reader->scan.ahead = es_read_ahead_new(&sieve, threads);
 }
 
 struct esdb_text es_cursor_prepared(const esdb_cursor *c, const struct esdb_event *e) {
-    return c->scan.chunk && c->scan.kept.position == e->position ? c->scan.kept.prepared : (struct esdb_text){0};
+    const struct es_kept *kept = es_cursor_kept(c);
+    return kept && kept->position == e->position ? kept->prepared : (struct esdb_text){0};
 }
 
 int es_tally_add_read(esdb_tally *t, const esdb_cursor *c, const struct esdb_event *e, struct esdb_error *err) {

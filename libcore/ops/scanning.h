@@ -11,7 +11,7 @@ enum es_scan_purpose {
     ES_SCAN_JQ,    /* as the output of a native jq program; a single newline if there is none */
 };
 
-/* Call before the first event. If the cursor turns out to scan much of the log forwards, so many threads (0: one per
+/* Call before the first event. If the cursor turns out to scan much of the log forwards, or to read long named streams, so many threads (0: one per
  * core) will read, check and filter it. Its results are the same. `subject`, the esdb_tally or esdb_jq of
  * the purpose, is borrowed until the cursor is closed. */
 void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpose purpose, const void *subject);
