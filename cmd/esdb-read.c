@@ -17,6 +17,7 @@
 #include "cmd/select/misspelt.h"
 #include "cmd/select/seen_option.h"
 #include "libcore/fold/tally.h"
+#include "libcore/ops/access_path.h"
 #include "libcore/ops/scanning.h"
 #include "libcore/options/tools.h"
 
@@ -147,7 +148,7 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
         es_tally_use_log_time(a->tally, cmd_log_time());
 }
 
-static void explain_json(const struct esdb_explain *x, uint64_t us) {
+static void explain_json(const struct esdb_explain *x, const char *reason, uint64_t us) {
     char visible[4 * sizeof x->failure];
     size_t len = cmd_make_visible(x->failure, strlen(x->failure), "", visible); /* stderr may be a terminal */
     struct es_buffer *b = cmd_record();
@@ -167,6 +168,7 @@ static void explain_json(const struct esdb_explain *x, uint64_t us) {
         es_put_text(b, "failure", (struct esdb_text){visible, len});
     }
     es_put_fraction(b, "milliseconds", (double)us / 1000, 3);
+    es_put_string(b, "reason", reason);
     es_put_end(b);
     fprintf(stderr, "%.*s\n", (int)b->len, cmd_buffer_text(b).at);
 }
@@ -174,15 +176,18 @@ static void explain_json(const struct esdb_explain *x, uint64_t us) {
 static void explain(const struct answer *a, const esdb_cursor *cursor) {
     uint64_t us = es_monotonic_us() - a->begin_us;
     struct esdb_explain x;
+    char reason[ES_REASON_SIZE];
 
     esdb_cursor_explain(cursor, &x);
+    es_cursor_reason(cursor, reason);
     cmd_print_flush(cmd_stdout());
     cmd_out_flush(cmd_stdout());
     if (a->explains_in_json) {
-        explain_json(&x, us);
+        explain_json(&x, reason, us);
         return;
     }
     cmd_message("path: %s%s%s", x.path, x.key[0] ? ", by " : "", x.key);
+    cmd_message("reason: %s", reason);
     if (x.select[0])
         cmd_message("select: %s, jq was asked about %" PRIu64 " events", x.select, x.asked_jq);
     cmd_message("segments: %" PRIu64 " read, %" PRIu64 " skipped", x.segments_read, x.segments - x.segments_read);

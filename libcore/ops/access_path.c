@@ -1,0 +1,28 @@
+#include "libcore/ops/access_path.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "libcore/query/cursor.h"
+
+static const char *general_reason(const struct esdb_cursor *c) {
+    if (c->keys.db)
+        return "only events with that key can match";
+    if (c->merge.paths.hash_count > 0)
+        return "the named streams are short, or the key is too frequent for its index to read less";
+    if (c->merge.reader)
+        return "the streams are named, and no index applies to the filters";
+    if (c->scan.names || c->back.db)
+        return "the streams are not given by name, and no index applies to the filters";
+    return "there were no earlier events in the range";
+}
+
+void es_cursor_reason(const esdb_cursor *c, char out[ES_REASON_SIZE]) {
+    const struct esdb_cursor *reader = c->stored ? c->stored : c;
+    const struct es_merge_paths *p = &reader->merge.paths;
+    if (p->by_key > 0)
+        snprintf(out, ES_REASON_SIZE, "the index rules out %" PRIu64 " events of the named streams", p->by_key);
+    else
+        snprintf(out, ES_REASON_SIZE, "%s%s", general_reason(reader),
+                 p->by_threads > 0 ? "; there are enough events to read ahead" : "");
+}
