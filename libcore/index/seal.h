@@ -41,6 +41,7 @@ struct es_event_place {
 
 /* Reads posting i. ESDB_ENOTFOUND: there are fewer. */
 int es_index_posting(const struct fmt_table *t, uint32_t i, struct es_event_place *out);
+int es_index_postings(const struct fmt_table *t, uint32_t first, uint64_t count, struct es_event_place *out);
 
 /* Finds the offset of an event in the segment; 0 if it was unreadable, ES_OFFSET_REMOVED if retention has removed it.
  * ESDB_ENOTFOUND: there are fewer events. */

@@ -45,6 +45,20 @@ int es_index_posting(const struct fmt_table *t, uint32_t i, struct es_event_plac
     return rc;
 }
 
+int es_index_postings(const struct fmt_table *t, uint32_t first, uint64_t count, struct es_event_place *out) {
+    const uint64_t per_block = FMT_BLOCK_PAYLOAD / 8, end = first + count;
+    for (uint64_t i = first; i < end;) {
+        const uint64_t block_end = (i / per_block + 1) * per_block, last = (block_end < end ? block_end : end) - 1;
+        const unsigned char *at;
+        int rc = entry(t, FMT_SECTION_POSTINGS, 8, last, &at); /* then the block has the earlier ones too */
+        if (rc != 0)
+            return rc;
+        for (at -= (last - i) * 8; i <= last; i++, at += 8)
+            *out++ = (struct es_event_place){fmt_get32(at), fmt_get32(at + 4)};
+    }
+    return 0;
+}
+
 /* Finds the last entry of KEPT at or before the ordinal (without one: a removed event 0), and the ordinal of the next entry. */
 static int find_kept(const struct fmt_table *t, uint32_t ordinal, struct es_event_place *last, uint32_t *next) {
     uint64_t low = 0, high = fmt_table_find(t, FMT_SECTION_KEPT)->entry_count;

@@ -137,12 +137,8 @@ int es_view_stream(struct es_view *v, struct esdb_text stream, struct es_view_st
 
 static int places_once(struct es_view *v, const struct es_view_stream *s, uint64_t from, uint64_t to,
                        struct es_event_place *out) {
-    if (!v->live) {
-        for (uint64_t i = from; i < to; i++)
-            if (es_index_posting(table(v), s->first_posting + (uint32_t)i, &out[i - from]) != 0)
-                return ESDB_ECORRUPT;
-        return 0;
-    }
+    if (!v->live)
+        return es_index_postings(table(v), s->first_posting + (uint32_t)from, to - from, out) == 0 ? 0 : ESDB_ECORRUPT;
     uint32_t at;
     int rc = es_live_back(v->db, s->newest.ordinal, (uint32_t)to - 1, &at);
     for (uint64_t i = to; rc == 0 && i-- > from;) {
