@@ -11,6 +11,7 @@
 #define USUAL (512u << 10) /* small frames are gathered up to this size, which stays in the processor's cache */
 #define LARGEST (4u << 20) /* larger frames are left to the scan, so that memory does not grow with them */
 #define PAGE 4096u
+#define CACHE_LINE 64u
 #define ROOM (LARGEST + 2 * FMT_COMPRESSED_BLOCK_MAX + PAGE)
 
 static_assert(ES_LITERAL_PADDING <= PAGE && ES_LITERAL_PADDING <= FMT_FRAME_HEADER_SIZE + FMT_EVENT_HEADER_SIZE,
@@ -34,7 +35,7 @@ void es_chunk_reader_release(struct es_chunk_reader *r) {
 /* Returns the base for the bytes from .. to, as in struct fmt_walk. NULL: they cannot be read. */
 static const unsigned char *load(struct es_chunk_reader *r, const struct es_chunk_source *source, size_t from,
                                  size_t to) {
-    size_t unit = source->compressed ? source->compressed->header.block_size : PAGE;
+    size_t unit = source->compressed ? source->compressed->header.block_size : CACHE_LINE;
     void *memory = r->memory;
     if (to > source->size || to - from > LARGEST || (!memory && es_map_memory(ROOM, true, &memory) < 0))
         return NULL;
@@ -210,8 +211,9 @@ static size_t run_end(const struct es_excerpt *x, const struct es_chunk_source *
 /* Loads the bytes from `from` up to the end of the event at `last`. *to is that end. */
 static const unsigned char *load_run(struct es_chunk_reader *r, const struct es_chunk_source *source, size_t from,
                                      size_t last, size_t *to) {
-    if (from == 0 || last + FMT_EVENT_HEADER_SIZE > source->size)
+    if (from < FMT_FRAME_HEADER_SIZE || last + FMT_EVENT_HEADER_SIZE > source->size)
         return NULL;
+    from -= FMT_FRAME_HEADER_SIZE; /* a search may read before an event, as it may in a frame */
     size_t guess = source->compressed ? FMT_EVENT_HEADER_SIZE : PAGE / 4; /* saves a second read for most events */
     const unsigned char *base = load(r, source, from, MIN(last + guess, source->size));
     if (!base)
