@@ -41,6 +41,7 @@ struct es_event_place {
 
 /* Reads posting i. ESDB_ENOTFOUND: there are fewer. */
 int es_index_posting(const struct fmt_table *t, uint32_t i, struct es_event_place *out);
+int es_index_postings(const struct fmt_table *t, uint32_t first, uint64_t count, struct es_event_place *out);
 
 /* Finds the offset of an event in the segment; 0 if it was unreadable, ES_OFFSET_REMOVED if retention has removed it.
  * ESDB_ENOTFOUND: there are fewer events. */
@@ -65,8 +66,9 @@ int es_index_frame(const struct fmt_table *t, uint32_t nth, struct es_frame_plac
 int es_index_frame_of(const struct fmt_table *t, uint32_t ordinal, struct es_frame_place *out);
 
 /* Finds the events that may have a key with this hash (fmt_event_key_hash), and adds their ordinals (u32) below
- * `events` to an empty buffer, ascending. They must be checked against the log. Also returns -ENOMEM. */
-int es_index_keys(const struct fmt_table *t, uint64_t hash, uint64_t events, struct es_buffer *ordinals);
+ * `events` to an empty buffer, ascending. They must be checked against the log. Also returns -ENOMEM.
+ * ESDB_END: there are more than `most`. */
+int es_index_keys(const struct fmt_table *t, uint64_t hash, uint64_t events, uint64_t most, struct es_buffer *ordinals);
 
 /* Part i of the data that was unreadable when the table was built. */
 struct es_index_damage {
