@@ -16,7 +16,9 @@
 #include <unistd.h>
 
 #include "cmd/helpers/jq/answer_cache.h"
+#include "cmd/helpers/jq/bytes.h"
 #include "cmd/helpers/jq/large_number.h"
+#include "cmd/helpers/jq/reason.h"
 #include "cmd/helpers/jq/time_limit.h"
 #include "cmd/helpers/sandbox.h"
 #include "cmd/helpers/socket.h"
@@ -29,12 +31,6 @@
     16 /* the guard rests until the next batch once it has passed this many more inputs than it stopped */
 
 enum verdict { NO, YES, FAILED }; /* as enum es_jq_verdict */
-
-/* A growable buffer. */
-struct bytes {
-    char *at;
-    size_t len, room;
-};
 
 struct program {
     jq_state *jq;                                /* NULL: not compiled */
@@ -58,39 +54,7 @@ static int guard_credit;
 
 /* The current input. */
 static uint32_t output_count;
-static jv event;                  /* reducing: what `input` returns next; otherwise invalid */
-static char text[ES_JQ_TEXT_MAX]; /* why it has failed, or the first message of the compiler */
-static size_t text_len;
-
-/* ---- memory ---- */
-
-static void on_no_memory(void *unused) {
-    (void)unused;
-    _exit(ES_JQ_EXIT_MEMORY);
-}
-
-static void *grow(void *at, size_t size) {
-    void *p = realloc(at, size ? size : 1);
-
-    if (!p)
-        _exit(ES_JQ_EXIT_MEMORY);
-    return p;
-}
-
-static char *reserve(struct bytes *b, size_t more) {
-    if (b->room - b->len < more) {
-        while (b->room - b->len < more)
-            b->room = b->room ? b->room * 2 : 64u << 10;
-        b->at = grow(b->at, b->room);
-    }
-    return b->at + b->len;
-}
-
-static void add_bytes(struct bytes *b, const char *at, size_t len) {
-    if (len > 0)
-        memcpy(reserve(b, len), at, len);
-    b->len += len;
-}
+static jv event; /* reducing: what `input` returns next; otherwise invalid */
 
 /* ---- the socket ---- */
 
@@ -114,9 +78,9 @@ static void reply(uint32_t kind) {
 }
 
 static void refuse(uint32_t kind) {
-    answer = (struct es_jq_answer){.kind = kind, .failure_len = (uint32_t)text_len};
+    answer = (struct es_jq_answer){.kind = kind, .failure_len = (uint32_t)reason.len};
     socket_put(&answer, sizeof answer);
-    socket_put(text, text_len);
+    socket_put(reason.at, reason.len);
     _exit(0);
 }
 
@@ -136,65 +100,12 @@ static void begin_input(size_t len) {
         socket_put(&working, sizeof working);
 }
 
-/* ---- messages ---- */
-
-/* Stores a message as one line, truncated at a character boundary. */
-static void set_text(const char *at, size_t len) {
-    text_len = len < sizeof text ? len : sizeof text;
-    if (text_len < len)
-        while (text_len > 0 && ((unsigned char)at[text_len] & 0xc0) == 0x80)
-            text_len--;
-    memcpy(text, at, text_len);
-    for (size_t i = 0; i < text_len; i++)
-        if ((unsigned char)text[i] < ' ')
-            text[i] = ' ';
-}
-
-static void set_string(const char *message) {
-    set_text(message, strlen(message));
-}
-
-/* Consumes the argument of error(): a string is the message, anything else is shown as JSON. */
-static void set_message(jv message) {
-    if (jv_get_kind(message) != JV_KIND_STRING)
-        message = jv_dump_string(message, 0);
-    if (strcmp(jv_string_value(message), "break") == 0)
-        set_string("No more inputs"); /* as versions after 1.6 say */
-    else
-        set_text(jv_string_value(message), (size_t)jv_string_length_bytes(jv_copy(message)));
-    jv_free(message);
-}
-
-/* The compiler's first message, without the hints for users of jq's command line:
- * "jq: error: syntax error, unexpected '|' (Unix shell quoting issues?) at <top-level>, line 1:\n.a ||" */
-static void on_compile_error(void *unused, jv message) {
-    static const char prefix[] = "jq: error: ", shell[] = " (Unix shell quoting issues?)",
-                      place[] = " at <top-level>, ";
-    char one[ES_JQ_TEXT_MAX], *at;
-    int len;
-
-    (void)unused;
-    if (jv_get_kind(message) != JV_KIND_STRING)
-        message = jv_dump_string(message, 0);
-    at = strstr(jv_string_value(message), prefix);
-    len = snprintf(one, sizeof one, "%s",
-                   at == jv_string_value(message) ? at + strlen(prefix) : jv_string_value(message));
-    jv_free(message);
-    if (text_len > 0 || len < 0)
-        return;
-    if ((at = strstr(one, shell)))
-        memmove(at, at + strlen(shell), strlen(at + strlen(shell)) + 1);
-    if ((at = strstr(one, place))) {
-        memcpy(at, ", ", 2);
-        memmove(at + 2, at + strlen(place), strlen(at + strlen(place)) + 1);
-    }
-    len = (int)strlen(one);
-    while (len > 0 && (one[len - 1] == '\n' || one[len - 1] == ':' || one[len - 1] == ' '))
-        len--;
-    set_text(one, (size_t)len);
-}
-
 /* ---- compiling ---- */
+
+static void on_no_memory(void *unused) {
+    (void)unused;
+    _exit(ES_JQ_EXIT_MEMORY);
+}
 
 static jv next_input(jq_state *state, void *unused) {
     jv next = event;
@@ -214,7 +125,7 @@ static jq_state *compile(size_t len) {
         _exit(ES_JQ_EXIT_MEMORY);
     time_limit_set(COMPILE_MS);
     jq_set_nomem_handler(jq, on_no_memory, NULL); /* jq_next() installs it in place of main's */
-    jq_set_error_cb(jq, on_compile_error, NULL);
+    jq_set_error_cb(jq, reason_set_compile_error, NULL);
     jq_set_input_cb(jq, next_input, NULL);
     jq_set_attr(jq, jv_string("JQ_LIBRARY_PATH"), jv_array());
     if (!jq_compile_args(jq, part, jv_copy(arguments)))
@@ -253,12 +164,13 @@ static jv parse(const char *line, size_t len) {
     value = parse_with_message(line, len);
     if (jv_is_valid(value))
         return value;
-    set_message(jv_invalid_has_msg(jv_copy(value)) ? jv_invalid_get_msg(jv_copy(value)) : jv_string("not a JSON text"));
+    reason_set_value(jv_invalid_has_msg(jv_copy(value)) ? jv_invalid_get_msg(jv_copy(value))
+                                                        : jv_string("not a JSON text"));
     jv_free(value);
     /* "Exceeds depth limit for parsing at line 1, column 600 (while parsing '...all of it...')" */
-    const char *quotation = memmem(text, text_len, " (while parsing", strlen(" (while parsing"));
+    const char *quotation = memmem(reason.at, reason.len, " (while parsing", strlen(" (while parsing"));
     if (quotation)
-        text_len = (size_t)(quotation - text);
+        reason.len = (size_t)(quotation - reason.at);
     return jv_invalid();
 }
 
@@ -266,14 +178,14 @@ static jv parse(const char *line, size_t len) {
 static bool failed(jq_state *jq, jv last) {
     if (jq_halted(jq)) {
         jv_free(last);
-        set_string("halt is not available here");
+        reason_set_string("halt is not available here");
         return true;
     }
     if (!jv_invalid_has_msg(jv_copy(last))) {
         jv_free(last);
         return false;
     }
-    set_message(jv_invalid_get_msg(last));
+    reason_set_value(jv_invalid_get_msg(last));
     return true;
 }
 
@@ -305,7 +217,7 @@ static enum verdict guard_one(jq_state *jq, jv value) {
 
 static void add_output_bytes(const char *at, size_t len) {
     if (len > ES_JQ_OUTPUT_MAX - output.len) {
-        text_len = 0;
+        reason.len = 0;
         refuse(ES_JQ_TOO_LARGE);
     }
     add_bytes(&output, at, len);
@@ -353,7 +265,7 @@ static enum verdict run_or_recall(struct program *p, struct esdb_text json) {
     if (answer_cache_find(&p->cache, json, &a)) {
         add_output_bytes(a.output.at, a.output.len);
         output_count = a.output_count;
-        set_text(a.reason.at, a.reason.len);
+        reason_set_text(a.reason.at, a.reason.len);
         return a.verdict;
     }
     a.verdict = run(p, json);
@@ -361,7 +273,7 @@ static enum verdict run_or_recall(struct program *p, struct esdb_text json) {
     if (output_count > 0)
         a.output = (struct esdb_text){output.at + output_begin, output.len - output_begin};
     if (a.verdict == FAILED)
-        a.reason = (struct esdb_text){text, text_len};
+        a.reason = (struct esdb_text){reason.at, reason.len};
     answer_cache_offer(&p->cache, json, &a);
     return a.verdict;
 }
@@ -406,7 +318,7 @@ static jv reduce_one(jv state, struct esdb_text json) {
     if (!failed(program.jq, v)) {
         if (count == 1)
             return next;
-        set_message(jv_string_fmt("the program must return one state, not %zu", count));
+        reason_set_value(jv_string_fmt("the program must return one state, not %zu", count));
     }
     jv_free(next);
     return jv_invalid();
@@ -430,7 +342,7 @@ static enum verdict reduce_line(struct esdb_text line) {
         state = reduce_one(state, json);
         if (line.len > 0 && fetestexcept(FE_INEXACT) && has_large_number(jv_copy(state), &visits_left)) {
             jv_free(state);
-            set_message(jv_string("a number was rounded"));
+            reason_set_value(jv_string("a number was rounded"));
             return FAILED;
         }
     }
@@ -439,7 +351,7 @@ static enum verdict reduce_line(struct esdb_text line) {
     begin_input(whole_len);
     if (has_nan(jv_copy(state))) { /* it would be printed as null */
         jv_free(state);
-        set_string("the state would contain NaN (not a number), which JSON cannot represent");
+        reason_set_string("the state would contain NaN (not a number), which JSON cannot represent");
         return FAILED;
     }
     add_output(state);
@@ -471,7 +383,7 @@ static void prepare_guard(uint32_t count) {
 static void add_failure(uint32_t i) {
     if (answer.failed++ == 0)
         answer.first_failed = i;
-    add_bytes(&reasons, text, text_len);
+    add_bytes(&reasons, reason.at, reason.len);
     add_bytes(&reasons, "\n", 1);
 }
 
@@ -548,11 +460,11 @@ static void receive_program(void) {
     arguments = start.arguments_len > 0 ? jv_parse_sized(json, (int)start.arguments_len) : jv_object();
     free(json);
     if (jv_get_kind(arguments) != JV_KIND_OBJECT) {
-        set_string("the arguments are no JSON object");
+        reason_set_string("the arguments are no JSON object");
         refuse(ES_JQ_REFUSED);
     }
     if (strlen(source) != start.program_len) {
-        set_string("the program holds a NUL character");
+        reason_set_string("the program holds a NUL character");
         refuse(ES_JQ_REFUSED);
     }
 }
@@ -565,8 +477,8 @@ static void prepare_program(void) {
     program.run = start.mode == ES_JQ_SELECT ? select_one : transform_one;
     program.jq = compile(start.program_len);
     if (!program.jq) {
-        if (text_len == 0)
-            set_string("it does not compile");
+        if (reason.len == 0)
+            reason_set_string("it does not compile");
         refuse(ES_JQ_REFUSED);
     }
 }
@@ -592,8 +504,8 @@ int main(void) {
     jv_nomem_handler(on_no_memory, NULL);
     what = sandbox_enter(start.memory_max);
     if (what) {
-        int len = snprintf(text, sizeof text, "%s: %s", what, strerror(errno));
-        text_len = len < 0 ? 0 : (size_t)len;
+        int len = snprintf(reason.at, sizeof reason.at, "%s: %s", what, strerror(errno));
+        reason.len = len < 0 ? 0 : (size_t)len;
         refuse(ES_JQ_NO_SANDBOX);
     }
     time_limit_set(COMPILE_MS);
