@@ -8,12 +8,24 @@
 
 #define DIGITS_SURE 15u /* that a double preserves */
 
+/* Returns where the string that begins at `opening` ends, or the length. An odd number of backslashes escapes a quote. */
+static size_t closing_quote(struct esdb_text json, size_t opening) {
+    const char *quote = json.at + opening, *end = json.at + json.len;
+    while ((quote = memchr(quote + 1, '"', (size_t)(end - quote - 1)))) {
+        const char *run = quote;
+        while (run[-1] == '\\')
+            run--;
+        if ((quote - run) % 2 == 0)
+            return (size_t)(quote - json.at);
+    }
+    return json.len;
+}
+
 bool es_json_next_number(struct esdb_text *json, struct esdb_text *out) {
     size_t i = 0;
     for (; i < json->len && json->at[i] != '-' && !fmt_is_digit(json->at[i]); i++)
         if (json->at[i] == '"')
-            for (i++; i < json->len && json->at[i] != '"'; i++)
-                i += json->at[i] == '\\';
+            i = closing_quote(*json, i);
     if (i >= json->len)
         return false;
     size_t first = i;
