@@ -311,6 +311,8 @@ void es_eval_build(struct es_run *r, const struct es_node *n, const struct es_va
         out->kind = es_eval_quantifier(r, n->child, n->child->next, n->kind == ES_NODE_ANY, input);
     else if (n->kind == ES_NODE_ASSIGN)
         is_done = es_eval_assignment(r, n, input, out);
+    else if (n->kind == ES_NODE_REGEX)
+        is_done = es_eval_regex(r, n, input, out);
     else if (n->kind == ES_NODE_DELETE)
         is_done = es_eval_deletion(r, n, input, out);
     else

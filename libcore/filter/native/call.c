@@ -5,6 +5,7 @@
 
 #include "libcore/filter/native/builtin.h"
 #include "libcore/filter/native/parser.h"
+#include "libcore/filter/native/regex.h"
 
 /* Parses jq code of our own, in which `f` stands for `argument`. */
 static struct es_node *expand(struct es_parser *s, const char *code, struct es_node *argument) {
@@ -74,6 +75,23 @@ static struct es_node *parse_test(struct es_parser *s, enum es_node_kind kind) {
     return call(s, es_builtin_for_test(pattern->value.text, flags), pattern);
 }
 
+/* Parses a call of a function that may take a regular expression. With one argument, split does not. */
+static struct es_node *parse_regex_call(struct es_parser *s, struct esdb_text name) {
+    struct es_node *first = es_parse_pipe(s), *last = first;
+    unsigned count = 1;
+    bool is_array;
+    for (; s->rc == 0 && es_parser_take(s, ES_TOKEN_SEMICOLON); count++)
+        last = last->next = es_parse_pipe(s);
+    if (s->rc != 0 || !es_parser_take(s, ES_TOKEN_CLOSE))
+        return es_parser_leave_to_jq(s);
+    if (!es_regex_is_function(name, count))
+        return call(s, es_builtin_find(name, count), first);
+    struct es_node *n = es_parser_new_node(s, ES_NODE_REGEX, first);
+    if (!es_regex_compile(n, name, s->engine, s->memory, &is_array))
+        return es_parser_leave_to_jq(s);
+    return is_array ? es_parser_new_node(s, ES_NODE_ITERATE, n) : n;
+}
+
 static struct es_node *parse_in(struct es_parser *s, enum es_node_kind kind) {
     struct es_node *list = es_parse_enclosed(s);
     if (!list)
@@ -125,6 +143,8 @@ struct es_node *es_parse_call(struct es_parser *s) {
     if (is_format && s->token.kind == ES_TOKEN_STRING) /* a format may apply to a string that follows */
         return es_parser_leave_to_jq(s);
     bool has_argument = es_parser_take(s, ES_TOKEN_OPEN);
+    if (has_argument && s->engine && es_regex_is_function(name, 2))
+        return parse_regex_call(s, name);
     for (size_t i = 0; i < sizeof forms / sizeof *forms; i++)
         if (fmt_text_is(name, forms[i].name) && has_argument == (forms[i].parse != NULL))
             return has_argument ? forms[i].parse(s, forms[i].kind) : es_parser_new_node(s, forms[i].kind, NULL);

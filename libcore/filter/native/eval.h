@@ -78,6 +78,7 @@ bool es_eval_member(const struct es_run *r, struct esdb_text key, struct es_valu
 bool es_eval_arithmetic(struct es_run *r, char sign, struct es_value *v, const struct es_value *right);
 bool es_eval_slice(struct es_run *r, struct es_value *v, int64_t from, int64_t to);
 bool es_eval_assignment(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_value *out);
+bool es_eval_regex(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_value *out);
 bool es_eval_deletion(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_value *out);
 
 #endif

@@ -39,6 +39,7 @@ enum es_node_kind {
     ES_NODE_RECURSE,
     ES_NODE_ASSIGN, /* child, a path, gets a value from child->next */
     ES_NODE_DELETE, /* children: paths */
+    ES_NODE_REGEX,  /* regex, with child as its replacement if it has one */
     ES_NODE_ARRAY,  /* [child] */
     ES_NODE_OBJECT, /* children: values, each with a key or after a child that computes one */
     ES_NODE_STRING, /* children: its literal and interpolated pieces */
@@ -79,6 +80,7 @@ struct es_node {
     unsigned slot;              /* of a variable; each binding in a program has its own */
     int64_t slice_end;
     const struct es_builtin *builtin;
+    const struct es_regex *regex;
     struct esdb_text key; /* a child of ES_NODE_OBJECT; it needs no escapes */
     enum es_field field;  /* ES_NODE_FIELD */
     struct es_node *child, *next;
@@ -111,6 +113,7 @@ struct es_predicate {
     struct es_match *match; /* the root of --match; NULL: --select */
     struct es_node *root;   /* --select */
     size_t node_count;
+    struct es_regex_engine *engine; /* NULL: regular expressions are left to jq */
 };
 
 /* Determines whether each node parses and when it can fail. Returns 0, or ESDB_END: it may be so expensive that jq, which

@@ -25,6 +25,7 @@
 
 #include "format/text/utf8.h"
 #include "libcore/filter/native/parser.h"
+#include "libcore/filter/native/regex.h"
 
 #define EXPRESSION_MAX (64u << 10) /* longer expressions are not common */
 #define LEVELS_MAX 64              /* of parentheses, pipes and arithmetic; bounds the use of the stack */
@@ -427,6 +428,7 @@ static int compile(struct esdb_text expr, struct es_node *(*rule)(struct es_pars
         return -ENOMEM;
     char *end = mempcpy(copy, expr.at, expr.len);
     struct es_parser s = {.memory = &p->memory,
+                          .engine = p->engine,
                           .lexer = {copy, copy, end, end},
                           .free_node = nodes,
                           .nodes_end = nodes + 2 * expr.len + 1,
@@ -444,6 +446,14 @@ int es_predicate_compile(struct esdb_text expr, struct es_predicate **out, struc
     struct es_predicate *p = calloc(1, sizeof *p);
 
     return es_predicate_finish(p, p ? compile(expr, es_parse_pipe, p, err) : -ENOMEM, out);
+}
+
+int es_predicate_compile_with(struct esdb_text expr, struct es_regex_engine *engine, struct es_predicate **out) {
+    struct es_predicate *p = calloc(1, sizeof *p);
+
+    if (p)
+        p->engine = engine;
+    return es_predicate_finish(p, p ? compile(expr, es_parse_pipe, p, NULL) : -ENOMEM, out);
 }
 
 static struct es_node *parse_guard(struct es_parser *s) {

@@ -16,6 +16,7 @@ struct es_binding {
 
 struct es_parser {
     struct es_pool *memory;
+    struct es_regex_engine *engine; /* or NULL */
     struct es_lexer lexer;
     struct es_token token; /* the next token */
     struct es_node *free_node, *nodes_end;

@@ -33,6 +33,8 @@ static enum input kind_of(const struct es_node *n, enum input input) {
 static enum input input_of(const struct es_node *n, const struct es_node *part, enum input input) {
     if (n->kind == ES_NODE_ASSIGN || n->kind == ES_NODE_DELETE)
         return IS_ANY; /* so that paths stay chains of members */
+    if (n->kind == ES_NODE_REGEX)
+        return IS_ANY;
     if (part != n->child && n->kind == ES_NODE_PIPE)
         return kind_of(n->child, input);
     return part != n->child && (n->kind == ES_NODE_ANY || n->kind == ES_NODE_ALL) ? IS_ANY : input;
