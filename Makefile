@@ -47,7 +47,7 @@ LIBS_esdb-backup := xxhash
 LIBS_esdb-bench := m
 LIBS_esdb-http := curl
 LIBS_esdb-httpd := z
-LIBS_esdb-jq := jq dl m
+LIBS_esdb-jq := jq onig dl m
 LIBS_esdb-tar := archive
 # Peers that tests compare with: linked as they come.
 LIBS_fuzz_decompress := z
@@ -55,6 +55,7 @@ LIBS_fuzz_json := jq
 LIBS_test_jq_prune := jq
 LIBS_test_predicate_jq := jq
 LIBS_test_predicate_output := jq
+LIBS_test_regex_jq := jq onig
 # libuv's archive has two names, by its version.
 LIBS_replicate := raft $(if $(findstring /,$(shell $(if $(CROSS),$(CROSS)-gcc,$(CC)) -print-file-name=libuv_a.a 2>/dev/null)),uv_a,uv)
 DYNAMIC_TOOLS := esdb-raftd esdb-httpd
@@ -282,11 +283,21 @@ $(shell find $(BUILD)/bin -type l 2>/dev/null): force
 # Locked in with a limit on memory, which no sanitizer and no coverage counter survives: built plainly in every variant.
 LIBEXEC_FLAGS = $(filter-out -fsanitize% -fno-sanitize% --coverage,$(CFLAGS_ALL))
 $(call obj,$(LIBEXEC_SRC) $(LIBEXEC_SHARED_SRC) $(JQ_HELPER_SRC)): CFLAGS_ALL := $(LIBEXEC_FLAGS)
-$(BUILD)/libexec/esdb/esdb-jq: $(call obj,$(JQ_HELPER_SRC))
+# esdb-jq has the native evaluator. Where the library is instrumented, that and the layers below it are compiled once more.
+EVALUATOR_SRC := $(filter format/% $(addprefix libcore/,os/% base/% filter/native/%),$(FORMAT_SRC) $(LIBCORE_SRC))
+EVALUATOR_OBJ := $(call obj,$(addprefix $(if $(SANITIZE)$(COVERAGE),plain/),$(EVALUATOR_SRC)))
+$(COMPILED)/obj/plain/%.o: %.c $(COMPILED)/flags
+	@mkdir -p $(@D)
+	$(call say,CC,$@)
+	$(Q)$(CC) $(CPPFLAGS_ALL) $(LIBEXEC_FLAGS) -ffunction-sections -fdata-sections -MMD -MP -c -o $@ $<
+$(BUILD)/libevaluator.a: $(EVALUATOR_OBJ)
+	$(call say,AR,$@)
+	$(Q)rm -f $@ && $(AR) rcsD $@ $^
+$(BUILD)/libexec/esdb/esdb-jq: $(call obj,$(JQ_HELPER_SRC)) $(BUILD)/libevaluator.a
 $(LIBEXECS): $(BUILD)/libexec/esdb/%: $(COMPILED)/obj/cmd/helpers/%.o $(call obj,$(LIBEXEC_SHARED_SRC))
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
-	$(Q)$(CC) $(LIBEXEC_FLAGS) $(LDFLAGS_ALL) -pie -o $@ $(filter %.o,$^) $(addprefix -l,$(LIBS_$*))
+	$(Q)$(CC) $(LIBEXEC_FLAGS) $(LDFLAGS_ALL) -pie -Wl,--gc-sections -o $@ $(filter %.o,$^) $(filter %.a,$^) $(addprefix -l,$(LIBS_$*))
 
 $(BUILD)/libexec/esdb/esdb-rclone: cmd/helpers/esdb-rclone
 	$(Q)install -D $< $@
@@ -342,7 +353,7 @@ $(BUILD)/esdb.pc: packaging/esdb.pc.in $(COMPILED)/flags Makefile
 	$(call say,PC,$@)
 	$(Q)scripts/install pc >$@
 
--include $(ALL_OBJ:.o=.d)
+-include $(sort $(ALL_OBJ:.o=.d) $(EVALUATOR_OBJ:.o=.d))
 
 # ---- things to do ---------------------------------------------------------------------------------------------------
 

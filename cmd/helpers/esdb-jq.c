@@ -2,6 +2,8 @@
  * the only program that links libjq. Nothing here is trusted: libjq aborts when allocation fails, and programs can crash
  * it or loop forever. The process is therefore sandboxed (sandbox.c) before the program is even compiled.
  *
+ * Programs with regular expressions are evaluated natively where that is certain to give the same (jq/native_program.h).
+ *
  * Works with jq 1.6 to 1.8.
  */
 #include <errno.h>
@@ -18,6 +20,7 @@
 #include "cmd/helpers/jq/answer_cache.h"
 #include "cmd/helpers/jq/bytes.h"
 #include "cmd/helpers/jq/large_number.h"
+#include "cmd/helpers/jq/native_program.h"
 #include "cmd/helpers/jq/reason.h"
 #include "cmd/helpers/jq/time_limit.h"
 #include "cmd/helpers/sandbox.h"
@@ -30,11 +33,13 @@
 #define GUARD_CREDIT \
     16 /* the guard rests until the next batch once it has passed this many more inputs than it stopped */
 
-enum verdict { NO, YES, FAILED }; /* as enum es_jq_verdict */
+enum verdict { NO, YES, FAILED, UNDECIDED }; /* as enum es_jq_verdict; the last is never sent */
 
 struct program {
     jq_state *jq;                                /* NULL: not compiled */
     enum verdict (*run)(jq_state *jq, jv value); /* consumes the value */
+    struct native_program *native;               /* NULL: libjq gets every input */
+    enum verdict (*run_natively)(struct native_program *native, struct esdb_text json);
     struct answer_cache cache;
 };
 
@@ -249,7 +254,41 @@ static enum verdict print_one(jq_state *unused, jv value) {
     return YES;
 }
 
+static enum verdict select_natively(struct native_program *native, struct esdb_text json) {
+    int result = native_program_select(native, json);
+
+    if (result == ES_PREDICATE_ASK)
+        return UNDECIDED;
+    return result == ES_PREDICATE_YES ? YES : NO;
+}
+
+static enum verdict guard_natively(struct native_program *native, struct esdb_text json) {
+    struct esdb_text lines = native_program_print(native, json);
+
+    if (!lines.at)
+        return UNDECIDED;
+    return lines.len > 0 ? YES : NO;
+}
+
+static enum verdict transform_natively(struct native_program *native, struct esdb_text json) {
+    struct esdb_text lines = native_program_print(native, json);
+
+    if (!lines.at)
+        return UNDECIDED;
+    add_output_bytes(lines.at, lines.len);
+    for (const char *at = lines.at; at < lines.at + lines.len; at = (const char *)rawmemchr(at, '\n') + 1)
+        output_count++;
+    return YES;
+}
+
 static enum verdict run(const struct program *p, struct esdb_text json) {
+    if (p->native) {
+        enum verdict verdict = p->run_natively(p->native, json);
+
+        if (verdict != UNDECIDED)
+            return verdict;
+        begin_input(json.len); /* the attempt must not use up the time of an input that libjq would finish */
+    }
     jv value = parse(json.at, json.len);
 
     return jv_is_valid(value) ? p->run(p->jq, value) : FAILED;
@@ -372,9 +411,11 @@ static enum verdict do_line(struct esdb_text line) {
 static void prepare_guard(uint32_t count) {
     static uint64_t inputs;
 
-    if (start.guard_len > 0 && inputs < GUARD_AFTER && inputs + count >= GUARD_AFTER) {
+    if (start.guard_len > 0 && !program.native && inputs < GUARD_AFTER && inputs + count >= GUARD_AFTER) {
         guard.jq = compile(start.guard_len);
         guard.run = guard_one;
+        guard.native = guard.jq ? native_program_open((struct esdb_text){source, start.guard_len}) : NULL;
+        guard.run_natively = guard_natively;
     }
     inputs += count;
     guard_credit = GUARD_CREDIT;
@@ -481,6 +522,9 @@ static void prepare_program(void) {
             reason_set_string("it does not compile");
         refuse(ES_JQ_REFUSED);
     }
+    if (start.mode != ES_JQ_REDUCE)
+        program.native = native_program_open((struct esdb_text){source, start.program_len});
+    program.run_natively = start.mode == ES_JQ_SELECT ? select_natively : transform_natively;
 }
 
 int main(void) {

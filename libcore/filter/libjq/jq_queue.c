@@ -8,6 +8,7 @@
 #include "libcore/base/error.h"
 #include "libcore/filter/libjq/jq_numbers.h"
 #include "libcore/filter/libjq/jq_wire.h"
+#include "libcore/filter/native/number.h"
 #include "libcore/filter/prune/pruner.h"
 
 #define ENVELOPE_SIZE 112u  /* the keys and numbers in the line of an event */
@@ -184,13 +185,10 @@ enum es_numbers es_jq_ask_about_numbers(void) {
     struct es_jq_queue q = {.program = FMT_TEXT("."), .options = {.transform = true, .helpers = 1}};
     enum es_numbers numbers = ES_NUMBERS_OTHER;
     struct es_jq_reply r;
-    es_buffer_add_string(&q.open.lines, "12.50\n");
-    if (es_jq_queue_add(&q, 0, NULL) == 0 && es_jq_queue_send(&q, NULL) == 0 && es_jq_queue_next(&q, &r, NULL) == 0) {
-        if (fmt_text_is(r.output, "12.5\n"))
-            numbers = ES_NUMBERS_ROUNDED;
-        if (fmt_text_is(r.output, "12.50\n"))
-            numbers = ES_NUMBERS_KEPT;
-    }
+    es_buffer_add_string(&q.open.lines, ES_NUMBERS_SAMPLE "\n");
+    if (es_jq_queue_add(&q, 0, NULL) == 0 && es_jq_queue_send(&q, NULL) == 0 && es_jq_queue_next(&q, &r, NULL) == 0 &&
+        r.output.len > 0)
+        numbers = es_numbers_of_sample((struct esdb_text){r.output.at, r.output.len - 1});
     es_jq_queue_release(&q);
     return numbers;
 }

@@ -22,4 +22,12 @@ bool es_number_to_double(const struct es_value *v, double *out);
 struct esdb_text es_number_compute(const struct es_value *a, char sign, const struct es_value *b,
                                    char room[ES_DOUBLE_ROOM]);
 
+/* Returns how a libjq prints numbers, given what it prints for ES_NUMBERS_SAMPLE. */
+#define ES_NUMBERS_SAMPLE "12.50"
+static inline enum es_numbers es_numbers_of_sample(struct esdb_text printed) {
+    if (fmt_text_is(printed, ES_NUMBERS_SAMPLE))
+        return ES_NUMBERS_KEPT;
+    return fmt_text_is(printed, "12.5") ? ES_NUMBERS_ROUNDED : ES_NUMBERS_OTHER;
+}
+
 #endif
