@@ -21,6 +21,10 @@ static size_t closing_quote(struct esdb_text json, size_t opening) {
     return json.len;
 }
 
+static bool is_mark_in_number(char c) {
+    return c == '.' || c == '-' || c == '+' || c == 'e' || c == 'E';
+}
+
 bool es_json_next_number(struct esdb_text *json, struct esdb_text *out) {
     size_t i = 0;
     for (; i < json->len && json->at[i] != '-' && !fmt_is_digit(json->at[i]); i++)
@@ -29,7 +33,7 @@ bool es_json_next_number(struct esdb_text *json, struct esdb_text *out) {
     if (i >= json->len)
         return false;
     size_t first = i;
-    while (i < json->len && (fmt_is_digit(json->at[i]) || memchr("+-.eE", json->at[i], 5)))
+    while (i < json->len && (fmt_is_digit(json->at[i]) || is_mark_in_number(json->at[i])))
         i++;
     *out = (struct esdb_text){json->at + first, i - first};
     *json = (struct esdb_text){json->at + i, json->len - i};
