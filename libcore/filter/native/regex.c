@@ -48,6 +48,26 @@ static bool read_flags(const struct es_node *n, struct esdb_text *out) {
     return !n || es_node_is_text(n) || (n->kind == ES_NODE_LITERAL && n->value.kind == ES_NULL);
 }
 
+/* Adds the value of a literal string, or of one that is put together from such, as "^\($name)" is after --arg. */
+static bool add_constant(struct es_buffer *b, const struct es_node *n) {
+    if (es_node_is_text(n))
+        return es_buffer_add_text(b, n->value.text) == 0;
+    bool is_constant = n->kind == ES_NODE_STRING || (n->kind == ES_NODE_ARITHMETIC && n->sign == '+');
+    for (const struct es_node *part = n->child; part && is_constant; part = part->next)
+        is_constant = add_constant(b, part);
+    return is_constant;
+}
+
+static struct es_pattern *compile_pattern(struct es_regex_engine *engine, const struct es_node *n,
+                                          struct esdb_text flags) {
+    struct es_buffer text = {0};
+    struct es_pattern *pattern = NULL;
+    if (add_constant(&text, n))
+        pattern = engine->compile(engine, text.len > 0 ? es_buffer_text(&text) : FMT_TEXT(""), flags);
+    es_buffer_release(&text);
+    return pattern;
+}
+
 bool es_regex_compile(struct es_node *n, struct esdb_text name, struct es_regex_engine *engine, struct es_pool *memory,
                       bool *is_array) {
     unsigned arguments = 0;
@@ -60,10 +80,10 @@ bool es_regex_compile(struct es_node *n, struct esdb_text name, struct es_regex_
     struct es_node *replacement = f->operation == SUBSTITUTE ? pattern->next : NULL;
     struct es_regex *regex = es_pool_alloc(memory, sizeof *regex);
     struct esdb_text flags;
-    if (!regex || !es_node_is_text(pattern) || !read_flags(replacement ? replacement->next : pattern->next, &flags))
+    if (!regex || !read_flags(replacement ? replacement->next : pattern->next, &flags))
         return false;
     *regex = (struct es_regex){f->operation, f->is_global || memchr(flags.at, 'g', flags.len),
-                               engine->compile(engine, pattern->value.text, flags)};
+                               compile_pattern(engine, pattern, flags)};
     if (replacement)
         replacement->next = NULL;
     n->child = replacement;
@@ -84,6 +104,10 @@ struct matches {
     bool is_doubtful;     /* why there are no more */
     struct es_span span[ES_REGEX_GROUPS_MAX];
 };
+
+static struct esdb_text rest_of(const struct matches *m) {
+    return (struct esdb_text){m->text.at + m->end, m->text.len - m->end};
+}
 
 static bool is_between_characters(struct esdb_text text, int at) {
     return (size_t)at == text.len || es_starts_character(text.at[at]);
@@ -106,7 +130,7 @@ static bool has_plain_spans(const struct matches *m) {
 static bool is_same_in_rest(const struct matches *m, enum es_search result) {
     struct es_pattern *p = m->regex->pattern;
     struct es_span span[ES_REGEX_GROUPS_MAX];
-    if (p->search(p, (struct esdb_text){m->text.at + m->end, m->text.len - m->end}, 0, span) != result)
+    if (p->search(p, rest_of(m), 0, span) != result)
         return false;
     for (unsigned i = 0; result == ES_SEARCH_FOUND && i < p->groups; i++) {
         int shift = span[i].begin < 0 ? 0 : (int)m->end;
@@ -136,10 +160,6 @@ static bool next_match(struct matches *m) {
     return true;
 }
 
-static struct esdb_text rest_of(const struct matches *m) {
-    return (struct esdb_text){m->text.at + m->end, m->text.len - m->end};
-}
-
 /* ---- the output for one match ---- */
 
 static struct esdb_text group_text(const struct matches *m, unsigned group) {
@@ -159,14 +179,21 @@ static bool print_length(struct es_printer *p, struct esdb_text text) {
     return es_print_value(p, &v);
 }
 
-/* Writes an object up to the members in which a match differs from its groups. */
+static bool print_offset(struct es_printer *p, const struct matches *m, unsigned group) {
+    int begin = m->span[group].begin;
+    return begin < 0 ? es_print_bytes(p, FMT_TEXT("-1"))
+                     : print_length(p, (struct esdb_text){m->text.at, (size_t)begin});
+}
+
+/* Writes an object up to the members in which a match differs from its groups. jq orders those of an empty group otherwise. */
 static bool print_place(struct es_printer *p, const struct matches *m, unsigned group) {
     struct esdb_text text = group_text(m, group);
-    if (group > 0 && text.len == 0) /* versions differ in the order of the members */
+    if (!es_print_bytes(p, FMT_TEXT("{\"offset\":")) || !print_offset(p, m, group))
         return false;
-    return es_print_bytes(p, FMT_TEXT("{\"offset\":")) &&
-           print_length(p, (struct esdb_text){m->text.at, (size_t)m->span[group].begin}) &&
-           es_print_bytes(p, FMT_TEXT(",\"length\":")) && print_length(p, text) &&
+    if (group > 0 && text.len == 0)
+        return es_print_bytes(p, FMT_TEXT(",\"string\":")) && print_text(p, text) &&
+               es_print_bytes(p, FMT_TEXT(",\"length\":0"));
+    return es_print_bytes(p, FMT_TEXT(",\"length\":")) && print_length(p, text) &&
            es_print_bytes(p, FMT_TEXT(",\"string\":")) && print_text(p, text);
 }
 

@@ -27,7 +27,7 @@ struct es_regex_engine {
     struct es_pattern *(*compile)(struct es_regex_engine *engine, struct esdb_text pattern, struct esdb_text flags);
 };
 
-/* Like es_predicate_compile(), but literal regular expressions are common forms too. The engine must outlive *out. */
+/* Like es_predicate_compile(), but constant regular expressions are common forms too. The engine must outlive *out. */
 int es_predicate_compile_with(struct esdb_text expr, struct es_regex_engine *engine, struct es_predicate **out);
 
 /* ---- for the parser ---- */

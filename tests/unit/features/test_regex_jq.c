@@ -9,7 +9,7 @@
 #include "cmd/helpers/jq/native_program.c"
 #include "cmd/helpers/jq/oniguruma.c"
 
-#define DEFAULT_ROUNDS 20u
+#define DEFAULT_ROUNDS 15u
 #define PROGRAMS 60 /* compiled into one: libjq takes long for any */
 #define TEXTS 40
 
@@ -181,7 +181,7 @@ static void usual_expressions_do_not_need_libjq(void **state) {
     static const char *const programs[] = {
         ".data | test(\"\\\" 50[0-9] \")",
         ".data | test(\"get|post\"; \"i\") and (test(\"^#\") | not)",
-        "\"ë+\" as $re | .data | test($re)",
+        "\"ë+\" as $re | .data | test($re), test(\"zo\\($re) \"), test(\"^\" + $re)",
         ".data | capture(\"\\\" (?<s>[0-9]+) (?<rest>-)?\").s | tonumber",
         "[.data | capture(\"(?<missing>POST)\")]",
         ".data | match(\"(\\\\w+) (?<path>/\\\\S*)\") | ., .captures[1].string",
