@@ -233,6 +233,23 @@ is_past_its_start() {
     assert_message 2 'jqfilter: the jq program produced more than 64 MiB of output for a batch of events'
 }
 
+@test "escape: a regular expression whose many searches each end" {
+    select_one '[scan("x(?=x*y)|x")] | length > 0' "\"$(printf 'x%.0s' {1..100000})\"" -m 200
+    assert_message 2 'jqfilter: the jq program took more than 200 ms of processor time for one event (--select-timeout)'
+}
+
+@test "regular expressions: answers with and without libjq keep their order" {
+    # An empty match of a pattern with groups is left to libjq.
+    transform 'select(test("^a+")) | match("(b*)$").offset' $'"ab"\n"c"\n"aaa"\n"aébb"'
+    assert_success
+    assert_output $'1\n3\n2'
+}
+
+@test "regular expressions: only the helper has Oniguruma" {
+    run grep -l onig_search "$BUILD_DIR"/bin/* "$BUILD_DIR"/libesdb.* "$BUILD_DIR"/libexec/esdb/*
+    assert_output "$BUILD_DIR/libexec/esdb/esdb-jq"
+}
+
 @test "escape: a regular expression that backtracks endlessly" {
     select_one 'test("(x+x+)+(x+x+)+y$")' "\"$(printf 'x%.0s' {1..3000})\"" -m 200
     # Oniguruma gives up by itself after a number of steps, or the time is up.
