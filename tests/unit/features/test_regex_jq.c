@@ -58,11 +58,15 @@ static char *random_program(void) {
     static const char *const replacements[] = {
         "\"\"",   "\"-\"",          "\"é\\n\"", "\"<\\(.x)>\"", ".x",
         "tojson", "(\"1\", \"2\")", "empty",    "length",       "(.y // \"a\" | sub(\"a\"; \"b\"))"};
+    static const char *const looking_back[] = {"^.", "\\\\b\\\\w", "\\\\B.", "(?<=a).", "(?<!a)[ab]", "\\\\G."};
     const char *name = PICK(names);
     struct es_buffer b = {0};
 
     es_buffer_printf(&b, "%s(\"", name);
-    add_pattern(&b, 0);
+    if (test_random() % 6 == 0)
+        es_buffer_add_string(&b, PICK(looking_back));
+    else
+        add_pattern(&b, 0);
     es_buffer_add_string(&b, "\"");
     if (strstr(name, "sub"))
         es_buffer_printf(&b, "; %s", PICK(replacements));
