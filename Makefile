@@ -284,7 +284,7 @@ $(shell find $(BUILD)/bin -type l 2>/dev/null): force
 LIBEXEC_FLAGS = $(filter-out -fsanitize% -fno-sanitize% --coverage,$(CFLAGS_ALL))
 $(call obj,$(LIBEXEC_SRC) $(LIBEXEC_SHARED_SRC) $(JQ_HELPER_SRC)): CFLAGS_ALL := $(LIBEXEC_FLAGS)
 # esdb-jq has the native evaluator. Where the library is instrumented, that and the layers below it are compiled once more.
-EVALUATOR_SRC := $(filter format/% $(addprefix libcore/,os/% base/% filter/native/%),$(FORMAT_SRC) $(LIBCORE_SRC))
+EVALUATOR_SRC := $(filter format/% $(addprefix libcore/,os/% base/% filter/syntax/% filter/native/%),$(FORMAT_SRC) $(LIBCORE_SRC))
 EVALUATOR_OBJ := $(call obj,$(addprefix $(if $(SANITIZE)$(COVERAGE),plain/),$(EVALUATOR_SRC)))
 $(COMPILED)/obj/plain/%.o: %.c $(COMPILED)/flags
 	@mkdir -p $(@D)
