@@ -2,6 +2,7 @@
  * kind of node, or take only certain arguments, are here. */
 #include "libcore/filter/native/builtin.h"
 #include "libcore/filter/native/lower.h"
+#include "libcore/filter/native/regex.h"
 
 /* Lowers jq code of our own, in which `f` stands for `argument`. */
 static struct es_node *expand(struct es_lowering *l, const char *code, struct es_node *argument) {
@@ -82,6 +83,18 @@ static const struct form *find_form(struct esdb_text name, unsigned arguments) {
     return NULL;
 }
 
+static struct es_node *lower_regex_call(struct es_lowering *l, const struct es_syntax *s) {
+    struct es_node *n = es_lower_node(l, ES_NODE_REGEX, NULL), **last = &n->child;
+    bool is_array;
+    for (const struct es_syntax *argument = s->first; argument && l->rc == 0; argument = argument->next) {
+        *last = es_lower_nested(l, argument);
+        last = &(*last)->next;
+    }
+    if (l->rc != 0 || !es_regex_compile(n, s->name, l->engine, l->memory, &is_array))
+        return es_lower_refuse(l);
+    return is_array ? es_lower_node(l, ES_NODE_ITERATE, n) : n;
+}
+
 struct es_node *es_lower_call(struct es_lowering *l, const struct es_syntax *s) {
     if (l->argument && fmt_text_is(s->name, "f")) {
         struct es_node *argument = l->argument;
@@ -89,6 +102,8 @@ struct es_node *es_lower_call(struct es_lowering *l, const struct es_syntax *s) 
         return argument;
     }
     unsigned count = s->kind == ES_SYNTAX_CALL ? s->count : 0;
+    if (l->engine && es_regex_is_function(s->name, count))
+        return lower_regex_call(l, s);
     const struct form *form = find_form(s->name, count);
     const struct es_builtin *builtin = es_builtin_find(s->name, count);
     if (!form && !builtin)

@@ -10,6 +10,7 @@
 
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
+#include "libcore/filter/native/regex.h"
 #include "libcore/filter/syntax/jq_arguments.h"
 
 #define EXPRESSION_MAX (64u << 10) /* longer expressions are not common */
@@ -260,7 +261,7 @@ static int compile(struct esdb_text expr, bool is_guard, struct es_predicate *p,
         return ESDB_END;
     if (es_pool_keep(&p->memory, &expr) != 0)
         return -ENOMEM;
-    struct es_lowering l = {.memory = &p->memory};
+    struct es_lowering l = {.memory = &p->memory, .engine = p->engine};
     struct es_syntax_tree tree = es_syntax_parse(expr, &l.trees);
     if (tree.has_comments || (!tree.is_complete && (is_guard || !tree.mistake)))
         es_lower_refuse(&l);
@@ -276,6 +277,14 @@ int es_predicate_compile(struct esdb_text expr, struct es_predicate **out, struc
     struct es_predicate *p = calloc(1, sizeof *p);
 
     return es_predicate_finish(p, p ? compile(expr, false, p, err) : -ENOMEM, out);
+}
+
+int es_predicate_compile_with(struct esdb_text expr, struct es_regex_engine *engine, struct es_predicate **out) {
+    struct es_predicate *p = calloc(1, sizeof *p);
+
+    if (p)
+        p->engine = engine;
+    return es_predicate_finish(p, p ? compile(expr, false, p, NULL) : -ENOMEM, out);
 }
 
 int es_predicate_compile_guard(struct esdb_text expr, struct es_predicate **out) {

@@ -17,6 +17,7 @@ struct es_binding {
 struct es_lowering {
     struct es_pool *memory; /* of the nodes */
     struct es_pool trees;
+    struct es_regex_engine *engine; /* or NULL */
     int rc; /* ESDB_END, -ENOMEM, or ESDB_EUSAGE: all was understood up to where the parser gave up */
     unsigned levels, steps;
     struct es_node *argument; /* what `f` stands for in the code of a built-in, until it is used */
