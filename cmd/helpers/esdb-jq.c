@@ -282,13 +282,6 @@ static enum verdict transform_natively(struct native_program *native, struct esd
 }
 
 static enum verdict run(const struct program *p, struct esdb_text json) {
-    if (p->native) {
-        enum verdict verdict = p->run_natively(p->native, json);
-
-        if (verdict != UNDECIDED)
-            return verdict;
-        begin_input(json.len); /* the attempt must not use up the time of an input that libjq would finish */
-    }
     jv value = parse(json.at, json.len);
 
     return jv_is_valid(value) ? p->run(p->jq, value) : FAILED;
@@ -298,7 +291,13 @@ static enum verdict run_or_recall(struct program *p, struct esdb_text json) {
     struct cached_answer a = {0};
     size_t output_begin = output.len;
 
-    begin_input(json.len);
+    if (p->native) {
+        begin_input(json.len);
+        a.verdict = p->run_natively(p->native, json);
+        if (a.verdict != UNDECIDED)
+            return a.verdict;
+    }
+    begin_input(json.len); /* anew: the attempt must not use up the time of an input that libjq would finish */
     if (!(start.flags & ES_JQ_IS_PURE))
         return run(p, json);
     if (answer_cache_find(&p->cache, json, &a)) {

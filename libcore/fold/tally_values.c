@@ -318,9 +318,14 @@ int es_tally_complete_key(const struct es_tally_plan *t, struct esdb_text key, s
 }
 
 const char *es_tally_read_result(struct esdb_text line, struct es_decimal *summand, struct esdb_text *objects) {
-    struct esdb_text keys = fmt_json_get(line, "keys"), sum = fmt_json_get(line, "sum"), json;
+    struct esdb_text keys = {0}, sum = {0}, name, json;
     struct fmt_json_walk w;
     const char *wrong = NULL;
+    for (fmt_json_walk_init(&w, line); fmt_json_next_member(&w, &name, &json);)
+        if (fmt_text_is(name, "\"keys\""))
+            keys = json;
+        else if (fmt_text_is(name, "\"sum\""))
+            sum = json;
     if (!keys.at || !sum.at || *keys.at != '[' || *sum.at != '[')
         return ES_TALLY_UNMATCHED;
     if (fmt_json_count(sum) > 1 && fmt_json_count(keys) > 1)

@@ -11,6 +11,8 @@
 #define USUAL (512u << 10) /* small frames are gathered up to this size, which stays in the processor's cache */
 #define LARGEST (4u << 20) /* larger frames are left to the scan, so that memory does not grow with them */
 #define PAGE 4096u
+#define PAGE_MAX (64u << 10)  /* a multiple of the size of a page on every system */
+#define MAPPED_MAX (4 * PAGE) /* for longer runs of events, a copy is worth its system call */
 #define CACHE_LINE 64u
 #define ROOM (LARGEST + 2 * FMT_COMPRESSED_BLOCK_MAX + PAGE)
 
@@ -213,6 +215,11 @@ static const unsigned char *load_run(struct es_chunk_reader *r, const struct es_
                                      size_t last, size_t *to) {
     if (from < FMT_FRAME_HEADER_SIZE || last + FMT_EVENT_HEADER_SIZE > source->size)
         return NULL;
+    if (source->map && last - from < MAPPED_MAX) {
+        *to = last + fmt_event_len(source->map + last);
+        if (*to + ES_LITERAL_PADDING <= source->size)
+            return source->map;
+    }
     from -= FMT_FRAME_HEADER_SIZE; /* a search may read before an event, as it may in a frame */
     size_t guess = source->compressed ? FMT_EVENT_HEADER_SIZE : PAGE / 4; /* saves a second read for most events */
     const unsigned char *base = load(r, source, from, MIN(last + guess, source->size));
@@ -220,6 +227,19 @@ static const unsigned char *load_run(struct es_chunk_reader *r, const struct es_
         return NULL;
     *to = last + fmt_event_len(base + last);
     return load(r, source, from, *to);
+}
+
+/* What was read through the mapping; from > to: nothing. */
+struct mapped_part {
+    size_t from, to;
+};
+
+/* Takes those pages out of memory if they have more than `least` bytes. */
+static void forget(const struct es_chunk_source *source, struct mapped_part *part, size_t least) {
+    if (part->from > part->to || part->to - part->from <= least)
+        return;
+    es_forget_pages(source->map, part->from / PAGE_MAX * PAGE_MAX, part->to);
+    *part = (struct mapped_part){SIZE_MAX, 0};
 }
 
 /* Returns false at an unusual event. */
@@ -252,13 +272,18 @@ void es_excerpt_read(struct es_chunk_reader *r, const struct es_chunk_source *so
                         .kept = &kept,
                         .first_position = x->first_position};
     bool is_usual = s.state != NULL;
+    struct mapped_part mapped = {SIZE_MAX, 0};
     for (size_t first = 0, end, to; is_usual && first < x->count && kept.len < LARGEST; first = end) {
         end = run_end(x, source, first);
         size_t one = offset_of(x, first), other = offset_of(x, end - 1);
         const unsigned char *base = load_run(r, source, MIN(one, other), MAX(one, other), &to);
         is_usual = base && sift_run(&s, x, first, end, base, to);
         keep_last(&s); /* while its bytes are there */
+        if (base && base == source->map)
+            mapped = (struct mapped_part){MIN(mapped.from, MIN(one, other)), MAX(mapped.to, to)};
+        forget(source, &mapped, LARGEST);
     }
+    forget(source, &mapped, 0);
     if (es_buffer_check(&kept) != 0)
         es_buffer_clear(&kept);
     x->kept = kept;

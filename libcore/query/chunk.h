@@ -29,6 +29,7 @@ struct es_chunk_source {
     int fd;
     const struct es_compressed *compressed; /* NULL: it is plain */
     size_t size;
+    unsigned char *map; /* of a plain segment, for scattered events; may be NULL */
 };
 
 /* The memory of one thread. {0} at first. */

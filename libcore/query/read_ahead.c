@@ -171,7 +171,7 @@ const struct es_chunk *es_read_ahead_take(struct es_read_ahead *a, const struct 
         return NULL;
     pthread_mutex_lock(&a->lock);
     if (a->source.size == 0)
-        a->source = (struct es_chunk_source){seg->fd, seg->is_compressed ? &seg->compressed : NULL, walk->size};
+        a->source = (struct es_chunk_source){seg->fd, seg->is_compressed ? &seg->compressed : NULL, walk->size, NULL};
     drop_before(a, walk->offset);
     if (!oldest(a) && a->next < walk->offset) {
         a->next = walk->offset;

@@ -210,7 +210,7 @@ static void add_job(struct es_excerpt_queue *q, const struct es_unread *u) {
     x->count = (size_t)MIN(events_per_excerpt(q->shared), q->left);
     uint64_t from = u->reverse ? u->from + q->left - x->count : u->to - q->left;
     if (es_view_places(u->view, u->slot, from, from + x->count, x->places, NULL) < 0 ||
-        (seg->is_compressed ? es_segment_map(u->view->db, u->view->seg, NULL) : seg->fd) < 0) {
+        (es_segment_map(u->view->db, u->view->seg, NULL) < 0 && (seg->is_compressed || seg->fd < 0))) {
         q->left = 0;
         return;
     }
@@ -218,7 +218,8 @@ static void add_job(struct es_excerpt_queue *q, const struct es_unread *u) {
         reverse_places(x);
     x->stream = u->stream;
     x->first_position = seg->header.first_position;
-    j->source = (struct es_chunk_source){seg->fd, seg->is_compressed ? &seg->compressed : NULL, (size_t)seg->size};
+    j->source = (struct es_chunk_source){seg->fd, seg->is_compressed ? &seg->compressed : NULL, (size_t)seg->size,
+                                         seg->is_compressed ? NULL : seg->map};
     j->left = q->left;
     q->left -= x->count;
     q->added++;

@@ -1,5 +1,9 @@
 #include "libcore/filter/native/builtin.h"
 
+#include "libcore/filter/native/required_text.h"
+
+#define REQUIRED_MIN 3u /* bytes; a shorter text rules out too few events */
+
 static const struct es_builtin builtins[] = {
     {"startswith", 1, .function = es_fn_startswith, .class = ES_BUILTIN_SEARCH},
     {"endswith", 1, .function = es_fn_endswith, .class = ES_BUILTIN_SEARCH},
@@ -79,12 +83,23 @@ static bool is_plain_text(struct esdb_text regex) {
     return regex.len > 0;
 }
 
-const struct es_builtin *es_builtin_for_test(struct esdb_text pattern, struct esdb_text flags) {
+/* Only jq can tell whether an input that has the required text matches. */
+static bool rule_out(struct es_run *r, struct es_value *v, const struct es_value *required) {
+    return es_fn_contains_text(r, v, required) && v->kind == ES_FALSE;
+}
+
+const struct es_builtin *es_builtin_for_test(struct es_value *pattern, struct esdb_text flags) {
     static const struct es_builtin exact = {"test", 1, .function = es_fn_contains_text, .class = ES_BUILTIN_SEARCH};
     static const struct es_builtin any_case = {"test", 1, .function = es_fn_contains_any_case};
-    if (!is_plain_text(pattern))
-        return NULL;
+    static const struct es_builtin partial = {"test", 1, .function = rule_out};
+    if (!is_plain_text(pattern->text)) {
+        struct esdb_text required = es_required_text(pattern->text);
+        if (flags.len > 0 || required.len < REQUIRED_MIN)
+            return NULL;
+        *pattern = es_value_of_text(required.at, required.len);
+        return &partial;
+    }
     if (flags.len == 0)
         return &exact;
-    return fmt_text_is(flags, "i") && es_character_count(pattern) == pattern.len ? &any_case : NULL;
+    return fmt_text_is(flags, "i") && es_character_count(pattern->text) == pattern->text.len ? &any_case : NULL;
 }

@@ -30,8 +30,9 @@ struct es_builtin {
 /* Returns a row of the table, or NULL. The name of a format includes its @. */
 const struct es_builtin *es_builtin_find(struct esdb_text name, unsigned arguments);
 
-/* Returns the row that does the work of test(pattern; flags). NULL: that takes a regular expression engine. */
-const struct es_builtin *es_builtin_for_test(struct esdb_text pattern, struct esdb_text flags);
+/* Returns the row that does the work of test(pattern; flags), or a part of it, and replaces the pattern by the argument of that
+ * row. NULL: every input takes a regular expression engine. */
+const struct es_builtin *es_builtin_for_test(struct es_value *pattern, struct esdb_text flags);
 
 /* strings.c */
 es_function es_fn_startswith, es_fn_endswith, es_fn_contains_text, es_fn_contains_any_case, es_fn_index_text;

@@ -39,7 +39,7 @@ static struct es_node *lower_test(struct es_lowering *l, enum es_node_kind kind,
         return es_lower_refuse(l);
     struct esdb_text flags = pattern->next ? pattern->next->value.text : FMT_TEXT("");
     pattern->next = NULL;
-    return call(l, es_builtin_for_test(pattern->value.text, flags), pattern);
+    return call(l, es_builtin_for_test(&pattern->value, flags), pattern);
 }
 
 static struct es_node *lower_in(struct es_lowering *l, enum es_node_kind kind, struct es_node *list) {

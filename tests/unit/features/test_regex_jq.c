@@ -2,6 +2,8 @@
  * SEED=N sets the seed, ROUNDS=N the amount of work, and LD_LIBRARY_PATH the version of libjq. */
 #include <jq.h>
 
+#include "libcore/filter/native/input.h"
+#include "libcore/filter/native/required_text.h"
 #include "tests/unit/libjq_leaks.h"
 #include "tests/unit/store_fixture.h"
 
@@ -228,6 +230,84 @@ static void what_is_in_doubt_is_left_to_libjq(void **state) {
     }
 }
 
+/* Returns for how many inputs the library alone has answered. */
+static unsigned compare_ruling_out(jq_state *jq, size_t number, const char *program) {
+    struct es_buffer text = {0}, lines = {0};
+    struct es_predicate *p = NULL;
+    unsigned answered = 0;
+
+    es_buffer_printf(&text, ".data | %s", program);
+    es_predicate_compile(es_buffer_text(&text), &p, NULL);
+    for (unsigned i = 0; p && i < TEXTS; i++) {
+        char *input = random_input();
+        struct esdb_event e = {.data = fmt_text(input)};
+        int verdict = es_jq_can_read_json(e.data) ? es_predicate_eval(p, &e) : ES_PREDICATE_ASK;
+
+        es_buffer_clear(&lines);
+        if (verdict != ES_PREDICATE_ASK) {
+            run_libjq(jq, number, input, &lines);
+            if (!fmt_text_is(es_buffer_text(&lines), verdict == ES_PREDICATE_YES ? "true\n" : "false\n"))
+                fail_msg("%s | %s\nlibjq: %.*s", input, program, (int)lines.len, lines.chars);
+            answered++;
+        }
+        free(input);
+    }
+    es_predicate_close(p);
+    es_buffer_release(&text);
+    es_buffer_release(&lines);
+    return answered;
+}
+
+static char *random_test(void) {
+    static const char *const parts[] = {"a", "aa", "aaa",   "ab",    "éa",    "ss ",       "ß",        "😀",    "b",
+                                        ".", "*",  "?",     "+",     "+?",    "{0}",       "{0,1}",    "{",    "{2,1}",
+                                        "(", ")",  "(a|b)", "(?:a)", "(?i)",  "|",         "^",        "$",    "\\\\b",
+                                        "[", "]",  "[a-b]", "[b-a]", "[^a-]", "[\\\\d-a]", "\\\\\\\\", "\\\\", "\\\\w"};
+    struct es_buffer b = {0};
+
+    es_buffer_add_string(&b, "test(\"");
+    for (uint64_t count = 2 + test_random() % 4; count > 0; count--)
+        es_buffer_add_string(&b, test_random() % 2 ? parts[test_random() % 8] : PICK(parts));
+    es_buffer_add_string(&b, "\")");
+    return es_buffer_take(&b);
+}
+
+static void only_texts_that_cannot_match_are_ruled_out(void **state) {
+    unsigned long rounds = getenv("ROUNDS") ? strtoul(getenv("ROUNDS"), NULL, 10) : DEFAULT_ROUNDS, answered = 0;
+
+    (void)state;
+    for (unsigned long round = 0; round < rounds; round++) {
+        char *programs[PROGRAMS];
+
+        for (size_t i = 0; i < PROGRAMS; i++)
+            programs[i] = random_test();
+        jq_state *jq = open_all((const char *const *)programs, PROGRAMS);
+
+        for (size_t i = 0; i < PROGRAMS; i++) {
+            answered += compare_ruling_out(jq, i, programs[i]);
+            free(programs[i]);
+        }
+        jq_teardown(&jq);
+    }
+    assert_true(answered > rounds * PROGRAMS * TEXTS / 8);
+}
+
+static void the_required_text_is_the_longest_certain_one(void **state) {
+    static const char *const rows[][2] = {
+        {"\" 50[0-9] ", "\" 50"}, {"^GET /api/\\d+", "GET /api/"},
+        {"colou?r", "colo"},      {"x(long|longer)yz", "yz"},
+        {"a\\.json$", ".json"},   {"caf\u00e9*", "caf"},
+        {"one|two", ""},          {"(?i)error", ""},
+        {"error[", ""},           {"error{2,1}", ""},
+        {"error)", ""},           {"error**", ""},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        if (!fmt_text_is(es_required_text(fmt_text(rows[i][0])), rows[i][1]))
+            fail_msg("%s", rows[i][0]);
+}
+
 static void the_library_runs_no_regular_expression(void **state) {
     struct es_predicate *p;
 
@@ -241,6 +321,8 @@ int main(void) {
         cmocka_unit_test(random_expressions_give_what_libjq_gives),
         cmocka_unit_test(usual_expressions_do_not_need_libjq),
         cmocka_unit_test(what_is_in_doubt_is_left_to_libjq),
+        cmocka_unit_test(only_texts_that_cannot_match_are_ruled_out),
+        cmocka_unit_test(the_required_text_is_the_longest_certain_one),
         cmocka_unit_test(the_library_runs_no_regular_expression),
     };
 
