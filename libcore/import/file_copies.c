@@ -134,8 +134,8 @@ static void take_over(struct es_look *look, struct es_file *f, struct es_file *c
  *   the file is        the current one was   so it is
  *   different          any                   the copy of a copytruncate, or a new file
  *   longer             written to since      the copy of a copytruncate
+ *   longer             not written since     its continuation, if both were fetched: a mirror keeps what was renamed
  *   shorter or equal   not written since     a copy, until it changes
-  *   longer             not written since     its continuation, if both were fetched: a mirror keeps what was renamed
  *   otherwise, if the common text is long    the shorter of the two is a copy
  *   otherwise                                a copy, or a file with only a greeting: it is imported, with a warning */
 static bool judge_beside_current(struct es_look *look, struct es_file *f, struct es_file *current) {

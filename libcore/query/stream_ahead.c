@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "libcore/os/memory_budget.h"
 #include "libcore/os/thread.h"
 #include "libcore/query/read_ahead.h"
 
@@ -114,10 +115,10 @@ struct es_stream_ahead *es_stream_ahead_new(const struct es_sieve *sieve, unsign
     return a;
 }
 
-/* Works with as many threads as can be had. */
+/* Works with as many threads as can be had. A limited address space is left to the merge, which maps segments. */
 static void begin(struct es_stream_ahead *a) {
     a->after = 0;
-    a->threads = es_read_ahead_threads(a->threads);
+    a->threads = es_address_space() == UINT64_MAX ? es_read_ahead_threads(a->threads) : 0;
     if (a->threads == 0 || !(a->workers = calloc(a->threads, sizeof *a->workers)))
         return;
     es_filter_literal(&a->sieve.filter, (struct esdb_text){a->sample.chars, a->sample.len}, &a->sieve.literal);

@@ -84,3 +84,11 @@ all_agree() {
     assert_equal "$(threads s-1)" 0
     run -2 esdb-read --all --threads 0
 }
+
+@test "threads for named streams leave a limited address space to the reader" {
+    [ -z "${SANITIZE:-}" ] || skip 'sanitizers do not start under this limit'
+    run_split bash -c "ulimit -v 100000 && esdb-read s-{0..49} --threads 8 --select '.data.note | strings | test(\"g.te\")' --count"
+    assert_equal "$stderr" ''
+    assert_equal "$status" 0
+    assert_equal "$output" "$(esdb-read --all --select '.data.note == "a gate"' --count)"
+}
