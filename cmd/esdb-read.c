@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cmd/common/cmd.h"
+#include "cmd/options/program_arguments.h"
 #include "cmd/output/pager.h"
 #include "cmd/process/served.h"
 #include "cmd/read/count_by.h"
@@ -42,6 +43,8 @@ static const struct cmd_tool tool = {
                 "    --select '.data.total > 1000'\n"
                 "# Sales per day and type\n"
                 "esdb-read 'orders-*' --count-by day,type --sum .data.total\n"
+                "# The median and the slowest request of every five minutes\n"
+                "esdb-read web --count-by 5min --percentile 50 .data.ms --max .data.ms\n"
                 "# The three hours in which a text log reported the most timeouts\n"
                 "esdb-read --all --grep timeout -i --log-time .data --count-by hour --top 3\n"
                 "# For a spreadsheet\n"
@@ -65,7 +68,8 @@ static const struct cmd_tool tool = {
         "--output csv and tsv print a header and rows. Text that a spreadsheet would run, like =1+1, gets an\n"
         "apostrophe, unless --exact is given. --fields also takes time, and paths like data.customer.\n"
         "--count-by also takes minute and week (ISO 8601).\n"
-        "A key and --sum may be jq expressions: --count-by 'day,.data | split(\" \")[8]'\n"
+        "Statistics such as --sum and --max can be repeated and combined, with or without --count-by.\n"
+        "Keys and statistics may be jq expressions: --count-by 'day,.data | split(\" \")[8]'\n"
         "\n"
         "The exit status is 4 if a stream does not exist, but 0 if a range or filter matches nothing.\n"
         "Events on which --select fails are counted on stderr, and the exit status is 8.\n"
@@ -86,7 +90,7 @@ struct answer {
     bool with_archive, no_pager;
     const char *where;     /* of archives; NULL: the folder of the store */
     esdb_archive *archive; /* NULL: none */
-    esdb_tally *tally;     /* --count-by; owned */
+    esdb_tally *tally;     /* --count-by and statistics; owned */
     struct cmd_progress progress;
     uint64_t end; /* of the store, for the progress; 0: none is shown */
     bool explains, explains_in_json;
@@ -97,20 +101,18 @@ struct answer {
 };
 
 static void check_count_by(struct answer *a) {
-    const char *keys = cmd_text("count-by"), *sum = cmd_text("sum");
+    const char *option = cmd_has("count-by") ? "--count-by" : "a statistic";
 
-    if (sum && !keys)
-        cmd_usage_error("--sum needs --count-by; for a single total, use esdb-fold --sum");
-    if (cmd_has("top") && !keys)
+    if (cmd_has("top") && !cmd_has("count-by"))
         cmd_usage_error("--top needs --count-by; for the first events, use -n");
-    if (!keys)
+    if (!cmd_prints_groups())
         return;
     if (a->any || a->count_only)
-        cmd_usage_error("--count-by cannot be used with --count or --any");
+        cmd_usage_error("%s cannot be used with --count or --any", option);
     if (cmd_has("fields") || !(cmd_output_is_json() || cmd_csv_is_chosen()))
-        cmd_usage_error(
-            "--count-by prints groups as json, csv or tsv: other formats, --fields and --jq cannot be used with it");
-    a->tally = cmd_count_by_begin(keys, sum);
+        cmd_usage_error("%s prints groups as json, csv or tsv: other formats, --fields and --jq cannot be used with it",
+                        option);
+    a->tally = cmd_count_by_begin();
     es_tally_keep_top(a->tally, cmd_number_in("top", 1, UINT32_MAX, 0));
     if (es_tally_has_period(a->tally))
         cmd_select_counts_by_period();

@@ -32,7 +32,7 @@ _esdb_value() {
     --action) echo stream/{read,append,delete} snapshot/{read,write} subscription/{read,consume,manage} store/read admin/{schema,link,erase,scavenge} ;;
     --name) _esdb_listed esdb-sub name "$cur" ;;
     --link) _esdb_listed esdb-link name "$cur" ;;
-    --count-by) echo 'type stream category minute hour day week month year' ;;
+    --count-by) echo 'type stream category second minute hour day week month year' ;;
     --from) [ "$tool" = esdb-tail ] && echo 'start end' ;;
     *) case $argument in
         STORE) compgen -W "$(_esdb_store_names)" -- "$cur"; compgen -d -- "$cur" ;;

@@ -87,7 +87,7 @@ if not set -q __esdb_completed
             case --ack
                 echo auto stdin
             case --count-by
-                echo type stream category minute hour day week month year
+                echo type stream category second minute hour day week month year
             case --compress
                 echo lz4 zstd
             case --explain

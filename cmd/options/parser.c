@@ -268,7 +268,8 @@ static bool asks_for_version(const struct cmd_args *args, int answer) {
 /* Returns the value of the option that was just parsed. The two words of --arg NAME VALUE are joined as NAME=VALUE. The form
  * --arg=NAME=VALUE, which the server uses, never takes another word. */
 static const char *take_value(const struct cmd_args *args, const struct es_option *o) {
-    bool has_two_words = optarg && fmt_begins(o->argument, "NAME ") && optarg == args->argv[optind - 1];
+    bool has_two_words = optarg && (fmt_begins(o->argument, "NAME ") || fmt_begins(o->argument, "N ")) &&
+                         optarg == args->argv[optind - 1];
 
     if (!has_two_words)
         return optarg;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "cmd/process/served.h"
+#include "libcore/options/read_options.h"
 
 static struct es_buffer arguments; /* for as long as the process runs */
 
@@ -30,9 +31,16 @@ static void take_argument(const struct cmd_given *g) {
         cmd_usage_error("%s: a reducer has its own $event and $state; choose another name", g->option);
 }
 
+bool cmd_prints_groups(void) {
+    for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next)
+        if (es_option_makes_groups(g->row))
+            return true;
+    return false;
+}
+
 void cmd_take_program_arguments(void) {
     struct cmd_given *first = cmd_command_line()->given;
-    bool has_program = cmd_was_given("count-by"); /* which binds its expressions itself */
+    bool has_program = cmd_prints_groups(); /* whose expressions count_by.c binds */
 
     for (const struct cmd_given *g = first; g; g = g->next)
         if (g->row->id == ES_OPT_ARG || g->row->id == ES_OPT_ARGJSON)

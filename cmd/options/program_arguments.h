@@ -12,4 +12,7 @@ void cmd_take_program_arguments(void);
 /* Makes the program, with its arguments, the value of `g`, which owns it, and returns that. Warns if it reads the environment. */
 char *cmd_bind_program(struct cmd_given *g, const char *program);
 
+/* Returns whether esdb-read was given --count-by or a statistic. */
+bool cmd_prints_groups(void);
+
 #endif

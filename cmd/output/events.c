@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "cmd/config/config.h"
+#include "cmd/options/program_arguments.h"
 #include "cmd/options/store.h"
 #include "cmd/output/cloudevents.h"
 #include "cmd/output/text_table.h"
@@ -95,7 +96,7 @@ static bool has_field(struct esdb_text name) {
 bool cmd_output_names_time(void) {
     if (has_fields)
         return has_field(FMT_TEXT("time"));
-    if (cmd_was_given("count") || cmd_was_given("count-by") || cmd_was_given("any"))
+    if (cmd_was_given("count") || cmd_prints_groups() || cmd_was_given("any"))
         return false;
     return cmd_transform_wanted() || format == ES_OUTPUT_TABLE || format == FOR_PEOPLE || cmd_csv_is_chosen();
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cmd/options/parser.h"
+#include "cmd/options/program_arguments.h"
 #include "cmd/output/transform.h"
 #include "libcore/options/common_options.h"
 
@@ -62,7 +63,7 @@ void cmd_transform_begin(void) {
     struct esdb_error err = {0};
     int rc;
 
-    if (timeout_ms > 0 && !program)
+    if (timeout_ms > 0 && !program && !cmd_prints_groups())
         cmd_usage_error("--jq-timeout needs --jq or --jq-file");
     if (!program && cmd_output_is_raw())
         cmd_usage_error("-R needs --jq or --jq-file");

@@ -10,26 +10,64 @@
 #include "format/text/json_path.h"
 #include "libcore/fold/tally.h"
 #include "libcore/ops/scanning.h"
+#include "libcore/options/read_options.h"
 
-static esdb_jq *jq; /* NULL: neither a key nor the sum is an expression */
+static esdb_jq *jq; /* NULL: no key or statistic is an expression */
 
-static void open_jq(const char *program) {
+static void open_jq(const char *program, uint64_t timeout_ms) {
+    struct esdb_jq_options o = {.timeout_ms = (uint32_t)timeout_ms, .timeout_option = "--jq-timeout"};
     struct esdb_error err = {0};
-    int rc = esdb_jq_open(fmt_text(program), &(struct esdb_jq_options){0}, &jq, &err);
+    int rc = esdb_jq_open(fmt_text(program), &o, &jq, &err);
 
     if (rc != 0)
         exit(cmd_finish(cmd_report(rc, &err)));
 }
 
-static esdb_tally *open_tally(const char *keys, const char *sum) {
+static bool is_statistic(const struct cmd_given *g) {
+    return es_option_makes_groups(g->row) && strcmp(g->row->name, "count-by") != 0;
+}
+
+/* The value of --percentile is N=PATH. */
+static struct es_tally_wanted statistic_of(const struct cmd_given *g) {
+    const char *equals = strchr(g->value, '=');
+
+    if (strcmp(g->row->name, "percentile") != 0)
+        return (struct es_tally_wanted){.aggregate = g->row->name, .text = fmt_text(g->value)};
+    if (!equals)
+        cmd_usage_error("--percentile needs two arguments: --percentile N PATH");
+    return (struct es_tally_wanted){g->row->name, {g->value, (size_t)(equals - g->value)}, fmt_text(equals + 1)};
+}
+
+/* Exits with a message that names the option if its part of the request is invalid. */
+static void check_request(const char *option, const struct es_tally_request *r) {
+    struct esdb_error err = {0};
+    esdb_tally *t = NULL;
+    int rc = es_tally_open_with_jq(r, &t, &err);
+
+    esdb_tally_close(t);
+    if (rc == ESDB_EUSAGE)
+        cmd_usage_error("--%s: %s", option, err.text);
+}
+
+static esdb_tally *open_tally(void) {
+    struct es_tally_request r = {.keys = fmt_text(cmd_text("count-by"))};
     struct esdb_error err = {0};
     static esdb_tally *t; /* stays reachable at a usage error */
 
-    if (es_tally_open_with_jq(fmt_text(keys), fmt_text(sum), &t, &err) != 0)
-        cmd_usage_error("%s: %s",
-                        sum && es_tally_open_with_jq(fmt_text(keys), fmt_text(NULL), &t, NULL) == 0 ? "--sum"
-                                                                                                    : "--count-by",
-                        err.text);
+    check_request("count-by", &r);
+    for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next) {
+        if (!is_statistic(g))
+            continue;
+        if (r.statistics == ES_TALLY_STATISTICS_MAX)
+            cmd_usage_error("there are more than %u statistics", ES_TALLY_STATISTICS_MAX);
+        r.statistic[r.statistics++] = statistic_of(g);
+        check_request(g->row->name, &(struct es_tally_request){.statistic = {statistic_of(g)}, .statistics = 1});
+    }
+
+    int rc = es_tally_open_with_jq(&r, &t, &err);
+
+    if (rc != 0)
+        exit(cmd_finish(cmd_report(rc, &err)));
     return t;
 }
 
@@ -51,24 +89,35 @@ static void bind_keys(struct cmd_given *g, const esdb_tally *t) {
     g->value = cmd_buffer_text(&keys).at; /* which now owns it */
 }
 
+static void bind_statistic(struct cmd_given *g) {
+    const char *given = g->value, *program = statistic_of(g).text.at;
+    char *bound = cmd_bind_program(g, program);
+    struct es_buffer value = {0};
+
+    es_buffer_printf(&value, "%.*s%s%c", (int)(program - given), given, bound, '\0');
+    free(bound);
+    g->value = cmd_buffer_text(&value).at; /* which now owns it */
+}
+
 /* Writes the values of --arg into the expressions of the command line, because that is what a server receives. */
 static void bind_expressions(const esdb_tally *t) {
     for (struct cmd_given *g = cmd_command_line()->given; g; g = g->next)
         if (g == cmd_last("count-by"))
             bind_keys(g, t);
-        else if (g == cmd_last("sum"))
-            cmd_bind_program(g, g->value);
+        else if (is_statistic(g))
+            bind_statistic(g);
 }
 
-esdb_tally *cmd_count_by_begin(const char *keys, const char *sum) {
-    esdb_tally *t = open_tally(keys, sum);
+esdb_tally *cmd_count_by_begin(void) {
+    uint64_t timeout_ms = cmd_milliseconds_in("jq-timeout", 1, 86400000, 0, "from 1ms to 24h");
+    esdb_tally *t = open_tally();
 
     if (!es_tally_jq_program(t))
         return t;
     bind_expressions(t);
     esdb_tally_close(t);
-    t = open_tally(cmd_text("count-by"), cmd_text("sum"));
-    open_jq(es_tally_jq_program(t));
+    t = open_tally();
+    open_jq(es_tally_jq_program(t), timeout_ms);
     return t;
 }
 
@@ -107,13 +156,13 @@ static int report_failures(void) {
     if (failures.count == 0)
         return 0;
     cmd_out_flush(cmd_stdout());
-    cmd_message("--count-by: left out %" PRIu64 " event%s on which an expression failed (first at position %" PRIu64
-                ": %s)",
-                failures.count, failures.count == 1 ? "" : "s", failures.position, failures.text);
+    cmd_message("%sleft out %" PRIu64 " event%s on which an expression failed (first at position %" PRIu64 ": %s)",
+                cmd_has("count-by") ? "--count-by: " : "", failures.count, failures.count == 1 ? "" : "s",
+                failures.position, failures.text);
     return ES_EXIT_INVALID;
 }
 
-/* Prints count and sum first, like uniq -c, because keys may be long. */
+/* Prints the count and the statistics first, like uniq -c, because keys may be long. */
 static void print_aligned(struct cmd_out *out, const esdb_tally *t, const struct esdb_tally_group *g) {
     struct cmd_table_column columns[CMD_TABLE_COLUMNS_MAX] = {{.title = "count", .is_number = true}};
     struct esdb_text texts[CMD_TABLE_COLUMNS_MAX];
@@ -121,9 +170,9 @@ static void print_aligned(struct cmd_out *out, const esdb_tally *t, const struct
     int n = 1;
 
     texts[0] = (struct esdb_text){count, (size_t)(es_number_print(count, g->count) - count)};
-    if (g->sum.at) {
-        columns[n] = (struct cmd_table_column){.title = "sum", .is_number = true};
-        texts[n++] = g->sum;
+    for (size_t i = 0; es_tally_result(t, i).at; i++, n++) {
+        columns[n] = (struct cmd_table_column){.title = es_tally_column(t, g->parts + 1 + i), .is_number = true};
+        texts[n] = es_tally_result(t, i);
     }
     for (size_t i = 0; i < g->parts; i++, n++) {
         columns[n] = (struct cmd_table_column){.title = es_tally_column(t, i)};
@@ -138,9 +187,6 @@ static void name_columns(const esdb_tally *t) {
     cmd_csv_clear_header();
     for (size_t i = 0; (name = es_tally_column(t, i)) != NULL; i++)
         cmd_csv_add_column(fmt_text(name));
-    cmd_csv_add_column(FMT_TEXT("count"));
-    if (cmd_has("sum"))
-        cmd_csv_add_column(FMT_TEXT("sum"));
 }
 
 /* Takes the values from the JSON, which knows their types. */
@@ -167,7 +213,7 @@ int cmd_count_by_print(esdb_tally *t) {
     while ((rc = esdb_tally_next(t, &g, &err)) == 0 && !out->failed)
         if (cmd_csv_is_chosen())
             print_csv(&g);
-        else if (cmd_output_is_for_people())
+        else if (cmd_output_is_for_people() && !es_tally_column(t, CMD_TABLE_COLUMNS_MAX))
             print_aligned(out, t, &g);
         else
             cmd_print_lines(out, g.json);

@@ -1,11 +1,11 @@
-/* count_by.h: --count-by: counts events by key. */
+/* count_by.h: --count-by and the statistics, such as --sum. */
 #ifndef CMD_READ_COUNT_BY_H
 #define CMD_READ_COUNT_BY_H
 
 #include "cmd/common/cmd.h"
 
-/* keys and sum as es_tally_open_with_jq takes them; sum NULL: none. Exits 2 when they cannot be used. */
-esdb_tally *cmd_count_by_begin(const char *keys, const char *sum);
+/* Opens the tally that the command line asks for. Exits 2 when a key or a statistic cannot be used. */
+esdb_tally *cmd_count_by_begin(void);
 
 /* Counts the event that the cursor has just returned. 0 or an error code. */
 int cmd_count_by_add(esdb_tally *t, const esdb_cursor *cursor, const struct esdb_event *e, struct esdb_error *err);

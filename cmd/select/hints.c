@@ -163,7 +163,7 @@ void cmd_hint_at_text_data(const struct esdb_event *e) {
     struct es_value data;
     struct es_path path;
 
-    if (!strstr(cmd_text("count-by"), ".data.") || !are_hints_wanted())
+    if (!cmd_has("count-by") || !strstr(cmd_text("count-by"), ".data.") || !are_hints_wanted())
         return;
     if (es_path_parse(FMT_TEXT(".data"), &path, NULL) == 0 && es_path_find(&path, e, &data) && data.kind == ES_STRING)
         cmd_message("hint: the data of the first event is text, which has no members; to count by its first word, "

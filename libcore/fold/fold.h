@@ -22,13 +22,10 @@
 struct es_predicate;
 struct es_stream_filter;
 
-/* tally.c: what finds the key and the summand of events in other threads; and esdb_tally_add() for its result, which
- * returns false, and counts nothing, if it needs the event itself. */
+/* tally.c: what finds the key and the values of events in other threads; and esdb_tally_add() for its result, which may be
+ * empty. */
 struct es_preparer es_tally_preparer(const esdb_tally *t);
-bool es_tally_add_prepared(esdb_tally *t, struct esdb_text prepared);
-
-/* For es_tally_column(). */
-const char *es_tally_key_name(const esdb_tally *t, size_t i);
+int es_tally_add_prepared(esdb_tally *t, const struct esdb_event *e, struct esdb_text prepared, struct esdb_error *err);
 
 /* Adds the number at the path, plain or tagged ({"$sum": N}); ignores a missing value or null. ESDB_EINVALID: it is something
  * else, or the sum does not fit. text: the path's. */

@@ -1,4 +1,5 @@
-/* tally.c: counts events by key (esdb_tally), in one pass, with a hash table of the groups. tally_values.c finds the keys. */
+/* tally.c: counts events by key (esdb_tally), in one pass, with a hash table of the groups. tally_values.c finds the keys,
+ * and tally_aggregates.c computes the statistics. */
 #include "libcore/fold/tally.h"
 
 #include <assert.h>
@@ -14,54 +15,63 @@
 #include "libcore/os/c_locale.h"
 #include "libcore/os/memory_budget.h"
 
-#define SIZE_MAX_BYTES (256u << 20) /* memory for groups: about 3 million */
 #define DEFERRED_BYTES (384u << 10) /* some thousand events, so that waiting for jq costs little */
 
 /* Events with the same key. */
 struct group {
     uint64_t count;
-    size_t at; /* of its key in `keys` */
-    uint32_t len;
-    struct es_decimal sum;
+    uint32_t at;     /* of its key in `keys` */
+    uint32_t number; /* in the order of creation, which is that of the states */
 };
 
 struct esdb_tally {
     struct es_tally_plan plan;
     struct es_tally_cache cache;
-    char sum_digits[ES_DECIMAL_ROOM]; /* of the last result */
-    uint64_t top;                     /* 0: all groups */
-    struct es_buffer current;         /* the values or the key of one event */
-    struct es_buffer deferred;        /* the values of events, from the first that needs jq */
-    struct es_buffer keys, line;
+    struct es_tally_pool pool;
+    struct es_buffer states;   /* for each group, one for each statistic */
+    size_t first_sum;          /* its number among the statistics; their count if there is none */
+    uint64_t top;              /* 0: all groups */
+    struct es_buffer current;  /* the values or the key of one event */
+    struct es_buffer deferred; /* the values of events, from the first that needs jq */
+    struct es_buffer inputs;   /* of one event that needed jq */
+    struct es_buffer keys, line, results;
     struct es_buffer groups;
     struct group *group; /* the contents of that */
     size_t count, next;
     struct es_hash_index by_key;
     struct esdb_text names[ES_TALLY_PARTS_MAX], values[ES_TALLY_PARTS_MAX];
+    struct esdb_text result[ES_TALLY_STATISTICS_MAX]; /* in `results` */
 };
+
+static union es_tally_state *state_of(const esdb_tally *t, const struct group *g, size_t statistic) {
+    assert(statistic < t->plan.statistics);
+    return (union es_tally_state *)(void *)t->states.at + g->number * t->plan.statistics + statistic;
+}
 
 /* ---- opening ---- */
 
-static int open_tally(struct esdb_text keys, struct esdb_text sum, bool allows_jq, esdb_tally **out,
-                      struct esdb_error *err) {
+static int open_tally(const struct es_tally_request *r, bool allows_jq, esdb_tally **out, struct esdb_error *err) {
     esdb_tally *t = calloc(1, sizeof *t);
     if (!t)
         return es_fail(err, -ENOMEM, "tally");
-    int rc = es_tally_plan_init(&t->plan, keys, sum, allows_jq, err);
+    int rc = es_tally_plan_init(&t->plan, r, allows_jq, err);
     if (rc < 0) {
         esdb_tally_close(t);
         return rc;
     }
+    while (t->first_sum < r->statistics && strcmp(r->statistic[t->first_sum].aggregate, "sum") != 0)
+        t->first_sum++;
     *out = t;
     return 0;
 }
 
 int esdb_tally_open(struct esdb_text keys, struct esdb_text sum, esdb_tally **out, struct esdb_error *err) {
-    return open_tally(keys, sum, false, out, err);
+    struct es_tally_request r = {keys.at ? keys : FMT_TEXT(""), {{.aggregate = "sum", .text = sum}}, sum.at != NULL};
+    return open_tally(&r, false, out, err);
 }
 
-int es_tally_open_with_jq(struct esdb_text keys, struct esdb_text sum, esdb_tally **out, struct esdb_error *err) {
-    return open_tally(keys, sum, true, out, err);
+int es_tally_open_with_jq(const struct es_tally_request *r, esdb_tally **out, struct esdb_error *err) {
+    return open_tally(r, true, out, err);
 }
 
 struct esdb_text es_tally_key_text(const esdb_tally *t, size_t i) {
@@ -75,7 +85,14 @@ const char *es_tally_jq_program(const esdb_tally *t) {
 void esdb_tally_close(esdb_tally *t) {
     if (!t)
         return;
+    for (size_t i = 0; i < t->plan.statistics; i++)
+        for (size_t n = 0; n < t->count && t->plan.statistic[i].aggregate->release; n++)
+            t->plan.statistic[i].aggregate->release(state_of(t, &t->group[n], i));
     es_tally_plan_release(&t->plan);
+    es_tally_pool_release(&t->pool);
+    es_buffer_release(&t->states);
+    es_buffer_release(&t->inputs);
+    es_buffer_release(&t->results);
     es_buffer_release(&t->deferred);
     es_buffer_release(&t->current);
     es_buffer_release(&t->keys);
@@ -102,43 +119,85 @@ void es_tally_keep_top(esdb_tally *t, uint64_t count) {
 
 /* ---- counting ---- */
 
+/* Parts have their lengths, so no key is the beginning of another. */
 static bool has_group(const esdb_tally *t, struct es_tally_key key, uint32_t *n) {
     for (uint32_t at = key.hash; es_hash_index_next(&t->by_key, key.hash, &at, n);)
-        if (fmt_text_equal((struct esdb_text){t->keys.chars + t->group[*n].at, t->group[*n].len}, key.bytes))
+        if (key.bytes.len <= t->keys.len - t->group[*n].at &&
+            memcmp(t->keys.at + t->group[*n].at, key.bytes.at, key.bytes.len) == 0)
             return true;
     return false;
+}
+
+static int refuse_size(const esdb_tally *t, struct esdb_error *err) {
+    if (t->pool.size > 2 * (t->keys.len + t->groups.len + t->states.len))
+        return es_fail(
+            err, ESDB_EUSAGE,
+            "too many different values: exact statistics need more than %u MiB; use fewer statistics, rounded "
+            "values or fewer events",
+            ES_TALLY_SIZE_MAX >> 20);
+    return es_fail(err, ESDB_EUSAGE, "too many different keys: %zu take %u MiB; use a coarser key or fewer events",
+                   t->count, ES_TALLY_SIZE_MAX >> 20);
 }
 
 /* Finds or adds the group of a key. */
 static int find_group(esdb_tally *t, struct es_tally_key key, uint32_t *n, struct esdb_error *err) {
     if (has_group(t, key, n))
         return 0;
-    if (t->keys.len + key.bytes.len + (t->count + 1) * sizeof(struct group) > SIZE_MAX_BYTES)
-        return es_fail(err, ESDB_EUSAGE, "too many different keys: %zu take %u MiB; use a coarser key or fewer events",
-                       t->count, SIZE_MAX_BYTES >> 20);
-    struct group g = {.at = t->keys.len, .len = (uint32_t)key.bytes.len};
-    if (es_hash_index_reserve(&t->by_key) < 0 || es_buffer_add(&t->keys, key.bytes.at, key.bytes.len) < 0 ||
-        es_buffer_add(&t->groups, &g, sizeof g) < 0)
+    struct group g = {.at = (uint32_t)t->keys.len, .number = (uint32_t)t->count};
+    size_t states_size = t->plan.statistics * sizeof(union es_tally_state);
+    if (!es_tally_pool_grants(&t->pool, key.bytes.len + sizeof g + states_size))
+        return refuse_size(t, err);
+    if (es_hash_index_reserve(&t->by_key) < 0 || es_buffer_reserve(&t->states, states_size + 1) < 0 ||
+        es_buffer_reserve(&t->keys, key.bytes.len + 1) < 0 || es_buffer_add(&t->groups, &g, sizeof g) < 0)
         return es_fail(err, -ENOMEM, "tally");
+    es_buffer_add_text(&t->keys, key.bytes);
+    memset(t->states.at + t->states.len, 0, states_size);
+    t->states.len += states_size;
     t->group = (struct group *)(void *)t->groups.at;
     *n = (uint32_t)t->count++;
     es_hash_index_add(&t->by_key, key.hash, *n);
     return 0;
 }
 
+static int take_inputs(esdb_tally *t, const struct group *g, uint64_t position, struct esdb_text inputs,
+                       struct esdb_error *err) {
+    for (const unsigned char *at = (const unsigned char *)inputs.at;
+         inputs.len > 0 && (const char *)at < inputs.at + inputs.len;) {
+        size_t i = *at++;
+        struct es_tally_input in = {.position = position, .owner = (uint32_t)(g->number * t->plan.statistics + i)};
+        in.bytes = es_tally_next_part(&at, &in.kind);
+        int rc = t->plan.statistic[i].aggregate->take(state_of(t, g, i), &in, &t->pool);
+        if (rc == -ERANGE)
+            return es_tally_fail_at(position, "the sum has too many digits", err);
+        if (rc < 0)
+            return rc == -E2BIG ? refuse_size(t, err) : es_fail(err, rc, "tally");
+    }
+    return 0;
+}
+
+static int count_values(esdb_tally *t, uint64_t position, struct esdb_text inputs, struct esdb_text keys,
+                        struct esdb_error *err) {
+    while (keys.len > 0) {
+        uint32_t n = 0;
+        int rc = find_group(t, es_tally_next_key(&keys), &n, err);
+        if (rc == 0)
+            rc = take_inputs(t, &t->group[n], position, inputs, err);
+        if (rc < 0)
+            return rc;
+        t->group[n].count++;
+    }
+    return 0;
+}
+
+int es_tally_add_prepared(esdb_tally *t, const struct esdb_event *e, struct esdb_text prepared,
+                          struct esdb_error *err) {
+    bool needs_jq;
+    assert(!es_tally_jq_program(t));
+    return es_tally_add_or_defer(t, e, prepared, &needs_jq, err);
+}
+
 int esdb_tally_add(esdb_tally *t, const struct esdb_event *e, struct esdb_error *err) {
-    es_buffer_clear(&t->current);
-    int rc = es_tally_put_key(&t->plan, &t->cache, e, &t->current);
-    if (rc < 0)
-        return es_fail(err, rc, "tally");
-    struct esdb_text keys = es_buffer_text(&t->current);
-    uint32_t n = 0;
-    rc = find_group(t, es_tally_next_key(&keys), &n, err);
-    if (rc < 0)
-        return rc;
-    struct group *g = &t->group[n];
-    g->count++;
-    return es_tally_sum_path(&t->plan, e, &g->sum, err);
+    return es_tally_add_prepared(t, e, (struct esdb_text){0}, err);
 }
 
 static void prepare(const void *plan, void *cache, const struct esdb_event *e, struct es_buffer *out) {
@@ -149,23 +208,17 @@ struct es_preparer es_tally_preparer(const esdb_tally *t) {
     return (struct es_preparer){prepare, &t->plan, sizeof t->cache};
 }
 
-bool es_tally_add_prepared(esdb_tally *t, struct esdb_text prepared) {
-    struct esdb_text keys;
-    uint32_t n;
-    assert(!es_tally_jq_program(t));
-    if (prepared.len == 0)
-        return false;
-    struct es_tally_values v = es_tally_next_values(&prepared, &keys);
-    if (!has_group(t, es_tally_next_key(&keys), &n) || !es_decimal_add(&t->group[n].sum, &v.summand))
-        return false;
-    t->group[n].count++;
-    return true;
-}
-
 /* ---- results ---- */
 
-const char *es_tally_key_name(const esdb_tally *t, size_t i) {
-    return i < t->plan.parts ? t->plan.part[i].name : NULL;
+const char *es_tally_column(const esdb_tally *t, size_t i) {
+    if (i <= t->plan.parts)
+        return i < t->plan.parts ? t->plan.part[i].name : "count";
+    i -= t->plan.parts + 1;
+    return i < t->plan.statistics ? t->plan.statistic[i].name : NULL;
+}
+
+struct esdb_text es_tally_result(const esdb_tally *t, size_t i) {
+    return i < t->plan.statistics ? t->result[i] : (struct esdb_text){NULL, 0};
 }
 
 static double number(struct esdb_text json, char kind) {
@@ -194,15 +247,46 @@ static int order(const void *a, const void *b, void *context) {
     return 0;
 }
 
+/* Sums that agree in 37 digits are equal here. */
+static struct es_decimal size_of(const esdb_tally *t, const struct group *g) {
+    if (t->first_sum == t->plan.statistics)
+        return (struct es_decimal){g->count, 0};
+    const struct es_long_sum *sum = &state_of(t, g, t->first_sum)->sum;
+    return sum->limbs ? es_long_sum_divide(sum, 1, ES_DECIMAL_DIGITS - 1) : sum->value;
+}
+
 static int largest_first(const void *a, const void *b, void *context) {
-    const esdb_tally *t = context;
-    const struct group *x = a, *y = b;
-    int by_size =
-        t->plan.sum_text.at ? es_decimal_compare(&y->sum, &x->sum) : (y->count > x->count) - (y->count < x->count);
+    struct es_decimal x = size_of(context, a), y = size_of(context, b);
+    int by_size = es_decimal_compare(&y, &x);
     return by_size != 0 ? by_size : order(a, b, context);
 }
 
-static int put_line(esdb_tally *t, const struct group *g, struct esdb_text sum) {
+static void put_column(struct es_buffer *line, const char *name, int kind, struct esdb_text value) {
+    if (kind == 's')
+        es_put_text(line, name, value);
+    else
+        es_put_json(line, name, value);
+}
+
+static int put_statistics(esdb_tally *t, const struct group *g) {
+    es_buffer_clear(&t->results);
+    if (es_buffer_reserve(&t->results, 1) < 0) /* so that an empty text is not absent */
+        return -ENOMEM;
+    for (size_t i = 0; i < t->plan.statistics; i++) {
+        const struct es_tally_statistic *s = &t->plan.statistic[i];
+        size_t begin = t->results.len;
+        int kind = s->aggregate->print(state_of(t, g, i), s->rank, &t->pool, &t->results);
+        if (kind < 0)
+            return kind;
+        t->result[i].len = t->results.len - begin;
+        put_column(&t->line, s->name, kind, (struct esdb_text){t->results.chars + begin, t->result[i].len});
+    }
+    for (size_t i = 0, begin = 0; i < t->plan.statistics; begin += t->result[i++].len)
+        t->result[i].at = t->results.chars + begin; /* only now, as the buffer may have moved */
+    return 0;
+}
+
+static int put_line(esdb_tally *t, const struct group *g) {
     const unsigned char *at = t->keys.at + g->at;
     char kind;
     es_buffer_clear(&t->line);
@@ -210,19 +294,20 @@ static int put_line(esdb_tally *t, const struct group *g, struct esdb_text sum) 
     for (size_t i = 0; i < t->plan.parts; i++) {
         t->names[i] = fmt_text(t->plan.part[i].name);
         t->values[i] = es_tally_next_part(&at, &kind);
-        if (kind == 's')
-            es_put_text(&t->line, t->plan.part[i].name, t->values[i]);
-        else
-            es_put_json(&t->line, t->plan.part[i].name, t->values[i]);
+        put_column(&t->line, t->plan.part[i].name, kind, t->values[i]);
     }
     es_put_number(&t->line, "count", g->count);
-    if (t->plan.sum_text.at)
-        es_put_json(&t->line, "sum", sum);
+    if (put_statistics(t, g) < 0)
+        return -ENOMEM;
     es_buffer_add_string(&t->line, "}\n");
     return es_buffer_check(&t->line);
 }
 
 int esdb_tally_next(esdb_tally *t, struct esdb_tally_group *out, struct esdb_error *err) {
+    uint32_t n;
+    int rc = t->plan.parts == 0 && t->count == 0 ? find_group(t, (struct es_tally_key){FMT_TEXT(""), 0}, &n, err) : 0;
+    if (rc < 0)
+        return rc;
     if (t->next == 0 && t->count > 1) {
         if (!es_sort(t->group, t->count, sizeof *t->group, t->top > 0 ? largest_first : order, t))
             return es_fail(err, -ENOMEM, "sorting the groups");
@@ -231,39 +316,19 @@ int esdb_tally_next(esdb_tally *t, struct esdb_tally_group *out, struct esdb_err
     if (t->next == t->count || (t->top > 0 && t->next == t->top))
         return ESDB_END;
     const struct group *g = &t->group[t->next];
-    struct esdb_text sum = {0};
-    if (t->plan.sum_text.at)
-        sum = (struct esdb_text){t->sum_digits, es_decimal_print(&g->sum, t->sum_digits)};
-    if (put_line(t, g, sum) < 0)
+    if (put_line(t, g) < 0)
         return es_fail(err, -ENOMEM, "tally");
     t->next++;
     *out = (struct esdb_tally_group){.names = t->names,
                                      .values = t->values,
                                      .parts = t->plan.parts,
                                      .count = g->count,
-                                     .sum = sum,
+                                     .sum = es_tally_result(t, t->first_sum),
                                      .json = es_buffer_text(&t->line)};
     return 0;
 }
 
 /* ---- counting with jq expressions ---- */
-
-static int fail_at(const struct es_tally_values *v, const char *why, struct esdb_error *err) {
-    return es_fail(err, ESDB_EINVALID, "position %llu: %s", (unsigned long long)v->position, why);
-}
-
-static int count_values(esdb_tally *t, const struct es_tally_values *v, struct esdb_text keys, struct esdb_error *err) {
-    while (keys.len > 0) {
-        uint32_t n = 0;
-        int rc = find_group(t, es_tally_next_key(&keys), &n, err);
-        if (rc < 0)
-            return rc;
-        t->group[n].count++;
-        if (!es_decimal_add(&t->group[n].sum, &v->summand))
-            return fail_at(v, "the sum has too many digits", err);
-    }
-    return 0;
-}
 
 /* An event waits behind those that need jq, because the order decides where a sum overflows. */
 int es_tally_add_or_defer(esdb_tally *t, const struct esdb_event *e, struct esdb_text prepared, bool *needs_jq,
@@ -275,11 +340,11 @@ int es_tally_add_or_defer(esdb_tally *t, const struct esdb_event *e, struct esdb
             return rc;
         prepared = es_buffer_text(&t->current);
     }
-    struct esdb_text keys, rest = prepared;
-    struct es_tally_values v = es_tally_next_values(&rest, &keys);
+    struct esdb_text inputs, keys, rest = prepared;
+    struct es_tally_values v = es_tally_next_values(&rest, &inputs, &keys);
     *needs_jq = v.needs_jq;
     if (!v.needs_jq && t->deferred.len == 0)
-        return count_values(t, &v, keys, err);
+        return count_values(t, v.position, inputs, keys, err);
     return es_buffer_add_text(&t->deferred, prepared) < 0 ? es_fail(err, -ENOMEM, "tally") : 0;
 }
 
@@ -300,21 +365,23 @@ static bool take_result(struct esdb_text *lines, uint64_t position, struct esdb_
     return true;
 }
 
-static int count_result(esdb_tally *t, struct es_tally_values v, struct esdb_text keys, struct esdb_text line,
-                        struct esdb_error *err) {
-    struct esdb_text key = es_tally_next_key(&keys).bytes, objects, object;
-    const char *wrong = es_tally_read_result(line, &v.summand, &objects);
+static int count_result(esdb_tally *t, uint64_t position, struct esdb_text inputs, struct esdb_text keys,
+                        struct esdb_text line, struct esdb_error *err) {
+    struct esdb_text key = es_tally_next_key(&keys).bytes, objects = {0}, object;
     struct fmt_json_walk w;
-    int rc = 0;
-    if (wrong)
-        return fail_at(&v, wrong, err);
+    es_buffer_clear(&t->inputs);
+    if (es_buffer_add_text(&t->inputs, inputs) < 0)
+        return es_fail(err, -ENOMEM, "tally");
+    int rc = es_tally_read_result(&t->plan, position, line, &t->inputs, &objects, err);
+    if (rc < 0)
+        return rc;
     for (fmt_json_walk_init(&w, objects); rc == 0 && fmt_json_element(&w, &object);) {
         if (*object.at != '{')
-            return fail_at(&v, ES_TALLY_UNMATCHED, err);
+            return es_tally_fail_at(position, ES_TALLY_UNMATCHED, err);
         es_buffer_clear(&t->current);
         if (es_tally_complete_key(&t->plan, key, object, &t->current) < 0)
             return es_fail(err, -ENOMEM, "tally");
-        rc = count_values(t, &v, es_buffer_text(&t->current), err);
+        rc = count_values(t, position, es_buffer_text(&t->inputs), es_buffer_text(&t->current), err);
     }
     return rc;
 }
@@ -322,12 +389,12 @@ static int count_result(esdb_tally *t, struct es_tally_values v, struct esdb_tex
 int es_tally_add_deferred(esdb_tally *t, struct esdb_text lines, struct esdb_error *err) {
     int rc = 0;
     for (struct esdb_text rest = es_buffer_text(&t->deferred); rc == 0 && rest.len > 0;) {
-        struct esdb_text keys, line;
-        struct es_tally_values v = es_tally_next_values(&rest, &keys);
+        struct esdb_text inputs, keys, line;
+        struct es_tally_values v = es_tally_next_values(&rest, &inputs, &keys);
         if (!v.needs_jq)
-            rc = count_values(t, &v, keys, err);
+            rc = count_values(t, v.position, inputs, keys, err);
         else if (take_result(&lines, v.position, &line))
-            rc = count_result(t, v, keys, line, err);
+            rc = count_result(t, v.position, inputs, keys, line, err);
     }
     es_buffer_clear(&t->deferred);
     return rc;

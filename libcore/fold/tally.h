@@ -4,20 +4,40 @@
 
 #include "libcore/filter/log_time.h"
 
+#define ES_TALLY_STATISTICS_MAX 32u
+
 /* Returns whether a part of the key is a period of time, such as `hour`. */
 bool es_tally_has_period(const esdb_tally *t);
 
 /* Makes periods use the log's own time. Call before the first event. `log_time` is borrowed, and may be NULL. */
 void es_tally_use_log_time(esdb_tally *t, struct es_log_time *log_time);
 
-/* Makes esdb_tally_next() return only the `count` largest groups, the largest first: by their sums if there are any, otherwise by
+/* Makes esdb_tally_next() return only the `count` largest groups, the largest first: by the first sum if there is one, otherwise by
  * their counts. Equal groups stay in the order of their keys. 0: all groups, in that order. */
 void es_tally_keep_top(esdb_tally *t, uint64_t count);
 
-/* ---- keys and sums that are jq expressions, for which the caller runs libjq ---- */
+/* Returns the name of a column of the results, even if there are no groups: the keys, the count, and then the statistics. It is
+ * NULL after the last one. */
+const char *es_tally_column(const esdb_tally *t, size_t i);
 
-/* Like esdb_tally_open(), but takes what is neither a word nor a path as an expression. */
-int es_tally_open_with_jq(struct esdb_text keys, struct esdb_text sum, esdb_tally **out, struct esdb_error *err);
+/* Returns a statistic of the group that esdb_tally_next() has just returned, in the form of the values of its key. It is absent
+ * after the last one. */
+struct esdb_text es_tally_result(const esdb_tally *t, size_t i);
+
+/* ---- all statistics, and jq expressions, for which the caller runs libjq ---- */
+
+struct es_tally_request {
+    struct esdb_text keys; /* at == NULL: all events are one group, which exists even without any */
+    struct es_tally_wanted {
+        const char *aggregate;    /* see es_aggregate_find() */
+        struct esdb_text percent; /* of a percentile */
+        struct esdb_text text;    /* a path or expression */
+    } statistic[ES_TALLY_STATISTICS_MAX];
+    size_t statistics;
+};
+
+/* Like esdb_tally_open(), but takes what is neither a word nor a path as an expression. Copies the texts. */
+int es_tally_open_with_jq(const struct es_tally_request *r, esdb_tally **out, struct esdb_error *err);
 
 /* Returns a part of the key as it was given, which the tally owns. It is absent after the last part. */
 struct esdb_text es_tally_key_text(const esdb_tally *t, size_t i);

@@ -1,6 +1,7 @@
 /* tally_plan.c: see tally_plan.h. */
 #include "libcore/fold/tally_plan.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -8,22 +9,48 @@
 #include "libcore/filter/syntax/lexer.h"
 #include "libcore/os/memory_budget.h"
 
-#define MINUTE_US 60000000u
+#define SECOND_US 1000000u
+#define MINUTE_US (60 * SECOND_US)
 #define QUARTER_US (15 * MINUTE_US) /* zone offsets change only at multiples of 15 minutes */
+#define DAY_S 86400u
 
-static const struct es_tally_period *find_period(struct esdb_text word) {
-    static const struct es_tally_period periods[] = {
-        {"year", "%Y", QUARTER_US},
-        {"month", "%Y-%m", QUARTER_US},
-        {"week", "%G-W%V", QUARTER_US}, /* ISO 8601: from Monday, in the year of its Thursday */
-        {"day", "%Y-%m-%d", QUARTER_US},
-        {"hour", "%Y-%m-%dT%H", QUARTER_US},
-        {"minute", "%Y-%m-%dT%H:%M", MINUTE_US},
+/* Takes a word such as hour, or a number and a unit such as 5min. */
+static bool find_period(struct esdb_text word, struct es_tally_period *out) {
+    static const struct {
+        const char *name, *unit;
+        struct es_tally_period period;
+    } periods[] = {
+        {"year", NULL, {"%Y", QUARTER_US, 0}},
+        {"month", NULL, {"%Y-%m", QUARTER_US, 0}},
+        {"week", NULL, {"%G-W%V", QUARTER_US, 0}}, /* ISO 8601: from Monday, in the year of its Thursday */
+        {"day", NULL, {"%Y-%m-%d", QUARTER_US, 0}},
+        {"hour", "h", {"%Y-%m-%dT%H", QUARTER_US, 3600}},
+        {"minute", "min", {"%Y-%m-%dT%H:%M", MINUTE_US, 60}},
+        {"second", "s", {"%Y-%m-%dT%H:%M:%S", SECOND_US, 1}},
     };
-    for (size_t i = 0; i < sizeof periods / sizeof *periods; i++)
-        if (fmt_text_is(word, periods[i].name))
-            return &periods[i];
-    return NULL;
+    uint32_t count = 0;
+    for (; word.len > 0 && fmt_is_digit(*word.at) && (count > 0 || *word.at != '0') && count <= DAY_S;
+         word.at++, word.len--)
+        count = count * 10 + (uint32_t)(*word.at - '0');
+    for (size_t i = 0; i < sizeof periods / sizeof *periods; i++) {
+        const char *name = count > 0 ? periods[i].unit : periods[i].name;
+        if (name && fmt_text_is(word, name)) {
+            *out = periods[i].period;
+            out->length_s *= count;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Tells a period with an unknown unit, such as 5m, from an expression, such as 5e3. */
+static bool is_number_with_unit(struct esdb_text text) {
+    size_t digits = 0, end;
+    while (digits < text.len && fmt_is_digit(text.at[digits]))
+        digits++;
+    for (end = digits; end < text.len && text.at[end] >= 'a' && text.at[end] <= 'z';)
+        end++;
+    return digits > 0 && end > digits && end == text.len;
 }
 
 /* A mistyped word or path is no expression, so that it gets an error instead of a group of nulls. */
@@ -35,52 +62,102 @@ static bool is_expression(struct esdb_text text) {
     return (w.word.kind != ES_JQ_WORD_NAME && w.word.kind != ES_JQ_WORD_PATH) || es_jq_words_next(&w);
 }
 
-/* Names an expression after its place among the keys. Names a path after its last member, or after the whole path if that name is taken. */
-static void name_part(struct es_tally_plan *t, struct es_tally_part *p, struct esdb_text text) {
-    struct esdb_text name = text;
-    char numbered[sizeof p->name];
-    if (p->kind == ES_PART_EXPRESSION) {
-        snprintf(numbered, sizeof numbered, "key%zu", t->parts + 1);
-        name = fmt_text(numbered);
-    }
-    if (p->kind == ES_PART_PATH && *text.at == '.') {
-        name = (struct esdb_text){text.at + 1, text.len - 1};
-        struct esdb_text last = p->path.count > 0 ? p->path.step[p->path.count - 1].name : (struct esdb_text){NULL, 0};
-        if (last.at)
-            name = last;
-    }
-    bool taken = fmt_text_is(name, "count") || fmt_text_is(name, "sum");
+/* ---- names of columns ---- */
+
+static size_t count_columns_named(const struct es_tally_plan *t, struct esdb_text name) {
+    size_t count = fmt_text_is(name, "count");
     for (size_t i = 0; i < t->parts; i++)
-        taken |= fmt_text_is(name, t->part[i].name);
-    if (taken)
-        name = text;
-    snprintf(p->name, sizeof p->name, "%.*s", (int)name.len, name.at);
+        count += fmt_text_is(name, t->part[i].name);
+    for (size_t i = 0; i < t->statistics; i++)
+        count += fmt_text_is(name, t->statistic[i].name);
+    return count;
 }
+
+/* Gives a column that has no name the wanted one, with a number if that is taken. */
+static void name_column(const struct es_tally_plan *t, char *column, struct esdb_text wanted) {
+    char name[ES_TALLY_NAME_ROOM];
+    snprintf(name, sizeof name, "%.*s", (int)wanted.len, wanted.at);
+    for (unsigned n = 2; *name && count_columns_named(t, fmt_text(name)) > 0; n++)
+        snprintf(name, sizeof name, "%.*s_%u", wanted.len < 100 ? (int)wanted.len : 100, wanted.at, n);
+    memcpy(column, name, sizeof name);
+}
+
+/* Returns the last member of a path, or else the path without its dot. */
+static struct esdb_text field_name(const struct es_path *path, struct esdb_text text) {
+    if (path->count > 0 && path->step[path->count - 1].name.at)
+        return path->step[path->count - 1].name;
+    return (struct esdb_text){text.at + 1, text.len - 1};
+}
+
+/* A word is its own name, and an expression is named after its place. These come first, because a path has a second choice: it
+ * is named after its last member, or after the whole path if that name is taken. */
+static void name_parts(struct es_tally_plan *t) {
+    for (size_t i = 0; i < t->parts; i++) {
+        struct es_tally_part *p = &t->part[i];
+        char numbered[32];
+        snprintf(numbered, sizeof numbered, "key%zu", i + 1);
+        if (p->kind == ES_PART_EXPRESSION)
+            name_column(t, p->name, fmt_text(numbered));
+        else if (*p->text.at != '.')
+            name_column(t, p->name, p->text);
+    }
+    for (struct es_tally_part *p = t->part; p < t->part + t->parts; p++) {
+        if (*p->name)
+            continue;
+        struct esdb_text name = field_name(&p->path, p->text);
+        bool is_taken = fmt_text_is(name, "sum") || (name.len > 0 && count_columns_named(t, name) > 0);
+        name_column(t, p->name, is_taken ? p->text : name);
+    }
+}
+
+/* Statistics whose names clash get the name of their field too, or their place if they are expressions. */
+static void rename_statistics(struct es_tally_plan *t) {
+    bool clashes[ES_TALLY_STATISTICS_MAX] = {0};
+    for (size_t i = 0; i < t->statistics; i++)
+        clashes[i] = count_columns_named(t, fmt_text(t->statistic[i].name)) > 1;
+    for (size_t i = 0; i < t->statistics; i++) {
+        struct es_tally_statistic *s = &t->statistic[i];
+        char name[2 * ES_TALLY_NAME_ROOM];
+        if (!clashes[i])
+            continue;
+        if (s->is_expression) {
+            snprintf(name, sizeof name, "%s_%zu", s->name, i + 1);
+        } else {
+            struct esdb_text field = field_name(&s->path, s->text);
+            snprintf(name, sizeof name, "%s_%.*s", s->name, (int)field.len, field.at);
+        }
+        *s->name = '\0';
+        name_column(t, s->name, fmt_text(name));
+    }
+}
+
+/* ---- keys and statistics ---- */
 
 static int add_part(struct es_tally_plan *t, struct esdb_text text, struct esdb_error *err) {
     static const char *const fields[][2] = {{"type", ".event_type"}, {"stream", ".stream_id"}};
-    struct es_tally_part p = {.kind = ES_PART_PATH, .text = text, .period = find_period(text)};
+    struct es_tally_part p = {.kind = ES_PART_PATH, .text = text};
     struct esdb_text path = text;
     if (t->parts == ES_TALLY_PARTS_MAX)
         return es_fail(err, ESDB_EUSAGE, "a key has at most %u parts", ES_TALLY_PARTS_MAX);
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
         if (fmt_text_is(text, fields[i][0]))
             path = fmt_text(fields[i][1]);
-    if (p.period)
+    if (find_period(text, &p.period))
         p.kind = ES_PART_TIME;
     else if (fmt_text_is(text, "category"))
         p.kind = ES_PART_CATEGORY;
-    else if (t->allows_jq && is_expression(text))
+    else if (t->allows_jq && is_expression(text) && !is_number_with_unit(text))
         p.kind = ES_PART_EXPRESSION;
     else if (path.len == 0 || *path.at != '.')
         return es_fail(err, ESDB_EUSAGE,
                        "'%.*s' is not a valid key; use type, stream, category, year, month, week, day, hour, minute, "
-                       "or a path like .data.city",
+                       "second, a period like 30s, 5min or 6h, or a path like .data.city",
                        (int)text.len, text.at);
+    if (p.period.length_s > 0 && DAY_S % p.period.length_s != 0)
+        return es_fail(err, ESDB_EUSAGE, "a day cannot be divided into periods of %.*s", (int)text.len, text.at);
     int rc = p.kind == ES_PART_PATH ? es_path_parse(path, &p.path, err) : 0;
     if (rc < 0)
         return rc;
-    name_part(t, &p, text);
     t->part[t->parts++] = p;
     return 0;
 }
@@ -103,23 +180,67 @@ static int add_parts(struct es_tally_plan *t, struct esdb_text keys, struct esdb
     return add_part(t, (struct esdb_text){begin, (size_t)(keys.at + keys.len - begin)}, err);
 }
 
-/* The program outputs one line for an event, with an object for each combination of the values of the keys:
- *     {"position":7,"keys":[{"k0":"a"},{"k0":"b"}],"sum":[12]}
- * Each expression has a line of its own, because it may end in a comment, and because jq's errors quote the line. */
+/* Takes a plain decimal from 0 to 100. */
+static bool parse_rank(struct esdb_text percent, uint64_t *out) {
+    uint64_t rank = 0, unit = ES_TALLY_PERCENT;
+    size_t i = 0;
+    for (; i < percent.len && i < 3 && fmt_is_digit(percent.at[i]); i++)
+        rank = rank * 10 + (uint64_t)(percent.at[i] - '0') * unit;
+    if (i > 0 && i + 1 < percent.len && percent.at[i] == '.')
+        for (i++; i < percent.len && fmt_is_digit(percent.at[i]) && (unit /= 10) > 0; i++)
+            rank += (uint64_t)(percent.at[i] - '0') * unit;
+    *out = rank;
+    return i > 0 && i == percent.len && rank <= 100 * ES_TALLY_PERCENT;
+}
+
+static int add_statistic(struct es_tally_plan *t, const struct es_tally_wanted *w, struct esdb_text text,
+                         struct esdb_error *err) {
+    struct es_tally_statistic *s = &t->statistic[t->statistics++];
+    s->aggregate = es_aggregate_find(w->aggregate);
+    s->text = text;
+    s->is_expression = t->allows_jq && is_expression(text);
+    assert(s->aggregate);
+    if (!w->percent.at)
+        snprintf(s->name, sizeof s->name, "%s", w->aggregate);
+    else if (parse_rank(w->percent, &s->rank))
+        snprintf(s->name, sizeof s->name, "p%.*s", (int)w->percent.len, w->percent.at);
+    else
+        return es_fail(err, ESDB_EUSAGE, "'%.*s' is not a number from 0 to 100, like 99 or 99.9", (int)w->percent.len,
+                       w->percent.at);
+    return s->is_expression ? 0 : es_path_parse(text, &s->path, err);
+}
+
+/* ---- expressions ---- */
+
+/* Collects all outputs before anything else runs, because in jq 1.6 a ? also catches the errors of what consumes them. Each
+ * expression has a line of its own, because it may end in a comment, and because jq's errors quote the line. */
+static void put_collected(struct es_buffer *b, char letter, size_t i, struct esdb_text expression) {
+    es_buffer_printf(b, ",%c%zu:[(\n%.*s\n)]", letter, i, (int)expression.len, expression.at);
+}
+
+/* The program outputs one line for an event. That has an object for each combination of the values of the keys, and an array
+ * for each statistic that is an expression:
+ *     {"position":7,"keys":[{"k0":"a"},{"k0":"b"}],"values":[[12]]} */
 static int write_jq_program(struct es_tally_plan *t) {
     struct es_buffer *b = &t->jq_program;
-    size_t count = 0;
-    es_buffer_add_string(b, "{position:.position,keys:[{");
-    for (size_t i = 0; i < t->parts; i++) {
-        const struct es_tally_part *p = &t->part[i];
-        if (p->kind == ES_PART_EXPRESSION)
-            es_buffer_printf(b, "%sk%zu:(\n%.*s\n)", count++ > 0 ? "," : "", i, (int)p->text.len, p->text.at);
-    }
-    es_buffer_add_string(b, "}],sum:[");
-    if (t->sums_expression)
-        es_buffer_printf(b, "\n%.*s\n", (int)t->sum_text.len, t->sum_text.at);
+    size_t keys = 0, values = 0;
+    es_buffer_add_string(b, "{position:.position");
+    for (size_t i = 0; i < t->parts; i++)
+        if (t->part[i].kind == ES_PART_EXPRESSION)
+            put_collected(b, 'k', i, t->part[i].text);
+    for (size_t i = 0; i < t->statistics; i++)
+        if (t->statistic[i].is_expression)
+            put_collected(b, 'v', i, t->statistic[i].text);
+    es_buffer_add_string(b, "}|{position:.position,keys:[{");
+    for (size_t i = 0; i < t->parts; i++)
+        if (t->part[i].kind == ES_PART_EXPRESSION)
+            es_buffer_printf(b, "%sk%zu:.k%zu[]", keys++ > 0 ? "," : "", i, i);
+    es_buffer_add_string(b, "}],values:[");
+    for (size_t i = 0; i < t->statistics; i++)
+        if (t->statistic[i].is_expression)
+            es_buffer_printf(b, "%s.v%zu", values++ > 0 ? "," : "", i);
     es_buffer_add(b, "]}", sizeof "]}");
-    if (count == 0 && !t->sums_expression)
+    if (keys + values == 0 && !b->failed)
         es_buffer_clear(b);
     return es_buffer_check(b);
 }
@@ -133,25 +254,43 @@ static int compile_expression(struct es_tally_plan *t, struct esdb_text text, st
 
 static int compile_expressions(struct es_tally_plan *t) {
     t->is_native = true;
-    int rc = t->sums_expression ? compile_expression(t, t->sum_text, &t->native_sum) : 0;
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < t->statistics; i++)
+        if (t->statistic[i].is_expression)
+            rc = compile_expression(t, t->statistic[i].text, &t->statistic[i].native);
     for (size_t i = 0; rc == 0 && i < t->parts; i++)
         if (t->part[i].kind == ES_PART_EXPRESSION)
             rc = compile_expression(t, t->part[i].text, &t->part[i].native);
     return rc == 0 ? write_jq_program(t) : rc;
 }
 
-int es_tally_plan_init(struct es_tally_plan *t, struct esdb_text keys, struct esdb_text sum, bool allows_jq,
+/* ---- the plan ---- */
+
+static struct esdb_text copy_text(char **at, struct esdb_text text) {
+    struct esdb_text copy = {*at, text.len};
+    if (text.len > 0)
+        memcpy(*at, text.at, text.len);
+    *at += text.len;
+    return copy;
+}
+
+int es_tally_plan_init(struct es_tally_plan *t, const struct es_tally_request *r, bool allows_jq,
                        struct esdb_error *err) {
-    if (!(t->program = es_malloc(keys.len + sum.len + 1)))
+    size_t size = r->keys.len + 1;
+    assert(r->statistics <= ES_TALLY_STATISTICS_MAX);
+    for (size_t i = 0; i < r->statistics; i++)
+        size += r->statistic[i].text.len;
+    char *at = t->program = es_malloc(size);
+    if (!at)
         return es_fail(err, -ENOMEM, "tally");
-    memcpy(t->program, keys.at, keys.len);
-    if (sum.at)
-        t->sum_text = (struct esdb_text){memcpy(t->program + keys.len, sum.at, sum.len), sum.len};
     t->allows_jq = allows_jq;
-    t->sums_expression = allows_jq && is_expression(t->sum_text);
-    int rc = add_parts(t, (struct esdb_text){t->program, keys.len}, err);
-    if (rc == 0 && t->sum_text.at && !t->sums_expression)
-        rc = es_path_parse(t->sum_text, &t->sum, err);
+    int rc = r->keys.at ? add_parts(t, copy_text(&at, r->keys), err) : 0;
+    if (rc == 0)
+        name_parts(t);
+    for (size_t i = 0; rc == 0 && i < r->statistics; i++)
+        rc = add_statistic(t, &r->statistic[i], copy_text(&at, r->statistic[i].text), err);
+    if (rc == 0)
+        rename_statistics(t);
     if (rc == 0 && allows_jq && compile_expressions(t) < 0)
         rc = es_fail(err, -ENOMEM, "tally");
     return rc;
@@ -160,7 +299,8 @@ int es_tally_plan_init(struct es_tally_plan *t, struct esdb_text keys, struct es
 void es_tally_plan_release(struct es_tally_plan *t) {
     for (size_t i = 0; i < t->parts; i++)
         es_predicate_close(t->part[i].native);
-    es_predicate_close(t->native_sum);
+    for (size_t i = 0; i < t->statistics; i++)
+        es_predicate_close(t->statistic[i].native);
     es_buffer_release(&t->jq_program);
     free(t->program);
 }

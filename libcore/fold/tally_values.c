@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "format/checksum.h"
+#include "format/text/base64.h"
 #include "libcore/filter/jq_transform.h"
 #include "libcore/fold/fold.h"
 #include "libcore/os/c_locale.h"
@@ -24,9 +25,10 @@ static struct esdb_text take_bytes(struct esdb_text *rest, size_t len) {
     return (struct esdb_text){rest->at - len, len};
 }
 
-struct es_tally_values es_tally_next_values(struct esdb_text *rest, struct esdb_text *keys) {
+struct es_tally_values es_tally_next_values(struct esdb_text *rest, struct esdb_text *inputs, struct esdb_text *keys) {
     struct es_tally_values v;
     memcpy(&v, take_bytes(rest, sizeof v).at, sizeof v);
+    *inputs = take_bytes(rest, v.inputs_len);
     *keys = take_bytes(rest, v.keys_len);
     return v;
 }
@@ -60,15 +62,20 @@ static int put_part(struct es_buffer *key, char kind, const char *at, size_t len
     return 0;
 }
 
+/* Completes a part whose text has been written into the buffer's room. */
+static int end_text(struct es_buffer *key, size_t len) {
+    uint32_t size = (uint32_t)len;
+    memcpy(key->at + key->len, &size, 4);
+    key->at[key->len + 4] = 's';
+    key->len += len + 5;
+    return 0;
+}
+
 /* Decodes escapes, so that equal strings share a group. */
 static int put_escaped(struct es_buffer *key, struct esdb_text string) {
     if (es_buffer_reserve(key, string.len + 5) < 0)
         return -ENOMEM;
-    uint32_t size = (uint32_t)fmt_json_decode(string, key->chars + key->len + 5, string.len);
-    memcpy(key->at + key->len, &size, 4);
-    key->at[key->len + 4] = 's';
-    key->len += size + 5;
-    return 0;
+    return end_text(key, fmt_json_decode(string, key->chars + key->len + 5, string.len));
 }
 
 /* Normalizes a number, so that 1.50 and 1.5 share a group. */
@@ -84,27 +91,52 @@ static int put_number(struct es_buffer *key, const struct es_value *v) {
     return put_part(key, 'j', text.at, text.len);
 }
 
+static int put_base64(struct es_buffer *key, struct esdb_text bytes) {
+    if (es_buffer_reserve(key, fmt_base64_encoded_size(bytes.len) + 5) < 0)
+        return -ENOMEM;
+    return end_text(key, fmt_base64_encode(bytes.at, bytes.len, key->chars + key->len + 5));
+}
+
+/* Puts what a path has found. */
+static int put_value(struct es_buffer *key, const struct es_value *v, const struct esdb_event *e) {
+    if (v->kind == ES_NUMBER)
+        return put_number(key, v);
+    if (v->kind != ES_STRING)
+        return put_part(key, 'j', v->text.at, v->text.len);
+    if (!v->text.at)
+        return put_base64(key, e->data);
+    if (!v->stored)
+        return put_part(key, 's', v->text.at, v->text.len);
+    if (memchr(v->text.at, '\\', v->text.len))
+        return put_escaped(key, v->text);
+    return put_part(key, 's', v->text.at + 1, v->text.len - 2);
+}
+
 static int put_path(struct es_buffer *key, const struct es_path *path, const struct esdb_event *e) {
     struct es_value v;
     if (!es_path_find(path, e, &v) || v.kind == ES_NULL)
         return put_part(key, 'j', "null", 4);
-    if (v.kind == ES_NUMBER)
-        return put_number(key, &v);
-    if (v.kind != ES_STRING || !v.text.at)
-        return put_part(key, 'j', v.text.at, v.text.len);
-    if (!v.stored)
-        return put_part(key, 's', v.text.at, v.text.len);
-    if (memchr(v.text.at, '\\', v.text.len))
-        return put_escaped(key, v.text);
-    return put_part(key, 's', v.text.at + 1, v.text.len - 2);
+    return put_value(key, &v, e);
+}
+
+static size_t print_period(const struct es_tally_period *p, time_t seconds, char *out, size_t room) {
+    struct tm tm;
+    if (!localtime_r(&seconds, &tm))
+        return 0;
+    if (p->length_s > 0) {
+        int of_day = tm.tm_hour * 3600 + tm.tm_min * 60 + tm.tm_sec;
+        of_day -= of_day % (int)p->length_s;
+        tm.tm_hour = of_day / 3600;
+        tm.tm_min = of_day / 60 % 60;
+        tm.tm_sec = of_day % 60;
+    }
+    return es_strftime(out, room, p->format, &tm);
 }
 
 static int put_time(struct es_buffer *key, const struct es_tally_period *p, struct es_time_text *t, uint64_t epoch_us) {
     if (t->len == 0 || epoch_us - t->begin_us >= p->step_us) {
-        time_t seconds = (time_t)(epoch_us / 1000000);
-        struct tm tm;
         t->begin_us = epoch_us - epoch_us % p->step_us;
-        t->len = localtime_r(&seconds, &tm) ? (uint32_t)es_strftime(t->text, sizeof t->text, p->format, &tm) : 0;
+        t->len = (uint32_t)print_period(p, (time_t)(epoch_us / 1000000), t->text, sizeof t->text);
     }
     return put_part(key, 's', t->text, t->len);
 }
@@ -154,7 +186,7 @@ static int put_key(const struct es_tally_plan *t, struct es_tally_cache *cache, 
         if (p->kind == ES_PART_PATH)
             rc = put_path(out, &p->path, e);
         else if (p->kind == ES_PART_TIME)
-            rc = put_time(out, p->period, &cache->times[i], es_log_time_or_epoch(t->log_time, e));
+            rc = put_time(out, &p->period, &cache->times[i], es_log_time_or_epoch(t->log_time, e));
         else if (p->kind == ES_PART_EXPRESSION)
             rc = outputs ? put_json(out, outputs[i]) : put_part(out, 's', NULL, 0);
         else
@@ -163,37 +195,62 @@ static int put_key(const struct es_tally_plan *t, struct es_tally_cache *cache, 
     return rc == 0 ? end_key(out, begin) : rc;
 }
 
-int es_tally_put_key(const struct es_tally_plan *t, struct es_tally_cache *cache, const struct esdb_event *e,
+/* ---- inputs of statistics ---- */
+
+/* An empty field of a CSV file becomes "", which must not count as a wrong number, nor as the largest value. */
+static bool is_ignored(enum es_takes takes, const struct es_value *v) {
+    return v->kind == ES_NULL ||
+           (takes != ES_TAKES_ALL && v->kind == ES_STRING && v->text.at && v->text.len == (v->stored ? 2u : 0u));
+}
+
+static bool is_taken_as_text(enum es_takes takes, const struct es_value *v) {
+    return takes == ES_TAKES_ALL || (takes == ES_TAKES_STRINGS && v->kind == ES_STRING);
+}
+
+/* Puts a value for statistic i. `e` is the event in which its path has found that, or NULL for the output of an expression.
+ * ESDB_EINVALID: the statistic takes no such value. -ERANGE: it has too many digits. -ENOMEM. */
+static int put_input(const struct es_tally_plan *t, size_t i, const struct es_value *v, const struct esdb_event *e,
                      struct es_buffer *out) {
-    return put_key(t, cache, e, NULL, out);
+    enum es_takes takes = t->statistic[i].aggregate->takes;
+    char room[ES_NUMBER_ROOM], packed[ES_TALLY_PACKED_ROOM];
+    struct es_decimal d = {v->kind == ES_TRUE, 0};
+    if (is_ignored(takes, v))
+        return 0;
+    if (es_buffer_add(out, &(unsigned char){(unsigned char)i}, 1) < 0)
+        return -ENOMEM;
+    if (is_taken_as_text(takes, v))
+        return e ? put_value(out, v, e) : put_json(out, v->text);
+    if (v->kind != ES_NUMBER && !(takes == ES_TAKES_CONDITIONS && (v->kind == ES_TRUE || v->kind == ES_FALSE)))
+        return ESDB_EINVALID;
+    if (v->kind == ES_NUMBER && !es_decimal_parse(es_value_number_text(v, room), &d))
+        return -ERANGE;
+    return put_part(out, 'n', packed, es_tally_pack(&d, packed));
 }
 
-/* ---- sums ---- */
-
-/* An empty field of a CSV file becomes "", which a sum treats as absent. */
-static bool is_empty_string(const struct es_path *p, const struct esdb_event *e) {
-    struct es_value value;
-
-    return es_path_find(p, e, &value) && value.kind == ES_STRING && fmt_text_is(value.text, "\"\"");
+static int put_output(const struct es_tally_plan *t, size_t i, struct esdb_text json, struct es_buffer *out) {
+    struct es_value v;
+    es_value_of_json(json, &v);
+    v.text = json;
+    return put_input(t, i, &v, NULL, out);
 }
 
-int es_tally_sum_path(const struct es_tally_plan *t, const struct esdb_event *e, struct es_decimal *sum,
-                      struct esdb_error *err) {
-    struct es_tagged_why why;
-    if (t->sum_text.at && es_path_sum(&t->sum, t->sum_text, e, sum, &why) < 0 && !is_empty_string(&t->sum, e))
-        return es_fail_stream(err, ESDB_EINVALID, e->stream_id, "version %llu: %s", (unsigned long long)e->version,
-                              why.text);
-    return 0;
-}
-
-/* Adds an output of the expression of --sum. Returns what is wrong with it, or NULL. */
-static const char *sum_output(struct esdb_text json, struct es_decimal *sum) {
-    struct es_decimal summand;
-    if (fmt_text_is(json, "null") || fmt_text_is(json, "\"\""))
-        return NULL;
-    if (!read_number(json, &summand))
-        return "--sum gives no number that can be added; to convert a text, add: | tonumber?";
-    return es_decimal_add(sum, &summand) ? NULL : "the sum has too many digits";
+/* As in a fold, {"$sum": N} counts as the number N. */
+static int put_path_input(const struct es_tally_plan *t, size_t i, const struct esdb_event *e, struct es_buffer *out,
+                          struct esdb_error *err) {
+    const struct es_tally_statistic *s = &t->statistic[i];
+    struct esdb_text tagged;
+    struct es_value v;
+    if (!es_path_find(&s->path, e, &v))
+        return 0;
+    if (s->aggregate->takes != ES_TAKES_ALL && v.kind == ES_OBJECT && v.text.at &&
+        fmt_json_member(v.text, FMT_TEXT("$sum"), &tagged) && (*tagged.at == '-' || fmt_is_digit(*tagged.at)))
+        es_value_of_json(tagged, &v);
+    int rc = put_input(t, i, &v, e, out);
+    if (rc == 0 || rc == -ENOMEM)
+        return rc == 0 ? 0 : es_fail(err, rc, "tally");
+    return es_fail_stream(err, ESDB_EINVALID, e->stream_id, "version %llu: %.*s %s", (unsigned long long)e->version,
+                          s->text.len > 100 ? 100 : (int)s->text.len, s->text.at,
+                          rc == -ERANGE ? "has more than 38 digits" : "is not a number");
 }
 
 /* ---- native expressions ----
@@ -251,50 +308,71 @@ static bool put_native_keys(struct evaluation *v, char *room) {
     return !has_keys || put_combinations(v, 0); /* so every combination puts a key, and their size bounds the work */
 }
 
-/* Not inlined, so that a tally without expressions does not pay for the room on the stack. */
-__attribute__((noinline)) static bool evaluate_natively(struct evaluation *v, struct es_decimal *summand) {
+/* Sets `has_several` if an expression gives more than one value. */
+static bool put_native_inputs(struct evaluation *v, char *room, bool *has_several) {
     struct es_tally_plan *t = v->plan;
-    struct es_decimal sum = *summand;
-    char room[ES_JQ_ROOM];
-    if (!t->is_native || !put_native_keys(v, room))
-        return false;
-    if (!t->sums_expression)
-        return true;
-    struct esdb_text lines = es_jq_print_natively(t->native_sum, &t->numbers, v->event, room, sizeof room);
-    if (!lines.at)
-        return false;
-    for (size_t count = 1; lines.len > 0; count++)
-        if (sum_output(take_line(&lines), &sum) || (count > 1 && v->key_count > 1))
+    for (size_t i = 0; i < t->statistics; i++) {
+        if (!t->statistic[i].is_expression)
+            continue;
+        struct esdb_text lines = es_jq_print_natively(t->statistic[i].native, &t->numbers, v->event, room, ES_JQ_ROOM);
+        if (!lines.at)
             return false;
-    *summand = sum;
+        while (lines.len > 0) {
+            if (put_output(t, i, take_line(&lines), v->out) < 0)
+                return false;
+            *has_several |= lines.len > 0;
+        }
+    }
     return true;
+}
+
+/* Not inlined, so that a tally without expressions does not pay for the room on the stack. */
+__attribute__((noinline)) static bool evaluate_natively(struct evaluation *v) {
+    char room[ES_JQ_ROOM];
+    bool has_several = false;
+    if (!v->plan->is_native || !put_native_inputs(v, room, &has_several))
+        return false;
+    v->keys_at = v->out->len;
+    return put_native_keys(v, room) && !(has_several && v->key_count > 1);
 }
 
 /* ---- all values of an event ---- */
 
-int es_tally_evaluate(struct es_tally_plan *t, struct es_tally_cache *cache, const struct esdb_event *e,
+static int put_values(struct es_tally_plan *t, struct es_tally_cache *cache, const struct esdb_event *e,
                       struct es_buffer *out, struct esdb_error *err) {
     struct es_tally_values values = {.position = e->position};
     size_t begin = out->len;
-    int rc = t->sums_expression ? 0 : es_tally_sum_path(t, e, &values.summand, err);
+    int rc = es_buffer_add(out, &values, sizeof values) < 0 ? es_fail(err, -ENOMEM, "tally") : 0;
+    for (size_t i = 0; rc == 0 && i < t->statistics; i++)
+        if (!t->statistic[i].is_expression)
+            rc = put_path_input(t, i, e, out, err);
     if (rc < 0)
         return rc;
-    rc = es_buffer_add(out, &values, sizeof values);
-    if (rc == 0 && t->jq_program.len > 0) {
-        struct evaluation v = {.plan = t, .cache = cache, .event = e, .out = out, .keys_at = out->len};
-        values.needs_jq = !evaluate_natively(&v, &values.summand);
+    size_t keys_at = out->len;
+    if (t->jq_program.len > 0) {
+        struct evaluation v = {.plan = t, .cache = cache, .event = e, .out = out};
+        values.needs_jq = !evaluate_natively(&v);
+        if (!values.needs_jq)
+            keys_at = v.keys_at;
     }
-    if (rc == 0 && (values.needs_jq || t->jq_program.len == 0)) {
-        out->len = begin + sizeof values;
-        rc = put_key(t, cache, e, NULL, out);
+    if (values.needs_jq || t->jq_program.len == 0) {
+        out->len = keys_at;
+        if (put_key(t, cache, e, NULL, out) < 0)
+            return es_fail(err, -ENOMEM, "tally");
     }
-    if (rc < 0) {
-        out->len = begin;
-        return es_fail(err, rc, "tally");
-    }
-    values.keys_len = (uint32_t)(out->len - begin - sizeof values);
+    values.inputs_len = (uint32_t)(keys_at - begin - sizeof values);
+    values.keys_len = (uint32_t)(out->len - keys_at);
     memcpy(out->at + begin, &values, sizeof values);
     return 0;
+}
+
+int es_tally_evaluate(struct es_tally_plan *t, struct es_tally_cache *cache, const struct esdb_event *e,
+                      struct es_buffer *out, struct esdb_error *err) {
+    size_t begin = out->len;
+    int rc = put_values(t, cache, e, out, err);
+    if (rc < 0)
+        out->len = begin;
+    return rc;
 }
 
 /* ---- results of jq ---- */
@@ -317,22 +395,53 @@ int es_tally_complete_key(const struct es_tally_plan *t, struct esdb_text key, s
     return rc == 0 ? end_key(out, begin) : rc;
 }
 
-const char *es_tally_read_result(struct esdb_text line, struct es_decimal *summand, struct esdb_text *objects) {
-    struct esdb_text keys = {0}, sum = {0}, name, json;
+int es_tally_fail_at(uint64_t position, const char *why, struct esdb_error *err) {
+    return es_fail(err, ESDB_EINVALID, "position %llu: %s", (unsigned long long)position, why);
+}
+
+/* Puts the array of all outputs of the expression of statistic i. */
+static int put_outputs(const struct es_tally_plan *t, size_t i, uint64_t position, struct esdb_text array,
+                       bool has_several_keys, struct es_buffer *out, struct esdb_error *err) {
+    const char *name = t->statistic[i].aggregate->name;
+    struct esdb_text json;
     struct fmt_json_walk w;
-    const char *wrong = NULL;
+    int rc = 0;
+    if (has_several_keys && fmt_json_count(array) > 1)
+        return es_fail(err, ESDB_EINVALID,
+                       "position %llu: a key and --%s both give several values, which cannot be paired; print each "
+                       "item with --jq, and add them up in a pipe",
+                       (unsigned long long)position, name);
+    for (fmt_json_walk_init(&w, array); rc == 0 && fmt_json_element(&w, &json);)
+        rc = put_output(t, i, json, out);
+    if (rc == 0 || rc == -ENOMEM)
+        return rc == 0 ? 0 : es_fail(err, rc, "tally");
+    return es_fail(err, ESDB_EINVALID,
+                   "position %llu: --%s gives no number that can be used; to convert a text, add: | tonumber?",
+                   (unsigned long long)position, name);
+}
+
+int es_tally_read_result(const struct es_tally_plan *t, uint64_t position, struct esdb_text line,
+                         struct es_buffer *inputs, struct esdb_text *objects, struct esdb_error *err) {
+    struct esdb_text keys = {0}, values = {0}, name, json;
+    struct fmt_json_walk w;
     for (fmt_json_walk_init(&w, line); fmt_json_next_member(&w, &name, &json);)
         if (fmt_text_is(name, "\"keys\""))
             keys = json;
-        else if (fmt_text_is(name, "\"sum\""))
-            sum = json;
-    if (!keys.at || !sum.at || *keys.at != '[' || *sum.at != '[')
-        return ES_TALLY_UNMATCHED;
-    if (fmt_json_count(sum) > 1 && fmt_json_count(keys) > 1)
-        return "a key and --sum both give several values, which cannot be paired; print each item with --jq, "
-               "and add them up in a pipe";
-    for (fmt_json_walk_init(&w, sum); !wrong && fmt_json_element(&w, &json);)
-        wrong = sum_output(json, summand);
+        else if (fmt_text_is(name, "\"values\""))
+            values = json;
+    if (!keys.at || !values.at || *keys.at != '[' || *values.at != '[')
+        return es_tally_fail_at(position, ES_TALLY_UNMATCHED, err);
+    bool has_several_keys = fmt_json_count(keys) > 1;
+    fmt_json_walk_init(&w, values);
+    for (size_t i = 0; i < t->statistics; i++) {
+        if (!t->statistic[i].is_expression)
+            continue;
+        if (!fmt_json_element(&w, &json) || *json.at != '[')
+            return es_tally_fail_at(position, ES_TALLY_UNMATCHED, err);
+        int rc = put_outputs(t, i, position, json, has_several_keys, inputs, err);
+        if (rc < 0)
+            return rc;
+    }
     *objects = keys;
-    return wrong;
+    return 0;
 }

@@ -5,12 +5,12 @@
 #include "libcore/base/decimal.h"
 #include "libcore/fold/tally_plan.h"
 
-/* The values of an event are this header and then its keys: one for each combination of the outputs of the expressions. */
+/* The values of an event are this header, the inputs of its statistics, and then its keys: one for each combination of the
+ * outputs of the expressions. An input is the number of its statistic in one byte, and then like a part of a key. */
 struct es_tally_values {
-    struct es_decimal summand;
     uint64_t position;
-    uint32_t keys_len; /* bytes */
-    bool needs_jq;     /* the expressions are still to be evaluated; there is one key, in which they are empty */
+    uint32_t inputs_len, keys_len; /* bytes */
+    bool needs_jq; /* the expressions are still to be evaluated; they have no inputs, and are empty in the only key */
 };
 
 /* A key has, for each part, a u32 length, 's' (text) or 'j' (JSON), and so many bytes. */
@@ -20,7 +20,7 @@ struct es_tally_key {
 };
 
 /* These take the first of several from `rest`, which must have one. */
-struct es_tally_values es_tally_next_values(struct esdb_text *rest, struct esdb_text *keys);
+struct es_tally_values es_tally_next_values(struct esdb_text *rest, struct esdb_text *inputs, struct esdb_text *keys);
 struct es_tally_key es_tally_next_key(struct esdb_text *rest);
 
 /* Takes the part of a key at *at. */
@@ -35,24 +35,22 @@ struct es_tally_cache {
     } times[ES_TALLY_PARTS_MAX];
 };
 
-/* Adds the values of an event to `out`, or nothing after a failure. ESDB_EINVALID: see es_tally_sum_path(). -ENOMEM. */
+/* Adds the values of an event to `out`, or nothing after a failure. ESDB_EINVALID: a statistic cannot take the value at
+ * its path. -ENOMEM. */
 int es_tally_evaluate(struct es_tally_plan *t, struct es_tally_cache *cache, const struct esdb_event *e,
                       struct es_buffer *out, struct esdb_error *err);
-
-/* The two halves of es_tally_evaluate() for a plan without expressions. The first adds the key to `out`; -ENOMEM. The second
- * adds to `sum`; ESDB_EINVALID: the path has no number, or the sum does not fit. */
-int es_tally_put_key(const struct es_tally_plan *t, struct es_tally_cache *cache, const struct esdb_event *e,
-                     struct es_buffer *out);
-int es_tally_sum_path(const struct es_tally_plan *t, const struct esdb_event *e, struct es_decimal *sum,
-                      struct esdb_error *err);
 
 /* ---- results of the plan's program ---- */
 
 #define ES_TALLY_UNMATCHED "the brackets of an expression do not match"
 
-/* Reads the line for an event: adds to `summand`, and finds the array that has an object for each key. Returns what is wrong, or
- * NULL. */
-const char *es_tally_read_result(struct esdb_text line, struct es_decimal *summand, struct esdb_text *objects);
+/* Reads the line for the event at a position: adds to `inputs`, and finds the array that has an object for each key.
+ * ESDB_EINVALID, -ENOMEM. */
+int es_tally_read_result(const struct es_tally_plan *t, uint64_t position, struct esdb_text line,
+                         struct es_buffer *inputs, struct esdb_text *objects, struct esdb_error *err);
+
+/* Fails with ESDB_EINVALID for the event at a position. */
+int es_tally_fail_at(uint64_t position, const char *why, struct esdb_error *err);
 
 /* Adds to `out` a key that needed jq, completed with such an object. -ENOMEM. */
 int es_tally_complete_key(const struct es_tally_plan *t, struct esdb_text key, struct esdb_text object,

@@ -52,9 +52,5 @@ struct esdb_text es_cursor_prepared(const esdb_cursor *c, const struct esdb_even
 }
 
 int es_tally_add_read(esdb_tally *t, const esdb_cursor *c, const struct esdb_event *e, struct esdb_error *err) {
-    return es_tally_add_prepared(t, es_cursor_prepared(c, e)) ? 0 : esdb_tally_add(t, e, err);
-}
-
-const char *es_tally_column(const esdb_tally *t, size_t i) {
-    return es_tally_key_name(t, i);
+    return es_tally_add_prepared(t, e, es_cursor_prepared(c, e), err);
 }

@@ -27,7 +27,4 @@ struct esdb_text es_cursor_prepared(const esdb_cursor *c, const struct esdb_even
 /* esdb_tally_add() for that event. */
 int es_tally_add_read(esdb_tally *t, const esdb_cursor *c, const struct esdb_event *e, struct esdb_error *err);
 
-/* Returns the name of a part of its key, even if there are no groups; NULL after the last one. */
-const char *es_tally_column(const esdb_tally *t, size_t i);
-
 #endif

@@ -1,5 +1,9 @@
 /* read_options.c: the options of esdb-read. */
+#include "libcore/options/read_options.h"
+
 #include "libcore/options/tools.h"
+
+#define STATISTIC (ES_REMOTE | ES_BY_TOOL | ES_REPEATS)
 
 const struct es_option es_read_range_options[] = {
     {0, "from", "POSITION", "from this position on", .flags = ES_REMOTE,
@@ -21,11 +25,19 @@ const struct es_option es_read_result_options[] = {
      .rest_help = "the number of events only"},
     {0, "count-by", "KEYS",
      "count by type, stream, category, minute, hour, day, week, month, year or a path like .data.city; or by several: "
-     "day,type; a key may be a jq expression",
+     "day,type; a key may be a jq expression, or a period like second, 5min or 6h",
      .flags = ES_REMOTE | ES_BY_TOOL | ES_NEWER | ES_ONCE,
      .rest_help = "count by type, stream, category, day, hour, month, year, or a path"},
-    {0, "sum", "PATH", "with --count-by: also add up the numbers at PATH, like .data.total",
-     .flags = ES_REMOTE | ES_BY_TOOL | ES_ONCE, .rest_help = "with count-by: also the sum of the numbers there"},
+    {0, "sum", "PATH", "add up the numbers at PATH, like .data.total, for each group or for all events",
+     .flags = STATISTIC, .rest_help = "the sum of the numbers there, for each group or for all events"},
+    {0, "min", "PATH", "the smallest number or string at PATH", .flags = STATISTIC | ES_SINCE_0_5},
+    {0, "max", "PATH", "the largest number or string at PATH", .flags = STATISTIC | ES_SINCE_0_5},
+    {0, "mean", "PATH", "the mean of the numbers at PATH, or the share of a condition",
+     .flags = STATISTIC | ES_SINCE_0_5},
+    {0, "distinct", "PATH", "the number of different values at PATH", .flags = STATISTIC | ES_SINCE_0_5},
+    {0, "last", "PATH", "the value at PATH in the last event that has one", .flags = STATISTIC | ES_SINCE_0_5},
+    {0, "percentile", "N PATH", "the smallest number at PATH that at least N % do not exceed",
+     .flags = STATISTIC | ES_SINCE_0_5, .rest_argument = "N=PATH"},
     {0, "top", "N", "with --count-by: only the N largest groups, by their count or their --sum",
      .flags = ES_REMOTE | ES_BY_TOOL | ES_SINCE_0_4,
      .rest_help = "with count-by: only the N largest groups, by their count or their sum"},
@@ -42,6 +54,11 @@ const struct es_option es_read_result_options[] = {
      .rest_help = "how the events were found, in the header Esdb-Message: text or json"},
     {0},
 };
+
+bool es_option_makes_groups(const struct es_option *o) {
+    return o->name && es_has_word("count-by sum min max mean distinct last percentile", o->name) &&
+           o == es_option_find(es_read_result_options, o->name);
+}
 
 const struct es_option_group es_read_groups[] = {
     ES_GROUP_SELECTION,

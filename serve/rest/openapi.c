@@ -416,7 +416,7 @@ static void put_description(struct es_buffer *b, const struct http_route *route)
     char name[HTTP_WORD_ROOM], found[64] = "";
 
     if (gives_list(route))
-        names = "count count-by fields jq output";
+        names = "count count-by sum min max mean distinct last percentile fields jq output";
     while (sv_take_word(&names, name))
         if (sv_find_parameter(route, name))
             snprintf(found + strlen(found), sizeof found - strlen(found), " %s", name);

@@ -2,6 +2,7 @@
 #include "serve/rest/query.h"
 
 #include "libcore/base/error.h"
+#include "libcore/options/read_options.h"
 #include "serve/auth/access.h"
 #include "serve/http/server.h"
 
@@ -16,13 +17,13 @@ static bool take(struct http_request *r, const struct http_pair *p, struct es_se
 }
 
 static bool take_arguments(struct http_request *r, struct es_buffer *arguments) {
-    bool has_program = sv_parameter(r, "count-by") != NULL;
+    bool has_program = false;
 
     for (size_t i = 0; i < r->target.pair_count; i++) {
         const struct http_pair *p = &r->target.pairs[i];
         const struct es_option *o = sv_find_parameter(r->route, p->name);
 
-        has_program |= es_option_takes_program(o);
+        has_program |= es_option_takes_program(o) || es_option_makes_groups(o);
         if (!sv_check_value(r, p->name, es_argument_option_take(arguments, o->id, p->value, sv_error())))
             return false;
     }

@@ -38,6 +38,10 @@ ROWS = [  # name, target, esdb, the other tool; the answer is the last number th
      f"""{DUCK} "select count(*) from 'json.json' where time::timestamp >= '2026-03-10 10:00' and time::timestamp < '2026-03-10 11:00'" """),
     ("big-field", 1.5, "esdb-read -S json web --count-by .data.status --top 1",
      f"""{DUCK} "select count(*) n from 'json.json' group by status order by n desc limit 1" """),
+    ("big-percentile", 1, "esdb-read -S json web --count-by .data.host --percentile 99 .data.ms --top 1",
+     f"""{DUCK} "select quantile_disc(ms, 0.99) from 'json.json' group by host order by count(*) desc limit 1" """),
+    ("big-distinct", 1, "esdb-read -S json web --count-by .data.host --distinct .data.ip --top 1",
+     f"""{DUCK} "select count(distinct ip) from 'json.json' group by host order by count(*) desc limit 1" """),
     ("big-1-of-20", 0.5, "esdb-read -S many web2 --grep $ID --count", "rg -cF $ID web2.log"),
     ("big-3-of-20", 0.5, "esdb-read -S many web2 web9 web15 --grep $ID --count", "rg -IcF $ID web2.log web9.log web15.log"),
 ]
@@ -50,10 +54,10 @@ def shell(command: str) -> str:
     return result.stdout
 
 
-def timed(command: str) -> tuple[float, str]:
+def timed(command: str) -> tuple[float, float]:
     start = time.perf_counter()
     output = shell(command)
-    return time.perf_counter() - start, re.findall(r"[0-9]+", output)[-1]
+    return time.perf_counter() - start, float(re.findall(r"[0-9]+(?:\.[0-9]+)?", output)[-1])
 
 
 def make_interleaved() -> None:

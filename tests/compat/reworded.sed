@@ -7,6 +7,8 @@ s/CPU time limit per batch of events/CPU time limit for one event/
 s/epoch_us or metadata.NAME from/epoch_us, data or metadata.NAME from/
 s/event_id or metadata.NAME/event_id, data or metadata.NAME/
 /\t--count-by\t/s/several: day,type$/&; a key may be a jq expression/
+/\t--count-by\t/s/a key may be a jq expression$/&, or a period like second, 5min or 6h/
+s/with --count-by: also \(add up the numbers at PATH, like .data.total\)/\1, for each group or for all events/
 s/once acknowledged there/once the reader acknowledges it on standard input/
 s/answers each with ok/replies to each with ok/
 s/allow N unanswered events/send up to N events before waiting for a reply/

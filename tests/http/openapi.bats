@@ -47,5 +47,5 @@ END
 @test "/openapi.json names the parameters that change the type of an answer" {
     start_server
     expect 200 GET /openapi.json
-    assert_json '.paths["/events"] | [.get, .post | .description | sub(".*: "; "")]' '["count count-by fields jq output","batch"]'
+    assert_json '.paths["/events"] | [.get, .post | .description | sub(".*: "; "")]' '["count count-by sum min max mean distinct last percentile fields jq output","batch"]'
 }

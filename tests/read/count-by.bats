@@ -80,8 +80,8 @@ END
         assert_equal "$(head -n 1 <<<"$stderr")" "esdb-read: $1"
         assert_equal "$output" ''
     }
-    refused "--count-by: 'decade' is not a valid key; use type, stream, category, year, month, week, day, hour, minute, or a path like .data.city" --count-by decade
-    refused '--sum needs --count-by; for a single total, use esdb-fold --sum' --sum .data.n
+    refused "--count-by: 'decade' is not a valid key; use type, stream, category, year, month, week, day, hour, minute, second, a period like 30s, 5min or 6h, or a path like .data.city" --count-by decade
+    refused 'a statistic cannot be used with --count or --any' --sum .data.n --count
     refused '--count-by cannot be used with --count or --any' --count-by type --count
     refused '--count-by prints groups as json, csv or tsv: other formats, --fields and --jq cannot be used with it' --count-by type --output data
     refused 's: version 0: .data.n is not a number' --count-by type --sum .data.n
