@@ -48,12 +48,12 @@ int es_long_sum_add(struct es_long_sum *s, const struct es_decimal *d) {
 /* Writes all digits of the sum times `sign`. Returns false if that is negative. */
 static bool put_digits(const int64_t *limbs, int sign, char digits[DIGITS]) {
     int64_t carry = 0;
-    char *at = digits + DIGITS;
+    int at = DIGITS;
     for (size_t i = 0; i < ES_LONG_SUM_LIMBS; i++) {
         int64_t total = sign * limbs[i] + carry, rest = (total % BASE + BASE) % BASE;
         carry = (total - rest) / BASE;
         for (int n = 0; n < 8; n++, rest /= 10)
-            *--at = (char)('0' + rest % 10);
+            digits[--at] = (char)('0' + rest % 10);
     }
     return carry == 0;
 }

@@ -198,7 +198,8 @@ static void put_parameter(struct es_buffer *b, const struct es_option *o) {
     begin_parameter(b, fmt_text(o->name), "query");
     es_put_bool(b, "required", o->flags & ES_REQUIRED);
     es_put_string(b, "description", help_of(o));
-    if (o->flags & ES_REPEATS)
+    /* Programs with generated clients pass `sum` as one string, so its declared type stays. */
+    if (o->flags & ES_REPEATS && strcmp(o->name, "sum") != 0)
         put_array_schema(b, "schema", fmt_text(type));
     else
         put_schema(b, "schema", fmt_text(type));
@@ -413,7 +414,7 @@ static struct esdb_text name_in(struct esdb_text entry, const char *key) {
 /* An operation has one schema for each media type, so generated types are wrong with some parameters. */
 static void put_description(struct es_buffer *b, const struct http_route *route) {
     const char *names = route->negotiates ? "batch per-stream" : "";
-    char name[HTTP_WORD_ROOM], found[64] = "";
+    char name[HTTP_WORD_ROOM], found[128] = "";
 
     if (gives_list(route))
         names = "count count-by sum min max mean distinct last percentile fields jq output";

@@ -9,6 +9,7 @@ s/event_id or metadata.NAME/event_id, data or metadata.NAME/
 /\t--count-by\t/s/several: day,type$/&; a key may be a jq expression/
 /\t--count-by\t/s/a key may be a jq expression$/&, or a period like second, 5min or 6h/
 s/with --count-by: also \(add up the numbers at PATH, like .data.total\)/\1, for each group or for all events/
+s/with count-by: also \(the sum of the numbers there\)/\1, for each group or for all events; may be repeated/
 s/once acknowledged there/once the reader acknowledges it on standard input/
 s/answers each with ok/replies to each with ok/
 s/allow N unanswered events/send up to N events before waiting for a reply/

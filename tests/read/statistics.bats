@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# shellcheck disable=SC2016 # $ in jq programs
+# shellcheck disable=SC2016,SC2154 # $ in jq programs; $stderr is of bats
 # The statistics of esdb-read, the names of their columns, and periods as keys.
 load ../lib/load
 load ../lib/http
