@@ -9,6 +9,8 @@
 #include "cmd/select/hints.h"
 #include "cmd/select/link_option.h"
 #include "libcore/filter/log_time.h"
+#include "libcore/filter/native/logged_us.h"
+#include "libcore/filter/union.h"
 
 #define NAMING \
     (ESDB_ALL | ESDB_WITH_SYSTEM | ESDB_LITERAL | ESDB_REGEX) /* the flags that say which streams are meant */
@@ -80,13 +82,38 @@ void cmd_select_counts_by_period(void) {
     counts_by_period = true;
 }
 
+/* Returns the first of these options that has a value which names the field, or NULL. A tool need not have all of them. */
+static const char *option_naming(const char *field, const char *const *options) {
+    for (; *options; options++)
+        for (const struct cmd_given *g = cmd_find_option(*options) ? cmd_first(*options) : NULL; g; g = cmd_next(g))
+            if (g->value && es_names_field(fmt_text(g->value), field))
+                return *options;
+    return NULL;
+}
+
+#define KEYS_AND_STATISTICS "count-by", "sum", "min", "max", "mean", "distinct", "last", "percentile"
+
+static bool uses_logged_us(void) {
+    static const char *const options[] = {KEYS_AND_STATISTICS, "count", "fields", "jq", "jq-file", NULL};
+
+    return es_names_field(chosen.q.select, "logged_us") || option_naming("logged_us", options);
+}
+
+static void warn_of_epoch_us(void) {
+    const char *option = option_naming("epoch_us", (const char *const[]){KEYS_AND_STATISTICS, NULL});
+
+    if (option)
+        cmd_message("warning: in --%s, .epoch_us is the time of the append; the time of --log-time is .logged_us", option);
+}
+
 static void begin_log_time(void) {
     struct esdb_error err = {0};
 
-    if (!cmd_was_given("since") && !cmd_was_given("until") && !counts_by_period && !cmd_output_names_time())
+    warn_of_epoch_us();
+    if (!cmd_was_given("since") && !cmd_was_given("until") && !counts_by_period && !cmd_output_names_time() && !uses_logged_us())
         cmd_usage_error("--log-time needs --since or --until%s",
                         cmd_find_option("count-by")
-                            ? ", --count-by with a period such as hour, --jq, or a table, CSV or --fields with time"
+                            ? ", --count-by with a period such as hour, .logged_us, --jq, or a table, CSV or --fields with time"
                             : "");
 
     int rc = es_log_time_open(es_buffer_text(&chosen.log_time_json), &log_time, &err);
@@ -117,6 +144,8 @@ void cmd_select(struct esdb_query *q, char *const *names, int count) {
         cmd_hints_use_query(q);
     if (chosen.time_paths.len > 0)
         begin_log_time();
+    else if (!es_union_log_time(q->match).at && uses_logged_us())
+        cmd_message("warning: .logged_us is null without --log-time");
     if (chosen.link)
         cmd_select_link(q, chosen.link);
 }
@@ -132,7 +161,7 @@ bool cmd_range_given(void) {
     const struct esdb_query *q = &chosen.q;
 
     return q->since_us > 0 || q->until_us < UINT64_MAX || q->as_of < UINT64_MAX || chosen.has_as_of_time ||
-           q->partitions > 0 || chosen.time_paths.len > 0;
+           q->partitions > 0 || chosen.time_paths.len > 0 || chosen.time_format.at;
 }
 
 const struct esdb_query *cmd_selection(void) {

@@ -2,14 +2,21 @@
  * supplied. */
 #include "libcore/base/logged_time.h"
 
+#include <limits.h>
+
 #include "format/text/compare.h"
 #include "format/text/digits.h"
 #include "libcore/base/printed_time.h"
 #include "libcore/base/time_scan.h"
 #include "libcore/base/zone_names.h"
 
-/* Takes a zone only if it cannot be the beginning of the message, as "INFO" or "-12 degrees" could. Notes a word
- * that may be an abbreviation. */
+/* Returns whether whole hours, as PostgreSQL prints them, are a word of their own and the offset of an inhabited place. */
+static bool are_hours_of_zone(const struct es_time_scan *s, int64_t offset) {
+    return is_delimiter(next(s)) && offset >= -11 * 3600 && offset <= 14 * 3600;
+}
+
+/* Takes UTC or an offset in numbers. Any other word may be the beginning of the message, as "INFO" is, so it is only noted
+ * as a possible abbreviation. */
 static void take_certain_zone(struct es_time_scan *s) {
     skip_blanks(s);
     bool is_attached = fmt_is_digit(s->at[-1]);
@@ -23,7 +30,7 @@ static void take_certain_zone(struct es_time_scan *s) {
 
     if (!es_time_take_offset(s, &offset) || fmt_is_digit(next(s)))
         return;
-    if (is_attached || s->has_offset || (size_t)(s->at - sign) >= FMT_LEN("+0100")) {
+    if (is_attached || s->has_offset || (size_t)(s->at - sign) >= FMT_LEN("+0100") || are_hours_of_zone(s, offset)) {
         s->has_offset = true;
         s->offset = offset;
     }
@@ -162,22 +169,133 @@ static bool begins_with_unix_time(struct es_time_scan *s, uint64_t *epoch_us) {
     return is_number && is_valid && (!blank || !es_event_time_is_ahead(*epoch_us));
 }
 
-bool es_logged_time(struct esdb_text line, const char *order, uint64_t appended_us, struct es_offset_cache *offsets,
-                    uint64_t *epoch_us) {
+/* Returns the length of the code for a colour at `i`, such as ESC [ 1 ; 3 1 m, or 0. */
+static size_t colour_len(struct esdb_text line, size_t i) {
+    size_t end = i + 2;
+
+    if (line.at[i] != '\033' || end >= line.len || line.at[i + 1] != '[')
+        return 0;
+    while (end < line.len && (fmt_is_digit(line.at[end]) || line.at[end] == ';'))
+        end++;
+    return end < line.len && line.at[end] == 'm' ? end + 1 - i : 0;
+}
+
+/* Returns the next place after `i` at which a time may begin. */
+static size_t next_place(struct esdb_text line, size_t i) {
+    while (i < line.len && !is_delimiter(line.at[i]) && line.at[i] != ':')
+        i++;
+    size_t colour = i < line.len ? colour_len(line, i) : 0;
+
+    return i + (colour > 0 ? colour : 1);
+}
+
+static enum es_logged found_if(bool is_readable) {
+    return is_readable ? ES_LOGGED_FOUND : ES_LOGGED_UNREADABLE;
+}
+
+enum es_logged es_logged_time(struct esdb_text line, const char *order, uint64_t appended_us,
+                              struct es_offset_cache *offsets, uint64_t *epoch_us) {
     struct es_time_scan s = {
         .text = line, .at = line.at, .end = line.at + line.len, .order = order, .is_in_line = true};
 
     if (!order && begins_with_unix_time(&s, epoch_us))
-        return true;
-    for (size_t i = 0; i < line.len && i < ES_LOGGED_TIME_REACH; i++) {
+        return ES_LOGGED_FOUND;
+    for (size_t i = 0; i < line.len && i < ES_LOGGED_TIME_REACH; i = next_place(line, i)) {
         const char *at = line.at + i;
 
-        if ((i > 0 && !is_delimiter(at[-1])) || !(fmt_is_digit(*at) || is_letter(*at)))
+        if (!fmt_is_digit(*at) && !is_letter(*at))
             continue;
         if (take_last_date_and_clock(restart(&s, at)) || take_with_year(restart(&s, at)))
-            return settle_logged(&s, offsets, epoch_us);
+            return found_if(settle_logged(&s, offsets, epoch_us));
         if (take_without_year(restart(&s, at)))
-            return choose_year(&s, appended_us) && settle_logged(&s, offsets, epoch_us);
+            return found_if(choose_year(&s, appended_us) && settle_logged(&s, offsets, epoch_us));
     }
-    return false;
+    return ES_LOGGED_NONE;
+}
+
+/* ---- times in a given format ---- */
+
+#define NO_YEAR (-10000)
+static const struct tm unset = {.tm_year = NO_YEAR, .tm_mon = -1, .tm_gmtoff = LONG_MAX};
+
+/* Only libc knows its conversions, so the format has to read a time that it has printed. */
+static const char *try_format(const char *format) {
+    const struct tm sample = {
+        .tm_year = 124, .tm_mon = 10, .tm_mday = 23, .tm_hour = 11, .tm_wday = 6, .tm_yday = 327, .tm_zone = "UTC"};
+    struct tm tm = unset;
+    char text[ES_LOGGED_TIME_BEGINNING];
+
+    if (es_strftime(text, sizeof text, format, &sample) == 0 || !es_strptime(text, format, &tm))
+        return "strptime(3) cannot read this format";
+    return tm.tm_mon < 0 || tm.tm_mday == 0 ? "the format needs a month and a day, such as %m and %d" : NULL;
+}
+
+const char *es_time_format_compile(struct esdb_text text, struct es_time_format *out) {
+    size_t len = 0;
+
+    *out = (struct es_time_format){0};
+    if (text.len == 0 || text.len > ES_TIME_FORMAT_MAX || memchr(text.at, '\0', text.len))
+        return "the format must be a text of 1 to 80 bytes";
+    for (size_t i = 0; i < text.len; i++) {
+        bool is_conversion = text.at[i] == '%' && i + 1 < text.len;
+
+        if (is_conversion && text.at[i + 1] == 'f' && !out->has_fraction) {
+            memcpy(out->before_fraction, out->whole, len);
+            out->has_fraction = true;
+            i++;
+            continue;
+        }
+        if (is_conversion)
+            out->whole[len++] = text.at[i++];
+        out->whole[len++] = text.at[i];
+    }
+    return try_format(out->whole);
+}
+
+/* Removes the digits of %f from the text, since strptime() does not know them. Returns their number. */
+static size_t cut_fraction(char *text, const struct es_time_format *format, int64_t *us) {
+    struct tm ignored = unset;
+    const char *begin = es_strptime(text, format->before_fraction, &ignored);
+    size_t count = 0;
+
+    for (int64_t weight = SECOND / 10; begin && fmt_is_digit(begin[count]); weight /= 10)
+        *us += weight * (begin[count++] - '0');
+    if (count > 0)
+        memmove(text + (begin - text), begin + count, strlen(begin + count) + 1);
+    return count;
+}
+
+/* Leaves the year without digits if the format has none. */
+static bool take_formatted(struct es_time_scan *s, const struct es_time_format *format) {
+    char text[ES_LOGGED_TIME_BEGINNING + 1];
+    size_t left = (size_t)(s->end - s->at), len = left < sizeof text ? left : sizeof text - 1, cut = 0;
+    struct tm tm = unset;
+
+    memcpy(text, s->at, len);
+    text[len] = '\0';
+    if (format->has_fraction && (cut = cut_fraction(text, format, &s->clock_us)) == 0)
+        return false;
+    const char *end = es_strptime(text, format->whole, &tm);
+
+    if (!end || end == text || (fmt_is_digit(*end) && fmt_is_digit(end[-1])))
+        return false;
+    s->at += (size_t)(end - text) + cut;
+    s->date[0] = (struct es_date_field){(unsigned)(tm.tm_mon + 1), 2};
+    s->date[1] = (struct es_date_field){(unsigned)tm.tm_mday, 2};
+    s->date[2] = (struct es_date_field){(unsigned)(tm.tm_year + 1900), tm.tm_year == NO_YEAR ? 0 : 4};
+    s->clock_us += (tm.tm_hour * 3600 + tm.tm_min * 60 + tm.tm_sec) * SECOND;
+    s->has_offset = tm.tm_gmtoff != unset.tm_gmtoff;
+    s->offset = s->has_offset ? tm.tm_gmtoff : 0;
+    return true;
+}
+
+enum es_logged es_formatted_time(struct esdb_text line, const struct es_time_format *format, uint64_t appended_us,
+                                 struct es_offset_cache *offsets, uint64_t *epoch_us) {
+    struct es_time_scan s = {.text = line, .end = line.at + line.len, .order = "MDY", .is_in_line = true};
+
+    for (size_t i = 0; i < line.len && i < ES_LOGGED_TIME_REACH; i = next_place(line, i))
+        if (take_formatted(restart(&s, line.at + i), format))
+            return found_if((s.date[2].digits > 0 || choose_year(&s, appended_us)) &&
+                            settle_logged(&s, offsets, epoch_us));
+    return ES_LOGGED_NONE;
 }

@@ -13,9 +13,28 @@ struct es_offset_cache {
 
 #define ES_LOGGED_TIME_REACH 100u /* the time must begin within so many bytes; a later one is part of the message */
 
+#define ES_LOGGED_TIME_BEGINNING (ES_LOGGED_TIME_REACH + 80u) /* has room for the longest time at the last place */
+
+/* A format of strptime(3), in which %f stands for the digits of a fraction of a second. */
+#define ES_TIME_FORMAT_MAX 80u
+struct es_time_format {
+    char whole[ES_TIME_FORMAT_MAX + 1];           /* without the %f; empty: there is no format */
+    char before_fraction[ES_TIME_FORMAT_MAX + 1]; /* if it has one */
+    bool has_fraction;
+};
+
+/* Returns what is wrong with the format, or NULL. */
+const char *es_time_format_compile(struct esdb_text text, struct es_time_format *out);
+
+enum es_logged { ES_LOGGED_NONE, ES_LOGGED_UNREADABLE, ES_LOGGED_FOUND };
+
 /* Finds the time near the beginning of a log's line, as esdb-read(1) describes under "The log's own time". `order` is "DMY",
- * "MDY", "YMD" or NULL. A time without a zone is local, and one without a year gets it from `appended_us`. False: there is none. */
-bool es_logged_time(struct esdb_text line, const char *order, uint64_t appended_us, struct es_offset_cache *offsets,
-                    uint64_t *epoch_us);
+ * "MDY", "YMD" or NULL. A time without a zone is local, and one without a year gets it from `appended_us`. */
+enum es_logged es_logged_time(struct esdb_text line, const char *order, uint64_t appended_us,
+                              struct es_offset_cache *offsets, uint64_t *epoch_us);
+
+/* The same for a time in the given format. */
+enum es_logged es_formatted_time(struct esdb_text line, const struct es_time_format *format, uint64_t appended_us,
+                                 struct es_offset_cache *offsets, uint64_t *epoch_us);
 
 #endif

@@ -387,12 +387,19 @@ bool es_time_take_clock(struct es_time_scan *s) {
     return hour < 24 && minute < 60 && second <= 60;
 }
 
+/* In a line of syslog, the host follows the clock. Its name may begin with four digits, as in 2001:db8::7, or be a number. */
+static bool may_be_host(struct es_time_scan s) {
+    if (!take(&s, ':'))
+        take(&s, '.');
+    return !is_delimiter(next(&s)) || s.date[2].value < 1970 || s.date[2].value >= 2100;
+}
+
 /* Takes the clock and the year of "Mar 4 12:00:00 UTC 2024", as date(1), Java and PostgreSQL print it. */
 static bool take_year_last(struct es_time_scan *s) {
     if (!es_time_take_clock(s) || !take_zone(s))
         return false;
     skip_blanks(s);
-    return es_time_take_date_field(s, &s->date[2]) && s->date[2].digits == 4;
+    return es_time_take_date_field(s, &s->date[2]) && s->date[2].digits == 4 && !(s->is_in_line && may_be_host(*s));
 }
 
 bool es_time_take_compact(struct es_time_scan *s) {

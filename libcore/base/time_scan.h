@@ -91,7 +91,7 @@ static inline bool is_delimiter(char c) {
     static const bool delimiters[256] = {
         ['\0'] = true, [' '] = true, ['\t'] = true, ['\r'] = true, ['\n'] = true, ['['] = true,
         [']'] = true,  ['('] = true, [')'] = true,  ['<'] = true,  ['>'] = true,  ['"'] = true,
-        ['\''] = true, ['='] = true, ['|'] = true,  [','] = true,  [';'] = true};
+        ['\''] = true, ['='] = true, ['|'] = true,  [','] = true,  [';'] = true, ['\033'] = true};
 
     return delimiters[(unsigned char)c];
 }

@@ -1,4 +1,5 @@
 #include "libcore/filter/jq_filter.h"
+#include "libcore/filter/native/logged_us.h"
 
 #define SIZE_FIRST 8u
 #define SIZE_MAX_EVENTS 4096u
@@ -49,7 +50,9 @@ int es_select_start(struct es_select *s, struct esdb_error *err) {
 }
 
 static int add(struct es_jq_queue *q, const struct esdb_event *e, bool ask, struct esdb_error *err) {
+    uint64_t logged_us = es_logged_us(e);
     es_event_save(e, &q->open.notes);
+    es_buffer_add(&q->open.notes, &logged_us, sizeof logged_us);
     if (ask)
         es_jq_queue_put_event(q, e);
     return es_jq_queue_add(q, e->position, err);
@@ -94,7 +97,9 @@ static int take(struct es_select *s, struct esdb_event *out, struct esdb_error *
         if (r.was_asked)
             passes = failed ? s->reports : es_filter_decide(s->filter, r.verdict == ES_JQ_YES);
         if (passes) {
-            es_event_restore(r.note.at, out);
+            uint64_t logged_us;
+            memcpy(&logged_us, es_event_restore(r.note.at, out), sizeof logged_us);
+            es_logged_us_note(out, logged_us);
             return failed ? report(out, r.failure, err) : 0;
         }
     }

@@ -11,6 +11,7 @@
 #include "libcore/base/pool.h"
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/native/predicate.h"
+#include "libcore/filter/native/logged_us.h"
 
 #define ROOM_PER_BYTE 16     /* of an event: enough for outputs that are four times as large */
 #define ROOM_MAX (64u << 20) /* larger outputs are left to libjq, which has its own limit */
@@ -37,13 +38,13 @@ struct failed_header {
     bool has_output;
 };
 
-/* Only libjq checks arguments, and explains syntax errors. */
+/* Only libjq checks arguments, and explains syntax errors. Only there is logged_us part of the whole event. */
 static int compile(struct esdb_jq *t, struct esdb_error *err) {
     struct es_jq_queue *q = &t->queue;
     struct esdb_text *arguments = &q->options.arguments;
     if (es_pool_keep(&t->memory, &q->program) < 0 || (arguments->at && es_pool_keep(&t->memory, arguments) < 0))
         return es_fail(err, -ENOMEM, "jq");
-    if (arguments->at || es_predicate_compile(q->program, &t->native, NULL) != 0)
+    if (arguments->at || es_names_field(q->program, "logged_us") || es_predicate_compile(q->program, &t->native, NULL) != 0)
         return es_jq_queue_start(q, err);
     return 0;
 }

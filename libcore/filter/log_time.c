@@ -6,13 +6,13 @@
 #include "format/text/utf8.h"
 #include "libcore/base/error.h"
 #include "libcore/base/json_writer.h"
-#include "libcore/base/logged_time.h"
 #include "libcore/base/number.h"
 #include "libcore/base/pool.h"
 #include "libcore/filter/native/path.h"
+#include "libcore/filter/native/logged_us.h"
 
 #define PATHS_MAX 16u                          /* bounds what a request can cost for each event */
-#define BEGINNING (ES_LOGGED_TIME_REACH + 80u) /* of a line; it has room for the longest time at the last place */
+#define BEGINNING ES_LOGGED_TIME_BEGINNING
 
 struct source {
     struct es_path path;
@@ -24,6 +24,7 @@ struct es_log_time {
     struct source sources[PATHS_MAX];
     size_t count;
     uint64_t since_us, until_us;
+    struct es_time_format format;
     struct es_offset_cache offsets;
 };
 
@@ -42,7 +43,10 @@ static int parse_source(struct esdb_text text, struct source *out, struct esdb_e
             text = rest;
         }
     }
-    return es_path_parse(text, &out->path, err);
+    int rc = es_path_parse(text, &out->path, err);
+    if (rc == 0 && out->path.field == ES_FIELD_LOGGED_US)
+        return es_fail(err, ESDB_EUSAGE, ".logged_us is the result of --log-time; name the field that has the time");
+    return rc;
 }
 
 int es_log_time_check(struct esdb_text path, struct esdb_error *err) {
@@ -52,13 +56,25 @@ int es_log_time_check(struct esdb_text path, struct esdb_error *err) {
     return parse_source(path, &source, err);
 }
 
-void es_log_time_put(struct es_buffer *b, const struct esdb_text *paths, size_t count, uint64_t since_us,
+static int compile_format(struct esdb_text text, struct es_time_format *out, struct esdb_error *err) {
+    const char *wrong = fmt_utf8_valid(text.at, text.len, NULL) ? es_time_format_compile(text, out) : "the format is not UTF-8";
+    return wrong ? es_fail(err, ESDB_EUSAGE, "%s", wrong) : 0;
+}
+
+int es_log_time_check_format(struct esdb_text format, struct esdb_error *err) {
+    struct es_time_format compiled;
+    return compile_format(format, &compiled, err);
+}
+
+void es_log_time_put(struct es_buffer *b, const struct esdb_text *paths, size_t count, struct esdb_text format, uint64_t since_us,
                      uint64_t until_us) {
     es_put_object(b, NULL);
     es_put_array(b, "paths");
     for (size_t i = 0; i < count; i++)
         es_put_text(b, NULL, paths[i]);
     es_put_array_end(b);
+    if (format.at)
+        es_put_text(b, "format", format);
     if (since_us > 0)
         es_put_number(b, "since_us", since_us);
     if (until_us < UINT64_MAX)
@@ -71,11 +87,18 @@ static bool take_bound(struct esdb_text json, const char *key, uint64_t *out) {
     return fmt_json_find(json, key, &value) && es_digits_parse(value, out);
 }
 
+static int take_format(struct es_log_time *t, struct esdb_text string, struct esdb_error *err) {
+    char *text = es_pool_alloc(&t->memory, string.len);
+    if (!text)
+        return -ENOMEM;
+    return compile_format((struct esdb_text){text, fmt_json_decode(string, text, string.len)}, &t->format, err);
+}
+
 /* ESDB_EINVALID, without a message: the JSON has another form. */
 static int take_members(struct es_log_time *t, struct esdb_text json, struct esdb_error *err) {
-    struct esdb_text list = fmt_json_get(json, "paths");
+    struct esdb_text list = fmt_json_get(json, "paths"), format = fmt_json_get(json, "format");
     const struct esdb_text *paths;
-    size_t known = 1;
+    size_t known = format.at && *format.at == '"' ? 2 : 1;
     t->until_us = UINT64_MAX;
     known += take_bound(json, "since_us", &t->since_us);
     known += take_bound(json, "until_us", &t->until_us);
@@ -86,7 +109,7 @@ static int take_members(struct es_log_time *t, struct esdb_text json, struct esd
     int rc = es_pool_strings(&t->memory, list, &paths, &t->count);
     for (size_t i = 0; rc == 0 && i < t->count; i++)
         rc = parse_source(paths[i], &t->sources[i], err);
-    return rc;
+    return rc == 0 && format.at ? take_format(t, format, err) : rc;
 }
 
 int es_log_time_open(struct esdb_text json, struct es_log_time **out, struct esdb_error *err) {
@@ -135,24 +158,36 @@ static struct esdb_text text_at(const struct es_path *path, const struct esdb_ev
     return v.stored ? decode_beginning(v.text, room) : v.text;
 }
 
-bool es_log_time_read(struct es_log_time *t, const struct esdb_event *e, uint64_t *epoch_us) {
-    for (const struct source *s = t->sources; s < t->sources + t->count; s++) {
-        char room[BEGINNING];
-        struct esdb_text text = text_at(&s->path, e, room);
-        if (text.len > BEGINNING)
-            text.len = BEGINNING;
-        if (!text.at || !es_logged_time(text, s->order, e->epoch_us, &t->offsets, epoch_us))
-            continue;
-        if (t->offsets.foreign_zone && !foreign_zone)
-            foreign_zone = t->offsets.foreign_zone;
-        return true;
+static enum es_logged read_source(struct es_log_time *t, const struct source *s, const struct esdb_event *e,
+                                  uint64_t *epoch_us) {
+    char room[BEGINNING];
+    struct esdb_text text = text_at(&s->path, e, room);
+    if (!text.at)
+        return ES_LOGGED_NONE;
+    if (text.len > BEGINNING)
+        text.len = BEGINNING;
+    enum es_logged found = ES_LOGGED_NONE;
+    if (*t->format.whole)
+        found = es_formatted_time(text, &t->format, e->epoch_us, &t->offsets, epoch_us);
+    return found != ES_LOGGED_NONE ? found : es_logged_time(text, s->order, e->epoch_us, &t->offsets, epoch_us);
+}
+
+enum es_logged es_log_time_read(struct es_log_time *t, const struct esdb_event *e, uint64_t *epoch_us) {
+    enum es_logged best = ES_LOGGED_NONE;
+    for (size_t i = 0; i < t->count && best != ES_LOGGED_FOUND; i++) {
+        enum es_logged found = read_source(t, &t->sources[i], e, epoch_us);
+        best = found > best ? found : best;
     }
-    return false;
+    if (t->offsets.foreign_zone && !foreign_zone)
+        foreign_zone = t->offsets.foreign_zone;
+    return best;
 }
 
 uint64_t es_log_time_or_epoch(struct es_log_time *t, const struct esdb_event *e) {
-    uint64_t logged_us;
-    return t && es_log_time_read(t, e, &logged_us) ? logged_us : e->epoch_us;
+    if (!t)
+        return e->epoch_us;
+    uint64_t logged_us = es_logged_us(e);
+    return logged_us > 0 || es_log_time_read(t, e, &logged_us) == ES_LOGGED_FOUND ? logged_us : e->epoch_us;
 }
 
 bool es_log_time_is_in_bounds(const struct es_log_time *t, uint64_t epoch_us) {

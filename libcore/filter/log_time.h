@@ -1,11 +1,14 @@
 /* log_time.h: --log-time, the time that an event has in its own data or metadata. A query has the paths, and the inclusive
  * bounds of that time, in its `match` (union.h):
  *
- *     {"$log_time":{"paths":[".data.time","DMY .data"],"since_us":1700000000000000,"until_us":1800000000000000}} */
+ *     {"$log_time":{"paths":[".data.time","DMY .data"],"since_us":1700000000000000,"until_us":1800000000000000}}
+ *
+ * It may also have "format", the value of --log-time-format. */
 #ifndef ES_FILTER_LOG_TIME_H
 #define ES_FILTER_LOG_TIME_H
 
 #include "libcore/base/buffer.h"
+#include "libcore/base/logged_time.h"
 #include "libcore/esdb.h"
 
 struct es_log_time;
@@ -13,18 +16,21 @@ struct es_log_time;
 /* ESDB_EUSAGE: the text is not a path, with or without the order of a date before it. */
 int es_log_time_check(struct esdb_text path, struct esdb_error *err);
 
-/* Writes the value of "$log_time". */
-void es_log_time_put(struct es_buffer *b, const struct esdb_text *paths, size_t count, uint64_t since_us,
+/* ESDB_EUSAGE: no time can be read with this format. */
+int es_log_time_check_format(struct esdb_text format, struct esdb_error *err);
+
+/* Writes the value of "$log_time". The format may be absent. */
+void es_log_time_put(struct es_buffer *b, const struct esdb_text *paths, size_t count, struct esdb_text format, uint64_t since_us,
                      uint64_t until_us);
 
 /* Compiles such a value, which is valid JSON without white space. Close *out. ESDB_EUSAGE, -ENOMEM. */
 int es_log_time_open(struct esdb_text json, struct es_log_time **out, struct esdb_error *err);
 void es_log_time_close(struct es_log_time *t); /* NULL is allowed */
 
-/* Reads the time at the first path that has one. False: none has. Several threads may call this at once. */
-bool es_log_time_read(struct es_log_time *t, const struct esdb_event *e, uint64_t *epoch_us);
+/* Reads the time at the first path that has one. Several threads may call this at once. */
+enum es_logged es_log_time_read(struct es_log_time *t, const struct esdb_event *e, uint64_t *epoch_us);
 
-/* Returns that time, or else the time of the append. `t` may be NULL. */
+/* Returns the time that the filter has just found or inherited for the event, or else that of the append. `t` may be NULL. */
 uint64_t es_log_time_or_epoch(struct es_log_time *t, const struct esdb_event *e);
 
 bool es_log_time_is_in_bounds(const struct es_log_time *t, uint64_t epoch_us);

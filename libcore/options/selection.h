@@ -34,6 +34,7 @@ enum {
     ES_OPT_SINCE,
     ES_OPT_UNTIL,
     ES_OPT_LOG_TIME,
+    ES_OPT_LOG_TIME_FORMAT,
     ES_OPT_AS_OF,
     ES_OPT_UNION,
     ES_OPT_ERASURES
@@ -61,6 +62,7 @@ struct es_selection {
     const char *link;                   /* NULL: none */
     struct es_buffer greps, time_paths; /* struct esdb_text: the values of --grep and --log-time */
     bool ignores_case;
+    struct esdb_text time_format;
     struct es_buffer grep_json, log_time_json; /* what es_selection_finish() has made of them for `match` */
     bool has_as_of_time;
     uint64_t as_of_us;                                  /* only the store can turn it into q.as_of */

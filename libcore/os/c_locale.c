@@ -36,6 +36,13 @@ size_t es_strftime(char *out, size_t room, const char *format, const struct tm *
     return strftime_l(out, room, format, tm, es_c_locale());
 }
 
+const char *es_strptime(const char *text, const char *format, struct tm *tm) {
+    locale_t before = uselocale(es_c_locale());
+    const char *end = strptime(text, format, tm);
+    uselocale(before);
+    return end;
+}
+
 const char *es_strerror(int number) {
     return strerror_l(number, es_c_locale());
 }

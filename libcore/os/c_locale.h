@@ -17,6 +17,7 @@ double es_strtod(const char *text, char **end);
 int es_strcasecmp(const char *a, const char *b);
 int es_strncasecmp(const char *a, const char *b, size_t len);
 size_t es_strftime(char *out, size_t room, const char *format, const struct tm *tm);
+const char *es_strptime(const char *text, const char *format, struct tm *tm);
 const char *es_strerror(int number);
 const char *es_strsignal(int number);
 

@@ -21,7 +21,7 @@ static void parse_imported(struct esdb_text text) {
     static struct es_offset_cache offsets;
     uint64_t logged;
 
-    if (es_logged_time(text, text.len % 2 ? "YMD" : NULL, 1763910245123456, &offsets, &logged))
+    if (es_logged_time(text, text.len % 2 ? "YMD" : NULL, 1763910245123456, &offsets, &logged) == ES_LOGGED_FOUND)
         assert(logged > 0);
     assert(is_valid ? printed > 0 : wrong[0] != '\0');
     if (es_event_time(text, &strict, strictly))

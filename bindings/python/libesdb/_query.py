@@ -66,6 +66,7 @@ class Query:
         since: Time | None = None,
         until: Time | None = None,
         log_time: Names = None,
+        log_time_format: str | None = None,
         as_of: Time | None = None,
         upcast: bool = False,
         erasures: bool = False,
@@ -111,7 +112,8 @@ class Query:
             q.where, q.where_count = _wheres(where)
         self._has_no_sets = any_of in ([], ())
         sets = None if self._has_no_sets else any_of
-        special = {"$or": sets, "$grep": _grep(grep, ignore_case), "$log_time": _move_times(q, log_time)}
+        times = _move_times(q, log_time, log_time_format)
+        special = {"$or": sets, "$grep": _grep(grep, ignore_case), "$log_time": times}
         q.match = _match(match, special)
         q.select = encode_program(select, args)
         if select_timeout is not None:
@@ -177,11 +179,15 @@ def _grep(texts: Names, ignore_case: bool) -> dict[str, Any] | None:
     return search
 
 
-def _move_times(q: Any, paths: Names) -> dict[str, Any] | None:
+def _move_times(q: Any, paths: Names, time_format: str | None) -> dict[str, Any] | None:
     """With paths, the bounds apply to the time that an event has there, and no longer to that of its append."""
     if paths is None:
+        if time_format is not None:
+            raise UsageError("log_time_format needs log_time")
         return None
     log_time: dict[str, Any] = {"paths": [paths] if isinstance(paths, str) else list(paths)}
+    if time_format is not None:
+        log_time["format"] = time_format
     if q.since_us > 0:
         log_time["since_us"] = q.since_us
     if q.until_us < c.UINT64_MAX:

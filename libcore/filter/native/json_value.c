@@ -4,11 +4,12 @@
 
 #include "libcore/base/decimal.h"
 #include "libcore/base/number.h"
+#include "libcore/filter/native/logged_us.h"
 
 #define CONTAINER_LEVELS 8 /* nesting of arrays compared in place of jq */
 #define EXACT (-1)         /* in place of the levels that are left: the rules of --match apply, not those of jq */
 
-static const char *const field_names[ES_FIELDS] = {
+static const char *const field_names[] = {
     [ES_FIELD_POSITION] = "position",
     [ES_FIELD_STREAM_ID] = "stream_id",
     [ES_FIELD_VERSION] = "version",
@@ -20,13 +21,14 @@ static const char *const field_names[ES_FIELDS] = {
     [ES_FIELD_DATA_CONTENT_TYPE] = "data_content_type",
     [ES_FIELD_METADATA_CONTENT_TYPE] = "metadata_content_type",
     [ES_FIELD_DATA_BASE64] = "data_base64",
+    [ES_FIELD_LOGGED_US] = "logged_us",
 };
 
 enum es_field es_field_by_name(struct esdb_text name) {
     for (int f = 0; f < ES_FIELDS; f++)
         if (fmt_text_is(name, field_names[f]))
             return (enum es_field)f;
-    return ES_FIELDS;
+    return fmt_text_is(name, field_names[ES_FIELD_LOGGED_US]) ? ES_FIELD_LOGGED_US : ES_FIELDS;
 }
 
 struct esdb_text es_field_name(enum es_field f) {
@@ -57,6 +59,10 @@ bool es_value_of_field(const struct esdb_event *e, enum es_field f, struct es_va
         return set_number(e->version, out);
     case ES_FIELD_EPOCH_US:
         return set_number(e->epoch_us, out);
+    case ES_FIELD_LOGGED_US:
+        if (es_logged_us(e) == 0)
+            break;
+        return set_number(es_logged_us(e), out);
     case ES_FIELD_STREAM_ID:
         return set_string(e->stream_id, out);
     case ES_FIELD_EVENT_ID:

@@ -74,6 +74,7 @@ enum es_field {
     ES_FIELD_METADATA_CONTENT_TYPE,
     ES_FIELD_DATA_BASE64,
     ES_FIELDS,
+    ES_FIELD_LOGGED_US, /* only for those who name it (logged_us.h) */
 };
 
 /* Returns the field with this name, or ES_FIELDS. */

@@ -323,7 +323,7 @@ static int compile_fields(struct compiler *c, struct es_match *root) {
             "match: must be an object with fields of the event, such as {\"data\":{\"total\":{\"$gt\":100}}}");
     for (struct es_match *part = root->child; part; part = part->next) {
         part->field = es_field_by_name(part->key);
-        if (part->field == ES_FIELDS)
+        if (part->field >= ES_FIELDS)
             return es_fail(c->err, ESDB_EUSAGE, "match: events have no field '%.*s'", QUOTED(part->key));
         if (part->field == ES_FIELD_DATA_BASE64 && !has_only(part, MATCH_EXISTS, MATCH_NOT_EXISTS))
             return es_fail(c->err, ESDB_EUSAGE, "match: data_base64 only supports $exists");

@@ -1,12 +1,14 @@
 #include "libcore/filter/prune/pruner.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "format/text/json.h"
 #include "format/text/json_path.h"
 #include "libcore/filter/native/input.h"
 #include "libcore/filter/native/json_value.h"
+#include "libcore/filter/native/logged_us.h"
 
 /* What a program gets of each event. */
 struct view {
@@ -15,7 +17,10 @@ struct view {
     const struct es_place *field[ES_FIELDS]; /* NULL: it is not reached by its name */
 };
 
+#define LOGGED_US_ROOM 40u
+
 struct es_pruner {
+    bool names_logged_us;
     struct view program, guard;
     size_t guard_len;
     char text[]; /* of the program */
@@ -34,7 +39,7 @@ static void make_view(const struct es_syntax *tree, enum es_jq_purpose purpose, 
     v->is_whole = event->reads_all || event->reads_keys || event->each;
     for (const struct es_place *member = event->members; member; member = member->next) {
         enum es_field field = es_field_by_name(member->name);
-        if (field != ES_FIELDS)
+        if (field < ES_FIELDS)
             v->field[field] = member;
     }
 }
@@ -218,21 +223,31 @@ static bool needs_whole(const struct view *view, const struct esdb_event *e) {
     return view->is_whole || (e->binary && view->field[ES_FIELD_DATA_BASE64]);
 }
 
+/* Adds a last member to the object that ends at `to`, unless the time is 0. */
+static char *put_logged_us(char *to, uint64_t logged_us) {
+    if (logged_us == 0)
+        return to;
+    to--;
+    return to + snprintf(to, LOGGED_US_ROOM, "%s\"logged_us\":%llu}", to[-1] == '{' ? "" : ",", (unsigned long long)logged_us);
+}
+
 int es_pruner_put(const struct es_pruner *p, const struct esdb_event *e, char separator, struct es_buffer *out) {
     bool has_guard = p->guard_len > 0;
     bool prunes_for_guard = has_guard && !needs_whole(&p->guard, e), prunes = !needs_whole(&p->program, e);
     struct es_members data;
     if ((prunes || prunes_for_guard) && !es_jq_can_read(e, &data)) /* libjq may refuse it for a part that is not read */
         prunes = prunes_for_guard = false;
-    int rc = es_buffer_reserve(out, (esdb_event_json_room(e) + 1) * (has_guard ? 2 : 1));
+    int rc = es_buffer_reserve(out, (esdb_event_json_room(e) + LOGGED_US_ROOM + 1) * (has_guard ? 2 : 1));
     if (rc < 0)
         return rc;
     char *to = out->chars + out->len;
+    uint64_t logged_us = p->names_logged_us ? es_logged_us(e) : 0;
     if (prunes_for_guard)
-        to = put_event(to, &p->guard, e, &data);
+        to = put_logged_us(put_event(to, &p->guard, e, &data), logged_us);
     if (has_guard)
         *to++ = separator;
     to = prunes ? put_event(to, &p->program, e, &data) : to + esdb_event_json(e, to);
+    to = put_logged_us(to, logged_us);
     *to++ = '\n';
     out->len = (size_t)(to - out->chars);
     assert(out->len <= out->room);

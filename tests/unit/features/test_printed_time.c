@@ -164,7 +164,7 @@ static uint64_t logged(const char *line, const char *order) {
     struct es_offset_cache offsets = {0};
     uint64_t us = 0;
 
-    return es_logged_time(test_text(line), order, NOON, &offsets, &us) ? us : 0;
+    return es_logged_time(test_text(line), order, NOON, &offsets, &us) == ES_LOGGED_FOUND ? us : 0;
 }
 
 /* Each line is read after a similar one, whose date may be reused, and after one whose date cannot be. */
