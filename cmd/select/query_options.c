@@ -94,7 +94,7 @@ static const char *option_naming(const char *field, const char *const *options) 
 #define KEYS_AND_STATISTICS "count-by", "sum", "min", "max", "mean", "distinct", "last", "percentile"
 
 static bool uses_logged_us(void) {
-    static const char *const options[] = {KEYS_AND_STATISTICS, "count", "fields", "jq", "jq-file", NULL};
+    static const char *const options[] = {KEYS_AND_STATISTICS, "count", "fields", "jq", "jq-file", "reduce", "reduce-file", NULL};
 
     return es_names_field(chosen.q.select, "logged_us") || option_naming("logged_us", options);
 }

@@ -17,13 +17,15 @@
 #include "libcore/query/erasure_watch.h"
 #include "libcore/query/hidden.h"
 #include "libcore/stream/origin.h"
+#include "libcore/filter/native/logged_us.h"
+#include "libcore/query/look_back.h"
 
 #define WHERE_ROOM 256 /* for the name of a place in messages */
 #define TRIES 5        /* attempts to read archives while they are being rewritten */
 
 /* A line in the scratch file. */
 struct place {
-    uint64_t position, at;
+    uint64_t position, at, logged_us;
     uint32_t len;
     uint32_t ask; /* jq must decide */
 };
@@ -32,6 +34,7 @@ struct place {
 struct source {
     enum { TO_FETCH, FETCHED, ENDED } state;
     struct esdb_event event;
+    uint64_t logged_us;
 };
 
 /* The events that unfinished erasures have yet to find. No tombstone names them, since their versions are not known. */
@@ -96,6 +99,8 @@ static bool is_awaited(const struct awaited *w, const struct esdb_event *e) {
 static int take(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
     esdb_archive_cursor *c = context;
     const struct esdb_query *q = &c->q;
+    if (c->filter.heir && !is_erased(c, e))
+        es_look_back_pass(&c->filter, e);
     if (e->position < q->from_position || e->position > q->to_position || e->position > q->as_of ||
         e->version < q->from_version || e->version > q->to_version || e->epoch_us < q->since_us ||
         e->epoch_us > q->until_us || e->version < c->first_version || is_erased(c, e))
@@ -111,7 +116,7 @@ static int take(void *context, const struct esdb_event *e, struct esdb_text line
         c->never_cut = true; /* the store still shows it, or never had it */
         return 0;
     }
-    struct place p = {e->position, c->lines.len, (uint32_t)line.len, verdict == ES_VERDICT_ASK};
+    struct place p = {e->position, c->lines.len, es_logged_us(e), (uint32_t)line.len, verdict == ES_VERDICT_ASK};
     if (es_buffer_add(&c->places, &p, sizeof p) < 0)
         return es_fail(err, -ENOMEM, "archives");
     return es_scratch_add(&c->lines, line.at, line.len, err);
@@ -238,6 +243,8 @@ static int open_filters(esdb_archive_cursor *c, esdb *db, struct esdb_error *err
     }
     if (rc == 0)
         rc = es_filter_init(&c->filter, &stored, err);
+    if (rc == 0)
+        rc = es_look_back_attach(&c->filter, NULL, UINT64_MAX, err);
     es_select_init(&c->select, &c->filter, c->q.select_timeout_ms);
     c->select.reports = c->q.flags & ES_REPORTS_SELECT;
     if (rc == 0 && c->filter.program.at && c->filter.asks_always)
@@ -313,6 +320,7 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
     int rc = es_scratch_event(&c->lines, p->at, p->len, out, err);
     if (rc < 0)
         return rc;
+    es_logged_us_note(out, p->logged_us);
     *verdict = p->ask ? ES_VERDICT_ASK : ES_VERDICT_YES;
     c->next++;
     return 0;
@@ -364,6 +372,7 @@ static int fetch(esdb_archive_cursor *c, struct source *s, struct esdb_error *er
     if (rc != 0 && rc != ESDB_END)
         return rc;
     s->state = rc == 0 ? FETCHED : ENDED;
+    s->logged_us = es_logged_us(&s->event);
     return 0;
 }
 
@@ -391,6 +400,7 @@ static int next_merged(esdb_archive_cursor *c, struct esdb_event *out, struct es
     if (s->state == ENDED)
         return ESDB_END;
     *out = s->event;
+    es_logged_us_note(out, s->logged_us);
     s->state = TO_FETCH;
     if (c->archives.state == FETCHED && c->archives.event.position == out->position)
         c->archives.state = TO_FETCH;

@@ -10,6 +10,7 @@
 #include "libcore/filter/native/literal.h"
 #include "libcore/filter/native/predicate.h"
 #include "libcore/filter/union.h"
+#include "libcore/filter/native/logged_us.h"
 
 /* ---- parts of a query ---- */
 
@@ -147,6 +148,7 @@ int es_filter_init(struct es_filter *f, const struct esdb_query *q, struct esdb_
         rc = compile_match(f, q->match, err);
     if (rc == 0 && q->select.at)
         rc = compile_select(f, q->select, err);
+    f->selects_by_time = es_names_field(q->select, "logged_us");
     f->any = esdb_query_has_filter(q);
     if (rc < 0) {
         es_filter_release(f);
@@ -162,6 +164,8 @@ void es_filter_release(struct es_filter *f) {
     for (size_t i = 0; i < f->set_count; i++)
         es_filter_release(&f->sets[i]);
     es_grep_close(f->grep);
+    if (f->heir)
+        f->heir->close(f->heir);
     es_log_time_close(f->log_time);
     es_predicate_close(f->match);
     es_predicate_close(f->select);
@@ -233,12 +237,16 @@ static bool union_passes(const struct es_filter *f, const struct esdb_event *e) 
     return f->set_count == 0;
 }
 
+static bool passes_without_select(const struct es_filter *f, const struct esdb_event *e) {
+    return type_passes(f, e->event_type) && id_passes(f, e->event_id) && where_passes(f, e->metadata) &&
+           tags_pass(f, e->metadata) && union_passes(f, e) && (!f->grep || es_grep_finds(f->grep, e)) &&
+           (!f->match || es_predicate_eval(f->match, e) == ES_PREDICATE_YES);
+}
+
 static enum es_verdict judge_content(const struct es_filter *f, const struct esdb_event *e) {
     if (!f->any)
         return f->invert ? ES_VERDICT_NO : ES_VERDICT_YES;
-    bool passes = type_passes(f, e->event_type) && id_passes(f, e->event_id) && where_passes(f, e->metadata) &&
-                  tags_pass(f, e->metadata) && union_passes(f, e) && (!f->grep || es_grep_finds(f->grep, e)) &&
-                  (!f->match || es_predicate_eval(f->match, e) == ES_PREDICATE_YES);
+    bool passes = passes_without_select(f, e);
     if (passes && f->asks_always && !f->select)
         return ES_VERDICT_ASK;
     if (passes && f->select) {
@@ -250,17 +258,42 @@ static enum es_verdict judge_content(const struct es_filter *f, const struct esd
     return passes != f->invert ? ES_VERDICT_YES : ES_VERDICT_NO;
 }
 
-enum es_verdict es_filter_judge_ahead(const struct es_filter *f, const struct esdb_event *e) {
-    enum es_verdict verdict = judge_content(f, e);
-    uint64_t logged_us;
-    if (verdict == ES_VERDICT_NO || !f->log_time)
-        return verdict;
-    if (!es_log_time_read(f->log_time, e, &logged_us))
-        return ES_VERDICT_UNTIMED;
-    return es_log_time_is_in_bounds(f->log_time, logged_us) ? verdict : ES_VERDICT_NO;
+bool es_filter_lacks_time(const struct es_filter *f, const struct esdb_event *e, uint64_t *logged_us) {
+    enum es_logged found = es_log_time_read(f->log_time, e, logged_us);
+    if (found != ES_LOGGED_FOUND)
+        *logged_us = 0;
+    return found == ES_LOGGED_NONE && e->data.at && (e->binary || *e->data.at == '"');
 }
 
-enum es_verdict es_filter_confirm(enum es_verdict ahead, const struct esdb_event *e) {
+static enum es_verdict judge_at_time(const struct es_filter *f, const struct esdb_event *e, uint64_t logged_us) {
+    es_logged_us_note(e, logged_us);
+    if (logged_us == 0)
+        return ES_VERDICT_UNTIMED;
+    return es_log_time_is_in_bounds(f->log_time, logged_us) ? ES_VERDICT_YES : ES_VERDICT_NO;
+}
+
+enum es_verdict es_filter_judge_ahead(const struct es_filter *f, const struct esdb_event *e) {
+    uint64_t logged_us;
+    es_logged_us_note(e, 0);
+    if (!f->log_time)
+        return judge_content(f, e);
+    enum es_verdict content = f->selects_by_time ? ES_VERDICT_YES : judge_content(f, e);
+    if (content == ES_VERDICT_NO || (f->selects_by_time && !f->invert && !passes_without_select(f, e)))
+        return ES_VERDICT_NO;
+    if (es_filter_lacks_time(f, e, &logged_us) && f->heir)
+        return ES_VERDICT_INHERITS;
+    enum es_verdict time = judge_at_time(f, e, logged_us);
+    if (time != ES_VERDICT_YES)
+        return time;
+    return f->selects_by_time ? judge_content(f, e) : content;
+}
+
+enum es_verdict es_filter_confirm(const struct es_filter *f, enum es_verdict ahead, const struct esdb_event *e) {
+    if (ahead == ES_VERDICT_INHERITS) {
+        ahead = judge_at_time(f, e, f->heir->inherit(f->heir, e));
+        if (ahead == ES_VERDICT_YES)
+            return judge_content(f, e);
+    }
     if (ahead != ES_VERDICT_UNTIMED)
         return ahead;
     es_untimed_add(e);
@@ -268,7 +301,7 @@ enum es_verdict es_filter_confirm(enum es_verdict ahead, const struct esdb_event
 }
 
 enum es_verdict es_filter_judge(const struct es_filter *f, const struct esdb_event *e) {
-    return es_filter_confirm(es_filter_judge_ahead(f, e), e);
+    return es_filter_confirm(f, es_filter_judge_ahead(f, e), e);
 }
 
 /* ---- keys ---- */

@@ -18,6 +18,12 @@ struct es_texts {
     size_t count;
 };
 
+/* Finds the time that a line without one inherits, or 0 (query/look_back.h). */
+struct es_heir {
+    uint64_t (*inherit)(struct es_heir *heir, const struct esdb_event *e);
+    void (*close)(struct es_heir *heir);
+};
+
 struct es_filter {
     struct es_pool memory;    /* of the arrays and texts */
     struct es_pattern *types; /* owned */
@@ -31,6 +37,8 @@ struct es_filter {
     bool asks_always;             /* --select has no native form; `select` is its guard, if it has one */
     struct es_grep *grep;         /* owned; NULL: none */
     struct es_log_time *log_time; /* likewise; `invert` does not apply to it */
+    struct es_heir *heir;         /* owned; NULL: no time is inherited */
+    bool selects_by_time;         /* --select names .logged_us */
     bool all_tags, invert;
     bool any; /* false: all events pass */
 };
@@ -47,14 +55,18 @@ enum es_verdict {
     ES_VERDICT_NO,
     ES_VERDICT_YES,
     ES_VERDICT_ASK,    /* jq must decide: es_filter_decide */
-    ES_VERDICT_UNTIMED /* only from es_filter_judge_ahead(): no, because --log-time finds no time */
+    ES_VERDICT_UNTIMED, /* only from es_filter_judge_ahead(): no, because --log-time finds no time */
+    ES_VERDICT_INHERITS /* likewise: it depends on the time of the line before */
 };
 enum es_verdict es_filter_judge(const struct es_filter *f, const struct esdb_event *e);
 
-/* The same in two steps, for threads that read ahead. The first has no effects. The second is for an event that the cursor
+/* The same in two steps, for threads that read ahead. The first only notes the time (logged_us.h). The second is for an event that the cursor
  * would really have shown, and counts it if it has no time (es_untimed_add). */
 enum es_verdict es_filter_judge_ahead(const struct es_filter *f, const struct esdb_event *e);
-enum es_verdict es_filter_confirm(enum es_verdict ahead, const struct esdb_event *e);
+enum es_verdict es_filter_confirm(const struct es_filter *f, enum es_verdict ahead, const struct esdb_event *e);
+
+/* Returns whether a stored event is a line of text in which --log-time recognizes no time. *logged_us is its time, or 0. */
+bool es_filter_lacks_time(const struct es_filter *f, const struct esdb_event *e, uint64_t *logged_us);
 
 /* Records the outcome for an event that jq has evaluated. */
 static inline bool es_filter_decide(const struct es_filter *f, bool yes) {

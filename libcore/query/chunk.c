@@ -7,6 +7,7 @@
 #include "format/bytes.h"
 #include "format/system_streams.h"
 #include "libcore/os/calls.h"
+#include "libcore/filter/native/logged_us.h"
 
 #define USUAL (512u << 10) /* small frames are gathered up to this size, which stays in the processor's cache */
 #define LARGEST (4u << 20) /* larger frames are left to the scan, so that memory does not grow with them */
@@ -21,7 +22,7 @@ static_assert(ES_LITERAL_PADDING <= PAGE && ES_LITERAL_PADDING <= FMT_FRAME_HEAD
 
 /* In es_chunk.kept; followed by the event, and by what was prepared. */
 struct __attribute__((packed)) record {
-    uint64_t position;
+    uint64_t position, logged_us;
     uint32_t skipped, prepared_len;
     enum es_verdict verdict;
 };
@@ -112,7 +113,7 @@ static void keep(struct sifting *s, const unsigned char *at, const struct esdb_e
     if (verdict == ES_VERDICT_YES && preparer->prepare)
         preparer->prepare(preparer->context, s->state, shown, s->kept);
     *(struct record *)(s->kept->at + begin) =
-        (struct record){shown->position, s->skipped, (uint32_t)(s->kept->len - end), verdict};
+        (struct record){shown->position, es_logged_us(shown), s->skipped, (uint32_t)(s->kept->len - end), verdict};
     s->skipped = 0;
 }
 
@@ -298,7 +299,7 @@ bool es_chunk_next(const struct es_buffer *kept, size_t *at, struct fmt_event *e
     const char *wrong = fmt_event_decode(kept->at + begin, kept->len - begin, event);
     assert(!wrong);
     struct esdb_text prepared = {kept->chars + begin + event->event_len, record.prepared_len};
-    *out = (struct es_kept){record.position, record.skipped, record.verdict, prepared};
+    *out = (struct es_kept){record.position, record.logged_us, record.skipped, record.verdict, prepared};
     *at = begin + event->event_len + prepared.len;
     return true;
 }

@@ -60,7 +60,7 @@ struct es_excerpt {
 
 /* What a chunk knows of an event. It keeps those that may pass, those of system streams, and its last one. */
 struct es_kept {
-    uint64_t position;
+    uint64_t position, logged_us;
     uint32_t skipped; /* events between the previous kept one and this one */
     enum es_verdict verdict;
     struct esdb_text prepared; /* len 0: nothing */

@@ -15,6 +15,8 @@
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
 #include "libcore/query/selected_tombstones.h"
+#include "libcore/filter/native/logged_us.h"
+#include "libcore/query/look_back.h"
 
 #define STEP_MS 1000   /* calls limited by step_max also end after about this time */
 #define CLOCK_STEPS 64 /* events between two checks of the clock */
@@ -174,6 +176,8 @@ static int open_stored(struct esdb_cursor *c, const struct esdb_query *q, struct
         rc = es_notices_check_query(q, err);
     if (rc == 0)
         rc = es_filter_init(&c->filter, q, err);
+    if (rc == 0)
+        rc = es_look_back_attach(&c->filter, c->db, q->as_of, err);
     es_select_init(&c->select, &c->filter, q->select_timeout_ms);
     c->select.reports = q->flags & ES_REPORTS_SELECT;
     return rc == 0 ? begin(c, err) : rc;
@@ -588,7 +592,9 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
             continue;
         es_event_show(&e, position, out);
         c->salt = e.salt;
-        *verdict = kept ? es_filter_confirm(kept->verdict, out) : es_filter_judge(&c->filter, out);
+        if (kept)
+            es_logged_us_note(out, kept->logged_us);
+        *verdict = kept ? es_filter_confirm(&c->filter, kept->verdict, out) : es_filter_judge(&c->filter, out);
         if (*verdict != ES_VERDICT_NO)
             return 0;
     }

@@ -13,6 +13,7 @@
 #include "libcore/query/erasure_notice.h"
 #include "libcore/query/hidden.h"
 #include "libcore/schema/schema.h"
+#include "libcore/query/look_back.h"
 
 #define QUEUE_FIRST 16u
 
@@ -155,6 +156,8 @@ int esdb_upcaster_open(esdb *db, const struct esdb_query *q, struct esdb_query *
         rc = pass_union(u, &rest, err);
     if (rc == 0)
         rc = es_filter_init(&u->filter, &results, err);
+    if (rc == 0)
+        rc = es_look_back_attach(&u->filter, db, q->as_of, err);
     if (rc == 0 && u->filter.asks_always)
         rc = es_select_start(&u->select, err);
     if (rc < 0) {

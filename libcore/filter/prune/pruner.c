@@ -85,6 +85,7 @@ struct es_pruner *es_pruner_open(struct esdb_text program, enum es_jq_purpose pu
     if (program.len > 0)
         memcpy(p->text, program.at, program.len);
     const struct es_syntax *tree = parse((struct esdb_text){p->text, program.len}, &memory);
+    p->names_logged_us = es_names_field(program, "logged_us");
     make_view(tree, purpose, &p->program);
     if (purpose == ES_JQ_PRINTS)
         find_guard(p, tree, &memory);
