@@ -125,7 +125,7 @@ bool cmd_selection_given(int count) {
     const struct esdb_query *q = &chosen.q;
 
     return count > 0 || chosen.link || chosen.sets.len > 0 || esdb_query_has_filter(q) || q->flags != 0 ||
-           q->select_timeout_ms > 0 || chosen.greps.len > 0 || chosen.ignores_case;
+           q->select_timeout_ms > 0 || chosen.greps.len > 0 || chosen.ignores_case || chosen.parse_json.len > 0;
 }
 
 bool cmd_range_given(void) {

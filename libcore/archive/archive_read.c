@@ -104,9 +104,11 @@ static int take(void *context, const struct esdb_event *e, struct esdb_text line
         c->awaited.was_found = true;
         return 0;
     }
-    enum es_verdict verdict = es_filter_judge(&c->filter, e);
-    if (verdict == ES_VERDICT_NO)
-        return 0;
+    struct esdb_event shown = *e;
+    enum es_verdict verdict;
+    int rc = es_filter_apply(&c->filter, &shown, &verdict, err);
+    if (rc < 0 || verdict == ES_VERDICT_NO)
+        return rc;
     if ((q->flags & ESDB_AS_SHOWN) && e->version >= c->tombstones.first_version && es_is_data_stream(e->stream_id)) {
         c->never_cut = true; /* the store still shows it, or never had it */
         return 0;
@@ -313,6 +315,8 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
     int rc = es_scratch_event(&c->lines, p->at, p->len, out, err);
     if (rc < 0)
         return rc;
+    if (c->filter.parser && es_parse_event(c->filter.parser, out, &c->filter.parsed) < 0)
+        return es_fail(err, -ENOMEM, "archives");
     *verdict = p->ask ? ES_VERDICT_ASK : ES_VERDICT_YES;
     c->next++;
     return 0;

@@ -130,6 +130,8 @@ static int compile_match(struct es_filter *f, struct esdb_text match, struct esd
         rc = es_grep_open(u.grep, &f->grep, err);
     if (rc == 0 && u.log_time.at)
         rc = es_log_time_open(u.log_time, &f->log_time, err);
+    if (rc == 0 && u.parse.at)
+        rc = es_parser_open(u.parse, &f->parser, err);
     es_pool_release(&parts);
     return rc;
 }
@@ -161,6 +163,9 @@ void es_filter_release(struct es_filter *f) {
     free(f->types);
     for (size_t i = 0; i < f->set_count; i++)
         es_filter_release(&f->sets[i]);
+    es_filter_warn(f);
+    es_parser_close(f->parser);
+    es_parsed_release(&f->parsed);
     es_grep_close(f->grep);
     es_log_time_close(f->log_time);
     es_predicate_close(f->match);
@@ -233,12 +238,16 @@ static bool union_passes(const struct es_filter *f, const struct esdb_event *e) 
     return f->set_count == 0;
 }
 
-static enum es_verdict judge_content(const struct es_filter *f, const struct esdb_event *e) {
+static enum es_verdict judge_content(const struct es_filter *f, struct esdb_event *e, struct es_parsed *room) {
+    es_buffer_clear(&room->data);
+    room->is_unmatched = false;
     if (!f->any)
         return f->invert ? ES_VERDICT_NO : ES_VERDICT_YES;
     bool passes = type_passes(f, e->event_type) && id_passes(f, e->event_id) && where_passes(f, e->metadata) &&
-                  tags_pass(f, e->metadata) && union_passes(f, e) && (!f->grep || es_grep_finds(f->grep, e)) &&
-                  (!f->match || es_predicate_eval(f->match, e) == ES_PREDICATE_YES);
+                  tags_pass(f, e->metadata) && union_passes(f, e) && (!f->grep || es_grep_finds(f->grep, e));
+    if (f->parser && (passes || f->invert) && es_parse_event(f->parser, e, room) < 0)
+        return ES_VERDICT_NO;
+    passes = passes && (!f->match || es_predicate_eval(f->match, e) == ES_PREDICATE_YES);
     if (passes && f->asks_always && !f->select)
         return ES_VERDICT_ASK;
     if (passes && f->select) {
@@ -250,8 +259,8 @@ static enum es_verdict judge_content(const struct es_filter *f, const struct esd
     return passes != f->invert ? ES_VERDICT_YES : ES_VERDICT_NO;
 }
 
-enum es_verdict es_filter_judge_ahead(const struct es_filter *f, const struct esdb_event *e) {
-    enum es_verdict verdict = judge_content(f, e);
+enum es_verdict es_filter_judge_ahead(const struct es_filter *f, struct esdb_event *e, struct es_parsed *room) {
+    enum es_verdict verdict = judge_content(f, e, room);
     uint64_t logged_us;
     if (verdict == ES_VERDICT_NO || !f->log_time)
         return verdict;
@@ -268,7 +277,35 @@ enum es_verdict es_filter_confirm(enum es_verdict ahead, const struct esdb_event
 }
 
 enum es_verdict es_filter_judge(const struct es_filter *f, const struct esdb_event *e) {
-    return es_filter_confirm(es_filter_judge_ahead(f, e), e);
+    struct esdb_event shown = *e;
+    struct es_parsed room = {0};
+    enum es_verdict verdict = es_filter_confirm(es_filter_judge_ahead(f, &shown, &room), e);
+    if (room.data.failed)
+        verdict = ES_VERDICT_ASK;
+    es_parsed_release(&room);
+    return verdict;
+}
+
+int es_filter_apply(struct es_filter *f, struct esdb_event *e, enum es_verdict *verdict, struct esdb_error *err) {
+    *verdict = es_filter_confirm(es_filter_judge_ahead(f, e, &f->parsed), e);
+    if (f->parsed.data.failed)
+        return es_fail(err, -ENOMEM, "--parse");
+    if (f->parsed.is_unmatched)
+        es_filter_count_unmatched(f, e);
+    return 0;
+}
+
+void es_filter_count_unmatched(struct es_filter *f, const struct esdb_event *e) {
+    if (f->unmatched++ == 0)
+        f->first_unmatched = e->position;
+}
+
+void es_filter_warn(struct es_filter *f) {
+    if (f->unmatched > 0)
+        es_notice("warning: --parse: %llu line%s did not match (first at position %llu)",
+                  (unsigned long long)f->unmatched, f->unmatched == 1 ? "" : "s",
+                  (unsigned long long)f->first_unmatched);
+    f->unmatched = 0;
 }
 
 /* ---- keys ---- */
@@ -367,9 +404,9 @@ bool es_filter_literal(const struct es_filter *f, struct esdb_text sample, struc
         return false;
     if (f->grep)
         es_grep_literals(f->grep, &all);
-    if (f->match)
+    if (f->match && !f->parser) /* the stored line has no members */
         es_predicate_literals(f->match, &all);
-    if (f->select)
+    if (f->select && !f->parser)
         es_predicate_literals(f->select, &all);
     for (size_t i = 0; i < f->where_values.count; i++)
         es_literals_add(&all, true, f->where_values.at[i], 0);

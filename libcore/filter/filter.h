@@ -1,4 +1,4 @@
-/* filter.h: the filters of a query: types, ids, metadata, tags, --grep, --match, --select and --log-time. */
+/* filter.h: the filters of a query: types, ids, metadata, tags, --grep, --parse, --match, --select and --log-time. */
 #ifndef ES_FILTER_H
 #define ES_FILTER_H
 
@@ -6,6 +6,7 @@
 #include "libcore/base/pattern.h"
 #include "libcore/base/pool.h"
 #include "libcore/esdb.h"
+#include "libcore/filter/parse.h"
 
 struct es_grep;
 struct es_literal;
@@ -27,10 +28,13 @@ struct es_filter {
     size_t set_count;
     struct es_predicate *match; /* owned; NULL: none */
     struct es_predicate *select;
-    struct esdb_text program;     /* the --select expression; at == NULL: none */
-    bool asks_always;             /* --select has no native form; `select` is its guard, if it has one */
-    struct es_grep *grep;         /* owned; NULL: none */
-    struct es_log_time *log_time; /* likewise; `invert` does not apply to it */
+    struct esdb_text program;            /* the --select expression; at == NULL: none */
+    bool asks_always;                    /* --select has no native form; `select` is its guard, if it has one */
+    struct es_grep *grep;                /* owned; NULL: none */
+    struct es_log_time *log_time;        /* likewise; `invert` does not apply to it */
+    struct es_parser *parser;            /* likewise; `match`, `select` and `log_time` see its result */
+    struct es_parsed parsed;             /* for the thread that owns the filter */
+    uint64_t unmatched, first_unmatched; /* how many events it has not matched since the last warning, and where */
     bool all_tags, invert;
     bool any; /* false: all events pass */
 };
@@ -49,12 +53,22 @@ enum es_verdict {
     ES_VERDICT_ASK,    /* jq must decide: es_filter_decide */
     ES_VERDICT_UNTIMED /* only from es_filter_judge_ahead(): no, because --log-time finds no time */
 };
+
+/* Judges an event that is not going to be shown. The verdict is also ES_VERDICT_ASK if there is no memory to parse it. */
 enum es_verdict es_filter_judge(const struct es_filter *f, const struct esdb_event *e);
 
+/* Judges an event, and leaves it as --parse makes it, which is valid until the next call. -ENOMEM. */
+int es_filter_apply(struct es_filter *f, struct esdb_event *e, enum es_verdict *verdict, struct esdb_error *err);
+
 /* The same in two steps, for threads that read ahead. The first has no effects. The second is for an event that the cursor
- * would really have shown, and counts it if it has no time (es_untimed_add). */
-enum es_verdict es_filter_judge_ahead(const struct es_filter *f, const struct esdb_event *e);
+ * would really have shown, and counts it if it has no time (es_untimed_add). `room` tells what became of
+ * parsing: its data is empty if the event is unchanged, and the verdict is void if that buffer has failed. */
+enum es_verdict es_filter_judge_ahead(const struct es_filter *f, struct esdb_event *e, struct es_parsed *room);
 enum es_verdict es_filter_confirm(enum es_verdict ahead, const struct esdb_event *e);
+
+/* Counts an event that --parse did not match. es_filter_warn() and es_filter_release() report those in one notice. */
+void es_filter_count_unmatched(struct es_filter *f, const struct esdb_event *e);
+void es_filter_warn(struct es_filter *f);
 
 /* Records the outcome for an event that jq has evaluated. */
 static inline bool es_filter_decide(const struct es_filter *f, bool yes) {

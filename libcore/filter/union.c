@@ -11,8 +11,9 @@
 #define KEY "$or"
 #define GREP_KEY "$grep"
 #define LOG_TIME_KEY "$log_time"
+#define PARSE_KEY "$parse"
 
-static const char *const own_keys[] = {KEY, GREP_KEY, LOG_TIME_KEY};
+static const char *const own_keys[] = {KEY, GREP_KEY, LOG_TIME_KEY, PARSE_KEY};
 enum { OWN_KEYS = sizeof own_keys / sizeof *own_keys };
 
 /* Returns the index in own_keys, or OWN_KEYS for a key of the pattern. */
@@ -146,6 +147,7 @@ int es_union_parse(struct es_pool *pool, struct esdb_text match, struct es_union
     }
     out->grep = fmt_json_get(object, GREP_KEY);
     out->log_time = fmt_json_get(object, LOG_TIME_KEY);
+    out->parse = fmt_json_get(object, PARSE_KEY);
     if (fmt_json_count(object) > own_count)
         rc = parse_pattern(pool, object, out, err);
     if (rc == 0 && fmt_json_find(object, KEY, &sets))
@@ -227,7 +229,7 @@ static bool put_sets(struct es_buffer *b, const struct es_union *u) {
 int es_union_write(struct es_pool *pool, const struct es_union *u, struct esdb_text *match, struct esdb_error *err) {
     struct es_buffer b = {0};
     struct esdb_text pattern = FMT_TEXT("{}");
-    if (u->count == 0 && !u->grep.at && !u->log_time.at) {
+    if (u->count == 0 && !u->grep.at && !u->log_time.at && !u->parse.at) {
         *match = u->pattern;
         return 0;
     }
@@ -240,6 +242,8 @@ int es_union_write(struct es_pool *pool, const struct es_union *u, struct esdb_t
         es_put_json(&b, GREP_KEY, u->grep);
     if (u->log_time.at)
         es_put_json(&b, LOG_TIME_KEY, u->log_time);
+    if (u->parse.at)
+        es_put_json(&b, PARSE_KEY, u->parse);
     put_pattern(&b, pattern);
     es_put_end(&b);
     if (is_utf8)

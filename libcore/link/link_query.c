@@ -63,10 +63,14 @@ static int join_matches(esdb_link *l, struct esdb_query *q, const struct esdb_qu
         return refuse_second(l, "--grep", err);
     if (a.log_time.at && b.log_time.at)
         return refuse_second(l, "--log-time", err);
+    if (a.parse.at && (b.parse.at || b.pattern.at || b.log_time.at || own->select.at))
+        return es_fail(err, ESDB_EUSAGE, "%s: --parse would change the data that the link's own filters examine",
+                       l->name);
     struct es_union both = a.count > 0 ? a : b;
     both.pattern = a.pattern.at ? a.pattern : b.pattern;
     both.grep = a.grep.at ? a.grep : b.grep;
     both.log_time = a.log_time.at ? a.log_time : b.log_time;
+    both.parse = a.parse.at ? a.parse : b.parse;
     return es_union_write(&l->match, &both, &q->match, err);
 }
 

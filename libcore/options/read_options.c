@@ -46,6 +46,7 @@ const struct es_option es_read_result_options[] = {
 const struct es_option_group es_read_groups[] = {
     ES_GROUP_SELECTION,
     ES_GROUP_FILTER,
+    ES_GROUP_PARSE,
     ES_GROUP_UPCAST,
     ES_GROUP_ERASURES,
     ES_GROUP_TIME,

@@ -3,8 +3,10 @@
 
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/filter/grep.h"
 #include "libcore/filter/log_time.h"
+#include "libcore/filter/parse.h"
 #include "libcore/filter/union.h"
 
 #define AS_OF                                                                                                       \
@@ -70,6 +72,13 @@ const struct es_option es_time_options[] = {
     {0},
 };
 
+const struct es_option es_parse_options[] = {
+    {0, "parse", "PATTERN", "split lines into fields of .data: '<ip> <_> [<time>] <rest>', combined or logfmt",
+     ES_OPT_PARSE, .flags = ES_REMOTE | ES_BY_TOOL | ES_ONCE | ES_SINCE_0_5,
+     .rest_help = "split lines of text into fields of the data: a pattern with <name> and <_>, combined or logfmt"},
+    {0},
+};
+
 const struct es_option es_upcast_options[] = {
     {0, "upcast", NULL, "events in their current version (esdb-schema); filters see the result", ES_OPT_UPCAST,
      .flags = ES_REMOTE | ES_NEWER,
@@ -123,6 +132,16 @@ static int add_checked(struct es_buffer *list, const char *value, int (*check)(s
     if (rc == 0 && es_buffer_add(list, &text, sizeof text) != 0)
         return es_fail(err, -ENOMEM, "the filters");
     return rc;
+}
+
+static int set_parse(struct es_selection *s, const char *value, struct esdb_error *err) {
+    int rc = es_parser_check(fmt_text(value), err);
+
+    if (rc != 0)
+        return rc;
+    es_buffer_clear(&s->parse_json);
+    es_put_string(&s->parse_json, NULL, value);
+    return s->parse_json.failed ? es_fail(err, -ENOMEM, "the pattern") : 0;
 }
 
 static int add_where(struct es_selection *s, const char *value, struct esdb_error *err) {
@@ -211,19 +230,24 @@ static int end_union(struct es_selection *s, struct esdb_error *err) {
     return rc;
 }
 
-/* Adds --grep and --log-time to the `match` of the finished query. The bounds then apply to the log's own time. */
+/* Adds --grep, --parse and --log-time to the `match` of the finished query. The bounds then apply to the log's own time. */
 static int extend_match(struct es_selection *s, struct esdb_query *q, struct esdb_error *err) {
     size_t grep_count = s->greps.len / sizeof(struct esdb_text);
     size_t path_count = s->time_paths.len / sizeof(struct esdb_text);
     struct es_union u;
 
-    if (grep_count == 0 && path_count == 0)
+    if (grep_count == 0 && path_count == 0 && s->parse_json.len == 0)
         return 0;
 
     int rc = es_union_parse(&s->memory, q->match, &u, err);
 
     if (rc != 0)
         return rc;
+    if (s->parse_json.len > 0) {
+        if (u.parse.at)
+            return es_fail(err, ESDB_EUSAGE, "--parse and $parse in --match are mutually exclusive");
+        u.parse = es_buffer_text(&s->parse_json);
+    }
     if (grep_count > 0) {
         if (u.grep.at)
             return es_fail(err, ESDB_EUSAGE, "--grep and $grep in --match are mutually exclusive");
@@ -281,6 +305,8 @@ int es_selection_take(struct es_selection *s, int id, const char *value, struct 
     case ES_OPT_IGNORE_CASE:
         s->ignores_case = true;
         return 0;
+    case ES_OPT_PARSE:
+        return set_parse(s, value, err);
     case ES_OPT_MATCH:
         return set_text(value, "JSON", &q->match, err);
     case ES_OPT_SELECT:
@@ -360,6 +386,7 @@ void es_selection_release(struct es_selection *s) {
     es_buffer_release(&s->sets);
     es_buffer_release(&s->greps);
     es_buffer_release(&s->time_paths);
+    es_buffer_release(&s->parse_json);
     es_buffer_release(&s->grep_json);
     es_buffer_release(&s->log_time_json);
     es_pool_release(&s->memory);

@@ -36,11 +36,12 @@ enum {
     ES_OPT_LOG_TIME,
     ES_OPT_AS_OF,
     ES_OPT_UNION,
-    ES_OPT_ERASURES
+    ES_OPT_ERASURES,
+    ES_OPT_PARSE
 };
 
 extern const struct es_option es_selection_options[], es_filter_options[], es_upcast_options[], es_time_options[];
-extern const struct es_option es_erasure_options[];
+extern const struct es_option es_erasure_options[], es_parse_options[];
 extern const struct es_option es_as_of_options[];   /* --as-of alone */
 extern const struct es_option es_stream_operands[]; /* the operands of a tool, as a parameter */
 
@@ -48,6 +49,8 @@ extern const struct es_option es_stream_operands[]; /* the operands of a tool, a
     { "Streams", es_selection_options }
 #define ES_GROUP_FILTER \
     { "Filters (an event must pass each kind that is given)", es_filter_options }
+#define ES_GROUP_PARSE \
+    { "Lines of text", es_parse_options }
 #define ES_GROUP_UPCAST \
     { "Schemas", es_upcast_options }
 #define ES_GROUP_ERASURES \
@@ -62,6 +65,7 @@ struct es_selection {
     struct es_buffer greps, time_paths; /* struct esdb_text: the values of --grep and --log-time */
     bool ignores_case;
     struct es_buffer grep_json, log_time_json; /* what es_selection_finish() has made of them for `match` */
+    struct es_buffer parse_json;               /* the value of --parse as a JSON string; empty: none */
     bool has_as_of_time;
     uint64_t as_of_us;                                  /* only the store can turn it into q.as_of */
     struct es_buffer streams, types, tags, ids, wheres; /* the arrays of q */

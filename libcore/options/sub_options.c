@@ -45,6 +45,7 @@ static const struct es_option table_options[] = {ES_TABLE_OPTIONS("list lag park
 
 const struct es_option_group es_sub_groups[] = {{"Options for create", es_sub_create_options},
                                                 {"Streams, for create", es_selection_options},
+                                                ES_GROUP_PARSE,
                                                 ES_GROUP_UPCAST,
                                                 ES_GROUP_ERASURES,
                                                 {"Filters, for create", es_filter_options},

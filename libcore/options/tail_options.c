@@ -66,6 +66,7 @@ const struct es_option es_tail_exec_options[] = {
 const struct es_option_group es_tail_groups[] = {
     ES_GROUP_SELECTION,
     ES_GROUP_FILTER,
+    ES_GROUP_PARSE,
     ES_GROUP_UPCAST,
     ES_GROUP_ERASURES,
     {"Following", es_tail_follow_options},

@@ -19,11 +19,12 @@
 static_assert(ES_LITERAL_PADDING <= PAGE && ES_LITERAL_PADDING <= FMT_FRAME_HEADER_SIZE + FMT_EVENT_HEADER_SIZE,
               "a search may read beyond the events");
 
-/* In es_chunk.kept; followed by the event, and by what was prepared. */
+/* In es_chunk.kept; followed by the event, by its parsed data, and by what was prepared. */
 struct __attribute__((packed)) record {
     uint64_t position;
-    uint32_t skipped, prepared_len;
+    uint32_t skipped, parsed_len, prepared_len;
     enum es_verdict verdict;
+    bool is_unmatched;
 };
 
 /* ---- bytes ---- */
@@ -32,6 +33,7 @@ void es_chunk_reader_release(struct es_chunk_reader *r) {
     es_munmap(r->memory, ROOM);
     es_block_memory_free(r->blocks);
     free(r->state);
+    es_parsed_release(&r->parsed);
 }
 
 /* Returns the base for the bytes from .. to, as in struct fmt_walk. NULL: they cannot be read. */
@@ -95,6 +97,7 @@ struct sifting {
     const struct es_sieve *sieve;
     struct es_literal *literal;
     void *state;
+    struct es_parsed *parsed;
     struct es_buffer *kept;
     uint64_t first_position;   /* of the frame */
     uint32_t skipped;          /* since the last event that was kept */
@@ -102,17 +105,24 @@ struct sifting {
     uint64_t last_position;
 };
 
-static void keep(struct sifting *s, const unsigned char *at, const struct esdb_event *shown, enum es_verdict verdict) {
+static const struct es_parsed unparsed;
+
+static void keep(struct sifting *s, const unsigned char *at, const struct esdb_event *shown, enum es_verdict verdict,
+                 const struct es_parsed *parsed) {
     const struct es_preparer *preparer = &s->sieve->preparer;
     size_t len = fmt_event_len(at), begin = s->kept->len;
-    if (es_buffer_reserve(s->kept, sizeof(struct record) + len) < 0)
+    s->kept->failed |= parsed->data.failed;
+    if (es_buffer_reserve(s->kept, sizeof(struct record) + len + parsed->data.len) < 0)
         return;
     memcpy(s->kept->at + begin + sizeof(struct record), at, len);
-    size_t end = s->kept->len += sizeof(struct record) + len;
+    s->kept->len += sizeof(struct record) + len;
+    es_buffer_add_text(s->kept, es_buffer_text(&parsed->data));
+    size_t end = s->kept->len;
     if (verdict == ES_VERDICT_YES && preparer->prepare)
         preparer->prepare(preparer->context, s->state, shown, s->kept);
-    *(struct record *)(s->kept->at + begin) =
-        (struct record){shown->position, s->skipped, (uint32_t)(s->kept->len - end), verdict};
+    *(struct record *)(s->kept->at + begin) = (struct record){
+        shown->position, s->skipped,          (uint32_t)parsed->data.len, (uint32_t)(s->kept->len - end),
+        verdict,         parsed->is_unmatched};
     s->skipped = 0;
 }
 
@@ -127,7 +137,7 @@ static void keep_last(struct sifting *s) {
     if (s->skipped == 0)
         return;
     s->skipped--;
-    keep(s, s->last, &(struct esdb_event){.position = s->last_position}, ES_VERDICT_NO);
+    keep(s, s->last, &(struct esdb_event){.position = s->last_position}, ES_VERDICT_NO, &unparsed);
 }
 
 static void *state_of(struct es_chunk_reader *r, const struct es_sieve *sieve) {
@@ -147,9 +157,10 @@ static void sift(void *context, const unsigned char *at, const struct fmt_event 
     struct esdb_event shown;
     es_event_show(e, s->first_position + ordinal, &shown);
     bool is_selected = !sieve->streams || es_stream_filter_wants(sieve->streams, e->stream_id);
-    enum es_verdict verdict = is_selected ? es_filter_judge_ahead(&sieve->filter, &shown) : ES_VERDICT_NO;
-    if (verdict != ES_VERDICT_NO || is_system)
-        keep(s, at, &shown, verdict);
+    enum es_verdict verdict = is_selected ? es_filter_judge_ahead(&sieve->filter, &shown, s->parsed) : ES_VERDICT_NO;
+    const struct es_parsed *parsed = is_selected ? s->parsed : &unparsed;
+    if (verdict != ES_VERDICT_NO || is_system || parsed->is_unmatched || parsed->data.failed)
+        keep(s, at, &shown, verdict, parsed);
     else
         skip(s, at, shown.position);
 }
@@ -181,7 +192,7 @@ void es_chunk_read(struct es_chunk_reader *r, const struct es_chunk_source *sour
     if (!w.base || !state_of(r, sieve) || fmt_frame_decode(w.base + c->from, c->to - c->from, &c->first))
         return;
     struct es_literal literal = sieve->literal;
-    struct sifting s = {.sieve = sieve, .literal = &literal, .state = r->state, .kept = &c->kept};
+    struct sifting s = {.sieve = sieve, .literal = &literal, .state = r->state, .parsed = &r->parsed, .kept = &c->kept};
     fmt_walk_resume(&w, c->from, &c->first);
     while (fmt_walk_peek(&w, &f) == FMT_OK && ends_in_range(sieve, w, &f) && sift_frame(&s, &f, w.base + w.offset)) {
         fmt_walk_pass(&w, &f);
@@ -253,7 +264,7 @@ static bool sift_run(struct sifting *s, const struct es_excerpt *x, size_t first
             return false;
         if (e.flags & FMT_EVENT_ERASED) /* the cursor learns of retention from these */
             keep(s, base + offset, &(struct esdb_event){.position = s->first_position + x->places[i].ordinal},
-                 ES_VERDICT_NO);
+                 ES_VERDICT_NO, &unparsed);
         else
             sift(s, base + offset, &e, x->places[i].ordinal);
     }
@@ -269,6 +280,7 @@ void es_excerpt_read(struct es_chunk_reader *r, const struct es_chunk_source *so
     struct sifting s = {.sieve = sieve,
                         .literal = &literal,
                         .state = state_of(r, sieve),
+                        .parsed = &r->parsed,
                         .kept = &kept,
                         .first_position = x->first_position};
     bool is_usual = s.state != NULL;
@@ -297,8 +309,9 @@ bool es_chunk_next(const struct es_buffer *kept, size_t *at, struct fmt_event *e
     size_t begin = *at + sizeof record;
     const char *wrong = fmt_event_decode(kept->at + begin, kept->len - begin, event);
     assert(!wrong);
-    struct esdb_text prepared = {kept->chars + begin + event->event_len, record.prepared_len};
-    *out = (struct es_kept){record.position, record.skipped, record.verdict, prepared};
-    *at = begin + event->event_len + prepared.len;
+    struct esdb_text parsed = {kept->chars + begin + event->event_len, record.parsed_len};
+    struct esdb_text prepared = {parsed.at + parsed.len, record.prepared_len};
+    *out = (struct es_kept){record.position, record.skipped, record.verdict, prepared, parsed, record.is_unmatched};
+    *at = begin + event->event_len + parsed.len + prepared.len;
     return true;
 }

@@ -38,6 +38,7 @@ struct es_chunk_reader {
     size_t from, len;
     struct es_block_memory *blocks; /* owned */
     void *state;                    /* of the preparer; owned */
+    struct es_parsed parsed;
 };
 
 struct es_chunk {
@@ -58,12 +59,15 @@ struct es_excerpt {
     struct es_buffer kept;                        /* for es_chunk_next() */
 };
 
-/* What a chunk knows of an event. It keeps those that may pass, those of system streams, and its last one. */
+/* What a chunk knows of an event. It keeps those that may pass, those of system streams, those that --parse does not
+ * match, and its last one. */
 struct es_kept {
     uint64_t position;
     uint32_t skipped; /* events between the previous kept one and this one */
     enum es_verdict verdict;
     struct esdb_text prepared; /* len 0: nothing */
+    struct esdb_text parsed;   /* for es_parsed_show() */
+    bool is_unmatched;
 };
 
 void es_chunk_reader_release(struct es_chunk_reader *r);

@@ -541,6 +541,14 @@ static bool is_enough(struct esdb_cursor *c) {
     return now >= c->late_ms;
 }
 
+/* What es_filter_apply() does, for an event that a thread has judged. */
+static enum es_verdict confirm_kept(struct esdb_cursor *c, const struct es_kept *kept, struct esdb_event *e) {
+    es_parsed_show(kept->parsed, e);
+    if (kept->is_unmatched)
+        es_filter_count_unmatched(&c->filter, e);
+    return es_filter_confirm(kept->verdict, e);
+}
+
 /* Returns the next event that passes, as far as this can be decided without jq: an es_select_source. */
 static int next_candidate(void *context, struct esdb_event *out, enum es_verdict *verdict, struct esdb_error *err) {
     struct esdb_cursor *c = context;
@@ -588,7 +596,10 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
             continue;
         es_event_show(&e, position, out);
         c->salt = e.salt;
-        *verdict = kept ? es_filter_confirm(kept->verdict, out) : es_filter_judge(&c->filter, out);
+        if (kept)
+            *verdict = confirm_kept(c, kept, out);
+        else if ((rc = es_filter_apply(&c->filter, out, verdict, err)) < 0)
+            return rc;
         if (*verdict != ES_VERDICT_NO)
             return 0;
     }
@@ -653,6 +664,8 @@ int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *
     if (rc == ESDB_END) {
         if (c->was_at_end) /* the caller follows the log, perhaps without esdb_cursor_wait() */
             es_release_replaced(c->db);
+        else /* a follower may never close the cursor */
+            es_filter_warn(&c->filter);
         c->was_at_end = true;
     }
     if (rc != 0)

@@ -266,7 +266,9 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
         int rc = next_upcast(u, out, err);
         if (rc != 0)
             return rc;
-        *verdict = es_is_notice(u->flags, out) ? ES_VERDICT_YES : es_filter_judge(&u->filter, out);
+        *verdict = ES_VERDICT_YES;
+        if (!es_is_notice(u->flags, out) && (rc = es_filter_apply(&u->filter, out, verdict, err)) < 0)
+            return rc;
         if (*verdict != ES_VERDICT_NO)
             return 0;
     }

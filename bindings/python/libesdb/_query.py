@@ -54,6 +54,7 @@ class Query:
         where: Mapping[str, str | UUID | int | float | bool | None] | None = None,
         grep: Names = None,
         ignore_case: bool = False,
+        parse: str | None = None,
         match: Mapping[str, Any] | None = None,
         select: str | None = None,
         args: Mapping[str, Any] | None = None,
@@ -118,6 +119,7 @@ class Query:
             q.select_timeout_ms = c.milliseconds(select_timeout, least=1, most=c.INT_MAX)
         if invert and not c.query_has_filter(q):
             raise UsageError("invert needs a filter")
+        q.match = _match(match, special | {"$parse": parse})  # only now, since it is no filter
 
 
 Selection = Query | str | UUID

@@ -1,0 +1,112 @@
+/* parse.c: see parse.h. */
+#include "libcore/filter/parse.h"
+
+#include <stdlib.h>
+
+#include "format/text/compare.h"
+#include "format/text/json.h"
+#include "libcore/base/error.h"
+#include "libcore/base/json_writer.h"
+#include "libcore/filter/line_fields.h"
+
+struct es_parser {
+    struct es_pool memory;
+    enum { PATTERN, COMBINED, LOGFMT } form;
+    struct es_line_pattern pattern;
+};
+
+static int compile(struct es_parser *p, struct esdb_text text, struct esdb_error *err) {
+    p->form = fmt_text_is(text, "combined") ? COMBINED : fmt_text_is(text, "logfmt") ? LOGFMT : PATTERN;
+    return p->form == PATTERN ? es_line_pattern_compile(&p->memory, text, &p->pattern, err) : 0;
+}
+
+int es_parser_check(struct esdb_text pattern, struct esdb_error *err) {
+    struct es_parser p = {0};
+    int rc = compile(&p, pattern, err);
+    es_pool_release(&p.memory);
+    return rc;
+}
+
+int es_parser_open(struct esdb_text json, struct es_parser **out, struct esdb_error *err) {
+    struct esdb_text text;
+    struct es_parser *p = calloc(1, sizeof *p);
+    int rc = p ? es_pool_string(&p->memory, json, &text) : -ENOMEM;
+    if (rc == ESDB_EINVALID)
+        rc = es_fail(err, ESDB_EUSAGE, "match: $parse takes a string: a pattern, combined or logfmt");
+    if (rc == 0)
+        rc = compile(p, text, err);
+    if (rc < 0) {
+        es_parser_close(p);
+        return es_fail(err, rc, "match");
+    }
+    *out = p;
+    return 0;
+}
+
+void es_parser_close(struct es_parser *p) {
+    if (p)
+        es_pool_release(&p->memory);
+    free(p);
+}
+
+/* A line that is not UTF-8 is stored as binary data. */
+static bool is_text(const struct esdb_event *e) {
+    struct esdb_text type = e->data_content_type;
+    if (!e->binary)
+        return e->data.len > 0 && e->data.at[0] == '"';
+    return type.len == 0 || fmt_text_is(type, "application/octet-stream") ||
+           (type.len > strlen("text/") && memcmp(type.at, "text/", strlen("text/")) == 0);
+}
+
+/* Returns false, and may have written a part, if the line does not match. */
+static bool put_fields(const struct es_parser *p, struct esdb_text quoted, struct es_parsed *room) {
+    struct fmt_json_value string = {.at = quoted.at, .len = quoted.len, .kind = '"'};
+    struct esdb_text line = {room->line.chars, 0};
+    if (fmt_json_unescape(&string, room->line.chars, &line.len) != 0)
+        return false;
+    while (line.len > 0 && (line.at[line.len - 1] == '\n' || line.at[line.len - 1] == '\r'))
+        line.len--;
+    if (p->form == PATTERN)
+        return es_put_pattern_fields(&room->data, &p->pattern, line);
+    return p->form == COMBINED ? es_put_combined_fields(&room->data, line) : es_put_logfmt_fields(&room->data, line);
+}
+
+int es_parse_event(const struct es_parser *p, struct esdb_event *e, struct es_parsed *room) {
+    struct es_buffer *b = &room->data;
+    struct esdb_text quoted = e->data;
+    es_buffer_clear(b);
+    es_buffer_clear(&room->quoted);
+    room->is_unmatched = true;
+    if (!is_text(e))
+        return 0;
+    if (e->binary) {
+        es_put_text(&room->quoted, NULL, e->data);
+        quoted = es_buffer_text(&room->quoted);
+    }
+    b->failed = room->quoted.failed || es_buffer_reserve(&room->line, quoted.len) < 0;
+    if (b->failed || es_buffer_add_text(b, FMT_TEXT("{")) < 0)
+        return -ENOMEM;
+    room->is_unmatched = !put_fields(p, quoted, room);
+    if (room->is_unmatched)
+        b->len = strlen("{");
+    es_buffer_add_text(b, FMT_TEXT("\"line\":"));
+    es_buffer_add_text(b, quoted);
+    es_buffer_add_text(b, FMT_TEXT("}"));
+    if (!b->failed)
+        es_parsed_show(es_buffer_text(b), e);
+    return es_buffer_check(b);
+}
+
+void es_parsed_show(struct esdb_text data, struct esdb_event *e) {
+    if (data.len == 0)
+        return;
+    e->data = data;
+    e->data_content_type = FMT_TEXT("");
+    e->binary = false;
+}
+
+void es_parsed_release(struct es_parsed *room) {
+    es_buffer_release(&room->data);
+    es_buffer_release(&room->quoted);
+    es_buffer_release(&room->line);
+}
