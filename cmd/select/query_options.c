@@ -94,7 +94,7 @@ static const char *option_naming(const char *field, const char *const *options) 
 #define KEYS_AND_STATISTICS "count-by", "sum", "min", "max", "mean", "distinct", "last", "percentile"
 
 static bool uses_logged_us(void) {
-    static const char *const options[] = {KEYS_AND_STATISTICS, "count", "fields", "jq", "jq-file", "reduce", "reduce-file", NULL};
+    static const char *const options[] = {KEYS_AND_STATISTICS, "count", "jq", "jq-file", "reduce", "reduce-file", NULL};
 
     return es_names_field(chosen.q.select, "logged_us") || option_naming("logged_us", options);
 }
@@ -103,18 +103,21 @@ static void warn_of_epoch_us(void) {
     const char *option = option_naming("epoch_us", (const char *const[]){KEYS_AND_STATISTICS, NULL});
 
     if (option)
-        cmd_message("warning: in --%s, .epoch_us is the time of the append; the time of --log-time is .logged_us", option);
+        cmd_message("warning: in --%s, .epoch_us is the time of the append; the time of --log-time is .logged_us",
+                    option);
 }
 
 static void begin_log_time(void) {
     struct esdb_error err = {0};
 
     warn_of_epoch_us();
-    if (!cmd_was_given("since") && !cmd_was_given("until") && !counts_by_period && !cmd_output_names_time() && !uses_logged_us())
-        cmd_usage_error("--log-time needs --since or --until%s",
-                        cmd_find_option("count-by")
-                            ? ", --count-by with a period such as hour, .logged_us, --jq, or a table, CSV or --fields with time"
-                            : "");
+    if (!cmd_was_given("since") && !cmd_was_given("until") && !counts_by_period && !cmd_output_names_time() &&
+        !uses_logged_us())
+        cmd_usage_error(
+            "--log-time needs --since or --until%s",
+            cmd_find_option("count-by")
+                ? ", --count-by with a period such as hour, .logged_us, --jq, or a table, CSV or --fields with time"
+                : "");
 
     int rc = es_log_time_open(es_buffer_text(&chosen.log_time_json), &log_time, &err);
 
@@ -154,7 +157,7 @@ bool cmd_selection_given(int count) {
     const struct esdb_query *q = &chosen.q;
 
     return count > 0 || chosen.link || chosen.sets.len > 0 || esdb_query_has_filter(q) || q->flags != 0 ||
-           q->select_timeout_ms > 0 || chosen.greps.len > 0 || chosen.ignores_case;
+           q->select_timeout_ms > 0 || chosen.greps.len > 0 || chosen.ignores_case || chosen.parse_json.len > 0;
 }
 
 bool cmd_range_given(void) {

@@ -10,15 +10,15 @@
 #include "libcore/archive/archive_links.h"
 #include "libcore/filter/filter.h"
 #include "libcore/filter/jq_filter.h"
+#include "libcore/filter/native/logged_us.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/cursor.h"
 #include "libcore/query/erasure_watch.h"
 #include "libcore/query/hidden.h"
-#include "libcore/stream/origin.h"
-#include "libcore/filter/native/logged_us.h"
 #include "libcore/query/look_back.h"
+#include "libcore/stream/origin.h"
 
 #define WHERE_ROOM 256 /* for the name of a place in messages */
 #define TRIES 5        /* attempts to read archives while they are being rewritten */
@@ -109,9 +109,11 @@ static int take(void *context, const struct esdb_event *e, struct esdb_text line
         c->awaited.was_found = true;
         return 0;
     }
-    enum es_verdict verdict = es_filter_judge(&c->filter, e);
-    if (verdict == ES_VERDICT_NO)
-        return 0;
+    struct esdb_event shown = *e;
+    enum es_verdict verdict;
+    int rc = es_filter_apply(&c->filter, &shown, &verdict, err);
+    if (rc < 0 || verdict == ES_VERDICT_NO)
+        return rc;
     if ((q->flags & ESDB_AS_SHOWN) && e->version >= c->tombstones.first_version && es_is_data_stream(e->stream_id)) {
         c->never_cut = true; /* the store still shows it, or never had it */
         return 0;
@@ -320,6 +322,8 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
     int rc = es_scratch_event(&c->lines, p->at, p->len, out, err);
     if (rc < 0)
         return rc;
+    if (c->filter.parser && es_parse_event(c->filter.parser, out, &c->filter.parsed) < 0)
+        return es_fail(err, -ENOMEM, "archives");
     es_logged_us_note(out, p->logged_us);
     *verdict = p->ask ? ES_VERDICT_ASK : ES_VERDICT_YES;
     c->next++;

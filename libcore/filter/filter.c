@@ -8,9 +8,9 @@
 #include "libcore/filter/grep.h"
 #include "libcore/filter/log_time.h"
 #include "libcore/filter/native/literal.h"
+#include "libcore/filter/native/logged_us.h"
 #include "libcore/filter/native/predicate.h"
 #include "libcore/filter/union.h"
-#include "libcore/filter/native/logged_us.h"
 
 /* ---- parts of a query ---- */
 
@@ -131,6 +131,8 @@ static int compile_match(struct es_filter *f, struct esdb_text match, struct esd
         rc = es_grep_open(u.grep, &f->grep, err);
     if (rc == 0 && u.log_time.at)
         rc = es_log_time_open(u.log_time, &f->log_time, err);
+    if (rc == 0 && u.parse.at)
+        rc = es_parser_open(u.parse, &f->parser, err);
     es_pool_release(&parts);
     return rc;
 }
@@ -163,6 +165,9 @@ void es_filter_release(struct es_filter *f) {
     free(f->types);
     for (size_t i = 0; i < f->set_count; i++)
         es_filter_release(&f->sets[i]);
+    es_filter_warn(f);
+    es_parser_close(f->parser);
+    es_parsed_release(&f->parsed);
     es_grep_close(f->grep);
     if (f->heir)
         f->heir->close(f->heir);
@@ -237,71 +242,117 @@ static bool union_passes(const struct es_filter *f, const struct esdb_event *e) 
     return f->set_count == 0;
 }
 
-static bool passes_without_select(const struct es_filter *f, const struct esdb_event *e) {
-    return type_passes(f, e->event_type) && id_passes(f, e->event_id) && where_passes(f, e->metadata) &&
-           tags_pass(f, e->metadata) && union_passes(f, e) && (!f->grep || es_grep_finds(f->grep, e)) &&
-           (!f->match || es_predicate_eval(f->match, e) == ES_PREDICATE_YES);
+/* Applies the filters other than --select and --log-time, and parses the event if it may be shown. */
+static bool content_passes(const struct es_filter *f, struct esdb_event *e, struct es_parsed *room) {
+    bool passes = type_passes(f, e->event_type) && id_passes(f, e->event_id) && where_passes(f, e->metadata) &&
+                  tags_pass(f, e->metadata) && union_passes(f, e) && (!f->grep || es_grep_finds(f->grep, e));
+    if (f->parser && (passes || f->invert) && es_parse_event(f->parser, e, room) < 0)
+        return false;
+    return passes && (!f->match || es_predicate_eval(f->match, e) == ES_PREDICATE_YES);
 }
 
-static enum es_verdict judge_content(const struct es_filter *f, const struct esdb_event *e) {
-    if (!f->any)
-        return f->invert ? ES_VERDICT_NO : ES_VERDICT_YES;
-    bool passes = passes_without_select(f, e);
-    if (passes && f->asks_always && !f->select)
-        return ES_VERDICT_ASK;
-    if (passes && f->select) {
-        int answer = es_predicate_eval(f->select, e);
-        if (answer == ES_PREDICATE_ASK)
-            return ES_VERDICT_ASK;
-        passes = answer == ES_PREDICATE_YES;
-    }
-    return passes != f->invert ? ES_VERDICT_YES : ES_VERDICT_NO;
+static enum es_verdict verdict_of(const struct es_filter *f, bool passes) {
+    return es_filter_decide(f, passes) ? ES_VERDICT_YES : ES_VERDICT_NO;
 }
 
-bool es_filter_lacks_time(const struct es_filter *f, const struct esdb_event *e, uint64_t *logged_us) {
+static enum es_verdict judge_by_select(const struct es_filter *f, const struct esdb_event *e) {
+    if (!f->select)
+        return f->asks_always ? ES_VERDICT_ASK : verdict_of(f, true);
+    int answer = es_predicate_eval(f->select, e);
+    return answer == ES_PREDICATE_ASK ? ES_VERDICT_ASK : verdict_of(f, answer == ES_PREDICATE_YES);
+}
+
+static bool is_line(const struct esdb_event *stored) {
+    return stored->data.at && (stored->binary || *stored->data.at == '"');
+}
+
+/* Returns whether no time is recognized. *logged_us is 0 unless one can be read. */
+static bool has_no_time(const struct es_filter *f, const struct esdb_event *e, uint64_t *logged_us) {
     enum es_logged found = es_log_time_read(f->log_time, e, logged_us);
     if (found != ES_LOGGED_FOUND)
         *logged_us = 0;
-    return found == ES_LOGGED_NONE && e->data.at && (e->binary || *e->data.at == '"');
+    return found == ES_LOGGED_NONE;
 }
 
-static enum es_verdict judge_at_time(const struct es_filter *f, const struct esdb_event *e, uint64_t logged_us) {
+bool es_filter_lacks_time(const struct es_filter *f, struct esdb_event e, struct es_parsed *room, uint64_t *logged_us) {
+    bool may_inherit = is_line(&e);
+    *logged_us = 0;
+    if (f->parser && es_parse_event(f->parser, &e, room) < 0)
+        return false;
+    return has_no_time(f, &e, logged_us) && may_inherit;
+}
+
+static enum es_verdict judge_by_time(const struct es_filter *f, const struct esdb_event *e, uint64_t logged_us) {
     es_logged_us_note(e, logged_us);
     if (logged_us == 0)
         return ES_VERDICT_UNTIMED;
     return es_log_time_is_in_bounds(f->log_time, logged_us) ? ES_VERDICT_YES : ES_VERDICT_NO;
 }
 
-enum es_verdict es_filter_judge_ahead(const struct es_filter *f, const struct esdb_event *e) {
-    uint64_t logged_us;
+enum es_verdict es_filter_judge_ahead(const struct es_filter *f, struct esdb_event *e, struct es_parsed *room) {
+    es_buffer_clear(&room->data);
+    room->is_unmatched = false;
     es_logged_us_note(e, 0);
-    if (!f->log_time)
-        return judge_content(f, e);
-    enum es_verdict content = f->selects_by_time ? ES_VERDICT_YES : judge_content(f, e);
-    if (content == ES_VERDICT_NO || (f->selects_by_time && !f->invert && !passes_without_select(f, e)))
-        return ES_VERDICT_NO;
-    if (es_filter_lacks_time(f, e, &logged_us) && f->heir)
-        return ES_VERDICT_INHERITS;
-    enum es_verdict time = judge_at_time(f, e, logged_us);
-    if (time != ES_VERDICT_YES)
-        return time;
-    return f->selects_by_time ? judge_content(f, e) : content;
+    if (!f->any)
+        return verdict_of(f, true);
+    bool may_inherit = f->heir && is_line(e), passes = content_passes(f, e, room);
+    bool needs_time = passes && f->log_time && f->selects_by_time;
+    enum es_verdict verdict = ES_VERDICT_ASK;
+    if (!needs_time)
+        verdict = passes ? judge_by_select(f, e) : verdict_of(f, false);
+    if (verdict == ES_VERDICT_NO || !f->log_time)
+        return verdict;
+    uint64_t logged_us;
+    if (has_no_time(f, e, &logged_us) && may_inherit)
+        return verdict == ES_VERDICT_YES ? ES_VERDICT_IF_TIME : ES_VERDICT_IF_TIME_AND_SELECT;
+    enum es_verdict by_time = judge_by_time(f, e, logged_us);
+    if (by_time != ES_VERDICT_YES)
+        return by_time;
+    return needs_time ? judge_by_select(f, e) : verdict;
 }
 
 enum es_verdict es_filter_confirm(const struct es_filter *f, enum es_verdict ahead, const struct esdb_event *e) {
-    if (ahead == ES_VERDICT_INHERITS) {
-        ahead = judge_at_time(f, e, f->heir->inherit(f->heir, e));
-        if (ahead == ES_VERDICT_YES)
-            return judge_content(f, e);
-    }
-    if (ahead != ES_VERDICT_UNTIMED)
-        return ahead;
+    enum es_verdict verdict = ahead;
+    if (ahead == ES_VERDICT_IF_TIME || ahead == ES_VERDICT_IF_TIME_AND_SELECT)
+        verdict = judge_by_time(f, e, f->heir->inherit(f->heir, e));
+    if (ahead == ES_VERDICT_IF_TIME_AND_SELECT && verdict == ES_VERDICT_YES)
+        return judge_by_select(f, e);
+    if (verdict != ES_VERDICT_UNTIMED)
+        return verdict;
     es_untimed_add(e);
     return ES_VERDICT_NO;
 }
 
 enum es_verdict es_filter_judge(const struct es_filter *f, const struct esdb_event *e) {
-    return es_filter_confirm(f, es_filter_judge_ahead(f, e), e);
+    struct esdb_event shown = *e;
+    struct es_parsed room = {0};
+    enum es_verdict verdict = es_filter_confirm(f, es_filter_judge_ahead(f, &shown, &room), &shown);
+    if (room.data.failed)
+        verdict = ES_VERDICT_ASK;
+    es_parsed_release(&room);
+    return verdict;
+}
+
+int es_filter_apply(struct es_filter *f, struct esdb_event *e, enum es_verdict *verdict, struct esdb_error *err) {
+    *verdict = es_filter_confirm(f, es_filter_judge_ahead(f, e, &f->parsed), e);
+    if (f->parsed.data.failed)
+        return es_fail(err, -ENOMEM, "--parse");
+    if (f->parsed.is_unmatched)
+        es_filter_count_unmatched(f, e);
+    return 0;
+}
+
+void es_filter_count_unmatched(struct es_filter *f, const struct esdb_event *e) {
+    if (f->unmatched++ == 0)
+        f->first_unmatched = e->position;
+}
+
+void es_filter_warn(struct es_filter *f) {
+    if (f->unmatched > 0)
+        es_notice("warning: --parse: %llu line%s did not match (first at position %llu)",
+                  (unsigned long long)f->unmatched, f->unmatched == 1 ? "" : "s",
+                  (unsigned long long)f->first_unmatched);
+    f->unmatched = 0;
 }
 
 /* ---- keys ---- */
@@ -400,9 +451,9 @@ bool es_filter_literal(const struct es_filter *f, struct esdb_text sample, struc
         return false;
     if (f->grep)
         es_grep_literals(f->grep, &all);
-    if (f->match)
+    if (f->match && !f->parser) /* the stored line has no members */
         es_predicate_literals(f->match, &all);
-    if (f->select)
+    if (f->select && !f->parser)
         es_predicate_literals(f->select, &all);
     for (size_t i = 0; i < f->where_values.count; i++)
         es_literals_add(&all, true, f->where_values.at[i], 0);

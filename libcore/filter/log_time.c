@@ -8,10 +8,10 @@
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/base/pool.h"
-#include "libcore/filter/native/path.h"
 #include "libcore/filter/native/logged_us.h"
+#include "libcore/filter/native/path.h"
 
-#define PATHS_MAX 16u                          /* bounds what a request can cost for each event */
+#define PATHS_MAX 16u /* bounds what a request can cost for each event */
 #define BEGINNING ES_LOGGED_TIME_BEGINNING
 
 struct source {
@@ -57,7 +57,8 @@ int es_log_time_check(struct esdb_text path, struct esdb_error *err) {
 }
 
 static int compile_format(struct esdb_text text, struct es_time_format *out, struct esdb_error *err) {
-    const char *wrong = fmt_utf8_valid(text.at, text.len, NULL) ? es_time_format_compile(text, out) : "the format is not UTF-8";
+    const char *wrong =
+        fmt_utf8_valid(text.at, text.len, NULL) ? es_time_format_compile(text, out) : "the format is not UTF-8";
     return wrong ? es_fail(err, ESDB_EUSAGE, "%s", wrong) : 0;
 }
 
@@ -66,8 +67,8 @@ int es_log_time_check_format(struct esdb_text format, struct esdb_error *err) {
     return compile_format(format, &compiled, err);
 }
 
-void es_log_time_put(struct es_buffer *b, const struct esdb_text *paths, size_t count, struct esdb_text format, uint64_t since_us,
-                     uint64_t until_us) {
+void es_log_time_put(struct es_buffer *b, const struct esdb_text *paths, size_t count, struct esdb_text format,
+                     uint64_t since_us, uint64_t until_us) {
     es_put_object(b, NULL);
     es_put_array(b, "paths");
     for (size_t i = 0; i < count; i++)

@@ -20,8 +20,8 @@ int es_log_time_check(struct esdb_text path, struct esdb_error *err);
 int es_log_time_check_format(struct esdb_text format, struct esdb_error *err);
 
 /* Writes the value of "$log_time". The format may be absent. */
-void es_log_time_put(struct es_buffer *b, const struct esdb_text *paths, size_t count, struct esdb_text format, uint64_t since_us,
-                     uint64_t until_us);
+void es_log_time_put(struct es_buffer *b, const struct esdb_text *paths, size_t count, struct esdb_text format,
+                     uint64_t since_us, uint64_t until_us);
 
 /* Compiles such a value, which is valid JSON without white space. Close *out. ESDB_EUSAGE, -ENOMEM. */
 int es_log_time_open(struct esdb_text json, struct es_log_time **out, struct esdb_error *err);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "format/system_streams.h"
+#include "libcore/filter/native/logged_us.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/index/healed_segments.h"
 #include "libcore/observe/spans.h"
@@ -12,11 +13,10 @@
 #include "libcore/query/cursor.h"
 #include "libcore/query/erasure_notice.h"
 #include "libcore/query/hidden.h"
+#include "libcore/query/look_back.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
 #include "libcore/query/selected_tombstones.h"
-#include "libcore/filter/native/logged_us.h"
-#include "libcore/query/look_back.h"
 
 #define STEP_MS 1000   /* calls limited by step_max also end after about this time */
 #define CLOCK_STEPS 64 /* events between two checks of the clock */
@@ -545,6 +545,15 @@ static bool is_enough(struct esdb_cursor *c) {
     return now >= c->late_ms;
 }
 
+/* What es_filter_apply() does, for an event that a thread has judged. */
+static enum es_verdict confirm_kept(struct esdb_cursor *c, const struct es_kept *kept, struct esdb_event *e) {
+    es_parsed_show(kept->parsed, e);
+    if (kept->is_unmatched)
+        es_filter_count_unmatched(&c->filter, e);
+    es_logged_us_note(e, kept->logged_us);
+    return es_filter_confirm(&c->filter, kept->verdict, e);
+}
+
 /* Returns the next event that passes, as far as this can be decided without jq: an es_select_source. */
 static int next_candidate(void *context, struct esdb_event *out, enum es_verdict *verdict, struct esdb_error *err) {
     struct esdb_cursor *c = context;
@@ -593,8 +602,9 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
         es_event_show(&e, position, out);
         c->salt = e.salt;
         if (kept)
-            es_logged_us_note(out, kept->logged_us);
-        *verdict = kept ? es_filter_confirm(&c->filter, kept->verdict, out) : es_filter_judge(&c->filter, out);
+            *verdict = confirm_kept(c, kept, out);
+        else if ((rc = es_filter_apply(&c->filter, out, verdict, err)) < 0)
+            return rc;
         if (*verdict != ES_VERDICT_NO)
             return 0;
     }
@@ -659,6 +669,8 @@ int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *
     if (rc == ESDB_END) {
         if (c->was_at_end) /* the caller follows the log, perhaps without esdb_cursor_wait() */
             es_release_replaced(c->db);
+        else /* a follower may never close the cursor */
+            es_filter_warn(&c->filter);
         c->was_at_end = true;
     }
     if (rc != 0)

@@ -25,6 +25,7 @@ struct look_back {
     const struct es_filter *filter;
     esdb *db;
     uint64_t as_of;
+    struct es_parsed parsed;
     struct es_pool names;
     struct run *runs; /* a hash table with the latest run of each stream; NULL: not needed yet */
     size_t count;
@@ -54,7 +55,7 @@ static struct run *find_run(struct look_back *b, struct esdb_text stream) {
 
 /* Extends a run backwards, to version `floor` at most. An event that is erased or cannot be read ends it, since the time of an
  * earlier one might be wrong. */
-static void extend(const struct look_back *b, struct run *r, uint64_t floor) {
+static void extend(struct look_back *b, struct run *r, uint64_t floor) {
     assert(floor < r->low);
     struct esdb_query q;
     struct esdb_event e;
@@ -68,7 +69,7 @@ static void extend(const struct look_back *b, struct run *r, uint64_t floor) {
     q.as_of = b->as_of;
     bool is_open = b->db && es_cursor_open(b->db, &q, NULL, &c, NULL) == 0;
     while (is_open && r->low > floor && esdb_cursor_next(c, &e, NULL) == 0 && e.version == r->low - 1 &&
-           es_filter_lacks_time(b->filter, &e, &r->logged_us))
+           es_filter_lacks_time(b->filter, e, &b->parsed, &r->logged_us))
         r->low--;
     r->is_whole = r->low > floor;
     esdb_cursor_close(c);
@@ -76,7 +77,7 @@ static void extend(const struct look_back *b, struct run *r, uint64_t floor) {
 
 /* Replaces a run by that of this version. It reaches twice as far as needed, so that a reader going backwards seldom needs
  * another one. */
-static void move_run(const struct look_back *b, struct run *known, uint64_t version) {
+static void move_run(struct look_back *b, struct run *known, uint64_t version) {
     struct run r = {.stream = known->stream, .low = version, .high = version + 1};
     uint64_t floor = version > 2 * DISTANCE_MAX ? version - 2 * DISTANCE_MAX : 0;
     bool may_join = known->high < version && known->high >= floor;
@@ -106,6 +107,7 @@ static uint64_t inherit(struct es_heir *heir, const struct esdb_event *e) {
 static void close_look_back(struct es_heir *heir) {
     struct look_back *b = (struct look_back *)heir;
     es_pool_release(&b->names);
+    es_parsed_release(&b->parsed);
     free(b->runs);
     free(b);
 }
@@ -122,11 +124,12 @@ int es_look_back_attach(struct es_filter *f, esdb *db, uint64_t as_of, struct es
 }
 
 void es_look_back_pass(const struct es_filter *f, const struct esdb_event *e) {
-    struct run *r = f->heir ? find_run((struct look_back *)f->heir, e->stream_id) : NULL;
+    struct look_back *b = (struct look_back *)f->heir;
+    struct run *r = b ? find_run(b, e->stream_id) : NULL;
     uint64_t logged_us;
     if (!r)
         return;
-    if (!es_filter_lacks_time(f, e, &logged_us))
+    if (!es_filter_lacks_time(f, *e, &b->parsed, &logged_us))
         *r = (struct run){r->stream, e->version + 1, e->version + 1, true, logged_us};
     else if (e->version == r->high)
         r->high++;

@@ -12,8 +12,8 @@
 #include "libcore/filter/union.h"
 #include "libcore/query/erasure_notice.h"
 #include "libcore/query/hidden.h"
-#include "libcore/schema/schema.h"
 #include "libcore/query/look_back.h"
+#include "libcore/schema/schema.h"
 
 #define QUEUE_FIRST 16u
 
@@ -269,7 +269,9 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
         int rc = next_upcast(u, out, err);
         if (rc != 0)
             return rc;
-        *verdict = es_is_notice(u->flags, out) ? ES_VERDICT_YES : es_filter_judge(&u->filter, out);
+        *verdict = ES_VERDICT_YES;
+        if (!es_is_notice(u->flags, out) && (rc = es_filter_apply(&u->filter, out, verdict, err)) < 0)
+            return rc;
         if (*verdict != ES_VERDICT_NO)
             return 0;
     }

@@ -229,7 +229,8 @@ static char *put_logged_us(char *to, uint64_t logged_us) {
     if (logged_us == 0)
         return to;
     to--;
-    return to + snprintf(to, LOGGED_US_ROOM, "%s\"logged_us\":%llu}", to[-1] == '{' ? "" : ",", (unsigned long long)logged_us);
+    return to + snprintf(to, LOGGED_US_ROOM, "%s\"logged_us\":%llu}", to[-1] == '{' ? "" : ",",
+                         (unsigned long long)logged_us);
 }
 
 int es_pruner_put(const struct es_pruner *p, const struct esdb_event *e, char separator, struct es_buffer *out) {
