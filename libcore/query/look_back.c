@@ -7,7 +7,7 @@
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
-#include "libcore/query/cursor.h"
+#include "libcore/query/one_event.h"
 
 #define DISTANCE_MAX UINT64_C(10000) /* lines between one with a time and the last one that inherits it */
 #define SLOTS 4096u

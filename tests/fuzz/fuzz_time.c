@@ -12,6 +12,21 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+/* The first line is the format. */
+static void parse_formatted(struct esdb_text text, struct es_offset_cache *offsets) {
+    const char *end = text.len > 0 ? memchr(text.at, '\n', text.len) : NULL;
+    size_t len = end ? (size_t)(end - text.at) : 0;
+    struct es_time_format format;
+    uint64_t logged;
+
+    if (es_time_format_compile((struct esdb_text){text.at, len}, &format))
+        return;
+    struct esdb_text line = {text.at + len + 1, text.len - len - 1};
+
+    if (es_formatted_time(line, &format, 1763910245123456, offsets, &logged) == ES_LOGGED_FOUND)
+        assert(logged > 0);
+}
+
 static void parse_imported(struct esdb_text text) {
     char wrong[300] = "", strictly[ES_EVENT_TIME_ROOM];
     uint64_t printed = 0, strict;
@@ -23,6 +38,7 @@ static void parse_imported(struct esdb_text text) {
 
     if (es_logged_time(text, text.len % 2 ? "YMD" : NULL, 1763910245123456, &offsets, &logged) == ES_LOGGED_FOUND)
         assert(logged > 0);
+    parse_formatted(text, &offsets);
     assert(is_valid ? printed > 0 : wrong[0] != '\0');
     if (es_event_time(text, &strict, strictly))
         assert(is_checked && is_valid && printed == strict);

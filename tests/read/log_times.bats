@@ -1,0 +1,155 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # $ in jq; variables of one test; $stderr is of bats
+# --log-time: inherited times, .logged_us and --log-time-format.
+load ../lib/load
+load ../lib/http
+
+setup() {
+    esdb_setup
+    new_store
+    export TZ=UTC
+    window=(--log-time .data --since 2024-03-05T10:00 --until 2024-03-05T11:00)
+}
+
+lines() {
+    printf '%b\n' "${@:2}" | esdb-append -q --lines -t Line "$1"
+}
+
+traces() {
+    lines app 'no time yet' '2024-03-05 09:00:00 started' '2024-03-05 10:05:00 failed'
+    lines other '2024-03-05 08:00:00 elsewhere'
+    lines app 'PoolError' '\tat caf\351' '2024-03-05 11:30:00 failed' 'PoolError' '2024-02-30 10:00:00 unreadable' 'PoolError'
+}
+
+# finds VERSIONS OPTION…
+finds() {
+    esdb-read "${@:2}" --jq .version >found 2>messages || fail "$(<messages)"
+    assert_equal "$(xargs <found)" "$1"
+}
+
+# reads TIME LINE [OPTION…]
+reads() {
+    local stream=log$((++streams))
+    printf '%b\n' "$2" | jq -Rc '{event_type: "Line", epoch_us: 1710000000000000, data: .}' | esdb-append -q --preserve "$stream"
+    run -0 esdb-read "$stream" --log-time .data --fields time --output table "${@:3}"
+    assert_output --partial "$1"
+}
+
+# bats test_tags=quick
+@test "a line without a time has that of the line before it in its stream" {
+    traces
+    finds '2 3 4' app "${window[@]}"
+    grep 'left out 3 events without a readable time (first at position 0)' messages
+    finds '2 3 4' --all "${window[@]}"
+    finds '4 3 2' app "${window[@]}" -r
+    finds 3 app "${window[@]}" --grep PoolError
+    finds '2 4' app "${window[@]}" --grep PoolError -v
+    finds 4 app "${window[@]}" --from 5
+    finds '2 3 4' app "${window[@]}" --upcast
+    finds 3 app "${window[@]}" --select '.data | tojson | test("Pool(?=E)")'
+    run_split esdb-read app --log-time .data --grep PoolError --count-by hour
+    assert_output $'{"hour":"2024-03-05T10","count":1}\n{"hour":"2024-03-05T11","count":1}'
+    run_split esdb-read app "${window[@]}" --grep PoolError --jq '.epoch_us / 1e6 | todate' -R
+    assert_output 2024-03-05T10:05:00Z
+    esdb-scavenge -q app --before tomorrow --no-require-snapshot --archive
+    finds '4 3 2' app "${window[@]}" --with-archive -r
+    run_split esdb-read app "${window[@]}" --with-archive --grep PoolError --jq .logged_us
+    assert_output 1709633100000000
+}
+
+@test "an object inherits no time, and passes none on unless it has one" {
+    printf '%s\n' '"2024-03-05 10:05:00"' '{}' '"trace"' '{"t":"2024-03-05T10:06:00Z"}' '"trace"' |
+        jq -c '{event_type: "Line", data: .}' | esdb-append -q app
+    finds '0 3 4' app "${window[@]}" --log-time .data.t
+}
+
+@test "a parsed line inherits a time, too" {
+    lines web '192.0.2.7 - - [05/Mar/2024:10:05:00 +0000] "GET / HTTP/1.1" 500 7' 'PoolError' \
+        '192.0.2.7 - - [05/Mar/2024:12:05:00 +0000] "GET / HTTP/1.1" 500 7' 'PoolError'
+    local parsed=(web --parse combined --log-time .data.time --until 2024-03-05T11:00)
+    finds '0 1' "${parsed[@]}"
+    finds 1 "${parsed[@]}" -r --grep PoolError
+}
+
+@test "10,000 lines inherit a time, in any order and on any number of threads" {
+    awk 'BEGIN { for (i = 0; i < 100000; i++) print (i < 60000 ? i % 30000 : i % 100) ? "at " i : "2024-03-05 10:05:00 failed" }' |
+        esdb-append -q --lines -t Line app
+    local how
+    for how in 'app --threads 1' 'app --threads 3' '--all --threads 3' 'app -r --threads 1' 'app -r --threads 3'; do
+        # shellcheck disable=SC2086 # several words
+        run_split esdb-read $how --log-time .data --count-by .logged_us
+        assert_equal "$(jq -c '[.[]]' <<<"$output")" '[1709633100000000,60002]'
+        assert_regex "$stderr" 'left out 39998 events .*position 10001\)'
+    done
+    run_split esdb-read app "${window[@]}" --select '.version % 5000 == 1' --count
+    assert_output 12
+}
+
+@test ".logged_us is the logged time in every program that names it" {
+    traces
+    local us=1709633100000000 program
+    for program in ".logged_us == $us" "[limit(1; . as \$e | \$e.logged_us)] | tojson | test(\"^.$us(?=])\")"; do
+        finds '2 3 4' app --log-time .data --select "$program"
+        finds '1 5 6' app --log-time .data --select "$program" -v
+    done
+    run_split esdb-read app "${window[@]}" --jq '{logged_us}'
+    assert_equal "$(uniq -c <<<"$output" | xargs)" "3 {logged_us:$us}"
+    run_split esdb-read app "${window[@]}" --jq 'keys | map(select(startswith("logged"))) | length' -n 1
+    assert_output 0
+    run_split esdb-read app --log-time .data --grep PoolError --count-by '.logged_us / 1e6 | strftime("%H")'
+    assert_equal "$(jq -c '[.[]]' <<<"$output" | xargs)" '[10,1] [11,1]'
+    run_split esdb-fold app "${window[@]}" --reduce '. + [$event.logged_us]'
+    assert_output "[$us,$us,$us]"
+    run_split esdb-fold app --log-time .data --count ".logged_us == $us"
+    assert_output 3
+    run_split esdb-read app -n 1 --jq .logged_us
+    assert_output null
+    assert_regex "$stderr" 'null without --log-time'
+}
+
+@test "a key that uses .epoch_us beside --log-time gets a warning" {
+    lines app '2024-03-05 10:05:00 failed'
+    run_split esdb-read app "${window[@]}" --count-by '.epoch_us / 1e6 | strftime("%H")'
+    assert_success
+    assert_regex "$stderr" 'warning: in --count-by, .epoch_us is the time of the append.*logged_us'
+    run_split esdb-read app "${window[@]}" --count-by .metadata.epoch_us
+    assert_equal "$stderr" ''
+}
+
+@test "offsets in hours count, a time may follow a colour or a colon, and a host is no year" {
+    reads 2024-03-05T10:00:00 '2024-03-05 07:00:00.123 -03 [412] LOG: checkpoint'
+    reads 2024-03-05T10:00:00 '2024-03-05 17:00:00.123 +07,"shop"'
+    reads 2024-03-05T10:00:00.25 '\033[1;2m2024-03-05T12:00:00.25+02:00\033[0m INFO'
+    reads 2024-03-05T10:00:00.25 'INFO:2024-03-05 10:00:00,250:listening'
+    local host
+    for host in 2041f3c9ab12 2001:db8::7 2001::7 2020-floor2 2020.example 2960; do
+        reads 2024-03-05T10:00:00 "Mar  5 10:00:00 $host cron[7]: done"
+    done
+    reads 2019-03-05T10:00:00 'Tue Mar  5 10:00:00 2019: done'
+}
+
+@test "--log-time-format reads other forms, and takes no abbreviation of --log-time" {
+    reads 2008-11-09T20:36:15 '081109 203615 148 INFO' --log-time-format '%y%m%d %H%M%S'
+    reads 2017-12-23T22:15:29.606 'a|20171223-22:15:29:606|Step' --log-time-format '%Y%m%d-%H:%M:%S:%f|'
+    reads 2023-10-30T16:49:06 '[10.30 16:49:06] chrome' --log-time-format '[%m.%d %H:%M:%S]'
+    reads 2024-03-05T09:00:00 'at 05_03_2024 10h00 +0100' --log-time-format '%d_%m_%Y %Hh%M %z'
+    reads 2024-03-05T10:00:00 '2024-03-05 10:00:00 usual' --log-time-format '%d_%m'
+    finds 0 log5 --log-t .data --since 2024-03-05
+    run -2 esdb-read log1 --log-time-format '%m%d'
+    assert_output --partial 'needs --log-time'
+    local format
+    for format in '' '%H:%M' '%m%d %Q'; do
+        run -2 esdb-read log1 "${window[@]}" --log-time-format "$format"
+        assert_output --partial -- --log-time-format
+    done
+}
+
+@test "a server inherits times and takes a format" {
+    needs_built esdb-httpd
+    lines app '240305_10 failed' 'PoolError'
+    start_server
+    expect 200 GET '/streams/app?log-time=.data&log-time-format=%25y%25m%25d_%25H&count-by=hour'
+    assert_output '{"hour":"2024-03-05T10","count":2}'
+    finds 1 -S "$URL" app "${window[@]}" --log-time-format %y%m%d_%H --grep Pool --select '.logged_us > 0'
+    expect 400 GET '/streams/app?log-time=.data&log-time-format=%25H&count-by=hour'
+}
