@@ -10,7 +10,6 @@
 #include "cmd/select/link_option.h"
 #include "libcore/filter/log_time.h"
 #include "libcore/filter/native/logged_us.h"
-#include "libcore/filter/union.h"
 
 #define NAMING \
     (ESDB_ALL | ESDB_WITH_SYSTEM | ESDB_LITERAL | ESDB_REGEX) /* the flags that say which streams are meant */
@@ -147,8 +146,6 @@ void cmd_select(struct esdb_query *q, char *const *names, int count) {
         cmd_hints_use_query(q);
     if (chosen.time_paths.len > 0)
         begin_log_time();
-    else if (!es_union_log_time(q->match).at && uses_logged_us())
-        cmd_message("warning: .logged_us is null without --log-time");
     if (chosen.link)
         cmd_select_link(q, chosen.link);
 }

@@ -226,7 +226,7 @@ static const char *try_format(const char *format) {
     char text[ES_LOGGED_TIME_BEGINNING];
 
     if (es_strftime(text, sizeof text, format, &sample) == 0 || !es_strptime(text, format, &tm))
-        return "strptime(3) cannot read this format";
+        return "strptime cannot read this format";
     return tm.tm_mon < 0 || tm.tm_mday == 0 ? "the format needs a month and a day, such as %m and %d" : NULL;
 }
 

@@ -15,7 +15,7 @@ struct es_offset_cache {
 
 #define ES_LOGGED_TIME_BEGINNING (ES_LOGGED_TIME_REACH + 80u) /* has room for the longest time at the last place */
 
-/* A format of strptime(3), in which %f stands for the digits of a fraction of a second. */
+/* A format for strptime, in which %f stands for the digits of a fraction of a second. */
 #define ES_TIME_FORMAT_MAX 80u
 struct es_time_format {
     char whole[ES_TIME_FORMAT_MAX + 1];           /* without the %f; empty: there is no format */

@@ -104,7 +104,6 @@ reads() {
     assert_output 3
     run_split esdb-read app -n 1 --jq .logged_us
     assert_output null
-    assert_regex "$stderr" 'null without --log-time'
 }
 
 @test "a key that uses .epoch_us beside --log-time gets a warning" {

@@ -11,7 +11,7 @@ setup() {
 }
 
 app_log() {
-    printf '%b\n' '2024-03-05 10:30:00 ERROR Timeout' '\tat Pool.connect' '2024-03-05 09:00:00 INFO "GET /" ÄRGER' \
+    printf '%b\n' '2024-03-05 10:30:00 ERROR Timeout' '\tat Pool.connect 05/03/24 10:00' '2024-03-05 09:00:00 INFO "GET /" ÄRGER' \
         '2024-03-05 10:00:00 ERROR caf\351' | esdb-append -q --lines -t Line app
 }
 
@@ -133,7 +133,7 @@ END
 }
 
 @test "threads count by the log's time, and do not count deleted events as unreadable" {
-    seq 20000 | awk '{ print $1 % 10 ? "2024-03-05 1" $1 % 2 ":00:00" : "none" }' >log
+    seq 20000 | awk '{ print $1 % 10 ? "2024-03-05 1" $1 % 2 ":00:00" : "2024-02-30 10:00" }' >log
     esdb-append -q --lines -t Line kept <log
     esdb-append -q --lines -t Line gone <log
     esdb-stream delete gone
