@@ -8,6 +8,7 @@
 #include "cmd/select/link_option.h"
 #include "cmd/select/misspelt.h"
 #include "cmd/tail/tail.h"
+#include "libcore/query/hidden.h"
 
 #define SAVE_EVENTS 10000         /* events between two updates of the cursor file */
 #define BOOKMARK_BYTES (1u << 20) /* of events between two bookmarks, roughly; the client keeps them in memory */
@@ -61,6 +62,7 @@ static int find_last(struct tail *t, esdb *db, uint64_t end, struct esdb_error *
     back.flags |= ESDB_REVERSE;
     back.limit = t->last;
     back.to_position = end - 1;
+    back.flags |= ES_OMITS_SILENTLY; /* these events are read again */
     if ((rc = esdb_cursor_resume(db, &back, NULL, ESDB_IGNORE_FAILED_SELECT, &cursor, err)) != 0)
         return rc;
     while ((rc = esdb_cursor_next(cursor, &e, err)) == 0 || rc == ESDB_ECORRUPT || rc == ESDB_EINVALID) {

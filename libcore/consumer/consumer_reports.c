@@ -161,8 +161,7 @@ int es_consumer_pass_unselected(struct es_consumer *c, const struct esdb_event *
 int es_consumer_read_again(struct es_consumer *c, uint64_t position, esdb_cursor **cursor, struct esdb_event *e) {
     struct esdb_query q;
 
-    esdb_query_init(&q);
-    q.flags = es_cursor_flags_again(c->cursor);
+    es_cursor_query_again(c->cursor, &q);
     q.from_position = q.to_position = position;
     esdb_cursor_close(*cursor);
     *cursor = NULL;

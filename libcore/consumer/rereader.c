@@ -25,8 +25,7 @@ static int advance(struct es_rereader *r, uint64_t position) {
 static int open_at(struct es_rereader *r, struct es_consumer *c, uint64_t position, uint64_t end) {
     struct esdb_query q;
 
-    esdb_query_init(&q);
-    q.flags = es_cursor_flags_again(c->cursor);
+    es_cursor_query_again(c->cursor, &q);
     q.from_position = position;
     q.to_position = position + SPAN - 1;
     es_rereader_release(r);

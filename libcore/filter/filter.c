@@ -301,7 +301,7 @@ void es_filter_count_unmatched(struct es_filter *f, const struct esdb_event *e) 
 }
 
 void es_filter_warn(struct es_filter *f) {
-    if (f->unmatched > 0)
+    if (f->unmatched > 0 && !f->is_silent)
         es_notice("warning: --parse: %llu line%s did not match (first at position %llu)",
                   (unsigned long long)f->unmatched, f->unmatched == 1 ? "" : "s",
                   (unsigned long long)f->first_unmatched);

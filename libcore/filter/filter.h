@@ -35,6 +35,7 @@ struct es_filter {
     struct es_parser *parser;            /* likewise; `match`, `select` and `log_time` see its result */
     struct es_parsed parsed;             /* for the thread that owns the filter */
     uint64_t unmatched, first_unmatched; /* how many events it has not matched since the last warning, and where */
+    bool is_silent;                      /* there is no such warning */
     bool all_tags, invert;
     bool any; /* false: all events pass */
 };

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "format/system_streams.h"
+#include "libcore/filter/union.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/index/healed_segments.h"
 #include "libcore/observe/spans.h"
@@ -175,8 +176,21 @@ static int open_stored(struct esdb_cursor *c, const struct esdb_query *q, struct
     if (rc == 0)
         rc = es_filter_init(&c->filter, q, err);
     es_select_init(&c->select, &c->filter, q->select_timeout_ms);
+    c->filter.is_silent = q->flags & ES_OMITS_SILENTLY;
     c->select.reports = q->flags & ES_REPORTS_SELECT;
     return rc == 0 ? begin(c, err) : rc;
+}
+
+static int keep_parsing(struct esdb_cursor *c, struct esdb_text match, struct esdb_error *err) {
+    struct es_pool pool = {0};
+    struct es_union u;
+    int rc = es_union_parse(&pool, match, &u, err);
+    if (rc == 0 && u.parse.at)
+        rc = es_union_write(&pool, &(struct es_union){.parse = u.parse}, &match, err);
+    if (rc == 0 && u.parse.at && es_buffer_add_text(&c->parsing, match) < 0)
+        rc = es_fail(err, -ENOMEM, "%s", c->db->path);
+    es_pool_release(&pool);
+    return rc;
 }
 
 /* The library reads its system streams all the time; such reads are left out. With ESDB_UPCAST, `stored` has the span. */
@@ -246,6 +260,8 @@ int es_cursor_open(esdb *db, const struct esdb_query *q, const struct es_upcasti
     es_borrower_add(db, &c->borrower);
     start_span(c, q);
     int rc = q->flags & ESDB_UPCAST ? open_upcasting(c, q, err) : open_stored(c, q, err);
+    if (rc == 0 && q->match.at)
+        rc = keep_parsing(c, q->match, err);
     if (rc < 0) {
         c->failure = rc;
         esdb_cursor_close(c);
@@ -280,6 +296,7 @@ void esdb_cursor_close(esdb_cursor *c) {
     es_select_release(&c->select);
     es_stream_filter_release(&c->streams);
     es_filter_release(&c->filter);
+    es_buffer_release(&c->parsing);
     free(c);
 }
 
@@ -675,9 +692,12 @@ int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *
     return 0;
 }
 
-unsigned es_cursor_flags_again(const esdb_cursor *c) {
+void es_cursor_query_again(const esdb_cursor *c, struct esdb_query *q) {
     unsigned kept = c ? c->flags & (ESDB_UPCAST | ESDB_WITH_ERASURES) : 0;
-    return ESDB_ALL | kept | (kept & ESDB_WITH_ERASURES ? 0 : ESDB_WITH_SYSTEM);
+    esdb_query_init(q);
+    q->flags = ESDB_ALL | ES_OMITS_SILENTLY | kept | (kept & ESDB_WITH_ERASURES ? 0 : ESDB_WITH_SYSTEM);
+    if (c && c->parsing.len > 0)
+        q->match = es_buffer_text(&c->parsing);
 }
 
 uint64_t esdb_cursor_position(const esdb_cursor *c) {

@@ -58,6 +58,7 @@ struct esdb_cursor {
     unsigned flags;
     struct es_stream_filter streams;
     struct es_filter filter;
+    struct es_buffer parsing;         /* a `match` with only the query's "$parse"; empty: it has none */
     struct es_tombstones *tombstones; /* owned; a merge handles deletions itself, but not erasures */
     struct es_tombstones
         *present; /* owned; with as_of: the present ones, since what is erased is hidden in the past too */

@@ -1,4 +1,4 @@
-/* hidden.h: flags of struct esdb_query, and of struct esdb_lookup, that the library alone sets. */
+/* hidden.h: flags of struct esdb_query, and of struct esdb_lookup, that are not public. */
 #ifndef ES_QUERY_HIDDEN_H
 #define ES_QUERY_HIDDEN_H
 
@@ -8,8 +8,8 @@
  * by name, or forwards. Archives then leave out the events of another history. */
 #define ES_WITH_HIDDEN (1u << 31)
 
-/* Returns the flags for a cursor that reads an event of this one again. */
-unsigned es_cursor_flags_again(const esdb_cursor *c);
+/* Begins a query that reads events of this cursor again, in the same form. It borrows from the cursor, which may be NULL. */
+void es_cursor_query_again(const esdb_cursor *c, struct esdb_query *q);
 
 /* Returns the salt of the event that was just returned, valid as long as that. Not with `select`, upcasting or threads. */
 const unsigned char *es_cursor_salt(const esdb_cursor *c);
@@ -20,7 +20,8 @@ const unsigned char *es_cursor_salt(const esdb_cursor *c);
 /* ESDB_ESELECT for each event on which `select` fails. */
 #define ES_REPORTS_SELECT (1u << 29)
 
-/* With ESDB_WITH_ERASURES: no warning of appended events that have the type of a notice. For cursors that deliver nothing. */
+/* No warning of lines that --parse does not match, nor of appended events that have the type of a notice. For cursors that
+ * deliver nothing, or nothing new. */
 #define ES_OMITS_SILENTLY (1u << 28)
 
 /* Returns `checked` of esdb_cursor_bookmark(), for checkpoints in the log. It also holds for lower positions, down to

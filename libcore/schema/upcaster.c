@@ -155,6 +155,7 @@ int esdb_upcaster_open(esdb *db, const struct esdb_query *q, struct esdb_query *
         rc = pass_union(u, &rest, err);
     if (rc == 0)
         rc = es_filter_init(&u->filter, &results, err);
+    u->filter.is_silent = q->flags & ES_OMITS_SILENTLY;
     if (rc == 0 && u->filter.asks_always)
         rc = es_select_start(&u->select, err);
     if (rc < 0) {

@@ -19,8 +19,8 @@ static const struct es_option follow[] = {
 
 #define READING                                                                                                        \
     HTTP_ALL(es_read_range_options), HTTP_ALL(es_read_result_options), HTTP_ALL(es_consistency_options), HTTP_FILTERS, \
-        HTTP_TIMES, HTTP_ALL(es_output_options), HTTP_ALL(follow), HTTP_ALL(es_tail_follow_options),                   \
-        HTTP_ALL(es_erasure_options), HTTP_ALL(sv_seen_parameters), HTTP_ARGUMENTS
+        HTTP_ALL(es_parse_options), HTTP_TIMES, HTTP_ALL(es_output_options), HTTP_ALL(follow),                         \
+        HTTP_ALL(es_tail_follow_options), HTTP_ALL(es_erasure_options), HTTP_ALL(sv_seen_parameters), HTTP_ARGUMENTS
 
 struct reading {
     struct http_query query;

@@ -273,6 +273,7 @@ const struct http_route sv_subscription_routes[] = {
      HTTP_HOLDER,
      .parameters = {HTTP_STREAMS,
                     HTTP_FILTERS,
+                    HTTP_ALL(es_parse_options),
                     HTTP_ALL(es_erasure_options),
                     HTTP_ALL(es_sub_create_options),
                     {es_tail_named_options, "change"},

@@ -30,6 +30,7 @@ ROWS = [  # name, target, esdb, the other tool; the answer is the last number th
     ("big-regex", 0.4, """esdb-read -S text web --select '.data | test("\\" 50[0-9] ")' --count""",
      """grep -cE '" 50[0-9] ' text.log"""),
     ("big-column", 1, """esdb-read -S text web --count-by '.data | split(" ")[8]' --top 1""", STATUS_BY_AWK),
+    ("big-parse", 1.5, "esdb-read -S text web --parse combined --count-by .data.status --top 1", STATUS_BY_AWK),
     ("big-capture", 0.5, """esdb-read -S text web --count-by '.data | capture("\\" (?<s>[0-9]+) ").s' --top 1""",
      f"""{DUCK} "select count(*) n from {TEXT} group by regexp_extract(l, '\\" ([0-9]+) ', 1) order by n desc limit 1" """),
     ("big-hour-text", 2, f"esdb-read -S text web --log-time .data {WINDOW} --count",
