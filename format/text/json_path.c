@@ -218,11 +218,17 @@ enum search { ABSENT, FOUND, UNKNOWN };
 
 /* Compares the key at `at`, including its quotes; the caller has found the colon after it. */
 static ALWAYS_INLINE bool is_key(const char *at, struct esdb_text key) {
-    return at[-1] == '"' && at[key.len] == '"' && memcmp(at, key.at, key.len) == 0;
+    return at[-1] == '"' && at[-2] != '\\' && at[key.len] == '"' && at[key.len - 1] != '\\' &&
+           memcmp(at, key.at, key.len) == 0;
 }
 
-/* Searches for `"key":` without parsing. If there is no backslash at all, every quote starts or ends a string, so a
- * match is a key; if no bracket precedes it, it is a member of the object itself. Otherwise UNKNOWN: parse. */
+static ALWAYS_INLINE int quotes_at(const char *p) {
+    return _mm_movemask_epi8(_mm_cmpeq_epi8(_mm_loadu_si128((const __m128i *)p), _mm_set1_epi8('"')));
+}
+
+/* Searches for `"key":` without parsing. If quotes are all that is escaped, the key has only one spelling, and every
+ * quote that follows no backslash starts or ends a string, so a match is a key; if no bracket precedes it, it is a
+ * member of the object itself. Otherwise UNKNOWN: parse. */
 static ALWAYS_INLINE enum search member_by_searching(struct esdb_text object, struct esdb_text key,
                                                      struct esdb_text *value) {
     const char *p = object.at + 1, *end = object.at + object.len, *last = NULL;
@@ -238,8 +244,9 @@ static ALWAYS_INLINE enum search member_by_searching(struct esdb_text object, st
         __m128i bracket = _mm_or_si128(_mm_cmpeq_epi8(lower, opener), _mm_cmpeq_epi8(lower, closer));
         __m128i match = _mm_and_si128(_mm_cmpeq_epi8(bytes, head), _mm_cmpeq_epi8(after, colon));
         unsigned brackets = (unsigned)_mm_movemask_epi8(bracket);
+        int backslashes = _mm_movemask_epi8(_mm_cmpeq_epi8(bytes, backslash));
 
-        if (unlikely(_mm_movemask_epi8(_mm_cmpeq_epi8(bytes, backslash)) != 0))
+        if (unlikely(backslashes != 0) && (backslashes & ~quotes_at(p + 1)) != 0)
             return UNKNOWN;
         for (unsigned mask = (unsigned)_mm_movemask_epi8(match); unlikely(mask != 0); mask &= mask - 1) {
             unsigned i = (unsigned)__builtin_ctz(mask);
@@ -256,8 +263,9 @@ static ALWAYS_INLINE enum search member_by_searching(struct esdb_text object, st
         p = stop - p < 16 ? stop : p + 16; /* the last block overlaps the previous one */
     }
     /* After the last place, only a backslash in another key matters. */
-    if (memchr(stop + 16, '\\', (size_t)(end - (stop + 16))) != NULL)
-        return UNKNOWN;
+    for (p = stop + 16; (p = memchr(p, '\\', (size_t)(end - p))) != NULL; p++)
+        if (p + 1 == end || p[1] != '"')
+            return UNKNOWN;
     if (last == NULL)
         return ABSENT;
     if (unlikely(last + key.len + 2 >= end)) /* no JSON */
