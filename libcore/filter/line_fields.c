@@ -155,7 +155,8 @@ static bool is_escaped(const char *begin, const char *at) {
 }
 
 /* Takes the text before the next occurrence of the literal from *rest, and drops the literal. False: there is none. */
-static inline bool cut(struct esdb_text *rest, struct esdb_text literal, bool may_end, struct esdb_text *field) {
+static inline __attribute__((always_inline)) bool cut(struct esdb_text *rest, struct esdb_text literal, bool may_end,
+                                                      struct esdb_text *field) {
     const char *at = rest->at, *end = at + rest->len, *after = NULL;
     assert(literal.len > 0);
     while ((at = memchr(at, *literal.at, (size_t)(end - at)))) {

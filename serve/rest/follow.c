@@ -9,6 +9,7 @@
 #include <inttypes.h>
 
 #include "libcore/ops/reader_checks.h"
+#include "libcore/query/hidden.h"
 #include "serve/http/bookmarks.h"
 #include "serve/http/server.h"
 #include "serve/rest/consistency.h"
@@ -300,6 +301,8 @@ static void find_start(struct http_request *r) {
 
     if (!sv_catch_up(r, find_start))
         return;
+    if (sv_parameter(r, "parse")) /* each new cursor would warn of the client's pattern in the server's log */
+        q->flags |= ES_OMITS_SILENTLY;
     if (!sv_find_end(r, &end, NULL, NULL) || !take_link(r) || (f->resumes && !check_last_id(r, end)) ||
         (f->until_end && !sv_check_streams(r, q)))
         return;
@@ -323,7 +326,7 @@ static void find_start(struct http_request *r) {
 
 static bool parse(struct http_request *r, struct follower *f) {
     const char *id = sv_header(r, "Last-Event-ID"), *heartbeat = sv_parameter(r, "heartbeat");
-    const char *refused = sv_parameter(r, "seen") ? "seen" : sv_tool_parameter(r, "select");
+    const char *refused = sv_parameter(r, "seen") ? "seen" : sv_tool_parameter(r, true);
     uint64_t seconds = heartbeat ? HEARTBEAT_S : 0;
 
     if (sv_parameter(r, "reverse"))

@@ -5,12 +5,17 @@
 #include "serve/auth/access.h"
 #include "serve/http/server.h"
 
+/* Returns whether followers and subscriptions apply an option without the tool, although a read leaves it to that. */
+static bool is_selector(const struct es_option *o) {
+    return o->id == ES_OPT_SELECT || o->id == ES_OPT_PARSE;
+}
+
 /* What is for the tool stays out of the query, so that a regular expression is never run in this process. The expression of
  * `select` is only stored here, or run by the helper. */
 static bool take(struct http_request *r, const struct http_pair *p, struct es_selection *s) {
     const struct es_option *o = sv_find_parameter(r->route, p->name);
 
-    if (o->flags & ES_BY_TOOL && o->id != ES_OPT_SELECT)
+    if (o->flags & ES_BY_TOOL && !is_selector(o))
         return true;
     return sv_check_value(r, p->name, es_selection_take(s, o->id, p->value, sv_error()));
 }
@@ -95,11 +100,12 @@ bool sv_parse_from(struct http_request *r, struct es_from *out) {
     return !text || sv_check_value(r, "from", es_parse_from(text, out, sv_error()));
 }
 
-const char *sv_tool_parameter(const struct http_request *r, const char *except) {
+const char *sv_tool_parameter(const struct http_request *r, bool except_selectors) {
     for (size_t i = 0; i < r->target.pair_count; i++) {
         const char *name = r->target.pairs[i].name;
+        const struct es_option *o = sv_find_parameter(r->route, name);
 
-        if (sv_find_parameter(r->route, name)->flags & ES_BY_TOOL && (!except || strcmp(name, except) != 0))
+        if (o->flags & ES_BY_TOOL && !(except_selectors && is_selector(o)))
             return name;
     }
     return NULL;

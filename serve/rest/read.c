@@ -198,7 +198,7 @@ static void begin(struct http_request *r) {
             sv_invalid(r, "%s requires follow, or Accept: " HTTP_EVENT_STREAM, p->name);
             return;
         }
-    if (sv_tool_parameter(r, NULL))
+    if (sv_tool_parameter(r, false))
         sv_read_by_tool(r);
     else
         read_here(r);

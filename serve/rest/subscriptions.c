@@ -220,7 +220,7 @@ static void define(struct http_request *r, const struct esdb_query *q, const str
 }
 
 static void create(struct http_request *r) {
-    const char *refused = sv_tool_parameter(r, "select");
+    const char *refused = sv_tool_parameter(r, true);
     struct http_query query = {0};
     struct es_from from = {0};
     bool exists;

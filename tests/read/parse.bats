@@ -26,6 +26,8 @@ gives() {
 @test "a pattern splits a line into fields" {
     gives '<a> <_> [<b>] <c>' 'x   y [1 2] the rest' '{"a":"x","b":"1 2","c":"the rest"}'
     gives '"<a>" <b>' '"x\" y\\" z' '{"a":"x\\\" y\\\\","b":"z"}'
+    printf '%s\n' 'x "ab":2 {"ab":3} "y"' | esdb-append -q --lines -t Line quotes
+    assert_equal "$(esdb-read quotes --parse '<ab> <_>' --jq .data.ab)" '"x"'
     gives '\<<a>>' '<13>ignored' '{"a":13}'
     gives '<a> <_>' x '{"a":"x"}'
     gives '[<a>] <_>' '[x]' '{"a":"x"}'
@@ -92,12 +94,12 @@ gives() {
 @test "a subscription stores its pattern, also for events that are delivered again" {
     app_log
     esdb-sub create s app --parse logfmt --select .data.ms
-    run -0 --separate-stderr esdb-tail --name s --until-end --jq .data.ms
+    run -0 --separate-stderr esdb-tail --name s --once --jq .data.ms
     assert_output $'5\n70'
     esdb-sub create p app --parse logfmt --grep error
-    run esdb-tail --name p --until-end --retries 0 --exec false
-    esdb-sub parked replay p --every
-    esdb-tail --name p --until-end --exec 'cat >>seen'
+    run esdb-tail --name p --once --retries 0 --exec -- false
+    esdb-sub parked retry p --every
+    esdb-tail --name p --once --exec -- sh -c 'cat >>seen'
     assert_equal "$(jq .data.ms seen)" 70
 }
 
@@ -108,9 +110,11 @@ gives() {
     expect 200 GET '/streams/app?parse=logfmt'
     assert_output "$(esdb-read app --parse logfmt 2>/dev/null)"
     grep -i '^Esdb-Message:.*1 line did not match' headers
+    expect 200 GET '/streams/app?parse=logfmt&follow&until-end&from=0'
+    assert_output --partial '"ms":70'
     expect 400 GET '/events?parse=json'
     expect 201 PUT '/subscriptions/s?stream=app&parse=logfmt'
-    run -0 --separate-stderr esdb-tail -S "$URL" --name s --until-end --jq .data.ms
+    run -0 --separate-stderr esdb-tail -S "$URL" --name s --once --jq .data.ms
     assert_output $'5\nnull\n70'
     run -0 --separate-stderr esdb-read -S "$URL" app --parse '<_>=<level> <_>' --jq .data.level
     assert_output $'"info"\nnull\n"error"'
