@@ -40,6 +40,7 @@ def store(esdb_store):
     '--all --log-time .data.time --log-time-format %Y-%d-%m --since 2020-01-06T00:00Z':
         Query(log_time='.data.time', log_time_format='%Y-%d-%m', since='2020-01-06T00:00Z'),
     '--all --log-time .data.time --since 2020-01-06T00:00Z': Query(log_time='.data.time', since='2020-01-06T00:00Z'),
+    '--all --parse logfmt': Query(parse='logfmt'),
     '--all --as-of pos:3': Query(as_of=3),
     f'--all --as-of @{SECOND + 1}': Query(as_of=datetime.fromtimestamp(SECOND + 1)),
     '--all --where n=3 --where who=ann': Query(where={'n': 3, 'who': 'ann'}),
