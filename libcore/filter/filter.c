@@ -8,6 +8,7 @@
 #include "libcore/filter/grep.h"
 #include "libcore/filter/log_time.h"
 #include "libcore/filter/native/literal.h"
+#include "libcore/filter/native/logged_us.h"
 #include "libcore/filter/native/predicate.h"
 #include "libcore/filter/union.h"
 
@@ -130,6 +131,8 @@ static int compile_match(struct es_filter *f, struct esdb_text match, struct esd
         rc = es_grep_open(u.grep, &f->grep, err);
     if (rc == 0 && u.log_time.at)
         rc = es_log_time_open(u.log_time, &f->log_time, err);
+    if (rc == 0 && u.parse.at)
+        rc = es_parser_open(u.parse, &f->parser, err);
     es_pool_release(&parts);
     return rc;
 }
@@ -147,6 +150,7 @@ int es_filter_init(struct es_filter *f, const struct esdb_query *q, struct esdb_
         rc = compile_match(f, q->match, err);
     if (rc == 0 && q->select.at)
         rc = compile_select(f, q->select, err);
+    f->selects_by_time = es_names_field(q->select, "logged_us");
     f->any = esdb_query_has_filter(q);
     if (rc < 0) {
         es_filter_release(f);
@@ -161,7 +165,12 @@ void es_filter_release(struct es_filter *f) {
     free(f->types);
     for (size_t i = 0; i < f->set_count; i++)
         es_filter_release(&f->sets[i]);
+    es_filter_warn(f);
+    es_parser_close(f->parser);
+    es_parsed_release(&f->parsed);
     es_grep_close(f->grep);
+    if (f->heir)
+        f->heir->close(f->heir);
     es_log_time_close(f->log_time);
     es_predicate_close(f->match);
     es_predicate_close(f->select);
@@ -233,42 +242,117 @@ static bool union_passes(const struct es_filter *f, const struct esdb_event *e) 
     return f->set_count == 0;
 }
 
-static enum es_verdict judge_content(const struct es_filter *f, const struct esdb_event *e) {
-    if (!f->any)
-        return f->invert ? ES_VERDICT_NO : ES_VERDICT_YES;
+/* Applies the filters other than --select and --log-time, and parses the event if it may be shown. */
+static bool content_passes(const struct es_filter *f, struct esdb_event *e, struct es_parsed *room) {
     bool passes = type_passes(f, e->event_type) && id_passes(f, e->event_id) && where_passes(f, e->metadata) &&
-                  tags_pass(f, e->metadata) && union_passes(f, e) && (!f->grep || es_grep_finds(f->grep, e)) &&
-                  (!f->match || es_predicate_eval(f->match, e) == ES_PREDICATE_YES);
-    if (passes && f->asks_always && !f->select)
-        return ES_VERDICT_ASK;
-    if (passes && f->select) {
-        int answer = es_predicate_eval(f->select, e);
-        if (answer == ES_PREDICATE_ASK)
-            return ES_VERDICT_ASK;
-        passes = answer == ES_PREDICATE_YES;
-    }
-    return passes != f->invert ? ES_VERDICT_YES : ES_VERDICT_NO;
+                  tags_pass(f, e->metadata) && union_passes(f, e) && (!f->grep || es_grep_finds(f->grep, e));
+    if (f->parser && (passes || f->invert) && es_parse_event(f->parser, e, room) < 0)
+        return false;
+    return passes && (!f->match || es_predicate_eval(f->match, e) == ES_PREDICATE_YES);
 }
 
-enum es_verdict es_filter_judge_ahead(const struct es_filter *f, const struct esdb_event *e) {
-    enum es_verdict verdict = judge_content(f, e);
-    uint64_t logged_us;
+static enum es_verdict verdict_of(const struct es_filter *f, bool passes) {
+    return es_filter_decide(f, passes) ? ES_VERDICT_YES : ES_VERDICT_NO;
+}
+
+static enum es_verdict judge_by_select(const struct es_filter *f, const struct esdb_event *e) {
+    if (!f->select)
+        return f->asks_always ? ES_VERDICT_ASK : verdict_of(f, true);
+    int answer = es_predicate_eval(f->select, e);
+    return answer == ES_PREDICATE_ASK ? ES_VERDICT_ASK : verdict_of(f, answer == ES_PREDICATE_YES);
+}
+
+static bool is_line(const struct esdb_event *stored) {
+    return stored->data.at && (stored->binary || *stored->data.at == '"');
+}
+
+/* Returns whether no time is recognized. *logged_us is 0 unless one can be read. */
+static bool has_no_time(const struct es_filter *f, const struct esdb_event *e, uint64_t *logged_us) {
+    enum es_logged found = es_log_time_read(f->log_time, e, logged_us);
+    if (found != ES_LOGGED_FOUND)
+        *logged_us = 0;
+    return found == ES_LOGGED_NONE;
+}
+
+bool es_filter_lacks_time(const struct es_filter *f, struct esdb_event e, struct es_parsed *room, uint64_t *logged_us) {
+    bool may_inherit = is_line(&e);
+    *logged_us = 0;
+    if (f->parser && es_parse_event(f->parser, &e, room) < 0)
+        return false;
+    return has_no_time(f, &e, logged_us) && may_inherit;
+}
+
+static enum es_verdict judge_by_time(const struct es_filter *f, const struct esdb_event *e, uint64_t logged_us) {
+    es_logged_us_note(e, logged_us);
+    if (logged_us == 0)
+        return ES_VERDICT_UNTIMED;
+    return es_log_time_is_in_bounds(f->log_time, logged_us) ? ES_VERDICT_YES : ES_VERDICT_NO;
+}
+
+enum es_verdict es_filter_judge_ahead(const struct es_filter *f, struct esdb_event *e, struct es_parsed *room) {
+    es_buffer_clear(&room->data);
+    room->is_unmatched = false;
+    es_logged_us_note(e, 0);
+    if (!f->any)
+        return verdict_of(f, true);
+    bool may_inherit = f->heir && is_line(e), passes = content_passes(f, e, room);
+    bool needs_time = passes && f->log_time && f->selects_by_time;
+    enum es_verdict verdict = ES_VERDICT_ASK;
+    if (!needs_time)
+        verdict = passes ? judge_by_select(f, e) : verdict_of(f, false);
     if (verdict == ES_VERDICT_NO || !f->log_time)
         return verdict;
-    if (!es_log_time_read(f->log_time, e, &logged_us))
-        return ES_VERDICT_UNTIMED;
-    return es_log_time_is_in_bounds(f->log_time, logged_us) ? verdict : ES_VERDICT_NO;
+    uint64_t logged_us;
+    if (has_no_time(f, e, &logged_us) && may_inherit)
+        return verdict == ES_VERDICT_YES ? ES_VERDICT_IF_TIME : ES_VERDICT_IF_TIME_AND_SELECT;
+    enum es_verdict by_time = judge_by_time(f, e, logged_us);
+    if (by_time != ES_VERDICT_YES)
+        return by_time;
+    return needs_time ? judge_by_select(f, e) : verdict;
 }
 
-enum es_verdict es_filter_confirm(enum es_verdict ahead, const struct esdb_event *e) {
-    if (ahead != ES_VERDICT_UNTIMED)
-        return ahead;
+enum es_verdict es_filter_confirm(const struct es_filter *f, enum es_verdict ahead, const struct esdb_event *e) {
+    enum es_verdict verdict = ahead;
+    if (ahead == ES_VERDICT_IF_TIME || ahead == ES_VERDICT_IF_TIME_AND_SELECT)
+        verdict = judge_by_time(f, e, f->heir->inherit(f->heir, e));
+    if (ahead == ES_VERDICT_IF_TIME_AND_SELECT && verdict == ES_VERDICT_YES)
+        return judge_by_select(f, e);
+    if (verdict != ES_VERDICT_UNTIMED)
+        return verdict;
     es_untimed_add(e);
     return ES_VERDICT_NO;
 }
 
 enum es_verdict es_filter_judge(const struct es_filter *f, const struct esdb_event *e) {
-    return es_filter_confirm(es_filter_judge_ahead(f, e), e);
+    struct esdb_event shown = *e;
+    struct es_parsed room = {0};
+    enum es_verdict verdict = es_filter_confirm(f, es_filter_judge_ahead(f, &shown, &room), &shown);
+    if (room.data.failed)
+        verdict = ES_VERDICT_ASK;
+    es_parsed_release(&room);
+    return verdict;
+}
+
+int es_filter_apply(struct es_filter *f, struct esdb_event *e, enum es_verdict *verdict, struct esdb_error *err) {
+    *verdict = es_filter_confirm(f, es_filter_judge_ahead(f, e, &f->parsed), e);
+    if (f->parsed.data.failed)
+        return es_fail(err, -ENOMEM, "--parse");
+    if (f->parsed.is_unmatched)
+        es_filter_count_unmatched(f, e);
+    return 0;
+}
+
+void es_filter_count_unmatched(struct es_filter *f, const struct esdb_event *e) {
+    if (f->unmatched++ == 0)
+        f->first_unmatched = e->position;
+}
+
+void es_filter_warn(struct es_filter *f) {
+    if (f->unmatched > 0 && !f->is_silent)
+        es_notice("warning: --parse: %llu line%s did not match (first at position %llu)",
+                  (unsigned long long)f->unmatched, f->unmatched == 1 ? "" : "s",
+                  (unsigned long long)f->first_unmatched);
+    f->unmatched = 0;
 }
 
 /* ---- keys ---- */
@@ -367,9 +451,9 @@ bool es_filter_literal(const struct es_filter *f, struct esdb_text sample, struc
         return false;
     if (f->grep)
         es_grep_literals(f->grep, &all);
-    if (f->match)
+    if (f->match && !f->parser) /* the stored line has no members */
         es_predicate_literals(f->match, &all);
-    if (f->select)
+    if (f->select && !f->parser)
         es_predicate_literals(f->select, &all);
     for (size_t i = 0; i < f->where_values.count; i++)
         es_literals_add(&all, true, f->where_values.at[i], 0);

@@ -64,6 +64,7 @@ bool es_option_makes_groups(const struct es_option *o) {
 const struct es_option_group es_read_groups[] = {
     ES_GROUP_SELECTION,
     ES_GROUP_FILTER,
+    ES_GROUP_PARSE,
     ES_GROUP_UPCAST,
     ES_GROUP_ERASURES,
     ES_GROUP_TIME,

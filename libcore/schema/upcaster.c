@@ -12,6 +12,7 @@
 #include "libcore/filter/union.h"
 #include "libcore/query/erasure_notice.h"
 #include "libcore/query/hidden.h"
+#include "libcore/query/look_back.h"
 #include "libcore/schema/schema.h"
 
 #define QUEUE_FIRST 16u
@@ -155,6 +156,9 @@ int esdb_upcaster_open(esdb *db, const struct esdb_query *q, struct esdb_query *
         rc = pass_union(u, &rest, err);
     if (rc == 0)
         rc = es_filter_init(&u->filter, &results, err);
+    u->filter.is_silent = q->flags & ES_OMITS_SILENTLY;
+    if (rc == 0)
+        rc = es_look_back_attach(&u->filter, db, q->as_of, err);
     if (rc == 0 && u->filter.asks_always)
         rc = es_select_start(&u->select, err);
     if (rc < 0) {
@@ -266,7 +270,9 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
         int rc = next_upcast(u, out, err);
         if (rc != 0)
             return rc;
-        *verdict = es_is_notice(u->flags, out) ? ES_VERDICT_YES : es_filter_judge(&u->filter, out);
+        *verdict = ES_VERDICT_YES;
+        if (!es_is_notice(u->flags, out) && (rc = es_filter_apply(&u->filter, out, verdict, err)) < 0)
+            return rc;
         if (*verdict != ES_VERDICT_NO)
             return 0;
     }

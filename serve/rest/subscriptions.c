@@ -220,7 +220,7 @@ static void define(struct http_request *r, const struct esdb_query *q, const str
 }
 
 static void create(struct http_request *r) {
-    const char *refused = sv_tool_parameter(r, "select");
+    const char *refused = sv_tool_parameter(r, true);
     struct http_query query = {0};
     struct es_from from = {0};
     bool exists;
@@ -273,6 +273,7 @@ const struct http_route sv_subscription_routes[] = {
      HTTP_HOLDER,
      .parameters = {HTTP_STREAMS,
                     HTTP_FILTERS,
+                    HTTP_ALL(es_parse_options),
                     HTTP_ALL(es_erasure_options),
                     HTTP_ALL(es_sub_create_options),
                     {es_tail_named_options, "change"},
