@@ -166,8 +166,8 @@ void cmd_hint_at_text_data(const struct esdb_event *e) {
     if (!cmd_has("count-by") || !strstr(cmd_text("count-by"), ".data.") || !are_hints_wanted())
         return;
     if (es_path_parse(FMT_TEXT(".data"), &path, NULL) == 0 && es_path_find(&path, e, &data) && data.kind == ES_STRING)
-        cmd_message("hint: the data of the first event is text, which has no members; to count by its first word, "
-                    "write --count-by '.data | split(\" \")[0]'");
+        cmd_message("hint: the data of the first event is text, which has no members; to split it into fields, "
+                    "add an option like --parse '<first> <rest>'");
 }
 
 static bool greps_for_pattern(void) {
