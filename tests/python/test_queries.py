@@ -38,7 +38,6 @@ def store(esdb_store):
     f'--all --since @{SECOND + 2} --until @{SECOND + 4}': Query(since=datetime.fromtimestamp(SECOND + 2, UTC), until=f'@{SECOND + 4}'),
     f'b --until @{SECOND + 3}': Query('b', until=(SECOND + 3) * 10**6),
     '--all --log-time .data.time --since 2020-01-06T00:00Z': Query(log_time='.data.time', since='2020-01-06T00:00Z'),
-    '--all --parse logfmt': Query(parse='logfmt'),
     '--all --as-of pos:3': Query(as_of=3),
     f'--all --as-of @{SECOND + 1}': Query(as_of=datetime.fromtimestamp(SECOND + 1)),
     '--all --where n=3 --where who=ann': Query(where={'n': 3, 'who': 'ann'}),
@@ -196,3 +195,10 @@ def test_uuids(store):
 def test_a_removed_store(store):
     shutil.rmtree(store.path)
     assert isinstance(raises(libesdb.Error, store.load, 'a').value, FileNotFoundError)
+
+
+def test_parse_splits_lines_into_fields(store):
+    tool(store, 'esdb-append -q --lines -t Line lines', 'a=1\n')
+    assert [e.data for e in store.read(Query('lines', parse='logfmt'))] == [{'a': 1, 'line': 'a=1'}]
+    with raises(libesdb.UsageError, match='invert needs a filter'):
+        Query(parse='logfmt', invert=True)
