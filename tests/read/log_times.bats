@@ -63,6 +63,13 @@ reads() {
     finds '0 3 4' app "${window[@]}" --log-time .data.t
 }
 
+@test "the trace of an erased line does not get the time of an earlier one" {
+    lines app '2024-03-05 10:05:00 started' '2024-03-05 12:00:00 failed' 'PoolError'
+    esdb-scavenge -q --erase "$(esdb-read app -R --jq .event_id | sed -n 2p)"
+    finds 0 app "${window[@]}"
+    grep 'left out 1 event' messages
+}
+
 @test "a parsed line inherits a time, too" {
     lines web '192.0.2.7 - - [05/Mar/2024:10:05:00 +0000] "GET / HTTP/1.1" 500 7' 'PoolError' \
         '192.0.2.7 - - [05/Mar/2024:12:05:00 +0000] "GET / HTTP/1.1" 500 7' 'PoolError'
