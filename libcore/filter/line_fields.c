@@ -102,8 +102,11 @@ static inline bool is_number(struct esdb_text text) {
 }
 
 /* The name needs no escapes. This runs for each field of each line, so it reserves once and then writes unchecked. */
-static inline void put_member(struct es_buffer *b, struct esdb_text name, struct esdb_text value, bool is_json) {
-    if (es_buffer_reserve(b, name.len + ESCAPE_MAX * value.len + strlen("\"\":\"\",")) < 0)
+static inline void put_member(const struct es_field_sink *s, struct esdb_text name, struct esdb_text value,
+                              bool is_json) {
+    struct es_buffer *b = s->json;
+    if (!es_field_is_wanted(s, name) ||
+        es_buffer_reserve(b, name.len + ESCAPE_MAX * value.len + strlen("\"\":\"\",")) < 0)
         return;
     char *to = b->chars + b->len;
     *to++ = '"';
@@ -121,8 +124,9 @@ static inline void put_member(struct es_buffer *b, struct esdb_text name, struct
     b->len = (size_t)(to - b->chars);
 }
 
-static inline void put_field(struct es_buffer *b, struct esdb_text name, struct esdb_text value) {
-    put_member(b, name, value, is_number(value));
+static inline void put_field(const struct es_field_sink *s, struct esdb_text name, struct esdb_text value) {
+    if (es_field_is_wanted(s, name))
+        put_member(s, name, value, is_number(value));
 }
 
 /* ---- patterns ---- */
@@ -177,7 +181,7 @@ static bool may_end_after(const struct es_line_pattern *p, size_t i) {
     return i + 2 == p->count && f[1].name.len == 0 && f[1].end.len == 0 && f->end.at[f->end.len - 1] == ' ';
 }
 
-bool es_put_pattern_fields(struct es_buffer *b, const struct es_line_pattern *p, struct esdb_text line) {
+bool es_put_pattern_fields(const struct es_field_sink *s, const struct es_line_pattern *p, struct esdb_text line) {
     const char *end = line.at + line.len, *at = pass_literal(line.at, end, p->start, false);
     if (!at)
         return false;
@@ -188,7 +192,7 @@ bool es_put_pattern_fields(struct es_buffer *b, const struct es_line_pattern *p,
         if (f->end.len > 0 && !cut(&rest, f->end, may_end_after(p, i), &value))
             return false;
         if (f->name.len > 0)
-            put_field(b, f->name, value);
+            put_field(s, f->name, value);
     }
     return true;
 }
@@ -196,26 +200,26 @@ bool es_put_pattern_fields(struct es_buffer *b, const struct es_line_pattern *p,
 /* ---- access logs ---- */
 
 /* Servers also log what is no request, such as "-" or the start of a TLS handshake. */
-static void put_request(struct es_buffer *b, struct esdb_text request) {
+static void put_request(const struct es_field_sink *s, struct esdb_text request) {
     struct esdb_text method = FMT_TEXT("null"), path = method;
     bool is_request = cut(&request, FMT_TEXT(" "), false, &method);
     if (is_request && !cut(&request, FMT_TEXT(" HTTP/"), false, &path))
         path = request;
-    put_member(b, FMT_TEXT("method"), method, !is_request);
-    put_member(b, FMT_TEXT("path"), path, !is_request);
+    put_member(s, FMT_TEXT("method"), method, !is_request);
+    put_member(s, FMT_TEXT("path"), path, !is_request);
 }
 
-static void put_if_quoted(struct es_buffer *b, struct esdb_text name, struct esdb_text *rest) {
+static void put_if_quoted(const struct es_field_sink *s, struct esdb_text name, struct esdb_text *rest) {
     const char *end = rest->at + rest->len, *at = skip_spaces(rest->at, end);
     struct esdb_text value;
     if (at == end || *at != '"')
         return;
     *rest = between(at + 1, end);
     if (cut(rest, FMT_TEXT("\""), false, &value))
-        put_field(b, name, value);
+        put_field(s, name, value);
 }
 
-bool es_put_combined_fields(struct es_buffer *b, struct esdb_text line) {
+bool es_put_combined_fields(const struct es_field_sink *s, struct esdb_text line) {
     const struct esdb_text space = FMT_TEXT(" ");
     struct esdb_text ip, identity, user, time, request, status, bytes;
     if (!cut(&line, space, false, &ip) || !cut(&line, space, false, &identity) ||
@@ -226,14 +230,17 @@ bool es_put_combined_fields(struct es_buffer *b, struct esdb_text line) {
     bool has_bytes = is_number(bytes);
     if (!is_number(status) || !(has_bytes || fmt_text_is(bytes, "-")))
         return false;
-    put_field(b, FMT_TEXT("ip"), ip);
-    put_field(b, FMT_TEXT("user"), user);
-    put_field(b, FMT_TEXT("time"), time);
-    put_request(b, request);
-    put_member(b, FMT_TEXT("status"), status, true);
-    put_member(b, FMT_TEXT("bytes"), has_bytes ? bytes : FMT_TEXT("null"), true);
-    put_if_quoted(b, FMT_TEXT("referrer"), &line);
-    put_if_quoted(b, FMT_TEXT("agent"), &line);
+    put_field(s, FMT_TEXT("ip"), ip);
+    put_field(s, FMT_TEXT("user"), user);
+    put_field(s, FMT_TEXT("time"), time);
+    if (es_field_is_wanted(s, FMT_TEXT("method")) || es_field_is_wanted(s, FMT_TEXT("path")))
+        put_request(s, request);
+    put_member(s, FMT_TEXT("status"), status, true);
+    put_member(s, FMT_TEXT("bytes"), has_bytes ? bytes : FMT_TEXT("null"), true);
+    if (!es_field_is_wanted(s, FMT_TEXT("referrer")) && !es_field_is_wanted(s, FMT_TEXT("agent")))
+        return true;
+    put_if_quoted(s, FMT_TEXT("referrer"), &line);
+    put_if_quoted(s, FMT_TEXT("agent"), &line);
     return true;
 }
 
@@ -255,22 +262,22 @@ static const char *end_of_word(const char *at, const char *end) {
 }
 
 /* A quoted value is text. Its escapes are decoded if all of them are those of JSON. */
-static void put_pair(struct es_buffer *b, struct esdb_text key, struct esdb_text value) {
+static void put_pair(const struct es_field_sink *s, struct esdb_text key, struct esdb_text value) {
     struct fmt_json_value string;
     struct fmt_json_error wrong;
     if (fmt_text_is(key, "line"))
         key = FMT_TEXT("_line");
     if (value.len == 0 || *value.at != '"')
-        put_field(b, key, value);
+        put_field(s, key, value);
     else if (fmt_json_scan(value.at, value.len, &string, &wrong) == FMT_JSON_OK)
-        put_member(b, key, value, true);
+        put_member(s, key, value, true);
     else
-        put_member(b, key,
+        put_member(s, key,
                    between(value.at + 1, value.at + value.len - (value.len > 1 && value.at[value.len - 1] == '"')),
                    false);
 }
 
-bool es_put_logfmt_fields(struct es_buffer *b, struct esdb_text line) {
+bool es_put_logfmt_fields(const struct es_field_sink *s, struct esdb_text line) {
     bool has_pair = false;
     for (const char *at = line.at, *end = at + line.len; at < end;) {
         const char *key = at;
@@ -278,7 +285,7 @@ bool es_put_logfmt_fields(struct es_buffer *b, struct esdb_text line) {
             at++;
         if (at > key && at < end && *at == '=') {
             const char *after = end_of_word(at + 1, end);
-            put_pair(b, between(key, at), between(at + 1, after));
+            put_pair(s, between(key, at), between(at + 1, after));
             has_pair = true;
             at = after;
         } else {

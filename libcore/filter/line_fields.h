@@ -5,6 +5,7 @@
 #ifndef ES_FILTER_LINE_FIELDS_H
 #define ES_FILTER_LINE_FIELDS_H
 
+#include "format/text/compare.h"
 #include "libcore/base/buffer.h"
 #include "libcore/base/pool.h"
 #include "libcore/esdb.h"
@@ -24,10 +25,24 @@ struct es_line_pattern {
 int es_line_pattern_compile(struct es_pool *pool, struct esdb_text text, struct es_line_pattern *out,
                             struct esdb_error *err);
 
+/* Where fields are written, and which ones. */
+struct es_field_sink {
+    struct es_buffer *json;
+    const struct esdb_text *wanted; /* NULL: all */
+    size_t wanted_count;
+};
+
+static inline bool es_field_is_wanted(const struct es_field_sink *s, struct esdb_text name) {
+    for (size_t i = 0; i < s->wanted_count; i++)
+        if (fmt_text_equal(s->wanted[i], name))
+            return true;
+    return !s->wanted;
+}
+
 /* These write the fields of a line of UTF-8 as members of a JSON object, each followed by a comma. None is named "line".
  * False: the line does not match, and what was written must be dropped. */
-bool es_put_pattern_fields(struct es_buffer *b, const struct es_line_pattern *p, struct esdb_text line);
-bool es_put_combined_fields(struct es_buffer *b, struct esdb_text line);
-bool es_put_logfmt_fields(struct es_buffer *b, struct esdb_text line);
+bool es_put_pattern_fields(const struct es_field_sink *s, const struct es_line_pattern *p, struct esdb_text line);
+bool es_put_combined_fields(const struct es_field_sink *s, struct esdb_text line);
+bool es_put_logfmt_fields(const struct es_field_sink *s, struct esdb_text line);
 
 #endif

@@ -11,10 +11,11 @@
 #include "libcore/filter/native/logged_us.h"
 #include "libcore/filter/native/path.h"
 
-#define PATHS_MAX 16u /* bounds what a request can cost for each event */
+#define PATHS_MAX ES_LOG_TIME_PATHS_MAX
 #define BEGINNING ES_LOGGED_TIME_BEGINNING
 
 struct source {
+    struct esdb_text text; /* of the path */
     struct es_path path;
     const char *order; /* of the date; NULL: the text must show it */
 };
@@ -43,6 +44,7 @@ static int parse_source(struct esdb_text text, struct source *out, struct esdb_e
             text = rest;
         }
     }
+    out->text = text;
     int rc = es_path_parse(text, &out->path, err);
     if (rc == 0 && out->path.field == ES_FIELD_LOGGED_US)
         return es_fail(err, ESDB_EUSAGE, ".logged_us is the result of --log-time; name the field that has the time");
@@ -182,6 +184,12 @@ enum es_logged es_log_time_read(struct es_log_time *t, const struct esdb_event *
     if (t->offsets.foreign_zone && !foreign_zone)
         foreign_zone = t->offsets.foreign_zone;
     return best;
+}
+
+size_t es_log_time_paths(const struct es_log_time *t, struct esdb_text *out) {
+    for (size_t i = 0; i < t->count; i++)
+        out[i] = t->sources[i].text;
+    return t->count;
 }
 
 uint64_t es_log_time_or_epoch(struct es_log_time *t, const struct esdb_event *e) {

@@ -11,6 +11,8 @@
 #include "libcore/base/logged_time.h"
 #include "libcore/esdb.h"
 
+#define ES_LOG_TIME_PATHS_MAX 16u /* bounds what a request can cost for each event */
+
 struct es_log_time;
 
 /* ESDB_EUSAGE: the text is not a path, with or without the order of a date before it. */
@@ -26,6 +28,9 @@ void es_log_time_put(struct es_buffer *b, const struct esdb_text *paths, size_t 
 /* Compiles such a value, which is valid JSON without white space. Close *out. ESDB_EUSAGE, -ENOMEM. */
 int es_log_time_open(struct esdb_text json, struct es_log_time **out, struct esdb_error *err);
 void es_log_time_close(struct es_log_time *t); /* NULL is allowed */
+
+/* Writes its paths, which it owns, and returns their number. */
+size_t es_log_time_paths(const struct es_log_time *t, struct esdb_text *out);
 
 /* Reads the time at the first path that has one. Several threads may call this at once. */
 enum es_logged es_log_time_read(struct es_log_time *t, const struct esdb_event *e, uint64_t *epoch_us);

@@ -25,6 +25,9 @@ int es_parser_check(struct esdb_text pattern, struct esdb_error *err);
 int es_parser_open(struct esdb_text json, struct es_parser **out, struct esdb_error *err);
 void es_parser_close(struct es_parser *p); /* NULL is allowed */
 
+/* Leaves out the fields that none of these jq programs or paths can read, if that is certain. Call before the first event. */
+void es_parser_serve_only(struct es_parser *p, const struct esdb_text *programs, size_t count);
+
 /* Turns a stored event into the parsed one, whose data is in `room` until that is used again. Data that is not text stays
  * as it is, and does not match. Several threads may call this at once. 0, or -ENOMEM, which room->data also remembers. */
 int es_parse_event(const struct es_parser *p, struct esdb_event *e, struct es_parsed *room);

@@ -78,6 +78,16 @@ struct esdb_text es_tally_key_text(const esdb_tally *t, size_t i) {
     return i < t->plan.parts ? t->plan.part[i].text : (struct esdb_text){NULL, 0};
 }
 
+size_t es_tally_programs(const esdb_tally *t, struct esdb_text *out) {
+    size_t count = 0;
+    for (const struct es_tally_part *p = t->plan.part; p < t->plan.part + t->plan.parts; p++)
+        if (p->kind == ES_PART_EXPRESSION || *p->text.at == '.')
+            out[count++] = p->text;
+    for (size_t i = 0; i < t->plan.statistics; i++)
+        out[count++] = t->plan.statistic[i].text;
+    return count;
+}
+
 const char *es_tally_jq_program(const esdb_tally *t) {
     return t->plan.jq_program.len > 0 ? t->plan.jq_program.chars : NULL;
 }

@@ -4,6 +4,7 @@
 
 #include "libcore/filter/log_time.h"
 
+#define ES_TALLY_PARTS_MAX 8u
 #define ES_TALLY_STATISTICS_MAX 32u
 
 /* Returns whether a part of the key is a period of time, such as `hour`. */
@@ -41,6 +42,9 @@ int es_tally_open_with_jq(const struct es_tally_request *r, esdb_tally **out, st
 
 /* Returns a part of the key as it was given, which the tally owns. It is absent after the last part. */
 struct esdb_text es_tally_key_text(const esdb_tally *t, size_t i);
+
+/* Writes the paths and expressions of the keys and statistics, which the tally owns, and returns their number. */
+size_t es_tally_programs(const esdb_tally *t, struct esdb_text *out);
 
 /* Returns the program that evaluates all expressions, which the tally owns, or NULL if there are none. If there is a program,
  * the functions below take the place of esdb_tally_add(). */

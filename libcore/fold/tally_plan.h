@@ -8,7 +8,6 @@
 #include "libcore/fold/tally.h"
 #include "libcore/fold/tally_aggregates.h"
 
-#define ES_TALLY_PARTS_MAX 8u
 #define ES_TALLY_NAME_ROOM 128u
 
 /* A key that is a part of the local time. */

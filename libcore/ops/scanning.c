@@ -4,6 +4,7 @@
 #include "libcore/filter/jq_transform.h"
 #include "libcore/filter/log_time.h"
 #include "libcore/fold/fold.h"
+#include "libcore/fold/tally.h"
 #include "libcore/query/cursor.h"
 
 #define FEW_EVENTS 65536u
@@ -23,7 +24,21 @@ static void prepare_jq(const void *context, void *room, const struct esdb_event 
         es_buffer_add_text(out, lines.len > 0 ? lines : FMT_TEXT("\n"));
 }
 
+/* A tally prints no events, so --parse need only make the fields that something reads. */
+static void parse_only_for(const esdb_tally *t, const struct es_filter *f) {
+    struct esdb_text programs[ES_TALLY_PARTS_MAX + ES_TALLY_STATISTICS_MAX + ES_LOG_TIME_PATHS_MAX + 1];
+    size_t count = es_tally_programs(t, programs);
+    if (f->log_time)
+        count += es_log_time_paths(f->log_time, programs + count);
+    if (f->program.at)
+        programs[count++] = f->program;
+    if (!f->match)
+        es_parser_serve_only(f->parser, programs, count);
+}
+
 void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpose purpose, const void *subject) {
+    if (purpose == ES_SCAN_TALLY && c->filter.parser)
+        parse_only_for(subject, &c->filter);
     struct esdb_cursor *reader = c->stored ? c->stored : c;
     bool by_name = !(reader->flags & (ESDB_ALL | ESDB_REGEX)); /* regular expressions write to a cache */
     struct es_sieve sieve = {.filter = reader->filter,

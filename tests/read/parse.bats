@@ -91,6 +91,26 @@ gives() {
     done
 }
 
+@test "statistics see every field that a key, a filter or the time reads" {
+    printf '%s\n' '::1 - - [05/Mar/2024:10:05:00 +0000] "GET /a HTTP/1.1" 500 7 "r" "curl"' 'PoolError' |
+        esdb-append -q --lines -t Line web
+    counts() {
+        run -0 --separate-stderr esdb-read web --parse combined "${@:2}"
+        assert_output "$1"
+    }
+    counts '{"count":1,"last":"curl"}' --last .data.agent --select '.data.path == "/a"'
+    counts '{"count":1,"sum":7}' --sum .data.bytes --match '{"data":{"method":"GET"}}'
+    counts '{"hour":"2024-03-05T10","count":2}' --count-by hour --log-time .data.time
+    counts '{"count":2,"max":10,"min":"::1"}' --max '.data | length' --min .data.ip
+    counts '{"count":2,"last":"PoolError"}' --last '.data["line"]'
+    counts '{"count":2,"distinct":2}' --distinct .data
+    counts '{"count":2,"last":"r"}' --last 'def f: .data; f.referrer'
+    counts '{"type":"Line","count":2}' --count-by type
+    counts '{"count":2,"max":1709633100000000}' --log-time .data.time --max .logged_us
+    run -0 esdb-read web --log-time .data --since 2024-03-05 --percentile 50 .epoch_us
+    assert_output --partial 'warning: in --percentile, .epoch_us'
+}
+
 @test "a subscription stores its pattern, also for events that are delivered again" {
     app_log
     esdb-sub create s app --parse logfmt --select .data.ms
