@@ -162,7 +162,18 @@ static int report_failures(void) {
     return ES_EXIT_INVALID;
 }
 
-/* Prints the count and the statistics first, like uniq -c, because keys may be long. */
+/* Adds the columns of the statistics that may be long, or of the others. Returns the new number of columns. */
+static int add_statistics(const esdb_tally *t, size_t parts, bool are_long, struct cmd_table_column *columns,
+                          struct esdb_text *texts, int n) {
+    for (size_t i = 0; es_tally_result(t, i).at; i++)
+        if (es_tally_result_may_be_long(t, i) == are_long) {
+            columns[n] = (struct cmd_table_column){.title = es_tally_column(t, parts + 1 + i), .is_number = !are_long};
+            texts[n++] = es_tally_result(t, i);
+        }
+    return n;
+}
+
+/* Prints the count and the short statistics first, like uniq -c, because keys may be long. */
 static void print_aligned(struct cmd_out *out, const esdb_tally *t, const struct esdb_tally_group *g) {
     struct cmd_table_column columns[CMD_TABLE_COLUMNS_MAX] = {{.title = "count", .is_number = true}};
     struct esdb_text texts[CMD_TABLE_COLUMNS_MAX];
@@ -170,14 +181,12 @@ static void print_aligned(struct cmd_out *out, const esdb_tally *t, const struct
     int n = 1;
 
     texts[0] = (struct esdb_text){count, (size_t)(es_number_print(count, g->count) - count)};
-    for (size_t i = 0; es_tally_result(t, i).at; i++, n++) {
-        columns[n] = (struct cmd_table_column){.title = es_tally_column(t, g->parts + 1 + i), .is_number = true};
-        texts[n] = es_tally_result(t, i);
-    }
+    n = add_statistics(t, g->parts, false, columns, texts, n);
     for (size_t i = 0; i < g->parts; i++, n++) {
         columns[n] = (struct cmd_table_column){.title = es_tally_column(t, i)};
         texts[n] = g->values[i];
     }
+    n = add_statistics(t, g->parts, true, columns, texts, n);
     cmd_table_row(out, columns, n, texts, '\n');
 }
 
@@ -208,6 +217,9 @@ int cmd_count_by_print(esdb_tally *t) {
 
     if (rc != 0)
         return cmd_report(rc, &err);
+    if (es_tally_has_mixed_values(t))
+        cmd_message("warning: --min or --max met both numbers and strings, and every string counts as larger; for the "
+                    "numbers alone, add: | numbers");
     if (cmd_csv_is_chosen())
         name_columns(t);
     while ((rc = esdb_tally_next(t, &g, &err)) == 0 && !out->failed)

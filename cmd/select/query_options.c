@@ -146,6 +146,8 @@ void cmd_select(struct esdb_query *q, char *const *names, int count) {
         cmd_hints_use_query(q);
     if (chosen.time_paths.len > 0)
         begin_log_time();
+    else if (uses_logged_us() && !es_names_field(q->match, "log_time"))
+        cmd_message("warning: .logged_us is null without --log-time");
     if (chosen.link)
         cmd_select_link(q, chosen.link);
 }

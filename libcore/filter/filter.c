@@ -133,6 +133,8 @@ static int compile_match(struct es_filter *f, struct esdb_text match, struct esd
         rc = es_log_time_open(u.log_time, &f->log_time, err);
     if (rc == 0 && u.parse.at)
         rc = es_parser_open(u.parse, &f->parser, err);
+    if (rc == 0 && f->parser && f->log_time)
+        es_log_time_follow_line(f->log_time);
     es_pool_release(&parts);
     return rc;
 }

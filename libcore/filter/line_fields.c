@@ -227,6 +227,8 @@ bool es_put_combined_fields(const struct es_field_sink *s, struct esdb_text line
         !cut(&line, FMT_TEXT("\" "), false, &request) || !cut(&line, space, false, &status) ||
         !cut(&line, space, true, &bytes))
         return false;
+    if (fmt_text_ends(ip, ",") || (user.len > 1 && memcmp(user.at, "- ", 2) == 0))
+        return false; /* a list of proxies or a virtual host comes first, and has shifted the fields */
     bool has_bytes = is_number(bytes);
     if (!is_number(status) || !(has_bytes || fmt_text_is(bytes, "-")))
         return false;

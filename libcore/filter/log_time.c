@@ -186,6 +186,14 @@ enum es_logged es_log_time_read(struct es_log_time *t, const struct esdb_event *
     return best;
 }
 
+void es_log_time_follow_line(struct es_log_time *t) {
+    for (struct source *s = t->sources; s < t->sources + t->count; s++)
+        if (s->path.field == ES_FIELD_DATA && s->path.count == 0) {
+            s->text = FMT_TEXT(".data.line");
+            s->path.step[s->path.count++] = (struct es_path_step){.name = FMT_TEXT("line")};
+        }
+}
+
 size_t es_log_time_paths(const struct es_log_time *t, struct esdb_text *out) {
     for (size_t i = 0; i < t->count; i++)
         out[i] = t->sources[i].text;

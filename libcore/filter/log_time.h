@@ -29,6 +29,9 @@ void es_log_time_put(struct es_buffer *b, const struct esdb_text *paths, size_t 
 int es_log_time_open(struct esdb_text json, struct es_log_time **out, struct esdb_error *err);
 void es_log_time_close(struct es_log_time *t); /* NULL is allowed */
 
+/* For --parse: makes the path .data stand for the line, which has moved to .data.line. */
+void es_log_time_follow_line(struct es_log_time *t);
+
 /* Writes its paths, which it owns, and returns their number. */
 size_t es_log_time_paths(const struct es_log_time *t, struct esdb_text *out);
 

@@ -231,6 +231,14 @@ struct esdb_text es_tally_result(const esdb_tally *t, size_t i) {
     return i < t->plan.statistics ? t->result[i] : (struct esdb_text){NULL, 0};
 }
 
+bool es_tally_result_may_be_long(const esdb_tally *t, size_t i) {
+    return t->plan.statistic[i].aggregate == es_aggregate_find("last");
+}
+
+bool es_tally_has_mixed_values(const esdb_tally *t) {
+    return t->pool.has_mixed;
+}
+
 static double number(struct esdb_text json, char kind) {
     char text[64];
     snprintf(text, sizeof text, "%.*s", (int)(json.len < sizeof text ? json.len : sizeof text - 1), json.at);

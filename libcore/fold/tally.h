@@ -25,6 +25,12 @@ const char *es_tally_column(const esdb_tally *t, size_t i);
  * after the last one. */
 struct esdb_text es_tally_result(const esdb_tally *t, size_t i);
 
+/* Returns whether a statistic prints a value as it finds it, which may be long. */
+bool es_tally_result_may_be_long(const esdb_tally *t, size_t i);
+
+/* Returns whether a minimum or maximum has met both numbers and strings in one group. */
+bool es_tally_has_mixed_values(const esdb_tally *t);
+
 /* ---- all statistics, and jq expressions, for which the caller runs libjq ---- */
 
 struct es_tally_request {

@@ -107,9 +107,12 @@ static int choose(union es_tally_state *s, const struct es_tally_input *in, stru
 }
 
 /* As in jq, numbers come before strings. */
-static int compare_with_chosen(const struct es_tally_input *in, const union es_tally_state *s) {
-    if (in->kind != s->chosen.kind)
+static int compare_with_chosen(const struct es_tally_input *in, const union es_tally_state *s,
+                               struct es_tally_pool *pool) {
+    if (in->kind != s->chosen.kind) {
+        pool->has_mixed = true;
         return in->kind == 'n' ? -1 : 1;
+    }
     if (in->kind == 's')
         return fmt_text_compare(in->bytes, chosen_bytes(s));
     struct es_decimal a = unpack(in->bytes), b = unpack(chosen_bytes(s));
@@ -117,11 +120,11 @@ static int compare_with_chosen(const struct es_tally_input *in, const union es_t
 }
 
 static int take_less(union es_tally_state *s, const struct es_tally_input *in, struct es_tally_pool *pool) {
-    return !s->chosen.kind || compare_with_chosen(in, s) < 0 ? choose(s, in, pool) : 0;
+    return !s->chosen.kind || compare_with_chosen(in, s, pool) < 0 ? choose(s, in, pool) : 0;
 }
 
 static int take_greater(union es_tally_state *s, const struct es_tally_input *in, struct es_tally_pool *pool) {
-    return !s->chosen.kind || compare_with_chosen(in, s) > 0 ? choose(s, in, pool) : 0;
+    return !s->chosen.kind || compare_with_chosen(in, s, pool) > 0 ? choose(s, in, pool) : 0;
 }
 
 static int take_later(union es_tally_state *s, const struct es_tally_input *in, struct es_tally_pool *pool) {

@@ -40,7 +40,8 @@ union es_tally_state {
 struct es_tally_pool {
     struct es_buffer entries;
     struct es_hash_index by_value;
-    size_t size; /* of everything that counts towards ES_TALLY_SIZE_MAX */
+    bool has_mixed; /* a minimum or maximum has compared a number with a string */
+    size_t size;    /* of everything that counts towards ES_TALLY_SIZE_MAX */
 };
 
 struct es_aggregate {

@@ -111,6 +111,7 @@ reads() {
     assert_output 3
     run_split esdb-read app -n 1 --jq .logged_us
     assert_output null
+    assert_regex "$stderr" 'warning: .logged_us is null without --log-time'
 }
 
 @test "a key that uses .epoch_us beside --log-time gets a warning" {

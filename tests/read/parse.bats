@@ -44,6 +44,8 @@ gives() {
         "{$head"',"method":"GET","path":"/a b","status":200,"bytes":12,"referrer":"-","agent":"curl 8"}'
     gives combined '::1 - ann [T +0100] "-" 408 -' "{$head"',"method":null,"path":null,"status":408,"bytes":null}'
     gives combined '::1 - ann [T +0100] "GET /" ok 1' '{}'
+    gives combined 'example.org:80 ::1 - - [T] "GET /" 200 1' '{}'
+    gives combined '::1, ::2, ::3 - - [T] "GET /" 200 1' '{}'
     gives logfmt 'word "x y=1" a=1 b="2" c="say \"hi\"" d= line=7 e=x=y f="\q' \
         '{"a":1,"b":"2","c":"say \"hi\"","d":"","_line":7,"e":"x=y","f":"\\q"}'
 }
@@ -101,6 +103,7 @@ gives() {
     counts '{"count":1,"last":"curl"}' --last .data.agent --select '.data.path == "/a"'
     counts '{"count":1,"sum":7}' --sum .data.bytes --match '{"data":{"method":"GET"}}'
     counts '{"hour":"2024-03-05T10","count":2}' --count-by hour --log-time .data.time
+    counts '{"hour":"2024-03-05T10","count":2}' --count-by hour --log-time .data
     counts '{"count":2,"max":10,"min":"::1"}' --max '.data | length' --min .data.ip
     counts '{"count":2,"last":"PoolError"}' --last '.data["line"]'
     counts '{"count":2,"distinct":2}' --distinct .data

@@ -60,6 +60,15 @@ given() {
     assert_line --index 1 --partial 'left out 2 events'
 }
 
+@test "a maximum of numbers and strings has a warning" {
+    given 7 '"-"'
+    run -0 --separate-stderr esdb-read s --max .data
+    assert_output '{"count":2,"max":"-"}'
+    assert_regex "$stderr" 'warning: --min or --max met both numbers and strings'
+    run -0 esdb-read s --max '.data | numbers'
+    assert_output '{"count":2,"max":7}'
+}
+
 @test "a sum may have more digits than its summands" {
     given '{"a":0.3,"b":0.1,"c":0.2}' '{"a":1250000,"b":0,"c":0}'
     run -0 esdb-read s --sum '.data | .a - .b - .c' --mean '.data | .a - .b - .c'
