@@ -27,6 +27,9 @@ struct es_stream_filter;
 struct es_preparer es_tally_preparer(const esdb_tally *t);
 int es_tally_add_prepared(esdb_tally *t, const struct esdb_event *e, struct esdb_text prepared, struct esdb_error *err);
 
+/* Replaces {"$sum": N} by the number N. */
+void es_unwrap_summand(struct es_value *v);
+
 /* Adds the number at the path, plain or tagged ({"$sum": N}); ignores a missing value or null. ESDB_EINVALID: it is something
  * else, or the sum does not fit. text: the path's. */
 int es_path_sum(const struct es_path *p, struct esdb_text text, const struct esdb_event *e, struct es_decimal *sum,

@@ -3,17 +3,22 @@
 
 #include "libcore/fold/fold.h"
 
+void es_unwrap_summand(struct es_value *v) {
+    static const struct esdb_text tag = {"$sum", 4};
+    struct esdb_text tagged;
+    if (v->kind == ES_OBJECT && v->text.at && fmt_json_member(v->text, tag, &tagged) &&
+        (*tagged.at == '-' || fmt_is_digit(*tagged.at)))
+        es_value_of_json(tagged, v);
+}
+
 int es_path_sum(const struct es_path *p, struct esdb_text text, const struct esdb_event *e, struct es_decimal *sum,
                 struct es_tagged_why *why) {
-    static const struct esdb_text tag = {"$sum", 4};
     char room[ES_NUMBER_ROOM];
-    struct esdb_text tagged;
     struct es_value value;
     struct es_decimal d;
     if (!es_path_find(p, e, &value) || value.kind == ES_NULL)
         return 0;
-    if (value.kind == ES_OBJECT && value.text.at && fmt_json_member(value.text, tag, &tagged))
-        es_value_of_json(tagged, &value);
+    es_unwrap_summand(&value);
     if (value.kind != ES_NUMBER) {
         snprintf(why->text, sizeof why->text, "%.*s is not a number", text.len > 100 ? 100 : (int)text.len, text.at);
         return ESDB_EINVALID;

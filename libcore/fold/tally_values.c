@@ -234,17 +234,14 @@ static int put_output(const struct es_tally_plan *t, size_t i, struct esdb_text 
     return put_input(t, i, &v, NULL, out);
 }
 
-/* As in a fold, {"$sum": N} counts as the number N. */
 static int put_path_input(const struct es_tally_plan *t, size_t i, const struct esdb_event *e, struct es_buffer *out,
                           struct esdb_error *err) {
     const struct es_tally_statistic *s = &t->statistic[i];
-    struct esdb_text tagged;
     struct es_value v;
     if (!es_path_find(&s->path, e, &v))
         return 0;
-    if (s->aggregate->takes != ES_TAKES_ALL && v.kind == ES_OBJECT && v.text.at &&
-        fmt_json_member(v.text, FMT_TEXT("$sum"), &tagged) && (*tagged.at == '-' || fmt_is_digit(*tagged.at)))
-        es_value_of_json(tagged, &v);
+    if (s->aggregate->takes != ES_TAKES_ALL)
+        es_unwrap_summand(&v);
     int rc = put_input(t, i, &v, e, out);
     if (rc == 0 || rc == -ENOMEM)
         return rc == 0 ? 0 : es_fail(err, rc, "tally");

@@ -110,7 +110,7 @@ import time
 with open("worker-1.log", "a", buffering=1) as log:
     for n in range(400000):
         log.write(f"job {n}\n")
-        time.sleep(0.0003)'
+        time.sleep(0.0003)  # sleep: it paces the writer, which must outlast the import'
     wait_for 20 test -s worker-1.log
     assert_prints_nothing import '*.log'
     esdb-read app --grep started --any

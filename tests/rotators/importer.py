@@ -62,7 +62,7 @@ class Run:
             self.verdict.hear(message)
         return call.strip()
 
-    def sleep(self, span: int) -> None:
+    def pass_time(self, span: int) -> None:
         world = self.world
         self.sleeps += 1
         if self.follows:
@@ -85,7 +85,7 @@ class Run:
                 return False
             before = world.steps
             if call.startswith('sleep '):
-                self.sleep(int(call[6:]) * 1000)
+                self.pass_time(int(call[6:]) * 1000)
             else:
                 world.counts['interrupted looks'] += 1
                 for _ in range(self.rng.choice((1, 1, 2, 5))):

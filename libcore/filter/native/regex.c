@@ -244,8 +244,8 @@ static bool print_output(struct es_printer *p, const struct matches *m) {
 
 /* ---- the functions ---- */
 
-static bool test(const struct matches *m, struct es_value *out) {
-    enum es_search result = m->regex->pattern->search(m->regex->pattern, m->text, 0, NULL);
+static bool test(struct es_pattern *pattern, struct esdb_text text, struct es_value *out) {
+    enum es_search result = pattern->search(pattern, text, 0, NULL);
     *out = (struct es_value){.kind = es_kind_of_bool(result == ES_SEARCH_FOUND)};
     return result != ES_SEARCH_FAILED;
 }
@@ -298,14 +298,12 @@ static bool substitute(struct es_run *r, const struct es_node *replacement, stru
 }
 
 bool es_eval_regex(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_value *out) {
-    struct matches m; /* the spans are many, and each search sets them */
-    m.regex = n->regex;
-    m.count = m.end = 0;
-    m.is_doubtful = false;
-    if (!es_run_text(r, input, &m.text) || m.text.len > INT_MAX)
+    struct esdb_text text;
+    if (!es_run_text(r, input, &text) || text.len > INT_MAX)
         return false;
-    if (m.regex->operation == TEST)
-        return test(&m, out);
+    if (n->regex->operation == TEST)
+        return test(n->regex->pattern, text, out);
+    struct matches m = {.regex = n->regex, .text = text};
     if (m.regex->operation == SUBSTITUTE)
         return substitute(r, n->child, &m, out);
     return m.regex->is_global ? make_all_outputs(r, &m, out) : make_first_output(r, &m, out);
