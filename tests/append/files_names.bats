@@ -155,7 +155,7 @@ tree() {
 }
 
 import_by_name() {
-    esdb-append -q --lines -t Line --resume app --files 'logs/**' --map 'stream_id={file.folder}/{file.name}' "$@"
+    esdb-append -q --lines -t Line --resume app --files 'logs/**' --map 'stream_id={file.folder}/{file.name}'
 }
 
 @test "only evidence, or the name of its folder, makes a file the rotation of another log" {
