@@ -154,8 +154,9 @@ tree() {
     assert_prints_nothing esdb-append --lines -t Line --resume app --files '*.log*' app
 }
 
+# shellcheck disable=SC2120 # assert_prints_nothing passes them
 import_by_name() {
-    esdb-append -q --lines -t Line --resume app --files 'logs/**' --map 'stream_id={file.folder}/{file.name}'
+    esdb-append -q --lines -t Line --resume app --files 'logs/**' --map 'stream_id={file.folder}/{file.name}' "$@"
 }
 
 @test "only evidence, or the name of its folder, makes a file the rotation of another log" {
