@@ -324,7 +324,7 @@ $(HELPERS): $(BUILD)/%: $$(call test_obj,$$*) $(STATIC_LIB)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< $(STATIC_LIB) $(call static_libs,$(LIBS_lib) m)
 
-include tests/rotators/link.mk
+include $(wildcard tests/rotators/link.mk)
 
 # The simulator links the driver and the real log. RAFT_LIB: another build of libraft, as scripts/raft-asserts makes it.
 RAFT_LIB ?= -l:libraft.a

@@ -258,8 +258,8 @@ q "r"'
     assert_output --partial 'unknown option -f; use esdb-tail'
     run esdb-read '$ce-order'
     assert_output --partial "use the pattern 'order-*'"
-    run esdb-read s --count-by type --sum .data.a --sum .data.b
-    assert_output --partial '--sum is given twice'
+    run esdb-read s --count-by type --count-by day
+    assert_output --partial '--count-by is given twice'
     run esdb-read s --count-by type --sum amount
     assert_output --partial 'esdb-read: --sum: '
     esdb-append -q --source m:1 -t A --no-data pay
