@@ -15,6 +15,21 @@ static bool are_hours_of_zone(const struct es_time_scan *s, int64_t offset) {
     return is_delimiter(next(s)) && offset >= -11 * 3600 && offset <= 14 * 3600;
 }
 
+/* Takes an offset whose hour has one digit, as in GMT+2 or UTC+5:30. */
+static bool take_short_offset(struct es_time_scan *s) {
+    const char *at = s->at;
+    ptrdiff_t left = s->end - at;
+
+    if (left < 2 || (*at != '+' && *at != '-') || !fmt_is_digit(at[1]) || (left > 2 && fmt_is_digit(at[2])))
+        return false;
+    int minutes = (at[1] - '0') * 60;
+
+    if (left >= 5 && at[2] == ':' && at[3] >= '0' && at[3] <= '5' && fmt_is_digit(at[4]))
+        minutes += (at[3] - '0') * 10 + (at[4] - '0');
+    s->offset = (*at == '-' ? -minutes : minutes) * 60;
+    return true;
+}
+
 /* Takes UTC or an offset in numbers. Any other word may be the beginning of the message, as "INFO" is, so it is only noted
  * as a possible abbreviation. */
 static void take_certain_zone(struct es_time_scan *s) {
@@ -28,7 +43,7 @@ static void take_certain_zone(struct es_time_scan *s) {
     const char *sign = s->at;
     int64_t offset;
 
-    if (!es_time_take_offset(s, &offset) || fmt_is_digit(next(s)))
+    if ((s->has_offset && take_short_offset(s)) || !es_time_take_offset(s, &offset) || fmt_is_digit(next(s)))
         return;
     if (is_attached || s->has_offset || (size_t)(s->at - sign) >= FMT_LEN("+0100") || are_hours_of_zone(s, offset)) {
         s->has_offset = true;
@@ -239,6 +254,8 @@ const char *es_time_format_compile(struct esdb_text text, struct es_time_format 
     for (size_t i = 0; i < text.len; i++) {
         bool is_conversion = text.at[i] == '%' && i + 1 < text.len;
 
+        if (is_conversion && text.at[i + 1] == 'Z')
+            return "strptime would ignore the zone of %Z; end the format before it, and the zone is read";
         if (is_conversion && text.at[i + 1] == 'f' && !out->has_fraction) {
             memcpy(out->before_fraction, out->whole, len);
             out->has_fraction = true;
@@ -265,6 +282,19 @@ static size_t cut_fraction(char *text, const struct es_time_format *format, int6
     return count;
 }
 
+/* Takes a fraction that the format does not mention, and gives back a final Z, so that the zone comes next. */
+static void prepare_for_zone(struct es_time_scan *s, const struct es_time_format *format) {
+    struct esdb_text whole = fmt_text(format->whole);
+
+    if (fmt_text_ends(whole, "SZ") || fmt_text_ends(whole, "TZ") || fmt_text_ends(whole, ".Z")) {
+        s->at--;
+    } else if ((fmt_text_ends(whole, "%S") || fmt_text_ends(whole, "%T")) && !format->has_fraction &&
+               s->end - s->at >= 2 && fmt_is_digit(s->at[1]) && (take(s, '.') || take(s, ','))) {
+        for (int64_t weight = SECOND / 10; fmt_is_digit(next(s)); weight /= 10)
+            s->clock_us += weight * (*s->at++ - '0');
+    }
+}
+
 /* Leaves the year without digits if the format has none. */
 static bool take_formatted(struct es_time_scan *s, const struct es_time_format *format) {
     char text[ES_LOGGED_TIME_BEGINNING + 1];
@@ -280,6 +310,7 @@ static bool take_formatted(struct es_time_scan *s, const struct es_time_format *
     if (!end || end == text || (fmt_is_digit(*end) && fmt_is_digit(end[-1])))
         return false;
     s->at += (size_t)(end - text) + cut;
+    prepare_for_zone(s, format);
     s->date[0] = (struct es_date_field){(unsigned)(tm.tm_mon + 1), 2};
     s->date[1] = (struct es_date_field){(unsigned)tm.tm_mday, 2};
     s->date[2] = (struct es_date_field){(unsigned)(tm.tm_year + 1900), tm.tm_year == NO_YEAR ? 0 : 4};

@@ -135,6 +135,17 @@ reads() {
     reads 2019-03-05T10:00:00 'Tue Mar  5 10:00:00 2019: done'
 }
 
+@test "a zone counts after a fraction that the format lacks, as a final Z, and with a short offset" {
+    reads 2024-03-05T05:00:00.75 '2024-03-05T10:00:00.750+05:00 x' --log-time-format %FT%T
+    TZ=XXX-1 reads 2024-03-05T11:00:00 '2024-03-05T10:00:00Z x' --log-time-format %FT%TZ
+    TZ=XXX-1 reads 2024-03-05T11:00:00.5 '2024-03-05T10:00:00.5Z x' --log-time-format %FT%T.%fZ
+    reads 2024-03-05T08:00:00 '2024-03-05 10:00:00 GMT+2 x'
+    reads 2024-03-05T13:30:00 '2024-03-05 10:00:00 UTC-3:30 x'
+    reads 2024-03-05T08:00:00 '2024-03-05 10:00:00 GMT+0200 x'
+    run -2 esdb-read log1 "${window[@]}" --log-time-format '%F %T %Z'
+    assert_output --partial 'would ignore the zone'
+}
+
 @test "--log-time-format reads other forms, and takes no abbreviation of --log-time" {
     reads 2008-11-09T20:36:15 '081109 203615 148 INFO' --log-time-format '%y%m%d %H%M%S'
     reads 2017-12-23T22:15:29.606 'a|20171223-22:15:29:606|Step' --log-time-format '%Y%m%d-%H:%M:%S:%f|'
