@@ -30,7 +30,7 @@ static bool is_in_its_place(const struct es_file *f, const struct es_file_record
 
 /* Rotation moves a text away from the path of its log, never back to it, and never from one date to another. */
 static bool may_have_moved(const struct es_file *f, const struct es_file_record *r) {
-    if (is_in_its_place(f, r))
+    if (is_in_its_place(f, r) || (es_path_fits_shortened_name(f->path, r) && !es_file_is_current(f)))
         return true;
     if (f->kin && fmt_text_equal(es_path_folder(f->kin), es_path_folder(r->path)))
         return es_is_same_path(f->kin, r->log) || es_name_may_be_rotation(r->path, f->kin, NULL) ||
@@ -58,8 +58,13 @@ static bool keeps_order(const struct es_look *look, const struct es_file *f, con
     for (size_t i = 0; i < look->count && !es_is_same_path(r->path, r->log); i++) {
         const struct es_file *older = look->files[i];
 
-        if (older->series == f->series && es_is_same_path(older->log, f->log) && older->verdict == ES_FILE_CONTINUES &&
-            es_file_is_older(older, f) && es_look_record(look, older->record)->id > r->id)
+        if (older->series != f->series || !es_is_same_path(older->log, f->log) || older->verdict != ES_FILE_CONTINUES)
+            continue;
+        const struct es_file_record *later = es_look_record(look, older->record);
+
+        /* An empty file gets its record only when it is compressed, so its id says nothing. */
+        if (later->id > r->id && (later->text.bytes > 0 || later->state != ES_FILE_FINISHED) &&
+            es_file_is_older(older, f))
             return false;
     }
     return true;
@@ -189,8 +194,11 @@ static bool stays_doubtful(const struct es_file *f, const struct es_file_record 
     if (f->verdict != ES_FILE_IS_NEW || f->start.text.lines == 0 || es_file_was_renamed(f) ||
         es_name_is_compressed(f->path))
         return false;
-    return es_is_same_path(f->path, r->path) ? looks_like_fetch(f, r) && es_file_is_same(&f->status, &r->status)
-                                             : has_appeared_as_it_went(f, r);
+    bool is_at_its_path =
+        es_is_same_path(f->path, r->path) || (es_file_has_shortened_name(f, r) && es_file_is_current(f));
+
+    return is_at_its_path ? looks_like_fetch(f, r) && es_file_is_same(&f->status, &r->status)
+                          : has_appeared_as_it_went(f, r);
 }
 
 /* Returns for how long after its last change the file waits to become the record's text. Only the checkpoints are left to compare

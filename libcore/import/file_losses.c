@@ -22,7 +22,8 @@ int es_files_disturb(struct es_look *look, const char *path, const struct es_fil
         const struct es_file_record *r = es_look_record(look, k);
 
         if (!look->views[k].holder && r->gone_us == 0 &&
-            (es_file_is_same(&r->status, status) || may_be_of_log(path, r->log)))
+            (es_file_is_same(&r->status, status) || may_be_of_log(path, r->log) ||
+             es_path_fits_shortened_name(path, r)))
             es_look_hold(look, look->views[k].series);
     }
     return es_buffer_check(&look->held_series);
@@ -184,6 +185,16 @@ static void judge_last_lines(const struct es_look *look) {
 
 /* ---- the whole look ---- */
 
+/* The log of a record with a shortened name is not known, so any of the logs that it may be of makes it wait. */
+static bool is_record_held(const struct es_look *look, size_t index) {
+    const struct es_file_record *r = es_look_record(look, index);
+
+    for (size_t i = 0; i < look->count && r->folder != 0; i++)
+        if (look->files[i]->is_held && es_path_fits_shortened_name(look->files[i]->path, r))
+            return true;
+    return es_series_are_listed(&look->held_series, look->views[index].series);
+}
+
 int es_files_conclude(struct es_look *look) {
     for (size_t i = 0; i < look->count; i++)
         if (es_file_is_unsettled(look, look->files[i]))
@@ -194,7 +205,7 @@ int es_files_conclude(struct es_look *look) {
     for (size_t i = 0; i < look->count; i++)
         look->files[i]->is_held = es_series_are_listed(&look->held_series, look->files[i]->series);
     for (size_t k = 0; k < look->records->count; k++) {
-        if (look->views[k].holder || !es_series_are_listed(&look->held_series, look->views[k].series))
+        if (look->views[k].holder || !is_record_held(look, k))
             continue;
         look->views[k].fate = ES_RECORD_STAYS;
         look->views[k].is_awaited = true;

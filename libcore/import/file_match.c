@@ -6,8 +6,6 @@
 #include "libcore/base/number.h"
 #include "libcore/import/file_rules.h"
 
-#define OLD_NAME_MAX 99 /* version 0.4 kept so much of a name, in whole characters */
-#define OLD_NAME_LEAST (OLD_NAME_MAX - 3)
 #define NOISE_LEAST 512 /* bytes; shred(1) writes whole blocks */
 #define NOISE_SAMPLE 4096
 
@@ -75,15 +73,20 @@ static bool has_proved_to_be_current(const struct es_file *f, const struct es_fi
            es_name_may_be_rotation(r->path, r->log, &addition) && addition == ES_ADDS_INNER_NUMBER;
 }
 
+void es_file_leave_record(struct es_look *look, struct es_file *f) {
+    assert(f->record != ES_NO_RECORD && look->views[f->record].holder == f);
+    look->views[f->record].holder = NULL;
+    f->verdict = ES_FILE_IS_NEW;
+    f->record = ES_NO_RECORD;
+    f->is_own = false;
+}
+
 void es_file_take_record(struct es_look *look, struct es_file *f, size_t record) {
     const struct es_file_record *r = es_look_record(look, record);
     struct es_file *before = look->views[record].holder;
 
-    if (before) {
-        before->verdict = ES_FILE_IS_NEW;
-        before->record = ES_NO_RECORD;
-        before->is_own = false;
-    }
+    if (before)
+        es_file_leave_record(look, before);
     look->views[record].holder = f;
     f->record = record;
     f->verdict = r->original != 0 ? ES_FILE_IS_COPY : ES_FILE_CONTINUES;
@@ -138,59 +141,6 @@ void es_look_release(struct es_look *look) {
     es_pool_release(&look->memory);
 }
 
-/* ---- records of version 0.4 ---- */
-
-static uint32_t hash_folder(const char *path) {
-    struct esdb_text folder = es_path_folder(path);
-
-    return (uint32_t)XXH64(folder.at, folder.len, 0);
-}
-
-static bool is_shortened(const struct es_file_record *r) {
-    return strlen(r->path) >= OLD_NAME_LEAST;
-}
-
-bool es_file_has_shortened_name(const struct es_file *f, const struct es_file_record *r) {
-    return r->folder != 0 && is_shortened(r) && fmt_begins(es_path_name(f->path), r->path) &&
-           hash_folder(f->path) == r->folder;
-}
-
-/* Finds the path that the hash of a folder and a name stand for. A shortened name may fit several files, so the inode must decide.
- * The log stays to be found. */
-static int complete_path(struct es_look *look, struct es_file_record *r, const uint32_t *folders) {
-    const struct es_file *f = NULL;
-    struct es_buffer path = {0};
-
-    for (size_t i = 0; i < look->count && !f; i++)
-        if (folders[i] == r->folder && (!is_shortened(r) || es_file_is_same(&look->files[i]->status, &r->status)))
-            f = look->files[i];
-    if (!f)
-        return 0;
-    es_buffer_add_text(&path, es_path_folder(f->path));
-    es_buffer_add_string(&path, is_shortened(r) ? es_path_name(f->path) : r->path);
-    char *whole = es_buffer_take(&path);
-
-    if (!whole)
-        return -ENOMEM;
-    free(r->path);
-    r->path = whole;
-    r->folder = 0;
-    r->log[0] = '\0';
-    return 0;
-}
-
-static int complete_paths(struct es_look *look) {
-    uint32_t *folders = es_pool_alloc(&look->memory, (look->count + 1) * sizeof *folders);
-    int rc = folders ? 0 : -ENOMEM;
-
-    for (size_t i = 0; rc == 0 && i < look->count; i++)
-        folders[i] = hash_folder(look->files[i]->path);
-    for (size_t k = 0; rc == 0 && k < look->records->count; k++)
-        if (es_look_record(look, k)->folder != 0)
-            rc = complete_path(look, es_look_record(look, k), folders);
-    return rc;
-}
-
 /* ---- files with the inode of a record ---- */
 
 static int by_inode(const void *left, const void *right) {
@@ -242,9 +192,11 @@ static bool continues_by_inode(const struct es_look *look, struct es_file *f, si
     return r->text.bytes > ES_ALIKE_BYTES || f->status.size - f->status.reserved >= r->status.size - r->status.reserved;
 }
 
-/* A copy that has only just been begun looks like any new file. */
+/* A copy that has only just been begun looks like any new file, so a file is judged again until some of it is imported. */
 static bool has_outgrown_empty_record(const struct es_file *f, const struct es_file_record *r) {
-    return r->text.bytes == 0 && r->gone_us == 0 && r->status.reserved == 0 && f->status.size > r->status.size &&
+    uint64_t read_bytes = r->state == ES_FILE_UNFINISHED ? 0 : r->status.size;
+
+    return r->text.bytes == 0 && r->gone_us == 0 && r->status.reserved == 0 && f->status.size > read_bytes &&
            (es_is_same_path(f->path, r->path) || !es_is_same_path(r->path, r->log)) &&
            !(r->flags & ES_FILE_WAS_ROTATED);
 }
@@ -314,13 +266,14 @@ int es_files_match(struct es_look *look) {
         return -ENOMEM;
     for (size_t i = 0; i < look->count; i++)
         look->files[i]->record = look->files[i]->empty_record = ES_NO_RECORD;
-    int rc = complete_paths(look);
+    int rc = es_old_records_complete_paths(look);
 
     if (rc != 0)
         return rc;
     find_own_records(look);
     if ((rc = es_files_find_origins(look)) != 0)
         return rc;
+    es_old_records_release_copies(look);
     read_starts(look);
     es_files_sort_by_series(look);
     es_files_find_compressed_copies(look);

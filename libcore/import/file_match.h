@@ -8,6 +8,7 @@
  *
  *   es_files_match      file_match.c    which files continue their records by inode
  *                       file_origins.c  to which log each of the others belongs
+ *                       file_old_records.c  which copies version 0.4 has taken for files of their own
  *                       file_copies.c   which are being compressed from another file
  *                       file_heirs.c    which continue a record whose file is gone
  *                       file_copies.c   which stand beside a file with the same text

@@ -12,8 +12,8 @@ static void note_losses(const struct es_look *look, bool *must_save) {
         struct es_file_record *r = es_look_record(look, k);
         const struct es_record_view *view = &look->views[k];
         bool is_gone = view->fate != ES_RECORD_STAYS;
-        /* Whatever a truncated file gets from now on is new. */
-        bool loses_inode = view->has_lost_inode && !view->holder && (is_gone || r->gone_us != 0);
+        /* Whatever a truncated file gets from now on is new, and a file that has got another record stays with that. */
+        bool loses_inode = (view->has_lost_inode || view->is_void) && !view->holder && (is_gone || r->gone_us != 0);
 
         if (is_gone) {
             r->gone_us = look->now_us;

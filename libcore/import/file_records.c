@@ -205,9 +205,10 @@ int es_file_records_parse_list(struct es_file_records *r, struct esdb_text data)
             return is_new ? -ENOMEM : ESDB_EINVALID;
         record->is_changed = false;
         rc = parse_record(object, record);
-        /* That version took NUL bytes for an unfinished line, so whatever is left must be looked at again. */
+        /* That version took NUL bytes for an unfinished line, so whatever is left must be looked at again. If that is
+         * the whole file, the record shows nothing about it, and it may yet turn out to be a copy. */
         if (record->state < ES_FILE_FINISHED && record->status.size > record->text.bytes) {
-            record->status.reserved = record->status.size - record->text.bytes;
+            record->status.reserved = record->text.bytes > 0 ? record->status.size - record->text.bytes : 0;
             record->state = ES_FILE_UNFINISHED;
         }
     }

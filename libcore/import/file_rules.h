@@ -51,13 +51,13 @@ static inline struct es_file_record *es_look_record(const struct es_look *look, 
 
 /* ---- file_match.c ---- */
 
-/* Returns whether a record of version 0.4, which has only the beginning of a long name, may be of this file. */
-bool es_file_has_shortened_name(const struct es_file *f, const struct es_file_record *r);
-
 void es_file_set_log(struct es_file *f, const char *log);
 
 /* Lets a file continue a record. One that has continued it so far is new. */
 void es_file_take_record(struct es_look *look, struct es_file *f, size_t record);
+
+/* Makes a file that continues a record new again. */
+void es_file_leave_record(struct es_look *look, struct es_file *f);
 
 /* Returns the checkpoints of the file's text, as far as they are known without reading much. */
 const struct es_checkpoints *es_file_checkpoints(const struct es_look *look, struct es_file *f);
@@ -65,8 +65,17 @@ const struct es_checkpoints *es_file_checkpoints(const struct es_look *look, str
 /* Returns the index after the last file of the log that begins at this index, if the files are sorted by log. */
 size_t es_look_series_end(const struct es_look *look, size_t begin);
 
+/* ---- file_old_records.c ---- */
+
+/* A record of version 0.4 has only the beginning of a long name. These return whether a path in any folder has that beginning, and
+ * whether the file is in the record's folder too. */
+bool es_path_fits_shortened_name(const char *path, const struct es_file_record *r);
+bool es_file_has_shortened_name(const struct es_file *f, const struct es_file_record *r);
+
 /* ---- the steps ---- */
 
+int es_old_records_complete_paths(struct es_look *look);
+void es_old_records_release_copies(struct es_look *look);
 int es_files_find_origins(struct es_look *look);
 void es_files_find_compressed_copies(struct es_look *look);
 int es_files_find_heirs(struct es_look *look);

@@ -124,3 +124,16 @@ slots_written() {
     run -9 import app.log --dry-run
     assert_equal "$(esdb-read --all --count)" 0
 }
+
+@test "a file that was half a line, and has become the copy of a log, stays that after the next rotation" {
+    aged '1 hour' app.log a b
+    import 'app.log*'
+    printf 'z' >app.log.1
+    import 'app.log*'
+    cp -p app.log app.log.1
+    rm app.log
+    import 'app.log*'
+    mv app.log.1 app.log.2
+    import 'app.log*'
+    has a b
+}

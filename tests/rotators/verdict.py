@@ -43,6 +43,7 @@ class Verdict:
         self.is_lenient = False  # an earlier importer runs, which is not judged
         self.inherited: collections.Counter[bytes] = collections.Counter()  # what that importer stored
         self.spoiled: set[Text] = set()  # by that importer
+        self.seen_with_banner = 0  # how many files that importer can have taken a banner from
         self.checked: dict[Text, int] = {}  # the bytes that are known to have been stored in time
 
     def stored(self) -> list[bytes]:
@@ -68,6 +69,7 @@ class Verdict:
         self.is_lenient = False
         self.inherited = collections.Counter(self.stored())
         texts = [text for log in self.world.logs for text in log.texts]
+        self.seen_with_banner = sum(bool(text.banner and text.sightings) for text in texts)
         whole = {line.rstrip(b'\n') for text in texts for line in text.data.splitlines(True) if line.endswith(b'\n')}
         pieces = [line for line in self.inherited if line not in whole]
         for text in texts:
@@ -175,7 +177,10 @@ class Verdict:
             return not text.log.rewrites and (text.visible > 0 or text.due > 0 and text.log.kind == 'jobs')
 
         least, seen = sum(map(is_certain, texts)), sum(bool(text.sightings) for text in texts)
-        if not least <= times[line] <= seen + sum(text.banner_copies for text in texts):
+        most = seen + sum(text.banner_copies for text in texts)
+        if most < times[line] <= most + self.inherited[line] - self.seen_with_banner:
+            self.excuse('the earlier importer went wrong')
+        elif not least <= times[line] <= most:
             text = next((text for text in texts if text in self.named | self.spoiled), texts[0])
             self.blame('banner lost' if times[line] < least else 'banner doubled', text,
                        f'{line[:30]!r} is stored {times[line]} times; {seen} files were seen with it, and {least} for certain')
