@@ -49,7 +49,7 @@ void esdb_batch_close(esdb_batch *b) {
 
 void esdb_batch_clear(esdb_batch *b) {
     b->frame.len = FMT_FRAME_HEADER_SIZE;
-    b->clock_ms = es_clock_us() / 1000;
+    b->last_id.high = 0; /* the next events may be another client's, who must not learn these ids */
     b->events.len = b->streams.len = b->names.len = b->receipt.len = b->parts.len = b->seen.len = 0;
     b->has_tombstones = b->is_whole = b->keeps = false;
     b->none_below = b->schemas = 0;
@@ -89,9 +89,10 @@ static int draw_chance(esdb_batch *b) {
     int rc = es_random(b->chance + sizeof b->chance - n, n);
     if (rc < 0)
         return rc;
+    if (b->drawn_in != generation)
+        b->last_id.high = 0; /* the parent goes on counting from this id */
     b->chance_left = n;
     b->drawn_in = generation;
-    b->clock_ms = es_clock_us() / 1000;
     return 0;
 }
 
@@ -118,18 +119,38 @@ static void put_hex(uint32_t v, char *out) {
     memcpy(out, &x, sizeof x);
 }
 
-/* Generates a UUID (RFC 9562, version 7): 48 bits of milliseconds, then random bits. */
-static int make_uuid(esdb_batch *b, char out[UUID_TEXT]) {
+/* The ids of a batch count upwards from a random start (RFC 9562, section 6.2), because random ids cannot be compressed.
+ *
+ * They count in steps of a prime, so all leave the same remainder, and the last two digits are check digits for the others.
+ * A wrong digit changes an id by d * 16^k, and two swapped neighbours by d * 15 * 16^k, where 0 < |d| < 16. The prime divides
+ * neither, so such a mistake never names another event of the batch. Other batches are as far away as random ids are. */
+enum { ID_STEP = 251 };
+
+/* Chooses where the ids start, at a UUID of version 7: 48 bits of milliseconds, then 73 random bits. The bit after the variant
+ * is 0, which leaves room for 2^53 steps before a carry could reach the variant. */
+static int start_ids(esdb_batch *b) {
     unsigned char chance[10];
-    char digits[32];
     int rc = take_chance(b, chance, sizeof chance);
     if (rc < 0)
         return rc;
-    uint64_t ms = b->clock_ms;
-    put_hex((uint32_t)(ms >> 16), digits);
-    put_hex((uint32_t)(ms << 16) | 0x7000 | (fmt_get16(chance) & 0x0fff), digits + 8);
-    put_hex((fmt_get32(chance + 2) & 0x3fffffff) | 0x80000000, digits + 16);
-    put_hex(fmt_get32(chance + 6), digits + 24);
+    b->last_id.high = (es_clock_us() / 1000) << 16 | 0x7000 | (fmt_get16(chance) & 0x0fff);
+    b->last_id.low = UINT64_C(1) << 63 | fmt_get64(chance + 2) >> 3;
+    return 0;
+}
+
+/* Generates the next id. The event's salt must be taken first, since that is where a fork is noticed. */
+static int make_uuid(esdb_batch *b, char out[UUID_TEXT]) {
+    assert(b->drawn_in == generation);
+    int rc = b->last_id.high ? 0 : start_ids(b);
+    if (rc < 0)
+        return rc;
+    b->last_id.low += ID_STEP;
+    assert(b->last_id.low >> 62 == 2);
+    char digits[32];
+    put_hex((uint32_t)(b->last_id.high >> 32), digits);
+    put_hex((uint32_t)b->last_id.high, digits + 8);
+    put_hex((uint32_t)(b->last_id.low >> 32), digits + 16);
+    put_hex((uint32_t)b->last_id.low, digits + 24);
     memcpy(out, digits, 8); /* fixed lengths: a loop over the five parts would take longer than everything else */
     memcpy(out + 9, digits + 8, 4);
     memcpy(out + 14, digits + 12, 4);

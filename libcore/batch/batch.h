@@ -44,8 +44,10 @@ struct esdb_batch {
     struct es_hash_index by_name; /* streams */
     unsigned char chance[4096];   /* random bytes; the last chance_left ones are unused */
     size_t chance_left;
-    unsigned drawn_in;   /* the generation of the process that drew them; 0: none were drawn yet */
-    uint64_t clock_ms;   /* for event ids: not older than the random bytes */
+    unsigned drawn_in; /* the generation of the process that drew them; 0: none were drawn yet */
+    struct {
+        uint64_t high, low;
+    } last_id;           /* the UUID that was generated last; high 0: the next one gets a new random start */
     bool has_tombstones; /* refers to a "$meta:" stream */
     bool is_whole;       /* has an event of a stream with FMT_PART_OF_FRAME */
     uint32_t schemas;    /* number of the stream "$schemas" + 1; 0: not in the batch */
