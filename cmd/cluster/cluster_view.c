@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "libcore/base/error.h"
+#include "libcore/ops/older_nodes.h"
 
 #define GRACE_MS 1000 /* for the daemon to say that its time is up */
 #define QUESTION_SIZE (64 + CLUSTER_NAME_SIZE)
@@ -26,6 +27,7 @@ static bool parse_node(const char *line, struct cluster_node *n) {
         return false;
     n->leads = leads;
     n->older = older;
+    n->is_outdated = older;
     n->finding_count = 0;
     take_rest(line + used, n->problem);
     return true;
@@ -98,8 +100,35 @@ static int ask(esdb *db, const char *question, struct cluster_view *out, struct 
     return rc;
 }
 
+/* An older node cannot report this finding itself. It is a notice, because a rolling upgrade waits for a healthy cluster. */
+static void note_older(void *context, struct esdb_text name) {
+    struct cluster_view *v = context;
+
+    for (struct cluster_node *n = v->nodes; n < v->nodes + v->count; n++) {
+        if (!fmt_text_is(name, n->name))
+            continue;
+        n->is_outdated = true;
+        if (n->finding_count == CLUSTER_OWN_FINDINGS_MAX)
+            return;
+        struct cluster_own_finding *f = &n->findings[n->finding_count++];
+
+        *f = (struct cluster_own_finding){"notice", "older_version", .problem = "runs an older version of esdb-raftd"};
+        snprintf(f->advice, sizeof f->advice,
+                 "install this version on %.*s, and restart its esdb-raftd; installing alone restarts nothing",
+                 (int)name.len, name.at);
+    }
+}
+
+static int ask_about_all(esdb *db, const char *question, struct cluster_view *out, struct esdb_error *err) {
+    int rc = ask(db, question, out, err);
+
+    if (rc == 0) /* the probes are worth showing even if the daemon has stopped since */
+        (void)es_older_nodes(db, note_older, out, NULL);
+    return rc;
+}
+
 int cmd_cluster_view(esdb *db, struct cluster_view *out, struct esdb_error *err) {
-    return ask(db, "nodes", out, err);
+    return ask_about_all(db, "nodes", out, err);
 }
 
 int cmd_cluster_survey(esdb *db, uint64_t timeout_ms, struct cluster_view *out, struct esdb_error *err) {
@@ -107,7 +136,7 @@ int cmd_cluster_survey(esdb *db, uint64_t timeout_ms, struct cluster_view *out, 
 
     snprintf(question, sizeof question, "survey %" PRIu64, timeout_ms);
     esdb_set_lock_timeout(db, (int)timeout_ms + GRACE_MS);
-    return ask(db, question, out, err);
+    return ask_about_all(db, question, out, err);
 }
 
 int cmd_cluster_probe(esdb *db, uint64_t timeout_ms, const char *name, uint64_t index, struct cluster_node *out,
@@ -149,5 +178,5 @@ void cmd_cluster_put_node(struct es_buffer *out, const struct cluster_node *n) {
         return;
     es_put_bool(out, "leads", n->leads);
     es_put_number(out, "commit", n->committed);
-    es_put_bool(out, "older_version", n->older);
+    es_put_bool(out, "older_version", n->is_outdated);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/scavenge/merge_reminder.h"
 #include "cmd/scavenge/scavenge.h"
 #include "cmd/select/archive_option.h"
 #include "cmd/select/link_option.h"
@@ -17,7 +18,6 @@
 #include "libcore/retention/erase_selected.h"
 #include "libcore/retention/parked_copies.h"
 #include "libcore/retention/unfinished_erasures.h"
-#include "libcore/retention/upgrade.h"
 #include "serve/wire/run_protocol.h"
 
 /* Sizes are measured if they are printed. Events that cannot be read for that do not keep retention from working. */
@@ -125,11 +125,8 @@ static int compact(esdb *db, const struct cmd_scavenge_request *q, bool are_arch
         cmd_show_compaction(q, &c);
     if (c.left > 0)
         cmd_message("%llu segments were not compacted", (unsigned long long)c.left);
-    const size_t savings = rc == 0 && !q->quiet ? es_upgrade_savings(db) : 0;
-    if (savings > 0)
-        cmd_message("%zu small segments could be merged into others; once no esdb 0.3 or older uses this store, run "
-                    "esdb-scavenge --upgrade on its host",
-                    savings);
+    if (rc == 0 && !q->quiet)
+        cmd_remind_of_merging(db);
     return rc;
 }
 

@@ -18,11 +18,14 @@ int es_upgrade(esdb *db, struct esdb_error *err) {
 }
 
 /* The file is read again, because another process may have upgraded the store since the handle was opened. */
-bool es_is_upgraded(const esdb *db) {
+bool es_has_upgrade_permission(const esdb *db) {
     struct es_settings now;
-    if (es_settings_load(db->dir, db->path, &now, NULL) < 0 || !(now.features_optional & ES_OPTION_UPGRADED))
-        return false;
-    return !now.replicated || es_is_locked(db->lock, ES_LOCK_PEERS_UPGRADED);
+    return es_settings_load(db->dir, db->path, &now, NULL) == 0 && now.features_optional & ES_OPTION_UPGRADED;
+}
+
+bool es_is_upgraded(const esdb *db) {
+    return es_has_upgrade_permission(db) &&
+           (!db->settings.replicated || es_is_locked(db->lock, ES_LOCK_PEERS_UPGRADED));
 }
 
 int es_upgrade_use(esdb *db, struct esdb_error *err) {
@@ -30,6 +33,6 @@ int es_upgrade_use(esdb *db, struct esdb_error *err) {
 }
 
 size_t es_upgrade_savings(esdb *db) {
-    const size_t savings = db->settings.features_optional & ES_OPTION_UPGRADED ? 0 : es_merge_savings(db);
+    const size_t savings = es_is_upgraded(db) ? 0 : es_merge_savings(db);
     return savings < SAVINGS_MIN ? 0 : savings;
 }

@@ -1,0 +1,57 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2034,SC2154 # cluster.bash reads $cluster_id; run sets stderr
+# A node whose daemon was not restarted after an upgrade is named.
+load ../lib/load
+load ../lib/cluster
+load ../lib/merging
+
+teardown() {
+    cluster_stop
+}
+
+# with_b_of VERSION: a runs this version.
+with_b_of() {
+    local old
+    needs_built esdb-raftd
+    skip_if_variant
+    old=$("$REPO/tests/compat/released" "$1" esdb-raftd) || skip "needs the source of $1"
+    new_store a
+    as_of_old a
+    nights 1 16
+    cluster_id=$(sed -n 's/^store_id: *//p' a/store.yaml)
+    cluster_configure a b
+    start_node a --bootstrap
+    PATH=$old:$PATH start_node b
+    wait_for 30 voters a 2
+    esdb-cluster wait --healthy --timeout 30s -S a
+}
+
+older_ones() {
+    esdb-cluster check --json -S "$1" | jq -r '[.nodes[] | select(.older_version).node] | join(" ")'
+}
+
+@test "a node of 0.3 is named by the scavenge that it keeps from merging" {
+    with_b_of 0.3.0
+    assert_equal "$(older_ones a)" b
+    run -0 esdb-scavenge -S a --upgrade
+    assert_output --partial 'could be merged into others, but only while every node'
+    assert_line 'esdb-scavenge: b runs an older version of esdb-raftd'
+    refute_output --partial 'run esdb-scavenge --upgrade'
+    assert_prints_nothing esdb-scavenge -q -S a
+}
+
+@test "a node of 0.4 is named on every host, until it is restarted" {
+    with_b_of 0.4.0
+    for node in a b; do
+        assert_equal "$(older_ones $node)" b
+        run -0 esdb-cluster check -S $node
+        assert_line --index 0 healthy
+        assert_line 'b runs an older version of esdb-raftd'
+    done
+    kill_node b TERM
+    start_node b
+    esdb-cluster wait --healthy --timeout 30s -S a
+    assert_equal "$(older_ones a)$(older_ones b)" ''
+    run -0 esdb-cluster check -S a
+    refute_output --partial older
+}
