@@ -70,6 +70,17 @@ static int choose_history(struct es_repairing *r, const char *store, struct esdb
 
 /* ---- the steps ---- */
 
+/* A copy that is put over the store brings its head page, which looks valid if it was taken during this boot. It hides the later
+ * segments and their erasures. A writer begins a segment only right after the last frame, so a later one gives it away. */
+static int discard_outdated_head(esdb *db, struct esdb_error *err) {
+    uint64_t newest;
+    assert(db->holds_append);
+    const int rc = es_segment_newest(db, &newest, err);
+    if (rc == 0 && es_head_valid(db) && newest > es_head_appended(db) + 1)
+        es_head_invalidate(db);
+    return rc;
+}
+
 /* A node's peers come first, because they also have what is newer than the backup. */
 static int repair_by_itself(struct es_repairing *r, esdb *db, struct esdb_error *err) {
     if (db->settings.replicated) {
@@ -82,6 +93,8 @@ static int repair_by_itself(struct es_repairing *r, esdb *db, struct esdb_error 
     rc = es_lock_sync(db, err);
     if (rc == 0) {
         rc = es_repair_headers(db, err);
+        if (rc == 0)
+            rc = discard_outdated_head(db, err);
         es_unlock_sync(db);
     }
     es_unlock_append(db);

@@ -128,6 +128,8 @@ static int repair_segment(struct es_repairing *r, esdb *db, uint64_t file, uint6
     es_sources_release(&x.sources);
     if (rc == 0)
         es_tell_repaired(r, db, name, x.taken);
+    if (rc == ESDB_EUNAVAILABLE)
+        return es_fail(err, rc, "%s/log/%016" PRIx64 ".log: not repaired: %s; try again", db->path, name, why.text);
     if (rc != ESDB_EINVALID)
         return es_pass_on(err, rc, &why);
     r->segments_left++;
