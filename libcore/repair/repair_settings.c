@@ -13,23 +13,30 @@ static bool has_file(int dir, const char *name) {
     return es_fstatat(dir, name, &(struct stat){0}) != -ENOENT;
 }
 
-/* A store of a newer format is not damaged, and its error names no file. Another store_id is damage if the
- * segments have the backup's. Nodes and backups need other settings than a backup can give. */
-static bool may_be_damaged(const char *store, const struct es_backup_reader *b) {
+enum suspicion {
+    NONE,
+    DAMAGED,
+    NEWER_OR_DAMAGED, /* a newer version may require a feature that no other file shows, so only a person can tell */
+};
+
+/* The error about a newer format names no file. Another store_id is damage if the segments have the backup's. Nodes and
+ * backups need other settings than a backup can give. */
+static enum suspicion suspect_settings(const char *store, const struct es_backup_reader *b, struct esdb_error *why) {
     struct es_settings own;
-    struct esdb_error why = {0};
     int dir = es_open_directory(store);
     if (dir < 0)
-        return false;
-    const int rc = es_settings_load(dir, store, &own, &why);
+        return NONE;
+    const int rc = es_settings_load(dir, store, &own, why);
     const bool stands_alone =
         es_log_holds_frames(dir) == 1 && !has_file(dir, "raft") && !has_file(dir, ES_BACKUP_MANIFEST);
     es_close(&dir);
     if (!stands_alone)
-        return false;
+        return NONE;
     if (rc == 0)
-        return memcmp(own.user.store_id, b->settings.user.store_id, sizeof own.user.store_id) != 0;
-    return rc == ESDB_ECORRUPT || rc == -EIO || (rc == ESDB_EUSAGE && why.file[0]);
+        return memcmp(own.user.store_id, b->settings.user.store_id, sizeof own.user.store_id) != 0 ? DAMAGED : NONE;
+    if (rc == ESDB_EUSAGE)
+        return why->file[0] ? DAMAGED : NEWER_OR_DAMAGED;
+    return rc == ESDB_ECORRUPT || rc == -EIO ? DAMAGED : NONE;
 }
 
 struct evidence {
@@ -91,8 +98,16 @@ static int write_settings(esdb *db, struct es_backup_reader *b, struct esdb_erro
 
 int es_repair_settings(struct es_repairing *r, const char *store, struct esdb_error *err) {
     esdb *db;
-    if (!may_be_damaged(store, &r->backup))
+    struct esdb_error why = {0};
+    const enum suspicion suspicion = suspect_settings(store, &r->backup, &why);
+    if (suspicion == NONE)
         return 0;
+    if (suspicion == NEWER_OR_DAMAGED)
+        return es_fail(
+            err, ESDB_EUSAGE,
+            "%s. If a newer esdb has used the store since the backup, repair it with that version. Otherwise "
+            "store.yaml is damaged: move it aside, and repeat this command",
+            why.text);
     int rc = es_open_bare(store, &r->backup.settings.user, &db, err);
     if (rc < 0)
         return rc;

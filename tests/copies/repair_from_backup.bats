@@ -285,6 +285,32 @@ archive() {
     fails 2 'the store has format 2'
 }
 
+@test "an unknown format or feature may be damage to store.yaml, which only a person can tell" {
+    remember
+    for change in 's/^format: 1/format: 9/' 's/^features_required: 0x/&4/'; do
+        sed -i "$change" shop/store.yaml
+        before=$(fingerprint)
+        fails 2 'store.yaml is damaged: move it aside, and repeat this command'
+        assert_equal "$(fingerprint)" "$before"
+        mv -f shop/store.yaml aside
+        repairs
+    done
+}
+
+@test "an older copy that was put over the store is repaired, and later erasures hold" {
+    cp -a shop older
+    add 450 899
+    esdb-backup -q --copy bk
+    esdb-scavenge -q --erase e460
+    add 900 909
+    remember
+    cp -af older/. shop
+    repairs
+    run -1 grep -r -F '"n460.' shop/log
+    add 910 919
+    assert_equal "$(esdb-read --all --count)" 919
+}
+
 @test "frames from a backup that is older than the proofs get a warning" {
     esdb-proof start
     esdb-backup -q --copy newer
