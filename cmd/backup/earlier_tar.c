@@ -91,7 +91,7 @@ int cmd_backup_check_earlier_tar(esdb *db, const char *file) {
     int status = 0;
     if (lstat(file, &st) < 0 || !S_ISREG(st.st_mode)) /* of a symbolic link, only the link is replaced */
         return 0;
-    int fd = es_openat(AT_FDCWD, file, O_RDONLY, 0);
+    int fd = es_open_input(file);
     if (fd < 0)
         return 0;
     if (cmd_tar_reader_init(&r, fd) == 0)

@@ -41,7 +41,8 @@ back_up_unlisted() {
 assert_refused() {
     local file
     cksum b.* >before
-    for file in b.tar b.zst b.lz4; do
+    ln -sfn . link
+    for file in b.tar b.zst b.lz4 "$PWD/b.tar" "../${PWD##*/}/b.tar" link/b.tar; do
         run -3 esdb-backup -q --tar "$file" --compress
         assert_output --regexp "$file: $1.*back up to another file"
     done
