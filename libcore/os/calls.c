@@ -22,6 +22,7 @@
 
 #include "format/text/hex.h"
 #include "libcore/os/descriptors.h"
+#include "libcore/os/name_by_name.h"
 
 /* ---- the table ---- */
 
@@ -32,7 +33,7 @@ static int sys_openat(int dir, const char *path, int flags, mode_t mode) {
     int fd = (int)syscall(SYS_openat2, dir, path, &how, sizeof how);
     if (fd >= 0 || errno != ENOSYS)
         return fd;
-    return openat(dir, path, flags | O_NOFOLLOW, mode); /* before Linux 5.6; our paths are single names */
+    return es_open_name_by_name(dir, path, flags, mode);
 }
 
 static int sys_fallocate(int fd, off_t at, off_t len) {
