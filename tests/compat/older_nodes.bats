@@ -51,7 +51,8 @@ older_ones() {
     kill_node b TERM
     start_node b
     esdb-cluster wait --healthy --timeout 30s -S a
-    assert_equal "$(older_ones a)$(older_ones b)" ''
-    run -0 esdb-cluster check -S a
-    refute_output --partial older
+    for node in a b; do
+        run -0 esdb-cluster check --json -S $node
+        assert_equal "$(jq -c '[.findings, .nodes[].older_version]' <<<"$output")" '[[],false,false]'
+    done
 }
