@@ -2,6 +2,7 @@
  * or passed to a command. */
 #include <poll.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "cmd/output/transform.h"
@@ -13,6 +14,7 @@
 #include "cmd/tail/tail.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/ops/own_node.h"
+#include "libcore/subscription/park_mode.h"
 
 static int report(int rc, const struct esdb_error *err) {
     return rc == ES_NOT_WRITTEN ? ES_EXIT_SYSTEM : cmd_report(rc, err);
@@ -240,6 +242,41 @@ static void warn_of_slips(esdb *db, const struct tail *t) {
     esdb_subscription_close(s);
 }
 
+/* Counts the parked events that nobody has dropped or marked for a retry, if the subscription stops at such events. */
+static int count_obstacles(esdb *db, const struct tail *t, size_t *out, struct esdb_error *err) {
+    struct esdb_parked_entry *list = NULL;
+    esdb_subscription *s = NULL;
+    size_t count = 0;
+    int rc = esdb_subscription_open(db, fmt_text(t->name), 0, &s, err);
+
+    if (rc == 0 && es_sub_park_mode(s) == ES_PARK_STOP && (!cmd_has("park") || t->o.parking.mode == ES_PARK_STOP))
+        rc = esdb_parked_list(db, fmt_text(t->name), &list, &count, err);
+    esdb_subscription_close(s);
+    *out = 0;
+    for (size_t i = 0; rc == 0 && i < count; i++)
+        *out += !list[i].retry;
+    free(list);
+    return rc == ESDB_ENOTFOUND ? 0 : rc;
+}
+
+/* A timer starts the next run although nobody has decided to go on after --park stop. Returns an exit status. */
+static int stay_stopped(esdb *db, const struct tail *t) {
+    const char *wanted = getenv("ESDB_STAY_STOPPED");
+    struct esdb_error err = {0};
+    size_t count;
+
+    if (!wanted || strcmp(wanted, "1") != 0)
+        return 0;
+
+    int rc = count_obstacles(db, t, &count, &err);
+
+    if (rc != 0 || count == 0)
+        return cmd_report(rc, &err);
+    cmd_message("%s: stays stopped until its parked events are retried or dropped; see: esdb-sub parked list -S %s %s",
+                t->name, ES_SHELL_WORD(esdb_path(db)), ES_SHELL_OPERAND(t->name));
+    return ES_EXIT_EVENTS_FAILED;
+}
+
 int cmd_tail_named(esdb *db, struct tail *t) {
     struct esdb_bookmark sent;
     bool was_sent = false;
@@ -248,6 +285,8 @@ int cmd_tail_named(esdb *db, struct tail *t) {
 
     int status = set_start(db, t);
 
+    if (status == 0)
+        status = stay_stopped(db, t);
     if (status == 0 && cmd_is_served())
         status = cmd_tail_cursor_load(db, NULL, &was_sent, &sent);
     else if (status == 0 && t->executes) /* a typo must not create a subscription */

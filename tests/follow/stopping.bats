@@ -44,6 +44,28 @@ at_terminal() { run script -qec "$*" /dev/null; }
     stays_down
     run esdb-tail --name other a --once --exec -- sh -c 'exit 255'
     stays_down
+    run -127 esdb-tail --name other a --once --exec -- ./missing
+    stays_down
+}
+
+@test "the runs of the timer handle nothing after --park stop, until the parked event is dealt with" {
+    events 3 a | esdb-append -q
+    export "$(sed -n 's/^Environment=//p' "$REPO/packaging/systemd/esdb-tail-once@.service")"
+    for name in retried dropped relaxed; do
+        handle $name a --park stop
+        assert_equal "$status $output" '123 a0'
+        handle $name
+        assert_equal "$status $output" '123 '
+        assert_regex "$stderr" "$name: stays stopped until"
+    done
+    esdb-sub parked retry retried --every
+    run -0 esdb-tail --name retried --once --exec -- echo '{version}'
+    assert_equal "$(sort <<<"$output")" $'1\n2'
+    esdb-sub parked drop dropped --every
+    handle dropped
+    assert_equal "$status $output" '0 a2'
+    handle relaxed --park event
+    assert_equal "$status $output" '0 a2'
 }
 
 @test "a run that goes on after --park stop warns, unless the parked events are to be retried" {
