@@ -21,7 +21,7 @@ passed() {
 # finds INSTANCE DIRECTORY [VARIABLE...]: in the environment of each unit, and with those of a drop-in, tools use that store.
 finds() {
     local kind variables
-    for kind in backup link proof scavenge; do
+    for kind in backup doctor link proof scavenge; do
         mapfile -t variables < <(passed "$kind" "$1" Environment)
         run -0 env "${variables[@]}" "${@:3}" esdb-stat --json
         assert_equal "$(jq -r .store_id <<<"$output")" "$(esdb-stat --json -S "$2" | jq -r .store_id)"
@@ -73,4 +73,55 @@ finds() {
             sed -n "/^Package: ${package%@}\$/,/^\$/p" "$REPO/packaging/debian/control" | grep -q '^Depends:.* procps'
         done < <(sed -En 's/^Exec[A-Za-z]*="?([^ "]*).*/\1/p' "$unit")
     done
+}
+
+# value UNIT DIRECTIVE DEFAULT
+value() {
+    sed -n "s/^$2=//p" "$1" | grep . || echo "$3"
+}
+
+seconds() {
+    echo $(($(systemd-analyze timespan "$1" | awk 'NR == 2 { print $2 }') / 1000000))
+}
+
+@test "a service that fails on a full disk is restarted, and never reaches its limit of starts" {
+    local unit starts count=0
+    # shellcheck disable=SC2013 # the names have no spaces
+    for unit in $(grep -l '^Restart=on-failure' "$REPO"/packaging/systemd/*.service | sed 's|.*/||'); do
+        cp "$REPO/packaging/systemd/$unit" .
+        starts=$(($(seconds "$(value "$unit" StartLimitIntervalSec 10s)") / $(seconds "$(value "$unit" RestartSec none)") + 1))
+        [ "$starts" -lt "$(value "$unit" StartLimitBurst 5)" ] || fail "$unit gives up"
+        refute_regex " $(value "$unit" RestartPreventExitStatus '') " ' (1|6|10) '
+        count=$((count + 1))
+    done
+    assert_equal "$count" 6
+}
+
+@test "the doctor's unit has the hardening of the others, but for their read-only mounts" {
+    hardening() { sed -n '/^Nice=/,$p' "$REPO/packaging/systemd/esdb-$1@.service" | grep '^[A-Z]'; }
+    assert_equal "$(hardening doctor)" "$(hardening backup | sed '/^ReadWritePaths=/d; /^ProtectHome=/d; s/=strict$/=full/')"
+}
+
+@test "systemd accepts the doctor's unit and timer, and the manual's drop-in" {
+    mkdir -p units/esdb-backup@orders.service.d
+    for unit in esdb-{doctor,backup}@.{service,timer}; do
+        sed "s|@PREFIX@/bin|$BUILD_DIR/bin|" "$REPO/packaging/systemd/$unit" >"units/$unit"
+    done
+    awk '/^```/ { f = "" } sub(/^# \/etc\/systemd\/system/, "units") { f = $0; next } f { print >f }' "$REPO/docs/operating/installing.md"
+    assert_file_contains units/esdb-backup@orders.service.d/override.conf '^RequiresMountsFor='
+    SYSTEMD_UNIT_PATH=$PWD/units: run -0 systemd-analyze verify --man=no esdb-{doctor,backup}@orders.{service,timer} notify@x.service
+    refute_output --regexp 'esdb|notify@'
+}
+
+@test "under the filter of RestrictSUIDSGID=, the doctor accepts archives behind the owner's link" {
+    restricted() { python3 "$REPO/tests/lib/without_setgid.py" "$@"; }
+    restricted true || skip 'needs systemd'
+    export ESDB_STORE=$PWD/srv/named
+    mkdir elsewhere
+    ln -s "$PWD/elsewhere" srv/named/archive
+    events 5 a | esdb-append -q
+    restricted esdb-scavenge -q --keep 1 --no-require-snapshot --archive a
+    restricted esdb-backup -q --copy backup
+    assert_prints_nothing restricted esdb-doctor -q --deep --backup backup
+    assert_equal "$(restricted esdb-read a --with-archive --count)" 5
 }
