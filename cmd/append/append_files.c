@@ -14,6 +14,7 @@
 #include "libcore/base/each.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/import/file_notes.h"
+#include "libcore/ops/stopped_imports.h"
 
 #define LOOK_MS 250       /* between two looks */
 #define IDLE_LOOK_MS 5000 /* files that have not changed are judged again, because some rules depend on their age */
@@ -254,6 +255,23 @@ static int load_records(struct cmd_file_importer *i) {
                       &err);
 }
 
+static void note_status(const struct cmd_file_importer *i, int status) {
+    if (i->db && !cmd_has("dry-run"))
+        es_import_note_status(i->db, i->options.resume, status);
+}
+
+/* Returns the status for what keeps text from being imported after a look, or 0. A loss that was reported once does not, and
+ * a follower may well wait for its first file. */
+static int find_obstacle(const struct cmd_file_importer *i, bool goes_on, bool follows) {
+    const int lasting = i->reports.lasting_status;
+
+    if (i->refused_series.len > 0)
+        return esdb_exit_status(ESDB_ECONFLICT);
+    if (!goes_on)
+        return i->reports.status;
+    return follows && lasting == ES_EXIT_NOT_FOUND ? 0 : lasting;
+}
+
 /* A single run ends once each log has been settled at some look. Returns false if it has failed. */
 static bool keep_looking(struct run *r, bool follows) {
     uint64_t looked_ms = 0;
@@ -264,7 +282,9 @@ static bool keep_looking(struct run *r, bool follows) {
 
         cmd_logs_find(&r->logs, r->importer.a->dialect.encoding);
         if (r->paused_ms == 0 || has_news(r) || es_monotonic_ms() - looked_ms >= IDLE_LOOK_MS) {
+            r->importer.reports.lasting_status = 0;
             goes_on = look_at_files(r, now_us);
+            note_status(&r->importer, find_obstacle(&r->importer, goes_on, follows));
             looked_ms = es_monotonic_ms();
         }
         cmd_logs_release(&r->logs);
@@ -293,6 +313,8 @@ int cmd_append_files(struct cmd_append *a, esdb *db) {
     cmd_append_catch_signals();
     int status = load_records(&r.importer);
 
+    if (status != 0)
+        note_status(&r.importer, status);
     if (status == 0 && follows)
         cmd_notify("READY=1");
     if (status == 0 && !(keep_looking(&r, follows) && follows))

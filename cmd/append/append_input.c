@@ -17,8 +17,10 @@
 #include "cmd/append/decompress.h"
 #include "cmd/append/reused_source.h"
 #include "cmd/common/cmd.h"
+#include "format/system_streams.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/import/importing.h"
+#include "libcore/ops/stopped_imports.h"
 
 #define RECEIPTS_SHOWN 10u /* at a terminal; after that, progress is shown */
 #define TOGETHER_MS 1      /* if a program writes several events within this time, they share a frame */
@@ -347,6 +349,16 @@ void cmd_append_configure(const struct cmd_append *a, esdb_import *import) {
         es_import_require_cause(import, a->lacks_cause);
 }
 
+static void note_status(const struct cmd_append *a, const esdb *db, int status) {
+    if (db && a->import.resume)
+        es_import_note_status(db, a->import.resume, status);
+}
+
+/* Returns whether another run of the same import has written first. That one goes on. */
+static bool is_overtaken(int rc, const struct esdb_error *err) {
+    return rc == ESDB_ECONFLICT && fmt_begins(err->stream_id, FMT_IMPORT_PREFIX);
+}
+
 int cmd_append(struct cmd_append *a, esdb *db) {
     struct run r = {.a = a, .input.plain = a->import.form == ESDB_IMPORT_RAW, .begin_ms = es_monotonic_ms()};
     struct esdb_import_options options = a->import;
@@ -369,6 +381,8 @@ int cmd_append(struct cmd_append *a, esdb *db) {
         rc = es_import_open_at_cursor(db, &options, &a->cursor, &r.import, &err);
     else
         rc = esdb_import_open(db, &options, &r.import, &err);
+    /* An earlier error is forgotten now, because this input may never end. */
+    note_status(a, db, is_overtaken(rc, &err) ? 0 : esdb_exit_status(rc));
     if (rc != 0)
         return cmd_report(rc, &err);
     cmd_append_configure(a, r.import);
@@ -390,6 +404,8 @@ int cmd_append(struct cmd_append *a, esdb *db) {
     rc = esdb_import_close(r.import, &result, &err);
     r.is_unsorted &= rc == ESDB_ECONFLICT && !err.stream_id[0];
     cmd_progress_end(&r.progress);
+    if (!is_overtaken(rc, &err))
+        note_status(a, db, rc != 0 ? esdb_exit_status(rc) : r.status);
     if (rc == 0 && options.source.at && result.events > 0)
         cmd_check_reused_source(&options, r.input_hash);
     summarize(&r, &result);

@@ -22,6 +22,8 @@ void cmd_file_report(struct cmd_file_reports *r, int status, const char *format,
 
     if (r->status == 0)
         r->status = status;
+    if (r->lasting_status == 0)
+        r->lasting_status = status;
     if (contains(&r->said, hash))
         return;
     es_buffer_add(&r->said, &hash, sizeof hash);

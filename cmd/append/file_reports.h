@@ -8,6 +8,7 @@
 struct cmd_file_reports {
     struct es_buffer said, said_before; /* u64: hashes of the reports in this round, and in the one before */
     int status;                         /* the first one that a report has asked for */
+    int lasting_status;                 /* the same among the reports of cmd_file_report(); the caller clears it */
 };
 
 /* Reports something once for as long as it lasts, that is, until a round passes without it. */

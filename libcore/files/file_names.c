@@ -26,6 +26,8 @@ static const char *const caches[] = {"archives",
                                      ".tree.tmp",
                                      ES_KNOWN_PLACES_FILE,
                                      "." ES_KNOWN_PLACES_FILE ".tmp",
+                                     ES_STOPPED_IMPORT_PREFIX "#",
+                                     "." ES_STOPPED_IMPORT_PREFIX "#.tmp",
                                      NULL};
 static const char *const top_files[] = {"store.yaml",      ".store.yaml.tmp",     "lock",   "head",
                                         FMT_REQUESTS_FILE, FMT_OLD_REQUESTS_FILE, "poison", "log",

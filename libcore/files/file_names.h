@@ -5,6 +5,8 @@
 
 #include <stdbool.h>
 
+#define ES_STOPPED_IMPORT_PREFIX "stopped-import-" /* in tables/ */
+
 /* In log/: a segment's index, or a temporary one left by a process that died. Never a segment. */
 bool es_is_index_file(const char *name);
 bool es_is_temporary_index(const char *name); /* only a temporary index of a sealed segment */
