@@ -156,13 +156,8 @@ static int judge_empty_place(const struct backup *b) {
     return memory < 0 ? memory : 0;
 }
 
-static int look_at_place(struct backup *b) {
-    b->old = es_new_directory_existing(&b->place, b->err);
-    if (b->old == -ENOENT)
-        return judge_empty_place(b);
-    if (b->old < 0)
-        return b->old;
-    b->from.r.incremental = true;
+/* Loads the manifest of the earlier backup, and refuses a directory that must not be replaced, whatever its history. */
+static int open_earlier(struct backup *b) {
     int rc = es_known_place_check_mounted(b->db, b->place.path, "its backup", b->err);
     if (rc == 0)
         rc = es_manifest_load(b->old, b->place.path, &b->was, b->err);
@@ -172,8 +167,26 @@ static int look_at_place(struct backup *b) {
         rc = refuse_foreign_files(b);
     if (rc == 0 && (b->old_log = es_opendirat(b->old, "log")) < 0)
         rc = fail(b, b->old_log, "log");
-    if (rc == 0)
-        rc = es_list_dir(b->old, "log", refuse_unknown_segment, b);
+    return rc == 0 ? es_list_dir(b->old, "log", refuse_unknown_segment, b) : rc;
+}
+
+int es_check_backup_replaceable(esdb *db, const char *path, struct esdb_error *err) {
+    struct backup b = {.db = db, .place.path = path, .old = es_open_directory(path), .old_log = -1, .err = err};
+    const int rc = b.old < 0 ? es_fail(err, b.old, "%s", path) : open_earlier(&b);
+    es_manifest_release(&b.was);
+    es_close(&b.old_log);
+    es_close(&b.old);
+    return rc;
+}
+
+static int look_at_place(struct backup *b) {
+    b->old = es_new_directory_existing(&b->place, b->err);
+    if (b->old == -ENOENT)
+        return judge_empty_place(b);
+    if (b->old < 0)
+        return b->old;
+    b->from.r.incremental = true;
+    int rc = open_earlier(b);
     if (rc == 0)
         rc = check_history(b);
     if (rc == 0)

@@ -36,6 +36,10 @@ int es_compare_frames_with_backup(esdb *db, struct es_backup_reader *b, const st
 /* Returns whether the store has a backup's last frame, or has removed it and remembers making that backup. False proves nothing. */
 bool es_store_confirms_end(esdb *db, struct es_listed_end end);
 
+/* Returns the error with which esdb_backup() would refuse to replace the backup at a path, apart from its history. Changes
+ * nothing. In backup.c. */
+int es_check_backup_replaceable(esdb *db, const char *path, struct esdb_error *err);
+
 /* Says why the backup at `where` must not be replaced. `kind` is "directory" or "file". Returns ESDB_ECONFLICT. */
 int es_refuse_backup(const char *where, enum es_backup_relation relation, const char *kind, struct esdb_error *err);
 

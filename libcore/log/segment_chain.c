@@ -82,9 +82,9 @@ static bool end_by_index(const esdb *db, uint64_t name, struct end *out) {
 static bool end_by_walk(esdb *db, uint64_t name, struct end *out) {
     struct es_segment *seg;
     struct es_tail_scan s;
-    if (es_segment_get_current(db, name, &seg, NULL) < 0)
+    if (es_segment_open(db, name, &seg, NULL) < 0 || es_segment_grow(db, seg, NULL) < 0 ||
+        es_scan_tail_unlocked(db, seg, &s, NULL) < 0)
         return false;
-    es_scan_tail(seg, db->settings.incarnation, &s);
     *out = (struct end){s.end.index, s.end.checksum};
     return !s.newer && (s.rest_end == s.end.end_offset || s.unfinished);
 }
@@ -107,7 +107,6 @@ static int check_pair(esdb *db, uint64_t name, uint64_t next, bool copied, struc
 }
 
 int es_check_chain(esdb *db, struct esdb_error *err) {
-    assert(db->holds_append);
     uint64_t *names;
     size_t count;
     int rc = es_segment_list(db, &names, &count, err);

@@ -10,7 +10,7 @@
  * A head page that ends with this segment disproves the latter: earlier versions closed a segment first. */
 bool es_next_is_missing(const esdb *db, const struct es_tail_scan *s);
 
-/* Append lock held. ESDB_ECORRUPT if the log does not begin with its first segment, or if a
+/* Needs no lock, as it reads only sealed segments. ESDB_ECORRUPT if the log does not begin with its first segment, or if a
  * segment does not continue the previous one. In a store at its original place, reads only segments that look as if
  * they had been the last one; in a copy, all. */
 int es_check_chain(esdb *db, struct esdb_error *err);

@@ -7,8 +7,10 @@
 #include <string.h>
 
 #include "libcore/log/read_horizon.h"
+#include "libcore/log/segment_chain.h"
 #include "libcore/log/tail_scan.h"
 #include "libcore/os/calls.h"
+#include "libcore/store/store.h"
 
 struct file {
     uint64_t name, size;
@@ -119,6 +121,28 @@ static int check_all(esdb *db, const struct es_horizon *v, const uint64_t *seale
     return check_newest(db, &previous, v, err);
 }
 
+/* Segments may follow the visible part, because a writer has just begun one, or because the head page is old. An appender
+ * reaches them only through the frames, so the indexes are not asked: they may be of a later state than the segments. */
+static int check_later(esdb *db, uint64_t name, const uint64_t *later, size_t count, struct esdb_error *err) {
+    for (size_t i = 0; i < count; name = later[i++]) {
+        struct es_tail_scan s;
+        struct file next = {0};
+        int rc = read_file(db, later[i], &next, err);
+        if (rc == 0)
+            rc = scan(db, name, &s, err);
+        if (rc != 0)
+            return rc;
+        if (!continues(&next, s.end.index, s.end.checksum))
+            return es_fail_unconnected(db, next.name, s.end.index, err);
+    }
+    return 0;
+}
+
+/* A node installs the segments that it fetches by itself, and a backup ends where its manifest says. */
+static bool is_appended_to(const esdb *db) {
+    return !db->settings.replicated && !db->settings.backup;
+}
+
 static int check_visible(esdb *db, struct es_log_files *out, struct esdb_error *err) {
     struct es_horizon v;
     uint64_t *names;
@@ -131,6 +155,9 @@ static int check_visible(esdb *db, struct es_log_files *out, struct esdb_error *
     if (rc != 0)
         return rc;
     rc = check_all(db, &v, names, es_segments_before(names, count, v.segment), out, err);
+    const size_t visible = es_segments_before(names, count, v.segment + 1);
+    if (rc == 0 && is_appended_to(db))
+        rc = check_later(db, v.segment, names + visible, count - visible, err);
     free(names);
     return rc;
 }
@@ -161,4 +188,53 @@ int es_check_log_files(esdb *db, struct es_log_files *out, struct esdb_error *er
     if (rc == ESDB_ECORRUPT && has_wrong_id(db))
         return es_fail_at(err, rc, "store.yaml", 0, "%s/store.yaml: has another store_id than the log", db->path);
     return es_pass_on(err, rc, &why);
+}
+
+/* ---- what else an appender depends on ---- */
+
+/* Frames beyond the horizon may be half written at this moment. Those before it are whole, unless they are damaged. */
+static int check_visible_tail(esdb *db, struct esdb_error *err) {
+    struct es_horizon v;
+    struct es_tail_scan s;
+    int rc = es_horizon(db, &v, err);
+    if (rc == 0)
+        rc = scan(db, v.segment, &s, err);
+    if (rc != 0 || s.end.index >= v.index)
+        return rc;
+    return s.newer ? es_fail_newer(db, v.segment, s.fault_offset, s.fault, err) : es_fail_lost(db, &s, err);
+}
+
+int es_check_log_end(esdb *db, struct esdb_error *err) {
+    const int rc = check_visible_tail(db, err);
+    return rc == 0 && is_appended_to(db) ? es_check_chain(db, err) : rc;
+}
+
+/* Judges a file as es_openat() does one that is opened for writing. An appender makes a missing one again. */
+static int check_writable_file(const esdb *db, const char *file, struct esdb_error *err) {
+    struct stat st;
+    if (es_fstatat(db->dir, file, &st) != 0 || (S_ISREG(st.st_mode) && st.st_nlink <= 1))
+        return 0;
+    return es_fail_open(err, S_ISREG(st.st_mode) ? -EMLINK : S_ISLNK(st.st_mode) ? -ELOOP : -EINVAL, db->path, file);
+}
+
+/* A backup may link the segment as soon as it is sealed, so it must still be the newest one afterwards. */
+static int check_active_file(const esdb *db, struct esdb_error *err) {
+    char file[ES_NAME_SIZE];
+    struct esdb_error why = {0};
+    uint64_t name, later;
+    int rc = es_segment_newest(db, &name, err);
+    if (rc != 0)
+        return rc;
+    es_segment_path(name, ES_NAME_LOG, file);
+    rc = check_writable_file(db, file, &why);
+    return rc == 0 || (es_segment_newest(db, &later, NULL) == 0 && later != name) ? 0 : es_pass_on(err, rc, &why);
+}
+
+int es_check_takes_appends(const esdb *db, struct esdb_error *err) {
+    int rc = es_check_file_system(db, es_fs_of(db->dir), err);
+    if (rc == 0)
+        rc = check_writable_file(db, "lock", err);
+    if (rc == 0)
+        rc = check_writable_file(db, "head", err);
+    return rc == 0 ? check_active_file(db, err) : rc;
 }

@@ -18,4 +18,11 @@ struct es_log_files {
  * segments before the error. */
 int es_check_log_files(esdb *db, struct es_log_files *out, struct esdb_error *err);
 
+/* Checks what an appender checks when it recovers the log: every frame of the newest segment, and that each segment continues
+ * the one before. This reads a whole segment. ESDB_ECORRUPT: appends fail, now or after the next restart. */
+int es_check_log_end(esdb *db, struct esdb_error *err);
+
+/* Returns the error with which the store would refuse to be opened for appending, whoever asks. Takes no lock. */
+int es_check_takes_appends(const esdb *db, struct esdb_error *err);
+
 #endif

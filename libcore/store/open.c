@@ -123,7 +123,7 @@ static int open_folders(esdb *db, struct esdb_error *err) {
     return rc < 0 ? es_fail_open(err, rc, db->path, "tables") : 0;
 }
 
-static int refuse_file_system(const esdb *db, enum es_fs fs, struct esdb_error *err) {
+int es_check_file_system(const esdb *db, enum es_fs fs, struct esdb_error *err) {
     static const char *const why[] = {
         [ES_FS_READ_ONLY] = "on a read-only file system",
         [ES_FS_NETWORK] =
@@ -132,7 +132,7 @@ static int refuse_file_system(const esdb *db, enum es_fs fs, struct esdb_error *
         [ES_FS_FUSE] =
             "on a FUSE file system, which other hosts may use too (sshfs): reading works, appending is refused "
             "(ESDB_LOCAL_FUSE=1 allows it, where only this host writes)"};
-    return es_fail(err, ESDB_EDENIED, "%s: %s", db->path, why[fs]);
+    return fs == ES_FS_LOCAL || fs == ES_FS_BTRFS ? 0 : es_fail(err, ESDB_EDENIED, "%s: %s", db->path, why[fs]);
 }
 
 /* Opens the lock file: a handle may write if it can open this file for writing. Readers try too, so that they can
@@ -146,8 +146,9 @@ int es_open_lock(esdb *db, struct esdb_error *err) {
     if (db->flags & ESDB_EXAMINE || db->settings.backup)
         return 0;
     enum es_fs fs = es_fs_of(db->dir);
-    if (fs != ES_FS_LOCAL && fs != ES_FS_BTRFS)
-        return must ? refuse_file_system(db, fs, err) : 0;
+    const int refusal = es_check_file_system(db, fs, must ? err : NULL);
+    if (refusal < 0)
+        return must ? refusal : 0;
     struct stat st;
     int fd = es_openat_stat(db->dir, "lock", O_RDWR, 0, &st);
     if (fd == -ENOENT) {

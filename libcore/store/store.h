@@ -4,6 +4,7 @@
 
 #include "format/event.h"
 #include "libcore/files/handle.h"
+#include "libcore/os/calls.h"
 
 /* Creates a store as esdb_create does. state: the store belongs to a node from the beginning, with this incarnation;
  * NULL: it is standalone. Unless `is_upgraded`, it is not merged before es_upgrade(), like a store of version 0.3. */
@@ -32,6 +33,7 @@ esdb *es_new_handle(const char *path, unsigned flags); /* NULL: out of memory */
 int es_open_store_directory(esdb *db, struct esdb_error *err);
 int es_learn_owner(esdb *db, struct esdb_error *err); /* new files get the directory's owner and group */
 int es_open_lock(esdb *db, struct esdb_error *err);
+int es_check_file_system(const esdb *db, enum es_fs fs, struct esdb_error *err); /* ESDB_EDENIED: not for appends */
 int es_check_settings(const struct esdb_settings *s, struct esdb_error *err);
 
 #endif
