@@ -305,8 +305,10 @@ static int report_gap(void *context, const struct es_archive_gap *gap, struct es
 /* A listing can miss both names of an archive that an erasure is replacing, so nothing is missing at first sight. */
 static int look_again(struct auditor *x, struct esdb_error *err) {
     int rc = 0;
+    bool has_heard_all = true;
     if (x->request->asks_nodes && x->db->settings.replicated)
-        rc = es_census_cover_others(x->db, LISTS_MS, &x->on_other_nodes, err);
+        rc = es_census_cover_others(x->db, LISTS_MS, &x->on_other_nodes, &has_heard_all, err);
+    x->out->has_silent_node = !has_heard_all;
     x->is_second_look = true;
     return rc == 0 ? look(x, err) : rc;
 }

@@ -71,6 +71,7 @@ struct es_archive_audit {
     struct es_audit_finding *findings; /* the versions of an unreadable file are not reported again as absent */
     size_t finding_count;
     size_t counts[ES_AUDIT_KINDS]; /* of the findings */
+    bool has_silent_node;          /* a node has not said what it has, so it may have what is ES_AUDIT_MISSING here */
 };
 
 /* Returns 0 whatever it finds, or an error if the log cannot be read. The caller releases *out in any case. */

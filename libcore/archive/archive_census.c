@@ -79,8 +79,8 @@ int es_census_take(esdb *db, uint64_t wait_ms, struct es_census *c, struct esdb_
     const uint64_t deadline = es_monotonic_ms() + wait_ms;
     unsigned pause_ms = 0;
     int rc = ask(db, "archives refresh", c, err);
-    for (const uint64_t request = c->request;
-         rc == 0 && !es_census_is_fresh(c, request) && es_monotonic_ms() < deadline;) {
+    c->asked = c->request;
+    while (rc == 0 && !es_census_is_fresh(c, c->asked) && es_monotonic_ms() < deadline) {
         pause_longer(&pause_ms);
         rc = ask(db, "archives", c, err);
     }
@@ -102,9 +102,20 @@ int es_census_cover(const struct es_census *c, const esdb *db, const char *excep
     return rc;
 }
 
-int es_census_cover_others(esdb *db, uint64_t wait_ms, struct es_coverage *out, struct esdb_error *err) {
+static bool has_all_lists(const struct es_census *c) {
+    for (const struct es_census_node *n = c->nodes; n < c->nodes + c->count; n++)
+        if (strcmp(n->name, c->self) != 0 && (n->state != ES_CENSUS_LISTED || n->answered < c->asked))
+            return false;
+    return c->count > 0;
+}
+
+int es_census_cover_others(esdb *db, uint64_t wait_ms, struct es_coverage *out, bool *is_whole,
+                           struct esdb_error *err) {
     struct es_census c = {0};
-    int rc = es_census_take(db, wait_ms, &c, NULL) == 0 ? es_census_cover(&c, db, c.self, out, err) : 0;
+    const bool is_taken = es_census_take(db, wait_ms, &c, NULL) == 0;
+    const int rc = is_taken ? es_census_cover(&c, db, c.self, out, err) : 0;
+    if (is_whole)
+        *is_whole = is_taken && has_all_lists(&c);
     es_census_release(&c);
     return rc;
 }

@@ -122,6 +122,7 @@ struct es_census {
     char *answer; /* owned */
     char self[ES_CENSUS_NAME_ROOM];
     uint64_t request; /* the latest one for fresh lists */
+    uint64_t asked;   /* that of es_census_take() */
     uint64_t bytes;   /* of archives that this node has sent and received */
     struct es_census_node nodes[ES_CENSUS_NODES_MAX];
     size_t count;
@@ -137,8 +138,9 @@ void es_census_release(struct es_census *c);
 /* Adds what the nodes have that stay in the cluster, except the one named (NULL: none). */
 int es_census_cover(const struct es_census *c, const esdb *db, const char *except, struct es_coverage *out,
                     struct esdb_error *err);
-/* Takes a census and adds what the other nodes have, which is nothing if the daemon does not answer. */
-int es_census_cover_others(esdb *db, uint64_t wait_ms, struct es_coverage *out, struct esdb_error *err);
+/* Takes a census and adds what the other nodes have, which is nothing if the daemon does not answer. *is_whole (may be NULL):
+ * each of them has sent a fresh list. */
+int es_census_cover_others(esdb *db, uint64_t wait_ms, struct es_coverage *out, bool *is_whole, struct esdb_error *err);
 
 /* Before archived events leave the log: waits until a majority of the voters has the archives that were just written to
  * the store's own folder. ESDB_EUNAVAILABLE: the copying does not progress. */
