@@ -26,8 +26,11 @@ struct es_hold {
 struct es_holds {
     struct es_buffer hold; /* struct es_hold */
     struct es_buffer text;
+    uint64_t end_position; /* checkpoints from here on were ignored; UINT64_MAX: none */
 };
 int es_holds_load(esdb *db, struct es_holds *out, struct esdb_error *err);
+/* The same by the checkpoints before a position. Where none of those is left, the oldest one counts. */
+int es_holds_load_before(esdb *db, uint64_t end_position, struct es_holds *out, struct esdb_error *err);
 void es_holds_release(struct es_holds *h);
 
 /* Returns the lowest position that a subscription to the stream still needs; UINT64_MAX: none. *holder: name of the

@@ -100,6 +100,20 @@ static void add_streams(struct es_holds *h, struct es_hold *hold, struct esdb_te
     }
 }
 
+/* Reads the checkpoint that counts, as es_one_event() does. */
+static int read_checkpoint(esdb *db, const struct es_holds *h, struct esdb_text stream, esdb_cursor **cursor,
+                           struct esdb_event *out, struct esdb_error *err) {
+    int64_t version;
+    uint64_t oldest;
+    if (h->end_position == UINT64_MAX)
+        return es_one_event(db, stream, -1, cursor, out, err);
+    int rc = es_stream_version_before(db, stream, h->end_position, &version, err);
+    if (rc == 0)
+        rc = es_oldest_version(db, stream, ESDB_WITH_SYSTEM, &oldest, err);
+    return rc == 0 ? es_one_event(db, stream, version > (int64_t)oldest ? version : (int64_t)oldest, cursor, out, err)
+                   : rc;
+}
+
 /* Adds a partition, at the position of its newest event, or else at `start`. */
 static int add_part(esdb *db, struct es_holds *h, struct es_hold hold, struct esdb_text sub, uint64_t start,
                     struct esdb_error *err) {
@@ -108,7 +122,7 @@ static int add_part(esdb *db, struct es_holds *h, struct es_hold hold, struct es
     esdb_cursor *cursor;
     struct esdb_event e;
     snprintf(name, sizeof name, FMT_SUB_PART_PREFIX "%u/%u:%.*s", hold.part, hold.parts, (int)sub.len, sub.at);
-    int rc = es_one_event(db, fmt_text(name), -1, &cursor, &e, err);
+    int rc = read_checkpoint(db, h, fmt_text(name), &cursor, &e, err);
     bool has_state = rc == 0 && es_sub_decode(&e, &state) && state.kind != ES_SUB_REMOVED; /* names are reused */
     if (rc == 0)
         esdb_cursor_close(cursor);
@@ -200,7 +214,7 @@ static int load_one(esdb *db, struct es_holds *h, struct esdb_text stream, struc
     for (int tries = 1; rc == ESDB_END; tries++) {
         esdb_cursor *cursor;
         struct esdb_event e;
-        rc = es_one_event(db, stream, -1, &cursor, &e, err);
+        rc = read_checkpoint(db, h, stream, &cursor, &e, err);
         if (rc != 0)
             return rc < 0 ? rc : 0;
         rc = add_subscription(db, h, stream, &e, tries == TRIES, err);
@@ -221,7 +235,7 @@ static int add_link(esdb *db, struct es_holds *h, struct esdb_text link, struct 
     struct es_link_checkpoint checkpoint;
     esdb_cursor *cursor;
     struct esdb_event e;
-    int rc = state.at ? es_one_event(db, state, -1, &cursor, &e, err) : ESDB_END;
+    int rc = state.at ? read_checkpoint(db, h, state, &cursor, &e, err) : ESDB_END;
     if (rc == 0) {
         (void)es_link_decode_checkpoint(&e, &checkpoint);
         hold.position = checkpoint.position;
@@ -273,9 +287,13 @@ static int load_all(esdb *db, struct es_holds *h, const struct fmt_system_stream
 }
 
 int es_holds_load(esdb *db, struct es_holds *out, struct esdb_error *err) {
+    return es_holds_load_before(db, UINT64_MAX, out, err);
+}
+
+int es_holds_load_before(esdb *db, uint64_t end_position, struct es_holds *out, struct esdb_error *err) {
     const struct fmt_system_stream *row;
     int rc = 0;
-    *out = (struct es_holds){0};
+    *out = (struct es_holds){.end_position = end_position};
     for (size_t i = 0; rc == 0 && (row = fmt_system_stream_at(i)) != NULL; i++)
         if (row->flags & FMT_HOLDS_BACK)
             rc = load_all(db, out, row, err);
