@@ -13,7 +13,7 @@ static const struct es_option options[] = {
     {0, "deep", NULL, .help = "also read every byte of the log, the archives and the named backups"},
     {0, "backup", "WHERE", .help = "also check this backup, and use it in advice; repeatable"},
     {0, "archive", "WHERE", .help = "also check the archives in this directory, exec:CMD or file:URL; repeatable"},
-    {0, "max-age", "AGE", .help = "the age at which backups and signed checkpoints are too old; default 2d"},
+    {0, "max-age", "AGE", .help = "how late backups, scavenges and signed checkpoints may be; default 2d"},
     {0, "max-wait", "AGE", .help = "how long an event may wait for a subscription or a link; default 1h"},
     {0, "skip", "CHECK", .help = "leave out a check, such as parked; repeatable"},
     {'q', "quiet", NULL, .help = "print problems only"},
@@ -32,7 +32,7 @@ static const struct cmd_tool tool = {
                 "esdb-doctor -q shop --max-age 3h --max-wait 10min\n"
                 "# for a monitor\n"
                 "esdb-doctor shop --json --skip parked",
-    .notes = "The checks are log, space, owners, cluster, archives, erasures, subscriptions, parked, links,\n"
+    .notes = "The checks are log, space, owners, cluster, archives, erasures, imports, subscriptions, parked, links,\n"
              "retention, backups and proofs. Each line begins with ok, note, unknown (the check could not be made),\n"
              "warning or damaged. Below a problem is the command that mends it; esdb-doctor itself changes nothing.\n"
              "Mend the first problem, and run it again. The exit status is 5 if something is damaged, and otherwise\n"
@@ -60,6 +60,7 @@ static const struct check {
     {"cluster", cmd_doctor_cluster, NOTHING},
     {"archives", cmd_doctor_archives, READABLE_LOG},
     {"erasures", cmd_doctor_erasures, CURRENT_LOG},
+    {"imports", cmd_doctor_imports, READABLE_LOG},
     {"subscriptions", cmd_doctor_subscriptions, CURRENT_LOG},
     {"parked", cmd_doctor_parked, CURRENT_LOG},
     {"links", cmd_doctor_links, CURRENT_LOG},

@@ -18,6 +18,8 @@
  * without the --archive that its timer gives it. */
 #define DOCTOR_REMOVE_NOTHING "--compact-only"
 
+#define DOCTOR_CLOCK_TOLERANCE_US 60000000 /* the clocks of a cluster's nodes differ a little */
+
 /* In ascending order of gravity. The first two are no problems. */
 enum doctor_state { DOCTOR_OK, DOCTOR_NOTE, DOCTOR_UNKNOWN, DOCTOR_WARNING, DOCTOR_DAMAGED };
 
@@ -34,6 +36,7 @@ struct doctor_backup {
     const char *where;
     enum { DOCTOR_NO_BACKUP, DOCTOR_ORDINARY, DOCTOR_CONTINUOUS } kind;
     struct esdb_error fault;            /* code 0: none was found */
+    struct esdb_error refusal;          /* why its next run would fail although it is intact; code 0: it would not */
     uint64_t end_position, incarnation; /* 0: unknown */
     uint64_t history;                   /* the newest one of a continuous backup */
 };
@@ -98,16 +101,18 @@ void cmd_doctor_release_texts(void);
 
 typedef void cmd_doctor_check(struct doctor *d);
 
-cmd_doctor_check cmd_doctor_log;      /* doctor_log.c */
-cmd_doctor_check cmd_doctor_space;    /* doctor_space.c */
-cmd_doctor_check cmd_doctor_owners;   /* doctor_owners.c */
-cmd_doctor_check cmd_doctor_archives; /* doctor_archives.c */
-cmd_doctor_check cmd_doctor_erasures; /* doctor_erasures.c */
-cmd_doctor_check cmd_doctor_backups;  /* doctor_backups.c */
-cmd_doctor_check cmd_doctor_proofs;   /* doctor_proofs.c */
-cmd_doctor_check cmd_doctor_cluster;  /* doctor_cluster.c */
+cmd_doctor_check cmd_doctor_log;       /* doctor_log.c */
+cmd_doctor_check cmd_doctor_space;     /* doctor_space.c */
+cmd_doctor_check cmd_doctor_owners;    /* doctor_owners.c */
+cmd_doctor_check cmd_doctor_archives;  /* doctor_archives.c */
+cmd_doctor_check cmd_doctor_erasures;  /* doctor_erasures.c */
+cmd_doctor_check cmd_doctor_backups;   /* doctor_backups.c */
+cmd_doctor_check cmd_doctor_proofs;    /* doctor_proofs.c */
+cmd_doctor_check cmd_doctor_cluster;   /* doctor_cluster.c */
+cmd_doctor_check cmd_doctor_imports;   /* doctor_imports.c */
+cmd_doctor_check cmd_doctor_retention; /* doctor_retention.c */
 /* doctor_consumers.c */
-cmd_doctor_check cmd_doctor_subscriptions, cmd_doctor_parked, cmd_doctor_links, cmd_doctor_retention;
+cmd_doctor_check cmd_doctor_subscriptions, cmd_doctor_parked, cmd_doctor_links;
 
 /* Fills in d->backups. It runs before the checks, whose advice depends on which backup is good. */
 void cmd_doctor_examine_backups(struct doctor *d);
@@ -115,8 +120,18 @@ void cmd_doctor_examine_backups(struct doctor *d);
 /* Returns the named backup that is most likely to have what the store has lost, or NULL. */
 const struct doctor_backup *cmd_doctor_best_backup(const struct doctor *d);
 
+const char *cmd_doctor_repair_command(const struct doctor *d, const struct doctor_backup *b);
+
 /* Sets the advice and the command that bring lost segments or archives back from there. */
 void cmd_doctor_advise_repair(const struct doctor *d, struct doctor_finding *f);
+
+/* ---- doctor_ages.c ---- */
+
+/* Finds how long ago the event at a position was appended. ESDB_EUNAVAILABLE: that was while the clock was ahead. */
+int cmd_doctor_age_at(esdb *db, uint64_t position, uint64_t *age_us, struct esdb_error *err);
+
+/* Finds the first event of a query. Returns 0, ESDB_END or an error. The texts of *out are not valid. */
+int cmd_doctor_first_event(esdb *db, const struct esdb_query *q, struct esdb_event *out, struct esdb_error *err);
 
 /* Finds the age of the first event of a user's stream from that position on; 0: there is none. */
 int cmd_doctor_age_from(esdb *db, uint64_t position, uint64_t *age_us, struct esdb_error *err);

@@ -1,5 +1,6 @@
 /* doctor_archives.c: whether all archived events are still there. */
 #include "cmd/doctor/doctor.h"
+#include "libcore/files/known_place.h"
 
 #define KEYS_MAX 20u /* in one command; the next run names the next ones */
 
@@ -55,6 +56,19 @@ static void report_losses(struct doctor *d, const struct es_archive_audit *audit
     cmd_doctor_report(d, f);
 }
 
+/* A node that has not answered may have them, and one that lags may not know yet that they were deleted. */
+static bool can_call_missing(const struct doctor *d, const struct es_archive_audit *audit) {
+    return !audit->has_silent_node && d->figures.is_up_to_date;
+}
+
+static void report_doubt(struct doctor *d) {
+    d->may_need_backup = true;
+    cmd_doctor_report(
+        d, (struct doctor_finding){DOCTOR_UNKNOWN,
+                                   "this node lacks archives, and not all other nodes have said what they have",
+                                   .advice = "Run esdb-doctor again when all nodes are running and can be reached."});
+}
+
 static void report_unreadable(struct doctor *d, const struct es_archive_audit *audit) {
     for (size_t i = 0; i < audit->finding_count; i++) {
         const struct es_audit_finding *found = &audit->findings[i];
@@ -68,6 +82,7 @@ static void report_unreadable(struct doctor *d, const struct es_archive_audit *a
 
 static void report_place(struct doctor *d, const struct es_audit_place *p, bool is_own) {
     struct doctor_finding f = {.state = DOCTOR_NOTE};
+    struct esdb_error err = {0};
     switch (p->state) {
     case ES_PLACE_CHECKED:
         return;
@@ -76,6 +91,10 @@ static void report_place(struct doctor *d, const struct es_audit_place *p, bool 
         f.advice = "If you know and trust this place, name it with --archive.";
         break;
     case ES_PLACE_UNUSED:
+        if (es_known_place_check_mounted(d->db, p->where, "its archives", &err) != 0) {
+            f = (struct doctor_finding){DOCTOR_WARNING, .text = err.text};
+            break;
+        }
         f.text = cmd_doctor_text("%s does not exist, and nothing was archived there", p->where);
         break;
     case ES_PLACE_UNREACHABLE:
@@ -92,10 +111,13 @@ static void report_place(struct doctor *d, const struct es_audit_place *p, bool 
 }
 
 static void report_audit(struct doctor *d, const struct es_archive_audit *audit) {
+    const bool is_certain = can_call_missing(d, audit);
     size_t present = 0;
+    if (!is_certain && audit->counts[ES_AUDIT_MISSING] > 0)
+        report_doubt(d);
     for (size_t place = 0; place < audit->place_count; place++) {
         present += audit->places[place].present;
-        for (enum loss loss = MISSING; loss <= DAMAGED_SPARE; loss++)
+        for (enum loss loss = is_certain ? MISSING : DAMAGED; loss <= DAMAGED_SPARE; loss++)
             report_losses(d, audit, place, loss);
         report_place(d, &audit->places[place], place == 0);
     }
@@ -114,6 +136,7 @@ static void report_audit(struct doctor *d, const struct es_archive_audit *audit)
 void cmd_doctor_archives(struct doctor *d) {
     struct es_archive_audit audit;
     struct esdb_error err = {0};
+    d->audit.asks_nodes = d->figures.replication == ES_DAEMON_ANSWERS; /* otherwise it would wait for the daemon */
     const int rc = es_archive_audit(d->db, &d->audit, &audit, &err);
     if (rc == 0)
         report_audit(d, &audit);

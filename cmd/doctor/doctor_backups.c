@@ -8,6 +8,7 @@
 #include "libcore/backup/backup_kind.h"
 #include "libcore/backup/continuous/continuous_backup.h"
 #include "libcore/base/error.h"
+#include "libcore/files/known_place.h"
 
 #define COMMAND_TIMEOUT_MS 120000u /* as in esdb-backup */
 
@@ -50,9 +51,12 @@ static int attempt_ordinary(struct es_backup_reader *reader, void *context, stru
     const struct examination *e = context;
     (void)reader;
     (void)err;
-    e->backup->fault = (struct esdb_error){0};
-    read_ordinary(e->d, e->backup);
-    return e->backup->fault.code == 0 ? 0 : ES_MISSING;
+    struct doctor_backup *b = e->backup;
+    b->fault = b->refusal = (struct esdb_error){0};
+    read_ordinary(e->d, b);
+    if (b->fault.code == 0 && e->d->db)
+        es_check_backup_replaceable(e->d->db, b->where, &b->refusal);
+    return b->fault.code == 0 && b->refusal.code == 0 ? 0 : ES_MISSING;
 }
 
 static void examine_ordinary(const struct doctor *d, struct doctor_backup *b) {
@@ -110,6 +114,8 @@ static void examine_continuous(const struct doctor *d, struct doctor_backup *b) 
     b->end_position = h.end_position;
     b->incarnation = h.incarnation;
     b->history = h.id;
+    if (d->db && !fmt_begins(b->where, "exec:"))
+        es_known_place_check_mounted(d->db, b->where, "its backup", &b->refusal);
 }
 
 static void print_notice(void *context, const char *text) {
@@ -154,6 +160,10 @@ const struct doctor_backup *cmd_doctor_best_backup(const struct doctor *d) {
     return best;
 }
 
+const char *cmd_doctor_repair_command(const struct doctor *d, const struct doctor_backup *b) {
+    return cmd_doctor_text("esdb-verify --repair --from-backup %s %s", cmd_doctor_word(b->where), d->store);
+}
+
 void cmd_doctor_advise_repair(const struct doctor *d, struct doctor_finding *f) {
     const struct doctor_backup *b = cmd_doctor_best_backup(d);
     if (!b) {
@@ -161,7 +171,7 @@ void cmd_doctor_advise_repair(const struct doctor *d, struct doctor_finding *f) 
         return;
     }
     f->advice = "Take what is lost from the backup. Newer events are kept:";
-    f->command = cmd_doctor_text("esdb-verify --repair --from-backup %s %s", cmd_doctor_word(b->where), d->store);
+    f->command = cmd_doctor_repair_command(d, b);
 }
 
 /* ---- reporting ---- */
@@ -246,6 +256,10 @@ static void report_named(struct doctor *d, const struct doctor_backup *b) {
         f.advice = cmd_doctor_text("Keep it, and back this store up to another place. If it is neither, store.yaml was "
                                    "changed, and should have the incarnation 0x%" PRIx64 ".",
                                    b->incarnation);
+    } else if (b->refusal.code != 0) {
+        f.text = b->refusal.text;
+        f.advice =
+            "esdb-backup refuses to update this backup until that is mended. Or keep it, and back up to another place.";
     } else if (is_of_this_history(d, b, &f)) {
         judge_age(d, b, &f);
     }
@@ -256,34 +270,53 @@ static void report_named(struct doctor *d, const struct doctor_backup *b) {
     cmd_doctor_report(d, f);
 }
 
+static const char *title_of(const struct es_backup_figures *b) {
+    return b->is_continuous ? cmd_doctor_text("backup %s", b->name) : "ordinary backup";
+}
+
+static void offer_to_forget(const struct doctor *d, const struct es_backup_figures *b, struct doctor_finding *f) {
+    f->loss = "if you have given up that backup, make the store forget it. Nothing will warn of its age any more:";
+    f->last_resort = cmd_doctor_text("rm %s", cmd_doctor_word(cmd_doctor_text("%s/backup-state/%s", d->path, b->name)));
+}
+
 static void report_recorded(struct doctor *d, const struct es_backup_figures *b) {
     struct doctor_finding f = {DOCTOR_OK, .text = cmd_doctor_text("the backup %s has never succeeded", b->name)};
     if (b->success_us != 0)
-        f.text = cmd_doctor_text("the %s last succeeded %s ago",
-                                 b->is_continuous ? cmd_doctor_text("backup %s", b->name) : "ordinary backup",
-                                 cmd_doctor_age(b->age_us));
+        f.text = cmd_doctor_text("the %s last succeeded %s ago", title_of(b), cmd_doctor_age(b->age_us));
     if (es_backup_is_older(b, d->max_age_us)) {
         f.state = DOCTOR_WARNING;
         f.advice = "See why the timer or service of esdb-backup has stopped, and run it.";
     } else if (d->backup_count == 0) {
         f.text = cmd_doctor_text("%s (only --deep --backup WHERE reads its contents)", f.text);
     }
-    if (f.state == DOCTOR_WARNING && b->is_continuous) {
-        f.loss = "if you have given up that target, make the store forget it:";
-        f.last_resort =
-            cmd_doctor_text("rm %s", cmd_doctor_word(cmd_doctor_text("%s/backup-state/%s", d->path, b->name)));
-    }
+    if (f.state == DOCTOR_WARNING && b->is_continuous)
+        offer_to_forget(d, b, &f);
+    cmd_doctor_report(d, f);
+}
+
+/* After a move, a job that still names the old path fails. It is given as long as any other job. */
+static void report_inherited(struct doctor *d, const struct es_backup_figures *b) {
+    struct doctor_finding f = {.state = es_backup_is_older(b, d->max_age_us) ? DOCTOR_WARNING : DOCTOR_NOTE};
+    f.text = cmd_doctor_text("the %s has not run since the store was moved or copied here; its record is %s old",
+                             title_of(b), cmd_doctor_age(b->age_us));
+    f.advice = "Check that the timer or service of esdb-backup names the store's present path, and run it.";
+    if (f.state == DOCTOR_WARNING)
+        offer_to_forget(d, b, &f);
     cmd_doctor_report(d, f);
 }
 
 void cmd_doctor_backups(struct doctor *d) {
+    const struct es_store_figures *f = &d->figures;
     for (size_t i = 0; i < d->backup_count; i++)
         report_named(d, &d->backups[i]);
     if (!cmd_doctor_can_rely_on_log(d, true))
         return;
-    for (size_t i = 0; i < d->figures.backup_count; i++)
-        if (es_backup_counts(&d->figures, i))
-            report_recorded(d, &d->figures.backups[i]);
+    for (size_t i = 0; i < f->backup_count; i++)
+        if (es_backup_counts(f, i))
+            report_recorded(d, &f->backups[i]);
+    for (size_t i = 0; i < f->inherited_count; i++)
+        if (f->inherited[i].is_continuous || f->backup_count + f->inherited_count == 1) /* as es_backup_counts() */
+            report_inherited(d, &f->inherited[i]);
     if (d->findings == 0)
         cmd_doctor_report(d, (struct doctor_finding){d->expects_backup ? DOCTOR_WARNING : DOCTOR_NOTE,
                                                      .text = "none is on record; esdb-backup makes one"});

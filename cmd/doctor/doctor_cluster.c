@@ -49,19 +49,43 @@ static const char *string_of(struct esdb_text object, const char *key) {
     return text;
 }
 
+/* Nothing is known of a node that has not answered, whatever is wrong with the others. */
+static enum doctor_state state_of(const char *verdict, const char *kind) {
+    if (strcmp(verdict, "healthy") == 0)
+        return DOCTOR_NOTE;
+    if (es_has_word("silent unreachable not_compared", kind))
+        return DOCTOR_UNKNOWN;
+    return es_has_word("two_leaders diverged other_incarnation", kind) && strcmp(verdict, "split_brain") == 0
+               ? DOCTOR_DAMAGED
+               : DOCTOR_WARNING;
+}
+
+static void report_older_nodes(struct doctor *d, struct esdb_text result) {
+    struct doctor_finding f = {
+        DOCTOR_WARNING, .advice = "Install this version there, and restart its esdb-raftd, which the packages do "
+                                  "not do. Until then, the cluster does without what that version lacks."};
+    struct fmt_json_walk nodes;
+    struct esdb_text node;
+    fmt_json_walk_init(&nodes, fmt_json_get(result, "nodes"));
+    while (fmt_json_element(&nodes, &node)) {
+        f.text = cmd_doctor_text("%s runs an older version of esdb-raftd", string_of(node, "node"));
+        if (fmt_text_is(fmt_json_get(node, "older_version"), "true"))
+            cmd_doctor_report(d, f);
+    }
+}
+
 static void report_verdict(struct doctor *d, struct esdb_text result) {
     const char *verdict = string_of(result, "verdict");
-    enum doctor_state state = strcmp(verdict, "split_brain") == 0 ? DOCTOR_DAMAGED : DOCTOR_WARNING;
     struct fmt_json_walk findings;
     struct esdb_text finding;
-    if (strcmp(verdict, "healthy") == 0) {
+    if (strcmp(verdict, "healthy") == 0)
         cmd_doctor_ok(d, cmd_doctor_text("%s leads, and every node has the same log", string_of(result, "leader")));
-        state = DOCTOR_NOTE;
-    }
     fmt_json_walk_init(&findings, fmt_json_get(result, "findings"));
     while (fmt_json_element(&findings, &finding))
-        cmd_doctor_report(
-            d, (struct doctor_finding){state, string_of(finding, "problem"), .advice = string_of(finding, "advice")});
+        cmd_doctor_report(d, (struct doctor_finding){state_of(verdict, string_of(finding, "kind")),
+                                                     string_of(finding, "problem"),
+                                                     .advice = string_of(finding, "advice")});
+    report_older_nodes(d, result);
 }
 
 void cmd_doctor_cluster(struct doctor *d) {

@@ -1,5 +1,6 @@
-/* doctor_consumers.c: whether subscriptions and links keep up, and what they hold back. */
+/* doctor_consumers.c: whether subscriptions and links keep up. */
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "cmd/doctor/doctor.h"
 #include "libcore/link/link_lag.h"
@@ -27,9 +28,14 @@ static size_t check_each(struct doctor *d, list_fn *list, check_fn *check) {
     return count;
 }
 
-/* An event that is older than its consumer has waited only since that was created. */
-static uint64_t waited_us(uint64_t event_us, uint64_t created_us) {
-    return cmd_doctor_since(event_us > created_us ? event_us : created_us);
+/* An event that is older than its consumer has waited only since that was created. A time of creation in the future tells
+ * nothing. */
+static int find_wait(const struct doctor *d, uint64_t position, uint64_t created_us, uint64_t *waited_us,
+                     struct esdb_error *err) {
+    const int rc = cmd_doctor_age_at(d->db, position, waited_us, err);
+    if (rc == 0 && created_us <= es_clock_us() + DOCTOR_CLOCK_TOLERANCE_US)
+        *waited_us = MIN(*waited_us, cmd_doctor_since(created_us));
+    return rc;
 }
 
 static void conclude(struct doctor *d, size_t count, const char *noun) {
@@ -69,12 +75,14 @@ static int check_subscription(struct doctor *d, const char *name, struct esdb_er
     if (rc != 0 || lag.events == 0)
         return rc;
 
-    const uint64_t waited = waited_us(lag.epoch_us, info.created_us);
+    uint64_t waited = 0;
+    if (lag.damage.code == 0 && (rc = find_wait(d, lag.position, info.created_us, &waited, err)) != 0)
+        return rc;
     if (lag.damage.code == ESDB_ECORRUPT)
         cmd_doctor_failed(d, lag.damage.code, &lag.damage);
     else if (lag.damage.code != 0 && info.position == before.position)
         report_stuck(d, name, cmd_doctor_text("%s cannot go on: %s", name, lag.damage.text));
-    else if (lag.damage.code == 0 && waited > d->max_wait_us)
+    else if (waited > d->max_wait_us)
         report_stuck(d, name, cmd_doctor_text("%s has an event that has waited for %s", name, cmd_doctor_age(waited)));
     return 0;
 }
@@ -125,17 +133,19 @@ static void report_link(struct doctor *d, const char *name, struct doctor_findin
 
 static int check_link(struct doctor *d, const char *name, struct esdb_error *err) {
     struct esdb_link_info info;
-    uint64_t events = 0, epoch_us = 0;
+    struct es_link_lag lag = {0};
+    uint64_t waited = 0;
     esdb_link *l;
     int rc = esdb_link_open(d->db, fmt_text(name), &l, err);
     if (rc != 0)
         return rc;
     esdb_link_info(l, &info);
     if (info.state != ESDB_LINK_STOPPED)
-        rc = es_link_lag_up_to(l, 1, &events, &epoch_us, err);
+        rc = es_link_lag_up_to(l, 1, &lag, err);
     esdb_link_close(l);
 
-    const uint64_t waited = events > 0 ? waited_us(epoch_us, info.created_us) : 0;
+    if (rc == 0 && lag.events > 0)
+        rc = find_wait(d, lag.epoch_us != 0 ? lag.position : info.position, info.created_us, &waited, err);
     if (waited > d->max_wait_us) {
         struct doctor_finding f = {DOCTOR_WARNING,
                                    .advice = "Start its runner (esdb-link@.service), or catch up once:"};
@@ -155,49 +165,4 @@ static int check_link(struct doctor *d, const char *name, struct esdb_error *err
 
 void cmd_doctor_links(struct doctor *d) {
     conclude(d, check_each(d, esdb_link_names, check_link), "link");
-}
-
-/* ---- retention ---- */
-
-/* Holding events back is what snapshots and subscriptions are meant to do, so this is only a note. */
-static void report_held(struct doctor *d, const esdb_plan *plan, enum esdb_held reason) {
-    const struct esdb_cut *largest = NULL;
-    size_t count, streams = 0;
-    const struct esdb_cut *cuts = esdb_plan_cuts(plan, &count);
-    for (size_t i = 0; i < count; i++) {
-        if (cuts[i].held != reason)
-            continue;
-        streams++;
-        if (!largest || cuts[i].wanted - cuts[i].before > largest->wanted - largest->before)
-            largest = &cuts[i];
-    }
-    if (!largest)
-        return;
-
-    struct doctor_finding f = {DOCTOR_NOTE, .advice = "This lists all that is held back:"};
-    const char *until = reason == ESDB_HELD_BY_SNAPSHOT
-                            ? "a newer snapshot is saved"
-                            : cmd_doctor_text("%s has caught up", cmd_doctor_string(largest->holder));
-    f.text = cmd_doctor_text("%s keeps %s until %s", cmd_doctor_string(largest->stream_id),
-                             cmd_doctor_count(largest->wanted - largest->before, "expired event"), until);
-    if (streams > 1)
-        f.text = cmd_doctor_text("%s; %zu streams wait in this way", f.text, streams);
-    f.command = cmd_doctor_text("esdb-scavenge -S %s --dry-run", d->store);
-    cmd_doctor_report(d, f);
-}
-
-void cmd_doctor_retention(struct doctor *d) {
-    struct esdb_retention policies;
-    struct esdb_error err = {0};
-    esdb_plan *plan;
-    esdb_retention_init(&policies);
-    const int rc = esdb_plan_make(d->db, &policies, &plan, &err);
-    if (rc != 0) {
-        cmd_doctor_failed(d, rc, &err);
-        return;
-    }
-    report_held(d, plan, ESDB_HELD_BY_SUBSCRIPTION);
-    report_held(d, plan, ESDB_HELD_BY_SNAPSHOT);
-    esdb_plan_close(plan);
-    cmd_doctor_ok(d, "nothing holds expired events back");
 }

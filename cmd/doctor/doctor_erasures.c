@@ -6,6 +6,7 @@ struct search {
     struct doctor *d;
     const char *named_place; /* one that the caller names and erasures have yet to reach, or NULL */
     size_t unread;           /* archives */
+    size_t outdated;         /* archives with erased events, in the place that is being searched */
     bool has_reported_store; /* one scavenge finishes everything in the log and in the store's own archives */
 };
 
@@ -63,6 +64,33 @@ static void report(void *context, enum es_unfinished_kind kind, const char *wher
     cmd_doctor_report(s->d, f);
 }
 
+static void count_archive(void *context, enum es_unfinished_kind kind, const char *key) {
+    struct search *s = context;
+    (void)key;
+    s->unread += kind == ES_UNFINISHED_UNREAD;
+    s->outdated += kind == ES_UNFINISHED_ARCHIVE;
+}
+
+/* The check of the archives reports a place that cannot be opened. Only --deep downloads anything. */
+static void search_place(struct search *s, const char *where, unsigned kinds) {
+    struct doctor_finding f = {DOCTOR_WARNING, .advice = "Erase them there again. This removes no other events:"};
+    struct esdb_error err = {0};
+    esdb_archive *a;
+    if ((!s->d->deep && fmt_begins(where, "exec:")) || esdb_archive_open(s->d->db, where, ESDB_READ, &a, NULL) != 0)
+        return;
+    s->outdated = 0;
+    const int rc = es_unfinished_erasures_in(a, kinds, count_archive, s, &err);
+    esdb_archive_close(a);
+    if (rc != 0)
+        cmd_doctor_failed(s->d, rc, &err);
+    if (s->outdated == 0)
+        return;
+    f.text = cmd_doctor_text("erased events are in %s in %s, as after an older copy was put back",
+                             cmd_doctor_count(s->outdated, "archive"), where);
+    f.command = scavenge_command(s->d, where);
+    cmd_doctor_report(s->d, f);
+}
+
 void cmd_doctor_erasures(struct doctor *d) {
     struct esdb_error err = {0};
     struct search s = {.d = d};
@@ -72,6 +100,9 @@ void cmd_doctor_erasures(struct doctor *d) {
         rc = es_unfinished_erasures(d->db, kinds, report, &s, &err);
     if (rc != 0)
         cmd_doctor_failed(d, rc, &err);
+    for (size_t i = 0; i < d->audit.place_count && d->findings == 0; i++) /* where the log calls them finished */
+        if (d->audit.places[i])
+            search_place(&s, cmd_doctor_absolute(d->audit.places[i]), kinds);
     if (s.unread > 0)
         cmd_doctor_note(
             d, cmd_doctor_text("only --deep can rule out erased events in %s", cmd_doctor_count(s.unread, "archive")));

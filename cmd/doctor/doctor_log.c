@@ -7,14 +7,19 @@
 #include "cmd/doctor/doctor.h"
 #include "libcore/base/node_advice.h"
 
-#define VERIFICATIONS_MAX 4
-#define CLOCK_TOLERANCE_US 60000000 /* the clocks of a cluster's nodes differ a little */
-
 /* ---- advice ---- */
 
 static void advise_node(const struct doctor *d, struct doctor_finding *f) {
-    f->advice = "While esdb-raftd is running, it can fetch damaged sealed segments from the other nodes:";
+    const struct doctor_backup *b = cmd_doctor_best_backup(d);
+    f->advice =
+        "If you have a backup, run esdb-doctor again with --backup WHERE. Without one, a running esdb-raftd can "
+        "fetch damaged sealed segments from the other nodes:";
     f->command = cmd_doctor_text("esdb-verify --repair %s", d->store);
+    if (b) {
+        f->advice = "While esdb-raftd is running, it can fetch damaged sealed segments from the other nodes. What they "
+                    "cannot give is taken from the backup:";
+        f->command = cmd_doctor_text("%s || %s", f->command, cmd_doctor_repair_command(d, b));
+    }
     f->loss = "if esdb-raftd cannot run on this store, start it with --rejoin. " ES_REJOIN_CONDITION ".";
 }
 
@@ -131,41 +136,15 @@ static void report_derived(struct doctor *d, enum doctor_state state, const char
     cmd_doctor_report(d, f);
 }
 
-static int verify_once(const struct doctor *d, esdb *db, struct verification *v, struct esdb_verify_result *r,
-                       struct esdb_error *err) {
-    const struct esdb_verify_options o = {.finding = keep_first, .progress = show_progress, .context = v};
-    *v = (struct verification){.store = d->path};
-    *r = (struct esdb_verify_result){0};
-    cmd_progress_begin(&v->progress, "verified");
-    const int rc = esdb_verify(db, &o, r, err);
-    cmd_progress_end(&v->progress);
-    return rc;
-}
-
-/* A scavenge replaces segments before their indexes and tables, so these may disagree for a moment. A real fault stays the
- * same, so the store is opened and verified again until the finding is gone or repeats. */
-static int verify_until_settled(const struct doctor *d, struct verification *v, struct esdb_verify_result *r,
-                                struct esdb_error *err) {
-    const char *earlier = "";
-    int rc = verify_once(d, d->db, v, r, err);
-    for (int pass = 1; rc == 0 && pass < VERIFICATIONS_MAX; pass++) {
-        const char *found = v->first[ESDB_FINDING_DERIVED];
-        esdb *db;
-        if (!found || strcmp(found, earlier) == 0 || esdb_open(d->path, ESDB_READ, &db, NULL) != 0)
-            break;
-        earlier = found;
-        rc = verify_once(d, db, v, r, err);
-        esdb_close(db);
-    }
-    return rc;
-}
-
 /* Returns whether the log is intact. */
 static bool verify(struct doctor *d) {
-    struct verification v;
-    struct esdb_verify_result r;
+    struct verification v = {.store = d->path};
+    const struct esdb_verify_options o = {.finding = keep_first, .progress = show_progress, .context = &v};
+    struct esdb_verify_result r = {0};
     struct esdb_error err = {0};
-    const int rc = verify_until_settled(d, &v, &r, &err);
+    cmd_progress_begin(&v.progress, "verified");
+    const int rc = esdb_verify(d->db, &o, &r, &err);
+    cmd_progress_end(&v.progress);
     if (v.first[ESDB_FINDING_DAMAGE])
         report_damage(d, and_others(v.first[ESDB_FINDING_DAMAGE], r.damaged));
     else if (rc != 0)
@@ -199,7 +178,7 @@ static void report_notes(struct doctor *d) {
                                            cmd_doctor_count(f->quarantine_files, "file")));
     if (f->stat.settings.durability == ESDB_NOT_DURABLE)
         cmd_doctor_note(d, "durability is none, so a system crash can lose events");
-    if (f->stat.clock_behind_us > CLOCK_TOLERANCE_US)
+    if (f->stat.clock_behind_us > DOCTOR_CLOCK_TOLERANCE_US)
         cmd_doctor_note(d, cmd_doctor_text("this machine's clock is %s behind the newest event",
                                            cmd_doctor_age((uint64_t)f->stat.clock_behind_us)));
 }
@@ -214,10 +193,17 @@ void cmd_doctor_log(struct doctor *d) {
     }
     if (d->deep && !verify(d))
         return;
+    if (es_check_log_end(d->db, &err) != 0) {
+        report_error(d, &err);
+        return;
+    }
     d->has_readable_log = true;
     d->may_need_backup = d->figures.stat.poisoned;
     if (d->figures.stat.poisoned)
         report_poison(d);
+    if (es_check_takes_appends(d->db, &err) != 0)
+        cmd_doctor_report(d, (struct doctor_finding){DOCTOR_WARNING, err.text,
+                                                     .advice = "The store takes no appends until that is changed."});
     if (!d->deep && d->files.unindexed > 0)
         cmd_doctor_note(d, cmd_doctor_text("for lack of an index, only --deep can check the length of %s",
                                            cmd_doctor_count(d->files.unindexed, "segment")));

@@ -32,7 +32,7 @@ int es_record_name(const char *target, char out[ES_NAME_SIZE]) {
     char *place = es_archive_canonical(target);
     if (!place)
         return -ENOMEM;
-    snprintf(out, ES_NAME_SIZE, "follow-%08x", (unsigned)fmt_checksum(place, strlen(place)));
+    snprintf(out, ES_NAME_SIZE, ES_FOLLOWER_PREFIX "%08x", (unsigned)fmt_checksum(place, strlen(place)));
     free(place);
     return 0;
 }

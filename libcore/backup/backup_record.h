@@ -4,6 +4,8 @@
 
 #include "libcore/files/backup_state.h"
 
+#define ES_FOLLOWER_PREFIX "follow-" /* of the name of a continuous backup's record */
+
 struct es_backup_record {
     uint64_t history;
     uint64_t manifest; /* the newest one that may exist */

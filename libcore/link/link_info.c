@@ -74,31 +74,38 @@ void esdb_link_info(const esdb_link *l, struct esdb_link_info *out) {
         out->events_per_second = c->events_per_second;
 }
 
-int es_link_lag_up_to(const esdb_link *l, uint64_t max, uint64_t *events, uint64_t *epoch_us, struct esdb_error *err) {
-    uint64_t count = 0, first_us = 0;
+int es_link_lag_up_to(const esdb_link *l, uint64_t max, struct es_link_lag *out, struct esdb_error *err) {
+    struct es_link_lag lag = {0};
     struct esdb_error why = {0};
     struct esdb_event e;
     esdb_cursor *c = NULL;
     int rc = l->record.program.at ? es_link_open_sources(l, &l->checkpoint, 0, &c, err) : ESDB_END;
-    while (rc == 0 && (count < max || first_us == 0)) {
+    while (rc == 0 && (lag.events < max || lag.epoch_us == 0)) {
         rc = esdb_cursor_next(c, &e, &why);
-        if (rc == 0 && first_us == 0)
-            first_us = e.epoch_us;
+        if (rc == 0 && lag.epoch_us == 0) {
+            lag.epoch_us = e.epoch_us;
+            lag.position = e.position;
+        }
         if (rc == ESDB_EINVALID || rc == ESDB_EINCOMPLETE) /* it is yet to be recorded as skipped */
             rc = why.code = 0;
-        count += rc == 0;
+        lag.events += rc == 0;
     }
     es_pass_on(err, why.code, &why);
     esdb_cursor_close(c);
     if (rc < 0)
         return rc;
-    *events = count;
-    *epoch_us = first_us;
+    *out = lag;
     return 0;
 }
 
 int esdb_link_lag(const esdb_link *l, uint64_t *events, uint64_t *epoch_us, struct esdb_error *err) {
-    return es_link_lag_up_to(l, UINT64_MAX, events, epoch_us, err);
+    struct es_link_lag lag;
+    const int rc = es_link_lag_up_to(l, UINT64_MAX, &lag, err);
+    if (rc < 0)
+        return rc;
+    *events = lag.events;
+    *epoch_us = lag.epoch_us;
+    return 0;
 }
 
 int esdb_link_skipped(const esdb_link *l, void (*fn)(void *context, struct esdb_text json), void *context,

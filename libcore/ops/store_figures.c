@@ -9,6 +9,7 @@
 #include "libcore/backup/backup_record.h"
 #include "libcore/ops/log_files.h"
 #include "libcore/ops/own_node.h"
+#include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"
 
 #define ORDINARY "ordinary"
@@ -51,21 +52,40 @@ struct backup_search {
     struct es_store_figures *f;
 };
 
+static uint64_t distance_from_now(uint64_t us) {
+    const uint64_t now = es_clock_us();
+    return now > us ? now - us : us - now; /* a clock that was set back hides nothing */
+}
+
+/* The contents of such a record cannot be verified, but the file's time shows when its backup last wrote to it. */
+static void add_inherited(const struct backup_search *s, struct es_backup_figures b) {
+    struct stat st;
+    int fd = es_record_open(s->db, b.name);
+    if ((!b.is_continuous || fmt_begins(b.name, ES_FOLLOWER_PREFIX)) && es_fstat_with_times(fd, &st) == 0 &&
+        st.st_size > 0 && s->f->inherited_count < ES_BACKUPS_MAX) {
+        b.success_us = (uint64_t)st.st_mtim.tv_sec * 1000000 + (uint64_t)st.st_mtim.tv_nsec / 1000;
+        b.age_us = distance_from_now(b.success_us);
+        s->f->inherited[s->f->inherited_count++] = b;
+    }
+    es_close(&fd);
+}
+
 static int add_backup(void *context, const char *name) {
     const struct backup_search *s = context;
     struct es_backup_figures b = {.is_continuous = strcmp(name, ORDINARY) != 0};
     struct es_backup_record r;
     char when[48] = "no success yet";
-    if (!es_record_read(s->db, name, &r))
+    snprintf(b.name, sizeof b.name, "%s", name);
+    if (!es_record_read(s->db, name, &r)) {
+        if (strlen(name) < sizeof b.name)
+            add_inherited(s, b);
         return 0;
-    uint64_t now = es_clock_us();
+    }
     b.success_us = r.success_us;
-    b.age_us =
-        now > r.success_us ? now - r.success_us : r.success_us - now; /* a clock that was set back hides nothing */
+    b.age_us = distance_from_now(r.success_us);
     b.lag = s->f->stat.end_position > r.position ? s->f->stat.end_position - r.position : 0;
     if (r.success_us)
         snprintf(when, sizeof when, "last success %" PRIu64 " s ago", b.age_us / 1000000);
-    snprintf(b.name, sizeof b.name, "%s", name);
     if (s->f->is_up_to_date)
         snprintf(b.text, sizeof b.text, "%s, %s, lag %" PRIu64, b.name, when, b.lag);
     else

@@ -22,6 +22,9 @@ struct es_store_figures {
     bool is_up_to_date; /* by es_own_node_up_to_date(); otherwise every lag may be greater than it seems */
     struct es_backup_figures backups[ES_BACKUPS_MAX + 1]; /* oldest first */
     size_t backup_count;
+    /* Records that are not valid here, as after a move. Only their names and times are known. */
+    struct es_backup_figures inherited[ES_BACKUPS_MAX];
+    size_t inherited_count;
 };
 
 /* Waits up to a second for the daemon of a replicated store, and as long for its cluster. */

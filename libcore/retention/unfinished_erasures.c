@@ -44,7 +44,7 @@ static int survey_log(const struct survey *s, struct esdb_error *err) {
     return 0;
 }
 
-/* ---- the store's own archives ---- */
+/* ---- archives ---- */
 
 struct reading {
     const struct survey *survey;
@@ -87,22 +87,37 @@ static int survey_archive(const struct survey *s, const struct es_archive_search
     return rc;
 }
 
-static int survey_own_folder(const struct survey *s, struct esdb_error *err) {
+static int survey_archives(const struct survey *s, esdb_archive *a, struct esdb_error *err) {
     struct es_archive_entry *list = NULL;
+    struct es_archive_search index = {.a = a};
     size_t count = 0, reads = 0;
-    esdb_archive *own;
-    int rc = esdb_archive_open(s->db, NULL, ESDB_READ, &own, err);
-    if (rc < 0)
-        return rc;
-    struct es_archive_search index = {.a = own};
     es_hashes_add_erased(&index.wanted, s->tombstones);
     es_archive_index_read(&index);
-    rc = es_archive_entries(own, NULL, &list, &count, err);
+    int rc = es_archive_entries(a, NULL, &list, &count, err);
     for (size_t i = 0; rc == 0 && i < count; i++)
         rc = survey_archive(s, &index, &list[i], &reads, err);
     free(list);
     es_archive_search_release(&index);
+    return rc;
+}
+
+static int survey_own_folder(const struct survey *s, struct esdb_error *err) {
+    esdb_archive *own;
+    int rc = esdb_archive_open(s->db, NULL, ESDB_READ, &own, err);
+    if (rc < 0)
+        return rc;
+    rc = survey_archives(s, own, err);
     esdb_archive_close(own);
+    return rc;
+}
+
+int es_unfinished_erasures_in(esdb_archive *a, unsigned kinds, es_on_unfinished fn, void *context,
+                              struct esdb_error *err) {
+    struct survey s = {.db = a->db, .kinds = kinds, .fn = fn, .context = context};
+    int rc = es_link_open_tombstones(a->db, &s.tombstones, err);
+    if (rc == 0 && es_tombstones_have_erasures(s.tombstones) && !es_archive_is_in_store(a))
+        rc = survey_archives(&s, a, err);
+    es_tombstones_close(s.tombstones);
     return rc;
 }
 

@@ -22,6 +22,11 @@ enum es_unfinished_kind {
 typedef void (*es_on_unfinished)(void *context, enum es_unfinished_kind kind, const char *where);
 int es_unfinished_erasures(esdb *db, unsigned kinds, es_on_unfinished fn, void *context, struct esdb_error *err);
 
+/* The same for the files in a place outside the store, which may have been put back from an older copy since the log recorded
+ * that an erasure had reached them. Finds only ES_UNFINISHED_ARCHIVE and ES_UNFINISHED_UNREAD. */
+int es_unfinished_erasures_in(esdb_archive *a, unsigned kinds, es_on_unfinished fn, void *context,
+                              struct esdb_error *err);
+
 /* Returns whether an error of erasing or compacting says only that a known place was not named. */
 bool es_is_unnamed_place(const struct esdb_error *err);
 

@@ -48,3 +48,4 @@ s/the stream of this link (esdb-link)/this derived stream (esdb-link)/
 s/replace the subscription's selector and,/replace the subscription's streams and filters and,/
 s/after the last retry, park the event (default), its whole stream, or stop/what to set aside after the last retry: event (default), stream, or stop to exit/
 s/what to set aside after the last retry: event (default), stream, or stop to exit/after the last retry: event (default), stream, or stop to exit; --name saves it/
+s/the age at which backups and signed checkpoints are too old;/how late backups, scavenges and signed checkpoints may be;/

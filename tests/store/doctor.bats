@@ -19,7 +19,7 @@ archive() { esdb-scavenge -q --no-require-snapshot --before-version "$@" a; }
     new_store
     esdb-doctor --json >found
     assert_equal "$(jq -r .check found | uniq | xargs)" \
-        'log space owners cluster archives erasures subscriptions parked links retention backups proofs'
+        'log space owners cluster archives erasures imports subscriptions parked links retention backups proofs'
     assert_prints_nothing esdb-doctor -q --deep
 }
 

@@ -1,0 +1,77 @@
+/* doctor_retention.c: whether the retention policies are applied, and what holds expired events back. */
+#include "cmd/doctor/doctor.h"
+#include "libcore/ops/overdue_events.h"
+
+/* Holding events back is what snapshots and subscriptions are meant to do, so this is only a note. */
+static void report_held(struct doctor *d, const esdb_plan *plan, enum esdb_held reason) {
+    const struct esdb_cut *largest = NULL;
+    size_t count, streams = 0;
+    const struct esdb_cut *cuts = esdb_plan_cuts(plan, &count);
+    for (size_t i = 0; i < count; i++) {
+        if (cuts[i].held != reason)
+            continue;
+        streams++;
+        if (!largest || cuts[i].wanted - cuts[i].before > largest->wanted - largest->before)
+            largest = &cuts[i];
+    }
+    if (!largest)
+        return;
+
+    struct doctor_finding f = {DOCTOR_NOTE, .advice = "This lists all that is held back:"};
+    const char *until = reason == ESDB_HELD_BY_SNAPSHOT
+                            ? "a newer snapshot is saved"
+                            : cmd_doctor_text("%s has caught up", cmd_doctor_string(largest->holder));
+    f.text = cmd_doctor_text("%s keeps %s until %s", cmd_doctor_string(largest->stream_id),
+                             cmd_doctor_count(largest->wanted - largest->before, "expired event"), until);
+    if (streams > 1)
+        f.text = cmd_doctor_text("%s; %zu streams wait in this way", f.text, streams);
+    f.command = cmd_doctor_text("esdb-scavenge -S %s --dry-run", d->store);
+    cmd_doctor_report(d, f);
+}
+
+/* The advice has no command that removes events, since only the job knows whether they are to be archived. */
+static void report_overdue(struct doctor *d, const struct es_overdue *overdue) {
+    struct doctor_finding f = {.state = DOCTOR_WARNING};
+    f.text = cmd_doctor_text("%s still has %s that its policy could have removed more than %s ago",
+                             cmd_doctor_string(overdue->stream_id), cmd_doctor_count(overdue->events, "event"),
+                             cmd_doctor_age(d->max_age_us));
+    if (overdue->streams > 1)
+        f.text = cmd_doctor_text("%s; %zu streams have such events", f.text, overdue->streams);
+    f.advice = "See why the timer or cron job of esdb-scavenge does not run, or fails. This lists what it will remove:";
+    f.command = cmd_doctor_text("esdb-scavenge -S %s --dry-run", d->store);
+    cmd_doctor_report(d, f);
+}
+
+static void conclude(struct doctor *d, const esdb_plan *plan) {
+    uint64_t due = 0;
+    size_t count;
+    const struct esdb_cut *cuts = esdb_plan_cuts(plan, &count);
+    for (size_t i = 0; i < count; i++)
+        due += cuts[i].before - cuts[i].from;
+    if (due == 0)
+        cmd_doctor_ok(d, "no event has outlived its policy");
+    else
+        cmd_doctor_ok(d, cmd_doctor_text("the next scavenge removes %s; none has waited for it for more than %s",
+                                         cmd_doctor_count(due, "expired event"), cmd_doctor_age(d->max_age_us)));
+}
+
+void cmd_doctor_retention(struct doctor *d) {
+    struct esdb_retention policies;
+    struct es_overdue overdue;
+    struct esdb_error err = {0};
+    esdb_plan *plan = NULL;
+    esdb_retention_init(&policies);
+    int rc = esdb_plan_make(d->db, &policies, &plan, &err);
+    if (rc == 0)
+        rc = es_find_overdue(d->db, plan, d->max_age_us, &overdue, &err);
+    if (rc == 0) {
+        if (overdue.streams > 0)
+            report_overdue(d, &overdue);
+        report_held(d, plan, ESDB_HELD_BY_SUBSCRIPTION);
+        report_held(d, plan, ESDB_HELD_BY_SNAPSHOT);
+        conclude(d, plan);
+    } else {
+        cmd_doctor_failed(d, rc, &err);
+    }
+    esdb_plan_close(plan);
+}
