@@ -512,15 +512,13 @@ static bool is_compacting(const esdb *db) {
     return is_locked;
 }
 
-/* A compaction replaces a segment and its index one after the other. Returns whether that explains why the index is of
- * another version of the segment. Once the lock is free, both files are in place, so the lock is looked at first. */
+/* A compaction replaces a segment and its index one after the other. Returns whether that may explain why they differ. Once the
+ * lock is free, both files are in place, so the lock is looked at first. */
 static bool is_overtaken(const esdb *db, const struct es_segment *s, const char *file, const struct fmt_table *index) {
     struct es_table now;
-    if (index->header.log_rewritten_us == s->header.rewritten_us)
-        return false;
     if (is_compacting(db) || es_segment_is_replaced(db, s) || es_table_open(db->log, file, &now) != 0)
         return true;
-    const bool is_replaced = now.table.header.log_rewritten_us != index->header.log_rewritten_us;
+    const bool is_replaced = now.table.size != index->size || memcmp(now.table.base, index->base, index->size) != 0;
     es_table_close(&now);
     return is_replaced;
 }
@@ -542,7 +540,8 @@ static int check_index(struct check *c, uint64_t name) {
         return find(c, ESDB_FINDING_DERIVED, path, 0, "is damaged (%s)", wrong_index_remedy(c));
     uint32_t bad = 0;
     const char *wrong = fmt_table_verify(&t.table, &bad);
-    rc = es_segment_get(c->db, name, &s, c->err);
+    /* An index records the size of its segment, which a writer trims only after it has begun the next one. */
+    rc = es_segment_get_current(c->db, name, &s, c->err);
     if (rc == 0)
         rc = es_seal_segment(s, UINT64_MAX, compare_block, &x, NULL);
     if (rc < 0 && rc != ESDB_ECORRUPT)
