@@ -81,10 +81,12 @@ static void report_verdict(struct doctor *d, struct esdb_text result) {
     if (strcmp(verdict, "healthy") == 0)
         cmd_doctor_ok(d, cmd_doctor_text("%s leads, and every node has the same log", string_of(result, "leader")));
     fmt_json_walk_init(&findings, fmt_json_get(result, "findings"));
-    while (fmt_json_element(&findings, &finding))
-        cmd_doctor_report(d, (struct doctor_finding){state_of(verdict, string_of(finding, "kind")),
-                                                     string_of(finding, "problem"),
-                                                     .advice = string_of(finding, "advice")});
+    while (fmt_json_element(&findings, &finding)) {
+        const char *kind = string_of(finding, "kind");
+        if (strcmp(kind, "older_version") != 0) /* only a notice there, so that a rolling upgrade can go on */
+            cmd_doctor_report(d, (struct doctor_finding){state_of(verdict, kind), string_of(finding, "problem"),
+                                                         .advice = string_of(finding, "advice")});
+    }
     report_older_nodes(d, result);
 }
 
