@@ -17,7 +17,7 @@ static const struct cmd_tool tool = {
                 "delete [options] STREAM\n"
                 "undelete STREAM\n"
                 "truncate --before VERSION STREAM\n"
-                "set [--update] [--max-age AGE] [--max-count N] [PATTERN]\n"
+                "set [--update] [--max-age AGE] [--max-count N] [--max-size SIZE] [PATTERN]\n"
                 "partition [--json] STREAM... N\n"
                 "hash [--seed N] [--json] STREAM...",
     .summary = "list, describe, delete and truncate streams",
@@ -38,6 +38,7 @@ static const struct cmd_tool tool = {
                 "# set what esdb-scavenge may remove, then print all such policies\n"
                 "esdb-stream set --max-age 90d --max-count 1000 'orders-*'\n"
                 "esdb-stream set --update --max-age 30d 'orders-*'\n"
+                "esdb-stream set --max-size 20G 'logs-*'\n"
                 "esdb-stream set\n"
                 "# which of 4 partitions the stream belongs to\n"
                 "esdb-stream partition orders-1 4\n"
@@ -69,6 +70,10 @@ static const struct {
     [HASH] = {"hash", 1, 0},
 };
 
+static bool has_limit(const struct cmd_stream_request *r) {
+    return r->has_max_age || r->has_max_count || r->has_max_size;
+}
+
 /* Checks for options and operands that the action requires. */
 static void check(const struct cmd_stream_request *r, const struct cmd_args *args, const char *confirm) {
     int count = args->count - 1;
@@ -79,8 +84,8 @@ static void check(const struct cmd_stream_request *r, const struct cmd_args *arg
         cmd_usage_error("%s: only one %s is allowed", name, r->action == SET ? "PATTERN" : "STREAM");
     if (r->action == TRUNCATE && !r->has_before)
         cmd_usage_error("truncate: missing --before VERSION");
-    if (r->action == SET && (r->has_max_age || r->has_max_count) != (count > 0))
-        cmd_usage_error(count > 0 ? "set: missing --max-age or --max-count" : "set: missing PATTERN");
+    if (r->action == SET && has_limit(r) != (count > 0))
+        cmd_usage_error(count > 0 ? "set: missing --max-age, --max-count or --max-size" : "set: missing PATTERN");
     if (cmd_has("output") && (r->count || (r->action == SET && count > 0)))
         cmd_usage_error("--output is for a list: it cannot be used with %s", r->count ? "--count" : "set PATTERN");
     if (r->hard && !confirm)
@@ -107,6 +112,8 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
     r->max_age_us = cmd_age("max-age");
     r->has_max_count = cmd_has("max-count");
     r->max_count = cmd_number("max-count", 0);
+    r->has_max_size = cmd_has("max-size");
+    r->max_size = cmd_value("max-size", es_parse_size, 0);
     r->seed = cmd_number("seed", 0);
     r->expected = ESDB_ANY;
     for (const struct cmd_given *g = cmd_first("expect"); g; g = cmd_next(g))
@@ -131,8 +138,7 @@ int main(int argc, char **argv) {
         return cmd_finish(cmd_stream_partition(&r, args.operands + 1, args.count - 2, args.operands[args.count - 1]));
     if (r.action == HASH)
         return cmd_finish(cmd_stream_hash(&r, args.operands + 1, args.count - 1));
-    bool changes =
-        r.has_max_age || r.has_max_count || r.action == DELETE || r.action == UNDELETE || r.action == TRUNCATE;
+    bool changes = has_limit(&r) || r.action == DELETE || r.action == UNDELETE || r.action == TRUNCATE;
     int status = cmd_open_store(changes ? ESDB_APPEND : ESDB_READ, &db);
     if (status != 0)
         return cmd_finish(status);

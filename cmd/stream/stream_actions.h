@@ -30,8 +30,8 @@ struct cmd_stream_request {
     struct esdb_text reason;
     bool has_before; /* truncate */
     uint64_t before;
-    bool has_max_age, has_max_count, update; /* set */
-    uint64_t max_age_us, max_count;
+    bool has_max_age, has_max_count, has_max_size, update; /* set */
+    uint64_t max_age_us, max_count, max_size;
     uint64_t seed; /* hash */
 };
 
@@ -43,7 +43,7 @@ int cmd_stream_about(esdb *db, const struct cmd_stream_request *r, char **stream
 /* delete, undelete, truncate */
 int cmd_stream_change(esdb *db, const struct cmd_stream_request *r, const char *stream);
 
-/* set: sets a policy for `pattern`; NULL: prints all policies. */
+/* set: sets the policy or the size limit of `pattern`, or both; NULL: prints all of them. */
 int cmd_stream_policy(esdb *db, const struct cmd_stream_request *r, const char *pattern);
 
 /* partition and hash need no store. */

@@ -1,4 +1,4 @@
-/* stream_policy.c: esdb-stream set. */
+/* stream_policy.c: esdb-stream set. A policy and a size limit are separate records, but are shown together. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -6,14 +6,30 @@
 #include "cmd/stream/stream_actions.h"
 
 #define AGE_ROOM 32
+#define SIZE_ROOM 24
 
-static void print_record(const struct esdb_policy *p) {
+/* All that is set for one pattern. */
+struct pattern_limits {
+    struct esdb_policy policy;
+    uint64_t max_size;
+};
+
+/* What the store has, and is left to be listed. Both lists are in byte order of their patterns. */
+struct stored_limits {
+    const struct esdb_policy *policies;
+    const struct esdb_size_limit *sizes;
+    size_t policy_count, size_count;
+};
+
+static void print_record(const struct pattern_limits *l) {
     struct es_buffer *b = cmd_record();
-    es_put_text(b, "pattern", p->pattern);
-    if (p->max_age_us)
-        es_put_number(b, "max_age_us", p->max_age_us);
-    if (p->max_count)
-        es_put_number(b, "max_count", p->max_count);
+    es_put_text(b, "pattern", l->policy.pattern);
+    if (l->policy.max_age_us)
+        es_put_number(b, "max_age_us", l->policy.max_age_us);
+    if (l->policy.max_count)
+        es_put_number(b, "max_count", l->policy.max_count);
+    if (l->max_size)
+        es_put_number(b, "max_size", l->max_size);
     cmd_print_record(b);
 }
 
@@ -32,23 +48,40 @@ static const char *name_age(uint64_t age_us, char room[AGE_ROOM]) {
     return room;
 }
 
-static void print_row(const struct esdb_policy *p) {
-    static const struct cmd_table_column columns[] = {
-        {.title = "max age", .is_number = true}, {.title = "max count", .is_number = true}, {.title = "pattern"}};
-    char age[AGE_ROOM], count[20];
-    const struct esdb_text row[] = {
-        fmt_text(p->max_age_us ? name_age(p->max_age_us, age) : "-"),
-        p->max_count ? (struct esdb_text){count, cmd_put_number(count, p->max_count)} : fmt_text("-"), p->pattern};
-
-    cmd_table_row(cmd_stdout(), columns, sizeof row / sizeof *row, row, '\n');
+/* Likewise for a size. */
+static const char *name_size(uint64_t size, char room[SIZE_ROOM]) {
+    static const char *const units[] = {"", "K", "M", "G"};
+    size_t unit = 0;
+    for (; size % 1024 == 0 && unit + 1 < sizeof units / sizeof *units; unit++)
+        size /= 1024;
+    snprintf(room, SIZE_ROOM, "%llu%s", (unsigned long long)size, units[unit]);
+    return room;
 }
 
-/* Prints the new policy for people. */
-static void put_plain(struct cmd_out *out, const struct esdb_policy *p) {
-    char age[AGE_ROOM];
+static void print_row(const struct pattern_limits *l, bool with_size) {
+    static const struct cmd_table_column columns[] = {{.title = "max size", .is_number = true},
+                                                      {.title = "max age", .is_number = true},
+                                                      {.title = "max count", .is_number = true},
+                                                      {.title = "pattern"}};
+    const struct esdb_policy *p = &l->policy;
+    char size[SIZE_ROOM], age[AGE_ROOM], count[20];
+    const struct esdb_text row[] = {
+        fmt_text(l->max_size ? name_size(l->max_size, size) : "-"),
+        fmt_text(p->max_age_us ? name_age(p->max_age_us, age) : "-"),
+        p->max_count ? (struct esdb_text){count, cmd_put_number(count, p->max_count)} : fmt_text("-"), p->pattern};
+    const size_t first = with_size ? 0 : 1;
+
+    cmd_table_row(cmd_stdout(), columns + first, sizeof row / sizeof *row - first, row + first, '\n');
+}
+
+/* Prints the new limits for people. */
+static void put_plain(struct cmd_out *out, const struct pattern_limits *l) {
+    const struct esdb_policy *p = &l->policy;
+    const bool has_policy = p->max_age_us || p->max_count;
+    char age[AGE_ROOM], size[SIZE_ROOM];
 
     cmd_out_plain(out, p->pattern);
-    cmd_out_text(out, p->max_age_us || p->max_count ? ": keeps" : ": no limit");
+    cmd_out_text(out, has_policy || l->max_size ? ": keeps" : ": no limit");
     if (p->max_count)
         cmd_out_printf(out, " the newest %llu events", (unsigned long long)p->max_count);
     if (p->max_age_us) {
@@ -56,6 +89,9 @@ static void put_plain(struct cmd_out *out, const struct esdb_policy *p) {
         cmd_out_text(out, name_age(p->max_age_us, age));
         cmd_out_text(out, " old");
     }
+    if (l->max_size)
+        cmd_out_printf(out, "%s as far as the whole store fits into %s", has_policy ? "," : " the newest events,",
+                       name_size(l->max_size, size));
     cmd_out_text(out, "\n");
 }
 
@@ -66,40 +102,75 @@ static uint64_t other_limit(const struct cmd_stream_request *r, const char *opti
     return r->update ? old : 0;
 }
 
-static int set(esdb *db, const struct cmd_stream_request *r, const char *pattern, const struct esdb_policy *old) {
+/* `l` has the old limits. The size comes first, because fewer patterns can have one: then a refusal changes nothing. */
+static int set(esdb *db, const struct cmd_stream_request *r, const char *pattern, struct pattern_limits l) {
     struct esdb_error err = {0};
-    struct esdb_policy p = {fmt_text(pattern), r->max_age_us, r->max_count};
-    if (old && !r->has_max_age)
-        p.max_age_us = other_limit(r, "--max-age", pattern, old->max_age_us);
-    if (old && !r->has_max_count)
-        p.max_count = other_limit(r, "--max-count", pattern, old->max_count);
-    int rc = esdb_policy_set(db, &p, &err);
+    struct esdb_policy *p = &l.policy;
+    int rc = 0;
+    p->pattern = fmt_text(pattern);
+    if (r->has_max_size) {
+        l.max_size = r->max_size;
+        rc = esdb_size_limit_set(db, &(struct esdb_size_limit){p->pattern, l.max_size}, &err);
+    }
+    if (rc == 0 && (r->has_max_age || r->has_max_count)) {
+        p->max_age_us = r->has_max_age ? r->max_age_us : other_limit(r, "--max-age", pattern, p->max_age_us);
+        p->max_count = r->has_max_count ? r->max_count : other_limit(r, "--max-count", pattern, p->max_count);
+        rc = esdb_policy_set(db, p, &err);
+    }
     if (rc != 0)
         return cmd_report(rc, &err);
     if (cmd_has("json"))
-        print_record(&p);
+        print_record(&l);
     else if (cmd_stdout()->terminal)
-        put_plain(cmd_stdout(), &p);
+        put_plain(cmd_stdout(), &l);
     return 0;
+}
+
+/* Takes the limits of the next pattern from both lists. */
+static struct pattern_limits take_next_pattern(struct stored_limits *s) {
+    struct pattern_limits l = {0};
+    int order = s->policy_count > 0 ? -1 : 1;
+    if (s->policy_count > 0 && s->size_count > 0)
+        order = fmt_text_compare(s->policies->pattern, s->sizes->pattern);
+    if (order <= 0) {
+        l.policy = *s->policies++;
+        s->policy_count--;
+    }
+    if (order >= 0) {
+        l.policy.pattern = s->sizes->pattern;
+        l.max_size = s->sizes++->max_size;
+        s->size_count--;
+    }
+    return l;
+}
+
+static int list_or_set(esdb *db, const struct cmd_stream_request *r, const char *pattern, struct stored_limits s) {
+    const bool with_size = s.size_count > 0; /* scripts may rely on the columns of earlier versions */
+    struct pattern_limits old = {0};
+    cmd_records_begin(with_size ? "pattern,max_age_us,max_count,max_size" : "pattern,max_age_us,max_count");
+    while (s.policy_count > 0 || s.size_count > 0) {
+        const struct pattern_limits l = take_next_pattern(&s);
+        if (!pattern && r->json)
+            print_record(&l);
+        else if (!pattern)
+            print_row(&l, with_size);
+        else if (fmt_text_is(l.policy.pattern, pattern))
+            old = l;
+    }
+    return pattern ? set(db, r, pattern, old) : 0;
 }
 
 int cmd_stream_policy(esdb *db, const struct cmd_stream_request *r, const char *pattern) {
     struct esdb_error err = {0};
-    struct esdb_policy *all;
-    const struct esdb_policy *old = NULL;
-    size_t count;
-    int rc = esdb_policies(db, &all, &count, &err);
-    if (rc < 0)
-        return cmd_report(rc, &err);
-    cmd_records_begin("pattern,max_age_us,max_count");
-    for (size_t i = 0; i < count; i++)
-        if (!pattern && r->json)
-            print_record(&all[i]);
-        else if (!pattern)
-            print_row(&all[i]);
-        else if (fmt_text_is(all[i].pattern, pattern))
-            old = &all[i];
-    int status = pattern ? set(db, r, pattern, old) : 0;
-    free(all);
+    struct esdb_policy *policies = NULL;
+    struct esdb_size_limit *sizes = NULL;
+    size_t policy_count = 0, size_count = 0;
+    int rc = esdb_policies(db, &policies, &policy_count, &err);
+    if (rc == 0)
+        rc = esdb_size_limits(db, &sizes, &size_count, &err);
+    const struct stored_limits stored = {policies, sizes, policy_count, size_count};
+    const int status = rc < 0 ? cmd_report(rc, &err) : list_or_set(db, r, pattern, stored);
+    free(sizes);
+    free(policies);
     return status;
 }

@@ -130,6 +130,19 @@ ESDB_API int esdb_policy_set(esdb *db, const struct esdb_policy *p, struct esdb_
 /* Returns all policies in byte order of their patterns. Free *out, a single allocation, with free(). */
 ESDB_API int esdb_policies(esdb *db, struct esdb_policy **out, size_t *count, struct esdb_error *err);
 
+/* A limit for the disk space of the log and its indexes: the sum of log_size, index_size and table_size of esdb_stat().
+ * While the store takes more than max_size bytes, esdb-scavenge removes the oldest events of the streams that match the
+ * pattern; esdb_plan_make() does not. 0: no limit. A size limit applies in addition to any policy, and neither replaces
+ * the other. ESDB_EUSAGE: the pattern is that of system streams other than links. */
+struct esdb_size_limit {
+    struct esdb_text pattern;
+    uint64_t max_size;
+};
+ESDB_API int esdb_size_limit_set(esdb *db, const struct esdb_size_limit *limit, struct esdb_error *err);
+
+/* Returns all size limits in byte order of their patterns. Free *out, a single allocation, with free(). */
+ESDB_API int esdb_size_limits(esdb *db, struct esdb_size_limit **out, size_t *count, struct esdb_error *err);
+
 /* Erases the events with the given id from all user streams. They become invisible at once; the next compaction removes
  * everything but their stream, version and time. "$meta:STREAM" records the time, the versions and the reason (UTF-8;
  * len 0: none). They are also removed from the store's own archives, and from the locations that are open for writing on

@@ -54,6 +54,8 @@ const struct es_option es_stream_set_options[] = {
     {0, "max-age", "AGE", "older events may be removed: 90d, 12h; 0: no limit", .flags = ES_REMOTE, .actions = "set"},
     {0, "max-count", "N", "all but the newest N events may be removed; 0: no limit", .flags = ES_REMOTE,
      .actions = "set"},
+    {0, "max-size", "SIZE", "the oldest events may be removed while the store is larger: 20G; 0: no limit",
+     .flags = ES_REMOTE | ES_SINCE_0_5, .actions = "set"},
     {0, "update", NULL, "keep the limit that is not given, instead of dropping it", .flags = ES_REMOTE,
      .rest_help = "keep the limit that is not given", .actions = "set"},
     {0},

@@ -1,0 +1,176 @@
+/* size_limit.c: a size limit is stored beside the policy of its pattern, in "$meta:$policy:PATTERN". It has an event type
+ * of its own, which earlier versions pass over when they look for the policy, and which they keep like all of that stream. */
+#include "libcore/retention/size_limit.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "format/limits.h"
+#include "format/system_streams.h"
+#include "libcore/base/number.h"
+#include "libcore/files/segment.h"
+#include "libcore/index/link_stream.h"
+#include "libcore/index/stream_names.h"
+#include "libcore/query/one_event.h"
+#include "libcore/subscription/system_events.h"
+
+#define TYPE "$size-limit"
+#define MAX_SIZE "max_size"
+
+/* ---- the records ---- */
+
+int esdb_size_limit_set(esdb *db, const struct esdb_size_limit *limit, struct esdb_error *err) {
+    const struct esdb_text pattern = limit->pattern;
+    char name[FMT_NAME_ROOM];
+    struct es_buffer data = {0};
+    if (pattern.len == 0 || pattern.len > FMT_STREAM_ID_MAX)
+        return es_fail(err, ESDB_EINVALID, "a pattern must have 1 to %u bytes", FMT_STREAM_ID_MAX);
+    if (!es_is_data_stream(pattern))
+        return es_fail(err, ESDB_EUSAGE, "%.*s: is a system stream, which cannot have a size limit", (int)pattern.len,
+                       pattern.at);
+    if (limit->max_size > INT64_MAX)
+        return es_fail(err, ESDB_EUSAGE, "a size limit must be less than 8 EiB");
+    es_put_object(&data, NULL);
+    es_put_number(&data, MAX_SIZE, limit->max_size);
+    return es_append_record(db, fmt_name_join(name, FMT_POLICY_PREFIX, pattern), FMT_TEXT(TYPE), &data,
+                            ESDB_USE_RESERVE, err);
+}
+
+/* Reads the newest limit of a pattern before a position; 0: there is none. */
+static int read_max_size(esdb *db, struct esdb_text pattern, uint64_t end_position, uint64_t *max_size,
+                         struct esdb_error *err) {
+    char name[FMT_NAME_ROOM];
+    struct esdb_query q;
+    esdb_cursor *c;
+    struct esdb_event e;
+    *max_size = 0;
+    if (pattern.len == 0 || end_position == 0)
+        return 0;
+    esdb_query_init(&q);
+    q.types = &FMT_TEXT(TYPE);
+    q.type_count = 1;
+    if (end_position != UINT64_MAX)
+        q.to_position = end_position - 1;
+    const int rc = es_newest_event(db, fmt_name_join(name, FMT_POLICY_PREFIX, pattern), &q, &c, &e, err);
+    if (rc != 0)
+        return rc == ESDB_END ? 0 : rc;
+    if (!e.binary)
+        (void)es_json_number(e.data, MAX_SIZE, max_size);
+    esdb_cursor_close(c);
+    return 0;
+}
+
+/* The patterns follow the array in one allocation. */
+int esdb_size_limits(esdb *db, struct esdb_size_limit **out, size_t *count, struct esdb_error *err) {
+    struct esdb_text *streams;
+    size_t stream_count, n = 0;
+    int rc = es_stream_names(db, FMT_TEXT(FMT_POLICY_PREFIX), &streams, &stream_count, err);
+    if (rc < 0)
+        return es_fail(err, rc, "size limits");
+    size_t room = stream_count * sizeof **out + 1;
+    for (size_t i = 0; i < stream_count; i++)
+        room += streams[i].len;
+    struct esdb_size_limit *all = malloc(room);
+    char *text = all ? (char *)(all + stream_count) : NULL;
+    rc = all ? 0 : -ENOMEM;
+    for (size_t i = 0; rc == 0 && i < stream_count; i++) {
+        struct esdb_size_limit limit = {.pattern = fmt_name_after(streams[i], FMT_POLICY_PREFIX)};
+        rc = read_max_size(db, limit.pattern, UINT64_MAX, &limit.max_size, err);
+        if (limit.max_size == 0)
+            continue;
+        limit.pattern.at = memcpy(text, limit.pattern.at, limit.pattern.len);
+        text += limit.pattern.len;
+        all[n++] = limit;
+    }
+    free(streams);
+    if (rc < 0) {
+        free(all);
+        return es_fail(err, rc, "size limits");
+    }
+    *out = all;
+    *count = n;
+    return 0;
+}
+
+bool es_size_limit_matches(const struct esdb_size_limit *limit, struct esdb_text stream) {
+    return fmt_is_system(limit->pattern) == fmt_is_system(stream) && esdb_pattern_match(limit->pattern, stream);
+}
+
+/* ---- measuring ---- */
+
+int es_size_measure(esdb *db, uint64_t *size, struct esdb_error *err) {
+    struct esdb_stat s;
+    const int rc = esdb_stat(db, &s, err);
+    if (rc == 0)
+        *size = s.log_size + s.index_size + s.table_size;
+    return rc;
+}
+
+static uint64_t allocated(const esdb *db, uint64_t name, enum es_name_kind kind) {
+    struct stat st;
+    return es_segment_stat(db, name, kind, &st) == 0 ? (uint64_t)st.st_blocks * 512 : 0;
+}
+
+uint64_t es_size_of_segment(const esdb *db, uint64_t name, uint64_t *index) {
+    *index = allocated(db, name, ES_NAME_INDEX) + allocated(db, name, ES_NAME_LIVE);
+    return allocated(db, name, ES_NAME_LOG);
+}
+
+/* Finds the disk space of the segments that have only events before the position. The store has taken at least so much
+ * ever since, because compaction can only have made them smaller. */
+static int measure_before(esdb *db, uint64_t position, uint64_t *size, struct esdb_error *err) {
+    uint64_t *names, end, index;
+    size_t count;
+    int rc = esdb_end_position(db, &end, err);
+    if (rc == 0)
+        rc = es_segment_list_some(db, &names, &count, err);
+    if (rc != 0)
+        return rc;
+    const size_t begun = position >= end ? count + 1 : es_segments_until(db, names, count, position);
+    *size = 0;
+    for (size_t i = 0; i + 1 < begun; i++) {
+        *size += es_size_of_segment(db, names[i], &index);
+        *size += index;
+    }
+    free(names);
+    return 0;
+}
+
+/* A limit counts only if the one that its pattern had at that time was exceeded too. */
+static int find_exceeded(esdb *db, const struct esdb_size_limit *limits, size_t count, uint64_t since_us,
+                         uint64_t *exceeded, struct esdb_error *err) {
+    uint64_t position, old_size = 0, old_limit;
+    int rc = esdb_position_at(db, since_us, &position, err);
+    if (rc == 0)
+        rc = measure_before(db, position, &old_size, err);
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        const uint64_t max_size = limits[i].max_size;
+        if (old_size <= max_size || (*exceeded > 0 && *exceeded <= max_size))
+            continue;
+        rc = read_max_size(db, limits[i].pattern, position, &old_limit, err);
+        if (rc == 0 && old_limit > 0 && old_limit < old_size)
+            *exceeded = max_size;
+    }
+    return rc;
+}
+
+int es_size_state(esdb *db, uint64_t since_us, struct es_size_state *out, struct esdb_error *err) {
+    struct es_size_state s = {0};
+    struct esdb_size_limit *limits;
+    size_t count;
+    int rc = esdb_size_limits(db, &limits, &count, err);
+    if (rc != 0)
+        return rc;
+    for (size_t i = 0; i < count; i++)
+        if (i == 0 || limits[i].max_size < s.max_size)
+            s.max_size = limits[i].max_size;
+    if (count > 0)
+        rc = es_size_measure(db, &s.size, err);
+    if (rc == 0 && s.size > s.max_size && since_us > 0)
+        rc = find_exceeded(db, limits, count, since_us, &s.exceeded, err);
+    free(limits);
+    if (rc == 0)
+        *out = s;
+    return rc;
+}

@@ -1,0 +1,25 @@
+/* size_limit.h: limits for the disk space of the log and its indexes. size_plan.h decides what they remove. */
+#ifndef ES_RETENTION_SIZE_LIMIT_H
+#define ES_RETENTION_SIZE_LIMIT_H
+
+#include "libcore/esdb.h"
+
+/* Patterns such as "*" do not match the streams of links. */
+bool es_size_limit_matches(const struct esdb_size_limit *limit, struct esdb_text stream);
+
+/* Finds the bytes that count towards a limit, on this machine. */
+int es_size_measure(esdb *db, uint64_t *size, struct esdb_error *err);
+
+/* Returns the disk space of a segment's log file, and sets *index to that of its indexes. */
+uint64_t es_size_of_segment(const esdb *db, uint64_t name, uint64_t *index);
+
+struct es_size_state {
+    uint64_t size;
+    uint64_t max_size; /* the smallest limit; 0: there is none */
+    uint64_t exceeded; /* the smallest limit that the store has certainly exceeded ever since that time; 0: none */
+};
+
+/* Compares the store with its limits, without scanning the log. since_us 0: `exceeded` is not wanted. */
+int es_size_state(esdb *db, uint64_t since_us, struct es_size_state *out, struct esdb_error *err);
+
+#endif
