@@ -64,6 +64,7 @@ static const struct check {
     {"parked", cmd_doctor_parked, CURRENT_LOG},
     {"links", cmd_doctor_links, CURRENT_LOG},
     {"retention", cmd_doctor_retention, CURRENT_LOG},
+    {"size", cmd_doctor_size_limits, CURRENT_LOG},
     {"backups", cmd_doctor_backups, NOTHING},
     {"proofs", cmd_doctor_proofs, CURRENT_LOG},
 };

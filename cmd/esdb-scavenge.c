@@ -31,7 +31,7 @@ static const struct cmd_tool tool = {
                 "esdb-scavenge --dry-run --keep 1 --no-require-snapshot 'orders-*'\n"
                 "# once, for a store of esdb 0.3, when no such version uses it any more\n"
                 "esdb-scavenge --upgrade\n"
-                "# for a nightly job: status 9 then means an unfinished erasure\n"
+                "# for a nightly job: status 9 then means an unfinished erasure, or too large a store\n"
                 "esdb-scavenge --allow-kept\n"
                 "# a plan to be reviewed\n"
                 "esdb-scavenge --plan --before -90d 'orders-*' > plan.json\n"
@@ -54,13 +54,14 @@ static const struct cmd_tool tool = {
                 "# a CloudEvent, which another source may have given the same id\n"
                 "esdb-scavenge --erase 17 --source https://shop.example/web",
     .notes =
-        "Without a rule, the retention policies of the streams apply, and events hidden earlier are removed.\n"
+        "Without a rule, the retention policies and size limits apply, and events hidden earlier are removed.\n"
         "In a cluster, ages and relative times count from the leader's clock.\n"
         "An event in $meta:STREAM first hides the events from readers. Then sealed segments are rewritten without\n"
         "them, while readers and writers continue. Positions and versions never change.\n"
         "Events are kept until a snapshot covers them and all subscriptions have processed them. A policy needs no\n"
-        "snapshot for a stream that never had one, such as a log. Exit 9: events were kept for either reason, or\n"
-        "erased events may remain in archives that were not examined. Exit 4: a named stream does not exist.\n"
+        "snapshot for a stream that never had one, such as a log. Exit 9: events were kept for either reason, the\n"
+        "store stays over a size limit, or erased events may remain in archives that were not examined.\n"
+        "Exit 4: a named stream does not exist.\n"
         "On a remote store, only erasing (admin/erase), the policies and --compact-only (admin/scavenge) can be used;\n"
         "the server's configuration decides on archives and compression.",
     .groups = es_scavenge_groups,

@@ -98,14 +98,15 @@ void cmd_doctor_release_texts(void);
 
 typedef void cmd_doctor_check(struct doctor *d);
 
-cmd_doctor_check cmd_doctor_log;      /* doctor_log.c */
-cmd_doctor_check cmd_doctor_space;    /* doctor_space.c */
-cmd_doctor_check cmd_doctor_owners;   /* doctor_owners.c */
-cmd_doctor_check cmd_doctor_archives; /* doctor_archives.c */
-cmd_doctor_check cmd_doctor_erasures; /* doctor_erasures.c */
-cmd_doctor_check cmd_doctor_backups;  /* doctor_backups.c */
-cmd_doctor_check cmd_doctor_proofs;   /* doctor_proofs.c */
-cmd_doctor_check cmd_doctor_cluster;  /* doctor_cluster.c */
+cmd_doctor_check cmd_doctor_log;         /* doctor_log.c */
+cmd_doctor_check cmd_doctor_space;       /* doctor_space.c */
+cmd_doctor_check cmd_doctor_owners;      /* doctor_owners.c */
+cmd_doctor_check cmd_doctor_archives;    /* doctor_archives.c */
+cmd_doctor_check cmd_doctor_erasures;    /* doctor_erasures.c */
+cmd_doctor_check cmd_doctor_backups;     /* doctor_backups.c */
+cmd_doctor_check cmd_doctor_proofs;      /* doctor_proofs.c */
+cmd_doctor_check cmd_doctor_cluster;     /* doctor_cluster.c */
+cmd_doctor_check cmd_doctor_size_limits; /* doctor_size.c */
 /* doctor_consumers.c */
 cmd_doctor_check cmd_doctor_subscriptions, cmd_doctor_parked, cmd_doctor_links, cmd_doctor_retention;
 

@@ -3,6 +3,7 @@
 #define CMD_SCAVENGE_H
 
 #include "cmd/common/cmd.h"
+#include "libcore/retention/size_plan.h"
 
 /* The parsed command line. */
 struct cmd_scavenge_request {
@@ -26,9 +27,36 @@ struct cmd_written {
     size_t count;
 };
 
+/* The compactions of a run, which are reported together. */
+struct cmd_compactions {
+    struct esdb_compaction sum;
+    int rc; /* of the last one, like err and sum.left */
+    struct esdb_error err;
+};
+
 /* Each returns an exit status, after printing any messages. */
 int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q);
 int cmd_scavenge_erase(esdb *db, const struct cmd_scavenge_request *q);
+
+/* Applies a plan, unless it is only to be shown, and prints it. Returns an exit status. *has_failed: nothing was removed. */
+int cmd_carry_out(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p, bool *has_failed);
+
+/* Sets the bytes of the cuts, if they will be printed. */
+void cmd_measure_cuts(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p);
+
+void cmd_compact(esdb *db, const struct cmd_scavenge_request *q, bool are_archives_current, struct cmd_compactions *c);
+
+/* ---- scavenge_size.c: each returns an exit status, which is 9 if the store stays over a size limit ---- */
+
+/* After a compaction: removes events until the store fits. */
+int cmd_shrink_to_size(esdb *db, const struct cmd_scavenge_request *q, struct cmd_compactions *c);
+
+/* After the compaction for a saved plan, beyond which nothing may be removed. */
+int cmd_check_applied_size(esdb *db, const struct cmd_scavenge_request *q, struct cmd_compactions *c);
+
+int cmd_show_size_obstacles(esdb *db, const struct es_size_outcome *outcome);
+
+/* ---- scavenge_output.c ---- */
 
 /* Prints the cuts. Returns 9 if some of the events that should be removed remain. */
 int cmd_show_cuts(const struct cmd_scavenge_request *q, const esdb_plan *p, const struct cmd_written *written);

@@ -16,9 +16,12 @@
 #include "libcore/retention/erase_ids.h"
 #include "libcore/retention/erase_selected.h"
 #include "libcore/retention/parked_copies.h"
+#include "libcore/retention/retention.h"
 #include "libcore/retention/unfinished_erasures.h"
 #include "libcore/retention/upgrade.h"
 #include "serve/wire/run_protocol.h"
+
+#define UNMEASURED "warning: the sizes of the events are shown as 0, because they could not be measured: %s"
 
 /* Sizes are measured if they are printed. Events that cannot be read for that do not keep retention from working. */
 static int make_measured_plan(esdb *db, const struct cmd_scavenge_request *q, esdb_plan **out, struct esdb_error *err) {
@@ -30,9 +33,18 @@ static int make_measured_plan(esdb *db, const struct cmd_scavenge_request *q, es
         return 0;
     const int rc = esdb_plan_make(db, &q->r, out, err);
     if (rc == 0 && why.code != 0)
-        cmd_message("warning: the sizes of the events are shown as 0, because they could not be measured: %s",
-                    why.text);
+        cmd_message(UNMEASURED, why.text);
     return rc;
+}
+
+void cmd_measure_cuts(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p) {
+    struct esdb_error why = {0};
+    struct esdb_cut *cuts = (struct esdb_cut *)(void *)p->cuts.at;
+    const size_t count = p->cuts.len / sizeof *cuts;
+    for (size_t i = 0; i < count; i++)
+        cuts[i].bytes = 0;
+    if ((q->r.with_bytes || !q->quiet) && es_cuts_measure(db, cuts, count, &why) < 0)
+        cmd_message(UNMEASURED, why.text);
 }
 
 static int make_plan(esdb *db, const struct cmd_scavenge_request *q, esdb_plan **out, struct esdb_error *err) {
@@ -108,29 +120,46 @@ static int report_search(esdb *db, const struct cmd_scavenge_request *q, const s
     return status;
 }
 
-static int compact(esdb *db, const struct cmd_scavenge_request *q, bool are_archives_current, struct esdb_error *err) {
-    struct esdb_compaction c;
-    int rc;
+void cmd_compact(esdb *db, const struct cmd_scavenge_request *q, bool are_archives_current, struct cmd_compactions *c) {
+    struct esdb_compaction done;
+    c->err = (struct esdb_error){0};
     if (q->has_codec)
-        rc = esdb_compress_with(db, &q->codec, &c, err);
+        c->rc = esdb_compress_with(db, &q->codec, &done, &c->err);
     else if (q->compress)
-        rc = esdb_compress(db, &c, err);
+        c->rc = esdb_compress(db, &done, &c->err);
     else if (q->decompress)
-        rc = esdb_decompress(db, &c, err);
+        c->rc = esdb_decompress(db, &done, &c->err);
     else if (are_archives_current)
-        rc = es_compact_after_erasure(db, &c, err);
+        c->rc = es_compact_after_erasure(db, &done, &c->err);
     else
-        rc = esdb_compact(db, &c, err);
-    if (rc == 0 || esdb_exit_status(rc) == ES_EXIT_INCOMPLETE || c.segments > 0)
-        cmd_show_compaction(q, &c);
-    if (c.left > 0)
-        cmd_message("%llu segments were not compacted", (unsigned long long)c.left);
-    const size_t savings = rc == 0 && !q->quiet ? es_upgrade_savings(db) : 0;
+        c->rc = esdb_compact(db, &done, &c->err);
+    c->sum.segments += done.segments;
+    c->sum.compressed += done.compressed;
+    c->sum.decompressed += done.decompressed;
+    c->sum.events += done.events;
+    c->sum.bytes_before += done.bytes_before;
+    c->sum.bytes += done.bytes;
+    c->sum.left = done.left;
+}
+
+static void show_compactions(esdb *db, const struct cmd_scavenge_request *q, const struct cmd_compactions *c) {
+    if (c->rc == 0 || esdb_exit_status(c->rc) == ES_EXIT_INCOMPLETE || c->sum.segments > 0)
+        cmd_show_compaction(q, &c->sum);
+    if (c->sum.left > 0)
+        cmd_message("%llu segments were not compacted", (unsigned long long)c->sum.left);
+    const size_t savings = c->rc == 0 && !q->quiet ? es_upgrade_savings(db) : 0;
     if (savings > 0)
         cmd_message("%zu small segments could be merged into others; once no esdb 0.3 or older uses this store, run "
                     "esdb-scavenge --upgrade on its host",
                     savings);
-    return rc;
+}
+
+static int compact(esdb *db, const struct cmd_scavenge_request *q, bool are_archives_current, struct esdb_error *err) {
+    struct cmd_compactions c = {0};
+    cmd_compact(db, q, are_archives_current, &c);
+    show_compactions(db, q, &c);
+    *err = c.err;
+    return c.rc;
 }
 
 /* Returns an exit status. *compacts: there may be something to compact. */
@@ -292,41 +321,86 @@ static int catch_up(esdb *db, const struct cmd_scavenge_request *q) {
     return ES_EXIT_UNAVAILABLE;
 }
 
-int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q) {
+int cmd_carry_out(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p, bool *has_failed) {
     struct esdb_error err = {0};
     struct cmd_written written = {0};
-    esdb_plan *p;
-    int status = q->plan || q->dry_run || q->no_compact ? 0 : catch_up(db, q);
-    if (status != 0)
-        return status;
-    int missing = cmd_link_selected() ? 0 : check_names(db, q);
-    int rc = make_plan(db, q, &p, &err);
-    if (rc < 0)
-        return cmd_report(rc, &err);
+    int rc = 0;
     es_warn_of_parked_copies(db, p);
     if (q->plan)
         rc = print_plan(p, &err);
     else if (!q->dry_run)
         rc = apply(db, q, p, &written, &err);
-    if (rc == 0)
-        status = cmd_show_cuts(q, p, &written);
+    const int status = rc == 0 ? cmd_show_cuts(q, p, &written) : cmd_report(rc, &err);
     for (size_t i = 0; i < written.count; i++)
         free(written.keys[i]);
     free(written.keys);
     free(written.where);
-    status = missing ? missing : status;
-    esdb_plan_close(p);
-    int failed = rc == 0 && q->dry_run && q->compress ? cmd_show_estimates(db, q) : 0;
-    status = failed ? failed : status;
-    const bool has_failed = rc != 0 && !err.stream_id[0]; /* if only some streams were refused, the others were cut */
-    if (rc != 0)
-        status = cmd_report(rc, &err);
-    if (has_failed || q->plan || q->dry_run || q->no_compact)
-        return status;
-    err = (struct esdb_error){0};
-    int archived = q->where ? forget_archived(db, q->where) : 0;
-    rc = compact(db, q, false, &err);
-    if (rc < 0 && !(rc == ESDB_EINCOMPLETE && archived != 0))
-        return report(db, rc, &err);
+    *has_failed = rc != 0 && !err.stream_id[0]; /* if only some streams were refused, the others were cut */
+    return status;
+}
+
+/* Kept events are the least reason for an exit status. */
+static int graver(int status, int other) {
+    return status == 0 || (status == ES_EXIT_INCOMPLETE && other != 0) ? other : status;
+}
+
+static bool will_compact(const struct cmd_scavenge_request *q) {
+    return !q->plan && !q->dry_run && !q->no_compact;
+}
+
+/* Without compaction there is nothing to measure, so the cuts for size limits are estimated, and join those of the policies. */
+static int carry_out_with_estimate(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p, bool *has_failed) {
+    struct esdb_error err = {0};
+    struct es_size_outcome outcome;
+    const int rc = es_size_plan(db, &q->r, ES_SIZE_AT_ONCE, p, &outcome, &err);
+    if (p->by_size)
+        cmd_measure_cuts(db, q, p);
+    int status = cmd_carry_out(db, q, p, has_failed);
+    status = graver(status, rc < 0 ? cmd_report(rc, &err) : cmd_show_size_obstacles(db, &outcome));
+    if (q->dry_run && q->compress && (p->by_size || outcome.obstacles.len > 0))
+        cmd_message(
+            "this counts the segments at their present size; compressing them first leaves room for more events");
+    es_buffer_release(&outcome.obstacles);
+    return status;
+}
+
+/* Compacts, and then takes the step for size limits, if there is one. `status` is that of the run so far. */
+static int reclaim(esdb *db, const struct cmd_scavenge_request *q, int status,
+                   int (*size_step)(esdb *, const struct cmd_scavenge_request *, struct cmd_compactions *)) {
+    struct cmd_compactions c = {0};
+    const int archived = q->where ? forget_archived(db, q->where) : 0;
+    cmd_compact(db, q, false, &c);
+    if (size_step)
+        status = graver(status, size_step(db, q, &c));
+    show_compactions(db, q, &c);
+    if (c.rc < 0 && !(c.rc == ESDB_EINCOMPLETE && archived != 0))
+        return report(db, c.rc, &c.err);
     return archived ? archived : status;
+}
+
+int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q) {
+    struct esdb_error err = {0};
+    esdb_plan *p;
+    bool has_failed;
+    int status = will_compact(q) ? catch_up(db, q) : 0;
+    if (status != 0)
+        return status;
+    const int missing = cmd_link_selected() ? 0 : check_names(db, q);
+    const int rc = make_plan(db, q, &p, &err);
+    if (rc < 0)
+        return cmd_report(rc, &err);
+    const bool applies_limits = p->by_policy && !q->apply, was_sized = p->by_size;
+    if (applies_limits && !will_compact(q))
+        status = carry_out_with_estimate(db, q, p, &has_failed);
+    else
+        status = cmd_carry_out(db, q, p, &has_failed);
+    esdb_plan_close(p);
+    status = graver(status, missing);
+    const int failed = !has_failed && q->dry_run && q->compress ? cmd_show_estimates(db, q) : 0;
+    status = failed ? failed : status;
+    if (has_failed || !will_compact(q))
+        return status;
+    if (applies_limits)
+        return reclaim(db, q, status, cmd_shrink_to_size);
+    return reclaim(db, q, status, was_sized ? cmd_check_applied_size : NULL);
 }

@@ -39,6 +39,10 @@ int esdb_plan_write(const esdb_plan *p, char **json, struct esdb_error *err) {
     es_put_bool(&b, "require_snapshot", !p->r.without_snapshot);
     es_put_bool(&b, "ignore_subscriptions", p->r.ignore_subscriptions);
     es_put_bool(&b, "by_policy", p->by_policy && !p->r.require_snapshot);
+    if (p->by_size)
+        es_put_bool(&b, "by_size", true);
+    if (p->by_size && p->r.require_snapshot)
+        es_put_bool(&b, "logs_need_snapshot", true);
     es_put_array(&b, "cuts");
     for (size_t i = 0; i < count; i++) {
         if (cuts[i].before == cuts[i].from)
@@ -108,6 +112,8 @@ static int take_plan(struct esdb_plan *p, struct esdb_text all, struct esdb_erro
         return es_fail(err, ESDB_EINVALID, "the plan is for another store");
     p->r.without_snapshot = !require;
     (void)take_bool(all, "by_policy", &p->by_policy);
+    (void)take_bool(all, "by_size", &p->by_size);
+    (void)take_bool(all, "logs_need_snapshot", &p->r.require_snapshot);
     int rc = 0;
     fmt_json_walk_init(&w, cuts);
     while (rc == 0 && fmt_json_element(&w, &cut))

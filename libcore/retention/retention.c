@@ -22,6 +22,7 @@
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/compact_system_streams.h"
+#include "libcore/retention/size_limit.h"
 #include "libcore/snapshot/snapshot.h"
 #include "libcore/stream/delete.h"
 
@@ -63,7 +64,9 @@ struct maker {
     struct es_holds holds;
     struct esdb_policy *policies; /* owned */
     size_t policy_count;
-    struct es_buffer for_logs; /* see es_policies */
+    struct es_buffer for_logs;      /* see es_policies */
+    struct esdb_size_limit *limits; /* owned */
+    size_t limit_count;
     bool by_policy;
     uint64_t before_position; /* events before it are older than before_us */
     uint64_t now_us;          /* by the leader's clock; 0: not needed yet */
@@ -104,10 +107,13 @@ static int by_policy(struct maker *m, const struct esdb_stream_info *s, uint64_t
     return p ? es_policy_cut(m->db, p, s, m->now_us, before, err) : 0;
 }
 
-/* Returns whether a policy may remove events of the stream if it never had a snapshot, as is usual for logs. */
+/* Returns whether a policy or a size limit may remove events of a stream that never had a snapshot, as is usual for logs. */
 static bool may_be_log(const struct maker *m, struct esdb_text stream) {
     const struct esdb_policy *p = es_policy_of(m->policies, m->policy_count, stream);
-    return p && m->for_logs.at[p - m->policies] && !m->r->require_snapshot;
+    bool is_allowed = p && m->for_logs.at[p - m->policies];
+    for (size_t i = 0; !is_allowed && i < m->limit_count; i++)
+        is_allowed = es_size_limit_matches(&m->limits[i], stream);
+    return is_allowed && !m->r->require_snapshot;
 }
 
 /* Lets a cut end before a version. If that is not after its start, it is empty. */
@@ -194,9 +200,11 @@ void es_plan_complete(struct esdb_plan *p) {
     }
 }
 
-/* Loads what decides besides the rules: policies, and what subscriptions hold. */
+/* Loads what decides besides the rules: policies, size limits, and what subscriptions hold. */
 static int load(struct maker *m, struct esdb_error *err) {
     int rc = m->by_policy ? es_policies(m->db, &m->policies, &m->policy_count, &m->for_logs, err) : 0;
+    if (rc == 0 && m->plan->by_size)
+        rc = esdb_size_limits(m->db, &m->limits, &m->limit_count, err);
     return rc == 0 && !m->r->ignore_subscriptions ? es_holds_load(m->db, &m->holds, err) : rc;
 }
 
@@ -204,10 +212,10 @@ static void release(struct maker *m) {
     es_holds_release(&m->holds);
     es_buffer_release(&m->for_logs);
     free(m->policies);
+    free(m->limits);
 }
 
-/* Patterns such as "*" do not match system streams. */
-static bool matches(const struct esdb_retention *r, struct esdb_text stream) {
+bool es_retention_names(const struct esdb_retention *r, struct esdb_text stream) {
     bool (*match)(struct esdb_text, struct esdb_text) = r->flags & ESDB_LITERAL ? fmt_text_equal : esdb_pattern_match;
     for (size_t i = 0; i < r->stream_count; i++)
         if ((!fmt_is_system(stream) || fmt_is_system(r->streams[i])) && match(r->streams[i], stream))
@@ -237,7 +245,7 @@ static int plan_all(struct maker *m, struct esdb_error *err) {
     if (rc < 0)
         return rc;
     while ((rc = esdb_stream_list_next(l, &s, err)) == 0)
-        if (matches(m->r, s.stream_id) && (rc = plan_stream(m, &s, err)) < 0)
+        if (es_retention_names(m->r, s.stream_id) && (rc = plan_stream(m, &s, err)) < 0)
             break;
     esdb_stream_list_close(l);
     return rc == ESDB_END ? 0 : rc;
@@ -246,7 +254,7 @@ static int plan_all(struct maker *m, struct esdb_error *err) {
 static int plan_named(struct maker *m, struct esdb_text stream, struct esdb_error *err) {
     struct esdb_stream_info s;
     struct esdb_error why = {0};
-    if (fmt_is_system(stream) || !matches(m->r, stream))
+    if (fmt_is_system(stream) || !es_retention_names(m->r, stream))
         return 0;
     if (m->by_policy && !es_policy_of(m->policies, m->policy_count, stream))
         return 0;
@@ -279,7 +287,7 @@ static int plan_unexpired(struct maker *m, struct esdb_error *err) {
 
 /* A rule for all streams leaves those of links alone, as a policy for "*" does. */
 static bool takes_link(const struct maker *m, struct esdb_text stream) {
-    if (!matches(m->r, stream))
+    if (!es_retention_names(m->r, stream))
         return false;
     return m->by_policy ? es_policy_of(m->policies, m->policy_count, stream) != NULL : m->r->stream_count > 0;
 }
@@ -327,7 +335,7 @@ static int plan_all_own(struct maker *m, struct esdb_error *err) {
         if (rc < 0)
             break;
         for (size_t k = 0; rc == 0 && k < count; k++)
-            if (matches(m->r, names[k]))
+            if (es_retention_names(m->r, names[k]))
                 rc = plan_own(m, &s, names[k], end, err);
         free(names);
     }
@@ -347,7 +355,7 @@ esdb_plan *es_plan_new(esdb *db) {
     return p;
 }
 
-int esdb_plan_make(esdb *db, const struct esdb_retention *r, esdb_plan **out, struct esdb_error *err) {
+static int make_plan(esdb *db, const struct esdb_retention *r, bool by_size, esdb_plan **out, struct esdb_error *err) {
     esdb_plan *p = es_plan_new(db);
     struct maker m = {.db = db, .r = r, .plan = p};
     if (!p)
@@ -355,6 +363,7 @@ int esdb_plan_make(esdb *db, const struct esdb_retention *r, esdb_plan **out, st
     p->r = *r;
     p->r.streams = NULL;
     p->r.stream_count = 0;
+    p->by_size = by_size;
     m.by_policy = p->by_policy = r->before_us == 0 && r->before_version == UINT64_MAX && r->keep == UINT64_MAX;
     int rc = r->before_us ? esdb_position_at(db, r->before_us, &m.before_position, err) : 0;
     if (rc == 0)
@@ -376,6 +385,23 @@ int esdb_plan_make(esdb *db, const struct esdb_retention *r, esdb_plan **out, st
     }
     *out = p;
     return 0;
+}
+
+int esdb_plan_make(esdb *db, const struct esdb_retention *r, esdb_plan **out, struct esdb_error *err) {
+    return make_plan(db, r, false, out, err);
+}
+
+int es_plan_make_for_size(esdb *db, const struct esdb_retention *r, const struct esdb_text *patterns, size_t count,
+                          esdb_plan **out, struct esdb_error *err) {
+    const struct esdb_retention all = {.streams = patterns,
+                                       .stream_count = count,
+                                       .before_version = UINT64_MAX,
+                                       .keep = 0,
+                                       .without_snapshot = r->without_snapshot,
+                                       .ignore_subscriptions = r->ignore_subscriptions,
+                                       .require_snapshot = r->require_snapshot};
+    assert(count > 0); /* none would mean all streams */
+    return make_plan(db, &all, true, out, err);
 }
 
 void esdb_plan_close(esdb_plan *p) {

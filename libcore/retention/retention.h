@@ -52,6 +52,7 @@ struct esdb_plan {
     struct es_buffer names;
     struct es_holds holds; /* loaded by the last esdb_plan_apply; cuts point to its names */
     bool by_policy;        /* no rule was given, so policies apply */
+    bool by_size;          /* size limits have decided on cuts, or taken part in that */
     esdb_archive *archive; /* borrowed; NULL: none */
 };
 
@@ -60,6 +61,14 @@ esdb_plan *es_plan_new(esdb *db);
 /* Copies a cut and its texts, which are usable after es_plan_complete. 0 or -ENOMEM. */
 int es_plan_add(esdb_plan *p, const struct esdb_cut *cut);
 void es_plan_complete(esdb_plan *p);
+
+/* Plans to remove all events of the streams that match the patterns of size limits, as far as the options of `r` for
+ * snapshots and subscriptions allow it. */
+int es_plan_make_for_size(esdb *db, const struct esdb_retention *r, const struct esdb_text *patterns, size_t count,
+                          esdb_plan **out, struct esdb_error *err);
+
+/* Returns whether the rules are for this stream. Patterns such as "*" do not match system streams. */
+bool es_retention_names(const struct esdb_retention *r, struct esdb_text stream);
 
 /* ---- for compaction and restoring too ---- */
 

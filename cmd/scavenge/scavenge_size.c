@@ -1,0 +1,144 @@
+/* scavenge_size.c: applies the size limits. What a removal gains is known only after compaction, so a run that compacts goes on
+ * in rounds until the store fits: measure, plan, archive, truncate, compact. Each round is an ordinary scavenge, which may be
+ * interrupted like any other. */
+#include <errno.h>
+#include <inttypes.h>
+
+#include "cmd/scavenge/scavenge.h"
+#include "libcore/append/roll.h"
+#include "libcore/base/each.h"
+#include "libcore/os/calls.h"
+#include "libcore/retention/retention.h"
+#include "libcore/retention/size_limit.h"
+
+#define ROUNDS_MAX 32 /* each gains most of what is missing, so only appends can outlast them */
+
+#define OVER_LIMIT "the store takes %" PRIu64 " bytes, more than its size limit of %" PRIu64
+
+static void show_obstacle(const struct es_size_obstacle *o, uint64_t size) {
+    if (o->cause == ES_SIZE_HELD)
+        cmd_message("%s: " OVER_LIMIT ", which cannot be reached while snapshots or subscriptions keep events",
+                    o->pattern, size, o->max_size);
+    else if (o->cause == ES_SIZE_UNNAMED)
+        cmd_message("%s: " OVER_LIMIT "; to reach it, run esdb-scavenge without naming streams", o->pattern, size,
+                    o->max_size);
+    else
+        cmd_message("%s: " OVER_LIMIT ". No events are removed for it, because about %" PRIu64
+                    " bytes would remain without them all: %" PRIu64 " of other or deleted streams, and %" PRIu64
+                    " of the store's own records and files. Raise the limit, or let it match more streams",
+                    o->pattern, size, o->max_size, o->rest, o->others, o->rest - o->others);
+}
+
+int cmd_show_size_obstacles(esdb *db, const struct es_size_outcome *outcome) {
+    struct esdb_error err = {0};
+    uint64_t size = 0;
+    const int rc = outcome->obstacles.len > 0 ? es_size_measure(db, &size, &err) : 0;
+    int status = cmd_report(rc, &err);
+    for (ES_EACH(es_size_obstacle, o, outcome->obstacles))
+        if (size > o->max_size) {
+            show_obstacle(o, size);
+            status = ES_EXIT_INCOMPLETE;
+        }
+    return status;
+}
+
+/* Returns an exit status, after a message with this reason if the store exceeds a limit. */
+static int check_size(esdb *db, const char *reason) {
+    struct esdb_error err = {0};
+    struct es_size_state state;
+    const int rc = es_size_state(db, 0, &state, &err);
+    if (rc != 0 || state.size <= state.max_size)
+        return cmd_report(rc, &err);
+    cmd_message(OVER_LIMIT "%s", state.size, state.max_size, reason);
+    return ES_EXIT_INCOMPLETE;
+}
+
+static bool is_over_limit(esdb *db) {
+    struct es_size_state state;
+    return es_size_state(db, 0, &state, NULL) != 0 || state.size > state.max_size;
+}
+
+/* Removing events helps a full disk. After other failures, what is hidden may never be reclaimed. */
+static bool may_continue(const struct cmd_compactions *c) {
+    return c->rc == 0 || c->rc == ESDB_EINCOMPLETE || es_is_full(c->rc);
+}
+
+/* On a full disk, compacting the sealed segments may make room for the next attempt. Returns an exit status. */
+static int close_active_segment(esdb *db) {
+    struct esdb_error err = {0};
+    const int rc = es_roll_now(db, &err);
+    return es_is_full(rc) ? 0 : cmd_report(rc, &err);
+}
+
+static bool removes_events(const esdb_plan *p) {
+    for (ES_EACH(esdb_cut, cut, p->cuts))
+        if (cut->before > cut->from)
+            return true;
+    return false;
+}
+
+/* Only the last round shows which events are kept, since the others would repeat it. */
+static void leave_out_holds(esdb_plan *p) {
+    for (ES_EACH(esdb_cut, cut, p->cuts)) {
+        cut->wanted = cut->before;
+        cut->held = ESDB_HELD_NOT;
+    }
+}
+
+/* Returns an exit status. Sets *outcome, and *removes if events were to be removed. */
+static int run_round(esdb *db, const struct cmd_scavenge_request *q, struct cmd_compactions *c,
+                     struct es_size_outcome *outcome, bool *removes) {
+    struct esdb_error err = {0};
+    esdb_plan *p = es_plan_new(db);
+    if (!p)
+        return cmd_report(es_fail(&err, -ENOMEM, "a plan"), &err);
+    p->r = q->r;
+    int rc = es_size_plan(db, &q->r, es_is_full(c->rc) ? ES_SIZE_ON_FULL_DISK : ES_SIZE_IN_STEPS, p, outcome, &err);
+    int status = cmd_report(rc, &err);
+    *removes = removes_events(p);
+    if (outcome->is_reachable)
+        leave_out_holds(p);
+    if (status == 0 && outcome->must_roll)
+        status = close_active_segment(db);
+    if (status == 0 && p->cuts.len > 0) {
+        bool has_failed;
+        cmd_measure_cuts(db, q, p);
+        status = cmd_carry_out(db, q, p, &has_failed);
+        *removes = *removes && !has_failed;
+    }
+    esdb_plan_close(p);
+    if (*removes || (status == 0 && outcome->is_reachable))
+        cmd_compact(db, q, false, c);
+    return status;
+}
+
+int cmd_shrink_to_size(esdb *db, const struct cmd_scavenge_request *q, struct cmd_compactions *c) {
+    unsigned idle_rounds = 0; /* they only close a segment, or reclaim what another node has truncated */
+    for (unsigned round = 0; round < ROUNDS_MAX && idle_rounds < 3 && may_continue(c); round++) {
+        struct es_size_outcome outcome = {0};
+        bool removes = false;
+        int status = run_round(db, q, c, &outcome, &removes);
+        const bool is_last = !outcome.is_reachable;
+        if (is_last && (status == 0 || status == ES_EXIT_INCOMPLETE)) {
+            const int missed = cmd_show_size_obstacles(db, &outcome);
+            status = missed ? missed : status;
+        }
+        es_buffer_release(&outcome.obstacles);
+        if (is_last || (status != 0 && status != ES_EXIT_INCOMPLETE))
+            return status;
+        idle_rounds = removes ? 0 : idle_rounds + 1;
+    }
+    if (c->rc != 0 && c->rc != ESDB_EINCOMPLETE)
+        return check_size(db, ", because the log could not be compacted");
+    return check_size(db, ", because it grows as fast as space is reclaimed; run esdb-scavenge again");
+}
+
+int cmd_check_applied_size(esdb *db, const struct cmd_scavenge_request *q, struct cmd_compactions *c) {
+    if (!may_continue(c) || !is_over_limit(db))
+        return 0;
+    const int status = close_active_segment(db); /* the plan may have counted on that */
+    if (status != 0)
+        return status;
+    cmd_compact(db, q, false, c);
+    return check_size(db, ", since the plan does not remove enough; make a new one, or run esdb-scavenge without one");
+}

@@ -1,0 +1,318 @@
+#include "libcore/retention/size_plan.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "format/text/compare.h"
+#include "libcore/base/each.h"
+#include "libcore/log/lock.h"
+#include "libcore/query/one_event.h"
+#include "libcore/retention/retention.h"
+#include "libcore/retention/size_gains.h"
+#include "libcore/retention/size_limit.h"
+
+#define MARGIN (16 << 10) /* files take whole blocks */
+#define STEP_MIN 2048u
+#define MARKS 16384u /* for the whole log */
+
+/* The work for one limit. */
+struct sizing {
+    esdb *db;
+    const struct esdb_retention *r;
+    enum es_size_mode mode;
+    esdb_plan *plan;
+    struct es_size_outcome *out;
+    uint64_t size;
+    const struct esdb_size_limit *limit;
+    int64_t need;          /* bytes to be gained */
+    esdb_plan *candidates; /* owned; all that the streams could lose */
+    struct es_size_gains gains;
+};
+
+/* ---- lists of cuts ---- */
+
+static int by_stream(const void *a, const void *b) {
+    return fmt_text_compare(((const struct esdb_cut *)a)->stream_id, ((const struct esdb_cut *)b)->stream_id);
+}
+
+static void join_cut(struct esdb_cut *into, const struct esdb_cut *other) {
+    const uint64_t from = MAX(into->from, other->from), before = MAX(into->before, other->before);
+    if (other->wanted > into->wanted)
+        *into = *other;
+    into->from = from;
+    into->before = before;
+    if (into->before == into->wanted)
+        into->held = ESDB_HELD_NOT;
+}
+
+/* Adds cuts to the plan, which keeps one for each stream. Releases the list. */
+static int join_cuts(esdb_plan *plan, struct es_buffer *list) {
+    struct esdb_plan joined = {0};
+    int rc = es_buffer_add(list, plan->cuts.at, plan->cuts.len);
+    struct esdb_cut *cuts = (struct esdb_cut *)(void *)list->at;
+    const size_t count = list->len / sizeof *cuts;
+    if (count > 0)
+        qsort(cuts, count, sizeof *cuts, by_stream);
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        if (i + 1 < count && by_stream(&cuts[i], &cuts[i + 1]) == 0)
+            join_cut(&cuts[i + 1], &cuts[i]);
+        else
+            rc = es_plan_add(&joined, &cuts[i]);
+    }
+    es_buffer_release(list);
+    es_buffer_release(rc == 0 ? &plan->cuts : &joined.cuts);
+    es_buffer_release(rc == 0 ? &plan->names : &joined.names);
+    if (rc < 0)
+        return rc;
+    plan->cuts = joined.cuts;
+    plan->names = joined.names;
+    plan->by_size = true;
+    es_plan_complete(plan);
+    return 0;
+}
+
+/* ---- what can be gained ---- */
+
+static int by_name(const void *a, const void *b) {
+    return fmt_text_compare(((const struct es_size_stream *)a)->name, ((const struct es_size_stream *)b)->name);
+}
+
+/* What the plan removes already counts as hidden. */
+static int list_streams(struct sizing *s) {
+    size_t count, planned_count;
+    const struct esdb_cut *cuts = esdb_plan_cuts(s->candidates, &count);
+    const struct esdb_cut *planned = esdb_plan_cuts(s->plan, &planned_count);
+    struct es_size_stream *all = calloc(count + planned_count + 1, sizeof *all);
+    if (!all)
+        return -ENOMEM;
+    for (size_t i = 0; i < count; i++) {
+        all[i].name = cuts[i].stream_id;
+        /* Deleted events before the first visible one go only together with it. */
+        all[i].before[ES_TIER_FREE] = cuts[i].before > cuts[i].from ? cuts[i].before : 0;
+        all[i].before[ES_TIER_HELD] = cuts[i].wanted;
+    }
+    qsort(all, count, sizeof *all, by_name);
+    size_t total = count;
+    for (size_t i = 0; i < planned_count; i++) {
+        const struct es_size_stream key = {.name = planned[i].stream_id};
+        struct es_size_stream *found = bsearch(&key, all, count, sizeof *all, by_name);
+        if (!found) {
+            found = &all[total++];
+            *found = key;
+        }
+        found->before[ES_TIER_HIDDEN] = planned[i].before > planned[i].from ? planned[i].before : 0;
+    }
+    qsort(all, total, sizeof *all, by_name);
+    s->gains.streams = all;
+    s->gains.stream_count = total;
+    return 0;
+}
+
+/* Going a little below the limit spares another rewrite of the same segment if the estimate is off, or appends continue. */
+static int64_t slack_of(const struct sizing *s) {
+    return (int64_t)MIN(s->db->settings.user.segment_size / 2, s->limit->max_size / 16);
+}
+
+/* A run for other streams has nothing to do with the limit. */
+static bool concerns_named_streams(const struct sizing *s) {
+    for (ES_EACH(esdb_cut, cut, s->candidates->cuts))
+        if (es_retention_names(s->r, cut->stream_id))
+            return true;
+    return s->r->stream_count == 0;
+}
+
+/* The scan looks for hidden events after the candidates were found, and the size was measured before both. So whatever
+ * another node truncates meanwhile counts as a gain, and no further events are removed for it. */
+static int find_gains(struct sizing *s, struct esdb_error *err) {
+    const bool reads_all = s->mode == ES_SIZE_AT_ONCE || s->plan->cuts.len > 0;
+    s->gains.step = MAX(STEP_MIN, s->size / MARKS);
+    s->gains.enough = reads_all ? INT64_MAX : s->need + 2 * slack_of(s);
+    const int rc = list_streams(s);
+    return rc == 0 ? es_size_gains_scan(s->db, &s->gains, err) : rc;
+}
+
+/* ---- choosing a position ---- */
+
+static const struct es_size_mark *marks_of(const struct sizing *s, size_t *count) {
+    *count = s->gains.marks.len / sizeof(struct es_size_mark);
+    return (const struct es_size_mark *)(const void *)s->gains.marks.at;
+}
+
+/* The marks that a choice can use. */
+struct reach {
+    const struct es_size_mark *marks;
+    size_t count;
+    enum es_size_tier tier;
+    int64_t base; /* gained wherever the streams are cut */
+};
+
+static struct reach reach_of(const struct sizing *s, enum es_size_tier tier, bool rolls) {
+    struct reach r = {.tier = tier};
+    r.marks = marks_of(s, &r.count);
+    if (!rolls)
+        r.count = s->gains.sealed_marks;
+    r.base = r.marks[r.count - 1].gain[ES_TIER_HIDDEN] + (rolls ? s->gains.spare : 0);
+    return r;
+}
+
+static int64_t gain_at(const struct reach *r, size_t i) {
+    return r->base + r->marks[i].gain[r->tier] - r->marks[i].gain[ES_TIER_HIDDEN];
+}
+
+static int64_t best_gain(const struct reach *r) {
+    int64_t best = gain_at(r, 0);
+    for (size_t i = 1; i < r->count; i++)
+        best = MAX(best, gain_at(r, i));
+    return best;
+}
+
+/* Returns the first position with that gain, which must be possible. */
+static uint64_t position_for(const struct reach *r, int64_t gain, bool takes_whole_segments) {
+    size_t i = 0;
+    while (gain_at(r, i) < gain)
+        i++;
+    while (takes_whole_segments && i + 1 < r->count && !r->marks[i].ends_segment)
+        i++;
+    assert(i < r->count);
+    return r->marks[i].position;
+}
+
+/* The error of an estimate grows with its size, so a long way is taken in steps. The slack never empties the streams. */
+static int64_t aim_of(const struct sizing *s, const struct reach *r, bool may_step) {
+    if (may_step && s->need > 2 * (int64_t)s->db->settings.user.segment_size)
+        return s->need - s->need / 4;
+    return s->need + MIN(slack_of(s), (best_gain(r) - s->need) / 2);
+}
+
+/* ---- cutting ---- */
+
+/* Lists the cuts of the named streams before a position. *is_partial: one that is not named has a cut too. */
+static int list_cuts(const struct sizing *s, uint64_t position, bool shows_holds, struct es_buffer *list,
+                     bool *is_partial, struct esdb_error *err) {
+    list->len = 0;
+    for (ES_EACH(esdb_cut, candidate, s->candidates->cuts)) {
+        struct esdb_cut cut = *candidate;
+        int64_t last;
+        const int rc = es_stream_version_before(s->db, cut.stream_id, position, &last, err);
+        if (rc < 0)
+            return rc;
+        cut.wanted = MIN((uint64_t)(last + 1), shows_holds ? cut.wanted : cut.before);
+        if (cut.wanted <= cut.from)
+            continue;
+        cut.before = MIN(cut.before, cut.wanted);
+        if (cut.before == cut.wanted)
+            cut.held = ESDB_HELD_NOT;
+        if (es_retention_names(s->r, cut.stream_id))
+            es_buffer_add(list, &cut, sizeof cut);
+        else
+            *is_partial = true;
+    }
+    return list->failed ? -ENOMEM : 0;
+}
+
+static int add_obstacle(const struct sizing *s, struct es_size_obstacle o) {
+    o.max_size = s->limit->max_size;
+    snprintf(o.pattern, sizeof o.pattern, "%.*s", (int)s->limit->pattern.len, s->limit->pattern.at);
+    return es_buffer_add(&s->out->obstacles, &o, sizeof o);
+}
+
+/* Named streams lose only their share, so that they do not pay for the others. */
+static int cut_to_limit(struct sizing *s, const struct reach *r, bool rolls, struct es_buffer *list,
+                        struct esdb_error *err) {
+    const bool is_full = s->mode == ES_SIZE_ON_FULL_DISK;
+    bool is_partial = false;
+    int rc = list_cuts(s, position_for(r, aim_of(s, r, false), is_full), false, list, &is_partial, err);
+    if (rc < 0 || is_partial)
+        return rc < 0 ? rc : add_obstacle(s, (struct es_size_obstacle){.cause = ES_SIZE_UNNAMED});
+    s->out->is_reachable = true;
+    s->out->must_roll = rolls;
+    if (s->mode == ES_SIZE_AT_ONCE)
+        return 0;
+    if (rolls && !is_full) { /* what that gains is measured before any event goes */
+        list->len = 0;
+        return 0;
+    }
+    return list_cuts(s, position_for(r, aim_of(s, r, true), is_full), false, list, &is_partial, err);
+}
+
+static int choose_cuts(struct sizing *s, struct es_buffer *list, struct esdb_error *err) {
+    const struct reach sealed = reach_of(s, ES_TIER_FREE, false), whole = reach_of(s, ES_TIER_FREE, true);
+    const struct reach all = reach_of(s, ES_TIER_HELD, true);
+    bool is_partial = false;
+    if (best_gain(&sealed) >= s->need)
+        return cut_to_limit(s, &sealed, false, list, err);
+    if (best_gain(&whole) >= s->need)
+        return cut_to_limit(s, &whole, true, list, err);
+    if (best_gain(&all) < s->need) {
+        const uint64_t rest = s->size - MIN(s->size, (uint64_t)MAX(best_gain(&all), 0));
+        return add_obstacle(
+            s, (struct es_size_obstacle){.cause = ES_SIZE_REST, .rest = rest, .others = MIN(rest, s->gains.others)});
+    }
+    const int rc = list_cuts(s, position_for(&all, s->need, false), true, list, &is_partial, err);
+    return rc < 0 ? rc : add_obstacle(s, (struct es_size_obstacle){.cause = ES_SIZE_HELD});
+}
+
+/* `patterns`: of this limit, and of those that are not larger. */
+static int plan_limit(struct sizing s, const struct esdb_text *patterns, size_t count, struct esdb_error *err) {
+    struct es_buffer list = {0};
+    s.need = (int64_t)(s.size - s.limit->max_size) + MARGIN;
+    int rc = es_plan_make_for_size(s.db, s.r, patterns, count, &s.candidates, err);
+    if (rc == 0 && concerns_named_streams(&s)) {
+        rc = find_gains(&s, err);
+        if (rc == 0)
+            rc = choose_cuts(&s, &list, err);
+    }
+    if (rc == 0 && (list.len > 0 || s.out->is_reachable))
+        rc = join_cuts(s.plan, &list);
+    es_buffer_release(&list);
+    es_buffer_release(&s.gains.marks);
+    free(s.gains.streams);
+    esdb_plan_close(s.candidates);
+    return rc;
+}
+
+/* ---- all limits ---- */
+
+static int by_size(const void *a, const void *b) {
+    const struct esdb_size_limit *x = a, *y = b;
+    if (x->max_size != y->max_size)
+        return x->max_size < y->max_size ? -1 : 1;
+    return fmt_text_compare(x->pattern, y->pattern);
+}
+
+static int plan_limits(struct sizing *s, struct esdb_size_limit *limits, size_t count, struct esdb_error *err) {
+    struct esdb_text *patterns = calloc(count, sizeof *patterns);
+    int rc = patterns ? es_size_measure(s->db, &s->size, err) : -ENOMEM;
+    qsort(limits, count, sizeof *limits, by_size);
+    for (size_t i = 0; rc == 0 && i < count && limits[i].max_size < s->size && !s->out->is_reachable; i++) {
+        patterns[i] = limits[i].pattern;
+        s->limit = &limits[i];
+        if (i + 1 == count || limits[i + 1].max_size > limits[i].max_size)
+            rc = plan_limit(*s, patterns, i + 1, err);
+    }
+    free(patterns);
+    return rc;
+}
+
+int es_size_plan(esdb *db, const struct esdb_retention *r, enum es_size_mode mode, esdb_plan *plan,
+                 struct es_size_outcome *out, struct esdb_error *err) {
+    struct sizing s = {.db = db, .r = r, .mode = mode, .plan = plan, .out = out};
+    struct esdb_size_limit *limits;
+    size_t count;
+    *out = (struct es_size_outcome){0};
+    int rc = esdb_size_limits(db, &limits, &count, err);
+    if (rc != 0)
+        return rc;
+    /* If another compaction shrank the files after they were measured, more events would be removed for the same bytes. */
+    const bool locks = count > 0 && db->flags & ESDB_APPEND;
+    rc = locks ? es_lock_compaction(db, err) : 0;
+    if (rc == 0 && count > 0) {
+        rc = plan_limits(&s, limits, count, err);
+        if (locks)
+            es_unlock_compaction(db);
+    }
+    free(limits);
+    return rc < 0 ? es_fail(err, rc, "%s: applying its size limits", db->path) : 0;
+}
