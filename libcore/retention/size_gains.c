@@ -22,7 +22,10 @@
 #define INDEX_ENTRY_SIZE 32 /* of an event in a sealed index */
 #define TRUNCATION_SIZE 640 /* the record, with its index entries and the stream's last event */
 #define REMOVED_ID_SIZE 320 /* a record of append/removed_ids.h, with its index entries */
-#define NEW_SEGMENT_SIZE (ES_ALLOCATE_MIN + (32 << 10)) /* with its live index */
+#define NEW_SEGMENT_SIZE (ES_ALLOCATE_MIN + (48 << 10)) /* with its live index, and the base of the closed one's */
+
+#define INDEX_BASE_SIZE (16u << 10) /* of any sealed index, whose sections take whole blocks */
+#define MERGED_SHARE 5u             /* segments of at most 1/MERGED_SHARE of the full size will be merged */
 
 #define HOLE_FRAME_SIZE (FMT_FRAME_HEADER_SIZE + FMT_HOLE_SIZE)
 
@@ -169,6 +172,7 @@ static int tally_frames(struct scan *s, uint64_t name, struct es_segment_file *f
 /* Bytes on disk for one of the content, and for the index entries of one event. */
 struct rates {
     double going, staying, index;
+    uint64_t index_base; /* does not depend on the events */
 };
 
 static int compress_sample(struct es_block_encoder *encoder, const struct sample *sample, double *ratio) {
@@ -196,7 +200,13 @@ static int rate_compressed(const struct segment_tally *t, const struct es_segmen
     return 0;
 }
 
-static int add_marks(struct scan *s, const struct rates *r) {
+/* What an index takes regardless of its events is gained only if the segment becomes small enough to share one. */
+static int64_t gain_by_merging(const struct scan *s, const struct loss *l, uint64_t content, const struct rates *r) {
+    const double share = (double)((int64_t)content - l->content) / (double)s->db->settings.user.segment_size;
+    return l->events > 0 && share * MERGED_SHARE <= 1 ? (int64_t)((double)r->index_base * (1 - share)) : 0;
+}
+
+static int add_marks(struct scan *s, uint64_t content, const struct rates *r) {
     const struct es_size_mark start = s->last;
     for (ES_EACH(segment_mark, m, s->t.marks)) {
         s->last = (struct es_size_mark){.position = m->position, .ends_segment = m->position == s->t.now.position};
@@ -204,6 +214,8 @@ static int add_marks(struct scan *s, const struct rates *r) {
             const struct loss *l = &m->loss[i];
             const double space = (double)l->content * r->going + (double)l->events * r->index;
             s->last.gain[i] = start.gain[i] + (int64_t)space - l->left_behind;
+            if (s->last.ends_segment)
+                s->last.gain[i] += gain_by_merging(s, l, content, r);
         }
         es_buffer_add(&s->g->marks, &s->last, sizeof s->last);
     }
@@ -216,18 +228,19 @@ static int account_for_segment(struct scan *s, uint64_t name, const struct es_se
     uint64_t index;
     const uint64_t log = es_size_of_segment(s->db, name, &index);
     const bool is_active = name == s->visible.segment;
+    r.index_base = is_active ? 0 : MIN(index, INDEX_BASE_SIZE);
     if (is_active)
         s->g->spare =
             (int64_t)(log + index) - (int64_t)(file->size + s->t.events * INDEX_ENTRY_SIZE + NEW_SEGMENT_SIZE);
     else if (s->t.events > 0)
-        r.index = (double)index / (double)s->t.events;
+        r.index = (double)(index - r.index_base) / (double)s->t.events;
     int rc = s->t.is_compressed ? rate_compressed(&s->t, file, &r) : 0;
     if (!is_active && log < file->map_len / 2) { /* the file system compresses */
         r.going *= (double)log / (double)file->map_len;
         r.staying *= (double)log / (double)file->map_len;
     }
     if (rc == 0)
-        rc = add_marks(s, &r);
+        rc = add_marks(s, file->size, &r);
     if (!is_active)
         s->g->sealed_marks = s->g->marks.len / sizeof s->last;
     return rc;

@@ -69,12 +69,34 @@ class Scavenge(Disturbance):
 
     def strike(self, read, unread, consumers):
         before = self.world.selected()
-        self.world.run('esdb-scavenge', '-q', '--keep', str(self.world.rng.randint(0, 1)), '--no-require-snapshot',
-                       '--ignore-subscriptions', *self.options, '--', self.world.victim)
+        self.scavenge()
         self.world.compact()
         self.world.was_scavenged = True
         self.passed_over = set(before) - set(self.world.selected())
         self.removed = [i for i in before if i in self.passed_over]
+
+    def scavenge(self):
+        self.world.run('esdb-scavenge', '-q', '--keep', str(self.world.rng.randint(0, 1)), '--no-require-snapshot',
+                       '--ignore-subscriptions', *self.options, '--', self.world.victim)
+
+
+class ScavengeBySize(Scavenge):
+    """A burst in another stream with the same size limit pushes the older events out."""
+    name = 'scavenge by size'
+
+    def scavenge(self):
+        world = self.world
+        burst = f'burst-{world.count}'
+        stat = json.loads(world.run('esdb-stat', '--json').stdout)
+        limit = stat['log_size'] + stat['index_size'] + stat['table_size'] + (256 << 10)
+        world.run('esdb-append', '-q', '--batch', '4', burst, text=(json.dumps({'event_type': 'A', 'data': ' ' * 8000}) + '\n') * 100)
+        for stream in world.victim, burst:
+            world.run('esdb-stream', 'set', '--max-size', str(limit), '--', stream)
+        world.run('esdb-scavenge', '-q', '--no-require-snapshot', '--ignore-subscriptions')
+        if world.read('--', world.victim):
+            raise Broken('the size limit has not removed the oldest events')
+        for stream in world.victim, burst:
+            world.run('esdb-stream', 'set', '--max-size', '0', '--', stream)
 
 
 class Merge(Disturbance):
@@ -600,7 +622,7 @@ class RevokedToken(Disturbance):
         return True
 
 
-ALL = [Disturbance, Scavenge, Erase, EraseByAddress, EraseArchived, EraseArchivedElsewhere, EraseCopied, EraseInBacklog,
+ALL = [Disturbance, Scavenge, ScavengeBySize, Erase, EraseByAddress, EraseArchived, EraseArchivedElsewhere, EraseCopied, EraseInBacklog,
        ScavengeCopies, ScavengeInBacklog, LateRepeat, HardDelete, Undelete, Restore, RestoreInsideFrame, ClockBehind,
        EraseAndTell, HardDeleteAndTell, EraseWithProofs, Merge, ScavengeAndMerge, RepairFromBackup,
        OlderCopy, OlderCopyScavenged, OtherStore, Rejoin, Heal, HealFromCompacted, SchemaChange, FailingFilter, LinkRedefined,

@@ -7,10 +7,10 @@ from collections.abc import Iterator
 
 from backups import Backup, Copy, PutBack, Restore, Salvage, Send
 from model import COPIES, STREAMS
-from steps import Append, Erase, Inspect, MislayArchive, Mount, RepeatErasures, RunLink, Scavenge, Step, Tail, Unmount
+from steps import Append, Erase, Inspect, MislayArchive, Mount, RepeatErasures, RunLink, Scavenge, Shrink, Step, Tail, Unmount
 
 WEIGHTS = {'append': 16, 'scavenge': 8, 'nights': 3, 'erase': 4, 'link': 3, 'backup': 5, 'send': 3, 'copy': 2, 'put back': 1.5, 'tail': 4,
-           'restore': 3, 'salvage': 0.4, 'away': 0.7, 'mislay': 2, 'inspect': 1.5, 'roll back': 0.7, 'erase again': 0.7}
+           'restore': 3, 'salvage': 0.4, 'away': 0.7, 'mislay': 2, 'inspect': 1.5, 'roll back': 0.7, 'erase again': 0.7, 'shrink': 2}
 
 
 class Chooser:
@@ -61,6 +61,12 @@ class Chooser:
                 yield self.append(padding=0)
             yield self.scavenge(stream, archive if self.random.random() < 0.85 else None)
 
+    def shrink(self) -> Iterator[Step]:
+        stream = self.random.choice(STREAMS)
+        for _ in range(self.random.randint(0, 3)):
+            yield self.append(stream, 33000)
+        yield Shrink(self.next(), stream, self.random.choice((50, 75, 90)), self.random.choice(self.archives) != '')
+
     def away(self) -> Iterator[Step]:
         yield Unmount(self.next())
         for _ in range(self.random.randint(1, 3)):
@@ -91,6 +97,7 @@ class Chooser:
         match self.random.choices(list(self.weights), list(self.weights.values()))[0]:
             case 'append': yield self.append()
             case 'scavenge': yield self.scavenge()
+            case 'shrink': yield from self.shrink()
             case 'nights': yield from self.nights(10)
             case 'erase': yield self.erase()
             case 'link': yield RunLink(self.next())

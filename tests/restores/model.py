@@ -57,6 +57,7 @@ class History:
     places: list[str] = dataclasses.field(default_factory=list)  # outside the store
     shared_places: set[str] = dataclasses.field(default_factory=set)  # may hold archives of an abandoned history
     link_runs: list[Span] = dataclasses.field(default_factory=list)
+    size_limits: dict[int, tuple[str, int]] = dataclasses.field(default_factory=dict)  # stream and size, by the position of the record
     link_may_be_stuck: bool = False
     incarnation: int = 0  # the step that restored the store
 
@@ -99,6 +100,7 @@ class History:
         past.erased = {name: span for name, span in self.erased.items() if name in names}
         past.unfinished = {name: span for name, span in self.unfinished.items() if name in names}
         past.link_runs = [span for span in self.link_runs if span.start < end]
+        past.size_limits = {position: limit for position, limit in self.size_limits.items() if position < end}
         past.shared_places |= {place for e, place in self.archived.items() if place != OWN and self.removed[e].end > end}
         past.link_may_be_stuck |= past.link_runs != self.link_runs
         return past

@@ -54,7 +54,9 @@ class Append(Step):
 
 
 def run_scavenge(world: World, *options: str) -> Result:
-    return world.run('esdb-scavenge', '-q', *options)
+    """Only the step that expects their removals applies size limits."""
+    applies_limits = world.store.size_limits and all(option.startswith('--archive') for option in options)
+    return world.run('esdb-scavenge', '-q', *options, *['--compact-only'] * bool(applies_limits))
 
 
 def place_option(place: str) -> list[str]:
@@ -116,6 +118,49 @@ class Scavenge(Step):
             check_status_tells_of_erasures(world, result)
 
 
+def size_of_store(world: World) -> int:
+    stat = json.loads(world.ask('esdb-stat', '--json').out)
+    return int(stat['log_size'] + stat['index_size'] + stat['table_size'])
+
+
+def check_size_limits(world: World) -> None:
+    shown = {line['pattern']: line['max_size'] for line in map(json.loads, world.ask('esdb-stream', 'set').out.splitlines())}
+    if shown != dict(world.store.size_limits.values()):
+        raise world.diverged('the size limits are not those of this history', shown)
+
+
+@dataclasses.dataclass(frozen=True)
+class Shrink(Step):
+    """Sets a size limit, and applies all of them. The model cannot know how many events go, but it knows which may."""
+
+    stream: str
+    percent: int  # of the store's present size
+    archives: bool
+
+    def apply(self, world: World) -> None:
+        store = world.store
+        if store.unfinished or store.shared_places or world.is_away:
+            return
+        check_size_limits(world)
+        limit = size_of_store(world) * self.percent // 100
+        world.require(world.run('esdb-stream', 'set', '--max-size', str(limit), self.stream), 'setting a size limit', 0)
+        store.size_limits[store.end] = (self.stream, limit)
+        limits = dict(store.size_limits.values())
+        result = world.run('esdb-scavenge', '-q', '--ignore-subscriptions', *['--archive'] * self.archives)
+        world.require(result, 'a scavenge for a size limit', 0, 9)
+        if result.status == 0 and size_of_store(world) > min(limits.values()):
+            world.complain('a scavenge exits with status 0 although the store exceeds a size limit', result)
+        log = read_log(world)
+        span = world.note_end(log.end)
+        for stream in limits:
+            events = store.visible(stream)
+            old = events[:max(0, len(events) - sum(e.stream == stream for e in log.events))]
+            store.removed.update(dict.fromkeys(old, span))
+            store.archived.update(dict.fromkeys(old if self.archives else (), OWN))
+            world.counts['events removed for size limits'] += len(old)
+        compare(world, 'after a scavenge for a size limit, the log', log.events, set(store.visible()))
+
+
 @dataclasses.dataclass(frozen=True)
 class Inspect(Step):
     """The checks that take too long to follow every step."""
@@ -123,6 +168,7 @@ class Inspect(Step):
     def apply(self, world: World) -> None:
         check_archives(world, 'daily use')
         check_verifies(world, 'daily use')
+        check_size_limits(world)
         count_merges_and_summaries(world)
 
 

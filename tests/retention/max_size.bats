@@ -1,0 +1,294 @@
+#!/usr/bin/env bats
+# esdb-stream set --max-size: a scavenge removes the oldest events of the matching streams until the store fits.
+load ../lib/load
+load ../lib/http
+
+setup() {
+    esdb_setup
+    new_store store --segment-size 64K --durability none
+}
+
+# log KIB STREAM...: appends about that much, in events of 1 KiB that go to the streams in turn.
+log() {
+    awk -v n="$1" -v names="${*:2}" 'BEGIN {
+        count = split(names, name)
+        for (i = 0; i < n; i++)
+            printf "{\"stream_id\":\"%s\",\"event_type\":\"T\",\"data\":\"%880d\"}\n", name[i % count + 1], i
+    }' | esdb-append -q --batch 10
+}
+
+size() {
+    esdb-stat --json | jq '.log_size + .index_size + .table_size'
+}
+
+count() {
+    esdb-read --count "$@"
+}
+
+# fits KIB: the store is within the limit, and not much more than a segment with its index below it.
+fits() {
+    assert [ "$(size)" -le $(($1 * 1024)) ]
+    assert [ "$(size)" -ge $((($1 - 128) * 1024)) ]
+}
+
+@test "a limit is shown with the policy, and neither replaces the other" {
+    esdb-stream set --max-count 5 b
+    esdb-stream set --max-size 1M b
+    esdb-stream set --max-size 20G --max-age 1s c
+    esdb-stream set --max-size 3K a
+    esdb-stream set --max-count 6 b
+    run -0 esdb-stream set
+    assert_output '{"pattern":"a","max_size":3072}
+{"pattern":"b","max_count":6,"max_size":1048576}
+{"pattern":"c","max_age_us":1000000,"max_size":21474836480}'
+    run -0 esdb-stream set --output csv
+    assert_line --index 0 --partial pattern,max_age_us,max_count,max_size
+    for pattern in a b c; do esdb-stream set --max-size 0 "$pattern"; done
+    run -0 esdb-stream set
+    assert_output $'{"pattern":"b","max_count":6}\n{"pattern":"c","max_age_us":1000000}'
+}
+
+@test "a refused limit changes nothing" {
+    run -2 esdb-stream set --max-size big a
+    run -2 esdb-stream set --max-size 1M
+    # shellcheck disable=SC2016 # a system stream
+    run -2 esdb-stream set --max-size 1M --max-count 1 '$snapshot:*'
+    assert_output --partial 'cannot have a size limit'
+    assert_equal "$(esdb-stream set)" ''
+}
+
+@test "the oldest events of the matching streams go, and no others" {
+    log 400 logs-old orders
+    log 2000 logs-a logs-b
+    esdb-stream set --max-size 1M 'logs-*'
+    run -0 esdb-scavenge -q
+    assert_output ''
+    fits 1024
+    assert_equal "$(count orders) $(count logs-old)" '200 0'
+    assert [ $((($(count logs-a) - $(count logs-b)) ** 2)) -le 1 ]
+    assert_equal "$(esdb-read logs-a -r -n 1 --jq .version)" 999
+    kept=$(count --all)
+    esdb-scavenge -q
+    assert_equal "$(count --all)" "$kept"
+    esdb-verify -q
+}
+
+@test "a broader policy still applies, also in the last release, which keeps the limit" {
+    old=$("$REPO/tests/compat/released" 0.4.0 esdb-scavenge esdb-backup)
+    log 200 logs-a
+    esdb-stream set --max-count 50 '*'
+    esdb-stream set --max-size 1G 'logs-*'
+    "$old/esdb-scavenge" -q
+    assert_equal "$(count logs-a)" 50
+    log 200 logs-a
+    esdb-scavenge -q
+    assert_equal "$(count logs-a)" 50
+    esdb-stream set --max-size 1K '*'
+    log 200 logs-a
+    "$old/esdb-scavenge" -q
+    assert_equal "$(count logs-a)" 50
+    "$old/esdb-backup" -q backup
+    "$old/esdb-backup" restore -q backup restored
+    assert_equal "$(esdb-stream set -S restored | jq .max_size | xargs)" '1024 1073741824'
+}
+
+@test "nothing goes if other streams are too large, even with --allow-kept" {
+    log 1500 logs-a orders orders
+    esdb-stream set --max-size 800K 'logs-*'
+    for option in -q --allow-kept --dry-run --no-compact; do
+        run -9 esdb-scavenge "$option"
+        assert_output --regexp 'logs-\*: the store takes .* 1[0-9]{6} of other or deleted streams'
+        assert_equal "$(count logs-a)" 500
+    done
+}
+
+@test "a subscription keeps events, and another stream is not emptied in vain" {
+    esdb-sub create reader logs-held --from start
+    log 2000 logs-held logs-held logs-held logs-free
+    esdb-stream set --max-size 1M 'logs-*'
+    for _ in 1 2; do
+        run -9 esdb-scavenge
+        assert_output --partial 'logs-held: keeps events that the subscription reader'
+        assert_output --partial 'more than its size limit of 1048576'
+        assert_equal "$(count logs-held)" 1500
+        assert [ "$(count logs-free)" -gt 100 ]
+        assert [ "$(count logs-free)" -lt 300 ]
+    done
+    esdb-scavenge -q --ignore-subscriptions
+    fits 1024
+}
+
+@test "other matching streams make up for held events if that is enough" {
+    esdb-sub create reader logs-held --from start
+    log 300 logs-held
+    log 1700 logs-free
+    esdb-stream set --max-size 1M 'logs-*'
+    run -0 esdb-scavenge -q
+    assert_output ''
+    fits 1024
+    assert_equal "$(count logs-held)" 300
+}
+
+@test "indexes that would stay are not taken for a gain" {
+    log 2000 orders logs-a logs-a logs-a
+    esdb-stream set --max-size 900K 'logs-*'
+    run -9 esdb-scavenge -q
+    assert_equal "$(count logs-a)" 1500
+}
+
+@test "a stream that has a snapshot keeps the events after it" {
+    log 100 logs-a
+    esdb-snapshot save logs-a --version 99 <<<'{}'
+    log 1500 logs-a
+    esdb-stream set --max-size 1M 'logs-*'
+    run -9 esdb-scavenge -q
+    assert_output --partial 'no snapshot covers'
+    assert_equal "$(count logs-a)" 1500
+    esdb-scavenge -q --no-require-snapshot
+    fits 1024
+}
+
+@test "what is hidden, expired or compressible is reclaimed before any event goes" {
+    log 500 logs-a
+    log 2000 hidden expired
+    esdb-stream truncate --before 1000 hidden
+    esdb-stream set --max-count 1 expired
+    esdb-stream set --max-size 1M 'logs-*'
+    assert_equal "$(esdb-scavenge --dry-run | jq -r .stream_id)" expired
+    esdb-scavenge -q
+    assert_equal "$(count logs-a)" 500
+    log 700 logs-a
+    assert [ "$(size)" -gt 1048576 ]
+    esdb-scavenge -q --compress
+    assert_equal "$(count logs-a)" 1200
+}
+
+@test "compressed logs are not removed in vain for events that do not compress" {
+    noise 900000 | base64 -w 1000 | awk '{
+        printf "{\"stream_id\":\"blobs\",\"event_type\":\"T\",\"data\":\"%s\"}\n", $0
+        printf "{\"stream_id\":\"logs-a\",\"event_type\":\"T\",\"data\":\"%3000d\"}\n", NR
+    }' | esdb-append -q --batch 10
+    esdb-stream set --max-size 1M 'logs-*'
+    run -9 esdb-scavenge -q --compress
+    assert_equal "$(count logs-a)" 1200
+}
+
+@test "archives get the events and do not count" {
+    log 2000 logs-a
+    esdb-stream set --max-size 512K 'logs-*'
+    esdb-scavenge -q --archive
+    fits 512
+    assert_equal "$(count logs-a --with-archive)" 2000
+}
+
+@test "a dry run, a plan and --no-compact agree, and reach the limit" {
+    log 2000 logs-a logs-b
+    esdb-stream set --max-size 1M 'logs-*'
+    esdb-stream set --max-count 900 logs-a
+    cuts=$(esdb-scavenge --dry-run | jq -c '[.stream_id, .count]')
+    esdb-scavenge --plan >plan.json
+    assert_equal "$(jq -c '.cuts[] | [.stream_id, .count]' plan.json)" "$cuts"
+    assert_equal "$(count --all)" 2000
+    cp -a store copy
+    esdb-scavenge -q --apply plan.json
+    fits 1024
+    kept=$(count --all)
+    export ESDB_STORE=copy
+    esdb-scavenge -q --no-compact
+    esdb-scavenge -q --no-compact
+    assert [ "$(count --all)" -gt $((kept - 40)) ]
+    esdb-scavenge -q --compact-only
+    fits 1024
+}
+
+@test "a plan that has become too small removes no more, and says so" {
+    log 2000 logs-a
+    esdb-stream set --max-size 1M 'logs-*'
+    esdb-scavenge --plan >plan.json
+    log 500 logs-a
+    run -9 esdb-scavenge -q --apply plan.json
+    assert_output --partial 'the plan does not remove enough'
+    assert_equal "$(count logs-a)" $((2500 - $(jq '.cuts[0].count' plan.json)))
+}
+
+@test "rules, --compact-only and runs for other streams apply no limit; a named stream loses only its share" {
+    log 2000 logs-a logs-b
+    log 1 orders
+    esdb-stream set --max-size 1M 'logs-*'
+    esdb-scavenge -q --compact-only
+    esdb-scavenge -q --keep 1000 --all
+    esdb-scavenge -q orders
+    assert_equal "$(count --all)" 2001
+    run -9 esdb-scavenge -q logs-a
+    assert_output --partial 'without naming streams'
+    assert_equal "$(count logs-b)" 1000
+    assert [ "$(count logs-a)" -gt 250 ]
+    assert [ "$(count logs-a)" -lt 500 ]
+    esdb-scavenge -q 'logs-*'
+    fits 1024
+}
+
+@test "equal limits act together, and a smaller one acts first" {
+    log 2000 a b
+    esdb-stream set --max-size 800K a
+    esdb-stream set --max-size 800K b
+    esdb-scavenge -q
+    fits 800
+    assert [ $((($(count a) - $(count b)) ** 2)) -le 1 ]
+    kept=$(count b)
+    esdb-stream set --max-size 700K a
+    log 500 a
+    esdb-scavenge -q
+    fits 700
+    assert_equal "$(count b)" "$kept"
+}
+
+@test "a larger limit is kept although a smaller one cannot be reached" {
+    log 2000 a b b b
+    esdb-stream set --max-size 200K a
+    esdb-stream set --max-size 1M b
+    run -9 esdb-scavenge -q
+    assert_output --regexp '^esdb-scavenge: a: .* limit of 204800'
+    fits 1024
+    assert [ "$(count a)" -gt 150 ]
+}
+
+@test "a limit below the size of the active segment is reached; one below that of an empty store is refused" {
+    new_store large --durability none
+    log 3000 logs-a
+    esdb-stream set --max-size 20K 'logs-*'
+    run -9 esdb-scavenge -q
+    assert_equal "$(count logs-a)" 3000
+    for limit in 3600 3000 1024; do
+        esdb-stream set --max-size "${limit}K" 'logs-*'
+        esdb-scavenge -q
+        assert [ "$(size)" -le $((limit * 1024)) ]
+        assert [ "$(count logs-a)" -gt $((limit * 2 / 3)) ]
+    done
+}
+
+@test "it works by address, for those who may delete the streams" {
+    log 2000 logs-a
+    esdb-token keygen admin.key | xargs esdb-token trust
+    esdb-token issue --key admin.key --allow admin/scavenge='*' --allow stream/delete='logs-*' >token
+    start_server
+    ESDB_TOKEN_FILE=token run -7 esdb-stream set -S "$URL" --max-size 1M '*'
+    ESDB_TOKEN_FILE=token esdb-stream set -S "$URL" --max-size 1M 'logs-*'
+    ESDB_TOKEN_FILE=token esdb-scavenge -q -S "$URL"
+    fits 1024
+}
+
+@test "the doctor warns only of a store that has stayed over its limit" {
+    cp "$BUILD_DIR/faults/clockshim.so" shim.so # LD_PRELOAD cannot name a path with a space
+    state_in_days() {
+        echo $(($1 * 86400)) >clock
+        ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0 LD_PRELOAD=$PWD/shim.so CLOCK_OFFSET_FILE=$PWD/clock \
+            esdb-doctor --json | jq -r 'select(.check == "size") | .state'
+    }
+    log 2000 logs-a
+    esdb-stream set --max-size 1M 'logs-*'
+    assert_equal "$(state_in_days 1)" ok
+    assert_equal "$(state_in_days 3)" warning
+    esdb-scavenge -q
+    assert_equal "$(state_in_days 3)" ok
+}
