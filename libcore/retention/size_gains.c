@@ -24,7 +24,7 @@
 #define REMOVED_ID_SIZE 320 /* a record of append/removed_ids.h, with its index entries */
 #define NEW_SEGMENT_SIZE (ES_ALLOCATE_MIN + (48 << 10)) /* with its live index, and the base of the closed one's */
 
-#define INDEX_BASE_SIZE (16u << 10) /* of any sealed index, whose sections take whole blocks */
+#define INDEX_BASE_SIZE (20u << 10) /* of any sealed index, whose sections take whole blocks */
 #define MERGED_SHARE 5u             /* segments of at most 1/MERGED_SHARE of the full size will be merged */
 
 #define HOLE_FRAME_SIZE (FMT_FRAME_HEADER_SIZE + FMT_HOLE_SIZE)

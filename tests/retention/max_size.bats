@@ -279,16 +279,25 @@ fits() {
 }
 
 @test "the doctor warns only of a store that has stayed over its limit" {
-    cp "$BUILD_DIR/faults/clockshim.so" shim.so # LD_PRELOAD cannot name a path with a space
-    state_in_days() {
-        echo $(($1 * 86400)) >clock
-        ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0 LD_PRELOAD=$PWD/shim.so CLOCK_OFFSET_FILE=$PWD/clock \
-            esdb-doctor --json | jq -r 'select(.check == "size") | .state'
+    state() {
+        esdb-doctor --json | jq -r 'select(.check == "size") | .state'
+    }
+    # days_ago N: appends the events with that time.
+    days_ago() {
+        jq -c --argjson t "$(date +%s)" --argjson n "$1" '.epoch_us = ($t - $n * 86400) * 1000000' |
+            esdb-append -q --preserve --system --batch 10
     }
     log 2000 logs-a
+    assert_equal "$(state)" ''
     esdb-stream set --max-size 1M 'logs-*'
-    assert_equal "$(state_in_days 1)" ok
-    assert_equal "$(state_in_days 3)" warning
+    esdb-read --all --system --jq '{stream_id, event_type, data}' >events
+    for case in 1:ok 3:warning; do
+        new_store "old-${case%:*}" --segment-size 64K --durability none
+        days_ago "${case%:*}" <events
+        assert_equal "$(state)" "${case#*:}"
+    done
     esdb-scavenge -q
-    assert_equal "$(state_in_days 3)" ok
+    assert_equal "$(state)" ok
+    log 2000 logs-a
+    assert_equal "$(state)" ok
 }

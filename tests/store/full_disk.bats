@@ -181,9 +181,9 @@ noisy() {
 @test "a size limit frees a full disk" {
     small_disk 4M
     new_store disk/store --segment-size 256K
+    esdb-stream set --max-size 2M 'logs-*'
     run ! noisy 4000000 logs-a
     use_up_space
-    esdb-stream set --max-size 2M 'logs-*'
     esdb-scavenge -q
     esdb-stat --json | jq_true '.log_size + .index_size + .table_size <= 2097152'
     assert [ "$(esdb-read logs-a --count)" -gt 1000 ]
