@@ -16,7 +16,6 @@
 #include "libcore/retention/erase_ids.h"
 #include "libcore/retention/erase_selected.h"
 #include "libcore/retention/parked_copies.h"
-#include "libcore/retention/retention.h"
 #include "libcore/retention/unfinished_erasures.h"
 #include "libcore/retention/upgrade.h"
 #include "serve/wire/run_protocol.h"
@@ -39,11 +38,7 @@ static int make_measured_plan(esdb *db, const struct cmd_scavenge_request *q, es
 
 void cmd_measure_cuts(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p) {
     struct esdb_error why = {0};
-    struct esdb_cut *cuts = (struct esdb_cut *)(void *)p->cuts.at;
-    const size_t count = p->cuts.len / sizeof *cuts;
-    for (size_t i = 0; i < count; i++)
-        cuts[i].bytes = 0;
-    if ((q->r.with_bytes || !q->quiet) && es_cuts_measure(db, cuts, count, &why) < 0)
+    if ((q->r.with_bytes || !q->quiet) && es_plan_measure(db, p, &why) < 0)
         cmd_message(UNMEASURED, why.text);
 }
 
@@ -352,12 +347,12 @@ static bool will_compact(const struct cmd_scavenge_request *q) {
 static int carry_out_with_estimate(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p, bool *has_failed) {
     struct esdb_error err = {0};
     struct es_size_outcome outcome;
-    const int rc = es_size_plan(db, &q->r, ES_SIZE_AT_ONCE, p, &outcome, &err);
-    if (p->by_size)
+    const int rc = es_size_plan_at_once(db, &q->r, p, &outcome, &err);
+    if (es_plan_is_for_size(p))
         cmd_measure_cuts(db, q, p);
     int status = cmd_carry_out(db, q, p, has_failed);
     status = graver(status, rc < 0 ? cmd_report(rc, &err) : cmd_show_size_obstacles(db, &outcome));
-    if (q->dry_run && q->compress && (p->by_size || outcome.obstacles.len > 0))
+    if (q->dry_run && q->compress && (es_plan_is_for_size(p) || outcome.obstacles.len > 0))
         cmd_message(
             "this counts the segments at their present size; compressing them first leaves room for more events");
     es_buffer_release(&outcome.obstacles);
@@ -389,7 +384,8 @@ int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q) {
     const int rc = make_plan(db, q, &p, &err);
     if (rc < 0)
         return cmd_report(rc, &err);
-    const bool applies_limits = p->by_policy && !q->apply, was_sized = p->by_size;
+    const bool applies_limits = !q->has_rule && !q->apply && q->r.before_version == UINT64_MAX; /* as policies do */
+    const bool was_sized = es_plan_is_for_size(p);
     if (applies_limits && !will_compact(q))
         status = carry_out_with_estimate(db, q, p, &has_failed);
     else

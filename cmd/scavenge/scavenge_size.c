@@ -1,14 +1,11 @@
 /* scavenge_size.c: applies the size limits. What a removal gains is known only after compaction, so a run that compacts goes on
  * in rounds until the store fits: measure, plan, archive, truncate, compact. Each round is an ordinary scavenge, which may be
  * interrupted like any other. */
-#include <errno.h>
 #include <inttypes.h>
 
 #include "cmd/scavenge/scavenge.h"
-#include "libcore/append/roll.h"
 #include "libcore/base/each.h"
 #include "libcore/os/calls.h"
-#include "libcore/retention/retention.h"
 #include "libcore/retention/size_limit.h"
 
 #define ROUNDS_MAX 32 /* each gains most of what is missing, so only appends can outlast them */
@@ -63,51 +60,26 @@ static bool may_continue(const struct cmd_compactions *c) {
     return c->rc == 0 || c->rc == ESDB_EINCOMPLETE || es_is_full(c->rc);
 }
 
-/* On a full disk, compacting the sealed segments may make room for the next attempt. Returns an exit status. */
-static int close_active_segment(esdb *db) {
-    struct esdb_error err = {0};
-    const int rc = es_roll_now(db, &err);
-    return es_is_full(rc) ? 0 : cmd_report(rc, &err);
-}
-
-static bool removes_events(const esdb_plan *p) {
-    for (ES_EACH(esdb_cut, cut, p->cuts))
-        if (cut->before > cut->from)
-            return true;
-    return false;
-}
-
-/* Only the last round shows which events are kept, since the others would repeat it. */
-static void leave_out_holds(esdb_plan *p) {
-    for (ES_EACH(esdb_cut, cut, p->cuts)) {
-        cut->wanted = cut->before;
-        cut->held = ESDB_HELD_NOT;
-    }
-}
-
-/* Returns an exit status. Sets *outcome, and *removes if events were to be removed. */
+/* Returns an exit status. Sets *outcome, and *removes if the plan removes events. */
 static int run_round(esdb *db, const struct cmd_scavenge_request *q, struct cmd_compactions *c,
                      struct es_size_outcome *outcome, bool *removes) {
     struct esdb_error err = {0};
-    esdb_plan *p = es_plan_new(db);
-    if (!p)
-        return cmd_report(es_fail(&err, -ENOMEM, "a plan"), &err);
-    p->r = q->r;
-    int rc = es_size_plan(db, &q->r, es_is_full(c->rc) ? ES_SIZE_ON_FULL_DISK : ES_SIZE_IN_STEPS, p, outcome, &err);
-    int status = cmd_report(rc, &err);
-    *removes = removes_events(p);
-    if (outcome->is_reachable)
-        leave_out_holds(p);
-    if (status == 0 && outcome->must_roll)
-        status = close_active_segment(db);
-    if (status == 0 && p->cuts.len > 0) {
-        bool has_failed;
+    esdb_plan *p;
+    size_t count;
+    bool has_failed = false;
+    int status = 0;
+    const int rc = es_size_plan_step(db, &q->r, es_is_full(c->rc), &p, outcome, &err);
+    if (rc != 0)
+        return cmd_report(rc, &err);
+    const struct esdb_cut *cuts = esdb_plan_cuts(p, &count);
+    for (size_t i = 0; i < count; i++)
+        *removes |= cuts[i].before > cuts[i].from;
+    if (count > 0) {
         cmd_measure_cuts(db, q, p);
         status = cmd_carry_out(db, q, p, &has_failed);
-        *removes = *removes && !has_failed;
     }
     esdb_plan_close(p);
-    if (*removes || (status == 0 && outcome->is_reachable))
+    if (!has_failed && (*removes || outcome->is_reachable))
         cmd_compact(db, q, false, c);
     return status;
 }
@@ -134,11 +106,12 @@ int cmd_shrink_to_size(esdb *db, const struct cmd_scavenge_request *q, struct cm
 }
 
 int cmd_check_applied_size(esdb *db, const struct cmd_scavenge_request *q, struct cmd_compactions *c) {
+    struct esdb_error err = {0};
     if (!may_continue(c) || !is_over_limit(db))
         return 0;
-    const int status = close_active_segment(db); /* the plan may have counted on that */
-    if (status != 0)
-        return status;
+    const int rc = es_size_close_segment(db, &err); /* the plan may have counted on that */
+    if (rc != 0)
+        return cmd_report(rc, &err);
     cmd_compact(db, q, false, c);
     return check_size(db, ", since the plan does not remove enough; make a new one, or run esdb-scavenge without one");
 }

@@ -6,8 +6,10 @@
 #include <sys/param.h>
 
 #include "format/text/compare.h"
+#include "libcore/append/roll.h"
 #include "libcore/base/each.h"
 #include "libcore/log/lock.h"
+#include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
 #include "libcore/retention/size_gains.h"
@@ -17,13 +19,20 @@
 #define STEP_MIN 2048u
 #define MARKS 16384u /* for the whole log */
 
+enum mode {
+    AT_ONCE,
+    IN_STEPS,
+    ON_FULL_DISK /* in steps, without room to write what remains of a segment */
+};
+
 /* The work for one limit. */
 struct sizing {
     esdb *db;
     const struct esdb_retention *r;
-    enum es_size_mode mode;
+    enum mode mode;
     esdb_plan *plan;
     struct es_size_outcome *out;
+    bool *must_roll;
     uint64_t size;
     const struct esdb_size_limit *limit;
     int64_t need;          /* bytes to be gained */
@@ -126,7 +135,7 @@ static bool concerns_named_streams(const struct sizing *s) {
 /* The scan looks for hidden events after the candidates were found, and the size was measured before both. So whatever
  * another node truncates meanwhile counts as a gain, and no further events are removed for it. */
 static int find_gains(struct sizing *s, struct esdb_error *err) {
-    const bool reads_all = s->mode == ES_SIZE_AT_ONCE || s->plan->cuts.len > 0;
+    const bool reads_all = s->mode == AT_ONCE || s->plan->cuts.len > 0;
     s->gains.step = MAX(STEP_MIN, s->size / MARKS);
     s->gains.enough = reads_all ? INT64_MAX : s->need + 2 * slack_of(s);
     const int rc = list_streams(s);
@@ -221,14 +230,14 @@ static int add_obstacle(const struct sizing *s, struct es_size_obstacle o) {
 /* Named streams lose only their share, so that they do not pay for the others. */
 static int cut_to_limit(struct sizing *s, const struct reach *r, bool rolls, struct es_buffer *list,
                         struct esdb_error *err) {
-    const bool is_full = s->mode == ES_SIZE_ON_FULL_DISK;
+    const bool is_full = s->mode == ON_FULL_DISK;
     bool is_partial = false;
     int rc = list_cuts(s, position_for(r, aim_of(s, r, false), is_full), false, list, &is_partial, err);
     if (rc < 0 || is_partial)
         return rc < 0 ? rc : add_obstacle(s, (struct es_size_obstacle){.cause = ES_SIZE_UNNAMED});
     s->out->is_reachable = true;
-    s->out->must_roll = rolls;
-    if (s->mode == ES_SIZE_AT_ONCE)
+    *s->must_roll = rolls;
+    if (s->mode == AT_ONCE)
         return 0;
     if (rolls && !is_full) { /* what that gains is measured before any event goes */
         list->len = 0;
@@ -296,12 +305,10 @@ static int plan_limits(struct sizing *s, struct esdb_size_limit *limits, size_t 
     return rc;
 }
 
-int es_size_plan(esdb *db, const struct esdb_retention *r, enum es_size_mode mode, esdb_plan *plan,
-                 struct es_size_outcome *out, struct esdb_error *err) {
-    struct sizing s = {.db = db, .r = r, .mode = mode, .plan = plan, .out = out};
+static int plan_store(struct sizing *s, struct esdb_error *err) {
+    esdb *db = s->db;
     struct esdb_size_limit *limits;
     size_t count;
-    *out = (struct es_size_outcome){0};
     int rc = esdb_size_limits(db, &limits, &count, err);
     if (rc != 0)
         return rc;
@@ -309,10 +316,71 @@ int es_size_plan(esdb *db, const struct esdb_retention *r, enum es_size_mode mod
     const bool locks = count > 0 && db->flags & ESDB_APPEND;
     rc = locks ? es_lock_compaction(db, err) : 0;
     if (rc == 0 && count > 0) {
-        rc = plan_limits(&s, limits, count, err);
+        rc = plan_limits(s, limits, count, err);
         if (locks)
             es_unlock_compaction(db);
     }
     free(limits);
     return rc < 0 ? es_fail(err, rc, "%s: applying its size limits", db->path) : 0;
+}
+
+int es_size_plan_at_once(esdb *db, const struct esdb_retention *r, esdb_plan *plan, struct es_size_outcome *outcome,
+                         struct esdb_error *err) {
+    bool must_roll = false; /* left to the run that compacts */
+    struct sizing s = {.db = db, .r = r, .mode = AT_ONCE, .plan = plan, .out = outcome, .must_roll = &must_roll};
+    *outcome = (struct es_size_outcome){0};
+    return plan_store(&s, err);
+}
+
+/* Only the last step shows which events are kept, since the others would repeat it. */
+static void leave_out_holds(esdb_plan *p) {
+    for (ES_EACH(esdb_cut, cut, p->cuts)) {
+        cut->wanted = cut->before;
+        cut->held = ESDB_HELD_NOT;
+    }
+}
+
+int es_size_close_segment(esdb *db, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    const int rc = es_roll_now(db, &why);
+    return es_is_full(rc) ? 0 : es_pass_on(err, rc, &why);
+}
+
+int es_size_plan_step(esdb *db, const struct esdb_retention *r, bool is_full, esdb_plan **out,
+                      struct es_size_outcome *outcome, struct esdb_error *err) {
+    bool must_roll = false;
+    esdb_plan *plan = es_plan_new(db);
+    struct sizing s = {.db = db,
+                       .r = r,
+                       .mode = is_full ? ON_FULL_DISK : IN_STEPS,
+                       .plan = plan,
+                       .out = outcome,
+                       .must_roll = &must_roll};
+    *outcome = (struct es_size_outcome){0};
+    if (!plan)
+        return es_fail(err, -ENOMEM, "%s", db->path);
+    plan->r = *r;
+    plan->r.streams = NULL;
+    plan->r.stream_count = 0;
+    int rc = plan_store(&s, err);
+    if (rc == 0 && must_roll)
+        rc = es_size_close_segment(db, err);
+    if (rc < 0) {
+        esdb_plan_close(plan);
+        return rc;
+    }
+    if (outcome->is_reachable)
+        leave_out_holds(plan);
+    *out = plan;
+    return 0;
+}
+
+bool es_plan_is_for_size(const esdb_plan *p) {
+    return p->by_size;
+}
+
+int es_plan_measure(esdb *db, esdb_plan *p, struct esdb_error *err) {
+    for (ES_EACH(esdb_cut, cut, p->cuts))
+        cut->bytes = 0;
+    return es_cuts_measure(db, (struct esdb_cut *)(void *)p->cuts.at, p->cuts.len / sizeof(struct esdb_cut), err);
 }

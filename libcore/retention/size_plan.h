@@ -13,12 +13,6 @@
 #include "libcore/base/buffer.h"
 #include "libcore/esdb.h"
 
-enum es_size_mode {
-    ES_SIZE_AT_ONCE,     /* for a plan that is not followed by another; what is hidden may be anywhere in the log */
-    ES_SIZE_IN_STEPS,    /* the log was just compacted, and the caller will apply the plan, compact, and ask again */
-    ES_SIZE_ON_FULL_DISK /* likewise, but there is no room to write what remains of a segment */
-};
-
 /* A limit that cannot be reached. */
 struct es_size_obstacle {
     enum {
@@ -34,13 +28,28 @@ struct es_size_obstacle {
 struct es_size_outcome {
     bool
         is_reachable; /* a limit is exceeded, and compacting after this plan brings the store to it, or a step closer */
-    bool must_roll;   /* close the active segment before that */
     struct es_buffer obstacles; /* struct es_size_obstacle, for smaller limits; the caller releases it */
 };
 
-/* Adds cuts to a plan that was made from `r`, or to an empty one. Of `r`, the streams and the options for holds count.
- * *out is always set. */
-int es_size_plan(esdb *db, const struct esdb_retention *r, enum es_size_mode mode, esdb_plan *plan,
-                 struct es_size_outcome *out, struct esdb_error *err);
+/* The next two take the streams and the options for holds from `r`. *outcome is always set. */
+
+/* Adds the cuts that should reach the limits at once to a plan that was made from `r`. It reads the whole log, since what is
+ * hidden may be anywhere. */
+int es_size_plan_at_once(esdb *db, const struct esdb_retention *r, esdb_plan *plan, struct es_size_outcome *outcome,
+                         struct esdb_error *err);
+
+/* Plans the next step for a log that was just compacted, and closes the active segment if that is needed. The caller applies
+ * and closes *out, compacts, and asks again while outcome->is_reachable. `is_full`: that compaction lacked space. */
+int es_size_plan_step(esdb *db, const struct esdb_retention *r, bool is_full, esdb_plan **out,
+                      struct es_size_outcome *outcome, struct esdb_error *err);
+
+/* Closes the active segment, unless the disk is too full: compacting the sealed ones may make room for the next attempt. */
+int es_size_close_segment(esdb *db, struct esdb_error *err);
+
+/* Returns whether size limits have taken part in the plan. */
+bool es_plan_is_for_size(const esdb_plan *p);
+
+/* Sets the bytes of all its cuts anew. */
+int es_plan_measure(esdb *db, esdb_plan *p, struct esdb_error *err);
 
 #endif

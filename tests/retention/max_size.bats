@@ -54,7 +54,7 @@ fits() {
     # shellcheck disable=SC2016 # a system stream
     run -2 esdb-stream set --max-size 1M --max-count 1 '$snapshot:*'
     assert_output --partial 'cannot have a size limit'
-    assert_equal "$(esdb-stream set)" ''
+    assert_prints_nothing esdb-stream set
 }
 
 @test "the oldest events of the matching streams go, and no others" {
@@ -288,7 +288,7 @@ fits() {
             esdb-append -q --preserve --system --batch 10
     }
     log 2000 logs-a
-    assert_equal "$(state)" ''
+    assert_prints_nothing state
     esdb-stream set --max-size 1M 'logs-*'
     esdb-read --all --system --jq '{stream_id, event_type, data}' >events
     for case in 1:ok 3:warning; do
