@@ -32,11 +32,12 @@ static const struct cmd_tool tool = {
                 "esdb-doctor -q shop --max-age 3h --max-wait 10min\n"
                 "# for a monitor\n"
                 "esdb-doctor shop --json --skip parked",
-    .notes = "The checks are log, space, owners, cluster, archives, erasures, imports, subscriptions, parked, links,\n"
-             "retention, backups and proofs. Each line begins with ok, note, unknown (the check could not be made),\n"
-             "warning or damaged. Below a problem is the command that mends it; esdb-doctor itself changes nothing.\n"
-             "Mend the first problem, and run it again. The exit status is 5 if something is damaged, and otherwise\n"
-             "9 if there is a warning or a check could not be made.",
+    .notes =
+        "The checks are log, space, owners, cluster, archives, erasures, imports, subscriptions, parked, links,\n"
+        "retention, size, backups and proofs. Each line begins with ok, note, unknown (the check could not be made),\n"
+        "warning or damaged. Below a problem is the command that mends it; esdb-doctor itself changes nothing.\n"
+        "Mend the first problem, and run it again. The exit status is 5 if something is damaged, and otherwise\n"
+        "9 if there is a warning or a check could not be made.",
     .main_options = "deep backup archive quiet json",
     .groups = groups,
     .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(9),

@@ -9,6 +9,7 @@
 
 int es_backup_begin(struct es_backup_source *s, esdb *db, const struct esdb_backup_options *o, struct esdb_error *err) {
     *s = (struct es_backup_source){.db = db, .o = o, .start.clock_us = es_clock_us()};
+    db->borrowers++; /* or a look-up on the way would follow a merge, and the listed segments would be missing */
     int rc = es_horizon_all(db, &s->visible, err);
     if (rc == 0)
         rc = es_segment_list_until(db, s->visible.segment, &s->names, &s->count, err);
@@ -61,6 +62,7 @@ int es_backup_manifest(struct es_backup_source *s, struct es_buffer *out) {
 }
 
 int es_backup_finish(struct es_backup_source *s, int rc, struct esdb_backup_result *out, struct esdb_error *err) {
+    s->db->borrowers--;
     free(s->names);
     es_manifest_release(&s->manifest);
     if (rc >= 0)

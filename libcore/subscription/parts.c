@@ -121,8 +121,7 @@ static int lease_whole(esdb_subscription *s, int timeout_ms, struct esdb_error *
     int rc = es_sub_find_node(s, err);
     if (rc < 0 || !s->node)
         return rc;
-    /* Another member may have saved a newer record, which the next state must refer to. */
-    while ((rc = es_sub_lease_wait(s, deadline, err)) == 0 && (rc = es_sub_load_record(s, err)) == 0) {
+    while ((rc = es_sub_lease_wait(s, deadline, err)) == 0) {
         struct es_sub_state next = s->state;
         next.kind = ES_SUB_RENEWED;
         if (next.lease.node != s->node || next.lease.ms == 0) {

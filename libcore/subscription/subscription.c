@@ -68,10 +68,6 @@ int es_sub_load_state(const esdb_subscription *s, uint32_t part, struct es_sub_s
     return 0;
 }
 
-int es_sub_load(esdb_subscription *s, struct esdb_error *err) {
-    return es_sub_load_state(s, s->part, &s->state, err);
-}
-
 /* For the whole. */
 static int load_record(esdb_subscription *s, uint64_t version, struct esdb_error *err) {
     char room[FMT_STREAM_NAME_MAX + 1];
@@ -116,9 +112,19 @@ static int load_record_of(esdb_subscription *s, struct es_sub_state *state, stru
     }
 }
 
-int es_sub_load_record(esdb_subscription *s, struct esdb_error *err) {
-    assert(s->part == 0);
-    return load_record(s, s->state.record, err);
+/* A scavenge may have restated the record, and then removes the old one. If the handle kept that, its next state would refer to
+ * a selector that is gone for good. So it takes a state only together with its record. */
+static int adopt_state(esdb_subscription *s, struct es_sub_state state, struct esdb_error *err) {
+    int rc = s->part == 0 && exists(&state) ? load_record_of(s, &state, err) : 0;
+    if (rc == 0)
+        s->state = state;
+    return rc;
+}
+
+int es_sub_load(esdb_subscription *s, struct esdb_error *err) {
+    struct es_sub_state now;
+    int rc = es_sub_load_state(s, s->part, &now, err);
+    return rc == 0 ? adopt_state(s, now, err) : rc;
 }
 
 /* Reads state and record of the whole. `absent`: what to say if there is none. */
@@ -232,8 +238,7 @@ int esdb_subscription_look(esdb_subscription *s, struct esdb_error *err) {
         return es_fail(err, ESDB_ENOTFOUND, "%s: was removed", s->name);
     if (s->held && other) /* keep the old state, so that later attempts fail, too */
         return lost(s, &now, err);
-    s->state = now;
-    return s->part ? 0 : load_record_of(s, &s->state, err);
+    return adopt_state(s, now, err);
 }
 
 static int occupied(esdb_subscription *s, struct esdb_error *err) {
@@ -270,11 +275,12 @@ static int hold_here(esdb_subscription *s, uint64_t deadline, struct esdb_error 
     }
     if (rc < 0)
         return es_fail(err, rc, "%s/lock", s->db->path);
+    struct es_sub_state whole;
     rc = settle(s->db, err);
     if (rc == 0) /* what other processes have done before it was held */
-        rc = load_whole(s, &(struct es_sub_state){0}, "was removed", err);
+        rc = load_whole(s, &whole, "was removed", err);
     if (rc == 0)
-        rc = es_sub_load(s, err);
+        rc = s->part == 0 ? adopt_state(s, whole, err) : es_sub_load(s, err);
     if (rc == 0)
         rc = es_sub_find_node(s, err);
     if (rc == 0)
@@ -508,7 +514,7 @@ int es_sub_create(esdb *db, struct esdb_text name, const struct esdb_query *q, c
     int rc = open_bare(db, name, &s, err);
     if (rc < 0)
         return rc;
-    rc = es_sub_load(s, err);
+    rc = es_sub_load_state(s, 0, &s->state, err);
     if (rc == 0 && exists(&s->state))
         rc = es_fail(err, ESDB_ECONFLICT, "%s: subscription already exists", s->name);
     s->record = *record;

@@ -149,13 +149,10 @@ int es_sub_create(esdb *db, struct esdb_text name, const struct esdb_query *q, c
 int es_sub_create_projection(esdb *db, struct esdb_text name, const struct esdb_query *q, esdb_subscription **out,
                              struct esdb_error *err);
 
-/* Reads the state again. 0, also when there is none (state.version -1). */
+/* Reads the state again and, for the whole, the record that it refers to. 0, also when there is none (state.version -1). */
 int es_sub_load(esdb_subscription *s, struct esdb_error *err);
 /* Likewise that of one of its parts, or of the whole (0). */
 int es_sub_load_state(const esdb_subscription *s, uint32_t part, struct es_sub_state *out, struct esdb_error *err);
-
-/* Reads the record that the state of the whole refers to, unless the handle has it. */
-int es_sub_load_record(esdb_subscription *s, struct esdb_error *err);
 
 /* The name of the stream of a part, or of the whole (0), in `room`. */
 struct esdb_text es_sub_stream(const esdb_subscription *s, uint32_t part, char room[FMT_STREAM_NAME_MAX + 1]);

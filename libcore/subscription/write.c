@@ -29,6 +29,8 @@ int es_sub_write_state(esdb_subscription *s, struct es_sub_state *next, const st
     struct esdb_receipt receipt;
     assert(next->position >= s->state.position || next->kind == ES_SUB_SOUGHT || next->kind == ES_SUB_CREATED);
     assert(next->epoch >= s->state.epoch);
+    assert(record || s->part != 0 || s->state.version < 0 || s->state.kind == ES_SUB_REMOVED ||
+           s->record.version == s->state.record);
     int rc = s->batch ? 0 : esdb_batch_open(&s->batch);
     if (rc < 0)
         return es_fail(err, rc, "%s", s->name);

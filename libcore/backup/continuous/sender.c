@@ -728,8 +728,10 @@ int es_send(struct es_sender *s, esdb *db, struct es_target_manifest *next, stru
     rc = open_segment(&p, h.segment, &active);
     active.size = h.end_offset;
     active.end = p.found.now.end;
+    db->borrowers++; /* or a look-up on the way would follow a merge, and the listed segments would be missing */
     if (rc == 0)
         rc = make_pass(&p, &active, next);
+    db->borrowers--;
     es_close(&active.fd);
     es_archive_tally_release(&p.tally);
     es_buffer_release(&p.taken_keys);

@@ -433,6 +433,28 @@ static void a_holder_that_was_deposed_cannot_move_it(void **state) {
     test_store_close(&s);
 }
 
+/* A scavenge restates the selector while another process is about to claim the subscription, and later removes the old one. */
+static void a_state_that_is_read_again_refers_to_the_restated_selector(void **state) {
+    (void)state;
+    struct esdb_error err = {0};
+    struct test_store s;
+    struct esdb_query q;
+    test_store_open(&s, TEST_SMALL_SEGMENT);
+    fill(&s, 20, 2);
+    esdb_query_init(&q);
+    q.flags = ESDB_ALL;
+    esdb_subscription *holder = create(&s, "a", &q, 0);
+    assert_done(esdb_subscription_hold(holder, 0, &err), &err);
+    assert_done(esdb_subscription_save(holder, 5, NULL, 0, &err), &err);
+    const uint64_t restated = (uint64_t)holder->state.version + 1;
+    es_subs_restate(s.db);
+    assert_done(es_sub_load(holder, &err), &err);
+    assert_done(esdb_subscription_save(holder, 6, NULL, 0, &err), &err);
+    assert_int_equal(holder->state.record, restated);
+    esdb_subscription_close(holder);
+    test_store_close(&s);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_same_choice_has_the_same_text),
@@ -445,6 +467,7 @@ int main(void) {
         cmocka_unit_test(the_lag_of_many_is_what_is_counted_by_hand),
         cmocka_unit_test(the_whole_of_a_divided_one_is_its_parts),
         cmocka_unit_test(a_holder_that_was_deposed_cannot_move_it),
+        cmocka_unit_test(a_state_that_is_read_again_refers_to_the_restated_selector),
     };
     test_seed();
     return cmocka_run_group_tests(tests, NULL, NULL);

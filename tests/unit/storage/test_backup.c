@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "libcore/append/roll.h"
 #include "libcore/backup/backup_files.h"
 #include "libcore/backup/backup_manifest.h"
 #include "libcore/base/tar.h"
@@ -230,6 +231,51 @@ static void a_segment_is_copied_as_it_was_opened(void **state) {
     test_remove_dir(dir);
 }
 
+struct merging {
+    esdb *compactor, *backed_up;
+    bool is_done;
+};
+
+/* Merges segments once, and then does what a look-up of the backup does: it lets the handle follow merges if it may. */
+static void merge_meanwhile(void *context, uint64_t done, uint64_t total) {
+    struct merging *m = context;
+    struct esdb_error err = {0};
+    struct esdb_stat before, after;
+    (void)done, (void)total;
+    if (m->is_done)
+        return;
+    m->is_done = true;
+    assert_done(esdb_stat(m->compactor, &before, &err), &err);
+    assert_done(esdb_compact(m->compactor, &(struct esdb_compaction){0}, &err), &err);
+    assert_done(esdb_stat(m->compactor, &after, &err), &err);
+    assert_true(after.segments < before.segments);
+    m->backed_up->replaced.quiet_until_ms = 1;
+    assert_done(esdb_stat(m->backed_up, &after, &err), &err);
+}
+
+static void segments_that_are_merged_during_a_backup_are_not_called_missing(void **state) {
+    (void)state;
+    struct esdb_error err = {0};
+    struct test_store s;
+    char folder[TEST_PATH], target[TEST_PATH + 8];
+    test_store_open(&s, 1 << 20);
+    for (int i = 0; i < 20; i++) {
+        esdb_batch_clear(s.batch);
+        test_add(s.batch, "s", "t", NULL, NULL);
+        assert_done(esdb_append(s.db, s.batch, 0, &(struct esdb_receipt){0}, &err), &err);
+        assert_done(es_roll_now(s.db, &err), &err);
+    }
+    struct merging m = {s.db, test_open(s.path, ESDB_READ), false};
+    const struct esdb_backup_options o = {.progress = merge_meanwhile, .context = &m};
+    test_make_dir(folder);
+    snprintf(target, sizeof target, "%s/copy", folder);
+    assert_done(esdb_backup(m.backed_up, target, &o, &(struct esdb_backup_result){0}, &err), &err);
+    assert_true(m.is_done);
+    esdb_close(m.backed_up);
+    test_remove_dir(folder);
+    test_store_close(&s);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_manifest_is_read_back),
@@ -238,6 +284,7 @@ int main(void) {
         cmocka_unit_test(a_directory_appears_whole_or_is_exchanged),
         cmocka_unit_test(nothing_foreign_is_removed),
         cmocka_unit_test(a_segment_is_copied_as_it_was_opened),
+        cmocka_unit_test(segments_that_are_merged_during_a_backup_are_not_called_missing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
