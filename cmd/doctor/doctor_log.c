@@ -7,6 +7,8 @@
 #include "cmd/doctor/doctor.h"
 #include "libcore/base/node_advice.h"
 
+#define VERIFICATIONS_MAX 4
+
 /* ---- advice ---- */
 
 static void advise_node(const struct doctor *d, struct doctor_finding *f) {
@@ -136,15 +138,41 @@ static void report_derived(struct doctor *d, enum doctor_state state, const char
     cmd_doctor_report(d, f);
 }
 
+static int verify_once(const struct doctor *d, esdb *db, struct verification *v, struct esdb_verify_result *r,
+                       struct esdb_error *err) {
+    const struct esdb_verify_options o = {.finding = keep_first, .progress = show_progress, .context = v};
+    *v = (struct verification){.store = d->path};
+    *r = (struct esdb_verify_result){0};
+    cmd_progress_begin(&v->progress, "verified");
+    const int rc = esdb_verify(db, &o, r, err);
+    cmd_progress_end(&v->progress);
+    return rc;
+}
+
+/* A scavenge replaces segments before their indexes and tables, so these may disagree for a moment. A real fault stays the
+ * same, so the store is opened and verified again until the finding is gone or repeats. */
+static int verify_until_settled(const struct doctor *d, struct verification *v, struct esdb_verify_result *r,
+                                struct esdb_error *err) {
+    const char *earlier = "";
+    int rc = verify_once(d, d->db, v, r, err);
+    for (int pass = 1; rc == 0 && pass < VERIFICATIONS_MAX; pass++) {
+        const char *found = v->first[ESDB_FINDING_DERIVED];
+        esdb *db;
+        if (!found || strcmp(found, earlier) == 0 || esdb_open(d->path, ESDB_READ, &db, NULL) != 0)
+            break;
+        earlier = found;
+        rc = verify_once(d, db, v, r, err);
+        esdb_close(db);
+    }
+    return rc;
+}
+
 /* Returns whether the log is intact. */
 static bool verify(struct doctor *d) {
-    struct verification v = {.store = d->path};
-    const struct esdb_verify_options o = {.finding = keep_first, .progress = show_progress, .context = &v};
-    struct esdb_verify_result r = {0};
+    struct verification v;
+    struct esdb_verify_result r;
     struct esdb_error err = {0};
-    cmd_progress_begin(&v.progress, "verified");
-    const int rc = esdb_verify(d->db, &o, &r, &err);
-    cmd_progress_end(&v.progress);
+    const int rc = verify_until_settled(d, &v, &r, &err);
     if (v.first[ESDB_FINDING_DAMAGE])
         report_damage(d, and_others(v.first[ESDB_FINDING_DAMAGE], r.damaged));
     else if (rc != 0)

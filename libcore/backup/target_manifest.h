@@ -14,6 +14,7 @@ struct es_file_part {
     size_t path;          /* an offset in the manifest's paths */
     uint64_t segment;     /* 0: the file is none */
     bool is_derived;
+    bool is_verified; /* not stored: an earlier attempt to verify the backup has found the object intact */
 };
 
 /* The files that the store had at one instant. */

@@ -560,6 +560,17 @@ static int check_index(struct check *c, uint64_t name) {
     return rc;
 }
 
+/* A table records when its segments were rewritten, and a compaction renews it after them. */
+static bool are_tables_overtaken(const esdb *db) {
+    if (is_compacting(db))
+        return true;
+    for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
+        for (const struct es_segment *s = db->segments[i]; s; s = s->next)
+            if (es_segment_is_replaced(db, s))
+                return true;
+    return false;
+}
+
 static int check_directory(struct check *c, uint64_t active) {
     struct es_directory *d;
     struct esdb_error err = {0};
@@ -568,6 +579,8 @@ static int check_directory(struct check *c, uint64_t active) {
         return rc;
     rc = es_directory_verify(d, &err);
     es_directory_close(d);
+    if (rc == ESDB_ECORRUPT && are_tables_overtaken(c->db))
+        return 0;
     if (rc == ESDB_ECORRUPT)
         return find(c, ESDB_FINDING_DERIVED, err.file[0] ? err.file : "tables", err.offset, "%s", err.text);
     if (rc < 0)

@@ -12,6 +12,7 @@
 #include "libcore/backup/backup_record.h"
 #include "libcore/backup/continuous/continuous_backup.h"
 #include "libcore/backup/continuous/fetch.h"
+#include "libcore/base/number.h"
 #include "libcore/files/new_directory.h"
 #include "libcore/os/c_locale.h"
 #include "libcore/os/calls.h"
@@ -29,8 +30,9 @@ struct reading {
     const char *directory; /* beside which the stages are; NULL: nothing is restored */
     struct es_new_directory stages[STAGES];
     char paths[STAGES][PATH_MAX];
-    struct es_owner owner; /* of the stages, and so of the restored store */
-    size_t staged;         /* how many stages were begun */
+    struct es_owner owner;     /* of the stages, and so of the restored store */
+    size_t staged;             /* how many stages were begun */
+    struct es_buffer verified; /* uint64_t, ascending: hashes of the keys of objects that were found intact */
     struct esdb_error *err;
 };
 
@@ -144,6 +146,7 @@ static int finish(struct reading *r, int rc) {
     unstage(r);
     es_backup_reader_release(&r->b);
     es_buffer_release(&r->histories);
+    es_buffer_release(&r->verified);
     return rc;
 }
 
@@ -337,14 +340,51 @@ static void tell_of_other_histories(const struct reading *r, bool is_restoring) 
     }
 }
 
+static uint64_t hash_of_key(const struct es_object *o) {
+    char key[ES_KEY_ROOM];
+    es_object_key(o, key);
+    return fmt_checksum(key, strlen(key));
+}
+
+/* An archive is verified as a whole, so only files without any fault count. */
+static int remember_intact_files(struct reading *r) {
+    const struct es_target_manifest *m = &r->b.manifest;
+    es_buffer_clear(&r->verified);
+    for (ES_EACH(es_file_part, first, m->parts)) {
+        const struct es_file_part *end = first->object.offset == 0 ? es_file_parts_end(m, first) : first;
+        bool is_intact = true;
+        for (const struct es_file_part *p = first; p < end; p++)
+            is_intact &= !p->object.fault;
+        for (const struct es_file_part *p = first; is_intact && p < end; p++)
+            es_buffer_add(&r->verified, &(uint64_t){hash_of_key(&p->object)}, sizeof(uint64_t));
+    }
+    if (r->verified.len > 0)
+        qsort(r->verified.at, r->verified.len / sizeof(uint64_t), sizeof(uint64_t), es_by_number);
+    return r->verified.failed ? es_fail(r->err, -ENOMEM, "%s", r->t->where) : 0;
+}
+
+/* Objects never change, so an attempt reads only what the one before has not found intact. Otherwise a busy follower would overtake
+ * every attempt at a large backup. */
+static int verify_once(struct reading *r) {
+    struct es_target_manifest *m = &r->b.manifest;
+    const size_t count = r->verified.len / sizeof(uint64_t);
+    for (ES_EACH(es_file_part, p, m->parts)) {
+        const uint64_t hash = hash_of_key(&p->object);
+        p->is_verified = count > 0 && bsearch(&hash, r->verified.at, count, sizeof hash, es_by_number);
+    }
+    const int rc = es_fetch(r->t, m, &m->now, -1, -1, r->err);
+    return rc == 0 ? remember_intact_files(r) : rc;
+}
+
 static int fetch_once(struct es_backup_reader *b, void *context, struct esdb_error *err) {
     struct reading *r = context;
     int rc = 0;
+    (void)err;
     unstage(r);
     if (b->manifest.now.id && r->directory)
         rc = stage(r, &b->manifest.now, r->directory);
     else if (b->manifest.now.id)
-        rc = es_fetch(r->t, &b->manifest, &b->manifest.now, -1, -1, err);
+        rc = verify_once(r);
     return rc == 0 && is_damaged(r, true) ? ES_MISSING : rc;
 }
 

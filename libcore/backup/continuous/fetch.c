@@ -144,7 +144,7 @@ static void make_folders_of(int dir, char *path) {
 /* Makes the folders of a part's file, and links the file if it can. Returns whether the part must be fetched. */
 static bool prepare(const struct job *j, const struct es_file_part *p, int newest) {
     if (j->dir < 0)
-        return true;
+        return !p->is_verified;
     if (!ES_STATE_HAS(j->state, p))
         return false;
 
