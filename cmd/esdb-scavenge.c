@@ -271,6 +271,9 @@ static bool has_archives(esdb *db) {
 static void archive_if_in_doubt(esdb *db, struct cmd_scavenge_request *q) {
     const char *key = "defaults.retention.archive";
 
+    if (q->archive && !q->where && cmd_configured_archive())
+        cmd_message("warning: --archive without a location archives in the store; leave it out to use %s (%s)",
+                    cmd_configured_archive(), key);
     if (q->archive || q->plan || q->dry_run || q->erases || cmd_has("compact-only"))
         return;
     if (cmd_config_is_unknown(key))

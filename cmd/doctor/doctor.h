@@ -92,6 +92,12 @@ const char *cmd_doctor_word(const char *text);              /* quoted for the sh
 const char *cmd_doctor_operand(const char *text);           /* likewise, after "--" if it looks like an option */
 const char *cmd_doctor_absolute(const char *place);         /* exec:CMD stays as it is */
 
+/* Returns the directory above an absolute path. */
+const char *cmd_doctor_parent(const char *path);
+
+/* Returns as much of an absolute path as exists; NULL for exec:CMD. */
+const char *cmd_doctor_existing_part(const char *place);
+
 /* Returns "PATH.SUFFIX" as a word, with a number if that name is taken. */
 const char *cmd_doctor_unused_name(const char *path, const char *suffix);
 bool cmd_doctor_has_file(const char *directory, const char *name);

@@ -52,7 +52,9 @@ static void report_losses(struct doctor *d, const struct es_archive_audit *audit
         cmd_doctor_advise_repair(d, &f);
     }
     if (loss == MISSING && audit->place_count > 1)
-        f.advice = cmd_doctor_text("If it was kept outside the store, put it back from your own copy. %s", f.advice);
+        f.advice = cmd_doctor_text("If it was kept outside the store, put it back from your own copy. If that disk was "
+                                   "ever unmounted, look under its mount point. %s",
+                                   f.advice);
     cmd_doctor_report(d, f);
 }
 

@@ -254,6 +254,20 @@ static void check_directory(struct doctor *d, struct tree *t) {
     check_tree(d, *t);
 }
 
+/* Others may use such a directory too, so the advice gives nothing away. The user may be a member of any group but root's. */
+static void check_can_create_in(struct doctor *d, struct tree user, const char *directory, const char *purpose) {
+    struct stat st;
+    if (!directory || stat(directory, &st) != 0 || has_acl(directory))
+        return;
+    if (st.st_gid != 0)
+        user.gid = st.st_gid;
+    if (can_use(&user, &st, S_IWOTH | S_IXOTH))
+        return;
+    struct doctor_finding f = {DOCTOR_WARNING, .advice = "Let that user write there, with chown, chmod or setfacl."};
+    f.text = cmd_doctor_text("user %u cannot write to %s, %s", user.uid, directory, purpose);
+    cmd_doctor_report(d, f);
+}
+
 void cmd_doctor_owners(struct doctor *d) {
     struct esdb_settings settings = {0};
     struct stat st;
@@ -261,15 +275,24 @@ void cmd_doctor_owners(struct doctor *d) {
         esdb_get_settings(d->db, &settings);
     struct tree store = {.path = d->path, .kind = STORE, .is_shared = settings.shared_group};
     check_directory(d, &store);
+    const struct tree owner = {.uid = store.uid, .gid = store.gid};
 
     /* A place that belongs to somebody else may also hold the archives of their stores. */
     for (size_t i = 0; i < d->audit.place_count; i++) {
         const char *place = d->audit.places[i];
         if (place && stat(place, &st) == 0 && st.st_uid == store.uid)
             check_tree(d, (struct tree){cmd_doctor_absolute(place), ARCHIVES, .uid = st.st_uid, .gid = st.st_gid});
+        if (place)
+            check_can_create_in(d, owner, cmd_doctor_existing_part(cmd_doctor_absolute(place)),
+                                "so its scavenges cannot archive there");
     }
-    for (const struct doctor_backup *b = d->backups; b < d->backups + d->backup_count; b++)
-        if (b->kind != DOCTOR_NO_BACKUP && b->where[0] == '/')
-            check_directory(d, &(struct tree){b->where, .kind = BACKUP});
+    for (const struct doctor_backup *b = d->backups; b < d->backups + d->backup_count; b++) {
+        struct tree backup = {b->where, .kind = BACKUP};
+        if (b->kind == DOCTOR_NO_BACKUP || b->where[0] != '/')
+            continue;
+        check_directory(d, &backup);
+        if (b->kind == DOCTOR_ORDINARY)
+            check_can_create_in(d, backup, cmd_doctor_parent(b->where), "where each new backup is prepared");
+    }
     cmd_doctor_ok(d, cmd_doctor_text("%s can use all files of the store", user_of(&store)));
 }

@@ -1,9 +1,11 @@
-/* doctor_space.c: whether the store's file system has room for appends and for a scavenge. */
+/* doctor_space.c: whether the file systems of the store, its archives and its backups can be written, and have room. */
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #include "cmd/doctor/doctor.h"
 
 #define SPARE_BYTES (1u << 20) /* for the next appends and their index */
+#define SPARE_PLACE_BYTES (64u << 10)
 #define SPARE_FILES 16u
 
 static void report_shortage(struct doctor *d, const char *text) {
@@ -12,6 +14,40 @@ static void report_shortage(struct doctor *d, const char *text) {
                "Or compress the log, which loses nothing:";
     f.command = cmd_doctor_text("esdb-scavenge -S %s --compress " DOCTOR_REMOVE_NOTHING, d->store);
     cmd_doctor_report(d, f);
+}
+
+/* A scavenge or a backup writes at least a segment there. The checks of archives and backups report a place that is gone. */
+static void check_place(struct doctor *d, const char *where, const char *contents) {
+    struct doctor_finding f = {.state = DOCTOR_WARNING};
+    const char *directory = cmd_doctor_existing_part(where);
+    struct statvfs fs;
+    struct stat store, place;
+    if (!directory || statvfs(directory, &fs) != 0)
+        return;
+    const bool is_with_store =
+        stat(d->path, &store) == 0 && stat(directory, &place) == 0 && store.st_dev == place.st_dev;
+    const uint64_t available = (uint64_t)fs.f_bavail * fs.f_frsize;
+    const bool is_full = (fs.f_blocks > 0 && available < d->files.largest + SPARE_PLACE_BYTES) ||
+                         (fs.f_files > 0 && fs.f_favail < SPARE_FILES);
+    if (fs.f_flag & ST_RDONLY) {
+        f.text = cmd_doctor_text("%s is on a read-only file system, so no %s can be written there", where, contents);
+        f.advice = "If that is not intended, look for errors of the disk with dmesg.";
+    } else if (is_full && !is_with_store) {
+        f.text = cmd_doctor_text("%s has no room for the next %s: %s and %s are free", where, contents,
+                                 cmd_doctor_size(available), cmd_doctor_count(fs.f_favail, "inode"));
+        f.advice = "Enlarge that file system, or remove other files from it.";
+    }
+    if (f.text)
+        cmd_doctor_report(d, f);
+}
+
+static void check_places(struct doctor *d) {
+    for (size_t i = 0; i < d->audit.place_count; i++)
+        if (d->audit.places[i])
+            check_place(d, cmd_doctor_absolute(d->audit.places[i]), "archive");
+    for (const struct doctor_backup *b = d->backups; b < d->backups + d->backup_count; b++)
+        if (b->kind != DOCTOR_NO_BACKUP)
+            check_place(d, b->where, "backup");
 }
 
 void cmd_doctor_space(struct doctor *d) {
@@ -35,5 +71,6 @@ void cmd_doctor_space(struct doctor *d) {
         report_shortage(d, cmd_doctor_text("only %s, and a scavenge may need %s", text, cmd_doctor_size(needed)));
     else if (fs.f_files > 0 && fs.f_favail < SPARE_FILES)
         report_shortage(d, cmd_doctor_text("the file system has %s left", cmd_doctor_count(fs.f_favail, "inode")));
+    check_places(d);
     cmd_doctor_ok(d, text);
 }

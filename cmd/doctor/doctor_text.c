@@ -1,4 +1,5 @@
 /* doctor_text.c: the pieces of which findings and commands are made. See doctor.h. */
+#include <assert.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -101,6 +102,24 @@ static bool exists(const char *path) {
 
 bool cmd_doctor_has_file(const char *directory, const char *name) {
     return exists(cmd_doctor_text("%s/%s", directory, name));
+}
+
+const char *cmd_doctor_parent(const char *path) {
+    size_t len = strlen(path);
+    assert(path[0] == '/');
+    while (len > 1 && path[len - 1] == '/')
+        len--;
+    while (len > 1 && path[len - 1] != '/')
+        len--;
+    return cmd_doctor_string((struct esdb_text){path, len > 1 ? len - 1 : 1});
+}
+
+const char *cmd_doctor_existing_part(const char *place) {
+    if (place[0] != '/')
+        return NULL;
+    while (place[1] && access(place, F_OK) != 0 && errno == ENOENT)
+        place = cmd_doctor_parent(place);
+    return place;
 }
 
 const char *cmd_doctor_unused_name(const char *path, const char *suffix) {

@@ -40,8 +40,7 @@ const char *cmd_archive_where(const char *option) {
     return where;
 }
 
-/* Returns the location of defaults.retention.archive, or NULL. */
-static const char *configured_place(void) {
+const char *cmd_configured_archive(void) {
     static const char key[] = "defaults.retention.archive";
     const char *value = cmd_config_value(key);
     if (!value || cmd_is_true(value) || cmd_is_false(value))
@@ -57,7 +56,7 @@ struct es_audit_request cmd_audit_request(const char *option, enum es_audit_dept
             cmd_usage_error("%s: too many locations", g->option);
         places[count++] = where_of(g);
     }
-    places[count++] = configured_place();
+    places[count++] = cmd_configured_archive();
     return (struct es_audit_request){
         .depth = depth, .places = places, .place_count = count, .asks_nodes = true, .only_lists_commands = true};
 }

@@ -16,4 +16,7 @@ int cmd_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive *
 /* Returns a request to audit the store's own folder, the configured location, and those of the option (NULL: none). */
 struct es_audit_request cmd_audit_request(const char *option, enum es_audit_depth depth);
 
+/* Returns the location of defaults.retention.archive, or NULL. */
+const char *cmd_configured_archive(void);
+
 #endif

@@ -50,7 +50,7 @@ static const char *name_age(uint64_t age_us, char room[AGE_ROOM]) {
 
 /* Likewise for a size. */
 static const char *name_size(uint64_t size, char room[SIZE_ROOM]) {
-    static const char *const units[] = {"", "K", "M", "G"};
+    static const char *const units[] = {"", "K", "M", "G", "T"};
     size_t unit = 0;
     for (; size % 1024 == 0 && unit + 1 < sizeof units / sizeof *units; unit++)
         size /= 1024;

@@ -171,6 +171,9 @@ static int open_file(const esdb *db, uint64_t name, int flags, int *out, struct 
         if (fd >= 0 && st->st_nlink == 1 && es_set_mode(fd, db->mode) == 0) { /* no other links */
             es_close(&fd);
             fd = es_openat_stat(db->log, file, flags, 0, st);
+        } else if (fd >= 0 && (st->st_mode & 0222)) { /* it is not closed, but somebody else's */
+            es_close(&fd);
+            fd = -EACCES;
         }
     }
     if (fd == -EMLINK) { /* likewise; a closed segment may have other links, in backups */

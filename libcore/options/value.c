@@ -62,8 +62,16 @@ bool es_scaled_parse(const char *text, const struct es_unit *units, bool ignores
 }
 
 int es_parse_size(const char *text, uint64_t *bytes, struct esdb_error *err) {
-    static const struct es_unit units[] = {{"", 1},           {"k", 1u << 10}, {"kib", 1u << 10}, {"m", 1u << 20},
-                                           {"mib", 1u << 20}, {"g", 1u << 30}, {"gib", 1u << 30}, {0}};
+    static const struct es_unit units[] = {{"", 1},
+                                           {"k", 1u << 10},
+                                           {"kib", 1u << 10},
+                                           {"m", 1u << 20},
+                                           {"mib", 1u << 20},
+                                           {"g", 1u << 30},
+                                           {"gib", 1u << 30},
+                                           {"t", UINT64_C(1) << 40},
+                                           {"tib", UINT64_C(1) << 40},
+                                           {0}};
 
     return es_scaled_parse(text, units, true, bytes) ? 0 : refuse(text, "is not a size (as 65536, 64K, 128M, 1G)", err);
 }

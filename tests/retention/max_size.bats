@@ -35,6 +35,8 @@ fits() {
     esdb-stream set --max-count 5 b
     esdb-stream set --max-size 1M b
     esdb-stream set --max-size 20G --max-age 1s c
+    esdb-stream set --max-size 2T a
+    assert_equal "$(esdb-stream set | jq -s ".[0].max_size")" 2199023255552
     esdb-stream set --max-size 3K a
     esdb-stream set --max-count 6 b
     run -0 esdb-stream set
@@ -300,4 +302,12 @@ fits() {
     assert_equal "$(state)" ok
     log 2000 logs-a
     assert_equal "$(state)" ok
+}
+
+@test "--archive without a location warns if the configuration has one" {
+    log 10 logs-a
+    printf 'defaults: {retention: {archive: %s/old}}\n' "$PWD" >config.yaml
+    ESDB_CONFIG=$PWD/config.yaml run -0 esdb-scavenge -q --archive
+    assert_output --partial "leave it out to use $PWD/old"
+    ESDB_CONFIG=$PWD/config.yaml assert_prints_nothing esdb-scavenge -q
 }

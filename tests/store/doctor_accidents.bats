@@ -3,7 +3,10 @@
 load ../lib/load
 load ../lib/doctor
 
-teardown() { [ -z "${follower:-}" ] || kill "$follower" 2>/dev/null || true; }
+teardown() {
+    [ -z "${follower:-}" ] || kill "$follower" 2>/dev/null || true
+    if mountpoint -q disk; then umount disk; fi
+}
 
 append_ahead() { echo "{\"event_type\":\"T\",\"epoch_us\":$(($(date +%s) + 72000))000000}" | esdb-append -q --preserve other; }
 
@@ -161,4 +164,54 @@ append_ahead() { echo "{\"event_type\":\"T\",\"epoch_us\":$(($(date +%s) + 72000
     wait_for 30 finds imports warning
     rm b.log
     wait_for 30 finds imports ok
+}
+
+@test "a disk of archives or of a backup that is full or read-only is a warning" {
+    needs_root
+    mkdir disk
+    mount -t tmpfs -o size=2m none disk || skip 'cannot mount'
+    new_store store --segment-size 64K
+    events 5 a | esdb-append -q
+    esdb-backup -q disk/backup
+    for place in --archive=disk/new --backup=disk/backup; do
+        finds space ok "$place"
+        run -1 cp /dev/zero disk/ballast
+        finds space warning "$place"
+        assert_output --partial 'has no room'
+        rm disk/ballast
+        mount -o remount,ro disk
+        finds space warning "$place"
+        assert_output --partial read-only
+        mount -o remount,rw disk
+    done
+}
+
+@test "a directory in which the owner cannot create archives or the next backup is a warning" {
+    needs_root
+    new_store
+    mkdir -m 755 places
+    esdb-backup -q --copy places/backup
+    chown -R 65534:65534 store places/backup
+    for place in --archive=places --archive=places/new --backup=places/backup; do
+        chown 0 places
+        finds owners warning "$place"
+        assert_output --partial "cannot write to $PWD/places,"
+        chown 65534 places
+        finds owners ok "$place"
+    done
+}
+
+@test "an append to a segment of another user is refused, and works once it is given back" {
+    needs_root
+    append_as_owner() { setpriv --reuid 65534 --regid 65534 --clear-groups ./esdb-append -q -S . -t T --no-data a; }
+    new_store
+    events 1 a | esdb-append -q
+    cp "$BUILD_DIR/bin/esdb-append" store
+    chown -R 65534:65534 store
+    chown 0:0 store/log/*.log
+    chmod 644 store/log/*.log
+    cd store
+    run -7 append_as_owner
+    chown 65534:65534 log/*.log
+    append_as_owner
 }
