@@ -119,7 +119,8 @@ class Process:
 class World:
     """Streams pub-* are selected, and covered by the token; secret-1 is neither. Each event has its id in its data, too."""
 
-    def __init__(self, work, selection, clustered, lease, rng):
+    def __init__(self, work, selection, clustered, lease, rng, segment_size='64K'):
+        self.segment_size = segment_size
         self.work, self.selection, self.rng = work, selection, rng
         self.store = f'{work}/b'
         self.environment = ENVIRONMENT | {'ESDB_STORE': self.store}
@@ -152,7 +153,7 @@ class World:
         if self.clustered:
             self.form_cluster()
         else:
-            self.run('esdb-init', '--segment-size', '64K', self.store)
+            self.run('esdb-init', '--segment-size', self.segment_size, self.store)
         if not os.path.exists(f'{self.work}/key'):
             self.issuer = self.run('esdb-token', 'keygen', 'key').stdout.strip()
         self.run('esdb-token', 'trust', self.issuer)
@@ -191,7 +192,7 @@ class World:
             for s in a, b, c:
                 s.bind((host, 0))
             listen = {name: f'{host}:{s.getsockname()[1]}' for name, s in zip('abc', (a, b, c))}
-        self.run('esdb-init', 'a', '--segment-size', '64K')
+        self.run('esdb-init', 'a', '--segment-size', self.segment_size)
         self.run('esdb-raftd', '--keygen', 'a.key')
         store_id = json.loads(self.run('esdb-stat', '-S', 'a', '--json').stdout)['store_id']
         with open(f'{self.work}/a.yaml', 'w') as file:
