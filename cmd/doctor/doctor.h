@@ -9,6 +9,8 @@
 #ifndef CMD_DOCTOR_DOCTOR_H
 #define CMD_DOCTOR_DOCTOR_H
 
+#include <sys/types.h>
+
 #include "cmd/common/cmd.h"
 #include "libcore/archive/archive_audit.h"
 #include "libcore/ops/log_files.h"
@@ -131,6 +133,13 @@ const char *cmd_doctor_repair_command(const struct doctor *d, const struct docto
 
 /* Sets the advice and the command that bring lost segments or archives back from there. */
 void cmd_doctor_advise_repair(const struct doctor *d, struct doctor_finding *f);
+
+/* ---- doctor_users.c ---- */
+
+bool cmd_doctor_is_local_user(uid_t user);
+
+/* `needed` is S_IXOTH, perhaps with S_IWOTH. Returns false only if it is certain that the user lacks those rights. */
+bool cmd_doctor_may_use(uid_t user, const char *directory, mode_t needed);
 
 /* ---- doctor_ages.c ---- */
 

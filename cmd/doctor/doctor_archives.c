@@ -82,11 +82,26 @@ static void report_unreadable(struct doctor *d, const struct es_archive_audit *a
     }
 }
 
+/* Only --deep downloads anything. The audit has reported a place that cannot be listed. */
+static void report_rivals(struct doctor *d, const char *where) {
+    struct esdb_error err = {0};
+    esdb_archive *a;
+    if ((!d->deep && fmt_begins(where, "exec:")) || esdb_archive_open(d->db, where, ESDB_READ, &a, NULL) != 0)
+        return;
+    if (es_archive_check_rivals(a, &err) == ESDB_ECONFLICT)
+        cmd_doctor_report(
+            d, (struct doctor_finding){DOCTOR_WARNING, err.text,
+                                       .advice = "Give each store a directory of its own for its archives."});
+    esdb_archive_close(a);
+}
+
 static void report_place(struct doctor *d, const struct es_audit_place *p, bool is_own) {
     struct doctor_finding f = {.state = DOCTOR_NOTE};
     struct esdb_error err = {0};
     switch (p->state) {
     case ES_PLACE_CHECKED:
+        if (!is_own)
+            report_rivals(d, p->where);
         return;
     case ES_PLACE_NOT_CHECKED:
         f.text = cmd_doctor_text("those in %s were not checked", p->where);
@@ -98,6 +113,11 @@ static void report_place(struct doctor *d, const struct es_audit_place *p, bool 
             break;
         }
         f.text = cmd_doctor_text("%s does not exist, and nothing was archived there", p->where);
+        if (p->where[0] == '/' && !cmd_doctor_has_file(cmd_doctor_parent(p->where), ".")) {
+            f.state = DOCTOR_WARNING;
+            f.advice =
+                "A scavenge cannot create it, because the directory above it is missing too. Mount that, or create it.";
+        }
         break;
     case ES_PLACE_UNREACHABLE:
         f.state = DOCTOR_UNKNOWN;

@@ -254,18 +254,31 @@ static void check_directory(struct doctor *d, struct tree *t) {
     check_tree(d, *t);
 }
 
-/* Others may use such a directory too, so the advice gives nothing away. The user may be a member of any group but root's. */
-static void check_can_create_in(struct doctor *d, struct tree user, const char *directory, const char *purpose) {
-    struct stat st;
-    if (!directory || stat(directory, &st) != 0 || has_acl(directory))
-        return;
-    if (st.st_gid != 0)
-        user.gid = st.st_gid;
-    if (can_use(&user, &st, S_IWOTH | S_IXOTH))
-        return;
-    struct doctor_finding f = {DOCTOR_WARNING, .advice = "Let that user write there, with chown, chmod or setfacl."};
-    f.text = cmd_doctor_text("user %u cannot write to %s, %s", user.uid, directory, purpose);
+/* A directory that others may use too is judged for the user alone, and the advice gives nothing away. */
+static bool check_access(struct doctor *d, uid_t user, const char *directory, mode_t needed, const char *purpose) {
+    if (cmd_doctor_may_use(user, directory, needed) || has_acl(directory))
+        return true;
+    struct doctor_finding f = {DOCTOR_WARNING, .advice = "Let that user do so, with chown, chmod or setfacl."};
+    f.text =
+        cmd_doctor_text("user %u cannot %s %s, %s", user, needed & S_IWOTH ? "write to" : "enter", directory, purpose);
     cmd_doctor_report(d, f);
+    return false;
+}
+
+/* A user whom this host does not know is probably that of a container, and takes another way. */
+static bool check_way_to(struct doctor *d, uid_t user, const char *path) {
+    if (!cmd_doctor_is_local_user(user))
+        return true;
+    const char *purpose = cmd_doctor_text("on the way to %s", path);
+    while (path[1])
+        if (!check_access(d, user, path = cmd_doctor_parent(path), S_IXOTH, purpose))
+            return false;
+    return true;
+}
+
+static void check_can_create_in(struct doctor *d, uid_t user, const char *directory, const char *purpose) {
+    if (directory && check_way_to(d, user, directory))
+        check_access(d, user, directory, S_IWOTH | S_IXOTH, purpose);
 }
 
 void cmd_doctor_owners(struct doctor *d) {
@@ -275,7 +288,7 @@ void cmd_doctor_owners(struct doctor *d) {
         esdb_get_settings(d->db, &settings);
     struct tree store = {.path = d->path, .kind = STORE, .is_shared = settings.shared_group};
     check_directory(d, &store);
-    const struct tree owner = {.uid = store.uid, .gid = store.gid};
+    check_way_to(d, store.uid, d->path);
 
     /* A place that belongs to somebody else may also hold the archives of their stores. */
     for (size_t i = 0; i < d->audit.place_count; i++) {
@@ -283,7 +296,7 @@ void cmd_doctor_owners(struct doctor *d) {
         if (place && stat(place, &st) == 0 && st.st_uid == store.uid)
             check_tree(d, (struct tree){cmd_doctor_absolute(place), ARCHIVES, .uid = st.st_uid, .gid = st.st_gid});
         if (place)
-            check_can_create_in(d, owner, cmd_doctor_existing_part(cmd_doctor_absolute(place)),
+            check_can_create_in(d, store.uid, cmd_doctor_existing_part(cmd_doctor_absolute(place)),
                                 "so its scavenges cannot archive there");
     }
     for (const struct doctor_backup *b = d->backups; b < d->backups + d->backup_count; b++) {
@@ -292,7 +305,7 @@ void cmd_doctor_owners(struct doctor *d) {
             continue;
         check_directory(d, &backup);
         if (b->kind == DOCTOR_ORDINARY)
-            check_can_create_in(d, backup, cmd_doctor_parent(b->where), "where each new backup is prepared");
+            check_can_create_in(d, backup.uid, cmd_doctor_parent(b->where), "where each new backup is prepared");
     }
     cmd_doctor_ok(d, cmd_doctor_text("%s can use all files of the store", user_of(&store)));
 }

@@ -3,6 +3,7 @@
 #include <sys/statvfs.h>
 
 #include "cmd/doctor/doctor.h"
+#include "libcore/retention/size_limit.h"
 
 #define SPARE_BYTES (1u << 20) /* for the next appends and their index */
 #define SPARE_PLACE_BYTES (64u << 10)
@@ -16,8 +17,8 @@ static void report_shortage(struct doctor *d, const char *text) {
     cmd_doctor_report(d, f);
 }
 
-/* A scavenge or a backup writes at least a segment there. The checks of archives and backups report a place that is gone. */
-static void check_place(struct doctor *d, const char *where, const char *contents) {
+/* The checks of archives and backups report a place that is gone. */
+static void check_place(struct doctor *d, const char *where, const char *contents, uint64_t needed) {
     struct doctor_finding f = {.state = DOCTOR_WARNING};
     const char *directory = cmd_doctor_existing_part(where);
     struct statvfs fs;
@@ -27,8 +28,8 @@ static void check_place(struct doctor *d, const char *where, const char *content
     const bool is_with_store =
         stat(d->path, &store) == 0 && stat(directory, &place) == 0 && store.st_dev == place.st_dev;
     const uint64_t available = (uint64_t)fs.f_bavail * fs.f_frsize;
-    const bool is_full = (fs.f_blocks > 0 && available < d->files.largest + SPARE_PLACE_BYTES) ||
-                         (fs.f_files > 0 && fs.f_favail < SPARE_FILES);
+    const bool is_full =
+        (fs.f_blocks > 0 && available < needed + SPARE_PLACE_BYTES) || (fs.f_files > 0 && fs.f_favail < SPARE_FILES);
     if (fs.f_flag & ST_RDONLY) {
         f.text = cmd_doctor_text("%s is on a read-only file system, so no %s can be written there", where, contents);
         f.advice = "If that is not intended, look for errors of the disk with dmesg.";
@@ -41,13 +42,21 @@ static void check_place(struct doctor *d, const char *where, const char *content
         cmd_doctor_report(d, f);
 }
 
+/* It copies the segments that have later events, before it removes anything. */
+static uint64_t size_of_next_backup(const struct doctor *d, const struct doctor_backup *b) {
+    uint64_t bytes = 0;
+    if (!d->has_readable_log || es_size_of_sealed_from(d->db, b->end_position, &bytes, NULL) != 0)
+        return d->files.largest;
+    return bytes + d->files.largest;
+}
+
 static void check_places(struct doctor *d) {
     for (size_t i = 0; i < d->audit.place_count; i++)
         if (d->audit.places[i])
-            check_place(d, cmd_doctor_absolute(d->audit.places[i]), "archive");
+            check_place(d, cmd_doctor_absolute(d->audit.places[i]), "archive", d->files.largest);
     for (const struct doctor_backup *b = d->backups; b < d->backups + d->backup_count; b++)
         if (b->kind != DOCTOR_NO_BACKUP)
-            check_place(d, b->where, "backup");
+            check_place(d, b->where, "backup", size_of_next_backup(d, b));
 }
 
 void cmd_doctor_space(struct doctor *d) {

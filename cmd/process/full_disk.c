@@ -26,6 +26,7 @@ void cmd_full_disk_advise(const struct esdb_error *err) {
             "delete other files, or stop the store's programs and move %s to a larger disk; then scavenge again",
             ES_SHELL_WORD(store));
     else
-        cmd_message("to free space, delete other files, or remove old events with: esdb-scavenge -S %s --keep N STREAM",
+        cmd_message("to free space, delete other files, run the store's usual scavenge, or remove old events with: "
+                    "esdb-scavenge -S %s --keep N STREAM",
                     ES_SHELL_WORD(store));
 }

@@ -172,7 +172,9 @@ static int open_earlier(struct backup *b) {
 
 int es_check_backup_replaceable(esdb *db, const char *path, struct esdb_error *err) {
     struct backup b = {.db = db, .place.path = path, .old = es_open_directory(path), .old_log = -1, .err = err};
-    const int rc = b.old < 0 ? es_fail(err, b.old, "%s", path) : open_earlier(&b);
+    int rc = b.old < 0 ? es_fail(err, b.old, "%s", path) : open_earlier(&b);
+    if (rc == 0)
+        rc = es_refuse_unknown_archives(b.old, &b.was, path, err);
     es_manifest_release(&b.was);
     es_close(&b.old_log);
     es_close(&b.old);

@@ -162,6 +162,14 @@ static int add_earlier(void *context, int folder, const char *key) {
     return es_buffer_printf(&f->earlier, "%s\n", key);
 }
 
+int es_refuse_unknown_archives(int old, const struct es_backup_manifest *was, const char *path,
+                               struct esdb_error *err) {
+    struct filling f = {.path = path, .was = was, .err = err};
+    const int rc = es_backup_each_archive(old, add_earlier, &f);
+    es_buffer_release(&f.earlier);
+    return rc < 0 ? fail(&f, rc, "") : 0;
+}
+
 int es_backup_archive_folder(struct es_backup_source *s, int dir, int old, const struct es_backup_manifest *was,
                              const char *path, struct esdb_error *err) {
     struct filling f = {.from = s, .path = path, .dir = dir, .folder = -1, .old = -ENOENT, .was = was, .err = err};

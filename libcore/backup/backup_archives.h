@@ -34,4 +34,7 @@ int es_backup_each_archive(int backup, int (*fn)(void *context, int folder, cons
 /* Returns 0 if the file has the size and the digest that the manifest lists, ESDB_ECORRUPT, or -errno. */
 int es_backup_compare_archive(int folder, const char *key, const struct es_backup_archive *a);
 
+/* Returns the error with which that refuses an earlier backup that holds an archive which its manifest lacks. */
+int es_refuse_unknown_archives(int old, const struct es_backup_manifest *was, const char *path, struct esdb_error *err);
+
 #endif

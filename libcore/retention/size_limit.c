@@ -10,6 +10,7 @@
 #include "format/system_streams.h"
 #include "libcore/base/number.h"
 #include "libcore/files/segment.h"
+#include "libcore/index/bookmark.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/query/one_event.h"
@@ -117,6 +118,22 @@ uint64_t es_size_of_segment(const esdb *db, uint64_t name, uint64_t *index) {
     return allocated(db, name, ES_NAME_LOG);
 }
 
+int es_size_of_sealed_from(esdb *db, uint64_t position, uint64_t *size, struct esdb_error *err) {
+    uint64_t *names, index;
+    size_t count;
+    const int rc = es_segment_list_some(db, &names, &count, err);
+    if (rc != 0)
+        return rc;
+    const size_t begun = es_segments_until(db, names, count, position);
+    *size = 0;
+    for (size_t i = begun > 0 ? begun - 1 : 0; i + 1 < count; i++) {
+        *size += es_size_of_segment(db, names[i], &index);
+        *size += index;
+    }
+    free(names);
+    return 0;
+}
+
 /* Finds the disk space of the segments that have only events before the position. The store has taken at least so much
  * ever since, because compaction can only have made them smaller. */
 static int measure_before(esdb *db, uint64_t position, uint64_t *size, struct esdb_error *err) {
@@ -137,11 +154,31 @@ static int measure_before(esdb *db, uint64_t position, uint64_t *size, struct es
     return 0;
 }
 
+/* Finds a position that the log had reached at that time. After a clock was ahead, events carry a later time than their frames, so
+ * the last frame of each segment is asked too. */
+static int position_reached_at(esdb *db, uint64_t time_us, uint64_t *position, struct esdb_error *err) {
+    uint64_t *names = NULL;
+    size_t count = 0;
+    int rc = esdb_position_at(db, time_us, position, err);
+    if (rc == 0)
+        rc = es_segment_list_some(db, &names, &count, err);
+    for (size_t i = count; rc == 0 && i-- > 1;) {
+        struct es_frame_at last;
+        rc = es_frame_by_index(db, names[i] - 1, &last, err);
+        if (rc != 0 || last.end_position <= *position)
+            break;
+        if (last.frame.kind != FMT_FRAME_HOLE && last.frame.clock_us < time_us)
+            *position = last.end_position;
+    }
+    free(names);
+    return rc;
+}
+
 /* A limit counts only if the one that its pattern had at that time was exceeded too. */
 static int find_exceeded(esdb *db, const struct esdb_size_limit *limits, size_t count, uint64_t since_us,
                          uint64_t *exceeded, struct esdb_error *err) {
     uint64_t position, old_size = 0, old_limit;
-    int rc = esdb_position_at(db, since_us, &position, err);
+    int rc = position_reached_at(db, since_us, &position, err);
     if (rc == 0)
         rc = measure_before(db, position, &old_size, err);
     for (size_t i = 0; rc == 0 && i < count; i++) {

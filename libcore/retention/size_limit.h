@@ -13,6 +13,9 @@ int es_size_measure(esdb *db, uint64_t *size, struct esdb_error *err);
 /* Returns the disk space of a segment's log file, and sets *index to that of its indexes. */
 uint64_t es_size_of_segment(const esdb *db, uint64_t name, uint64_t *index);
 
+/* Finds the disk space of the sealed segments that have events from a position on, with their indexes. */
+int es_size_of_sealed_from(esdb *db, uint64_t position, uint64_t *size, struct esdb_error *err);
+
 struct es_size_state {
     uint64_t size;
     uint64_t max_size; /* the smallest limit; 0: there is none */

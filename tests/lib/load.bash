@@ -194,6 +194,7 @@ flip() {
 # Call this first in a test that switches user or mounts a disk. "make check ROOT=1" runs only these tests.
 needs_root() {
     [ "$(id -u)" -eq 0 ] || skip 'needs root'
+    chmod o+x "$BATS_RUN_TMPDIR" # so that other users can reach the files that they are given
 }
 
 # needs_built PART…: skips the test if the build left out one of these optional parts: esdb-raftd, esdb-httpd or esdb.so.

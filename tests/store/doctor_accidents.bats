@@ -215,3 +215,63 @@ append_ahead() { echo "{\"event_type\":\"T\",\"epoch_us\":$(($(date +%s) + 72000
     chown 65534:65534 log/*.log
     append_as_owner
 }
+
+@test "a directory on the way that is closed, or open only to another group, is a warning" {
+    needs_root
+    mkdir -p above archives
+    new_store above/store
+    chown -R 65534:65534 above/store
+    finds owners ok
+    chmod 700 above
+    finds owners warning
+    assert_output --partial "cannot enter $PWD/above,"
+    chmod 755 above
+    chmod 775 archives
+    chgrp adm archives
+    finds owners warning --archive archives
+    chgrp 65534 archives
+    finds owners ok --archive archives
+}
+
+@test "a location that a scavenge would refuse is a warning" {
+    new_store other
+    events 5 a | esdb-append -q
+    esdb-scavenge -q --archive=shared --keep 1 --no-require-snapshot a
+    finds archives ok --archive shared
+    new_store store
+    events 5 b | esdb-append -q
+    finds archives ok --archive shared
+    events 5 a | esdb-append -q
+    finds archives warning --archive shared
+    run -3 esdb-scavenge -q --archive=shared --keep 1 --no-require-snapshot a
+    finds archives note --archive new
+    finds archives warning --archive missing/new
+}
+
+@test "a backup that has a stray archive, or lacks the room for the new segments, is a warning" {
+    new_store store --segment-size 64K
+    events 5 a | esdb-append -q
+    esdb-backup -q --copy backup
+    esdb-scavenge -q --archive --keep 1 --no-require-snapshot a
+    cp -a store/archive backup
+    finds backups warning --backup backup
+    run -2 esdb-backup -q --copy backup
+
+    needs_root
+    mkdir disk
+    mount -t tmpfs -o size=1m none disk || skip 'cannot mount'
+    esdb-backup -q disk/backup
+    finds space ok --backup disk/backup
+    events 10000 a | esdb-append -q --batch 100
+    finds space warning --backup disk/backup
+    run -1 esdb-backup -q disk/backup
+}
+
+@test "a store that stays over its size limit is a warning, also after the clock was ahead" {
+    new_store store --segment-size 64K
+    append_ahead
+    esdb-stream set --max-size 300K a
+    events 5000 a | esdb-append -q --batch 100
+    finds size ok
+    finds size warning --max-age 0
+}
