@@ -162,9 +162,18 @@ README.md: no link to docs/d.md'
         [ -e "$REPO/tests/bench/$row.tsv" ] || grep -q -w -e "${row%:*}" "$REPO"/tests/bench/{peers,programs,http,questions.py,big_questions.py} ||
             fail "no benchmark measures $row"
     done <rows
-    sed -n '/^## Speed/,/^## /{/^| [A-Z0-9]/p}' "$REPO/README.md" >rows
-    [ -s rows ]
+    sed -n '/^## Speed/,/^## /{/^| Disk space/d; /^| [A-Z0-9]/p}' "$REPO/README.md" >rows
+    assert_file_contains rows '(slower)'
     while read -r row; do grep -q -F -e "$row" "$page" || fail "the page lacks this row: $row"; done <rows
+}
+
+@test "README.md has the disk space that the page on performance gives" {
+    bytes() { sed -n "s/^| $1 | \([0-9]*\) |.*/\1/p" "$REPO/docs/reference/performance.md"; }
+    local store file
+    store="$(bytes 'a plain store') bytes, or $(bytes 'a store after `esdb-scavenge --compress`') compressed"
+    file="$(bytes 'the file') bytes, or $(bytes 'the file, compressed with gzip') with gzip"
+    run grep '^| Disk space' "$REPO/README.md"
+    assert_output --partial "| $store | the file: $file |"
 }
 
 @test "benchmark figures are written to docs/reference/performance.md" {
