@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # shellcheck disable=SC2034 # THROUGH and TOKEN are for lib/http
-# The configurations for nginx and HAProxy in docs/building/http.md, each in front of two servers.
+# The configurations for nginx and HAProxy in esdb-httpd(8), each in front of two servers.
 THROUGH=nginx
 load ../../lib/load
 load ../../lib/http
@@ -25,7 +25,7 @@ setup() {
 # serve_behind nginx|haproxy: starts two servers, and the proxy as the page has it, but for addresses and the certificate.
 serve_behind() {
     local text
-    text=$(sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/{/^\`/!p}" "$REPO/docs/building/http.md" |
+    text=$(sed -n "/^\.Ss $1\$/I,/^\.Ed/p" "$REPO/man/esdb-httpd.8" | sed '1,/^\.Bd/d; $d' |
         sed -E "s/(listen|bind) :?443/\1 127.0.0.1:7400/; s/:7480/:7401/; s/:7481/:7402/; s|/etc/esdb/tls.pem|$ESDB_CA_FILE|")
     assert_equal "$(grep -o '127.0.0.1:[0-9]*' <<<"$text" | sort | xargs)" '127.0.0.1:7400 127.0.0.1:7401 127.0.0.1:7402'
     echo "behind $1:"
