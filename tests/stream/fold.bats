@@ -507,7 +507,7 @@ put() {
     assert_equal "$output" ''
 }
 
-# The recipe of esdb(7); that of docs/building/state.md is run by 02-readme.bats.
+# The recipe of esdb(7); that of docs/building/deciding.md is run by tests/decide/seen.bats.
 @test "sixteen processes decide on a folded state: it never goes negative, and each decision counts" {
     put item '{"left":{"$sum":40}}'
     sed -n '/^#!\/bin\/sh/,/^\.Ed/p' "$REPO/man/esdb.7" | sed '/^\.Ed/d; s/=100/=7/; s/|| status=/2>\/dev\/null &/' >reserve
