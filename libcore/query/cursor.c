@@ -1,4 +1,4 @@
-/* cursor.c: esdb_cursor, which chooses an access path for a query, filters its events and reports what it cannot show. */
+/* cursor.c: esdb_cursor, which follows the plan for a query, filters its events and reports what it cannot show. */
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -22,16 +22,6 @@
 #define STEP_MS 1000   /* calls limited by step_max also end after about this time */
 #define CLOCK_STEPS 64 /* events between two checks of the clock */
 
-/* The transitions of cursor.h. */
-static void enter(struct esdb_cursor *c, enum es_cursor_state next) {
-    assert(next != (c->flags & ESDB_REVERSE ? SCAN : BACK));
-    if (next == PLAN)
-        assert(c->state == DONE && c->removals.resumes);
-    else if (next != DONE)
-        assert(c->state == PLAN || (next == SCAN && (c->state == MERGE || c->state == KEYS)));
-    c->state = next;
-}
-
 /* ---- opening ---- */
 
 /* Times limit positions. Events later than the newest one are checked when they arrive: see `beyond`. */
@@ -49,97 +39,11 @@ static int bound_by_time(struct esdb_cursor *c, const struct es_horizon *v, stru
         if (rc < 0)
             return rc;
         if (position == 0)
-            enter(c, DONE);
+            es_cursor_enter(c, DONE);
         else if (position - 1 < c->to_position)
             c->to_position = position - 1;
     }
     return 0;
-}
-
-static int open_tombstones(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
-    bool past = c->tombstones_end < v->end_position;
-    int rc = es_tombstones_open_hiding(c->db, &c->streams, c->from_position, past ? c->tombstones_end : v->end_position,
-                                       &c->tombstones, err);
-    if (rc == 0 && past && !(c->flags & ES_WITH_HIDDEN))
-        rc = es_tombstones_open_hiding(c->db, &c->streams, c->from_position, v->end_position, &c->present, err);
-    return rc;
-}
-
-static int open_merge(struct esdb_cursor *c, const struct es_horizon *v, const struct esdb_text *names, size_t count,
-                      struct esdb_error *err) {
-    c->explain.path = "streams";
-    enter(c, MERGE);
-    c->scan.visible = *v; /* where the scan continues */
-    struct es_stream_range range = {.from_version = c->from_version,
-                                    .to_version = c->to_version,
-                                    .from_position = c->from_position,
-                                    .to_position = c->to_position,
-                                    .tombstones_end =
-                                        c->tombstones_end < v->end_position ? c->tombstones_end : v->end_position,
-                                    .reverse = c->flags & ESDB_REVERSE};
-    if (c->flags & ESDB_WITH_ERASURES) { /* tombstones have versions of their own */
-        range.from_version = 0;
-        range.to_version = UINT64_MAX;
-    }
-    int rc = es_merge_init(&c->merge, c->db, names, count, &range, v, err);
-    struct es_merge_paths *paths = &c->merge.paths;
-    if (rc == 0 && es_filter_keys(&c->filter, &paths->hashes, &paths->hash_count, &c->merge_key) < 0)
-        return es_fail(err, -ENOMEM, "%s", c->db->path);
-    bool by_event = c->merge.erased || c->merge.damage.code != 0; /* with damage, a merge may not know all deletions */
-    for (size_t i = 0; i < count; i++)                            /* copies are hidden with their sources */
-        by_event |= fmt_is_link_stream(names[i]);
-    return rc == 0 && by_event ? open_tombstones(c, v, err) : rc;
-}
-
-static int open_keys(struct esdb_cursor *c, const struct es_horizon *v, uint64_t *hashes, size_t count,
-                     struct esdb_error *err) {
-    c->explain.path = "keys";
-    enter(c, KEYS);
-    c->scan.visible = *v;
-    return es_key_scan_init(&c->keys, c->db, hashes, count, c->flags & ESDB_REVERSE, c->from_position, c->to_position,
-                            v, err);
-}
-
-static int open_scan(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
-    if (c->flags & ESDB_REVERSE) {
-        c->explain.path = "backward scan";
-        enter(c, BACK);
-        return es_back_scan_init(&c->back, c->db, c->to_position, v, err);
-    }
-    c->explain.path = "scan";
-    enter(c, SCAN);
-    return es_scan_init(&c->scan, c->db, c->from_position, v, err);
-}
-
-/* Chooses the method that examines the fewest events: by id, by stream, by another key, or else all of them. A
- * merge weighs its streams against the other keys in each segment. */
-static int choose(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
-    struct esdb_text *names = NULL;
-    uint64_t *hashes = NULL;
-    size_t name_count = 0, hash_count = 0;
-    const char *key = "";
-    bool history = c->from_position < v->end_position;
-    int rc = history ? es_stream_filter_names(&c->streams, &names, &name_count) : 0;
-    if (rc == 0 && history && (!names || c->filter.ids.count > 0))
-        rc = es_filter_keys(&c->filter, &hashes, &hash_count, &key);
-    if (rc == 0 && c->flags & ESDB_WITH_ERASURES && hash_count > 0)
-        rc = es_notices_add_keys(&hashes, &hash_count);
-    else if (rc == 0 && c->flags & ESDB_WITH_ERASURES && names)
-        rc = es_notices_add_names(&names, &name_count);
-    if (rc == 0 && (hash_count > 0 || !names))
-        rc = open_tombstones(c, v, err);
-    if (rc < 0)
-        es_fail(err, rc, "%s", c->db->path);
-    else if (hash_count > 0)
-        rc = open_keys(c, v, hashes, hash_count, err);
-    else
-        rc = names ? open_merge(c, v, names, name_count, err) : open_scan(c, v, err);
-    if (hash_count > 0)
-        c->explain.key = key;
-    free(names);
-    if (c->state != KEYS)
-        free(hashes);
-    return rc;
 }
 
 static int begin(struct esdb_cursor *c, struct esdb_error *err) {
@@ -156,7 +60,7 @@ static int begin(struct esdb_cursor *c, struct esdb_error *err) {
         return rc;
     if (c->filter.asks_always && (rc = es_select_start(&c->select, err)) < 0)
         return rc;
-    return choose(c, &v, err);
+    return es_cursor_plan(c, &v, err);
 }
 
 static int open_upcasting(struct esdb_cursor *c, const struct esdb_query *q, struct esdb_error *err) {
@@ -275,16 +179,6 @@ int es_cursor_open(esdb *db, const struct esdb_query *q, const struct es_upcasti
     return 0;
 }
 
-static void release_plan(struct esdb_cursor *c) {
-    es_tombstones_close(c->tombstones);
-    es_tombstones_close(c->present);
-    c->tombstones = c->present = NULL;
-    es_merge_release(&c->merge);
-    es_key_scan_release(&c->keys);
-    es_scan_release(&c->scan);
-    es_back_scan_release(&c->back);
-}
-
 void esdb_cursor_close(esdb_cursor *c) {
     if (!c)
         return;
@@ -295,7 +189,7 @@ void esdb_cursor_close(esdb_cursor *c) {
     esdb_cursor_close(c->stored);
     if (c->upcaster)
         c->upcasting->close(c->upcaster);
-    release_plan(c); /* first: its threads use the filters */
+    es_cursor_release_plan(c); /* first: its threads use the filters */
     es_erasure_watch_release(&c->erasures);
     es_select_release(&c->select);
     es_stream_filter_release(&c->streams);
@@ -377,15 +271,15 @@ static bool may_lack_beginning(const struct esdb_cursor *c) {
 
 /* Plans for the events that are left. The removals up to the horizon have been dealt with. */
 static int plan_again(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
-    enter(c, PLAN);
-    release_plan(c);
+    es_cursor_enter(c, PLAN);
+    es_cursor_release_plan(c);
     if (c->flags & ESDB_REVERSE)
         c->to_position = last_unread_backwards(c);
     else
         c->from_position = c->seen;
-    int rc = choose(c, v, err);
+    int rc = es_cursor_plan(c, v, err);
     if (rc < 0) {
-        enter(c, DONE);
+        es_cursor_enter(c, DONE);
         return rc;
     }
     c->removals.examined = v->end_position;
@@ -400,7 +294,7 @@ static int pass_gap(struct esdb_cursor *c, struct esdb_error *err) {
     struct esdb_error why = {0};
     struct es_horizon v;
     const bool has_read_position_0 = c->flags & ESDB_REVERSE && c->explain.events_read > 0 && c->seen == 1;
-    enter(c, DONE);
+    es_cursor_enter(c, DONE);
     if (!c->removals.resumes || has_read_position_0)
         return ESDB_EINCOMPLETE;
     int rc = es_horizon(c->db, &v, &why);
@@ -436,8 +330,8 @@ int es_cursor_renew(esdb_cursor *c, struct esdb_error *err) {
         return rc;
     if (check_removals(c, c->removals.examined, v.end_position, NULL) != 0)
         return 0; /* it reads on in the old file, and reports what is missing after that */
-    enter(c, DONE);
-    release_plan(c);
+    es_cursor_enter(c, DONE);
+    es_cursor_release_plan(c);
     c->scan.visible = v;                /* the only segment that it needs now */
     c->db->replaced.quiet_until_ms = 1; /* at once, or the new plan would use the old files again */
     es_release_replaced(c->db);
@@ -481,13 +375,13 @@ static int at_end(struct esdb_cursor *c, struct esdb_error *err) {
                                                            &c->tombstones, err);
         if (rc < 0)
             return rc;
-        enter(c, SCAN);
+        es_cursor_enter(c, SCAN);
         return es_scan_init(&c->scan, c->db, v.end_position, &v, err);
     }
     if (c->state == SCAN)
         pass_until(c, c->scan.visible.end_position);
     else
-        enter(c, DONE);
+        es_cursor_enter(c, DONE);
     return ESDB_END;
 }
 
@@ -597,7 +491,7 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
         if (beyond(c, &e, position)) {
             if (!(c->flags & ESDB_REVERSE) && position > c->to_position)
                 pass_until(c, position);
-            enter(c, DONE);
+            es_cursor_enter(c, DONE);
             return ESDB_END;
         }
         const struct es_kept *kept = es_cursor_kept(c);
@@ -675,7 +569,7 @@ static int next_visible(struct esdb_cursor *c, struct esdb_event *out, struct es
 int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *err) {
     int rc = c->removals.is_pending ? check_since_bookmark(c, err) : 0;
     if (rc == 0 && c->left == 0) {
-        enter(c, DONE);
+        es_cursor_enter(c, DONE);
         return ESDB_END;
     }
     c->stepped = c->late_ms = 0;
@@ -703,41 +597,6 @@ void es_cursor_query_again(const esdb_cursor *c, struct esdb_query *q) {
     q->flags = ESDB_ALL | ES_OMITS_SILENTLY | kept | (kept & ESDB_WITH_ERASURES ? 0 : ESDB_WITH_SYSTEM);
     if (c && c->parsing.len > 0)
         q->match = es_buffer_text(&c->parsing);
-}
-
-uint64_t esdb_cursor_position(const esdb_cursor *c) {
-    if (c->upcaster)
-        return c->upcasting->position(c->upcaster, c->stored);
-    return es_select_waiting(&c->select) ? c->given_position + 1 : c->seen;
-}
-
-uint64_t es_cursor_checked(const esdb_cursor *c) {
-    return c->stored ? c->stored->removals.checked : c->removals.checked;
-}
-
-/* Finds the frame before the position. A scan has just read its header. */
-static bool find_frame(struct esdb_cursor *c, uint64_t position) {
-    const struct fmt_frame *f = &c->scan.frame;
-    uint64_t end = c->scan.visible.end_position;
-    if (f->kind == FMT_FRAME_EVENTS && position > f->first_position && position <= f->first_position + f->count) {
-        c->frame = (struct es_frame_at){*f, f->index, f->checksum, f->first_position + f->count, c->frame.segment};
-        return true;
-    }
-    if (position > end && (esdb_end_position(c->db, &end, NULL) < 0 || position > end))
-        return false;
-    return es_frame_near(c->db, position - 1, &c->frame, NULL) == 0;
-}
-
-void esdb_cursor_bookmark(esdb_cursor *c, struct esdb_bookmark *out) {
-    struct esdb_cursor *reader = c->stored ? c->stored : c;
-    assert(!(c->flags & ESDB_REVERSE));
-    out->position = esdb_cursor_position(c);
-    out->checked = es_cursor_checked(c);
-    out->history[0] = '\0';
-    if (out->position == 0)
-        es_history_print(c->db, &(struct es_frame_at){0}, out->history);
-    else if (find_frame(reader, out->position))
-        es_history_print(c->db, &reader->frame, out->history);
 }
 
 void esdb_cursor_explain(const esdb_cursor *c, struct esdb_explain *out) {

@@ -1,4 +1,4 @@
-/* cursor.h: the structure of esdb_cursor, for cursor.c, cursor_wait.c and store/store_read.c. */
+/* cursor.h: the structure of esdb_cursor, for cursor*.c and store/store_read.c. */
 #ifndef ES_QUERY_CURSOR_H
 #define ES_QUERY_CURSOR_H
 
@@ -95,5 +95,14 @@ static inline const struct es_kept *es_cursor_kept(const struct esdb_cursor *c) 
 /* For a cursor that may not be read for a long time: moves it from replaced segments to their new files, unless events that it
  * has yet to read were removed. Its last event becomes invalid. */
 int es_cursor_renew(esdb_cursor *c, struct esdb_error *err);
+
+/* ---- cursor_plan.c ---- */
+
+/* Makes one of the transitions above. */
+void es_cursor_enter(struct esdb_cursor *c, enum es_cursor_state next);
+
+/* Leaves PLAN for an access path to the events up to the horizon. Release the plan even after a failure. */
+int es_cursor_plan(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err);
+void es_cursor_release_plan(struct esdb_cursor *c);
 
 #endif

@@ -1,0 +1,115 @@
+/* cursor_plan.c: chooses how a cursor finds its events, and opens that access path. cursor.h has the states. */
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+
+#include "format/system_streams.h"
+#include "libcore/query/cursor.h"
+#include "libcore/query/erasure_notice.h"
+#include "libcore/query/hidden.h"
+#include "libcore/query/selected_tombstones.h"
+
+void es_cursor_enter(struct esdb_cursor *c, enum es_cursor_state next) {
+    assert(next != (c->flags & ESDB_REVERSE ? SCAN : BACK));
+    if (next == PLAN)
+        assert(c->state == DONE && c->removals.resumes);
+    else if (next != DONE)
+        assert(c->state == PLAN || (next == SCAN && (c->state == MERGE || c->state == KEYS)));
+    c->state = next;
+}
+
+static int open_tombstones(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
+    bool past = c->tombstones_end < v->end_position;
+    int rc = es_tombstones_open_hiding(c->db, &c->streams, c->from_position, past ? c->tombstones_end : v->end_position,
+                                       &c->tombstones, err);
+    if (rc == 0 && past && !(c->flags & ES_WITH_HIDDEN))
+        rc = es_tombstones_open_hiding(c->db, &c->streams, c->from_position, v->end_position, &c->present, err);
+    return rc;
+}
+
+static int open_merge(struct esdb_cursor *c, const struct es_horizon *v, const struct esdb_text *names, size_t count,
+                      struct esdb_error *err) {
+    c->explain.path = "streams";
+    es_cursor_enter(c, MERGE);
+    c->scan.visible = *v; /* where the scan continues */
+    struct es_stream_range range = {.from_version = c->from_version,
+                                    .to_version = c->to_version,
+                                    .from_position = c->from_position,
+                                    .to_position = c->to_position,
+                                    .tombstones_end =
+                                        c->tombstones_end < v->end_position ? c->tombstones_end : v->end_position,
+                                    .reverse = c->flags & ESDB_REVERSE};
+    if (c->flags & ESDB_WITH_ERASURES) { /* tombstones have versions of their own */
+        range.from_version = 0;
+        range.to_version = UINT64_MAX;
+    }
+    int rc = es_merge_init(&c->merge, c->db, names, count, &range, v, err);
+    struct es_merge_paths *paths = &c->merge.paths;
+    if (rc == 0 && es_filter_keys(&c->filter, &paths->hashes, &paths->hash_count, &c->merge_key) < 0)
+        return es_fail(err, -ENOMEM, "%s", c->db->path);
+    bool by_event = c->merge.erased || c->merge.damage.code != 0; /* with damage, a merge may not know all deletions */
+    for (size_t i = 0; i < count; i++)                            /* copies are hidden with their sources */
+        by_event |= fmt_is_link_stream(names[i]);
+    return rc == 0 && by_event ? open_tombstones(c, v, err) : rc;
+}
+
+static int open_keys(struct esdb_cursor *c, const struct es_horizon *v, uint64_t *hashes, size_t count,
+                     struct esdb_error *err) {
+    c->explain.path = "keys";
+    es_cursor_enter(c, KEYS);
+    c->scan.visible = *v;
+    return es_key_scan_init(&c->keys, c->db, hashes, count, c->flags & ESDB_REVERSE, c->from_position, c->to_position,
+                            v, err);
+}
+
+static int open_scan(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
+    if (c->flags & ESDB_REVERSE) {
+        c->explain.path = "backward scan";
+        es_cursor_enter(c, BACK);
+        return es_back_scan_init(&c->back, c->db, c->to_position, v, err);
+    }
+    c->explain.path = "scan";
+    es_cursor_enter(c, SCAN);
+    return es_scan_init(&c->scan, c->db, c->from_position, v, err);
+}
+
+/* Chooses the method that examines the fewest events: by id, by stream, by another key, or else all of them. A
+ * merge weighs its streams against the other keys in each segment. */
+int es_cursor_plan(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
+    struct esdb_text *names = NULL;
+    uint64_t *hashes = NULL;
+    size_t name_count = 0, hash_count = 0;
+    const char *key = "";
+    bool history = c->from_position < v->end_position;
+    int rc = history ? es_stream_filter_names(&c->streams, &names, &name_count) : 0;
+    if (rc == 0 && history && (!names || c->filter.ids.count > 0))
+        rc = es_filter_keys(&c->filter, &hashes, &hash_count, &key);
+    if (rc == 0 && c->flags & ESDB_WITH_ERASURES && hash_count > 0)
+        rc = es_notices_add_keys(&hashes, &hash_count);
+    else if (rc == 0 && c->flags & ESDB_WITH_ERASURES && names)
+        rc = es_notices_add_names(&names, &name_count);
+    if (rc == 0 && (hash_count > 0 || !names))
+        rc = open_tombstones(c, v, err);
+    if (rc < 0)
+        es_fail(err, rc, "%s", c->db->path);
+    else if (hash_count > 0)
+        rc = open_keys(c, v, hashes, hash_count, err);
+    else
+        rc = names ? open_merge(c, v, names, name_count, err) : open_scan(c, v, err);
+    if (hash_count > 0)
+        c->explain.key = key;
+    free(names);
+    if (c->state != KEYS)
+        free(hashes);
+    return rc;
+}
+
+void es_cursor_release_plan(struct esdb_cursor *c) {
+    es_tombstones_close(c->tombstones);
+    es_tombstones_close(c->present);
+    c->tombstones = c->present = NULL;
+    es_merge_release(&c->merge);
+    es_key_scan_release(&c->keys);
+    es_scan_release(&c->scan);
+    es_back_scan_release(&c->back);
+}
