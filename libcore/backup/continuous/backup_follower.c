@@ -15,6 +15,7 @@
 #include "libcore/backup/backup_record.h"
 #include "libcore/backup/continuous/continuous_backup.h"
 #include "libcore/backup/continuous/full_target.h"
+#include "libcore/backup/continuous/log_check.h"
 #include "libcore/backup/continuous/sender.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/files/known_place.h"

@@ -15,10 +15,9 @@
 
 #include "format/checksum.h"
 #include "libcore/backup/archive_tally.h"
-#include "libcore/backup/backup_history.h"
 #include "libcore/backup/backup_source.h"
+#include "libcore/backup/continuous/log_check.h"
 #include "libcore/base/number.h"
-#include "libcore/files/seams.h"
 #include "libcore/index/directory_units.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/os/calls.h"
@@ -27,11 +26,8 @@
 #define RUNS_MAX 100u
 #define RUN_BYTES_MAX (16u << 20) /* merging them delays the next run */
 #define PARTS_PER_PASS 4000u      /* a store with more is not searched for changes in every pass */
-#define MAPPED_MAX (4u << 20)     /* of a segment stay in memory while it is checked */
 #define LARGE_PIECES_MAX 128u     /* in one segment */
 #define MERGE_FACTOR 4u           /* a small piece is merged once more than so many times its size follows it */
-
-enum { ENDS_IN_HOLE = ES_OTHER_HISTORY + 1 };
 
 /* One look at the store's files. */
 struct pass {
@@ -67,62 +63,7 @@ struct es_object es_sender_key(struct es_sender *s, enum es_object_kind kind, st
     return s->last;
 }
 
-/* ---- checking ---- */
-
-/* Checks frames until the one with that index is passed. Returns FMT_OK, or what has stopped the walk. */
-static int walk_through(const struct es_segment_file *file, struct fmt_walk *w, uint64_t last_index) {
-    size_t forgotten = w->offset;
-    int step = FMT_OK;
-    while (step == FMT_OK && w->index <= last_index) {
-        struct fmt_frame frame;
-        step = fmt_walk_peek(w, &frame);
-        if (step == FMT_OK)
-            step = fmt_walk_check(w, &frame);
-        if (step == FMT_OK)
-            fmt_walk_pass(w, &frame);
-        if (w->offset - forgotten > MAPPED_MAX) {
-            es_forget_pages(file->map, 0, file->map_len);
-            forgotten = w->offset;
-        }
-    }
-    return step;
-}
-
-/* Moves a walk forward if a frame begins at that offset of the file. */
-static void skip_to(const struct es_segment_file *file, struct fmt_walk *w, uint64_t offset) {
-    if (offset <= w->offset || file->memory)
-        return;
-    struct fmt_frame frame;
-    bool is_frame = !fmt_frame_decode(w->base + offset, w->size - offset, &frame);
-    if (is_frame)
-        fmt_walk_resume(w, offset, &frame);
-}
-
-/* Checks the frames from the offset `from` (0: the first) up to f->end. ES_OTHER_HISTORY: they lead elsewhere.
- * ENDS_IN_HOLE: that frame was removed with later ones, so its checksum is gone. */
-static int check_frames(esdb *db, const struct source *f, uint64_t from, struct esdb_error *err) {
-    struct es_segment_file file;
-    const char *wrong;
-    int rc = es_segment_file_open(f->fd, f->size, &file, &wrong);
-    if (rc < 0)
-        return es_fail_segment(err, rc, db, f->segment, 0, "%s", wrong ? wrong : "reading");
-
-    struct fmt_walk w;
-    es_segment_file_walk(&file, &w);
-    skip_to(&file, &w, from);
-    int step = walk_through(&file, &w, f->end.index);
-    es_segment_file_close(&file);
-
-    if (step == FMT_BAD) {
-        int code = w.newer ? ESDB_EUSAGE : ESDB_ECORRUPT;
-        return es_fail_offset(err, code, db, f->segment, w.fault_offset, "%s", w.fault);
-    }
-    if (step != FMT_OK)
-        return ES_OTHER_HISTORY;
-    if (w.index > f->end.index + 1)
-        return ENDS_IN_HOLE;
-    return ES_CHAIN(w.prev_checksum) == ES_CHAIN(f->end.checksum) ? 0 : ES_OTHER_HISTORY;
-}
+/* ---- segments ---- */
 
 /* It stays the same while a segment grows, and changes when the segment is rewritten. */
 static uint64_t identity_of_segment(uint64_t name, const struct fmt_segment *header) {
@@ -147,50 +88,6 @@ static int open_segment(struct pass *p, uint64_t name, struct source *f) {
     if (h.rewritten_us)
         p->rewrites += f->identity;
     return 0;
-}
-
-static bool is_missing(const esdb *db, uint64_t segment) {
-    return es_segment_stat(db, segment, ES_NAME_LOG, NULL) == -ENOENT && !es_segment_is_covered(db, segment);
-}
-
-/* A history whose manifest cannot be read cannot be continued either. */
-static int compare_with_target(const struct es_sender *s, esdb *db, struct esdb_error *err) {
-    struct es_backup_reader reader;
-    enum es_backup_relation relation = ES_BACKUP_OF_OTHER_HISTORY;
-    struct esdb_error why = {0};
-    int rc = es_backup_reader_init(&reader, s->target, false, &why);
-    if (rc == 0)
-        rc = es_backup_reader_choose(&reader, s->last.history, &why);
-    if (rc == 0)
-        rc = es_compare_with_backup(db, &reader, &relation, err);
-    else
-        rc = rc == ESDB_ECORRUPT ? 0 : es_pass_on(err, rc, &why);
-    es_backup_reader_release(&reader);
-    return rc < 0 || relation == ES_BACKUP_OF_STORE ? rc : ES_OTHER_HISTORY;
-}
-
-int es_log_continues(const struct es_sender *sender, esdb *db, const struct es_state *s, struct esdb_error *err) {
-    struct es_horizon h;
-    struct source f;
-    int rc = es_horizon_all(db, &h, err);
-    if (rc < 0)
-        return rc;
-    if (h.index < s->end.index && db->settings.replicated)
-        return es_fail(err, ESDB_EUNAVAILABLE, "%s: this node is behind its backup", db->path);
-    if (h.index < s->end.index || is_missing(db, s->segment))
-        return ES_OTHER_HISTORY;
-    struct es_segment *holder; /* s->segment, or the one into which it was merged */
-    rc = es_segment_of_frame(db, s->segment, &holder, err);
-    if (rc < 0)
-        return rc;
-
-    struct pass p = {.db = db, .err = err};
-    rc = open_segment(&p, holder->name, &f);
-    f.end = s->end;
-    if (rc == 0)
-        rc = check_frames(db, &f, 0, err);
-    es_close(&f.fd);
-    return rc == ENDS_IN_HOLE ? compare_with_target(sender, db, err) : rc;
 }
 
 /* Returns whether the log is still the one that was sent, as far as a single frame tells. */
@@ -246,11 +143,12 @@ static int check_source(struct pass *p, struct source *f, uint64_t at) {
     int rc = 0;
     if (f->next)
         rc = es_log_end_before(p->db, f->next, &f->end, p->err);
+    const struct es_checked_segment checked = {f->segment, f->fd, f->size, f->end};
     if (rc == 0 && f->segment && !f->is_checked)
-        rc = check_frames(p->db, f, at, p->err);
+        rc = es_check_frames(p->db, &checked, at, p->err);
     if (rc == ES_OTHER_HISTORY)
         return es_fail_segment(p->err, ESDB_ECORRUPT, p->db, f->segment, 0, "the frames after it are missing");
-    return rc == ENDS_IN_HOLE ? 0 : rc;
+    return rc == ES_ENDS_IN_HOLE ? 0 : rc;
 }
 
 /* Reads checked bytes of a file into the sender's buffer. */
@@ -579,7 +477,7 @@ static int carry_over(struct pass *p, struct es_file_part part, struct es_state 
         return 0;
     if (was_in_store && known_at(s, part.file, 0)) /* this pass has found it again */
         return 0;
-    if (part.segment && is_missing(p->db, part.segment))
+    if (part.segment && es_segment_is_missing(p->db, part.segment))
         return es_fail_segment(p->err, ESDB_ECORRUPT, p->db, part.segment, 0, "is missing");
 
     if (was_in_store) /* it has just been rewritten or removed */

@@ -38,7 +38,4 @@ bool es_state_has_expired(const struct es_sender *s, const struct es_state *past
  * any case. ES_AGAIN: compaction has overtaken us. ES_OTHER_HISTORY: the log does not continue what was sent. */
 int es_send(struct es_sender *s, esdb *db, struct es_target_manifest *next, struct esdb_error *err);
 
-/* Returns 0 if the store's log is, or continues, that of the state; ES_OTHER_HISTORY; or an error. */
-int es_log_continues(const struct es_sender *sender, esdb *db, const struct es_state *s, struct esdb_error *err);
-
 #endif
