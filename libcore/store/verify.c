@@ -1,6 +1,5 @@
 /* verify.c: esdb_verify, which checks every checksum and invariant of the log and of the derived files. */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,17 +13,14 @@
 #include "libcore/files/backup_end.h"
 #include "libcore/files/damage_report.h"
 #include "libcore/files/seams.h"
-#include "libcore/index/directory.h"
 #include "libcore/index/replaced_files.h"
-#include "libcore/index/sealed_index.h"
-#include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/recover.h"
-#include "libcore/log/segment_chain.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/log/tail_scan.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
+#include "libcore/store/verify_indexes.h"
 
 #define PROGRESS_BYTES (16u << 20)
 #define MANY_SLOTS 65536u /* smaller tables fit into the processor's cache */
@@ -475,117 +471,15 @@ static int check_segment(struct check *c, uint64_t name) {
 
 /* ---- derived files ---- */
 
-struct comparison {
-    const struct fmt_table *table;
-    bool differs;
-};
-
-/* A fmt_block_sink. The header, which is one of the blocks, contains their number. */
-static int compare_block(void *context, uint32_t number, const unsigned char block[FMT_BLOCK_SIZE]) {
-    struct comparison *x = context;
-    size_t at = (size_t)number * FMT_BLOCK_SIZE;
-    x->differs |=
-        !fmt_inside(at, FMT_BLOCK_SIZE, x->table->size) || memcmp(x->table->base + at, block, FMT_BLOCK_SIZE) != 0;
-    return 0;
+static int check_derived(struct check *c, uint64_t name, int (*verify)(struct es_index_check *, uint64_t)) {
+    struct es_index_check x = {.db = c->db, .log_is_damaged = c->r.damaged > 0, .err = c->err};
+    const struct esdb_finding *f = &x.finding;
+    int rc = verify(&x, name);
+    return rc == 0 && x.has_finding ? find(c, f->kind, f->file, f->offset, "%s", f->text) : rc;
 }
 
-/* A node's daemon holds the lock that a rebuild needs, and itself rebuilds the index of a segment that it heals. */
-static const char *index_remedy(const struct check *c) {
-    if (!c->db->settings.replicated)
-        return "run esdb-verify --rebuild";
-    if (c->r.damaged > 0)
-        return "run esdb-verify --repair while esdb-raftd is running";
-    return "run esdb-verify --rebuild while esdb-raftd is stopped";
-}
-
-/* A rebuild does not replace the index of a damaged segment. */
-static const char *wrong_index_remedy(const struct check *c) {
-    if (!c->db->settings.replicated && c->r.damaged > 0)
-        return "run esdb-verify --rebuild once the log is restored";
-    return index_remedy(c);
-}
-
-static bool is_compacting(const esdb *db) {
-    int fd = es_openat(db->dir, "lock", O_RDONLY, 0);
-    const bool is_locked = fd >= 0 && es_is_locked(fd, ES_LOCK_COMPACTION);
-    es_close(&fd);
-    return is_locked;
-}
-
-/* A compaction replaces a segment and its index one after the other. Returns whether that may explain why they differ. Once the
- * lock is free, both files are in place, so the lock is looked at first. */
-static bool is_overtaken(const esdb *db, const struct es_segment *s, const char *file, const struct fmt_table *index) {
-    struct es_table now;
-    if (is_compacting(db) || es_segment_is_replaced(db, s) || es_table_open(db->log, file, &now) != 0)
-        return true;
-    const bool is_replaced = now.table.size != index->size || memcmp(now.table.base, index->base, index->size) != 0;
-    es_table_close(&now);
-    return is_replaced;
-}
-
-/* Checks that the index of a sealed segment equals, byte for byte, one that is built from the segment now. */
 static int check_index(struct check *c, uint64_t name) {
-    char file[ES_NAME_SIZE], path[ES_NAME_SIZE];
-    struct es_table t = {0};
-    struct comparison x = {.table = &t.table};
-    struct es_segment *s;
-    es_segment_name(name, ES_NAME_INDEX, file);
-    es_segment_path(name, ES_NAME_INDEX, path);
-    int rc = es_table_open(c->db->log, file, &t);
-    if (rc == -ENOENT)
-        return find(c, ESDB_FINDING_DERIVED, path, 0, "is missing (%s)", index_remedy(c));
-    if (rc < 0 && rc != ESDB_ECORRUPT && rc != -EINVAL && rc != -ELOOP)
-        return es_fail_at(c->err, rc, path, 0, "%s/%s", c->db->path, path);
-    if (rc < 0)
-        return find(c, ESDB_FINDING_DERIVED, path, 0, "is damaged (%s)", wrong_index_remedy(c));
-    uint32_t bad = 0;
-    const char *wrong = fmt_table_verify(&t.table, &bad);
-    /* An index records the size of its segment, which a writer trims only after it has begun the next one. */
-    rc = es_segment_get_current(c->db, name, &s, c->err);
-    if (rc == 0)
-        rc = es_seal_segment(s, UINT64_MAX, compare_block, &x, NULL);
-    if (rc < 0 && rc != ESDB_ECORRUPT)
-        es_fail(c->err, rc, "%s", path);
-    bool is_intact = true; /* if the segment is not, the difference is no fault of its index */
-    if (rc == 0 && x.differs && c->r.damaged > 0)
-        rc = es_check_sealed(c->db, name, &is_intact, c->err);
-    if (rc == 0 && !wrong && x.differs && is_intact && !is_overtaken(c->db, s, file, &t.table))
-        wrong = "does not match the log";
-    if (rc == 0 && wrong)
-        rc = find(c, ESDB_FINDING_DERIVED, path, (uint64_t)bad * FMT_BLOCK_SIZE, "%s (%s)", wrong,
-                  wrong_index_remedy(c));
-    else if (rc == ESDB_ECORRUPT)
-        rc = 0;
-    es_table_close(&t);
-    return rc;
-}
-
-/* A table records when its segments were rewritten, and a compaction renews it after them. */
-static bool are_tables_overtaken(const esdb *db) {
-    if (is_compacting(db))
-        return true;
-    for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
-        for (const struct es_segment *s = db->segments[i]; s; s = s->next)
-            if (es_segment_is_replaced(db, s))
-                return true;
-    return false;
-}
-
-static int check_directory(struct check *c, uint64_t active) {
-    struct es_directory *d;
-    struct esdb_error err = {0};
-    int rc = es_directory_active(c->db, active, &d, c->err);
-    if (rc < 0)
-        return rc;
-    rc = es_directory_verify(d, &err);
-    es_directory_close(d);
-    if (rc == ESDB_ECORRUPT && are_tables_overtaken(c->db))
-        return 0;
-    if (rc == ESDB_ECORRUPT)
-        return find(c, ESDB_FINDING_DERIVED, err.file[0] ? err.file : "tables", err.offset, "%s", err.text);
-    if (rc < 0)
-        es_fail(c->err, rc, "%s", err.text[0] ? err.text : c->db->path);
-    return rc;
+    return check_derived(c, name, es_verify_index);
 }
 
 static int check_head(struct check *c) {
@@ -636,7 +530,7 @@ static int run(struct check *c, struct esdb_error *err) {
     for (size_t i = 0; rc == 0 && i + 1 < count; i++)
         rc = check_one(c, names[i], check_index);
     if (rc == 0 && count > 0)
-        rc = check_directory(c, names[count - 1]);
+        rc = check_derived(c, names[count - 1], es_verify_directory);
     if (rc == 0)
         rc = check_head(c);
     if (rc == 0 && c->r.damaged == 0)
