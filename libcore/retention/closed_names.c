@@ -6,7 +6,7 @@
 #include "libcore/base/pool.h"
 #include "libcore/query/erasure_notice.h"
 #include "libcore/retention/retention.h"
-#include "libcore/stream/delete.h"
+#include "libcore/stream/closed_notes.h"
 
 /* Lists those that still have their names. They are copied, since the table is going to grow. */
 static int list_closed(const struct es_tombstones *tombstones, struct es_pool *memory, struct es_buffer *out) {

@@ -30,6 +30,7 @@
 #include "libcore/retention/erase_returned.h"
 #include "libcore/retention/retention.h"
 #include "libcore/stream/delete.h"
+#include "libcore/stream/erase_by_id.h"
 
 /* ---- snapshots that an erasure removes ---- */
 

@@ -3,31 +3,25 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "format/system_streams.h"
-#include "format/text/json_path.h"
 #include "format/text/utf8.h"
 #include "libcore/append/append.h"
 #include "libcore/append/roll.h"
 #include "libcore/base/json_writer.h"
-#include "libcore/base/number.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/erased_event.h"
-#include "libcore/query/hidden.h"
-#include "libcore/query/lookup.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
-#include "libcore/store/store.h"
 #include "libcore/stream/delete.h"
 #include "libcore/stream/delete_reason.h"
 #include "libcore/stream/origin.h"
 
-#define REASON_MAX 1024u /* of a deletion: a frame must hold DECISIONS_MAX of them */
+#define REASON_MAX 1024u /* of a deletion: a frame must hold ES_DECISIONS_MAX of them */
 
 /* The requested change. */
 struct change {
@@ -321,8 +315,6 @@ int es_stream_truncate_if(esdb *db, struct esdb_text stream_id, uint64_t before,
 
 /* ---- many at once ---- */
 
-#define DECISIONS_MAX 1000u /* in one frame */
-
 static struct change truncation(esdb *db, const struct es_truncation *t) {
     return (struct change){.db = db,
                            .stream = t->stream,
@@ -380,7 +372,7 @@ int es_streams_truncate(esdb *db, struct es_truncation *t, size_t count, struct 
         return es_fail(err, rc, "%s", db->path);
     for (size_t at = 0, n; rc == 0 && at < count; at += n) {
         struct esdb_error why = {0};
-        n = count - at < DECISIONS_MAX ? count - at : DECISIONS_MAX;
+        n = count - at < ES_DECISIONS_MAX ? count - at : ES_DECISIONS_MAX;
         rc = gather(db, t + at, n, b, err);
         if (rc == 0)
             rc = esdb_append(db, b, ESDB_USE_RESERVE, &r, &why);
@@ -408,29 +400,6 @@ int es_version_erase(esdb *db, struct esdb_text stream, uint64_t version, uint64
     return change(&c, NULL, err);
 }
 
-/* Selects the events to be erased. */
-struct named {
-    struct esdb_text id, source; /* source.at == NULL: any */
-};
-
-static bool is_from(struct esdb_text metadata, struct esdb_text source) {
-    struct esdb_event e = {.metadata = metadata};
-    return !source.at || esdb_event_names(&e, FMT_TEXT("source"), source);
-}
-
-/* Finds the user's event to erase for one that has the id: itself, or the source of a link's copy or skipped event, of
- * which the log may have nothing else. */
-static bool find_target(const struct esdb_event *e, struct es_copy_source *out) {
-    if (fmt_name_has_prefix(e->stream_id, FMT_LINK_SKIPS_PREFIX))
-        return es_copy_source_read(e->data, out);
-    if (fmt_is_system(e->stream_id) || e->stream_id.len > sizeof out->name)
-        return es_copy_source_of(e->stream_id, e->metadata, out);
-    memcpy(out->name, e->stream_id.at, e->stream_id.len);
-    out->name_len = e->stream_id.len;
-    out->version = e->version;
-    return true;
-}
-
 int es_source_erase(esdb *db, const struct es_copy_source *o, uint64_t epoch_us, struct esdb_text reason,
                     uint64_t *count, struct esdb_error *err) {
     struct es_stream_tombstones now;
@@ -439,149 +408,6 @@ int es_source_erase(esdb *db, const struct es_copy_source *o, uint64_t epoch_us,
         return rc;
     rc = es_version_erase(db, es_copy_source_stream(o), o->version, epoch_us, reason, err);
     *count += rc == 0;
-    return rc;
-}
-
-static int erase_if_parked(esdb *db, const struct esdb_event *record, struct esdb_text event_id,
-                           struct esdb_text reason, uint64_t *count, struct esdb_error *err) {
-    struct es_copy_source o;
-    struct esdb_text id;
-    uint64_t epoch_us = 0;
-    if (record->binary || !fmt_json_find(record->data, "event_id", &id) || !fmt_json_string_equal(id, event_id) ||
-        !es_copy_source_read(record->data, &o) || fmt_is_system(es_copy_source_stream(&o)))
-        return 0;
-    (void)es_json_number(record->data, "epoch_us", &epoch_us);
-    return es_source_erase(db, &o, epoch_us, reason, count, err);
-}
-
-/* A parked record, even a settled one, may be all that is left of an event. It has the id in its data only. */
-static int erase_parked(esdb *db, struct esdb_text event_id, struct esdb_text reason, uint64_t *count,
-                        struct esdb_error *err) {
-    const struct esdb_text all = FMT_TEXT(FMT_PARKED_PREFIX "*"), type = FMT_TEXT(ES_PARKED_TYPE);
-    struct esdb_query q;
-    struct esdb_event e;
-    esdb_cursor *c;
-    esdb_query_init(&q);
-    q.flags = ESDB_WITH_SYSTEM;
-    q.streams = &all;
-    q.types = &type;
-    q.stream_count = q.type_count = 1;
-    int rc = esdb_cursor_resume(db, &q, NULL, ESDB_IGNORE_REMOVALS, &c, err);
-    if (rc < 0)
-        return rc;
-    while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0)
-        rc = erase_if_parked(db, &e, event_id, reason, count, err);
-    esdb_cursor_close(c);
-    return rc == ESDB_END ? 0 : rc;
-}
-
-/* Includes deleted and truncated events, since they are still in the log. */
-static int erase_found(struct es_found *f, struct esdb_text source, struct esdb_text reason, uint64_t *count,
-                       struct esdb_error *err) {
-    const struct es_tombstones *tombstones = f->lookup->tombstones;
-    esdb *db = f->lookup->db;
-    struct esdb_event e;
-    int rc;
-    while ((rc = es_found_next(f, &e, err)) == 0) {
-        struct es_copy_source o;
-        if (!is_from(e.metadata, source) || !find_target(&e, &o) || es_copy_source_is_gone(tombstones, &o))
-            continue;
-        uint64_t epoch_us = fmt_is_system(e.stream_id) ? 0 : e.epoch_us;
-        rc = es_source_erase(db, &o, epoch_us, reason, count, err);
-        if (rc < 0)
-            return rc;
-    }
-    return rc == ESDB_END ? 0 : rc;
-}
-
-static bool is_named(void *context, const struct fmt_event *e) {
-    const struct named *n = context;
-    return fmt_text_equal(e->event_id, n->id) && is_from(e->metadata, n->source);
-}
-
-int es_id_erase(esdb *db, struct esdb_text event_id, struct esdb_text source, struct esdb_text reason, uint64_t *count,
-                struct esdb_error *err) {
-    struct named named = {event_id, source};
-    struct esdb_lookup *l;
-    struct es_found f;
-    int rc = esdb_lookup_open(db, 0, &l, err);
-    if (rc < 0)
-        return rc;
-    l->flags |= ES_WITH_HIDDEN | ESDB_WITH_SYSTEM;
-    es_found_open(&f, l, FMT_EVENT_KEY_ID, event_id, false, 0, UINT64_MAX);
-    rc = erase_found(&f, source, reason, count, err);
-    es_found_close(&f);
-    if (rc == 0 && !esdb_lookup_is_whole(l, err)) /* there may be another one */
-        rc = ESDB_ECORRUPT;
-    esdb_lookup_close(l);
-    if (rc == 0 && !source.at) /* the record does not have the source */
-        rc = erase_parked(db, event_id, reason, count, err);
-    return rc == 0 ? es_quarantine_erase(db, is_named, &named, event_id, count, err) : rc;
-}
-
-/* ---- hashes of permanently deleted names ---- */
-
-int es_closed_position(esdb *db, struct esdb_text stream, uint64_t *out, struct esdb_error *err) {
-    char room[FMT_NAME_ROOM];
-    struct esdb_event e;
-    esdb_cursor *c;
-    int rc = es_one_event(db, fmt_name_join(room, FMT_META_PREFIX, stream), -1, &c, &e, err);
-    *out = rc == 0 ? e.position : 0;
-    if (rc == 0)
-        esdb_cursor_close(c);
-    return rc < 0 ? rc : 0;
-}
-
-/* Copies the reason, if there is one, from the tombstone of a permanently deleted stream. */
-static int put_closing_reason(esdb *db, struct esdb_text stream, struct es_buffer *out, struct esdb_error *err) {
-    char room[FMT_NAME_ROOM];
-    struct esdb_event e;
-    struct esdb_text reason;
-    esdb_cursor *c;
-    int rc = es_one_event(db, fmt_name_join(room, FMT_META_PREFIX, stream), -1, &c, &e, err);
-    if (rc != 0)
-        return rc < 0 ? rc : 0;
-    if (!e.binary && fmt_json_find(e.data, "reason", &reason))
-        es_put_json(out, "reason", reason);
-    esdb_cursor_close(c);
-    return 0;
-}
-
-static int add_closed_note(esdb *db, struct esdb_text stream, struct esdb_text metadata, esdb_batch *b,
-                           struct esdb_error *err) {
-    const struct fmt_tombstone closed = {.kind = FMT_TOMBSTONE_CLOSED};
-    char name[FMT_CLOSED_LEN], state[FMT_TOMBSTONE_ROOM];
-    struct es_buffer data = {0};
-    es_buffer_add(&data, state, fmt_tombstone_encode(&closed, state) - 1); /* without the brace */
-    int rc = put_closing_reason(db, stream, &data, err);
-    es_put_end(&data);
-
-    const struct esdb_new_event e = {.stream_id = {name, fmt_tombstone_closed_name(stream, name)},
-                                     .event_type = fmt_text(fmt_tombstone_type(closed.kind)),
-                                     .data = es_buffer_text(&data),
-                                     .metadata = metadata,
-                                     .system = true};
-    if (rc == 0)
-        rc = data.failed ? es_fail(err, -ENOMEM, "%s", db->path) : esdb_batch_add(b, &e, err);
-    es_buffer_release(&data);
-    return rc;
-}
-
-int es_closed_note(esdb *db, const struct esdb_text *streams, const struct esdb_text *metadata, size_t count,
-                   struct esdb_error *err) {
-    struct esdb_receipt r;
-    esdb_batch *b;
-    int rc = esdb_batch_open(&b);
-    if (rc < 0)
-        return es_fail(err, rc, "%s", db->path);
-    for (size_t i = 0; rc == 0 && i < count; i++) {
-        rc = add_closed_note(db, streams[i], metadata[i], b, err);
-        if (rc == 0 && (i + 1 == count || esdb_batch_count(b) == DECISIONS_MAX)) {
-            rc = esdb_append(db, b, ESDB_USE_RESERVE, &r, err);
-            esdb_batch_clear(b);
-        }
-    }
-    esdb_batch_close(b);
     return rc;
 }
 

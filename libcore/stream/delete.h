@@ -7,6 +7,8 @@
 #include "libcore/index/tombstones.h"
 #include "libcore/query/removals.h"
 
+#define ES_DECISIONS_MAX 1000u /* tombstones in one frame */
+
 /* es_stream_undelete_if() without its notices. */
 int es_stream_undelete(esdb *db, struct esdb_text stream_id, int64_t expected, struct esdb_receipt *out,
                        struct esdb_error *err);
@@ -40,18 +42,6 @@ int es_version_erase(esdb *db, struct esdb_text stream, uint64_t version, uint64
 /* Likewise, and counts the event unless it was erased already, through itself or another copy. */
 int es_source_erase(esdb *db, const struct es_copy_source *o, uint64_t epoch_us, struct esdb_text reason,
                     uint64_t *count, struct esdb_error *err);
-
-/* Like esdb_event_erase_from(), but leaves archives alone. Adds the number of events to *count; none is no error. */
-int es_id_erase(esdb *db, struct esdb_text event_id, struct esdb_text source, struct esdb_text reason, uint64_t *count,
-                struct esdb_error *err);
-
-/* Records that these names are closed, without storing the names, so that their "$meta:STREAM" may be removed.
- * `metadata`: that of each record. */
-int es_closed_note(esdb *db, const struct esdb_text *streams, const struct esdb_text *metadata, size_t count,
-                   struct esdb_error *err);
-
-/* Finds the position of the tombstone of a permanently deleted stream; 0: it is gone. */
-int es_closed_position(esdb *db, struct esdb_text stream, uint64_t *out, struct esdb_error *err);
 
 /* The type of an event without content that keeps the versions of a restored stream consecutive. */
 #define ES_PLACEHOLDER_TYPE "$erased"
