@@ -1,31 +1,18 @@
+/* tombstones.c: searches the log for the tombstones of one stream, or of many, which tombstone_table.c then holds. */
 #include "libcore/index/tombstones.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/checksum.h"
 #include "format/system_streams.h"
-#include "format/text/hex.h"
-#include "libcore/index/link_stream.h"
 #include "libcore/index/stream_names.h"
+#include "libcore/index/tombstone_table.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
-#include "libcore/os/memory_budget.h"
 
 /* ---- one stream ---- */
-
-static void put(struct es_stream_tombstones *out, const struct fmt_tombstone *l) {
-    out->deleted_before = l->deleted_before;
-    out->truncated_before = l->truncated_before;
-    out->archived_from = l->archived_from;
-    out->closed = l->kind == FMT_TOMBSTONE_CLOSED;
-    out->erased = l->erased;
-    out->first_version = l->deleted_before > l->truncated_before ? l->deleted_before : l->truncated_before;
-    if (out->closed)
-        out->first_version = UINT64_MAX;
-}
 
 /* Searches one segment for the newest event of a $meta: stream before end_position that is a tombstone.
  * out->meta_version is set to the first event found, whatever its type. ESDB_ENOTFOUND: none here. */
@@ -44,7 +31,7 @@ static int newest_in(struct es_view *v, struct esdb_text meta, uint64_t end_posi
         if (rc == 0 && out->meta_version < 0)
             out->meta_version = (int64_t)e.version;
         if (rc == 0 && fmt_tombstone_decode(&e, &l)) {
-            put(out, &l);
+            es_tombstones_put(out, &l);
             return 0;
         }
     }
@@ -63,10 +50,6 @@ static int newest_in_places(esdb *db, const struct es_place *place, size_t count
                                                              : ESDB_ENOTFOUND;
     }
     return rc;
-}
-
-static bool has_no_tombstones(struct esdb_text stream) {
-    return stream.len == 0 || !es_is_data_stream(stream) || stream.len > FMT_STREAM_ID_MAX;
 }
 
 /* Finds the newest tombstone, in any segment. ESDB_ENOTFOUND: there is none. */
@@ -88,7 +71,7 @@ int es_tombstones_in_view(struct es_view *active, struct esdb_text stream, uint6
                           struct es_stream_tombstones *out, struct esdb_error *err) {
     char room[FMT_NAME_ROOM], closed[FMT_CLOSED_LEN];
     struct es_stream_tombstones tombstones = {.meta_version = -1}, forgotten = tombstones;
-    if (has_no_tombstones(stream)) {
+    if (es_has_no_tombstones(stream)) {
         *out = tombstones;
         return 0;
     }
@@ -125,7 +108,7 @@ int es_tombstones_of(esdb *db, struct esdb_text stream, uint64_t end_position, s
     struct es_horizon vis;
     struct es_view active;
     uint64_t end;
-    int rc = has_no_tombstones(stream) ? ESDB_END : find_end(db, end_position, &vis, &end, err);
+    int rc = es_has_no_tombstones(stream) ? ESDB_END : find_end(db, end_position, &vis, &end, err);
     if (rc == ESDB_END)
         *out = (struct es_stream_tombstones){.meta_version = -1};
     if (rc != 0)
@@ -153,199 +136,6 @@ int es_version_is_gone(esdb *db, struct esdb_text stream, uint64_t version, bool
 
 static const struct esdb_text prefix = {FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX)};
 
-static struct es_tombstones_entry *probe(const struct es_tombstones *l, uint64_t hash, struct esdb_text name) {
-    size_t at = hash & (l->slots - 1);
-    for (;; at = (at + 1) & (l->slots - 1)) {
-        struct es_tombstones_entry *e = &l->slot[at];
-        if (!e->name_len ||
-            (e->hash == hash && e->name_len == name.len && memcmp(l->names.at + e->name_at, name.at, name.len) == 0))
-            return e;
-    }
-}
-
-static const struct es_tombstones_entry *find(const struct es_tombstones *l, struct esdb_text stream) {
-    static const struct es_tombstones_entry none;
-    if (l->count == 0 || has_no_tombstones(stream))
-        return &none;
-    const struct es_tombstones_entry *e = probe(l, fmt_checksum(stream.at, stream.len), stream);
-    if (e->name_len || !l->any_forgotten)
-        return e;
-    /* a segment from a peer may lack the stream's own tombstone, while others still have its events */
-    char room[FMT_CLOSED_LEN];
-    struct esdb_text hashed = es_tombstones_hashed(stream, room);
-    return probe(l, fmt_checksum(hashed.at, hashed.len), hashed);
-}
-
-bool es_subject_hash(struct esdb_text name, uint64_t *out) {
-    const char *closed_prefix = &FMT_CLOSED_PREFIX[FMT_LEN(FMT_META_PREFIX)];
-    *out = fmt_checksum(name.at, name.len);
-    if (!fmt_text_skip(&name, closed_prefix))
-        return !fmt_is_system(name);
-
-    /* The name was forgotten. What remains is its hash, with the most significant digit first. */
-    if (name.len != 2 * sizeof *out || !fmt_hex_parse(name.at, sizeof *out, out))
-        return false;
-    *out = __builtin_bswap64(*out);
-    return true;
-}
-
-bool es_tombstones_knows(const struct es_tombstones *l, struct esdb_text name) {
-    return l->count > 0 && probe(l, fmt_checksum(name.at, name.len), name)->name_len > 0;
-}
-
-bool es_tombstones_have_erasures(const struct es_tombstones *l) {
-    for (size_t i = 0; i < l->slots; i++)
-        if (l->slot[i].name_len && (l->slot[i].first_version == UINT64_MAX || l->slot[i].erased > 0))
-            return true;
-    return false;
-}
-
-uint64_t es_tombstones_first(const struct es_tombstones *l, struct esdb_text stream) {
-    return find(l, stream)->first_version;
-}
-
-static bool in_ranges(const struct es_tombstones *l, const struct es_tombstones_entry *e, uint64_t from, uint64_t to) {
-    const struct es_version_range *r = (const struct es_version_range *)(const void *)l->erased.at + e->erased_at;
-    size_t low = 0, high = e->erased;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (r[middle].to < from)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low < e->erased && r[low].from <= to;
-}
-
-bool es_tombstones_hides_it(const struct es_tombstones *l, struct esdb_text stream, uint64_t version) {
-    const struct es_tombstones_entry *e = find(l, stream);
-    return version < e->first_version || (e->erased > 0 && in_ranges(l, e, version, version));
-}
-
-bool es_tombstones_erased(const struct es_tombstones *l, struct esdb_text stream, uint64_t version) {
-    const struct es_tombstones_entry *e = find(l, stream);
-    return e->erased > 0 && in_ranges(l, e, version, version);
-}
-
-bool es_tombstones_any_erased(const struct es_tombstones *l, struct esdb_text stream, uint64_t from, uint64_t to) {
-    const struct es_tombstones_entry *e = find(l, stream);
-    return e->erased > 0 && in_ranges(l, e, from, to);
-}
-
-const struct es_version_range *es_tombstones_ranges(const struct es_tombstones *l, struct esdb_text stream,
-                                                    size_t *count) {
-    const struct es_tombstones_entry *e = find(l, stream);
-    *count = e->erased;
-    return e->erased ? (const struct es_version_range *)(const void *)l->erased.at + e->erased_at : NULL;
-}
-
-void es_tombstones_find(const struct es_tombstones *l, struct esdb_text stream, struct es_stream_tombstones *out) {
-    const struct es_tombstones_entry *e = find(l, stream);
-    *out = (struct es_stream_tombstones){.first_version = e->first_version,
-                                         .deleted_before = e->deleted_before,
-                                         .truncated_before = e->truncated_before,
-                                         .closed = e->first_version == UINT64_MAX,
-                                         .meta_version = e->name_len ? (int64_t)e->meta_version : -1};
-}
-
-static int grow(struct es_tombstones *l) {
-    struct es_tombstones bigger = *l;
-    bigger.slots = l->slots ? l->slots * 2 : 64;
-    bigger.slot = es_calloc(bigger.slots, sizeof *bigger.slot);
-    if (!bigger.slot)
-        return -ENOMEM;
-    for (size_t i = 0; i < l->slots; i++) {
-        const struct es_tombstones_entry *e = &l->slot[i];
-        if (e->name_len)
-            *probe(&bigger, e->hash, es_tombstones_name(l, e)) = *e;
-    }
-    free(l->slot);
-    *l = bigger;
-    return 0;
-}
-
-/* Returns the entry of a stream, which is created if it does not exist. NULL: out of memory. */
-static struct es_tombstones_entry *entry_of(struct es_tombstones *l, struct esdb_text stream) {
-    if (l->count * 2 >= l->slots && grow(l) < 0)
-        return NULL;
-    uint64_t hash = fmt_checksum(stream.at, stream.len);
-    struct es_tombstones_entry *e = probe(l, hash, stream);
-    if (e->name_len)
-        return e;
-    size_t name_at = l->names.len;
-    if (name_at > UINT32_MAX || es_buffer_add(&l->names, stream.at, stream.len) < 0)
-        return NULL;
-    *e = (struct es_tombstones_entry){.hash = hash, .name_at = (uint32_t)name_at, .name_len = (uint8_t)stream.len};
-    l->count++;
-    return e;
-}
-
-/* Drops the ranges that newer ones have replaced. Each tombstone repeats all ranges of its stream, so they would pile up in a
- * reader that follows the log. */
-static int repack_ranges(struct es_tombstones *l) {
-    const size_t size = sizeof(struct es_version_range);
-    struct es_buffer packed = {0};
-    if (es_buffer_reserve(&packed, l->erased.len - l->replaced_ranges * size) < 0)
-        return -ENOMEM;
-    for (struct es_tombstones_entry *e = l->slot; e < l->slot + l->slots; e++) {
-        const size_t at = packed.len / size;
-        if (e->erased > 0)
-            es_buffer_add(&packed, l->erased.at + e->erased_at * size, e->erased * size);
-        e->erased_at = (uint32_t)at;
-    }
-    es_buffer_release(&l->erased);
-    l->erased = packed;
-    l->replaced_ranges = 0;
-    return 0;
-}
-
-static int set(struct es_tombstones *l, struct esdb_text stream, const struct es_stream_tombstones *tombstones) {
-    struct es_tombstones_entry *e = entry_of(l, stream);
-    if (!e)
-        return -ENOMEM;
-    struct esdb_text erased = tombstones->erased;
-    struct es_version_range r;
-    l->replaced_ranges += e->erased;
-    e->erased = 0;
-    const bool is_wasteful = l->replaced_ranges > l->slots + l->erased.len / sizeof r / 2;
-    if (is_wasteful && repack_ranges(l) < 0)
-        return -ENOMEM;
-    e->erased_at = (uint32_t)(l->erased.len / sizeof r);
-    for (; erased.len > 0 && fmt_tombstone_next_erased(&erased, &r.from, &r.to); e->erased++)
-        if (es_buffer_add(&l->erased, &r, sizeof r) < 0)
-            return -ENOMEM;
-    l->any_forgotten |= tombstones->closed && fmt_is_system(stream);
-    e->first_version = tombstones->first_version;
-    e->deleted_before = tombstones->deleted_before;
-    e->truncated_before = tombstones->truncated_before;
-    e->meta_version = (uint64_t)tombstones->meta_version;
-    return 0;
-}
-
-bool es_tombstones_is_forgotten(const struct es_tombstones *l, struct esdb_text stream) {
-    char room[FMT_CLOSED_LEN];
-    return es_tombstones_knows(l, es_tombstones_hashed(stream, room));
-}
-
-int es_tombstones_forget(struct es_tombstones *l, struct esdb_text stream) {
-    const struct es_stream_tombstones closed = {.first_version = UINT64_MAX, .closed = true};
-    char room[FMT_CLOSED_LEN];
-    return set(l, es_tombstones_hashed(stream, room), &closed);
-}
-
-int es_tombstones_take(struct es_tombstones *l, const struct fmt_event *e) {
-    struct fmt_tombstone tombstones;
-    if (!fmt_is_meta(e->stream_id) || !fmt_tombstone_decode(e, &tombstones))
-        return 0;
-    struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
-    const struct es_tombstones_entry *known = find(l, stream);
-    if (has_no_tombstones(stream) || (known->name_len && e->version <= known->meta_version))
-        return 0;
-    struct es_stream_tombstones now = {.meta_version = (int64_t)e->version};
-    put(&now, &tombstones);
-    return set(l, stream, &now);
-}
-
 /* Stores the tombstones of one $meta: stream. After damage, the known ones stay. */
 static int keep(struct es_tombstones *l, struct esdb_text meta, int found,
                 const struct es_stream_tombstones *tombstones, struct esdb_error *err) {
@@ -353,7 +143,9 @@ static int keep(struct es_tombstones *l, struct esdb_text meta, int found,
         return 0;
     if (found < 0)
         return es_pass_on(err, found, &l->damage);
-    return set(l, fmt_name_after(meta, FMT_META_PREFIX), tombstones) < 0 ? es_fail(err, -ENOMEM, "tombstones") : 0;
+    return es_tombstones_set(l, fmt_name_after(meta, FMT_META_PREFIX), tombstones) < 0
+               ? es_fail(err, -ENOMEM, "tombstones")
+               : 0;
 }
 
 static bool is_known(const struct es_tombstones *l, struct esdb_text meta) {
@@ -472,7 +264,7 @@ static bool gather_some(struct es_tombstones *l, esdb *db, const struct esdb_tex
     for (size_t i = 0; i < count; i++) {
         struct es_stream_tombstones tombstones;
         if (es_tombstones_of(db, streams[i], end, &tombstones, NULL) < 0 ||
-            ((tombstones.meta_version >= 0 || tombstones.closed) && set(l, streams[i], &tombstones) < 0))
+            ((tombstones.meta_version >= 0 || tombstones.closed) && es_tombstones_set(l, streams[i], &tombstones) < 0))
             return false;
     }
     return true;
@@ -558,7 +350,7 @@ static int gather_listed(struct es_tombstones *l, esdb *db, struct esdb_text nam
         struct es_stream_tombstones tombstones;
         rc = es_tombstones_in_view(&active, stream, end, &tombstones, NULL);
         if (rc == 0 && tombstones.meta_version >= 0)
-            rc = set(l, stream, &tombstones);
+            rc = es_tombstones_set(l, stream, &tombstones);
     }
     return rc;
 }
@@ -571,15 +363,6 @@ bool es_tombstones_try_listed(esdb *db, struct esdb_text names, uint64_t end_pos
     }
     *out = l;
     return true;
-}
-
-void es_tombstones_close(struct es_tombstones *l) {
-    if (!l)
-        return;
-    free(l->slot);
-    es_buffer_release(&l->names);
-    es_buffer_release(&l->erased);
-    free(l);
 }
 
 /* ---- for an appender ---- */
