@@ -10,9 +10,7 @@
 #include "format/limits.h"
 #include "format/text/base64.h"
 #include "format/text/container.h"
-#include "format/text/encoding.h"
 #include "format/text/json_path.h"
-#include "format/text/utf8.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
 #include "libcore/import/cloudevent_input.h"
@@ -363,91 +361,7 @@ static enum es_ingest_result take_envelope(struct es_ingest *g, struct esdb_new_
     return take_keys(g, e);
 }
 
-enum es_ingest_result es_ingest_bad_encoding(struct es_ingest *g, const char *at, const char *encoding) {
-    bool is_start = g->in.base == 0 && at == g->in.at && g->o->form != ESDB_IMPORT_RAW;
-
-    if (is_start && strcmp(encoding, "UTF-16LE") == 0)
-        es_ingest_bad(g, at, "UTF-16LE text without a byte order mark: use --encoding utf-16le");
-    else if (is_start && strcmp(encoding, "UTF-16BE") == 0)
-        es_ingest_bad(g, at, "UTF-16BE text without a byte order mark: use --encoding utf-16be");
-    else
-        es_ingest_bad(g, at, FMT_WIDE_TEXT, encoding, encoding);
-    g->bad.syntax = true;
-    g->bad.final = is_start;
-    return ES_INGEST_BAD;
-}
-
-static bool is_invalid_utf8(const struct es_input *in, const char *at) {
-    const char *end = in->at + in->end;
-
-    return at < end && (unsigned char)*at >= 0x80 && fmt_utf8_sequence(at, end) == 0;
-}
-
-/* Reports invalid JSON, and recognizes input in another format. */
-static enum es_ingest_result bad_json(struct es_ingest *g, const char *at, const char *what) {
-    const struct es_input *in = &g->in;
-    size_t begin = in->begin + fmt_space(in->at + in->begin, in->end - in->begin), len = in->end - begin;
-    const char *encoding = fmt_wide_encoding(in->at + begin, len);
-
-    if (encoding)
-        return es_ingest_bad_encoding(g, in->at + begin, encoding);
-    if (len > 0 && len < FMT_BOM_LEN && !in->eof && memcmp(in->at + begin, FMT_BOM, len) == 0)
-        return ES_INGEST_MORE;
-    if (len > 0 && in->at[begin] == '[')
-        return es_ingest_bad_syntax(g, at, "expected a sequence of events, found an array; jq -c '.[]' converts it");
-    bool is_other =
-        len > 0 && in->at[begin] != '{' && es_input_place(in, begin).line == 1 && g->o->form == ESDB_IMPORT_JSON;
-    const char *remedy = is_other ? "; for other input, use --lines or --csv" : "";
-
-    if (!is_other && is_invalid_utf8(in, at) && g->o->form == ESDB_IMPORT_JSON)
-        remedy = "; if the file is in Windows-1252, use --encoding windows-1252";
-    es_ingest_bad(g, at, "invalid JSON: %s%s", what, remedy);
-    g->bad.syntax = true;
-    return ES_INGEST_BAD;
-}
-
-/* Returns whether a line looks like the beginning of another event, after one that had `column` bytes before it on its line.
- * An object that is indented further belongs to that event. Only the first byte after the indentation is examined, since
- * no more may have arrived. */
-static bool begins_event(const struct es_ingest *g, const char *line, uint64_t column) {
-    const char record_separator = '\x1e'; /* RFC 7464 */
-    const char *first = line, *end = g->in.at + g->in.end;
-
-    while (first < end && (*first == ' ' || *first == '\t'))
-        first++;
-    uint64_t indentation = (uint64_t)(first - line);
-
-    if (first == end || indentation > column)
-        return false;
-    if (*first == ',')
-        return g->array != ES_ARRAY_NONE && indentation < column;
-    return *first == '{' || *first == record_separator || *first == FMT_BOM[0];
-}
-
-/* Decides how much of invalid JSON is to be skipped. The scanner takes the lines after a truncated event for its continuation,
- * and so fails in an event that may be whole. The error is then moved back to the end of the truncated one. */
-static void limit_skipping(struct es_ingest *g) {
-    const struct es_input *in = &g->in;
-    size_t begin = in->begin + fmt_space(in->at + in->begin, in->end - in->begin);
-    struct es_place start = es_input_place(in, begin);
-    bool spans_lines = false;
-
-    for (size_t i = begin; i < g->bad.at; i++) {
-        if (in->at[i] != '\n')
-            continue;
-        if (begins_event(g, in->at + i + 1, start.byte - 1)) {
-            es_ingest_bad_syntax(g, in->at + i, "invalid JSON: the event is incomplete");
-            break;
-        }
-        spans_lines = true;
-    }
-    if (spans_lines) {
-        size_t len = strlen(g->bad.text);
-
-        snprintf(g->bad.text + len, sizeof g->bad.text - len, "; the event begins on line %llu",
-                 (unsigned long long)start.line);
-    }
-}
+/* ---- the next JSON object ---- */
 
 static enum es_ingest_result next_json(struct es_ingest *g, struct esdb_new_event *e, bool paused) {
     struct es_input *in = &g->in;
@@ -481,10 +395,10 @@ static enum es_ingest_result next_json(struct es_ingest *g, struct esdb_new_even
         g->scanned = 0;
         if (es_input_skip_marks(in))
             return next_json(g, e, paused);
-        enum es_ingest_result answer = bad_json(g, at + err.offset, err.what);
+        enum es_ingest_result answer = es_ingest_bad_json(g, at + err.offset, err.what);
 
         if (answer == ES_INGEST_BAD && g->o->skip_bad)
-            limit_skipping(g);
+            es_ingest_limit_skipping(g);
         return answer;
     }
 }

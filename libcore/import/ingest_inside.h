@@ -34,11 +34,10 @@ static inline struct esdb_text es_ingest_keep(struct es_ingest *g, size_t len) {
 
 /* ---- ingest.c ---- */
 
-/* Reports what is wrong at a place in the input. With the last two, the rest of the line is lost. */
+/* Reports what is wrong at a place in the input. With the second, the rest of the line is lost. */
 enum es_ingest_result es_ingest_bad(struct es_ingest *g, const char *at, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 enum es_ingest_result es_ingest_bad_syntax(struct es_ingest *g, const char *at, const char *what);
-enum es_ingest_result es_ingest_bad_encoding(struct es_ingest *g, const char *at, const char *encoding);
 
 /* Adds the members that the object lacks. `object` is the last text kept, or absent. */
 struct esdb_text es_ingest_merge_members(struct es_ingest *g, struct esdb_text object);
@@ -49,6 +48,15 @@ struct esdb_text es_ingest_take_json(struct es_ingest *g, const struct fmt_json_
 /* Makes an event from another JSON object without white space, according to the maps. `spare` bytes of room are left. */
 enum es_ingest_result es_ingest_take_mapped(struct es_ingest *g, struct esdb_text object, size_t spare,
                                             struct esdb_new_event *e);
+
+/* ---- ingest_syntax.c ---- */
+
+/* Like es_ingest_bad_syntax(), with advice. The second returns ES_INGEST_MORE if a byte order mark may be arriving. */
+enum es_ingest_result es_ingest_bad_encoding(struct es_ingest *g, const char *at, const char *encoding);
+enum es_ingest_result es_ingest_bad_json(struct es_ingest *g, const char *at, const char *what);
+
+/* After invalid JSON that is to be skipped: moves the error back if a truncated event has swallowed the next one. */
+void es_ingest_limit_skipping(struct es_ingest *g);
 
 /* ---- ingest_array.c ---- */
 
