@@ -46,6 +46,16 @@ void cmd_measure_cuts(esdb *db, const struct cmd_scavenge_request *q, esdb_plan 
 
 void cmd_compact(esdb *db, const struct cmd_scavenge_request *q, bool are_archives_current, struct cmd_compactions *c);
 
+/* Compacts once, and prints what that did. Returns the library's result, for the next function. */
+int cmd_compact_and_show(esdb *db, const struct cmd_scavenge_request *q, bool are_archives_current,
+                         struct esdb_error *err);
+
+/* Reports a result of compacting, and names the locations that erasures have yet to reach. Returns an exit status. */
+int cmd_report_compaction(esdb *db, int rc, const struct esdb_error *err);
+
+/* Names a location of archives that was not examined, and counts it in the unsigned at `context`. Returns 0. */
+int cmd_show_unexamined(void *context, const char *where);
+
 /* ---- scavenge_size.c: each returns an exit status, which is 9 if the store stays over a size limit ---- */
 
 /* After a compaction: removes events until the store fits. */
