@@ -8,6 +8,7 @@
 #include "libcore/filter/native/path.h"
 #include "libcore/filter/syntax/lexer.h"
 #include "libcore/filter/syntax/tree.h"
+#include "libcore/ops/reader_checks.h"
 
 #define SAMPLE_EVENTS 1000 /* selected events that are examined */
 #define SAMPLE_STEPS 10000 /* events after which the search for them ends */
@@ -195,25 +196,6 @@ static bool is_before_first_event(esdb *db, uint64_t epoch_us) {
     return is_before;
 }
 
-/* A cursor that resumes reports what retention has removed after its bookmark, before any event. */
-static bool reaches_removed_events(esdb *db, const struct esdb_query *q) {
-    const struct esdb_bookmark from = {.position = q->from_position};
-    struct esdb_query probe = *q;
-    struct esdb_event e;
-    esdb_cursor *cursor;
-
-    probe.flags &= ~(unsigned)ESDB_REVERSE;
-    probe.select = probe.match = fmt_text(NULL);
-    probe.step_max = 1;
-    int rc = esdb_cursor_resume(db, &probe, &from, 0, &cursor, NULL);
-
-    if (rc == 0) {
-        rc = esdb_cursor_next(cursor, &e, NULL);
-        esdb_cursor_close(cursor);
-    }
-    return rc == ESDB_EINCOMPLETE;
-}
-
 void cmd_hint_at_result(esdb *db, const struct esdb_query *q, uint64_t count) {
     bool has_until = cmd_has("until");
     bool has_date = cmd_has("since") && fmt_is_digit(*cmd_text("since")); /* -7d is no slip in a young store */
@@ -223,7 +205,7 @@ void cmd_hint_at_result(esdb *db, const struct esdb_query *q, uint64_t count) {
         cmd_message("hint: --grep finds plain text; for a regular expression, write --select '.data | tostring | "
                     "test(\"a|b\")'");
     if (count == 0 && !cmd_has("with-archive") && !cmd_has("from") && isatty(STDERR_FILENO) &&
-        reaches_removed_events(db, q))
+        es_check_bare_position(db, q, NULL) == ESDB_EINCOMPLETE)
         cmd_message("hint: retention has removed events in the selected range; --with-archive includes archived ones");
     if (checks_time && are_hints_wanted() && is_before_first_event(db, has_until ? q->until_us : q->since_us))
         cmd_message("hint: %s is before the first event was appended; for the time in the log itself, add "
