@@ -15,8 +15,6 @@
 #include "libcore/ops/reader_checks.h"
 #include "libcore/ops/unix_time_position.h"
 
-#define UNIX_TIME_MIN UINT64_C(1000000000) /* September 2001, in seconds */
-
 static uint64_t as_of_end = UINT64_MAX; /* --as-of: the position after the newest event at that time */
 
 bool cmd_stream_was_absent(void) {
@@ -42,7 +40,7 @@ static int refuse_unix_time(esdb *db, uint64_t position) {
     struct esdb_error err = {0};
     uint64_t end;
 
-    if (position < UNIX_TIME_MIN || !cmd_was_given("as-of") || fmt_begins(cmd_text("as-of"), "pos:"))
+    if (position < ES_UNIX_TIME_MIN || !cmd_was_given("as-of") || fmt_begins(cmd_text("as-of"), "pos:"))
         return 0;
 
     int rc = esdb_end_position(db, &end, &err);
@@ -50,7 +48,7 @@ static int refuse_unix_time(esdb *db, uint64_t position) {
     if (rc != 0 || position < end)
         return cmd_report(rc, &err);
     cmd_message("--as-of: the store has no position %" PRIu64 "; for a time in seconds since 1970, write @%s", position,
-                position < 10 * UNIX_TIME_MIN ? cmd_text("as-of") : "SECONDS");
+                position < 10 * ES_UNIX_TIME_MIN ? cmd_text("as-of") : "SECONDS");
     return ES_EXIT_USAGE;
 }
 

@@ -8,7 +8,7 @@
 #include "libcore/base/number.h"
 #include "libcore/os/clock.h"
 
-#define BILLION UINT64_C(1000000000) /* as seconds, September 2001 */
+#define BILLION UINT64_C(1000000000)
 #define YEAR_SECONDS (366 * 86400)
 
 bool es_is_unix_time_position(esdb *db, const char *option, const char *value, char text[ES_UNIX_TIME_WARNING_ROOM]) {
@@ -19,10 +19,10 @@ bool es_is_unix_time_position(esdb *db, const char *option, const char *value, c
 
     uint64_t seconds = position;
 
-    for (int unit = 0; unit < 2 && seconds >= 1000 * BILLION; unit++)
+    for (int unit = 0; unit < 2 && seconds >= 1000 * ES_UNIX_TIME_MIN; unit++)
         seconds /= 1000;
     /* A number that stands for "no limit" is round, or lies far in the future. */
-    if (seconds < BILLION || seconds % BILLION == 0 || seconds > es_clock_us() / 1000000 + YEAR_SECONDS ||
+    if (seconds < ES_UNIX_TIME_MIN || seconds % BILLION == 0 || seconds > es_clock_us() / 1000000 + YEAR_SECONDS ||
         esdb_end_position(db, &end, NULL) != 0 || position <= end)
         return false;
     snprintf(text, ES_UNIX_TIME_WARNING_ROOM, "--%s: the store has no position %llu; for a time, use --%s @%llu",

@@ -4,6 +4,7 @@
 
 #include "libcore/esdb.h"
 
+#define ES_UNIX_TIME_MIN UINT64_C(1000000000) /* September 2001, in seconds; a smaller number is always a position */
 #define ES_UNIX_TIME_WARNING_ROOM 200
 
 /* `option` is "from" or "to", and `value` what was given for it, or NULL. Returns whether that is no position of the store, but
