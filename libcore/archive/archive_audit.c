@@ -351,21 +351,6 @@ void es_archive_audit_release(struct es_archive_audit *audit) {
     *audit = (struct es_archive_audit){0};
 }
 
-int es_archive_audit_verdict(const struct es_archive_audit *audit, struct esdb_error *err) {
-    for (size_t i = 0; i < audit->place_count; i++)
-        if (audit->places[i].state == ES_PLACE_UNREACHABLE)
-            return es_pass_on(err, audit->places[i].why.code, &audit->places[i].why);
-    for (size_t i = 0; i < audit->finding_count; i++) {
-        const struct es_audit_finding *f = &audit->findings[i];
-        if (f->kind != ES_AUDIT_UNREADABLE && f->kind != ES_AUDIT_MISSING)
-            continue;
-        struct esdb_error why = {.code = f->code};
-        snprintf(why.text, sizeof why.text, "%s", f->text);
-        return es_pass_on(err, f->code, &why);
-    }
-    return 0;
-}
-
 const esdb_archive *es_audit_verified(const esdb_archive *a, bool has_foreign) {
     return has_foreign && es_archive_is_in_store(a) ? NULL : a;
 }

@@ -79,9 +79,6 @@ int es_archive_audit(esdb *db, const struct es_audit_request *request, struct es
                      struct esdb_error *err);
 void es_archive_audit_release(struct es_archive_audit *audit);
 
-/* Returns the error of the first unreachable place, unreadable file or missing archive (ESDB_EINCOMPLETE), or 0. */
-int es_archive_audit_verdict(const struct es_archive_audit *audit, struct esdb_error *err);
-
 /* Returns request->verified for a caller that has verified each file of a place. The store's own folder is read again if
  * it has a file of another store or history. */
 const esdb_archive *es_audit_verified(const esdb_archive *a, bool has_foreign);
