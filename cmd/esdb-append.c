@@ -75,7 +75,7 @@ static const struct cmd_tool tool = {
              "Events are written in atomic frames. A frame ends after --batch events, 1 MiB, or the linger time.\n"
              "When it is durable, a receipt is printed: a line of JSON with frame, first_position, last_position,\n"
              "count, lines (input lines written so far), and either stream_id, first_version and last_version, or\n"
-             "stream_count and streams (at most 100).\n"
+             "stream_count and streams (at most 100). At a terminal, it is a sentence instead.\n"
              "\n"
              "--source writes the whole input as one frame, with ids derived from NAME and POSITION. If all of\n"
              "these ids exist, nothing is written and the earlier receipt is printed, marked \"existed\"; if only\n"

@@ -15,6 +15,7 @@
 #include "cmd/append/append_remote.h"
 #include "cmd/append/coprocess.h"
 #include "cmd/append/decompress.h"
+#include "cmd/append/receipts.h"
 #include "cmd/append/reused_source.h"
 #include "cmd/common/cmd.h"
 #include "format/system_streams.h"
@@ -48,11 +49,6 @@ bool cmd_has_input(int timeout_ms) {
     return poll(&(struct pollfd){STDIN_FILENO, POLLIN, 0}, 1, timeout_ms) > 0;
 }
 
-static void print_now(struct esdb_text lines) {
-    cmd_print_lines(cmd_stdout(), lines);
-    cmd_out_flush(cmd_stdout());
-}
-
 /* At a terminal: prints the first receipts of typed or slow input, and keeps the first one of a file. */
 static void keep_for_person(struct run *r, struct esdb_text lines) {
     uint64_t before = r->receipts;
@@ -62,7 +58,7 @@ static void keep_for_person(struct run *r, struct esdb_text lines) {
     if (r->is_file && before == 0)
         r->first = strndup(lines.at, lines.len);
     else if (!r->is_file && r->receipts <= RECEIPTS_SHOWN)
-        print_now(lines);
+        cmd_print_receipts(lines);
 }
 
 /* Summarizes what was not shown as receipts at a terminal. */
@@ -70,7 +66,7 @@ static void summarize(const struct run *r, const struct esdb_import_result *resu
     uint64_t ms = es_monotonic_ms() - r->begin_ms;
 
     if (r->first && r->receipts == 1)
-        print_now(fmt_text(r->first));
+        cmd_print_receipts(fmt_text(r->first));
     else if (r->receipts > (r->is_file ? 1 : RECEIPTS_SHOWN))
         cmd_message("%" PRIu64 " events appended in %lu frames, up to position %" PRIu64 ", in %" PRIu64 ".%" PRIu64
                     " s",
@@ -85,7 +81,7 @@ static void print_receipts(void *context, struct esdb_text lines) {
         keep_for_person(r, lines);
         return;
     }
-    print_now(lines);
+    cmd_print_receipts(lines);
 }
 
 static void tell(void *context, const char *text) {
@@ -292,7 +288,7 @@ static int conclude(const struct run *r, int rc, const struct esdb_import_result
     bool is_input = rc == ESDB_EINVALID || rc == ESDB_EUSAGE || (rc == 0 && (r->status != 0 || r->a->cut));
     int status = r->status;
 
-    if (rc == ESDB_EUNKNOWN && !r->a->quiet)
+    if (rc == ESDB_EUNKNOWN && !r->a->quiet && !cmd_stdout()->terminal) /* there, the message says it */
         cmd_out_text(cmd_stdout(), "{\"outcome\":\"unknown\"}\n");
     if (r->a->lacks_cause && (rc == ESDB_ECONFLICT || (rc == 0 && result->found == 0)))
         status = report_missing_cause(r->a->cause);

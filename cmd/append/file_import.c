@@ -5,14 +5,14 @@
 #include <stdlib.h>
 
 #include "cmd/append/file_survey.h"
+#include "cmd/append/receipts.h"
 #include "format/system_streams.h"
 #include "format/text/utf8.h"
 #include "libcore/import/log_names.h"
 
 static void print_receipts(void *context, struct esdb_text lines) {
     (void)context;
-    cmd_print_lines(cmd_stdout(), lines);
-    cmd_out_flush(cmd_stdout());
+    cmd_print_receipts(lines);
 }
 
 static void tell(void *context, const char *text) {

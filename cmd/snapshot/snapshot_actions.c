@@ -77,6 +77,15 @@ static int take_state(const struct cmd_snapshot_request *r, char *at, size_t len
 
 static void print_receipt(const struct cmd_snapshot_request *r, const struct esdb_new_snapshot *s,
                           const struct esdb_receipt *receipt) {
+    struct cmd_out *out = cmd_stdout();
+
+    if (out->terminal) {
+        cmd_out_text(out, "Saved a snapshot of ");
+        cmd_out_plain(out, r->stream);
+        cmd_out_printf(out, " at version %llu.\n", (unsigned long long)s->version);
+        return;
+    }
+
     struct es_buffer *b = cmd_record();
 
     es_put_text(b, "stream_id", r->stream);

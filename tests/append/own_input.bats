@@ -201,7 +201,7 @@ at_terminal() {
     at_terminal 'esdb-append <events.jsonl'
     assert_regex "$output" '^esdb-append: 10000 events appended in 3 frames, up to position 9999, in [0-9.]+ s$'
     at_terminal 'head -n 1 events.jsonl >one; esdb-append <one'
-    assert_regex "$output" '^\{"frame":4,.*\}$'
+    assert_output 'Appended 1 event to s at version 10000 (position 10000).'
     run_split esdb-append events.jsonl </dev/null
     assert_message 0 'esdb-append: warning: events.jsonl is taken as the name of a new stream; to import the file, use esdb-append <events.jsonl
 esdb-append: no events on standard input'
