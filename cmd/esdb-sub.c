@@ -37,6 +37,7 @@ static const struct cmd_tool tool = {
                 "esdb-sub parked retry mailer --every",
     .notes = "The first esdb-tail --name also creates a subscription. All events before its checkpoint have been\n"
              "processed or parked. Its lag is the number of matching events after the checkpoint.\n"
+             "At a terminal, list also shows the lag and the number of parked events.\n"
              "\n"
              "ack only moves forward (otherwise exit status 3); use seek to move back. If a process holds the\n"
              "subscription, seek and remove fail with status 6, unless --force is given.\n"

@@ -18,7 +18,8 @@ struct shown {
     esdb_subscription *sub; /* owned; NULL: it could not be opened */
     struct esdb_subscription_info info;
     struct esdb_subscription_lag lag;
-    uint64_t parked; /* number of events parked now */
+    uint64_t parked;        /* number of events parked now */
+    bool is_parked_unknown; /* in the table of list, which still shows the subscription */
 };
 
 /* What check has found so far. */
@@ -143,12 +144,21 @@ static void put_page(struct cmd_out *out, const struct shown *s) {
     cmd_out_text(out, "\n");
 }
 
-static void put_list_row(struct cmd_out *out, const struct esdb_subscription_info *i) {
-    static const struct cmd_table_column columns[] = {{.title = "checkpoint", .width = 12, .is_number = true},
+static void put_list_row(struct cmd_out *out, const struct shown *s) {
+    static const struct cmd_table_column columns[] = {{.title = "checkpoint", .is_number = true},
+                                                      {.title = "lag", .is_number = true},
+                                                      {.title = "parked", .is_number = true},
                                                       {.title = "name", .most = FMT_NAME_ROOM},
                                                       {.title = "holder"}};
-    char position[20], holder[HOLDER_ROOM];
-    const struct esdb_text row[] = {{position, cmd_put_number(position, i->position)}, i->name, name_holder(i, holder)};
+    const struct esdb_subscription_info *i = &s->info;
+    char position[20], lag[20], parked[20], holder[HOLDER_ROOM];
+    const struct esdb_text row[] = {
+        {position, cmd_put_number(position, i->position)},
+        s->lag.damage.code != 0 ? fmt_text("stuck") : (struct esdb_text){lag, cmd_put_number(lag, s->lag.events)},
+        s->is_parked_unknown ? fmt_text("?") : (struct esdb_text){parked, cmd_put_number(parked, s->parked)},
+        i->name,
+        i->held ? name_holder(i, holder) : fmt_text("-"),
+    };
 
     cmd_table_row(out, columns, sizeof row / sizeof *row, row, '\n');
 }
@@ -162,15 +172,22 @@ static void put_lag_row(struct cmd_out *out, const struct shown *s) {
 
 /* ---- all requested subscriptions ---- */
 
+/* Counting may read much of the log, so the list for programs goes without. */
+static bool shows_lag(const struct sub_request *r) {
+    return r->action != LIST || !r->json;
+}
+
 static int look(esdb *db, const struct sub_request *r, struct shown *s, struct esdb_error *err) {
     struct esdb_parked_entry *list;
     size_t count;
     int rc = esdb_subscription_info(s->sub, &s->info, err);
 
-    if (rc != 0 || r->action == LIST)
+    if (rc != 0 || !shows_lag(r))
         return rc;
-    if ((rc = esdb_parked_list(db, s->info.name, &list, &count, err)) != 0)
-        return rc;
+    if ((rc = esdb_parked_list(db, s->info.name, &list, &count, err)) != 0) {
+        s->is_parked_unknown = true;
+        return r->action == LIST ? 0 : rc;
+    }
     free(list);
     s->parked = count;
     return 0;
@@ -211,10 +228,10 @@ static int show_one(esdb *db, const struct sub_request *r, struct shown *s, stru
     else if (r->action == INFO)
         put_page(out, s);
     else if (r->action == LIST)
-        put_list_row(out, &s->info);
+        put_list_row(out, s);
     else if (!r->nagios)
         put_lag_row(out, s);
-    return report_stop(s);
+    return r->action == LIST ? 0 : report_stop(s); /* the status of list must not depend on the terminal */
 }
 
 /* Determines the lag of all open subscriptions together, so that events for the same selector are counted only once. */
@@ -302,7 +319,7 @@ int cmd_sub_show(esdb *db, const struct sub_request *r, char **names, int count)
     struct esdb_error err = {0};
     int status = 0, failed = 0;
 
-    v.is_stale = r->action != LIST && cmd_warn_if_stale(db) == ESDB_EUNAVAILABLE;
+    v.is_stale = shows_lag(r) && cmd_warn_if_stale(db) == ESDB_EUNAVAILABLE;
     cmd_records_begin(r->action == LIST ? "name,checkpoint,held,holder,epoch"
                                         : "name,checkpoint,head,lag,lag_seconds,parked");
     if (count == 0)
@@ -312,7 +329,7 @@ int cmd_sub_show(esdb *db, const struct sub_request *r, char **names, int count)
         put_lag_titles(r);
         status = open_all(db, all, names, n, shown);
     }
-    if (r->action != LIST)
+    if (shows_lag(r))
         failed = find_lags(shown, n);
     status = status ? status : failed;
     for (size_t i = 0; i < n && failed == 0; i++) {
