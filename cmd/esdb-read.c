@@ -18,6 +18,7 @@
 #include "cmd/select/misspelt.h"
 #include "cmd/select/seen_option.h"
 #include "libcore/filter/jq_transform.h"
+#include "libcore/filter/log_time.h"
 #include "libcore/fold/tally.h"
 #include "libcore/ops/access_path.h"
 #include "libcore/ops/scanning.h"
@@ -67,6 +68,7 @@ static const struct cmd_tool tool = {
         "\n"
         "--output csv and tsv print a header and rows. Text that a spreadsheet would run, like =1+1, gets an\n"
         "apostrophe, unless --exact is given. --fields also takes time, and paths like data.customer.\n"
+        "With csv and tsv, --fields 'time,data[]' makes a column of each field of the data.\n"
         "--count-by also takes minute and week (ISO 8601).\n"
         "Statistics such as --sum and --max can be repeated and combined, with or without --count-by.\n"
         "Keys and statistics may be jq expressions: --count-by 'day,.data | split(\" \")[8]'\n"
@@ -265,7 +267,7 @@ static int open_merged(esdb *db, const struct esdb_query *q, struct answer *a, e
 
     if (cmd_as_of_time(&as_of_us) && as_of_us < then.until_us)
         then.until_us = as_of_us;
-    int rc = esdb_archive_open(db, a->where, ESDB_READ, &a->archive, err);
+    int rc = a->archive ? 0 : esdb_archive_open(db, a->where, ESDB_READ, &a->archive, err);
     return rc == 0 ? esdb_archive_cursor_merge(a->archive, &then, stored, out, err) : rc;
 }
 
@@ -277,6 +279,11 @@ static int report_select(const esdb_cursor *stored, const esdb_archive_cursor *m
     if (merged)
         esdb_archive_cursor_explain(merged, &x);
     return cmd_report_failed_select(&x) ? ES_EXIT_INVALID : status;
+}
+
+/* Returns whether a cursor can continue after this error. */
+static bool can_continue(int rc, const struct esdb_query *q) {
+    return rc == ESDB_ECORRUPT || rc == ESDB_EHISTORY || (rc == ESDB_EINVALID && q->flags & ESDB_UPCAST);
 }
 
 static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
@@ -313,7 +320,7 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
         cmd_print_flush(out);
         cmd_out_flush(out); /* so that messages appear where the damage is */
         status = cmd_report(rc, &err);
-        if (rc != ESDB_ECORRUPT && rc != ESDB_EHISTORY && !(rc == ESDB_EINVALID && q->flags & ESDB_UPCAST))
+        if (!can_continue(rc, q))
             break;
         err = (struct esdb_error){0};
     }
@@ -332,6 +339,40 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
     return status != 0 ? status : failed;
 }
 
+/* Finds the columns of --fields data[]. It reports no errors, because printing the events meets them again. */
+static void survey_events(esdb *db, const struct esdb_query *q, struct answer *a) {
+    struct esdb_error err = {0};
+    struct esdb_event e;
+    esdb_cursor *stored = NULL;
+    esdb_archive_cursor *merged = NULL;
+    int rc = esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &stored, &err);
+
+    if (rc == 0)
+        es_cursor_use_threads(stored, a->threads, ES_SCAN_EVENTS, NULL);
+    if (rc == 0 && a->with_archive)
+        rc = open_merged(db, q, a, stored, &merged, &err);
+    for (bool has_more = rc == 0; has_more; has_more = rc == 0 || rc == ESDB_PAUSED || can_continue(rc, q)) {
+        rc = merged ? esdb_archive_cursor_next(merged, &e, &err) : esdb_cursor_next(stored, &e, &err);
+        if (rc == 0)
+            cmd_print_survey(&e);
+    }
+    esdb_archive_cursor_close(merged);
+    esdb_cursor_close(stored);
+    es_untimed_clear(); /* or the warning would count them twice */
+}
+
+/* Reads twice, up to the same position, so that an event which is appended meanwhile cannot bring a new column. */
+static int read_spread_events(esdb *db, const struct esdb_query *q, struct answer *a) {
+    struct esdb_query so_far = *q;
+    uint64_t end;
+
+    if (esdb_end_position(db, &end, NULL) == 0 && end > q->from_position && end <= q->to_position)
+        so_far.to_position = end - 1;
+    survey_events(db, &so_far, a);
+    cmd_print_prepare_header();
+    return read_events(db, &so_far, a);
+}
+
 int main(int argc, char **argv) {
     struct answer a = {0};
     struct esdb_query q;
@@ -343,6 +384,7 @@ int main(int argc, char **argv) {
     esdb_query_init(&q);
     parse(&q, &a, &args);
     cmd_seen_clear();
+    cmd_output_allow_spread();
     cmd_print_begin();
     if (cmd_output_is_for_people() && !a.no_pager && !is_silent(&a)) {
         cmd_pager_expect();
@@ -355,7 +397,7 @@ int main(int argc, char **argv) {
         return cmd_finish(status);
     cmd_warn_of_unix_time(db, "from");
     cmd_warn_of_unix_time(db, "to");
-    status = read_events(db, &q, &a);
+    status = cmd_output_is_spread() ? read_spread_events(db, &q, &a) : read_events(db, &q, &a);
     cmd_out_flush(cmd_stdout());
     past = cmd_check_past_archived(db, a.archive, &q);
     esdb_archive_close(a.archive);

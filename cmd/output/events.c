@@ -11,6 +11,7 @@
 #include "cmd/options/program_arguments.h"
 #include "cmd/options/store.h"
 #include "cmd/output/cloudevents.h"
+#include "cmd/output/spread.h"
 #include "cmd/output/text_table.h"
 #include "cmd/output/transform.h"
 #include "format/text/json.h"
@@ -34,11 +35,22 @@ static bool has_fields; /* they are those of --fields */
 static char terminator = '\n';
 static bool output_given, raw_strings;
 static const char *own_format;
-static bool is_own, is_for_people;
+static bool is_own, is_for_people, may_spread;
 static struct es_log_time *log_time; /* NULL: `time` is that of the append */
 
 void cmd_output_allow(const char *name) {
     own_format = name;
+}
+
+void cmd_output_allow_spread(void) {
+    may_spread = true;
+}
+
+bool cmd_output_is_spread(void) {
+    for (int i = 0; i < fields.count; i++)
+        if (cmd_field_is_spread(&fields.at[i]))
+            return true;
+    return false;
 }
 
 bool cmd_output_is_own(void) {
@@ -86,16 +98,9 @@ void cmd_print_log_time(struct es_log_time *t) {
     log_time = t;
 }
 
-static bool has_field(struct esdb_text name) {
-    for (int i = 0; i < fields.count; i++)
-        if (fmt_text_equal(fields.at[i].name, name))
-            return true;
-    return false;
-}
-
 bool cmd_output_names_time(void) {
     if (has_fields)
-        return has_field(FMT_TEXT("time"));
+        return es_columns_have(&fields, FMT_TEXT("time"));
     if (cmd_was_given("count") || cmd_prints_groups() || cmd_was_given("any"))
         return false;
     return cmd_transform_wanted() || format == ES_OUTPUT_TABLE || format == FOR_PEOPLE || cmd_csv_is_chosen();
@@ -133,7 +138,7 @@ static void add_fields(const struct cmd_given *g) {
 
     cmd_check_argument(g, es_columns_parse(&more, g->value, &err), &err);
     for (int i = 0; i < more.count; i++)
-        if (!has_field(more.at[i].name))
+        if (!es_columns_have(&fields, more.at[i].name))
             es_buffer_printf(&names, "%s%s", names.len > 0 ? "," : "", more.at[i].name.at);
     es_columns_release(&more);
     es_buffer_add(&names, "", 1);
@@ -189,8 +194,12 @@ void cmd_print_begin(void) {
     cmd_csv_check_options();
     if (cmd_csv_is_chosen() && terminator == '\0')
         cmd_usage_error("-0 cannot be used with --output csv or tsv");
+    if (cmd_output_is_spread() && !may_spread)
+        cmd_usage_error("--fields: only esdb-read takes [], because it can find all columns first; name them here");
+    if (cmd_output_is_spread() && !cmd_csv_is_chosen())
+        cmd_usage_error("--fields: [] requires --output csv or tsv");
     cmd_transform_begin();
-    if (cmd_csv_is_chosen() && !cmd_store_is_remote()) /* otherwise the server's tool prints the header */
+    if (!cmd_output_is_spread() && !cmd_store_is_remote()) /* at an address, the server's tool prints the header */
         cmd_print_prepare_header();
 }
 
@@ -198,7 +207,16 @@ void cmd_print_prepare_header(void) {
     if (!cmd_csv_is_chosen())
         return;
     for (int i = 0; i < fields_or(CSV_FIELDS)->count; i++)
-        cmd_csv_add_column(fields.at[i].name);
+        if (cmd_field_is_spread(&fields.at[i]))
+            cmd_spread_add_columns(&fields, i);
+        else
+            cmd_csv_add_column(fields.at[i].name);
+}
+
+void cmd_print_survey(const struct esdb_event *e) {
+    for (int i = 0; i < fields.count; i++)
+        if (cmd_field_is_spread(&fields.at[i]))
+            cmd_spread_survey(&fields, i, e);
 }
 
 /* ---- JSON lines ---- */
@@ -409,6 +427,8 @@ static void print_csv(const struct esdb_event *e) {
 
         if (f->path.field == TIME)
             cmd_csv_text(cell(e, f, room));
+        else if (cmd_field_is_spread(f))
+            cmd_spread_add_cells(&fields, (int)(f - fields.at), e);
         else if (is_binary(f, e) && e->data.at)
             cmd_csv_base64(e->data);
         else if (!es_column_value(f, e, &v))
@@ -421,27 +441,29 @@ static void print_csv(const struct esdb_event *e) {
     cmd_csv_end_row();
 }
 
-/* Prints an event for people at a terminal: position, time, stream, type and data. */
+/* Prints an event for people at a terminal: position, time, stream, version, type and data. */
 static void print_for_people(struct cmd_out *out, const struct esdb_event *e) {
-    unsigned most = out->width > 64 ? out->width / 4 : 16; /* maximum for a name, so that there is room for the data */
+    unsigned most = out->width > 80 ? out->width / 4 - 4 : 16; /* of a name, so that there is room for the data */
     const struct cmd_table_column columns[] = {
-        {.width = 1, .is_number = true},
-        {.width = SECONDS, .color = CMD_DIM},
-        {.width = 1, .most = most, .color = CMD_KEY},
-        {.width = 1, .most = most, .color = CMD_GOOD},
-        {.width = 1},
+        {.title = "pos", .is_number = true},
+        {.title = "time", .width = SECONDS, .color = CMD_DIM},
+        {.title = "stream", .most = most, .color = CMD_KEY},
+        {.title = "version", .is_number = true},
+        {.title = "type", .most = most, .color = CMD_GOOD},
+        {.title = "data"},
     };
-    char position[20], time[CMD_TIME_ROOM];
+    char position[20], version[20], time[CMD_TIME_ROOM];
     size_t len = cmd_put_time(time, es_log_time_or_epoch(log_time, e));
 
     if (len > SECONDS) {
         time[10] = ' ';
         len = SECONDS;
     }
-    cmd_table_row(out, columns, 5,
+    cmd_table_row(out, columns, sizeof columns / sizeof *columns,
                   (const struct esdb_text[]){{position, cmd_put_number(position, e->position)},
                                              {time, len},
                                              e->stream_id,
+                                             {version, cmd_put_number(version, e->version)},
                                              e->event_type,
                                              e->binary ? fmt_text("(binary)") : e->data},
                   '\n');

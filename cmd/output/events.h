@@ -12,6 +12,12 @@ void cmd_output_allow(const char *name);
 bool cmd_output_is_own(void);    /* that format was chosen */
 bool cmd_output_is_shaped(void); /* --fields, --jq or -0 was given */
 
+/* Lets --fields accept names like data[] (spread.h). If there is one, the tool must pass all events to
+ * cmd_print_survey(), and call cmd_print_prepare_header(), before it prints any. */
+void cmd_output_allow_spread(void);
+bool cmd_output_is_spread(void);
+void cmd_print_survey(const struct esdb_event *e);
+
 /* Prints one event according to --output, --fields, -0 and --color. */
 void cmd_print_event(struct cmd_out *out, const struct esdb_event *e);
 
@@ -42,7 +48,8 @@ void cmd_print_transformed(struct cmd_out *out, const struct esdb_event *e, stru
 /* Call after the options: checks them, and starts the program of --jq. Exits if that fails. */
 void cmd_print_begin(void);
 
-/* Names the columns of CSV and TSV. cmd_print_begin() does that, unless the store is at an address. */
+/* Names the columns of CSV and TSV. cmd_print_begin() does that, unless the store is at an address or a field
+ * is spread. */
 void cmd_print_prepare_header(void);
 
 /* Moves everything that was passed to cmd_print_event() to the output's buffer. Call before waiting, and before

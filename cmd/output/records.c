@@ -4,18 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/checksum.h"
+#include "cmd/output/column_names.h"
 #include "format/text/json_path.h"
-#include "libcore/base/hash_index.h"
-
-#define COLUMNS_MAX 10000u /* as many as esdb-append reads; if each row brought its own, the size would be quadratic */
 
 static struct {
-    struct es_buffer rows;   /* JSON lines */
-    struct es_buffer name;   /* the one that is looked up */
-    struct esdb_text *names; /* of the columns; owned */
-    uint32_t count;
-    struct es_hash_index by_name;
+    struct es_buffer rows; /* JSON lines */
+    struct es_buffer name; /* the one that is looked up */
+    struct cmd_column_names columns;
 } table;
 
 bool cmd_records_wanted(void) {
@@ -31,23 +26,17 @@ static void check_memory(int rc) {
 
 /* Returns the number of a column, which is added if it is new. */
 static uint32_t find_column(struct esdb_text name) {
-    uint32_t hash = (uint32_t)fmt_checksum(name.at, name.len), n;
+    uint32_t n;
 
-    for (uint32_t at = hash; es_hash_index_next(&table.by_name, hash, &at, &n);)
-        if (fmt_text_equal(table.names[n], name))
-            return n;
-    if (table.count == COLUMNS_MAX) {
+    if (cmd_column_find(&table.columns, name, &n))
+        return n;
+    if (table.columns.count == CMD_COLUMNS_MAX) {
         es_buffer_clear(&table.rows);
-        cmd_message("the table would have more than %u columns; use --output json", COLUMNS_MAX);
+        cmd_message("the table would have more than %u columns; use --output json", CMD_COLUMNS_MAX);
         exit(cmd_finish(ES_EXIT_INVALID));
     }
-    check_memory(es_hash_index_reserve(&table.by_name));
-    if (!table.names)
-        table.names = cmd_alloc(COLUMNS_MAX * sizeof *table.names);
-    table.names[table.count] = (struct esdb_text){memcpy(cmd_alloc(name.len + 1), name.at, name.len), name.len};
-    es_hash_index_add(&table.by_name, hash, table.count);
     cmd_csv_add_column(name);
-    return table.count++;
+    return cmd_column_add(&table.columns, name);
 }
 
 static uint32_t column_of_key(struct esdb_text key) {
@@ -79,10 +68,10 @@ static void print_row(struct esdb_text object, struct esdb_text *cells) {
     struct esdb_text key, value;
     struct fmt_json_walk w;
 
-    memset(cells, 0, table.count * sizeof *cells);
+    memset(cells, 0, table.columns.count * sizeof *cells);
     for (fmt_json_walk_init(&w, object); fmt_json_next_member(&w, &key, &value);)
         cells[column_of_key(key)] = value;
-    for (uint32_t i = 0; i < table.count; i++)
+    for (uint32_t i = 0; i < table.columns.count; i++)
         cmd_csv_json(cells[i]);
     cmd_csv_end_row();
 }
@@ -90,10 +79,10 @@ static void print_row(struct esdb_text object, struct esdb_text *cells) {
 void cmd_records_end(void) {
     struct esdb_text rows = es_buffer_text(&table.rows);
 
-    if (rows.len == 0 || table.count == 0)
+    if (rows.len == 0 || table.columns.count == 0)
         return;
 
-    struct esdb_text *cells = cmd_alloc(table.count * sizeof *cells);
+    struct esdb_text *cells = cmd_alloc(table.columns.count * sizeof *cells);
 
     es_buffer_clear(&table.rows); /* an error on the way ends in cmd_finish(), and so here again */
     for (const char *at = rows.at, *end = at + rows.len, *next; at < end; at = next + 1) {

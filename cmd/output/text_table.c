@@ -103,9 +103,10 @@ static void print_row(struct cmd_out *out, const struct cell *cells) {
 
     for (int i = 0; i < table.count; i++) {
         const struct cmd_table_column *k = &table.columns[i];
+        bool has_color = k->color != CMD_PLAIN && cells != table.titles;
         unsigned used;
 
-        if (k->color != CMD_PLAIN)
+        if (has_color)
             cmd_out_color(out, k->color);
         if (i == table.count - 1) {
             print_cell(out, &cells[i], table.terminal > column ? table.terminal - column : 0);
@@ -119,7 +120,7 @@ static void print_row(struct cmd_out *out, const struct cell *cells) {
             }
         }
         column += print_cell(out, &cells[i], most(k));
-        if (k->color != CMD_PLAIN)
+        if (has_color)
             cmd_out_color(out, CMD_PLAIN);
         begin += k->width + 2;
         used = column + 2 < begin ? begin - column : 2;

@@ -221,6 +221,10 @@ struct es_untimed es_untimed_so_far(void) {
     return untimed;
 }
 
+void es_untimed_clear(void) {
+    untimed = (struct es_untimed){0};
+}
+
 const char *es_foreign_zone_so_far(void) {
     return foreign_zone;
 }

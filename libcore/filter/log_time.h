@@ -50,6 +50,7 @@ struct es_untimed {
 };
 void es_untimed_add(const struct esdb_event *e);
 struct es_untimed es_untimed_so_far(void);
+void es_untimed_clear(void);
 
 /* Returns the first well-known abbreviation that followed a time and contradicted the local time zone, or NULL. */
 const char *es_foreign_zone_so_far(void);

@@ -28,20 +28,29 @@ static int find_field(struct esdb_text name, enum es_field *out, struct esdb_err
                    name.at);
 }
 
+struct esdb_text es_column_path(const struct es_event_column *c) {
+    struct esdb_text path = c->name;
+
+    if (path.len >= 2 && strcmp(path.at + path.len - 2, "[]") == 0)
+        path.len -= 2;
+    return path;
+}
+
 /* Names need no quotes unless the path has an index, so that an imported column like Order Date is given as it is. */
 static int parse_column(struct es_event_column *c, const char *name, struct esdb_error *err) {
-    size_t len = strcspn(name, ".[");
-    enum es_path_syntax syntax = strchr(name, '[') ? ES_PATH_JQ : ES_PATH_NAMES;
-    struct esdb_text rest = fmt_text(name + len);
+    c->name = fmt_text(name);
+
+    size_t len = strcspn(name, ".["), path_len = es_column_path(c).len;
+    enum es_path_syntax syntax = memchr(name, '[', path_len) ? ES_PATH_JQ : ES_PATH_NAMES;
+    struct esdb_text rest = {name + len, path_len - len};
     struct es_path *p = &c->path;
     int rc = find_field((struct esdb_text){name, len}, &p->field, err);
 
     if (rc != 0)
         return rc;
-    c->name = fmt_text(name);
     if (!fmt_utf8_valid(name, c->name.len, NULL))
         return es_fail(err, ESDB_EUSAGE, "a name is not UTF-8");
-    if (rest.len > 0 && p->field != ES_FIELD_DATA && p->field != ES_FIELD_METADATA)
+    if (len < c->name.len && p->field != ES_FIELD_DATA && p->field != ES_FIELD_METADATA)
         return es_fail(err, ESDB_EUSAGE, "%s: only data and metadata have members", name);
     for (p->count = 0; rest.len > 0; p->count++)
         if (p->count == ES_PATH_STEPS_MAX || !es_path_next(&rest, syntax, &p->step[p->count]))
@@ -50,10 +59,16 @@ static int parse_column(struct es_event_column *c, const char *name, struct esdb
     return 0;
 }
 
-static int add_column(struct es_event_columns *c, const char *name, struct esdb_error *err) {
+bool es_columns_have(const struct es_event_columns *c, struct esdb_text name) {
     for (int i = 0; i < c->count; i++)
-        if (fmt_text_is(c->at[i].name, name))
-            return es_fail(err, ESDB_EUSAGE, "%s appears twice", name);
+        if (fmt_text_equal(c->at[i].name, name))
+            return true;
+    return false;
+}
+
+static int add_column(struct es_event_columns *c, const char *name, struct esdb_error *err) {
+    if (es_columns_have(c, fmt_text(name)))
+        return es_fail(err, ESDB_EUSAGE, "%s appears twice", name);
     return parse_column(&c->at[c->count++], name, err);
 }
 

@@ -22,6 +22,11 @@ struct es_event_columns {
 int es_columns_parse(struct es_event_columns *c, const char *list, struct esdb_error *err);
 void es_columns_release(struct es_event_columns *c);
 
+bool es_columns_have(const struct es_event_columns *c, struct esdb_text name);
+
+/* Returns the name without the `[]` at its end, which stands for each member of the object at that path. */
+struct esdb_text es_column_path(const struct es_event_column *c);
+
 /* Finds the value in an event. Returns false if there is none, and for ES_FIELD_TIME. */
 bool es_column_value(const struct es_event_column *c, const struct esdb_event *e, struct es_value *out);
 

@@ -29,7 +29,7 @@ at_terminal() {
         assert_line --index 0 --regexp '^\{"'
     done <<'END'
 esdb-sub parked list mailer|^ +0  order-1  Placed +1  exit status 3: no \\x1b\[31mpaper$
-esdb-sub list|^ +0  a       -$
+esdb-sub list|^ +0 +2 +0  a       -$
 esdb-sub lag|^ +2 +[0-9]+ +0  a$
 esdb-link list| cents$
 esdb-link info --skipped cents|^ +0  order-1  Placed  .*not "a" number
@@ -37,9 +37,9 @@ esdb-stream list| order-1$
 esdb-stream set|^ +36h +-  order-\*$
 esdb-schema list|^Placed +1 .* An order
 esdb-snapshot list order-1|^ +1 .* json
-esdb-trace correlated request| order-1 +Placed
+esdb-trace correlated request| order-1 +0  Placed
 esdb-archive list|^old/0-0.archive$
-esdb-archive read old| old +Old
+esdb-archive read old| old +0  Old
 END
     esdb-sub parked retry mailer --every
     run at_terminal 'esdb-sub parked list mailer'

@@ -20,22 +20,24 @@ two_orders() {
 END
 }
 
-@test "a terminal shows position, time, stream, type and data, fitted to the width" {
+@test "a terminal shows position, time, stream, version, type and data, fitted to the width" {
     two_orders
     export NO_COLOR=1 PAGER=cat TZ=Asia/Kolkata
     run at_terminal 80 'esdb-read --all'
-    assert_line --index 0 --partial '0  2023-11-15 03:43:20  order-1               OrderPlaced  {"total":12,"note":"'
-    assert_line --index 1 --partial '1  2023-11-15 03:43:21  order-7f3a2b1c-1111…  OrderPaid    {"by":"a\u001b[31mn'
+    assert_output 'pos  time                 stream            version  type         data
+  0  2023-11-15 03:43:20  order-1                 0  OrderPlaced  {"total":12,"…
+  1  2023-11-15 03:43:21  order-7f3a2b1c-…        0  OrderPaid    {"by":"a\u001…'
     # A wide character takes two columns.
-    run at_terminal 90 'esdb-read --all'
-    assert_line --index 0 --partial '"note":"ソフ'
-    assert_line --index 1 --partial '{"by":"a\u001b[31mnn"}'
+    run at_terminal 104 'esdb-read --all'
+    assert_line --index 1 --partial '"note":"ソフ'
+    assert_line --index 2 --partial '{"by":"a\u001b[31mnn"}'
     run python3 -c 'import sys, unicodedata
-for line in sys.stdin: print(sum(2 if unicodedata.east_asian_width(c) == "W" else 1 for c in line.rstrip("\n")))' <<<"${lines[0]}"
-    assert [ "$output" -ge 89 ]
-    assert [ "$output" -le 90 ]
+for line in sys.stdin: print(sum(2 if unicodedata.east_asian_width(c) == "W" else 1 for c in line.rstrip("\n")))' <<<"${lines[1]}"
+    assert [ "$output" -ge 103 ]
+    assert [ "$output" -le 104 ]
     run at_terminal 80 'esdb-tail --all --until-end'
-    assert_line --index 0 --partial '0  2023-11-15 03:43:20  order-1 '
+    assert_line --index 0 --regexp '^pos +time +stream +version +type +data$'
+    assert_line --index 1 --partial '0  2023-11-15 03:43:20  order-1 '
 }
 
 @test "--json, --fields and pipes give JSON at a terminal as well" {
@@ -58,7 +60,7 @@ for line in sys.stdin: print(sum(2 if unicodedata.east_asian_width(c) == "W" els
     two_orders
     export NO_COLOR=1
     run at_terminal 80 "PAGER='sed s/^/paged:/' esdb-read --all"
-    assert_line --index 0 --partial 'paged:0  2023'
+    assert_line --index 1 --partial 'paged:  0  2023'
     run at_terminal 80 "PAGER='sed s/^/paged:/' esdb-read --all --no-pager"
     refute_output --partial paged
     run at_terminal 80 "PAGER='sed s/^/paged:/' esdb-read --all --count"
