@@ -101,7 +101,7 @@ static const struct cmd_tool tool = {
 /* The parsed command line. */
 struct parsed {
     struct cmd_append append;
-    struct es_append_request request;
+    struct es_append_arguments request;
     struct esdb_import_expectation *expectations; /* owned */
     struct cmd_event_options event;
 };

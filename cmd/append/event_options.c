@@ -118,7 +118,7 @@ static int find(esdb *db, struct esdb_text id, esdb_cursor **cursor, struct esdb
     return rc != 0 ? rc : esdb_cursor_next(*cursor, out, err);
 }
 
-int cmd_event_find_cause(const struct cmd_event_options *e, struct es_append_request *a, esdb *db, bool *is_gone) {
+int cmd_event_find_cause(const struct cmd_event_options *e, struct es_append_arguments *a, esdb *db, bool *is_gone) {
     struct esdb_text id = fmt_text(e->caused_by);
     struct esdb_error err = {0};
     struct esdb_event cause;

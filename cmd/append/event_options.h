@@ -24,6 +24,6 @@ void cmd_event_options_check(struct cmd_event_options *e);
 
 /* --caused-by: completes the metadata, and sets *is_gone if there is no such event. Returns 0, or an exit status after a
  * message. db as for cmd_append(). */
-int cmd_event_find_cause(const struct cmd_event_options *e, struct es_append_request *a, esdb *db, bool *is_gone);
+int cmd_event_find_cause(const struct cmd_event_options *e, struct es_append_arguments *a, esdb *db, bool *is_gone);
 
 #endif

@@ -130,7 +130,7 @@ static bool wants_more(const struct acked *a) {
 }
 
 static void print_more(struct acked *a) {
-    struct es_taken taken;
+    struct es_taken_event taken;
 
     while (!cmd_stopped && wants_more(a) && es_follower_take(a->f, CLIENT, false, &taken)) {
         a->t->demand -= a->t->pull;

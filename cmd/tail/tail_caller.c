@@ -96,7 +96,7 @@ static bool is_name(struct esdb_text text) {
 }
 
 /* False: its names are invalid. */
-static bool decode(struct esdb_text record, struct es_taken *out) {
+static bool decode(struct esdb_text record, struct es_taken_event *out) {
     struct esdb_event *e = &out->event;
     struct esdb_text *texts[] = {&e->stream_id,         &e->event_type,           &e->event_id, &e->data, &e->metadata,
                                  &e->data_content_type, &e->metadata_content_type};
@@ -113,7 +113,7 @@ static bool decode(struct esdb_text record, struct es_taken *out) {
     return is_name(e->stream_id) && is_name(e->event_type) && is_name(e->event_id);
 }
 
-static int take(void *context, uint64_t worker, uint32_t most, struct es_taken *out) {
+static int take(void *context, uint64_t worker, uint32_t most, struct es_taken_event *out) {
     struct caller *c = context;
     struct sv_packets *ahead = &c->ahead[worker];
     struct sv_packet p;
@@ -130,7 +130,7 @@ static int take(void *context, uint64_t worker, uint32_t most, struct es_taken *
 /* They must not overtake an event that is delivered again. */
 static void give_back_ahead(struct caller *c, uint64_t worker) {
     struct sv_packet p;
-    struct es_taken taken;
+    struct es_taken_event taken;
 
     while (sv_packets_next(&c->ahead[worker], &p)) {
         decode(p.text, &taken);

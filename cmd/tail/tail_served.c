@@ -61,7 +61,7 @@ static void send_state(struct serving *s, bool is_answer) {
 
 /* ---- calls ---- */
 
-static void send_event(struct serving *s, const struct es_taken *taken) {
+static void send_event(struct serving *s, const struct es_taken_event *taken) {
     const struct esdb_event *e = &taken->event;
     const struct esdb_text texts[] = {e->stream_id,         e->event_type,           e->event_id, e->data, e->metadata,
                                       e->data_content_type, e->metadata_content_type};
@@ -80,7 +80,7 @@ static void send_event(struct serving *s, const struct es_taken *taken) {
 static void take(struct serving *s, uint64_t worker, uint64_t most) {
     bool is_batch = s->t->o.command.mode == ES_COMMAND_BATCH;
     size_t bytes = 0, bytes_max = is_batch ? ES_INPUT_BYTES : TAKE_BYTES;
-    struct es_taken taken;
+    struct es_taken_event taken;
 
     for (uint64_t i = 0; i < most && bytes < bytes_max; i++) {
         if (!es_follower_take(s->f, worker, is_batch && i > 0, &taken)) {

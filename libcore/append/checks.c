@@ -134,8 +134,8 @@ static int check_stream(const esdb_batch *b, struct es_batch_stream *s, struct e
 }
 
 /* The same for a part. `next` of each stream includes the events of the parts before it. */
-static enum es_verdict judge_part(const esdb_batch *b, struct es_part *p, bool enforced) {
-    enum es_verdict verdict = ES_PART_ADMITTED;
+static enum es_part_verdict judge_part(const esdb_batch *b, struct es_part *p, bool enforced) {
+    enum es_part_verdict verdict = ES_PART_ADMITTED;
     bool was_checked = false;
     for (uint32_t i = 0; i < p->streams; i++) {
         struct es_part_stream *wanted = &p->stream[i];

@@ -7,7 +7,7 @@
 #include "format/request_page.h"
 #include "libcore/batch/batch.h"
 
-enum es_verdict {
+enum es_part_verdict {
     ES_PART_ADMITTED,
     ES_PART_CONFLICT, /* an expected version is not met */
     ES_PART_ALONE,    /* it is refused for another reason, which it learns when it is appended alone */
@@ -26,7 +26,7 @@ struct es_part {
     uint32_t first, count; /* its events; after the check, `first` is among those that remain */
     uint32_t streams;
     struct es_part_stream stream[FMT_REQUEST_STREAMS]; /* in the order of its own batch */
-    enum es_verdict verdict;
+    enum es_part_verdict verdict;
 };
 
 static inline uint32_t es_batch_parts(const esdb_batch *b) {

@@ -170,7 +170,7 @@ static uint32_t count_wanted(const struct es_commands *s, const struct es_worker
     return most_at_once(s->o) - (uint32_t)w->count - w->passed;
 }
 
-static int take(struct es_commands *s, struct es_worker *w, struct es_delivery **d, struct es_taken *taken) {
+static int take(struct es_commands *s, struct es_worker *w, struct es_delivery **d, struct es_taken_event *taken) {
     bool joins = s->o->mode == ES_COMMAND_BATCH && w->count > 0;
 
     assert(count_wanted(s, w) > 0);
@@ -253,7 +253,7 @@ static int check_values(struct es_commands *s, struct es_worker *w, struct es_de
 static int give(struct es_commands *s, struct es_worker *w) {
     uint64_t begin = w->written + w->input.len - w->sent;
     struct es_delivery *d;
-    struct es_taken taken;
+    struct es_taken_event taken;
     int rc = make_room(w);
 
     if (rc == 0)

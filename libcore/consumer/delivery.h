@@ -106,7 +106,7 @@ struct es_command_options {
 };
 
 /* An event for a worker. */
-struct es_taken {
+struct es_taken_event {
     struct esdb_event event;
     uint32_t attempts;
     uint64_t batch; /* as in struct es_delivery */
@@ -117,7 +117,7 @@ struct es_taken {
 struct es_event_source {
     void *context;
     /* most: how many events the worker has room for; 0: only one that was fetched with its earlier ones. */
-    int (*take)(void *context, uint64_t client, uint32_t most, struct es_taken *out);
+    int (*take)(void *context, uint64_t client, uint32_t most, struct es_taken_event *out);
     void (*answer)(void *context, uint64_t client, uint64_t position, enum esdb_handled said,
                    const struct es_failure *why);
     void (*retry_batch)(void *context, uint64_t client, uint64_t position, uint64_t batch);

@@ -137,7 +137,7 @@ static bool has_room(const struct es_follower *f) {
     return !es_pull_is_full(&f->t) || (f->t.flight.waiting > 0 && !has_commands(f));
 }
 
-bool es_follower_take(struct es_follower *f, uint64_t client, bool joins, struct es_taken *out) {
+bool es_follower_take(struct es_follower *f, uint64_t client, bool joins, struct es_taken_event *out) {
     struct es_consumer *c = &f->t.c;
     struct es_delivery *d;
 

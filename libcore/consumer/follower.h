@@ -74,7 +74,7 @@ int es_follower_run_commands_for(const struct es_follower_options *o, const stru
 
 /* Gives the client its next event, which is valid until the next call. joins: it must fit into one batch with the event that
  * was taken last, with no answer in between. False: none for now. */
-bool es_follower_take(struct es_follower *f, uint64_t client, bool joins, struct es_taken *out);
+bool es_follower_take(struct es_follower *f, uint64_t client, bool joins, struct es_taken_event *out);
 
 /* As in consumer/pull.h. They do nothing unless the client holds the event; the first returns whether it did. */
 bool es_follower_answer(struct es_follower *f, uint64_t client, uint64_t position, enum esdb_handled said,

@@ -54,18 +54,18 @@ void es_parser_close(struct es_parser *p) {
     free(p);
 }
 
-static bool is_read_by_names(const struct es_place *place) {
+static bool is_read_by_names(const struct es_jq_place *place) {
     return !place->reads_all && !place->reads_keys && !place->each;
 }
 
 /* Adds the members of the data that are read. Returns false if there may be others. */
-static bool want_fields(struct es_parser *p, const struct es_place *event) {
-    const struct es_place *data = event->members;
+static bool want_fields(struct es_parser *p, const struct es_jq_place *event) {
+    const struct es_jq_place *data = event->members;
     while (data && !fmt_text_is(data->name, "data"))
         data = data->next;
     if (!is_read_by_names(event) || (data && !is_read_by_names(data)))
         return false;
-    for (const struct es_place *field = data ? data->members : NULL; field; field = field->next) {
+    for (const struct es_jq_place *field = data ? data->members : NULL; field; field = field->next) {
         struct esdb_text name = field->name;
         if (p->wanted_count == ES_PLACES_MAX || es_pool_keep(&p->memory, &name) < 0)
             return false;

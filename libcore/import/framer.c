@@ -227,7 +227,7 @@ static int add_to_batch(struct es_framer *f, const struct esdb_new_event *e, str
     return rc == 0 && f->lacks_cause ? esdb_batch_expect(f->frame.batch, e->stream_id, ES_REPEAT_ONLY, err) : rc;
 }
 
-/* Returns the rank of struct es_origin. Events without a version that name their streams are taken to be in order, as in an
+/* Returns the rank of struct es_sorter_origin. Events without a version that name their streams are taken to be in order, as in an
  * export. Sorting other events into one STREAM can only be meant to reorder it. */
 static uint64_t rank_of_event(const struct es_framer *f) {
     const struct es_ingest *g = &f->ingest;
@@ -244,7 +244,7 @@ static uint64_t rank_of_event(const struct es_framer *f) {
 /* Moves the event from the frame, which has shown that it is valid, to the sorter. */
 static int hold_back(struct es_framer *f, const struct esdb_new_event *e, uint64_t line) {
     esdb_batch_clear(f->frame.batch);
-    return es_sorter_add(f->sorter, e, (struct es_origin){.line = line, .rank = rank_of_event(f)}, &f->err);
+    return es_sorter_add(f->sorter, e, (struct es_sorter_origin){.line = line, .rank = rank_of_event(f)}, &f->err);
 }
 
 /* Returns what the event lacks for the options of the import, or NULL. */
@@ -336,7 +336,7 @@ static enum es_ingest_result add_event_and_cursor(struct es_framer *f, const str
 
 /* Skips the invalid event, or stops at it. Returns whether parsing goes on. */
 static bool take_bad(struct es_framer *f, int code) {
-    struct es_place place = es_input_place(&f->ingest.in, f->ingest.bad.at);
+    struct es_text_place place = es_input_place(&f->ingest.in, f->ingest.bad.at);
     char text[sizeof f->err.text];
 
     if (f->o->form == ESDB_IMPORT_EVENT)
@@ -404,7 +404,7 @@ static int add_sorted(struct es_framer *f, struct esdb_new_event *e, uint64_t li
 }
 
 /* Warns, once, that sorting changes the order within a stream. */
-static int watch_order(struct es_framer *f, struct esdb_text stream_id, struct es_origin origin) {
+static int watch_order(struct es_framer *f, struct esdb_text stream_id, struct es_sorter_origin origin) {
     char text[500];
 
     if (f->has_swapped || origin.rank == 0 || !f->o->tell)
@@ -425,7 +425,7 @@ static int watch_order(struct es_framer *f, struct esdb_text stream_id, struct e
 static enum es_framer_state fill_from_sorter(struct es_framer *f) {
     while (es_sorter_left(f->sorter) > 0) {
         struct esdb_new_event e;
-        struct es_origin origin;
+        struct es_sorter_origin origin;
 
         if (es_sorter_first(f->sorter, &e, &origin, &f->err) != 0)
             return ES_FRAMER_FAILED;

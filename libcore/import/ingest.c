@@ -429,7 +429,7 @@ static bool begins_event(const struct es_ingest *g, const char *line, uint64_t c
 static void limit_skipping(struct es_ingest *g) {
     const struct es_input *in = &g->in;
     size_t begin = in->begin + fmt_space(in->at + in->begin, in->end - in->begin);
-    struct es_place start = es_input_place(in, begin);
+    struct es_text_place start = es_input_place(in, begin);
     bool spans_lines = false;
 
     for (size_t i = begin; i < g->bad.at; i++) {

@@ -58,12 +58,12 @@ uint64_t es_input_advance(struct es_input *in, size_t index) {
     return in->newlines + 1;
 }
 
-struct es_place es_input_place(const struct es_input *in, size_t index) {
+struct es_text_place es_input_place(const struct es_input *in, size_t index) {
     struct es_input ahead = *in; /* a copy, because the next place may be before this one */
 
     ahead.has_sum = ahead.has_hash = false;
     count_lines(&ahead, index);
-    return (struct es_place){ahead.newlines + 1, in->base + index - ahead.line_start + 1};
+    return (struct es_text_place){ahead.newlines + 1, in->base + index - ahead.line_start + 1};
 }
 
 uint64_t es_input_lines(struct es_input *in) {

@@ -31,7 +31,7 @@ struct es_input {
 };
 
 /* A place in the input; both count from 1. */
-struct es_place {
+struct es_text_place {
     uint64_t line, byte;
 };
 
@@ -62,7 +62,7 @@ bool es_input_skip_marks(struct es_input *in);
 uint64_t es_input_advance(struct es_input *in, size_t index);
 
 /* Returns the place of at[index]. `index` may be before `begin` only if nothing was added since. */
-struct es_place es_input_place(const struct es_input *in, size_t index);
+struct es_text_place es_input_place(const struct es_input *in, size_t index);
 
 /* Returns how many lines were consumed completely: "tail -n +N+1" prints the rest of the input. A line with more than
  * white space after `begin` does not count. */

@@ -24,7 +24,7 @@ struct place {
     bool eof;
 };
 
-struct field {
+struct row_field {
     struct esdb_text text;
     bool is_quoted;
     bool has_quotes;      /* the text contains doubled quotes */
@@ -90,7 +90,7 @@ static inline bool needs_backslashes(const struct es_ingest *g, const char *at, 
 }
 
 /* Takes the field between two quotes, if a separator or the end of the row or input follows. Sets f->text in any case. */
-static inline enum es_ingest_result end_field(const struct es_ingest *g, struct place *p, struct field *f,
+static inline enum es_ingest_result end_field(const struct es_ingest *g, struct place *p, struct row_field *f,
                                               const char *open, const char *close) {
     f->text = (struct esdb_text){open + 1, (size_t)(close - open - 1)};
     if (close == p->end)
@@ -110,7 +110,7 @@ static inline enum es_ingest_result end_field(const struct es_ingest *g, struct 
 
 /* Parses a quoted field. ES_INGEST_BAD has no message yet. */
 static inline enum es_ingest_result quoted_field(const struct es_ingest *g, struct place *p, const char *open,
-                                                 struct field *f) {
+                                                 struct row_field *f) {
     const char *close = find_quote(g, open + 1, p->end);
 
     f->is_quoted = true;
@@ -122,7 +122,7 @@ static inline enum es_ingest_result quoted_field(const struct es_ingest *g, stru
     return end_field(g, p, f, open, close);
 }
 
-static inline enum es_ingest_result plain_field(const struct es_ingest *g, struct place *p, struct field *f) {
+static inline enum es_ingest_result plain_field(const struct es_ingest *g, struct place *p, struct row_field *f) {
     const char *stop = p->at;
 
     if (f->has_backslashes)
@@ -145,7 +145,7 @@ static inline enum es_ingest_result plain_field(const struct es_ingest *g, struc
 /* Parses a field with stray quotes. It ends at a quote before a separator, but never beyond its line or the opening quote of
  * another field: then it was not quoted. So a stray quote swallows neither rows nor columns. */
 static inline enum es_ingest_result loose_field(const struct es_ingest *g, struct place *p, const char *open,
-                                                struct field *f) {
+                                                struct row_field *f) {
     f->has_quotes = false;
     for (const char *at = open + 1; at < p->end; at += 1 + (f->has_backslashes && is_escape(at, p->end))) {
         const char *next = *at == g->rows.separator ? after_spaces(g, at + 1, p->end) : p->end;
@@ -162,7 +162,7 @@ static inline enum es_ingest_result loose_field(const struct es_ingest *g, struc
 
 /* Refuses or takes the field on which quoted_field() has failed. */
 static inline enum es_ingest_result misquoted_field(struct es_ingest *g, struct place *p, const char *open,
-                                                    struct field *f) {
+                                                    struct row_field *f) {
     const char *close = f->text.at + f->text.len;
     bool is_closed = close < p->end, is_escaped = needs_backslashes(g, open, close + is_closed);
 
@@ -177,7 +177,8 @@ static inline enum es_ingest_result misquoted_field(struct es_ingest *g, struct 
 }
 
 /* Most programs write TSV without quoting, so its quotes count only if they enclose a whole field within one line. */
-static inline bool take_quoted_in_line(const struct es_ingest *g, struct place *p, const char *at, struct field *f) {
+static inline bool take_quoted_in_line(const struct es_ingest *g, struct place *p, const char *at,
+                                       struct row_field *f) {
     const char *newline = memchr(at, '\n', (size_t)(p->end - at));
     struct place line = {p->at, newline ? newline + 1 : p->end, true};
 
@@ -187,7 +188,7 @@ static inline bool take_quoted_in_line(const struct es_ingest *g, struct place *
     return true;
 }
 
-static inline enum es_ingest_result next_field(struct es_ingest *g, struct place *p, struct field *f) {
+static inline enum es_ingest_result next_field(struct es_ingest *g, struct place *p, struct row_field *f) {
     const char *at = after_spaces(g, p->at, p->end);
 
     f->has_backslashes = g->dialect.has_backslashes;
@@ -223,7 +224,7 @@ static inline char declared_separator(struct esdb_text line) {
 }
 
 /* Writes a JSON string; the caller has reserved the room. Not with json_writer.h: each field passes here. */
-static inline char *put_string(char *p, const struct field *f) {
+static inline char *put_string(char *p, const struct row_field *f) {
     const char *at = f->text.at, *end = at + f->text.len;
 
     *p++ = '"';

@@ -86,11 +86,11 @@ static void watch(struct es_rows *r, struct es_column *c, struct esdb_text text,
                  key_len, c->key, ES_SHELL_TEXT(c->name));
 }
 
-static char *put_exact(char *p, const struct es_column *c, const struct field *f) {
+static char *put_exact(char *p, const struct es_column *c, const struct row_field *f) {
     return !c->is_text && !f->is_quoted && is_scalar(f->text) ? mempcpy(p, f->text.at, f->text.len) : put_string(p, f);
 }
 
-static char *put_typed(char *p, struct es_rows *r, struct es_column *c, const struct field *f) {
+static char *put_typed(char *p, struct es_rows *r, struct es_column *c, const struct row_field *f) {
     struct esdb_text bare = trimmed(f->text);
     bool is_json = !c->is_text && !f->has_quotes && is_scalar(bare) && !is_out_of_range(bare);
 
@@ -98,14 +98,14 @@ static char *put_typed(char *p, struct es_rows *r, struct es_column *c, const st
         watch(r, c, bare, is_json);
     if (is_json)
         return mempcpy(p, bare.at, bare.len);
-    struct field text = *f;
+    struct row_field text = *f;
 
     text.text = r->is_spaced ? bare : f->text;
     return put_string(p, &text);
 }
 
 /* Adds a field to the object. False: it has a value, but its column has no name. */
-static bool put_field(struct es_ingest *g, struct es_column *c, const struct field *f) {
+static bool put_field(struct es_ingest *g, struct es_column *c, const struct row_field *f) {
     struct es_rows *r = &g->rows;
     char *p = r->object.chars + r->object.len;
 
@@ -124,7 +124,7 @@ static bool put_field(struct es_ingest *g, struct es_column *c, const struct fie
 }
 
 /* Adds a field beyond the header's columns. False: it has a value, but one of those has the name that it would get. */
-static bool put_surplus(struct es_ingest *g, size_t number, const struct field *f) {
+static bool put_surplus(struct es_ingest *g, size_t number, const struct row_field *f) {
     char key[NUMBERED_ROOM];
     size_t len = (size_t)snprintf(key, sizeof key, "\"" NUMBERED "\":", number);
     bool is_taken = is_name(&g->rows, (struct esdb_text){key + 1, len - 3});
@@ -149,7 +149,7 @@ struct outline {
 
 static enum es_ingest_result look_ahead(struct es_ingest *g, struct place p, struct outline *o) {
     const struct es_rows *r = &g->rows;
-    struct field f = {.is_last = false};
+    struct row_field f = {.is_last = false};
     enum es_ingest_result answer;
     bool may_be_header = true;
 
@@ -204,7 +204,7 @@ static bool is_skipped(const struct es_ingest *g, const char *at, const struct o
 
 /* Returns whether a field begins with a quote that was not taken as one, as TSV does if it spans lines. */
 static bool has_open_quote(struct es_ingest *g, struct place p) {
-    struct field f = {.is_last = false};
+    struct row_field f = {.is_last = false};
 
     if (quotes_span_lines(g) || g->dialect.has_loose_quotes)
         return false;
@@ -217,7 +217,7 @@ static bool has_open_quote(struct es_ingest *g, struct place p) {
 /* Returns whether the last column of a long row runs into the first name, and another name follows. */
 static bool runs_into_header(struct es_ingest *g, struct place p) {
     struct esdb_text name = g->rows.columns[0].name;
-    struct field last = {.is_last = false}, next = last;
+    struct row_field last = {.is_last = false}, next = last;
 
     for (size_t i = 0; i <= g->rows.count; i++) {
         last = next;
@@ -286,7 +286,7 @@ static void doubt_header(struct es_rows *r, struct esdb_text row, const struct o
 static enum es_ingest_result take_row(struct es_ingest *g, struct place p, const struct outline *o) {
     struct es_rows *r = &g->rows;
     size_t len = (size_t)(o->end - p.at), size = 2;
-    struct field f = {.is_last = false};
+    struct row_field f = {.is_last = false};
 
     if (o->fields > r->count && !g->dialect.is_exact && runs_into_header(g, p))
         return es_ingest_bad(g, p.at,

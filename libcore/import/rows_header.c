@@ -206,7 +206,7 @@ static enum es_ingest_result check_columns(struct es_ingest *g, const char *head
 }
 
 /* False: out of memory. */
-static bool name_column(struct es_column *c, const struct field *key, struct esdb_text name) {
+static bool name_column(struct es_column *c, const struct row_field *key, struct esdb_text name) {
     free(c->key);
     c->key = malloc(6 * key->text.len + 3 + name.len);
     if (!c->key)
@@ -235,7 +235,7 @@ static enum es_ingest_result refuse_repeated(struct es_ingest *g, const struct e
 }
 
 /* Columns without a name before all others are the index that pandas and R write, and are always numbered. */
-static enum es_ingest_result add_column(struct es_ingest *g, struct field f, const char *at) {
+static enum es_ingest_result add_column(struct es_ingest *g, struct row_field f, const char *at) {
     const struct es_dialect *d = &g->dialect;
     struct es_rows *r = &g->rows;
     struct es_column *c = realloc(r->columns, (r->count + 1) * sizeof *c);
@@ -258,7 +258,7 @@ static enum es_ingest_result add_column(struct es_ingest *g, struct field f, con
         return ES_INGEST_FAILED;
     if (f.text.len == 0 || (d->is_ragged && repeats_key(r, c))) {
         snprintf(numbered, sizeof numbered, NUMBERED, r->count);
-        if (!name_column(c, &(struct field){.text = fmt_text(numbered)}, f.text))
+        if (!name_column(c, &(struct row_field){.text = fmt_text(numbered)}, f.text))
             return ES_INGEST_FAILED;
     }
     if (!r->figure.at && !d->header_line && !d->is_exact && fmt_is_figure(c->name))
@@ -279,7 +279,7 @@ static enum es_ingest_result sort_names(struct es_rows *r) {
 static enum es_ingest_result take_names(struct es_ingest *g, struct place *p) {
     struct es_rows *r = &g->rows;
     const char *header = p->at;
-    struct field f = {.is_last = false};
+    struct row_field f = {.is_last = false};
     enum es_ingest_result answer;
 
     while (!f.is_last) {

@@ -18,7 +18,7 @@
 /* An event, in memory and in the file, which only this process reads. Its texts follow. Records are not aligned. */
 struct record {
     uint64_t epoch_us;
-    struct es_origin origin;
+    struct es_sorter_origin origin;
     uint32_t size; /* with the texts */
     uint32_t len[TEXTS];
     bool binary;
@@ -95,7 +95,7 @@ static struct esdb_text *text_of(struct esdb_new_event *e, size_t i) {
     return all[i];
 }
 
-static struct record record_of(struct esdb_new_event *e, struct es_origin origin) {
+static struct record record_of(struct esdb_new_event *e, struct es_sorter_origin origin) {
     struct record r;
 
     memset(&r, 0, sizeof r); /* the padding is written, too */
@@ -119,7 +119,7 @@ static struct record record_at(const char *bytes) {
     return r;
 }
 
-static void decode(const char *bytes, struct esdb_new_event *e, struct es_origin *origin) {
+static void decode(const char *bytes, struct esdb_new_event *e, struct es_sorter_origin *origin) {
     struct record r = record_at(bytes);
 
     *e = (struct esdb_new_event){.epoch_us = r.epoch_us, .binary = r.binary};
@@ -184,7 +184,7 @@ static int write_run(struct es_sorter *s) {
     return rc == 0 ? es_buffer_add(&s->runs, &run, sizeof run) : rc;
 }
 
-int es_sorter_add(struct es_sorter *s, const struct esdb_new_event *e, struct es_origin origin,
+int es_sorter_add(struct es_sorter *s, const struct esdb_new_event *e, struct es_sorter_origin origin,
                   struct esdb_error *err) {
     struct esdb_new_event event = *e;
     struct record r = record_of(&event, origin);
@@ -275,7 +275,8 @@ int es_sorter_finish(struct es_sorter *s, struct esdb_error *err) {
     return report(rc == 0 ? begin_merge(s) : rc, err);
 }
 
-int es_sorter_first(struct es_sorter *s, struct esdb_new_event *e, struct es_origin *origin, struct esdb_error *err) {
+int es_sorter_first(struct es_sorter *s, struct esdb_new_event *e, struct es_sorter_origin *origin,
+                    struct esdb_error *err) {
     assert(s->left > 0);
     if (s->fd < 0) {
         decode(s->records.chars + keys_of(s)[key_count(s) - s->left].place, e, origin);

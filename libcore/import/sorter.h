@@ -21,7 +21,7 @@ struct es_sorting {
 };
 
 /* Where an event comes from. */
-struct es_origin {
+struct es_sorter_origin {
     uint64_t line;
     uint64_t rank; /* gives the order that its stream had in the source, from 1 on; 0: it had none */
 };
@@ -33,7 +33,8 @@ struct es_sorter *es_sorter_open(size_t memory);
 void es_sorter_close(struct es_sorter *s); /* NULL is allowed */
 
 /* Copies a valid event of a stream that is no system stream. These functions return 0 or -errno. */
-int es_sorter_add(struct es_sorter *s, const struct esdb_new_event *e, struct es_origin origin, struct esdb_error *err);
+int es_sorter_add(struct es_sorter *s, const struct esdb_new_event *e, struct es_sorter_origin origin,
+                  struct esdb_error *err);
 
 /* Call once, after the last event. */
 int es_sorter_finish(struct es_sorter *s, struct esdb_error *err);
@@ -42,7 +43,8 @@ int es_sorter_finish(struct es_sorter *s, struct esdb_error *err);
 uint64_t es_sorter_left(const struct es_sorter *s);
 
 /* Gets the earliest of the events that are left, whose texts are valid until the next call; removes it. */
-int es_sorter_first(struct es_sorter *s, struct esdb_new_event *e, struct es_origin *origin, struct esdb_error *err);
+int es_sorter_first(struct es_sorter *s, struct esdb_new_event *e, struct es_sorter_origin *origin,
+                    struct esdb_error *err);
 int es_sorter_remove(struct es_sorter *s, struct esdb_error *err);
 
 #endif

@@ -21,7 +21,7 @@ bool es_table_name_parse(const char *name, uint64_t *first, uint64_t *last) {
            es_index_parse(name + 17, last);
 }
 
-void es_table_name(const struct es_directory *d, const struct es_unit *u, char out[ES_TABLE_NAME_MAX]) {
+void es_table_name(const struct es_directory *d, const struct es_directory_unit *u, char out[ES_TABLE_NAME_MAX]) {
     snprintf(out, ES_TABLE_NAME_MAX, "%016" PRIx64 "-%016" PRIx64 ".tbl", d->sealed[u->from], d->sealed[u->to] - 1);
 }
 
@@ -35,12 +35,12 @@ static bool find_sealed(const struct es_directory *d, uint64_t name, size_t *out
 
 struct listing {
     const struct es_directory *d;
-    struct es_buffer found; /* struct es_unit */
+    struct es_buffer found; /* struct es_directory_unit */
 };
 
 static int note_table(void *context, const char *name) {
     struct listing *l = context;
-    struct es_unit u = {.is_table = true};
+    struct es_directory_unit u = {.is_table = true};
     uint64_t first, last;
     if (!es_table_name_parse(name, &first, &last) || last == UINT64_MAX || !find_sealed(l->d, first, &u.from) ||
         !find_sealed(l->d, last + 1, &u.to) || u.from >= u.to)
@@ -49,7 +49,7 @@ static int note_table(void *context, const char *name) {
 }
 
 static int wider_first(const void *left, const void *right) {
-    const struct es_unit *a = left, *b = right;
+    const struct es_directory_unit *a = left, *b = right;
     size_t wide_a = a->to - a->from, wide_b = b->to - b->from;
     if (wide_a != wide_b)
         return wide_a > wide_b ? -1 : 1;
@@ -57,9 +57,9 @@ static int wider_first(const void *left, const void *right) {
 }
 
 /* Fills d->unit from the tables found. cover[i]: the table (number + 1) that covers segment i. */
-static int choose(struct es_directory *d, struct es_unit *found, size_t found_count) {
+static int choose(struct es_directory *d, struct es_directory_unit *found, size_t found_count) {
     size_t *cover = calloc(d->sealed_count + 1, sizeof *cover);
-    struct es_unit *unit = malloc((d->sealed_count + 1) * sizeof *unit);
+    struct es_directory_unit *unit = malloc((d->sealed_count + 1) * sizeof *unit);
     if (!cover || !unit) {
         free(cover);
         free(unit);
@@ -78,7 +78,7 @@ static int choose(struct es_directory *d, struct es_unit *found, size_t found_co
     }
     size_t count = 0;
     for (size_t s = 0; s < d->sealed_count; s = unit[count++].to)
-        unit[count] = cover[s] ? found[cover[s] - 1] : (struct es_unit){.from = s, .to = s + 1};
+        unit[count] = cover[s] ? found[cover[s] - 1] : (struct es_directory_unit){.from = s, .to = s + 1};
     free(cover);
     free(d->unit);
     d->unit = unit;
@@ -93,7 +93,7 @@ static int plan(struct es_directory *d, struct esdb_error *err) {
     if (rc == -ENOENT)
         rc = 0;
     if (rc == 0)
-        rc = choose(d, (struct es_unit *)l.found.at, l.found.len / sizeof(struct es_unit));
+        rc = choose(d, (struct es_directory_unit *)l.found.at, l.found.len / sizeof(struct es_directory_unit));
     es_buffer_release(&l.found);
     return rc == 0 ? 0 : es_fail(err, rc, "stream directory");
 }
@@ -152,7 +152,7 @@ bool es_directory_is_outdated(const struct es_directory *d) {
 /* ---- opening and repairing a unit ---- */
 
 /* Checks that a table matches its name and was built from this log. */
-static bool belongs(const struct es_directory *d, const struct es_unit *u, const struct fmt_table_header *h) {
+static bool belongs(const struct es_directory *d, const struct es_directory_unit *u, const struct fmt_table_header *h) {
     uint64_t next = d->sealed[u->to], checksum;
     if (h->kind != (u->is_table ? FMT_TABLE_DIRECTORY : FMT_TABLE_SEGMENT) || h->first_index != d->sealed[u->from])
         return false;
@@ -163,7 +163,7 @@ static bool belongs(const struct es_directory *d, const struct es_unit *u, const
     return d->src.segment_prev_checksum(d->src.context, next, &checksum) < 0 || checksum == h->last_checksum;
 }
 
-static int open_table(struct es_directory *d, struct es_unit *u) {
+static int open_table(struct es_directory *d, struct es_directory_unit *u) {
     struct es_table_box *box = calloc(1, sizeof *box);
     if (!box)
         return -ENOMEM;
@@ -185,7 +185,7 @@ static int open_table(struct es_directory *d, struct es_unit *u) {
 
 int es_unit_open(struct es_directory *d, size_t i, struct esdb_error *err) {
     assert(i < d->unit_count);
-    struct es_unit *u = &d->unit[i];
+    struct es_directory_unit *u = &d->unit[i];
     if (u->table)
         return 0;
     if (u->is_table) {
@@ -205,14 +205,14 @@ int es_unit_open(struct es_directory *d, size_t i, struct esdb_error *err) {
 /* Replaces table i with the segments that it covers. */
 static int expand(struct es_directory *d, size_t i, struct esdb_error *err) {
     assert(d->unit[i].is_table && d->unit[i].from < d->unit[i].to);
-    struct es_unit old = d->unit[i];
+    struct es_directory_unit old = d->unit[i];
     size_t more = old.to - old.from - 1;
-    struct es_unit *unit = realloc(d->unit, (d->unit_count + more) * sizeof *unit);
+    struct es_directory_unit *unit = realloc(d->unit, (d->unit_count + more) * sizeof *unit);
     if (!unit)
         return es_fail(err, -ENOMEM, "stream directory");
     memmove(unit + i + 1 + more, unit + i + 1, (d->unit_count - i - 1) * sizeof *unit);
     for (size_t s = old.from; s < old.to; s++)
-        unit[i + s - old.from] = (struct es_unit){.from = s, .to = s + 1};
+        unit[i + s - old.from] = (struct es_directory_unit){.from = s, .to = s + 1};
     d->unit = unit;
     d->unit_count += more;
     return ES_PLAN_CHANGED;
@@ -220,7 +220,7 @@ static int expand(struct es_directory *d, size_t i, struct esdb_error *err) {
 
 int es_unit_mend(struct es_directory *d, size_t i, int code, struct esdb_error *err) {
     assert(i < d->unit_count && code < 0);
-    struct es_unit *u = &d->unit[i];
+    struct es_directory_unit *u = &d->unit[i];
     if (code == -ENOMEM)
         return es_fail(err, code, "stream directory");
     if (u->is_table) {
@@ -248,7 +248,8 @@ int es_unit_mend(struct es_directory *d, size_t i, int code, struct esdb_error *
 
 /* ---- searching one unit ---- */
 
-static int read_place(const struct es_directory *d, const struct es_unit *u, uint64_t i, struct es_place *out) {
+static int read_place(const struct es_directory *d, const struct es_directory_unit *u, uint64_t i,
+                      struct es_place *out) {
     const struct fmt_section *s = fmt_table_find(u->table, FMT_SECTION_PLACES);
     bool damaged;
     bool known = s && (s->entry_size == ES_PLACE_SIZE || s->entry_size == ES_PLACE_SIZE_FIRST);
@@ -262,8 +263,8 @@ static int read_place(const struct es_directory *d, const struct es_unit *u, uin
     return find_sealed(d, out->segment, &nth) && nth >= u->from && nth < u->to ? 0 : ESDB_ECORRUPT;
 }
 
-int es_unit_places(const struct es_directory *d, const struct es_unit *u, struct esdb_text value, bool only_last,
-                   struct es_buffer *out) {
+int es_unit_places(const struct es_directory *d, const struct es_directory_unit *u, struct esdb_text value,
+                   bool only_last, struct es_buffer *out) {
     struct es_place place;
     if (!u->is_table) {
         struct es_stream_slot slot;
@@ -292,7 +293,7 @@ static int ask(struct es_directory *d, size_t i, struct esdb_text stream, bool o
     int rc = es_unit_open(d, i, err);
     if (rc != 0)
         return rc;
-    const struct es_unit *u = &d->unit[i];
+    const struct es_directory_unit *u = &d->unit[i];
     const struct fmt_section *s = fmt_table_find(u->table, FMT_SECTION_STREAMS);
     struct fmt_table_cursor c;
     int found = s ? fmt_table_seek(&c, u->table, s, stream) : -1;
@@ -344,7 +345,7 @@ int es_directory_places(struct es_directory *d, struct esdb_text stream, struct 
 
 int es_directory_verify(struct es_directory *d, struct esdb_error *err) {
     for (size_t i = 0; i < d->unit_count; i++) {
-        struct es_unit u = d->unit[i];
+        struct es_directory_unit u = d->unit[i];
         char name[ES_TABLE_NAME_MAX], file[ES_TABLE_NAME_MAX + 8];
         uint32_t block = 0;
         if (!u.is_table)

@@ -19,7 +19,7 @@ static bool useless(const struct es_directory *d, uint64_t first, uint64_t last)
     if (last >= d->sealed[d->sealed_count])
         return false; /* made by a process that knows more segments */
     for (size_t i = 0; i < d->unit_count; i++) {
-        const struct es_unit *u = &d->unit[i];
+        const struct es_directory_unit *u = &d->unit[i];
         if (u->is_table && d->sealed[u->from] == first && d->sealed[u->to] - 1 == last)
             return false;
     }
@@ -38,7 +38,7 @@ static int remove_if_useless(void *context, const char *name) {
 /* ---- choosing what to merge ---- */
 
 /* Returns the size class: n for a table of 8^n segments, 0 for a segment. */
-static unsigned size_class(const struct es_unit *u) {
+static unsigned size_class(const struct es_directory_unit *u) {
     unsigned class = 0;
     for (size_t n = u->to - u->from; n >= FAN; n /= FAN)
         class ++;
@@ -67,7 +67,7 @@ static int check_unit(struct es_directory *d, size_t i, bool *good, struct esdb_
         return 0;
     if (rc != 0)
         return rc < 0 ? es_fail(err, rc, "stream directory") : rc;
-    const struct es_unit *u = &d->unit[i];
+    const struct es_directory_unit *u = &d->unit[i];
     uint64_t next = d->sealed[u->to], checksum;
     *good = u->table->header.last_index == next - 1 && !fmt_table_find(u->table, FMT_SECTION_DAMAGE);
     if (*good && d->src.segment_prev_checksum(d->src.context, next, &checksum) == 0)
@@ -105,7 +105,7 @@ static int find_run(struct es_directory *d, unsigned class, size_t *out, bool *c
 
 struct merge {
     struct es_directory *d;
-    struct es_unit whole; /* the new table */
+    struct es_directory_unit whole; /* the new table */
     struct es_table_writer writer;
     struct fmt_table_builder builder;
     struct es_fences fences;
@@ -184,7 +184,7 @@ static struct fmt_table_header header_of(const struct es_directory *d, size_t fi
     return h;
 }
 
-static int merge_run(struct es_directory *d, size_t first_unit, struct es_unit whole, mode_t mode,
+static int merge_run(struct es_directory *d, size_t first_unit, struct es_directory_unit whole, mode_t mode,
                      struct esdb_error *err) {
     struct merge m = {.d = d, .whole = whole};
     struct fmt_table_header h = header_of(d, first_unit);
@@ -208,9 +208,9 @@ static int merge_run(struct es_directory *d, size_t first_unit, struct es_unit w
 
 /* Merges FAN units and replaces them with the new table. */
 static int merge_units(struct es_directory *d, size_t first_unit, mode_t mode, struct esdb_error *err) {
-    struct es_unit covered[FAN];
+    struct es_directory_unit covered[FAN];
     memcpy(covered, d->unit + first_unit, sizeof covered);
-    const struct es_unit whole = {.from = covered[0].from, .to = covered[FAN - 1].to, .is_table = true};
+    const struct es_directory_unit whole = {.from = covered[0].from, .to = covered[FAN - 1].to, .is_table = true};
     int rc = merge_run(d, first_unit, whole, mode, err);
     if (rc < 0)
         return rc;

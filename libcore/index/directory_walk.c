@@ -7,7 +7,7 @@
 
 /* The keys of one unit. */
 struct source {
-    struct es_unit unit; /* as it was when the walk (re)started */
+    struct es_directory_unit unit; /* as it was when the walk (re)started */
     struct fmt_table_cursor cursor;
 };
 
@@ -79,7 +79,7 @@ static int start(struct es_directory_walk *w, struct esdb_error *err) {
         w->heap = calloc(w->d->unit_count + 1, sizeof *w->heap);
         rc = w->source && w->heap ? 0 : es_fail(err, -ENOMEM, "stream directory");
         for (size_t i = 0; rc == 0 && i < w->d->unit_count; i++) {
-            const struct es_unit *u = &w->d->unit[i];
+            const struct es_directory_unit *u = &w->d->unit[i];
             if (u->to <= w->from || u->from >= w->to)
                 continue;
             /* Happens only in a partial walk, if another process has merged across its border. */

@@ -131,7 +131,7 @@ static int set_switch(bool *on) {
     return 0;
 }
 
-static int set_form(struct es_append_request *a, enum esdb_import_form form) {
+static int set_form(struct es_append_arguments *a, enum esdb_import_form form) {
     a->has_several_forms |= a->import.form != ESDB_IMPORT_JSON && a->import.form != form;
     a->import.form = form;
     return 0;
@@ -187,7 +187,7 @@ static int add_quotes(struct es_dialect *d, const char *value, struct esdb_error
     return set_switch(choice == 0 ? &d->has_backslashes : &d->has_loose_quotes);
 }
 
-static int add_map(struct es_append_request *a, const char *value, struct esdb_error *err) {
+static int add_map(struct es_append_arguments *a, const char *value, struct esdb_error *err) {
     const char *equals = strchr(value, '=');
 
     if (!equals)
@@ -199,7 +199,7 @@ static int add_map(struct es_append_request *a, const char *value, struct esdb_e
     return 0;
 }
 
-static int add_metadata(struct es_append_request *a, const char *pair, struct esdb_error *err) {
+static int add_metadata(struct es_append_arguments *a, const char *pair, struct esdb_error *err) {
     struct esdb_text key, value;
     int rc = es_parse_pair(pair, &key, &value, err);
 
@@ -211,7 +211,7 @@ static int add_metadata(struct es_append_request *a, const char *pair, struct es
 }
 
 /* A lack of memory is remembered in the buffers, for es_append_finish(). */
-int es_append_take(struct es_append_request *a, int id, const char *value, struct esdb_error *err) {
+int es_append_take(struct es_append_arguments *a, int id, const char *value, struct esdb_error *err) {
     struct esdb_import_options *o = &a->import;
     struct esdb_text text = fmt_text(value);
     uint64_t n = 0;
@@ -282,12 +282,12 @@ int es_append_take(struct es_append_request *a, int id, const char *value, struc
     }
 }
 
-static int use_metadata(struct es_append_request *a, struct esdb_error *err) {
+static int use_metadata(struct es_append_arguments *a, struct esdb_error *err) {
     a->import.metadata = es_buffer_text(&a->metadata);
     return a->metadata.failed ? es_fail(err, -ENOMEM, "the metadata") : 0;
 }
 
-int es_append_finish(struct es_append_request *a, struct esdb_error *err) {
+int es_append_finish(struct es_append_arguments *a, struct esdb_error *err) {
     struct esdb_import_options *o = &a->import;
 
     if (a->tags.failed || a->maps.failed || a->columns.failed)
@@ -303,7 +303,7 @@ int es_append_finish(struct es_append_request *a, struct esdb_error *err) {
     return use_metadata(a, err);
 }
 
-int es_append_check_dialect(const struct es_append_request *a, struct esdb_error *err) {
+int es_append_check_dialect(const struct es_append_arguments *a, struct esdb_error *err) {
     const struct es_dialect *d = &a->dialect;
     enum esdb_import_form form = a->import.form;
 
@@ -318,7 +318,7 @@ int es_append_check_dialect(const struct es_append_request *a, struct esdb_error
     return 0;
 }
 
-int es_append_add_cause(struct es_append_request *a, struct esdb_text id, const struct esdb_event *cause,
+int es_append_add_cause(struct es_append_arguments *a, struct esdb_text id, const struct esdb_event *cause,
                         struct esdb_error *err) {
     if (!es_object_add_text(&a->metadata, FMT_TEXT("causation_id"), id))
         return es_fail(err, ESDB_EUSAGE, "-m causation_id=... cannot be used with --caused-by");
@@ -327,7 +327,7 @@ int es_append_add_cause(struct es_append_request *a, struct esdb_text id, const 
     return use_metadata(a, err);
 }
 
-void es_append_release(struct es_append_request *a) {
+void es_append_release(struct es_append_arguments *a) {
     es_buffer_release(&a->metadata);
     es_buffer_release(&a->tags);
     es_buffer_release(&a->maps);

@@ -35,7 +35,7 @@ enum {
 };
 
 /* What was taken so far. It borrows the values. Begin with all zero and esdb_import_options_init(). */
-struct es_append_request {
+struct es_append_arguments {
     struct esdb_import_options import;
     struct es_dialect dialect;
     uint64_t timeout_ms;
@@ -45,18 +45,18 @@ struct es_append_request {
 };
 
 /* Takes an option; `value` is NULL for a switch. Errors as in value.h. ESDB_END: it is left to the caller. */
-int es_append_take(struct es_append_request *a, int id, const char *value, struct esdb_error *err);
+int es_append_take(struct es_append_arguments *a, int id, const char *value, struct esdb_error *err);
 
 /* Call after the last option. ESDB_EUSAGE: options contradict each other. */
-int es_append_finish(struct es_append_request *a, struct esdb_error *err);
+int es_append_finish(struct es_append_arguments *a, struct esdb_error *err);
 
 /* Call when the form of the input is final. ESDB_EUSAGE: the dialect does not apply to it. */
-int es_append_check_dialect(const struct es_append_request *a, struct esdb_error *err);
+int es_append_check_dialect(const struct es_append_arguments *a, struct esdb_error *err);
 
 /* Adds the metadata that --caused-by stands for. `cause` is the event with that id; NULL: there is none. */
-int es_append_add_cause(struct es_append_request *a, struct esdb_text id, const struct esdb_event *cause,
+int es_append_add_cause(struct es_append_arguments *a, struct esdb_text id, const struct esdb_event *cause,
                         struct esdb_error *err);
 
-void es_append_release(struct es_append_request *a);
+void es_append_release(struct es_append_arguments *a);
 
 #endif

@@ -147,7 +147,7 @@ int es_part_open(const esdb *db, int folder, uint64_t segment, uint64_t base, in
 }
 
 /* Records what the installation needs to know about frame f, which is the next one of w. */
-static void note(struct es_part *p, const struct fmt_walk *w, const struct fmt_frame *f) {
+static void note(struct es_fetched_part *p, const struct fmt_walk *w, const struct fmt_frame *f) {
     struct fmt_hole h;
     p->kind = f->kind;
     if (f->kind == FMT_FRAME_CONFIGURATION) {
@@ -194,7 +194,7 @@ static const char *begin_walk(const esdb *db, const unsigned char *map, uint64_t
 }
 
 /* Checks all frames of the part, and releases the pages that were read. */
-static const char *check_frames(struct fmt_walk *w, struct es_part *p, size_t *at, unsigned char *map) {
+static const char *check_frames(struct fmt_walk *w, struct es_fetched_part *p, size_t *at, unsigned char *map) {
     struct fmt_frame f;
     size_t forgotten = 0;
     int rc;
@@ -213,8 +213,8 @@ static const char *check_frames(struct fmt_walk *w, struct es_part *p, size_t *a
 }
 
 int es_part_check(const esdb *db, int fd, uint64_t segment, uint64_t size, const struct es_part_begin *begin,
-                  struct es_part *out, struct esdb_error *err) {
-    struct es_part p = {.segment = segment, .base = begin->base, .size = size};
+                  struct es_fetched_part *out, struct esdb_error *err) {
+    struct es_fetched_part p = {.segment = segment, .base = begin->base, .size = size};
     struct fmt_walk w;
     struct stat st;
     void *map = NULL;
@@ -276,7 +276,7 @@ static int cut(const esdb *db, int from, uint64_t segment, const struct es_part_
 }
 
 int es_part_cut(const esdb *db, int folder, int fd, uint64_t segment, const struct es_part_begin *begin,
-                struct es_part *out, struct esdb_error *err) {
+                struct es_fetched_part *out, struct esdb_error *err) {
     const uint64_t name = begin->index + 1;
     struct stat st;
     uint64_t have;

@@ -58,7 +58,7 @@ int es_part_open(const esdb *db, int folder, uint64_t segment, uint64_t base, in
                  struct esdb_error *err);
 
 /* A segment that was fetched completely, as far as it is wanted. */
-struct es_part {
+struct es_fetched_part {
     uint64_t segment, base;
     uint64_t size;       /* number of valid bytes in the file */
     struct fmt_mark end; /* after its last frame */
@@ -76,7 +76,7 @@ struct es_part {
  * them durable, removes all bytes after them, and fills in *out. ESDB_ECORRUPT: the bytes are invalid; the text has the
  * location. */
 int es_part_check(const esdb *db, int fd, uint64_t segment, uint64_t size, const struct es_part_begin *begin,
-                  struct es_part *out, struct esdb_error *err);
+                  struct es_fetched_part *out, struct esdb_error *err);
 
 /* Removes the part, if it exists. */
 void es_part_remove(int folder, uint64_t segment);
@@ -98,11 +98,11 @@ int es_part_begin_of(esdb *db, uint64_t segment, struct es_part_begin *out, stru
  * its segment. After an interruption at any point, the log can be
  * recovered, and another call continues. The newest membership in the parts replaces that of raft/state. Used parts are
  * removed. */
-int es_replica_adopt(struct es_replica *r, const struct es_part *parts, size_t count, struct esdb_error *err);
+int es_replica_adopt(struct es_replica *r, const struct es_fetched_part *parts, size_t count, struct esdb_error *err);
 
 /* Like es_part_check for a merged segment that begins before `begin`, where a segment of this node ends. Replaces the part with
  * one that begins there. */
 int es_part_cut(const esdb *db, int folder, int fd, uint64_t segment, const struct es_part_begin *begin,
-                struct es_part *out, struct esdb_error *err);
+                struct es_fetched_part *out, struct esdb_error *err);
 
 #endif

@@ -85,7 +85,8 @@ static int adopt_frame(struct es_replica *r, const struct fmt_frame *f, const un
     return rc;
 }
 
-static int adopt_frames(struct es_replica *r, const struct es_part *p, unsigned char *map, struct esdb_error *err) {
+static int adopt_frames(struct es_replica *r, const struct es_fetched_part *p, unsigned char *map,
+                        struct esdb_error *err) {
     size_t at = p->base ? (size_t)p->base : fmt_get32(map + 8), forgotten = 0; /* header_len of a checked segment */
     int rc = 0;
     assert(!p->holes);
@@ -104,7 +105,7 @@ static int adopt_frames(struct es_replica *r, const struct es_part *p, unsigned 
 }
 
 /* Maps the part's file. */
-static int map_part(struct es_replica *r, int folder, const struct es_part *p, unsigned char **map,
+static int map_part(struct es_replica *r, int folder, const struct es_fetched_part *p, unsigned char **map,
                     struct esdb_error *err) {
     uint64_t have = 0;
     void *at = NULL;
@@ -121,7 +122,7 @@ static int map_part(struct es_replica *r, int folder, const struct es_part *p, u
 }
 
 /* Moves the end of the log to that of the part. Append lock held, and everything is durable. */
-static int move_tail(struct es_replica *r, const struct es_part *p, struct esdb_error *err) {
+static int move_tail(struct es_replica *r, const struct es_fetched_part *p, struct esdb_error *err) {
     esdb *db = r->db;
     uint64_t before = r->tail.mark.segment;
     int rc = es_lock_sync(db, err);
@@ -140,7 +141,8 @@ static int move_tail(struct es_replica *r, const struct es_part *p, struct esdb_
     return es_active_open(db, p->segment, err);
 }
 
-static int learn_from(struct es_replica *r, const struct es_part *p, const unsigned char *map, struct esdb_error *err) {
+static int learn_from(struct es_replica *r, const struct es_fetched_part *p, const unsigned char *map,
+                      struct esdb_error *err) {
     if (p->configuration_at == 0)
         return 0;
     const unsigned char *frame = map + p->configuration_at;
@@ -169,7 +171,7 @@ static int rename_into_log(esdb *db, uint64_t segment, struct esdb_error *err) {
 }
 
 /* Renames the part over a segment that has frames. Readers see nothing of the new file until es_replica_adopt publishes it. */
-static int replace_begun(struct es_replica *r, const struct es_part *p, struct esdb_error *err) {
+static int replace_begun(struct es_replica *r, const struct es_fetched_part *p, struct esdb_error *err) {
     esdb *db = r->db;
     struct es_segment *seg;
     struct es_part_begin unused;
@@ -194,7 +196,7 @@ static int replace_begun(struct es_replica *r, const struct es_part *p, struct e
     return rc;
 }
 
-static int adopt_whole(struct es_replica *r, const struct es_part *p, const unsigned char *map,
+static int adopt_whole(struct es_replica *r, const struct es_fetched_part *p, const unsigned char *map,
                        struct esdb_error *err) {
     esdb *db = r->db;
     struct fmt_segment header;
@@ -215,13 +217,13 @@ static int adopt_whole(struct es_replica *r, const struct es_part *p, const unsi
 
 /* Returns whether the part's file becomes the segment. An existing segment is written to, because readers have it open, unless
  * the part has holes: only closed segments may contain them. */
-static bool is_taken_whole(const struct es_replica *r, const struct es_part *p) {
+static bool is_taken_whole(const struct es_replica *r, const struct es_fetched_part *p) {
     const bool is_complete = p->base == 0 && p->rolls;
     assert(is_complete || !p->holes);
     return p->holes || (is_complete && r->tail.mark.index + 1 == p->segment && r->tail.rolled);
 }
 
-static int adopt_part(struct es_replica *r, int folder, const struct es_part *p, struct esdb_error *err) {
+static int adopt_part(struct es_replica *r, int folder, const struct es_fetched_part *p, struct esdb_error *err) {
     struct es_replica_frame own;
     unsigned char *map;
     const bool is_here = es_replica_look(r, p->end.index, &own) && own.mark.checksum == p->end.checksum;
@@ -240,13 +242,13 @@ static int adopt_part(struct es_replica *r, int folder, const struct es_part *p,
     return rc;
 }
 
-int es_replica_adopt(struct es_replica *r, const struct es_part *parts, size_t count, struct esdb_error *err) {
+int es_replica_adopt(struct es_replica *r, const struct es_fetched_part *parts, size_t count, struct esdb_error *err) {
     uint64_t decision = 0;
     int folder = es_part_folder(r->db, err), timeout_before = r->db->lock_timeout_ms;
     int rc = folder < 0 ? folder : 0;
     esdb_set_lock_timeout(r->db, LOCK_TIMEOUT_MS);
     for (size_t i = 0; rc == 0 && i < count; i++) {
-        const struct es_part *p = &parts[i];
+        const struct es_fetched_part *p = &parts[i];
         bool whole = is_taken_whole(r, p);
         decision = p->decision > decision ? p->decision : decision;
         rc = adopt_part(r, folder, p, err);

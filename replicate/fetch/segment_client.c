@@ -40,7 +40,7 @@ struct rd_fetch {
     struct es_outline *outline; /* of the manifest */
     size_t count, at;           /* at: the current segment */
     size_t cut_before;          /* the segment before this one begins with frames that are here already; 0: none does */
-    struct es_part *part;       /* verified parts */
+    struct es_fetched_part *part; /* verified parts */
     size_t part_count, part_capacity;
     struct es_part_begin begin;    /* start of the first part that is not verified */
     int folder, fd;                /* fd: the current part */
@@ -64,7 +64,7 @@ struct rd_fetch {
     uv_work_t checker;
     bool checking, checked_was_resumed;
     int checked_fd, checked_code;
-    struct es_part checked;
+    struct es_fetched_part checked;
     struct esdb_error checked_err;
 };
 
@@ -125,7 +125,7 @@ static bool working(const struct rd_fetch *f) {
     return f->writing || f->checking;
 }
 
-static const struct es_part *last_part(const struct rd_fetch *f) {
+static const struct es_fetched_part *last_part(const struct rd_fetch *f) {
     assert(f->part_count > 0);
     return &f->part[f->part_count - 1];
 }
@@ -281,7 +281,7 @@ static void check_work(uv_work_t *work) {
 static bool keep_part(struct rd_fetch *f) {
     if (f->part_count == f->part_capacity) {
         size_t room = f->part_capacity ? f->part_capacity * 2 : 64;
-        struct es_part *more = realloc(f->part, room * sizeof *more);
+        struct es_fetched_part *more = realloc(f->part, room * sizeof *more);
         if (!more)
             return false;
         f->part = more;

@@ -410,7 +410,7 @@ void rd_log_lacks(struct rd_log *l, uint64_t *segment, struct es_part_begin *out
     es_replica_lacks(l->replica, segment, out);
 }
 
-int rd_log_install(struct rd_log *l, const struct es_part *parts, size_t count, struct esdb_error *err) {
+int rd_log_install(struct rd_log *l, const struct es_fetched_part *parts, size_t count, struct esdb_error *err) {
     int rc = es_replica_adopt(l->replica, parts, count, err);
     l->pending.len = 0; /* everything present is committed and in raft/state */
     return rc;

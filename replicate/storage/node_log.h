@@ -78,10 +78,10 @@ int rd_log_publish(struct rd_log *l, uint64_t committed, struct esdb_error *err)
 
 /* Returns what is missing after the committed frame and must be fetched (libcore/replica/segment_check.h), and replaces
  * the log with what was fetched. */
-struct es_part;
+struct es_fetched_part;
 struct es_part_begin;
 void rd_log_lacks(struct rd_log *l, uint64_t *segment, struct es_part_begin *out);
-int rd_log_install(struct rd_log *l, const struct es_part *parts, size_t count, struct esdb_error *err);
+int rd_log_install(struct rd_log *l, const struct es_fetched_part *parts, size_t count, struct esdb_error *err);
 esdb *rd_log_db(const struct rd_log *l);
 
 /* Runs in another thread, one call at a time: syncs everything written, up to *upto. */

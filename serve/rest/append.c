@@ -159,7 +159,7 @@ static void report_invalid(struct http_request *r, uint64_t skipped) {
         es_buffer_printf(&a->messages, "%s\n", f->rejected.err.text);
         es_put_number(&r->members, "line", f->rejected.line);
     } else if (f->has_stopped) {
-        struct es_place place = es_input_place(&f->ingest.in, f->ingest.bad.at);
+        struct es_text_place place = es_input_place(&f->ingest.in, f->ingest.bad.at);
 
         es_buffer_printf(&a->messages, "%s\n", f->err.text);
         es_put_number(&r->members, "line", place.line);

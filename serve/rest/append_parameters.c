@@ -56,7 +56,7 @@ bool sv_find_cause(struct http_request *r, struct http_append_options *o) {
 
 /* ---- the other parameters ---- */
 
-static bool take(struct http_request *r, const struct http_pair *p, struct es_append_request *a) {
+static bool take(struct http_request *r, const struct http_pair *p, struct es_append_arguments *a) {
     int id = sv_find_parameter(r->route, p->name)->id;
 
     if (es_option_find(sv_fail_if_parameters, p->name)) /* sv_expect_fail_if() takes these later */
@@ -114,7 +114,7 @@ static bool check_header_row(struct http_request *r, const struct http_append_op
 }
 
 /* For a missing type, the library would name -t, which is no parameter. */
-static bool check_options(struct http_request *r, const struct es_append_request *a) {
+static bool check_options(struct http_request *r, const struct es_append_arguments *a) {
     const struct esdb_import_options *i = &a->import;
     bool is_json = i->form == ESDB_IMPORT_JSON || i->form == ESDB_IMPORT_EVENT;
     bool is_rows = i->form == ESDB_IMPORT_CSV || i->form == ESDB_IMPORT_TSV;
@@ -151,7 +151,7 @@ static const char *single_frame(const struct http_request *r, const struct http_
 
 /* Unlike the input of the tool, a body is one frame by default. */
 static bool choose_frames(struct http_request *r, struct http_append_options *o) {
-    struct es_append_request *a = &o->request;
+    struct es_append_arguments *a = &o->request;
 
     if (a->has_batch && single_frame(r, o))
         return sv_invalid(r, "%s makes one frame: --batch and --linger cannot be used with it", single_frame(r, o));
@@ -162,7 +162,7 @@ static bool choose_frames(struct http_request *r, struct http_append_options *o)
 }
 
 bool sv_parse_append(struct http_request *r, struct http_append_options *o) {
-    struct es_append_request *a = &o->request;
+    struct es_append_arguments *a = &o->request;
 
     esdb_import_options_init(&a->import);
     a->import.stream_id = fmt_text(r->names[0]);

@@ -13,7 +13,7 @@
         HTTP_SOME(es_append_input_options, "map separator header-line ragged quotes exact encoding")
 
 struct http_append_options {
-    struct es_append_request request; /* its `import` is `atomic` unless the body is streamed */
+    struct es_append_arguments request; /* its `import` is `atomic` unless the body is streamed */
     struct http_expected expected;
     const char *key;        /* Idempotency-Key; NULL: none */
     const char *media_type; /* Content-Type; NULL: none */

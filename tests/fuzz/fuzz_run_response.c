@@ -40,7 +40,7 @@ static void record(void *transcript, const struct sv_packet *p) {
 
 /* Passes a packet on as for a worker that is waiting for events. */
 static void deliver(struct caller *c, struct sv_packet *p) {
-    struct es_taken taken;
+    struct es_taken_event taken;
 
     take_packet(c, p);
     if (!sv_packets_next(&c->ahead[c->asking], p) || !decode(p->text, &taken))

@@ -32,7 +32,7 @@ struct disk {
     size_t past_count, past_room;
     struct rep_start start;
     struct es_buffer frames;
-    struct es_part *part; /* fetched and checked */
+    struct es_fetched_part *part; /* fetched and checked */
     size_t part_count;
     uint64_t *checksum; /* of frame i, for when the node is down */
     size_t checksum_room;
@@ -460,7 +460,7 @@ static bool see(void *store, struct sim_seen *out) {
 
 #define PIECE 20000u
 
-static struct es_part_begin after(const struct es_part *p) {
+static struct es_part_begin after(const struct es_fetched_part *p) {
     return (struct es_part_begin){.index = p->end.index,
                                   .position = p->end.end_position,
                                   .checksum = p->end.checksum,
@@ -470,7 +470,7 @@ static struct es_part_begin after(const struct es_part *p) {
 
 /* Fetches more of a segment. Returns 1 when it is complete and verified. */
 static int fetch_segment(struct disk *d, struct disk *from, int folder, const struct es_outline *o,
-                         const struct es_part_begin *begin, unsigned *pieces, struct es_part *out) {
+                         const struct es_part_begin *begin, unsigned *pieces, struct es_fetched_part *out) {
     struct esdb_error err = {0};
     uint64_t have;
     int fd, rc = es_part_open(d->reader, folder, o->first_index, begin->base, &fd, &have, &err);

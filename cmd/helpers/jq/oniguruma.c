@@ -4,13 +4,14 @@
 #include <stdlib.h>
 
 struct oniguruma_pattern {
-    struct es_pattern pattern;
+    struct es_regex_pattern pattern;
     OnigRegex regex;
     OnigRegion *region;
     struct oniguruma_pattern *next;
 };
 
-static enum es_search search(struct es_pattern *pattern, struct esdb_text text, size_t from, struct es_span *spans) {
+static enum es_regex_result search(struct es_regex_pattern *pattern, struct esdb_text text, size_t from,
+                                   struct es_regex_span *spans) {
     const struct oniguruma_pattern *p = (const struct oniguruma_pattern *)pattern;
     const OnigUChar *begin = (const OnigUChar *)text.at, *end = begin + text.len;
     int at = onig_search(p->regex, begin, end, begin + from, end, spans ? p->region : NULL, ONIG_OPTION_NONE);
@@ -18,7 +19,7 @@ static enum es_search search(struct es_pattern *pattern, struct esdb_text text, 
     if (at < 0)
         return at == ONIG_MISMATCH ? ES_SEARCH_NOT_FOUND : ES_SEARCH_FAILED;
     for (unsigned i = 0; spans && i < pattern->groups; i++)
-        spans[i] = (struct es_span){p->region->beg[i], p->region->end[i]};
+        spans[i] = (struct es_regex_span){p->region->beg[i], p->region->end[i]};
     return ES_SEARCH_FOUND;
 }
 
@@ -50,14 +51,15 @@ static bool read_flags(struct esdb_text flags, OnigOptionType *out) {
 /* Stops at a name that several groups have. */
 static int take_name(const OnigUChar *name, const OnigUChar *end, int count, int *groups, OnigRegex regex,
                      void *context) {
-    struct es_pattern *pattern = context;
+    struct es_regex_pattern *pattern = context;
 
     (void)regex;
     pattern->name[groups[0]] = (struct esdb_text){(const char *)name, (size_t)(end - name)};
     return count != 1;
 }
 
-static struct es_pattern *compile(struct es_regex_engine *engine, struct esdb_text pattern, struct esdb_text flags) {
+static struct es_regex_pattern *compile(struct es_regex_engine *engine, struct esdb_text pattern,
+                                        struct esdb_text flags) {
     struct oniguruma *o = (struct oniguruma *)engine;
     const OnigUChar *begin = (const OnigUChar *)pattern.at;
     OnigOptionType options;

@@ -29,7 +29,7 @@ bool es_fn_add(struct es_run *r, struct es_value *v, const struct es_value *argu
 }
 
 /* Writes the elements from index `from` to before `to`. */
-static bool print_range(struct es_printer *p, struct es_parts *parts, size_t from, size_t to) {
+static bool print_range(struct es_value_printer *p, struct es_parts *parts, size_t from, size_t to) {
     for (size_t i = 0; i < to && es_parts_next(parts); i++)
         if (i >= from && !es_print_element(p, &parts->value))
             return false;
@@ -40,7 +40,7 @@ bool es_fn_concatenate(struct es_run *r, struct es_value *v, const struct es_val
     struct es_parts left, right;
     if (!walk_array(r, v, &left) || !walk_array(r, argument, &right))
         return false;
-    struct es_printer p = r->room;
+    struct es_value_printer p = r->room;
     return es_print_char(&p, '[') && print_range(&p, &left, 0, SIZE_MAX) && print_range(&p, &right, 0, SIZE_MAX) &&
            es_print_char(&p, ']') && es_run_keep(r, &p, v);
 }
@@ -73,7 +73,7 @@ bool es_eval_slice(struct es_run *r, struct es_value *v, int64_t from, int64_t t
     if (!walk_array(r, v, &parts))
         return v->kind == ES_NULL;
     size_t count = fmt_json_count(v->text);
-    struct es_printer p = r->room;
+    struct es_value_printer p = r->room;
     return es_print_char(&p, '[') && print_range(&p, &parts, from_start(from, count), from_start(to, count)) &&
            es_print_char(&p, ']') && es_run_keep(r, &p, v);
 }
@@ -172,7 +172,7 @@ static bool read_items(struct es_run *r, const struct es_value *v, const struct 
 }
 
 static bool make_array(struct es_run *r, const struct items *items, bool is_reversed, struct es_value *out) {
-    struct es_printer p = r->room;
+    struct es_value_printer p = r->room;
     if (!es_print_char(&p, '['))
         return false;
     for (size_t i = 0; i < items->count; i++)

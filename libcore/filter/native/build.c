@@ -8,7 +8,7 @@
 /* ---- arithmetic ---- */
 
 bool es_eval_arithmetic(struct es_run *r, char sign, struct es_value *v, const struct es_value *right) {
-    struct es_printer p = r->room;
+    struct es_value_printer p = r->room;
     if (sign == '+' && (v->kind == ES_NULL || right->kind == ES_NULL)) {
         *v = v->kind == ES_NULL ? *right : *v;
         return true;
@@ -212,7 +212,7 @@ enum es_kind es_eval_quantifier(struct es_run *r, const struct es_node *outputs,
 struct builder {
     struct es_sink sink;
     const struct es_node *node;
-    struct es_printer text;
+    struct es_value_printer text;
     size_t count;
     bool has_computed_key;
     const struct es_value *generated; /* the current output of the one part that has several; or NULL */
@@ -236,7 +236,7 @@ static bool write_elements(struct es_run *r, struct builder *b, const struct es_
 }
 
 /* Writes the output of a child of an object. */
-static bool write_member(struct es_printer *p, const struct es_node *part, const struct es_value *v) {
+static bool write_member(struct es_value_printer *p, const struct es_node *part, const struct es_value *v) {
     if (part->is_key)
         return v->kind == ES_STRING && es_print_value(p, v) && es_print_char(p, ':');
     if (part->key.at && !(es_print_char(p, '"') && es_print_bytes(p, part->key) && es_print_bytes(p, FMT_TEXT("\":"))))
@@ -246,7 +246,7 @@ static bool write_member(struct es_printer *p, const struct es_node *part, const
 
 /* Writes the members of an object or the pieces of a string. b->count: how many have no output. */
 static bool write_parts(struct es_run *r, struct builder *b, const struct es_value *input) {
-    struct es_printer *p = &b->text;
+    struct es_value_printer *p = &b->text;
     for (const struct es_node *part = b->node->child; part; part = part->next) {
         struct es_value v;
         bool is_done = true;
@@ -324,7 +324,7 @@ void es_eval_build(struct es_run *r, const struct es_node *n, const struct es_va
 /* ---- output ---- */
 
 static bool take_line(struct es_run *r, struct es_sink *sink, const struct es_value *v) {
-    struct es_printer *text = &((struct builder *)sink)->text;
+    struct es_value_printer *text = &((struct builder *)sink)->text;
     (void)r;
     return es_print_value(text, v) && es_print_char(text, '\n');
 }
@@ -334,7 +334,7 @@ struct esdb_text es_predicate_print(const struct es_predicate *p, const struct e
     char *middle = room + size / 4;
     struct builder lines = {{take_line}, .text = {room, middle, numbers}};
     struct es_run r;
-    struct es_value event = es_run_init(&r, p, e, (struct es_printer){middle, room + size, numbers});
+    struct es_value event = es_run_init(&r, p, e, (struct es_value_printer){middle, room + size, numbers});
     if (!es_jq_can_read(e, &r.data) || !es_eval_each(&r, p->root, &event, &lines.sink))
         return (struct esdb_text){NULL, 0};
     return (struct esdb_text){room, (size_t)(lines.text.at - room)};

@@ -10,11 +10,11 @@
 /* The evaluation of one event. It is all that changes, so threads can share a predicate. */
 struct es_run {
     const struct esdb_event *event;
-    struct es_printer room; /* for values that are made */
-    int64_t budget;         /* bytes that may still be read again because of commas and .[]: only jq has a timeout */
-    size_t node_count;      /* each may read each of their outputs */
-    unsigned depth;         /* of the values that `..` is inside */
-    struct es_members data;
+    struct es_value_printer room; /* for values that are made */
+    int64_t budget;    /* bytes that may still be read again because of commas and .[]: only jq has a timeout */
+    size_t node_count; /* each may read each of their outputs */
+    unsigned depth;    /* of the values that `..` is inside */
+    struct es_data_members data;
     struct es_value variable[ES_SLOTS_MAX];
 };
 
@@ -27,7 +27,7 @@ struct es_sink {
 
 /* Starts the evaluation of an event, and returns that as a value. */
 struct es_value es_run_init(struct es_run *r, const struct es_predicate *p, const struct esdb_event *e,
-                            struct es_printer room);
+                            struct es_value_printer room);
 
 /* Counts against the budget that a value is read so many times. */
 bool es_run_spend(struct es_run *r, const struct es_value *v, size_t times);
@@ -36,7 +36,7 @@ bool es_run_spend(struct es_run *r, const struct es_value *v, size_t times);
 char *es_run_take(struct es_run *r, size_t size);
 
 /* Makes a value of the JSON that `p`, a copy of r->room, has written, and takes the room that it occupies. */
-bool es_run_keep(struct es_run *r, const struct es_printer *p, struct es_value *out);
+bool es_run_keep(struct es_run *r, const struct es_value_printer *p, struct es_value *out);
 
 /* Makes v->text the JSON that jq prints for the value. This and the next two functions may take room. */
 bool es_run_print(struct es_run *r, struct es_value *v);

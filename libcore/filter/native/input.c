@@ -72,7 +72,7 @@ static const char *skip_word(const char *p, const char *end) {
                                                                                                          : NULL;
 }
 
-static const char *skip_container(const char *p, const char *end, unsigned depth, struct es_members *m) {
+static const char *skip_container(const char *p, const char *end, unsigned depth, struct es_data_members *m) {
     char closer = *p++ == '{' ? '}' : ']';
     uint64_t lengths = 0, letters = 0; /* of the keys so far: one that is new in either is no duplicate */
     if (*p == closer)
@@ -99,7 +99,7 @@ static const char *skip_container(const char *p, const char *end, unsigned depth
             return NULL;
         if (depth == 1 && m->count++ < ES_MEMBERS_MAX)
             m->member[m->count - 1] =
-                (struct es_member){{key + 1, (size_t)(value - key - 3)}, {value, (size_t)(p - value)}};
+                (struct es_data_member){{key + 1, (size_t)(value - key - 3)}, {value, (size_t)(p - value)}};
         if (*p != ',')
             return *p == closer ? p + 1 : NULL;
         p++;
@@ -132,7 +132,7 @@ bool es_jq_can_read_json(struct esdb_text json) {
     return json.len < 400 || is_shallow(json); /* shorter texts cannot reach the limit of libjq */
 }
 
-static bool is_usual(struct esdb_text json, struct es_members *m) {
+static bool is_usual(struct esdb_text json, struct es_data_members *m) {
     const char *end = json.at + json.len;
     m->printed = true;
     m->count = 0;
@@ -140,7 +140,7 @@ static bool is_usual(struct esdb_text json, struct es_members *m) {
 }
 
 bool es_json_is_printed(struct esdb_text json) {
-    struct es_members m;
+    struct es_data_members m;
     return is_usual(json, &m) && m.printed;
 }
 
@@ -150,7 +150,7 @@ static bool is_usual_string(struct esdb_text json) {
     return json.len >= 16 && *json.at == '"' && end[-1] == '"' && skip_string(json.at, end, true) == end;
 }
 
-static bool can_read(struct esdb_text json, struct es_members *m) {
+static bool can_read(struct esdb_text json, struct es_data_members *m) {
     m->object = NULL;
     if (!json.at || is_usual_string(json))
         return true;
@@ -160,6 +160,6 @@ static bool can_read(struct esdb_text json, struct es_members *m) {
     return true;
 }
 
-bool es_jq_can_read(const struct esdb_event *e, struct es_members *data) {
+bool es_jq_can_read(const struct esdb_event *e, struct es_data_members *data) {
     return can_read(e->metadata, data) && can_read(e->binary ? (struct esdb_text){NULL, 0} : e->data, data);
 }

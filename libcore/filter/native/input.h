@@ -9,17 +9,17 @@
 #define ES_MEMBERS_MAX 32
 
 /* What the check has found out about an event's data, so that paths need not parse it again. */
-struct es_members {
+struct es_data_members {
     const char *object; /* the data; NULL: nothing is known */
     bool printed;       /* all of it is as every version of jq prints it */
     size_t count;
-    struct es_member {
+    struct es_data_member {
         struct esdb_text key, value; /* key: without quotes; it has no escapes */
     } member[ES_MEMBERS_MAX];
 };
 
 /* Returns whether data and metadata are compact JSON that all versions of libjq can read. */
-bool es_jq_can_read(const struct esdb_event *e, struct es_members *data);
+bool es_jq_can_read(const struct esdb_event *e, struct es_data_members *data);
 
 /* The same for one value. */
 bool es_jq_can_read_json(struct esdb_text json);

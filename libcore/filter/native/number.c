@@ -148,7 +148,7 @@ static bool round_to_integer(struct es_run *r, struct es_value *v, enum rounding
     if (rounding == NEAREST ? size - whole >= 0.5 : rounding == away_from_zero && size > whole)
         whole++;
     struct esdb_text text = print_double(signbit(x) ? -whole : whole, room);
-    struct es_printer p = r->room;
+    struct es_value_printer p = r->room;
     return text.at && es_print_bytes(&p, text) && es_run_keep(r, &p, v);
 }
 

@@ -24,7 +24,7 @@ bool es_fn_keys(struct es_run *r, struct es_value *v, const struct es_value *arg
     (void)argument;
     if (!walk_object(r, v, &parts))
         return false;
-    struct es_printer p = r->room;
+    struct es_value_printer p = r->room;
     bool is_done = es_print_char(&p, '[');
     while (is_done && es_parts_next(&parts))
         is_done = es_print_element(&p, &parts.key);
@@ -36,7 +36,7 @@ bool es_fn_to_entries(struct es_run *r, struct es_value *v, const struct es_valu
     (void)argument;
     if (!walk_object(r, v, &parts))
         return false;
-    struct es_printer p = r->room;
+    struct es_value_printer p = r->room;
     bool is_done = es_print_char(&p, '[');
     while (is_done && es_parts_next(&parts))
         is_done = es_print_comma(&p) && es_print_bytes(&p, FMT_TEXT("{\"key\":")) && es_print_value(&p, &parts.key) &&
@@ -89,7 +89,7 @@ static bool put_member(struct es_run *r, struct members *m, struct es_value key,
 }
 
 static bool make_object(struct es_run *r, const struct members *m, struct es_value *out) {
-    struct es_printer p = r->room;
+    struct es_value_printer p = r->room;
     bool is_done = es_print_char(&p, '{');
     for (size_t i = 0; is_done && i < m->count; i++)
         if (m->at[i].value.at)

@@ -352,7 +352,7 @@ int es_predicate_eval(const struct es_predicate *p, const struct esdb_event *e) 
     char room[ROOM];
     enum es_numbers numbers = ES_NUMBERS_OTHER;
     struct es_run r;
-    struct es_value event = es_run_init(&r, p, e, (struct es_printer){room, room + sizeof room, &numbers});
+    struct es_value event = es_run_init(&r, p, e, (struct es_value_printer){room, room + sizeof room, &numbers});
     enum es_kind t = p->root->many ? es_eval_quantifier(&r, p->root, NULL, true, &event) : truth(&r, p->root, &event);
 
     return t == ES_UNSURE ? ES_PREDICATE_ASK : t == ES_TRUE;

@@ -33,7 +33,7 @@ static char *put_character(char *out, char c, enum es_format format) {
 }
 
 /* Writes text as the body of a string. `is_json`: it has escapes, and ends at a quote. Returns where it ended, or NULL. */
-static inline const char *print_body(struct es_printer *p, const char *at, const char *end, bool is_json,
+static inline const char *print_body(struct es_value_printer *p, const char *at, const char *end, bool is_json,
                                      enum es_format format) {
     char *out = p->at;
     while (at < end) {
@@ -76,7 +76,7 @@ static inline const char *print_body(struct es_printer *p, const char *at, const
 }
 
 /* Most short texts need no escapes, and are copied in two overlapping halves. */
-static inline bool print_text(struct es_printer *p, const struct es_value *v, enum es_format format) {
+static inline bool print_text(struct es_value_printer *p, const struct es_value *v, enum es_format format) {
     struct esdb_text body = v->stored ? fmt_json_body(v->text) : v->text;
     if (body.len >= 8 && body.len <= 16 && p->end - p->at >= 16) {
         uint64_t head = fmt_get64((const unsigned char *)body.at);
@@ -93,14 +93,14 @@ static inline bool print_text(struct es_printer *p, const struct es_value *v, en
 
 /* ---- JSON ---- */
 
-static bool print_number(struct es_printer *p, const struct es_value *v) {
+static bool print_number(struct es_value_printer *p, const struct es_value *v) {
     char room[ES_DOUBLE_ROOM];
     struct esdb_text text = es_number_as_printed(v, p->numbers, room);
     return text.at && es_print_bytes(p, text);
 }
 
 /* Prints the number or word at `at`. Returns its end, or NULL. */
-static const char *print_scalar(struct es_printer *p, const char *at, const char *end) {
+static const char *print_scalar(struct es_value_printer *p, const char *at, const char *end) {
     const char *next = at + 1;
     struct es_value v;
     while (next < end && *next != ',' && *next != '}' && *next != ']')
@@ -127,7 +127,7 @@ static bool add_key(struct keys *k, struct esdb_text key) {
     return true;
 }
 
-static bool print_container(struct es_printer *p, struct esdb_text json) {
+static bool print_container(struct es_value_printer *p, struct esdb_text json) {
     const char *at = json.at, *end = json.at + json.len;
     struct keys k;
     k.count = k.depth = k.first[0] = 0;
@@ -159,7 +159,7 @@ static bool print_container(struct es_printer *p, struct esdb_text json) {
     return at != NULL;
 }
 
-static bool print_event(struct es_printer *p, const struct esdb_event *e) {
+static bool print_event(struct es_value_printer *p, const struct esdb_event *e) {
     for (enum es_field f = 0; f < ES_FIELDS; f++) {
         struct es_value v;
         if (!es_value_of_field(e, f, &v))
@@ -171,7 +171,7 @@ static bool print_event(struct es_printer *p, const struct esdb_event *e) {
     return es_print_char(p, '}');
 }
 
-bool es_print_value(struct es_printer *p, const struct es_value *v) {
+bool es_print_value(struct es_value_printer *p, const struct es_value *v) {
     if (v->kind >= ES_NUMBER && v->kind <= ES_OBJECT && v->printed)
         return es_print_bytes(p, v->text);
     switch (v->kind) {
@@ -196,16 +196,16 @@ bool es_print_value(struct es_printer *p, const struct es_value *v) {
 }
 
 /* Writes the JSON of an array or object as the body of a string. */
-static bool print_quoted(struct es_printer *p, const struct es_value *v) {
+static bool print_quoted(struct es_value_printer *p, const struct es_value *v) {
     char *middle = p->end - (p->end - p->at) / 3;
-    struct es_printer json = {middle, p->end, p->numbers}, body = {p->at, middle, p->numbers};
+    struct es_value_printer json = {middle, p->end, p->numbers}, body = {p->at, middle, p->numbers};
     if (!es_print_value(&json, v) || !print_body(&body, middle, json.at, false, ES_FORMAT_TEXT))
         return false;
     p->at = body.at;
     return true;
 }
 
-bool es_print_formatted(struct es_printer *p, const struct es_value *v, enum es_format format) {
+bool es_print_formatted(struct es_value_printer *p, const struct es_value *v, enum es_format format) {
     if (v->kind == ES_ARRAY || v->kind == ES_OBJECT)
         return format == ES_FORMAT_TEXT && print_quoted(p, v);
     if (v->kind != ES_STRING)

@@ -27,7 +27,7 @@ static const struct function {
 struct es_regex {
     enum operation operation;
     bool is_global;
-    struct es_pattern *pattern;
+    struct es_regex_pattern *pattern;
 };
 
 /* ---- compiling ---- */
@@ -58,10 +58,10 @@ static bool add_constant(struct es_buffer *b, const struct es_node *n) {
     return is_constant;
 }
 
-static struct es_pattern *compile_pattern(struct es_regex_engine *engine, const struct es_node *n,
-                                          struct esdb_text flags) {
+static struct es_regex_pattern *compile_pattern(struct es_regex_engine *engine, const struct es_node *n,
+                                                struct esdb_text flags) {
     struct es_buffer text = {0};
-    struct es_pattern *pattern = NULL;
+    struct es_regex_pattern *pattern = NULL;
     if (add_constant(&text, n))
         pattern = engine->compile(engine, text.len > 0 ? es_buffer_text(&text) : FMT_TEXT(""), flags);
     es_buffer_release(&text);
@@ -102,7 +102,7 @@ struct matches {
     size_t end;           /* of the last one, or 0 */
     struct esdb_text gap; /* between the last two */
     bool is_doubtful;     /* why there are no more */
-    struct es_span span[ES_REGEX_GROUPS_MAX];
+    struct es_regex_span span[ES_REGEX_GROUPS_MAX];
 };
 
 static struct esdb_text rest_of(const struct matches *m) {
@@ -115,7 +115,7 @@ static bool is_between_characters(struct esdb_text text, int at) {
 
 /* \K and escapes for single bytes can make spans that are no part of the text in jq's terms. */
 static bool has_plain_spans(const struct matches *m) {
-    for (const struct es_span *s = m->span; s < m->span + m->regex->pattern->groups; s++) {
+    for (const struct es_regex_span *s = m->span; s < m->span + m->regex->pattern->groups; s++) {
         if (s->begin == -1 && s->end == -1)
             continue;
         if (s->begin < 0 || s->begin > s->end || !is_between_characters(m->text, s->begin) ||
@@ -127,9 +127,9 @@ static bool has_plain_spans(const struct matches *m) {
 
 /* gsub of jq 1.6 cuts off the text up to the last match, so that ^, \b and looking behind do not see it. Later versions leave
  * it there. Returns whether a search in the rest alone has the same result as the one that was just made. */
-static bool is_same_in_rest(const struct matches *m, enum es_search result) {
-    struct es_pattern *p = m->regex->pattern;
-    struct es_span span[ES_REGEX_GROUPS_MAX];
+static bool is_same_in_rest(const struct matches *m, enum es_regex_result result) {
+    struct es_regex_pattern *p = m->regex->pattern;
+    struct es_regex_span span[ES_REGEX_GROUPS_MAX];
     if (p->search(p, rest_of(m), 0, span) != result)
         return false;
     for (unsigned i = 0; result == ES_SEARCH_FOUND && i < p->groups; i++) {
@@ -149,7 +149,7 @@ static bool next_match(struct matches *m) {
     const struct es_regex *regex = m->regex;
     if (m->count > 0 && !regex->is_global)
         return false;
-    enum es_search result = regex->pattern->search(regex->pattern, m->text, m->end, m->span);
+    enum es_regex_result result = regex->pattern->search(regex->pattern, m->text, m->end, m->span);
     m->is_doubtful = result == ES_SEARCH_FAILED || (result == ES_SEARCH_FOUND && !can_use_match(m)) ||
                      (regex->operation == SUBSTITUTE && m->count > 0 && !is_same_in_rest(m, result));
     if (m->is_doubtful || result == ES_SEARCH_NOT_FOUND)
@@ -163,30 +163,30 @@ static bool next_match(struct matches *m) {
 /* ---- the output for one match ---- */
 
 static struct esdb_text group_text(const struct matches *m, unsigned group) {
-    struct es_span s = m->span[group];
+    struct es_regex_span s = m->span[group];
     return s.begin < 0 ? (struct esdb_text){NULL, 0}
                        : (struct esdb_text){m->text.at + s.begin, (size_t)(s.end - s.begin)};
 }
 
 /* An absent text is null. */
-static bool print_text(struct es_printer *p, struct esdb_text text) {
+static bool print_text(struct es_value_printer *p, struct esdb_text text) {
     struct es_value v = es_value_of_text(text.at, text.len);
     return text.at ? es_print_value(p, &v) : es_print_bytes(p, FMT_TEXT("null"));
 }
 
-static bool print_length(struct es_printer *p, struct esdb_text text) {
+static bool print_length(struct es_value_printer *p, struct esdb_text text) {
     struct es_value v = es_value_of_count(es_character_count(text));
     return es_print_value(p, &v);
 }
 
-static bool print_offset(struct es_printer *p, const struct matches *m, unsigned group) {
+static bool print_offset(struct es_value_printer *p, const struct matches *m, unsigned group) {
     int begin = m->span[group].begin;
     return begin < 0 ? es_print_bytes(p, FMT_TEXT("-1"))
                      : print_length(p, (struct esdb_text){m->text.at, (size_t)begin});
 }
 
 /* Writes an object up to the members in which a match differs from its groups. jq orders those of an empty group otherwise. */
-static bool print_place(struct es_printer *p, const struct matches *m, unsigned group) {
+static bool print_place(struct es_value_printer *p, const struct matches *m, unsigned group) {
     struct esdb_text text = group_text(m, group);
     if (!es_print_bytes(p, FMT_TEXT("{\"offset\":")) || !print_offset(p, m, group))
         return false;
@@ -197,8 +197,8 @@ static bool print_place(struct es_printer *p, const struct matches *m, unsigned 
            es_print_bytes(p, FMT_TEXT(",\"string\":")) && print_text(p, text);
 }
 
-static bool print_match(struct es_printer *p, const struct matches *m) {
-    const struct es_pattern *pattern = m->regex->pattern;
+static bool print_match(struct es_value_printer *p, const struct matches *m) {
+    const struct es_regex_pattern *pattern = m->regex->pattern;
     if (!print_place(p, m, 0) || !es_print_bytes(p, FMT_TEXT(",\"captures\":[")))
         return false;
     for (unsigned i = 1; i < pattern->groups; i++)
@@ -208,8 +208,8 @@ static bool print_match(struct es_printer *p, const struct matches *m) {
     return es_print_bytes(p, FMT_TEXT("]}"));
 }
 
-static bool print_named_groups(struct es_printer *p, const struct matches *m) {
-    const struct es_pattern *pattern = m->regex->pattern;
+static bool print_named_groups(struct es_value_printer *p, const struct matches *m) {
+    const struct es_regex_pattern *pattern = m->regex->pattern;
     if (!es_print_char(p, '{'))
         return false;
     for (unsigned i = 1; i < pattern->groups; i++)
@@ -219,7 +219,7 @@ static bool print_named_groups(struct es_printer *p, const struct matches *m) {
     return es_print_char(p, '}');
 }
 
-static bool print_groups(struct es_printer *p, const struct matches *m) {
+static bool print_groups(struct es_value_printer *p, const struct matches *m) {
     if (!es_print_char(p, '['))
         return false;
     for (unsigned i = 1; i < m->regex->pattern->groups; i++)
@@ -228,7 +228,7 @@ static bool print_groups(struct es_printer *p, const struct matches *m) {
     return es_print_char(p, ']');
 }
 
-static bool print_output(struct es_printer *p, const struct matches *m) {
+static bool print_output(struct es_value_printer *p, const struct matches *m) {
     switch (m->regex->operation) {
     case MATCH:
         return print_match(p, m);
@@ -244,20 +244,20 @@ static bool print_output(struct es_printer *p, const struct matches *m) {
 
 /* ---- the functions ---- */
 
-static bool test(struct es_pattern *pattern, struct esdb_text text, struct es_value *out) {
-    enum es_search result = pattern->search(pattern, text, 0, NULL);
+static bool test(struct es_regex_pattern *pattern, struct esdb_text text, struct es_value *out) {
+    enum es_regex_result result = pattern->search(pattern, text, 0, NULL);
     *out = (struct es_value){.kind = es_kind_of_bool(result == ES_SEARCH_FOUND)};
     return result != ES_SEARCH_FAILED;
 }
 
 static bool make_first_output(struct es_run *r, struct matches *m, struct es_value *out) {
-    struct es_printer p = r->room;
+    struct es_value_printer p = r->room;
     out->kind = ES_EMPTY;
     return next_match(m) ? print_output(&p, m) && es_run_keep(r, &p, out) : !m->is_doubtful;
 }
 
 static bool make_all_outputs(struct es_run *r, struct matches *m, struct es_value *out) {
-    struct es_printer p = r->room;
+    struct es_value_printer p = r->room;
     if (!es_print_char(&p, '['))
         return false;
     while (next_match(m))
@@ -271,7 +271,7 @@ static bool make_all_outputs(struct es_run *r, struct matches *m, struct es_valu
 /* The input of a replacement is the object of the named groups. */
 static bool evaluate_replacement(struct es_run *r, const struct es_node *n, const struct matches *m,
                                  struct esdb_text *out) {
-    struct es_printer p = r->room;
+    struct es_value_printer p = r->room;
     struct es_value groups, replacement;
     if (!print_named_groups(&p, m) || !es_run_keep(r, &p, &groups))
         return false;
@@ -282,7 +282,7 @@ static bool evaluate_replacement(struct es_run *r, const struct es_node *n, cons
 /* The result is written to the lower half of the free room, while replacements are evaluated in the upper half. */
 static bool substitute(struct es_run *r, const struct es_node *replacement, struct matches *m, struct es_value *out) {
     char *start = r->room.at, *middle = start + (r->room.end - start) / 2;
-    struct es_printer p = {start, middle, r->room.numbers};
+    struct es_value_printer p = {start, middle, r->room.numbers};
     while (next_match(m)) {
         struct esdb_text inserted;
         r->room.at = middle;

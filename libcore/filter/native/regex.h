@@ -8,23 +8,25 @@
 #define ES_REGEX_GROUPS_MAX 64u /* including group 0, which is the whole match */
 
 /* The bytes that a group has matched. Both are -1 if it took no part in the match. */
-struct es_span {
+struct es_regex_span {
     int begin, end;
 };
 
-enum es_search { ES_SEARCH_FOUND, ES_SEARCH_NOT_FOUND, ES_SEARCH_FAILED };
+enum es_regex_result { ES_SEARCH_FOUND, ES_SEARCH_NOT_FOUND, ES_SEARCH_FAILED };
 
 /* A compiled pattern. It belongs to its engine, and one thread may use it at a time. */
-struct es_pattern {
+struct es_regex_pattern {
     /* Finds the first match that begins at byte `from` or later. Sets a span for each group, unless `spans` is NULL. */
-    enum es_search (*search)(struct es_pattern *p, struct esdb_text text, size_t from, struct es_span *spans);
+    enum es_regex_result (*search)(struct es_regex_pattern *p, struct esdb_text text, size_t from,
+                                   struct es_regex_span *spans);
     unsigned groups;
     struct esdb_text name[ES_REGEX_GROUPS_MAX]; /* absent for a group without one; no two are equal */
 };
 
 struct es_regex_engine {
     /* `flags` are jq's, and g has no effect. NULL: libjq must do this pattern, for example to say what is wrong with it. */
-    struct es_pattern *(*compile)(struct es_regex_engine *engine, struct esdb_text pattern, struct esdb_text flags);
+    struct es_regex_pattern *(*compile)(struct es_regex_engine *engine, struct esdb_text pattern,
+                                        struct esdb_text flags);
 };
 
 /* Like es_predicate_compile(), but constant regular expressions are common forms too. The engine must outlive *out. */

@@ -5,7 +5,7 @@
 #define WORK_MAX 2048 /* how often all nodes together may read an event, which counts as 1 KiB larger */
 
 struct es_value es_run_init(struct es_run *r, const struct es_predicate *p, const struct esdb_event *e,
-                            struct es_printer room) {
+                            struct es_value_printer room) {
     r->event = e;
     r->room = room;
     r->data.object = NULL;
@@ -26,7 +26,7 @@ bool es_run_spend(struct es_run *r, const struct es_value *v, size_t times) {
     return r->budget >= 0;
 }
 
-bool es_run_keep(struct es_run *r, const struct es_printer *p, struct es_value *out) {
+bool es_run_keep(struct es_run *r, const struct es_value_printer *p, struct es_value *out) {
     es_value_of_json((struct esdb_text){r->room.at, (size_t)(p->at - r->room.at)}, out);
     out->printed = true;
     r->room.at = p->at;
@@ -34,7 +34,7 @@ bool es_run_keep(struct es_run *r, const struct es_printer *p, struct es_value *
 }
 
 bool es_run_print(struct es_run *r, struct es_value *v) {
-    struct es_printer p = r->room;
+    struct es_value_printer p = r->room;
     if (v->kind >= ES_NUMBER && v->kind <= ES_OBJECT && v->printed)
         return true;
     return es_print_value(&p, v) && es_run_keep(r, &p, v);

@@ -143,7 +143,7 @@ bool es_fn_split(struct es_run *r, struct es_value *v, const struct es_value *ar
     struct esdb_text text;
     if (!begin_pieces(r, v, argument, &pieces))
         return false;
-    struct es_printer p = r->room;
+    struct es_value_printer p = r->room;
     if (!es_print_char(&p, '['))
         return false;
     while (next_piece(&pieces, &text)) {
@@ -174,7 +174,7 @@ bool es_fn_join(struct es_run *r, struct es_value *v, const struct es_value *arg
     struct es_parts parts;
     if (argument->kind != ES_STRING || !es_run_walk(r, v, &parts))
         return false;
-    struct es_printer p = r->room;
+    struct es_value_printer p = r->room;
     if (!es_print_char(&p, '"'))
         return false;
     for (size_t i = 0; es_parts_next(&parts); i++) {

@@ -132,7 +132,7 @@ static void make_literal(struct es_lowering *l, struct es_node *n, size_t source
     if (!json)
         return;
     enum es_numbers numbers = ES_NUMBERS_OTHER;
-    struct es_printer p = {json, json + size, &numbers};
+    struct es_value_printer p = {json, json + size, &numbers};
     bool is_done = es_print_char(&p, is_array ? '[' : '{');
     for (const struct es_node *part = first; is_done && part; part = part->next) {
         struct es_value key = es_value_of_text(part->key.at, part->key.len);

@@ -14,7 +14,7 @@
 struct view {
     struct es_reads reads;
     bool is_whole;
-    const struct es_place *field[ES_FIELDS]; /* NULL: it is not reached by its name */
+    const struct es_jq_place *field[ES_FIELDS]; /* NULL: it is not reached by its name */
 };
 
 #define LOGGED_US_ROOM 40u
@@ -35,9 +35,9 @@ static const struct es_syntax *parse(struct esdb_text program, struct es_pool *m
 
 static void make_view(const struct es_syntax *tree, enum es_jq_purpose purpose, struct view *v) {
     es_reads_find(tree, purpose, &v->reads);
-    const struct es_place *event = &v->reads.place[0];
+    const struct es_jq_place *event = &v->reads.place[0];
     v->is_whole = event->reads_all || event->reads_keys || event->each;
-    for (const struct es_place *member = event->members; member; member = member->next) {
+    for (const struct es_jq_place *member = event->members; member; member = member->next) {
         enum es_field field = es_field_by_name(member->name);
         if (field < ES_FIELDS)
             v->field[field] = member;
@@ -109,7 +109,7 @@ size_t es_pruner_guard_len(const struct es_pruner *p) {
  *
  * Each function writes at `to` and returns the new end. None writes more than the whole value would take. */
 
-static char *put_value(char *to, const struct es_place *place, struct esdb_text json);
+static char *put_value(char *to, const struct es_jq_place *place, struct esdb_text json);
 
 static char *put_text(char *to, struct esdb_text text) {
     return mempcpy(to, text.at, text.len);
@@ -130,8 +130,8 @@ static char *put_closer(char *to, char closer) {
 }
 
 /* `named` is the place that the member has by its name, or NULL. */
-static char *put_member(char *to, const struct es_place *object, const struct es_place *named, struct esdb_text key,
-                        struct esdb_text json) {
+static char *put_member(char *to, const struct es_jq_place *object, const struct es_jq_place *named,
+                        struct esdb_text key, struct esdb_text json) {
     if (!named && !object->each && !object->reads_keys)
         return to;
     to = put_key(to, key);
@@ -143,12 +143,12 @@ static char *put_member(char *to, const struct es_place *object, const struct es
     return to;
 }
 
-static char *put_object(char *to, const struct es_place *place, struct esdb_text json) {
+static char *put_object(char *to, const struct es_jq_place *place, struct esdb_text json) {
     struct fmt_json_walk walk;
     fmt_json_walk_init(&walk, json);
     *to++ = '{';
     for (struct esdb_text key, value; fmt_json_next_member(&walk, &key, &value);) {
-        const struct es_place *named = place->members;
+        const struct es_jq_place *named = place->members;
         while (named && !fmt_json_string_equal(key, named->name))
             named = named->next;
         to = put_member(to, place, named, fmt_json_body(key), value);
@@ -157,10 +157,10 @@ static char *put_object(char *to, const struct es_place *place, struct esdb_text
 }
 
 /* The same for an object whose members are already known. */
-static char *put_known_object(char *to, const struct es_place *place, const struct es_members *known) {
+static char *put_known_object(char *to, const struct es_jq_place *place, const struct es_data_members *known) {
     *to++ = '{';
-    for (const struct es_member *m = known->member; m < known->member + known->count; m++) {
-        const struct es_place *named = place->members;
+    for (const struct es_data_member *m = known->member; m < known->member + known->count; m++) {
+        const struct es_jq_place *named = place->members;
         while (named && !fmt_text_equal(m->key, named->name))
             named = named->next;
         to = put_member(to, place, named, m->key, m->value);
@@ -168,7 +168,7 @@ static char *put_known_object(char *to, const struct es_place *place, const stru
     return put_closer(to, '}');
 }
 
-static char *put_array(char *to, const struct es_place *place, struct esdb_text json) {
+static char *put_array(char *to, const struct es_jq_place *place, struct esdb_text json) {
     struct fmt_json_walk walk;
     if (!place->each && !place->reads_keys)
         return put_text(to, FMT_TEXT("[]"));
@@ -182,7 +182,7 @@ static char *put_array(char *to, const struct es_place *place, struct esdb_text 
 }
 
 /* A value without a place only has to exist. */
-static char *put_value(char *to, const struct es_place *place, struct esdb_text json) {
+static char *put_value(char *to, const struct es_jq_place *place, struct esdb_text json) {
     if (!place)
         return put_text(to, FMT_TEXT("0"));
     if (!place->reads_all && *json.at == '{')
@@ -192,8 +192,8 @@ static char *put_value(char *to, const struct es_place *place, struct esdb_text 
     return put_text(to, json);
 }
 
-static char *put_field(char *to, const struct es_place *place, enum es_field field, const struct es_value *v,
-                       const struct es_members *data) {
+static char *put_field(char *to, const struct es_jq_place *place, enum es_field field, const struct es_value *v,
+                       const struct es_data_members *data) {
     char digits[ES_NUMBER_ROOM];
     if (field == ES_FIELD_DATA && data->object && !place->reads_all)
         return put_known_object(to, place, data);
@@ -207,7 +207,8 @@ static char *put_field(char *to, const struct es_place *place, enum es_field fie
     return to;
 }
 
-static char *put_event(char *to, const struct view *view, const struct esdb_event *e, const struct es_members *data) {
+static char *put_event(char *to, const struct view *view, const struct esdb_event *e,
+                       const struct es_data_members *data) {
     *to++ = '{';
     for (enum es_field field = 0; field < ES_FIELDS; field++) {
         struct es_value value;
@@ -236,7 +237,7 @@ static char *put_logged_us(char *to, uint64_t logged_us) {
 int es_pruner_put(const struct es_pruner *p, const struct esdb_event *e, char separator, struct es_buffer *out) {
     bool has_guard = p->guard_len > 0;
     bool prunes_for_guard = has_guard && !needs_whole(&p->guard, e), prunes = !needs_whole(&p->program, e);
-    struct es_members data;
+    struct es_data_members data;
     if ((prunes || prunes_for_guard) && !es_jq_can_read(e, &data)) /* libjq may refuse it for a part that is not read */
         prunes = prunes_for_guard = false;
     int rc = es_buffer_reserve(out, (esdb_event_json_room(e) + LOGGED_US_ROOM + 1) * (has_guard ? 2 : 1));

@@ -46,8 +46,8 @@ static place_set give_up(struct analysis *a) {
 
 /* ---- places ---- */
 
-static struct es_place *take_place(struct analysis *a, place_set *set) {
-    struct es_place *place = &a->reads->place[__builtin_ctzll(*set)];
+static struct es_jq_place *take_place(struct analysis *a, place_set *set) {
+    struct es_jq_place *place = &a->reads->place[__builtin_ctzll(*set)];
     *set &= *set - 1;
     return place;
 }
@@ -63,7 +63,8 @@ static void read_keys(struct analysis *a, place_set set) {
 }
 
 /* Returns the place that a link of `parent` leads to, which is added if it is new. */
-static place_set reach(struct analysis *a, struct es_place *parent, struct es_place **link, struct esdb_text name) {
+static place_set reach(struct analysis *a, struct es_jq_place *parent, struct es_jq_place **link,
+                       struct esdb_text name) {
     struct es_reads *r = a->reads;
     if (!*link && r->count == ES_PLACES_MAX)
         parent->reads_all = true;
@@ -79,7 +80,7 @@ static place_set reach(struct analysis *a, struct es_place *parent, struct es_pl
 static place_set member_of(struct analysis *a, place_set set, struct esdb_text name) {
     place_set members = NOWHERE;
     while (set) {
-        struct es_place *parent = take_place(a, &set), **link = &parent->members;
+        struct es_jq_place *parent = take_place(a, &set), **link = &parent->members;
         while (*link && !fmt_text_equal((*link)->name, name))
             link = &(*link)->next;
         members |= reach(a, parent, link, name);
@@ -90,7 +91,7 @@ static place_set member_of(struct analysis *a, place_set set, struct esdb_text n
 static place_set each_of(struct analysis *a, place_set set) {
     place_set elements = NOWHERE;
     while (set) {
-        struct es_place *parent = take_place(a, &set);
+        struct es_jq_place *parent = take_place(a, &set);
         elements |= reach(a, parent, &parent->each, fmt_text(NULL));
     }
     return elements;

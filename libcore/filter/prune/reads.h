@@ -16,17 +16,17 @@ enum es_jq_purpose {
 };
 
 /* A path that the program can reach. It can see the type of the value there, and all of a scalar. */
-struct es_place {
-    struct esdb_text name;           /* of a member; points into the program */
-    struct es_place *members, *next; /* the list of the members that it reaches by name */
-    struct es_place *each;           /* stands for all elements or members; NULL: it does not iterate */
-    bool reads_keys;                 /* or the number of elements */
+struct es_jq_place {
+    struct esdb_text name;              /* of a member; points into the program */
+    struct es_jq_place *members, *next; /* the list of the members that it reaches by name */
+    struct es_jq_place *each;           /* stands for all elements or members; NULL: it does not iterate */
+    bool reads_keys;                    /* or the number of elements */
     bool reads_all;
 };
 
 /* It points into itself, and so cannot be copied. */
 struct es_reads {
-    struct es_place place[ES_PLACES_MAX]; /* the first is the event */
+    struct es_jq_place place[ES_PLACES_MAX]; /* the first is the event */
     unsigned count;
     bool is_pure; /* equal inputs certainly give equal answers */
 };

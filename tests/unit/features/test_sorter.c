@@ -56,14 +56,14 @@ static int add_all(struct es_sorter *s, const struct input *in, struct esdb_erro
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < in->count; i++)
-        rc = es_sorter_add(s, &in->events[i], (struct es_origin){.line = i}, err);
+        rc = es_sorter_add(s, &in->events[i], (struct es_sorter_origin){.line = i}, err);
     return rc == 0 ? es_sorter_finish(s, err) : rc;
 }
 
 /* As many come out as went in, and their times and lines ascend strictly: so each comes once. */
 static void take_all(struct es_sorter *s, const struct input *in) {
     uint64_t last_us = 0, last_line = 0;
-    struct es_origin origin = {0};
+    struct es_sorter_origin origin = {0};
     struct esdb_new_event e;
 
     for (size_t left = in->count; left > 0; left--) {
