@@ -1,4 +1,4 @@
-/* time_scan.h: the steps of reading a time, which printed_time.c and logged_time.c share. */
+/* time_scan.h: the steps of reading a time, which printed_time.c and filter/logged_time.c share. */
 #ifndef ES_BASE_TIME_SCAN_H
 #define ES_BASE_TIME_SCAN_H
 

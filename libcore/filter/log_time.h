@@ -8,8 +8,8 @@
 #define ES_FILTER_LOG_TIME_H
 
 #include "libcore/base/buffer.h"
-#include "libcore/base/logged_time.h"
 #include "libcore/esdb.h"
+#include "libcore/filter/logged_time.h"
 
 #define ES_LOG_TIME_PATHS_MAX 16u /* bounds what a request can cost for each event */
 

@@ -4,7 +4,7 @@
 
 #include "libcore/base/buffer.h"
 #include "libcore/base/hash_index.h"
-#include "libcore/base/long_sum.h"
+#include "libcore/fold/long_sum.h"
 
 #define ES_TALLY_SIZE_MAX (256u << 20)        /* memory for groups and their values: about 3 million groups */
 #define ES_TALLY_PERCENT UINT64_C(1000000000) /* the units of a percentile's rank in one per cent */

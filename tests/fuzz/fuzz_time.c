@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/base/logged_time.h"
 #include "libcore/esdb.h"
+#include "libcore/filter/logged_time.h"
 #include "libcore/import/event_time.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,7 +1,7 @@
 /* Times as programs print them: read right, or refused. */
 #include <time.h>
 
-#include "libcore/base/logged_time.h"
+#include "libcore/filter/logged_time.h"
 #include "libcore/import/event_time.h"
 #include "tests/unit/store_fixture.h"
 

@@ -1,5 +1,5 @@
 /* zone_names.c: see zone_names.h. */
-#include "libcore/base/zone_names.h"
+#include "libcore/filter/zone_names.h"
 
 #include "format/text/compare.h"
 

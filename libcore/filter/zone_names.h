@@ -1,6 +1,6 @@
 /* zone_names.h: the well-known abbreviations of time zones. */
-#ifndef ES_BASE_ZONE_NAMES_H
-#define ES_BASE_ZONE_NAMES_H
+#ifndef ES_FILTER_ZONE_NAMES_H
+#define ES_FILTER_ZONE_NAMES_H
 
 #include "libcore/esdb.h"
 

@@ -1,6 +1,6 @@
 /* long_sum.h: an exact sum of decimals that may have far more digits than each of them, as 1e6 + 2.7755575615628914e-17 has. */
-#ifndef ES_BASE_LONG_SUM_H
-#define ES_BASE_LONG_SUM_H
+#ifndef ES_FOLD_LONG_SUM_H
+#define ES_FOLD_LONG_SUM_H
 
 #include "libcore/base/decimal.h"
 

@@ -1,6 +1,6 @@
 /* logged_time.c: see logged_time.h. Unlike an import, a question about a log stores nothing, so a missing zone or year is
  * supplied. */
-#include "libcore/base/logged_time.h"
+#include "libcore/filter/logged_time.h"
 
 #include <limits.h>
 
@@ -8,7 +8,7 @@
 #include "format/text/digits.h"
 #include "libcore/base/printed_time.h"
 #include "libcore/base/time_scan.h"
-#include "libcore/base/zone_names.h"
+#include "libcore/filter/zone_names.h"
 
 /* Returns whether whole hours, as PostgreSQL prints them, are a word of their own and the offset of an inhabited place. */
 static bool are_hours_of_zone(const struct es_time_scan *s, int64_t offset) {

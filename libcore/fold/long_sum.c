@@ -1,5 +1,5 @@
 /* long_sum.c: see long_sum.h. */
-#include "libcore/base/long_sum.h"
+#include "libcore/fold/long_sum.h"
 
 #include <assert.h>
 #include <errno.h>

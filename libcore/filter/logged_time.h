@@ -1,6 +1,6 @@
 /* logged_time.h: finds the time in a line of a log. */
-#ifndef ES_BASE_LOGGED_TIME_H
-#define ES_BASE_LOGGED_TIME_H
+#ifndef ES_FILTER_LOGGED_TIME_H
+#define ES_FILTER_LOGGED_TIME_H
 
 #include "libcore/esdb.h"
 
