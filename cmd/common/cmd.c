@@ -2,7 +2,6 @@
 #include "cmd/common/cmd.h"
 
 #include <stdlib.h>
-#include <time.h>
 
 #include "cmd/options/abbreviations.h"
 #include "cmd/options/program_arguments.h"
@@ -12,6 +11,7 @@
 #include "cmd/remote/remote_run.h"
 #include "cmd/select/consistency.h"
 #include "cmd/select/hints.h"
+#include "libcore/base/rfc3339.h"
 #include "libcore/base/timespec.h"
 #include "libcore/os/clock.h"
 
@@ -53,19 +53,17 @@ void cmd_parse(const struct cmd_tool *tool, struct cmd_args *args, int argc, cha
 }
 
 static void warn_of_unclear_time(const struct cmd_given *g) {
-    char utc[32];
+    char utc[ES_RFC3339_ROOM];
     uint64_t epoch_us;
-    struct tm tm;
 
     if (!g->value || !g->row->name ||
         !es_has_word("since until as-of at before from to expires not-before", g->row->name) ||
         !es_time_is_unclear(g->value, es_clock_us(), &epoch_us))
         return;
-    strftime(utc, sizeof utc, "%FT%TZ", gmtime_r(&(time_t){(time_t)(epoch_us / 1000000)}, &tm));
     cmd_message(
         "warning: --%s: a change of the clocks repeats or skips the local time %s, so it is taken as %s; add an "
         "offset to choose",
-        g->row->name, g->value, utc);
+        g->row->name, g->value, es_rfc3339(epoch_us, ES_TO_SECONDS, utc));
 }
 
 void cmd_begin(const struct cmd_tool *tool, struct cmd_args *args, int argc, char **argv) {

@@ -15,6 +15,7 @@
 #include "format/text/encoding.h"
 #include "format/text/hex.h"
 #include "libcore/base/hash_index.h"
+#include "libcore/base/rfc3339.h"
 
 #define CACHED_MAX (1u << 20) /* about 100 MiB */
 #define REPAIR "; if it was restored from before a rotation, use rotate --master OLD NEW"
@@ -173,11 +174,8 @@ int cmd_crypt_receipt(const char *name, const char *subject) {
     (void)subject;
     if (!cmd_crypt_has_tombstone(name))
         return ESDB_ENOTFOUND;
-    const time_t destroyed = cmd_crypt_tombstone_time(name);
-    struct tm utc = {0};
-    char when[48];
-    gmtime_r(&destroyed, &utc);
-    strftime(when, sizeof when, "%FT%TZ", &utc);
+    char when[ES_RFC3339_ROOM];
+    es_rfc3339_of_seconds(cmd_crypt_tombstone_time(name), when);
 
     struct es_buffer *record = cmd_record();
     es_put_string(record, "event_type", "KeyDestroyed");

@@ -5,12 +5,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "cmd/options/store.h"
 #include "format/cloudevent.h"
 #include "format/limits.h"
 #include "format/text/json_path.h"
+#include "libcore/base/rfc3339.h"
 
 /* Returns whether a string's body contains no control characters, which CloudEvents does not allow in strings. */
 static bool is_clean(struct esdb_text body) {
@@ -177,15 +177,12 @@ static void put_source(struct cmd_out *out, struct esdb_text stream_id) {
 }
 
 static void put_time(struct cmd_out *out, uint64_t epoch_us) {
-    time_t seconds = (time_t)(epoch_us / 1000000);
-    char text[32];
-    struct tm tm;
+    char text[ES_RFC3339_ROOM];
 
-    if (epoch_us / 1000000 > 253402300799 || !gmtime_r(&seconds, &tm))
-        return; /* RFC 3339 ends with the year 9999 */
-    strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &tm);
+    if (epoch_us > ES_RFC3339_LAST_US)
+        return;
     put_name(out, "time");
-    cmd_out_printf(out, "\"%s.%06uZ\"", text, (unsigned)(epoch_us % 1000000));
+    cmd_out_printf(out, "\"%s\"", es_rfc3339(epoch_us, ES_TO_MICROSECONDS, text));
 }
 
 static void put_metadata(struct cmd_out *out, const struct esdb_event *e, const struct extensions *x) {

@@ -14,7 +14,6 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "cmd/config/config.h"
@@ -25,6 +24,7 @@
 #include "format/text/base64.h"
 #include "format/text/json.h"
 #include "format/text/utf8.h"
+#include "libcore/base/rfc3339.h"
 #include "libcore/filter/log_time.h"
 
 #define OUT_ROOM (256u << 10)
@@ -454,15 +454,8 @@ void cmd_out_color(struct cmd_out *out, enum cmd_color color) {
 }
 
 size_t cmd_put_time(char *at, uint64_t epoch_us) {
-    time_t seconds = (time_t)(epoch_us / 1000000);
-    struct tm tm;
-    char zone[8];
+    static_assert(CMD_TIME_ROOM >= ES_RFC3339_ROOM, "room for a time");
+    size_t len = es_rfc3339_local(epoch_us, ES_TO_MICROSECONDS, at);
 
-    if (!localtime_r(&seconds, &tm) || tm.tm_year > 9999 - 1900)
-        return cmd_put_number(at, epoch_us); /* beyond the year 9999 */
-    strftime(zone, sizeof zone, "%z", &tm);
-    return (size_t)snprintf(at, CMD_TIME_ROOM, "%04u-%02u-%02uT%02u:%02u:%02u.%06u%.3s:%.2s",
-                            (unsigned)tm.tm_year % 10000 + 1900, (unsigned)tm.tm_mon % 12 + 1,
-                            (unsigned)tm.tm_mday % 32, (unsigned)tm.tm_hour % 24, (unsigned)tm.tm_min % 60,
-                            (unsigned)tm.tm_sec % 61, (unsigned)(epoch_us % 1000000), zone, zone + 3);
+    return len > 0 ? len : cmd_put_number(at, epoch_us); /* beyond the year 9999 */
 }

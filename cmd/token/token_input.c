@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cmd/token/token.h"
+#include "libcore/base/rfc3339.h"
 
 bool cmd_token_is_text(const char *argument) {
     return strstr(argument, "eyJ") && strlen(argument) > 200 && !strchr(argument, '/');
@@ -75,11 +76,7 @@ const char *cmd_token_ttl(uint64_t seconds, char out[CMD_TOKEN_TTL_ROOM]) {
 }
 
 struct esdb_text cmd_token_time(uint64_t seconds, char out[CMD_TIME_ROOM]) {
-    size_t len = cmd_put_time(out, seconds * 1000000);
-    char *fraction = memchr(out, '.', len);
+    size_t len = es_rfc3339_local(seconds * 1000000, ES_TO_SECONDS, out);
 
-    if (!fraction)
-        return (struct esdb_text){out, len};
-    memmove(fraction, fraction + 7, len - (size_t)(fraction + 7 - out));
-    return (struct esdb_text){out, len - 7};
+    return (struct esdb_text){out, len > 0 ? len : cmd_put_number(out, seconds * 1000000)};
 }

@@ -3,10 +3,8 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "libcore/base/number.h"
-#include "libcore/os/c_locale.h"
 
 #define DATE_LEN 10u /* 2025-11-23 */
 
@@ -46,16 +44,6 @@ bool es_event_time_check(struct esdb_text text, char wrong[ES_EVENT_TIME_ROOM]) 
         text.at = later;
     }
     return es_event_time(text, &epoch_us, wrong);
-}
-
-void es_event_time_put(char out[ES_EVENT_TIME_TEXT], uint64_t epoch_us) {
-    time_t seconds = (time_t)(epoch_us / 1000000);
-    struct tm t;
-    size_t len;
-
-    gmtime_r(&seconds, &t);
-    len = es_strftime(out, ES_EVENT_TIME_TEXT, "%Y-%m-%dT%H:%M:%S", &t);
-    snprintf(out + len, ES_EVENT_TIME_TEXT - len, ".%06uZ", (unsigned)(epoch_us % 1000000));
 }
 
 bool es_newest_time(esdb *db, uint64_t *epoch_us) {

@@ -11,10 +11,6 @@
 bool es_event_time(struct esdb_text text, uint64_t *epoch_us, char wrong[ES_EVENT_TIME_ROOM]);
 bool es_event_time_check(struct esdb_text text, char wrong[ES_EVENT_TIME_ROOM]);
 
-/* "2025-11-23T15:04:05.123456Z" */
-#define ES_EVENT_TIME_TEXT 40u
-void es_event_time_put(char out[ES_EVENT_TIME_TEXT], uint64_t epoch_us);
-
 /* Finds the time of the store's newest event. False: there is none, or it cannot be read, which an append reports. */
 bool es_newest_time(esdb *db, uint64_t *epoch_us);
 

@@ -10,6 +10,7 @@
 #include "libcore/append/idempotent.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
+#include "libcore/base/rfc3339.h"
 #include "libcore/batch/batch.h"
 #include "libcore/import/ingest_inside.h"
 #include "libcore/import/mapping.h"
@@ -167,7 +168,7 @@ static void refuse(struct es_framer *f, const struct esdb_new_event *e, const ch
 /* Checks that preserved times do not decrease. The append checks this, too, but does not know the line. If events may
  * already exist, only the append can decide. */
 static bool check_time(struct es_framer *f, const struct esdb_new_event *e) {
-    char text[300], newest[ES_EVENT_TIME_TEXT], own[ES_EVENT_TIME_TEXT];
+    char text[300], newest[ES_RFC3339_ROOM], own[ES_RFC3339_ROOM];
     bool is_older = e->epoch_us < f->newest_us;
 
     if (e->epoch_us == 0 || f->ingest.dialect.may_step_back)
@@ -183,8 +184,8 @@ static bool check_time(struct es_framer *f, const struct esdb_new_event *e) {
     const char *advice =
         f->o->system || f->o->resume ? "sort the input by time" : "order the input by time with --sort";
 
-    es_event_time_put(own, e->epoch_us);
-    es_event_time_put(newest, f->newest_us);
+    es_rfc3339(e->epoch_us, ES_TO_MICROSECONDS, own);
+    es_rfc3339(f->newest_us, ES_TO_MICROSECONDS, newest);
     snprintf(text, sizeof text, "the time %s is before that of %s, %s; %s%s", own,
              f->is_stores ? "the store's newest event (system events count, too)" : "the previous event", newest,
              f->is_stores ? "import older history first, into a new store" : advice,

@@ -15,11 +15,11 @@
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "format/checksum.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/number.h"
+#include "libcore/base/rfc3339.h"
 #include "libcore/os/c_locale.h"
 #include "libcore/os/calls.h"
 #include "libcore/proof/indexes.h"
@@ -446,10 +446,8 @@ static void list_decision(struct audit *a, const struct es_ledger_stream *s, con
     const bool is_signed = d->position < a->verified;
     put_decision(&a->members, s, d, is_signed);
 
-    const time_t seconds = (time_t)(d->epoch_us / 1000000);
-    struct tm utc = {0};
-    char when[48];
-    es_strftime(when, sizeof when, "%FT%TZ", gmtime_r(&seconds, &utc));
+    char when[ES_RFC3339_ROOM];
+    es_rfc3339(d->epoch_us, ES_TO_SECONDS, when);
 
     const struct esdb_text name = s->name.at ? s->name : FMT_TEXT("(name forgotten)");
     const char *caveat = is_signed ? "" : ", not signed";

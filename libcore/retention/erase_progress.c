@@ -2,11 +2,11 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "libcore/archive/archive_presence.h"
 #include "libcore/base/each.h"
 #include "libcore/base/number.h"
+#include "libcore/base/rfc3339.h"
 #include "libcore/os/c_locale.h"
 #include "libcore/os/clock.h"
 #include "libcore/query/removals.h"
@@ -255,13 +255,10 @@ static const char *find_awaited_place(const struct es_erasure_records *records, 
 
 /* The time and the reason are all that can remind the user of the command. */
 static int ask_for_repetition(const struct es_erasure_record *r, const char *place, struct esdb_error *err) {
-    const time_t seconds = (time_t)(r->began_us / 1000000);
     const char *unsearched =
         es_unsearched_is_unlisted(&r->backlog) ? "all archives" : "archives that were missing or damaged";
-    char when[32] = "";
-    struct tm utc;
-    if (gmtime_r(&seconds, &utc))
-        es_strftime(when, sizeof when, "%FT%TZ", &utc);
+    char when[ES_RFC3339_ROOM];
+    es_rfc3339(r->began_us, ES_TO_SECONDS, when);
     return es_fail(err, ESDB_EINCOMPLETE,
                    "the erasure of %s has not searched %s%s; repeat the original esdb-scavenge --erase-selected, with "
                    "--archive if they are outside the store%s%.*s",

@@ -12,6 +12,7 @@
 #include "libcore/append/remote.h"
 #include "libcore/base/hash_index.h"
 #include "libcore/base/number.h"
+#include "libcore/base/rfc3339.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/query/one_event.h"
 #include "libcore/subscription/system_events.h"
@@ -173,15 +174,16 @@ int esdb_access_list(esdb_access *a, int (*fn)(void *context, const struct esdb_
 /* ---- verifying ---- */
 
 static int check_claims(const esdb_access *a, const struct esdb_token_link *l, uint64_t now, struct esdb_error *err) {
-    char when[ES_TOKEN_TIME_SIZE];
+    char when[ES_RFC3339_ROOM];
     if (!es_has_store_uri(l->audience))
         return es_fail(err, ESDB_EDENIED, "token is a delegation to %s, which must sign a token with it", l->audience);
     if (strcmp(l->audience, a->store) != 0)
         return es_fail(err, ESDB_EDENIED, "token is for another store, %s", l->audience);
     if (now < l->not_before)
-        return es_fail(err, ESDB_EDENIED, "token is not valid before %s", es_token_time(l->not_before, when));
+        return es_fail(err, ESDB_EDENIED, "token is not valid before %s",
+                       es_rfc3339_of_seconds((int64_t)l->not_before, when));
     if (now >= l->expires)
-        return es_fail(err, ESDB_EDENIED, "token expired at %s", es_token_time(l->expires, when));
+        return es_fail(err, ESDB_EDENIED, "token expired at %s", es_rfc3339_of_seconds((int64_t)l->expires, when));
     return 0;
 }
 

@@ -7,6 +7,7 @@
 #include "format/text/json.h"
 #include "libcore/base/error.h"
 #include "libcore/base/json_writer.h"
+#include "libcore/base/rfc3339.h"
 #include "libcore/os/clock.h"
 #include "libcore/token/grant.h"
 #include "libcore/token/jwt.h"
@@ -84,7 +85,7 @@ static int choose_grants(struct draft *d) {
 static int choose_times(struct draft *d) {
     const struct esdb_token_request *r = d->request;
     uint64_t ttl = r->ttl ? r->ttl : ESDB_TOKEN_TTL_DEFAULT, begin = r->not_before ? r->not_before : d->now;
-    char when[ES_TOKEN_TIME_SIZE];
+    char when[ES_RFC3339_ROOM];
     if (ttl < ESDB_TOKEN_TTL_MIN)
         return es_fail(d->err, ESDB_EUSAGE, "the lifetime must be at least %d seconds", ESDB_TOKEN_TTL_MIN);
     if (begin > ES_TOKEN_TIME_MAX || ttl > ES_TOKEN_TIME_MAX - begin)
@@ -92,15 +93,17 @@ static int choose_times(struct draft *d) {
     d->not_before = r->not_before || begin < ES_TOKEN_BACKDATING ? begin : begin - ES_TOKEN_BACKDATING;
     d->expires = begin + ttl;
     if (d->expires <= d->now)
-        return es_fail(d->err, ESDB_EUSAGE, "the lifetime would have ended at %s", es_token_time(d->expires, when));
+        return es_fail(d->err, ESDB_EUSAGE, "the lifetime would have ended at %s",
+                       es_rfc3339_of_seconds((int64_t)d->expires, when));
     if (!d->proof)
         return 0;
     if (d->proof->expires <= d->now || d->proof->expires <= begin)
         return es_fail(d->err, ESDB_EDENIED, "the key's delegation %s at %s",
-                       d->proof->expires <= d->now ? "expired" : "expires", es_token_time(d->proof->expires, when));
+                       d->proof->expires <= d->now ? "expired" : "expires",
+                       es_rfc3339_of_seconds((int64_t)d->proof->expires, when));
     if (d->proof->not_before >= d->expires)
         return es_fail(d->err, ESDB_EDENIED, "the key's delegation is not valid before %s",
-                       es_token_time(d->proof->not_before, when));
+                       es_rfc3339_of_seconds((int64_t)d->proof->not_before, when));
     if (d->not_before < d->proof->not_before)
         d->not_before = d->proof->not_before;
     if (d->expires > d->proof->expires)

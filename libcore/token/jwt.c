@@ -6,13 +6,11 @@
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "format/text/json.h"
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
-#include "libcore/os/c_locale.h"
 #include "libcore/token/grant.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
@@ -23,14 +21,6 @@ int es_crypto_init(struct esdb_error *err) {
 
 bool es_is_token_id(const char *text) {
     return strlen(text) == ESDB_TOKEN_ID_SIZE - 1 && strspn(text, "0123456789abcdef") == ESDB_TOKEN_ID_SIZE - 1;
-}
-
-const char *es_token_time(uint64_t seconds, char out[ES_TOKEN_TIME_SIZE]) {
-    time_t t = (time_t)seconds;
-    struct tm tm;
-    if (!gmtime_r(&t, &tm) || es_strftime(out, ES_TOKEN_TIME_SIZE, "%Y-%m-%dT%H:%M:%SZ", &tm) == 0)
-        out[0] = '\0';
-    return out;
 }
 
 /* ---- base64url and JSON ---- */

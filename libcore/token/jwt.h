@@ -33,8 +33,4 @@ bool es_is_token_id(const char *text);
  * 0 or ESDB_EDENIED. */
 int es_token_check_chain(const esdb_token *t, struct esdb_error *err);
 
-/* Formats seconds since 1970 for messages, in UTC. Returns out. */
-#define ES_TOKEN_TIME_SIZE 24
-const char *es_token_time(uint64_t seconds, char out[ES_TOKEN_TIME_SIZE]);
-
 #endif

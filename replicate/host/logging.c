@@ -2,9 +2,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "libcore/base/json_writer.h"
+#include "libcore/base/rfc3339.h"
 #include "libcore/os/clock.h"
 #include "replicate/host/host.h"
 
@@ -18,13 +18,9 @@ static struct {
 
 static void say_json(void (*put)(const char *line), const char *node, const char *text) {
     struct es_buffer line = {0};
-    uint64_t now_ms = es_clock_us() / 1000;
-    time_t seconds = (time_t)(now_ms / 1000);
-    char time[32];
-    struct tm tm;
-    strftime(time, sizeof time, "%Y-%m-%dT%H:%M:%S", gmtime_r(&seconds, &tm));
+    char now[ES_RFC3339_ROOM];
     es_put_object(&line, NULL);
-    es_put_formatted(&line, "time", "%s.%03uZ", time, (unsigned)(now_ms % 1000));
+    es_put_string(&line, "time", es_rfc3339(es_clock_us(), ES_TO_MILLISECONDS, now));
     es_put_string(&line, "node", node);
     es_put_text(&line, "message", (struct esdb_text){text, strnlen(text, TEXT_ROOM - 1)});
     es_put_end(&line);

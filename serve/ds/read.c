@@ -3,9 +3,9 @@
  * Every step loads the stream and reads one chunk, so a reader that waits is only an offset. */
 #include <inttypes.h>
 #include <stdatomic.h>
-#include <time.h>
 
 #include "libcore/base/error.h"
+#include "libcore/base/rfc3339.h"
 #include "libcore/query/one_event.h"
 #include "serve/ds/stream.h"
 #include "serve/http/bookmarks.h"
@@ -332,17 +332,12 @@ static void send_events(struct http_request *r) {
 /* ---- HEAD ---- */
 
 static void set_expiry(struct http_request *r, uint64_t epoch_us) {
-    time_t seconds = (time_t)(epoch_us / 1000000);
-    unsigned us = (unsigned)(epoch_us % 1000000);
-    char text[64];
-    struct tm tm;
-    size_t len = strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", gmtime_r(&seconds, &tm));
+    enum es_time_precision shortest = ES_TO_SECONDS;
+    char text[ES_RFC3339_ROOM];
 
-    if (us == 0)
-        snprintf(text + len, sizeof text - len, "Z");
-    else
-        snprintf(text + len, sizeof text - len, ".%0*uZ", us % 1000 ? 6 : 3, us % 1000 ? us : us / 1000);
-    sv_set_header(r, "Stream-Expires-At", text);
+    if (epoch_us % 1000000 != 0)
+        shortest = epoch_us % 1000 != 0 ? ES_TO_MICROSECONDS : ES_TO_MILLISECONDS;
+    sv_set_header(r, "Stream-Expires-At", es_rfc3339(epoch_us, shortest, text));
 }
 
 static void describe(struct http_request *r) {

@@ -1,8 +1,8 @@
 /* access_log.c: the record of a request, and its line. See audit.h. */
 #include <arpa/inet.h>
 #include <sys/socket.h>
-#include <time.h>
 
+#include "libcore/base/rfc3339.h"
 #include "serve/http/audit.h"
 #include "serve/http/log_file.h"
 #include "serve/http/server.h"
@@ -179,17 +179,9 @@ void sv_log_exit(const struct http_request *r, int exit_status) {
 /* ---- the line ---- */
 
 static void put_time(struct es_buffer *line, uint64_t epoch_us) {
-    static char text[] = "1970-01-01T00:00:00.000000Z";
-    static time_t printed;
-    time_t second = (time_t)(epoch_us / 1000000);
-    struct tm tm;
+    char text[ES_RFC3339_ROOM];
 
-    if (second != printed && gmtime_r(&second, &tm))
-        strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S.000000Z", &tm);
-    printed = second;
-    for (char *digit = text + sizeof text - 3; *digit != '.'; digit--, epoch_us /= 10)
-        *digit = (char)('0' + epoch_us % 10);
-    es_put_string(line, "time", text);
+    es_put_string(line, "time", es_rfc3339(epoch_us, ES_TO_MICROSECONDS, text));
 }
 
 /* Each proxy adds to the end of the list, so that is the part to keep. */

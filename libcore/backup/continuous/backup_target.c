@@ -5,7 +5,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "libcore/backup/archive_tally.h"
 #include "libcore/backup/backup_kind.h"
@@ -13,8 +12,8 @@
 #include "libcore/backup/continuous/continuous_backup.h"
 #include "libcore/backup/continuous/fetch.h"
 #include "libcore/base/number.h"
+#include "libcore/base/rfc3339.h"
 #include "libcore/files/new_directory.h"
-#include "libcore/os/c_locale.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
 
@@ -260,13 +259,10 @@ int es_continuous_forget(const struct es_target *t, struct es_history *out, stru
 /* ---- fetching ---- */
 
 static int fail_after(struct reading *r, int code, const char *what, struct es_log_end end, const char *advice) {
-    char when[32] = "";
-    struct tm tm;
+    char when[ES_RFC3339_ROOM];
     if (end.position == 0)
         return es_fail(r->err, code, "%s: %s its beginning%s", r->t->where, what, advice);
-    const time_t seconds = (time_t)(end.last_epoch_us / 1000000);
-    if (gmtime_r(&seconds, &tm))
-        es_strftime(when, sizeof when, "%FT%TZ", &tm);
+    es_rfc3339(end.last_epoch_us, ES_TO_SECONDS, when);
     return es_fail(r->err, code, "%s: %s position %" PRIu64 " (%s)%s", r->t->where, what, end.position - 1, when,
                    advice);
 }
