@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cmd/doctor/doctor.h"
+#include "cmd/process/sizes.h"
 #include "libcore/base/shell_word.h"
 
 static struct kept {
@@ -65,11 +66,8 @@ const char *cmd_doctor_age(uint64_t age_us) {
 }
 
 const char *cmd_doctor_size(uint64_t bytes) {
-    static const char *const units[] = {"bytes", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
-    size_t i = 0;
-    for (; bytes >= 10240; i++)
-        bytes /= 1024;
-    return cmd_doctor_text("%" PRIu64 " %s", bytes, units[i]);
+    char text[CMD_SIZE_ROOM];
+    return cmd_doctor_text("%s", cmd_size_whole(bytes, text));
 }
 
 /* ---- words of the shell ---- */

@@ -5,6 +5,8 @@
 
 #include "cmd/process/progress.h"
 
+#include "cmd/process/sizes.h"
+
 #define FIRST_MS 1000
 #define EVERY_MS 200
 
@@ -12,20 +14,20 @@ void cmd_progress_begin(struct cmd_progress *p, const char *what) {
     *p = (struct cmd_progress){.what = what, .begin_ms = es_monotonic_ms(), .off = !isatty(STDERR_FILENO)};
 }
 
-/* Prints "12.3 MiB" or "1.2 M". */
-static void put_amount(char *at, size_t room, double n, bool bytes) {
-    static const char *const sizes[] = {" B", " KiB", " MiB", " GiB", " TiB"};
-    static const char *const counts[] = {"", " k", " M", " G", " T"};
-    double step = bytes ? 1024 : 1000;
+/* Prints "512" or "1.2 M". */
+static const char *name_count(double n, char out[CMD_SIZE_ROOM]) {
+    static const char *const units[] = {"", " k", " M", " G", " T"};
     int i = 0;
 
-    for (; n >= step && i < 4; i++)
-        n /= step;
-    snprintf(at, room, i == 0 ? "%.0f%s" : "%.1f%s", n, bytes ? sizes[i] : counts[i]);
+    for (; n >= 1000 && i < 4; i++)
+        n /= 1000;
+    snprintf(out, CMD_SIZE_ROOM, i == 0 ? "%.0f%s" : "%.1f%s", n, units[i]);
+    return out;
 }
 
 void cmd_progress_update(struct cmd_progress *p, uint64_t done, uint64_t total, bool bytes) {
-    char amount[32], rate[32], line[160];
+    const char *(*name)(double, char[CMD_SIZE_ROOM]) = bytes ? cmd_size_short : name_count;
+    char amount[CMD_SIZE_ROOM], rate[CMD_SIZE_ROOM], line[160];
     int len;
 
     if (p->off)
@@ -36,8 +38,8 @@ void cmd_progress_update(struct cmd_progress *p, uint64_t done, uint64_t total, 
     if (spent < FIRST_MS || now - p->shown_ms < EVERY_MS)
         return;
     p->shown_ms = now;
-    put_amount(amount, sizeof amount, (double)done, bytes);
-    put_amount(rate, sizeof rate, (double)done * 1000 / (double)spent, bytes);
+    name((double)done, amount);
+    name((double)done * 1000 / (double)spent, rate);
     len = snprintf(line, sizeof line, "\r%s %s, %s/s", p->what, amount, rate);
     if (total > 0 && done > 0 && done <= total) {
         uint64_t left = (uint64_t)((double)spent * (double)(total - done) / (double)done / 1000 + 0.5);

@@ -3,6 +3,7 @@
 #include <limits.h>
 #include <stdio.h>
 
+#include "cmd/process/sizes.h"
 #include "cmd/stat/stat_sample.h"
 
 static const char *head_name(enum esdb_head_state state) {
@@ -38,18 +39,9 @@ struct shown {
     char text[64];
 };
 
-/* "1.2 MiB (1258291 bytes)" */
 static struct shown size_of(uint64_t bytes) {
-    static const char *const units[] = {"bytes", "KiB", "MiB", "GiB", "TiB"};
     struct shown s;
-    double n = (double)bytes;
-    int i = 0;
-    for (; n >= 1024 && i < 4; i++)
-        n /= 1024;
-    if (i == 0)
-        snprintf(s.text, sizeof s.text, "%" PRIu64 " bytes", bytes);
-    else
-        snprintf(s.text, sizeof s.text, "%.1f %s (%" PRIu64 " bytes)", n, units[i], bytes);
+    cmd_size_long(bytes, s.text);
     return s;
 }
 

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 
 #include "cmd/output/text_table.h"
+#include "cmd/process/sizes.h"
 #include "cmd/stream/stream_actions.h"
 
 #define AGE_ROOM 32
-#define SIZE_ROOM 24
 
 /* All that is set for one pattern. */
 struct pattern_limits {
@@ -48,25 +48,15 @@ static const char *name_age(uint64_t age_us, char room[AGE_ROOM]) {
     return room;
 }
 
-/* Likewise for a size. */
-static const char *name_size(uint64_t size, char room[SIZE_ROOM]) {
-    static const char *const units[] = {"", "K", "M", "G", "T"};
-    size_t unit = 0;
-    for (; size % 1024 == 0 && unit + 1 < sizeof units / sizeof *units; unit++)
-        size /= 1024;
-    snprintf(room, SIZE_ROOM, "%llu%s", (unsigned long long)size, units[unit]);
-    return room;
-}
-
 static void print_row(const struct pattern_limits *l, bool with_size) {
     static const struct cmd_table_column columns[] = {{.title = "max size", .is_number = true},
                                                       {.title = "max age", .is_number = true},
                                                       {.title = "max count", .is_number = true},
                                                       {.title = "pattern"}};
     const struct esdb_policy *p = &l->policy;
-    char size[SIZE_ROOM], age[AGE_ROOM], count[20];
+    char size[CMD_SIZE_ROOM], age[AGE_ROOM], count[20];
     const struct esdb_text row[] = {
-        fmt_text(l->max_size ? name_size(l->max_size, size) : "-"),
+        fmt_text(l->max_size ? cmd_size_as_option(l->max_size, size) : "-"),
         fmt_text(p->max_age_us ? name_age(p->max_age_us, age) : "-"),
         p->max_count ? (struct esdb_text){count, cmd_put_number(count, p->max_count)} : fmt_text("-"), p->pattern};
     const size_t first = with_size ? 0 : 1;
@@ -78,7 +68,7 @@ static void print_row(const struct pattern_limits *l, bool with_size) {
 static void put_plain(struct cmd_out *out, const struct pattern_limits *l) {
     const struct esdb_policy *p = &l->policy;
     const bool has_policy = p->max_age_us || p->max_count;
-    char age[AGE_ROOM], size[SIZE_ROOM];
+    char age[AGE_ROOM], size[CMD_SIZE_ROOM];
 
     cmd_out_plain(out, p->pattern);
     cmd_out_text(out, has_policy || l->max_size ? ": keeps" : ": no limit");
@@ -91,7 +81,7 @@ static void put_plain(struct cmd_out *out, const struct pattern_limits *l) {
     }
     if (l->max_size)
         cmd_out_printf(out, "%s as far as the whole store fits into %s", has_policy ? "," : " the newest events,",
-                       name_size(l->max_size, size));
+                       cmd_size_as_option(l->max_size, size));
     cmd_out_text(out, "\n");
 }
 
