@@ -10,6 +10,7 @@
 #include "cmd/select/link_option.h"
 #include "libcore/filter/log_time.h"
 #include "libcore/filter/native/logged_us.h"
+#include "libcore/filter/syntax/named_field.h"
 
 #define NAMING \
     (ESDB_ALL | ESDB_WITH_SYSTEM | ESDB_LITERAL | ESDB_REGEX) /* the flags that say which streams are meant */

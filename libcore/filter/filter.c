@@ -10,6 +10,7 @@
 #include "libcore/filter/native/literal.h"
 #include "libcore/filter/native/logged_us.h"
 #include "libcore/filter/native/predicate.h"
+#include "libcore/filter/syntax/named_field.h"
 #include "libcore/filter/union.h"
 
 /* ---- parts of a query ---- */

@@ -10,8 +10,8 @@
 #include "libcore/base/error.h"
 #include "libcore/base/pool.h"
 #include "libcore/filter/jq_filter.h"
-#include "libcore/filter/native/logged_us.h"
 #include "libcore/filter/native/predicate.h"
+#include "libcore/filter/syntax/named_field.h"
 
 #define ROOM_PER_BYTE 16     /* of an event: enough for outputs that are four times as large */
 #define ROOM_MAX (64u << 20) /* larger outputs are left to libjq, which has its own limit */

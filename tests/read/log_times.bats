@@ -114,6 +114,28 @@ reads() {
     assert_regex "$stderr" 'warning: .logged_us is null without --log-time'
 }
 
+@test "a member of the data that is called logged_us gets no warning" {
+    esdb-append app <<<'{"event_type":"Seen","data":{"logged_us":7,"all":[{"logged_us":7}]}}'
+    local program
+    for program in '.data | .logged_us' '.data["logged_us"]' '.data.all[0].logged_us' '7 # not .logged_us' \
+        '.data | select(.logged_us > 0) | .all | map(.logged_us) | add'; do
+        run_split esdb-read app --jq "$program"
+        assert_output 7
+        assert_equal "$stderr" ''
+    done
+}
+
+@test ".logged_us is still found where a program returns to the event" {
+    lines app '2024-03-05 10:05:00 failed'
+    local program
+    for program in '. as $e | .data | $e.logged_us' '{data: .} | .data | .logged_us' '(.data | empty), .logged_us' \
+        '. as {$logged_us} | $logged_us' '. as {logged_us: $t} | $t' '.["logged_us"]' '"\(.logged_us)" | tonumber' \
+        '.["position,logged_us" | split(",")[1]]'; do
+        run_split esdb-read app --log-time .data --jq "$program"
+        assert_output 1709633100000000
+    done
+}
+
 @test "a key that uses .epoch_us beside --log-time gets a warning" {
     lines app '2024-03-05 10:05:00 failed'
     run_split esdb-read app "${window[@]}" --count-by '.epoch_us / 1e6 | strftime("%H")'

@@ -11,7 +11,4 @@
 void es_logged_us_note(const struct esdb_event *e, uint64_t logged_us);
 uint64_t es_logged_us(const struct esdb_event *e);
 
-/* Returns whether a path or jq program has this name as a word, other than as a step of a longer path like .data.name. */
-bool es_names_field(struct esdb_text program, const char *name);
-
 #endif

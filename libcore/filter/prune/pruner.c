@@ -9,6 +9,7 @@
 #include "libcore/filter/native/input.h"
 #include "libcore/filter/native/json_value.h"
 #include "libcore/filter/native/logged_us.h"
+#include "libcore/filter/syntax/named_field.h"
 
 /* What a program gets of each event. */
 struct view {
