@@ -7,8 +7,12 @@
 #include <string.h>
 #include <unistd.h>
 static volatile sig_atomic_t stop;
-static void on_signal(int number) { stop = number; }
-static void tell(void *context, const char *text) { fprintf(context, "%s\n", text); }
+static void on_signal(int number) {
+    stop = number;
+}
+static void tell(void *context, const char *text) {
+    fprintf(context, "%s\n", text);
+}
 static bool is(const struct esdb_event *e, const char *type) {
     return e->event_type.len == strlen(type) && memcmp(e->event_type.at, type, e->event_type.len) == 0;
 }
