@@ -366,11 +366,11 @@ SUBJOBS := -j$(shell nproc 2>/dev/null || echo 2)
 SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 
 DEPS := deps-build deps-test deps-root deps-interop deps-lint deps-bench deps-bench-peers deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-wheel deps-deb deps-packages deps-cross
-.PHONY: demo demo-cluster quick check check-all soak check-build interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-proof bench-decisions bench-programs bench-backup bench-age bench-cluster torture fuzz fuzz-build coverage fresh-machine format
+.PHONY: demo demo-cluster quick precheck check check-all soak check-build interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-proof bench-decisions bench-programs bench-backup bench-age bench-cluster torture fuzz fuzz-build coverage fresh-machine format
 .PHONY: wheel deb dist portable image image-full check-packages check-cross install install-debug uninstall clean help $(DEPS)
 
 # Tests, benchmarks and demonstrations never read the configuration of the machine or of its user.
-ISOLATED := demo demo-cluster quick check check-all interop lint torture coverage bench $(addprefix bench-,peers growth http ds links decisions programs backup cluster)
+ISOLATED := demo demo-cluster quick precheck check check-all interop lint torture coverage bench $(addprefix bench-,peers growth http ds links decisions programs backup cluster)
 $(ISOLATED): export ESDB_CONFIG := /dev/null
 $(ISOLATED): export ESDB_CONFIG_SYSTEM := /nonexistent/esdb/config.yaml
 
@@ -400,6 +400,12 @@ check: PART = $(if $(TESTS)$(FILTER)$(filter 1,$(ROOT)),all,basic)
 check-all: PART = all
 quick check check-all: check-build
 	@$(CHECK)
+
+# The first job of the hosted workflow.
+precheck: deps-build deps-test deps-lint
+	+@$(SUBMAKE) complete
+	@scripts/lint --fast
+	+@$(MAKE) quick
 
 # New seeds, all sanitizers and all torture rows: about an hour.
 soak:

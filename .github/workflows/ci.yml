@@ -9,7 +9,24 @@ permissions:
   contents: read
 
 jobs:
+  # Finds most mistakes within minutes, before the long run begins.
+  precheck:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    container:
+      image: debian:bookworm # it has the clang-format that lint needs
+      options: --init
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: git config --system --add safe.directory '*'
+      - run: make precheck WERROR=1 CFLAGS=-g0
+
   ci:
+    needs: precheck
     runs-on: ubuntu-latest
     timeout-minutes: 90
     strategy:
