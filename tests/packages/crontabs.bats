@@ -5,6 +5,7 @@ load ../lib/load
 # run_crontab PAGE DIRECTORY: runs its jobs as cron does, with the tools in that directory of the tree "root".
 run_crontab() {
     local line variables=()
+    local tree=$PWD/root
     rm -rf root
     mkdir -p root/usr/local root/srv root/mnt/backup{,s}
     ln -s "$BUILD_DIR/bin" "root$2"
@@ -16,10 +17,10 @@ run_crontab() {
         # shellcheck disable=SC2001 # the replacement keeps what stood before each slash
         case $line in
         MAILTO=*) variables+=("$line") ;;
-        PATH=*) variables+=("$(sed "s|\([=:]\)/|\1$PWD/root/|g" <<<"$line"):$PWD/system") ;;
+        PATH=*) variables+=("$(sed "s|\([=:]\)/|\1$tree/|g" <<<"$line"):$PWD/system") ;;
         *)
             assert_regex "${variables[*]}" 'MAILTO=.* PATH='
-            line=$(sed -E "s/^([^ ]+ +){5}//; s|/usr/local/bin/send-mail|true|; s#(^| )/#\1$PWD/root/#g" <<<"$line")
+            line=$(sed -E "s/^([^ ]+ +){5}//; s|/usr/local/bin/send-mail|true|; s#(^| )/#\1$tree/#g" <<<"$line")
             run env "${variables[@]}" /bin/sh -c "$line"
             assert_output '' # cron would mail it
             jobs=$((jobs + 1))
