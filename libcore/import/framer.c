@@ -10,6 +10,7 @@
 #include "libcore/append/idempotent.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
+#include "libcore/base/rfc3339.h"
 #include "libcore/batch/batch.h"
 #include "libcore/import/ingest_inside.h"
 #include "libcore/import/mapping.h"
@@ -167,7 +168,7 @@ static void refuse(struct es_framer *f, const struct esdb_new_event *e, const ch
 /* Checks that preserved times do not decrease. The append checks this, too, but does not know the line. If events may
  * already exist, only the append can decide. */
 static bool check_time(struct es_framer *f, const struct esdb_new_event *e) {
-    char text[300], newest[ES_EVENT_TIME_TEXT], own[ES_EVENT_TIME_TEXT];
+    char text[300], newest[ES_RFC3339_ROOM], own[ES_RFC3339_ROOM];
     bool is_older = e->epoch_us < f->newest_us;
 
     if (e->epoch_us == 0 || f->ingest.dialect.may_step_back)
@@ -183,8 +184,8 @@ static bool check_time(struct es_framer *f, const struct esdb_new_event *e) {
     const char *advice =
         f->o->system || f->o->resume ? "sort the input by time" : "order the input by time with --sort";
 
-    es_event_time_put(own, e->epoch_us);
-    es_event_time_put(newest, f->newest_us);
+    es_rfc3339(e->epoch_us, ES_TO_MICROSECONDS, own);
+    es_rfc3339(f->newest_us, ES_TO_MICROSECONDS, newest);
     snprintf(text, sizeof text, "the time %s is before that of %s, %s; %s%s", own,
              f->is_stores ? "the store's newest event (system events count, too)" : "the previous event", newest,
              f->is_stores ? "import older history first, into a new store" : advice,
@@ -227,7 +228,7 @@ static int add_to_batch(struct es_framer *f, const struct esdb_new_event *e, str
     return rc == 0 && f->lacks_cause ? esdb_batch_expect(f->frame.batch, e->stream_id, ES_REPEAT_ONLY, err) : rc;
 }
 
-/* Returns the rank of struct es_origin. Events without a version that name their streams are taken to be in order, as in an
+/* Returns the rank of struct es_sorter_origin. Events without a version that name their streams are taken to be in order, as in an
  * export. Sorting other events into one STREAM can only be meant to reorder it. */
 static uint64_t rank_of_event(const struct es_framer *f) {
     const struct es_ingest *g = &f->ingest;
@@ -244,7 +245,7 @@ static uint64_t rank_of_event(const struct es_framer *f) {
 /* Moves the event from the frame, which has shown that it is valid, to the sorter. */
 static int hold_back(struct es_framer *f, const struct esdb_new_event *e, uint64_t line) {
     esdb_batch_clear(f->frame.batch);
-    return es_sorter_add(f->sorter, e, (struct es_origin){.line = line, .rank = rank_of_event(f)}, &f->err);
+    return es_sorter_add(f->sorter, e, (struct es_sorter_origin){.line = line, .rank = rank_of_event(f)}, &f->err);
 }
 
 /* Returns what the event lacks for the options of the import, or NULL. */
@@ -336,7 +337,7 @@ static enum es_ingest_result add_event_and_cursor(struct es_framer *f, const str
 
 /* Skips the invalid event, or stops at it. Returns whether parsing goes on. */
 static bool take_bad(struct es_framer *f, int code) {
-    struct es_place place = es_input_place(&f->ingest.in, f->ingest.bad.at);
+    struct es_text_place place = es_input_place(&f->ingest.in, f->ingest.bad.at);
     char text[sizeof f->err.text];
 
     if (f->o->form == ESDB_IMPORT_EVENT)
@@ -404,7 +405,7 @@ static int add_sorted(struct es_framer *f, struct esdb_new_event *e, uint64_t li
 }
 
 /* Warns, once, that sorting changes the order within a stream. */
-static int watch_order(struct es_framer *f, struct esdb_text stream_id, struct es_origin origin) {
+static int watch_order(struct es_framer *f, struct esdb_text stream_id, struct es_sorter_origin origin) {
     char text[500];
 
     if (f->has_swapped || origin.rank == 0 || !f->o->tell)
@@ -425,7 +426,7 @@ static int watch_order(struct es_framer *f, struct esdb_text stream_id, struct e
 static enum es_framer_state fill_from_sorter(struct es_framer *f) {
     while (es_sorter_left(f->sorter) > 0) {
         struct esdb_new_event e;
-        struct es_origin origin;
+        struct es_sorter_origin origin;
 
         if (es_sorter_first(f->sorter, &e, &origin, &f->err) != 0)
             return ES_FRAMER_FAILED;
