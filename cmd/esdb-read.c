@@ -347,8 +347,10 @@ static void survey_events(esdb *db, const struct esdb_query *q, struct answer *a
     esdb_archive_cursor *merged = NULL;
     int rc = esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &stored, &err);
 
-    if (rc == 0)
+    if (rc == 0) {
+        es_cursor_ignore_unmatched(stored);
         es_cursor_use_threads(stored, a->threads, ES_SCAN_EVENTS, NULL);
+    }
     if (rc == 0 && a->with_archive)
         rc = open_merged(db, q, a, stored, &merged, &err);
     for (bool has_more = rc == 0; has_more; has_more = rc == 0 || rc == ESDB_PAUSED || can_continue(rc, q)) {

@@ -37,10 +37,11 @@ struct run {
     struct cmd_progress progress;
     uint64_t begin_ms;
     atomic_ulong receipts;
-    char *first;      /* receipt of a file's first frame, printed at a terminal if there are no others; owned */
-    int status;       /* exit status of reading */
-    bool is_merging;  /* the input was sorted, and its events are being appended */
-    bool is_unsorted; /* it is not in order of time, and was not sorted */
+    uint64_t existing; /* events that were in the store already; counted only at a terminal */
+    char *first;       /* receipt of a file's first frame, printed at a terminal if there are no others; owned */
+    int status;        /* exit status of reading */
+    bool is_merging;   /* the input was sorted, and its events are being appended */
+    bool is_unsorted;  /* it is not in order of time, and was not sorted */
     const char *continuing_needs;
     uint64_t input_hash; /* with --source */
 };
@@ -55,6 +56,7 @@ static void keep_for_person(struct run *r, struct esdb_text lines) {
 
     for (size_t i = 0; i < lines.len; i++)
         r->receipts += lines.at[i] == '\n';
+    r->existing += cmd_count_existing(lines);
     if (r->is_file && before == 0)
         r->first = strndup(lines.at, lines.len);
     else if (!r->is_file && r->receipts <= RECEIPTS_SHOWN)
@@ -67,6 +69,9 @@ static void summarize(const struct run *r, const struct esdb_import_result *resu
 
     if (r->first && r->receipts == 1)
         cmd_print_receipts(fmt_text(r->first));
+    else if (r->receipts > (r->is_file ? 1 : RECEIPTS_SHOWN) && r->existing > 0)
+        cmd_message("%" PRIu64 " events appended; %" PRIu64 " were already in the store", result->events - r->existing,
+                    r->existing);
     else if (r->receipts > (r->is_file ? 1 : RECEIPTS_SHOWN))
         cmd_message("%" PRIu64 " events appended in %lu frames, up to position %" PRIu64 ", in %" PRIu64 ".%" PRIu64
                     " s",

@@ -44,6 +44,19 @@ static void print_sentence(struct cmd_out *out, struct esdb_text receipt) {
                    number_in(receipt, "last_version"), position);
 }
 
+uint64_t cmd_count_existing(struct esdb_text lines) {
+    uint64_t count = 0;
+
+    for (const char *at = lines.at, *end = at + lines.len, *next; at < end; at = next + 1) {
+        next = memchr(at, '\n', (size_t)(end - at));
+
+        const struct esdb_text receipt = {at, (size_t)(next - at)};
+
+        count += fmt_json_get(receipt, "existed").at ? number_in(receipt, "count") : 0;
+    }
+    return count;
+}
+
 void cmd_print_receipts(struct esdb_text lines) {
     struct cmd_out *out = cmd_stdout();
 

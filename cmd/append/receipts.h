@@ -7,4 +7,7 @@
 /* Prints the lines that esdb_import_options.receipts has received, and flushes standard output. */
 void cmd_print_receipts(struct esdb_text lines);
 
+/* Returns how many of the events in such lines were in the store already. */
+uint64_t cmd_count_existing(struct esdb_text lines);
+
 #endif

@@ -443,7 +443,7 @@ static void print_csv(const struct esdb_event *e) {
 
 /* Prints an event for people at a terminal: position, time, stream, version, type and data. */
 static void print_for_people(struct cmd_out *out, const struct esdb_event *e) {
-    unsigned most = out->width > 80 ? out->width / 4 - 4 : 16; /* of a name, so that there is room for the data */
+    unsigned most = out->width > 64 ? out->width / 4 : 16; /* of a name, so that there is room for the data */
     const struct cmd_table_column columns[] = {
         {.title = "pos", .is_number = true},
         {.title = "time", .width = SECONDS, .color = CMD_DIM},

@@ -118,11 +118,18 @@ void cmd_spread_survey(const struct es_event_columns *fields, int i, const struc
     visit_values(spread_of(fields, i), e, note_column);
 }
 
+static bool are_all_spread(const struct es_event_columns *fields) {
+    for (int i = 0; i < fields->count; i++)
+        if (!cmd_field_is_spread(&fields->at[i]))
+            return false;
+    return true;
+}
+
 void cmd_spread_add_columns(const struct es_event_columns *fields, int i) {
     struct spread *s = spread_of(fields, i);
 
     assert(!s->cells);
-    if (s->columns.count == 0 && fields->count == 1)
+    if (column_count == 0 && i == 0 && are_all_spread(fields))
         cmd_column_add(&s->columns, s->path);
     for (uint32_t n = 0; n < s->columns.count; n++)
         cmd_csv_add_column(s->columns.at[n]);

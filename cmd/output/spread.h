@@ -19,7 +19,7 @@ bool cmd_field_is_spread(const struct es_event_column *field);
 /* The first pass: notes the columns that an event needs. Exits 8 if there are too many. */
 void cmd_spread_survey(const struct es_event_columns *fields, int i, const struct esdb_event *e);
 
-/* Adds the columns to the header. A field that stands alone gets at least one, so that each event has a row. */
+/* Adds the columns to the header. If the table would have none, the first field gets one, so that each event has a row. */
 void cmd_spread_add_columns(const struct es_event_columns *fields, int i);
 
 /* The second pass: adds the cells to the row. Exits 9 if the header has no column for a member. */

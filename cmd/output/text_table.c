@@ -12,6 +12,7 @@
 #define KEPT_BYTES (4u << 20)
 #define CELL_BYTES 1024u /* maximum of a text; more does not fit into a line */
 #define COLUMN_MAX 64u   /* default maximum of all columns except the last */
+#define LAST_MIN 6u      /* of the last column, which must not vanish; the line wraps instead */
 
 struct cell {
     char *at; /* with control characters made visible; owned */
@@ -109,7 +110,7 @@ static void print_row(struct cmd_out *out, const struct cell *cells) {
         if (has_color)
             cmd_out_color(out, k->color);
         if (i == table.count - 1) {
-            print_cell(out, &cells[i], table.terminal > column ? table.terminal - column : 0);
+            print_cell(out, &cells[i], table.terminal > column + LAST_MIN ? table.terminal - column : LAST_MIN);
             break;
         }
         if (k->is_number) {

@@ -72,3 +72,20 @@ Saved a snapshot of order-1 at version 2.
     run at_terminal "esdb-tail --name live s --once --exec -- script -qec 'esdb-sub list' /dev/null"
     assert_line --regexp ' live +[0-9]+@'
 }
+
+@test "the summary of a repeated import does not claim to have appended" {
+    seq 30 | sed 's/.*/{"event_type":"T","event_id":"e&"}/' >input
+    head -n 20 input | esdb-append -q --batch 10 s
+    run at_terminal 'esdb-append --idempotent --batch 10 s <input'
+    assert_output 'esdb-append: 10 events appended; 20 were already in the store'
+}
+
+@test "names of 20 characters are told apart, and a long name does not hide the last column" {
+    events 1 customer-orders-1001 | esdb-append -q
+    run at_terminal 'esdb-read --all'
+    assert_output --partial ' customer-orders-1001 '
+    esdb-sub create "$(printf 'n%.0s' {1..60})" customer-orders-1001
+    run at_terminal 'esdb-sub list'
+    assert_line --index 0 --regexp ' holder$'
+    assert_line --index 1 --regexp 'n  -$'
+}

@@ -81,3 +81,11 @@ with_data() {
     run -2 esdb-read s --fields 'time[]' --output csv
     assert_output --partial 'only data and metadata have members'
 }
+
+@test "several spread fields without members have a header, and --parse warns once" {
+    printf '%s\n' 'a 1' other | esdb-append -q --lines -t T s
+    run -0 esdb-read s -t None --fields 'data[],metadata[]' --output csv
+    assert_output data
+    run_split esdb-read s --parse logfmt --fields 'data[]' --output csv
+    assert_equal "$(grep -c 'did not match' <<<"$stderr")" 1
+}

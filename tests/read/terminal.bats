@@ -24,17 +24,17 @@ END
     two_orders
     export NO_COLOR=1 PAGER=cat TZ=Asia/Kolkata
     run at_terminal 80 'esdb-read --all'
-    assert_output 'pos  time                 stream            version  type         data
-  0  2023-11-15 03:43:20  order-1                 0  OrderPlaced  {"total":12,"…
-  1  2023-11-15 03:43:21  order-7f3a2b1c-…        0  OrderPaid    {"by":"a\u001…'
+    assert_output 'pos  time                 stream                version  type         data
+  0  2023-11-15 03:43:20  order-1                     0  OrderPlaced  {"total":…
+  1  2023-11-15 03:43:21  order-7f3a2b1c-1111…        0  OrderPaid    {"by":"a\…'
     # A wide character takes two columns.
-    run at_terminal 104 'esdb-read --all'
+    run at_terminal 108 'esdb-read --all'
     assert_line --index 1 --partial '"note":"ソフ'
     assert_line --index 2 --partial '{"by":"a\u001b[31mnn"}'
     run python3 -c 'import sys, unicodedata
 for line in sys.stdin: print(sum(2 if unicodedata.east_asian_width(c) == "W" else 1 for c in line.rstrip("\n")))' <<<"${lines[1]}"
-    assert [ "$output" -ge 103 ]
-    assert [ "$output" -le 104 ]
+    assert [ "$output" -ge 107 ]
+    assert [ "$output" -le 108 ]
     run at_terminal 80 'esdb-tail --all --until-end'
     assert_line --index 0 --regexp '^pos +time +stream +version +type +data$'
     assert_line --index 1 --partial '0  2023-11-15 03:43:20  order-1 '
