@@ -82,16 +82,19 @@ static void report_unreadable(struct doctor *d, const struct es_archive_audit *a
     }
 }
 
-/* Only --deep downloads anything. The audit has reported a place that cannot be listed. */
+/* Only --deep downloads anything. The audit has reported a place that cannot be listed. `where` NULL: the own folder. */
 static void report_rivals(struct doctor *d, const char *where) {
     struct esdb_error err = {0};
     esdb_archive *a;
-    if ((!d->deep && fmt_begins(where, "exec:")) || esdb_archive_open(d->db, where, ESDB_READ, &a, NULL) != 0)
+    if ((!d->deep && where && fmt_begins(where, "exec:")) || esdb_archive_open(d->db, where, ESDB_READ, &a, NULL) != 0)
         return;
-    if (es_archive_check_rivals(a, &err) == ESDB_ECONFLICT)
-        cmd_doctor_report(
-            d, (struct doctor_finding){DOCTOR_WARNING, err.text,
-                                       .advice = "Give each store a directory of its own for its archives."});
+    const int rc = es_archive_check_rivals(a, &err);
+    struct doctor_finding f = {DOCTOR_WARNING, err.text,
+                               .advice = "Give each store a directory of its own for its archives."};
+    if (rc == ESDB_EHISTORY)
+        f.advice = "It may have events that the store has lost. Move the file out of the store, and keep it.";
+    if (rc == ESDB_ECONFLICT || (rc == ESDB_EHISTORY && d->figures.is_up_to_date))
+        cmd_doctor_report(d, f);
     esdb_archive_close(a);
 }
 
@@ -100,8 +103,7 @@ static void report_place(struct doctor *d, const struct es_audit_place *p, bool 
     struct esdb_error err = {0};
     switch (p->state) {
     case ES_PLACE_CHECKED:
-        if (!is_own)
-            report_rivals(d, p->where);
+        report_rivals(d, is_own ? NULL : p->where);
         return;
     case ES_PLACE_NOT_CHECKED:
         f.text = cmd_doctor_text("those in %s were not checked", p->where);

@@ -6,6 +6,7 @@
 #include "cmd/doctor/doctor.h"
 #include "libcore/backup/backup_history.h"
 #include "libcore/backup/backup_kind.h"
+#include "libcore/backup/backup_record.h"
 #include "libcore/backup/continuous/continuous_backup.h"
 #include "libcore/base/error.h"
 #include "libcore/files/known_place.h"
@@ -197,6 +198,14 @@ static void advise_renewal(const struct doctor *d, const struct doctor_backup *b
         cmd_doctor_text("mv %s %s && %s", where, cmd_doctor_unused_name(b->where, "damaged"), backup_command(d, b));
 }
 
+/* Of several generations, only the newest one is kept up to date. */
+static bool is_earlier_generation(const struct doctor *d, const struct doctor_backup *b) {
+    for (const struct doctor_backup *other = d->backups; other < d->backups + d->backup_count; other++)
+        if (b->kind == DOCTOR_ORDINARY && other->kind == b->kind && is_better(d, other, b))
+            return true;
+    return false;
+}
+
 static void judge_age(const struct doctor *d, const struct doctor_backup *b, struct doctor_finding *f) {
     struct esdb_error err = {0};
     uint64_t age_us = 0;
@@ -205,6 +214,11 @@ static void judge_age(const struct doctor *d, const struct doctor_backup *b, str
         f->text = cmd_doctor_text("%s", err.text);
     } else if (age_us > d->max_age_us) {
         f->text = cmd_doctor_text("%s lacks events that are %s old", b->where, cmd_doctor_age(age_us));
+        if (is_earlier_generation(d, b)) {
+            f->state = DOCTOR_NOTE;
+            f->advice = "Another named backup is newer. Updating this one would drop what the store has removed since.";
+            return;
+        }
         f->advice = "See why its timer or service has stopped. To bring it up to date now:";
         f->command = backup_command(d, b);
     } else {
@@ -236,11 +250,22 @@ static bool is_of_this_history(const struct doctor *d, const struct doctor_backu
     return false;
 }
 
+/* A history is incomplete until the follower has sent its first manifest. */
+static bool is_in_first_pass(const struct doctor *d, const struct doctor_backup *b) {
+    struct es_backup_record record;
+    char name[ES_NAME_SIZE];
+    return b->kind == DOCTOR_CONTINUOUS && d->db && es_record_name(b->where, name) == 0 &&
+           es_record_read(d->db, name, &record) && record.confirmed == 0;
+}
+
 static void report_named(struct doctor *d, const struct doctor_backup *b) {
     struct doctor_finding f = {.state = DOCTOR_WARNING};
     if (b->kind == DOCTOR_NO_BACKUP) {
         f.text = cmd_doctor_text("no backup can be found at %s", b->where);
         f.advice = "Check the path, that its disk is mounted, and that you may read it. If it is lost, make a new one.";
+    } else if (b->fault.code == ESDB_ECORRUPT && is_in_first_pass(d, b)) {
+        f.text = cmd_doctor_text("%s cannot be restored yet, because its first pass has not finished", b->where);
+        f.advice = "Wait for that. If esdb-backup --follow is not running, start it.";
     } else if (b->fault.code == ESDB_ECORRUPT || b->fault.code == ESDB_EINCOMPLETE) {
         f.state = DOCTOR_DAMAGED;
         f.text = b->fault.text;

@@ -22,7 +22,8 @@ static void show_obstacle(const struct es_size_obstacle *o, uint64_t size) {
     else
         cmd_message("%s: " OVER_LIMIT ". No events are removed for it, because about %" PRIu64
                     " bytes would remain without them all: %" PRIu64 " of other or deleted streams, and %" PRIu64
-                    " of the store's own records and files. Raise the limit, or let it match more streams",
+                    " of the store's own records and files. Raise the limit, let it match more streams, or give "
+                    "snapshots a policy for '$snapshot:*'",
                     o->pattern, size, o->max_size, o->rest, o->others, o->rest - o->others);
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "format/request_page.h"
+#include "format/text/compare.h"
 #include "libcore/files/known_place.h"
 #include "libcore/files/seams.h"
 
@@ -75,4 +76,8 @@ bool es_is_store_file(const char *folder, const char *name) {
     if (strcmp(folder, "tables") == 0)
         return es_is_table_file(name) || is_one_of(caches, name);
     return folder[0] == '\0' && is_one_of(top_files, name);
+}
+
+bool es_is_index_of_archives(const char *name) {
+    return strcmp(name, "archives") == 0 || fmt_begins(name, "archives-");
 }

@@ -7,6 +7,9 @@
 
 #define ES_STOPPED_IMPORT_PREFIX "stopped-import-" /* in tables/ */
 
+/* In tables/: the index of the archives in some location. */
+bool es_is_index_of_archives(const char *name);
+
 /* In log/: a segment's index, or a temporary one left by a process that died. Never a segment. */
 bool es_is_index_file(const char *name);
 bool es_is_temporary_index(const char *name); /* only a temporary index of a sealed segment */

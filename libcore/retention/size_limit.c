@@ -9,10 +9,12 @@
 #include "format/limits.h"
 #include "format/system_streams.h"
 #include "libcore/base/number.h"
+#include "libcore/files/file_names.h"
 #include "libcore/files/segment.h"
 #include "libcore/index/bookmark.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/stream_names.h"
+#include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 #include "libcore/subscription/system_events.h"
 
@@ -100,11 +102,28 @@ bool es_size_limit_matches(const struct esdb_size_limit *limit, struct esdb_text
 
 /* ---- measuring ---- */
 
+struct table_sum {
+    int dir;
+    uint64_t bytes;
+};
+
+/* The indexes of archives grow for as long as those are kept, and would take ever more of the limit from the log. */
+static int add_table(void *context, const char *name) {
+    struct table_sum *sum = context;
+    struct stat st;
+    if (!es_is_index_of_archives(name) && es_fstatat(sum->dir, name, &st) == 0)
+        sum->bytes += (uint64_t)st.st_blocks * 512;
+    return 0;
+}
+
 int es_size_measure(esdb *db, uint64_t *size, struct esdb_error *err) {
+    struct table_sum tables = {.dir = db->tables};
     struct esdb_stat s;
-    const int rc = esdb_stat(db, &s, err);
+    int rc = esdb_stat(db, &s, err);
+    if (rc == 0 && db->tables >= 0 && (rc = es_list_dir(db->dir, "tables", add_table, &tables)) < 0)
+        es_fail(err, rc, "%s/tables", db->path);
     if (rc == 0)
-        *size = s.log_size + s.index_size + s.table_size;
+        *size = s.log_size + s.index_size + tables.bytes;
     return rc;
 }
 

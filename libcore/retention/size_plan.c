@@ -16,6 +16,7 @@
 #include "libcore/retention/size_limit.h"
 
 #define MARGIN (16 << 10) /* files take whole blocks */
+#define DAEMON_ROOM (256u << 10)
 #define STEP_MIN 2048u
 #define MARKS 16384u /* for the whole log */
 
@@ -263,10 +264,15 @@ static int choose_cuts(struct sizing *s, struct es_buffer *list, struct esdb_err
     return rc < 0 ? rc : add_obstacle(s, (struct es_size_obstacle){.cause = ES_SIZE_HELD});
 }
 
+/* The daemon of a node writes indexes and makes room in the active segment by itself, also right after a scavenge has measured. */
+static uint64_t size_to_keep(const esdb *db, const struct esdb_size_limit *limit) {
+    return limit->max_size - (db->settings.replicated ? MIN(limit->max_size / 32, DAEMON_ROOM) : 0);
+}
+
 /* `patterns`: of this limit, and of those that are not larger. */
 static int plan_limit(struct sizing s, const struct esdb_text *patterns, size_t count, struct esdb_error *err) {
     struct es_buffer list = {0};
-    s.need = (int64_t)(s.size - s.limit->max_size) + MARGIN;
+    s.need = (int64_t)(s.size - size_to_keep(s.db, s.limit)) + MARGIN;
     int rc = es_plan_make_for_size(s.db, s.r, patterns, count, &s.candidates, err);
     if (rc == 0 && concerns_named_streams(&s)) {
         rc = find_gains(&s, err);
@@ -295,7 +301,8 @@ static int plan_limits(struct sizing *s, struct esdb_size_limit *limits, size_t 
     struct esdb_text *patterns = calloc(count, sizeof *patterns);
     int rc = patterns ? es_size_measure(s->db, &s->size, err) : -ENOMEM;
     qsort(limits, count, sizeof *limits, by_size);
-    for (size_t i = 0; rc == 0 && i < count && limits[i].max_size < s->size && !s->out->is_reachable; i++) {
+    for (size_t i = 0; rc == 0 && i < count && size_to_keep(s->db, &limits[i]) < s->size && !s->out->is_reachable;
+         i++) {
         patterns[i] = limits[i].pattern;
         s->limit = &limits[i];
         if (i + 1 == count || limits[i + 1].max_size > limits[i].max_size)

@@ -18,7 +18,9 @@ log() {
 }
 
 size() {
-    esdb-stat --json | jq '.log_size + .index_size + .table_size'
+    local archives
+    archives=$(find "$ESDB_STORE/tables" -name 'archives*' -printf '%b\n' | jq -s 'add // 0')
+    esdb-stat --json | jq ".log_size + .index_size + .table_size - 512 * $archives"
 }
 
 count() {
@@ -310,4 +312,14 @@ fits() {
     ESDB_CONFIG=$PWD/config.yaml run -0 esdb-scavenge -q --archive
     assert_output --partial "leave it out to use $PWD/old"
     ESDB_CONFIG=$PWD/config.yaml assert_prints_nothing esdb-scavenge -q
+}
+
+@test "the index of the archives takes nothing from the limit" {
+    esdb-stream set --max-size 600K 'logs-*'
+    for _ in 1 2 3 4; do
+        seq 15000 | esdb-append -q --lines -t T --batch 200 logs-a
+        esdb-scavenge -q --archive=outside
+        fits 600
+        assert [ "$(count logs-a)" -gt 1000 ]
+    done
 }

@@ -275,3 +275,43 @@ append_ahead() { echo "{\"event_type\":\"T\",\"epoch_us\":$(($(date +%s) + 72000
     finds size ok
     finds size warning --max-age 0
 }
+
+@test "an earlier generation beside a newer backup is a note, and is not to be updated" {
+    new_store
+    events 5 a | esdb-append -q
+    esdb-backup -q --copy monday
+    events 5 a | esdb-append -q
+    finds backups warning --max-age 0 --backup monday
+    esdb-backup -q --copy thursday
+    finds backups note --max-age 0 --backup monday --backup thursday
+    assert_equal "$(jq .command finding)" null
+}
+
+@test "a continuous backup whose first pass has not finished is not called damaged" {
+    new_store
+    events 5 a | esdb-append -q
+    mkdir objects
+    cat >transport <<END
+case "\$1 \$2" in 'put recent/'*) exit 1 ;; esac
+exec '$REPO/tests/lib/target' '$PWD/objects' "\$@"
+END
+    run ! esdb-backup -q --follow --once "exec:sh $PWD/transport"
+    finds backups warning --backup "exec:sh $PWD/transport"
+    assert_output --partial 'first pass has not finished'
+}
+
+@test "an archive that an older copy of the store has left in its folder is a warning" {
+    new_store
+    events 5 a | esdb-append -q
+    cp -a store older
+    events 5 a | esdb-append -q
+    esdb-scavenge -q --archive --keep 1 --no-require-snapshot a
+    cp -a store/archive older
+    export ESDB_STORE=$PWD/older
+    finds archives warning
+    assert_output --partial 'another history'
+    events 9 a | esdb-append -q
+    finds archives warning
+    mv older/archive/a/*.archive .
+    finds archives ok
+}
