@@ -130,10 +130,10 @@ ESDB_API int esdb_policy_set(esdb *db, const struct esdb_policy *p, struct esdb_
 /* Returns all policies in byte order of their patterns. Free *out, a single allocation, with free(). */
 ESDB_API int esdb_policies(esdb *db, struct esdb_policy **out, size_t *count, struct esdb_error *err);
 
-/* A limit for the disk space of the log and its indexes: the sum of log_size, index_size and table_size of esdb_stat().
- * While the store takes more than max_size bytes, esdb-scavenge removes the oldest events of the streams that match the
- * pattern; esdb_plan_make() does not. 0: no limit. A size limit applies in addition to any policy, and neither replaces
- * the other. ESDB_EUSAGE: the pattern is that of system streams other than links. */
+/* A limit for the disk space of the log and its indexes: the sum of log_size, index_size and table_size of esdb_stat(),
+ * without the indexes of archives. While the store takes more than max_size bytes, esdb-scavenge removes the oldest
+ * events of the streams that match the pattern; esdb_plan_make() does not. 0: no limit. A size limit applies in addition to
+ * any policy, and neither replaces the other. ESDB_EUSAGE: the pattern is that of system streams other than links. */
 struct esdb_size_limit {
     struct esdb_text pattern;
     uint64_t max_size;
