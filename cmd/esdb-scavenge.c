@@ -31,7 +31,7 @@ static const struct cmd_tool tool = {
                 "esdb-scavenge --dry-run --keep 1 --no-require-snapshot 'orders-*'\n"
                 "# once, for a store of esdb 0.3, when no such version uses it any more\n"
                 "esdb-scavenge --upgrade\n"
-                "# for a nightly job: status 9 then means an unfinished erasure, or too large a store\n"
+                "# nightly: status 9 then means an unfinished erasure, or too large a store\n"
                 "esdb-scavenge --allow-kept\n"
                 "# a plan to be reviewed\n"
                 "esdb-scavenge --plan --before -90d 'orders-*' > plan.json\n"

@@ -17,7 +17,7 @@ static const struct cmd_tool tool = {
                 "delete [options] STREAM\n"
                 "undelete STREAM\n"
                 "truncate --before VERSION STREAM\n"
-                "set [--update] [--max-age AGE] [--max-count N] [--max-size SIZE] [PATTERN]\n"
+                "set [options] [PATTERN]\n"
                 "partition [--json] STREAM... N\n"
                 "hash [--seed N] [--json] STREAM...",
     .summary = "list, describe, delete and truncate streams",
