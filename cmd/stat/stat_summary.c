@@ -40,7 +40,7 @@ struct shown {
 };
 
 static struct shown size_of(uint64_t bytes) {
-    struct shown s;
+    struct shown s = {0};
     cmd_size_long(bytes, s.text);
     return s;
 }

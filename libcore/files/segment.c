@@ -39,15 +39,17 @@ bool es_index_parse(const char *digits, uint64_t *out) {
 
 static void describe(struct esdb_error *err, int code, const esdb *db, uint64_t name, uint64_t offset, bool with_offset,
                      const char *format, va_list args) {
-    char path[ES_NAME_SIZE], what[sizeof err->text];
+    char path[ES_NAME_SIZE];
+    struct esdb_error what;
     if (code == ESDB_ECORRUPT || code == -EIO)
         es_report_damage(db, name);
     es_segment_path(name, ES_NAME_LOG, path);
-    vsnprintf(what, sizeof what, format, args);
+    vsnprintf(what.text, sizeof what.text, format, args);
     if (with_offset)
-        es_fail_at(err, code, path, offset, "%s/%s, offset %llu: %s", db->path, path, (unsigned long long)offset, what);
+        es_fail_at(err, code, path, offset, "%s/%s, offset %llu: %s", db->path, path, (unsigned long long)offset,
+                   what.text);
     else
-        es_fail_at(err, code, path, offset, "%s/%s: %s", db->path, path, what);
+        es_fail_at(err, code, path, offset, "%s/%s: %s", db->path, path, what.text);
 }
 
 int es_fail_segment(struct esdb_error *err, int code, const esdb *db, uint64_t name, uint64_t offset,

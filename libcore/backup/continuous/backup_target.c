@@ -351,8 +351,10 @@ static int remember_intact_files(struct reading *r) {
         bool is_intact = true;
         for (const struct es_file_part *p = first; p < end; p++)
             is_intact &= !p->object.fault;
-        for (const struct es_file_part *p = first; is_intact && p < end; p++)
-            es_buffer_add(&r->verified, &(uint64_t){hash_of_key(&p->object)}, sizeof(uint64_t));
+        for (const struct es_file_part *p = first; is_intact && p < end; p++) {
+            const uint64_t hash = hash_of_key(&p->object);
+            es_buffer_add(&r->verified, &hash, sizeof hash);
+        }
     }
     if (r->verified.len > 0)
         qsort(r->verified.at, r->verified.len / sizeof(uint64_t), sizeof(uint64_t), es_by_number);
