@@ -6,7 +6,6 @@
 #include "cmd/doctor/doctor.h"
 #include "libcore/backup/backup_history.h"
 #include "libcore/backup/backup_kind.h"
-#include "libcore/backup/backup_record.h"
 #include "libcore/backup/continuous/continuous_backup.h"
 #include "libcore/base/error.h"
 #include "libcore/files/known_place.h"
@@ -250,20 +249,13 @@ static bool is_of_this_history(const struct doctor *d, const struct doctor_backu
     return false;
 }
 
-/* A history is incomplete until the follower has sent its first manifest. */
-static bool is_in_first_pass(const struct doctor *d, const struct doctor_backup *b) {
-    struct es_backup_record record;
-    char name[ES_NAME_SIZE];
-    return b->kind == DOCTOR_CONTINUOUS && d->db && es_record_name(b->where, name) == 0 &&
-           es_record_read(d->db, name, &record) && record.confirmed == 0;
-}
-
 static void report_named(struct doctor *d, const struct doctor_backup *b) {
     struct doctor_finding f = {.state = DOCTOR_WARNING};
     if (b->kind == DOCTOR_NO_BACKUP) {
         f.text = cmd_doctor_text("no backup can be found at %s", b->where);
         f.advice = "Check the path, that its disk is mounted, and that you may read it. If it is lost, make a new one.";
-    } else if (b->fault.code == ESDB_ECORRUPT && is_in_first_pass(d, b)) {
+    } else if (b->fault.code == ESDB_ECORRUPT && b->kind == DOCTOR_CONTINUOUS && d->db &&
+               es_continuous_is_in_first_pass(d->db, b->where)) {
         f.text = cmd_doctor_text("%s cannot be restored yet, because its first pass has not finished", b->where);
         f.advice = "Wait for that. If esdb-backup --follow is not running, start it.";
     } else if (b->fault.code == ESDB_ECORRUPT || b->fault.code == ESDB_EINCOMPLETE) {

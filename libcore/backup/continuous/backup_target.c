@@ -416,6 +416,12 @@ static int audit_archives(struct reading *r, esdb *db) {
     return rc;
 }
 
+bool es_continuous_is_in_first_pass(const esdb *db, const char *where) {
+    struct es_backup_record record;
+    char name[ES_NAME_SIZE];
+    return es_record_name(where, name) == 0 && es_record_read(db, name, &record) && record.confirmed == 0;
+}
+
 int es_continuous_verify(const struct es_target *t, esdb *db, struct es_history *out, struct esdb_error *err) {
     struct es_backup_record record = {.history = t->history};
     char name[ES_NAME_SIZE];

@@ -57,4 +57,7 @@ int es_continuous_verify(const struct es_target *t, esdb *db, struct es_history 
 /* ESDB_ECONFLICT: it is the newest one, or that is incomplete or ends earlier. */
 int es_continuous_forget(const struct es_target *t, struct es_history *out, struct esdb_error *err);
 
+/* Returns whether the store has begun a history at a target, which is incomplete until its first manifest is sent. */
+bool es_continuous_is_in_first_pass(const esdb *db, const char *where);
+
 #endif
