@@ -297,27 +297,34 @@ static int open_store(const struct parsed *p, esdb **out) {
     return 0;
 }
 
+static int append_to_store(struct parsed *p) {
+    esdb *db;
+    int status = open_store(p, &db);
+
+    if (status != 0)
+        return status;
+    if ((status = cmd_event_find_cause(&p->event, &p->request, db, &p->append.lacks_cause)) == 0) {
+        p->append.import = p->request.import;
+        p->append.dialect = p->request.dialect;
+        p->append.cause = p->event.caused_by;
+        status = cmd_has("commands") ? cmd_append_commands(&p->append, db) : cmd_append(&p->append, db);
+    }
+    cmd_leave_store(db);
+    cmd_remote_store_close();
+    return status;
+}
+
 int main(int argc, char **argv) {
     struct parsed p = {0};
     struct cmd_args args;
     int status;
-    esdb *db;
 
     cmd_begin(&tool, &args, argc, argv);
     if (cmd_has("print-cursor"))
         return cmd_finish(cmd_print_cursor(&args));
     esdb_import_options_init(&p.request.import);
     parse(&p, &args);
-    if ((status = open_store(&p, &db)) != 0)
-        return cmd_finish(status);
-    if ((status = cmd_event_find_cause(&p.event, &p.request, db, &p.append.lacks_cause)) == 0) {
-        p.append.import = p.request.import;
-        p.append.dialect = p.request.dialect;
-        p.append.cause = p.event.caused_by;
-        status = cmd_has("commands") ? cmd_append_commands(&p.append, db) : cmd_append(&p.append, db);
-    }
-    cmd_leave_store(db);
-    cmd_remote_store_close();
+    status = append_to_store(&p);
     free(p.expectations);
     es_append_release(&p.request);
     free(p.append.seen);
