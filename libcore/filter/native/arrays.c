@@ -10,7 +10,7 @@ static bool walk_array(struct es_run *r, const struct es_value *v, struct es_par
 
 /* Compares in a loop, and so counts against the budget. */
 static enum es_order order_of(struct es_run *r, const struct es_value *a, const struct es_value *b) {
-    bool are_values = a->kind < ES_EMPTY && b->kind < ES_EMPTY;
+    bool are_values = es_is_value(a->kind) && es_is_value(b->kind);
     return are_values && es_run_spend(r, a, 1) && es_run_spend(r, b, 1) ? es_value_order(a, b) : ES_ORDER_UNSURE;
 }
 
@@ -127,7 +127,7 @@ static enum es_kind contains(struct es_run *r, struct es_value whole, const stru
         return ES_UNSURE;
     if (whole.kind == ES_STRING)
         return es_fn_contains_text(r, &whole, part) ? whole.kind : ES_UNSURE;
-    if (whole.kind < ES_STRING) {
+    if (es_is_scalar(whole.kind)) {
         enum es_order order = es_value_order(&whole, part);
         return order == ES_ORDER_UNSURE ? ES_UNSURE : es_kind_of_bool(order == ES_EQUAL);
     }

@@ -63,7 +63,7 @@ static bool take_recursively(struct es_run *r, struct es_sink *sink, const struc
     if (r->depth == ES_DEPTH_MAX || !give(r, ((struct stage *)sink)->next, v))
         return false;
     r->depth++;
-    bool is_done = v->kind < ES_ARRAY || iterate(r, v, sink);
+    bool is_done = es_is_scalar(v->kind) || iterate(r, v, sink);
     r->depth--;
     return is_done;
 }
@@ -79,16 +79,17 @@ static bool take_operand(struct es_run *r, struct es_sink *sink, const struct es
         r->variable[s->node->slot] = *v;
         return spend(r, s->other) && es_eval_each(r, second, s->other, s->next);
     case ES_NODE_IF:
-        return spend(r, s->other) && es_eval_each(r, v->kind > ES_FALSE ? second : second->next, s->other, s->next);
+        return spend(r, s->other) &&
+               es_eval_each(r, es_is_false_or_null(v->kind) ? second->next : second, s->other, s->next);
     case ES_NODE_CALL:
         result = *s->other;
         return spend(r, &result) && s->node->builtin->function(r, &result, v) && give(r, s->next, &result);
     case ES_NODE_TRY:
         return give(r, s->next, v);
     case ES_NODE_ITERATE:
-        return v->kind >= ES_ARRAY ? iterate(r, v, s->next) : s->node->optional;
+        return es_is_scalar(v->kind) ? s->node->optional : iterate(r, v, s->next);
     case ES_NODE_SELECT:
-        return v->kind <= ES_FALSE || (spend(r, s->other) && give(r, s->next, s->other));
+        return es_is_false_or_null(v->kind) || (spend(r, s->other) && give(r, s->next, s->other));
     default:
         if (second && !es_run_spend(r, s->other, 1))
             return false;
@@ -116,15 +117,15 @@ static bool take_truth(struct es_run *r, struct es_sink *sink, const struct es_v
     bool goes_on_if = c.stage.node->kind == ES_NODE_AND;
     if (!spend(r, c.stage.other))
         return false;
-    while (c.rest && last.kind < ES_EMPTY && (last.kind > ES_FALSE) == goes_on_if) {
+    while (c.rest && es_is_value(last.kind) && es_is_false_or_null(last.kind) != goes_on_if) {
         const struct es_node *operand = c.rest;
         c.rest = operand->next;
         if (operand->many)
             return es_eval_each(r, operand, c.stage.other, &c.stage.sink);
         es_eval(r, operand, c.stage.other, &last);
     }
-    if (last.kind < ES_EMPTY)
-        last.kind = es_kind_of_bool(last.kind > ES_FALSE);
+    if (es_is_value(last.kind))
+        last.kind = es_kind_of_bool(!es_is_false_or_null(last.kind));
     return give(r, c.stage.next, &last);
 }
 
@@ -136,8 +137,8 @@ struct alternative {
 
 static bool take_if_true(struct es_run *r, struct es_sink *sink, const struct es_value *v) {
     struct alternative *a = (struct alternative *)sink;
-    a->has_output |= v->kind > ES_FALSE;
-    return v->kind <= ES_FALSE || give(r, a->next, v);
+    a->has_output |= !es_is_false_or_null(v->kind);
+    return es_is_false_or_null(v->kind) || give(r, a->next, v);
 }
 
 static bool build_each(struct es_run *r, const struct es_node *n, const struct es_value *input, struct es_sink *sink);
@@ -194,8 +195,8 @@ static bool take_candidate(struct es_run *r, struct es_sink *sink, const struct 
     if (s->condition)
         es_eval(r, s->condition, v, &truth);
     r->room.at = mark;
-    s->found = (truth.kind > ES_FALSE) == s->wanted;
-    return truth.kind < ES_EMPTY;
+    s->found = es_is_false_or_null(truth.kind) != s->wanted;
+    return es_is_value(truth.kind);
 }
 
 enum es_kind es_eval_quantifier(struct es_run *r, const struct es_node *outputs, const struct es_node *condition,

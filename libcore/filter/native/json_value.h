@@ -5,7 +5,8 @@
 #include "format/text/json_path.h"
 #include "libcore/esdb.h"
 
-/* The types of JSON values in jq's order, and two results that are not values. */
+/* The types of JSON values, and two results that are not values. The types are in the order in which jq sorts them,
+ * which only es_value_order() relies on. */
 enum es_kind {
     ES_NULL,
     ES_FALSE,
@@ -29,6 +30,23 @@ struct es_value {
     struct esdb_text text;
     int64_t integer;
 };
+
+static inline bool es_is_value(enum es_kind kind) {
+    return kind != ES_EMPTY && kind != ES_UNSURE;
+}
+
+static inline bool es_is_false_or_null(enum es_kind kind) {
+    return kind == ES_NULL || kind == ES_FALSE;
+}
+
+/* Returns whether the kind alone says what the value is. */
+static inline bool es_is_constant(enum es_kind kind) {
+    return es_is_false_or_null(kind) || kind == ES_TRUE;
+}
+
+static inline bool es_is_scalar(enum es_kind kind) {
+    return es_is_constant(kind) || kind == ES_NUMBER || kind == ES_STRING;
+}
 
 static inline enum es_kind es_kind_of_bool(bool is_true) {
     return is_true ? ES_TRUE : ES_FALSE;

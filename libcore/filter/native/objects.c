@@ -149,10 +149,10 @@ bool es_eval_assignment(struct es_run *r, const struct es_node *n, const struct 
     const struct es_node *path = n->child;
     struct es_value value, right;
     es_eval(r, path, input, &value);
-    if (value.kind >= ES_EMPTY)
+    if (!es_is_value(value.kind))
         return false;
     es_eval(r, path->next, n->sign == '|' ? &value : input, &right);
-    if (right.kind >= ES_EMPTY)
+    if (!es_is_value(right.kind))
         return false;
     if (n->sign == '=' || n->sign == '|')
         value = right;
@@ -167,7 +167,7 @@ bool es_eval_deletion(struct es_run *r, const struct es_node *n, const struct es
     for (const struct es_node *path = n->child; path; path = path->next) {
         struct es_value old;
         es_eval(r, path, input, &old); /* jq follows all paths before it deletes any */
-        if (old.kind >= ES_EMPTY || !set_path(r, path, (struct es_value){.kind = ES_EMPTY}, out))
+        if (!es_is_value(old.kind) || !set_path(r, path, (struct es_value){.kind = ES_EMPTY}, out))
             return false;
     }
     return true;

@@ -108,14 +108,14 @@ static void call_builtin(struct es_run *r, const struct es_node *n, struct es_va
 
     if (n->child)
         es_eval(r, n->child, v, &argument);
-    if (argument.kind >= ES_EMPTY || !es_run_spend(r, v, 1) || !n->builtin->function(r, v, &argument))
+    if (!es_is_value(argument.kind) || !es_run_spend(r, v, 1) || !n->builtin->function(r, v, &argument))
         v->kind = ES_UNSURE;
 }
 
 /* Replaces *v by what a function makes of it. */
 static void call(struct es_run *r, const struct es_node *n, struct es_value *v) {
     if (n->kind == ES_NODE_NOT) {
-        v->kind = es_kind_of_bool(v->kind <= ES_FALSE);
+        v->kind = es_kind_of_bool(es_is_false_or_null(v->kind));
     } else if (n->kind == ES_NODE_TYPE) {
         *v = type_of(v);
     } else if (n->kind == ES_NODE_LENGTH) {
@@ -147,7 +147,7 @@ static enum es_kind truth(struct es_run *r, const struct es_node *n, const struc
 
     es_eval(r, n, input, &v);
     r->room.at = mark;
-    return v.kind >= ES_EMPTY ? v.kind : es_kind_of_bool(v.kind > ES_FALSE);
+    return es_is_value(v.kind) ? es_kind_of_bool(!es_is_false_or_null(v.kind)) : v.kind;
 }
 
 /* `and`: the first operand that is not true decides. `or` is the same with false. */
@@ -207,7 +207,7 @@ static void eval_piece_of_split(struct es_run *r, const struct es_node *n, const
 
     for (; n->kind == ES_NODE_PIPE; n = n->child->next) {
         es_eval(r, n->child, &v, out);
-        if (out->kind >= ES_EMPTY)
+        if (!es_is_value(out->kind))
             return;
         v = *out;
     }
@@ -233,9 +233,9 @@ static void eval_operator(struct es_run *r, const struct es_node *n, const struc
         es_eval(r, second, input, &computed);
         right = &computed;
     }
-    if (right && right->kind >= ES_EMPTY && right->kind > out->kind)
+    if (right && !es_is_value(right->kind) && out->kind != ES_UNSURE)
         out->kind = right->kind;
-    if (out->kind < ES_EMPTY)
+    if (es_is_value(out->kind))
         es_eval_step(r, n, out, right);
 }
 
@@ -248,7 +248,7 @@ static bool eval_piped_piece(struct es_run *r, const struct es_node *n, const st
     if (step->kind != ES_NODE_INDEX || step->child->kind != ES_NODE_DOT || !ends_in_split(n->child))
         return false;
     eval_piece_of_split(r, n->child, input, step->value.integer, &piece);
-    if (step == second || piece.kind >= ES_EMPTY)
+    if (step == second || !es_is_value(piece.kind))
         *out = piece;
     else
         es_eval(r, step->next, &piece, out);
@@ -264,12 +264,12 @@ static void eval_sequence(struct es_run *r, const struct es_node *n, const struc
     if (n->kind == ES_NODE_PIPE && eval_piped_piece(r, n, input, out))
         return;
     es_eval(r, n->child, input, &v);
-    if (v.kind >= ES_EMPTY) {
+    if (!es_is_value(v.kind)) {
         out->kind = v.kind;
     } else if (n->kind == ES_NODE_PIPE) {
         es_eval(r, second, &v, out);
     } else if (n->kind == ES_NODE_IF) {
-        es_eval(r, v.kind > ES_FALSE ? second : second->next, input, out);
+        es_eval(r, es_is_false_or_null(v.kind) ? second->next : second, input, out);
     } else {
         r->variable[n->slot] = v;
         es_eval(r, second, input, out);
@@ -316,7 +316,7 @@ void es_eval(struct es_run *r, const struct es_node *n, const struct es_value *i
         break;
     case ES_NODE_ALTERNATIVE:
         es_eval(r, n->child, input, out);
-        if (out->kind < ES_TRUE || out->kind == ES_EMPTY)
+        if (es_is_false_or_null(out->kind) || out->kind == ES_EMPTY)
             es_eval(r, n->child->next, input, out);
         break;
     case ES_NODE_SELECT:

@@ -172,7 +172,7 @@ static bool print_event(struct es_value_printer *p, const struct esdb_event *e) 
 }
 
 bool es_print_value(struct es_value_printer *p, const struct es_value *v) {
-    if (v->kind >= ES_NUMBER && v->kind <= ES_OBJECT && v->printed)
+    if (es_is_value(v->kind) && !es_is_constant(v->kind) && v->printed)
         return es_print_bytes(p, v->text);
     switch (v->kind) {
     case ES_NULL:

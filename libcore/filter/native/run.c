@@ -16,7 +16,7 @@ struct es_value es_run_init(struct es_run *r, const struct es_predicate *p, cons
 }
 
 static size_t size_of(const struct es_value *v) {
-    if (v->kind < ES_NUMBER)
+    if (es_is_constant(v->kind))
         return 0;
     return v->kind == ES_OBJECT && v->event ? v->event->data.len + v->event->metadata.len : v->text.len;
 }
@@ -35,7 +35,7 @@ bool es_run_keep(struct es_run *r, const struct es_value_printer *p, struct es_v
 
 bool es_run_print(struct es_run *r, struct es_value *v) {
     struct es_value_printer p = r->room;
-    if (v->kind >= ES_NUMBER && v->kind <= ES_OBJECT && v->printed)
+    if (es_is_value(v->kind) && !es_is_constant(v->kind) && v->printed)
         return true;
     return es_print_value(&p, v) && es_run_keep(r, &p, v);
 }

@@ -178,7 +178,7 @@ bool es_fn_join(struct es_run *r, struct es_value *v, const struct es_value *arg
     if (!es_print_char(&p, '"'))
         return false;
     for (size_t i = 0; es_parts_next(&parts); i++) {
-        if (parts.value.kind > ES_STRING || (i > 0 && !es_print_formatted(&p, argument, ES_FORMAT_TEXT)))
+        if (!es_is_scalar(parts.value.kind) || (i > 0 && !es_print_formatted(&p, argument, ES_FORMAT_TEXT)))
             return false;
         if (parts.value.kind != ES_NULL && !es_print_formatted(&p, &parts.value, ES_FORMAT_TEXT))
             return false;
