@@ -73,26 +73,58 @@ static bool is_binary_data(const struct spread *s, const struct esdb_event *e) {
     return e->binary && es_column_is(s->field, ES_FIELD_DATA);
 }
 
+static bool begins_with(const struct es_path *path, const struct es_path *start) {
+    if (path->field != start->field || path->count < start->count)
+        return false;
+    for (size_t i = 0; i < start->count; i++) {
+        const struct es_path_step *a = &path->step[i], *b = &start->step[i];
+
+        if (!a->name.at != !b->name.at || a->index != b->index || !fmt_text_equal(a->name, b->name))
+            return false;
+    }
+    return true;
+}
+
+/* Returns whether --fields names the member with this key, or without a key the value itself. Paths are compared,
+ * because a name can be written with or without quotes. */
+static bool has_own_column(const struct spread *s, const struct esdb_text *key) {
+    const struct es_path *object = &s->field->path;
+
+    for (int i = 0; i < s->fields->count; i++) {
+        const struct es_path *p = &s->fields->at[i].path;
+
+        if (p->count != object->count + (key != NULL) || cmd_field_is_spread(&s->fields->at[i]) ||
+            !begins_with(p, object))
+            continue;
+        if (!key || (p->step[object->count].name.at && fmt_json_string_equal(*key, p->step[object->count].name)))
+            return true;
+    }
+    return false;
+}
+
 typedef void visit_value(struct spread *s, const struct esdb_event *e, struct esdb_text column, struct esdb_text value);
 
-/* Visits each member of the object, or else the value that is in its place. */
+/* Visits each member of the object, or else the value that is in its place, unless --fields names it. */
 static void visit_values(struct spread *s, const struct esdb_event *e, visit_value *visit) {
     struct esdb_text key, value;
     struct fmt_json_walk w;
     struct es_value v;
 
     if (is_binary_data(s, e)) {
-        visit(s, e, s->path, e->data);
+        if (!has_own_column(s, NULL))
+            visit(s, e, s->path, e->data);
         return;
     }
     if (!es_column_value(s->field, e, &v))
         return;
     if (v.kind != ES_OBJECT) {
-        visit(s, e, s->path, v.text);
+        if (!has_own_column(s, NULL))
+            visit(s, e, s->path, v.text);
         return;
     }
     for (fmt_json_walk_init(&w, v.text); fmt_json_next_member(&w, &key, &value);)
-        visit(s, e, name_column(s, key), value);
+        if (!has_own_column(s, &key))
+            visit(s, e, name_column(s, key), value);
 }
 
 /* ---- the first pass ---- */
@@ -101,7 +133,7 @@ static void note_column(struct spread *s, const struct esdb_event *e, struct esd
     uint32_t n;
 
     (void)value;
-    if (cmd_column_find(&s->columns, column, &n) || es_columns_have(s->fields, column))
+    if (cmd_column_find(&s->columns, column, &n))
         return;
     column_count++;
     names_size += column.len;
@@ -142,14 +174,13 @@ void cmd_spread_add_columns(const struct es_event_columns *fields, int i) {
 static void fill_cell(struct spread *s, const struct esdb_event *e, struct esdb_text column, struct esdb_text value) {
     uint32_t n;
 
-    if (cmd_column_find(&s->columns, column, &n)) {
-        s->cells[n] = value;
-    } else if (!es_columns_have(s->fields, column)) {
+    if (!cmd_column_find(&s->columns, column, &n)) {
         cmd_message("position %" PRIu64 ": the header has no column for a field of this event, because the selection "
                     "changed while it was read; the output is incomplete",
                     e->position);
         exit(cmd_finish(ES_EXIT_INCOMPLETE));
     }
+    s->cells[n] = value;
 }
 
 void cmd_spread_add_cells(const struct es_event_columns *fields, int i, const struct esdb_event *e) {

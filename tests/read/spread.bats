@@ -30,6 +30,12 @@ with_data() {
     assert_line --index 2 ,20000
 }
 
+@test "a named field has one column, however its name is written" {
+    with_data '{"first name":"Ann","o":{"a":1,"b":2}}'
+    run -0 esdb-read s --fields 'data."first name",data["o"].a,data.o[],data."o",data[]' --output csv
+    assert_line --index 1 'Ann,1,2,"{""a"":1,""b"":2}"'
+}
+
 @test "values that are not objects, named fields and awkward names are all kept, once" {
     with_data '{"a.b":1,"a":{"b":2},"":3,"\u006e":4}' '"text"' '{"n":5}'
     printf '\xff' | esdb-append -q --raw -t T s
