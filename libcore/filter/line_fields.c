@@ -9,8 +9,9 @@
 #include "libcore/base/error.h"
 
 #define PATTERN_MAX 1024u /* bytes */
-#define DIGITS_MAX 15u    /* jq holds so many exactly */
-#define ESCAPE_MAX 6u     /* bytes of JSON for one of text */
+#define DIGITS_MAX 15     /* before the point; jq holds so many exactly */
+#define EXPONENT_DIGITS_MAX 2
+#define ESCAPE_MAX 6u /* bytes of JSON for one of text */
 
 static struct esdb_text between(const char *at, const char *end) {
     return (struct esdb_text){at, (size_t)(end - at)};
@@ -89,16 +90,28 @@ static const char *skip_digits(const char *at, const char *end) {
     return at;
 }
 
-/* Exponents, leading zeros and many digits are signs of an id, which must keep its spelling. */
+/* Programs print a small or large measurement as 1e-05, 1e+06 or 1.5E10. Without a sign or a point, as in 95e94, it is
+ * more likely a hexadecimal id. */
+static bool is_exponent(const char *at, const char *end, bool has_point) {
+    if ((*at++ | 0x20) != 'e' || at == end)
+        return false;
+    bool has_sign = *at == '-' || *at == '+';
+    at += has_sign;
+    return (has_sign || has_point) && at < end && end - at <= EXPONENT_DIGITS_MAX && skip_digits(at, end) == end;
+}
+
+/* Leading zeros and a long integer part are signs of an id, which must keep its spelling. */
 static inline bool is_number(struct esdb_text text) {
-    if (text.len == 0 || text.len > DIGITS_MAX + strlen("-."))
+    if (text.len == 0)
         return false;
     const char *end = text.at + text.len, *first = text.at + (*text.at == '-'), *point = skip_digits(first, end);
-    if (point == first || (*first == '0' && point > first + 1))
+    if (point == first || point - first > DIGITS_MAX || (*first == '0' && point > first + 1))
         return false;
-    if (point < end && (*point != '.' || point + 1 == end || skip_digits(point + 1, end) < end))
+    bool has_point = point < end && *point == '.';
+    const char *rest = has_point ? skip_digits(point + 1, end) : point;
+    if (has_point && rest == point + 1)
         return false;
-    return (size_t)(end - first) - (point < end) <= DIGITS_MAX;
+    return rest == end || is_exponent(rest, end, has_point);
 }
 
 /* The name needs no escapes. This runs for each field of each line, so it reserves once and then writes unchecked. */

@@ -36,6 +36,8 @@ gives() {
     gives '<a> <b>' $'caf\351 1' '{"a":"caf�","b":1}'
     gives '<a> <b> <c> <d> <e> <f>' '-1.5 123456789012345 1234567890123456 007 95e9400734030398 1.' \
         '{"a":-1.5,"b":123456789012345,"c":"1234567890123456","d":"007","e":"95e9400734030398","f":"1."}'
+    gives '<a> <b> <c> <d> <e> <f>' '1e5 1e- 1.e-5 1e+5x 2.5e 1e+999' \
+        '{"a":"1e5","b":"1e-","c":"1.e-5","d":"1e+5x","e":"2.5e","f":"1e+999"}'
 }
 
 @test "combined and logfmt are known by name" {
@@ -142,4 +144,12 @@ gives() {
     run -0 --separate-stderr esdb-read -S "$URL" app --parse '<_>=<level> <_>' --jq .data.level
     assert_output $'"info"\nnull\n"error"'
     assert_equal "$stderr" "esdb-read: $WARNING"
+}
+
+@test "measurements are numbers, as Python, Go and Java print them" {
+    printf 's=%s\n' 0.0009999275207519531 1e-05 1.5E-7 25.5 1e+06 1.5E10 | esdb-append -q --lines -t L measured
+    run -0 esdb-read measured --parse logfmt --select '.data.s > 10' --count
+    assert_output 3
+    run -0 esdb-read measured --parse logfmt --sum .data.s
+    assert_output '{"count":6,"sum":15001000025.5010100775207519531}'
 }
