@@ -180,6 +180,8 @@ static void judge_after_rotation(struct es_look *look, struct es_file *current, 
         return;
     struct pair p = compare(look, current, rotation);
 
+    if (is_partial_copy(&p) && may_be_fetched(current)) /* the rest of the fetch shows what it is */
+        wait_for_rest(look, &p);
     if ((p.likeness == ES_FIRST_IS_LONGER || p.likeness == ES_TEXTS_ARE_EQUAL) &&
         (is_long(&p) || (!is_left && is_younger && !es_file_has_copied_time(rotation))))
         note_doubt(current, ES_DOUBT_SEPARATE, rotation);
@@ -347,6 +349,8 @@ void es_files_find_copies(struct es_look *look) {
                 continue;
             if (es_file_is_current(f) && i > begin && is_comparable(f, look->files[i - 1]))
                 judge_after_rotation(look, f, look->files[i - 1]);
+            if (f->verdict == ES_FILE_MAY_BE_COPY)
+                continue;
             if ((es_file_is_current(f) && !f->kin) || !judge_within_log(look, f, look->files + begin, end - begin))
                 judge_among_strangers(look, i);
         }

@@ -102,6 +102,19 @@ fills_reserved_space() {
     esdb-read app --output data | cmp - remote
 }
 
+@test "a log that is half fetched again beside its copy waits for the rest" {
+    seq -f 'request %g was served' 2000 >remote
+    cp remote app.log
+    import 'app.log*'
+    cp remote app.log.1
+    head -c 30000 remote >app.log
+    run -0 import 'app.log*' --dry-run
+    assert_line --regexp '"app.log".*wait'
+    tail -c +30001 remote >>app.log
+    run -0 import 'app.log*'
+    esdb-read app --output data | cmp - remote
+}
+
 @test "a busy log does not hold up the log whose name it extends" {
     echo started >worker.log
     touch idle{1..1000}.log
