@@ -21,6 +21,7 @@
 #include "libcore/filter/log_time.h"
 #include "libcore/fold/tally.h"
 #include "libcore/ops/access_path.h"
+#include "libcore/ops/reader_checks.h"
 #include "libcore/ops/scanning.h"
 #include "libcore/options/tools.h"
 
@@ -286,19 +287,33 @@ static bool can_continue(int rc, const struct esdb_query *q) {
     return rc == ESDB_ECORRUPT || rc == ESDB_EHISTORY || (rc == ESDB_EINVALID && q->flags & ESDB_UPCAST);
 }
 
+/* What is left of a log is a fair answer, unless the reader continues at a position, or decides on the result. */
+static void warn_of_removals(esdb *db, const struct esdb_query *q, struct answer *a) {
+    const bool has_start = cmd_has("from") || (cmd_has("versions") && q->from_version > 0);
+    char warning[ES_FOLD_WARNING_ROOM];
+
+    if (q->as_of < UINT64_MAX) /* it has a stricter check */
+        return;
+    if (cmd_seen_is_given() && a->with_archive && !a->archive &&
+        esdb_archive_open(db, a->where, ESDB_READ, &a->archive, NULL) != 0)
+        return; /* the read reports it */
+    if (cmd_seen_is_given() && es_decision_lacks_events(db, q, a->archive, a->any || a->count_only, warning))
+        cmd_message("%s", warning);
+    else if (has_start && !a->with_archive)
+        cmd_warn_of_removals(db, q);
+}
+
 static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
     struct esdb_error err = {0};
     struct cmd_out *out = cmd_stdout();
     struct esdb_event e;
     esdb_cursor *stored = NULL;
     esdb_archive_cursor *merged = NULL;
-    const bool has_start = cmd_has("from") || (cmd_has("versions") && q->from_version > 0);
     int status = 0, failed, rc;
 
     out->writes_behind = true;
     begin_progress(db, q, a);
-    if (has_start && !a->with_archive && q->as_of == UINT64_MAX) /* those two have stricter checks */
-        cmd_warn_of_removals(db, q);
+    warn_of_removals(db, q, a);
     rc = esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &stored, &err); /* report_select() sums them up */
     if (rc == 0)
         use_threads(a, stored);

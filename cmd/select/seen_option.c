@@ -28,11 +28,15 @@ void cmd_seen_clear(void) {
         exit(report());
 }
 
+bool cmd_seen_is_given(void) {
+    return path || cmd_client_variable("SEEN");
+}
+
 int cmd_seen_begin(esdb *db, const struct esdb_query *q) {
     struct esdb_error err = {0};
     uint64_t us;
 
-    if (!path && !cmd_client_variable("SEEN"))
+    if (!cmd_seen_is_given() || cmd_client_variable("ROUTE")) /* a route has made the condition itself */
         return 0;
     if (cmd_as_of_time(&us) && q->as_of == UINT64_MAX) {
         cmd_message("--seen: the store was still empty at the time of --as-of");

@@ -8,6 +8,9 @@
  * that is impossible, and 2 if the option names no file. */
 void cmd_seen_clear(void);
 
+/* Returns whether --seen was given: here, to a remote client, or as the parameter of a route. */
+bool cmd_seen_is_given(void);
+
 /* Call just before reading. Returns 0, or an exit status after a message. */
 int cmd_seen_begin(esdb *db, const struct esdb_query *q);
 

@@ -7,6 +7,7 @@
 #include "format/system_streams.h"
 #include "format/text/compare.h"
 #include "libcore/base/shell_word.h"
+#include "libcore/filter/stream_filter.h"
 #include "libcore/fold/fold.h"
 #include "libcore/os/clock.h"
 
@@ -126,4 +127,66 @@ bool es_fold_take_warning(esdb_fold *f, char text[ES_FOLD_WARNING_ROOM]) {
     snprintf(text, ES_FOLD_WARNING_ROOM, "%s (%s)", f->warning.what.text, f->warning.advice);
     f->warning.what.code = 0;
     return true;
+}
+
+/* Returns ESDB_EINCOMPLETE with the warning that a count of the query's range would give. */
+static int check_range(esdb *db, const struct esdb_query *q, esdb_archive *archive, struct esdb_error *err) {
+    struct es_stream_filter streams;
+    esdb_fold *f = NULL;
+    int rc = es_stream_filter_init(&streams, q, err);
+
+    if (rc < 0)
+        return rc;
+    rc = esdb_fold_open(&(struct esdb_fold_options){.kind = ESDB_FOLD_COUNT}, &f, err);
+    if (rc == 0 && archive)
+        esdb_fold_use_archive(f, archive, UINT64_MAX);
+    if (rc == 0)
+        rc = esdb_end_position(db, &f->end, err);
+    if (rc == 0)
+        rc = es_fold_check_removals(f, db, &streams, q, err);
+    if (rc == 0)
+        rc = es_fold_check_losses(f, db, q, err);
+    if (rc == 0 && f->warning.what.code != 0) {
+        *err = f->warning.what;
+        rc = ESDB_EINCOMPLETE;
+    }
+    esdb_fold_close(f);
+    es_stream_filter_release(&streams);
+    return rc;
+}
+
+/* Returns whether the query has enough events for its limit. Then its range ends at the last of them. */
+static bool narrow_to_limit(esdb *db, struct esdb_query *q) {
+    struct esdb_event e;
+    esdb_cursor *cursor;
+    uint64_t found = 0;
+
+    q->step_max = 0;
+    if (q->limit == UINT64_MAX || esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &cursor, NULL) != 0)
+        return false;
+    while (found < q->limit && esdb_cursor_next(cursor, &e, NULL) == 0)
+        if (++found == q->limit)
+            *(q->flags & ESDB_REVERSE ? &q->from_position : &q->to_position) = e.position;
+    esdb_cursor_close(cursor);
+    return found == q->limit;
+}
+
+bool es_decision_lacks_events(esdb *db, const struct esdb_query *q, esdb_archive *archive, bool only_counts,
+                              char text[ES_FOLD_WARNING_ROOM]) {
+    struct esdb_query covered = *q;
+    struct esdb_error why = {0};
+    int rc = check_range(db, q, archive, &why);
+
+    /* The newest event is the right one without the oldest. Only a store that lacks events pays for this second read. */
+    if (rc == ESDB_EINCOMPLETE && narrow_to_limit(db, &covered)) {
+        why = (struct esdb_error){0};
+        rc = only_counts ? 0 : check_range(db, &covered, archive, &why);
+    }
+    if (rc == ESDB_EINCOMPLETE)
+        snprintf(text, ES_FOLD_WARNING_ROOM,
+                 "warning: %s (a decision may be wrong; if they do not matter, select other streams or a later range)",
+                 why.text);
+    else if (rc != 0)
+        snprintf(text, ES_FOLD_WARNING_ROOM, "warning: cannot tell whether events were removed: %s", why.text);
+    return rc != 0;
 }

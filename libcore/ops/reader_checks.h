@@ -13,6 +13,11 @@ int es_check_bare_position(esdb *db, const struct esdb_query *q, struct esdb_err
 #define ES_FOLD_WARNING_ROOM 1024
 bool es_fold_take_warning(esdb_fold *f, char text[ES_FOLD_WARNING_ROOM]);
 
+/* For a read that a decision rests on (--seen): returns whether its result may lack events, as a fold of the same range would.
+ * Then `text` is a warning. `archive` may be NULL. `only_counts`: it does not matter which events fill the query's limit. */
+bool es_decision_lacks_events(esdb *db, const struct esdb_query *q, esdb_archive *archive, bool only_counts,
+                              char text[ES_FOLD_WARNING_ROOM]);
+
 /* Returns whether the query names "$link:NAME" of a link without a program, which never has events. Then `text` is a warning. */
 #define ES_LINK_WARNING_ROOM 640
 bool es_names_absent_link_stream(esdb *db, const struct esdb_query *q, char text[ES_LINK_WARNING_ROOM]);

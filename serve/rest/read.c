@@ -161,12 +161,17 @@ static void read_part(struct http_request *r) {
 
 static void open_cursor(struct http_request *r) {
     struct reading *g = r->state;
+    char warning[ES_FOLD_WARNING_ROOM];
 
     if (!sv_catch_up(r, open_cursor))
         return;
     if (!sv_join_link(r, &g->query) || !sv_put_seen(r, &g->query.q) || (r->names[0] && !describe(r, g)))
         return;
-    if (!sv_warn_of_removals(r, &g->query.q) || !sv_open_cursor(r, &g->query.q, NULL, 0))
+    if (sv_parameter(r, "seen") && es_decision_lacks_events(r->db, &g->query.q, NULL, false, warning))
+        sv_warn(r, warning);
+    else if (!sv_warn_of_removals(r, &g->query.q))
+        return;
+    if (!sv_open_cursor(r, &g->query.q, NULL, 0))
         return;
     es_buffer_reserve(&r->out, FIRST_ROOM);
     read_part(r);

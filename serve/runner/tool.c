@@ -146,6 +146,8 @@ static void start(struct http_request *r) {
     c->stream = strstr(r->route->tool, "--name=") ? NULL : r->names[0];
     make_words(r, &c->words);
     sv_add_variable(&c->variables, "ROUTE", "1");
+    if (sv_parameter(r, "seen"))
+        sv_add_variable(&c->variables, "SEEN", "1");
     if (extras_of(r)->has_version)
         add_number(&c->variables, "VERSION", extras_of(r)->version);
     if (extras_of(r)->has_expected)

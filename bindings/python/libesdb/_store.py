@@ -126,6 +126,21 @@ def _warn_of_removals(handle: Handle, q: Any) -> None:
         logger.warning("%s", missing)
 
 
+def _warn_of_decision(handle: Handle, q: Any) -> None:
+    """Warns if retention has removed events that a decision may need. A stream's snapshot stands for those that it covers."""
+    if q.as_of != c.UINT64_MAX or not (missing := ask(c.overtaken, handle.db, q)):
+        return  # a reader of the past has a stricter check
+    if q.stream_count == 1 and not q.flags & c.REGEX and not c.query_has_filter(q):
+        latest = c.SnapshotQuery(min_version=0, max_version=c.UINT64_MAX, as_of=c.UINT64_MAX)
+        snapshot = c.Snapshot()
+        if c.snapshot_load(handle.db, q.streams[0], latest, snapshot, None) == 0:
+            q.from_version = max(q.from_version, snapshot.version + 1)
+            c.snapshot_release(snapshot)
+            missing = ask(c.overtaken, handle.db, q)
+    if missing:
+        logger.warning("%s (a decision may be wrong; if they do not matter, give seen() other streams or a later range)", missing)
+
+
 def _location(archive: bool | str | os.PathLike[str]) -> bytes | None:
     """None stands for the store's own archive."""
     return None if isinstance(archive, bool) else c.string(os.fspath(archive))
@@ -257,11 +272,16 @@ class Store:
 
     @_in_turn
     def seen(self, query: Selection, *, consistent: bool = False) -> str:
-        """The condition that the query's result has not changed. Take it before reading; join several with +."""
+        """The condition that the query's result has not changed. Take it before reading; join several with +.
+
+        Logs a warning if retention has removed events in the query's range. The range is no part of the condition."""
         condition = c_char_p()
         with self._borrow(consistent) as handle:
-            call(c.seen, handle.db, encode_query(query, handle.db), condition)
-        return c.take(condition)
+            q = encode_query(query, handle.db)
+            call(c.seen, handle.db, q, condition)
+            seen = c.take(condition)
+            _warn_of_decision(handle, q)
+        return seen
 
     @_in_turn
     def load_aggregate(

@@ -1,0 +1,72 @@
+#!/usr/bin/env bats
+# A read that a decision rests on warns of removed events, as a fold does.
+# shellcheck disable=SC2154 # stderr is set by run_split
+load ../lib/load
+load ../lib/http
+
+REMOVED='course-a: retention has removed events in the selected range'
+
+# expire [OPTION…]: course-a loses the first two of its three events.
+expire() {
+    for stream in course-a course-a course-a other; do esdb-append -q -t Enrolled --tag x -d n=1 $stream; done
+    esdb-scavenge -q --no-require-snapshot --before-version 2 "$@" course-a
+}
+
+# warns TEXT ARGUMENT…: the read succeeds all the same, and its condition holds.
+warns() {
+    run_split esdb-read --seen seen "${@:2}"
+    assert_equal "$status $(wc -l <<<"$stderr")" '0 1'
+    [[ $stderr == "esdb-read: warning: $1"* ]] || fail "${*:2}: $stderr"
+    esdb-append -q --seen seen </dev/null
+}
+
+is_silent() {
+    run_split esdb-read "$@"
+    assert_equal "$status $stderr" '0 '
+}
+
+@test "a read with --seen warns of events that retention has removed, and one without it does not" {
+    expire
+    local answer
+    for answer in --count '--sum .data.n' '--count-by type' --first '-r -n 3' '--from 1' '--count -n 3' --json; do
+        # shellcheck disable=SC2086
+        warns "$REMOVED" --all -t Enrolled --tag x $answer
+    done
+    is_silent --all --count
+    is_silent --all --sum .data.n
+    is_silent --all
+}
+
+@test "--seen is silent if the removed events cannot change the answer" {
+    expire --archive
+    is_silent --seen seen other --count
+    is_silent --seen seen --all --from 2
+    is_silent --seen seen --all -r -n 2
+    is_silent --seen seen --all --any
+    is_silent --seen seen --all --count -n 2
+    is_silent --seen seen --all --count --with-archive
+    assert_output 4
+    esdb-stream delete course-a
+    is_silent --seen seen --all --count
+}
+
+@test "--seen warns of a truncation" {
+    events 2 s | esdb-append -q
+    esdb-stream truncate --before 1 s
+    warns 's: events before version 1 were truncated' s --count
+}
+
+@test "the warning reaches clients over HTTP" {
+    expire
+    start_server
+    local path
+    for path in '/events?tag=x' '/events?tag=x&count' '/events?sum=.data.n' '/streams/course-a?tag=x' '/streams/course-a?count'; do
+        expect 200 GET "$path&seen"
+        assert_regex "$(header Esdb-Message)" "$REMOVED"
+        expect 200 GET "$path"
+        refute grep -qi '^Esdb-Message' headers
+    done
+    expect 200 GET '/events?reverse&limit=1&seen'
+    refute grep -qi '^Esdb-Message' headers
+    warns "$REMOVED" -S "$URL" --all --count
+}
