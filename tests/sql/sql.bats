@@ -36,6 +36,28 @@ two_streams() {
     run_page docs/building/sql.md
 }
 
+@test "the projection of sql.md gets the events of an undeleted stream, once" {
+    place() { esdb-append -q -t OrderPlaced -d "city=$2" "order-$1"; }
+    projects() {
+        run -0 sqlite3 shop.db <project.sql
+        assert_equal "$(tr , '\n' <<<"$output" | sort | xargs)" "$1"
+    }
+    sed -n '/^cat >project.sql/,/^END/p' "$REPO/docs/building/sql.md" | sh
+    new_store shop
+    place 1 A && place 2 B
+    esdb-stream delete order-2
+    projects A
+    place 1 C
+    esdb-stream delete order-1
+    projects A
+    esdb-stream undelete order-2
+    projects 'A B'
+    esdb-stream undelete order-1
+    place 1 D
+    projects 'A B C D'
+    projects 'A B C D'
+}
+
 # bats test_tags=quick
 @test "the tables show events, streams, subscriptions and the end, and free what they take" {
     two_streams
