@@ -29,6 +29,31 @@ pytest() {
 @test "200 threads work with 1,024 open files" { pytest test_many_threads.py; }
 @test "docs/building/python.md runs and prints what it shows" { run_page docs/building/python.md; }
 @test "docs/learning/example.md runs and prints what it shows" { run_page docs/learning/example.md; }
+@test "docs/building/projections.md runs and prints what it shows" { run_page docs/building/projections.md; }
+
+# stops_after_restore PAGE PROGRAM [ARGUMENT]: the read model follows a restore that undoes none of its events, and no other.
+stops_after_restore() {
+    place() { esdb-append -q -t OrderPlaced -d total=1 -d cents=1 "order-$1"; }
+    restore() { rm -rf shop && esdb-backup restore -q copy shop; }
+    sed -n "/^cat >$2/,/^END/p" "$REPO/$1" | sh
+    new_store shop
+    place 1
+    esdb-backup -q --copy copy
+    python3 "${@:2}"
+    restore
+    place 2
+    run -0 python3 "${@:2}"
+    assert_equal "$(grep -o 'order-.' <<<"$output" | xargs)" 'order-1 order-2'
+    restore
+    run -1 python3 "${@:2}"
+    assert_output --partial OtherHistory
+    for n in 3 4 5 6; do place $n; done
+    run -1 python3 "${@:2}"
+    assert_output --partial OtherHistory
+}
+
+@test "the table of projections.md notices a restore" { stops_after_restore docs/building/projections.md project.py; }
+@test "the report of example.md notices a restore" { stops_after_restore docs/learning/example.md shop.py report; }
 
 @test "the wheel runs the example in a new virtual environment, and says what to install if the library is missing or old" {
     skip_if_variant
