@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include "serve/http/server.h"
 #include "serve/runner/child.h"
@@ -70,26 +71,6 @@ static void make_words(const struct http_request *r, struct es_buffer *words) {
 
 /* ---- the answer ---- */
 
-/* Output is held back until it is complete or large, so that a failure can still set the status.
- *
- * A tool that has output has opened the store, which must be the one that the condition and the checks were made of. A change that
- * it has made is reported in any case. */
-static bool pass_on(struct http_request *r, bool has_ended) {
-    struct es_buffer *output = &((struct http_child *)r->state)->output.bytes;
-
-    if (!sv_exchange(r)->has_begun) {
-        if (!has_ended && output->len < HTTP_PART_SIZE)
-            return true;
-        if ((strcmp(r->route->method, "GET") == 0 || sv_parameter(r, "seen")) && !sv_check_place(r))
-            return false;
-    }
-    es_buffer_add_text(&r->out, es_buffer_text(output));
-    es_buffer_clear(output);
-    if (!has_ended)
-        sv_stream(r);
-    return true;
-}
-
 /* Copies the tool's messages without its name before each. */
 static void clean_messages(struct esdb_text messages, char out[MESSAGES_MAX]) {
     char text[MESSAGES_MAX], *rest = text, *line;
@@ -103,6 +84,37 @@ static void clean_messages(struct esdb_text messages, char out[MESSAGES_MAX]) {
         if (*line)
             len += (size_t)snprintf(out + len, MESSAGES_MAX - len, "%s%s", len > 0 ? "\n" : "", line);
     }
+}
+
+/* The headers of a large answer leave before the tool ends, so they take the warnings that it has printed so far. */
+static void warn_early(struct http_request *r) {
+    char messages[MESSAGES_MAX], text[MESSAGES_MAX];
+    ssize_t len = pread(((const struct http_child *)r->state)->messages, messages, sizeof messages, 0);
+
+    clean_messages((struct esdb_text){messages, len > 0 ? (size_t)len : 0}, text);
+    sv_warn(r, text);
+}
+
+/* Output is held back until it is complete or large, so that a failure can still set the status.
+ *
+ * A tool that has output has opened the store, which must be the one that the condition and the checks were made of. A change that
+ * it has made is reported in any case. */
+static bool pass_on(struct http_request *r, bool has_ended) {
+    struct es_buffer *output = &((struct http_child *)r->state)->output.bytes;
+
+    if (!sv_exchange(r)->has_begun) {
+        if (!has_ended && output->len < HTTP_PART_SIZE)
+            return true;
+        if ((strcmp(r->route->method, "GET") == 0 || sv_parameter(r, "seen")) && !sv_check_place(r))
+            return false;
+        if (!has_ended)
+            warn_early(r);
+    }
+    es_buffer_add_text(&r->out, es_buffer_text(output));
+    es_buffer_clear(output);
+    if (!has_ended)
+        sv_stream(r);
+    return true;
 }
 
 static void report_exit(struct http_request *r, int how, struct esdb_text messages) {
