@@ -9,6 +9,7 @@
 #include "libcore/base/shell_word.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/fold/fold.h"
+#include "libcore/log/shared_head.h"
 #include "libcore/os/clock.h"
 
 #define WATCH_MS 1000
@@ -133,16 +134,19 @@ bool es_fold_take_warning(esdb_fold *f, char text[ES_FOLD_WARNING_ROOM]) {
 static int check_range(esdb *db, const struct esdb_query *q, esdb_archive *archive, struct esdb_error *err) {
     struct es_stream_filter streams;
     esdb_fold *f = NULL;
+    uint64_t tombstones_end;
     int rc = es_stream_filter_init(&streams, q, err);
 
     if (rc < 0)
         return rc;
-    rc = esdb_fold_open(&(struct esdb_fold_options){.kind = ESDB_FOLD_COUNT}, &f, err);
+    rc = esdb_fold_open(&(struct esdb_fold_options){.kind = ESDB_FOLD_TAGGED}, &f, err); /* this kind starts no jq */
     if (rc == 0 && archive)
         esdb_fold_use_archive(f, archive, UINT64_MAX);
     if (rc == 0)
         rc = esdb_end_position(db, &f->end, err);
-    if (rc == 0)
+    if (rc == 0 && es_head_tombstones(db, 0, &tombstones_end) && tombstones_end < f->end)
+        f->end = tombstones_end; /* so that the later events, which may have no index yet, are not searched */
+    if (rc == 0 && f->end > q->from_position)
         rc = es_fold_check_removals(f, db, &streams, q, err);
     if (rc == 0)
         rc = es_fold_check_losses(f, db, q, err);

@@ -70,3 +70,12 @@ is_silent() {
     refute grep -qi '^Esdb-Message' headers
     warns "$REMOVED" -S "$URL" --all --count
 }
+
+@test "a large answer over HTTP has the warning too" {
+    expire
+    events 5000 other | esdb-append -q
+    start_server
+    expect 200 GET '/events?select=true&seen'
+    assert_equal "$(header Transfer-Encoding) $(lines_of body)" 'chunked 5002'
+    assert_regex "$(header Esdb-Message)" "^[^,]*$REMOVED"
+}
