@@ -42,8 +42,8 @@ stops_after_restore() {
     python3 "${@:2}"
     restore
     place 2
-    run -0 python3 "${@:2}"
-    assert_equal "$(grep -o 'order-.' <<<"$output" | xargs)" 'order-1 order-2'
+    python3 "${@:2}" >rows
+    assert_equal "$(grep -o 'order-.' rows | xargs)" 'order-1 order-2'
     restore
     run -1 python3 "${@:2}"
     assert_output --partial OtherHistory

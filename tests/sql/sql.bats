@@ -44,7 +44,8 @@ two_streams() {
     }
     sed -n '/^cat >project.sql/,/^END/p' "$REPO/docs/building/sql.md" | sh
     new_store shop
-    place 1 A && place 2 B
+    place 1 A
+    place 2 B
     esdb-stream delete order-2
     projects A
     place 1 C
