@@ -9,6 +9,7 @@
 #include "libcore/link/link.h"
 #include "libcore/link/unreached.h"
 #include "libcore/stream/delete.h"
+#include "libcore/subscription/subscription.h"
 
 /* The events that are visible again. */
 struct returned {
@@ -63,6 +64,8 @@ static int check_subscription(const struct returned *r, struct esdb_text name, s
     esdb_subscription *s = NULL;
     esdb_selector *selector;
     int rc = open_subscription(r, name, &s, &info, err);
+    if (rc == 0 && (rc = es_sub_check_owner(s, err)) == ESDB_ECONFLICT)
+        rc = ESDB_END; /* a projection, which notices the change and is rebuilt */
     if (rc == 0)
         rc = esdb_selector_read(info.selector, &selector, err);
     if (rc == 0) {

@@ -39,3 +39,12 @@ named() { sed -n 's/^esdb-stream: warning: s: \(.*\) may have passed.*/\1/p' <<<
     run_split esdb-stream undelete s
     assert_equal "$status $(named)" '0 subscription running'
 }
+
+@test "a projection is not named, since it gets the events" {
+    run -0 esdb-fold --name counted --sum '.data.n' '?'
+    assert_output 0
+    run_split esdb-stream undelete s
+    assert_equal "$status $stderr" '0 '
+    run_split esdb-fold --name counted --sum '.data.n'
+    assert_output 1
+}
