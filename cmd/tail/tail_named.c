@@ -261,7 +261,7 @@ static int count_obstacles(esdb *db, const struct tail *t, size_t *out, struct e
 
 /* A timer starts the next run although nobody has decided to go on after --park stop. Returns an exit status. */
 static int stay_stopped(esdb *db, const struct tail *t) {
-    const char *wanted = getenv("ESDB_STAY_STOPPED");
+    const char *wanted = cmd_is_served() ? cmd_client_variable("STAY_STOPPED") : getenv("ESDB_STAY_STOPPED");
     struct esdb_error err = {0};
     size_t count;
 

@@ -29,6 +29,7 @@ enum sv_run_request {
  *   SEEN         --seen was given
  *   CURSOR_FILE  the name of --cursor-file                         CURSOR   its content, or the last RUN_BOOKMARK
  *   COMMAND      "exec" or "exec-loop"
+ *   STAY_STOPPED the client's $ESDB_STAY_STOPPED
  *   INPUT_SIZE   set by the server: the bytes of standard input. If fewer come, the server has died
  *   NO_SNAPSHOTS set by the server: a fold must not start from snapshots
  *   PARKED_END   set by the server: esdb-sub shows the events that were parked when the store ended at this position

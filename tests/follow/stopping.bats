@@ -68,6 +68,17 @@ at_terminal() { run script -qec "$*" /dev/null; }
     assert_equal "$status $output" '0 a2'
 }
 
+@test "ESDB_STAY_STOPPED works at an address too" {
+    events 3 a | esdb-append -q
+    start_server
+    handle n a -S "$URL" --park stop
+    ESDB_STAY_STOPPED=1 handle n -S "$URL"
+    assert_equal "$status $output" '123 '
+    assert_regex "$stderr" "n: stays stopped until .* -S $URL n"
+    handle n -S "$URL"
+    assert_equal "$status $output" '0 a2'
+}
+
 @test "a run that goes on after --park stop warns, unless the parked events are to be retried" {
     events 3 a | esdb-append -q
     for options in '' --group; do
