@@ -338,8 +338,9 @@ static int read_one(struct esdb_consumer *t, uint64_t client, struct es_delivery
     if ((rc = es_in_flight_reserve(&t->flight)) != 0 ||
         (may_need_backlog(t) && (rc = es_backlog_reserve(&t->backlog)) != 0))
         return rc;
-    /* Later events of a held stream must follow those that are delivered again. */
-    if ((t->at_end || (t->look && holds_streams(t))) && ((rc = look_at_parked(t)) != ESDB_END || t->at_end))
+    /* Where order matters, later events must follow those that are delivered again. */
+    if ((t->at_end || (t->look && t->c.parking.mode != ES_PARK_EVENT)) &&
+        ((rc = look_at_parked(t)) != ESDB_END || t->at_end))
         return rc;
     rc = es_consumer_next(&t->c, e);
     if (rc == 0 && set_aside(t, client, e))

@@ -60,7 +60,7 @@ at_terminal() { run script -qec "$*" /dev/null; }
     done
     esdb-sub parked retry retried --every
     run -0 esdb-tail --name retried --once --exec -- echo '{version}'
-    assert_equal "$(sort <<<"$output")" $'1\n2'
+    assert_output $'1\n2'
     esdb-sub parked drop dropped --every
     handle dropped
     assert_equal "$status $output" '0 a2'
