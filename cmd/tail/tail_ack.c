@@ -125,6 +125,10 @@ static bool has_failed(const struct acked *a) {
     return es_follower_state(a->f).failure != 0;
 }
 
+static bool must_stop(const struct acked *a) {
+    return cmd_stopped || a->ended || es_follower_state(a->f).has_stopped;
+}
+
 static bool wants_more(const struct acked *a) {
     return !a->t->pull || a->t->demand > 0;
 }
@@ -153,7 +157,7 @@ bool cmd_tail_read_answers(struct tail *t, struct es_follower *f) {
     struct acked a = {.t = t, .f = f};
 
     cmd_print_on_nothing(settle_unprinted, &a);
-    for (print_more(&a); !cmd_stopped && !a.ended && !es_follower_is_finished(f) && !has_failed(&a); print_more(&a))
+    for (print_more(&a); !must_stop(&a) && !es_follower_is_finished(f) && !has_failed(&a); print_more(&a))
         wait_for_more(&a);
     while (!has_failed(&a) && !a.ended && poll(&(struct pollfd){STDIN_FILENO, POLLIN, 0}, 1, 0) > 0)
         take_input(&a); /* what was acknowledged before the signal counts */

@@ -165,7 +165,7 @@ static int follow(struct tail *t, struct es_follower *f) {
     int status = deliver(t, f);
     struct es_follower_state end = es_follower_state(f);
 
-    if (status == 0 && end.parked > 0)
+    if (status == 0 && (end.parked > 0 || end.has_stopped))
         status = ES_EXIT_EVENTS_FAILED;
     if (!t->is_stopping)
         cmd_notify("STOPPING=1");

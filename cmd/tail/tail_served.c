@@ -17,7 +17,6 @@ struct serving {
     int news_fd;         /* becomes readable when there may be new events; -1: none is expected */
     uint64_t bookmarked; /* the position of the last bookmark */
     uint64_t erasures;   /* as the client knows them */
-    bool has_parked;     /* an event on which a command has failed */
     bool has_quit;
     int status;
 };
@@ -26,7 +25,7 @@ struct serving {
 static bool must_stop(struct serving *s) {
     struct es_follower_state now = es_follower_state(s->f);
 
-    if (cmd_stopped || now.failure != 0 || (now.park == ES_PARK_STOP && s->has_parked))
+    if (cmd_stopped || now.failure != 0 || now.has_stopped)
         s->state = CALLS_STOP;
     return s->state == CALLS_STOP;
 }
@@ -94,7 +93,7 @@ static void take(struct serving *s, uint64_t worker, uint64_t most) {
 }
 
 static void answer(struct serving *s, uint64_t worker, uint64_t position, struct esdb_text rest) {
-    uint64_t parked = es_follower_state(s->f).parked, said = sv_record_number(&rest);
+    uint64_t said = sv_record_number(&rest);
     struct es_failure why = {.exit_status = (int)(int64_t)sv_record_number(&rest)};
 
     why.reason = sv_record_text(&rest);
@@ -103,7 +102,6 @@ static void answer(struct serving *s, uint64_t worker, uint64_t position, struct
         why.reason = fmt_text("");
     if (said <= ESDB_REFUSED)
         es_follower_answer(s->f, worker, position, (enum esdb_handled)said, &why);
-    s->has_parked |= es_follower_state(s->f).parked > parked;
 }
 
 static void take_call(struct serving *s, char type, struct esdb_text rest) {

@@ -130,7 +130,7 @@ int esdb_consumer_take(esdb_consumer *t, uint64_t client, uint64_t lease_ms, str
 
     if (client == 0)
         return es_fail(err, ESDB_EUSAGE, "%s: 0 is not a client", t->options.name);
-    rc = es_pull_take(t, client, lease_ms, NULL, &d, out);
+    rc = es_pull_explain_end(t, es_pull_take(t, client, lease_ms, NULL, &d, out));
     if (rc == ESDB_END && (armed = arm(t, true)) != 0)
         rc = armed;
     return es_pull_result(t, rc, err);
@@ -173,7 +173,7 @@ static int give_one(struct esdb_consumer *t, esdb_handler *handler, void *contex
     char reason[ESDB_REASON_SIZE] = "";
     struct es_delivery *d;
     struct esdb_event e;
-    int rc = es_pull_take(t, 1, UINT64_MAX, NULL, &d, &e);
+    int rc = es_pull_explain_end(t, es_pull_take(t, 1, UINT64_MAX, NULL, &d, &e));
 
     if (rc != 0)
         return rc == ESDB_END ? es_pull_wait(t, ES_CONSUMER_SLICE_MS) : rc;

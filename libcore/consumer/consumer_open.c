@@ -178,7 +178,7 @@ static int agree_on_parking(struct es_consumer *c) {
 
     if (c->parking.origin == ES_PARKING_RECALLED)
         c->parking.mode = es_sub_park_mode(c->sub);
-    if (c->parking.origin == ES_PARKING_FIXED || c->parking.mode == es_sub_park_mode(c->sub))
+    if (c->parking.mode == es_sub_park_mode(c->sub))
         return 0;
     if (c->sub->part == 0)
         return es_sub_save_park_mode(c->sub, c->parking.mode, &c->err);

@@ -47,9 +47,8 @@ struct es_queue_options {
 /* What follows when an event is parked. */
 struct es_parking {
     enum es_parking_origin {
-        ES_PARKING_FIXED,   /* the subscription's mode is neither used nor changed */
-        ES_PARKING_GIVEN,   /* the subscription saves `mode` */
-        ES_PARKING_RECALLED /* opening sets `mode` to that of the subscription */
+        ES_PARKING_RECALLED, /* opening sets `mode` to that of the subscription */
+        ES_PARKING_GIVEN     /* the subscription saves `mode` */
     } origin;
     enum es_park_mode mode;
 };

@@ -151,12 +151,14 @@ int es_answers_open(esdb *db, const char *name, struct es_answers **out, struct 
         return es_fail(err, -ENOMEM, "%s", name);
     esdb_consume_options_init(&o);
     o.name = name;
+    o.tell = keep_warning;
     o.tell_context = a;
     if ((rc = esdb_consumer_open(db, &o, &a->t, err)) == 0 && a->t->c.shared)
         rc = es_fail(err, ESDB_EUSAGE, "%s: is shared by a group", name);
     if (rc == 0 && a->t->c.recorded.damage.code != 0)
         rc = es_pass_on(err, ESDB_ECORRUPT, &a->t->c.recorded.damage);
     if (rc == 0) {
+        a->t->options.tell = NULL;
         a->loaded = &a->t->c.recorded;
         a->settled_end = a->loaded->until;
         *out = a;
@@ -195,9 +197,9 @@ int es_answers_take(struct es_answers *a, uint64_t client, uint64_t lease_ms, st
                     struct esdb_error *err) {
     struct es_delivery *d;
 
-    a->t->options.tell = keep_warning; /* only here: a client knows what it has parked */
+    a->t->options.tell = keep_warning; /* not for answers: a client knows what it has parked */
 
-    int rc = es_pull_take(a->t, client, lease_ms, NULL, &d, out);
+    int rc = es_pull_explain_end(a->t, es_pull_take(a->t, client, lease_ms, NULL, &d, out));
 
     a->t->options.tell = NULL;
     return rc == ESDB_END && es_pull_is_scanning(a->t) ? ESDB_PAUSED : es_pull_result(a->t, rc, err);

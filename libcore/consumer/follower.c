@@ -74,7 +74,7 @@ struct es_follower_state es_follower_state(const struct es_follower *f) {
                                       .cursor = c->cursor,
                                       .selector = c->selector,
                                       .position = f->o->cursor ? es_pull_position(&f->t) : 0,
-                                      .park = c->parking.mode,
+                                      .has_stopped = f->t.has_stopped,
                                       .settled = c->settled,
                                       .parked = c->parked,
                                       .unselected = c->unselected,
@@ -102,7 +102,25 @@ int es_follower_park_unprinted(struct es_follower *f, const struct esdb_event *e
 
 /* ---- whole loops ---- */
 
+/* Settles each event before it takes the next, so that none overtakes an event that is parked. */
+static void print_one_by_one(struct es_follower *f, const struct es_printer *p) {
+    struct es_taken_event taken;
+
+    while (f->failure == 0 && !f->t.has_stopped) {
+        if (es_follower_take(f, 1, false, &taken)) {
+            if (note(f, p->print(f->t.c.hooks.context, &taken.event)) == 0)
+                es_follower_write_out(f, true);
+        } else if (f->failure == 0 && note(f, es_pull_wait(&f->t, ES_CONSUMER_SLICE_MS)) == ESDB_END) {
+            return;
+        }
+    }
+}
+
 void es_follower_print(struct es_follower *f, const struct es_printer *p) {
+    if (f->t.c.parking.mode != ES_PARK_EVENT) {
+        print_one_by_one(f, p);
+        return;
+    }
     f->prints = true;
     note(f, es_consumer_print(&f->t.c, p));
 }

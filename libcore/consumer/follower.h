@@ -35,7 +35,7 @@ struct es_follower_state {
     esdb_subscription *sub;  /* NULL: none */
     esdb_cursor *cursor;     /* NULL: it has not begun to follow */
     const char *selector;    /* JSON, of a subscription that it follows */
-    enum es_park_mode park;
+    bool has_stopped;        /* at an event that it has parked with ES_PARK_STOP */
     uint64_t settled, parked, unselected, unanswered;
 
     /* Without a subscription. */

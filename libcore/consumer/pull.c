@@ -53,6 +53,13 @@ int es_pull_result(struct esdb_consumer *t, int rc, struct esdb_error *err) {
     return es_consumer_result(&t->c, rc, err) < 0 ? es_fail(err, rc, "%s", t->c.o->name) : rc;
 }
 
+int es_pull_explain_end(struct esdb_consumer *t, int rc) {
+    if (rc != ESDB_END || !t->has_stopped)
+        return rc;
+    return es_fail(&t->c.err, ESDB_ECONFLICT, "%s: has stopped at a parked event, because it was set to --park stop",
+                   t->c.o->name);
+}
+
 uint64_t es_pull_position(const struct esdb_consumer *t) {
     uint64_t position = es_in_flight_checkpoint(&t->flight, es_consumer_position(&t->c));
     uint64_t start = es_backlog_start(&t->backlog);
@@ -156,10 +163,14 @@ int es_pull_answer(struct esdb_consumer *t, struct es_delivery *d, enum esdb_han
         es_in_flight_return(&t->flight, d, es_pull_back_off(t, d->attempts));
         return 0;
     }
+
+    uint64_t parked = t->c.parked;
+
     if (said != ESDB_HANDLED)
         rc = park(t, d, why);
     else if (d->parked)
         rc = es_consumer_retried(&t->c, d->position);
+    t->has_stopped |= t->c.parking.mode == ES_PARK_STOP && t->c.parked > parked;
     if (rc == 0)
         settle(t, d, said == ESDB_HANDLED);
     return rc;
@@ -170,6 +181,9 @@ int es_pull_park_unprinted(struct esdb_consumer *t, const struct esdb_event *e, 
 
     if (rc < 0)
         return rc;
+    if (rc == 0 && holds_streams(t) && es_held_add(&t->held, e->stream_id, e->position) != 0)
+        return -ENOMEM;
+    t->has_stopped |= rc == 0 && t->c.parking.mode == ES_PARK_STOP;
     for (struct es_delivery *d = t->flight.oldest; d; d = d->newer)
         if (d->client && d->position == e->position) {
             settle(t, d, false);
@@ -467,7 +481,7 @@ int es_pull_take(struct esdb_consumer *t, uint64_t client, uint64_t lease_ms, co
     if (rc == 0 && t->at_end && !t->c.o->once && (rc = look_for_more(t, 0)) == ESDB_END)
         rc = 0;
     t->must_answer = es_in_flight_holds_suspect(&t->flight, client);
-    if (rc == 0 && t->must_answer)
+    if (rc == 0 && (t->must_answer || t->has_stopped))
         return ESDB_END;
     while (rc == 0) {
         if (!(d = es_in_flight_next(&t->flight, client, with, now))) {

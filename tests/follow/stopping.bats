@@ -121,6 +121,68 @@ at_terminal() { run script -qec "$*" /dev/null; }
     done
 }
 
+# python_consumer: prints the events of the subscription n, and parks those of version 1.
+python_consumer() {
+    "$REPO/tests/python/bin/python3" -c '
+import libesdb, os
+with libesdb.Store(os.environ["ESDB_STORE"]) as store, store.subscribe("n", once=True) as events:
+    for e in events:
+        print(e.stream_id + str(e.version))
+        if e.version == 1:
+            events.fail("no", retry=False)'
+}
+
+names() { jq -r '"\(.stream_id)\(.version)"'; }
+
+@test "--park stream holds for every kind of consumer" {
+    events 3 a | esdb-append -q
+    start_server
+    plain() { esdb-tail --name n --once "$@" | names; }
+    at_address() { plain -S "$URL"; }
+    pulling() { plain --pull < <(echo demand 9 && wait_for 30 test -e pulled) && touch pulled; }
+    over_http() { expect 200 POST '/subscriptions/n/take?client=x' && names <body; }
+    for consumer in plain at_address pulling python_consumer over_http; do
+        esdb-sub remove n 2>/dev/null || true
+        handle n a $consumer --park stream
+        esdb-append -q a -t Later -d n=1
+        esdb-append -q $consumer -t Other -d n=1
+        assert_equal "$($consumer)" "${consumer}0"
+        assert_equal "$(esdb-sub parked list n | wc -l)" "$(($(esdb-read a | wc -l) - 1))"
+    done
+}
+
+@test "printing keeps a stream in order around a failure of --jq and its retry" {
+    for mode in stream stop; do
+        esdb-tail --name $mode $mode --once --park $mode --exec -- true
+        events 3 $mode | esdb-append -q
+        run_split unless_it_hangs esdb-tail --name $mode --once --jq 'if .version == 1 then error else .version end'
+        assert_equal "$status $output" '123 0'
+        esdb-sub parked retry $mode --every
+        run -0 unless_it_hangs esdb-tail --name $mode --once --jq .version
+        assert_output $'1\n2'
+    done
+}
+
+@test "--park stop ends the run of a program, an HTTP client and --ack=stdin, and the next one warns" {
+    esdb-tail --name n a --once --park stop --exec -- true
+    events 3 a | esdb-append -q
+    run_split python_consumer
+    assert_equal "$status $output" $'1 a0\na1'
+    assert_regex "$stderr" 'n: has stopped at a parked event'
+    run_split unless_it_hangs esdb-tail --name n --ack=stdin < <(echo "nack $(esdb-read a | jq .position | tail -n 1)" && wait_for 30 test -e ended)
+    touch ended
+    assert_failure 123
+    assert_regex "$stderr" 'later events go first'
+    events 2 a 3 | esdb-append -q
+    start_server
+    expect 200 POST '/subscriptions/n/take?client=x&limit=1'
+    assert_regex "$(header Esdb-Message)" 'later events go first'
+    expect 204 POST "/subscriptions/n/park?client=x&position=$(jq .position body)"
+    expect 409 POST '/subscriptions/n/take?client=x'
+    expect 200 POST '/subscriptions/n/take?client=x'
+    assert_equal "$(names <body)" a4
+}
+
 @test "a given --park wins and is saved; nothing else changes it" {
     events 3 a | esdb-append -q
     handle n a --park stream
