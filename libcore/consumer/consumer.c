@@ -103,6 +103,7 @@ int es_consumer_open_cursor(struct es_consumer *c, uint64_t from_position) {
     if ((rc = esdb_cursor_resume(c->db, &q, &from, 0, &cursor, &c->err)) == 0) {
         c->may_be_overtaken = true;
         c->stuck.code = 0;
+        c->examined = from_position;
         if (c->written > from_position)
             c->written = from_position;
         esdb_cursor_close(c->cursor);
@@ -215,7 +216,8 @@ int es_consumer_save_when_due(struct es_consumer *c, uint64_t position, int *tim
         return rc;
     if (c->group) {
         c->unsaved = 0;
-        return es_group_save_when_due(c, timeout_ms);
+        rc = es_consumer_save_passed(c, position);
+        return rc != 0 ? rc : es_group_save_when_due(c, timeout_ms);
     }
     if (full)
         return es_consumer_save(c, position);
@@ -229,6 +231,8 @@ int es_consumer_save_when_due(struct es_consumer *c, uint64_t position, int *tim
         es_wait_at_most(timeout_ms, c->o->save_ms - age);
     } else if (position >= c->saved + ES_CONSUMER_STEP_MAX) {
         return es_consumer_save(c, position);
+    } else {
+        return es_consumer_save_passed(c, position);
     }
     return 0;
 }

@@ -55,6 +55,10 @@ struct es_consumer {
     bool has_warned_of_overtaking;
     struct es_recorded_answers recorded; /* by an earlier holder */
 
+    uint64_t examined;   /* es_consumer_save_passed() has looked at the events before this position */
+    uint64_t passing_ms; /* when it first saw that later ones were passed; 0: none were */
+    uint64_t rest_ms;    /* it does not look before then */
+
     bool may_be_overtaken;           /* the checkpoints have yet to be compared with what retention has removed */
     uint64_t missed_checked;         /* removals of waiting events were reported if recorded before this position */
     struct esdb_error failed_select; /* of the event that was read last; code 0: it matches */
@@ -150,12 +154,20 @@ int es_consumer_result(struct es_consumer *c, int rc, struct esdb_error *err);
 /* Prints events until it is stopped or, with `once`, finished (consumer_print.c). Does not save the last checkpoint. */
 int es_consumer_print(struct es_consumer *c, const struct es_printer *p);
 
+/* ---- events that do not match (consumer_passed.c) ---- */
+
+/* Saves the checkpoint from time to time if it holds back events before `position` that the filters have rejected. */
+int es_consumer_save_passed(struct es_consumer *c, uint64_t position);
+
 /* ---- reports of the cursor (consumer_reports.c) ---- */
 
 /* Like esdb_cursor_next() of `cursor`, but handles its reports. An event on which the selector fails is returned with
  * `failed_select`; if it is for this process, call es_consumer_pass_unselected(), which returns as es_consumer_next(). */
 int es_consumer_read(struct es_consumer *c, struct esdb_event *e);
 int es_consumer_pass_unselected(struct es_consumer *c, const struct esdb_event *e);
+
+/* Returns a query for the selector's streams without its filters, which might start jq. It borrows from the selector. */
+struct esdb_query es_streams_of_selector(const esdb_selector *selector);
 
 /* If `may_be_overtaken`: warns of events that retention has removed after a checkpoint, unless that was done before. */
 int es_consumer_check_removals(struct es_consumer *c);
@@ -221,6 +233,8 @@ void es_group_settle(struct es_consumer *c, struct esdb_text stream_id, uint64_t
 int es_group_save(struct es_consumer *c);
 /* Also takes and releases partitions. */
 int es_group_save_when_due(struct es_consumer *c, int *timeout_ms);
+/* Saves a partition (1 ..) if it is held, has nothing else to save, and its checkpoint is not after `position`. */
+int es_group_save_passed(struct es_consumer *c, uint32_t part, uint64_t position);
 int es_group_finished(struct es_consumer *c);
 int es_group_check_removals(struct es_consumer *c);
 /* Returns whether this process must still deliver the event of a partition (1 ..) at this position. */

@@ -227,6 +227,12 @@ int es_group_save(struct es_consumer *c) {
     return save_some(c, true, NULL);
 }
 
+int es_group_save_passed(struct es_consumer *c, uint32_t part, uint64_t position) {
+    struct part *p = &c->group->part[part - 1];
+
+    return p->sub && p->unsaved == 0 && p->saved <= position ? save(c, p, 0) : 0;
+}
+
 int es_group_check_removals(struct es_consumer *c) {
     int rc = 0;
 

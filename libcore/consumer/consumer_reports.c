@@ -31,22 +31,28 @@ static int find_removals(struct es_consumer *c, struct esdb_query *q, struct esd
     return rc < 0 && rc != ESDB_EINCOMPLETE ? es_pass_on(&c->err, rc, report) : 0;
 }
 
+struct esdb_query es_streams_of_selector(const esdb_selector *selector) {
+    const struct esdb_query *selected = esdb_selector_query(selector);
+    struct esdb_query q;
+
+    esdb_query_init(&q);
+    q.flags = selected->flags & (ESDB_ALL | ESDB_WITH_SYSTEM | ESDB_LITERAL | ESDB_REGEX | ESDB_WITH_ERASURES);
+    q.streams = selected->streams;
+    q.stream_count = selected->stream_count;
+    return q;
+}
+
 int es_consumer_check_checkpoint(struct es_consumer *c, esdb_subscription *sub, uint64_t position) {
     struct esdb_bookmark b = {.position = position, .checked = es_sub_checked(sub)};
     esdb_selector *selector;
-    struct esdb_query q;
     struct esdb_error report = {0};
     int rc = esdb_selector_read(fmt_text(c->selector), &selector, &c->err);
 
     if (rc != 0)
         return rc;
 
-    const struct esdb_query *selected = esdb_selector_query(selector);
+    struct esdb_query q = es_streams_of_selector(selector);
 
-    esdb_query_init(&q); /* only the streams matter, and the filters might start jq */
-    q.flags = selected->flags & (ESDB_ALL | ESDB_WITH_SYSTEM | ESDB_LITERAL | ESDB_REGEX | ESDB_WITH_ERASURES);
-    q.streams = selected->streams;
-    q.stream_count = selected->stream_count;
     q.partition = sub->part;
     q.partitions = sub->part > 0 ? sub->record.parts : 0;
     rc = find_removals(c, &q, &b, &report);

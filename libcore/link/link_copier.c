@@ -17,7 +17,8 @@
 #define STEP_EVENTS 65536u    /* examined by the cursor at a time */
 #define STEP_MS 100u          /* a link's turn ends after this time */
 #define SAVE_MS 1000u         /* a checkpoint without copies is written at most this often, */
-#define SAVE_POSITIONS 4096u  /* and for events that were not selected only after so many */
+#define SAVE_POSITIONS 4096u  /* and for events that were not selected only after so many, */
+#define PASSED_MS 10000u      /* or after this time */
 #define SPEED_MS 1000u        /* the speed is measured over this time */
 #define OUTDATED 1            /* result: something was erased, so the events that were read must be read again */
 
@@ -33,7 +34,7 @@ struct es_link_copier {
     esdb_batch *frame;              /* owned */
     struct es_link_checkpoint next; /* including the frame */
     uint64_t unsaved;               /* events processed since the last checkpoint */
-    uint64_t saved_ms;
+    uint64_t saved_ms, looked_ms;   /* the latter: by holds_events_back() */
     uint64_t speed_events, speed_since_ms;
 };
 
@@ -78,6 +79,31 @@ static int save(struct es_link_copier *c, struct esdb_error *err) {
     c->saved_ms = now;
     esdb_batch_clear(c->frame);
     return 0;
+}
+
+/* ESDB_END: no event follows the checkpoint that the link could hold back from retention. */
+static int find_data_event(const esdb_link *l) {
+    struct esdb_query q;
+    struct esdb_event e;
+    esdb_cursor *c = NULL;
+    esdb_query_init(&q);
+    q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
+    q.from_position = l->checkpoint.position;
+    int rc = esdb_cursor_resume(l->db, &q, NULL, 0, &c, NULL);
+    while (rc == 0 && (rc = esdb_cursor_next(c, &e, NULL)) == 0)
+        if (es_is_data_stream(e.stream_id) && !fmt_text_equal(e.stream_id, l->stream[ES_LINK_COPIES]))
+            break;
+    esdb_cursor_close(c);
+    return rc;
+}
+
+/* Retention waits for the checkpoint, also with events that were not selected. */
+static bool holds_events_back(struct es_link_copier *c) {
+    uint64_t now = es_monotonic_ms();
+    if (now - c->saved_ms < PASSED_MS || now - c->looked_ms < PASSED_MS)
+        return false;
+    c->looked_ms = now;
+    return c->next.position > c->link->checkpoint.position && find_data_event(c->link) == 0;
 }
 
 /* Checkpoints are events too: if every event that passes called for one, links would keep each other busy for ever. */
@@ -276,7 +302,7 @@ int es_link_copier_step(struct es_link_copier *c, struct esdb_error *err) {
         if (es_monotonic_ms() >= until)
             break;
     }
-    if (rc == 0 && is_due(c))
+    if (rc == 0 && (is_due(c) || holds_events_back(c)))
         rc = save(c, err);
     return rc == OUTDATED ? read_again(c, err) : rc;
 }
@@ -286,22 +312,6 @@ uint64_t es_link_copier_position(const struct es_link_copier *c) {
 }
 
 /* ---- beginning and end ---- */
-
-/* ESDB_END: no event follows the checkpoint that the link could hold back from retention. */
-static int find_data_event(const esdb_link *l) {
-    struct esdb_query q;
-    struct esdb_event e;
-    esdb_cursor *c = NULL;
-    esdb_query_init(&q);
-    q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
-    q.from_position = l->checkpoint.position;
-    int rc = esdb_cursor_resume(l->db, &q, NULL, 0, &c, NULL);
-    while (rc == 0 && (rc = esdb_cursor_next(c, &e, NULL)) == 0)
-        if (es_is_data_stream(e.stream_id) && !fmt_text_equal(e.stream_id, l->stream[ES_LINK_COPIES]))
-            break;
-    esdb_cursor_close(c);
-    return rc;
-}
 
 bool es_link_is_idle(const esdb_link *l) {
     struct esdb_event e;
