@@ -165,7 +165,7 @@ static int follow(struct tail *t, struct es_follower *f) {
     int status = deliver(t, f);
     struct es_follower_state end = es_follower_state(f);
 
-    if (status == 0 && end.parked > 0)
+    if (status == 0 && (end.parked > 0 || end.has_stopped))
         status = ES_EXIT_EVENTS_FAILED;
     if (!t->is_stopping)
         cmd_notify("STOPPING=1");
@@ -261,7 +261,7 @@ static int count_obstacles(esdb *db, const struct tail *t, size_t *out, struct e
 
 /* A timer starts the next run although nobody has decided to go on after --park stop. Returns an exit status. */
 static int stay_stopped(esdb *db, const struct tail *t) {
-    const char *wanted = getenv("ESDB_STAY_STOPPED");
+    const char *wanted = cmd_is_served() ? cmd_client_variable("STAY_STOPPED") : getenv("ESDB_STAY_STOPPED");
     struct esdb_error err = {0};
     size_t count;
 
