@@ -11,6 +11,7 @@
 #include "libcore/archive/archive_plan.h"
 #include "libcore/files/segment.h"
 #include "libcore/index/bookmark_time.h"
+#include "libcore/index/link_stream.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/stream_names.h"
@@ -107,12 +108,17 @@ static int by_policy(struct maker *m, const struct esdb_stream_info *s, uint64_t
     return p ? es_policy_cut(m->db, p, s, m->now_us, before, err) : 0;
 }
 
+static bool has_size_limit(const struct maker *m, struct esdb_text stream) {
+    for (size_t i = 0; i < m->limit_count; i++)
+        if (es_size_limit_matches(&m->limits[i], stream))
+            return true;
+    return false;
+}
+
 /* Returns whether a policy or a size limit may remove events of a stream that never had a snapshot, as is usual for logs. */
 static bool may_be_log(const struct maker *m, struct esdb_text stream) {
     const struct esdb_policy *p = es_policy_of(m->policies, m->policy_count, stream);
-    bool is_allowed = p && m->for_logs.at[p - m->policies];
-    for (size_t i = 0; !is_allowed && i < m->limit_count; i++)
-        is_allowed = es_size_limit_matches(&m->limits[i], stream);
+    const bool is_allowed = (p && m->for_logs.at[p - m->policies]) || has_size_limit(m, stream);
     return is_allowed && !m->r->require_snapshot;
 }
 
@@ -428,6 +434,13 @@ static int deleted_since(struct maker *m, const struct esdb_cut *cut, bool *dele
     return rc;
 }
 
+/* Returns whether a plan for size limits cuts a stream to which nothing applies any more. A plan that requires snapshots does not
+ * say whether policies took part in it. */
+static bool has_lost_its_limit(const struct maker *m, struct esdb_text stream) {
+    return m->plan->by_size && !m->r->require_snapshot && es_is_data_stream(stream) && !has_size_limit(m, stream) &&
+           !es_policy_of(m->policies, m->policy_count, stream);
+}
+
 /* Checks again how far a cut may go, since fewer events may be removable than when the plan was made. */
 static int look_again(struct maker *m, struct esdb_cut *cut, struct esdb_error *err) {
     struct esdb_stream_info s;
@@ -449,6 +462,10 @@ static int look_again(struct maker *m, struct esdb_cut *cut, struct esdb_error *
     }
     cut->from = s.first_version;
     lower(cut, at_most(cut->wanted, s.last_version + 1));
+    if (cut->before > cut->from && has_lost_its_limit(m, cut->stream_id))
+        return es_fail(err, ESDB_ECONFLICT,
+                       "%.*s: its size limit or policy was removed since the plan was made; make a new plan",
+                       (int)cut->stream_id.len, cut->stream_id.at);
     return hold_back(m, cut, err);
 }
 

@@ -215,6 +215,16 @@ fits() {
     assert_equal "$(count logs-a)" $((2500 - $(jq '.cuts[0].count' plan.json)))
 }
 
+@test "a plan whose limit was removed removes nothing, and says why" {
+    log 2000 logs-a
+    esdb-stream set --max-size 1M 'logs-*'
+    esdb-scavenge --plan >plan.json
+    esdb-stream set --max-size 0 'logs-*'
+    run -3 esdb-scavenge -q --apply plan.json
+    assert_output 'esdb-scavenge: logs-a: its size limit or policy was removed since the plan was made; make a new plan'
+    assert_equal "$(count logs-a)" 2000
+}
+
 @test "rules, --compact-only and runs for other streams apply no limit; a named stream loses only its share" {
     log 2000 logs-a logs-b
     log 1 orders
