@@ -13,6 +13,7 @@
 #include "libcore/files/segment.h"
 #include "libcore/index/bookmark.h"
 #include "libcore/index/link_stream.h"
+#include "libcore/index/segment_view.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
@@ -153,7 +154,21 @@ int es_size_of_sealed_from(esdb *db, uint64_t position, uint64_t *size, struct e
     return 0;
 }
 
-/* Finds the disk space of the segments that have only events before the position. The store has taken at least so much
+/* Returns the bytes before an event in the newest segment, which may be larger than the limit by itself. 0: it is not there. */
+static uint64_t offset_in_newest(esdb *db, uint64_t position) {
+    struct es_horizon visible;
+    struct es_view view;
+    uint64_t offset;
+    if (es_horizon(db, &visible, NULL) != 0 || es_view_visible(db, &visible, visible.segment, &view, NULL) != 0)
+        return 0;
+    const uint64_t first = view.seg->header.first_position;
+    if (position < first || position - first >= view.events ||
+        es_view_offset(&view, (uint32_t)(position - first), &offset, NULL) != 0)
+        return 0;
+    return offset == ES_OFFSET_REMOVED ? 0 : offset;
+}
+
+/* Finds disk space that holds only events before the position. The store has taken at least so much
  * ever since, because compaction can only have made them smaller. */
 static int measure_before(esdb *db, uint64_t position, uint64_t *size, struct esdb_error *err) {
     uint64_t *names, end, index;
@@ -164,7 +179,7 @@ static int measure_before(esdb *db, uint64_t position, uint64_t *size, struct es
     if (rc != 0)
         return rc;
     const size_t begun = position >= end ? count + 1 : es_segments_until(db, names, count, position);
-    *size = 0;
+    *size = begun == count ? offset_in_newest(db, position) : 0;
     for (size_t i = 0; i + 1 < begun; i++) {
         *size += es_size_of_segment(db, names[i], &index);
         *size += index;

@@ -276,6 +276,18 @@ append_ahead() { echo "{\"event_type\":\"T\",\"epoch_us\":$(($(date +%s) + 72000
     finds size warning --max-age 0
 }
 
+@test "a store that stays over its size limit within its newest segment is a warning" {
+    new_store store --segment-size 16M
+    esdb-stream set --max-size 300K a
+    events 5000 a | esdb-append -q --batch 100
+    finds size ok
+    sleep 4 # sleep: the store has been over its limit for longer than --max-age
+    events 1 a | esdb-append -q
+    finds size warning --max-age 3s
+    esdb-scavenge -q
+    finds size ok --max-age 0
+}
+
 @test "an earlier generation beside a newer backup is a note, and is not to be updated" {
     new_store
     events 5 a | esdb-append -q
