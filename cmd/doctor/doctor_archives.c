@@ -92,7 +92,8 @@ static void report_rivals(struct doctor *d, const char *where) {
     struct doctor_finding f = {DOCTOR_WARNING, err.text,
                                .advice = "Give each store a directory of its own for its archives."};
     if (rc == ESDB_EHISTORY)
-        f.advice = "It may have events that the store has lost. Move the file out of the store, and keep it.";
+        f.advice = cmd_doctor_text("It may have events that the store has lost. Move the file out of %s, and keep it.",
+                                   where ? "that location" : "the store");
     if (rc == ESDB_ECONFLICT || (rc == ESDB_EHISTORY && d->figures.is_up_to_date))
         cmd_doctor_report(d, f);
     esdb_archive_close(a);

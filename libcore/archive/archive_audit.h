@@ -106,8 +106,8 @@ int es_archive_give_up(esdb *db, const struct es_archive_audit *audit, const cha
 int es_archive_give_up_place(esdb *db, const struct es_audit_request *request, const char *where,
                              struct esdb_error *err);
 
-/* ESDB_ECONFLICT: an archive of another store may keep a scavenge from archiving a stream there. ESDB_EHISTORY: the store's
- * own folder has one of another history. In archive_rivals.c. */
+/* ESDB_ECONFLICT: an archive of another store may keep a scavenge from archiving a stream there. ESDB_EHISTORY: one is
+ * left over from a history that the store has lost. In archive_rivals.c. */
 int es_archive_check_rivals(esdb_archive *a, struct esdb_error *err);
 
 #endif

@@ -10,6 +10,13 @@
 int es_archive_plan(esdb_archive *a, struct esdb_cut *cuts, size_t count, struct esdb_error *refusal,
                     struct esdb_error *err);
 
+/* ---- archive_rivals.c ---- */
+
+/* Empties the cuts of streams for which the store's own folder, or `target` (may be NULL), has an archive that an older copy of
+ * the store has left over. Once their events are removed, readers would take it for the store's own. Sets *refusal as above. */
+int es_archive_refuse_left_over(esdb *db, esdb_archive *target, struct esdb_cut *cuts, size_t count,
+                                struct esdb_error *refusal, struct esdb_error *err);
+
 /* ---- archive_vanished.c ---- */
 
 /* Checks a place before archives are added to it. If a known place shows none of its archives, a notice warns of that.

@@ -546,6 +546,8 @@ int esdb_plan_apply(esdb *db, esdb_plan *p, struct esdb_error *err) {
     int rc = t ? load(&m, err) : es_fail(err, -ENOMEM, "%s", db->path);
     for (size_t i = 0; rc == 0 && i < count_of(p); i++)
         rc = look_again(&m, &cuts_of(p)[i], err);
+    if (rc == 0)
+        rc = es_archive_refuse_left_over(db, p->archive, cuts_of(p), count_of(p), &refusal, err);
     if (rc == 0 && p->archive)
         rc = es_archive_plan(p->archive, cuts_of(p), count_of(p), &refusal, err);
     for (size_t i = 0; rc == 0 && p->archive && i < count_of(p); i++) /* that can take hours: a snapshot may be gone */
