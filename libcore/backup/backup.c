@@ -221,6 +221,8 @@ static int keep_segment(struct backup *b, const char *file, uint64_t name, const
         es_fstatat(b->old_log, file, &then) < 0 || (uint64_t)now.st_ino != s->inode ||
         (uint64_t)now.st_size != s->size || (uint64_t)then.st_size != s->size || !is_whole(b, file, s, &then))
         return 0;
+    if (b->from.o->copy && then.st_dev == now.st_dev && then.st_ino == now.st_ino) /* a hard link to the store's file */
+        return 0;
     int rc = es_take_file(b->db, b->old_log, file, b->log, false, &how);
     if (rc < 0)
         return rc == -ENOENT ? 0 : fail(b, rc, file);

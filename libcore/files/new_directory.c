@@ -229,6 +229,8 @@ int es_new_directory_existing(const struct es_new_directory *n, struct esdb_erro
     int dir = es_opendirat(n->parent, n->name);
     if (dir == -ENOENT)
         return dir;
+    if (dir < 0 && es_fstatat(n->parent, n->name, &st) == 0 && S_ISLNK(st.st_mode))
+        return es_fail(err, ESDB_EUSAGE, "%s: is a symbolic link; give the directory to which it leads", n->path);
     if (dir == -ENOTDIR || dir == -ELOOP)
         return es_fail(err, ESDB_EUSAGE, "%s: exists and is not a directory", n->path);
     if (dir < 0)

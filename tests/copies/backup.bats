@@ -200,7 +200,7 @@ active() {
     assert_message 2 'esdb-backup: file: exists and is not a directory'
     ln -s bk link
     run_split esdb-backup link
-    assert_message 2 'esdb-backup: link: exists and is not a directory'
+    assert_message 2 'esdb-backup: link: is a symbolic link; give the directory to which it leads'
     run_split esdb-backup none/bk
     assert_message 2 'esdb-backup: none/bk: the parent directory does not exist'
     for name in . .. /; do
@@ -668,4 +668,14 @@ active() {
     assert_not_exist out.tar
     esdb-backup -q --tar out.tar
     tar -tf out.tar >/dev/null
+}
+
+@test "--copy replaces the hard links of an earlier backup" {
+    new_store linked --segment-size 64K
+    seq -f '%033000g' 6 | esdb-append -q --lines -t Line --batch 1 log
+    esdb-backup -q shared
+    assert [ -n "$(find shared -type f -links +1)" ]
+    esdb-backup -q --copy shared
+    assert_equal "$(find shared -type f -links +1)" ''
+    esdb-backup -q --verify shared
 }
