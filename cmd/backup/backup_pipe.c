@@ -121,6 +121,18 @@ static void check_outside(const char *file) {
         cmd_usage_error("--tar: %s is inside a store", file);
 }
 
+/* The archive is renamed into place, which would destroy a device, a named pipe, or a link like /dev/stdout. */
+static void check_replaceable(const char *file) {
+    struct stat st, link, output;
+    if (stat(file, &st) < 0 || S_ISDIR(st.st_mode))
+        return;
+    const bool leads_to_output = lstat(file, &link) == 0 && S_ISLNK(link.st_mode) &&
+                                 fstat(STDOUT_FILENO, &output) == 0 && st.st_dev == output.st_dev &&
+                                 st.st_ino == output.st_ino;
+    if (!S_ISREG(st.st_mode) || leads_to_output)
+        cmd_usage_error("--tar: %s is not a regular file; to write to it, use --tar - and redirect the output", file);
+}
+
 static const char *volatile unfinished; /* the temporary file, while it is this process's to remove */
 
 static void remove_and_end(int number) {
@@ -178,8 +190,10 @@ int cmd_backup_tar(const char *file, const char *name, const struct esdb_codec *
         cmd_usage_error("--tar -: refusing to write an archive to a terminal");
     if (to_stdout && json)
         cmd_usage_error("--json cannot be used with --tar -");
-    if (!to_stdout)
+    if (!to_stdout) {
         check_outside(file);
+        check_replaceable(file);
+    }
     int status = cmd_open_store(ESDB_READ, &db);
     if (status != 0)
         return status;

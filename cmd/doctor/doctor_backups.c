@@ -1,6 +1,7 @@
 /* doctor_backups.c: how old the store's backups are, and whether those that the caller names can be restored. The store does not
  * record where its backups are. */
 #include <inttypes.h>
+#include <sys/stat.h>
 
 #include "cmd/common/verify_output.h"
 #include "cmd/doctor/doctor.h"
@@ -251,7 +252,11 @@ static bool is_of_this_history(const struct doctor *d, const struct doctor_backu
 
 static void report_named(struct doctor *d, const struct doctor_backup *b) {
     struct doctor_finding f = {.state = DOCTOR_WARNING};
-    if (b->kind == DOCTOR_NO_BACKUP) {
+    struct stat st;
+    if (b->kind == DOCTOR_NO_BACKUP && stat(b->where, &st) == 0 && S_ISREG(st.st_mode)) {
+        f.text = cmd_doctor_text("%s is a file, and only a backup's directory can be checked", b->where);
+        f.advice = "If it is an archive of esdb-backup --tar, extract it, and name the directory that it contains.";
+    } else if (b->kind == DOCTOR_NO_BACKUP) {
         f.text = cmd_doctor_text("no backup can be found at %s", b->where);
         f.advice = "Check the path, that its disk is mounted, and that you may read it. If it is lost, make a new one.";
     } else if (b->fault.code == ESDB_ECORRUPT && b->kind == DOCTOR_CONTINUOUS && d->db &&

@@ -115,3 +115,19 @@ assert_refused() {
     done
     esdb-backup -q --verify bk
 }
+
+@test "a named pipe, and a link to standard output, are not replaced" {
+    mkfifo pipe
+    run -2 esdb-backup --tar pipe
+    assert_output --partial 'pipe is not a regular file'
+    assert [ -p pipe ]
+    ln -s /proc/self/fd/1 stdout
+    run -2 sh -c 'esdb-backup --tar stdout >output'
+    assert [ -L stdout ]
+}
+
+@test "the doctor does not call an archive a lost backup" {
+    esdb-backup -q --tar shop.tar
+    run -9 esdb-doctor -q --backup shop.tar
+    assert_output --partial 'extract it'
+}
