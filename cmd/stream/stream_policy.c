@@ -5,6 +5,7 @@
 #include "cmd/output/text_table.h"
 #include "cmd/process/sizes.h"
 #include "cmd/stream/stream_actions.h"
+#include "format/system_streams.h"
 
 #define AGE_ROOM 32
 
@@ -92,8 +93,27 @@ static uint64_t other_limit(const struct cmd_stream_request *r, const char *opti
     return r->update ? old : 0;
 }
 
+static void warn_if_covers(struct esdb_text broader, const char *pattern, const char *kind) {
+    const struct esdb_text own = fmt_text(pattern);
+    if (!fmt_text_equal(broader, own) && fmt_is_system(broader) == fmt_is_system(own) &&
+        esdb_pattern_match(broader, own))
+        cmd_message("warning: %s: 0 only removes its own limit; the %s of %.*s still applies to it", pattern, kind,
+                    (int)broader.len, broader.at);
+}
+
+/* A limit of 0 looks like an exemption from broader patterns, but is none. */
+static void warn_of_broader_limits(const struct cmd_stream_request *r, const char *pattern,
+                                   const struct esdb_policy *now, const struct stored_limits *s) {
+    const bool removes_policy = (r->has_max_age || r->has_max_count) && !now->max_age_us && !now->max_count;
+    for (size_t i = 0; removes_policy && i < s->policy_count; i++)
+        warn_if_covers(s->policies[i].pattern, pattern, "policy");
+    for (size_t i = 0; r->has_max_size && r->max_size == 0 && i < s->size_count; i++)
+        warn_if_covers(s->sizes[i].pattern, pattern, "size limit");
+}
+
 /* `l` has the old limits. The size comes first, because fewer patterns can have one: then a refusal changes nothing. */
-static int set(esdb *db, const struct cmd_stream_request *r, const char *pattern, struct pattern_limits l) {
+static int set(esdb *db, const struct cmd_stream_request *r, const char *pattern, struct pattern_limits l,
+               const struct stored_limits *all) {
     struct esdb_error err = {0};
     struct esdb_policy *p = &l.policy;
     int rc = 0;
@@ -109,6 +129,7 @@ static int set(esdb *db, const struct cmd_stream_request *r, const char *pattern
     }
     if (rc != 0)
         return cmd_report(rc, &err);
+    warn_of_broader_limits(r, pattern, p, all);
     if (cmd_has("json"))
         print_record(&l);
     else if (cmd_stdout()->terminal)
@@ -136,6 +157,7 @@ static struct pattern_limits take_next_pattern(struct stored_limits *s) {
 
 static int list_or_set(esdb *db, const struct cmd_stream_request *r, const char *pattern, struct stored_limits s) {
     const bool with_size = s.size_count > 0; /* scripts may rely on the columns of earlier versions */
+    const struct stored_limits all = s;
     struct pattern_limits old = {0};
     cmd_records_begin(with_size ? "pattern,max_age_us,max_count,max_size" : "pattern,max_age_us,max_count");
     while (s.policy_count > 0 || s.size_count > 0) {
@@ -147,7 +169,7 @@ static int list_or_set(esdb *db, const struct cmd_stream_request *r, const char 
         else if (fmt_text_is(l.policy.pattern, pattern))
             old = l;
     }
-    return pattern ? set(db, r, pattern, old) : 0;
+    return pattern ? set(db, r, pattern, old, &all) : 0;
 }
 
 int cmd_stream_policy(esdb *db, const struct cmd_stream_request *r, const char *pattern) {

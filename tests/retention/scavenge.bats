@@ -663,3 +663,16 @@ PYTHON
     run -0 esdb-scavenge --no-compact --keep 1 --no-require-snapshot a
     assert_output --partial 'warning: the sizes of the events are shown as 0'
 }
+
+@test "a limit of 0 warns if a broader one still applies, and a distant one exempts the stream" {
+    events 3 kept | esdb-append -q
+    esdb-stream set --max-count 1 --max-size 1G 'k*'
+    run_split esdb-stream set --max-count 0 --max-size 0 kept
+    assert_success
+    assert_regex "$stderr" 'the policy of k\* still applies.*the size limit of k\* still applies'
+    assert_prints_nothing esdb-stream set --max-count 0 --max-size 0 other
+    assert_prints_nothing esdb-stream set --max-age 36500d kept
+    esdb-scavenge -q
+    assert_equal "$(esdb-read kept --count)" 3
+    assert_prints_nothing esdb-stream set --max-count 0 --max-size 0 'k*'
+}
