@@ -286,6 +286,20 @@ static bool settle_plain_number(struct es_time_scan *s, uint64_t n, size_t digit
     return es_time_settle(s, us, epoch_us);
 }
 
+/* Takes the "+09" of 1.7096328e+09, and moves the point of a number with one digit before it. */
+static bool apply_exponent(struct es_time_scan *s, uint64_t *n, size_t *digits, uint64_t *fraction) {
+    unsigned exponent;
+
+    take(s, '+');
+    if (*digits != 1 || take_digits(s, 2, &exponent) == 0 || exponent > 18)
+        return false;
+    for (; exponent > 0; exponent--, ++*digits) {
+        *n = *n * 10 + *fraction * 10 / FRACTION;
+        *fraction = *fraction * 10 % FRACTION;
+    }
+    return true;
+}
+
 bool es_time_take_number(struct es_time_scan *s, uint64_t *epoch_us, bool *is_valid) {
     bool is_dotnet = next(s) == '/' && take_text(s, "/Date(");
     struct esdb_text rest = {s->at, (size_t)(s->end - s->at)};
@@ -304,8 +318,10 @@ bool es_time_take_number(struct es_time_scan *s, uint64_t *epoch_us, bool *is_va
         return true;
     }
     uint64_t fraction = take_fraction(s);
+    /* A question stores nothing, so it can do with the digits that a field of the log has. */
+    bool is_logged_field = s->is_in_line && s->end == s->text.at + s->text.len;
 
-    if (take(s, 'E') || take(s, 'e')) {
+    if ((take(s, 'E') || take(s, 'e')) && !(is_logged_field && apply_exponent(s, &n, &digits, &fraction))) {
         *is_valid = refuse(s, "has an exponent, so digits may be lost; export it as a whole number, or as a date");
         return true;
     }
@@ -375,9 +391,11 @@ bool es_time_take_clock(struct es_time_scan *s) {
     if (fmt_is_digit(next(s)))
         return false;
     skip_blanks(s);
-    bool is_pm = take_half_day(s, "PM") || take_text(s, "p.m.");
+    /* The kernel begins messages with "PM:", so in a line that only counts if the hour allows it. */
+    bool may_have_half = !s->is_in_line || (hour >= 1 && hour <= 12);
+    bool is_pm = may_have_half && (take_half_day(s, "PM") || take_text(s, "p.m."));
 
-    if (is_pm || take_half_day(s, "AM") || take_text(s, "a.m.")) {
+    if (is_pm || (may_have_half && (take_half_day(s, "AM") || take_text(s, "a.m.")))) {
         if (hour < 1 || hour > 12)
             return false;
         hour = hour % 12 + (is_pm ? 12 : 0);

@@ -10,9 +10,18 @@
 #include "libcore/base/time_scan.h"
 #include "libcore/filter/zone_names.h"
 
-/* Returns whether whole hours, as PostgreSQL prints them, are a word of their own and the offset of an inhabited place. */
+/* Returns whether the text goes on as the prefix of a line does, with a bracket, a comma or a level like "LOG:". */
+static bool is_before_next_field(struct es_time_scan s) {
+    skip_blanks(&s);
+    s.at += next_word(&s).len;
+    return next(&s) == ':' || (is_delimiter(next(&s)) && !is_letter(s.at[-1]));
+}
+
+/* Returns whether whole hours, as PostgreSQL prints them, are a word of their own and the offset of an inhabited place.
+ * Without a leading zero they may also begin the message, as in "+12 users". */
 static bool are_hours_of_zone(const struct es_time_scan *s, int64_t offset) {
-    return is_delimiter(next(s)) && offset >= -11 * 3600 && offset <= 14 * 3600;
+    return is_delimiter(next(s)) && offset >= -11 * 3600 && offset <= 14 * 3600 &&
+           (s->at[-2] == '0' || is_before_next_field(*s));
 }
 
 /* Takes an offset whose hour has one digit, as in GMT+2 or UTC+5:30. */
@@ -151,6 +160,9 @@ static bool settle_logged(struct es_time_scan *s, struct es_offset_cache *offset
 
     if (!s->has_offset)
         take_certain_zone(s);
+    if (!s->has_offset && !offsets->foreign_zone &&
+        es_begins_with_other_place((struct esdb_text){s->at, (size_t)(s->end - s->at)}))
+        offsets->foreign_zone = "a named zone";
     if (!order || !es_time_count_days(s, order, &days) || days < 0)
         return false;
     int64_t shown_us = days * DAY_SECONDS * SECOND + s->clock_us;

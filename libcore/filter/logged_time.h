@@ -8,7 +8,7 @@
 #define ES_OFFSET_SLOTS 256u
 struct es_offset_cache {
     _Atomic uint64_t slots[ES_OFFSET_SLOTS]; /* the number of a minute in the upper half, its offset in the lower one */
-    const char *_Atomic foreign_zone; /* the first well-known abbreviation that contradicted the local zone; static */
+    const char *_Atomic foreign_zone;        /* the first zone that contradicted the local one; static */
 };
 
 #define ES_LOGGED_TIME_REACH 100u /* the time must begin within so many bytes; a later one is part of the message */

@@ -1,6 +1,10 @@
 /* zone_names.c: see zone_names.h. */
 #include "libcore/filter/zone_names.h"
 
+#include <limits.h>
+#include <pthread.h>
+#include <stdlib.h>
+
 #include "format/text/compare.h"
 
 static const struct {
@@ -25,4 +29,36 @@ const char *es_zone_contradicting(struct esdb_text word, int64_t offset) {
         name = zones[i].name;
     }
     return name;
+}
+
+static char system_zone[PATH_MAX]; /* the path of its file; empty: unknown */
+
+static void find_system_zone(void) {
+    if (!realpath("/etc/localtime", system_zone))
+        system_zone[0] = '\0';
+}
+
+static bool is_local_zone(struct esdb_text name) {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    const char *chosen = getenv("TZ");
+    if (!chosen)
+        pthread_once(&once, find_system_zone);
+    struct esdb_text local = fmt_text(chosen ? chosen : system_zone);
+    return local.len >= name.len && memcmp(local.at + local.len - name.len, name.at, name.len) == 0;
+}
+
+bool es_begins_with_other_place(struct esdb_text text) {
+    static const char *const areas[] = {"Africa/",    "America/", "Asia/",   "Atlantic/",
+                                        "Australia/", "Europe/",  "Indian/", "Pacific/"};
+    if (text.len < 2 || text.at[1] < 'a' || !strchr("AEIP", *text.at)) /* most messages */
+        return false;
+    for (size_t i = 0; i < sizeof areas / sizeof *areas; i++) {
+        if (!fmt_text_begins(text, areas[i]))
+            continue;
+        size_t len = 0;
+        while (len < text.len && !strchr(" \t])\",:;|", text.at[len]))
+            len++;
+        return !is_local_zone((struct esdb_text){text.at, len});
+    }
+    return false;
 }

@@ -157,6 +157,28 @@ reads() {
     reads 2019-03-05T10:00:00 'Tue Mar  5 10:00:00 2019: done'
 }
 
+@test "the beginning of a message is no zone and no half of the day" {
+    reads 2024-03-05T10:00:00 '2024-03-05 10:00:00 +12 users'
+    reads 2024-03-05T10:00:00 '2024-03-05 10:00:00 -10 degrees outside'
+    reads 2024-03-05T10:00:00 '2024-03-05 21:00:00 +11 [412] LOG: checkpoint'
+    reads 2024-03-05T10:00:00 '2024-03-05 21:00:00 +11 LOG: checkpoint'
+    reads 2024-03-05T14:00:00 '2024-03-05 14:00:00 PM: suspend entry'
+}
+
+@test "a Unix time may have an exponent if it is the whole field" {
+    reads 2024-03-05T10:00:00.123 1.709632800123e+09
+    reads 2024-03-05T10:00:00 1.7096328E12
+    reads 2024-03-05T10:00:00 '1.5e+09 bytes until 2024-03-05 10:00:00'
+}
+
+@test "the name of another zone causes a warning" {
+    lines php '[05-Mar-2024 10:30:00 America/New_York] PHP Notice'
+    run_split esdb-read php "${window[@]}" --count
+    assert_regex "$stderr" 'times in a named zone were read as local time'
+    TZ=America/New_York run_split esdb-read php "${window[@]}" --count
+    assert_equal "$output $stderr" '1 '
+}
+
 @test "a zone counts after a fraction that the format lacks, as a final Z, and with a short offset" {
     reads 2024-03-05T05:00:00.75 '2024-03-05T10:00:00.750+05:00 x' --log-time-format %FT%T
     TZ=XXX-1 reads 2024-03-05T11:00:00 '2024-03-05T10:00:00Z x' --log-time-format %FT%TZ
