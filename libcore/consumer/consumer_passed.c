@@ -34,7 +34,7 @@ static int save_where_needed(struct es_consumer *c, uint64_t from, uint64_t posi
     q.to_position = position - 1;
     q.partition = c->o->partition;
     q.partitions = c->o->partitions;
-    rc = esdb_cursor_open(c->db, &q, &cursor, &c->err);
+    rc = esdb_cursor_resume(c->db, &q, NULL, ESDB_IGNORE_REMOVALS, &cursor, &c->err);
     while (rc == 0 && esdb_cursor_next(cursor, &e, NULL) == 0)
         if (!es_is_progress_stream(e.stream_id))
             rc = save_past(c, &e, position);

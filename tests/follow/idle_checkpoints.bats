@@ -5,9 +5,9 @@ load ../lib/load
 load ../lib/http
 
 follow() { esdb-tail -t Rare --ack-every 10ms --name "$@" 3>&- & }
-is_held() { esdb-sub info "$1" | jq -e .held >/dev/null; }
+is_held() { esdb-sub info "$1" | jq_true .held >/dev/null; }
 trims() { esdb-scavenge -q --keep 1 --no-require-snapshot "$1" 2>/dev/null; }
-has_checkpoint() { esdb-sub info "$1" | jq -e ".checkpoint > 0" >/dev/null; }
+has_checkpoint() { esdb-sub info "$1" | jq_true ".checkpoint > 0" >/dev/null; }
 records() { esdb-read --system "\$sub:$1" | wc -l; }
 is_claimed() { [ "$(records "$1")" -ge 2 ]; }
 
