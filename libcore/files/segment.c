@@ -229,6 +229,7 @@ static void learn_file(struct es_segment *s, const struct stat *st) {
     s->size = s->file_size = (uint64_t)st->st_size;
     s->device = st->st_dev;
     s->inode = st->st_ino;
+    s->may_change = (st->st_mode & 0222) != 0;
 }
 
 /* Returns the size to map: all that the file may grow to, so that pointers into the mapping stay valid. */
@@ -494,12 +495,27 @@ static bool has_no_frame(const struct es_segment *s) {
     return n >= 0 && fmt_frame_absent(first, (size_t)n);
 }
 
+/* Without a descriptor, nobody can ask for the size of a file that was replaced. It has been sealed before that, and so ends
+ * with the frame that rolls. The earlier size included allocated space, where the mapping would now raise SIGBUS. */
+static void learn_sealed_size(struct es_segment *s) {
+    struct fmt_walk w;
+    struct fmt_frame f;
+    fmt_walk_init(&w, &s->header, s->map, s->map_len);
+    while (!w.rolled && fmt_walk_peek(&w, &f) == FMT_OK)
+        fmt_walk_pass(&w, &f);
+    if (w.rolled)
+        s->size = w.offset;
+    s->may_change = false;
+}
+
 int es_segment_grow(esdb *db, struct es_segment *s, struct esdb_error *err) {
     struct stat st;
     if (s->is_compressed || s->is_slice) /* closed and complete */
         return 0;
     int fd = -1, rc = s->fd < 0 ? reopen(db, s, &fd, &st, NULL) : es_fstat(s->fd, &st);
     es_close(&fd);
+    if (rc == -ESTALE && s->may_change && s->header.rewritten_us == 0)
+        learn_sealed_size(s);
     if (rc == -ESTALE) /* replaced as a whole: the mapped file was closed before that, and does not grow */
         return 0;
     if (rc < 0)

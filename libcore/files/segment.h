@@ -16,6 +16,7 @@ struct es_segment {
     int fd; /* -1: closed to save descriptors, but mapped; see es_segment_descriptor */
     dev_t device;
     ino_t inode;
+    bool may_change;    /* the file was not sealed when it was opened, so it may grow, and be truncated to its frames */
     bool is_slice;      /* the file is in memory only: seams.h */
     unsigned char *map; /* of map_len bytes, possibly beyond the end of the file: access only what is known to exist.
                          * NULL: not mapped (es_segment_open). If compressed: see es_segment_need */

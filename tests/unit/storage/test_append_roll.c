@@ -410,6 +410,37 @@ static void a_reader_that_indexes_does_not_look_behind_the_end(void **state) {
     test_store_close(&s);
 }
 
+/* A handle with many segments maps the active one without keeping its descriptor. */
+static void a_segment_that_was_sealed_and_replaced_meanwhile_has_its_final_size(void **state) {
+    struct test_store s;
+    struct esdb_error err = {0};
+    struct es_segment *seg;
+    uint64_t name[SEGMENTS_MAX];
+    char path[TEST_PATH];
+    size_t len;
+    (void)state;
+    test_store_open(&s, TEST_SMALL_SEGMENT);
+    for (int i = 0; i < 110; i++)
+        test_append(&s, "s", test_data(40000));
+    const size_t count = test_segments(&s, name, SEGMENTS_MAX);
+    esdb *reader = test_open(s.path, ESDB_EXAMINE);
+    for (size_t i = 0; i < count; i++)
+        assert_done(es_segment_get(reader, name[i], &seg, &err), &err);
+    assert_int_equal(seg->fd, -1);
+    test_append(&s, "s", test_data(40000));
+    test_segment_file(path, &s, seg->name, "log");
+    unsigned char *bytes = test_file_read(path, &len);
+    assert_true(seg->size > len + 4096);
+    assert_int_equal(unlink(path), 0);
+    test_file_write(path, bytes, len);
+    assert_done(es_segment_grow(reader, seg, &err), &err);
+    assert_int_equal(seg->size, len);
+    assert_int_equal(es_segment_used(seg, UINT64_MAX), len);
+    free(bytes);
+    esdb_close(reader);
+    test_store_close(&s);
+}
+
 static void a_large_index_is_written_without_a_copy_in_memory(void **state) {
     struct test_store s;
     struct esdb_error err = {0};
@@ -451,6 +482,7 @@ int main(void) {
         cmocka_unit_test(a_full_disk_refuses_and_works_again),
         cmocka_unit_test(an_index_that_missed_frames_catches_up),
         cmocka_unit_test(a_reader_that_indexes_does_not_look_behind_the_end),
+        cmocka_unit_test(a_segment_that_was_sealed_and_replaced_meanwhile_has_its_final_size),
         cmocka_unit_test(a_large_index_is_written_without_a_copy_in_memory),
     };
     test_seed();
