@@ -26,6 +26,14 @@ decides() {
 
 @test "docs/building/deciding.md runs and prints what it shows" { run_page docs/building/deciding.md; }
 
+@test "the script sell of deciding.md sells nothing of an item that has no stock" {
+    sed -n '/^cat >sell/,/^END/p' "$REPO/docs/building/deciding.md" | sh
+    esdb-append -q -t Listed -d name=teapot teapot
+    run -9 sh sell teapot 3
+    assert_output 'only 0 left'
+    assert_equal "$(esdb-read teapot --count)" 1
+}
+
 # bats test_tags=quick
 @test "only an event with the selected stream, type and tags conflicts, and nothing is written" {
     add s-1 A --tag x --tag y
