@@ -55,6 +55,30 @@ stops_after_restore() {
 @test "the table of projections.md notices a restore" { stops_after_restore docs/building/projections.md project.py; }
 @test "the report of example.md notices a restore" { stops_after_restore docs/learning/example.md shop.py report; }
 
+# catches_up PAGE DATABASE PROGRAM [ARGUMENT]: with a database that was put back or lost, and a stream that is used again.
+catches_up() {
+    place() { esdb-append -q -t OrderPlaced -d "total=$2" -d "cents=$2" "order-$1"; }
+    totals() { python3 "$@" | sed -E 's/.*order-.[^0-9]*([0-9]).*/\1/' | xargs; }
+    sed -n "/^cat >$3/,/^END/p" "$REPO/$1" | sh
+    new_store shop
+    place 1 5
+    assert_equal "$(totals "${@:3}")" 5
+    cp "$2" older.db
+    place 2 6
+    assert_equal "$(totals "${@:3}")" '5 6'
+    cp older.db "$2"
+    place 3 7
+    assert_equal "$(totals "${@:3}")" '5 6 7'
+    rm "$2"
+    assert_equal "$(totals "${@:3}")" '5 6 7'
+    esdb-stream delete order-1
+    place 1 4
+    assert_equal "$(totals "${@:3}")" '4 6 7'
+}
+
+@test "the table of projections.md catches up" { catches_up docs/building/projections.md shop.db project.py; }
+@test "the report of example.md catches up" { catches_up docs/learning/example.md report.db shop.py report; }
+
 @test "the wheel runs the example in a new virtual environment, and says what to install if the library is missing or old" {
     skip_if_variant
     local library out=$PWD version
