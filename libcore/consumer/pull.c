@@ -432,6 +432,10 @@ static int pass(struct esdb_consumer *t, struct es_delivery *d, const char *reas
     return rc;
 }
 
+static bool is_erasure_notice(const struct es_delivery *d) {
+    return fmt_text_is(d->event_type, "$event-erased") || fmt_text_is(d->event_type, "$stream-closed");
+}
+
 /* Parks an event behind an earlier one of its stream, unless that was dropped or erased meanwhile: then it still waits. */
 static int pass_held(struct esdb_consumer *t, struct es_delivery *d) {
     uint64_t erasures;
@@ -440,7 +444,9 @@ static int pass_held(struct esdb_consumer *t, struct es_delivery *d) {
     if (rc == 0 && t->c.sub)
         rc = es_held_refresh(&t->held, &t->c, erasures);
     if (rc == 0 && es_held_before(&t->held, d->stream_id, d->position))
-        rc = pass(t, d, "stream parked");
+        rc = pass(t, d,
+                  is_erasure_notice(d) ? "stream parked, so the consumer has not learned of this erasure"
+                                       : "stream parked");
     return rc;
 }
 

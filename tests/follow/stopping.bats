@@ -183,6 +183,16 @@ names() { jq -r '"\(.stream_id)\(.version)"'; }
     assert_equal "$(names <body)" a4
 }
 
+@test "--park stream says that a parked notice has kept an erasure from the consumer" {
+    events 2 a | esdb-append -q
+    handle n a --erasures --park stream
+    esdb-scavenge -q --erase "$(esdb-read a -n 1 -R --jq .event_id)"
+    handle n
+    assert_failure 123
+    assert_regex "$stderr" 'is parked: stream parked, so the consumer has not learned of this erasure'
+    assert_regex "$(esdb-sub parked list n)" 'has not learned of this erasure'
+}
+
 @test "a given --park wins and is saved; nothing else changes it" {
     events 3 a | esdb-append -q
     handle n a --park stream
