@@ -195,6 +195,8 @@ int es_consumer_park(struct es_consumer *c, const struct esdb_parked *p);
 int es_consumer_park_undelivered(struct es_consumer *c, const struct esdb_event *e, struct esdb_text reason);
 /* Likewise for an event that es_consumer_print() has already counted and settled. Never returns ESDB_END. */
 int es_consumer_park_unprinted(struct es_consumer *c, const struct esdb_event *e, struct esdb_text reason);
+/* Counts the parked events that nobody has dropped or marked for a retry. */
+int es_consumer_count_still_parked(struct es_consumer *c, size_t *out);
 /* With ES_PARK_STOP: warns once that it goes on although events are parked. Call when it begins or takes partitions over. */
 int es_consumer_warn_of_overtaking(struct es_consumer *c);
 /* Records that a parked event was delivered again and is settled. */

@@ -89,18 +89,28 @@ int es_consumer_park_unprinted(struct es_consumer *c, const struct esdb_event *e
     return 0;
 }
 
-int es_consumer_warn_of_overtaking(struct es_consumer *c) {
+int es_consumer_count_still_parked(struct es_consumer *c, size_t *out) {
     struct esdb_parked_entry *list;
-    size_t count, left = 0;
+    size_t count;
+    int rc = esdb_parked_list(c->db, es_consumer_name(c), &list, &count, &c->err);
+
+    if (rc != 0)
+        return rc;
+    *out = 0;
+    for (size_t i = 0; i < count; i++)
+        *out += !list[i].retry;
+    free(list);
+    return 0;
+}
+
+int es_consumer_warn_of_overtaking(struct es_consumer *c) {
+    size_t left = 0;
     int rc;
 
     if (c->parking.mode != ES_PARK_STOP || c->has_warned_of_overtaking || c->parked > 0)
         return 0;
-    if ((rc = esdb_parked_list(c->db, es_consumer_name(c), &list, &count, &c->err)) != 0)
+    if ((rc = es_consumer_count_still_parked(c, &left)) != 0)
         return rc;
-    for (size_t i = 0; i < count; i++)
-        left += !list[i].retry;
-    free(list);
     c->has_warned_of_overtaking = left > 0;
     if (left > 0)
         es_consumer_tell(

@@ -151,14 +151,13 @@ int es_answers_open(esdb *db, const char *name, struct es_answers **out, struct 
         return es_fail(err, -ENOMEM, "%s", name);
     esdb_consume_options_init(&o);
     o.name = name;
-    o.tell = keep_warning;
     o.tell_context = a;
     if ((rc = esdb_consumer_open(db, &o, &a->t, err)) == 0 && a->t->c.shared)
         rc = es_fail(err, ESDB_EUSAGE, "%s: is shared by a group", name);
     if (rc == 0 && a->t->c.recorded.damage.code != 0)
         rc = es_pass_on(err, ESDB_ECORRUPT, &a->t->c.recorded.damage);
     if (rc == 0) {
-        a->t->options.tell = NULL;
+        a->t->has_stopped = a->t->c.parking.mode == ES_PARK_STOP; /* until the first take has looked */
         a->loaded = &a->t->c.recorded;
         a->settled_end = a->loaded->until;
         *out = a;
@@ -195,14 +194,25 @@ uint64_t es_answers_pending(const struct es_answers *a, uint64_t *held) {
 
 int es_answers_take(struct es_answers *a, uint64_t client, uint64_t lease_ms, struct esdb_event *out,
                     struct esdb_error *err) {
-    struct es_delivery *d;
+    struct esdb_consumer *t = a->t;
+    uint64_t unselected = t->c.unselected;
+    struct es_delivery *d = NULL;
 
-    a->t->options.tell = keep_warning; /* not for answers: a client knows what it has parked */
+    t->options.tell = keep_warning; /* not for answers: a client knows what it has parked */
 
-    int rc = es_pull_explain_end(a->t, es_pull_take(a->t, client, lease_ms, NULL, &d, out));
+    int rc = t->has_stopped ? es_pull_resume(t) : 0;
 
-    a->t->options.tell = NULL;
-    return rc == ESDB_END && es_pull_is_scanning(a->t) ? ESDB_PAUSED : es_pull_result(a->t, rc, err);
+    if (rc == 0)
+        rc = es_pull_take(t, client, lease_ms, NULL, &d, out);
+    if (rc >= 0 && t->c.parking.mode == ES_PARK_STOP && t->c.unselected > unselected) {
+        t->has_stopped = true; /* the selector has failed on an event, which would stop the next holder too */
+        if (rc == 0 && (rc = es_pull_answer(t, d, ESDB_STOP, NULL)) == 0)
+            rc = ESDB_END;
+    }
+    t->options.tell = NULL;
+    if (rc == ESDB_END && t->has_stopped)
+        return ES_ANSWERS_STOPPED;
+    return rc == ESDB_END && es_pull_is_scanning(t) ? ESDB_PAUSED : es_pull_result(t, rc, err);
 }
 
 const char *es_answers_warnings(const struct es_answers *a) {

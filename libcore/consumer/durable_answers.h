@@ -18,6 +18,8 @@
 
 struct es_answers;
 
+enum { ES_ANSWERS_STOPPED = 100 /* differs from all results in esdb.h */ };
+
 /* Holds an existing subscription that is not partitioned. `name` is borrowed. Errors as for esdb_consumer_open(). */
 int es_answers_open(esdb *db, const char *name, struct es_answers **out, struct esdb_error *err);
 int es_answers_close(struct es_answers *a, struct esdb_error *err); /* saves the progress; accepts NULL */
@@ -28,7 +30,9 @@ esdb_consumer *es_answers_consumer(const struct es_answers *a);
 /* Returns the number of events that were read and are not settled; *held: how many of them clients hold. */
 uint64_t es_answers_pending(const struct es_answers *a, uint64_t *held);
 
-/* Like esdb_consumer_take(), but skips events that are settled. ESDB_PAUSED: more of the log must be read; call again. */
+/* Like esdb_consumer_take(), but skips events that are settled. ESDB_PAUSED: more of the log must be read; call again.
+ * ES_ANSWERS_STOPPED: the subscription has ES_PARK_STOP, and parked events that were neither dropped nor marked for a retry.
+ * A server has no next run by which somebody decides to go on, so this lasts, whichever holder has parked them. */
 int es_answers_take(struct es_answers *a, uint64_t client, uint64_t lease_ms, struct esdb_event *out,
                     struct esdb_error *err);
 

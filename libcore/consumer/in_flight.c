@@ -99,6 +99,36 @@ void es_in_flight_remove(struct es_in_flight *f, struct es_delivery *d) {
     free(d);
 }
 
+/* older: NULL moves it to the front. */
+static void move_behind(struct es_in_flight *f, struct es_delivery *d, struct es_delivery *older) {
+    *(d->older ? &d->older->newer : &f->oldest) = d->newer;
+    *(d->newer ? &d->newer->older : &f->newest) = d->older;
+    d->older = older;
+    d->newer = older ? older->newer : f->oldest;
+    *(d->older ? &d->older->newer : &f->oldest) = d;
+    *(d->newer ? &d->newer->older : &f->newest) = d;
+}
+
+void es_in_flight_put_parked_first(struct es_in_flight *f) {
+    struct es_delivery *last = NULL; /* of those that were moved */
+
+    for (struct es_delivery *d = f->oldest, *newer; d; d = newer) {
+        struct es_delivery *older = last;
+
+        newer = d->newer;
+        if (!d->parked)
+            continue;
+        while (older && older->position > d->position)
+            older = older->older;
+        move_behind(f, d, older);
+        if (older == last)
+            last = d;
+    }
+    for (struct es_delivery *d = f->oldest; d; d = d->newer)
+        d->sequence = f->sequences++;
+    f->first_waiting = f->oldest;
+}
+
 /* ---- clients ---- */
 
 static bool fits(const struct es_delivery *d, const struct es_delivery *with) {

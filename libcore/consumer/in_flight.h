@@ -19,7 +19,7 @@
 
 struct es_delivery {
     struct es_delivery *newer, *older;
-    uint64_t sequence;      /* order of reading */
+    uint64_t sequence;      /* grows from `oldest` to `newest` */
     uint64_t client;        /* the holder; 0: waiting */
     uint64_t until_ms;      /* when the holder's lease expires */
     uint64_t not_before_ms; /* earliest time of the next attempt */
@@ -59,6 +59,8 @@ int es_in_flight_reserve(struct es_in_flight *f);
 /* NULL: out of memory, and nothing was reserved. */
 struct es_delivery *es_in_flight_add(struct es_in_flight *f, const struct esdb_event *e, bool parked);
 void es_in_flight_remove(struct es_in_flight *f, struct es_delivery *d);
+/* Moves the parked events before all others, in the order of their positions. */
+void es_in_flight_put_parked_first(struct es_in_flight *f);
 
 /* The first event that this client can get now, or NULL. with: the first event of the batch it is for, or NULL. */
 struct es_delivery *es_in_flight_next(struct es_in_flight *f, uint64_t client, const struct es_delivery *with,

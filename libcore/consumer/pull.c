@@ -309,6 +309,24 @@ static int look_at_parked(struct esdb_consumer *t) {
     return t->flight.count > before ? 0 : ESDB_END;
 }
 
+int es_pull_resume(struct esdb_consumer *t) {
+    struct es_consumer *c = &t->c;
+    uint64_t parked = c->parked;
+    size_t left = 0;
+    /* A node that is behind may know neither that an event was parked, nor what was decided about it. */
+    int rc = c->db->settings.replicated ? esdb_confirm(c->db, c->db->lock_timeout_ms, &c->err) : 0;
+
+    assert(t->has_stopped);
+    if (rc != 0 || (rc = es_consumer_count_still_parked(c, &left)) != 0 || left > 0)
+        return rc;
+    t->look = true;
+    if ((rc = look_at_parked(t)) < 0)
+        return rc;
+    es_in_flight_put_parked_first(&t->flight);
+    t->has_stopped = c->parked > parked; /* an event that is gone was parked again */
+    return 0;
+}
+
 /* Returns ESDB_END once the periodic work may be due, so that passing events does not delay it. */
 static int go_on_briefly(const struct esdb_consumer *t) {
     return es_monotonic_ms() - t->maintained_ms < ES_CONSUMER_BUSY_MS ? 0 : ESDB_END;

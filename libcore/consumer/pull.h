@@ -51,6 +51,9 @@ int es_pull_keep_lease(void *consumer, const esdb_subscription *held, struct esd
 /* For clients of the library, after es_pull_take(): turns ESDB_END into ESDB_ECONFLICT if `has_stopped`. */
 int es_pull_explain_end(struct esdb_consumer *t, int rc);
 
+/* Ends `has_stopped` if all parked events were dropped or marked for a retry. The latter are then delivered first. */
+int es_pull_resume(struct esdb_consumer *t);
+
 /* Like es_consumer_result(), and names the subscription if there is no other cause. */
 int es_pull_result(struct esdb_consumer *t, int rc, struct esdb_error *err);
 

@@ -72,6 +72,11 @@ static void take(struct http_request *r) {
         rc = ESDB_PAUSED;
     if (rc < 0 && (rc != ESDB_ECORRUPT || r->listed == 0)) /* damage is reported to the next request */
         fail(r, rc, &err);
+    else if (r->listed == 0 && rc == ES_ANSWERS_STOPPED) /* no error of the holder, so the leases go on */
+        sv_conflict(r,
+                    "%s: stays stopped (--park stop) until its parked events are retried or dropped; below the "
+                    "subscription's URL, GET parked, and then POST parked/retry?every or parked/drop?every",
+                    r->names[0]);
     else if (r->listed == 0 && rc == ESDB_PAUSED) /* an empty answer says that nothing waits */
         go_to_holder(r);
     else if (r->listed == 0 && now < t->deadline_ms && !r->stopping)

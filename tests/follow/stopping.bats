@@ -163,7 +163,7 @@ names() { jq -r '"\(.stream_id)\(.version)"'; }
     done
 }
 
-@test "--park stop ends the run of a program, an HTTP client and --ack=stdin, and the next one warns" {
+@test "--park stop ends the run of a program and of --ack=stdin, and the next one warns" {
     esdb-tail --name n a --once --park stop --exec -- true
     events 3 a | esdb-append -q
     run_split python_consumer
@@ -173,14 +173,59 @@ names() { jq -r '"\(.stream_id)\(.version)"'; }
     touch ended
     assert_failure 123
     assert_regex "$stderr" 'later events go first'
-    events 2 a 3 | esdb-append -q
+}
+
+# takes CLIENT LIMIT NAMES: over HTTP. Sets `first` to the position of the first event.
+takes() {
+    expect 200 POST "/subscriptions/n/take?client=$1&limit=$2"
+    assert_equal "$(names <body | xargs)" "$3"
+    first=$(jq -s '.[0].position' body)
+}
+
+is_stopped() {
+    expect 409 POST "/subscriptions/n/take?client=$1"
+    assert_regex "$(jq -r .detail body)" 'n: stays stopped .* POST parked/retry\?every or parked/drop\?every'
+}
+
+@test "over HTTP, --park stop keeps the leases, and the retried event goes before those that wait" {
+    esdb-tail --name n a b --once --park stop --exec -- true
+    { events 1 b && events 3 a; } | esdb-append -q
     start_server
-    expect 200 POST '/subscriptions/n/take?client=x&limit=1'
-    assert_regex "$(header Esdb-Message)" 'later events go first'
-    expect 204 POST "/subscriptions/n/park?client=x&position=$(jq .position body)"
-    expect 409 POST '/subscriptions/n/take?client=x'
-    expect 200 POST '/subscriptions/n/take?client=x'
-    assert_equal "$(names <body)" a4
+    takes y 1 b0
+    held=$first
+    takes x 2 'a0 a1'
+    expect 204 POST "/subscriptions/n/park?client=x&position=$first"
+    expect 204 POST '/subscriptions/n/lease?client=x&lease=0'
+    for client in x y x; do is_stopped $client; done
+    expect 204 POST "/subscriptions/n/ack?client=y&position=$held"
+    expect 200 POST '/subscriptions/n/parked/retry?every'
+    takes x 1 a0
+    expect 204 POST "/subscriptions/n/park?client=x&position=$first"
+    is_stopped x
+    expect 200 POST '/subscriptions/n/parked/drop?every'
+    expect 200 POST '/subscriptions/n/take?client=x&wait=20s'
+    assert_equal "$(names <body | xargs)" 'a1 a2'
+}
+
+@test "over HTTP, --park stop lasts although an earlier holder has parked the event" {
+    events 3 a | esdb-append -q
+    handle n a --park stop
+    start_server
+    is_stopped x
+    is_stopped x
+    expect 200 POST '/subscriptions/n/parked/retry?every'
+    takes x 9 'a1 a2'
+    refute_regex "$(header Esdb-Message)" 'go first'
+}
+
+@test "over HTTP, --park stop also stops at an event on which the selector fails" {
+    esdb-tail --name n a --select 'if .version == 1 then error else true end' --once --park stop --exec -- true
+    events 3 a | esdb-append -q
+    start_server
+    takes x 9 a0
+    is_stopped x
+    expect 200 POST '/subscriptions/n/parked/drop?every'
+    takes x 9 a2
 }
 
 @test "--park stream says that a parked notice has kept an erasure from the consumer" {
