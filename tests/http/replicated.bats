@@ -42,6 +42,22 @@ teardown() {
     expect 200 GET /streams/s
 }
 
+@test "--park stop lasts when a server on another node takes over, and ends by a retry through a third node" {
+    cluster_start a b c
+    esdb-tail -S a --name m s --once --park stop --exec -- true
+    events 2 s | esdb-append -q -S a --timeout 30s
+    start_server -S b
+    expect 200 POST '/subscriptions/m/take?client=x&limit=1&wait=30s'
+    expect 204 POST "/subscriptions/m/park?client=x&position=$(jq .position body)"
+    expect 409 POST '/subscriptions/m/take?client=x'
+    stop_server
+    start_server -S c
+    expect 409 POST '/subscriptions/m/take?client=x'
+    esdb-sub parked retry -S a m --every
+    expect 200 POST '/subscriptions/m/take?client=x'
+    assert_equal "$(jq .version body | xargs)" '0 1'
+}
+
 is_unavailable() {
     [ "$(curl -s -o /dev/null -w '%{http_code}' "$URL$1")" = 503 ]
 }
