@@ -309,6 +309,24 @@ static int look_at_parked(struct esdb_consumer *t) {
     return t->flight.count > before ? 0 : ESDB_END;
 }
 
+int es_pull_resume(struct esdb_consumer *t) {
+    struct es_consumer *c = &t->c;
+    uint64_t parked = c->parked;
+    size_t left = 0;
+    /* A node that is behind may know neither that an event was parked, nor what was decided about it. */
+    int rc = c->db->settings.replicated ? esdb_confirm(c->db, c->db->lock_timeout_ms, &c->err) : 0;
+
+    assert(t->has_stopped);
+    if (rc != 0 || (rc = es_consumer_count_still_parked(c, &left)) != 0 || left > 0)
+        return rc;
+    t->look = true;
+    if ((rc = look_at_parked(t)) < 0)
+        return rc;
+    es_in_flight_put_parked_first(&t->flight);
+    t->has_stopped = c->parked > parked; /* an event that is gone was parked again */
+    return 0;
+}
+
 /* Returns ESDB_END once the periodic work may be due, so that passing events does not delay it. */
 static int go_on_briefly(const struct esdb_consumer *t) {
     return es_monotonic_ms() - t->maintained_ms < ES_CONSUMER_BUSY_MS ? 0 : ESDB_END;
@@ -432,6 +450,10 @@ static int pass(struct esdb_consumer *t, struct es_delivery *d, const char *reas
     return rc;
 }
 
+static bool is_erasure_notice(const struct es_delivery *d) {
+    return fmt_text_is(d->event_type, "$event-erased") || fmt_text_is(d->event_type, "$stream-closed");
+}
+
 /* Parks an event behind an earlier one of its stream, unless that was dropped or erased meanwhile: then it still waits. */
 static int pass_held(struct esdb_consumer *t, struct es_delivery *d) {
     uint64_t erasures;
@@ -440,7 +462,9 @@ static int pass_held(struct esdb_consumer *t, struct es_delivery *d) {
     if (rc == 0 && t->c.sub)
         rc = es_held_refresh(&t->held, &t->c, erasures);
     if (rc == 0 && es_held_before(&t->held, d->stream_id, d->position))
-        rc = pass(t, d, "stream parked");
+        rc = pass(t, d,
+                  is_erasure_notice(d) ? "stream parked, so the consumer has not learned of this erasure"
+                                       : "stream parked");
     return rc;
 }
 
