@@ -424,8 +424,9 @@ static void a_segment_that_was_sealed_and_replaced_meanwhile_has_its_final_size(
         test_append(&s, "s", test_data(40000));
     const size_t count = test_segments(&s, name, SEGMENTS_MAX);
     esdb *reader = test_open(s.path, ESDB_EXAMINE);
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i + 1 < count; i++)
         assert_done(es_segment_get(reader, name[i], &seg, &err), &err);
+    assert_done(es_segment_get(reader, name[count - 1], &seg, &err), &err);
     assert_int_equal(seg->fd, -1);
     test_append(&s, "s", test_data(40000));
     test_segment_file(path, &s, seg->name, "log");
