@@ -86,13 +86,13 @@ static struct es_node *lower_arithmetic(struct es_lowering *l, const struct es_s
 
 static struct es_node *lower_comparison(struct es_lowering *l, const struct es_syntax *s) {
     struct es_node *n = lower_list(l, ES_NODE_COMPARE, s);
-    const char *sign = s->last->sign.at;
-    if (*sign == '<')
-        n->compare = sign[1] == '=' ? ES_COMPARE_LE : ES_COMPARE_LT;
-    else if (*sign == '>')
-        n->compare = sign[1] == '=' ? ES_COMPARE_GE : ES_COMPARE_GT;
+    const struct esdb_text sign = s->last->sign;
+    if (*sign.at == '<')
+        n->compare = fmt_text_is(sign, "<=") ? ES_COMPARE_LE : ES_COMPARE_LT;
+    else if (*sign.at == '>')
+        n->compare = fmt_text_is(sign, ">=") ? ES_COMPARE_GE : ES_COMPARE_GT;
     else
-        n->compare = *sign == '=' ? ES_COMPARE_EQ : ES_COMPARE_NE;
+        n->compare = *sign.at == '=' ? ES_COMPARE_EQ : ES_COMPARE_NE;
     return n;
 }
 
