@@ -4,13 +4,9 @@
 load ../lib/load
 load ../lib/log_files
 
-setup_file() {
+setup() {
     git -C "$REPO" cat-file -e e19ec6fa 2>/dev/null || skip 'needs the history of the repository'
     OLD=$("$REPO/tests/compat/released" 0.4.0 esdb-append)
-    export OLD
-}
-
-setup() {
     esdb_setup
     new_store
 }
