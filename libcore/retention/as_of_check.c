@@ -125,10 +125,9 @@ static int stream_lacks(const struct past *p, struct esdb_text stream, bool *out
     es_tombstones_find(p->now, stream, &now);
     if (then.closed || (now.closed && p->but_erased))
         return 0;
-    uint64_t needed = first_needed(p, stream);
-    if (needed > p->q->to_version)
+    uint64_t first = not_erased(p, stream, MAX(then.first_version, first_needed(p, stream)));
+    if (first > p->q->to_version)
         return 0;
-    uint64_t first = not_erased(p, stream, then.first_version > needed ? then.first_version : needed);
     if (now.closed || now.truncated_before > first)
         rc = is_there(p, stream, first, &there, err);
     if (rc == 0 && !there)
@@ -136,7 +135,8 @@ static int stream_lacks(const struct past *p, struct esdb_text stream, bool *out
     if (rc == 0 && !now.closed && !there) {
         bool later; /* the newest event leaves a trace, even if it was erased and never archived */
         rc = came_later(p, stream, now.truncated_before - 1, &later, err);
-        there = is_archived(p, stream, first, now.truncated_before - later);
+        uint64_t before = now.truncated_before - later;
+        there = is_archived(p, stream, first, before > p->q->to_version ? p->q->to_version + 1 : before);
     }
     *out = !there;
     return rc == 0 && there && !p->but_erased ? erased_since(p, stream, out, err) : rc;

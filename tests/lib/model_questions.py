@@ -57,7 +57,8 @@ class Read:
         output = f"{len(found)}\n" if self.answer == "--count" else "" if self.answer == "--any" else "".join(e.line for e in found)
         nothing = not found and self.answer in ("--any", "--exit-status")
         status = 4 if nothing or (s.missing(model) and self.answer != "--any") else 0
-        statuses = s.statuses(model, status, self.with_archive, (self.versions or (0,))[0] or 0)
+        low, high = self.versions or (None, None)
+        statuses = s.statuses(model, status, self.with_archive, low or 0, FOREVER if high is None else high)
         if self.limit == 0:  # nothing can be missing, but removed events can hide whether a stream existed
             unknown = s.statuses(model, status) != {status} and self.answer != "--exit-status"
             statuses = frozenset([status, 0] if unknown else [status])

@@ -97,9 +97,10 @@ class Selection:
         names = [p if self.literal else filters.unescaped(p) for p in self.streams if self.literal or not filters.has_wildcard(p)]
         return any(not model.exists(name, self.end(model)) for name in names)
 
-    def statuses(self, model: Model, status: int, with_archive: bool = False, first_version: int = 0) -> frozenset[int]:
+    def statuses(self, model: Model, status: int, with_archive: bool = False, first_version: int = 0,
+                 last_version: int = FOREVER) -> frozenset[int]:
         """The status, or 9 when some of what was shown then was removed, and is in no archive that is read. Events that came
-        later may count as removed, too, when nothing tells where they were."""
+        later may count as removed, too, when nothing tells where they were, and so may all of a permanently deleted stream."""
         if self.as_of is None:
             return frozenset([status])
         end = self.end(model)
@@ -107,9 +108,10 @@ class Selection:
         gone = [e for e in model.events if model.is_gone(e) and e.version >= first_version and self.has_stream(e.stream) and
                 not e.stream.startswith("$") and e.position not in there]
         shown = {e.position for e in model.shown(end)}
-        if any(e.position in shown for e in gone):
+        if any(e.position in shown and e.version <= last_version for e in gone):
             return frozenset([9])
-        statuses = {status, 9} if any(e.lost and e.position >= end for e in gone) else {status}
+        unplaced = any(e.lost and e.position >= end or e.position in shown and model.life(e.stream).closed for e in gone)
+        statuses = {status, 9} if unplaced else {status}
         named = replace(self, partition=None)
         unknown = any(e.lost and e.position >= end and named.has_stream(e.stream) and
                       (with_archive or first_version > 0 or not self.has_stream(e.stream)) for e in model.events)

@@ -63,6 +63,18 @@ position_time() {
     assert_output 0
 }
 
+@test "--as-of is complete if only versions that are not wanted have been removed since" {
+    events 6 c | esdb-append -q
+    scavenge --no-compact --before-version 2 c
+    at=$(esdb-read --all --system -r -n 1 | jq .position)
+    printf '{"event_type":"x","data":"%060000d"}' 0 | esdb-append -q later
+    printf '{"event_type":"x","data":"%060000d"}' 0 | esdb-append -q later
+    scavenge --before-version 5 c
+    run -9 esdb-read c --as-of "pos:$at" --versions ..2 --count
+    run -0 esdb-read c --as-of "pos:$at" --versions ..1 --count
+    assert_output 0
+}
+
 @test "--as-of before a permanent deletion or an erasure exits with 9" {
     esdb-append -q --create c <<<'{"event_type":"x","event_id":"c-0","data":1}'
     at=$(esdb-read --all -r -n 1 | jq .position)
