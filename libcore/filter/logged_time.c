@@ -3,6 +3,7 @@
 #include "libcore/filter/logged_time.h"
 
 #include <limits.h>
+#include <sys/param.h>
 
 #include "format/text/compare.h"
 #include "format/text/digits.h"
@@ -216,6 +217,25 @@ static size_t next_place(struct esdb_text line, size_t i) {
     return i + (colour > 0 ? colour : 1);
 }
 
+/* Returns whether the line begins like "Caused by: ", "java.io.IOException: " or "ValueError: ". */
+static bool names_exception(struct esdb_text line) {
+    struct esdb_text name = {line.at, 0};
+
+    while (name.len < line.len && line.at[name.len] != ':' && line.at[name.len] != ' ')
+        name.len++;
+    if (name.len == line.len || line.at[name.len] != ':')
+        return fmt_text_begins(line, "Caused by:");
+    return fmt_text_ends(name, "Exception") || (fmt_text_ends(name, "Error") && name.len > FMT_LEN("Error"));
+}
+
+/* Returns the offset before which the time of a line must begin. A stack trace continues the line before it, so a date in its
+ * message is not the time at which it was logged. Blanks are no sign of a trace, for loggers pad their first field with them. */
+static size_t find_reach(struct esdb_text line) {
+    if (fmt_text_begins(line, "\t"))
+        return MIN(line.len, FMT_LEN("\t[") + 1);
+    return line.len > 0 && is_letter(*line.at) && names_exception(line) ? 0 : MIN(line.len, ES_LOGGED_TIME_REACH);
+}
+
 static enum es_logged found_if(bool is_readable) {
     return is_readable ? ES_LOGGED_FOUND : ES_LOGGED_UNREADABLE;
 }
@@ -227,7 +247,7 @@ enum es_logged es_logged_time(struct esdb_text line, const char *order, uint64_t
 
     if (!order && begins_with_unix_time(&s, epoch_us))
         return ES_LOGGED_FOUND;
-    for (size_t i = 0; i < line.len && i < ES_LOGGED_TIME_REACH; i = next_place(line, i)) {
+    for (size_t i = 0, reach = find_reach(line); i < reach; i = next_place(line, i)) {
         const char *at = line.at + i;
 
         if (!fmt_is_digit(*at) && !is_letter(*at))
@@ -336,7 +356,7 @@ enum es_logged es_formatted_time(struct esdb_text line, const struct es_time_for
                                  struct es_offset_cache *offsets, uint64_t *epoch_us) {
     struct es_time_scan s = {.text = line, .end = line.at + line.len, .order = "MDY", .is_in_line = true};
 
-    for (size_t i = 0; i < line.len && i < ES_LOGGED_TIME_REACH; i = next_place(line, i))
+    for (size_t i = 0, reach = find_reach(line); i < reach; i = next_place(line, i))
         if (take_formatted(restart(&s, line.at + i), format))
             return found_if((s.date[2].digits > 0 || choose_year(&s, appended_us)) &&
                             settle_logged(&s, offsets, epoch_us));

@@ -11,7 +11,7 @@ setup() {
 }
 
 app_log() {
-    printf '%b\n' '2024-03-05 10:30:00 ERROR Timeout' '\tat Pool.connect 05/03/24 10:00' '2024-03-05 09:00:00 INFO "GET /" ÄRGER' \
+    printf '%b\n' '2024-03-05 10:30:00 ERROR Timeout' '05/03/24 10:00\tat Pool.connect' '2024-03-05 09:00:00 INFO "GET /" ÄRGER' \
         '2024-03-05 10:00:00 ERROR caf\351' | esdb-append -q --lines -t Line app
 }
 

@@ -167,6 +167,22 @@ static uint64_t logged(const char *line, const char *order) {
     return es_logged_time(test_text(line), order, NOON, &offsets, &us) == ES_LOGGED_FOUND ? us : 0;
 }
 
+static void test_dates_in_stack_traces(void **state) {
+    static const char *const messages[] = {"Caused by: token expired at 2024-03-04T12:00:00Z",
+                                           "java.io.IOException: 2024-03-04T12:00:00Z is over",
+                                           "ValueError: not after 2024-03-04T12:00:00Z",
+                                           "\tWHERE day < '2024-03-04T12:00:00Z'", "\tat check(2024-03-04T12:00:00Z)"};
+    static const char *const lines[] = {"    INFO 2024-03-04T12:00:00Z", "Error: 2024-03-04T12:00:00Z",
+                                        "\t[2024-03-04T12:00:00Z] up", "Started GET / at 2024-03-04T12:00:00Z",
+                                        "2024-03-04T12:00:00Z IOException: closed"};
+
+    (void)state;
+    for (size_t i = 0; i < 5; i++) {
+        assert_int_equal(logged(messages[i], NULL), 0);
+        assert_int_equal(logged(lines[i], NULL), NOON);
+    }
+}
+
 /* Each line is read after a similar one, whose date may be reused, and after one whose date cannot be. */
 static void test_the_line_before_changes_nothing(void **state) {
     static const char *const lines[] = {"10.1.2.3 - - [04/Mar/2024:12:00:00 +0000] \"GET /\" 200",
@@ -207,6 +223,7 @@ int main(void) {
         cmocka_unit_test(test_nothing_is_guessed),
         cmocka_unit_test(test_local_zone),
         cmocka_unit_test(test_what_strftime_prints),
+        cmocka_unit_test(test_dates_in_stack_traces),
         cmocka_unit_test(test_the_line_before_changes_nothing),
     };
     test_seed();
