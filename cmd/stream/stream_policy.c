@@ -72,11 +72,14 @@ static void put_plain(struct cmd_out *out, const struct pattern_limits *l) {
     char age[AGE_ROOM], size[CMD_SIZE_ROOM];
 
     cmd_out_plain(out, p->pattern);
-    cmd_out_text(out, has_policy || l->max_size ? ": keeps" : ": no limit");
-    if (p->max_count)
+    cmd_out_text(out, has_policy || l->max_size ? ": keeps" : ": no limit of its own");
+    if (p->max_count == 1)
+        cmd_out_text(out, " the newest event");
+    else if (p->max_count)
         cmd_out_printf(out, " the newest %llu events", (unsigned long long)p->max_count);
     if (p->max_age_us) {
-        cmd_out_text(out, p->max_count ? " that are at most " : " events that are at most ");
+        cmd_out_text(out, p->max_count ? "" : " events");
+        cmd_out_text(out, p->max_count == 1 ? " if it is at most " : " that are at most ");
         cmd_out_text(out, name_age(p->max_age_us, age));
         cmd_out_text(out, " old");
     }

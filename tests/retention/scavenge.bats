@@ -362,6 +362,9 @@ system() {
     run script -qec "esdb-stream set --max-age 36h --max-count 3 '*'; esdb-scavenge --dry-run" /dev/null
     assert_output --partial '*: keeps the newest 3 events that are at most 36h old'
     assert_output --regexp '       14  +[0-9]+  in total'
+    run script -qec "esdb-stream set --max-count 0 a; esdb-stream set --max-age 1h --max-count 1 b" /dev/null
+    assert_output --partial 'a: no limit of its own'
+    assert_output --partial 'b: keeps the newest event if it is at most 1h old'
 }
 
 @test "rules without streams, and mutually exclusive options, are usage errors" {
