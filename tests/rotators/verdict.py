@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import collections
+import json
 import os
 import re
 import subprocess
@@ -69,9 +70,12 @@ class Verdict:
         self.is_lenient = False
         self.inherited = collections.Counter(self.stored())
         texts = [text for log in self.world.logs for text in log.texts]
-        self.seen_with_banner = sum(bool(text.banner and text.sightings) for text in texts)
+        command = [f'{self.tools}/esdb-read', '-S', 'store', 'app', '-r', '-n1']
+        newest = subprocess.run(command, capture_output=True).stdout
+        stored_until = json.loads(newest)['epoch_us'] if newest else 0
+        self.seen_with_banner = sum(bool(text.banner and text.sightings) and text.sightings[0][0] <= stored_until for text in texts)
         whole = {line.rstrip(b'\n') for text in texts for line in text.data.splitlines(True) if line.endswith(b'\n')}
-        pieces = [line for line in self.inherited if line not in whole]
+        pieces = [line.rstrip(b'\0') for line in self.inherited if line not in whole and line.strip(b'\0')]
         for text in texts:
             if any(self.inherited[line] > 1 for line, _ in own_lines(text)) or any(piece in text.data for piece in pieces):
                 self.spoiled.add(text)

@@ -34,6 +34,7 @@ class Text:
         self.sightings: list[tuple[int, int]] = []  # the time and the length, whenever the importer could see more
         self.arrivals: list[tuple[int, int]] = []  # the same, without what vanished before the importer had time for it
         self.due = 0  # the bytes that the importer had time to store
+        self.known_since = 0  # when the importer first had time for it
         self.is_closed = False  # the importer had time to see it whole, and followed by a newer text
         self.was_seen_left = False  # the importer could see it after its program had left it
         self.was_truncated = False
@@ -66,6 +67,7 @@ class Log:
         self.is_mirrored = False
         self.has_order = True  # the names or the times of its files show their order
         self.shows_succession = True  # names or renames show that a file was left for a newer one
+        self.has_weekdays = False  # in its names, which do not say which of two files is the newer
         self.rewrites = False  # a file's bytes may be replaced, or copied
         self.may_be_lost = False  # the looks do not show that nothing was lost
         self.may_be_cut = False  # half a line rested in a file that seemed finished
@@ -262,12 +264,15 @@ class World:
         began, lengths = watch
         settled = [log for log in self.logs if not log.is_moving and log.moved + 2 * REST <= began]
         for log in settled:
-            is_followed = False
+            followed_since = 0  # the last time at which a newer text became known
             for text in reversed(log.texts):
                 length = lengths.get(text, -1)
                 text.due = max(text.due, text.data.rfind(b'\n', 0, max(length, 0)) + 1)
+                text.known_since = text.known_since or (began if length > 0 else 0)
+                is_followed = followed_since > 0 and (log.has_order or not log.has_weekdays or text.known_since < followed_since)
                 text.is_closed |= is_followed and length >= 0 and text.due == len(text.data)
-                is_followed |= length > 0 and log.shows_succession
+                if length > 0 and log.shows_succession:
+                    followed_since = max(followed_since, text.known_since)
         for file in self.files.values():
             file.was_settled |= file.is_matched and file.length > 0 and file.log in settled and file.changed <= began
         return settled

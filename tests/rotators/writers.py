@@ -432,6 +432,7 @@ class Postgresql(Rotatelogs):
     """log_filename = 'postgresql-%a.log' with log_truncate_on_rotation."""
 
     def configure(self) -> None:
+        self.log.has_weekdays = True
         self.path = self.next_path()
 
     def next_path(self) -> str:
