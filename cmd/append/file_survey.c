@@ -7,6 +7,8 @@
 #include "cmd/append/file_patterns.h"
 #include "cmd/common/cmd.h"
 #include "format/text/container.h"
+#include "libcore/base/number.h"
+#include "libcore/import/file_old_records.h"
 
 #define COMPARED_BYTES (256u << 10) /* at a time */
 
@@ -17,26 +19,68 @@ void cmd_need_memory(bool has_it) {
 
 /* ---- comparing a file with records ---- */
 
+/* Consumes all that was read, and reads on. False: the text has ended, or cannot be read. */
+static bool read_on(struct cmd_log_reader *r, struct es_input *in) {
+    size_t room;
+
+    in->begin = in->end;
+    if (in->eof)
+        return false;
+    char *at = es_input_room(in, &room);
+
+    cmd_need_memory(at != NULL);
+    ssize_t n = cmd_log_read(r, at, room);
+
+    if (n >= 0)
+        cmd_need_memory(es_input_add(in, at, (size_t)n) == 0);
+    return n >= 0;
+}
+
 /* False: the text is shorter, or cannot be read. */
 static bool consume_until(struct cmd_log_reader *r, struct es_input *in, uint64_t offset) {
-    while (!in->at || in->base + in->end < offset) {
-        size_t room;
-
-        in->begin = in->end;
-        if (in->eof)
+    while (!in->at || in->base + in->end < offset)
+        if (!read_on(r, in))
             return false;
-        char *at = es_input_room(in, &room);
-
-        cmd_need_memory(at != NULL);
-        ssize_t n = cmd_log_read(r, at, room);
-
-        if (n < 0)
-            return false;
-        cmd_need_memory(es_input_add(in, at, (size_t)n) == 0);
-    }
     if (offset > in->base + in->begin)
         in->begin = (size_t)(offset - in->base);
     return true;
+}
+
+/* False: there are fewer before the offset `limit`. */
+static bool consume_lines(struct cmd_log_reader *r, struct es_input *in, uint64_t count, uint64_t limit) {
+    while (count > 0 && in->base + in->begin < limit) {
+        const char *end = memchr(in->at + in->begin, '\n', in->end - in->begin);
+
+        if (!end && !read_on(r, in))
+            return false;
+        if (end) {
+            in->begin = (size_t)(end + 1 - in->at);
+            count--;
+        }
+    }
+    return count == 0;
+}
+
+/* Returns whether the file has shown that the record counts a reserve as text, which it then no longer does. */
+static bool drop_reserve(struct cmd_log *log, struct es_file_record *r) {
+    struct es_input in = {.may_have_mark = true, .encoding = log->encoding, .has_hash = true};
+    struct cmd_log_reader reader;
+    enum es_reserve reserve = ES_RESERVE_IS_ABSENT;
+
+    if (!es_old_record_may_count_reserve(r) || !cmd_log_open(&reader, log))
+        return false;
+    bool has_text = consume_until(&reader, &in, 0) && consume_lines(&reader, &in, r->text.lines, r->text.bytes);
+
+    while (has_text) {
+        es_input_advance(&in, in.begin);
+        struct es_input_mark end = es_input_mark(&in);
+
+        reserve = es_old_record_drop_reserve(r, &end);
+        has_text = reserve == ES_RESERVE_MAY_FOLLOW && consume_until(&reader, &in, end.bytes + 1);
+    }
+    es_input_release(&in);
+    cmd_log_close(&reader);
+    return reserve == ES_RESERVE_IS_DROPPED;
 }
 
 static void probe_text(const struct cmd_survey *s, struct cmd_log_reader *reader, struct es_input *in,
@@ -48,8 +92,8 @@ static void probe_text(const struct cmd_survey *s, struct cmd_log_reader *reader
     }
 }
 
-static void scan(void *context, struct es_file *f, struct es_probe *probes, size_t count, uint64_t at_least) {
-    const struct cmd_survey *s = context;
+static void scan_once(const struct cmd_survey *s, struct es_file *f, struct es_probe *probes, size_t count,
+                      uint64_t at_least) {
     const struct es_file_records *records = s->look.records;
     struct cmd_log *log = (struct cmd_log *)f;
     struct es_input in = {.may_have_mark = true, .encoding = log->encoding, .has_hash = true};
@@ -83,6 +127,25 @@ static void scan(void *context, struct es_file *f, struct es_probe *probes, size
     cmd_log_close(&reader);
 }
 
+static void scan(void *context, struct es_file *f, struct es_probe *probes, size_t count, uint64_t at_least) {
+    const struct cmd_survey *s = context;
+    bool is_corrected = false;
+
+    scan_once(s, f, probes, count, at_least);
+    for (size_t i = 0; i < count && f->condition == ES_FILE_IS_READABLE; i++) {
+        struct es_file_record *r = &s->look.records->at[probes[i].record];
+
+        if (!probes[i].fits && drop_reserve((struct cmd_log *)f, r)) {
+            probes[i].bytes = r->text.bytes;
+            is_corrected = true;
+        }
+    }
+    if (!is_corrected)
+        return;
+    qsort(probes, count, sizeof *probes, es_by_number);
+    scan_once(s, f, probes, count, at_least);
+}
+
 /* Returns whether the last look has verified the record, and the file has only grown since. */
 static bool is_still_verified(struct cmd_log *log, const struct cmd_log *before, const struct es_file_record *r) {
     struct cmd_log_reader reader;
@@ -97,13 +160,16 @@ static bool is_still_verified(struct cmd_log *log, const struct cmd_log *before,
     return has_guard;
 }
 
-/* Writing to a mapped file may change neither its size nor its time, so only reading shows whether its reserve has shrunk. */
-static bool is_as_recorded(struct cmd_log *log, const struct es_file_record *r) {
+/* Writing to a mapped file may change neither its size nor its time, so only reading shows whether its reserve has shrunk.
+ * Version 0.4 did not record which files have one. */
+static bool is_as_recorded(const struct cmd_survey *s, struct cmd_log *log, const struct es_file_record *r) {
     struct cmd_log_reader reader;
+    bool may_have_reserve =
+        r->status.reserved > 0 || (s->look.records->is_of_old_form && es_old_record_may_count_reserve(r));
 
     if (!es_file_is_unchanged(&log->file.status, &r->status) || r->state == ES_FILE_UNFINISHED)
         return false;
-    if (r->status.reserved > 0 && cmd_log_open(&reader, log))
+    if (may_have_reserve && cmd_log_open(&reader, log))
         cmd_log_close(&reader);
     return log->file.status.reserved == r->status.reserved;
 }
@@ -115,7 +181,7 @@ static bool still_fits(void *context, struct es_file *f, size_t record) {
     const struct cmd_log *before = cmd_logs_find_same(s->earlier, log);
     struct es_probe probe = {.bytes = r->text.bytes, .record = record};
 
-    if (is_as_recorded(log, r)) {
+    if (is_as_recorded(s, log, r)) {
         log->is_trusted = !log->is_measured;
         if (before && es_file_is_unchanged(&f->status, &before->file.status) && !log->is_measured)
             log->guard = before->guard;

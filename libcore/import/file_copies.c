@@ -162,6 +162,15 @@ static bool judge_beside_current(struct es_look *look, struct es_file *f, struct
     return true;
 }
 
+/* logrotate names its copies app.1.log if it is told to keep the extension. */
+static bool is_named_as_rotation(const struct es_file *f, const struct es_file *current) {
+    const char *name = es_path_name(current->path), *extension = strrchr(name, '.');
+
+    if (f->kin && es_is_same_path(f->kin, current->path))
+        return extension && es_path_name(f->path)[extension - name] == '.';
+    return es_is_same_path(f->log, current->path);
+}
+
 /* Returns false for a current file that the program itself has just created. */
 static bool may_be_fetched(const struct es_file *current) {
     return es_file_has_copied_time(current) || es_file_was_renamed(current) || current->was_overwritten;
@@ -176,11 +185,12 @@ static void judge_after_rotation(struct es_look *look, struct es_file *current, 
     bool is_younger = current->status.born_us >= rotation->status.born_us;
 
     if ((is_left && is_younger && !may_be_fetched(current)) || rotation->doubt != ES_DOUBT_NONE ||
-        es_file_is_current(rotation) || !es_is_same_path(rotation->log, current->log))
+        !is_named_as_rotation(rotation, current))
         return;
     struct pair p = compare(look, current, rotation);
 
-    if (is_partial_copy(&p) && may_be_fetched(current)) /* the rest of the fetch shows what it is */
+    /* The rest of the fetch shows what it is. */
+    if (is_partial_copy(&p) && (may_be_fetched(current) || es_file_has_copied_time(rotation)))
         wait_for_rest(look, &p);
     if ((p.likeness == ES_FIRST_IS_LONGER || p.likeness == ES_TEXTS_ARE_EQUAL) &&
         (is_long(&p) || (!is_left && is_younger && !es_file_has_copied_time(rotation))))
@@ -268,20 +278,18 @@ static bool is_comparable(const struct es_file *f, const struct es_file *other) 
     return other != f && es_file_is_source(other) && other->condition == ES_FILE_IS_READABLE;
 }
 
+/* NULL: there is none. */
+static struct es_file *find_last_comparable(const struct es_file *f, struct es_file **files, size_t count) {
+    while (count > 0 && !is_comparable(f, files[count - 1]))
+        count--;
+    return count > 0 ? files[count - 1] : NULL;
+}
+
 /* Names with an inner number may be rotations, although they count as logs of their own. */
 static bool are_rotations_of_one_log(const struct es_file *f, const struct es_file *other) {
     if (es_is_same_path(f->log, other->log))
         return !es_file_is_current(f) && !es_file_is_current(other);
     return f->kin || other->kin;
-}
-
-/* logrotate names its copies app.1.log if it is told to keep the extension. */
-static bool is_named_as_rotation(const struct es_file *f, const struct es_file *current) {
-    const char *name = es_path_name(current->path), *extension = strrchr(name, '.');
-
-    if (f->kin && es_is_same_path(f->kin, current->path))
-        return extension && es_path_name(f->path)[extension - name] == '.';
-    return es_is_same_path(f->log, current->path);
 }
 
 static bool judge_within_log(struct es_look *look, struct es_file *f, struct es_file **series, size_t count) {
@@ -347,8 +355,10 @@ void es_files_find_copies(struct es_look *look) {
                 reconsider_heir(look, f, look->files[end - 1]);
             if (!es_file_is_unplaced(f) || (es_file_is_current(f) && judge_former_copy(look, f)))
                 continue;
-            if (es_file_is_current(f) && i > begin && is_comparable(f, look->files[i - 1]))
-                judge_after_rotation(look, f, look->files[i - 1]);
+            struct es_file *before = find_last_comparable(f, look->files + begin, i - begin);
+
+            if (es_file_is_current(f) && before)
+                judge_after_rotation(look, f, before);
             if (f->verdict == ES_FILE_MAY_BE_COPY)
                 continue;
             if ((es_file_is_current(f) && !f->kin) || !judge_within_log(look, f, look->files + begin, end - begin))

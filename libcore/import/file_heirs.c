@@ -52,6 +52,17 @@ static bool has_appeared_as_it_went(const struct es_file *f, const struct es_fil
            (is_rotation && f->empty_record != ES_NO_RECORD && es_is_same_path(f->path, r->path));
 }
 
+/* Ids count the files as they were found, but a mirror may bring an older file after a newer one. Then the numbers in their names
+ * tell. An empty file gets its record only when it is compressed, so its id says nothing. */
+static bool is_later(const struct es_file_record *a, const struct es_file_record *b) {
+    uint64_t a_number, b_number;
+
+    if (a->gone_us == 0 && b->gone_us == 0 && es_name_generation(es_path_name(a->path), &a_number) &&
+        es_name_generation(es_path_name(b->path), &b_number) && a_number > b_number)
+        return false;
+    return a->id > b->id && (a->text.bytes > 0 || a->state != ES_FILE_FINISHED);
+}
+
 /* Rotation keeps the order, so a file cannot continue a record if an older file of its log continues a later one. This tells a
  * new file from one with the same beginning that has just been rotated out of existence. */
 static bool keeps_order(const struct es_look *look, const struct es_file *f, const struct es_file_record *r) {
@@ -60,11 +71,7 @@ static bool keeps_order(const struct es_look *look, const struct es_file *f, con
 
         if (older->series != f->series || !es_is_same_path(older->log, f->log) || older->verdict != ES_FILE_CONTINUES)
             continue;
-        const struct es_file_record *later = es_look_record(look, older->record);
-
-        /* An empty file gets its record only when it is compressed, so its id says nothing. */
-        if (later->id > r->id && (later->text.bytes > 0 || later->state != ES_FILE_FINISHED) &&
-            es_file_is_older(older, f))
+        if (is_later(es_look_record(look, older->record), r) && es_file_is_older(older, f))
             return false;
     }
     return true;
@@ -103,6 +110,11 @@ static enum link find_link(const struct es_look *look, const struct es_file *f, 
 static bool has_shrunk(const struct es_file *f, const struct es_file_record *r) {
     return !is_long(r) && es_is_same_path(f->path, r->path) && !es_name_is_compressed(f->path) &&
            f->status.size - f->status.reserved < r->status.size - r->status.reserved;
+}
+
+/* Every text begins with that of an empty file, but one that was compressed has stayed empty. */
+static bool cannot_go_on(const struct es_file_record *r) {
+    return r->original != 0 || (r->text.bytes == 0 && r->state == ES_FILE_FINISHED && es_name_is_compressed(r->path));
 }
 
 /* ---- choosing a record ---- */
@@ -158,7 +170,7 @@ static void find_record(const struct search *s, struct es_file *f) {
     for (const struct es_probe *p = s->probes; p < s->probes + count; p++) {
         const struct es_file_record *r = es_look_record(look, p->record);
 
-        if (!p->fits || (r->original != 0 && p->has_more) || has_shrunk(f, r))
+        if (!p->fits || (p->has_more && cannot_go_on(r)) || has_shrunk(f, r))
             continue;
         if (find_link(look, f, p->record) == NO_LINK || may_be_next_container(look, f, p))
             unlinked = look->views[p->record].series != f->series ? r : unlinked;
@@ -183,9 +195,12 @@ static bool may_be_start(const struct es_file *f, const struct es_file_record *r
            (has_appeared_as_it_went(f, r) || is_long(r));
 }
 
-/* A greeting is rarely so long, and does not end within a line. */
+/* A greeting is rarely so long, and does not end within a line. A record of version 0.4 has no checkpoints that would show
+ * another text, so it takes a rotation that is written anew in its place. */
 static bool looks_like_fetch(const struct es_file *f, const struct es_file_record *r) {
-    return r->text.checkpoints.count > 0 && f->start.text.lines > 0 &&
+    bool is_rewritten = !es_file_is_current(f) && es_is_same_path(f->path, r->path);
+
+    return (r->text.checkpoints.count > 0 || is_rewritten) && f->start.text.lines > 0 &&
            (f->start.text.lines >= GREETING_LINES || f->start.ends_within_line);
 }
 

@@ -73,6 +73,14 @@ static bool has_proved_to_be_current(const struct es_file *f, const struct es_fi
            es_name_may_be_rotation(r->path, r->log, &addition) && addition == ES_ADDS_INNER_NUMBER;
 }
 
+/* app-1.log.gz shows that app-1.log, which was taken for a log of its own, is related to app.log. */
+static void keep_kin(struct es_file *f, const struct es_file_record *r) {
+    enum es_name_addition addition;
+
+    if (!f->kin && es_name_may_be_rotation(r->log, f->log, &addition) && addition == ES_ADDS_INNER_NUMBER)
+        f->kin = f->root = f->log;
+}
+
 void es_file_leave_record(struct es_look *look, struct es_file *f) {
     assert(f->record != ES_NO_RECORD && look->views[f->record].holder == f);
     look->views[f->record].holder = NULL;
@@ -90,8 +98,11 @@ void es_file_take_record(struct es_look *look, struct es_file *f, size_t record)
     look->views[record].holder = f;
     f->record = record;
     f->verdict = r->original != 0 ? ES_FILE_IS_COPY : ES_FILE_CONTINUES;
-    if (r->folder == 0 && *r->log && !has_moved_with_folder(f, r) && !has_proved_to_be_current(f, r))
-        es_file_set_log(f, r->log);
+    if (r->folder != 0 || !*r->log || has_moved_with_folder(f, r) || has_proved_to_be_current(f, r))
+        return;
+    if (f->log)
+        keep_kin(f, r);
+    es_file_set_log(f, r->log);
 }
 
 const struct es_checkpoints *es_file_checkpoints(const struct es_look *look, struct es_file *f) {
@@ -176,6 +187,20 @@ static bool has_longer_predecessor(const struct es_look *look, const struct es_f
     return false;
 }
 
+/* A mirror writes each rotation over the next older one. If that had only a greeting, it seems to have grown. */
+static bool may_have_got_later_text(const struct es_look *look, const struct es_file *f,
+                                    const struct es_file_record *own) {
+    if (own->text.bytes > ES_ALIKE_BYTES || own->text.lines == 0 || own->state != ES_FILE_FINISHED ||
+        es_is_same_path(own->path, own->log) || !es_is_same_path(f->path, own->path))
+        return false;
+    for (const struct es_file_record *r = own + 1; r < look->records->at + look->records->count; r++)
+        if (r->gone_us == 0 && r->text.bytes > own->text.bytes && r->text.bytes <= f->status.size &&
+            r->text.checkpoints.count > 0 && es_checkpoints_agree(&r->text.checkpoints, &own->text.checkpoints) &&
+            es_is_same_path(r->log, own->log))
+            return true;
+    return false;
+}
+
 static bool continues_by_inode(const struct es_look *look, struct es_file *f, size_t index) {
     const struct es_file_record *r = es_look_record(look, index);
     bool is_unchanged = es_file_is_unchanged(&f->status, &r->status);
@@ -184,7 +209,8 @@ static bool continues_by_inode(const struct es_look *look, struct es_file *f, si
         return is_unchanged;
     if (!is_unchanged && r->state == ES_FILE_FINISHED && es_name_is_compressed(r->path)) /* it cannot have grown */
         return false;
-    if (f->status.size == 0 || (!is_unchanged && has_longer_predecessor(look, r)))
+    if (f->status.size == 0 ||
+        (!is_unchanged && (has_longer_predecessor(look, r) || may_have_got_later_text(look, f, r))))
         return false;
     if (!look->reader.still_fits(look->reader.context, f, index))
         return f->condition == ES_FILE_HAS_MOVED || f->condition == ES_FILE_IS_UNREADABLE;

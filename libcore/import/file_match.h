@@ -138,7 +138,8 @@ struct es_file_reader {
     /* Returns whether the file, whose inode is that of the record, still begins with the record's text. */
     bool (*still_fits)(void *context, struct es_file *f, size_t record);
 
-    /* Reads beyond the last of the sorted probes, and at least so many bytes, and sets f->start. */
+    /* Reads beyond the last of the sorted probes, and at least so many bytes, and sets f->start. If it corrects a record
+     * (file_old_records.h), the probes follow. */
     void (*scan)(void *context, struct es_file *f, struct es_probe *probes, size_t count, uint64_t at_least);
 
     enum es_likeness (*compare)(void *context, struct es_file *first, struct es_file *second,
@@ -149,7 +150,7 @@ struct es_file_reader {
 struct es_look {
     struct es_file **files; /* the rules reorder them */
     size_t count;
-    struct es_file_records *records; /* only those of version 0.4 are changed: they get their paths */
+    struct es_file_records *records; /* only those of version 0.4 are changed (file_old_records.c) */
     struct es_file_reader reader;
     uint64_t now_us;
     struct es_buffer overdue_series; /* uint64_t: the logs that have waited long enough */

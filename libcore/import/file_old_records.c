@@ -1,10 +1,15 @@
-/* file_old_records.c: makes up for what the records of version 0.4 lack: whole paths, and the knowledge that a file is a copy. */
+/* file_old_records.c: makes up for what the records of version 0.4 lack: whole paths, the knowledge that a file is a copy,
+ * and the place at which a logger's reserve of NUL bytes began. */
+#include "libcore/import/file_old_records.h"
+
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "libcore/import/file_rules.h"
 
 #define OLD_NAME_MAX 99 /* version 0.4 kept so much of a name, in whole characters */
 #define OLD_NAME_LEAST (OLD_NAME_MAX - 3)
+#define HALF_LINE_MAX 1024 /* each length that is tried has a chance of one in 65,536 to fit by accident */
 
 /* ---- paths ---- */
 
@@ -106,4 +111,42 @@ void es_old_records_release_copies(struct es_look *look) {
             es_file_leave_record(look, f);
         }
     }
+}
+
+/* ---- reserves ---- */
+
+bool es_old_record_may_count_reserve(const struct es_file_record *r) {
+    return r->text.checkpoints.count == 0 && r->text.bytes > 0 && r->text.bytes == r->status.size && r->original == 0 &&
+           r->gone_us == 0 && !(r->flags & ES_FILE_HAS_OPEN_END);
+}
+
+/* A line enters the hash with 16 bits, so trying them all shows whether the lines before it are those of the record. */
+static bool has_lines_of(const struct es_file_record *r, const struct es_input_mark *end) {
+    for (uint64_t last_line = 0; last_line <= UINT16_MAX; last_line++)
+        if ((es_line_hash_link(end->hash.chain, last_line) & ES_LINE_HASH_MASK) == r->text.hash)
+            return true;
+    return false;
+}
+
+static bool fits_with_zeros(const struct es_file_record *r, struct es_input_mark end) {
+    static const char zeros[4096];
+
+    for (uint64_t at = end.bytes; at < r->text.bytes; at += sizeof zeros)
+        es_line_hash_add(&end.hash, zeros, (size_t)MIN(sizeof zeros, r->text.bytes - at));
+    return es_line_hash_value(&end.hash) == r->text.hash;
+}
+
+enum es_reserve es_old_record_drop_reserve(struct es_file_record *r, const struct es_input_mark *end) {
+    uint64_t half_line = end->bytes - end->line_start;
+
+    if (end->newlines != r->text.lines || end->bytes >= r->text.bytes || half_line > HALF_LINE_MAX ||
+        (half_line == 0 && !has_lines_of(r, end)))
+        return ES_RESERVE_IS_ABSENT;
+    if (!fits_with_zeros(r, *end))
+        return ES_RESERVE_MAY_FOLLOW;
+    r->text = es_text_sum_of(end);
+    r->status.reserved = r->status.size - end->bytes;
+    r->flags |= half_line > 0 ? ES_FILE_HAS_OPEN_END : 0;
+    r->is_changed = true;
+    return ES_RESERVE_IS_DROPPED;
 }

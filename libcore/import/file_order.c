@@ -27,6 +27,13 @@ static bool was_begun_after_pause(const struct es_file *f, const struct es_file 
     return !es_file_has_copied_time(f) && f->status.born_us > earlier->status.modified_us + ES_PAUSE_US;
 }
 
+/* A mirror that keeps times gives a file its time only after writing it. */
+static bool may_await_its_time(const struct es_file *f, const struct es_file *current) {
+    if (es_file_has_copied_time(f))
+        return false;
+    return es_file_has_copied_time(current) || (es_file_was_renamed(current) && !es_file_was_renamed(f));
+}
+
 /* Returns whether a rotation of the log is older than its current file. It is not if the program moves on to ever higher numbers,
  * and leaves the first file as it is. */
 static bool precedes_current(const struct es_file *f, const struct es_file *current, bool counts_up) {
@@ -36,7 +43,7 @@ static bool precedes_current(const struct es_file *f, const struct es_file *curr
         return true;
     if (!es_file_has_copied_time(f) && own->born_us < other->born_us) /* it has got some late lines */
         return true;
-    if (es_file_has_copied_time(current) && !es_file_has_copied_time(f) && !counts_up) /* it has yet to get its time */
+    if (may_await_its_time(f, current) && !counts_up)
         return true;
     if (own->born_us >= other->modified_us &&
         other->modified_us > other->born_us + LATE_US) /* no fetch takes so long */
@@ -71,6 +78,13 @@ static bool precedes_rotation(const struct es_file *a, const struct es_file *b, 
     return by_time(a, b) < 0;
 }
 
+/* app-1.log counts as a log of its own unless it is known to be a rotation of app.log. In case it is one, it comes first if its
+ * time may not be that of its lines. */
+static bool precedes_its_kin(const struct es_file *f, const struct es_file *other) {
+    return f->kin && es_is_same_path(f->kin, other->path) &&
+           (es_name_is_compressed(f->path) || may_await_its_time(f, other));
+}
+
 static bool precedes(const struct es_file *a, const struct es_file *b, bool counts_up) {
     const char *a_name = es_path_name(a->path), *b_name = es_path_name(b->path);
     bool a_has_date = es_name_date(a_name).at, b_has_date = es_name_date(b_name).at;
@@ -78,6 +92,8 @@ static bool precedes(const struct es_file *a, const struct es_file *b, bool coun
 
     if (by_date != 0)
         return by_date < 0;
+    if (precedes_its_kin(a, b) || precedes_its_kin(b, a))
+        return precedes_its_kin(a, b);
     if (!es_is_same_path(a->log, b->log))
         return a_has_date != b_has_date ? a_has_date : by_time(a, b) < 0;
     if (es_file_is_current(b))

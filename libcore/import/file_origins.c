@@ -317,7 +317,7 @@ static int name_files(struct es_look *look, struct known_logs *known) {
 }
 
 /* Version 0.4 did not record logs. */
-static int name_records(struct es_look *look, const struct known_logs *known) {
+static int name_records(struct es_look *look, const struct known_logs *known, bool *has_named) {
     for (size_t k = 0; k < look->records->count; k++) {
         struct es_file_record *r = es_look_record(look, k);
         struct es_file *holder = look->views[k].holder;
@@ -332,8 +332,19 @@ static int name_records(struct es_look *look, const struct known_logs *known) {
             return -ENOMEM;
         if (holder)
             es_file_set_log(holder, r->log);
+        *has_named = true;
     }
     return 0;
+}
+
+/* The logs that the records have got are better evidence than the names had been. */
+static int name_files_again(struct es_look *look, struct known_logs *known) {
+    for (size_t i = 0; i < look->count; i++)
+        if (!look->files[i]->is_own)
+            look->files[i]->log = NULL;
+    known->count = 0;
+    collect_known(look, known);
+    return name_files(look, known);
 }
 
 int es_files_find_origins(struct es_look *look) {
@@ -344,10 +355,13 @@ int es_files_find_origins(struct es_look *look) {
     if (!known.at)
         return -ENOMEM;
     collect_known(look, &known);
+    bool has_named_records = false;
     int rc = name_files(look, &known);
 
     if (rc == 0)
-        rc = name_records(look, &known);
+        rc = name_records(look, &known, &has_named_records);
+    if (rc == 0 && has_named_records)
+        rc = name_files_again(look, &known);
     for (size_t k = 0; rc == 0 && k < look->records->count; k++) {
         const char *log = es_look_record(look, k)->log, *root = find_root(&known, find_kin(&known, log));
 

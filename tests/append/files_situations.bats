@@ -199,3 +199,47 @@ with open("worker-1.log", "a", buffering=1) as log:
     assert_prints_nothing esdb-append -q -t T --map 'data=.n' --resume json --files app.log json
     assert_equal "$(esdb-read json --output data | xargs)" '1 2'
 }
+
+@test "a mirror that once brought an older file late is still followed through rotations" {
+    echo second >app.log
+    import 'app*'
+    echo first >app.log.1
+    import 'app*'
+    mv app.log.1 app.log.2
+    mv app.log app.log.1
+    import 'app*'
+    gzip -n <app.log.2 >app.log.3.gz
+    gzip -n <app.log.1 >app.log.2.gz
+    rm app.log.1 app.log.2
+    import 'app*'
+    has second first
+}
+
+@test "a rotation that was taken for a log of its own comes first once it is compressed" {
+    echo one >app-1.log
+    import 'app*'
+    echo two >>app-1.log
+    aged '2 seconds' app.log three
+    gzip <app-1.log >app-1.log.gz
+    rm app-1.log
+    import 'app*'
+    has one two three
+}
+
+@test "a rotation that has yet to get its time from a mirror comes before the current file" {
+    aged '1 hour' app.log two
+    echo one >app-1.log
+    import 'app*'
+    has one two
+}
+
+@test "a mirror may write a longer text over a rotation that had only the greeting" {
+    aged '1 hour' app.log.1 hello
+    aged '1 minute' app.log hello one
+    import 'app*'
+    cp -p app.log.1 app.log.2
+    cp -p app.log app.log.1
+    printf '%s\n' hello two >app.log
+    import 'app*'
+    has hello hello one hello two
+}

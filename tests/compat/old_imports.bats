@@ -53,3 +53,89 @@ end_copy() {
     import 'old/*'
     has one two
 }
+
+# reserved TEXT: 0.4 imports a log that has NUL bytes after this text, and takes it for finished.
+reserved() {
+    printf '%b' "$1" >web1.log
+    truncate -s 300 web1.log
+    touch -d '1 hour ago' web1.log
+    aged '1 minute' web2.log other
+    old_import 'web*'
+    [ "$(esdb-read app --count)" -eq 3 ]
+}
+
+has_then() { diff <(esdb-read app --versions 3.. --output data) <(printf '%s\n' "$@"); }
+
+@test "0.4.0: a log goes on in the reserve that it stored as a line" {
+    reserved 'one\n'
+    printf 'one\ntwo\n' | dd of=web1.log conv=notrunc status=none
+    run import 'web*'
+    assert_success
+    assert_output ''
+    has_then two
+}
+
+@test "0.4.0: such a log is recognized after it was trimmed and compressed" {
+    reserved 'one\n'
+    printf 'one\ntwo\n' | gzip >web1.log.1.gz
+    rm web1.log
+    import 'web*'
+    has_then two
+}
+
+@test "0.4.0: half a line that it stored with the reserve is reported" {
+    reserved 'one\ntw'
+    printf 'one\ntwo\nthree\n' >web1.log
+    run import 'web*'
+    assert_failure 9
+    assert_output --partial 'line 2 seemed complete'
+    has_then o three
+}
+
+@test "0.4.0: another text in the place of such a log is new" {
+    reserved 'one\n'
+    printf 'two\nthree\n' >web1.log
+    run import 'web*'
+    assert_failure 9
+    has_then two three
+}
+
+@test "0.4.0: a log that has been renamed since, and is being compressed, is imported once" {
+    aged '1 hour' web2.log one
+    old_import 'web*'
+    echo two >>web2.log
+    mv web2.log web2.1.log
+    gzip -k web2.1.log
+    import 'web*'
+    has one two
+}
+
+@test "0.4.0: a write into the reserve is found although the file has kept its size and time" {
+    reserved 'one\n'
+    touch -r web1.log stamp
+    printf 'one\ntwo\n' | dd of=web1.log conv=notrunc status=none
+    touch -r stamp web1.log
+    import 'web*'
+    has_then two
+}
+
+@test "0.4.0: a rotation is not imported again when a fetch of it pauses" {
+    aged '1 hour' app.log.1 one two three
+    aged '1 minute' app.log four
+    old_import 'app*'
+    printf 'one\ntw' >app.log.1
+    import 'app*'
+    printf 'o\nthree\n' >>app.log.1
+    import 'app*'
+    has one two three four
+}
+
+@test "0.4.0: a new file does not go on from an empty rotation that has just been removed" {
+    gzip </dev/null >app.log.2.gz
+    echo one >app.log
+    old_import 'app*'
+    rm app.log.2.gz
+    echo two >app.log.1
+    run -0 import 'app*' --dry-run
+    assert_line --partial '"path":"app.log.1","action":"new"'
+}
