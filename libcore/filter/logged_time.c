@@ -228,10 +228,19 @@ static bool names_exception(struct esdb_text line) {
     return fmt_text_ends(name, "Exception") || (fmt_text_ends(name, "Error") && name.len > FMT_LEN("Error"));
 }
 
+/* A row of a table also begins with a tab if its first field is empty, but it has further tabs between its fields. */
+static bool is_indented_by_tabs(struct esdb_text line) {
+    size_t tabs = 0;
+
+    while (tabs < line.len && line.at[tabs] == '\t')
+        tabs++;
+    return tabs > 0 && !memchr(line.at + tabs, '\t', line.len - tabs);
+}
+
 /* Returns the offset before which the time of a line must begin. A stack trace continues the line before it, so a date in its
  * message is not the time at which it was logged. Blanks are no sign of a trace, for loggers pad their first field with them. */
 static size_t find_reach(struct esdb_text line) {
-    if (fmt_text_begins(line, "\t"))
+    if (is_indented_by_tabs(line))
         return MIN(line.len, FMT_LEN("\t[") + 1);
     return line.len > 0 && is_letter(*line.at) && names_exception(line) ? 0 : MIN(line.len, ES_LOGGED_TIME_REACH);
 }

@@ -181,6 +181,8 @@ static void test_dates_in_stack_traces(void **state) {
         assert_int_equal(logged(messages[i], NULL), 0);
         assert_int_equal(logged(lines[i], NULL), NOON);
     }
+    assert_int_equal(logged("\t\tat check(2024-03-04T12:00:00Z)", NULL), 0);
+    assert_int_equal(logged("\tweb1\t2024-03-04T12:00:00Z\tup", NULL), NOON);
 }
 
 /* Each line is read after a similar one, whose date may be reused, and after one whose date cannot be. */
