@@ -27,8 +27,9 @@ struct es_time_scan {
     const char *clock_at; /* where the clock begins, if it follows a whole date with separators; or NULL */
     int64_t clock_us;
     bool has_clock, has_offset, is_local;
-    int64_t offset;        /* seconds ahead of UTC */
-    struct esdb_text zone; /* an abbreviation, such as CET */
+    bool has_am, has_doubtful_pm; /* the latter: "PM:" has added twelve hours, but may be the beginning of a message */
+    int64_t offset;               /* seconds ahead of UTC */
+    struct esdb_text zone;        /* an abbreviation, such as CET */
 };
 
 /* ---- characters and words ---- */

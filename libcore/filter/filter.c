@@ -269,20 +269,22 @@ static bool is_line(const struct esdb_event *stored) {
     return stored->data.at && (stored->binary || *stored->data.at == '"');
 }
 
-/* Returns whether no time is recognized. *logged_us is 0 unless one can be read. */
-static bool has_no_time(const struct es_filter *f, const struct esdb_event *e, uint64_t *logged_us) {
+/* *logged_us is 0 unless a time can be read. */
+static enum es_logged read_time(const struct es_filter *f, const struct esdb_event *e, uint64_t *logged_us) {
     enum es_logged found = es_log_time_read(f->log_time, e, logged_us);
-    if (found != ES_LOGGED_FOUND)
+    if (!es_logged_is_found(found))
         *logged_us = 0;
-    return found == ES_LOGGED_NONE;
+    return found;
 }
 
-bool es_filter_lacks_time(const struct es_filter *f, struct esdb_event e, struct es_parsed *room, uint64_t *logged_us) {
+enum es_logged es_filter_read_time(const struct es_filter *f, struct esdb_event e, struct es_parsed *room,
+                                   uint64_t *logged_us) {
     bool may_inherit = is_line(&e);
     *logged_us = 0;
     if (f->parser && es_parse_event(f->parser, &e, room) < 0)
-        return false;
-    return has_no_time(f, &e, logged_us) && may_inherit;
+        return ES_LOGGED_UNREADABLE;
+    enum es_logged found = read_time(f, &e, logged_us);
+    return found == ES_LOGGED_NONE && !may_inherit ? ES_LOGGED_UNREADABLE : found;
 }
 
 static enum es_verdict judge_by_time(const struct es_filter *f, const struct esdb_event *e, uint64_t logged_us) {
@@ -306,7 +308,10 @@ enum es_verdict es_filter_judge_ahead(const struct es_filter *f, struct esdb_eve
     if (verdict == ES_VERDICT_NO || !f->log_time)
         return verdict;
     uint64_t logged_us;
-    if (has_no_time(f, e, &logged_us) && may_inherit)
+    enum es_logged found = read_time(f, e, &logged_us);
+    if (found == ES_LOGGED_NUMBER && may_inherit)
+        f->heir->doubt(f->heir, e);
+    if (found == ES_LOGGED_NONE && may_inherit)
         return verdict == ES_VERDICT_YES ? ES_VERDICT_IF_TIME : ES_VERDICT_IF_TIME_AND_SELECT;
     enum es_verdict by_time = judge_by_time(f, e, logged_us);
     if (by_time != ES_VERDICT_YES)
@@ -356,6 +361,10 @@ void es_filter_warn(struct es_filter *f) {
                   (unsigned long long)f->unmatched, f->unmatched == 1 ? "" : "s",
                   (unsigned long long)f->first_unmatched);
     f->unmatched = 0;
+    if (f->log_time && !f->is_silent)
+        es_log_time_warn(f->log_time);
+    if (f->heir && !f->is_silent)
+        f->heir->warn(f->heir);
 }
 
 /* ---- keys ---- */

@@ -6,6 +6,7 @@
 #include "libcore/base/pattern.h"
 #include "libcore/base/pool.h"
 #include "libcore/esdb.h"
+#include "libcore/filter/logged_time.h"
 #include "libcore/filter/parse.h"
 
 struct es_grep;
@@ -19,9 +20,14 @@ struct es_texts {
     size_t count;
 };
 
-/* Finds the time that a line without one inherits, or 0 (query/look_back.h). */
+/* What the earlier lines of a stream tell about the time of a line (query/look_back.h). */
 struct es_heir {
+    /* Finds the time of a line that has none, or 0. */
     uint64_t (*inherit)(struct es_heir *heir, const struct esdb_event *e);
+    /* Notes a line that has ES_LOGGED_NUMBER. Any thread may call it. */
+    void (*doubt)(struct es_heir *heir, const struct esdb_event *e);
+    /* Warns once if such a line follows one with a date. */
+    void (*warn)(struct es_heir *heir);
     void (*close)(struct es_heir *heir);
 };
 
@@ -77,10 +83,12 @@ int es_filter_apply(struct es_filter *f, struct esdb_event *e, enum es_verdict *
 enum es_verdict es_filter_judge_ahead(const struct es_filter *f, struct esdb_event *e, struct es_parsed *room);
 enum es_verdict es_filter_confirm(const struct es_filter *f, enum es_verdict ahead, const struct esdb_event *e);
 
-/* Returns whether a stored event is a line of text in which --log-time recognizes no time. *logged_us is its time, or 0. */
-bool es_filter_lacks_time(const struct es_filter *f, struct esdb_event e, struct es_parsed *room, uint64_t *logged_us);
+/* Reads the own time of a stored event into *logged_us, or 0. Only a line of text, which may inherit one, gives ES_LOGGED_NONE. */
+enum es_logged es_filter_read_time(const struct es_filter *f, struct esdb_event e, struct es_parsed *room,
+                                   uint64_t *logged_us);
 
-/* Counts an event that --parse did not match. es_filter_warn() and es_filter_release() report those in one notice. */
+/* Counts an event that --parse did not match. es_filter_warn() and es_filter_release() report those in one notice,
+ * and warn of doubtful times too. */
 void es_filter_count_unmatched(struct es_filter *f, const struct esdb_event *e);
 void es_filter_warn(struct es_filter *f);
 

@@ -18,6 +18,7 @@ struct source {
     struct esdb_text text; /* of the path */
     struct es_path path;
     const char *order; /* of the date; NULL: the text must show it */
+    bool is_line;      /* the path is the whole text of a line, not a field that was meant for a time */
 };
 
 struct es_log_time {
@@ -27,6 +28,7 @@ struct es_log_time {
     uint64_t since_us, until_us;
     struct es_time_format format;
     struct es_offset_cache offsets;
+    bool has_warned;
 };
 
 static _Thread_local struct es_untimed untimed;
@@ -48,6 +50,7 @@ static int parse_source(struct esdb_text text, struct source *out, struct esdb_e
     int rc = es_path_parse(text, &out->path, err);
     if (rc == 0 && out->path.field == ES_FIELD_LOGGED_US)
         return es_fail(err, ESDB_EUSAGE, ".logged_us is the result of --log-time; name the field that has the time");
+    out->is_line = rc == 0 && out->path.field == ES_FIELD_DATA && out->path.count == 0;
     return rc;
 }
 
@@ -172,12 +175,14 @@ static enum es_logged read_source(struct es_log_time *t, const struct source *s,
     enum es_logged found = ES_LOGGED_NONE;
     if (*t->format.whole)
         found = es_formatted_time(text, &t->format, e->epoch_us, &t->offsets, epoch_us);
-    return found != ES_LOGGED_NONE ? found : es_logged_time(text, s->order, e->epoch_us, &t->offsets, epoch_us);
+    if (found == ES_LOGGED_NONE)
+        found = es_logged_time(text, s->order, e->epoch_us, &t->offsets, epoch_us);
+    return es_logged_is_found(found) && !s->is_line ? ES_LOGGED_IN_FIELD : found;
 }
 
 enum es_logged es_log_time_read(struct es_log_time *t, const struct esdb_event *e, uint64_t *epoch_us) {
     enum es_logged best = ES_LOGGED_NONE;
-    for (size_t i = 0; i < t->count && best != ES_LOGGED_FOUND; i++) {
+    for (size_t i = 0; i < t->count && !es_logged_is_found(best); i++) {
         enum es_logged found = read_source(t, &t->sources[i], e, epoch_us);
         best = found > best ? found : best;
     }
@@ -186,9 +191,17 @@ enum es_logged es_log_time_read(struct es_log_time *t, const struct esdb_event *
     return best;
 }
 
+void es_log_time_warn(struct es_log_time *t) {
+    if (t->has_warned || !t->offsets.has_doubtful_pm || t->offsets.has_am)
+        return;
+    t->has_warned = true;
+    es_notice("warning: --log-time: \"PM:\" after a time was read as the afternoon, but it may begin a message; "
+              "say which with --log-time-format, such as '%%F %%r' for 12 hours or '%%F %%T' for 24");
+}
+
 void es_log_time_follow_line(struct es_log_time *t) {
     for (struct source *s = t->sources; s < t->sources + t->count; s++)
-        if (s->path.field == ES_FIELD_DATA && s->path.count == 0) {
+        if (s->is_line) {
             s->text = FMT_TEXT(".data.line");
             s->path.step[s->path.count++] = (struct es_path_step){.name = FMT_TEXT("line")};
         }
@@ -204,7 +217,7 @@ uint64_t es_log_time_or_epoch(struct es_log_time *t, const struct esdb_event *e)
     if (!t)
         return e->epoch_us;
     uint64_t logged_us = es_logged_us(e);
-    return logged_us > 0 || es_log_time_read(t, e, &logged_us) == ES_LOGGED_FOUND ? logged_us : e->epoch_us;
+    return logged_us > 0 || es_logged_is_found(es_log_time_read(t, e, &logged_us)) ? logged_us : e->epoch_us;
 }
 
 bool es_log_time_is_in_bounds(const struct es_log_time *t, uint64_t epoch_us) {

@@ -155,10 +155,19 @@ static bool find_logged_offset(struct es_time_scan *s, int64_t shown, struct es_
     return true;
 }
 
+/* Writes only what is new, so that threads do not contend. */
+static void note_half_day(const struct es_time_scan *s, struct es_offset_cache *offsets) {
+    if (s->has_am && !offsets->has_am)
+        offsets->has_am = true;
+    if (s->has_doubtful_pm && !offsets->has_doubtful_pm)
+        offsets->has_doubtful_pm = true;
+}
+
 static bool settle_logged(struct es_time_scan *s, struct es_offset_cache *offsets, uint64_t *epoch_us) {
     const char *order = es_time_order(s);
     int64_t days;
 
+    note_half_day(s, offsets);
     if (!s->has_offset)
         take_certain_zone(s);
     if (!s->has_offset && !offsets->foreign_zone &&
@@ -179,7 +188,7 @@ static struct es_time_scan *restart(struct es_time_scan *s, const char *at) {
     s->separator = '\0';
     s->clock_at = NULL;
     s->clock_us = s->offset = 0;
-    s->has_clock = s->has_offset = s->is_local = false;
+    s->has_clock = s->has_offset = s->is_local = s->has_am = s->has_doubtful_pm = false;
     s->zone = (struct esdb_text){NULL, 0};
     return s;
 }
@@ -255,7 +264,7 @@ enum es_logged es_logged_time(struct esdb_text line, const char *order, uint64_t
         .text = line, .at = line.at, .end = line.at + line.len, .order = order, .is_in_line = true};
 
     if (!order && begins_with_unix_time(&s, epoch_us))
-        return ES_LOGGED_FOUND;
+        return ES_LOGGED_NUMBER;
     for (size_t i = 0, reach = find_reach(line); i < reach; i = next_place(line, i)) {
         const char *at = line.at + i;
 

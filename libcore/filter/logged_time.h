@@ -4,11 +4,13 @@
 
 #include "libcore/esdb.h"
 
-/* Remembers offsets of the local time zone, for which libc would take a lock. Threads may share it. All zero: empty. */
+/* Remembers offsets of the local time zone, for which libc would take a lock, and what was doubtful about the times so far.
+ * Threads may share it. All zero: empty. */
 #define ES_OFFSET_SLOTS 256u
 struct es_offset_cache {
     _Atomic uint64_t slots[ES_OFFSET_SLOTS]; /* the number of a minute in the upper half, its offset in the lower one */
     const char *_Atomic foreign_zone;        /* the first zone that contradicted the local one; static */
+    _Atomic bool has_am, has_doubtful_pm;    /* as in struct es_time_scan, for any of the times */
 };
 
 #define ES_LOGGED_TIME_REACH 100u /* the time must begin within so many bytes; a later one is part of the message */
@@ -26,7 +28,17 @@ struct es_time_format {
 /* Returns what is wrong with the format, or NULL. */
 const char *es_time_format_compile(struct esdb_text text, struct es_time_format *out);
 
-enum es_logged { ES_LOGGED_NONE, ES_LOGGED_UNREADABLE, ES_LOGGED_FOUND };
+enum es_logged {
+    ES_LOGGED_NONE,
+    ES_LOGGED_UNREADABLE,
+    ES_LOGGED_FOUND,
+    ES_LOGGED_NUMBER,  /* found too, but only as a first word that may be a Unix time */
+    ES_LOGGED_IN_FIELD /* only from es_log_time_read(): found, at another path than .data */
+};
+
+static inline bool es_logged_is_found(enum es_logged found) {
+    return found > ES_LOGGED_UNREADABLE;
+}
 
 /* Finds the time near the beginning of a log's line, as esdb-read(1) describes under "The log's own time". `order` is "DMY",
  * "MDY", "YMD" or NULL. A time without a zone is local, and one without a year gets it from `appended_us`. */

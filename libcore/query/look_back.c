@@ -2,6 +2,8 @@
 #include "libcore/query/look_back.h"
 
 #include <assert.h>
+#include <inttypes.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,6 +13,8 @@
 
 #define DISTANCE_MAX UINT64_C(10000) /* lines between one with a time and the last one that inherits it */
 #define SLOTS 4096u
+#define DOUBTS 256u      /* streams whose first number is looked into */
+#define DOUBT_REACH 100u /* lines before that number that are searched for a date */
 
 /* The versions low .. high-1 of a stream are lines without a time. */
 struct run {
@@ -18,6 +22,7 @@ struct run {
     uint64_t low, high;
     bool is_whole;      /* the event before `low` is no such line, or is missing */
     uint64_t logged_us; /* of that event; 0: none */
+    bool has_date;      /* only for archives: that event has a date, not just a number */
 };
 
 struct look_back {
@@ -29,6 +34,10 @@ struct look_back {
     struct es_pool names;
     struct run *runs; /* a hash table with the latest run of each stream; NULL: not needed yet */
     size_t count;
+    /* By the hash of a stream: the position of a line that begins with a number; 0: none. */
+    _Atomic uint64_t doubts[DOUBTS];
+    uint64_t stray_number; /* the position of such a line that follows a date; 0: none is known */
+    bool has_warned;
 };
 
 /* Returns NULL if there is no memory. A new run is empty, and lies at the beginning of its stream. */
@@ -53,24 +62,73 @@ static struct run *find_run(struct look_back *b, struct esdb_text stream) {
     return &b->runs[slot];
 }
 
+/* Returns a cursor that goes back to version `floor` from the one before `end`, or NULL. */
+static esdb_cursor *open_backwards(const struct look_back *b, const struct esdb_text *stream, uint64_t floor,
+                                   uint64_t end) {
+    assert(floor < end);
+    struct esdb_query q = es_stream_query(stream, ESDB_REVERSE);
+    esdb_cursor *c = NULL;
+    q.from_version = floor;
+    q.to_version = end - 1;
+    q.as_of = b->as_of;
+    return b->db && es_cursor_open(b->db, &q, NULL, &c, NULL) == 0 ? c : NULL;
+}
+
+/* ---- numbers that may be no times ---- */
+
+/* The first line of a stream follows nothing, and the neighbours of a copy in a link are not those of its source. */
+static void doubt(struct es_heir *heir, const struct esdb_event *e) {
+    struct look_back *b = (struct look_back *)heir;
+    _Atomic uint64_t *slot = &b->doubts[fmt_checksum(e->stream_id.at, e->stream_id.len) % DOUBTS];
+    if (*slot == 0 && e->version > 0 && !fmt_is_link_stream(e->stream_id))
+        *slot = e->position;
+}
+
+static int look_for_date_before(void *context, const struct esdb_event *line) {
+    struct look_back *b = context;
+    uint64_t floor = line->version > DOUBT_REACH ? line->version - DOUBT_REACH : 0, ignored;
+    esdb_cursor *c = line->version > 0 ? open_backwards(b, &line->stream_id, floor, line->version) : NULL;
+    struct esdb_event e;
+    while (c && b->stray_number == 0 && esdb_cursor_next(c, &e, NULL) == 0)
+        if (es_filter_read_time(b->filter, e, &b->parsed, &ignored) == ES_LOGGED_FOUND)
+            b->stray_number = line->position;
+    esdb_cursor_close(c);
+    return ESDB_END;
+}
+
+/* A log has Unix times in all lines or in none, so one line of each stream is enough to look into. */
+static void warn_of_stray_number(struct es_heir *heir) {
+    struct look_back *b = (struct look_back *)heir;
+    for (size_t i = 0; i < DOUBTS && b->db && b->stray_number == 0; i++) {
+        struct esdb_query q;
+        esdb_query_init(&q);
+        q.flags = ESDB_ALL;
+        q.from_position = q.to_position = atomic_exchange(&b->doubts[i], 0);
+        if (q.from_position > 0)
+            es_each_event(b->db, &q, look_for_date_before, b, NULL);
+    }
+    if (b->stray_number == 0 || b->has_warned)
+        return;
+    b->has_warned = true;
+    es_notice("warning: --log-time: the number that begins the line at position %" PRIu64
+              " was read as a Unix time, although earlier lines have dates; "
+              "to read only dates, give their order, as in --log-time 'YMD .data'",
+              b->stray_number);
+}
+
+/* ---- inheriting ---- */
+
 /* Extends a run backwards, to version `floor` at most. An event that is erased or cannot be read ends it, since the time of an
  * earlier one might be wrong. */
 static void extend(struct look_back *b, struct run *r, uint64_t floor) {
-    assert(floor < r->low);
-    struct esdb_query q;
+    esdb_cursor *c = open_backwards(b, &r->stream, floor, r->low);
+    enum es_logged found = ES_LOGGED_NONE;
     struct esdb_event e;
-    esdb_cursor *c = NULL;
-    esdb_query_init(&q);
-    q.flags = ESDB_LITERAL | ESDB_REVERSE;
-    q.streams = &r->stream;
-    q.stream_count = 1;
-    q.from_version = floor;
-    q.to_version = r->low - 1;
-    q.as_of = b->as_of;
-    bool is_open = b->db && es_cursor_open(b->db, &q, NULL, &c, NULL) == 0;
-    while (is_open && r->low > floor && esdb_cursor_next(c, &e, NULL) == 0 && e.version == r->low - 1 &&
-           es_filter_lacks_time(b->filter, e, &b->parsed, &r->logged_us))
+    while (c && r->low > floor && esdb_cursor_next(c, &e, NULL) == 0 && e.version == r->low - 1 &&
+           (found = es_filter_read_time(b->filter, e, &b->parsed, &r->logged_us)) == ES_LOGGED_NONE)
         r->low--;
+    if (found == ES_LOGGED_NUMBER)
+        doubt(&b->heir, &e);
     r->is_whole = r->low > floor;
     esdb_cursor_close(c);
 }
@@ -118,7 +176,8 @@ int es_look_back_attach(struct es_filter *f, esdb *db, uint64_t as_of, struct es
     struct look_back *b = malloc(sizeof *b);
     if (!b)
         return es_fail(err, -ENOMEM, "--log-time");
-    *b = (struct look_back){.heir = {inherit, close_look_back}, .filter = f, .db = db, .as_of = as_of};
+    *b = (struct look_back){
+        .heir = {inherit, doubt, warn_of_stray_number, close_look_back}, .filter = f, .db = db, .as_of = as_of};
     f->heir = &b->heir;
     return 0;
 }
@@ -129,10 +188,13 @@ void es_look_back_pass(const struct es_filter *f, const struct esdb_event *e) {
     uint64_t logged_us;
     if (!r)
         return;
-    if (!es_filter_lacks_time(f, *e, &b->parsed, &logged_us))
-        *r = (struct run){r->stream, e->version + 1, e->version + 1, true, logged_us};
+    enum es_logged found = es_filter_read_time(f, *e, &b->parsed, &logged_us);
+    if (found == ES_LOGGED_NUMBER && r->has_date && b->stray_number == 0)
+        b->stray_number = e->position;
+    if (found != ES_LOGGED_NONE)
+        *r = (struct run){r->stream, e->version + 1, e->version + 1, true, logged_us, found == ES_LOGGED_FOUND};
     else if (e->version == r->high)
         r->high++;
     else if (e->version < r->low || e->version > r->high)
-        *r = (struct run){r->stream, e->version, e->version + 1, true, 0};
+        *r = (struct run){r->stream, e->version, e->version + 1, true, 0, false};
 }

@@ -1,5 +1,6 @@
 /* look_back.h: gives a line of text without a time, such as one of a stack trace, that of the line before it in its stream.
- * It reads the stream itself, so the result does not depend on what a query selects, or in which order. */
+ * It reads the stream itself, so the result does not depend on what a query selects, or in which order.
+ * It also warns of a line among dated ones whose first word was taken for a Unix time, as in "1709000000 rows". */
 #ifndef ES_QUERY_LOOK_BACK_H
 #define ES_QUERY_LOOK_BACK_H
 

@@ -36,7 +36,7 @@ static void parse_imported(struct esdb_text text) {
     static struct es_offset_cache offsets;
     uint64_t logged;
 
-    if (es_logged_time(text, text.len % 2 ? "YMD" : NULL, 1763910245123456, &offsets, &logged) == ES_LOGGED_FOUND)
+    if (es_logged_is_found(es_logged_time(text, text.len % 2 ? "YMD" : NULL, 1763910245123456, &offsets, &logged)))
         assert(logged > 0);
     parse_formatted(text, &offsets);
     assert(is_valid ? printed > 0 : wrong[0] != '\0');

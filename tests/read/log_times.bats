@@ -165,6 +165,48 @@ reads() {
     reads 2024-03-05T14:00:00 '2024-03-05 14:00:00 PM: suspend entry'
 }
 
+@test "PM with a colon causes a warning, unless AM or a format shows what it means" {
+    lines app '2024-03-05 10:30:00 PM: suspend entry'
+    finds '' app "${window[@]}"
+    assert_equal "$(grep -c '"PM:" after a time was read as the afternoon' messages)" 1
+    finds 0 app "${window[@]}" --log-time-format '%F %T'
+    assert_equal "$(<messages)" ''
+    finds '' app "${window[@]}" --log-time-format '%F %r'
+    assert_equal "$(<messages)" ''
+    lines app '2024-03-05 10:30:00 AM: started'
+    finds 1 app "${window[@]}"
+    assert_equal "$(<messages)" ''
+    lines certain '2024-03-05 10:30:00 PM up' '2024-03-05 12:30:00 PM: up' '2024-03-05 14:30:00 PM: up'
+    finds '' certain "${window[@]}"
+    assert_equal "$(<messages)" ''
+}
+
+@test "a number that begins a line among dated ones causes a warning, whichever lines are selected" {
+    local warning='begins the line at position [23] was read as a Unix time' options
+    lines app '2024-03-05 10:05:00 failed' 'PoolError' '1709000000 rows' '1709000001 columns' 'at check'
+    for options in '' --reverse '--grep rows' '--grep columns' '--grep check' --count '--count-by hour' '--parse <word>'; do
+        # shellcheck disable=SC2086 # several words
+        run_split esdb-read app "${window[@]}" $options
+        assert_success
+        assert_equal "$options: $(grep -c "$warning" <<<"$stderr")" "$options: 1"
+    done
+    finds '0 1 2 3 4' app --log-time 'YMD .data' --since 2024-03-05T10:00
+    assert_equal "$(<messages)" ''
+    lines app '2024-03-05 10:06:00 kept'
+    esdb-scavenge -q --no-require-snapshot --keep 1 --archive app
+    finds '0 1 5' app "${window[@]}" --with-archive
+    assert_regex "$(<messages)" "$warning"
+}
+
+@test "a log of Unix times causes no warning, even beside one of dates or with a second path" {
+    lines app '2024-03-05 10:05:00 failed' 'PoolError'
+    lines squid '1709633100.123 GET' 'continued' '1709633101 GET' '1709633102 GET'
+    finds '0 1 0 1 2 3' app squid "${window[@]}"
+    assert_equal "$(<messages)" ''
+    finds '0 0 2 3' app squid "${window[@]}" --log-time .epoch_us
+    assert_equal "$(<messages)" ''
+}
+
 @test "a Unix time may have an exponent if it is the whole field" {
     reads 2024-03-05T10:00:00.123 1.709632800123e+09
     reads 2024-03-05T10:00:00 1.7096328E12

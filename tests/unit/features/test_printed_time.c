@@ -164,7 +164,7 @@ static uint64_t logged(const char *line, const char *order) {
     struct es_offset_cache offsets = {0};
     uint64_t us = 0;
 
-    return es_logged_time(test_text(line), order, NOON, &offsets, &us) == ES_LOGGED_FOUND ? us : 0;
+    return es_logged_is_found(es_logged_time(test_text(line), order, NOON, &offsets, &us)) ? us : 0;
 }
 
 static void test_dates_in_stack_traces(void **state) {
