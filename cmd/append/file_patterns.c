@@ -149,6 +149,21 @@ static bool is_all_excluded(const char *folder) {
     return cmd_is_excluded(path);
 }
 
+/* tar and rsync would leave out a directory of that name, but a pattern without a slash is only for files. */
+static void warn_if_named_by_exclusion(struct search *s, size_t len, const struct dirent *entry) {
+    static bool has_warned;
+
+    for (const struct cmd_given *g = cmd_first("exclude"); g && !has_warned; g = cmd_next(g)) {
+        if (strcmp(g->value, entry->d_name) != 0 || !is_directory(s, len, entry))
+            continue;
+        snprintf(s->path + len, PATH_MAX - len, "%s/", entry->d_name);
+        has_warned = !cmd_is_excluded(s->path);
+        if (has_warned)
+            cmd_message("warning: --exclude %s leaves out only files; add a slash to leave out the directory %s",
+                        g->value, s->path);
+    }
+}
+
 static void search_directory(struct search *s, size_t len, const struct part *part) {
     DIR *dir = opendir(len > 0 ? s->path : ".");
 
@@ -161,6 +176,8 @@ static void search_directory(struct search *s, size_t len, const struct part *pa
         if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
             fnmatch(part->text, entry->d_name, FNM_PERIOD) != 0)
             continue;
+        if (*part->rest || strcmp(part->text, ANY_DEPTH) == 0)
+            warn_if_named_by_exclusion(s, len, entry);
         if (strcmp(part->text, ANY_DEPTH) == 0)
             descend_to_any_depth(s, len, entry, part->rest);
         else

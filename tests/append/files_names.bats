@@ -130,6 +130,13 @@ tree() {
     has middle deep
 }
 
+@test "--exclude with the bare name of a directory says that it needs a slash" {
+    tree
+    run -0 import 'logs/**' --exclude cart
+    assert_output 'esdb-append: warning: --exclude cart leaves out only files; add a slash to leave out the directory logs/shop/cart/'
+    assert_prints_nothing import 'logs/**' --exclude cart --exclude cart/
+}
+
 @test "an exclusion that is added later is no loss, and lifting it repeats nothing" {
     aged '1 hour' a.log a
     printf 'b\nhal' >b.log
