@@ -195,7 +195,6 @@ uint64_t es_answers_pending(const struct es_answers *a, uint64_t *held) {
 int es_answers_take(struct es_answers *a, uint64_t client, uint64_t lease_ms, struct esdb_event *out,
                     struct esdb_error *err) {
     struct esdb_consumer *t = a->t;
-    uint64_t unselected = t->c.unselected;
     struct es_delivery *d = NULL;
 
     t->options.tell = keep_warning; /* not for answers: a client knows what it has parked */
@@ -204,11 +203,6 @@ int es_answers_take(struct es_answers *a, uint64_t client, uint64_t lease_ms, st
 
     if (rc == 0)
         rc = es_pull_take(t, client, lease_ms, NULL, &d, out);
-    if (rc >= 0 && t->c.parking.mode == ES_PARK_STOP && t->c.unselected > unselected) {
-        t->has_stopped = true; /* the selector has failed on an event, which would stop the next holder too */
-        if (rc == 0 && (rc = es_pull_answer(t, d, ESDB_STOP, NULL)) == 0)
-            rc = ESDB_END;
-    }
     t->options.tell = NULL;
     if (rc == ESDB_END && t->has_stopped)
         return ES_ANSWERS_STOPPED;

@@ -6,6 +6,8 @@
 #include "libcore/base/error.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/cursor.h"
+#include "libcore/query/erasure_notice.h"
+#include "libcore/query/hidden.h"
 
 enum { AHEAD_MAX = 1000 /* events in flight that wait because other clients hold events of their streams */ };
 
@@ -266,7 +268,7 @@ int es_pull_rest(struct esdb_consumer *t, int *timeout_ms) {
 bool es_pull_is_full(const struct esdb_consumer *t) {
     if (t->c.stuck.code == ESDB_EINVALID && es_pull_unsettled(t) > 0)
         return true;
-    if (t->flight.count >= t->max)
+    if (t->flight.count >= t->max || (t->will_stop && t->flight.waiting + t->backlog.count > 0))
         return true;
     return t->reads_past ? es_backlog_is_full(&t->backlog) : t->flight.waiting >= AHEAD_MAX;
 }
@@ -319,6 +321,7 @@ int es_pull_resume(struct esdb_consumer *t) {
     assert(t->has_stopped);
     if (rc != 0 || (rc = es_consumer_count_still_parked(c, &left)) != 0 || left > 0)
         return rc;
+    t->will_stop = false;
     t->look = true;
     if ((rc = look_at_parked(t)) < 0)
         return rc;
@@ -332,10 +335,12 @@ static int go_on_briefly(const struct esdb_consumer *t) {
     return es_monotonic_ms() - t->maintained_ms < ES_CONSUMER_BUSY_MS ? 0 : ESDB_END;
 }
 
+/* A subscription has parked the event on which its selector failed, and --park applies as after any other failure. */
 static int pass_unselected(struct esdb_consumer *t, const struct esdb_event *e) {
     if (holds_streams(t) && t->c.sub && es_held_add(&t->held, e->stream_id, e->position) != 0)
         return -ENOMEM;
-    return go_on_briefly(t);
+    t->will_stop = t->c.sub && t->c.parking.mode == ES_PARK_STOP;
+    return t->will_stop ? 0 : go_on_briefly(t);
 }
 
 static bool may_need_backlog(const struct esdb_consumer *t) {
@@ -367,6 +372,10 @@ static int read_one(struct esdb_consumer *t, uint64_t client, struct es_delivery
 
     if (es_pull_is_full(t))
         return ESDB_END;
+    if (t->will_stop) {
+        t->has_stopped = true;
+        return ESDB_END;
+    }
     if ((rc = es_in_flight_reserve(&t->flight)) != 0 ||
         (may_need_backlog(t) && (rc = es_backlog_reserve(&t->backlog)) != 0))
         return rc;
@@ -450,8 +459,11 @@ static int pass(struct esdb_consumer *t, struct es_delivery *d, const char *reas
     return rc;
 }
 
-static bool is_erasure_notice(const struct es_delivery *d) {
-    return fmt_text_is(d->event_type, "$event-erased") || fmt_text_is(d->event_type, "$stream-closed");
+/* The notice of an erasure overtakes parked events, so that the consumer does not keep erased data for as long as those wait.
+ * That is safe, because what it concerns can never be delivered again. */
+static bool is_held(const struct esdb_consumer *t, const struct es_delivery *d) {
+    return es_held_before(&t->held, d->stream_id, d->position) &&
+           !(es_cursor_gives_notices(t->c.cursor) && es_is_notice_type(d->event_type));
 }
 
 /* Parks an event behind an earlier one of its stream, unless that was dropped or erased meanwhile: then it still waits. */
@@ -462,9 +474,7 @@ static int pass_held(struct esdb_consumer *t, struct es_delivery *d) {
     if (rc == 0 && t->c.sub)
         rc = es_held_refresh(&t->held, &t->c, erasures);
     if (rc == 0 && es_held_before(&t->held, d->stream_id, d->position))
-        rc = pass(t, d,
-                  is_erasure_notice(d) ? "stream parked, so the consumer has not learned of this erasure"
-                                       : "stream parked");
+        rc = pass(t, d, "stream parked");
     return rc;
 }
 
@@ -512,7 +522,7 @@ int es_pull_take(struct esdb_consumer *t, uint64_t client, uint64_t lease_ms, co
             rc = bring_one(t, client, &fresh, e);
             continue;
         }
-        if (es_held_before(&t->held, d->stream_id, d->position)) {
+        if (is_held(t, d)) {
             rc = pass_held(t, d);
             continue;
         }

@@ -599,6 +599,10 @@ void es_cursor_query_again(const esdb_cursor *c, struct esdb_query *q) {
         q->match = es_buffer_text(&c->parsing);
 }
 
+bool es_cursor_gives_notices(const esdb_cursor *c) {
+    return c->flags & ESDB_WITH_ERASURES;
+}
+
 void esdb_cursor_explain(const esdb_cursor *c, struct esdb_explain *out) {
     uint64_t *names;
     size_t count = 0;

@@ -11,6 +11,9 @@
 /* Begins a query that reads events of this cursor again, in the same form. It borrows from the cursor, which may be NULL. */
 void es_cursor_query_again(const esdb_cursor *c, struct esdb_query *q);
 
+/* Returns whether it has ESDB_WITH_ERASURES. Otherwise, an event with the type of a notice is an ordinary one. */
+bool es_cursor_gives_notices(const esdb_cursor *c);
+
 /* Returns the salt of the event that was just returned, valid as long as that. Not with `select`, upcasting or threads. */
 const unsigned char *es_cursor_salt(const esdb_cursor *c);
 

@@ -228,14 +228,37 @@ is_stopped() {
     takes x 9 a2
 }
 
-@test "--park stream says that a parked notice has kept an erasure from the consumer" {
+@test "--park stop stops every kind of consumer at an event on which the selector fails" {
+    local n=0 store consumer
+    start_server
+    for store in "$ESDB_STORE" "$URL"; do
+        for consumer in '' '--exec -- cat' '--exec --batch 10 -- cat' '--exec --workers 2 -- cat' '--max-queue 10'; do
+            esdb-tail --name "n$((++n))" "a$n" --select 'if .version == 2 then error else true end' --park stop --once --exec -- true
+            events 4 "a$n" | esdb-append -q
+            # shellcheck disable=SC2086 # several words
+            run_split unless_it_hangs esdb-tail -S "$store" --name "n$n" $consumer
+            assert_equal "$store $consumer: $status $(jq .version <<<"$output" | xargs)" "$store $consumer: 123 0 1"
+            assert_equal "$(esdb-sub parked list "n$n" --json | jq .version)" 2
+            run_split esdb-tail --name "n$n" --once --jq .version
+            assert_output 3
+        done
+    done
+}
+
+@test "--park stream lets the notice of an erasure pass, but no event that only has its type" {
     events 2 a | esdb-append -q
     handle n a --erasures --park stream
+    handle plain a --park stream
     esdb-scavenge -q --erase "$(esdb-read a -n 1 -R --jq .event_id)"
-    handle n
+    events 1 a | esdb-append -q
+    run_split esdb-tail --name n --once -R --jq .event_type
+    assert_output '$event-erased'
+    assert_equal "$(esdb-sub parked list n --json | jq .version | xargs)" '1 2'
+    esdb-append -q -t '$event-erased' --no-data a
+    run_split esdb-tail --name plain --once
     assert_failure 123
-    assert_regex "$stderr" 'is parked: stream parked, so the consumer has not learned of this erasure'
-    assert_regex "$(esdb-sub parked list n)" 'has not learned of this erasure'
+    assert_output ''
+    assert_equal "$(esdb-sub parked list plain --json | jq .version | xargs)" '1 2 3'
 }
 
 @test "a given --park wins and is saved; nothing else changes it" {
