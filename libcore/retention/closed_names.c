@@ -27,7 +27,7 @@ static int make_metadata(const struct es_holds *holds, struct esdb_text name, ui
     struct es_buffer json = {0};
     es_put_object(&json, NULL);
     es_put_number(&json, ES_CLOSED_AT_KEY, closed_at);
-    es_holds_rule_out(holds, name, closed_at, &json);
+    es_holds_rule_out(holds, name, &json);
     es_put_end(&json);
     *out = es_buffer_text(&json);
     int rc = es_buffer_check(&json);

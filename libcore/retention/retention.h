@@ -40,9 +40,9 @@ uint64_t es_holds_find(const struct es_holds *h, struct esdb_text stream, struct
 uint64_t es_holds_find_notices(const struct es_holds *h, struct esdb_text stream, struct esdb_text *holder);
 /* Warns of each subscription, projection and link whose selector spells out the name of the stream. */
 void es_holds_warn_of_name(const struct es_holds *h, struct esdb_text stream);
-/* Adds the JSON members by which those that have not passed `closed_at` can tell that the stream was none of theirs. */
-void es_holds_rule_out(const struct es_holds *h, struct esdb_text stream, uint64_t closed_at,
-                       struct es_buffer *metadata);
+/* Adds the JSON members by which readers of notices can tell that the stream was none of theirs. Those that have passed
+ * its deletion need them too, when they are moved back. */
+void es_holds_rule_out(const struct es_holds *h, struct esdb_text stream, struct es_buffer *metadata);
 
 /* ---- plans ---- */
 

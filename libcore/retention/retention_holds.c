@@ -374,11 +374,10 @@ static void rule_out(const struct es_holds *h, const struct es_hold *hold, struc
     }
 }
 
-void es_holds_rule_out(const struct es_holds *h, struct esdb_text stream, uint64_t closed_at,
-                       struct es_buffer *metadata) {
+void es_holds_rule_out(const struct es_holds *h, struct esdb_text stream, struct es_buffer *metadata) {
     const struct es_hold *hold = (const struct es_hold *)(const void *)h->hold.at;
     for (size_t i = 0; i < h->hold.len / sizeof *hold; i++)
-        if (hold[i].takes_notices && hold[i].position <= closed_at)
+        if (hold[i].takes_notices)
             rule_out(h, &hold[i], stream, metadata);
 }
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # The Python package: its declarations, its behaviour (test_*.py), its wheel and its pages.
+# shellcheck disable=SC2030,SC2031,SC2154 # a function uses the variables that run_split sets
 load ../lib/load
 load ../lib/pages
 
@@ -78,6 +79,43 @@ catches_up() {
 
 @test "the table of projections.md catches up" { catches_up docs/building/projections.md shop.db project.py; }
 @test "the report of example.md catches up" { catches_up docs/learning/example.md report.db shop.py report; }
+
+# knows_of_deletions PAGE DATABASE PROGRAM [ARGUMENT]: asks for a rebuild only if its database has missed a permanent deletion.
+knows_of_deletions() {
+    place() { esdb-append -q -t OrderPlaced -d total=1 -d cents=1 "$1"; }
+    delete() { esdb-stream delete --hard "--confirm=$1" "$1"; }
+    scavenge() { esdb-scavenge -q --no-require-snapshot; }
+    shows() {
+        run_split python3 "${program[@]}"
+        assert_equal "$status $(grep -o 'order-.' <<<"$output" | xargs) $stderr" "0 $1 "
+    }
+    local program=("${@:3}") name
+    sed -n "/^cat >$3/,/^END/p" "$REPO/$1" | sh
+    new_store shop
+    for name in order-1 order-2 order-3 user-1; do place $name; done
+    shows 'order-1 order-2 order-3'
+    cp "$2" older.db
+    delete user-1
+    shows 'order-1 order-2 order-3'
+    scavenge
+    shows 'order-1 order-2 order-3'
+    place order-4
+    delete order-4
+    delete order-3
+    scavenge
+    shows 'order-1 order-2'
+    scavenge
+    shows 'order-1 order-2'
+    cp older.db "$2"
+    run -1 python3 "${program[@]}"
+    assert_output --regexp 'Incomplete.*rebuild the read model'
+    rm "$2"
+    shows 'order-1 order-2'
+    shows 'order-1 order-2'
+}
+
+@test "the table of projections.md knows when it must be rebuilt" { knows_of_deletions docs/building/projections.md shop.db project.py; }
+@test "the report of example.md knows when it must be rebuilt" { knows_of_deletions docs/learning/example.md report.db shop.py report; }
 
 @test "the wheel runs the example in a new virtual environment, and says what to install if the library is missing or old" {
     skip_if_variant
