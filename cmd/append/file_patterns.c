@@ -154,10 +154,10 @@ static void warn_if_named_by_exclusion(struct search *s, size_t len, const struc
     static bool has_warned;
 
     for (const struct cmd_given *g = cmd_first("exclude"); g && !has_warned; g = cmd_next(g)) {
-        if (strcmp(g->value, entry->d_name) != 0 || !is_directory(s, len, entry))
+        if (strcmp(g->value, entry->d_name) != 0)
             continue;
         snprintf(s->path + len, PATH_MAX - len, "%s/", entry->d_name);
-        has_warned = !cmd_is_excluded(s->path);
+        has_warned = access(s->path, F_OK) == 0 && !cmd_is_excluded(s->path); /* the slash asks for a directory */
         if (has_warned)
             cmd_message("warning: --exclude %s leaves out only files; add a slash to leave out the directory %s",
                         g->value, s->path);

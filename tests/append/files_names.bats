@@ -134,7 +134,10 @@ tree() {
     tree
     run -0 import 'logs/**' --exclude cart
     assert_output 'esdb-append: warning: --exclude cart leaves out only files; add a slash to leave out the directory logs/shop/cart/'
-    assert_prints_nothing import 'logs/**' --exclude cart --exclude cart/
+    assert_prints_nothing import 'logs/**' --exclude cart --exclude cart/ --exclude a.log
+    ln -s shop logs/link
+    run -0 import 'logs/*/b.log' --exclude link
+    assert_output --partial 'the directory logs/link/'
 }
 
 @test "an exclusion that is added later is no loss, and lifting it repeats nothing" {
