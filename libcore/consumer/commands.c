@@ -365,16 +365,10 @@ static bool any_at_work(const struct es_commands *s) {
     return false;
 }
 
-/* A subscription can also stop without a failed command, at an event on which its selector fails. The commands that are running
- * then have earlier events, and need not be hurried. */
-static bool gives_no_more(const struct es_commands *s) {
-    return s->stopping || s->t->has_stopped;
-}
-
 static bool any_wants_more(const struct es_commands *s) {
     uint64_t now = es_monotonic_ms();
 
-    for (uint32_t i = 0; i < s->o->workers && !gives_no_more(s); i++)
+    for (uint32_t i = 0; i < s->o->workers && !s->stopping; i++)
         if (s->o->mode == ES_COMMAND_LOOP ? es_loop_can_take(s, &s->worker[i], now) : s->worker[i].pid == 0)
             return true;
     return false;
@@ -431,7 +425,7 @@ static bool one_round(struct es_commands *s) {
         wait_for_answers(s, timeout_ms);
         return true;
     }
-    if (gives_no_more(s))
+    if (s->stopping || s->t->has_stopped) /* the latter also if the selector has failed */
         return false;
     es_children_poll(s, 0, -1); /* handle output and exits of idle loops */
     if (s->wake_ms != ES_NEVER)

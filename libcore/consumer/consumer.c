@@ -120,7 +120,7 @@ static void check_memory(struct es_consumer *c) {
         c->postponed = esdb_memory_tend(c->db, c->queue ? UINT64_MAX : esdb_cursor_position(c->cursor), &c->memory_ms);
 }
 
-int es_consumer_next(struct es_consumer *c, struct esdb_event *e) {
+int es_consumer_fetch(struct es_consumer *c, struct esdb_event *e) {
     if (c->postponed || c->memory_ms == 0)
         check_memory(c);
     if (c->postponed) {
@@ -134,8 +134,14 @@ int es_consumer_next(struct es_consumer *c, struct esdb_event *e) {
 
     int rc = es_consumer_check_removals(c);
 
-    if (rc == 0)
-        rc = c->group ? es_group_next(c, e) : es_queue_next(c, e);
+    if (rc != 0)
+        return rc;
+    return c->group ? es_group_next(c, e) : es_queue_next(c, e);
+}
+
+int es_consumer_next(struct es_consumer *c, struct esdb_event *e) {
+    int rc = es_consumer_fetch(c, e);
+
     return rc == 0 && c->failed_select.code != 0 ? es_consumer_pass_unselected(c, e) : rc;
 }
 

@@ -110,6 +110,8 @@ int es_consumer_check_store(struct es_consumer *c);
  * parked and settled; otherwise the same as ESDB_PAUSED: call it again, after saving the checkpoint
  * if it is due. ESDB_EINCOMPLETE: the queue has overflowed (ES_OVERFLOW_ERROR). ESDB_EINVALID, ESDB_ECORRUPT: it is stuck. */
 int es_consumer_next(struct es_consumer *c, struct esdb_event *e);
+/* The same, but an event with `failed_select` is left to the caller, as by es_consumer_read(). */
+int es_consumer_fetch(struct es_consumer *c, struct esdb_event *e);
 /* Call for each such event before delivering it. True: an earlier holder has recorded its answer, and it is settled now. */
 bool es_consumer_pass_answered(struct es_consumer *c, const struct esdb_event *e);
 /* Everything before this position was returned or dropped, or does not match. */

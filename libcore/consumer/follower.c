@@ -152,7 +152,7 @@ int es_follower_run_commands_for(const struct es_follower_options *o, const stru
 
 /* Without commands there is no order to keep, so that an event that waits can be taken at once. */
 static bool has_room(const struct es_follower *f) {
-    return !es_pull_is_full(&f->t) || (f->t.flight.waiting > 0 && !has_commands(f));
+    return !es_pull_is_full(&f->t) || (es_pull_waiting(&f->t) > 0 && !has_commands(f));
 }
 
 bool es_follower_take(struct es_follower *f, uint64_t client, bool joins, struct es_taken_event *out) {

@@ -31,6 +31,8 @@ struct es_delivery {
     uint32_t expiries; /* of leases */
     bool is_suspect;   /* it may be what kills its clients: whoever holds it gets nothing more */
     bool redo;         /* an earlier event of its stream failed: ignore the answer, deliver it again */
+    /* The selector has failed on it. Nobody gets it, and it is parked when all others are settled. */
+    bool is_unselected;
     struct esdb_text stream_id, event_type, event_id; /* in `text` */
     char text[];
 };

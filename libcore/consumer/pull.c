@@ -265,12 +265,24 @@ int es_pull_rest(struct esdb_consumer *t, int *timeout_ms) {
 
 /* ---- taking ---- */
 
-bool es_pull_is_full(const struct esdb_consumer *t) {
+static bool will_stop(const struct esdb_consumer *t) {
+    return t->flight.newest && t->flight.newest->is_unselected;
+}
+
+uint64_t es_pull_waiting(const struct esdb_consumer *t) {
+    return t->flight.waiting - (will_stop(t) && t->flight.count > 1);
+}
+
+static bool has_no_room(const struct esdb_consumer *t) {
     if (t->c.stuck.code == ESDB_EINVALID && es_pull_unsettled(t) > 0)
         return true;
-    if (t->flight.count >= t->max || (t->will_stop && t->flight.waiting + t->backlog.count > 0))
+    if (t->flight.count >= t->max)
         return true;
     return t->reads_past ? es_backlog_is_full(&t->backlog) : t->flight.waiting >= AHEAD_MAX;
+}
+
+bool es_pull_is_full(const struct esdb_consumer *t) {
+    return will_stop(t) || has_no_room(t);
 }
 
 bool es_pull_is_scanning(const struct esdb_consumer *t) {
@@ -289,7 +301,7 @@ int es_pull_watch(struct esdb_consumer *t) {
 static bool add_retry(void *context, const struct esdb_event *e) {
     struct esdb_consumer *t = context;
 
-    if (es_pull_is_full(t) || !es_in_flight_add(&t->flight, e, true))
+    if (has_no_room(t) || !es_in_flight_add(&t->flight, e, true))
         return false;
     es_held_remove(&t->held, e->stream_id, e->position);
     return true;
@@ -321,7 +333,6 @@ int es_pull_resume(struct esdb_consumer *t) {
     assert(t->has_stopped);
     if (rc != 0 || (rc = es_consumer_count_still_parked(c, &left)) != 0 || left > 0)
         return rc;
-    t->will_stop = false;
     t->look = true;
     if ((rc = look_at_parked(t)) < 0)
         return rc;
@@ -335,12 +346,30 @@ static int go_on_briefly(const struct esdb_consumer *t) {
     return es_monotonic_ms() - t->maintained_ms < ES_CONSUMER_BUSY_MS ? 0 : ESDB_END;
 }
 
-/* A subscription has parked the event on which its selector failed, and --park applies as after any other failure. */
-static int pass_unselected(struct esdb_consumer *t, const struct esdb_event *e) {
+static bool stops_at_unselected(const struct esdb_consumer *t) {
+    return t->c.sub && t->c.parking.mode == ES_PARK_STOP;
+}
+
+/* A subscription parks an event on which its selector has failed, and --park applies as after any other failure. */
+static int park_unselected(struct esdb_consumer *t, const struct esdb_event *e) {
+    int rc = es_consumer_pass_unselected(&t->c, e);
+
+    if (rc != ES_UNSELECTED)
+        return rc;
     if (holds_streams(t) && t->c.sub && es_held_add(&t->held, e->stream_id, e->position) != 0)
         return -ENOMEM;
-    t->will_stop = t->c.sub && t->c.parking.mode == ES_PARK_STOP;
-    return t->will_stop ? 0 : go_on_briefly(t);
+    t->has_stopped |= stops_at_unselected(t);
+    return t->has_stopped ? ESDB_END : go_on_briefly(t);
+}
+
+/* Before a stop, the event waits for the earlier ones. One of those may fail too, and a retry would then overtake the others.
+ * It cannot wait for a backlog, whose events come into flight behind it. */
+static int pass_unselected(struct esdb_consumer *t, const struct esdb_event *e) {
+    if (!stops_at_unselected(t) || t->flight.count == 0 || t->backlog.count > 0)
+        return park_unselected(t, e);
+    es_in_flight_add(&t->flight, e, false)->is_unselected = true;
+    t->failed_select = t->c.failed_select;
+    return ESDB_END;
 }
 
 static bool may_need_backlog(const struct esdb_consumer *t) {
@@ -372,10 +401,6 @@ static int read_one(struct esdb_consumer *t, uint64_t client, struct es_delivery
 
     if (es_pull_is_full(t))
         return ESDB_END;
-    if (t->will_stop) {
-        t->has_stopped = true;
-        return ESDB_END;
-    }
     if ((rc = es_in_flight_reserve(&t->flight)) != 0 ||
         (may_need_backlog(t) && (rc = es_backlog_reserve(&t->backlog)) != 0))
         return rc;
@@ -383,13 +408,13 @@ static int read_one(struct esdb_consumer *t, uint64_t client, struct es_delivery
     if ((t->at_end || (t->look && t->c.parking.mode != ES_PARK_EVENT)) &&
         ((rc = look_at_parked(t)) != ESDB_END || t->at_end))
         return rc;
-    rc = es_consumer_next(&t->c, e);
+    rc = es_consumer_fetch(&t->c, e);
+    if (rc == 0 && t->c.failed_select.code != 0)
+        return pass_unselected(t, e);
     if (rc == 0 && set_aside(t, client, e))
         return ESDB_PAUSED;
     if (rc == 0)
         *fresh = es_in_flight_add(&t->flight, e, false);
-    if (rc == ES_UNSELECTED)
-        return pass_unselected(t, e);
     if (rc == ESDB_EINVALID && es_pull_is_full(t)) {
         t->c.err = (struct esdb_error){0};
         return ESDB_END;
@@ -488,6 +513,18 @@ static int pass_missing(struct esdb_consumer *t, struct es_delivery *d) {
     return rc != 0 ? rc : pass(t, d, NULL);
 }
 
+/* Parks the event on which the selector has failed, now that it is the only one in flight. */
+static int stop_at_unselected(struct esdb_consumer *t, struct es_delivery *d, struct esdb_event *e) {
+    int rc = es_reread(&t->again, &t->c, d->position, e);
+
+    if (rc != 0)
+        return rc == ESDB_END ? pass_missing(t, d) : rc;
+    t->c.failed_select = t->failed_select;
+    if ((rc = park_unselected(t, e)) >= 0)
+        es_in_flight_remove(&t->flight, d);
+    return rc == ESDB_PAUSED ? 0 : rc;
+}
+
 /* At the end of the log: waits for more events. ESDB_END: the range is finished. */
 static int look_for_more(struct esdb_consumer *t, int timeout_ms) {
     int rc = esdb_cursor_wait(es_consumer_cursor(&t->c), timeout_ms, &t->c.err);
@@ -520,6 +557,10 @@ int es_pull_take(struct esdb_consumer *t, uint64_t client, uint64_t lease_ms, co
     while (rc == 0) {
         if (!(d = es_in_flight_next(&t->flight, client, with, now))) {
             rc = bring_one(t, client, &fresh, e);
+            continue;
+        }
+        if (d->is_unselected) {
+            rc = t->flight.count > 1 ? ESDB_END : stop_at_unselected(t, d, e);
             continue;
         }
         if (is_held(t, d)) {

@@ -29,10 +29,10 @@ struct esdb_consumer {
     struct es_backlog backlog;
     struct es_held_streams held;
     struct es_rereader again;
-    bool at_end, look; /* look: check for parked events to retry */
-    bool must_answer;  /* the last client that has asked gets nothing before it has answered a suspect */
-    bool has_stopped;  /* at an event that it has parked with ES_PARK_STOP: it gives out no more */
-    bool will_stop;    /* the same at an event on which the selector has failed, once the earlier ones are given out */
+    bool at_end, look;               /* look: check for parked events to retry */
+    bool must_answer;                /* the last client that has asked gets nothing before it has answered a suspect */
+    bool has_stopped;                /* at an event that it has parked with ES_PARK_STOP: it gives out no more */
+    struct esdb_error failed_select; /* of the event in flight that `is_unselected` */
     struct es_erasure_watch erasures;
     uint64_t maintained_ms; /* last es_pull_maintain() */
     struct es_lease lease;  /* for es_pull_keep_lease() */
@@ -48,6 +48,9 @@ void es_pull_close(struct esdb_consumer *t); /* does not save the checkpoint */
 
 /* For c.hooks.keep_lease: renews the lease of a replicated store from es_pull_maintain(). */
 int es_pull_keep_lease(void *consumer, const esdb_subscription *held, struct esdb_error *err);
+
+/* Returns the number of events in flight that wait for a client, or can be parked at once. */
+uint64_t es_pull_waiting(const struct esdb_consumer *t);
 
 /* For clients of the library, after es_pull_take(): turns ESDB_END into ESDB_ECONFLICT if `has_stopped`. */
 int es_pull_explain_end(struct esdb_consumer *t, int rc);

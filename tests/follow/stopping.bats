@@ -223,6 +223,13 @@ is_stopped() {
     events 3 a | esdb-append -q
     start_server
     takes x 9 a0
+    held=$first
+    takes x 9 ''
+    expect 204 POST "/subscriptions/n/park?client=x&position=$held"
+    is_stopped x
+    expect 200 POST '/subscriptions/n/parked/retry?every'
+    takes x 9 a0
+    expect 204 POST "/subscriptions/n/ack?client=x&position=$held"
     is_stopped x
     expect 200 POST '/subscriptions/n/parked/drop?every'
     takes x 9 a2
@@ -243,6 +250,18 @@ is_stopped() {
             assert_output 3
         done
     done
+}
+
+@test "with --park stop, an event on which the selector fails is parked only after the earlier ones are settled" {
+    events 4 a | esdb-append -q
+    handle n a --select 'if .version == 3 then error else true end' --park stop --workers 2
+    assert_failure 123
+    assert_equal "$(esdb-sub parked list n --json | jq .version)" 1
+    esdb-sub parked retry n --every
+    run_split esdb-tail --name n --once --jq .version
+    assert_failure 123
+    assert_equal "$(xargs <<<"$output")" '1 2'
+    assert_equal "$(esdb-sub parked list n --json | jq .version)" 3
 }
 
 @test "--park stream lets the notice of an erasure pass, but no event that only has its type" {
