@@ -399,7 +399,7 @@ bool es_time_take_clock(struct es_time_scan *s) {
         if (hour < 1 || hour > 12)
             return false;
         s->has_am = !is_pm;
-        s->has_doubtful_pm = is_pm && hour < 12 && next(s) == ':' && s->at[-1] == 'M';
+        s->has_doubtful_pm = is_pm && hour < 12 && next(s) == ':' && s->at[-1] != '.';
         hour = hour % 12 + (is_pm ? 12 : 0);
     }
     s->has_clock = true;

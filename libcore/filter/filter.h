@@ -26,7 +26,7 @@ struct es_heir {
     uint64_t (*inherit)(struct es_heir *heir, const struct esdb_event *e);
     /* Notes a line that has ES_LOGGED_NUMBER. Any thread may call it. */
     void (*doubt)(struct es_heir *heir, const struct esdb_event *e);
-    /* Warns once if such a line follows one with a date. */
+    /* Warns once if such a line stands among lines with dates. */
     void (*warn)(struct es_heir *heir);
     void (*close)(struct es_heir *heir);
 };

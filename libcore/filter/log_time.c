@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "format/checksum.h"
 #include "format/text/utf8.h"
 #include "libcore/base/error.h"
 #include "libcore/base/json_writer.h"
@@ -12,6 +13,7 @@
 #include "libcore/filter/native/path.h"
 
 #define PATHS_MAX ES_LOG_TIME_PATHS_MAX
+#define STREAM_SLOTS 1024u
 #define BEGINNING ES_LOGGED_TIME_BEGINNING
 
 struct source {
@@ -28,6 +30,7 @@ struct es_log_time {
     uint64_t since_us, until_us;
     struct es_time_format format;
     struct es_offset_cache offsets;
+    _Atomic bool has_am[STREAM_SLOTS], has_doubtful_pm[STREAM_SLOTS]; /* by the hash of the stream */
     bool has_warned;
 };
 
@@ -164,6 +167,14 @@ static struct esdb_text text_at(const struct es_path *path, const struct esdb_ev
     return v.stored ? decode_beginning(v.text, room) : v.text;
 }
 
+/* Writes only what is new, so that threads do not contend. */
+static void note_half_day(struct es_log_time *t, struct esdb_text stream, enum es_logged found) {
+    size_t slot = fmt_checksum(stream.at, stream.len) % STREAM_SLOTS;
+    _Atomic bool *seen = found == ES_LOGGED_AM ? &t->has_am[slot] : &t->has_doubtful_pm[slot];
+    if (!*seen)
+        *seen = true;
+}
+
 static enum es_logged read_source(struct es_log_time *t, const struct source *s, const struct esdb_event *e,
                                   uint64_t *epoch_us) {
     char room[BEGINNING];
@@ -177,6 +188,10 @@ static enum es_logged read_source(struct es_log_time *t, const struct source *s,
         found = es_formatted_time(text, &t->format, e->epoch_us, &t->offsets, epoch_us);
     if (found == ES_LOGGED_NONE)
         found = es_logged_time(text, s->order, e->epoch_us, &t->offsets, epoch_us);
+    if (found == ES_LOGGED_AM || found == ES_LOGGED_DOUBTFUL_PM) {
+        note_half_day(t, e->stream_id, found);
+        found = ES_LOGGED_FOUND;
+    }
     return es_logged_is_found(found) && !s->is_line ? ES_LOGGED_IN_FIELD : found;
 }
 
@@ -191,12 +206,19 @@ enum es_logged es_log_time_read(struct es_log_time *t, const struct esdb_event *
     return best;
 }
 
+static bool doubts_pm(const struct es_log_time *t) {
+    for (size_t i = 0; i < STREAM_SLOTS; i++)
+        if (t->has_doubtful_pm[i] && !t->has_am[i])
+            return true;
+    return false;
+}
+
 void es_log_time_warn(struct es_log_time *t) {
-    if (t->has_warned || !t->offsets.has_doubtful_pm || t->offsets.has_am)
+    if (t->has_warned || !doubts_pm(t))
         return;
     t->has_warned = true;
     es_notice("warning: --log-time: \"PM:\" after a time was read as the afternoon, but it may begin a message; "
-              "say which with --log-time-format, such as '%%F %%r' for 12 hours or '%%F %%T' for 24");
+              "describe the log's date and time with --log-time-format, where %%T has 24 hours and %%r has AM or PM");
 }
 
 void es_log_time_follow_line(struct es_log_time *t) {

@@ -38,7 +38,7 @@ size_t es_log_time_paths(const struct es_log_time *t, struct esdb_text *out);
 /* Reads the time at the first path that has one. Several threads may call this at once. */
 enum es_logged es_log_time_read(struct es_log_time *t, const struct esdb_event *e, uint64_t *epoch_us);
 
-/* Warns once if "PM:" has changed a time, and no "AM" has shown that the log has a clock of 12 hours. */
+/* Warns once if "PM:" has changed a time, and no "AM" has shown that its stream has a clock of 12 hours. */
 void es_log_time_warn(struct es_log_time *t);
 
 /* Returns the time that the filter has just found or inherited for the event, or else that of the append. `t` may be NULL. */

@@ -155,19 +155,10 @@ static bool find_logged_offset(struct es_time_scan *s, int64_t shown, struct es_
     return true;
 }
 
-/* Writes only what is new, so that threads do not contend. */
-static void note_half_day(const struct es_time_scan *s, struct es_offset_cache *offsets) {
-    if (s->has_am && !offsets->has_am)
-        offsets->has_am = true;
-    if (s->has_doubtful_pm && !offsets->has_doubtful_pm)
-        offsets->has_doubtful_pm = true;
-}
-
 static bool settle_logged(struct es_time_scan *s, struct es_offset_cache *offsets, uint64_t *epoch_us) {
     const char *order = es_time_order(s);
     int64_t days;
 
-    note_half_day(s, offsets);
     if (!s->has_offset)
         take_certain_zone(s);
     if (!s->has_offset && !offsets->foreign_zone &&
@@ -258,6 +249,12 @@ static enum es_logged found_if(bool is_readable) {
     return is_readable ? ES_LOGGED_FOUND : ES_LOGGED_UNREADABLE;
 }
 
+static enum es_logged found_with_half_day(const struct es_time_scan *s, bool is_readable) {
+    if (is_readable && s->has_am)
+        return ES_LOGGED_AM;
+    return is_readable && s->has_doubtful_pm ? ES_LOGGED_DOUBTFUL_PM : found_if(is_readable);
+}
+
 enum es_logged es_logged_time(struct esdb_text line, const char *order, uint64_t appended_us,
                               struct es_offset_cache *offsets, uint64_t *epoch_us) {
     struct es_time_scan s = {
@@ -271,9 +268,9 @@ enum es_logged es_logged_time(struct esdb_text line, const char *order, uint64_t
         if (!fmt_is_digit(*at) && !is_letter(*at))
             continue;
         if (take_last_date_and_clock(restart(&s, at)) || take_with_year(restart(&s, at)))
-            return found_if(settle_logged(&s, offsets, epoch_us));
+            return found_with_half_day(&s, settle_logged(&s, offsets, epoch_us));
         if (take_without_year(restart(&s, at)))
-            return found_if(choose_year(&s, appended_us) && settle_logged(&s, offsets, epoch_us));
+            return found_with_half_day(&s, choose_year(&s, appended_us) && settle_logged(&s, offsets, epoch_us));
     }
     return ES_LOGGED_NONE;
 }

@@ -4,13 +4,11 @@
 
 #include "libcore/esdb.h"
 
-/* Remembers offsets of the local time zone, for which libc would take a lock, and what was doubtful about the times so far.
- * Threads may share it. All zero: empty. */
+/* Remembers offsets of the local time zone, for which libc would take a lock. Threads may share it. All zero: empty. */
 #define ES_OFFSET_SLOTS 256u
 struct es_offset_cache {
     _Atomic uint64_t slots[ES_OFFSET_SLOTS]; /* the number of a minute in the upper half, its offset in the lower one */
     const char *_Atomic foreign_zone;        /* the first zone that contradicted the local one; static */
-    _Atomic bool has_am, has_doubtful_pm;    /* as in struct es_time_scan, for any of the times */
 };
 
 #define ES_LOGGED_TIME_REACH 100u /* the time must begin within so many bytes; a later one is part of the message */
@@ -32,8 +30,10 @@ enum es_logged {
     ES_LOGGED_NONE,
     ES_LOGGED_UNREADABLE,
     ES_LOGGED_FOUND,
-    ES_LOGGED_NUMBER,  /* found too, but only as a first word that may be a Unix time */
-    ES_LOGGED_IN_FIELD /* only from es_log_time_read(): found, at another path than .data */
+    ES_LOGGED_NUMBER,      /* found too, but only as a first word that may be a Unix time */
+    ES_LOGGED_AM,          /* only from es_logged_time(): found, with AM */
+    ES_LOGGED_DOUBTFUL_PM, /* likewise: found, with a "PM:" that may be the beginning of the message */
+    ES_LOGGED_IN_FIELD     /* only from es_log_time_read(): found, at another path than .data */
 };
 
 static inline bool es_logged_is_found(enum es_logged found) {

@@ -13,16 +13,16 @@
 
 #define DISTANCE_MAX UINT64_C(10000) /* lines between one with a time and the last one that inherits it */
 #define SLOTS 4096u
-#define DOUBTS 256u      /* streams whose first number is looked into */
-#define DOUBT_REACH 100u /* lines before that number that are searched for a date */
+#define DOUBTS 256u /* streams whose first number is looked into */
+#define VOTERS 8u   /* lines with a time on each side of that number, which show what the log has */
 
 /* The versions low .. high-1 of a stream are lines without a time. */
 struct run {
     struct esdb_text stream; /* at == NULL: the slot is free */
     uint64_t low, high;
-    bool is_whole;      /* the event before `low` is no such line, or is missing */
-    uint64_t logged_us; /* of that event; 0: none */
-    bool has_date;      /* only for archives: that event has a date, not just a number */
+    bool is_whole;       /* the event before `low` is no such line, or is missing */
+    uint64_t logged_us;  /* of that event; 0: none */
+    int64_t dates_ahead; /* only for archives: the lines with dates so far, less those with numbers */
 };
 
 struct look_back {
@@ -36,7 +36,7 @@ struct look_back {
     size_t count;
     /* By the hash of a stream: the position of a line that begins with a number; 0: none. */
     _Atomic uint64_t doubts[DOUBTS];
-    uint64_t stray_number; /* the position of such a line that follows a date; 0: none is known */
+    uint64_t stray_number; /* the position of such a line among dated ones; 0: none is known */
     bool has_warned;
 };
 
@@ -62,16 +62,15 @@ static struct run *find_run(struct look_back *b, struct esdb_text stream) {
     return &b->runs[slot];
 }
 
-/* Returns a cursor that goes back to version `floor` from the one before `end`, or NULL. */
-static esdb_cursor *open_backwards(const struct look_back *b, const struct esdb_text *stream, uint64_t floor,
-                                   uint64_t end) {
-    assert(floor < end);
-    struct esdb_query q = es_stream_query(stream, ESDB_REVERSE);
+/* Returns a cursor over the versions low .. high-1, or NULL. */
+static esdb_cursor *open_versions(const struct look_back *b, const struct esdb_text *stream, uint64_t low,
+                                  uint64_t high, unsigned flags) {
+    struct esdb_query q = es_stream_query(stream, flags);
     esdb_cursor *c = NULL;
-    q.from_version = floor;
-    q.to_version = end - 1;
+    q.from_version = low;
+    q.to_version = high - 1;
     q.as_of = b->as_of;
-    return b->db && es_cursor_open(b->db, &q, NULL, &c, NULL) == 0 ? c : NULL;
+    return b->db && low < high && es_cursor_open(b->db, &q, NULL, &c, NULL) == 0 ? c : NULL;
 }
 
 /* ---- numbers that may be no times ---- */
@@ -84,15 +83,40 @@ static void doubt(struct es_heir *heir, const struct esdb_event *e) {
         *slot = e->position;
 }
 
-static int look_for_date_before(void *context, const struct esdb_event *line) {
-    struct look_back *b = context;
-    uint64_t floor = line->version > DOUBT_REACH ? line->version - DOUBT_REACH : 0, ignored;
-    esdb_cursor *c = line->version > 0 ? open_backwards(b, &line->stream_id, floor, line->version) : NULL;
+struct vote {
+    int dates_ahead; /* the lines with dates, less those with numbers */
+    uint64_t oldest_version;
+    bool is_oldest_dated;
+};
+
+/* Lets the first lines of a cursor vote, and closes it. */
+static void count_votes(struct look_back *b, esdb_cursor *c, struct vote *v) {
     struct esdb_event e;
-    while (c && b->stray_number == 0 && esdb_cursor_next(c, &e, NULL) == 0)
-        if (es_filter_read_time(b->filter, e, &b->parsed, &ignored) == ES_LOGGED_FOUND)
-            b->stray_number = line->position;
+    uint64_t ignored;
+    for (unsigned voters = 0; c && voters < VOTERS && esdb_cursor_next(c, &e, NULL) == 0;) {
+        enum es_logged found = es_filter_read_time(b->filter, e, &b->parsed, &ignored);
+        if (found != ES_LOGGED_FOUND && found != ES_LOGGED_NUMBER)
+            continue;
+        voters++;
+        v->dates_ahead += found == ES_LOGGED_FOUND ? 1 : -1;
+        if (e.version < v->oldest_version) {
+            v->oldest_version = e.version;
+            v->is_oldest_dated = found == ES_LOGGED_FOUND;
+        }
+    }
     esdb_cursor_close(c);
+}
+
+/* A single date proves nothing, for a message in a log of Unix times may mention one. In a tie the oldest line decides, since
+ * a trace follows the line that it belongs to. */
+static int look_around(void *context, const struct esdb_event *line) {
+    struct look_back *b = context;
+    uint64_t at = line->version, floor = at > DISTANCE_MAX ? at - DISTANCE_MAX : 0;
+    struct vote v = {.oldest_version = UINT64_MAX};
+    count_votes(b, open_versions(b, &line->stream_id, floor, at, ESDB_REVERSE), &v);
+    count_votes(b, open_versions(b, &line->stream_id, at + 1, at + DISTANCE_MAX, 0), &v);
+    if (v.dates_ahead > 0 || (v.dates_ahead == 0 && v.is_oldest_dated))
+        b->stray_number = line->position;
     return ESDB_END;
 }
 
@@ -105,13 +129,13 @@ static void warn_of_stray_number(struct es_heir *heir) {
         q.flags = ESDB_ALL;
         q.from_position = q.to_position = atomic_exchange(&b->doubts[i], 0);
         if (q.from_position > 0)
-            es_each_event(b->db, &q, look_for_date_before, b, NULL);
+            es_each_event(b->db, &q, look_around, b, NULL);
     }
     if (b->stray_number == 0 || b->has_warned)
         return;
     b->has_warned = true;
     es_notice("warning: --log-time: the number that begins the line at position %" PRIu64
-              " was read as a Unix time, although earlier lines have dates; "
+              " was read as a Unix time, although the lines around it have dates; "
               "to read only dates, give their order, as in --log-time 'YMD .data'",
               b->stray_number);
 }
@@ -121,7 +145,8 @@ static void warn_of_stray_number(struct es_heir *heir) {
 /* Extends a run backwards, to version `floor` at most. An event that is erased or cannot be read ends it, since the time of an
  * earlier one might be wrong. */
 static void extend(struct look_back *b, struct run *r, uint64_t floor) {
-    esdb_cursor *c = open_backwards(b, &r->stream, floor, r->low);
+    assert(floor < r->low);
+    esdb_cursor *c = open_versions(b, &r->stream, floor, r->low, ESDB_REVERSE);
     enum es_logged found = ES_LOGGED_NONE;
     struct esdb_event e;
     while (c && r->low > floor && esdb_cursor_next(c, &e, NULL) == 0 && e.version == r->low - 1 &&
@@ -189,12 +214,13 @@ void es_look_back_pass(const struct es_filter *f, const struct esdb_event *e) {
     if (!r)
         return;
     enum es_logged found = es_filter_read_time(f, *e, &b->parsed, &logged_us);
-    if (found == ES_LOGGED_NUMBER && r->has_date && b->stray_number == 0)
+    if (found == ES_LOGGED_NUMBER && r->dates_ahead > 0 && b->stray_number == 0)
         b->stray_number = e->position;
+    r->dates_ahead += (found == ES_LOGGED_FOUND) - (found == ES_LOGGED_NUMBER);
     if (found != ES_LOGGED_NONE)
-        *r = (struct run){r->stream, e->version + 1, e->version + 1, true, logged_us, found == ES_LOGGED_FOUND};
+        *r = (struct run){r->stream, e->version + 1, e->version + 1, true, logged_us, r->dates_ahead};
     else if (e->version == r->high)
         r->high++;
     else if (e->version < r->low || e->version > r->high)
-        *r = (struct run){r->stream, e->version, e->version + 1, true, 0, false};
+        *r = (struct run){r->stream, e->version, e->version + 1, true, 0, r->dates_ahead};
 }

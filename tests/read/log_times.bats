@@ -176,6 +176,9 @@ reads() {
     lines app '2024-03-05 10:30:00 AM: started'
     finds 1 app "${window[@]}"
     assert_equal "$(<messages)" ''
+    lines kernel '2024-03-05 10:30:00 pm: suspend entry'
+    finds 1 app kernel "${window[@]}"
+    assert_regex "$(<messages)" 'read as the afternoon'
     lines certain '2024-03-05 10:30:00 PM up' '2024-03-05 12:30:00 PM: up' '2024-03-05 14:30:00 PM: up'
     finds '' certain "${window[@]}"
     assert_equal "$(<messages)" ''
@@ -198,12 +201,21 @@ reads() {
     assert_regex "$(<messages)" "$warning"
 }
 
+@test "such a number is also noticed before the first date, and at the end of a long trace" {
+    lines early header '1709000000 rows' '2024-03-05 10:05:00 failed' '1709000001 rows'
+    lines long '2024-03-05 10:05:00 failed' {1..150}th '1709000000 rows'
+    finds 2 early "${window[@]}"
+    assert_regex "$(<messages)" 'position 1 was read as a Unix time'
+    finds '' long "${window[@]}" --grep rows
+    assert_regex "$(<messages)" 'position 155 was read as a Unix time'
+}
+
 @test "a log of Unix times causes no warning, even beside one of dates or with a second path" {
     lines app '2024-03-05 10:05:00 failed' 'PoolError'
-    lines squid '1709633100.123 GET' 'continued' '1709633101 GET' '1709633102 GET'
+    lines squid '1709633100.123 GET' 'expires 2024-03-05 10:30:00' '1709633101 GET' '1709633102 GET'
     finds '0 1 0 1 2 3' app squid "${window[@]}"
     assert_equal "$(<messages)" ''
-    finds '0 0 2 3' app squid "${window[@]}" --log-time .epoch_us
+    finds '0 0 1 2 3' app squid "${window[@]}" --log-time .epoch_us
     assert_equal "$(<messages)" ''
 }
 
