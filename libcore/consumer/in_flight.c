@@ -83,6 +83,8 @@ struct es_delivery *es_in_flight_add(struct es_in_flight *f, const struct esdb_e
 }
 
 void es_in_flight_remove(struct es_in_flight *f, struct es_delivery *d) {
+    if (f->unselected == d)
+        f->unselected = NULL;
     assert(d->client ? f->lane[d->lane].taken > 0 : f->waiting > 0);
     if (d->client)
         f->lane[d->lane].taken--;
@@ -144,7 +146,7 @@ struct es_delivery *es_in_flight_next(struct es_in_flight *f, uint64_t client, c
     for (struct es_delivery *d = f->first_waiting; d; d = d->newer) {
         struct es_lane *lane = &f->lane[d->lane];
 
-        if (d->client || (f->lanes && lane->blocked == f->looks))
+        if (d->client || d == f->unselected || (f->lanes && lane->blocked == f->looks))
             continue;
         if (d->not_before_ms <= now_ms && fits(d, with) && (!f->lanes || lane->taken == 0 || lane->client == client))
             return d;

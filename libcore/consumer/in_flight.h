@@ -31,8 +31,6 @@ struct es_delivery {
     uint32_t expiries; /* of leases */
     bool is_suspect;   /* it may be what kills its clients: whoever holds it gets nothing more */
     bool redo;         /* an earlier event of its stream failed: ignore the answer, deliver it again */
-    /* The selector has failed on it. Nobody gets it, and it is parked when all others are settled. */
-    bool is_unselected;
     struct esdb_text stream_id, event_type, event_id; /* in `text` */
     char text[];
 };
@@ -41,6 +39,7 @@ struct es_in_flight {
     struct es_delivery *oldest, *newest;
     struct es_delivery *first_waiting; /* no earlier one is waiting */
     struct es_delivery *spare;         /* owned; reserved, so that running out of memory never loses an event */
+    struct es_delivery *unselected;    /* the selector has failed on it: it waits, but no client gets it; or NULL */
     uint64_t count, waiting, sequences;
     uint64_t suspects; /* that clients hold */
     bool is_unordered; /* events that are not parked may follow ones with higher positions */

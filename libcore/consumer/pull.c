@@ -265,12 +265,8 @@ int es_pull_rest(struct esdb_consumer *t, int *timeout_ms) {
 
 /* ---- taking ---- */
 
-static bool will_stop(const struct esdb_consumer *t) {
-    return t->flight.newest && t->flight.newest->is_unselected;
-}
-
 uint64_t es_pull_waiting(const struct esdb_consumer *t) {
-    return t->flight.waiting - (will_stop(t) && t->flight.count > 1);
+    return t->flight.waiting - (t->flight.unselected && es_pull_unsettled(t) > 1);
 }
 
 static bool has_no_room(const struct esdb_consumer *t) {
@@ -282,7 +278,7 @@ static bool has_no_room(const struct esdb_consumer *t) {
 }
 
 bool es_pull_is_full(const struct esdb_consumer *t) {
-    return will_stop(t) || has_no_room(t);
+    return t->flight.unselected || has_no_room(t);
 }
 
 bool es_pull_is_scanning(const struct esdb_consumer *t) {
@@ -362,12 +358,11 @@ static int park_unselected(struct esdb_consumer *t, const struct esdb_event *e) 
     return t->has_stopped ? ESDB_END : go_on_briefly(t);
 }
 
-/* Before a stop, the event waits for the earlier ones. One of those may fail too, and a retry would then overtake the others.
- * It cannot wait for a backlog, whose events come into flight behind it. */
+/* Before a stop, the event waits for the earlier ones. One of those may fail too, and a retry would then overtake the others. */
 static int pass_unselected(struct esdb_consumer *t, const struct esdb_event *e) {
-    if (!stops_at_unselected(t) || t->flight.count == 0 || t->backlog.count > 0)
+    if (!stops_at_unselected(t) || es_pull_unsettled(t) == 0)
         return park_unselected(t, e);
-    es_in_flight_add(&t->flight, e, false)->is_unselected = true;
+    t->flight.unselected = es_in_flight_add(&t->flight, e, false);
     t->failed_select = t->c.failed_select;
     return ESDB_END;
 }
@@ -513,7 +508,7 @@ static int pass_missing(struct esdb_consumer *t, struct es_delivery *d) {
     return rc != 0 ? rc : pass(t, d, NULL);
 }
 
-/* Parks the event on which the selector has failed, now that it is the only one in flight. */
+/* Parks the event on which the selector has failed, now that all others are settled. */
 static int stop_at_unselected(struct esdb_consumer *t, struct es_delivery *d, struct esdb_event *e) {
     int rc = es_reread(&t->again, &t->c, d->position, e);
 
@@ -555,12 +550,12 @@ int es_pull_take(struct esdb_consumer *t, uint64_t client, uint64_t lease_ms, co
     if (rc == 0 && (t->must_answer || t->has_stopped))
         return ESDB_END;
     while (rc == 0) {
-        if (!(d = es_in_flight_next(&t->flight, client, with, now))) {
-            rc = bring_one(t, client, &fresh, e);
+        if (t->flight.unselected && es_pull_unsettled(t) == 1) {
+            rc = stop_at_unselected(t, t->flight.unselected, e);
             continue;
         }
-        if (d->is_unselected) {
-            rc = t->flight.count > 1 ? ESDB_END : stop_at_unselected(t, d, e);
+        if (!(d = es_in_flight_next(&t->flight, client, with, now))) {
+            rc = bring_one(t, client, &fresh, e);
             continue;
         }
         if (is_held(t, d)) {

@@ -32,7 +32,7 @@ struct esdb_consumer {
     bool at_end, look;               /* look: check for parked events to retry */
     bool must_answer;                /* the last client that has asked gets nothing before it has answered a suspect */
     bool has_stopped;                /* at an event that it has parked with ES_PARK_STOP: it gives out no more */
-    struct esdb_error failed_select; /* of the event in flight that `is_unselected` */
+    struct esdb_error failed_select; /* of flight.unselected */
     struct es_erasure_watch erasures;
     uint64_t maintained_ms; /* last es_pull_maintain() */
     struct es_lease lease;  /* for es_pull_keep_lease() */

@@ -235,6 +235,22 @@ is_stopped() {
     takes x 9 a2
 }
 
+@test "over HTTP, such an event also waits for a long backlog of another stream" {
+    esdb-tail --name n a b --select 'if .stream_id == "b" then error else true end' --once --park stop --exec -- true
+    { events 1800 a && events 1 b; } | esdb-append -q
+    start_server
+    local begin
+    for begin in 0 600 1200; do
+        takes x 600 "$(seq -f a%g $begin $((begin + 599)) | xargs)"
+        held=$(jq .position body | paste -sd ,)
+        takes y 9 ''
+        assert_prints_nothing esdb-sub parked list n --json
+        expect 204 POST "/subscriptions/n/ack?client=x&position=$held"
+    done
+    is_stopped y
+    assert_equal "$(esdb-sub parked list n --json | jq -r .stream_id)" b
+}
+
 @test "--park stop stops every kind of consumer at an event on which the selector fails" {
     local n=0 store consumer
     start_server
