@@ -34,9 +34,9 @@ struct look_back {
     struct es_pool names;
     struct run *runs; /* a hash table with the latest run of each stream; NULL: not needed yet */
     size_t count;
-    /* By the hash of a stream: the position of a line that begins with a number; 0: none. */
+    /* By the hash of a stream: the position of a line that begins with a number, plus 1; 0: none. */
     _Atomic uint64_t doubts[DOUBTS];
-    uint64_t stray_number; /* the position of such a line among dated ones; 0: none is known */
+    uint64_t stray_number; /* the position of such a line among dated ones, plus 1; 0: none is known */
     bool has_warned;
 };
 
@@ -75,12 +75,12 @@ static esdb_cursor *open_versions(const struct look_back *b, const struct esdb_t
 
 /* ---- numbers that may be no times ---- */
 
-/* The first line of a stream follows nothing, and the neighbours of a copy in a link are not those of its source. */
+/* The neighbours of a copy in a link are not those of its source. */
 static void doubt(struct es_heir *heir, const struct esdb_event *e) {
     struct look_back *b = (struct look_back *)heir;
     _Atomic uint64_t *slot = &b->doubts[fmt_checksum(e->stream_id.at, e->stream_id.len) % DOUBTS];
-    if (*slot == 0 && e->version > 0 && !fmt_is_link_stream(e->stream_id))
-        *slot = e->position;
+    if (*slot == 0 && !fmt_is_link_stream(e->stream_id))
+        *slot = e->position + 1;
 }
 
 struct vote {
@@ -112,11 +112,11 @@ static void count_votes(struct look_back *b, esdb_cursor *c, struct vote *v) {
 static int look_around(void *context, const struct esdb_event *line) {
     struct look_back *b = context;
     uint64_t at = line->version, floor = at > DISTANCE_MAX ? at - DISTANCE_MAX : 0;
-    struct vote v = {.oldest_version = UINT64_MAX};
+    struct vote v = {.oldest_version = at > 0 ? UINT64_MAX : 0};
     count_votes(b, open_versions(b, &line->stream_id, floor, at, ESDB_REVERSE), &v);
     count_votes(b, open_versions(b, &line->stream_id, at + 1, at + DISTANCE_MAX, 0), &v);
     if (v.dates_ahead > 0 || (v.dates_ahead == 0 && v.is_oldest_dated))
-        b->stray_number = line->position;
+        b->stray_number = line->position + 1;
     return ESDB_END;
 }
 
@@ -124,12 +124,14 @@ static int look_around(void *context, const struct esdb_event *line) {
 static void warn_of_stray_number(struct es_heir *heir) {
     struct look_back *b = (struct look_back *)heir;
     for (size_t i = 0; i < DOUBTS && b->db && b->stray_number == 0; i++) {
+        uint64_t noted = atomic_exchange(&b->doubts[i], 0);
+        if (noted == 0)
+            continue;
         struct esdb_query q;
         esdb_query_init(&q);
         q.flags = ESDB_ALL;
-        q.from_position = q.to_position = atomic_exchange(&b->doubts[i], 0);
-        if (q.from_position > 0)
-            es_each_event(b->db, &q, look_around, b, NULL);
+        q.from_position = q.to_position = noted - 1;
+        es_each_event(b->db, &q, look_around, b, NULL);
     }
     if (b->stray_number == 0 || b->has_warned)
         return;
@@ -137,7 +139,7 @@ static void warn_of_stray_number(struct es_heir *heir) {
     es_notice("warning: --log-time: the number that begins the line at position %" PRIu64
               " was read as a Unix time, although the lines around it have dates; "
               "to read only dates, give their order, as in --log-time 'YMD .data'",
-              b->stray_number);
+              b->stray_number - 1);
 }
 
 /* ---- inheriting ---- */
@@ -215,7 +217,7 @@ void es_look_back_pass(const struct es_filter *f, const struct esdb_event *e) {
         return;
     enum es_logged found = es_filter_read_time(f, *e, &b->parsed, &logged_us);
     if (found == ES_LOGGED_NUMBER && r->dates_ahead > 0 && b->stray_number == 0)
-        b->stray_number = e->position;
+        b->stray_number = e->position + 1;
     r->dates_ahead += (found == ES_LOGGED_FOUND) - (found == ES_LOGGED_NUMBER);
     if (found != ES_LOGGED_NONE)
         *r = (struct run){r->stream, e->version + 1, e->version + 1, true, logged_us, r->dates_ahead};

@@ -208,6 +208,10 @@ reads() {
     assert_regex "$(<messages)" 'position 1 was read as a Unix time'
     finds '' long "${window[@]}" --grep rows
     assert_regex "$(<messages)" 'position 155 was read as a Unix time'
+    new_store second
+    lines first '1709000000 rows' '2024-03-05 10:05:00 failed'
+    finds 1 first "${window[@]}"
+    assert_regex "$(<messages)" 'position 0 was read as a Unix time'
 }
 
 @test "a log of Unix times causes no warning, even beside one of dates or with a second path" {
