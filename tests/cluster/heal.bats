@@ -68,10 +68,13 @@ is_sound() {
 
 @test "damage heals when a tool reads it, when an append needs it, and when the scrub comes round again" {
     with_segments a b
-    flip "$(segment b 2)" 5000
-    run esdb-read -S b old --count
+    for flips in 1 2 3 4 5; do # the scrub comes round every few seconds, and may heal it before it is read
+        flip "$(segment b 2)" 5000
+        run esdb-read -S b old --count
+        [ "$status" -eq 0 ] || break
+    done
     assert_failure 5
-    wait_for 30 has_healed b 1
+    wait_for 30 has_healed b "$flips"
     again=$(esdb-read -S a old --id e1 | jq -c '{event_type, event_id, data}')
     esdb-append -S a -q --idempotent old <<<"$again" # now the leader has the segment open
     chmod u+w a/log/*.log
@@ -80,7 +83,7 @@ is_sound() {
     assert_success
     assert_output --partial '"existed":true'
     flip "$(segment b 3)" 5000
-    wait_for 30 has_healed b 2
+    wait_for 30 has_healed b $((flips + 1))
     is_sound a
     is_sound b
 }
@@ -90,9 +93,12 @@ is_sound() {
     esdb-stream delete -S b --hard --confirm=closed closed
     esdb-scavenge -S b -q --erase e7
     grep -q secret-7- "$(segment a 1)"
-    flip "$(segment b 1)" $(($(grep -abo secret-9- "$(segment b 1)" | cut -d : -f 1) - 40)) # in the header of that event
-    run esdb-verify -S b --repair
-    assert_success
+    for _ in 1 2 3 4 5; do # the scrub comes round every few seconds, and may heal it before the request
+        flip "$(segment b 1)" $(($(grep -abo secret-9- "$(segment b 1)" | cut -d : -f 1) - 40)) # in the header of that event
+        run esdb-verify -S b --repair
+        assert_success
+        [[ $output == *'no sealed segment needs healing'* ]] || break
+    done
     assert_output --partial 'b: healed 1 segment from peers'
     run grep -rlE 'secret-(7|100)-' b
     assert_failure 1
