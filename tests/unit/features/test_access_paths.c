@@ -72,11 +72,11 @@ static void erase_some(struct test_store *s) {
     }
 }
 
-/* Changes a byte in the data of the event. */
+/* Changes a byte in the data of the event. The text that finds it is long, because a short one can occur in a random salt. */
 static void damage(struct test_store *s, unsigned n) {
     uint64_t names[64];
-    char mark[16], file[TEST_PATH];
-    snprintf(mark, sizeof mark, "<%u>", n);
+    char mark[32], file[TEST_PATH];
+    snprintf(mark, sizeof mark, "mark\":\"<%u>", n);
     for (size_t i = test_segments(s, names, 64), len; i-- > 0;) {
         test_segment_file(file, s, names[i], "log");
         unsigned char *bytes = test_file_read(file, &len);
