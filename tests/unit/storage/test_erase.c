@@ -1,6 +1,8 @@
 /* Erasing and compacting through the library reach archives, or say what is left. Reading merges them with the log. */
 #include "tests/unit/store_fixture.h"
 
+#include "libcore/files/handle.h"
+
 static const struct esdb_text stream = {"a", 1}, none = {NULL, 0};
 
 struct scene {
@@ -147,12 +149,45 @@ static void an_open_cursor_omits_what_is_erased_meanwhile(void **state) {
     test_store_close(&x.s);
 }
 
+static int ignore_finding(void *context, const struct esdb_finding *f) {
+    (void)context, (void)f;
+    return 0;
+}
+
+/* The compacting handle still has the file open to which it appended. */
+static void compaction_renews_the_index_of_a_segment_that_another_writer_closed(void **state) {
+    struct test_store s;
+    struct esdb_error err = {0};
+    struct esdb_receipt receipt;
+    struct esdb_compaction done;
+    struct esdb_verify_result found;
+    uint64_t names[2];
+    (void)state;
+    test_store_open(&s, TEST_SMALL_SEGMENT);
+    for (int i = 0; i < 3; i++)
+        test_append(&s, "old", "1");
+    assert_done(esdb_stream_truncate(s.db, test_text("old"), 2, &receipt, &err), &err);
+    esdb *compacting = s.db;
+    s.db = test_open(s.path, ESDB_APPEND);
+    while (test_segments(&s, names, 2) < 2)
+        test_append(&s, "new", test_data(2000));
+    compacting->replaced.quiet_until_ms = UINT64_MAX; /* as if it had just looked for replaced files */
+    assert_done(esdb_compact(compacting, &done, &err), &err);
+    assert_int_equal(done.events, 2);
+    esdb_close(compacting);
+    test_store_reopen(&s);
+    assert_done(esdb_verify(s.db, &(struct esdb_verify_options){.finding = ignore_finding}, &found, &err), &err);
+    assert_int_equal(found.derived, 0);
+    test_store_close(&s);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(erasing_reaches_the_own_archives),
         cmocka_unit_test(another_location_is_reported_until_it_is_examined),
         cmocka_unit_test(a_merge_reports_what_it_cannot_show),
         cmocka_unit_test(an_open_cursor_omits_what_is_erased_meanwhile),
+        cmocka_unit_test(compaction_renews_the_index_of_a_segment_that_another_writer_closed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
