@@ -427,7 +427,7 @@ void sim_os_install(const char *directory) {
     char resolved[4096];
     if (!realpath(directory, resolved) || strlen(resolved) >= sizeof base)
         abort();
-    snprintf(base, sizeof base, "%s", resolved);
+    memcpy(base, resolved, strlen(resolved) + 1);
     real = es_os;
     es_os.openat = sim_openat;
     es_os.close = sim_close;
