@@ -175,12 +175,10 @@ static int load_tombstones(struct es_compaction *c, struct esdb_error *err) {
 static int look(struct es_compaction *c, bool may_roll, struct esdb_error *err) {
     bool roll = false;
     int rc = es_horizon(c->db, &c->visible, err);
-    /* Another writer may have closed the segment to which this handle appended. Opening that segment again after its rewrite would
-     * give the old file. */
-    if (rc == 0 && c->db->active.name < c->visible.segment)
-        es_active_close(c->db);
-    if (rc == 0)
-        rc = es_view_open(c->db, c->visible.segment, c->visible.end_position, &c->active, err);
+    if (rc < 0)
+        return rc;
+    es_active_close_before(c->db, c->visible.segment);
+    rc = es_view_open(c->db, c->visible.segment, c->visible.end_position, &c->active, err);
     if (rc == 0)
         rc = load_tombstones(c, err);
     if (rc == 0)

@@ -2,6 +2,7 @@
 #include "tests/unit/store_fixture.h"
 
 #include "libcore/files/handle.h"
+#include "libcore/retention/heal_segment.h"
 
 static const struct esdb_text stream = {"a", 1}, none = {NULL, 0};
 
@@ -154,30 +155,60 @@ static int ignore_finding(void *context, const struct esdb_finding *f) {
     return 0;
 }
 
-/* The compacting handle still has the file open to which it appended. */
+/* Returns a handle that still has the file open to which it appended, although another writer has closed that segment. Two of the
+ * segment's events are truncated. */
+static esdb *open_overtaken_writer(struct test_store *s, uint64_t names[2]) {
+    struct esdb_error err = {0};
+    struct esdb_receipt receipt;
+    test_store_open(s, TEST_SMALL_SEGMENT);
+    for (int i = 0; i < 3; i++)
+        test_append(s, "old", "1");
+    assert_done(esdb_stream_truncate(s->db, test_text("old"), 2, &receipt, &err), &err);
+    esdb *overtaken = s->db;
+    s->db = test_open(s->path, ESDB_APPEND);
+    while (test_segments(s, names, 2) < 2)
+        test_append(s, "new", test_data(2000));
+    overtaken->replaced.quiet_until_ms = UINT64_MAX; /* as if it had just looked for replaced files */
+    return overtaken;
+}
+
+static void assert_indexes_match(struct test_store *s) {
+    struct esdb_error err = {0};
+    struct esdb_verify_result found;
+    test_store_reopen(s);
+    assert_done(esdb_verify(s->db, &(struct esdb_verify_options){.finding = ignore_finding}, &found, &err), &err);
+    assert_int_equal(found.derived, 0);
+}
+
 static void compaction_renews_the_index_of_a_segment_that_another_writer_closed(void **state) {
     struct test_store s;
     struct esdb_error err = {0};
-    struct esdb_receipt receipt;
     struct esdb_compaction done;
-    struct esdb_verify_result found;
     uint64_t names[2];
     (void)state;
-    test_store_open(&s, TEST_SMALL_SEGMENT);
-    for (int i = 0; i < 3; i++)
-        test_append(&s, "old", "1");
-    assert_done(esdb_stream_truncate(s.db, test_text("old"), 2, &receipt, &err), &err);
-    esdb *compacting = s.db;
-    s.db = test_open(s.path, ESDB_APPEND);
-    while (test_segments(&s, names, 2) < 2)
-        test_append(&s, "new", test_data(2000));
-    compacting->replaced.quiet_until_ms = UINT64_MAX; /* as if it had just looked for replaced files */
-    assert_done(esdb_compact(compacting, &done, &err), &err);
+    esdb *db = open_overtaken_writer(&s, names);
+    assert_done(esdb_compact(db, &done, &err), &err);
     assert_int_equal(done.events, 2);
-    esdb_close(compacting);
-    test_store_reopen(&s);
-    assert_done(esdb_verify(s.db, &(struct esdb_verify_options){.finding = ignore_finding}, &found, &err), &err);
-    assert_int_equal(found.derived, 0);
+    esdb_close(db);
+    assert_indexes_match(&s);
+    test_store_close(&s);
+}
+
+static void healing_renews_the_index_of_a_segment_that_another_writer_closed(void **state) {
+    struct test_store s;
+    struct esdb_error err = {0};
+    struct esdb_compaction done;
+    char marker[TEST_PATH];
+    uint64_t names[2];
+    (void)state;
+    esdb *db = open_overtaken_writer(&s, names);
+    test_segment_file(marker, &s, names[0], "healed");
+    test_file_write(marker, "1", 1); /* a marker that is not empty asks for a compaction of its segment */
+    assert_done(es_heal_finish(db, &err), &err);
+    esdb_close(db);
+    assert_indexes_match(&s);
+    assert_done(esdb_compact(s.db, &done, &err), &err);
+    assert_int_equal(done.events, 0);
     test_store_close(&s);
 }
 
@@ -188,6 +219,7 @@ int main(void) {
         cmocka_unit_test(a_merge_reports_what_it_cannot_show),
         cmocka_unit_test(an_open_cursor_omits_what_is_erased_meanwhile),
         cmocka_unit_test(compaction_renews_the_index_of_a_segment_that_another_writer_closed),
+        cmocka_unit_test(healing_renews_the_index_of_a_segment_that_another_writer_closed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
