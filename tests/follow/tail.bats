@@ -147,12 +147,7 @@ numbers() { jq .data.n out | paste -sd' '; }
 @test "live events of several writers come in order of positions" {
     follow --all -n 0
     wait_for 60 is_idle "$tail"
-    local writers=()
-    for w in 1 2 3 4; do
-        (for i in {1..50}; do events 1 "w$w" "$i" | esdb-append -q; done) &
-        writers+=($!)
-    done
-    wait "${writers[@]}"
+    for w in 1 2 3 4; do (for i in {1..50}; do events 1 "w$w" "$i" | esdb-append -q; done) & done
     wait_for 30 has_lines 200
     assert_equal "$(jq -s 'map(.position) == [range(200)]' out)" true
 }
