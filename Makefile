@@ -156,19 +156,27 @@ SHARED_LIB := $(BUILD)/libesdb.so.$(VERSION)
 
 PROBE = $(CC) $(CPPFLAGS) $(CFLAGS) -w -x c /dev/null -o /dev/null
 succeeds = $(shell { $(1); } >/dev/null 2>&1 && echo yes)
-HAS_RAFT := $(call succeeds,$(PKG_CONFIG) --atleast-version=0.22 raft && \
-    $(PROBE) -include raft.h -include uv.h -shared $(LDFLAGS) $(LIBS_replicate:%=-l:lib%.a))
+# Where the system's libraft is missing or too old, all native variants use the one that scripts/fetch-raft has unpacked.
+RAFT_DIR := build/raft
+FETCHED_RAFT := $(if $(CROSS)$(call succeeds,$(PKG_CONFIG) --atleast-version=0.22 raft),,$(wildcard $(RAFT_DIR)))
+RAFT_CPPFLAGS := $(FETCHED_RAFT:%=-isystem %/include)
+RAFT_LDFLAGS := $(FETCHED_RAFT:%=-L%)
+RAFT_CONFIG := $(FETCHED_RAFT:%=PKG_CONFIG_PATH=%) $(PKG_CONFIG)
+HAS_RAFT := $(call succeeds,$(RAFT_CONFIG) --atleast-version=0.22 raft && \
+    $(PROBE) $(RAFT_CPPFLAGS) -include raft.h -include uv.h -shared $(RAFT_LDFLAGS) $(LDFLAGS) $(LIBS_replicate:%=-l:lib%.a))
 HAS_MICROHTTPD := $(call succeeds,$(PROBE) -E -include microhttpd.h)
 HAS_SQLITE := $(call succeeds,$(PROBE) -E -include sqlite3ext.h)
 LEFT_OUT := $(strip $(if $(HAS_RAFT),,esdb-raftd) $(if $(HAS_MICROHTTPD),,esdb-httpd) $(if $(HAS_SQLITE),,esdb.so))
 NOT_BUILT := $(filter $(addprefix %/,$(LEFT_OUT) $(if $(HAS_RAFT),,$(REPLICATED) sim)),$(TOOLS) $(BUILD)/esdb.so $(UNIT_TESTS) $(SIM))
 buildable = $(filter-out $(NOT_BUILT),$(1))
 
-.PHONY: all complete nothing-left-out lib sqlite tools unit helpers fuzzers launchers
-# What an earlier build made of these parts is removed, so that no outdated program is tested or installed.
-all: lib tools $(call buildable,$(BUILD)/esdb.so)
-	@rm -f $(NOT_BUILT)
+.PHONY: all products complete nothing-left-out lib sqlite tools unit helpers fuzzers launchers
+all: products
 	@scripts/left-out $(LEFT_OUT)
+
+# What an earlier build made of these parts is removed, so that no outdated program is tested or installed.
+products: lib tools $(call buildable,$(BUILD)/esdb.so)
+	@rm -f $(NOT_BUILT)
 
 # For CI and packages, where a missing library is an error.
 complete: nothing-left-out all
@@ -187,8 +195,10 @@ lib sqlite tools unit helpers fuzzers launchers:
 
 # ---- rules, one a kind of file --------------------------------------------------------------------------------------
 
-# Everything is made again when the flags change.
+# Everything is made again when the flags change, but not when libraft arrives.
 FLAGS := $(CC) | $(CPPFLAGS_ALL) | $(CFLAGS_ALL) | $(LDFLAGS_ALL) | $(VERSION)
+CPPFLAGS_ALL += $(RAFT_CPPFLAGS)
+LDFLAGS_ALL := $(RAFT_LDFLAGS) $(LDFLAGS_ALL)
 .PHONY: force
 $(COMPILED)/flags: force
 	@mkdir -p $(BUILD) $(COMPILED)
@@ -227,8 +237,8 @@ $(CMD_LIB): $(CMD_OBJ)
 # libraft 0.15 acknowledges commits that one node holds, and commits entries of old terms by counting.
 .PHONY: raft-version
 raft-version:
-	@$(PKG_CONFIG) --atleast-version=0.22 raft 2>/dev/null || { \
-	    echo "esdb-raftd needs libraft 0.22 or newer (here: $$($(PKG_CONFIG) --modversion raft 2>/dev/null || echo none)):" >&2; \
+	@$(RAFT_CONFIG) --atleast-version=0.22 raft 2>/dev/null || { \
+	    echo "esdb-raftd needs libraft 0.22 or newer (here: $$($(RAFT_CONFIG) --modversion raft 2>/dev/null || echo none)):" >&2; \
 	    echo "0.15 acknowledges commits that one node holds and commits entries of old terms by counting, and so loses events." >&2; \
 	    echo "'make deps-build' installs a newer one." >&2; exit 1; }
 $(call obj,$(REPLICATE_SRC)): | raft-version
@@ -378,20 +388,21 @@ $(ISOLATED): export ESDB_CONFIG_SYSTEM := /nonexistent/esdb/config.yaml
 $(DEPS): deps-%:
 	@scripts/deps $*
 
-# Installs what every build needs, and those optional libraries that apt's present sources offer.
+# Installs what every build needs, and those optional libraries that apt's present sources offer. It adds no source.
 .PHONY: deps-available
 deps-available:
 	@scripts/deps base
 	@scripts/deps --if-available optional
+	@$(if $(CROSS),,scripts/fetch-raft $(RAFT_DIR))
 
 demo: deps-available
 	+@$(SUBMAKE) all
 	@scripts/demo.sh
 
-# Three nodes of one store on loopback; the leader is killed, appends go on.
-demo-cluster: deps-build
+# Only the last part of the demo: three nodes on loopback, whose leader is killed.
+demo-cluster: deps-available
 	+@$(SUBMAKE) all $(BUILD)/bin/esdb-raftd
-	@scripts/demo-cluster.sh
+	@scripts/demo.sh cluster
 
 # TESTS="tests/append/append.bats tests/unit/base/test_json.c" runs some files only, FILTER=REGEX some tests; scripts/check has more.
 CHECK = PART='$(PART)' TESTS='$(TESTS)' FILTER='$(FILTER)' scripts/check
@@ -412,7 +423,7 @@ soak:
 	@scripts/soak
 
 check-build: deps-available deps-test $(if $(filter 1,$(ROOT)),deps-root)
-	+@programs=$$($(CHECK) --programs) && $(SUBMAKE) all helpers unit UNIT_WANTED="$$programs"
+	+@programs=$$($(CHECK) --programs) && $(SUBMAKE) products helpers unit UNIT_WANTED="$$programs"
 
 # Against other implementations, which come from the npm registry, and through proxies. The answers that the tests
 # get are recorded, and tests/http/npm/run compares them with /openapi.json.

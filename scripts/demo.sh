@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# demo.sh: esdb at work on real input. `make demo` builds the tools and calls it.
+# demo.sh [cluster]: esdb at work on real input, and then as a cluster, or only that. `make demo` builds the tools and calls it.
 #
 # The input is this machine's package log, one stream per package; where there is none, the history of this repository,
 # one stream per top-level directory; where there is none either (a tarball), the list of files in this source tree.
@@ -24,13 +24,26 @@ log=${DEMO_LOG:-/var/log/dpkg.log}
 # ---- the directory, and its end --------------------------------------------------------------------------------------
 
 dir='' tail_pid='' step=''
+declare -A node_pids=()
+
+# kill_node NAME
+kill_node() {
+    {
+        kill -KILL "${node_pids[$1]}" && wait "${node_pids[$1]}"
+    } 2>/dev/null || true
+    unset "node_pids[$1]"
+}
 
 finish() {
-    local status=$?
+    local status=$? node
     trap - EXIT
     if [ -n "$tail_pid" ]; then
         kill "$tail_pid" 2>/dev/null || true
     fi
+    for node in "${!node_pids[@]}"; do
+        kill_node "$node"
+        [ "$status" -ne 1 ] || tail -n 3 "$node.log" >&2
+    done
     cd /
     if [ -z "${DEMO_DIR:-}" ] && [ -n "$dir" ]; then
         rm -rf "$dir"
@@ -107,6 +120,78 @@ wait_for_lines() {
         sleep 0.02
     done
 }
+
+# ---- a cluster on the loopback address -------------------------------------------------------------------------------
+
+# Prints an address that no socket uses, with a port below those that the kernel gives to outgoing connections.
+free_address() {
+    local port
+    while :; do
+        port=$((10000 + SRANDOM % 6000))
+        grep -q -s ":$(printf %04X "$port") " /proc/net/tcp /proc/net/tcp6 || break
+    done
+    echo "127.0.0.1:$port"
+}
+
+# start_node NAME OPTION...
+start_node() {
+    show "esdb-raftd ${*:2} 2>$1.log &"
+    esdb-raftd "${@:2}" >"$1.log" 2>&1 </dev/null &
+    node_pids[$1]=$!
+    run "esdb-cluster wait --healthy --timeout 60s -S ./$1"
+}
+
+# A new node votes once it has caught up.
+wait_for_three_voters() {
+    local deadline=$((SECONDS + 60))
+    until [ "$(esdb-cluster members -S ./a | grep -c ' voter ')" -eq 3 ]; do
+        [ "$SECONDS" -lt "$deadline" ]
+        sleep 0.05
+    done
+}
+
+form_cluster() {
+    local node
+    run 'esdb-raftd --keygen a.key >a.pub'
+    printf 'node: a\nstore: a\nstore_id: %s\nkey_file: a.key\nlisten: %s\n' \
+        "$(cat /proc/sys/kernel/random/uuid)" "$(free_address)" >a.yaml
+    run 'cat a.yaml'
+    start_node a -c a.yaml --bootstrap
+    for node in b c; do
+        run "esdb-cluster invite $node -S ./a >$node.invitation"
+        start_node "$node" --join "$node.invitation" --listen "$(free_address)"
+    done
+    wait_for_three_voters
+}
+
+show_cluster() {
+    local node leader others
+    unset ESDB_STORE
+    umask 077 # an invitation is like a password
+    form_cluster
+    say '' 'Any node takes an append, and confirms it once two have it on disk:'
+    run 'esdb-append -q -S ./c --timeout 60s -t OrderPlaced -d total=12 order-1'
+
+    leader=$(esdb-cluster status -S ./c --json | sed 's/.*"leader":"\([abc]\)".*/\1/')
+    say '' "The leader is $leader. Without it, the others elect a new one:"
+    show "kill -KILL ${node_pids[$leader]}"
+    kill_node "$leader"
+    mapfile -t others < <(printf '%s\n' "${!node_pids[@]}" | sort)
+    run "esdb-append -q -S ./${others[0]} --timeout 60s -t OrderPaid -d paid=true order-1"
+    for node in "${others[@]}"; do
+        run "esdb-read -S ./$node --consistent order-1 --fields version,event_type,data"
+        esdb-read -S "./$node" order-1 >"$node.jsonl"
+        [ "$(wc -l <"$node.jsonl")" -eq 2 ]
+    done
+    cmp "${others[@]/%/.jsonl}"
+    say 'The two remaining nodes have the same events. The demo now stops them.'
+}
+
+if [ "${1:-}" = cluster ]; then
+    title 'A cluster of three nodes goes on without its leader'
+    show_cluster
+    exit
+fi
 
 # ---- the input: lines of text, and events.awk, which makes an event of each -------------------------------------------
 
@@ -312,6 +397,11 @@ title '8. A copy by a pipe is the same store'
 run 'esdb-read --all | esdb-append -q -S ./copy --create --preserve'
 run 'esdb-read --all >events.jsonl'
 run 'esdb-read --all -S ./copy | cmp - events.jsonl && echo same'
+
+if [ -x "$bin/esdb-raftd" ]; then
+    title '9. A cluster of three nodes goes on without its leader'
+    show_cluster
+fi
 
 step='the end'
 say ''

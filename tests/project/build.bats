@@ -264,7 +264,7 @@ hide_optional_libraries() {
     assert_line --regexp '^  esdb-raftd, .* needs libraft 0.22'
     assert_line --regexp '^  esdb-httpd, .* needs libmicrohttpd'
     assert_line --regexp "^  esdb.so, .* needs SQLite's headers"
-    assert_output --partial "'make deps-build' installs them"
+    assert_output --partial "install these libraries and run make again"
     run -0 find prefix/bin prefix/lib -name '*raftd*' -o -name '*httpd*' -o -name '*sqlite*' -o -name esdb.so
     assert_output ''
     prefix/bin/esdb init shop

@@ -151,3 +151,30 @@ assert_demo() {
     assert_output "demo: $PWD/kept is not empty"
     assert_file_exist kept/mine
 }
+
+assert_no_node_runs() {
+    local pid
+    for pid in $(pgrep -x esdb-raftd); do
+        [[ $(readlink "/proc/$pid/cwd") != "$PWD"/* ]] || fail "node $pid still runs"
+    done
+}
+
+@test "the demo ends with a cluster that loses its leader, and leaves nothing running" {
+    needs_built esdb-raftd
+    package_log >dpkg.log
+    DEMO_DIR=kept run "$REPO/scripts/demo.sh"
+    assert_demo
+    assert_line --partial 'The two remaining nodes have the same events'
+    assert_equal "$(for node in a b c; do esdb-read -S kept/$node order-1 -t OrderPaid --count; done | sort | xargs)" '0 1 1'
+    assert_no_node_runs
+}
+
+@test "a failure in the cluster stops its nodes too" {
+    needs_built esdb-raftd
+    mkdir -p broken/bin
+    ln -s "$BUILD_DIR"/bin/* broken/bin/
+    ln -sf /bin/false broken/bin/esdb-append
+    BUILD=$PWD/broken run -1 "$REPO/scripts/demo.sh" cluster
+    assert_output --partial 'demo: failed at: A cluster'
+    assert_no_node_runs
+}

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# The libraft dependency: scripts/backports derives its apt source from existing entries, and the build rejects an
-# old version.
+# The libraft dependency: scripts/backports derives its apt source from existing entries, scripts/fetch-raft gets it from
+# there, and the build rejects an old version.
 load ../lib/load
 
 backports() {
@@ -84,12 +84,12 @@ Signed-By:
     mkdir pc
     printf 'Name: raft\nDescription: old\nVersion: 0.15.0\nLibs: -lraft\n' >pc/raft.pc
     unset MAKELEVEL MAKEFLAGS
-    PKG_CONFIG_PATH=$PWD/pc run make -C "$REPO" raft-version
+    PKG_CONFIG_PATH=$PWD/pc run make -C "$REPO" raft-version RAFT_DIR=none
     assert_failure
     assert_output --partial 'needs libraft 0.22 or newer (here: 0.15.0)'
     assert_output --partial 'commits that one node holds'
     sed -i 's/0\.15\.0/0.22.0/' pc/raft.pc
-    PKG_CONFIG_PATH=$PWD/pc run make -C "$REPO" raft-version
+    PKG_CONFIG_PATH=$PWD/pc run make -C "$REPO" raft-version RAFT_DIR=none
     assert_success
 }
 
@@ -115,7 +115,7 @@ fake_debian() {
     assert_equal "$(grep scripts/deps <<<"$output")" $'scripts/deps base\nscripts/deps --if-available optional'
     run -0 "$REPO/scripts/deps" --if-available optional
     refute_output --partial backports
-    assert_equal "$(sed 's/.* --no-install-recommends //' asked)" 'libmicrohttpd-dev libsqlite3-dev'
+    assert_equal "$(sed 's/.* --no-install-recommends //' asked)" 'libuv1-dev libmicrohttpd-dev libsqlite3-dev'
 }
 
 @test "an optional library that cannot be installed stops only make deps-build" {
@@ -124,4 +124,63 @@ fake_debian() {
     assert_line --regexp 'could not install: +libraft-dev/stable libuv1-dev libmicrohttpd-dev libsqlite3-dev'
     run -2 make -C "$REPO" deps-build
     assert_line --regexp 'could not install: .* libraft-dev/stable libuv1-dev libmicrohttpd-dev libsqlite3-dev'
+}
+
+# debian_12 OPTIONS: a system without libraft. Its mirror is a directory with unsigned backports, and its source has these options.
+debian_12() {
+    local architecture lists
+    command -v apt-get >/dev/null || skip 'needs apt'
+    architecture=$(dpkg --print-architecture)
+    lists=mirror/dists/bookworm-backports/main/binary-$architecture
+    mkdir -p "$lists" system/etc/apt package/{DEBIAN,usr/include,usr/lib/any/pkgconfig}
+    chmod 755 package/DEBIAN
+    touch package/usr/{include/raft.h,lib/any/libraft.a}
+    printf 'Name: raft\nDescription: new\nVersion: 0.22.1\n' >package/usr/lib/any/pkgconfig/raft.pc
+    printf 'Package: libraft-dev\nVersion: 0.22.1\nArchitecture: %s\nMaintainer: none\nDescription: none\n' "$architecture" |
+        tee package/DEBIAN/control >"$lists/Packages"
+    dpkg-deb --build package mirror/raft.deb
+    printf 'Filename: raft.deb\nSize: %s\nSHA256: %.64s\n' "$(wc -c <mirror/raft.deb)" "$(sha256sum <mirror/raft.deb)" >>"$lists/Packages"
+    printf 'Suite: bookworm-backports\nDate: %s\nSHA256:\n %.64s %s %s\n' "$(date -R -u)" "$(sha256sum <"$lists/Packages")" \
+        "$(wc -c <"$lists/Packages")" "main/${lists##*/}/Packages" >mirror/dists/bookworm-backports/Release
+    echo VERSION_CODENAME=bookworm >system/etc/os-release
+    echo "deb [arch=$architecture $1] copy:$PWD/mirror bookworm main" >system/etc/apt/sources.list
+    open_to_others
+    export APT_ROOT=$PWD/system PKG_CONFIG_LIBDIR=/nonexistent
+    unset MAKELEVEL MAKEFLAGS
+}
+
+fetch_raft() { CC=true "$REPO/scripts/fetch-raft" build/raft; }
+
+@test "libraft is fetched from the backports once, without a change to apt's sources, and the build takes it" {
+    debian_12 trusted=yes
+    cp -a system before
+    run -0 fetch_raft
+    assert_equal "$(find build -type f | sort | xargs)" 'build/raft/include/raft.h build/raft/libraft.a build/raft/raft.pc'
+    diff -r before system
+    assert_prints_nothing fetch_raft
+    make -C "$REPO" raft-version RAFT_DIR="$PWD/build/raft"
+    run -2 make -C "$REPO" raft-version RAFT_DIR=none
+}
+
+@test "libraft is also fetched from backports that are among the sources" {
+    debian_12 trusted=yes
+    sed -i 's/ bookworm / bookworm-backports /' system/etc/apt/sources.list
+    run -0 fetch_raft
+    assert_file_exist build/raft/libraft.a
+}
+
+@test "backports that cannot be verified or reached are no error, and the message about esdb-raftd names the cause" {
+    debian_12 ''
+    run -0 fetch_raft
+    assert_file_contains build/raft.log 'is not signed'
+    rm -r mirror
+    run -0 fetch_raft
+    assert_equal "$(ls build)" raft.log
+    run -0 "$REPO/scripts/left-out" esdb-raftd
+    assert_output --partial 'build/raft.log says why'
+}
+
+@test "a plain make downloads nothing" {
+    run -0 env -u MAKEFLAGS make -n -C "$REPO" all install
+    refute_output --regexp 'scripts/(deps|fetch-raft)'
 }
