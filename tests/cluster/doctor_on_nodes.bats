@@ -76,11 +76,10 @@ teardown() { cluster_stop; }
 }
 
 @test "a node that runs an older version is named" {
-    git -C "$REPO" cat-file -e d49f735 2>/dev/null || skip 'needs the history of the repository'
-    old=$("$REPO/tests/compat/released" 0.3.0 esdb-raftd)
+    needs_release 0.3.0 esdb-raftd
     cluster_configure a b
     start_node a --bootstrap
-    PATH=$old:$PATH start_node b
+    PATH=$OLD:$PATH start_node b
     wait_for 60 healthy a
     wait_for 20 finds cluster warning a
     assert_output --regexp '^b .*older version'

@@ -5,8 +5,7 @@ load ../lib/load
 load ../lib/log_files
 
 setup() {
-    git -C "$REPO" cat-file -e e19ec6fa 2>/dev/null || skip 'needs the history of the repository'
-    OLD=$("$REPO/tests/compat/released" 0.4.0 esdb-append)
+    needs_release 0.4.0 esdb-append
     esdb_setup
     new_store
 }

@@ -11,17 +11,15 @@ teardown() {
 
 # with_b_of VERSION: a runs this version.
 with_b_of() {
-    local old
-    needs_built esdb-raftd
     skip_if_variant
-    old=$("$REPO/tests/compat/released" "$1" esdb-raftd) || skip "needs the source of $1"
+    needs_release "$1" esdb-raftd
     new_store a
     as_of_old a
     nights 1 16
     cluster_id=$(sed -n 's/^store_id: *//p' a/store.yaml)
     cluster_configure a b
     start_node a --bootstrap
-    PATH=$old:$PATH start_node b
+    PATH=$OLD:$PATH start_node b
     wait_for 30 voters a 2
     esdb-cluster wait --healthy --timeout 30s -S a
 }

@@ -206,6 +206,16 @@ needs_built() {
     done
 }
 
+# needs_release VERSION PROGRAM…: compiles these programs of an earlier release, and sets OLD to their directory. Skips the test
+# if this machine lacks their libraries, or this clone that commit.
+needs_release() {
+    local status=0
+    needs_built "${@:2}"
+    OLD=$("$REPO/tests/compat/released" "$@") || status=$?
+    [ "$status" -ne 77 ] || skip 'needs the history of the repository'
+    return "$status"
+}
+
 # Makes the test's directory readable by all users; bats creates its parent directories as private.
 open_to_others() {
     chmod go+x "$BATS_RUN_TMPDIR" "$BATS_SUITE_TMPDIR" "$BATS_FILE_TMPDIR" "${BATS_TEST_TMPDIR%/*}" &&

@@ -78,21 +78,21 @@ fits() {
 }
 
 @test "a broader policy still applies, also in the last release, which keeps the limit" {
-    old=$("$REPO/tests/compat/released" 0.4.0 esdb-scavenge esdb-backup)
+    needs_release 0.4.0 esdb-scavenge esdb-backup
     log 200 logs-a
     esdb-stream set --max-count 50 '*'
     esdb-stream set --max-size 1G 'logs-*'
-    "$old/esdb-scavenge" -q
+    "$OLD/esdb-scavenge" -q
     assert_equal "$(count logs-a)" 50
     log 200 logs-a
     esdb-scavenge -q
     assert_equal "$(count logs-a)" 50
     esdb-stream set --max-size 1K '*'
     log 200 logs-a
-    "$old/esdb-scavenge" -q
+    "$OLD/esdb-scavenge" -q
     assert_equal "$(count logs-a)" 50
-    "$old/esdb-backup" -q backup
-    "$old/esdb-backup" restore -q backup restored
+    "$OLD/esdb-backup" -q backup
+    "$OLD/esdb-backup" restore -q backup restored
     assert_equal "$(esdb-stream set -S restored | jq .max_size | xargs)" '1024 1073741824'
 }
 
