@@ -219,14 +219,14 @@ static const struct sockaddr *client_of(struct MHD_Connection *connection) {
 
 /* Works around a fault of libmicrohttpd 1.0 with which any client could crash the server. If a request has no headers and ends near
  * the end of the library's buffer, get_req_headers() moves the bytes that follow it behind the value of the last parameter. That
- * value is NULL if the parameter has no "=".
+ * value is NULL if the parameter has no "=". No later version is known to be free of it, so all are treated alike.
  *
  * The documented interface cannot refuse a request before then. So, as the one exception to using only that interface, such a query
  * is emptied in the library's buffer before it is parsed. The exchange has its own copy. */
 static void avoid_null_parameter(const char *target) {
     char *query = strchr((char *)target, '?');
 
-    if (!query || strncmp(MHD_get_version(), "1.0.", strlen("1.0.")) != 0)
+    if (!query || strncmp(MHD_get_version(), "0.", strlen("0.")) == 0)
         return;
     const char *last_separator = strrchr(query, '&');
 
