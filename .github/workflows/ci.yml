@@ -9,7 +9,7 @@ permissions:
   contents: read
 
 jobs:
-  # Finds most mistakes within minutes, before the long run begins.
+  # Finds most mistakes within minutes, before the long runs begin.
   precheck:
     runs-on: ubuntu-latest
     timeout-minutes: 20
@@ -33,6 +33,7 @@ jobs:
       fail-fast: false
       matrix:
         debian: [bookworm, trixie]
+        part: [lint, check, check-rest, interop, torture, fuzz, sanitizers]
     container:
       image: debian:${{ matrix.debian }}
       # Tests mount small disks and make network namespaces; --init collects the processes that they kill.
@@ -44,4 +45,4 @@ jobs:
           fetch-depth: 0 # tests/compat builds a released version
           persist-credentials: false
       - run: git config --system --add safe.directory '*'
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.part }}

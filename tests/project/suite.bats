@@ -43,6 +43,19 @@ mapped() {
     assert_output ''
 }
 
+@test "make check compiles no earlier release" {
+    run -0 env -i PATH="$PATH" PART=basic UNIT=0 scripts/check --list
+    local file which
+    while read -r file _ which; do
+        awk -v which="$which" '
+            /^# bats test_tags=quick$/ { tag = NR }
+            /^@test / { is_left_out = which == "quick" && tag != NR - 1 }
+            /^}/ { is_left_out = 0 }
+            /^ *needs_release / && !is_left_out { exit 1 }' "$file" || fail "$file compiles a release"
+    done <<<"$output"
+    run -1 grep -l 'compat/released[" ]' tests/*/*.bats
+}
+
 @test "each line is in exactly one shard" {
     assert_equal "$(for k in 1 2 3 4 5 6; do seq 20 | SHARD=$k/6 scripts/shard; done | sort -n)" "$(seq 20)"
     assert_equal "$(seq 20 | SHARD='' scripts/shard)" "$(seq 20)"
@@ -52,4 +65,10 @@ mapped() {
 @test "the seed decides the order" {
     assert_equal "$(seq 20 | RUN_SEED=1 scripts/shuffle)" "$(seq 20 | RUN_SEED=1 scripts/shuffle)"
     assert_not_equal "$(seq 20 | RUN_SEED=1 scripts/shuffle)" "$(seq 20 | RUN_SEED=2 scripts/shuffle)"
+}
+
+@test "the hosted workflow runs every part of CI, and an unknown part is refused" {
+    run -2 .ci/run nothing
+    assert_equal "$(sed -n 's/^  \([a-z-]*\)  .*/\1/p' <<<"$output" | xargs)" \
+        "$(sed -n 's/^ *part: //p' .github/workflows/ci.yml | tr -d '[],')"
 }
