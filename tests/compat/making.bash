@@ -1,10 +1,11 @@
 # shellcheck shell=bash
-# The common beginning of make-shop, make-books and make-mill. It puts the released tools in $1 on PATH, and enters the folder of their version.
+# The common beginning of the make-* scripts. It puts the released tools in $1 on PATH, and enters the folder of their version,
+# or that of $RELEASE if it is set.
 # Ids, times and salts differ on every run, so each script is run once for a release, and fails if its files exist already.
 set -eu
 bin=$(cd "${1:?usage: $0 BIN}" && pwd)
 export PATH=$bin:$PATH ESDB_CONFIG=/dev/null no_proxy='*'
-version=$("$bin/esdb" --version)
+version=${RELEASE:-$("$bin/esdb" --version)}
 cd "$(dirname "$0")/${version#esdb }" || exit 2
 
 # finish_store STORE ANSWERS: removes the files that only running tools need, and saves what the tools answer about the rest.
