@@ -206,7 +206,7 @@ static void check(struct parsed *p) {
         cmd_usage_error("%s writes a single frame: --batch and --linger cannot be used with it",
                         o->source.at ? "--source" : "--atomic");
     if (o->source.at && p->event.event_id)
-        cmd_message("warning: --source generates the event ids, which replace those of --event-id");
+        es_warn(ES_WARN_IGNORED_OPTION, "--source generates the event ids, which replace those of --event-id");
 }
 
 static void parse(struct parsed *p, struct cmd_args *args) {

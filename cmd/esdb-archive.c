@@ -39,6 +39,7 @@ static const struct es_option_group groups[] = {{"Options", options},
                                                 ES_GROUP_OUTPUT,
                                                 ES_GROUP_ARGUMENTS,
                                                 ES_GROUP_STORE,
+                                                ES_GROUP_WARNINGS,
                                                 {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-archive",
@@ -85,8 +86,8 @@ static const char *const actions[ACTIONS] = {"list", "read", "verify", "restore"
 static void warn_of_filters(const struct es_option *group) {
     for (const struct es_option *o = group; o->name; o++)
         if (cmd_was_given(o->name))
-            cmd_message("warning: list ignores --%s, because it selects only by stream; use read to filter events",
-                        o->name);
+            es_warn(ES_WARN_IGNORED_OPTION,
+                    "list ignores --%s, because it selects only by stream; use read to filter events", o->name);
 }
 
 static void check(struct cmd_archive_request *r, struct cmd_args *args) {

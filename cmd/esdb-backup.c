@@ -47,6 +47,7 @@ static const struct es_option_group groups[] = {{"Options", options},
                                                 {"Continuous backups", continuous_options},
                                                 ES_GROUP_STORE,
                                                 ES_GROUP_COLOR,
+                                                ES_GROUP_WARNINGS,
                                                 {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-backup",
@@ -157,9 +158,10 @@ static int check_revocations(const char *target) {
     esdb_access_close(access);
     esdb_close(db);
     if (rc == 1)
-        cmd_message("warning: tokens and keys that were revoked after the backup are valid again in %s; "
-                    "repeat those revocations, or restore with --erasures STORE",
-                    target);
+        es_warn(ES_WARN_UNNAMED,
+                "tokens and keys that were revoked after the backup are valid again in %s; "
+                "repeat those revocations, or restore with --erasures STORE",
+                target);
     return rc < 0 ? cmd_report(rc, &err) : 0;
 }
 
@@ -213,8 +215,8 @@ static void apply_suffix(struct request *q) {
     if (!cmd_text("compress"))
         q->codec.kind = kind;
     if (!q->compress || q->codec.kind != kind)
-        cmd_message("warning: %s will not be compressed as its name says; use --compress=%s", q->tar,
-                    is_lz4 ? "lz4" : "zstd");
+        es_warn(ES_WARN_IGNORED_OPTION, "%s will not be compressed as its name says; use --compress=%s", q->tar,
+                is_lz4 ? "lz4" : "zstd");
 }
 
 /* Returns the action. Rejects the options and operands that it does not take. */
@@ -270,7 +272,7 @@ static void check_place(const struct request *q) {
     if (q->action == BACK_UP && q->is_continuous && (strchr(where, ' ') || !is_command))
         cmd_usage_error("%s: is the target of a continuous backup; use --follow, or --follow --once", where);
     if (q->action == BACK_UP && (strcmp(where, "list") == 0 || strcmp(where, "forget") == 0))
-        cmd_message("warning: making a backup in ./%s; the action '%s' takes a TARGET", where, where);
+        es_warn(ES_WARN_UNNAMED, "making a backup in ./%s; the action '%s' takes a TARGET", where, where);
     bool is_remote = !exists && (is_command ? strcmp(where, "exec:") == 0 : where[strcspn(where, ":/")] == ':');
     if (is_remote && q->action != BACK_UP)
         cmd_usage_error("%s: write 'exec:esdb-rclone REMOTE:PATH' for a remote, or ./%s for a directory", where,

@@ -20,7 +20,7 @@ static const struct es_option options[] = {
     {0, "json", NULL, "print JSON objects, even on a terminal", .actions = "list, destroy and rotate"},
     {0},
 };
-static const struct es_option_group groups[] = {{"Options", options}, {0}};
+static const struct es_option_group groups[] = {{"Options", options}, ES_GROUP_WARNINGS, {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-crypt",
     .synopsis = "keygen | rotate NEW_MASTER\nencrypt --subject PATH --field PATH... | decrypt\ndestroy SUBJECT... | "
@@ -36,7 +36,7 @@ static const struct cmd_tool tool = {
              "If a key was destroyed, decrypt prints null, and encrypt stops with status 3.\n"
              "Ciphertext stays as it is if its key is missing (status 4) or it was altered (5).",
     .groups = groups,
-    .statuses = (CMD_STATUS_SELECT | CMD_STATUS(3)) & ~CMD_STATUS(6),
+    .statuses = (CMD_STATUS_SELECT | CMD_STATUS(3)) & ~CMD_STATUS(6) | CMD_STATUS(9),
 };
 
 enum action { KEYGEN, ENCRYPT, DECRYPT, DESTROY, LIST, ROTATE };

@@ -114,8 +114,8 @@ static void warn_if_shadowing(const char *name) {
     if (!e || (stat(name, &made) == 0 && stat(e->value, &configured) == 0 && made.st_dev == configured.st_dev &&
                made.st_ino == configured.st_ino))
         return;
-    cmd_message("warning: in this directory, -S %s now means ./%s instead of the configured store, %s", name, name,
-                e->value);
+    es_warn(ES_WARN_UNNAMED, "in this directory, -S %s now means ./%s instead of the configured store, %s", name, name,
+            e->value);
     if (!cmd_is_address(e->value) && !is_store(e->value))
         cmd_message("to create that one, remove ./%s and run: esdb-init -S %s", ES_SHELL_WORD(name),
                     ES_SHELL_WORD(name));

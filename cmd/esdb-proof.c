@@ -18,7 +18,7 @@ static const struct es_option options[] = {
     {0, "json", NULL, "print JSON objects, even on a terminal", .actions = "verify"},
     {0},
 };
-static const struct es_option_group groups[] = {{"Options", options}, ES_GROUP_STORE, {0}};
+static const struct es_option_group groups[] = {{"Options", options}, ES_GROUP_STORE, ES_GROUP_WARNINGS, {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-proof",
     .synopsis = "start\n"

@@ -354,18 +354,17 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
     return status != 0 ? status : failed;
 }
 
-/* Finds the columns of --fields data[]. It reports no errors, because printing the events meets them again. */
+/* Finds the columns of --fields data[]. It reports no errors or warnings, because printing the events meets them again. */
 static void survey_events(esdb *db, const struct esdb_query *q, struct answer *a) {
     struct esdb_error err = {0};
     struct esdb_event e;
     esdb_cursor *stored = NULL;
     esdb_archive_cursor *merged = NULL;
+    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
     int rc = esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &stored, &err);
 
-    if (rc == 0) {
-        es_cursor_ignore_unmatched(stored);
+    if (rc == 0)
         es_cursor_use_threads(stored, a->threads, ES_SCAN_EVENTS, NULL);
-    }
     if (rc == 0 && a->with_archive)
         rc = open_merged(db, q, a, stored, &merged, &err);
     for (bool has_more = rc == 0; has_more; has_more = rc == 0 || rc == ESDB_PAUSED || can_continue(rc, q)) {
@@ -375,7 +374,7 @@ static void survey_events(esdb *db, const struct esdb_query *q, struct answer *a
     }
     esdb_archive_cursor_close(merged);
     esdb_cursor_close(stored);
-    es_untimed_clear(); /* or the warning would count them twice */
+    es_audience_swap(user);
 }
 
 /* Reads twice, up to the same position, so that an event which is appended meanwhile cannot bring a new column. */
@@ -430,8 +429,8 @@ int main(int argc, char **argv) {
         cmd_hint_at_result(db, &q, a.count);
     if (status == 0 && a.count == 0)
         cmd_suggest_for_empty(db, &q);
-    if (status == 0 && (a.exit_status || a.any) && a.count == 0)
-        status = ES_EXIT_NOT_FOUND;
+    if (status == 0 && (a.exit_status || a.any) && a.count == 0) /* "none" is an answer that --strict may doubt too */
+        status = cmd_finish_warnings(0) == 0 ? ES_EXIT_NOT_FOUND : ES_EXIT_INCOMPLETE;
     cmd_leave_store(db);
     return cmd_finish(cmd_seen_end(status));
 }

@@ -272,15 +272,16 @@ static void archive_if_in_doubt(esdb *db, struct cmd_scavenge_request *q) {
     const char *key = "defaults.retention.archive";
 
     if (q->archive && !q->where && cmd_configured_archive())
-        cmd_message("warning: --archive without a location archives in the store; leave it out to use %s (%s)",
-                    cmd_configured_archive(), key);
+        es_warn(ES_WARN_IGNORED_OPTION,
+                "--archive without a location archives in the store; leave it out to use %s (%s)",
+                cmd_configured_archive(), key);
     if (q->archive || q->plan || q->dry_run || q->erases || cmd_has("compact-only"))
         return;
     if (cmd_config_is_unknown(key))
-        cmd_message("warning: archiving removed events in the store, in case that file asks for an archive");
+        es_warn(ES_WARN_IGNORED_OPTION, "archiving removed events in the store, in case that file asks for an archive");
     else if (cmd_client_variable("SERVED") && !cmd_config_source_of(cmd_key_find(key)) && has_archives(db))
-        cmd_message("warning: archiving removed events in the store: it has archives, and the server does not set %s",
-                    key);
+        es_warn(ES_WARN_IGNORED_OPTION,
+                "archiving removed events in the store: it has archives, and the server does not set %s", key);
     else
         return;
     q->archive = true;

@@ -44,7 +44,7 @@ static const struct cmd_tool tool = {
              "check and upcast read standard input by default, name each event that fails, continue, and exit 8.\n"
              "A remote store needs the grant admin/schema; files are read locally, and --check-with is refused.",
     .groups = es_schema_groups,
-    .statuses = CMD_STATUS_READ | CMD_STATUS(3) | CMD_STATUS(8) | CMD_STATUS(10),
+    .statuses = CMD_STATUS_READ | CMD_STATUS(3) | CMD_STATUS(8) | CMD_STATUS(10) | CMD_STATUS(9),
 };
 
 static int register_schema(esdb *db, const struct cmd_schema_request *r) {

@@ -26,7 +26,7 @@ static const struct cmd_tool tool = {
         "A store that refuses appends after an I/O error, and a clock that is behind the newest event, are shown as\n"
         "warnings. They do not affect the exit status. The same goes for a segment that is missing or cut short.",
     .groups = es_stat_groups,
-    .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(7),
+    .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(7) | CMD_STATUS(9),
 };
 
 struct request {
@@ -94,9 +94,9 @@ static void warn_of_hidden_group(void) {
     static bool has_looked; /* --watch warns only once */
 
     if (!has_looked && es_cgroup_is_hidden(""))
-        cmd_message(
-            "warning: cannot tell the limit of this control group, because /sys/fs/cgroup was mounted outside its "
-            "namespace; mount it again inside, or name the group with --memory=CGROUP");
+        es_warn(ES_WARN_UNNAMED,
+                "cannot tell the limit of this control group, because /sys/fs/cgroup was mounted outside its "
+                "namespace; mount it again inside, or name the group with --memory=CGROUP");
     has_looked = true;
 }
 

@@ -77,7 +77,7 @@ static void check(const struct sub_request *r, int count) {
     if (r->action == CHECK && r->has_warn && r->has_max && r->warn > r->max)
         cmd_usage_error("--warn is greater than --max");
     if (r->has_warn && !cmd_has("nagios"))
-        cmd_message("warning: --warn has no effect without --nagios");
+        es_warn(ES_WARN_IGNORED_OPTION, "--warn has no effect without --nagios");
 }
 
 static void parse(struct sub_request *r, struct cmd_args *args) {

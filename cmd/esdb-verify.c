@@ -19,7 +19,8 @@ static const struct es_option options[] = {
     {0, "json", NULL, .help = "print one JSON object per line"},
     {0},
 };
-static const struct es_option_group groups[] = {{"Options", options}, ES_GROUP_STORE, ES_GROUP_COLOR, {0}};
+static const struct es_option_group groups[] = {
+    {"Options", options}, ES_GROUP_STORE, ES_GROUP_COLOR, ES_GROUP_WARNINGS, {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-verify",
     .synopsis = "[options] [STORE]",
@@ -44,8 +45,8 @@ static const struct cmd_tool tool = {
              "Events removed or erased since the backup stay removed. A backup of another store or history is exit 3.\n"
              "--restore-quarantined keeps event ids and skips events that already exist in their stream.",
     .groups = groups,
-    .statuses =
-        CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(3) | CMD_STATUS(5) | CMD_STATUS(6) | CMD_STATUS(7),
+    .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(3) | CMD_STATUS(5) | CMD_STATUS(6) |
+                CMD_STATUS(7) | CMD_STATUS(9),
 };
 
 static const char *plural(uint64_t n) {

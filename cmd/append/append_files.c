@@ -107,9 +107,10 @@ static void mention_last_line(struct run *r, const struct es_look *look, const s
                 f->path);
         return;
     }
-    cmd_message("warning: %s: the last line has had no line feed for over a day, and is not imported; if the file is "
-                "finished, add one: echo >>%s",
-                f->path, ES_SHELL_WORD(f->path));
+    es_warn(ES_WARN_INCOMPLETE_LINE,
+            "%s: the last line has had no line feed for over a day, and is not imported; if the file is "
+            "finished, add one: echo >>%s",
+            f->path, ES_SHELL_WORD(f->path));
     record->flags |= ES_FILE_WAS_REPORTED;
     record->is_changed = true;
 }
@@ -126,9 +127,8 @@ static bool continue_file(struct run *r, struct es_look *look, struct cmd_log *l
     if (has_more && f->condition == ES_FILE_IS_READABLE && !cmd_import_file(&r->importer, log))
         return false;
     if (f->last_line == ES_LAST_LINE_IS_LATE && !had_open_end && record->flags & ES_FILE_HAS_OPEN_END)
-        cmd_message(
-            "warning: %s: the last line has no line feed, so it is stored only now, after lines of a newer file",
-            f->path);
+        es_warn(ES_WARN_INCOMPLETE_LINE,
+                "%s: the last line has no line feed, so it is stored only now, after lines of a newer file", f->path);
     bool is_waiting = record->state == ES_FILE_WAITING, is_patient = es_look_is_patient(look, f->series);
     bool rests = is_waiting && f->last_line == ES_LAST_LINE_RESTS;
 

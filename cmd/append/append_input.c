@@ -178,7 +178,7 @@ static int check_name(const struct cmd_append *a, esdb *db) {
         (db ? esdb_stream_info(db, name, &info, NULL) != ESDB_ENOTFOUND : !cmd_remote_lacks(name)))
         return 0;
     if (is_pattern)
-        cmd_message("warning: %s is taken as the name of a new stream, not as a pattern", name.at);
+        es_warn(ES_WARN_DOUBTFUL_ARGUMENT, "%s is taken as the name of a new stream, not as a pattern", name.at);
     if (!is_file)
         return 0;
     if (isatty(STDIN_FILENO)) {
@@ -186,8 +186,9 @@ static int check_name(const struct cmd_append *a, esdb *db) {
         return ES_EXIT_USAGE;
     }
     if (!is_text) /* a log file and its stream may well have the same name */
-        cmd_message("warning: %s is taken as the name of a new stream; to import the file, use esdb-append <%s",
-                    name.at, ES_SHELL_TEXT(name));
+        es_warn(ES_WARN_DOUBTFUL_ARGUMENT,
+                "%s is taken as the name of a new stream; to import the file, use esdb-append <%s", name.at,
+                ES_SHELL_TEXT(name));
     return 0;
 }
 

@@ -24,8 +24,8 @@ void cmd_check_delivered_input(const struct esdb_import_options *o, struct es_di
         cmd_usage_error("standard input is the event that esdb-tail delivered, which would be copied with its type %s; "
                         "for a new event, add --no-data or -d KEY=VALUE; for a copy, leave out -t %s",
                         delivered_type, ES_SHELL_TEXT(o->event_type));
-    cmd_message(
-        "warning: -t %s has no effect: standard input has the events that esdb-tail delivered, which are copied "
-        "with their own types; for a new event, add --no-data or -d KEY=VALUE",
-        ES_SHELL_TEXT(o->event_type));
+    es_warn(ES_WARN_DOUBTFUL_ARGUMENT,
+            "-t %s has no effect: standard input has the events that esdb-tail delivered, which are copied "
+            "with their own types; for a new event, add --no-data or -d KEY=VALUE",
+            ES_SHELL_TEXT(o->event_type));
 }

@@ -159,8 +159,8 @@ static void warn_if_named_by_exclusion(struct search *s, size_t len, const struc
         snprintf(s->path + len, PATH_MAX - len, "%s/", entry->d_name);
         has_warned = access(s->path, F_OK) == 0 && !cmd_is_excluded(s->path); /* the slash asks for a directory */
         if (has_warned)
-            cmd_message("warning: --exclude %s leaves out only files; add a slash to leave out the directory %s",
-                        g->value, s->path);
+            es_warn(ES_WARN_DOUBTFUL_ARGUMENT,
+                    "--exclude %s leaves out only files; add a slash to leave out the directory %s", g->value, s->path);
     }
 }
 

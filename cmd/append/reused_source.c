@@ -100,6 +100,6 @@ void cmd_check_reused_source(const struct esdb_import_options *o, uint64_t input
         return;
     if (own.stream != 0 && earlier.stream != 0 && own.stream != earlier.stream) /* the import has warned of that */
         return;
-    cmd_message("warning: this command has used the same --source for two different appends, so only one was "
-                "written; each needs its own, as in --source \"stock.$ESDB_SOURCE\"");
+    es_warn(ES_WARN_IDEMPOTENCY, "this command has used the same --source for two different appends, so only one was "
+                                 "written; each needs its own, as in --source \"stock.$ESDB_SOURCE\"");
 }

@@ -26,7 +26,7 @@ uint64_t cmd_backup_begin(esdb *db, bool quiet) {
         cmd_message(ES_STALE_BACKUP_WARNING, err.text);
         complete_us = 0;
     } else if (!es_is_node(db) && esdb_confirm(db, CONFIRM_MS, &err) < 0) {
-        cmd_message("warning: the backup may lack the newest events: %s", err.text);
+        es_warn(ES_WARN_STALE_NODE, "the backup may lack the newest events: %s", err.text);
     }
     if (!quiet)
         cmd_backup_tell_places(db);
@@ -91,8 +91,9 @@ void cmd_backup_tell_erasures(const char *target, bool has_summary) {
     const char *original = cmd_store_directory_if_any();
     enum es_erased_data data = original ? es_compare_erasures(original, target) : ES_ERASED_DATA_UNKNOWN;
     if (data == ES_ERASED_DATA_BACK)
-        cmd_message("warning: data that was erased from %s is back in %s; remove %s, and restore with --erasures %s",
-                    original, target, target, ES_SHELL_WORD(original));
+        es_warn(ES_WARN_INCOMPLETE_ERASURE,
+                "data that was erased from %s is back in %s; remove %s, and restore with --erasures %s", original,
+                target, target, ES_SHELL_WORD(original));
     else if (data == ES_ERASED_DATA_UNKNOWN && has_summary)
         cmd_out_text(cmd_stdout(),
                      "if anything was erased after the backup, it is back; --erasures STORE prevents that\n");

@@ -62,9 +62,10 @@ static int compare(esdb *db, const char *file, struct es_backup_reader *b) {
     if (rc == ESDB_ECORRUPT || rc == ESDB_EUNAVAILABLE) /* the new backup would fail in the same way */
         return cmd_backup_report(rc, &err);
     if (rc < 0)
-        cmd_message("warning: %s: replacing a backup that could not be compared with the store: %s", file, err.text);
+        es_warn(ES_WARN_REPLACED_BACKUP, "%s: replacing a backup that could not be compared with the store: %s", file,
+                err.text);
     else if (relation == ES_BACKUP_OF_OTHER_STORE)
-        cmd_message("warning: %s: replacing a backup of another store", file);
+        es_warn(ES_WARN_REPLACED_BACKUP, "%s: replacing a backup of another store", file);
     else if (relation != ES_BACKUP_OF_STORE)
         return cmd_report(es_refuse_backup(file, relation, "file", &err), &err);
     return 0;
@@ -80,7 +81,8 @@ static int check_archive(esdb *db, const char *file, struct cmd_tar_reader *r) {
     if (open_backup(r, file, &b))
         status = compare(db, file, &b);
     else if (has_end)
-        cmd_message("warning: %s: replacing a damaged backup, which may have events that the store lacks", file);
+        es_warn(ES_WARN_REPLACED_BACKUP, "%s: replacing a damaged backup, which may have events that the store lacks",
+                file);
     es_backup_reader_release(&b);
     return status;
 }

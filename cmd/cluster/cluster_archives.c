@@ -74,10 +74,10 @@ int cmd_cluster_check_archives(esdb *db, const struct cluster_request *r, bool i
     const int requested = request_lists(db, &request, &err);
 
     if (requested == ESDB_EUSAGE && cmd_cluster_try(db, "leader", NULL) == 0)
-        cmd_message(
-            "warning: the running esdb-raftd is too old to tell whether %s has the only copy of an archive; keep "
-            "that node's store until you have checked",
-            node);
+        es_warn(ES_WARN_OLDER_VERSION,
+                "the running esdb-raftd is too old to tell whether %s has the only copy of an archive; keep "
+                "that node's store until you have checked",
+                node);
     if (requested < 0) /* without a daemon, the change itself will fail */
         return 0;
     for (;; poll(NULL, 0, AGAIN_MS)) {

@@ -159,7 +159,7 @@ static void make_output_private(void) {
 
     if (fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode) && (st.st_mode & S_IRWXO) &&
         fchmod(STDOUT_FILENO, st.st_mode & S_IRWXU) < 0)
-        cmd_message("warning: other users have access to the file with the invitation");
+        es_warn(ES_WARN_UNNAMED, "other users have access to the file with the invitation");
 }
 
 /* Appends the event on the first line, if there is one, and prints the rest, which is an invitation. */
@@ -171,10 +171,10 @@ static int carry_out(esdb *db, char *proposal, struct esdb_error *err) {
     if (rc < 0 || !output || !output[0])
         return rc;
     if (!event) /* there was no leader to record it */
-        cmd_message(
-            "warning: the cluster has no majority, and this invitation only says where the members are. A node "
-            "that has lost its store gets no vote from it: start the other voters, or if they are lost for good, "
-            "use esdb-raftd --recover first and invite the node afterwards. " ES_RECOVER_LOSS);
+        es_warn(ES_WARN_UNNAMED,
+                "the cluster has no majority, and this invitation only says where the members are. A node "
+                "that has lost its store gets no vote from it: start the other voters, or if they are lost for good, "
+                "use esdb-raftd --recover first and invite the node afterwards. " ES_RECOVER_LOSS);
     make_output_private();
     cmd_out_text(cmd_stdout(), output);
     return 0;

@@ -23,6 +23,15 @@ void cmd_prepare(const struct cmd_tool *tool) {
         cmd_start_tracing();
 }
 
+static void take_warning_option(const struct cmd_given *g) {
+    struct esdb_error err = {0};
+
+    if (g->row->id == ES_OPT_STRICT)
+        es_audience()->is_strict = true;
+    if (g->row->id == ES_OPT_NO_WARN && es_warning_set_parse(fmt_text(g->value), &es_audience()->silenced, &err) != 0)
+        cmd_usage_error("%s: %s", g->option, err.text);
+}
+
 static void take_shared(const struct cmd_tool *tool, struct cmd_given *g) {
     switch (g->row->id) {
     case CMD_OPT_HELP:
@@ -43,9 +52,11 @@ static void take_shared(const struct cmd_tool *tool, struct cmd_given *g) {
 
 void cmd_parse(const struct cmd_tool *tool, struct cmd_args *args, int argc, char **argv) {
     cmd_parser_begin(tool->groups, tool->newer_groups, args, argc, argv);
-    for (struct cmd_given *g; (g = cmd_parse_option(args)) != NULL;)
+    for (struct cmd_given *g; (g = cmd_parse_option(args)) != NULL;) {
+        take_warning_option(g);
         if (!es_option_takes_program(g->row))
             take_shared(tool, g);
+    }
     cmd_take_program_arguments(); /* they may follow their program */
     for (struct cmd_given *g = cmd_command_line()->given; g; g = g->next)
         if (es_option_takes_program(g->row))
@@ -60,10 +71,10 @@ static void warn_of_unclear_time(const struct cmd_given *g) {
         !es_has_word("since until as-of at before from to expires not-before", g->row->name) ||
         !es_time_is_unclear(g->value, es_clock_us(), &epoch_us))
         return;
-    cmd_message(
-        "warning: --%s: a change of the clocks repeats or skips the local time %s, so it is taken as %s; add an "
-        "offset to choose",
-        g->row->name, g->value, es_rfc3339(epoch_us, ES_TO_SECONDS, utc));
+    es_warn(ES_WARN_TIME_ZONE,
+            "--%s: a change of the clocks repeats or skips the local time %s, so it is taken as %s; add an "
+            "offset to choose",
+            g->row->name, g->value, es_rfc3339(epoch_us, ES_TO_SECONDS, utc));
 }
 
 void cmd_begin(const struct cmd_tool *tool, struct cmd_args *args, int argc, char **argv) {

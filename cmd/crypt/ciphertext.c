@@ -150,7 +150,8 @@ static void warn_of_quoted_ciphertext(struct esdb_text string) {
     if (has_warned || !memmem(string.at, string.len, quoted, sizeof quoted - 1))
         return;
     has_warned = true;
-    cmd_message("warning: ciphertext inside a string is not decrypted; decrypt before you convert JSON to a string");
+    es_warn(ES_WARN_ENCRYPTION,
+            "ciphertext inside a string is not decrypted; decrypt before you convert JSON to a string");
 }
 
 int cmd_crypt_decrypt(struct esdb_text value, struct es_buffer *out, struct esdb_error *err) {

@@ -67,7 +67,7 @@ void cmd_crypt_take_fields(void) {
 void cmd_crypt_warn_of_unmatched(void) {
     for (size_t i = 0; i < field_count; i++)
         if (fields[i].was_absent && !fields[i].was_present)
-            cmd_message("warning: --optional %s matched no line, and encrypted nothing", fields[i].path);
+            es_warn(ES_WARN_ENCRYPTION, "--optional %s matched no line, and encrypted nothing", fields[i].path);
 }
 
 static bool is_null(struct esdb_text value) {
@@ -191,9 +191,9 @@ static void warn_of_hidden_members(const struct field *f, struct esdb_text line)
             continue;
         has_met[i] = true;
         if (i == 0 || isatty(STDERR_FILENO))
-            cmd_message(
-                "warning: esdb cannot act on %s inside the ciphertext of %s; encrypt the other fields one by one",
-                names[i], f->path);
+            es_warn(ES_WARN_ENCRYPTION,
+                    "esdb cannot act on %s inside the ciphertext of %s; encrypt the other fields one by one", names[i],
+                    f->path);
     }
 }
 

@@ -60,7 +60,7 @@ static int check(esdb *db, const struct cmd_given *g, const struct namesake *n) 
     if (n->kind != SAME_KIND_OF_VALUE)
         return check_time(db, g, n);
     if (g->typed.len == strlen(n->word) && isatty(STDERR_FILENO)) /* a script is probably right, and stays silent */
-        cmd_message("warning: here --%s means --%s, unlike in %s", n->word, n->option, n->owner);
+        es_warn(ES_WARN_DOUBTFUL_ARGUMENT, "here --%s means --%s, unlike in %s", n->word, n->option, n->owner);
     return 0;
 }
 

@@ -18,7 +18,7 @@ static void report_error(const struct cmd_config_source *s, bool is_named) {
     if (error && (s->has_settings || is_named || guards))
         cmd_usage_error("%s", error);
     if (error && s->is_unreadable && es_has_word("esdb-scavenge esdb-httpd", cmd_tool_name()))
-        cmd_message("warning: %s; the file is ignored", error);
+        es_warn(ES_WARN_IGNORED_OPTION, "%s; the file is ignored", error);
 }
 
 static bool is_excluded(const char *unless) {

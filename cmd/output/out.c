@@ -25,7 +25,6 @@
 #include "format/text/json.h"
 #include "format/text/utf8.h"
 #include "libcore/base/rfc3339.h"
-#include "libcore/filter/log_time.h"
 
 #define OUT_ROOM (256u << 10)
 #define OUT_FIRST (8u << 10)
@@ -251,35 +250,27 @@ int cmd_finish_printing(int status) {
     return status;
 }
 
-static void warn_of_log_times(void) {
-    struct es_untimed untimed = es_untimed_so_far();
-    const char *zone = es_foreign_zone_so_far();
+int cmd_finish_warnings(int status) {
+    struct esdb_error err = {0};
 
-    if (zone)
-        cmd_message("warning: --log-time: times in %s were read as local time, which differs; set TZ to the log's zone",
-                    zone);
-    if (untimed.count > 0)
-        cmd_message("warning: --log-time: left out %llu event%s without a readable time (first at position %llu)",
-                    (unsigned long long)untimed.count, untimed.count == 1 ? "" : "s",
-                    (unsigned long long)untimed.first_position);
+    es_audience_flush(es_audience());
+    return status != 0 ? status : cmd_report(es_audience_check(es_audience(), &err), &err);
 }
 
 int cmd_finish(int status) {
     status = cmd_finish_printing(status);
-    if (standard.fd >= 0) {
-        cmd_pager_finish();
-        if (cmd_out_flush(&standard) != 0 && status == 0)
+    if (standard.fd < 0)
+        return cmd_finish_warnings(status);
+    cmd_pager_finish();
+    if (cmd_out_flush(&standard) != 0 && status == 0)
+        status = ES_EXIT_SYSTEM;
+    status = cmd_finish_warnings(status); /* before closing: under a server, messages take the same descriptor */
+    if (close(standard.fd) != 0 && errno != EINTR && !standard.failed) {
+        cmd_message("closing standard output: %s", strerror(errno));
+        if (status == 0)
             status = ES_EXIT_SYSTEM;
-        warn_of_log_times(); /* before closing: under a server, messages take the same descriptor */
-        if (close(standard.fd) != 0 && errno != EINTR && !standard.failed) {
-            cmd_message("closing standard output: %s", strerror(errno));
-            if (status == 0)
-                status = ES_EXIT_SYSTEM;
-        }
-        standard = (struct cmd_out){.fd = -1};
-    } else {
-        warn_of_log_times();
     }
+    standard = (struct cmd_out){.fd = -1};
     return status;
 }
 

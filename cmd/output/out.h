@@ -83,6 +83,10 @@ size_t cmd_put_time(char *at, uint64_t epoch_us);
 /* Flushes and closes stdout. Returns `status`, or 1 if it was 0 and the output could not be written. */
 int cmd_finish(int status);
 
+/* The step of cmd_finish() that prints the warnings which were summed up, and applies --strict to the status. For a tool that
+ * must know its final status before it saves something. */
+int cmd_finish_warnings(int status);
+
 /* NULL, or called by cmd_finish() before it closes stdout. The result replaces the exit status if that is 0 or, unless
  * the result is 0, 4 (not found). */
 extern int (*cmd_before_finish)(void);

@@ -78,6 +78,7 @@ void cmd_process_begin(const char *name) {
     sigaction(SIGXFSZ, &ignore, NULL);
     signal(SIGCHLD, SIG_DFL); /* if it was inherited as ignored, the kernel would discard the status of every child */
     esdb_on_notice(on_notice, NULL);
+    es_audience()->sums_up = true;
 }
 
 const char *cmd_tool_name(void) {

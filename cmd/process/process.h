@@ -14,6 +14,7 @@
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/base/status.h"
+#include "libcore/base/warning.h"
 #include "libcore/esdb.h"
 #include "libcore/os/clock.h"
 

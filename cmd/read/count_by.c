@@ -218,8 +218,9 @@ int cmd_count_by_print(esdb_tally *t) {
     if (rc != 0)
         return cmd_report(rc, &err);
     if (es_tally_has_mixed_values(t))
-        cmd_message("warning: --min or --max met both numbers and strings, and every string counts as larger; for the "
-                    "numbers alone, add: | numbers");
+        es_warn(ES_WARN_TEXT_ORDER,
+                "--min or --max met both numbers and strings, and every string counts as larger; for the "
+                "numbers alone, add: | numbers");
     if (cmd_csv_is_chosen())
         name_columns(t);
     while ((rc = esdb_tally_next(t, &g, &err)) == 0 && !out->failed)

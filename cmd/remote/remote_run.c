@@ -179,7 +179,7 @@ static int renew_token(struct cmd_run *r) {
     if (r->misses <= misses)
         return rc;
     r->misses = misses;
-    cmd_message("warning: the token cannot be renewed: %s", r->err.text);
+    es_warn(ES_WARN_UNNAMED, "the token cannot be renewed: %s", r->err.text);
     return 0;
 }
 

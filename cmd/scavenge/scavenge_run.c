@@ -204,7 +204,7 @@ static int catch_up(esdb *db, const struct cmd_scavenge_request *q) {
         return 0;
     const bool is_behind = rc == ESDB_EUNAVAILABLE && es_own_node_check(db, false, NULL) == 0;
     if (!is_behind) {
-        cmd_message("warning: what the cluster has removed lately may stay on this node: %s", why.text);
+        es_warn(ES_WARN_STALE_NODE, "what the cluster has removed lately may stay on this node: %s", why.text);
         return 0;
     }
     /* This may free the space that the node is waiting for. */

@@ -238,14 +238,14 @@ void cmd_warn_of_unix_time(esdb *db, const char *option) {
     char text[ES_UNIX_TIME_WARNING_ROOM];
 
     if (cmd_was_given(option) && es_is_unix_time_position(db, option, cmd_text(option), text))
-        cmd_message("warning: %s", text);
+        es_warn(ES_WARN_DOUBTFUL_ARGUMENT, "%s", text);
 }
 
 void cmd_warn_of_removals(esdb *db, const struct esdb_query *q) {
     struct esdb_error err = {0};
 
     if (es_check_bare_position(db, q, &err) == ESDB_EINCOMPLETE)
-        cmd_message("warning: %s", err.text);
+        es_warn(ES_WARN_REMOVED_EVENTS, "%s", err.text);
 }
 
 void cmd_warn_of_absent_link_stream(esdb *db, const struct esdb_query *q) {

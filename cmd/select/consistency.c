@@ -56,6 +56,6 @@ int cmd_warn_if_stale(esdb *db) {
     int rc = es_own_node_up_to_date(db, &why);
 
     if (rc != 0)
-        cmd_message("warning: this node may lack the newest events of the cluster: %s", why.text);
+        es_warn(ES_WARN_STALE_NODE, "this node may lack the newest events of the cluster: %s", why.text);
     return rc;
 }

@@ -33,9 +33,10 @@ void cmd_warn_of_file_names(esdb *db, const struct esdb_query *q) {
 
         snprintf(line, sizeof line, "\n%.*s\n", (int)name.len, name.at);
         if (strstr(files, line) && esdb_stream_info(db, name, &info, NULL) == ESDB_ENOTFOUND) {
-            cmd_message("warning: %.*s is a file, and no stream has that name; if the shell has expanded a pattern, "
-                        "put the pattern in quotes, and give it to esdb-tail with --change",
-                        (int)name.len, name.at);
+            es_warn(ES_WARN_DOUBTFUL_ARGUMENT,
+                    "%.*s is a file, and no stream has that name; if the shell has expanded a pattern, "
+                    "put the pattern in quotes, and give it to esdb-tail with --change",
+                    (int)name.len, name.at);
             return;
         }
     }

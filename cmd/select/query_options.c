@@ -103,8 +103,8 @@ static void warn_of_epoch_us(void) {
     const char *option = option_naming("epoch_us", (const char *const[]){KEYS_AND_STATISTICS, NULL});
 
     if (option)
-        cmd_message("warning: in --%s, .epoch_us is the time of the append; the time of --log-time is .logged_us",
-                    option);
+        es_warn(ES_WARN_DOUBTFUL_ARGUMENT,
+                "in --%s, .epoch_us is the time of the append; the time of --log-time is .logged_us", option);
 }
 
 static void begin_log_time(void) {
@@ -148,7 +148,7 @@ void cmd_select(struct esdb_query *q, char *const *names, int count) {
     if (chosen.time_paths.len > 0)
         begin_log_time();
     else if (uses_logged_us() && !es_names_field(q->match, "log_time"))
-        cmd_message("warning: .logged_us is null without --log-time");
+        es_warn(ES_WARN_DOUBTFUL_ARGUMENT, ".logged_us is null without --log-time");
     if (chosen.link)
         cmd_select_link(q, chosen.link);
 }

@@ -55,6 +55,8 @@ int cmd_seen_write(struct esdb_text text) {
 
 int cmd_seen_end(int status) {
     status = cmd_finish_printing(status);
+    if (condition) /* no decision may rest on an answer that --strict refuses */
+        status = cmd_finish_warnings(status);
     if (condition && (status == 0 || status == ES_EXIT_NOT_FOUND)) {
         int failed = cmd_print_written();
 

@@ -39,8 +39,8 @@ static int describe(const struct stat_sample *s, struct stat_subscription *sub, 
     if (sub->lag.epoch_us > 0 && s->epoch_us > sub->lag.epoch_us)
         sub->lag_us = s->epoch_us - sub->lag.epoch_us;
     if (rc == 0 && sub->lag.damage.code != 0) /* the other figures are still worth having */
-        cmd_message("warning: %.*s: its lag may be greater: %s", (int)sub->info.name.len, sub->info.name.at,
-                    sub->lag.damage.text);
+        es_warn(ES_WARN_SKIPPED_EVENTS, "%.*s: its lag may be greater: %s", (int)sub->info.name.len, sub->info.name.at,
+                sub->lag.damage.text);
     return rc;
 }
 

@@ -100,8 +100,8 @@ static void warn_if_covers(struct esdb_text broader, const char *pattern, const 
     const struct esdb_text own = fmt_text(pattern);
     if (!fmt_text_equal(broader, own) && fmt_is_system(broader) == fmt_is_system(own) &&
         esdb_pattern_match(broader, own))
-        cmd_message("warning: %s: 0 only removes its own limit; the %s of %.*s still applies to it", pattern, kind,
-                    (int)broader.len, broader.at);
+        es_warn(ES_WARN_IGNORED_OPTION, "%s: 0 only removes its own limit; the %s of %.*s still applies to it", pattern,
+                kind, (int)broader.len, broader.at);
 }
 
 /* A limit of 0 looks like an exemption from broader patterns, but is none. */

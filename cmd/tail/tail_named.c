@@ -237,8 +237,8 @@ static void warn_of_slips(esdb *db, const struct tail *t) {
     if (rc == ESDB_ENOTFOUND)
         cmd_warn_of_file_names(db, &t->q);
     else if (rc == 0 && t->has_from)
-        cmd_message("warning: %s continues at its checkpoint; to move it with %s, add --change", t->name,
-                    cmd_has("from") ? "--from" : "--since");
+        es_warn(ES_WARN_IGNORED_OPTION, "%s continues at its checkpoint; to move it with %s, add --change", t->name,
+                cmd_has("from") ? "--from" : "--since");
     esdb_subscription_close(s);
 }
 

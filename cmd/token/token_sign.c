@@ -50,7 +50,7 @@ static void warn_if_refused(const struct token_store *s, const char *text, uint6
     esdb_token *t = NULL;
 
     if (esdb_token_verify(s->access, fmt_text(text), begins, &t, &err) < 0) {
-        cmd_message("warning: the store would refuse this token: %s", err.text);
+        es_warn(ES_WARN_UNNAMED, "the store would refuse this token: %s", err.text);
         advise_on_lifetime(s, text, begins);
     }
     esdb_token_free(t);
@@ -95,8 +95,8 @@ static int sign(const struct token_request *r, const unsigned char *store_id, co
     if (rc < 0)
         return cmd_report(rc, &err);
     if (request.ttl && expires < begins + request.ttl)
-        cmd_message("warning: expires with the key's delegation, at %.*s", (int)cmd_token_time(expires, when).len,
-                    when);
+        es_warn(ES_WARN_UNNAMED, "expires with the key's delegation, at %.*s", (int)cmd_token_time(expires, when).len,
+                when);
     if (s && !request.delegate_to)
         warn_if_refused(s, text, begins);
     int status = print_token(text, r->json);

@@ -84,7 +84,8 @@ uint64_t es_store_now_for_ages(esdb *db) {
     struct es_store_clock c = {0};
     es_store_clock_read(&c, db, true);
     if (c.is_unknown)
-        es_notice("warning: %s: cannot read the leader's clock, so ages are counted up to the newest event", db->path);
+        es_warn(ES_WARN_CLOCK, "%s: cannot read the leader's clock, so ages are counted up to the newest event",
+                db->path);
     return es_store_clock_reached(&c);
 }
 

@@ -196,8 +196,9 @@ static int fail_not_spread(const struct wait *w, struct esdb_error *err) {
 }
 
 static void warn_not_spread(void) {
-    es_notice("warning: no majority of the voters has the new archives; they are copied once the nodes run this "
-              "version of esdb-raftd");
+    es_warn(ES_WARN_OLDER_VERSION,
+            "no majority of the voters has the new archives; they are copied once the nodes run this "
+            "version of esdb-raftd");
 }
 
 static int await_majority(esdb *db, struct esdb_text keys, struct wait *w, struct esdb_error *err) {

@@ -141,7 +141,8 @@ static int take_back_misspelt(struct archiving *x, struct esdb_error *err) {
     struct esdb_error why = {0};
     int rc = 0;
     if (es_archive_keys(x->a, add_listed, &l, &why) < 0) { /* the archives were read back, so no event is lost */
-        es_notice("warning: cannot tell whether the new archives are listed under their keys: %s", why.text);
+        es_warn(ES_WARN_MISSING_ARCHIVES, "cannot tell whether the new archives are listed under their keys: %s",
+                why.text);
         es_hash_index_release(&l.by_key);
     }
     for (struct esdb_text written = es_buffer_text(&x->a->written); rc == 0 && es_key_list_next(&written, &e);) {

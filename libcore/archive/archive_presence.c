@@ -252,9 +252,10 @@ void es_archives_warn_of_missing(esdb *db, uint64_t position) {
         struct es_archive_entry e;
         if (f->kind == ES_AUDIT_MISSING && es_archive_entry_parse(f->key, &e, NULL) == 0 &&
             !es_coverage_lacks(&nothing, &now, &e))
-            es_notice("warning: the archive %s is missing, so its events could not be erased from it. The store no "
-                      "longer expects it; if you find it, delete it",
-                      f->key);
+            es_warn(ES_WARN_INCOMPLETE_ERASURE,
+                    "the archive %s is missing, so its events could not be erased from it. The store no "
+                    "longer expects it; if you find it, delete it",
+                    f->key);
     }
     es_archive_rules_release(&now);
     es_archive_audit_release(&before);

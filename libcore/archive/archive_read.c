@@ -280,10 +280,10 @@ static int open_cursor(esdb_archive *a, const struct esdb_query *q, bool is_merg
         return rc;
     }
     if (c->awaited.was_found)
-        es_notice(
-            "warning: %s: an erased event is still in these archives, and counts as missing until a scavenge with them "
-            "finishes the erasure",
-            a->where);
+        es_warn(ES_WARN_INCOMPLETE_ERASURE,
+                "%s: an erased event is still in these archives, and counts as missing until a scavenge with them "
+                "finishes the erasure",
+                a->where);
     sort(c);
     *out = c;
     return 0;

@@ -154,10 +154,10 @@ static int flag_unfinished(struct restoring *r, esdb *by, struct esdb_error *err
     if (rc == 0 && ids.len > 0)
         rc = flag_hashed_ids(r, by, &ids, err);
     if (rc == 0 && may_have_selected(r, by, &records))
-        es_notice(
-            "warning: an unfinished erasure of %s may have yet to search this archive; repeat it for the restored "
-            "stream %.*s too",
-            by->path, (int)r->stream.len, r->stream.at);
+        es_warn(ES_WARN_INCOMPLETE_ERASURE,
+                "an unfinished erasure of %s may have yet to search this archive; repeat it for the restored "
+                "stream %.*s too",
+                by->path, (int)r->stream.len, r->stream.at);
     es_buffer_release(&ids);
     es_erasure_records_release(&records);
     return rc;

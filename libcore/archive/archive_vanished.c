@@ -73,7 +73,7 @@ int es_archive_check_vanished(esdb_archive *a, struct esdb_error *err) {
     if (!names_own_folder(a) && !es_archive_is_noted(a)) /* it is new, or was given up */
         return a->command ? 0 : es_known_place_check_mounted(a->db, a->where, "its archives", err);
     if (es_archive_keys(a, stop_at_archive, &is_empty, &why) < 0) {
-        es_notice("warning: cannot tell whether the earlier archives are still there: %s", why.text);
+        es_warn(ES_WARN_MISSING_ARCHIVES, "cannot tell whether the earlier archives are still there: %s", why.text);
         return 0;
     }
     const int memory =
@@ -82,8 +82,9 @@ int es_archive_check_vanished(esdb_archive *a, struct esdb_error *err) {
     if (memory < 0)
         return is_empty || lacks_expected(a) ? es_pass_on(err, memory, &why) : 0;
     if (is_empty && has_lost_all(a, memory == ES_PLACE_EMPTIED))
-        es_notice("warning: %s: shows none of the archives that were written to it; if its disk is not mounted, move "
-                  "the new archives to that disk",
-                  a->where);
+        es_warn(ES_WARN_MISSING_ARCHIVES,
+                "%s: shows none of the archives that were written to it; if its disk is not mounted, move "
+                "the new archives to that disk",
+                a->where);
     return 0;
 }

@@ -130,7 +130,7 @@ int es_archive_tally_audit(struct es_archive_tally *t, struct esdb_error *err) {
 void es_archive_tally_warn(const struct es_archive_tally *t) {
     assert(!t->warnings.failed);
     for (size_t at = 0; at < t->warnings.len; at += strlen(t->warnings.chars + at) + 1)
-        es_notice("warning: %s", t->warnings.chars + at);
+        es_warn(ES_WARN_MISSING_ARCHIVES, "%s", t->warnings.chars + at);
 }
 
 void es_archive_tally_release(struct es_archive_tally *t) {

@@ -152,7 +152,7 @@ static void choose_reread(struct backup *b) {
 static int judge_empty_place(const struct backup *b) {
     const int memory = es_known_place_judge(b->db, b->place.path, "its backup", b->err);
     if (memory == ES_PLACE_EMPTIED)
-        es_notice("warning: %s: the earlier backup is no longer there; making a new one", b->place.path);
+        es_warn(ES_WARN_REPLACED_BACKUP, "%s: the earlier backup is no longer there; making a new one", b->place.path);
     return memory < 0 ? memory : 0;
 }
 

@@ -68,9 +68,10 @@ int es_backup_finish(struct es_backup_source *s, int rc, struct esdb_backup_resu
     if (rc >= 0)
         *out = s->r;
     if (rc >= 0 && (es_is_full(s->listing_error) || s->listing_error == -EIO))
-        es_notice("warning: %s: could not record this backup in the store: %s; if an older copy of the store is put "
-                  "back, a later backup may overwrite this one, so back up again once the store's disk can be written",
-                  s->db->path, esdb_strerror(s->listing_error));
+        es_warn(ES_WARN_REPLACED_BACKUP,
+                "%s: could not record this backup in the store: %s; if an older copy of the store is put "
+                "back, a later backup may overwrite this one, so back up again once the store's disk can be written",
+                s->db->path, esdb_strerror(s->listing_error));
     if (rc == 0 && s->lacking_archives > 0)
         return es_fail(err, ESDB_EINCOMPLETE, ES_LACKS_ARCHIVES);
     return rc;

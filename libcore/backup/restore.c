@@ -82,7 +82,8 @@ static int find_stop(struct restore *x) {
     if (x->cuts && x->stop == 0 && x->how.is_fetched)
         return es_fail(x->err, ESDB_ENOTFOUND, "%s: its first event is later than that time", x->from->path);
     if (x->cuts && x->stop == 0)
-        es_notice("warning: %s: its first event is later than that time, so the new store is empty", x->from->path);
+        es_warn(ES_WARN_INCOMPLETE_BACKUP, "%s: its first event is later than that time, so the new store is empty",
+                x->from->path);
     return 0;
 }
 

@@ -118,7 +118,7 @@ static int take_one(struct es_restored_archives *x, esdb_archive *from, esdb_arc
         if (rc == 0 && s.before > 0 && es_archive_check_history(x->from, key, &s.m, &why) < 0)
             rc = report_loss(x, why.text);
     } else if (rc == ESDB_EUSAGE) { /* the helper is not installed, which must not prevent a restore */
-        es_notice("warning: %s was restored without a check: %s", key, why.text);
+        es_warn(ES_WARN_MISSING_ARCHIVES, "%s was restored without a check: %s", key, why.text);
         rc = copy_whole(&s, err);
     } else {
         rc = report_loss(x, why.text);
@@ -231,7 +231,7 @@ static int apply_erasures(esdb *db, struct esdb_error *err) {
     esdb_archive_close(own);
     if (rc != ESDB_EHISTORY && rc != ESDB_EUSAGE && rc != ESDB_EINCOMPLETE)
         return es_pass_on(err, rc, &why);
-    es_notice("warning: erased events may remain in archives: %s", why.text);
+    es_warn(ES_WARN_INCOMPLETE_ERASURE, "erased events may remain in archives: %s", why.text);
     return 0;
 }
 
@@ -303,11 +303,12 @@ static int report_missing(struct es_restored_archives *x) {
     struct esdb_error why = {0};
     int rc = 0;
     if (es_archive_audit(x->to, &own_keys, &audit, &why) < 0) {
-        es_notice("warning: not checked: whether archives are missing: %s", why.text);
+        es_warn(ES_WARN_MISSING_ARCHIVES, "not checked: whether archives are missing: %s", why.text);
     } else if (audit.counts[ES_AUDIT_MISSING] > 0 && es_backup_kind_of(x->from) == ES_BACKUP_WITHOUT_ARCHIVES) {
-        es_notice("warning: %s: lacks the store's archives, because an earlier version made it; copy the directory "
-                  "archive into the new store",
-                  x->from->path);
+        es_warn(ES_WARN_MISSING_ARCHIVES,
+                "%s: lacks the store's archives, because an earlier version made it; copy the directory "
+                "archive into the new store",
+                x->from->path);
     } else {
         for (size_t i = 0; rc == 0 && i < audit.finding_count; i++)
             if (audit.findings[i].kind == ES_AUDIT_MISSING)

@@ -38,8 +38,9 @@ static int take_truncations(struct replay *r, struct es_restored_archives *archi
         es_notice("some events of that time were archived later; read them with --with-archive");
     if (rc == 0 && t->has_archived && t->last_epoch_us > r->x->how->o.until_us &&
         (t->until_us == UINT64_MAX || archives->has_outside))
-        es_notice("warning: --to: events from before and after that time were compacted together, so archives may show "
-                  "some later ones");
+        es_warn(ES_WARN_INCOMPLETE_BACKUP,
+                "--to: events from before and after that time were compacted together, so archives may show "
+                "some later ones");
     return rc;
 }
 

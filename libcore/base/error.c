@@ -85,7 +85,7 @@ void esdb_on_notice(void (*tell)(void *context, const char *text), void *context
 }
 
 void es_notice(const char *format, ...) {
-    char text[600];
+    char text[ES_WARNING_ROOM];
     va_list args;
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);

@@ -2,6 +2,7 @@
 #ifndef ES_BASE_ERROR_H
 #define ES_BASE_ERROR_H
 
+#include "libcore/base/warning.h"
 #include "libcore/esdb.h"
 
 /* Records code and a printf-style text unless err holds an error already (err may be NULL). Returns code. For -errno the
@@ -34,7 +35,7 @@ extern const char es_no_memory[];
 /* For a file of a store that cannot be opened: links and odd files are refused (ESDB_EDENIED), the rest is -errno. */
 int es_fail_open(struct esdb_error *err, int code, const char *store, const char *file);
 
-/* Reports something that is not an error to the callback of esdb_on_notice, if there is one. */
+/* Reports something that is neither an error nor a warning (warning.h) to the callback of esdb_on_notice, if there is one. */
 void es_notice(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 #endif

@@ -319,26 +319,32 @@ enum es_verdict es_filter_judge_ahead(const struct es_filter *f, struct esdb_eve
     return needs_time ? judge_by_select(f, e) : verdict;
 }
 
-enum es_verdict es_filter_confirm(const struct es_filter *f, enum es_verdict ahead, const struct esdb_event *e) {
+static enum es_verdict judge_by_inherited_time(const struct es_filter *f, enum es_verdict ahead,
+                                               const struct esdb_event *e) {
     enum es_verdict verdict = ahead;
     if (ahead == ES_VERDICT_IF_TIME || ahead == ES_VERDICT_IF_TIME_AND_SELECT)
         verdict = judge_by_time(f, e, f->heir->inherit(f->heir, e));
     if (ahead == ES_VERDICT_IF_TIME_AND_SELECT && verdict == ES_VERDICT_YES)
         return judge_by_select(f, e);
+    return verdict;
+}
+
+enum es_verdict es_filter_confirm(struct es_filter *f, enum es_verdict ahead, const struct esdb_event *e) {
+    enum es_verdict verdict = judge_by_inherited_time(f, ahead, e);
     if (verdict != ES_VERDICT_UNTIMED)
         return verdict;
-    es_untimed_add(e);
+    es_event_count_add(&f->untimed, (struct es_event_count){1, e->position});
     return ES_VERDICT_NO;
 }
 
 enum es_verdict es_filter_judge(const struct es_filter *f, const struct esdb_event *e) {
     struct esdb_event shown = *e;
     struct es_parsed room = {0};
-    enum es_verdict verdict = es_filter_confirm(f, es_filter_judge_ahead(f, &shown, &room), &shown);
+    enum es_verdict verdict = judge_by_inherited_time(f, es_filter_judge_ahead(f, &shown, &room), &shown);
     if (room.data.failed)
         verdict = ES_VERDICT_ASK;
     es_parsed_release(&room);
-    return verdict;
+    return verdict == ES_VERDICT_UNTIMED ? ES_VERDICT_NO : verdict;
 }
 
 int es_filter_apply(struct es_filter *f, struct esdb_event *e, enum es_verdict *verdict, struct esdb_error *err) {
@@ -351,16 +357,15 @@ int es_filter_apply(struct es_filter *f, struct esdb_event *e, enum es_verdict *
 }
 
 void es_filter_count_unmatched(struct es_filter *f, const struct esdb_event *e) {
-    if (f->unmatched++ == 0)
-        f->first_unmatched = e->position;
+    es_event_count_add(&f->unmatched, (struct es_event_count){1, e->position});
 }
 
 void es_filter_warn(struct es_filter *f) {
-    if (f->unmatched > 0 && !f->is_silent)
-        es_notice("warning: --parse: %llu line%s did not match (first at position %llu)",
-                  (unsigned long long)f->unmatched, f->unmatched == 1 ? "" : "s",
-                  (unsigned long long)f->first_unmatched);
-    f->unmatched = 0;
+    if (!f->is_silent) {
+        es_warn_of_events(ES_WARN_UNPARSED_LINES, f->unmatched);
+        es_warn_of_events(ES_WARN_MISSING_TIME, f->untimed);
+    }
+    f->unmatched = f->untimed = (struct es_event_count){0};
     if (f->log_time && !f->is_silent)
         es_log_time_warn(f->log_time);
     if (f->heir && !f->is_silent)

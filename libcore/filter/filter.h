@@ -40,16 +40,16 @@ struct es_filter {
     size_t set_count;
     struct es_predicate *match; /* owned; NULL: none */
     struct es_predicate *select;
-    struct esdb_text program;            /* the --select expression; at == NULL: none */
-    bool asks_always;                    /* --select has no native form; `select` is its guard, if it has one */
-    struct es_grep *grep;                /* owned; NULL: none */
-    struct es_log_time *log_time;        /* likewise; `invert` does not apply to it */
-    struct es_parser *parser;            /* likewise; `match`, `select` and `log_time` see its result */
-    struct es_parsed parsed;             /* for the thread that owns the filter */
-    uint64_t unmatched, first_unmatched; /* how many events it has not matched since the last warning, and where */
-    bool is_silent;                      /* there is no such warning */
-    struct es_heir *heir;                /* owned; NULL: no time is inherited */
-    bool selects_by_time;                /* --select names .logged_us */
+    struct esdb_text program;                 /* the --select expression; at == NULL: none */
+    bool asks_always;                         /* --select has no native form; `select` is its guard, if it has one */
+    struct es_grep *grep;                     /* owned; NULL: none */
+    struct es_log_time *log_time;             /* likewise; `invert` does not apply to it */
+    struct es_parser *parser;                 /* likewise; `match`, `select` and `log_time` see its result */
+    struct es_parsed parsed;                  /* for the thread that owns the filter */
+    struct es_event_count unmatched, untimed; /* by --parse and --log-time, since the last warning */
+    bool is_silent;                           /* it gives no warnings */
+    struct es_heir *heir;                     /* owned; NULL: no time is inherited */
+    bool selects_by_time;                     /* --select names .logged_us */
     bool all_tags, invert;
     bool any; /* false: all events pass */
 };
@@ -78,10 +78,10 @@ enum es_verdict es_filter_judge(const struct es_filter *f, const struct esdb_eve
 int es_filter_apply(struct es_filter *f, struct esdb_event *e, enum es_verdict *verdict, struct esdb_error *err);
 
 /* The same in two steps, for threads that read ahead. The first only notes the time (logged_us.h).
- * The second is for an event that the cursor would really have shown, and counts it if it has no time (es_untimed_add).
+ * The second is for an event that the cursor would really have shown, and counts it if it has no time.
  * `room` tells what became of parsing: its data is empty if the event is unchanged, and the verdict is void if that buffer has failed. */
 enum es_verdict es_filter_judge_ahead(const struct es_filter *f, struct esdb_event *e, struct es_parsed *room);
-enum es_verdict es_filter_confirm(const struct es_filter *f, enum es_verdict ahead, const struct esdb_event *e);
+enum es_verdict es_filter_confirm(struct es_filter *f, enum es_verdict ahead, const struct esdb_event *e);
 
 /* Reads the own time of a stored event into *logged_us, or 0. Only a line of text, which may inherit one, gives ES_LOGGED_NONE. */
 enum es_logged es_filter_read_time(const struct es_filter *f, struct esdb_event e, struct es_parsed *room,

@@ -31,11 +31,8 @@ struct es_log_time {
     struct es_time_format format;
     struct es_offset_cache offsets;
     _Atomic bool has_am[STREAM_SLOTS], has_doubtful_pm[STREAM_SLOTS]; /* by the hash of the stream */
-    bool has_warned;
+    bool has_warned, has_warned_of_zone;
 };
-
-static _Thread_local struct es_untimed untimed;
-static const char *_Atomic foreign_zone; /* of the process, since threads that read ahead find it */
 
 /* ---- writing and compiling ---- */
 
@@ -201,8 +198,6 @@ enum es_logged es_log_time_read(struct es_log_time *t, const struct esdb_event *
         enum es_logged found = read_source(t, &t->sources[i], e, epoch_us);
         best = found > best ? found : best;
     }
-    if (t->offsets.foreign_zone && !foreign_zone)
-        foreign_zone = t->offsets.foreign_zone;
     return best;
 }
 
@@ -214,11 +209,18 @@ static bool doubts_pm(const struct es_log_time *t) {
 }
 
 void es_log_time_warn(struct es_log_time *t) {
+    if (t->offsets.foreign_zone && !t->has_warned_of_zone) {
+        t->has_warned_of_zone = true;
+        es_warn_once(ES_WARN_TIME_ZONE,
+                     "--log-time: times in %s were read as local time, which differs; set TZ to the log's zone",
+                     t->offsets.foreign_zone);
+    }
     if (t->has_warned || !doubts_pm(t))
         return;
     t->has_warned = true;
-    es_notice("warning: --log-time: \"PM:\" after a time was read as the afternoon, but it may begin a message; "
-              "describe the log's date and time with --log-time-format, where %%T has 24 hours and %%r has AM or PM");
+    es_warn(ES_WARN_GUESSED_TIME,
+            "--log-time: \"PM:\" after a time was read as the afternoon, but it may begin a message; "
+            "describe the log's date and time with --log-time-format, where %%T has 24 hours and %%r has AM or PM");
 }
 
 void es_log_time_follow_line(struct es_log_time *t) {
@@ -244,22 +246,4 @@ uint64_t es_log_time_or_epoch(struct es_log_time *t, const struct esdb_event *e)
 
 bool es_log_time_is_in_bounds(const struct es_log_time *t, uint64_t epoch_us) {
     return epoch_us >= t->since_us && epoch_us <= t->until_us;
-}
-
-void es_untimed_add(const struct esdb_event *e) {
-    if (untimed.count == 0 || e->position < untimed.first_position)
-        untimed.first_position = e->position;
-    untimed.count++;
-}
-
-struct es_untimed es_untimed_so_far(void) {
-    return untimed;
-}
-
-void es_untimed_clear(void) {
-    untimed = (struct es_untimed){0};
-}
-
-const char *es_foreign_zone_so_far(void) {
-    return foreign_zone;
 }

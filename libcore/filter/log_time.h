@@ -46,16 +46,4 @@ uint64_t es_log_time_or_epoch(struct es_log_time *t, const struct esdb_event *e)
 
 bool es_log_time_is_in_bounds(const struct es_log_time *t, uint64_t epoch_us);
 
-/* The events that were left out because they have no readable time. One answer may take many cursors, which folds and
- * archives do not show to their callers, so the count belongs to the thread that reads. */
-struct es_untimed {
-    uint64_t count, first_position;
-};
-void es_untimed_add(const struct esdb_event *e);
-struct es_untimed es_untimed_so_far(void);
-void es_untimed_clear(void);
-
-/* Returns the first well-known abbreviation that followed a time and contradicted the local time zone, or NULL. */
-const char *es_foreign_zone_so_far(void);
-
 #endif

@@ -98,8 +98,9 @@ static void warn_of_missing_locale(const char *name) {
     while (*name && (unsigned char)*name < 0x80)
         name++;
     if (*name && !atomic_exchange(&has_warned, true))
-        es_notice("warning: the locale C.UTF-8 is missing, so regular expressions match the bytes of stream names, not "
-                  "their characters");
+        es_warn(ES_WARN_DOUBTFUL_ARGUMENT,
+                "the locale C.UTF-8 is missing, so regular expressions match the bytes of stream names, not "
+                "their characters");
 }
 
 static bool regex_matches(const struct es_stream_filter *f, struct esdb_text stream) {

@@ -35,9 +35,10 @@ static int tell_if_past(const struct returned *r, const struct reader *reader, s
     q.to_position = reader->end - 1;
     int rc = es_first_selected(r->db, &q, r->stream, &position, err);
     if (rc == 0)
-        es_notice("warning: %.*s: %s %.*s may have passed its events while they were deleted, from position %" PRIu64
-                  " on, and does not get them again",
-                  (int)r->stream.len, r->stream.at, reader->kind, (int)reader->name.len, reader->name.at, position);
+        es_warn(ES_WARN_AFFECTED_CONSUMERS,
+                "%.*s: %s %.*s may have passed its events while they were deleted, from position %" PRIu64
+                " on, and does not get them again",
+                (int)r->stream.len, r->stream.at, reader->kind, (int)reader->name.len, reader->name.at, position);
     return rc < 0 ? rc : 0;
 }
 
@@ -104,15 +105,15 @@ static void check_each(const struct returned *r, const char *kind, list_names *l
     struct esdb_text *names;
     size_t count;
     if (list(r->db, &names, &count, &why) != 0) {
-        es_notice("warning: cannot tell whether a %s has passed the events: %s", kind, why.text);
+        es_warn(ES_WARN_AFFECTED_CONSUMERS, "cannot tell whether a %s has passed the events: %s", kind, why.text);
         return;
     }
     for (size_t i = 0; i < count; i++) {
         why.code = 0;
         int rc = check(r, names[i], &why);
         if (rc < 0 && rc != ESDB_ENOTFOUND)
-            es_notice("warning: cannot tell whether %s %.*s has passed the events: %s", kind, (int)names[i].len,
-                      names[i].at, why.text);
+            es_warn(ES_WARN_AFFECTED_CONSUMERS, "cannot tell whether %s %.*s has passed the events: %s", kind,
+                    (int)names[i].len, names[i].at, why.text);
     }
     free(names);
 }

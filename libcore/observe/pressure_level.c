@@ -104,7 +104,7 @@ static void start_command(uint64_t now_ms) {
     snprintf(text[3], sizeof text[3], "ESDB_MEMORY_LIMIT=%llu", (unsigned long long)watch.now.limit);
     int rc = spawn(text, &watch.command);
     if (rc < 0)
-        es_notice("warning: cannot start the memory pressure command: %s", es_strerror(-rc));
+        es_warn(ES_WARN_UNNAMED, "cannot start the memory pressure command: %s", es_strerror(-rc));
     watch.command_ms = now_ms;
     watch.commanded = watch.now.level;
 }
@@ -114,9 +114,9 @@ static void check_command(uint64_t now_ms) {
     if (watch.command && es_command_ended(watch.command, &status)) {
         watch.command = 0;
         if (WIFSIGNALED(status))
-            es_notice("warning: the memory pressure command was killed by signal %d", WTERMSIG(status));
+            es_warn(ES_WARN_UNNAMED, "the memory pressure command was killed by signal %d", WTERMSIG(status));
         else if (status != 0)
-            es_notice("warning: the memory pressure command exited with status %d", WEXITSTATUS(status));
+            es_warn(ES_WARN_UNNAMED, "the memory pressure command exited with status %d", WEXITSTATUS(status));
     }
     if (watch.command && now_ms - watch.command_ms >= COMMAND_MS)
         es_command_kill(watch.command);

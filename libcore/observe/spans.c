@@ -217,7 +217,7 @@ static void initialize(void) {
     process_id = process.id;
     state = ON;
     if (rc < 0)
-        es_notice("warning: ESDB_TRACE: %s: %s", destination, es_strerror(-rc));
+        es_warn(ES_WARN_UNNAMED, "ESDB_TRACE: %s: %s", destination, es_strerror(-rc));
 }
 
 void esdb_telemetry_flush(void) {

@@ -36,10 +36,6 @@ static void parse_only_for(const esdb_tally *t, const struct es_filter *f) {
         es_parser_serve_only(f->parser, programs, count);
 }
 
-void es_cursor_ignore_unmatched(esdb_cursor *c) {
-    c->filter.is_silent = true;
-}
-
 void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpose purpose, const void *subject) {
     if (purpose == ES_SCAN_TALLY && c->filter.parser)
         parse_only_for(subject, &c->filter);

@@ -21,9 +21,6 @@ struct es_scan_transform {
  * or es_scan_transform of the purpose, is borrowed until the cursor is closed. */
 void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpose purpose, const void *subject);
 
-/* The cursor does not warn of lines that --parse does not match, because another pass over them will. */
-void es_cursor_ignore_unmatched(esdb_cursor *c);
-
 /* Returns what was prepared for the event that the cursor has just returned, valid as long as that. len 0: nothing. */
 struct esdb_text es_cursor_prepared(const esdb_cursor *c, const struct esdb_event *e);
 

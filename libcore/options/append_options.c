@@ -121,6 +121,7 @@ const struct es_option_group es_append_groups[] = {
     {"Files instead of standard input (needs --resume NAME)", file_options},
     {"A source that continues after a cursor (needs --resume NAME)", cursor_options},
     ES_GROUP_STORE,
+    ES_GROUP_WARNINGS,
     {0}};
 
 #define SOURCE_NAME_MAX 255

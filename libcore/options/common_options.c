@@ -54,3 +54,13 @@ const struct es_option es_consistency_options[] = {
      .flags = ES_REMOTE, .rest_help = "how long to wait for these; default 5s"},
     {0},
 };
+
+const struct es_option es_warning_options[] = {
+    {0, "no-warn", "NAME", "accept the warning that ends with [NAME], and do not print it; may be repeated",
+     ES_OPT_NO_WARN, .flags = ES_REMOTE | ES_REPEATS | ES_SINCE_1_0,
+     .rest_help = "accept the warning that ends with this name, and do not send it"},
+    {0, "strict", NULL, "exit with status 9 after a warning that the result may be wrong or incomplete", ES_OPT_STRICT,
+     .flags = ES_REMOTE | ES_SINCE_1_0,
+     .rest_help = "fail if there is a warning that the result may be wrong or incomplete"},
+    {0},
+};

@@ -16,7 +16,9 @@ enum {
     ES_OPT_JQ_TIMEOUT,
     ES_OPT_RAW_OUTPUT,
     ES_OPT_LIST_OUTPUT,
-    ES_OPT_EXACT
+    ES_OPT_EXACT,
+    ES_OPT_NO_WARN,
+    ES_OPT_STRICT
 };
 
 /* The values of --output, in the same order. The setting defaults.output has the first ones. */
@@ -47,6 +49,7 @@ enum es_output {
 extern const struct es_option es_table_options[]; /* the same for all actions, and for routes */
 extern const struct es_option es_store_options[], es_color_options[], es_output_options[], es_consistency_options[];
 extern const struct es_option es_consistent_option[]; /* only the first of those */
+extern const struct es_option es_warning_options[];
 
 #define ES_GROUP_STORE \
     { "Store", es_store_options }
@@ -58,5 +61,7 @@ extern const struct es_option es_consistent_option[]; /* only the first of those
     { "Replicated stores", es_consistency_options }
 #define ES_GROUP_CONSISTENT \
     { "Replicated stores", es_consistent_option }
+#define ES_GROUP_WARNINGS \
+    { "Warnings", es_warning_options }
 
 #endif

@@ -72,5 +72,6 @@ const struct es_option_group es_fold_groups[] = {
     ES_GROUP_STORE,
     ES_GROUP_COLOR,
     {"Tables", es_table_options},
+    ES_GROUP_WARNINGS,
     {0},
 };

@@ -40,4 +40,5 @@ const struct es_option_group es_link_groups[] = {{"Options of create", create_op
                                                  {"Options of delete", delete_options},
                                                  ES_GROUP_ARGUMENTS,
                                                  ES_GROUP_STORE,
+                                                 ES_GROUP_WARNINGS,
                                                  {0}};

@@ -74,5 +74,6 @@ const struct es_option_group es_read_groups[] = {
     ES_GROUP_FRESH,
     ES_GROUP_ARGUMENTS,
     ES_GROUP_STORE,
+    ES_GROUP_WARNINGS,
     {0},
 };

@@ -70,4 +70,5 @@ const struct es_option_group es_scavenge_groups[] = {
     {"Options", steps},
     ES_GROUP_STORE,
     ES_GROUP_COLOR,
+    ES_GROUP_WARNINGS,
     {0}};

@@ -43,5 +43,6 @@ const struct es_option_group es_schema_groups[] = {
     {"Time (actions that change nothing)", es_as_of_options},
     ES_GROUP_STORE,
     ES_GROUP_COLOR,
+    ES_GROUP_WARNINGS,
     {0},
 };

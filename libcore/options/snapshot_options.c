@@ -44,5 +44,6 @@ const struct es_option_group es_snapshot_groups[] = {
     ES_GROUP_COLOR,
     {"Options for list", table_options},
     {"Links", link_options},
+    ES_GROUP_WARNINGS,
     {0},
 };

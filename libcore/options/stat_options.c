@@ -13,4 +13,5 @@ static const struct es_option options[] = {
     {0},
 };
 
-const struct es_option_group es_stat_groups[] = {{"Options", options}, ES_GROUP_STORE, ES_GROUP_COLOR, {0}};
+const struct es_option_group es_stat_groups[] = {
+    {"Options", options}, ES_GROUP_STORE, ES_GROUP_COLOR, ES_GROUP_WARNINGS, {0}};

@@ -81,4 +81,5 @@ const struct es_option_group es_stream_groups[] = {{"Options for list", es_strea
                                                    ES_GROUP_STORE,
                                                    ES_GROUP_COLOR,
                                                    {"Options for list, and for set without a PATTERN", table_options},
+                                                   ES_GROUP_WARNINGS,
                                                    {0}};

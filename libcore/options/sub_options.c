@@ -59,4 +59,5 @@ const struct es_option_group es_sub_groups[] = {{"Options for create", es_sub_cr
                                                 ES_GROUP_STORE,
                                                 ES_GROUP_COLOR,
                                                 {"Options for list, lag and parked", table_options},
+                                                ES_GROUP_WARNINGS,
                                                 {0}};

@@ -76,5 +76,6 @@ const struct es_option_group es_tail_groups[] = {
     ES_GROUP_CONSISTENT,
     ES_GROUP_ARGUMENTS,
     ES_GROUP_STORE,
+    ES_GROUP_WARNINGS,
     {0},
 };

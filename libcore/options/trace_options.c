@@ -27,4 +27,5 @@ const struct es_option_group es_trace_groups[] = {{"Options", es_trace_graph_opt
                                                   ES_GROUP_FRESH,
                                                   ES_GROUP_ARGUMENTS,
                                                   ES_GROUP_STORE,
+                                                  ES_GROUP_WARNINGS,
                                                   {0}};

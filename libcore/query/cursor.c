@@ -430,9 +430,10 @@ static void warn_if_omitted(struct esdb_cursor *c, const struct fmt_event *e, ui
     if (es_filter_judge(&c->filter, &shown) == ES_VERDICT_NO)
         return;
     c->flags |= ES_OMITS_SILENTLY;
-    es_notice("warning: the event at position %llu was appended with the type %.*s; such events are left out, because "
-              "they would pass for notices of erasures",
-              (unsigned long long)position, (int)e->event_type.len, e->event_type.at);
+    es_warn(ES_WARN_SKIPPED_EVENTS,
+            "the event at position %llu was appended with the type %.*s; such events are left out, because "
+            "they would pass for notices of erasures",
+            (unsigned long long)position, (int)e->event_type.len, e->event_type.at);
 }
 
 /* What retention truncates lies behind a forward scan. A follower that noted it would grow with every stream that expires. */

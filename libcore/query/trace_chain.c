@@ -58,9 +58,10 @@ static void warn_if_shared(struct walk *w, struct esdb_text id) {
         const uint64_t first = e.position;
         w->has_warned = es_found_next(&found, &e, NULL) == 0;
         if (w->has_warned)
-            es_notice("warning: several events have the id %.*s (first at positions %" PRIu64 " and %" PRIu64
-                      "), and the chain follows only one of them",
-                      (int)id.len, id.at, first, e.position);
+            es_warn(ES_WARN_DOUBTFUL_ARGUMENT,
+                    "several events have the id %.*s (first at positions %" PRIu64 " and %" PRIu64
+                    "), and the chain follows only one of them",
+                    (int)id.len, id.at, first, e.position);
     }
     es_found_close(&found);
     w->lookup->damage = damage;

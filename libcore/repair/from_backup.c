@@ -124,8 +124,9 @@ static int remove_again(struct es_repairing *r, esdb *db, struct esdb_error *err
     if (rc == 0) /* this also completes a store.yaml from before the proofs began */
         rc = es_has_proofs(db, &has_proofs, &why);
     if (rc == 0 && has_proofs && r->has_taken_frames && !(r->backup.settings.features_required & ES_FEATURE_PROOFS))
-        es_notice("warning: the backup was made before proofs were turned on, and may have brought back system records "
-                  "that no signed checkpoint covers; check with esdb-proof verify");
+        es_warn(ES_WARN_INCOMPLETE_BACKUP,
+                "the backup was made before proofs were turned on, and may have brought back system records "
+                "that no signed checkpoint covers; check with esdb-proof verify");
     return rc == ESDB_ECORRUPT && r->segments_left > 0 ? 0 : es_pass_on(err, rc, &why);
 }
 

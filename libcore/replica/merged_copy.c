@@ -16,9 +16,9 @@ int es_accept_merged_copy(esdb *db, struct esdb_error *err) {
     const bool was_kept = es_is_kept_for_0_3(db);
     int rc = es_settings_add_features(db, 0, ES_FEATURE_MERGED, err);
     if (rc == 0 && was_kept)
-        es_notice(
-            "warning: %s: esdb 0.3 can no longer open this store, because it needs frames that it can only get as a "
-            "merged segment; upgrade every program that uses it, and run esdb-scavenge --upgrade on it",
-            db->path);
+        es_warn(ES_WARN_OLDER_VERSION,
+                "%s: esdb 0.3 can no longer open this store, because it needs frames that it can only get as a "
+                "merged segment; upgrade every program that uses it, and run esdb-scavenge --upgrade on it",
+                db->path);
     return rc;
 }

@@ -55,8 +55,9 @@ static int note_unawaited(esdb *db, struct es_pool *memory, struct esdb_text *na
             es_holds_warn_of_name(&holds, names[i]);
             names[kept++] = names[i];
         } else if (rc == 0) {
-            es_notice("warning: %.*s: its name is kept until the subscription %.*s has processed the deletion",
-                      (int)names[i].len, names[i].at, (int)holder.len, holder.at);
+            es_warn(ES_WARN_INCOMPLETE_ERASURE,
+                    "%.*s: its name is kept until the subscription %.*s has processed the deletion", (int)names[i].len,
+                    names[i].at, (int)holder.len, holder.at);
         }
     }
     es_holds_release(&holds);

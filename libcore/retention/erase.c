@@ -45,10 +45,11 @@ static void warn_if_uncovered(esdb *db, struct esdb_text stream) {
         es_stream_find_begin(db, stream, UINT64_MAX, &begin, NULL) != 0)
         return;
     if (info.first_version > begin && info.first_version > (uint64_t)(snapshot + 1))
-        es_notice("warning: %.*s: no snapshot is left of the events before version %" PRIu64 "; if they were archived, "
-                  "save a new one from the archives with the program that saved the old one (for esdb-fold, "
-                  "use --with-archive --save-snapshot)",
-                  (int)stream.len, stream.at, info.first_version);
+        es_warn(ES_WARN_AFFECTED_CONSUMERS,
+                "%.*s: no snapshot is left of the events before version %" PRIu64 "; if they were archived, "
+                "save a new one from the archives with the program that saved the old one (for esdb-fold, "
+                "use --with-archive --save-snapshot)",
+                (int)stream.len, stream.at, info.first_version);
 }
 
 static void check_snapshots_of_links(esdb *db) {

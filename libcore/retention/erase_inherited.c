@@ -76,7 +76,7 @@ static int warn_if_to_repeat(esdb *from, const struct es_erasure_records *record
     const int rc = es_erasure_check(from, records, r, &why);
     if (rc != ESDB_EINCOMPLETE && rc != ESDB_ECORRUPT)
         return es_pass_on(err, rc, &why);
-    es_notice("warning: the restored store may have events that were to be erased: %s", why.text);
+    es_warn(ES_WARN_INCOMPLETE_ERASURE, "the restored store may have events that were to be erased: %s", why.text);
     return 1;
 }
 
@@ -94,7 +94,8 @@ static int load_what_is_intact(esdb *db, struct es_erasure_records *out, struct 
     const int rc = es_erasure_records_load(db, out, &why);
     if (rc != ESDB_ECORRUPT)
         return es_pass_on(err, rc, &why);
-    es_notice("warning: repeat any erasure that was unfinished, since its record may be lost: %s", why.text);
+    es_warn(ES_WARN_INCOMPLETE_ERASURE, "repeat any erasure that was unfinished, since its record may be lost: %s",
+            why.text);
     return 0;
 }
 

@@ -212,8 +212,9 @@ static int credit_unknown(esdb *db, const struct es_erasure_records *records, st
     if (rc == 1)
         rc = credit(db, records, r, pass, err);
     if (rc == 1)
-        es_notice("warning: this counts as the repetition of an erasure that had missed archives under esdb 0.4; if "
-                  "that one had other ids or filters, repeat it too");
+        es_warn(ES_WARN_INCOMPLETE_ERASURE,
+                "this counts as the repetition of an erasure that had missed archives under esdb 0.4; if "
+                "that one had other ids or filters, repeat it too");
     return rc;
 }
 

@@ -68,9 +68,10 @@ static int check_location(esdb_archive *a, const struct es_erasure_records *reco
         if (given_up == 0 || (given_up < r->position && es_missed_lists(&r->versions, a->db, &e)))
             continue;
         if (has_erased_since(records, given_up))
-            es_notice("warning: %s/%s was given up and is back; it may have events that were to be erased while it was "
-                      "away, so repeat those erasures, or delete it",
-                      a->where, e.key);
+            es_warn(ES_WARN_INCOMPLETE_ERASURE,
+                    "%s/%s was given up and is back; it may have events that were to be erased while it was "
+                    "away, so repeat those erasures, or delete it",
+                    a->where, e.key);
         es_missed_add_key(&r->versions, a->db, e.key);
         r->has_changed = true;
     }

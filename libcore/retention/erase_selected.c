@@ -127,8 +127,9 @@ static void warn_if_left_out(const struct esdb_query *q, const struct esdb_schem
     for (size_t i = 0; i < def->former_type_count; i++) {
         const struct esdb_text former = def->former_types[i];
         if (selects_type(q, def->event_type) && !selects_type(q, former))
-            es_notice("warning: events stored as %.*s, a former type of %.*s, are not selected; add it with --type",
-                      (int)former.len, former.at, (int)def->event_type.len, def->event_type.at);
+            es_warn(ES_WARN_INCOMPLETE_ERASURE,
+                    "events stored as %.*s, a former type of %.*s, are not selected; add it with --type",
+                    (int)former.len, former.at, (int)def->event_type.len, def->event_type.at);
     }
 }
 
@@ -137,7 +138,7 @@ static void warn_of_former_types(esdb *db, const struct esdb_query *q) {
     struct esdb_error why = {0};
     esdb_schemas *schemas;
     if (esdb_schemas_open(db, UINT64_MAX, &schemas, &why) < 0) {
-        es_notice("warning: cannot look for former types: %s", why.text);
+        es_warn(ES_WARN_INCOMPLETE_ERASURE, "cannot look for former types: %s", why.text);
         return;
     }
     for (size_t i = 0; esdb_schemas_at(schemas, i); i++)
@@ -181,12 +182,13 @@ static void warn_of_former_paths(struct search s, struct esdb_query q) {
         rc = find_in_archives(&s, &stored, &why);
     esdb_upcaster_close(s.upcaster);
     if (s.left_out != UINT64_MAX)
-        es_notice(
-            "warning: events that match only after upcasting are not selected, such as the one at position %" PRIu64
-            "; repeat this command with the fields and types as they are stored",
-            s.left_out);
+        es_warn(ES_WARN_INCOMPLETE_ERASURE,
+                "events that match only after upcasting are not selected, such as the one at position %" PRIu64
+                "; repeat this command with the fields and types as they are stored",
+                s.left_out);
     else if (rc < 0) /* its text may quote an event */
-        es_notice("warning: cannot tell whether more events match after upcasting; esdb-read --upcast says why");
+        es_warn(ES_WARN_INCOMPLETE_ERASURE,
+                "cannot tell whether more events match after upcasting; esdb-read --upcast says why");
 }
 
 /* ---- what the search cannot reach ---- */

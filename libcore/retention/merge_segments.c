@@ -312,6 +312,6 @@ int es_merge_segments(const struct es_compaction *c, struct esdb_error *err) {
     } while (rc == 0 && m.seams > seams_before);
     if (rc != -ENOSPC && rc != -EDQUOT && rc != -ENOMEM && rc != ESDB_ECORRUPT)
         return es_pass_on(err, rc, &why);
-    es_notice("warning: small segments were not merged: %s", why.text);
+    es_warn(ES_WARN_UNNAMED, "small segments were not merged: %s", why.text);
     return 0;
 }

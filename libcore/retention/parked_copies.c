@@ -24,8 +24,9 @@ static int check_subscription(esdb *db, const struct esdb_cut *cut, struct esdb_
     }
     free(list);
     if (lost > 0)
-        es_notice("warning: %.*s: removing these copies drops %zu parked event%s of the subscription %.*s",
-                  (int)cut->stream_id.len, cut->stream_id.at, lost, lost == 1 ? "" : "s", (int)name.len, name.at);
+        es_warn(ES_WARN_AFFECTED_CONSUMERS,
+                "%.*s: removing these copies drops %zu parked event%s of the subscription %.*s",
+                (int)cut->stream_id.len, cut->stream_id.at, lost, lost == 1 ? "" : "s", (int)name.len, name.at);
     return rc < 0 ? rc : 0;
 }
 
@@ -44,8 +45,8 @@ static int check_cut(esdb *db, const struct esdb_cut *cut, struct esdb_error *er
 static void warn_of_cut(esdb *db, const struct esdb_cut *cut) {
     struct esdb_error why = {0};
     if (removes_copies(cut) && check_cut(db, cut, &why) != 0)
-        es_notice("warning: %.*s: cannot tell whether a subscription has parked these copies: %s",
-                  (int)cut->stream_id.len, cut->stream_id.at, why.text);
+        es_warn(ES_WARN_AFFECTED_CONSUMERS, "%.*s: cannot tell whether a subscription has parked these copies: %s",
+                (int)cut->stream_id.len, cut->stream_id.at, why.text);
 }
 
 void es_warn_of_parked_copies(esdb *db, const esdb_plan *p) {

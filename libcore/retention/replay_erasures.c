@@ -300,9 +300,10 @@ int es_erasures_warn_of_imports(esdb *from, esdb *to, struct esdb_error *err) {
         rc = count_erasures(&t, &imports);
     for (ES_EACH(import, i, imports))
         if (rc == 0 && i->erased > 0)
-            es_notice("warning: the import %.*s continues from an earlier point, and may bring back events that were "
-                      "erased; repeat those erasures after it has run",
-                      (int)i->name.len, i->name.at);
+            es_warn(ES_WARN_INCOMPLETE_ERASURE,
+                    "the import %.*s continues from an earlier point, and may bring back events that were "
+                    "erased; repeat those erasures after it has run",
+                    (int)i->name.len, i->name.at);
     es_buffer_release(&imports);
     free(names);
     return rc;

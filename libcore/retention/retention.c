@@ -530,9 +530,10 @@ static void warn_of_outrun_program(esdb *db, const struct esdb_cut *cut) {
         es_snapshot_find(db, cut->stream_id, &q, es_snapshot_is_programs, NULL, &s, NULL) < 0)
         return;
     if (s.version + 1 < cut->before)
-        es_notice("warning: %.*s: only a fold's snapshot covers the removed events after version %llu; a program can "
-                  "no longer continue from its own snapshot of that version",
-                  (int)cut->stream_id.len, cut->stream_id.at, (unsigned long long)s.version);
+        es_warn(ES_WARN_AFFECTED_CONSUMERS,
+                "%.*s: only a fold's snapshot covers the removed events after version %llu; a program can "
+                "no longer continue from its own snapshot of that version",
+                (int)cut->stream_id.len, cut->stream_id.at, (unsigned long long)s.version);
     esdb_snapshot_release(&s);
 }
 

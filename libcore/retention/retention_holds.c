@@ -393,8 +393,9 @@ void es_holds_warn_of_name(const struct es_holds *h, struct esdb_text stream) {
     for (ES_EACH(es_hold, hold, h->hold)) {
         const struct esdb_text name = {h->text.chars + hold->name_at, hold->name_len};
         if (!hold->is_parked && hold->part <= 1 && spells_out(h, hold, stream))
-            es_notice("warning: %.*s: its name stays in the %s %.*s, which selects it, until that is removed",
-                      (int)stream.len, stream.at, fmt_is_link_stream(name) ? "link" : "subscription or projection",
-                      (int)name.len, name.at);
+            es_warn(ES_WARN_INCOMPLETE_ERASURE,
+                    "%.*s: its name stays in the %s %.*s, which selects it, until that is removed", (int)stream.len,
+                    stream.at, fmt_is_link_stream(name) ? "link" : "subscription or projection", (int)name.len,
+                    name.at);
     }
 }

@@ -11,9 +11,10 @@ int es_upgrade(esdb *db, struct esdb_error *err) {
     const bool is_new = !(db->settings.features_optional & ES_OPTION_UPGRADED);
     int rc = es_settings_add_features(db, ES_OPTION_UPGRADED, 0, err);
     if (rc == 0 && is_new && db->settings.replicated)
-        es_notice("warning: upgrade the programs of esdb 0.3 on the rest of the cluster too: they may report old "
-                  "removals again, "
-                  "and cannot open the store of a node that has caught up from merged segments");
+        es_warn(ES_WARN_OLDER_VERSION,
+                "upgrade the programs of esdb 0.3 on the rest of the cluster too: they may report old "
+                "removals again, "
+                "and cannot open the store of a node that has caught up from merged segments");
     return rc;
 }
 

@@ -20,8 +20,9 @@ static int check_not_hidden(struct esdb_text stream, uint64_t version, const str
 /* A caller that begins at version 0 may be content with what is left, as of a log. */
 static void warn_if_truncated(struct esdb_text stream, const struct es_stream_tombstones *t) {
     if (!t->closed && t->truncated_before > t->deleted_before)
-        es_notice("warning: %.*s: loaded without the events before version %" PRIu64 ", which were removed",
-                  (int)stream.len, stream.at, t->truncated_before);
+        es_warn(ES_WARN_REMOVED_EVENTS,
+                "%.*s: loaded without the events before version %" PRIu64 ", which were removed", (int)stream.len,
+                stream.at, t->truncated_before);
 }
 
 static int warn_if_lost(esdb *db, const struct esdb_query *q, struct esdb_error *err) {
@@ -29,7 +30,7 @@ static int warn_if_lost(esdb *db, const struct esdb_query *q, struct esdb_error 
     int rc = es_lost_versions_check(db, q, (struct es_needed_versions){0}, &why);
     if (rc != ESDB_EINCOMPLETE)
         return es_pass_on(err, rc, &why);
-    es_notice("warning: %s; loaded the remaining events", why.text);
+    es_warn(ES_WARN_LOST_EVENTS, "%s; loaded the remaining events", why.text);
     return 0;
 }
 

@@ -186,7 +186,7 @@ static void prolong(struct http_request *r) {
     uint64_t now_ms = es_monotonic_ms(), due_ms = next_complaint_ms;
 
     if (now_ms >= due_ms && atomic_compare_exchange_strong(&next_complaint_ms, &due_ms, now_ms + COMPLAINT_INTERVAL_MS))
-        es_notice("warning: %s", why.text);
+        es_warn(ES_WARN_UNNAMED, "%s", why.text);
 }
 
 /* False: the answer is a problem. */

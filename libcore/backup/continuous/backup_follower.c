@@ -115,7 +115,7 @@ static struct es_state furthest_state(const struct es_backup_follower *f) {
 }
 
 static void warn_of_lost_backup(const struct es_target *t) {
-    es_notice("warning: %s: has lost the backup that was there; sending everything again", t->where);
+    es_warn(ES_WARN_REPLACED_BACKUP, "%s: has lost the backup that was there; sending everything again", t->where);
 }
 
 /* Takes up the history that the record names. Returns ES_OTHER_HISTORY if it cannot be continued. */

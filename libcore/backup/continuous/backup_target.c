@@ -230,8 +230,8 @@ static int check_superseded(struct reading *r) {
 
 static int delete_chosen(struct reading *r) {
     const struct es_target *t = r->t;
-    es_notice("warning: if a store still uses history %" PRIx64 ", it loses its backup: restart its follower",
-              t->history);
+    es_warn(ES_WARN_UNNAMED, "if a store still uses history %" PRIx64 ", it loses its backup: restart its follower",
+            t->history);
     uint64_t done = 0;
     for (ES_EACH(es_object, o, r->b.listing)) {
         if (o->history != r->chosen.id)
@@ -330,9 +330,11 @@ static void tell_of_other_histories(const struct reading *r, bool is_restoring) 
         es_notice("%s: reading history %" PRIx64 "; 'esdb-backup list' shows the others", r->t->where, r->chosen.id);
     for (ES_EACH(es_history, h, r->histories)) {
         if (!h->is_complete && h->written_us > r->chosen.written_us)
-            es_notice("warning: %s: history %" PRIx64 " is newer, but has no manifest", r->t->where, h->id);
+            es_warn(ES_WARN_INCOMPLETE_BACKUP, "%s: history %" PRIx64 " is newer, but has no manifest", r->t->where,
+                    h->id);
         else if (is_restoring && !r->t->history && has_later_events(h, &r->chosen))
-            es_notice("warning: %s: history %" PRIx64 " has later events; --history restores it", r->t->where, h->id);
+            es_warn(ES_WARN_INCOMPLETE_BACKUP, "%s: history %" PRIx64 " has later events; --history restores it",
+                    r->t->where, h->id);
     }
 }
 
