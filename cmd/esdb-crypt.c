@@ -36,7 +36,7 @@ static const struct cmd_tool tool = {
              "If a key was destroyed, decrypt prints null, and encrypt stops with status 3.\n"
              "Ciphertext stays as it is if its key is missing (status 4) or it was altered (5).",
     .groups = groups,
-    .statuses = (CMD_STATUS_SELECT | CMD_STATUS(3)) & ~CMD_STATUS(6) | CMD_STATUS(9),
+    .statuses = (CMD_STATUS_SELECT | CMD_STATUS(3) | CMD_STATUS(9)) & ~CMD_STATUS(6),
 };
 
 enum action { KEYGEN, ENCRYPT, DECRYPT, DESTROY, LIST, ROTATE };

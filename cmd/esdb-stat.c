@@ -141,7 +141,7 @@ static int watch(const struct request *r) {
         int output_status = cmd_out_flush(cmd_stdout());
         if (output_status != 0)
             return output_status;
-        if ((status != 0 && count == 1) || count == r->limit)
+        if ((status != 0 && count == 1) || count == r->limit || es_audience_check(es_audience(), NULL) != 0)
             break;
         for (uint64_t now;
              !cmd_stopped && (now = es_monotonic_ms()) < due_ms;) /* in slices: a signal may come just before */

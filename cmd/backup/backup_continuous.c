@@ -146,6 +146,8 @@ static int follow(struct es_backup_follower *f, struct es_target *t, uint64_t in
             cmd_message("%s; trying again", err.text);
         if (rc < 0 && !was_failing)
             es_backup_follower_advise(f, &err);
+        if (es_audience_check(es_audience(), NULL) != 0)
+            return cmd_finish_warnings(0);
         sleep_until(next_pass_ms);
     }
     if (!last_success.id || retry_ms)

@@ -23,7 +23,7 @@ uint64_t cmd_backup_begin(esdb *db, bool quiet) {
     struct esdb_error err = {0};
     uint64_t complete_us = es_clock_us();
     if (es_own_node_catch_up(db, &err) != 0) {
-        cmd_message(ES_STALE_BACKUP_WARNING, err.text);
+        es_warn(ES_WARN_STALE_NODE, ES_STALE_BACKUP_WARNING, err.text);
         complete_us = 0;
     } else if (!es_is_node(db) && esdb_confirm(db, CONFIRM_MS, &err) < 0) {
         es_warn(ES_WARN_STALE_NODE, "the backup may lack the newest events: %s", err.text);

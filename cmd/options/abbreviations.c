@@ -49,10 +49,17 @@ static int check_time(esdb *db, const struct cmd_given *g, const struct namesake
     if (rc == 0) /* a stream for each day, for example */
         return 0;
     const bool is_mistake = rc == ESDB_ENOTFOUND && n->kind == TIME_BECOMES_STREAM;
-    cmd_message("%s--%s TIME is an option of %s; here --%.*s means --%s, and '%s' a stream%s. If you mean that, write "
-                "--%s",
-                is_mistake ? "" : "warning: ", n->word, n->owner, (int)g->typed.len, g->typed.at, n->option, word,
-                rc == ESDB_ENOTFOUND ? " that does not exist" : "", n->option);
+    char text[ES_WARNING_ROOM];
+
+    snprintf(text, sizeof text,
+             "--%s TIME is an option of %s; here --%.*s means --%s, and '%s' a stream%s. If you mean that, write "
+             "--%s",
+             n->word, n->owner, (int)g->typed.len, g->typed.at, n->option, word,
+             rc == ESDB_ENOTFOUND ? " that does not exist" : "", n->option);
+    if (is_mistake)
+        cmd_message("%s", text);
+    else
+        es_warn(ES_WARN_DOUBTFUL_ARGUMENT, "%s", text);
     return is_mistake ? ES_EXIT_USAGE : 0;
 }
 

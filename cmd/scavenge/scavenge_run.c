@@ -17,7 +17,7 @@
 #include "libcore/retention/unfinished_erasures.h"
 #include "serve/wire/run_protocol.h"
 
-#define UNMEASURED "warning: the sizes of the events are shown as 0, because they could not be measured: %s"
+#define UNMEASURED "the sizes of the events are shown as 0, because they could not be measured: %s"
 
 /* Sizes are measured if they are printed. Events that cannot be read for that do not keep retention from working. */
 static int make_measured_plan(esdb *db, const struct cmd_scavenge_request *q, esdb_plan **out, struct esdb_error *err) {
@@ -29,14 +29,14 @@ static int make_measured_plan(esdb *db, const struct cmd_scavenge_request *q, es
         return 0;
     const int rc = esdb_plan_make(db, &q->r, out, err);
     if (rc == 0 && why.code != 0)
-        cmd_message(UNMEASURED, why.text);
+        es_warn(ES_WARN_UNNAMED, UNMEASURED, why.text);
     return rc;
 }
 
 void cmd_measure_cuts(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p) {
     struct esdb_error why = {0};
     if ((q->r.with_bytes || !q->quiet) && es_plan_measure(db, p, &why) < 0)
-        cmd_message(UNMEASURED, why.text);
+        es_warn(ES_WARN_UNNAMED, UNMEASURED, why.text);
 }
 
 static int make_plan(esdb *db, const struct cmd_scavenge_request *q, esdb_plan **out, struct esdb_error *err) {

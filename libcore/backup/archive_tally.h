@@ -42,7 +42,7 @@ void es_archive_tally_keep(struct es_archive_tally *t, const char *key);
 /* At the end: sets `lacking` and `is_overtaken`, and adds the warnings. 0 or -ENOMEM. */
 int es_archive_tally_audit(struct es_archive_tally *t, struct esdb_error *err);
 
-/* Passes the warnings to es_notice(). */
+/* Passes the warnings to es_warn(). */
 void es_archive_tally_warn(const struct es_archive_tally *t);
 void es_archive_tally_release(struct es_archive_tally *t);
 

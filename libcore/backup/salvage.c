@@ -597,9 +597,10 @@ static int run(struct salvage *s, uint64_t known_end, struct es_salvage_writer *
     if (rc == 0)
         rc = es_salvage_end_log(writer);
     if (rc == 0 && s->from->settings.replicated && writer->end.position > s->committed_end)
-        es_notice("%s: the events from position %" PRIu64 " on are included, but may never have been acknowledged: "
-                  "this node's store does not show that they were committed",
-                  s->from->path, s->committed_end);
+        es_warn(ES_WARN_INCOMPLETE_BACKUP,
+                "%s: the events from position %" PRIu64 " on are included, but may never have been acknowledged: "
+                "this node's store does not show that they were committed",
+                s->from->path, s->committed_end);
     return rc == 0 && o->finding ? report(s, end_is_lost, o) : rc;
 }
 

@@ -168,6 +168,7 @@ void es_filter_release(struct es_filter *f) {
     free(f->types);
     for (size_t i = 0; i < f->set_count; i++)
         es_filter_release(&f->sets[i]);
+    f->warned &= ~(ES_WARNING_BIT(ES_WARN_UNPARSED_LINES) | ES_WARNING_BIT(ES_WARN_MISSING_TIME));
     es_filter_warn(f);
     es_parser_close(f->parser);
     es_parsed_release(&f->parsed);
@@ -258,11 +259,20 @@ static enum es_verdict verdict_of(const struct es_filter *f, bool passes) {
     return es_filter_decide(f, passes) ? ES_VERDICT_YES : ES_VERDICT_NO;
 }
 
-static enum es_verdict judge_by_select(const struct es_filter *f, const struct esdb_event *e) {
+static enum es_verdict judge_by_select(const struct es_filter *f, const struct esdb_event *e,
+                                       struct es_ordered_text *noted) {
     if (!f->select)
         return f->asks_always ? ES_VERDICT_ASK : verdict_of(f, true);
-    int answer = es_predicate_eval(f->select, e);
+    int answer = es_predicate_eval_noting(f->select, e, noted);
     return answer == ES_PREDICATE_ASK ? ES_VERDICT_ASK : verdict_of(f, answer == ES_PREDICATE_YES);
+}
+
+/* A thread that reads ahead also meets events that are deleted or beyond the limit, which must cause no warning. */
+static enum es_verdict judge_ahead_by_select(const struct es_filter *f, const struct esdb_event *e) {
+    struct es_ordered_text noted;
+    noted.is_found = false;
+    enum es_verdict verdict = judge_by_select(f, e, &noted);
+    return noted.is_found ? ES_VERDICT_IF_SELECT : verdict;
 }
 
 static bool is_line(const struct esdb_event *stored) {
@@ -304,7 +314,7 @@ enum es_verdict es_filter_judge_ahead(const struct es_filter *f, struct esdb_eve
     bool needs_time = passes && f->log_time && f->selects_by_time;
     enum es_verdict verdict = ES_VERDICT_ASK;
     if (!needs_time)
-        verdict = passes ? judge_by_select(f, e) : verdict_of(f, false);
+        verdict = passes ? judge_ahead_by_select(f, e) : verdict_of(f, false);
     if (verdict == ES_VERDICT_NO || !f->log_time)
         return verdict;
     uint64_t logged_us;
@@ -316,31 +326,43 @@ enum es_verdict es_filter_judge_ahead(const struct es_filter *f, struct esdb_eve
     enum es_verdict by_time = judge_by_time(f, e, logged_us);
     if (by_time != ES_VERDICT_YES)
         return by_time;
-    return needs_time ? judge_by_select(f, e) : verdict;
+    return needs_time ? judge_ahead_by_select(f, e) : verdict;
 }
 
-static enum es_verdict judge_by_inherited_time(const struct es_filter *f, enum es_verdict ahead,
-                                               const struct esdb_event *e) {
+/* Decides a verdict that has a condition. */
+static enum es_verdict settle(const struct es_filter *f, enum es_verdict ahead, const struct esdb_event *e,
+                              struct es_ordered_text *noted) {
     enum es_verdict verdict = ahead;
     if (ahead == ES_VERDICT_IF_TIME || ahead == ES_VERDICT_IF_TIME_AND_SELECT)
         verdict = judge_by_time(f, e, f->heir->inherit(f->heir, e));
-    if (ahead == ES_VERDICT_IF_TIME_AND_SELECT && verdict == ES_VERDICT_YES)
-        return judge_by_select(f, e);
+    if (ahead == ES_VERDICT_IF_SELECT || (ahead == ES_VERDICT_IF_TIME_AND_SELECT && verdict == ES_VERDICT_YES))
+        return judge_by_select(f, e, noted);
     return verdict;
 }
 
+static bool must_warn_at_once(const struct es_filter *f) {
+    if (!f->log_time && f->unmatched.count == 0 && !f->ordered_text.is_found)
+        return false;
+    const struct es_audience *a = es_audience();
+    return a->is_strict && a->follows;
+}
+
 enum es_verdict es_filter_confirm(struct es_filter *f, enum es_verdict ahead, const struct esdb_event *e) {
-    enum es_verdict verdict = judge_by_inherited_time(f, ahead, e);
-    if (verdict != ES_VERDICT_UNTIMED)
-        return verdict;
-    es_event_count_add(&f->untimed, (struct es_event_count){1, e->position});
-    return ES_VERDICT_NO;
+    enum es_verdict verdict = settle(f, ahead, e, &f->ordered_text);
+    if (verdict == ES_VERDICT_UNTIMED)
+        es_event_count_add(&f->untimed, (struct es_event_count){1, e->position});
+    if (must_warn_at_once(f)) {
+        const uint64_t logged_us = es_logged_us(e); /* looking into a doubt may read other events */
+        es_filter_warn(f);
+        es_logged_us_note(e, logged_us);
+    }
+    return verdict == ES_VERDICT_UNTIMED ? ES_VERDICT_NO : verdict;
 }
 
 enum es_verdict es_filter_judge(const struct es_filter *f, const struct esdb_event *e) {
     struct esdb_event shown = *e;
     struct es_parsed room = {0};
-    enum es_verdict verdict = judge_by_inherited_time(f, es_filter_judge_ahead(f, &shown, &room), &shown);
+    enum es_verdict verdict = settle(f, es_filter_judge_ahead(f, &shown, &room), &shown, NULL);
     if (room.data.failed)
         verdict = ES_VERDICT_ASK;
     es_parsed_release(&room);
@@ -348,11 +370,12 @@ enum es_verdict es_filter_judge(const struct es_filter *f, const struct esdb_eve
 }
 
 int es_filter_apply(struct es_filter *f, struct esdb_event *e, enum es_verdict *verdict, struct esdb_error *err) {
-    *verdict = es_filter_confirm(f, es_filter_judge_ahead(f, e, &f->parsed), e);
+    const enum es_verdict ahead = es_filter_judge_ahead(f, e, &f->parsed);
     if (f->parsed.data.failed)
         return es_fail(err, -ENOMEM, "--parse");
     if (f->parsed.is_unmatched)
         es_filter_count_unmatched(f, e);
+    *verdict = es_filter_confirm(f, ahead, e);
     return 0;
 }
 
@@ -360,15 +383,30 @@ void es_filter_count_unmatched(struct es_filter *f, const struct esdb_event *e) 
     es_event_count_add(&f->unmatched, (struct es_event_count){1, e->position});
 }
 
+/* Returns true the first time for each warning. */
+static bool is_new(struct es_filter *f, enum es_warning w) {
+    const uint64_t before = f->warned;
+    f->warned |= ES_WARNING_BIT(w);
+    return f->warned != before;
+}
+
+static void warn_of_events(struct es_filter *f, enum es_warning w, struct es_event_count *events) {
+    if (events->count == 0 || !is_new(f, w))
+        return;
+    es_warn_of_events(w, *events);
+    events->count = 0;
+}
+
 void es_filter_warn(struct es_filter *f) {
-    if (!f->is_silent) {
-        es_warn_of_events(ES_WARN_UNPARSED_LINES, f->unmatched);
-        es_warn_of_events(ES_WARN_MISSING_TIME, f->untimed);
-    }
-    f->unmatched = f->untimed = (struct es_event_count){0};
-    if (f->log_time && !f->is_silent)
+    if (f->is_silent)
+        return;
+    warn_of_events(f, ES_WARN_UNPARSED_LINES, &f->unmatched);
+    warn_of_events(f, ES_WARN_MISSING_TIME, &f->untimed);
+    if (f->ordered_text.is_found && is_new(f, ES_WARN_TEXT_ORDER))
+        es_ordered_text_warn(&f->ordered_text);
+    if (f->log_time)
         es_log_time_warn(f->log_time);
-    if (f->heir && !f->is_silent)
+    if (f->heir)
         f->heir->warn(f->heir);
 }
 

@@ -7,6 +7,7 @@
 #include "libcore/base/pool.h"
 #include "libcore/esdb.h"
 #include "libcore/filter/logged_time.h"
+#include "libcore/filter/native/ordered_text.h"
 #include "libcore/filter/parse.h"
 
 struct es_grep;
@@ -47,6 +48,8 @@ struct es_filter {
     struct es_parser *parser;                 /* likewise; `match`, `select` and `log_time` see its result */
     struct es_parsed parsed;                  /* for the thread that owns the filter */
     struct es_event_count unmatched, untimed; /* by --parse and --log-time, since the last warning */
+    struct es_ordered_text ordered_text;      /* the first one of --select */
+    uint64_t warned;                          /* the set of its warnings so far */
     bool is_silent;                           /* it gives no warnings */
     struct es_heir *heir;                     /* owned; NULL: no time is inherited */
     bool selects_by_time;                     /* --select names .logged_us */
@@ -67,6 +70,7 @@ enum es_verdict {
     ES_VERDICT_YES,
     ES_VERDICT_ASK,               /* jq must decide: es_filter_decide */
     ES_VERDICT_UNTIMED,           /* only from es_filter_judge_ahead(): no, because --log-time finds no time */
+    ES_VERDICT_IF_SELECT,         /* likewise: --select has a doubt, so the thread that warns must evaluate it again */
     ES_VERDICT_IF_TIME,           /* likewise: yes, if the line inherits a time within the bounds */
     ES_VERDICT_IF_TIME_AND_SELECT /* likewise, and if --select then agrees */
 };
@@ -87,9 +91,11 @@ enum es_verdict es_filter_confirm(struct es_filter *f, enum es_verdict ahead, co
 enum es_logged es_filter_read_time(const struct es_filter *f, struct esdb_event e, struct es_parsed *room,
                                    uint64_t *logged_us);
 
-/* Counts an event that --parse did not match. es_filter_warn() and es_filter_release() report those in one notice,
- * and warn of doubtful times too. */
+/* Counts an event that --parse did not match. Call it before es_filter_confirm(). */
 void es_filter_count_unmatched(struct es_filter *f, const struct esdb_event *e);
+
+/* Gives each kind of warning that is new, so a follower calls it whenever it has caught up. es_filter_release() also reports what
+ * was counted since. */
 void es_filter_warn(struct es_filter *f);
 
 /* Records the outcome for an event that jq has evaluated. */

@@ -571,6 +571,7 @@ int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *
     int rc = c->removals.is_pending ? check_since_bookmark(c, err) : 0;
     if (rc == 0 && c->left == 0) {
         es_cursor_enter(c, DONE);
+        es_filter_warn(&c->filter);
         return ESDB_END;
     }
     c->stepped = c->late_ms = 0;
@@ -581,8 +582,7 @@ int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *
     if (rc == ESDB_END) {
         if (c->was_at_end) /* the caller follows the log, perhaps without esdb_cursor_wait() */
             es_release_replaced(c->db);
-        else /* a follower may never close the cursor */
-            es_filter_warn(&c->filter);
+        es_filter_warn(&c->filter); /* a follower may never close the cursor */
         c->was_at_end = true;
     }
     if (rc != 0)

@@ -297,6 +297,8 @@ int esdb_upcaster_next(esdb_upcaster *u, esdb_event_source source, void *context
     }
     if (rc == ESDB_EINVALID || rc == ESDB_ESELECT)
         u->next_position = err->offset + 1;
+    if (rc == ESDB_END)
+        es_filter_warn(&u->filter);
     if (rc != 0)
         return rc;
     u->next_position = out->position + 1;

@@ -126,7 +126,7 @@ is_on_time() {
     wait_for 30 caught_up
     kill_node c
     run_split esdb-scavenge -S c --dry-run old
-    assert_message 0 "esdb-scavenge: warning: c: cannot read the leader's clock, so ages are counted up to the newest event"
+    assert_message 0 "esdb-scavenge: warning: c: cannot read the leader's clock, so ages are counted up to the newest event [clock]"
 
     set_clock all $((31 * 86400 - year))
     esdb-scavenge -q -S a --no-compact

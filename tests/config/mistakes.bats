@@ -26,8 +26,8 @@ setup() {
     mkdir "$FILE"
     run_split esdb-scavenge -q --keep 1 --no-require-snapshot s
     assert_equal "$status" 0
-    assert_equal "$stderr" "esdb-scavenge: warning: $FILE: Is a directory; the file is ignored
-esdb-scavenge: warning: archiving removed events in the store, in case that file asks for an archive"
+    assert_equal "$stderr" "esdb-scavenge: warning: $FILE: Is a directory; the file is ignored [ignored-option]
+esdb-scavenge: warning: archiving removed events in the store, in case that file asks for an archive [ignored-option]"
     assert_equal "$(esdb-read s --count) $(esdb-read s --with-archive --count)" '1 3'
 }
 
@@ -42,7 +42,7 @@ esdb-scavenge: warning: archiving removed events in the store, in case that file
     mkdir system.yaml
     echo 'defaults: {retention: {archive: false}}' >"$FILE"
     ESDB_CONFIG_SYSTEM=$PWD/system.yaml run_split esdb-scavenge -q --keep 1 --no-require-snapshot s
-    assert_message 0 "esdb-scavenge: warning: $PWD/system.yaml: Is a directory; the file is ignored"
+    assert_message 0 "esdb-scavenge: warning: $PWD/system.yaml: Is a directory; the file is ignored [ignored-option]"
     assert_equal "$(esdb-read s --with-archive --count)" 1
 }
 

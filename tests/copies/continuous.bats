@@ -79,7 +79,7 @@ newest() {
     assert_message 4 'esdb-backup: t: its first event is later than that time'
     [ ! -e none ]
     run_split esdb-backup restore -q --to 2001-01-01 shop empty
-    assert_message 0 'esdb-backup: warning: shop: its first event is later than that time, so the new store is empty'
+    assert_message 0 'esdb-backup: warning: shop: its first event is later than that time, so the new store is empty [incomplete-backup]'
     assert_equal "$(find . -name '*.esdb-new')" ''
 }
 

@@ -33,7 +33,7 @@ END
         backed_up
         $removal
         run_split esdb-backup restore -q backup new
-        assert_message 0 "esdb-backup: warning: data that was erased from $ESDB_STORE is back in new; remove new, and restore with --erasures $ESDB_STORE"
+        assert_message 0 "esdb-backup: warning: data that was erased from $ESDB_STORE is back in new; remove new, and restore with --erasures $ESDB_STORE [incomplete-erasure]"
         assert_equal "$(esdb-read -S new --all --count)" 2
         rm -r new
         run_split esdb-backup restore -q --erasures "$ESDB_STORE" backup new

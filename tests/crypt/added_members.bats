@@ -70,7 +70,7 @@ newest() {
     esdb-crypt decrypt <packed >printed 2>messages
     cmp packed printed
     assert_equal "$(<messages)" \
-        'esdb-crypt: warning: ciphertext inside a string is not decrypted; decrypt before you convert JSON to a string'
+        'esdb-crypt: warning: ciphertext inside a string is not decrypted; decrypt before you convert JSON to a string [encryption]'
 }
 
 @test "encrypt warns once of members that it hides from esdb; a script hears only of schema_version" {

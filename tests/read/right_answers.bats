@@ -102,7 +102,7 @@ put_times() {
     run_split esdb-read a --jq '.data.id // empty'
     assert_success
     [[ $output != 612345678901234567* ]] || skip 'this libjq keeps the digits'
-    assert_equal "$stderr" "esdb-read: warning: the result may be inexact (if that is fine, end the program with the comment \"# may round\"): jq rounds numbers from 2^53 on, such as ${lines[0]} in the output for position 1"
+    assert_equal "$stderr" "esdb-read: warning: the result may be inexact (if that is fine, end the program with the comment \"# may round\"): jq rounds numbers from 2^53 on, such as ${lines[0]} in the output for position 1 [rounded-number]"
 }
 
 # ---- options ----

@@ -120,7 +120,7 @@ compressed() {
     lz4 -dc b.tar.lz4 | cmp -n 6 - <(echo store/)
     for option in --json --compress=lz4; do
         run_split esdb-backup -q --tar b.tar.zst "$option"
-        assert_message 0 'esdb-backup: warning: b.tar.zst will not be compressed as its name says; use --compress=zstd'
+        assert_message 0 'esdb-backup: warning: b.tar.zst will not be compressed as its name says; use --compress=zstd [ignored-option]'
     done
     run -2 esdb-backup --verify b.tar.lz4
     assert_line --partial 'extract a tar archive first'

@@ -178,7 +178,7 @@ END
     assert_message 0 ''
     run_split esdb-tail --name mail --once --jq .version
     assert_equal "$status $output" '0 19'
-    assert_equal "$stderr" 'esdb-tail: mail: warning: a: retention removed events up to version 18 before they were read'
+    assert_equal "$stderr" 'esdb-tail: mail: warning: a: retention removed events up to version 18 before they were read [removed-events]'
 }
 
 @test "--from a position that retention has overtaken warns, and keeps its status" {
@@ -186,9 +186,9 @@ END
     scavenge --keep 1 a
     run_split esdb-tail a --from pos:2 --until-end --jq .version
     assert_equal "$status $output" '0 5'
-    assert_equal "$stderr" 'esdb-tail: warning: a: retention removed events up to version 4 before they were read'
+    assert_equal "$stderr" 'esdb-tail: warning: a: retention removed events up to version 4 before they were read [removed-events]'
     run_split esdb-read a --from 2 --jq .version
-    assert_equal "$status $output $stderr" '0 5 esdb-read: warning: a: retention removed events up to version 4 before they were read'
+    assert_equal "$status $output $stderr" '0 5 esdb-read: warning: a: retention removed events up to version 4 before they were read [removed-events]'
     for from in start pos:5; do
         run_split esdb-tail a --from $from --until-end --jq .version
         assert_equal "$status $output $stderr" '0 5 '

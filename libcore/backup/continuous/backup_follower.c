@@ -249,7 +249,7 @@ static void check_node(struct es_backup_follower *f, esdb *db) {
     const bool was_stale = f->is_node_stale;
     f->is_node_stale = es_check_up_to_date(db, was_stale ? ES_NODE_REPORT_MS : ES_NODE_CATCH_UP_MS, &why) != 0;
     if (f->is_node_stale && !was_stale)
-        es_notice(ES_STALE_BACKUP_WARNING, why.text);
+        es_warn(ES_WARN_STALE_NODE, ES_STALE_BACKUP_WARNING, why.text);
     if (was_stale && !f->is_node_stale)
         es_notice("%s: this node is up to date again", db->path);
 }

@@ -191,7 +191,8 @@ static int add_history(struct reading *r, const struct es_history *h, struct es_
     if (rc != 0)
         return rc;
     if (r->b.manifest.is_short)
-        es_notice("%s: history %" PRIx64 " has lost some of its latest objects", r->t->where, h->id);
+        es_warn(ES_WARN_INCOMPLETE_BACKUP, "%s: history %" PRIx64 " has lost some of its latest objects", r->t->where,
+                h->id);
 
     const struct es_state *past = (void *)r->b.manifest.past.at;
     for (size_t i = r->b.manifest.past.len / sizeof *past; rc == 0 && i > 0; i--)

@@ -33,7 +33,7 @@ int es_backup_follower_send(struct es_backup_follower *f, struct es_history *out
  * success, and this warning was given, with the reason. */
 bool es_backup_follower_is_stale(const struct es_backup_follower *f);
 #define ES_STALE_BACKUP_WARNING \
-    "warning: the backup may lack the newest events of the cluster, and does not count for --check: %s"
+    "the backup may lack the newest events of the cluster, and does not count for --check: %s"
 
 /* After a success, deletes unneeded objects: a few, and more until es_monotonic_ms() reaches the deadline. */
 int es_backup_follower_tidy(struct es_backup_follower *f, uint64_t deadline, struct esdb_error *err);

@@ -209,11 +209,11 @@ static void warn_of_rounding(struct es_jq_queue *q, struct esdb_text line, const
     q->ignores_rounding = is_in_output || find_large_number(line, true, &n);
     if (q->ignores_rounding && !memmem(q->program.at, q->program.len, ACCEPTS_ROUNDING, strlen(ACCEPTS_ROUNDING)) &&
         es_jq_ask_about_numbers() != ES_NUMBERS_KEPT)
-        es_warn(ES_WARN_ROUNDED_NUMBER,
-                "the result may be inexact (if that is fine, end the program with the comment \"" ACCEPTS_ROUNDING
-                "\"): jq rounds numbers from 2^53 on, such as %.*s in the %s position %" PRIu64,
-                n.len > NUMBER_SHOWN_MAX ? NUMBER_SHOWN_MAX : (int)n.len, n.at,
-                is_in_output ? "output for" : "event at", r->position);
+        es_warn_once(ES_WARN_ROUNDED_NUMBER,
+                     "the result may be inexact (if that is fine, end the program with the comment \"" ACCEPTS_ROUNDING
+                     "\"): jq rounds numbers from 2^53 on, such as %.*s in the %s position %" PRIu64,
+                     n.len > NUMBER_SHOWN_MAX ? NUMBER_SHOWN_MAX : (int)n.len, n.at,
+                     is_in_output ? "output for" : "event at", r->position);
 }
 
 /* ---- receiving ---- */

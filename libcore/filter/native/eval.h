@@ -5,6 +5,7 @@
 
 #include "libcore/filter/native/input.h"
 #include "libcore/filter/native/node.h"
+#include "libcore/filter/native/ordered_text.h"
 #include "libcore/filter/native/print.h"
 
 /* The evaluation of one event. It is all that changes, so threads can share a predicate. */
@@ -14,6 +15,7 @@ struct es_run {
     int64_t budget;    /* bytes that may still be read again because of commas and .[]: only jq has a timeout */
     size_t node_count; /* each may read each of their outputs */
     unsigned depth;    /* of the values that `..` is inside */
+    struct es_ordered_text ordered_text;
     struct es_data_members data;
     struct es_value variable[ES_SLOTS_MAX];
 };

@@ -69,6 +69,15 @@ static enum es_kind compare(const struct es_value *a, unsigned orders, const str
     return o == ES_ORDER_UNSURE ? ES_UNSURE : es_kind_of_bool(orders >> o & 1);
 }
 
+static void note_ordered_text(struct es_run *r, const struct es_value *a, unsigned orders, const struct es_value *b) {
+    if (orders == ES_COMPARE_EQ || orders == ES_COMPARE_NE)
+        return;
+    if (a->kind == ES_STRING && b->kind == ES_NUMBER)
+        es_ordered_text_note(&r->ordered_text, a, r->event);
+    if (a->kind == ES_NUMBER && b->kind == ES_STRING)
+        es_ordered_text_note(&r->ordered_text, b, r->event);
+}
+
 static enum es_kind is_in(const struct es_node *n, const struct es_value *v) {
     enum es_kind found = ES_FALSE;
 
@@ -163,9 +172,29 @@ static enum es_kind chain(struct es_run *r, const struct es_node *n, const struc
     return t;
 }
 
+/* Evaluates a chain, and forgets a text that it has ordered if an operand decides without one, as in `.a > 1 and .a != "-"`. */
+static enum es_kind eval_chain(struct es_run *r, const struct es_node *n, const struct es_value *input) {
+    const bool had_text = r->ordered_text.is_found;
+    const enum es_kind result = chain(r, n, input);
+
+    if (had_text || !r->ordered_text.is_found || result != es_kind_of_bool(n->kind != ES_NODE_AND))
+        return result;
+    const struct es_ordered_text found = r->ordered_text;
+
+    for (const struct es_node *part = n->child; part && r->budget >= 0; part = part->next) {
+        r->ordered_text.is_found = false;
+        if (es_run_spend(r, input, 1) && truth(r, part, input) == result && !r->ordered_text.is_found)
+            return result;
+    }
+    r->ordered_text = found;
+    return result;
+}
+
 void es_eval_step(struct es_run *r, const struct es_node *n, struct es_value *v, const struct es_value *right) {
     bool is_done = true;
 
+    if (n->kind == ES_NODE_COMPARE && v->kind != right->kind)
+        note_ordered_text(r, v, n->compare, right);
     if (n->kind == ES_NODE_COMPARE)
         v->kind = compare(v, n->compare, right);
     else if (n->kind == ES_NODE_ARITHMETIC)
@@ -312,7 +341,7 @@ void es_eval(struct es_run *r, const struct es_node *n, const struct es_value *i
         break;
     case ES_NODE_AND:
     case ES_NODE_OR:
-        out->kind = chain(r, n, input);
+        out->kind = eval_chain(r, n, input);
         break;
     case ES_NODE_ALTERNATIVE:
         es_eval(r, n->child, input, out);
@@ -346,6 +375,10 @@ void es_eval(struct es_run *r, const struct es_node *n, const struct es_value *i
 /* ---- interface ---- */
 
 int es_predicate_eval(const struct es_predicate *p, const struct esdb_event *e) {
+    return es_predicate_eval_noting(p, e, NULL);
+}
+
+int es_predicate_eval_noting(const struct es_predicate *p, const struct esdb_event *e, struct es_ordered_text *noted) {
     if (p->match)
         return es_match_eval(p->match, e) ? ES_PREDICATE_YES : ES_PREDICATE_NO;
 
@@ -355,6 +388,8 @@ int es_predicate_eval(const struct es_predicate *p, const struct esdb_event *e) 
     struct es_value event = es_run_init(&r, p, e, (struct es_value_printer){room, room + sizeof room, &numbers});
     enum es_kind t = p->root->many ? es_eval_quantifier(&r, p->root, NULL, true, &event) : truth(&r, p->root, &event);
 
+    if (r.ordered_text.is_found && noted && !noted->is_found)
+        *noted = r.ordered_text;
     return t == ES_UNSURE ? ES_PREDICATE_ASK : t == ES_TRUE;
 }
 

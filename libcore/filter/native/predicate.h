@@ -4,6 +4,7 @@
 
 #include "libcore/esdb.h"
 
+struct es_ordered_text;
 struct es_predicate;
 
 /* Compiles a jq expression of a common form (esdb-read(1), --select). Close *out with es_predicate_close(). Returns 0
@@ -27,6 +28,9 @@ enum {
 
 /* Evaluates an event, without allocating memory. Never returns ES_PREDICATE_ASK after es_match_compile. */
 int es_predicate_eval(const struct es_predicate *p, const struct esdb_event *e);
+
+/* The same, and notes a text that was ordered against a number, unless `noted` has one already. */
+int es_predicate_eval_noting(const struct es_predicate *p, const struct esdb_event *e, struct es_ordered_text *noted);
 
 /* How the installed libjq prints a number that a program has not changed. */
 enum es_numbers {

@@ -1,0 +1,55 @@
+#!/usr/bin/env bats
+# A selector that orders a string against a number keeps jq's result, and warns if the result depends on that.
+load ../lib/load
+
+setup() {
+    esdb_setup
+    new_store
+    printf '{"data":{"path":"%s","size":%s}}\n' /a 5 /a 2000 /b '"-"' /b '"7"' | esdb-append -q -t Request web
+}
+
+# counts NUMBER OPTION...: without a warning.
+counts() {
+    run -0 esdb-read web --count --strict "${@:2}"
+    assert_output "$1"
+}
+
+# bats test_tags=quick
+@test "a dash that counts as greater than a number is named once, and the advice gives the right count" {
+    run -0 --separate-stderr esdb-read web --select '.data.size > 100' --count
+    assert_output 3
+    assert_regex "$stderr" '^esdb-read: warning: the text "-" .* position 2.* \[text-order\]$'
+    assert_equal "${#stderr_lines[@]}" 1
+    advice=${stderr#*as in }
+    counts 1 --select "${advice% \[*}"
+}
+
+@test "text that a comparison leaves out causes the warning too" {
+    for selector in '.data.size < 100' '100 >= .data.size' '.data.size > "100"' '.data.size < 9 and .data.path == "/b"' \
+        '.data.size > 1 and (.data.path | test("b+$"))'; do
+        run -9 esdb-read web --select "$selector" --count --strict
+        assert_output --partial '[text-order]'
+    done
+    run -9 esdb-read web --select '.data.size < 1' --any --strict
+}
+
+@test "there is no warning where the text decides nothing" {
+    counts 1 --select '.data.size == 5'
+    counts 3 --select '.data.size != 5'
+    counts 1 --select '.data.size > 100 and .data.path == "/a"'
+    counts 1 --select '.data.size < 100 and (.data.size | type) == "number"'
+    counts 3 --select '.data.size > 100 or .data.path == "/b"'
+    counts 1 --select '.data.size > 100' -n 1
+}
+
+@test "threads that read ahead warn of the same events as one thread" {
+    seq 60000 | sed 's/.*/{"data":{"size":&}}/' >lines
+    sed '30000s/30000/"-"/' lines | esdb-append -q -t Request other
+    esdb-append -q -t Request web <lines
+    for threads in 1 4; do
+        run -9 esdb-read --all --from 4 --select '.data.size < 0' --count --strict --threads $threads
+        assert_output --partial 'position 30003'
+    done
+    esdb-stream delete other
+    run -0 esdb-read --all --from 4 --select '.data.size < 0' --count --strict --threads 4
+}
