@@ -1,11 +1,13 @@
-"""abbreviations.py OFFERS: prints the shortest abbreviation that the tools on PATH accept for each option in an offers.txt.
+"""abbreviations.py OFFERS...: prints the shortest abbreviation that the tools on PATH accept for each option in these files.
 
 Every longer abbreviation means that option, too. It finds out what a word means from the complaint about its argument."""
 
+import fileinput
+import functools
 import subprocess
-import sys
 
 
+@functools.cache  # most options are in several releases
 def means(tool, word, option, argument):
     if argument.startswith('['):  # no use of such an option is wrong, so it only has to be recognized
         return subprocess.run([tool, word, '--help=options'], capture_output=True).returncode == 0
@@ -13,7 +15,7 @@ def means(tool, word, option, argument):
     return f': {option} needs an argument' in said or f': {option} takes no argument' in said
 
 
-with open(sys.argv[1], encoding='utf-8') as offers:
+with fileinput.input(encoding='utf-8') as offers:
     rows = [line.split('\t')[1:5] for line in offers if line.startswith('option\t')]
 for tool, _, option, argument in rows:
     word = option

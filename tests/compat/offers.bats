@@ -32,9 +32,8 @@ abbreviations() {
 @test "every abbreviation of a release means the same option" {
     needs_built esdb-httpd
     needs_built esdb-raftd
-    for released in "$BATS_TEST_DIRNAME"/*/abbreviations.txt; do
-        python3 "$BATS_TEST_DIRNAME/abbreviations.py" "${released%/*}/offers.txt" >now
-        grep -qx 'esdb-read --ti --timeout' now
-        diff "$released" now
-    done
+    released=("$BATS_TEST_DIRNAME"/*/abbreviations.txt)
+    python3 "$BATS_TEST_DIRNAME/abbreviations.py" "${released[@]/%abbreviations.txt/offers.txt}" >now
+    grep -qx 'esdb-read --ti --timeout' now
+    cat "${released[@]}" | diff - now
 }
