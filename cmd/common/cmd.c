@@ -11,9 +11,7 @@
 #include "cmd/remote/remote_run.h"
 #include "cmd/select/consistency.h"
 #include "cmd/select/hints.h"
-#include "libcore/base/rfc3339.h"
-#include "libcore/base/timespec.h"
-#include "libcore/os/clock.h"
+#include "libcore/options/unclear_time.h"
 
 void cmd_prepare(const struct cmd_tool *tool) {
     cmd_process_begin(tool->name);
@@ -63,27 +61,13 @@ void cmd_parse(const struct cmd_tool *tool, struct cmd_args *args, int argc, cha
             take_shared(tool, g);
 }
 
-static void warn_of_unclear_time(const struct cmd_given *g) {
-    char utc[ES_RFC3339_ROOM];
-    uint64_t epoch_us;
-
-    if (!g->value || !g->row->name ||
-        !es_has_word("since until as-of at before from to expires not-before", g->row->name) ||
-        !es_time_is_unclear(g->value, es_clock_us(), &epoch_us))
-        return;
-    es_warn(ES_WARN_TIME_ZONE,
-            "--%s: a change of the clocks repeats or skips the local time %s, so it is taken as %s; add an "
-            "offset to choose",
-            g->row->name, g->value, es_rfc3339(epoch_us, ES_TO_SECONDS, utc));
-}
-
 void cmd_begin(const struct cmd_tool *tool, struct cmd_args *args, int argc, char **argv) {
     cmd_prepare(tool);
     cmd_parse(tool, args, argc, argv);
     cmd_add_configured_options();
     cmd_consistency_options();
     for (const struct cmd_given *g = cmd_command_line()->given; g && !cmd_is_served(); g = g->next)
-        warn_of_unclear_time(g);
+        es_warn_of_unclear_time(g->row->name, g->value);
     if (cmd_has_namesake() && cmd_store_is_remote())
         (void)cmd_check_abbreviations(NULL); /* a server refuses a mistake, unless it is an older one */
     if (args->count > 0 && es_has_word(tool->lists, args->operands[0]) && !cmd_was_given("json") && !cmd_output_given())

@@ -106,10 +106,20 @@ static void take_zone(void) {
     tzset();
 }
 
+/* A newer client may know more names. */
+static uint64_t warnings_in(const char *variable) {
+    uint64_t set = 0;
+
+    (void)es_warning_set_parse(fmt_text(cmd_client_variable(variable)), &set, NULL);
+    return set;
+}
+
 void cmd_served_begin(void) {
     if (!(is_served = getenv(RUN_VARIABLE_PREFIX "SERVED")))
         return;
     fcntl(RUN_CONTROL_FD, F_SETFD, FD_CLOEXEC);
+    es_audience()->silenced |= warnings_in("NO_WARN");
+    es_audience()->heard |= warnings_in("WARNED");
     take_zone();
     setenv("LC_ALL", cmd_client_variable("UTF8") ? "C.UTF-8" : "C", 1);
 }

@@ -5,7 +5,7 @@
 #include "cmd/process/process.h"
 #include "serve/wire/run_protocol.h"
 
-/* For cmd_begin(): adopts the client's locale and time zone. */
+/* For cmd_begin(): adopts the client's locale, time zone and warnings. */
 void cmd_served_begin(void);
 
 /* For cmd_open_store(). Returns 0, or an exit status after a message. */

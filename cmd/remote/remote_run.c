@@ -28,6 +28,39 @@
 
 void (*cmd_before_remote_output)(void);
 
+/* ---- warnings ---- */
+
+/* The named warnings that served tools have sent, as many as fit. */
+static struct {
+    char lines[8 * ES_WARNING_ROOM];
+    size_t len, len_before_run;
+} shown;
+
+/* These are variables, since a server of an earlier release ignores those, and would refuse an option. */
+static void describe_warnings(struct es_buffer *b) {
+    struct es_buffer names = {0};
+
+    for (enum es_warning w = ES_WARN_UNNAMED + 1; w < ES_WARNINGS; w++)
+        if (es_audience()->heard & ES_WARNING_BIT(w))
+            es_buffer_printf(&names, "%s,", es_warning_name(w));
+    cmd_add_variable(b, "WARNED", cmd_buffer_text(&names).len > 0 ? names.chars : NULL);
+    cmd_add_variable(b, "NO_WARN", getenv("ESDB_NO_WARN"));
+    es_buffer_release(&names);
+}
+
+/* A tool that is run again, as after a lost connection, repeats the warnings that a local one gives once. */
+static void show_message(struct esdb_text line) {
+    bool is_named = fmt_text_ends(line, "]\n");
+
+    if (is_named && memmem(shown.lines, shown.len_before_run, line.at, line.len))
+        return;
+    if (is_named && line.len <= sizeof shown.lines - shown.len) {
+        memcpy(shown.lines + shown.len, line.at, line.len);
+        shown.len += line.len;
+    }
+    cmd_write_message(line.at, line.len);
+}
+
 /* ---- starting ---- */
 
 static const char *zone_name(char room[PATH_MAX]) {
@@ -81,6 +114,8 @@ int cmd_run_begin(struct cmd_run *r, struct esdb_text request) {
     else
         snprintf(target, sizeof target, "/tools/%s", cmd_tool_name());
     describe_client(&body);
+    describe_warnings(&body);
+    shown.len_before_run = shown.len;
     cmd_add_variable(&body, "AT_ONCE", r->at_once ? "1" : NULL);
     cmd_add_variable(&body, "HAS_HEADER", r->has_output && cmd_csv_is_chosen() ? "1" : NULL);
     es_buffer_add(&body, request.at, request.len);
@@ -244,7 +279,7 @@ void cmd_run_show(struct cmd_run *r, const struct sv_packet *p) {
     struct cmd_out *out = cmd_stdout();
 
     if (p->type == RUN_MESSAGE) {
-        cmd_write_message(p->text.at, p->text.len);
+        show_message(p->text);
     } else if (p->type == RUN_RESULT && r->result) {
         es_buffer_clear(r->result);
         es_buffer_add_text(r->result, p->text);

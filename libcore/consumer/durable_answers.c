@@ -2,14 +2,13 @@
 #include "libcore/consumer/durable_answers.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "libcore/base/number.h"
 #include "libcore/consumer/pull.h"
+#include "libcore/query/cursor.h"
 #include "libcore/subscription/subscription.h"
 
-#define WARNINGS_SIZE 1024
 #define TRIES 5 /* of a record, while others write to the subscription */
 
 struct es_answers {
@@ -17,7 +16,6 @@ struct es_answers {
     const struct es_recorded_answers *loaded; /* that of `t` */
     uint64_t settled_end;                     /* after the highest position that is settled */
     bool is_dirty;
-    char warnings[WARNINGS_SIZE]; /* lines that were not collected yet */
 };
 
 /* ---- saving ---- */
@@ -133,15 +131,6 @@ int es_answers_save(struct es_answers *a, struct esdb_error *err) {
 
 /* ---- the consumer ---- */
 
-/* Lines that do not fit are left out. */
-static void keep_warning(void *context, const char *text) {
-    struct es_answers *a = context;
-    size_t len = strlen(a->warnings);
-
-    if (len + 1 + strlen(text) < sizeof a->warnings)
-        snprintf(a->warnings + len, sizeof a->warnings - len, "%s%s", len > 0 ? "\n" : "", text);
-}
-
 int es_answers_open(esdb *db, const char *name, struct es_answers **out, struct esdb_error *err) {
     struct es_answers *a = calloc(1, sizeof *a);
     struct esdb_consume_options o;
@@ -151,7 +140,6 @@ int es_answers_open(esdb *db, const char *name, struct es_answers **out, struct 
         return es_fail(err, -ENOMEM, "%s", name);
     esdb_consume_options_init(&o);
     o.name = name;
-    o.tell_context = a;
     if ((rc = esdb_consumer_open(db, &o, &a->t, err)) == 0 && a->t->c.shared)
         rc = es_fail(err, ESDB_EUSAGE, "%s: is shared by a group", name);
     if (rc == 0 && a->t->c.recorded.damage.code != 0)
@@ -192,12 +180,14 @@ uint64_t es_answers_pending(const struct es_answers *a, uint64_t *held) {
     return es_pull_unsettled(a->t);
 }
 
-int es_answers_take(struct es_answers *a, uint64_t client, uint64_t lease_ms, struct esdb_event *out,
+int es_answers_take(struct es_answers *a, uint64_t client, uint64_t lease_ms,
+                    void (*tell)(void *context, const char *text), void *context, struct esdb_event *out,
                     struct esdb_error *err) {
     struct esdb_consumer *t = a->t;
     struct es_delivery *d = NULL;
 
-    t->options.tell = keep_warning; /* not for answers: a client knows what it has parked */
+    t->options.tell = tell; /* not for answers: a client knows what it has parked */
+    t->options.tell_context = context;
 
     int rc = t->has_stopped ? es_pull_resume(t) : 0;
 
@@ -209,12 +199,16 @@ int es_answers_take(struct es_answers *a, uint64_t client, uint64_t lease_ms, st
     return rc == ESDB_END && es_pull_is_scanning(t) ? ESDB_PAUSED : es_pull_result(t, rc, err);
 }
 
-const char *es_answers_warnings(const struct es_answers *a) {
-    return a->warnings;
-}
+void es_answers_warn(struct es_answers *a) {
+    if (!a->t->c.cursor)
+        return;
 
-void es_answers_clear_warnings(struct es_answers *a) {
-    a->warnings[0] = '\0';
+    struct es_filter *f = &a->t->c.cursor->filter;
+
+    es_filter_warn(f);
+    f->warned = 0;
+    f->unmatched.count = 0;
+    f->ordered_text.is_found = false;
 }
 
 /* For an event that the client does not hold. 0: it is settled, or no longer there. ESDB_END: it is not. */

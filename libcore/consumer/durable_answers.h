@@ -32,14 +32,14 @@ uint64_t es_answers_pending(const struct es_answers *a, uint64_t *held);
 
 /* Like esdb_consumer_take(), but skips events that are settled. ESDB_PAUSED: more of the log must be read; call again.
  * ES_ANSWERS_STOPPED: the subscription has ES_PARK_STOP, and parked events that were neither dropped nor marked for a retry.
- * A server has no next run by which somebody decides to go on, so this lasts, whichever holder has parked them. */
-int es_answers_take(struct es_answers *a, uint64_t client, uint64_t lease_ms, struct esdb_event *out,
+ * A server has no next run by which somebody decides to go on, so this lasts, whichever holder has parked them.
+ * `tell` is that of esdb_consume_options, for this call. */
+int es_answers_take(struct es_answers *a, uint64_t client, uint64_t lease_ms,
+                    void (*tell)(void *context, const char *text), void *context, struct esdb_event *out,
                     struct esdb_error *err);
 
-/* Returns what es_answers_take() has to tell since the last clearing, one warning per line: events that retention has
- * removed, or that were parked. "": nothing. */
-const char *es_answers_warnings(const struct es_answers *a);
-void es_answers_clear_warnings(struct es_answers *a);
+/* Call after the last take for a client: gives the selector's warnings and forgets them, so that the next client hears its own. */
+void es_answers_warn(struct es_answers *a);
 
 /* Like esdb_consumer_answer(). Succeeds for an event that is settled already, so that an answer can be repeated. ESDB_END:
  * the answer does not count, since the client does not hold the event, or an earlier one of its stream has failed. */

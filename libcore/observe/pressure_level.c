@@ -153,7 +153,9 @@ static void look(uint64_t now_ms) {
         watch.changed_ms = now_ms;
         report(&m, before);
     }
+    struct es_audience *caller = es_audience_swap(NULL); /* the command belongs to the process */
     check_command(now_ms);
+    es_audience_swap(caller);
 }
 
 int es_pressure_watch(const struct esdb_memory_settings *s, uint64_t interval_ms, struct esdb_error *err) {

@@ -180,13 +180,18 @@ static void prolong(struct http_request *r) {
     if (sv_ds_prolong(r->db, &d->stream, &why))
         return;
     if (!d->has_warned_of_ttl)
-        sv_warn(r, why.text);
+        es_warn(ES_WARN_UNNAMED, "%s", why.text);
     d->has_warned_of_ttl = true;
 
     uint64_t now_ms = es_monotonic_ms(), due_ms = next_complaint_ms;
 
-    if (now_ms >= due_ms && atomic_compare_exchange_strong(&next_complaint_ms, &due_ms, now_ms + COMPLAINT_INTERVAL_MS))
+    if (now_ms >= due_ms &&
+        atomic_compare_exchange_strong(&next_complaint_ms, &due_ms, now_ms + COMPLAINT_INTERVAL_MS)) {
+        struct es_audience *client = es_audience_swap(NULL);
+
         es_warn(ES_WARN_UNNAMED, "%s", why.text);
+        es_audience_swap(client);
+    }
 }
 
 /* False: the answer is a problem. */
@@ -197,7 +202,7 @@ static bool prepare(struct http_request *r) {
     if (!load(r) || !check_offset(r))
         return false;
     if (is_first)
-        sv_ds_warn_of_lost_lifetime(r, &d->stream);
+        sv_ds_warn_of_lost_lifetime(&d->stream);
     prolong(r);
     return true;
 }

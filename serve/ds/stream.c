@@ -346,9 +346,10 @@ bool sv_ds_prolong(esdb *db, const struct ds_stream *s, struct esdb_error *why) 
     return false;
 }
 
-void sv_ds_warn_of_lost_lifetime(struct http_request *r, const struct ds_stream *s) {
+void sv_ds_warn_of_lost_lifetime(const struct ds_stream *s) {
     if (s->has_lost_lifetime)
-        sv_warn(r, "the stream no longer expires, because events outside its lifetime were appended or undeleted");
+        es_warn(ES_WARN_IGNORED_OPTION,
+                "the stream no longer expires, because events outside its lifetime were appended or undeleted");
 }
 
 int sv_ds_wait_ms(const struct ds_stream *s, int max_ms) {
@@ -424,7 +425,7 @@ void sv_ds_set_tail(struct http_request *r, const struct ds_stream *s) {
 
     sv_ds_make_offset(r->db, s, s->tail.version, s->tail.position, &offset);
     sv_ds_set_offset(r, s, &offset);
-    sv_ds_warn_of_lost_lifetime(r, s);
+    sv_ds_warn_of_lost_lifetime(s);
 }
 
 bool sv_ds_not_found(struct http_request *r) {

@@ -78,7 +78,7 @@ int sv_ds_delete(esdb *db, const struct ds_stream *s, struct esdb_error *err);
 bool sv_ds_prolong(esdb *db, const struct ds_stream *s, struct esdb_error *why);
 
 /* Warns the client if the stream no longer has the lifetime that it was given. */
-void sv_ds_warn_of_lost_lifetime(struct http_request *r, const struct ds_stream *s);
+void sv_ds_warn_of_lost_lifetime(const struct ds_stream *s);
 
 /* Returns how long a reader may wait before it must load the stream again, to prolong it or see it expire. */
 int sv_ds_wait_ms(const struct ds_stream *s, int max_ms);

@@ -1,4 +1,4 @@
-/* answer.c: response headers, warnings and problem documents, whoever has read the store. See request.h. */
+/* answer.c: response headers and problem documents, whoever has read the store. See request.h. */
 #include <errno.h>
 #include <stdarg.h>
 
@@ -6,8 +6,6 @@
 #include "serve/http/audit.h"
 #include "serve/http/server.h"
 #include "serve/wire/run_protocol.h"
-
-#define WARNINGS_MAX 1024 /* bytes; proxies limit the size of headers */
 
 void sv_set_header(struct http_request *r, const char *name, const char *value) {
     struct es_buffer *headers = &sv_exchange(r)->response_headers;
@@ -56,20 +54,9 @@ bool sv_is_owner(const struct http_request *r) {
     return r->route && !r->route->is_public && !sv_options.without_token && !sv_header(r, "Authorization");
 }
 
-static void hide_directory(const struct http_request *r, char *text, size_t room) {
+void sv_hide_directory(const struct http_request *r, char *text, size_t room) {
     if (r->store && !sv_is_owner(r))
         sv_replace_path(text, room, r->store->path, HTTP_HIDDEN_PATH);
-}
-
-/* response_head.c joins and encodes them. */
-void sv_warn(struct http_request *r, const char *messages) {
-    char text[WARNINGS_MAX + 1];
-
-    if (snprintf(text, sizeof text, "%s", messages) > WARNINGS_MAX)
-        memset(text + WARNINGS_MAX - 3, '.', 3);
-    hide_directory(r, text, sizeof text);
-    if (text[0] != '\0')
-        sv_set_header(r, HTTP_WARNINGS, text);
 }
 
 unsigned sv_status_of(int exit_status) {
@@ -159,7 +146,7 @@ bool sv_problem(struct http_request *r, unsigned status, int exit_status, const 
     va_end(args);
     if (status >= 500 && status != 503 && r->route)
         sv_options.message("%s %s: %s", r->route->method, r->route->path, detail);
-    hide_directory(r, detail, sizeof detail);
+    sv_hide_directory(r, detail, sizeof detail);
     sv_log_exit(r, exit_status);
     if (x->has_begun)
         break_off(x, status, exit_status, detail);

@@ -260,11 +260,11 @@ static void begin(struct http_exchange *x, const char *method, const char *versi
     x->peer->idle_ms = 0;
     if (sv_take_head(x, method, version) && sv_route(x)) {
         if (x->r.route->takes || x->body_size == 0)
-            sv_guard->admit(&x->r);
+            sv_run_step(x, sv_guard->admit);
         else if (x->body_size == UINT64_MAX) /* some clients and proxies send chunks even if there are none */
             sv_read_part(&x->r, 0, admit_without_body);
         else
-            admit_without_body(&x->r);
+            sv_run_step(x, admit_without_body);
     }
     sv_proceed(x);
 }

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <strings.h>
 
+#include "libcore/options/common_options.h"
 #include "libcore/options/value.h"
 #include "serve/http/server.h"
 
@@ -18,7 +19,7 @@ const struct es_option *sv_find_parameter(const struct http_route *route, const 
         if (o && offers(list, o))
             return o;
     }
-    return NULL;
+    return route->is_public || route->never_warns ? NULL : es_option_find(es_warning_options, name);
 }
 
 static bool check_required(struct http_request *r) {

@@ -20,6 +20,9 @@
  * One view. Every r->db of a request is of the same directory, which was at the store's path after the request had arrived.
  * If another one takes its place between two steps, the request ends with 503, unless it is pinned or r->has_bookmark.
  *
+ * Warnings. During a step, the request is the audience of es_warn(). The client gets the warnings that precede the headers. If the
+ * request is strict, a step that brings a doubt is its last, and the answer is a problem, unless sv_append() was carried out before.
+ *
  * ../README.md has an example. */
 #ifndef SV_HTTP_REQUEST_H
 #define SV_HTTP_REQUEST_H
@@ -31,6 +34,7 @@
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/base/status.h"
+#include "libcore/base/warning.h"
 #include "libcore/esdb.h"
 #include "libcore/options/option.h"
 #include "libcore/os/clock.h"
@@ -81,6 +85,7 @@ struct http_route {
         is_public; /* for anyone, without `tool`. On the event loop, r->store may be NULL, and then only `begin` may run */
     struct http_parameters parameters[HTTP_TABLES_MAX]; /* all others are refused ... */
     bool ignores_unknown;                               /* ... unless this is set */
+    bool never_warns; /* otherwise it also has the parameters strict and no-warn, unless it is public */
     /* Names of headers, separated by commas; may be NULL. */
     const char *headers; /* of the request, which it evaluates. Other conditions are refused; for GET, only If-Match */
     const char *exposes; /* of the response, for CORS */
@@ -128,6 +133,8 @@ struct http_request {
     struct es_buffer members; /* further members for a problem document, from es_put_...() */
     bool is_array;            /* the lines in `out` are sent as a JSON array */
     uint64_t listed;          /* the number of events from sv_list_event() */
+
+    struct es_audience audience; /* a route may set `follows` */
 
     uint64_t parked_end;     /* sv_allow_parked() has checked what was parked before this position */
     bool has_warned_of_time; /* that of the store is far ahead */
@@ -252,8 +259,12 @@ uint64_t sv_keep_alive(struct http_request *r, struct esdb_text filler, uint64_t
 /* Adds bytes in base64, between two `quote`. */
 void sv_add_base64(struct es_buffer *b, struct esdb_text bytes, const char *quote);
 
-/* Passes on warnings of a request that succeeds, one per line: as a JSON string in the header Esdb-Message. */
+/* Passes on the finished messages of a tool or a callback, one per line: as a JSON string in the header Esdb-Message. A route gives
+ * its own warnings with es_warn(). */
 void sv_warn(struct http_request *r, const char *messages);
+
+/* Returns whether the request is strict and has met a doubt. The step need only return, and the answer becomes a problem. */
+bool sv_must_stop(const struct http_request *r);
 
 /* Sends status and headers after this step, and r->out after this and every later one. */
 void sv_stream(struct http_request *r);

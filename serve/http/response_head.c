@@ -91,11 +91,33 @@ static void check_framing(struct http_exchange *x) {
 
 /* ---- warnings ---- */
 
+static bool has_line(const struct es_buffer *lines, struct esdb_text line) {
+    for (size_t at = 0, len; at < lines->len; at += len + 1) {
+        const char *end = memchr(lines->chars + at, '\n', lines->len - at);
+
+        len = end ? (size_t)(end - lines->chars) - at : lines->len - at;
+        if (len == line.len && memcmp(lines->chars + at, line.at, len) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A tool may repeat what the server has found before it ran the tool. */
+static void add_new_lines(struct es_buffer *lines, const char *text) {
+    while (*text) {
+        const struct esdb_text line = {text, strcspn(text, "\n")};
+
+        if (!has_line(lines, line))
+            es_buffer_printf(lines, "%s%.*s", lines->len > 0 ? "\n" : "", (int)line.len, line.at);
+        text += line.len + strspn(text + line.len, "\n");
+    }
+}
+
 /* Takes what sv_warn() has left out of the headers, as lines. */
 static void take_warnings(struct es_buffer *headers, struct es_buffer *lines) {
     for (size_t at = 0; at < headers->len; at += entry_size(headers->chars + at))
         if (strcmp(headers->chars + at, HTTP_WARNINGS) == 0)
-            es_buffer_printf(lines, "%s%s", lines->len > 0 ? "\n" : "", headers->chars + at + sizeof HTTP_WARNINGS);
+            add_new_lines(lines, headers->chars + at + sizeof HTTP_WARNINGS);
     for (size_t i = 0; i < lines->len; i++)
         if (lines->at[i] == 0x7f) /* JSON does not escape it, and a header must not have it */
             lines->at[i] = '?';

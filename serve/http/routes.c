@@ -158,7 +158,7 @@ static bool check_request(struct http_request *r, const char *store) {
     /* A part would replace the whole (RFC 9110, section 14.5). */
     if (strcmp(route->method, "PUT") == 0 && !sv_check_headers(r, "Content-Range"))
         return false;
-    if (!check_conditions(r) || !check_accept(r) || !sv_check_parameters(r))
+    if (!check_conditions(r) || !check_accept(r) || !sv_check_parameters(r) || !sv_set_audience(r))
         return false;
     if (r->target.pair_count > 0 && !fmt_begins(route->path, "/tools/")) /* those are the protocol's, not the user's */
         sv_log_options(r);

@@ -144,6 +144,7 @@ struct http_exchange {
     http_step *release;         /* of r.state; NULL: none */
     struct http_record *record; /* owned; for the access log; NULL: there is none */
     struct es_buffer response_headers;
+    struct es_buffer doubts;            /* lines for the problem document of a strict request */
     bool streams, has_begun, is_broken; /* has_begun: the headers are sent; is_broken: withhold the last chunk */
     struct http_handle *handle, *pinned;
     unsigned view;                /* the `replacements` of its store when it got its first handle; 0: it has had none */
@@ -226,6 +227,12 @@ bool sv_check_parameters(struct http_request *r);
 
 bool sv_is_own_origin(const struct http_request *r, const char *origin);
 bool sv_refuse_without_store(struct http_request *r); /* returns false */
+
+/* ---- warnings.c, answer.c ---- */
+
+bool sv_set_audience(struct http_request *r);               /* from the parameters. False: the answer is a problem */
+void sv_run_step(struct http_exchange *x, http_step *step); /* the only way in which a step is called */
+void sv_hide_directory(const struct http_request *r, char *text, size_t room); /* see sv_is_owner() */
 
 /* ---- lists.c ---- */
 

@@ -9,6 +9,7 @@
 #include <assert.h>
 #include <sys/socket.h>
 
+#include "libcore/options/unclear_time.h"
 #include "serve/http/audit.h"
 #include "serve/http/server.h"
 
@@ -79,9 +80,13 @@ void sv_begin_route(struct http_request *r) {
     const struct http_route *route = r->route;
 
     assert(!sv_this_worker());
-    if (route->collects_body && !r->body_ended)
+    if (route->collects_body && !r->body_ended) {
         sv_read_body(r, sv_begin_route);
-    else if (route->thread == HTTP_LOOP)
+        return;
+    }
+    for (size_t i = 0; i < r->target.pair_count; i++)
+        es_warn_of_unclear_time(r->target.pairs[i].name, r->target.pairs[i].value);
+    if (route->thread == HTTP_LOOP)
         route->begin(r);
     else if (!r->store)
         sv_refuse_without_store(r);
@@ -130,11 +135,12 @@ static void uncount_body(struct http_exchange *x) {
 
 static void destroy(struct http_exchange *x) {
     struct es_buffer *buffers[] = {&x->r.body,           &x->r.out,    &x->r.members, &x->request_headers,
-                                   &x->response_headers, &x->incoming, &x->sending};
+                                   &x->response_headers, &x->incoming, &x->sending,   &x->doubts};
 
     assert(x->state == HTTP_ENDED && !x->connection && !x->pinned && x->timer == 0 && !x->is_listed);
     sv_log_end(x);
-    release_state(&x->r);
+    x->is_releasing = true;
+    sv_run_step(x, release_state);
     free(x->sources);
     free(x->r.state);
     esdb_batch_close(x->r.batch);
@@ -157,6 +163,8 @@ static void submit(struct http_exchange *x) {
         x->renewed = NULL;
     }
     x->has_appended |= x->next.kind == HTTP_APPEND;
+    if (x->has_appended) /* a refusal would say that nothing was written */
+        x->r.audience.is_strict = false;
     x->state = HTTP_AWAY;
     x->r.stopping = sv_is_stopping;
     sv_submit(x);
@@ -238,7 +246,7 @@ static void deliver_body(struct http_exchange *x) {
     if (x->expires_ms && es_monotonic_ms() >= x->expires_ms)
         sv_problem(&x->r, 401, ES_EXIT_DENIED, "the token has expired");
     else if (sv_check_buffer(&x->r, &x->r.body) && (!x->is_received || sv_check_trailers(x)))
-        x->next.step(&x->r);
+        sv_run_step(x, x->next.step);
     sv_proceed(x);
 }
 
@@ -377,7 +385,7 @@ void sv_proceed(struct http_exchange *x) {
         break;
     case HTTP_ON_LOOP:
         x->next.kind = HTTP_DONE;
-        x->next.step(&x->r);
+        sv_run_step(x, x->next.step);
         sv_proceed(x);
         break;
     case HTTP_WORK:

@@ -95,7 +95,7 @@ static void run_admitted(struct http_exchange *x) {
 
     h->users++; /* the step may unpin it */
     sv_guard_appends(x);
-    x->next.step(&x->r);
+    sv_run_step(x, x->next.step);
     es_set_guard(h->db, NULL);
     if ((x->grants || x->sources) && has_output(x))
         check_output(x, headers, members);
@@ -109,7 +109,7 @@ static void run_step(struct http_exchange *x) {
         sv_notice_replacement(sv_served(x));
     if (sv_open_handle(x, self->handles)) {
         if (x->is_releasing)
-            x->next.step(&x->r);
+            sv_run_step(x, x->next.step);
         else if (sv_guard->is_still_admitted(&x->r))
             run_admitted(x);
     }
@@ -154,8 +154,8 @@ static void warn_of_time(struct http_request *r, const struct esdb_receipt *rece
 }
 
 /* The first commit syncs for all; the others find their frames durable. */
-static void commit_batch(struct http_exchange *x) {
-    struct http_request *r = &x->r;
+static void commit_batch(struct http_request *r) {
+    struct http_exchange *x = sv_exchange(r);
 
     if (r->appended->rc == 0)
         r->appended->rc = esdb_commit(r->db, &r->appended->receipt, &r->appended->err);
@@ -188,7 +188,7 @@ static void append_all(const struct queue *jobs, unsigned count) {
     sv_counts.syncs++;
     for (struct http_exchange *x = jobs->first; x; x = x->queued) {
         if (x->r.appended) {
-            commit_batch(x);
+            sv_run_step(x, commit_batch);
             sv_drop_handle(x->handle);
         }
         x->r.appended = NULL;

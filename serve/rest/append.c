@@ -33,6 +33,7 @@ struct appending {
     bool is_paused;     /* the client has paused, so what has arrived is appended */
     bool has_line_feed; /* the input so far */
     bool has_told_charset;
+    bool has_judged_input;
     bool is_last;              /* the batch is the last one */
     char id[37];               /* of the current event, from Idempotency-Key */
     uint64_t events, lines;    /* that are durable */
@@ -104,9 +105,12 @@ static void note_progress(struct http_request *r) {
 }
 
 static void note_message(void *context, const char *text) {
-    struct appending *a = ((struct http_request *)context)->state;
+    struct http_request *r = context;
+    struct appending *a = r->state;
 
-    if (a->messages.len < MESSAGES_MAX)
+    if (sv_must_stop(r))
+        sv_warn(r, text);
+    else if (a->messages.len < MESSAGES_MAX)
         es_buffer_printf(&a->messages, "%s\n", text);
     else
         a->omitted++;
@@ -131,7 +135,7 @@ static void send_warnings(struct http_request *r) {
 
     limit_messages(a, WARNINGS_MAX);
     if (a->messages.failed) {
-        sv_warn(r, "out of memory: warnings are lost");
+        es_warn(ES_WARN_UNNAMED, "out of memory: warnings are lost");
     } else if (a->messages.len > 0) {
         a->messages.chars[a->messages.len - 1] = '\0';
         sv_warn(r, a->messages.chars);
@@ -178,13 +182,20 @@ static void report_invalid(struct http_request *r, uint64_t skipped) {
         sv_problem(r, 400, ES_EXIT_INVALID, "%s", a->messages.chars);
 }
 
+/* Gives the warnings that need all of the input. */
+static void judge_input(struct appending *a) {
+    if (!a->has_judged_input)
+        es_framer_finish(&a->framer);
+    a->has_judged_input = true;
+}
+
 static void finish(struct http_request *r) {
     const struct es_framer *f = &((const struct appending *)r->state)->framer;
     uint64_t skipped = f->skipped + f->rejected.skipped;
     bool is_complete = !f->has_stopped && f->rejected.line == 0;
 
     if (is_complete)
-        es_framer_finish(f);
+        judge_input(r->state);
     if (!is_complete || skipped > 0) {
         report_invalid(r, skipped);
         return;
@@ -317,6 +328,8 @@ static void parse(struct http_request *r) {
 
     if (state == ES_FRAMER_MORE && a->body.state == HTTP_BODY_DAMAGED)
         state = es_framer_stop(f, a->body.damage);
+    if (state == ES_FRAMER_END && r->audience.is_strict) /* while it can still refuse */
+        judge_input(a);
     switch (state) {
     case ES_FRAMER_MORE:
         if (a->body.state == HTTP_BODY_PENDING)
@@ -367,14 +380,12 @@ static bool prepare(struct http_request *r) {
 static void check_charset(struct http_request *r, struct esdb_text piece) {
     struct appending *a = r->state;
     struct esdb_text charset = sv_foreign_charset(a->o.media_type, piece);
-    char text[100];
 
     if (!charset.at)
         return;
     a->has_told_charset = true;
-    snprintf(text, sizeof text, "warning: the body is read as UTF-8, not as %.*s",
-             charset.len < 40 ? (int)charset.len : 40, charset.at);
-    note_message(r, text);
+    es_warn_to(note_message, r, ES_WARN_INPUT_FORMAT, "the body is read as UTF-8, not as %.*s",
+               charset.len < 40 ? (int)charset.len : 40, charset.at);
 }
 
 static bool is_data(const struct appending *a) {

@@ -186,7 +186,8 @@ static void send_events(struct http_request *r) {
 
     if (!r->cursor && !sv_open_cursor(r, q, &f->at, 0))
         return;
-    while (!r->stopping && r->out.len < HTTP_PART_SIZE && (rc = esdb_cursor_next(r->cursor, &e, &err)) == 0) {
+    while (!r->stopping && r->out.len < HTTP_PART_SIZE && (rc = esdb_cursor_next(r->cursor, &e, &err)) == 0 &&
+           !sv_must_stop(r)) {
         q->limit -= q->limit != UINT64_MAX;
         if (f->is_sse) {
             put_id(r);
@@ -196,6 +197,8 @@ static void send_events(struct http_request *r) {
         if (f->is_sse)
             es_buffer_add_string(&r->out, "\n");
     }
+    if (rc >= 0 && sv_must_stop(r)) /* not even a heartbeat may lead past the doubt */
+        return;
     if (rc < 0) {
         report(r, rc, &err);
     } else if (r->stopping) {
@@ -243,7 +246,7 @@ static bool take_link(struct http_request *r) {
     if (rc != 0)
         return sv_problem(r, 410, esdb_exit_status(rc), "Last-Event-ID: %s", err.text);
     if (err.text[0])
-        sv_warn(r, err.text);
+        es_warn(ES_WARN_SAVED_STATE, "Last-Event-ID: %s", err.text);
     return true;
 }
 
@@ -284,7 +287,7 @@ static void begin_search(struct http_request *r, uint64_t end) {
     struct follower *f = r->state;
     struct esdb_query back = f->query.q;
 
-    back.flags |= ESDB_REVERSE;
+    back.flags |= ESDB_REVERSE | ES_OMITS_SILENTLY;
     back.from_position = f->query.start;
     back.to_position = back.to_position < end ? back.to_position : end - 1;
     back.limit = f->lines;
@@ -301,8 +304,6 @@ static void find_start(struct http_request *r) {
 
     if (!sv_catch_up(r, find_start))
         return;
-    if (sv_parameter(r, "parse")) /* each new cursor would warn of the client's pattern in the server's log */
-        q->flags |= ES_OMITS_SILENTLY;
     if (!sv_find_end(r, &end, NULL, NULL) || !take_link(r) || (f->resumes && !check_last_id(r, end)) ||
         (f->until_end && !sv_check_streams(r, q)))
         return;
@@ -353,6 +354,7 @@ void sv_follow(struct http_request *r) {
     struct follower *f = sv_new_state(r, sizeof *f, sv_release_reader);
     struct esdb_query *q = &f->query.q;
 
+    r->audience.follows = true;
     f->is_sse = strcmp(r->type, HTTP_EVENT_STREAM) == 0;
     if (!parse(r, f))
         return;

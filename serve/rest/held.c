@@ -24,6 +24,8 @@ static _Thread_local struct held *all;
 
 static void release(struct held **link) {
     struct held *h = *link;
+    struct es_audience nobody = {0}; /* what its cursor has met concerns earlier requests */
+    struct es_audience *previous = es_audience_swap(&nobody);
 
     *link = h->next;
     es_answers_close(h->answers, NULL); /* every answer that was confirmed is durable already */
@@ -31,6 +33,7 @@ static void release(struct held **link) {
     es_buffer_release(&h->parked);
     esdb_close(h->db);
     free(h);
+    es_audience_swap(previous);
 }
 
 /* Ends leases, saves checkpoints and renews the lease of a replicated store. */

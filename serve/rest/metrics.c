@@ -129,7 +129,7 @@ static void metrics(struct http_request *r) {
 }
 
 const struct http_route sv_metrics_routes[] = {
-    {"GET", "/metrics", "getMetrics", "Get metrics for Prometheus", "esdb-stat", metrics,
+    {"GET", "/metrics", "getMetrics", "Get metrics for Prometheus", "esdb-stat", metrics, .never_warns = true,
      .gives = "text/plain; version=0.0.4", .negotiates = true},
     {0},
 };

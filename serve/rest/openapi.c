@@ -182,6 +182,9 @@ static void list_parameters(struct es_buffer *b, const struct http_route *route,
             fn(b, sv_find_parameter(route, name));
         }
     }
+    for (const struct es_option *o = es_warning_options; o->help; o++)
+        if (sv_find_parameter(route, o->name))
+            fn(b, o);
 }
 
 static void begin_parameter(struct es_buffer *b, struct esdb_text name, const char *place) {

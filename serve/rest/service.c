@@ -113,8 +113,8 @@ const struct http_route sv_service_routes[] = {
      .gives = HTTP_JSON},
     {"GET", "/stat", "getStat", "Get a summary of the store", "esdb-stat --json", sv_run_tool, .gives = HTTP_JSON},
     {"GET", "/checkpoint", "getCheckpoint", "Get the newest signed checkpoint of esdb-proof", "esdb-stat",
-     give_checkpoint, HTTP_WORKER, .gives = HTTP_TEXT},
+     give_checkpoint, HTTP_WORKER, .never_warns = true, .gives = HTTP_TEXT},
     {"GET", "/cluster", "getCluster", "Get the status of a replicated store's nodes", "esdb-cluster status --json",
-     sv_run_tool, .gives = HTTP_JSON},
+     sv_run_tool, .never_warns = true, .gives = HTTP_JSON},
     {0},
 };

@@ -64,7 +64,7 @@ bool sv_tag_stream(struct http_request *r, const struct esdb_stream_info *info) 
     esdb_stream_info(r->db, fmt_name_join(name, FMT_META_PREFIX, fmt_text(r->names[0])), &meta, NULL);
     changed = meta.last_position > info->last_position ? meta.last_position : info->last_position;
     is_known = set_headers(r, info->last_version, changed + 1, sv_hash(HTTP_HASH_START, numbers, sizeof numbers));
-    if (can_change(r))
+    if (can_change(r) || r->audience.is_strict) /* a doubt shows only when the events are read */
         forbid_caching(r);
     else if (is_known || (known && sv_has_released_tag(r->db, known, info, &meta, query_of(r), r->type)))
         r->status = 304;

@@ -39,15 +39,26 @@ static void go_to_holder(struct http_request *r) {
     sv_work_on(r, r->names[0], take);
 }
 
+/* A consumer says a thing only once, so the request must not go on waiting. */
+static void tell_client(void *request, const char *text) {
+    struct http_request *r = request;
+    struct taking *t = r->state;
+
+    sv_warn(r, text);
+    t->deadline_ms = 0;
+}
+
 /* Returns why there are no more. */
 static int take_some(struct http_request *r, struct es_answers *a, struct esdb_error *err) {
     const struct taking *t = r->state;
     struct esdb_event e;
     int rc = 0;
 
-    while (r->listed < t->limit && r->out.len < TAKE_BYTES &&
-           (rc = es_answers_take(a, t->client, t->lease_ms, &e, err)) == 0 && (rc = sv_check_copy(r, &e, err)) == 0)
+    while (r->listed < t->limit && r->out.len < TAKE_BYTES && !sv_must_stop(r) &&
+           (rc = es_answers_take(a, t->client, t->lease_ms, tell_client, r, &e, err)) == 0 &&
+           (rc = sv_check_copy(r, &e, err)) == 0)
         sv_list_event(r, &e);
+    es_answers_warn(a);
     return rc;
 }
 
@@ -62,12 +73,12 @@ static void take(struct http_request *r) {
         return;
     if ((rc = esdb_end_position(r->db, &end, &err)) == 0)
         rc = take_some(r, a, &err);
-    now = es_monotonic_ms();
-    if (es_answers_warnings(a)[0] != '\0') {
-        sv_warn(r, es_answers_warnings(a));
-        t->deadline_ms = now; /* they are told only once, so the request must not go on waiting */
+    if (sv_must_stop(r)) { /* the events are read again, and their leases do not count as failures */
+        sv_release_held(r);
+        r->out.len = 0;
+        return;
     }
-    es_answers_clear_warnings(a);
+    now = es_monotonic_ms();
     if (rc == ESDB_ECORRUPT && r->listed == 0 && sv_release_if_healed(r))
         rc = ESDB_PAUSED;
     if (rc < 0 && (rc != ESDB_ECORRUPT || r->listed == 0)) /* damage is reported to the next request */
@@ -90,6 +101,7 @@ static void begin_taking(struct http_request *r) {
     uint64_t wait_ms = 0, random;
     char name[17];
 
+    r->audience.follows = true;
     *t = (struct taking){.limit = TAKE_EVENTS, .lease_ms = LEASE_MS};
     if (!sv_offer_list(r) || !sv_number(r, "limit", 1, ESDB_TAKEN_MAX, &t->limit) ||
         !sv_milliseconds(r, "lease", LEASE_MAX_MS, &t->lease_ms) ||

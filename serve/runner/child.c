@@ -153,7 +153,8 @@ bool sv_start_child(struct http_request *r, struct esdb_text input, bool has_con
     if (!restrict_tool(r, c))
         return false;
     for (char **variable = environ; *variable; variable++)
-        es_buffer_add(&c->variables, *variable, strlen(*variable) + 1);
+        if (!fmt_begins(*variable, "ESDB_NO_WARN=")) /* the client decides what it accepts */
+            es_buffer_add(&c->variables, *variable, strlen(*variable) + 1);
     if (!sv_check_buffer(r, &c->words) || !sv_check_buffer(r, &c->variables))
         return false;
     sv_pin(r); /* so that sv_end_child(), which waits for the process, does not run on the event loop */

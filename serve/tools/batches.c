@@ -172,8 +172,9 @@ static const struct es_option finding[] = {
 
 const struct http_route sv_batch_routes[] = {
     {"POST", "/tools/esdb-append/batch", NULL, "For the tools: append a frame", "esdb-append", decode, HTTP_WORKER,
-     .collects_body = true, .parameters = {HTTP_ALL(appending)}, .takes = SV_PACKETS_TYPE, .gives = SV_PACKETS_TYPE},
+     .collects_body = true, .parameters = {HTTP_ALL(appending)}, .never_warns = true, .takes = SV_PACKETS_TYPE,
+     .gives = SV_PACKETS_TYPE},
     {"GET", "/tools/esdb-append/metadata", NULL, "For the tools: look up a cause or a source", "look-up", find,
-     HTTP_WORKER, .parameters = {HTTP_ALL(finding)}, .gives = HTTP_JSON},
+     HTTP_WORKER, .parameters = {HTTP_ALL(finding)}, .never_warns = true, .gives = HTTP_JSON},
     {0},
 };

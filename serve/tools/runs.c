@@ -258,9 +258,10 @@ static const struct es_option starting[] = {
 
 const struct http_route sv_run_routes[] = {
     {"POST", "/tools/input", NULL, "For the tools: send input to a tool that runs", "run", receive_input,
-     .collects_body = true, .parameters = {HTTP_ALL(addressing)}, .takes = SV_PACKETS_TYPE, .gives = SV_PACKETS_TYPE},
-    {"POST", "/tools/{tool}", NULL, "For the tools: run one; the action depends on its arguments", "run", start,
-     HTTP_WORKER, .collects_body = true, .parameters = {HTTP_ALL(starting)}, .takes = SV_PACKETS_TYPE,
+     .collects_body = true, .parameters = {HTTP_ALL(addressing)}, .never_warns = true, .takes = SV_PACKETS_TYPE,
      .gives = SV_PACKETS_TYPE},
+    {"POST", "/tools/{tool}", NULL, "For the tools: run one; the action depends on its arguments", "run", start,
+     HTTP_WORKER, .collects_body = true, .parameters = {HTTP_ALL(starting)}, .never_warns = true,
+     .takes = SV_PACKETS_TYPE, .gives = SV_PACKETS_TYPE},
     {0},
 };

@@ -30,6 +30,8 @@ enum sv_run_request {
  *   CURSOR_FILE  the name of --cursor-file                         CURSOR   its content, or the last RUN_BOOKMARK
  *   COMMAND      "exec" or "exec-loop"
  *   STAY_STOPPED the client's $ESDB_STAY_STOPPED
+ *   NO_WARN      the client's $ESDB_NO_WARN
+ *   WARNED       the names of the warnings that the client has printed itself, which count for --strict
  *   INPUT_SIZE   set by the server: the bytes of standard input. If fewer come, the server has died
  *   NO_SNAPSHOTS set by the server: a fold must not start from snapshots
  *   PARKED_END   set by the server: esdb-sub shows the events that were parked when the store ended at this position

@@ -389,7 +389,7 @@ is_gone() {
     start_server --read-only
     for _ in 1 2; do
         holds s ''
-        assert_regex "$(header Esdb-Message)" '^"s: the stream may expire .* read-only"$'
+        assert_regex "$(header Esdb-Message)" '^"warning: s: the stream may expire .* read-only"$'
     done
     assert_equal "$(grep -c 'may expire' server.err)" 1
     second_server

@@ -160,7 +160,7 @@ END
     assert_equal "$(header Esdb-Message)" ''
     expect 200 POST '/streams/s?type=T' -H 'Content-Type: text/tab-separated-values' --data-binary $'a\tb\n3,\t4'
     expect 200 POST '/streams/s?type=T&lines' -H 'Content-Type: text/csv;charset="latin1"' -d é
-    assert_equal "$(header Esdb-Message)" '"warning: the body is read as UTF-8, not as latin1"'
+    assert_equal "$(header Esdb-Message)" '"warning: the body is read as UTF-8, not as latin1 [input-format]"'
     expect 415 POST '/streams/s?type=T&lines' -F file=text
     expect 415 POST /streams/s -H 'Content-Type: application/cloudevents+avro' -d "$A"
     assert_equal "$(esdb-read s --output data | xargs -d '\n')" '{"a":1,"b":2} {"a":"3,","b":4} é'
