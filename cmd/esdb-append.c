@@ -87,6 +87,8 @@ static const struct cmd_tool tool = {
              "\n"
              "An invalid event, SIGINT or SIGTERM ends the input. Earlier events are written, unless --atomic\n"
              "is given, and a message says how many.\n"
+             "--strict refuses, with status 9, only if a doubt arises before the first frame is written; add --atomic\n"
+             "to cover the whole input. With --files, it stops at any doubt.\n"
              "\n"
              "With --commands, a line is {\"events\":[...],\"expect\":{STREAM:VERSION},\"seen\":CONDITION}; expect and "
              "seen\n"

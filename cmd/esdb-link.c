@@ -34,6 +34,7 @@ static const struct cmd_tool tool = {
     .notes =
         "esdb-link run copies each selected event exactly once, in order, to the stream $link:NAME. The program gives\n"
         "one event or none. An event on which it fails is skipped and counted; run --once then exits 8.\n"
+        "run --strict stops with status 9 instead, also at any other doubt, and saves no progress past it.\n"
         "A link without a program stores only its selection and copies nothing.\n"
         "A new link is started. Its definition cannot be changed: create another link.\n"
         "On a remote store, all actions need the grant admin/link, and run needs --once.",

@@ -46,6 +46,7 @@ static const struct cmd_tool tool = {
              "those variables: an event whose value the shell would interpret fails.\n"
              "--jq, --output, --fields and -0 determine what the command reads on its standard input.\n"
              "Damaged parts of the log are reported, with status 5. A subscription stops there; others skip them.\n"
+             "--strict stops at a warning that doubts the result, with status 9, and saves no progress past it.\n"
              "\n"
              "STORE may be the address of esdb-httpd, or several: https://a/shop,https://b/shop\n"
              "They are tried in this order; prefix the list with random: to balance the load.",
@@ -202,6 +203,7 @@ int main(int argc, char **argv) {
     if (cmd_is_served())
         t.cursor_file = cmd_client_variable("CURSOR_FILE"); /* only for messages */
     parse(&t, &args);
+    es_audience()->follows = cmd_has("strict") || !(t.until_end || t.o.consume.once);
     if (!t.heartbeat && !t.pull && !t.acks_by_stdin) /* these are meant for programs */
         cmd_print_for_people();
     if (t.executes && cmd_output_given())

@@ -32,8 +32,8 @@ struct run {
 };
 
 static bool applies(const char *option) {
-    static const char *const names[] = {"commands", "type",       "metadata", "tag",     "ignore-unknown",
-                                        "check",    "idempotent", "create",   "timeout", "store"};
+    static const char *const names[] = {"commands",   "type",   "metadata", "tag",   "ignore-unknown", "check",
+                                        "idempotent", "create", "timeout",  "store", "strict",         "no-warn"};
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strcmp(option, names[i]) == 0)
@@ -112,10 +112,14 @@ static int append_line(struct run *r, unsigned flags, struct esdb_receipt *out, 
         return es_fail(err, -ENOMEM, "the line");
     int rc = es_append_command_parse(r->parser, es_buffer_text(&r->line), &c, err);
 
+    if (rc == 0)
+        rc = es_audience_check(es_audience(), err);
     if (rc != 0)
         return rc;
     flags |= c.flags;
     rc = r->db ? esdb_append(r->db, c.batch, flags, out, err) : cmd_remote_store.append(c.batch, flags, out, err);
+    if (rc == 0 && out->count > 0 && !out->existed)
+        es_audience()->is_strict = false; /* to fail from now on would say that nothing was written */
     if (rc == ESDB_EINVALID)
         es_append_command_explain(&c, r->db, &cmd_remote_store, err);
     return rc;

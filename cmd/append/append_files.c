@@ -100,16 +100,15 @@ static void mention_last_line(struct run *r, const struct es_look *look, const s
                               struct es_file_record *record) {
     if (record->flags & ES_FILE_WAS_REPORTED || f->status.modified_us + DAY_US > look->now_us) {
         if (!r->importer.a->quiet && !cmd_has("follow"))
-            cmd_file_report(
-                &r->importer.reports, 0,
-                "warning: %s: the last line is not complete yet, and is left until it is, or until the file "
-                "is rotated",
-                f->path);
+            es_warn_to(cmd_file_report_warning, &r->importer.reports, ES_WARN_INCOMPLETE_LINE,
+                       "%s: the last line is not complete yet, and is left until it is, or until the file "
+                       "is rotated",
+                       f->path);
         return;
     }
     es_warn(ES_WARN_INCOMPLETE_LINE,
             "%s: the last line has had no line feed for over a day, and is not imported; if the file is "
-            "finished, add one: echo >>%s",
+            "finished, add one (echo >>%s)",
             f->path, ES_SHELL_WORD(f->path));
     record->flags |= ES_FILE_WAS_REPORTED;
     record->is_changed = true;
@@ -184,12 +183,17 @@ static bool import_texts(struct run *r, struct es_look *look) {
     return goes_on;
 }
 
-/* A loss is reported before it is recorded, so that a kill can only repeat the report. */
+/* A loss is reported before it is recorded, so that a kill can only repeat the report. A doubt that --strict refuses is
+ * not recorded, so the next run meets it again. */
 static bool import_files(struct run *r, struct es_look *look) {
     struct cmd_file_importer *importer = &r->importer;
     bool must_save;
 
     report_findings(r, look);
+    if (cmd_finish_warnings(0) != 0) {
+        importer->reports.status = ES_EXIT_INCOMPLETE;
+        return false;
+    }
     cmd_need_memory(es_files_note(look, &must_save) == 0);
     if (must_save && !cmd_save_file_records(importer))
         return false;

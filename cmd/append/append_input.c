@@ -308,8 +308,10 @@ static int conclude(const struct run *r, int rc, const struct esdb_import_result
         cmd_message("receipts are lost, but %" PRIu64 " event%s written: the last one at position %" PRIu64
                     ", from line %" PRIu64 " of the input",
                     result->events, result->events == 1 ? " is" : "s are", result->last_position, result->lines);
-    if (result->skipped > 0 || (is_input && result->found > 0) || (rc != 0 && result->events > 0) || r->is_unsorted ||
-        (r->a->sorts && rc != 0 && !is_unknown(rc)))
+    if (rc == ESDB_EINCOMPLETE && es_audience_check(es_audience(), NULL) != 0)
+        cmd_message("nothing was written");
+    else if (result->skipped > 0 || (is_input && result->found > 0) || (rc != 0 && result->events > 0) ||
+             r->is_unsorted || (r->a->sorts && rc != 0 && !is_unknown(rc)))
         say_written(r, result, rc);
     return status;
 }

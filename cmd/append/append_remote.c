@@ -122,8 +122,11 @@ static void pass_on_warning(void) {
     struct sv_packet p;
 
     for (struct esdb_text rest = sv_packets_rest(&connection.body); !has_warned && sv_packet_take(&rest, &p);)
-        if ((has_warned = p.type == BATCH_WARNING))
-            cmd_message("%.*s (%s)", (int)p.text.len, p.text.at, cmd_address()->text);
+        if (p.type == BATCH_WARNING) {
+            has_warned = true;
+            fmt_text_skip(&p.text, "warning: "); /* clients of earlier releases print the text as it is */
+            es_warn(ES_WARN_CLOCK, "%.*s (%s)", (int)p.text.len, p.text.at, cmd_address()->text);
+        }
 }
 
 static void explain_unknown(struct esdb_error *why, bool may_repeat) {

@@ -26,7 +26,8 @@ static const char *check_printing(const struct cmd_args *args) {
     struct esdb_error err = {0};
 
     for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next)
-        if (cmd_was_given(g->row->name) && !es_has_word("print-cursor resume store timeout quiet", g->row->name))
+        if (cmd_was_given(g->row->name) &&
+            !es_has_word("print-cursor resume store timeout quiet strict no-warn", g->row->name))
             cmd_usage_error("%s cannot be used with --print-cursor", g->option);
     esdb_import_options_init(&import);
     import.resume = cmd_text("resume");

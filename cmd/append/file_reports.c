@@ -31,6 +31,10 @@ void cmd_file_report(struct cmd_file_reports *r, int status, const char *format,
         cmd_message("%s", text);
 }
 
+void cmd_file_report_warning(void *reports, const char *text) {
+    cmd_file_report(reports, 0, "%s", text);
+}
+
 void cmd_file_reports_end_round(struct cmd_file_reports *r) {
     es_buffer_release(&r->said_before);
     r->said_before = r->said;
@@ -79,32 +83,30 @@ void cmd_report_condition(struct cmd_file_reports *r, const struct cmd_log *log,
 
 void cmd_report_doubt(struct cmd_file_reports *r, const struct es_file *f) {
     if (f->doubt == ES_DOUBT_COPY)
-        announce(r, 0, "warning: %s seems to be a copy of %s, and is not imported unless it changes", f->path,
-                 f->other_path);
+        es_warn(ES_WARN_FILE_IDENTITY, "%s seems to be a copy of %s, and is not imported unless it changes", f->path,
+                f->other_path);
     else if (f->doubt == ES_DOUBT_WAITS)
-        cmd_file_report(
-            r, 0,
-            "warning: %s looks like an unfinished fetch of what was imported from %s; it waits until it differs, "
-            "is complete, or has not changed for an hour",
-            f->path, f->other_path);
+        es_warn_to(cmd_file_report_warning, r, ES_WARN_FILE_IDENTITY,
+                   "%s looks like an unfinished fetch of what was imported from %s; it waits until it differs, "
+                   "is complete, or has not changed for an hour",
+                   f->path, f->other_path);
     else if (f->doubt == ES_DOUBT_SEPARATE)
-        announce(
-            r, 0,
-            "warning: %s is imported as a file of its own; if it is a copy of %s, which begins with the same text, "
-            "those lines are stored twice",
-            f->path, f->other_path);
+        es_warn(ES_WARN_FILE_IDENTITY,
+                "%s is imported as a file of its own; if it is a copy of %s, which begins with the same text, "
+                "those lines are stored twice",
+                f->path, f->other_path);
     else if (f->doubt == ES_DOUBT_CONTINUES)
-        announce(r, 0,
-                 "warning: %s is taken for the file that was at %s, since it begins with the text imported from there; "
-                 "that text is not imported again",
-                 f->path, f->other_path);
+        es_warn(ES_WARN_FILE_IDENTITY,
+                "%s is taken for the file that was at %s, since it begins with the text imported from there; "
+                "that text is not imported again",
+                f->path, f->other_path);
 }
 
 void cmd_report_fate(struct cmd_file_reports *r, const struct es_file_record *record, enum es_record_fate fate) {
     if (record->state == ES_FILE_FROM_INPUT)
-        announce(r, 0,
-                 "warning: no file begins with the %" PRIu64 " bytes that --resume %s imported from standard input",
-                 record->text.bytes, cmd_text("resume"));
+        es_warn(ES_WARN_FILE_IDENTITY,
+                "no file begins with the %" PRIu64 " bytes that --resume %s imported from standard input",
+                record->text.bytes, cmd_text("resume"));
     else if (fate == ES_RECORD_IS_UNFINISHED)
         announce(r, ES_EXIT_INCOMPLETE,
                  "%s disappeared before it was finished: only its first %" PRIu64 " bytes were imported", record->path,

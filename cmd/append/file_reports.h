@@ -14,6 +14,10 @@ struct cmd_file_reports {
 /* Reports something once for as long as it lasts, that is, until a round passes without it. */
 __attribute__((format(printf, 3, 4))) void cmd_file_report(struct cmd_file_reports *r, int status, const char *format,
                                                            ...);
+
+/* The same as a callback of es_warn_to(). */
+void cmd_file_report_warning(void *reports, const char *text);
+
 void cmd_file_reports_end_round(struct cmd_file_reports *r);
 void cmd_file_reports_release(struct cmd_file_reports *r);
 

@@ -35,6 +35,7 @@ int cmd_link_run(esdb *db, const struct link_request *r) {
 
     for (int i = 0; i < r->count; i++)
         names[i] = fmt_text(r->names[i]);
+    es_audience()->follows = true;
     cmd_watch_memory();
     cmd_catch_signals();
     status = cmd_report(esdb_links_run(db, &o, &err), &err);

@@ -20,7 +20,7 @@ struct tail {
     const char *cursor_file; /* NULL: none */
     bool has_cursor;
     struct esdb_bookmark saved; /* what the file has, if has_cursor */
-    bool is_stuck;              /* the file does not pass damage, or an event that cannot be upcast, */
+    bool is_stuck;              /* the file does not pass damage, a doubt, or an event that cannot be upcast, */
     struct esdb_bookmark stuck; /* and stays here */
     bool has_failed_select;
     int status;
@@ -83,6 +83,12 @@ int cmd_tail_remote(struct tail *t);
 
 /* Follow streams without a name, or a named subscription. Return an exit status, after the messages. */
 int cmd_tail_follow(esdb *db, struct tail *t);
+
+/* Returns an exit status, which is 0 unless --strict refuses a warning that was given. */
+int cmd_tail_check_doubts(void);
+
+/* With --strict, waits for --jq, so that a doubt about this event is known before the next one is read. */
+void cmd_tail_print_event(struct cmd_out *out, const struct esdb_event *e);
 int cmd_tail_named(esdb *db, struct tail *t);
 
 /* As es_follower_run_commands(); for a served tool, its client runs the commands (tail_served.c). */

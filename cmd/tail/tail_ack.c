@@ -138,7 +138,7 @@ static void print_more(struct acked *a) {
 
     while (!cmd_stopped && wants_more(a) && es_follower_take(a->f, CLIENT, false, &taken)) {
         a->t->demand -= a->t->pull;
-        cmd_print_event(cmd_stdout(), &taken.event);
+        cmd_tail_print_event(cmd_stdout(), &taken.event);
     }
     es_follower_write_out(a->f, !a->t->acks_by_stdin);
 }

@@ -183,6 +183,8 @@ int cmd_tail_call(struct tail *t, struct cmd_run *run, void (*take_other)(void *
                        .ahead = cmd_alloc((t->o.command.workers + 1) * sizeof *c.ahead)};
     int rc, status = es_follower_run_commands_for(&t->o, &c.source, &rc);
 
+    if (rc == ESDB_EINCOMPLETE && status == 0)
+        status = cmd_tail_check_doubts();
     if (rc != -ECANCELED && status == 0)
         status = cmd_report(rc, NULL);
     add_call(&c, CALL_QUIT, (uint64_t[]){(uint64_t)status}, 1, NULL);

@@ -101,7 +101,7 @@ int cmd_tail_cursor_read(const char *path, char text[TAIL_CURSOR_ROOM], bool *fo
     *found = len > 0;
     text[len > 0 ? len : 0] = '\0';
     if (len == 0)
-        cmd_message("%s: is empty: beginning as if it did not exist", path);
+        es_warn(ES_WARN_SAVED_STATE, "%s: is empty: beginning as if it did not exist", path);
     if (len >= 0 || (fd < 0 && error == ENOENT))
         return 0;
     return report_file(path, error);

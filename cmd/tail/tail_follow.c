@@ -14,6 +14,22 @@
 #define BOOKMARK_BYTES (1u << 20) /* of events between two bookmarks, roughly; the client keeps them in memory */
 #define NAP_MS 100                /* while catching up is postponed */
 
+int cmd_tail_check_doubts(void) {
+    struct esdb_error err = {0};
+
+    return cmd_report(es_audience_check(es_audience(), &err), &err);
+}
+
+void cmd_tail_print_event(struct cmd_out *out, const struct esdb_event *e) {
+    cmd_print_event(out, e);
+    if (es_audience()->is_strict)
+        cmd_print_flush(out);
+}
+
+static bool is_in_doubt(void) {
+    return es_audience_check(es_audience(), NULL) != 0;
+}
+
 /* Keeps the cursor file before what could not be read. */
 static void get_stuck(struct tail *t, esdb *db, esdb_cursor *cursor, int rc) {
     uint64_t position = esdb_cursor_position(cursor);
@@ -147,13 +163,32 @@ static bool wait_for_more(struct tail *t, esdb *db, esdb_cursor *cursor, uint64_
             return false;
         }
         cmd_link_watch();
-        if (cmd_stopped)
+        if (cmd_stopped || is_in_doubt())
             return false;
         cmd_tail_watch_node(db, true, &timeout_ms);
         rc = esdb_cursor_wait(cursor, timeout_ms, err);
         wait_for_memory(db, cursor);
     } while (rc == ESDB_END);
     return rc == 0 || (rc != ESDB_ENOTFOUND && go_on(t, db, cursor, rc, err));
+}
+
+/* Like esdb_cursor_next(), and prints the event. After a doubt that --strict refuses, the cursor file stays where this call began. */
+static int print_next(struct tail *t, esdb_cursor *cursor, struct esdb_event *e, struct esdb_error *err) {
+    const uint64_t position = esdb_cursor_position(cursor), checked = es_cursor_checked(cursor);
+    int rc = esdb_cursor_next(cursor, e, err);
+
+    if (rc == ESDB_EINCOMPLETE && es_audience()->is_strict)
+        es_warn(ES_WARN_REMOVED_EVENTS, "%s", err->text);
+    if (rc == 0 && !is_in_doubt())
+        cmd_tail_print_event(cmd_stdout(), e);
+    if (!is_in_doubt())
+        return rc;
+    if (!t->is_stuck) {
+        t->stuck = cmd_tail_bookmark(t->db, cursor, position);
+        t->stuck.checked = checked;
+        t->is_stuck = true;
+    }
+    return ESDB_EINCOMPLETE;
 }
 
 static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
@@ -168,8 +203,7 @@ static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
         cmd_transform_report_failures();
     wait_for_memory(db, cursor);
     while (!cmd_stopped && !out->failed) {
-        while ((rc = esdb_cursor_next(cursor, &e, &err)) == 0) {
-            cmd_print_event(out, &e);
+        while ((rc = print_next(t, cursor, &e, &err)) == 0) {
             if (cmd_stopped || out->failed)
                 break;
             if ((bytes += e.data.len + e.metadata.len + 200) >= BOOKMARK_BYTES) {
@@ -182,7 +216,7 @@ static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
                 return;
             wait_for_memory(db, cursor);
         }
-        if (rc == 0)
+        if (rc == 0 || is_in_doubt())
             break;
         if (rc != ESDB_END) {
             if (!go_on(t, db, cursor, rc, &err))
@@ -199,6 +233,8 @@ static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
         if (!wait_for_more(t, db, cursor, &next_heartbeat, &err))
             break;
     }
+    if (is_in_doubt())
+        t->status = cmd_tail_check_doubts();
     keep_cursor(t, db, cursor);
 }
 
@@ -283,6 +319,8 @@ int cmd_tail_follow(esdb *db, struct tail *t) {
     cmd_warn_of_unix_time(db, "from");
     if (!t->has_cursor && t->has_from && t->from.is_position)
         cmd_warn_of_removals(db, &t->q);
+    if ((status = cmd_tail_check_doubts()) != 0)
+        return status;
     if ((rc = esdb_cursor_resume(db, &t->q, t->has_cursor ? &t->saved : NULL, 0, &cursor, &err)) != 0)
         return cmd_report(rc, &err);
     if (!t->executes)

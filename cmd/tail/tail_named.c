@@ -83,7 +83,7 @@ static int print(void *context, const struct esdb_event *e) {
     struct tail *t = context;
 
     cmd_tail_send_history(t->db, e->position);
-    cmd_print_event(out, e);
+    cmd_tail_print_event(out, e);
     if (t->o.has_queue_max && ++t->printed >= t->o.queue.max)
         write_printed(t);
     return out->failed ? ES_NOT_WRITTEN : 0;
@@ -100,7 +100,8 @@ static bool is_blocked(int timeout_ms) {
 
 static void print_all(struct es_follower *f) {
     es_follower_print(f, &(struct es_printer){print, count_unwritten, is_blocked});
-    if (esdb_exit_status(es_follower_state(f).failure) == ES_EXIT_INCOMPLETE) {
+    if (esdb_exit_status(es_follower_state(f).failure) == ES_EXIT_INCOMPLETE &&
+        es_audience_check(es_audience(), NULL) == 0) {
         cmd_print_flush(cmd_stdout());
         cmd_stdout()->len = 0; /* the reader is too slow for the rest */
     }
@@ -295,6 +296,8 @@ int cmd_tail_named(esdb *db, struct tail *t) {
         return status;
     if (!was_sent) /* otherwise the client has only connected again */
         warn_of_slips(db, t);
+    if ((status = cmd_tail_check_doubts()) != 0)
+        return status;
     if (cmd_is_served() && !t->executes && !t->acks_by_stdin)
         cmd_served_confirm_output();
     t->o.hooks = (struct es_consumer_hooks){t, t->executes ? NULL : write_out, stand_by, alive, cmd_lease_keep};

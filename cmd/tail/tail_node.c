@@ -34,7 +34,7 @@ static void look(esdb *db, const struct pace *pace, uint64_t now) {
         return;
     if (pace == &to_leave)
         cmd_served_decline(why.text);
-    cmd_message("%s: %s; no new events arrive until that changes", cmd_store_label(db), why.text);
+    es_warn(ES_WARN_STALE_NODE, "%s: %s; no new events arrive until that changes", cmd_store_label(db), why.text);
     has_reported = true;
 }
 

@@ -198,6 +198,8 @@ int cmd_tail_remote(struct tail *t) {
     if (status != 0 ||
         (t->cursor_file && (status = cmd_tail_cursor_read(t->cursor_file, f.cursor, &f.has_cursor)) != 0))
         return status;
+    if ((status = cmd_tail_check_doubts()) != 0)
+        return status;
     while (is_worth_another(&f, rc = follow_once(&f)) && !cmd_stopped) {
         if (f.is_established && !f.is_interrupted && rc != ESDB_END)
             cmd_message("%s; reconnecting", f.run.err.text);

@@ -48,7 +48,8 @@ static void send_state(struct serving *s, bool is_answer) {
     if (!s->t->name && s->bookmarked != now.position) {
         s->bookmarked = now.position;
         cmd_tail_send_bookmark(s->t->db, now.cursor, now.position,
-                               now.passed_code == 0 && now.unselected == 0 && now.parked == 0);
+                               now.failure != ESDB_EINCOMPLETE && now.passed_code == 0 && now.unselected == 0 &&
+                                   now.parked == 0);
     }
     sv_record_add_number(&s->record, is_answer);
     sv_record_add_number(&s->record, must_stop(s) ? CALLS_STOP : s->state);

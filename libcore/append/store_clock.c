@@ -115,7 +115,7 @@ bool es_store_time_is_ahead(uint64_t epoch_us, char warning[ES_CLOCK_TEXT_SIZE])
     if (epoch_us <= now_us + ES_CLOCK_FAR_US)
         return false;
     snprintf(warning, ES_CLOCK_TEXT_SIZE,
-             "warning: the store's time is %.40s ahead of the clock; times never decrease, so new events are that far "
+             "the store's time is %.40s ahead of the clock; times never decrease, so new events are that far "
              "ahead too",
              es_clock_difference_text(epoch_us - now_us, difference));
     return true;
@@ -129,5 +129,5 @@ void es_store_time_check(const esdb *db, uint64_t epoch_us) {
         return;
     if (es_store_time_is_ahead(epoch_us, warning) &&
         atomic_compare_exchange_strong(&quiet_until_ms, &until_ms, es_coarse_ms() + REMIND_MS))
-        es_notice("%s (%s)", warning, db->path);
+        es_warn(ES_WARN_CLOCK, "%s (%s)", warning, db->path);
 }

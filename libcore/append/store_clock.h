@@ -43,10 +43,10 @@ uint64_t es_store_now_for_ages(esdb *db);
 /* Writes a difference between clocks, such as "365 days". Returns out. */
 const char *es_clock_difference_text(uint64_t us, char out[ES_CLOCK_TEXT_SIZE]);
 
-/* Returns whether the time of a receipt is far ahead of this machine's clock, and then writes a warning. */
+/* Returns whether the time of a receipt is far ahead of this machine's clock, and then writes the text for a warning. */
 bool es_store_time_is_ahead(uint64_t epoch_us, char warning[ES_CLOCK_TEXT_SIZE]);
 
-/* Reports that as a notice: once in a process, and then every hour. */
+/* Gives that warning: once in a process, and then every hour. */
 void es_store_time_check(const esdb *db, uint64_t epoch_us);
 
 #endif

@@ -54,11 +54,10 @@ enum { BATCH_VARIABLES = 3 };
 
 static void warn_of_correlation(struct es_commands *s, const struct esdb_event *e) {
     if (!s->has_replaced_correlation)
-        es_command_say(
-            s,
-            "warning: position %llu: the correlation id is longer than 1 KiB or contains a NUL; for such events, "
-            "the command gets the event's id instead",
-            (unsigned long long)e->position);
+        es_warn_to(s->t->c.o->tell, s->t->c.o->tell_context, ES_WARN_INPUT_FORMAT,
+                   "position %llu: the correlation id is longer than 1 KiB or contains a NUL; for such events, "
+                   "the command gets the event's id instead",
+                   (unsigned long long)e->position);
     s->has_replaced_correlation = true;
 }
 

@@ -206,9 +206,15 @@ static void refuse(struct es_commands *s, struct es_delivery *d, struct esdb_tex
         answer(s, d, ESDB_REFUSED, &(struct es_failure){.reason = reason, .exit_status = -1});
         return;
     }
-    es_consumer_tell(&s->t->c, "position %llu (%.*s) is skipped: %.*s", (unsigned long long)d->position,
-                     (int)d->stream_id.len, d->stream_id.at, (int)reason.len, reason.at);
-    answer(s, d, ESDB_HANDLED, NULL);
+    es_consumer_warn(&s->t->c, ES_WARN_SKIPPED_EVENTS, "position %llu (%.*s) is skipped: %.*s",
+                     (unsigned long long)d->position, (int)d->stream_id.len, d->stream_id.at, (int)reason.len,
+                     reason.at);
+
+    int rc = es_consumer_stop_if_in_doubt(&s->t->c, d->position);
+
+    if (rc != 0)
+        es_commands_stop(s, 0, rc);
+    answer(s, d, rc == 0 ? ESDB_HANDLED : ESDB_STOP, NULL);
 }
 
 static int add_text(struct es_worker *w, const struct es_formatted *f) {
@@ -229,6 +235,8 @@ static int add_formatted(struct es_commands *s, struct es_worker *w, struct es_d
     if (status != 0) {
         es_commands_stop(s, status, 0);
         answer(s, d, ESDB_STOP, NULL);
+    } else if (es_consumer_stop_if_in_doubt(&s->t->c, d->position) != 0) {
+        return ESDB_EINCOMPLETE;
     } else if (f.failure.len > 0) {
         refuse(s, d, f.failure);
     } else if (f.text.len == 0) {
@@ -262,6 +270,8 @@ static int give(struct es_commands *s, struct es_worker *w) {
         return rc;
     if (s->o->mode == ES_COMMAND_EVENT)
         rc = es_command_note(s, w, &taken.event);
+    if (rc == 0)
+        rc = es_consumer_stop_if_in_doubt(&s->t->c, d->position);
     if (rc == 0)
         rc = s->o->format ? add_formatted(s, w, d, &taken.event) : add_line(w, &taken.event);
     if (rc == 0 && s->o->mode == ES_COMMAND_EVENT)

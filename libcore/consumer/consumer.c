@@ -43,6 +43,39 @@ void es_consumer_say(const struct es_consumer *c, const char *format, ...) {
     va_end(args);
 }
 
+static void tell_warning(void *consumer, const char *text) {
+    es_consumer_tell(consumer, "%s", text);
+}
+
+void es_consumer_warn(struct es_consumer *c, enum es_warning w, const char *format, ...) {
+    char text[ES_WARNING_ROOM];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    if (c->o->tell)
+        es_warn_to(tell_warning, c, w, "%s", text);
+    else if (c->o->name)
+        es_warn(w, "%s: %s", c->o->name, text);
+    else
+        es_warn(w, "%s", text);
+}
+
+int es_consumer_stop_if_in_doubt(struct es_consumer *c, uint64_t position) {
+    if (!es_consumer_is_strict(c) || es_audience_check(es_audience(), NULL) == 0)
+        return 0;
+    if (c->stuck.code != 0 && c->stuck.code != ESDB_ECORRUPT && c->stuck.offset < position)
+        position = c->stuck.offset;
+    c->err = (struct esdb_error){0};
+
+    int rc = es_audience_check(es_audience(), &c->err);
+
+    c->stuck = c->err;
+    c->stuck.offset = position;
+    return rc;
+}
+
 int es_consumer_result(struct es_consumer *c, int rc, struct esdb_error *err) {
     if (rc < 0)
         c->failure = rc == ES_NOT_WRITTEN ? -EIO : rc;
@@ -216,6 +249,8 @@ int es_consumer_save_when_due(struct es_consumer *c, uint64_t position, int *tim
     bool full, dropped = es_queue_dropped(c, &full);
     int rc = es_consumer_check_store(c);
 
+    if (rc == 0)
+        rc = es_consumer_stop_if_in_doubt(c, position);
     es_release_replaced(c->db);
     check_memory(c);
     if (rc != 0 || !c->sub)

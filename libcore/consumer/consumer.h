@@ -12,6 +12,7 @@
 #define ES_CONSUMER_H
 
 #include "format/text/compare.h"
+#include "libcore/base/warning.h"
 #include "libcore/consumer/delivery.h"
 #include "libcore/consumer/recorded_answers.h"
 #include "libcore/subscription/lease.h"
@@ -62,7 +63,7 @@ struct es_consumer {
     bool may_be_overtaken;           /* the checkpoints have yet to be compared with what retention has removed */
     uint64_t missed_checked;         /* removals of waiting events were reported if recorded before this position */
     struct esdb_error failed_select; /* of the event that was read last; code 0: it matches */
-    struct esdb_error stuck;         /* why it cannot go on: damage, or the event at `offset`; code 0: it can */
+    struct esdb_error stuck;         /* why it cannot go on: damage, or an event or doubt at `offset`; code 0: it can */
     int passed_code;                 /* without a checkpoint: the first report, other than of the selector; 0: none */
     uint64_t look_ms;                /* when to check again that the store is still the same */
 
@@ -149,6 +150,21 @@ int es_consumer_write_out(struct es_consumer *c);
 /* Sends a message that is not an error to the program; the first function adds the subscription's name. */
 void es_consumer_tell(const struct es_consumer *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void es_consumer_say(const struct es_consumer *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Gives a warning that names the subscription. */
+void es_consumer_warn(struct es_consumer *c, enum es_warning w, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* One from esdb_consumer_open() is never strict, since its next call may have another audience. */
+static inline bool es_consumer_is_strict(const struct es_consumer *c) {
+    const struct es_audience *a = es_audience();
+
+    return a->is_strict && a->follows && !c->is_served;
+}
+
+/* ESDB_EINCOMPLETE: the consumer is strict, and there was a warning that doubts the result. It is then stuck, and no checkpoint
+ * passes `position`, so that the next run meets the same doubt. */
+int es_consumer_stop_if_in_doubt(struct es_consumer *c, uint64_t position);
 
 /* For the functions that a program calls: returns rc, moves the cause of a failure to *err, and notes it for the span. */
 int es_consumer_result(struct es_consumer *c, int rc, struct esdb_error *err);

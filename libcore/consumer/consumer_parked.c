@@ -72,8 +72,11 @@ int es_consumer_park_undelivered(struct es_consumer *c, const struct esdb_event 
 
     if (is_retry(c, e->position) || !es_follows_from_parking(e->stream_id))
         return es_consumer_record_parked(c, &p);
-    es_consumer_tell(c, "position %llu (%.*s) is skipped: %.*s", (unsigned long long)e->position, (int)e->stream_id.len,
-                     e->stream_id.at, (int)reason.len, reason.at);
+    es_consumer_warn(c, ES_WARN_SKIPPED_EVENTS, "position %llu (%.*s) is skipped: %.*s",
+                     (unsigned long long)e->position, (int)e->stream_id.len, e->stream_id.at, (int)reason.len,
+                     reason.at);
+    if (es_consumer_stop_if_in_doubt(c, e->position) != 0)
+        return ESDB_EINCOMPLETE;
     return ESDB_END;
 }
 
@@ -113,9 +116,10 @@ int es_consumer_warn_of_overtaking(struct es_consumer *c) {
         return rc;
     c->has_warned_of_overtaking = left > 0;
     if (left > 0)
-        es_consumer_tell(
-            c, "warning: %zu event%s still parked, and later events go first; see: esdb-sub parked list -S %s %s", left,
-            left == 1 ? " is" : "s are", ES_SHELL_WORD(esdb_path(c->db)), ES_SHELL_OPERAND(c->o->name));
+        es_consumer_warn(c, ES_WARN_PARKED_EVENTS,
+                         "%zu event%s still parked, and later events go first; see: esdb-sub parked list -S %s %s",
+                         left, left == 1 ? " is" : "s are", ES_SHELL_WORD(esdb_path(c->db)),
+                         ES_SHELL_OPERAND(c->o->name));
     return 0;
 }
 

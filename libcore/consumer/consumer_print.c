@@ -38,6 +38,8 @@ static int wait_for_reader(struct es_consumer *c, const struct es_printer *p) {
 static int print(struct es_consumer *c, const struct es_printer *p, const struct esdb_event *e) {
     int timeout_ms = ES_CONSUMER_SLICE_MS, rc = p->print(c->hooks.context, e);
 
+    if (rc == 0 && es_consumer_stop_if_in_doubt(c, e->position) != 0)
+        return ESDB_EINCOMPLETE;
     es_consumer_counts(c, e->stream_id)->delivered++;
     es_consumer_settle(c, e->stream_id, e->position);
     if (rc == 0 && (c->unsaved >= c->o->save_events || (c->group ? c->settled : c->unsaved) % CLOCK_EVENTS == 0))
@@ -48,6 +50,8 @@ static int print(struct es_consumer *c, const struct es_printer *p, const struct
 static bool print_retry(void *context, const struct esdb_event *e) {
     const struct printing *s = context;
 
+    if (es_consumer_stop_if_in_doubt(s->c, es_consumer_position(s->c)) != 0)
+        return false;
     s->p->print(s->c->hooks.context, e); /* a failure shows when it is written out */
     es_consumer_counts(s->c, e->stream_id)->retried++;
     if (s->c->group) /* it is printed, so its partition can be released */
@@ -60,6 +64,8 @@ static int print_retries(struct printing *s) {
     struct es_consumer *c = s->c;
     int rc = es_consumer_give_retries(c, print_retry, s);
 
+    if (rc >= 0 && es_consumer_stop_if_in_doubt(c, es_consumer_position(c)) != 0)
+        return ESDB_EINCOMPLETE;
     if (rc == 0 && c->retry_count > 0)
         rc = es_consumer_write_out(c);
     while (rc == 0 && c->retry_count > 0)

@@ -89,7 +89,7 @@ static void warn(struct es_consumer *c) {
         es_group_warned(c, k->part[k->first]);
     else
         c->more.warned++;
-    es_consumer_tell(c, "warning: %llu events are waiting, from position %llu on", (unsigned long long)k->count,
+    es_consumer_warn(c, ES_WARN_BACKLOG, "%llu events are waiting, from position %llu on", (unsigned long long)k->count,
                      (unsigned long long)k->ring[k->first]);
 }
 
@@ -123,6 +123,12 @@ static int take_in(struct es_consumer *c, uint64_t position, uint32_t part) {
     if (k->count == k->room && c->queueing.overflow == ES_OVERFLOW_ERROR)
         return es_fail(&c->err, ESDB_EINCOMPLETE, "%s: more than %llu events are waiting; progress was saved",
                        c->o->name, (unsigned long long)c->queueing.max);
+    if (k->count == k->room && es_consumer_is_strict(c)) {
+        es_consumer_warn(c, ES_WARN_SKIPPED_EVENTS, "more than %llu events are waiting, so some would be dropped",
+                         (unsigned long long)c->queueing.max);
+        if (es_consumer_stop_if_in_doubt(c, es_consumer_position(c)) != 0)
+            return ESDB_EINCOMPLETE;
+    }
     if (k->count == k->room && c->queueing.overflow == ES_OVERFLOW_DROP_NEWEST) {
         drop(c, position, part);
         return 0;
@@ -150,8 +156,11 @@ static int scout(struct es_consumer *c) {
 
     why.code = 0;
 
+    const uint64_t before = es_consumer_position(c);
     int rc = esdb_cursor_next(k->scout, &e, &why);
 
+    if (es_consumer_stop_if_in_doubt(c, before) != 0)
+        return ESDB_EINCOMPLETE;
     if (rc == ESDB_EINCOMPLETE) {
         c->may_be_overtaken = true;
         return es_consumer_check_removals(c);
@@ -294,7 +303,8 @@ int es_queue_save(struct es_consumer *c, esdb_subscription *sub, uint32_t part, 
             list[count++] = k->dropped[i].position;
     rc = esdb_subscription_drop(sub, position, list, count, more, &c->err);
     if (rc == 0) {
-        es_consumer_tell(c, "%zu events between positions %llu and %llu dropped: more than %llu waited", count,
+        es_consumer_warn(c, ES_WARN_SKIPPED_EVENTS,
+                         "%zu events between positions %llu and %llu dropped: more than %llu waited", count,
                          (unsigned long long)list[0], (unsigned long long)list[count - 1],
                          (unsigned long long)c->queueing.max);
         es_queue_forget(c, part);

@@ -5,7 +5,9 @@
  *   removed by retention     a warning, once                    a message
  *   the selector fails       the event is parked                counted; a message unless `once`
  *   cannot be upcast         stops before the event             a message
- *   damage                   stops before it                    a message */
+ *   damage                   stops before it                    a message
+ *
+ * For a strict consumer, a removal is always a warning, at which it stops. */
 #include "libcore/consumer/consumer.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
@@ -60,7 +62,9 @@ int es_consumer_check_checkpoint(struct es_consumer *c, esdb_subscription *sub, 
     if (rc != 0)
         return rc;
     if (report.code != 0)
-        es_consumer_tell(c, "warning: %s", report.text);
+        es_consumer_warn(c, ES_WARN_REMOVED_EVENTS, "%s", report.text);
+    if ((rc = es_consumer_stop_if_in_doubt(c, position)) != 0)
+        return rc;
     sub->checked = b.checked;
     sub->has_warned |= report.code != 0;
     return 0;
@@ -92,10 +96,10 @@ int es_consumer_miss(struct es_consumer *c, struct esdb_text stream_id, uint64_t
         c->may_be_overtaken = true;
         return es_consumer_check_removals(c);
     }
-    es_consumer_tell(c, "warning: %s", report.text);
+    es_consumer_warn(c, ES_WARN_REMOVED_EVENTS, "%s", report.text);
     if (c->passed_code == 0)
         c->passed_code = ESDB_EINCOMPLETE;
-    return 0;
+    return es_consumer_stop_if_in_doubt(c, es_consumer_position(c));
 }
 
 /* ---- reading ---- */
@@ -136,9 +140,15 @@ static int take_report(struct es_consumer *c, int rc) {
 }
 
 int es_consumer_read(struct es_consumer *c, struct esdb_event *e) {
+    const bool is_strict = es_consumer_is_strict(c);
+    const uint64_t before = is_strict ? es_consumer_position(c) : 0;
     int rc = esdb_cursor_next(c->cursor, e, &c->err);
 
     c->failed_select.code = 0;
+    if (is_strict && rc == ESDB_EINCOMPLETE && !c->sub)
+        es_consumer_warn(c, ES_WARN_REMOVED_EVENTS, "%s", c->err.text);
+    if (is_strict && es_consumer_stop_if_in_doubt(c, before) != 0)
+        return ESDB_EINCOMPLETE;
     if (rc == ESDB_EINCOMPLETE || rc == ESDB_ESELECT || rc == ESDB_EINVALID || rc == ESDB_ECORRUPT)
         return take_report(c, rc);
     return rc;

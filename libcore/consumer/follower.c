@@ -88,6 +88,8 @@ int es_follower_save_last(struct es_follower *f, struct esdb_error *err) {
 
     if (status == ES_EXIT_UNAVAILABLE || status == ES_EXIT_NOT_FOUND) /* it was taken over, or removed */
         return 0;
+    if (c->stuck.code == ESDB_EINCOMPLETE) /* at a doubt; what came before it is done */
+        status = 0;
     if (f->prints && status == ES_EXIT_INCOMPLETE)
         return es_consumer_result(c, es_consumer_save_written(c), err);
     if (f->prints && status != 0 && status != ES_EXIT_DAMAGED && status != ES_EXIT_INVALID)
@@ -200,6 +202,7 @@ uint64_t es_follower_find(const struct es_follower *f, uint64_t position, struct
 
 void es_follower_write_out(struct es_follower *f, bool settles) {
     note(f, es_consumer_write_out(&f->t.c));
+    note(f, es_consumer_stop_if_in_doubt(&f->t.c, es_pull_position(&f->t)));
     f->last = NULL;
     for (struct es_delivery *d = f->t.flight.oldest, *newer; d && settles && f->failure == 0; d = newer) {
         newer = d->newer;

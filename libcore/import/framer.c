@@ -40,8 +40,8 @@ int es_framer_init(struct es_framer *f, const struct esdb_import_options *o, str
     }
     if (rc == 0 && (f->expectations.failed || esdb_batch_open(&f->frame.batch) != 0))
         return es_fail(err, -ENOMEM, "import");
-    if (rc == 0 && o->tell && o->source.at && es_mapping_gives(o, FMT_KEY_EVENT_ID))
-        o->tell(o->context, "warning: --source generates the event ids, which replace those of --map");
+    if (rc == 0 && o->source.at && es_mapping_gives(o, FMT_KEY_EVENT_ID))
+        es_import_warn(o, ES_WARN_IGNORED_OPTION, "--source generates the event ids, which replace those of --map");
     return rc;
 }
 
@@ -99,28 +99,18 @@ static bool has_old_lines(const struct es_ingest *g, const struct esdb_new_event
 /* Warns, once, that a line is stored differently than the user may expect. */
 static void warn_line(struct es_framer *f, const struct esdb_new_event *e) {
     bool is_old = has_old_lines(&f->ingest, e);
-    char text[160];
 
     if (f->has_warned || !(e->binary || is_old))
         return;
     f->has_warned = true;
     if (is_old)
-        snprintf(text, sizeof text,
-                 "warning: the input has no line feed, so it is stored as one event (tr '\\r' '\\n' converts its line "
-                 "endings)");
+        es_import_warn(f->o, ES_WARN_INPUT_FORMAT,
+                       "the input has no line feed, so it is stored as one event (tr '\\r' '\\n' converts its line "
+                       "endings)");
     else
-        snprintf(text, sizeof text,
-                 "warning: line %llu is not UTF-8; this and any later such line is stored as binary data",
-                 (unsigned long long)line_of_event(f));
-    f->o->tell(f->o->context, text);
-}
-
-/* Passes on the warning about a row's columns. */
-static void warn_row(struct es_framer *f) {
-    char text[400];
-
-    snprintf(text, sizeof text, "warning: line %llu: %s", (unsigned long long)line_of_event(f), f->ingest.rows.warning);
-    f->o->tell(f->o->context, text);
+        es_import_warn(f->o, ES_WARN_INPUT_FORMAT,
+                       "line %llu is not UTF-8; this and any later such line is stored as binary data",
+                       (unsigned long long)line_of_event(f));
 }
 
 /* Returns whether maps that only name the file have made the first object data, although it is an event already. */
@@ -135,21 +125,24 @@ static bool is_nested_by_maps(const struct es_framer *f) {
 /* Warns, once, that an event is appended although an option cannot do its work on it. */
 static void warn_of_unserved_options(struct es_framer *f, const struct esdb_new_event *e) {
     if (is_nested_by_maps(f))
-        f->o->tell(f->o->context,
-                   "warning: with --map, each object is stored whole as data, although these look like events; "
-                   "add --map event_type=.event_type --map data=.data");
+        es_import_warn(f->o, ES_WARN_INPUT_FORMAT,
+                       "with --map, each object is stored whole as data, although these look like events; "
+                       "add --map event_type=.event_type --map data=.data");
     if (f->o->idempotent && e->event_id.len == 0 && !f->has_lacked_id) {
         f->has_lacked_id = true;
-        f->o->tell(f->o->context, "warning: an event has no event_id, so --idempotent cannot recognize a repeat of it");
+        es_import_warn(f->o, ES_WARN_IDEMPOTENCY,
+                       "an event has no event_id, so --idempotent cannot recognize a repeat of it");
     }
     if (es_ingest_is_delivered(&f->ingest, e) && !f->has_kept_type) {
         f->has_kept_type = true;
-        f->o->tell(f->o->context, "warning: -t has no effect: the input has the type of the event that esdb-tail "
-                                  "delivered; for a new event, pass only its data, as with jq '{data}'");
+        es_import_warn(f->o, ES_WARN_DOUBTFUL_ARGUMENT,
+                       "-t has no effect: the input has the type of the event that esdb-tail "
+                       "delivered; for a new event, pass only its data, as with jq '{data}'");
     }
     if (f->o->source_event_id.len > 0 && e->metadata.at && *e->metadata.at != '{' && !f->has_lacked_object) {
         f->has_lacked_object = true;
-        f->o->tell(f->o->context, "warning: an event's metadata is not an object, so --source cannot record its cause");
+        es_import_warn(f->o, ES_WARN_IGNORED_OPTION,
+                       "an event's metadata is not an object, so --source cannot record its cause");
     }
 }
 
@@ -297,12 +290,12 @@ static enum es_ingest_result add_event(struct es_framer *f, const struct esdb_ne
     }
     f->last_us = e->epoch_us;
     f->has_cloudevents |= f->ingest.is_cloudevent;
-    if (f->o->tell)
-        warn_of_unserved_options(f, e);
-    if (f->o->tell && f->o->form == ESDB_IMPORT_LINES)
+    warn_of_unserved_options(f, e);
+    if (f->o->form == ESDB_IMPORT_LINES)
         warn_line(f, e);
-    else if (f->o->tell && f->ingest.rows.warning[0])
-        warn_row(f);
+    else if (f->ingest.rows.warning[0])
+        es_import_warn(f->o, ES_WARN_INPUT_FORMAT, "line %llu: %s", (unsigned long long)line_of_event(f),
+                       f->ingest.rows.warning);
     return ES_INGEST_EVENT;
 }
 
@@ -406,20 +399,16 @@ static int add_sorted(struct es_framer *f, struct esdb_new_event *e, uint64_t li
 
 /* Warns, once, that sorting changes the order within a stream. */
 static int watch_order(struct es_framer *f, struct esdb_text stream_id, struct es_sorter_origin origin) {
-    char text[500];
-
-    if (f->has_swapped || origin.rank == 0 || !f->o->tell)
+    if (f->has_swapped || origin.rank == 0)
         return 0;
     if (es_stream_order_add(&f->order, stream_id, origin.rank, &f->has_swapped) != 0)
         return es_fail(&f->err, -ENOMEM, "--sort");
-    if (f->has_swapped) {
-        snprintf(text, sizeof text,
-                 "warning: line %llu: --sort changes the order of the events within %.*s, and perhaps within other "
-                 "streams%s",
-                 (unsigned long long)origin.line, (int)stream_id.len, stream_id.at,
-                 f->drops_times ? "" : "; --raise-times instead keeps the order of the input");
-        f->o->tell(f->o->context, text);
-    }
+    if (f->has_swapped)
+        es_import_warn(f->o, ES_WARN_INPUT_FORMAT,
+                       "line %llu: --sort changes the order of the events within %.*s, and perhaps within other "
+                       "streams%s",
+                       (unsigned long long)origin.line, (int)stream_id.len, stream_id.at,
+                       f->drops_times ? "" : "; --raise-times instead keeps the order of the input");
     return 0;
 }
 
@@ -469,6 +458,8 @@ enum es_framer_state es_framer_fill(struct es_framer *f, bool paused) {
     if (!f->is_merging) {
         enum es_framer_state state = fill_from_input(f, paused);
 
+        if (state == ES_FRAMER_END)
+            es_framer_warn_early(f);
         if (state != ES_FRAMER_END || !f->sorter)
             return state;
         if (es_sorter_finish(f->sorter, &f->err) != 0)
@@ -511,16 +502,21 @@ struct es_reached es_framer_end_frame(struct es_framer *f) {
 }
 
 void es_framer_finish(const struct es_framer *f) {
-    for (size_t k = 0; f->o->tell && f->ingest.has_mapped && k < f->o->map_count; k++) {
+    for (size_t k = 0; f->ingest.has_mapped && k < f->o->map_count; k++) {
         const struct esdb_import_map *map = &f->o->maps[k];
-        char text[300];
 
         if (f->ingest.used_maps >> k & 1 || (f->reported_maps && *f->reported_maps >> k & 1))
             continue;
         if (f->reported_maps)
             *f->reported_maps |= UINT64_C(1) << k;
-        snprintf(text, sizeof text, "warning: --map %.*s: no event of the input has %.*s", (int)map->key.len,
-                 map->key.at, (int)map->from.len, map->from.at);
-        f->o->tell(f->o->context, text);
+        es_import_warn(f->o, ES_WARN_INPUT_FORMAT, "--map %.*s: no event of the input has %.*s", (int)map->key.len,
+                       map->key.at, (int)map->from.len, map->from.at);
     }
+}
+
+void es_framer_warn_early(struct es_framer *f) {
+    if (!es_audience()->is_strict)
+        return;
+    es_framer_finish(f);
+    f->ingest.used_maps = UINT64_MAX; /* so that none is reported again */
 }

@@ -9,6 +9,7 @@
 #ifndef ES_IMPORT_FRAMER_H
 #define ES_IMPORT_FRAMER_H
 
+#include "libcore/base/warning.h"
 #include "libcore/import/ingest.h"
 #include "libcore/import/remote_store.h"
 #include "libcore/import/sorter.h"
@@ -77,11 +78,14 @@ struct es_framer {
     /* From the first frame on, these belong to the side that appends. */
     struct es_buffer expectations; /* struct esdb_import_expectation */
     struct es_rejected rejected;
+    bool has_written;
 };
 
 /* The options are borrowed; their `tell` gets all warnings about the input. 0 or a code; release it either way. */
 int es_framer_init(struct es_framer *f, const struct esdb_import_options *o, struct esdb_error *err);
 void es_framer_release(struct es_framer *f);
+
+#define es_import_warn(o, ...) es_warn_to((o)->tell, (o)->context, __VA_ARGS__)
 
 /* Adds an expectation to those of the options, before the first input. The name is borrowed. 0 or -ENOMEM. */
 int es_framer_expect(struct es_framer *f, struct esdb_text stream_id, int64_t expected);
@@ -118,9 +122,13 @@ struct es_reached es_framer_end_frame(struct es_framer *f);
 /* After the last frame, unless the import has failed: warns of what only the whole input shows. */
 void es_framer_finish(const struct es_framer *f);
 
+/* At the end of the input: a strict audience hears those warnings now, while the last frame can still be refused. */
+void es_framer_warn_early(struct es_framer *f);
+
 /* ---- appending ---- */
 
-/* Adds the expectations to a frame. */
+/* Adds the expectations to a frame. ESDB_EINCOMPLETE: the audience is strict and has heard a doubt. That promises that nothing was
+ * written, so it never follows a write, except in an import of files, whose next run continues at the refused frame. */
 int es_framer_demand(const struct es_framer *f, struct es_frame *frame, struct esdb_error *err);
 
 /* After ESDB_EINVALID: lists the events of the batch that fail their schemas. */

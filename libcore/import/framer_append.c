@@ -30,7 +30,7 @@ static struct esdb_import_expectation *expectation_at(const struct es_framer *f,
 
 int es_framer_demand(const struct es_framer *f, struct es_frame *frame, struct esdb_error *err) {
     const struct esdb_import_expectation *x;
-    int rc = 0;
+    int rc = f->has_written && !f->ingest.file ? 0 : es_audience_check(es_audience(), err);
 
     for (size_t i = 0; rc == 0 && (x = expectation_at(f, i)); i++)
         rc = esdb_batch_expect(frame->batch, x->stream_id, x->expected, err);
@@ -40,6 +40,7 @@ int es_framer_demand(const struct es_framer *f, struct es_frame *frame, struct e
 void es_framer_chain(struct es_framer *f, const struct esdb_receipt *r) {
     struct esdb_import_expectation *x;
 
+    f->has_written |= r->count > 0 && !r->existed;
     for (size_t i = 0; (x = expectation_at(f, i)); i++)
         for (size_t k = 0; k < r->stream_count && x->expected != ESDB_ANY; k++)
             if (fmt_text_equal(r->streams[k].stream_id, x->stream_id))

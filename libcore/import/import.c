@@ -162,24 +162,21 @@ static bool pass_hole(struct esdb_import *i) {
 }
 
 /* Says, once, that a pipe is being skipped on trust. Returns in how many milliseconds that is due; -1: it is not. */
-static int tell_unconfirmed(struct esdb_import *i) {
+static int warn_of_unconfirmed(struct esdb_import *i) {
     const struct es_input *in = &i->framer.ingest.in;
     uint64_t now = es_monotonic_ms(), here = in->base + in->end;
-    char text[600];
 
-    if (here == 0 || here >= i->resume.bytes || !i->o.tell || i->notice_ms == UINT64_MAX)
+    if (here == 0 || here >= i->resume.bytes || i->notice_ms == UINT64_MAX)
         return -1;
     if (i->notice_ms == 0)
         i->notice_ms = now + UNCONFIRMED_MS;
     if (now < i->notice_ms)
         return (int)(i->notice_ms - now);
     i->notice_ms = UINT64_MAX;
-    snprintf(
-        text, sizeof text,
-        "warning: --resume %s is skipping the %llu bytes that were imported before, and cannot tell whether this is "
-        "the same input until all of them have come; for a log that is rotated, use --files",
-        i->o.resume, (unsigned long long)i->resume.bytes);
-    i->o.tell(i->o.context, text);
+    es_import_warn(&i->o, ES_WARN_FILE_IDENTITY,
+                   "--resume %s is skipping the %llu bytes that were imported before, and cannot tell whether this is "
+                   "the same input until all of them have come; for a log that is rotated, use --files",
+                   i->o.resume, (unsigned long long)i->resume.bytes);
     return -1;
 }
 
@@ -194,9 +191,9 @@ static void hold_back_unfinished(struct esdb_import *i) {
     in->eof = true;
     i->framer.ingest.scanned = 0;
     i->framer.skips_bad = false; /* what is left may be completed for a later run */
-    if (i->rc == 0 && es_input_drop_partial_line(in) && i->o.tell)
-        i->o.tell(i->o.context,
-                  "warning: the last line has no line feed and was not imported; --resume imports it once it has one");
+    if (i->rc == 0 && es_input_drop_partial_line(in))
+        es_import_warn(&i->o, ES_WARN_INCOMPLETE_LINE,
+                       "the last line has no line feed and was not imported; --resume imports it once it has one");
 }
 
 /* Looks at what follows a line that was taken without its end. False: more input is needed. */
@@ -260,7 +257,7 @@ int esdb_import_pause(struct esdb_import *i, int *wait_ms) {
         i->rc = rc;
     if (i->rc != 0)
         return i->rc;
-    left = i->passed ? left_ms(i) : tell_unconfirmed(i);
+    left = i->passed ? left_ms(i) : warn_of_unconfirmed(i);
     *wait_ms = busy && (left < 0 || left > BUSY_MS) ? BUSY_MS : left;
     return 0;
 }
@@ -491,6 +488,7 @@ void es_import_end_file(esdb_import *i, bool is_complete) {
         esdb_import_put(i, NULL, 0);
     if (i->rc != 0 || !i->passed)
         return;
+    es_framer_warn_early(&i->framer);
     if (has_open_end)
         i->file.record->flags |= ES_FILE_HAS_OPEN_END;
     i->file_state =
@@ -560,6 +558,8 @@ int esdb_import_close(struct esdb_import *i, struct esdb_import_result *out, str
         rc = es_pass_on(err, i->rc, &i->err);
     if (rc == 0)
         es_framer_finish(&i->framer);
+    if (es_audience()->is_strict && i->framer.has_written && !i->file.record)
+        es_audience()->is_strict = false; /* to fail now would say that nothing was written */
     result.found = i->framer.found;
     result.skipped = i->framer.skipped + i->framer.rejected.skipped;
     if (out)

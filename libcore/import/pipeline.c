@@ -61,6 +61,7 @@ struct es_pipeline {
     atomic_int failed; /* the error code; 0: none */
     bool has_thread;
     pthread_t thread;
+    struct es_audience *audience; /* of the caller, who keeps it until the pipeline is closed */
     pthread_mutex_t mutex;
     pthread_cond_t work, space;
     struct queued queue[QUEUE_FRAMES];
@@ -197,10 +198,10 @@ static void append(struct es_pipeline *p, struct queued *q, bool wait) {
         fail(p, rc, &err);
         return;
     }
-    if (r.existed && p->o->source.at && p->o->tell && p->o->stream_id.at && !has_stream(&r, p->o->stream_id))
-        p->o->tell(p->o->context,
-                   "warning: nothing was written, because this --source was already used for another stream; "
-                   "each append needs its own, as in --source \"stock.$ESDB_SOURCE\"");
+    if (r.existed && p->o->source.at && p->o->stream_id.at && !has_stream(&r, p->o->stream_id))
+        es_import_warn(p->o, ES_WARN_IDEMPOTENCY,
+                       "nothing was written, because this --source was already used for another stream; "
+                       "each append needs its own, as in --source \"stock.$ESDB_SOURCE\"");
     if (!d->any)
         d->since_ms = es_monotonic_ms();
     d->any = true;
@@ -297,6 +298,7 @@ static void *run(void *context) {
     struct queued f;
     int answer;
 
+    es_audience_swap(p->audience);
     while ((answer = take(p, &f)) >= 0) {
         if (answer == 0 && !d->any) {
             esdb_catch_up(p->db, NULL);
@@ -326,6 +328,7 @@ static void start(struct es_pipeline *p) {
     pthread_sigmask(SIG_SETMASK, &all, &old); /* signals belong to the program's threads */
     if (!p->sealer)
         p->sealer = es_sealer_start(p->db);
+    p->audience = es_audience();
     p->has_thread = pthread_create(&p->thread, NULL, run, p) == 0;
     pthread_sigmask(SIG_SETMASK, &old, NULL);
 }

@@ -3,12 +3,14 @@
 #include <pthread.h>
 #include <stdlib.h>
 
+#include "libcore/base/warning.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/os/thread.h"
 
 struct es_sealer {
     esdb *db; /* a separate handle, because each thread needs its own */
     pthread_t thread;
+    struct es_audience *audience; /* of the thread that started it */
     pthread_mutex_t mutex;
     pthread_cond_t work;
     bool poked, closing;
@@ -19,6 +21,7 @@ static void *run(void *context) {
     struct es_sealer *s = context;
     bool closing = false;
 
+    es_audience_swap(s->audience);
     while (!closing) {
         pthread_mutex_lock(&s->mutex);
         while (!s->poked && !s->closing)
@@ -41,6 +44,7 @@ struct es_sealer *es_sealer_start(const esdb *db) {
         free(s);
         return NULL;
     }
+    s->audience = es_audience();
     pthread_mutex_init(&s->mutex, NULL);
     pthread_cond_init(&s->work, NULL);
     if (pthread_create(&s->thread, NULL, run, s) != 0) {

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "format/text/compare.h"
+#include "libcore/base/warning.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/link/link_program.h"
 #include "libcore/os/calls.h"
@@ -50,13 +51,16 @@ static void measure_speed(struct es_link_copier *c, uint64_t now) {
     c->speed_since_ms = now;
 }
 
-/* Appends the frame with its checkpoint. Returns OUTDATED instead if it may contain what was erased since it was read. */
+/* Appends the frame with its checkpoint. Returns OUTDATED instead if it may contain what was erased since it was read.
+ * Nothing is saved once a strict audience has heard a doubt, so the next runner meets it again. */
 static int save(struct es_link_copier *c, struct esdb_error *err) {
     struct esdb_receipt receipt;
     struct esdb_error why = {0};
     uint64_t now = es_monotonic_ms();
     bool has_copies = esdb_batch_count(c->frame) > 0;
-    int rc = es_link_watch_catch_up(c->watch, err);
+    int rc = es_audience_check(es_audience(), err);
+    if (rc == 0)
+        rc = es_link_watch_catch_up(c->watch, err);
     if (rc < 0)
         return rc;
     if (has_copies && c->watch->erasures != c->erasures)
@@ -145,11 +149,16 @@ static struct es_link_source source_of(struct esdb_text note) {
     return s;
 }
 
-/* Records the outcome for one event. */
+/* Records the outcome for one event. The runner reports skips once they are saved, which is too late for a strict audience. */
 static int settle(struct es_link_copier *c, const struct es_link_source *s, int outcome, const char *reason,
                   struct esdb_error *err) {
     int rc = outcome == ES_LINK_FAILED ? es_link_add_skip(c->frame, c->link, s, reason, &c->scratch, err) : outcome;
     if (rc < 0)
+        return rc;
+    if (outcome == ES_LINK_FAILED && es_audience()->is_strict)
+        es_warn(ES_WARN_SKIPPED_EVENTS, "%s: the event at position %llu cannot be copied", c->link->name,
+                (unsigned long long)s->position);
+    if ((rc = es_audience_check(es_audience(), err)) < 0)
         return rc;
     c->next.next_skip += outcome == ES_LINK_FAILED;
     if (outcome == ES_LINK_COPIED) {
@@ -208,6 +217,8 @@ static int next_event(struct es_link_copier *c, struct esdb_event *out, struct e
 
 /* Records removed events as one that was skipped, once jq has nothing left. */
 static int skip_removed(struct es_link_copier *c, struct esdb_error *err) {
+    if (es_audience()->is_strict)
+        es_warn(ES_WARN_REMOVED_EVENTS, "%s: %s", c->link->name, c->bad.text);
     int rc = es_link_add_removal(c->frame, c->link, &c->bad, c->bad.offset, &c->scratch, err);
     if (rc < 0)
         return rc;

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "libcore/base/warning.h"
 #include "libcore/link/link_copier.h"
 #include "libcore/observe/pressure_level.h"
 #include "libcore/observe/spans.h"
@@ -212,9 +213,14 @@ static int follow_definitions(struct runner *r, struct esdb_error *err) {
     return rc == 0 && r->o->name_count == 0 ? add_all(r, err) : rc;
 }
 
+/* A doubt that a strict audience has heard ends the run for all links. */
+static bool is_in_doubt(void) {
+    return es_audience_check(es_audience(), NULL) != 0;
+}
+
 static bool go_on(const struct runner *r, int *wait_ms) {
     *wait_ms = (int)(r->lease_ms > 0 && r->lease_ms / 8 < WAIT_MS ? r->lease_ms / 8 + 1 : WAIT_MS);
-    return !r->o->go_on || r->o->go_on(r->o->context, wait_ms);
+    return !is_in_doubt() && (!r->o->go_on || r->o->go_on(r->o->context, wait_ms));
 }
 
 /* ---- running until told to end ---- */
@@ -222,7 +228,8 @@ static bool go_on(const struct runner *r, int *wait_ms) {
 static void tell_skips(const struct runner *r, struct slot *s) {
     struct esdb_error what;
     describe_skips(s, &what);
-    tell(r, "%s", what.text);
+    es_warn_to(r->o->tell, r->o->context,
+               what.code == ESDB_EINCOMPLETE ? ES_WARN_REMOVED_EVENTS : ES_WARN_SKIPPED_EVENTS, "%s", what.text);
     s->tell_skips_ms = es_monotonic_ms() + TELL_SKIPS_MS;
 }
 
@@ -248,6 +255,8 @@ static void take_turn(struct runner *r, struct slot *s) {
     }
     if (s->copier && !is_postponed(r, s))
         rc = step(r, s, &why);
+    if (is_in_doubt())
+        return;
     if (rc < 0) {
         postpone(r, s, rc, &why);
     } else if (s->copier && s->told) {
@@ -277,9 +286,9 @@ static int serve(struct runner *r, struct esdb_error *err) {
     while (rc == 0 && go_on(r, &wait_ms)) {
         esdb_memory_tend(r->db, UINT64_MAX, &r->memory_ms);
         rc = follow_definitions(r, err);
-        for (size_t i = 0; rc == 0 && i < r->count; i++)
+        for (size_t i = 0; rc == 0 && i < r->count && !is_in_doubt(); i++)
             take_turn(r, &r->slots[i]);
-        if (rc == 0)
+        if (rc == 0 && !is_in_doubt())
             rc = await_work(r, wait_ms, err);
     }
     for (size_t i = 0; i < r->count; i++) {
@@ -348,6 +357,8 @@ static void pass_through(struct runner *r, struct esdb_error *first) {
                 why = (struct esdb_error){0};
                 rc = catch_up(r, s, &why);
             }
+            if (is_in_doubt())
+                return;
             if (rc < 0)
                 give_up(r, s, rc, &why, first);
         }
@@ -363,7 +374,7 @@ static int run_once(struct runner *r, struct esdb_error *err) {
     for (size_t i = 0; i < r->count; i++) {
         struct slot *s = &r->slots[i];
         struct esdb_error why = {0};
-        if (s->copier && (rc = es_link_copier_finish(s->copier, &why)) < 0)
+        if (s->copier && !is_in_doubt() && (rc = es_link_copier_finish(s->copier, &why)) < 0)
             give_up(r, s, rc, &why, &first);
         if (s->skips > 0) {
             describe_skips(s, &why);
@@ -388,6 +399,8 @@ int esdb_links_run(esdb *db, const struct esdb_links_options *o, struct esdb_err
         rc = add_named(&r, err);
     if (rc == 0)
         rc = o->once ? run_once(&r, err) : serve(&r, err);
+    if (rc == 0)
+        rc = es_audience_check(es_audience(), err);
     for (size_t i = 0; i < r.count; i++)
         let_go(&r, &r.slots[i]);
     free(r.slots);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "libcore/base/warning.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/link/link.h"
 #include "libcore/query/hidden.h"
@@ -99,19 +100,12 @@ uint64_t es_first_visible(esdb *db, struct esdb_text stream) {
     return first;
 }
 
-static void warn(const struct hidden *h, int rc, const struct esdb_error *found,
-                 void (*tell)(void *context, const char *text), void *context) {
-    char text[FMT_STREAM_ID_MAX + sizeof found->text + 100];
-    snprintf(text, sizeof text, "warning: %.*s: %s%s", (int)h->stream.len, h->stream.at,
-             rc < 0 ? "cannot tell whether all links had processed the removed events: " : "", found->text);
-    if (tell)
-        tell(context, text);
-    else
-        es_notice("%s", text);
+static void warn(const struct hidden *h, int rc, const struct esdb_error *found) {
+    es_warn(ES_WARN_AFFECTED_CONSUMERS, "%.*s: %s%s", (int)h->stream.len, h->stream.at,
+            rc < 0 ? "cannot tell whether all links had processed the removed events: " : "", found->text);
 }
 
-void es_warn_of_unreached(esdb *db, struct esdb_text stream, uint64_t first,
-                          void (*tell)(void *context, const char *text), void *context) {
+void es_warn_of_unreached(esdb *db, struct esdb_text stream, uint64_t first) {
     struct hidden h = {db, stream, first, first};
     struct esdb_error found = {0};
     struct esdb_text *names = NULL;
@@ -120,11 +114,11 @@ void es_warn_of_unreached(esdb *db, struct esdb_text stream, uint64_t first,
     if (rc == 0 && count > 0)
         rc = find_first_visible(db, stream, &h.before, &found);
     if (rc < 0)
-        warn(&h, rc, &found, tell, context);
+        warn(&h, rc, &found);
     for (size_t i = 0; h.first < h.before && i < count; i++) {
         found.code = 0;
         if ((rc = find_unreached(&h, names[i], &found)) != ESDB_END)
-            warn(&h, rc, &found, tell, context);
+            warn(&h, rc, &found);
     }
     free(names);
 }
@@ -134,7 +128,7 @@ int es_stream_delete_and_warn(esdb *db, struct esdb_text stream_id, int64_t expe
     const uint64_t first = hard ? 0 : es_first_visible(db, stream_id);
     int rc = es_stream_delete_because(db, stream_id, expected, hard, reason, out, err);
     if (rc == 0 && !hard) /* a permanent deletion would remove the copies too */
-        es_warn_of_unreached(db, stream_id, first, NULL, NULL);
+        es_warn_of_unreached(db, stream_id, first);
     return rc;
 }
 
@@ -148,6 +142,6 @@ int esdb_stream_truncate(esdb *db, struct esdb_text stream_id, uint64_t before, 
     const uint64_t first = es_first_visible(db, stream_id);
     int rc = es_stream_truncate_if(db, stream_id, before, ESDB_ANY, out, err);
     if (rc == 0)
-        es_warn_of_unreached(db, stream_id, first, NULL, NULL);
+        es_warn_of_unreached(db, stream_id, first);
     return rc;
 }

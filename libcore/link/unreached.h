@@ -8,11 +8,10 @@
 uint64_t es_first_visible(esdb *db, struct esdb_text stream);
 
 /* Call it after a truncation, or a deletion that is not permanent; `first` is what es_first_visible() returned before. Warns of
- * each link that had yet to process one of the events. tell NULL: as a notice. */
-void es_warn_of_unreached(esdb *db, struct esdb_text stream, uint64_t first,
-                          void (*tell)(void *context, const char *text), void *context);
+ * each link that had yet to process one of the events. */
+void es_warn_of_unreached(esdb *db, struct esdb_text stream, uint64_t first);
 
-/* es_stream_delete_because(), with those warnings as notices. */
+/* es_stream_delete_because(), with those warnings. */
 int es_stream_delete_and_warn(esdb *db, struct esdb_text stream_id, int64_t expected, bool hard,
                               struct esdb_text reason, struct esdb_receipt *out, struct esdb_error *err);
 

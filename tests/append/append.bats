@@ -426,7 +426,7 @@ esdb-append: nothing was written'
 
 @test "a wildcard in the name of a new stream gets a warning" {
     run_split esdb-append -q 'order-*' <<<'{"event_type":"A"}'
-    assert_message 0 'esdb-append: warning: order-* is taken as the name of a new stream, not as a pattern'
+    assert_message 0 'esdb-append: warning: order-* is taken as the name of a new stream, not as a pattern [doubtful-argument]'
     run_split esdb-append -q 'order-*' <<<'{"event_type":"A"}'
     assert_message 0 ''
     assert_equal "$(esdb-read 'order-\*' --count)" 2
@@ -590,7 +590,7 @@ import() {
     printf 'a,b\n1,2\n3,4' >in
     for form in lines csv; do
         run_split esdb-append -q --resume $form --$form -t L $form <in
-        assert_message 0 'esdb-append: warning: the last line has no line feed and was not imported; --resume imports it once it has one'
+        assert_message 0 'esdb-append: warning: the last line has no line feed and was not imported; --resume imports it once it has one [incomplete-line]'
     done
     printf '5\n6,7\n' >>in
     for form in lines csv; do esdb-append -q --resume $form --$form -t L $form <in; done

@@ -79,9 +79,9 @@ esdb-append: try 'esdb-append --help'"
 
 @test "--source warns that it replaces the ids that options give" {
     run_split esdb-append -q -t A --no-data --event-id a --source x:1 s
-    assert_message 0 'esdb-append: warning: --source generates the event ids, which replace those of --event-id'
+    assert_message 0 'esdb-append: warning: --source generates the event ids, which replace those of --event-id [ignored-option]'
     run_split esdb-append -q -t A --map event_id=.id --source x:2 s <<<'{"id":"b"}'
-    assert_message 0 'esdb-append: warning: --source generates the event ids, which replace those of --map'
+    assert_message 0 'esdb-append: warning: --source generates the event ids, which replace those of --map [ignored-option]'
 }
 
 @test "--caused-by: sets causation and correlation" {

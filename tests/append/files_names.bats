@@ -133,7 +133,7 @@ tree() {
 @test "--exclude with the bare name of a directory says that it needs a slash" {
     tree
     run -0 import 'logs/**' --exclude cart
-    assert_output 'esdb-append: warning: --exclude cart leaves out only files; add a slash to leave out the directory logs/shop/cart/'
+    assert_output 'esdb-append: warning: --exclude cart leaves out only files; add a slash to leave out the directory logs/shop/cart/ [doubtful-argument]'
     assert_prints_nothing import 'logs/**' --exclude cart --exclude cart/ --exclude a.log
     ln -s shop logs/link
     run -0 import 'logs/*/b.log' --exclude link

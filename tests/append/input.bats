@@ -127,7 +127,7 @@ esdb-append: nothing was written'
 
 @test "--lines: an input whose lines end with CR alone is one event, with a warning" {
     run_split esdb-append -q --lines -t Line log < <(printf 'one\rtwo\r')
-    assert_message 0 "esdb-append: warning: the input has no line feed, so it is stored as one event (tr '\\r' '\\n' converts its line endings)"
+    assert_message 0 "esdb-append: warning: the input has no line feed, so it is stored as one event (tr '\\r' '\\n' converts its line endings) [input-format]"
     run_split esdb-append -q --lines -t Line log < <(printf 'one\r')
     assert_message 0 ''
 }
@@ -184,7 +184,7 @@ esdb-append: 1 event written, up to line 1; continue with line 2"
 
 @test "--lines: what is not UTF-8 is kept as binary data, with one warning" {
     run_split esdb-append --lines -q -t L s < <(printf 'fine\ncaf\xe9\r\n\xff\nb\n')
-    assert_message 0 'esdb-append: warning: line 2 is not UTF-8; this and any later such line is stored as binary data'
+    assert_message 0 'esdb-append: warning: line 2 is not UTF-8; this and any later such line is stored as binary data [input-format]'
     run esdb-read s --fields data,data_content_type
     assert_output '{"data":"fine","data_content_type":"text/plain"}
 {"data_base64":"Y2Fm6Q==","data_content_type":"application/octet-stream"}

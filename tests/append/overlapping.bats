@@ -88,7 +88,7 @@ stored_times() {
     assert_prints_nothing esdb-append -q --sort < <(printf "$event" a 1 9 a 0 8 b 0 1)
     # shellcheck disable=SC2059
     run_split esdb-append -q --sort < <(printf "$event" c 2 5 c 0 3 c 1 6)
-    assert_message 0 'esdb-append: warning: line 3: --sort changes the order of the events within c, and perhaps within other streams'
+    assert_message 0 'esdb-append: warning: line 3: --sort changes the order of the events within c, and perhaps within other streams [input-format]'
 }
 
 # bats test_tags=quick

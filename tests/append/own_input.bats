@@ -60,7 +60,7 @@ esdb-append: 1 event written, up to line 1, and older ones cannot follow: start 
 @test "--csv: quotes, line breaks, CRLF, a byte order mark; numbers stay numbers" {
     printf '\xef\xbb\xbfid, name ,zip,total\r\n1,"Ann ""A"", B",01234,12.50\r\n\r\n,,,\r\n 2 , "x\ny" ,98765,-1e3\r\nid,name,zip,total\r\n3,ä,true,' >in
     run_split esdb-append -q --csv -t Row s <in
-    assert_message 0 'esdb-append: warning: line 5: column "zip" mixes numbers and text; --text zip makes all of it text'
+    assert_message 0 'esdb-append: warning: line 5: column "zip" mixes numbers and text; --text zip makes all of it text [input-format]'
     run esdb-read s --fields data
     assert_output '{"data":{"id":1,"name":"Ann \"A\", B","zip":"01234","total":12.50}}
 {"data":{"id":2,"name":"x\ny","zip":98765,"total":-1e3}}
@@ -84,7 +84,7 @@ esdb-append: 1 event written, up to line 1, and older ones cannot follow: start 
 @test "--csv: a line for Excel, spaces behind separators, numbers with a comma" {
     printf 'sep=;\r\nid; note\r\n1; a b\r\n2; 12,50\r\n3; 1,2\r\n' >in
     run_split esdb-append -q --csv -t Row s <in
-    assert_message 0 'esdb-append: warning: line 4: column "note" has numbers with a comma or space, as in 12,50, which stay text'
+    assert_message 0 'esdb-append: warning: line 4: column "note" has numbers with a comma or space, as in 12,50, which stay text [input-format]'
     run esdb-read s --fields data
     assert_output '{"data":{"id":1,"note":"a b"}}
 {"data":{"id":2,"note":"12,50"}}
@@ -203,7 +203,7 @@ at_terminal() {
     at_terminal 'head -n 1 events.jsonl >one; esdb-append <one'
     assert_output 'Appended 1 event to s at version 10000 (position 10000).'
     run_split esdb-append events.jsonl </dev/null
-    assert_message 0 'esdb-append: warning: events.jsonl is taken as the name of a new stream; to import the file, use esdb-append <events.jsonl
+    assert_message 0 'esdb-append: warning: events.jsonl is taken as the name of a new stream; to import the file, use esdb-append <events.jsonl [doubtful-argument]
 esdb-append: no events on standard input'
 }
 
@@ -243,7 +243,7 @@ q "r"'
 @test "--csv warns of numbers with spaces between thousands" {
     for number in '1 200' $'1\xc2\xa0200' $'1\xe2\x80\xaf200.50'; do
         run_split esdb-append -q --csv -t Row s <<<"n"$'\n'"$number"
-        assert_message 0 "esdb-append: warning: line 2: column \"n\" has numbers with a comma or space, as in $number, which stay text"
+        assert_message 0 "esdb-append: warning: line 2: column \"n\" has numbers with a comma or space, as in $number, which stay text [input-format]"
     done
 }
 
@@ -280,5 +280,5 @@ q "r"'
 @test "--map warns of a member that no object has; --idempotent needs the id in each" {
     refused 8 'line 1, byte 1: .id is missing, which event_id needs' -t A --idempotent --map event_id=.id s <<<'{"ID":1}'
     run_split esdb-append -q -t A --map event_id=.id --map metadata.by=.by s <<<'{"ID":1}{"ID":2,"by":"ann"}'
-    assert_message 0 'esdb-append: warning: --map event_id: no event of the input has .id'
+    assert_message 0 'esdb-append: warning: --map event_id: no event of the input has .id [input-format]'
 }

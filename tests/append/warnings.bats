@@ -4,7 +4,7 @@ load ../lib/load
 load ../lib/http
 
 A='{"event_type":"A"}'
-NO_ID='warning: an event has no event_id, so --idempotent cannot recognize a repeat of it'
+NO_ID='warning: an event has no event_id, so --idempotent cannot recognize a repeat of it [idempotency]'
 
 # assert_advised BEFORE AFTER WORD: between these texts, the output has what the shell reads as WORD.
 assert_advised() {
@@ -43,14 +43,14 @@ assert_advised() {
     export ESDB_POSITION=4 ESDB_EVENT_ID=a
     assert_prints_nothing esdb-append -q --source mail:4 s <<<"$A"
     run_split esdb-append -q --source bill:4 -t A s <<<'{"metadata":[1]} {"metadata":2}'
-    assert_message 0 "esdb-append: warning: an event's metadata is not an object, so --source cannot record its cause"
+    assert_message 0 "esdb-append: warning: an event's metadata is not an object, so --source cannot record its cause [ignored-option]"
 }
 
 @test "--files reports an unused map once for all files" {
     echo '{"n":1}' >a.log
     echo '{"n":2}' >b.log
     run -0 esdb-append -q --resume logs --files '*.log' -t A --map metadata.by=.by s
-    assert_regex "$output" '^esdb-append: [ab].log: warning: --map metadata.by: no event of the input has .by$'
+    assert_regex "$output" '^esdb-append: [ab].log: warning: --map metadata.by: no event of the input has .by \[input-format]$'
     assert_equal "$(esdb-read s --count)" 2
 }
 
@@ -60,7 +60,7 @@ assert_advised() {
     assert_advised 'use -m ' $'\n' "causation_id=$name"
     touch "$name"
     run -0 esdb-append -q "$name" <<<"$A"
-    assert_advised 'esdb-append <' $'\n' "$name"
+    assert_advised 'esdb-append <' ' [doubtful-argument]' "$name"
     run -8 esdb-append -q --resume "$name" s <<<"$A"$'\n{}'
     assert_advised ': --resume ' ' continues' "$name"
     run -8 esdb-append -q --resume "$name 2" --cursor .n -t A --map data=.n s <<<'{"n":1} {}'

@@ -24,7 +24,7 @@ handle() {
     local position
     position=$(esdb-read s --limit 1 --jq .position)
     run -0 esdb-stream truncate s --before 4
-    assert_output "esdb-stream: warning: s: link l had not processed the removed events from position $position on, and will not copy them"
+    assert_output "esdb-stream: warning: s: link l had not processed the removed events from position $position on, and will not copy them [affected-consumers]"
     run -0 esdb-stream truncate s --before 4
     assert_output ''
     start_server
@@ -55,7 +55,7 @@ handle() {
 
 @test "a scavenge that drops parked copies warns, also in a dry run" {
     local scavenge=(esdb-scavenge -q --no-require-snapshot --link l)
-    local warning='esdb-scavenge: warning: $link:l: removing these copies drops 1 parked event of the subscription m'
+    local warning='esdb-scavenge: warning: $link:l: removing these copies drops 1 parked event of the subscription m [affected-consumers]'
     esdb-link create l s --jq .
     esdb-link run --once
     run esdb-tail --name m '$link:l' --once --retries 0 --exec -- test '{version}' != 1

@@ -78,7 +78,7 @@ dropped_positions() { esdb-read --system "\$sub:a" -t '$sub-dropped' --jq '.data
     # What was delivered, and what was dropped, is everything, and nothing is both.
     assert_equal "$({ dropped_positions; jq .position out; } | sort -n | uniq | wc -l)" 3000
     run cat errors
-    assert_line --regexp '^esdb-tail: a: [0-9]+ events between positions [0-9]+ and [0-9]+ dropped: more than 5 waited$'
+    assert_line --regexp '^esdb-tail: a: warning: [0-9]+ events between positions [0-9]+ and [0-9]+ dropped: more than 5 waited \[skipped-events]$'
 }
 
 @test "drop-newest: the oldest stay" {

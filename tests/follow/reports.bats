@@ -78,7 +78,7 @@ delivered() {
     events 2 s | esdb-append -q
     run_split esdb-tail --name a s --once --backoff 1ms --exec -- \
         sh -c '[ $ESDB_VERSION = 1 ] || { esdb-scavenge -q --keep 1 --no-require-snapshot --ignore-subscriptions s; exit 1; }'
-    assert_message 0 'esdb-tail: a: warning: s: retention removed events up to version 0 before they were read'
+    assert_message 0 'esdb-tail: a: warning: s: retention removed events up to version 0 before they were read [removed-events]'
 }
 
 @test "an event on which the selector fails is parked, and can be retried" {

@@ -89,7 +89,7 @@ at_terminal() { run script -qec "$*" /dev/null; }
         handle 'my mail'
         assert_success
         assert_output a2
-        assert_equal "$stderr" "esdb-tail: my mail: warning: 1 event is still parked, and later events go first; see: esdb-sub parked list -S $ESDB_STORE 'my mail'"
+        assert_equal "$stderr" "esdb-tail: my mail: warning: 1 event is still parked, and later events go first; see: esdb-sub parked list -S $ESDB_STORE 'my mail' [parked-events]"
         esdb-sub parked retry 'my mail' --every
         run -0 esdb-tail --name 'my mail' --once --exec -- true
         assert_output ''

@@ -163,7 +163,7 @@ made() { esdb-tail --name "$@" --once >/dev/null; }
     assert_success
     run_split esdb-sub check --warn 2
     assert_success
-    assert_equal "$stderr" 'esdb-sub: warning: --warn has no effect without --nagios'
+    assert_equal "$stderr" 'esdb-sub: warning: --warn has no effect without --nagios [ignored-option]'
     run_split esdb-sub check --nagios --warn 2 --max 3
     assert_success
     assert_output 'ESDB OK - 1 subscriptions, greatest lag 0, 0 parked | lag=0;2;3 parked=0'

@@ -271,7 +271,7 @@ esdb-tail: try 'esdb-tail --help'"
     for name in s t u; do events 3 "$name" | esdb-append -q; done
     : >c
     run_split esdb-tail --all --from start --until-end --cursor-file c
-    assert_equal "$(lines_of <<<"$output") $stderr" '9 esdb-tail: c: is empty: beginning as if it did not exist'
+    assert_equal "$(lines_of <<<"$output") $stderr" '9 esdb-tail: warning: c: is empty: beginning as if it did not exist [saved-state]'
     rm c
     cp -a store whole
     offset=$(grep -abo '"n":1' store/log/*.log | sed -n 2p | cut -d: -f1)

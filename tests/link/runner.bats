@@ -96,7 +96,7 @@ one_link() {
     start_runner log
     wait_for 60 has l 1
     end_runner "$runner"
-    assert_equal "$(cat log)" "esdb-link: l: skipped 1 event; 'esdb-link info --skipped' lists the reasons"
+    assert_equal "$(cat log)" "esdb-link: warning: l: skipped 1 event; 'esdb-link info --skipped' lists the reasons [skipped-events]"
 }
 
 @test "a cluster has one runner, and another node takes over when it ends" {
