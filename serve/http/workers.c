@@ -150,7 +150,7 @@ static void warn_of_time(struct http_request *r, const struct esdb_receipt *rece
     if (r->has_warned_of_time || receipt->count == 0 || !es_store_time_is_ahead(receipt->epoch_us, warning))
         return;
     r->has_warned_of_time = true;
-    sv_warn(r, warning);
+    es_warn(ES_WARN_CLOCK, "%s", warning);
 }
 
 /* The first commit syncs for all; the others find their frames durable. */

@@ -30,10 +30,6 @@ static bool check_confirmation(struct http_request *r) {
     return true;
 }
 
-static void warn_client(void *context, const char *text) {
-    sv_warn(context, text);
-}
-
 /* These two are not left to the tool, which could not report both versions of a conflict. */
 static void delete_stream(struct http_request *r) {
     const struct esdb_text reason = fmt_text(sv_parameter(r, "reason"));
@@ -45,7 +41,7 @@ static void delete_stream(struct http_request *r) {
     const struct esdb_text stream = fmt_text(r->names[0]);
     const uint64_t first = es_first_visible(r->db, stream);
     if (sv_ok(r, es_stream_delete_because(r->db, stream, expected, hard, reason, NULL, sv_error())) && !hard)
-        es_warn_of_unreached(r->db, stream, first, warn_client, r);
+        es_warn_of_unreached(r->db, stream, first);
 }
 
 static void truncate_stream(struct http_request *r) {
@@ -57,7 +53,7 @@ static void truncate_stream(struct http_request *r) {
     const struct esdb_text stream = fmt_text(r->names[0]);
     const uint64_t first = es_first_visible(r->db, stream);
     if (sv_ok(r, es_stream_truncate_if(r->db, stream, before, expected, NULL, sv_error())))
-        es_warn_of_unreached(r->db, stream, first, warn_client, r);
+        es_warn_of_unreached(r->db, stream, first);
 }
 
 /* By the tool, because it runs the selectors of all subscriptions to find those that are past the events. */

@@ -31,6 +31,10 @@ static void add_bookmark(struct http_request *r, uint64_t position) {
     sv_packet_add(&r->out, BATCH_BOOKMARK, (struct esdb_text){text, esdb_bookmark_print(&b, text)});
 }
 
+static void add_warning(void *out, const char *text) {
+    sv_packet_add(out, BATCH_WARNING, fmt_text(text));
+}
+
 static void answer(struct http_request *r) {
     struct http_appended *a = r->appended;
     struct es_buffer wire = {0};
@@ -42,7 +46,7 @@ static void answer(struct http_request *r) {
     if (a->rc == 0 && a->receipt.count > 0)
         add_bookmark(r, a->receipt.last_position + 1);
     if (r->has_warned_of_time && es_store_time_is_ahead(a->receipt.epoch_us, warning))
-        sv_packet_add(&r->out, BATCH_WARNING, fmt_text(warning));
+        es_warn_to(add_warning, &r->out, ES_WARN_UNNAMED, "%s", warning); /* the client adds its address and the name */
     if (a->rc == ESDB_EINVALID)
         es_rejected_each(r->db, r->batch, add_invalid, &r->out);
     sv_replace_path(a->err.text, sizeof a->err.text, r->store->path, sv_parameter(r, "address"));

@@ -21,13 +21,13 @@ move_time() {
     move_time $((5 * 3600))
     events 3 s >three
     run_split esdb-append -q --batch 1 <three
-    assert_message 0 "esdb-append: $WARNING ($ESDB_STORE)"
+    assert_message 0 "esdb-append: $WARNING ($ESDB_STORE) [clock]"
     run_split esdb-append -q --batch 1 -S "$URL" <three
-    assert_message 0 "esdb-append: $WARNING ($URL)"
+    assert_message 0 "esdb-append: $WARNING ($URL) [clock]"
     run_split esdb-stream set -S "$URL" --max-count 9 s
-    assert_equal "$stderr" "esdb-stream: $WARNING ($URL)"
+    assert_equal "$stderr" "esdb-stream: $WARNING ($URL) [clock]"
     expect 200 POST '/streams/s?batch=1' -H 'Content-Type: application/x-ndjson' --data-binary @three
-    assert_equal "$(header Esdb-Message)" "\"$WARNING\""
+    assert_equal "$(header Esdb-Message)" "\"$WARNING [clock]\""
     expect 201 PUT /ds/d
-    assert_equal "$(header Esdb-Message)" "\"$WARNING\""
+    assert_equal "$(header Esdb-Message)" "\"$WARNING [clock]\""
 }
