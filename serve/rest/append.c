@@ -33,7 +33,6 @@ struct appending {
     bool is_paused;     /* the client has paused, so what has arrived is appended */
     bool has_line_feed; /* the input so far */
     bool has_told_charset;
-    bool has_judged_input;
     bool is_last;              /* the batch is the last one */
     char id[37];               /* of the current event, from Idempotency-Key */
     uint64_t events, lines;    /* that are durable */
@@ -182,20 +181,13 @@ static void report_invalid(struct http_request *r, uint64_t skipped) {
         sv_problem(r, 400, ES_EXIT_INVALID, "%s", a->messages.chars);
 }
 
-/* Gives the warnings that need all of the input. */
-static void judge_input(struct appending *a) {
-    if (!a->has_judged_input)
-        es_framer_finish(&a->framer);
-    a->has_judged_input = true;
-}
-
 static void finish(struct http_request *r) {
     const struct es_framer *f = &((const struct appending *)r->state)->framer;
     uint64_t skipped = f->skipped + f->rejected.skipped;
     bool is_complete = !f->has_stopped && f->rejected.line == 0;
 
     if (is_complete)
-        judge_input(r->state);
+        es_framer_finish(f);
     if (!is_complete || skipped > 0) {
         report_invalid(r, skipped);
         return;
@@ -328,8 +320,6 @@ static void parse(struct http_request *r) {
 
     if (state == ES_FRAMER_MORE && a->body.state == HTTP_BODY_DAMAGED)
         state = es_framer_stop(f, a->body.damage);
-    if (state == ES_FRAMER_END && r->audience.is_strict) /* while it can still refuse */
-        judge_input(a);
     switch (state) {
     case ES_FRAMER_MORE:
         if (a->body.state == HTTP_BODY_PENDING)
