@@ -47,6 +47,8 @@ static const struct cmd_tool tool = {
                 "esdb-read 'orders-*' --count-by day,type --sum .data.total\n"
                 "# The median and the slowest request of every five minutes\n"
                 "esdb-read web --count-by 5min --percentile 50 .data.ms --max .data.ms\n"
+                "# The five paths that are slowest on average\n"
+                "esdb-read web --count-by .data.path --mean .data.ms --top 5 --top-by mean\n"
                 "# The three hours in which a text log reported the most timeouts\n"
                 "esdb-read --all --grep timeout -i --log-time .data --count-by hour --top 3\n"
                 "# For a spreadsheet\n"
@@ -108,6 +110,8 @@ static void check_count_by(struct answer *a) {
 
     if (cmd_has("top") && !cmd_has("count-by"))
         cmd_usage_error("--top needs --count-by; for the first events, use -n");
+    if (cmd_has("top-by") && !cmd_has("count-by"))
+        cmd_usage_error("--top-by needs --count-by");
     if (!cmd_prints_groups())
         return;
     if (a->any || a->count_only)
@@ -116,8 +120,8 @@ static void check_count_by(struct answer *a) {
         cmd_usage_error("%s prints groups as json, csv or tsv: other formats, --fields and --jq cannot be used with it",
                         option);
     a->tally = cmd_count_by_begin();
-    es_tally_keep_top(a->tally, cmd_number_in("top", 1, UINT32_MAX, 0));
-    if (es_tally_has_period(a->tally))
+    cmd_count_by_rank(a->tally);
+    if (es_tally_uses_time(a->tally))
         cmd_select_counts_by_period();
 }
 

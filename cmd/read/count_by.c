@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "cmd/common/cmd.h"
 #include "cmd/options/program_arguments.h"
@@ -121,6 +122,18 @@ esdb_tally *cmd_count_by_begin(void) {
     return t;
 }
 
+void cmd_count_by_rank(esdb_tally *t) {
+    struct esdb_error err = {0};
+    const char *other = es_tally_other_statistic(t);
+
+    es_tally_keep_top(t, cmd_number_in("top", 1, UINT32_MAX, 0));
+    if (cmd_has("top-by") && es_tally_rank_by(t, cmd_text("top-by"), &err) != 0)
+        cmd_usage_error("--top-by: %s", err.text);
+    if (cmd_has("top") && !cmd_has("top-by") && other && isatty(STDERR_FILENO))
+        cmd_message("hint: --top ranks by %s; to rank by %s, add: --top-by %s", es_tally_ranking_column(t), other,
+                    other);
+}
+
 void cmd_count_by_end(esdb_tally *t) {
     if (jq)
         esdb_jq_close(jq);
@@ -217,10 +230,6 @@ int cmd_count_by_print(esdb_tally *t) {
 
     if (rc != 0)
         return cmd_report(rc, &err);
-    if (es_tally_has_mixed_values(t))
-        es_warn(ES_WARN_TEXT_ORDER,
-                "--min or --max met both numbers and strings, and every string counts as larger; for the "
-                "numbers alone, add: | numbers");
     if (cmd_csv_is_chosen())
         name_columns(t);
     while ((rc = esdb_tally_next(t, &g, &err)) == 0 && !out->failed)

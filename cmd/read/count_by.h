@@ -7,6 +7,9 @@
 /* Opens the tally that the command line asks for. Exits 2 when a key or a statistic cannot be used. */
 esdb_tally *cmd_count_by_begin(void);
 
+/* Applies --top and --top-by. Exits 2 when they cannot be used. */
+void cmd_count_by_rank(esdb_tally *t);
+
 /* Counts the event that the cursor has just returned. 0 or an error code. */
 int cmd_count_by_add(esdb_tally *t, const esdb_cursor *cursor, const struct esdb_event *e, struct esdb_error *err);
 

@@ -1,5 +1,6 @@
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/native/logged_us.h"
+#include "libcore/filter/parse.h"
 
 #define SIZE_FIRST 8u
 #define SIZE_MAX_EVENTS 4096u
@@ -26,7 +27,7 @@ const char *es_event_restore(const char *at, struct esdb_event *out) {
     memcpy(out, at, sizeof *out);
     at += sizeof *out;
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
-        if (texts[i]->at) {
+        if (texts[i]->at && texts[i]->at != es_parsed_content_type) { /* a parsed event stays one */
             texts[i]->at = at;
             at += texts[i]->len;
         }

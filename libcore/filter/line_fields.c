@@ -232,6 +232,16 @@ static void put_if_quoted(const struct es_field_sink *s, struct esdb_text name, 
         put_field(s, name, value);
 }
 
+/* Whatever precedes the client, such as a virtual host, proxies, or a prefix of syslog or Docker, shifts the identity into the
+ * user. A real user's name may have spaces too, but it follows a dash for the identity, and has no such dash as a word. */
+static bool is_shifted(struct esdb_text ip, struct esdb_text identity, struct esdb_text user) {
+    if (fmt_text_ends(ip, ","))
+        return true;
+    if (user.len < 2 || !memchr(user.at, ' ', user.len))
+        return false;
+    return !fmt_text_is(identity, "-") || fmt_text_begins(user, "- ") || memmem(user.at, user.len, " - ", 3);
+}
+
 bool es_put_combined_fields(const struct es_field_sink *s, struct esdb_text line) {
     const struct esdb_text space = FMT_TEXT(" ");
     struct esdb_text ip, identity, user, time, request, status, bytes;
@@ -240,8 +250,8 @@ bool es_put_combined_fields(const struct es_field_sink *s, struct esdb_text line
         !cut(&line, FMT_TEXT("\" "), false, &request) || !cut(&line, space, false, &status) ||
         !cut(&line, space, true, &bytes))
         return false;
-    if (fmt_text_ends(ip, ",") || (user.len > 1 && memcmp(user.at, "- ", 2) == 0))
-        return false; /* a list of proxies or a virtual host comes first, and has shifted the fields */
+    if (is_shifted(ip, identity, user) || memchr(time.at, '[', time.len)) /* a prefix may have brackets too */
+        return false;
     bool has_bytes = is_number(bytes);
     if (!is_number(status) || !(has_bytes || fmt_text_is(bytes, "-")))
         return false;

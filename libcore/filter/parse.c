@@ -10,6 +10,8 @@
 #include "libcore/filter/line_fields.h"
 #include "libcore/filter/prune/reads.h"
 
+const char es_parsed_content_type[] = "";
+
 struct es_parser {
     struct es_pool memory;
     enum { PATTERN, COMBINED, LOGFMT } form;
@@ -144,7 +146,7 @@ void es_parsed_show(struct esdb_text data, struct esdb_event *e) {
     if (data.len == 0)
         return;
     e->data = data;
-    e->data_content_type = FMT_TEXT("");
+    e->data_content_type = (struct esdb_text){es_parsed_content_type, 0};
     e->binary = false;
 }
 

@@ -1,7 +1,23 @@
 /* fold_path.c: adds up the numbers at a path. */
+#include "libcore/fold/fold_path.h"
+
 #include <stdio.h>
 
+#include "libcore/filter/parse.h"
 #include "libcore/fold/fold.h"
+
+bool es_is_lone_dash(const struct es_value *v) {
+    return v->kind == ES_STRING && v->stored && fmt_text_is(v->text, "\"-\"");
+}
+
+void es_warn_of_no_values(const char *option, struct esdb_text program) {
+    size_t len = 0;
+    while (len < program.len && program.at[len] != '\n' && (len < 100 || !es_starts_character(program.at[len])))
+        len++;
+    es_warn(ES_WARN_NO_VALUES,
+            "--%s: events matched, but none has a value for %.*s%s; print one of them to check the name of the field",
+            option, (int)len, program.at, len < program.len ? "..." : "");
+}
 
 void es_unwrap_summand(struct es_value *v) {
     static const struct esdb_text tag = {"$sum", 4};
@@ -16,7 +32,7 @@ int es_path_sum(const struct es_path *p, struct esdb_text text, const struct esd
     char room[ES_NUMBER_ROOM];
     struct es_value value;
     struct es_decimal d;
-    if (!es_path_find(p, e, &value) || value.kind == ES_NULL)
+    if (!es_path_find(p, e, &value) || value.kind == ES_NULL || (es_event_is_parsed(e) && es_is_lone_dash(&value)))
         return 0;
     es_unwrap_summand(&value);
     if (value.kind != ES_NUMBER) {

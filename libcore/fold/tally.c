@@ -10,7 +10,9 @@
 
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
+#include "libcore/base/rfc3339.h"
 #include "libcore/fold/fold.h"
+#include "libcore/fold/fold_path.h"
 #include "libcore/fold/tally_values.h"
 #include "libcore/os/c_locale.h"
 #include "libcore/os/memory_budget.h"
@@ -28,12 +30,16 @@ struct esdb_tally {
     struct es_tally_plan plan;
     struct es_tally_cache cache;
     struct es_tally_pool pool;
-    struct es_buffer states;   /* for each group, one for each statistic */
-    size_t first_sum;          /* its number among the statistics; their count if there is none */
-    uint64_t top;              /* 0: all groups */
-    struct es_buffer current;  /* the values or the key of one event */
-    struct es_buffer deferred; /* the values of events, from the first that needs jq */
-    struct es_buffer inputs;   /* of one event that needed jq */
+    struct es_buffer states; /* for each group, one for each statistic */
+    size_t first_sum;        /* its number among the statistics; their count if there is none */
+    size_t ranking; /* the number of the statistic that ranks the groups; their count: the count of events does */
+    bool is_ranked, is_finished;
+    bool has_value[ES_TALLY_STATISTICS_MAX]; /* in any group */
+    struct es_buffer paddings;               /* of the first key of each group, up to the last group that has any */
+    uint64_t top;                            /* 0: all groups */
+    struct es_buffer current;                /* the values or the key of one event */
+    struct es_buffer deferred;               /* the values of events, from the first that needs jq */
+    struct es_buffer inputs;                 /* of one event that needed jq */
     struct es_buffer keys, line, results;
     struct es_buffer groups;
     struct group *group; /* the contents of that */
@@ -61,6 +67,7 @@ static int open_tally(const struct es_tally_request *r, bool allows_jq, esdb_tal
     }
     while (t->first_sum < r->statistics && strcmp(r->statistic[t->first_sum].aggregate, "sum") != 0)
         t->first_sum++;
+    t->ranking = t->first_sum;
     *out = t;
     return 0;
 }
@@ -84,7 +91,8 @@ size_t es_tally_programs(const esdb_tally *t, struct esdb_text *out) {
         if (p->kind == ES_PART_EXPRESSION || *p->text.at == '.')
             out[count++] = p->text;
     for (size_t i = 0; i < t->plan.statistics; i++)
-        out[count++] = t->plan.statistic[i].text;
+        if (!t->plan.statistic[i].is_time)
+            out[count++] = t->plan.statistic[i].text;
     return count;
 }
 
@@ -101,6 +109,7 @@ void esdb_tally_close(esdb_tally *t) {
     es_tally_plan_release(&t->plan);
     es_tally_pool_release(&t->pool);
     es_buffer_release(&t->states);
+    es_buffer_release(&t->paddings);
     es_buffer_release(&t->inputs);
     es_buffer_release(&t->results);
     es_buffer_release(&t->deferred);
@@ -112,7 +121,10 @@ void esdb_tally_close(esdb_tally *t) {
     free(t);
 }
 
-bool es_tally_has_period(const esdb_tally *t) {
+bool es_tally_uses_time(const esdb_tally *t) {
+    for (size_t i = 0; i < t->plan.statistics; i++)
+        if (t->plan.statistic[i].is_time)
+            return true;
     for (size_t i = 0; i < t->plan.parts; i++)
         if (t->plan.part[i].kind == ES_PART_TIME)
             return true;
@@ -125,6 +137,34 @@ void es_tally_use_log_time(esdb_tally *t, struct es_log_time *log_time) {
 
 void es_tally_keep_top(esdb_tally *t, uint64_t count) {
     t->top = count;
+    t->is_ranked |= count > 0;
+}
+
+static const char *statistic_or_count(const esdb_tally *t, size_t i) {
+    return i < t->plan.statistics ? t->plan.statistic[i].name : "count";
+}
+
+int es_tally_rank_by(esdb_tally *t, const char *column, struct esdb_error *err) {
+    char names[sizeof err->text] = "";
+    for (size_t i = 0; i <= t->plan.statistics; i++) {
+        if (strcmp(column, statistic_or_count(t, i)) == 0) {
+            t->ranking = i;
+            t->is_ranked = true;
+            return 0;
+        }
+        size_t len = strlen(names);
+        snprintf(names + len, sizeof names - len, "%s%s", i > 0 ? ", " : "", statistic_or_count(t, i));
+    }
+    return es_fail(err, ESDB_EUSAGE, "'%.100s' is not the column of a statistic; use one of: %s", column, names);
+}
+
+const char *es_tally_ranking_column(const esdb_tally *t) {
+    return statistic_or_count(t, t->ranking);
+}
+
+const char *es_tally_other_statistic(const esdb_tally *t) {
+    size_t i = t->ranking == 0 ? 1 : 0;
+    return i < t->plan.statistics ? t->plan.statistic[i].name : NULL;
 }
 
 /* ---- counting ---- */
@@ -171,11 +211,21 @@ static int find_group(esdb_tally *t, struct es_tally_key key, uint32_t *n, struc
 
 static int take_inputs(esdb_tally *t, const struct group *g, uint64_t position, struct esdb_text inputs,
                        struct esdb_error *err) {
+    uint8_t paddings[ES_TALLY_STATISTICS_MAX] = {0};
     for (const unsigned char *at = (const unsigned char *)inputs.at;
          inputs.len > 0 && (const char *)at < inputs.at + inputs.len;) {
         size_t i = *at++;
         struct es_tally_input in = {.position = position, .owner = (uint32_t)(g->number * t->plan.statistics + i)};
         in.bytes = es_tally_next_part(&at, &in.kind);
+        if (in.kind == ES_INPUT_REFUSAL)
+            return es_fail(err, ESDB_EINVALID, "%.*s", (int)in.bytes.len, in.bytes.at);
+        if (in.kind == ES_INPUT_PADDING) {
+            paddings[i] = (uint8_t)*in.bytes.at;
+            continue;
+        }
+        in.padding = paddings[i];
+        in.field = &t->plan.statistic[i].path;
+        t->has_value[i] = true;
         int rc = t->plan.statistic[i].aggregate->take(state_of(t, g, i), &in, &t->pool);
         if (rc == -ERANGE)
             return es_tally_fail_at(position, "the sum has too many digits", err);
@@ -185,13 +235,39 @@ static int take_inputs(esdb_tally *t, const struct group *g, uint64_t position, 
     return 0;
 }
 
-static int count_values(esdb_tally *t, uint64_t position, struct esdb_text inputs, struct esdb_text keys,
+/* Keeps the paddings of the first event of a group, and compares those of later events with them. */
+static int check_paddings(esdb_tally *t, const struct group *g, const uint8_t paddings[ES_TALLY_PARTS_MAX],
+                          struct esdb_error *err) {
+    static const uint8_t none[ES_TALLY_PARTS_MAX];
+    const size_t offset = g->number * sizeof none;
+    const uint8_t *first = offset < t->paddings.len ? t->paddings.at + offset : none;
+    if (memcmp(first, paddings, sizeof none) == 0)
+        return 0;
+    if (g->count == 0) {
+        while (t->paddings.len <= offset)
+            if (es_buffer_add(&t->paddings, t->paddings.len < offset ? none : paddings, sizeof none) < 0)
+                return es_fail(err, -ENOMEM, "tally");
+        return 0;
+    }
+    const unsigned char *at = t->keys.at + g->at;
+    for (size_t i = 0; i < t->plan.parts; i++) {
+        char kind;
+        struct esdb_text part = es_tally_next_part(&at, &kind);
+        if (first[i] != paddings[i])
+            es_tally_note_paddings(&t->pool.doubts, &t->plan.part[i].path, part, first[i], paddings[i]);
+    }
+    return 0;
+}
+
+static int count_values(esdb_tally *t, const struct es_tally_values *v, struct esdb_text inputs, struct esdb_text keys,
                         struct esdb_error *err) {
     while (keys.len > 0) {
         uint32_t n = 0;
         int rc = find_group(t, es_tally_next_key(&keys), &n, err);
+        if (rc == 0 && v->is_parsed)
+            rc = check_paddings(t, &t->group[n], v->paddings, err);
         if (rc == 0)
-            rc = take_inputs(t, &t->group[n], position, inputs, err);
+            rc = take_inputs(t, &t->group[n], v->position, inputs, err);
         if (rc < 0)
             return rc;
         t->group[n].count++;
@@ -235,10 +311,6 @@ bool es_tally_result_may_be_long(const esdb_tally *t, size_t i) {
     return t->plan.statistic[i].aggregate == es_aggregate_find("last");
 }
 
-bool es_tally_has_mixed_values(const esdb_tally *t) {
-    return t->pool.has_mixed;
-}
-
 static double number(struct esdb_text json, char kind) {
     char text[64];
     snprintf(text, sizeof text, "%.*s", (int)(json.len < sizeof text ? json.len : sizeof text - 1), json.at);
@@ -267,9 +339,9 @@ static int order(const void *a, const void *b, void *context) {
 
 /* Sums that agree in 37 digits are equal here. */
 static struct es_decimal size_of(const esdb_tally *t, const struct group *g) {
-    if (t->first_sum == t->plan.statistics)
+    if (t->ranking == t->plan.statistics)
         return (struct es_decimal){g->count, 0};
-    const struct es_long_sum *sum = &state_of(t, g, t->first_sum)->sum;
+    const struct es_long_sum *sum = &state_of(t, g, t->ranking)->sum;
     return sum->limbs ? es_long_sum_divide(sum, 1, ES_DECIMAL_DIGITS - 1) : sum->value;
 }
 
@@ -277,6 +349,103 @@ static int largest_first(const void *a, const void *b, void *context) {
     struct es_decimal x = size_of(context, a), y = size_of(context, b);
     int by_size = es_decimal_compare(&y, &x);
     return by_size != 0 ? by_size : order(a, b, context);
+}
+
+/* The result of the ranking statistic for one group. It is computed only once, because a percentile takes long. */
+struct score {
+    struct es_decimal number;
+    size_t at, len; /* of its text in `results` */
+    enum es_kind kind;
+};
+
+struct scores {
+    esdb_tally *tally;
+    struct score *of_group; /* by its number */
+};
+
+static struct esdb_text text_of(const esdb_tally *t, const struct score *s) {
+    return (struct esdb_text){t->results.chars + s->at, s->len};
+}
+
+static bool find_score(esdb_tally *t, const struct group *g, struct score *out) {
+    const struct es_tally_statistic *s = &t->plan.statistic[t->ranking];
+    struct es_value v = {.kind = ES_STRING};
+    out->at = t->results.len;
+    int kind = s->aggregate->print(state_of(t, g, t->ranking), s->rank, &t->pool, &t->results);
+    out->len = t->results.len - out->at;
+    if (kind == 'j')
+        es_value_of_json(text_of(t, out), &v);
+    out->kind = v.kind;
+    if (v.kind == ES_NUMBER && !es_decimal_parse(text_of(t, out), &out->number))
+        out->kind = ES_STRING; /* only --last takes so many digits */
+    return kind >= 0;
+}
+
+static int highest_score_first(const void *a, const void *b, void *context) {
+    const struct scores *s = context;
+    const struct score *x = &s->of_group[((const struct group *)a)->number],
+                       *y = &s->of_group[((const struct group *)b)->number];
+    if (x->kind != y->kind)
+        return x->kind > y->kind ? -1 : 1;
+    int by_score = x->kind == ES_NUMBER ? es_decimal_compare(&y->number, &x->number)
+                                        : fmt_text_compare(text_of(s->tally, y), text_of(s->tally, x));
+    return by_score != 0 ? by_score : order(a, b, s->tally);
+}
+
+static void check_neighbours(esdb_tally *t, const struct score *higher, const struct score *lower) {
+    if (higher->kind != ES_STRING)
+        return;
+    if (lower->kind == ES_NUMBER)
+        es_tally_note_mixture(&t->pool.doubts, "top-by", text_of(t, higher));
+    else if (lower->kind == ES_STRING && !fmt_text_equal(text_of(t, higher), text_of(t, lower)))
+        es_tally_note_texts(&t->pool.doubts, "top-by", text_of(t, higher), text_of(t, lower));
+}
+
+static bool sort_by_scores(esdb_tally *t) {
+    struct scores s = {t, es_calloc(t->count, sizeof *s.of_group)};
+    bool has_memory = s.of_group && es_buffer_reserve(&t->results, 1) == 0;
+    for (size_t i = 0; has_memory && i < t->count; i++)
+        has_memory = find_score(t, &t->group[i], &s.of_group[t->group[i].number]);
+    has_memory = has_memory && es_sort(t->group, t->count, sizeof *t->group, highest_score_first, &s);
+    for (size_t i = 1; has_memory && i < t->count; i++)
+        check_neighbours(t, &s.of_group[t->group[i - 1].number], &s.of_group[t->group[i].number]);
+    free(s.of_group);
+    return has_memory;
+}
+
+/* Returns false if memory is short. */
+static bool sort_groups(esdb_tally *t) {
+    es_hash_index_clear(&t->by_key); /* sorting invalidates it */
+    if (t->ranking < t->plan.statistics && t->plan.statistic[t->ranking].aggregate != es_aggregate_find("sum"))
+        return sort_by_scores(t);
+    return es_sort(t->group, t->count, sizeof *t->group, t->is_ranked ? largest_first : order, t);
+}
+
+/* Sorts the groups and gives the warnings, before the first result. */
+static int finish(esdb_tally *t, struct esdb_error *err) {
+    uint32_t n;
+    if (t->count == 0)
+        return t->plan.parts == 0 ? find_group(t, (struct es_tally_key){FMT_TEXT(""), 0}, &n, err) : 0;
+    if (t->count > 1 && !sort_groups(t))
+        return es_fail(err, -ENOMEM, "sorting the groups");
+    es_tally_warn_of_doubts(&t->pool.doubts);
+    for (size_t i = 0; i < t->plan.statistics; i++)
+        if (!t->has_value[i])
+            es_warn_of_no_values(t->plan.statistic[i].aggregate->name, t->plan.statistic[i].text);
+    return 0;
+}
+
+/* Replaces the microseconds from `begin` on by the local time, and returns the new kind. Null stays. */
+static int print_as_time(struct es_buffer *b, size_t begin) {
+    char text[ES_RFC3339_ROOM];
+    uint64_t epoch_us;
+    if (!es_digits_parse((struct esdb_text){b->chars + begin, b->len - begin}, &epoch_us))
+        return 'j';
+    size_t len = es_rfc3339_local(epoch_us, ES_TO_MICROSECONDS, text);
+    if (len == 0)
+        return 'j';
+    b->len = begin;
+    return es_buffer_add(b, text, len) < 0 ? -ENOMEM : 's';
 }
 
 static void put_column(struct es_buffer *line, const char *name, int kind, struct esdb_text value) {
@@ -294,6 +463,8 @@ static int put_statistics(esdb_tally *t, const struct group *g) {
         const struct es_tally_statistic *s = &t->plan.statistic[i];
         size_t begin = t->results.len;
         int kind = s->aggregate->print(state_of(t, g, i), s->rank, &t->pool, &t->results);
+        if (kind >= 0 && s->is_time)
+            kind = print_as_time(&t->results, begin);
         if (kind < 0)
             return kind;
         t->result[i].len = t->results.len - begin;
@@ -322,15 +493,10 @@ static int put_line(esdb_tally *t, const struct group *g) {
 }
 
 int esdb_tally_next(esdb_tally *t, struct esdb_tally_group *out, struct esdb_error *err) {
-    uint32_t n;
-    int rc = t->plan.parts == 0 && t->count == 0 ? find_group(t, (struct es_tally_key){FMT_TEXT(""), 0}, &n, err) : 0;
+    int rc = t->is_finished ? 0 : finish(t, err);
     if (rc < 0)
         return rc;
-    if (t->next == 0 && t->count > 1) {
-        if (!es_sort(t->group, t->count, sizeof *t->group, t->top > 0 ? largest_first : order, t))
-            return es_fail(err, -ENOMEM, "sorting the groups");
-        es_hash_index_clear(&t->by_key); /* sorting has invalidated it */
-    }
+    t->is_finished = true;
     if (t->next == t->count || (t->top > 0 && t->next == t->top))
         return ESDB_END;
     const struct group *g = &t->group[t->next];
@@ -362,7 +528,7 @@ int es_tally_add_or_defer(esdb_tally *t, const struct esdb_event *e, struct esdb
     struct es_tally_values v = es_tally_next_values(&rest, &inputs, &keys);
     *needs_jq = v.needs_jq;
     if (!v.needs_jq && t->deferred.len == 0)
-        return count_values(t, v.position, inputs, keys, err);
+        return count_values(t, &v, inputs, keys, err);
     return es_buffer_add_text(&t->deferred, prepared) < 0 ? es_fail(err, -ENOMEM, "tally") : 0;
 }
 
@@ -383,23 +549,23 @@ static bool take_result(struct esdb_text *lines, uint64_t position, struct esdb_
     return true;
 }
 
-static int count_result(esdb_tally *t, uint64_t position, struct esdb_text inputs, struct esdb_text keys,
+static int count_result(esdb_tally *t, const struct es_tally_values *v, struct esdb_text inputs, struct esdb_text keys,
                         struct esdb_text line, struct esdb_error *err) {
     struct esdb_text key = es_tally_next_key(&keys).bytes, objects = {0}, object;
     struct fmt_json_walk w;
     es_buffer_clear(&t->inputs);
     if (es_buffer_add_text(&t->inputs, inputs) < 0)
         return es_fail(err, -ENOMEM, "tally");
-    int rc = es_tally_read_result(&t->plan, position, line, &t->inputs, &objects, err);
+    int rc = es_tally_read_result(&t->plan, v, line, &t->inputs, &objects, err);
     if (rc < 0)
         return rc;
     for (fmt_json_walk_init(&w, objects); rc == 0 && fmt_json_element(&w, &object);) {
         if (*object.at != '{')
-            return es_tally_fail_at(position, ES_TALLY_UNMATCHED, err);
+            return es_tally_fail_at(v->position, ES_TALLY_UNMATCHED, err);
         es_buffer_clear(&t->current);
         if (es_tally_complete_key(&t->plan, key, object, &t->current) < 0)
             return es_fail(err, -ENOMEM, "tally");
-        rc = count_values(t, position, es_buffer_text(&t->inputs), es_buffer_text(&t->current), err);
+        rc = count_values(t, v, es_buffer_text(&t->inputs), es_buffer_text(&t->current), err);
     }
     return rc;
 }
@@ -410,9 +576,9 @@ int es_tally_add_deferred(esdb_tally *t, struct esdb_text lines, struct esdb_err
         struct esdb_text inputs, keys, line;
         struct es_tally_values v = es_tally_next_values(&rest, &inputs, &keys);
         if (!v.needs_jq)
-            rc = count_values(t, v.position, inputs, keys, err);
+            rc = count_values(t, &v, inputs, keys, err);
         else if (take_result(&lines, v.position, &line))
-            rc = count_result(t, v.position, inputs, keys, line, err);
+            rc = count_result(t, &v, inputs, keys, line, err);
     }
     es_buffer_clear(&t->deferred);
     return rc;

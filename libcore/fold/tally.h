@@ -7,15 +7,23 @@
 #define ES_TALLY_PARTS_MAX 8u
 #define ES_TALLY_STATISTICS_MAX 32u
 
-/* Returns whether a part of the key is a period of time, such as `hour`. */
-bool es_tally_has_period(const esdb_tally *t);
+/* Returns whether a part of the key is a period of time, such as `hour`, or a statistic is of `time`. */
+bool es_tally_uses_time(const esdb_tally *t);
 
-/* Makes periods use the log's own time. Call before the first event. `log_time` is borrowed, and may be NULL. */
+/* Makes those use the log's own time. Call before the first event. `log_time` is borrowed, and may be NULL. */
 void es_tally_use_log_time(esdb_tally *t, struct es_log_time *log_time);
 
 /* Makes esdb_tally_next() return only the `count` largest groups, the largest first: by the first sum if there is one, otherwise by
  * their counts. Equal groups stay in the order of their keys. 0: all groups, in that order. */
 void es_tally_keep_top(esdb_tally *t, uint64_t count);
+
+/* Ranks the groups by the count or the statistic with this name instead, even if all are kept. As in jq, strings are larger than
+ * numbers, and null is smallest. ESDB_EUSAGE: there is no such column. */
+int es_tally_rank_by(esdb_tally *t, const char *column, struct esdb_error *err);
+
+/* Return the name of the column that ranks the groups, and that of the first statistic which does not, or NULL. */
+const char *es_tally_ranking_column(const esdb_tally *t);
+const char *es_tally_other_statistic(const esdb_tally *t);
 
 /* Returns the name of a column of the results, even if there are no groups: the keys, the count, and then the statistics. It is
  * NULL after the last one. */
@@ -28,9 +36,6 @@ struct esdb_text es_tally_result(const esdb_tally *t, size_t i);
 /* Returns whether a statistic prints a value as it finds it, which may be long. */
 bool es_tally_result_may_be_long(const esdb_tally *t, size_t i);
 
-/* Returns whether a minimum or maximum has met both numbers and strings in one group. */
-bool es_tally_has_mixed_values(const esdb_tally *t);
-
 /* ---- all statistics, and jq expressions, for which the caller runs libjq ---- */
 
 struct es_tally_request {
@@ -38,7 +43,7 @@ struct es_tally_request {
     struct es_tally_wanted {
         const char *aggregate;    /* see es_aggregate_find() */
         struct esdb_text percent; /* of a percentile */
-        struct esdb_text text;    /* a path or expression */
+        struct esdb_text text;    /* a path or expression; for min and max also the word time */
     } statistic[ES_TALLY_STATISTICS_MAX];
     size_t statistics;
 };

@@ -107,24 +107,28 @@ static int choose(union es_tally_state *s, const struct es_tally_input *in, stru
 }
 
 /* As in jq, numbers come before strings. */
-static int compare_with_chosen(const struct es_tally_input *in, const union es_tally_state *s,
+static int compare_with_chosen(const char *option, const struct es_tally_input *in, const union es_tally_state *s,
                                struct es_tally_pool *pool) {
     if (in->kind != s->chosen.kind) {
-        pool->has_mixed = true;
+        es_tally_note_mixture(&pool->doubts, option, in->kind == 's' ? in->bytes : chosen_bytes(s));
         return in->kind == 'n' ? -1 : 1;
     }
-    if (in->kind == 's')
-        return fmt_text_compare(in->bytes, chosen_bytes(s));
+    if (in->kind == 's') {
+        int order = fmt_text_compare(in->bytes, chosen_bytes(s));
+        if (order != 0)
+            es_tally_note_texts(&pool->doubts, option, chosen_bytes(s), in->bytes);
+        return order;
+    }
     struct es_decimal a = unpack(in->bytes), b = unpack(chosen_bytes(s));
     return es_decimal_compare(&a, &b);
 }
 
 static int take_less(union es_tally_state *s, const struct es_tally_input *in, struct es_tally_pool *pool) {
-    return !s->chosen.kind || compare_with_chosen(in, s, pool) < 0 ? choose(s, in, pool) : 0;
+    return !s->chosen.kind || compare_with_chosen("min", in, s, pool) < 0 ? choose(s, in, pool) : 0;
 }
 
 static int take_greater(union es_tally_state *s, const struct es_tally_input *in, struct es_tally_pool *pool) {
-    return !s->chosen.kind || compare_with_chosen(in, s, pool) > 0 ? choose(s, in, pool) : 0;
+    return !s->chosen.kind || compare_with_chosen("max", in, s, pool) > 0 ? choose(s, in, pool) : 0;
 }
 
 static int take_later(union es_tally_state *s, const struct es_tally_input *in, struct es_tally_pool *pool) {
@@ -153,6 +157,7 @@ struct __attribute__((packed)) entry {
     uint32_t owner, len;
     uint32_t previous; /* the offset of the owner's entry before this one */
     char kind;
+    uint8_t padding; /* of the first such value */
     char bytes[];
 };
 
@@ -167,12 +172,14 @@ static int count_value(union es_tally_state *s, const struct es_tally_input *in,
         struct entry *e = entry_at(pool, offset);
         if (e->owner == in->owner && e->kind == in->kind &&
             fmt_text_equal((struct esdb_text){e->bytes, e->len}, in->bytes)) {
+            if (e->padding != in->padding)
+                es_tally_note_paddings(&pool->doubts, in->field, in->bytes, e->padding, in->padding);
             e->count++;
             s->values.count++;
             return 0;
         }
     }
-    struct entry e = {1, in->owner, (uint32_t)in->bytes.len, s->values.newest, in->kind};
+    struct entry e = {1, in->owner, (uint32_t)in->bytes.len, s->values.newest, in->kind, in->padding};
     if (!es_tally_pool_grants(pool, sizeof e + in->bytes.len))
         return -E2BIG;
     if (es_hash_index_reserve(&pool->by_value) < 0 || es_buffer_reserve(&pool->entries, sizeof e + e.len) < 0)
@@ -256,7 +263,7 @@ static int print_percentile(const union es_tally_state *s, uint64_t rank, const 
 
 const struct es_aggregate *es_aggregate_find(const char *name) {
     static const struct es_aggregate aggregates[] = {
-        {"sum", ES_TAKES_NUMBERS, take_summand, print_sum, release_sum},
+        {"sum", ES_TAKES_CONDITIONS, take_summand, print_sum, release_sum},
         {"mean", ES_TAKES_CONDITIONS, take_summand, print_mean, release_sum},
         {"min", ES_TAKES_STRINGS, take_less, print_chosen, release_chosen},
         {"max", ES_TAKES_STRINGS, take_greater, print_chosen, release_chosen},

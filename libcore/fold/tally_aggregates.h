@@ -5,6 +5,7 @@
 #include "libcore/base/buffer.h"
 #include "libcore/base/hash_index.h"
 #include "libcore/fold/long_sum.h"
+#include "libcore/fold/tally_doubts.h"
 
 #define ES_TALLY_SIZE_MAX (256u << 20)        /* memory for groups and their values: about 3 million groups */
 #define ES_TALLY_PERCENT UINT64_C(1000000000) /* the units of a percentile's rank in one per cent */
@@ -13,8 +14,10 @@
 struct es_tally_input {
     char kind; /* 'n': a packed number; 's': text; 'j': JSON */
     struct esdb_text bytes;
-    uint64_t position; /* of the event */
-    uint32_t owner;    /* tells the state that takes it from all others of the tally */
+    uint64_t position;           /* of the event */
+    uint32_t owner;              /* tells the state that takes it from all others of the tally */
+    uint8_t padding;             /* see es_tally_padding() */
+    const struct es_path *field; /* that had the padding */
 };
 
 /* Packs a number for an input. Returns the length. */
@@ -40,8 +43,8 @@ union es_tally_state {
 struct es_tally_pool {
     struct es_buffer entries;
     struct es_hash_index by_value;
-    bool has_mixed; /* a minimum or maximum has compared a number with a string */
-    size_t size;    /* of everything that counts towards ES_TALLY_SIZE_MAX */
+    struct es_tally_doubts doubts;
+    size_t size; /* of everything that counts towards ES_TALLY_SIZE_MAX */
 };
 
 struct es_aggregate {

@@ -62,6 +62,22 @@ static bool is_expression(struct esdb_text text) {
     return (w.word.kind != ES_JQ_WORD_NAME && w.word.kind != ES_JQ_WORD_PATH) || es_jq_words_next(&w);
 }
 
+/* Finds the field of the data in a path, or in an expression that only passes it on, such as `.data.version | tostring`. */
+static bool find_shown_field(struct esdb_text text, struct es_path *path) {
+    if (es_path_parse(text, path, NULL) != 0) {
+        size_t paths = 0;
+        for (struct es_jq_words w = {.rest = text}; es_jq_words_next(&w);)
+            if (w.word.kind == ES_JQ_WORD_PATH && es_path_parse(w.word.text, path, NULL) == 0)
+                paths++;
+            else if (!es_jq_word_is_among(w.word, "( ) | // empty numbers tostring values") &&
+                     !(w.word.kind == ES_JQ_WORD_STRING && es_jq_word_is(w.previous, "//")))
+                return false;
+        if (paths != 1)
+            return false;
+    }
+    return path->field == ES_FIELD_DATA && path->count == 1;
+}
+
 /* ---- names of columns ---- */
 
 static size_t count_columns_named(const struct es_tally_plan *t, struct esdb_text name) {
@@ -123,7 +139,7 @@ static void rename_statistics(struct es_tally_plan *t) {
         if (s->is_expression) {
             snprintf(name, sizeof name, "%s_%zu", s->name, i + 1);
         } else {
-            struct esdb_text field = field_name(&s->path, s->text);
+            struct esdb_text field = s->is_time ? s->text : field_name(&s->path, s->text);
             snprintf(name, sizeof name, "%s_%.*s", s->name, (int)field.len, field.at);
         }
         *s->name = '\0';
@@ -155,6 +171,7 @@ static int add_part(struct es_tally_plan *t, struct esdb_text text, struct esdb_
                        (int)text.len, text.at);
     if (p.period.length_s > 0 && DAY_S % p.period.length_s != 0)
         return es_fail(err, ESDB_EUSAGE, "a day cannot be divided into periods of %.*s", (int)text.len, text.at);
+    p.shows_field = find_shown_field(text, &p.path);
     int rc = p.kind == ES_PART_PATH ? es_path_parse(path, &p.path, err) : 0;
     if (rc < 0)
         return rc;
@@ -200,6 +217,8 @@ static int add_statistic(struct es_tally_plan *t, const struct es_tally_wanted *
     s->text = text;
     s->is_expression = t->allows_jq && is_expression(text);
     assert(s->aggregate);
+    s->is_time = s->aggregate->takes == ES_TAKES_STRINGS && fmt_text_is(text, "time");
+    s->shows_field = s->aggregate == es_aggregate_find("distinct") && find_shown_field(text, &s->path);
     if (!w->percent.at)
         snprintf(s->name, sizeof s->name, "%s", w->aggregate);
     else if (parse_rank(w->percent, &s->rank))
@@ -207,7 +226,7 @@ static int add_statistic(struct es_tally_plan *t, const struct es_tally_wanted *
     else
         return es_fail(err, ESDB_EUSAGE, "'%.*s' is not a number from 0 to 100, like 99 or 99.9", (int)w->percent.len,
                        w->percent.at);
-    return s->is_expression ? 0 : es_path_parse(text, &s->path, err);
+    return s->is_expression || s->is_time ? 0 : es_path_parse(text, &s->path, err);
 }
 
 /* ---- expressions ---- */

@@ -22,6 +22,7 @@ struct es_tally_part {
     enum { ES_PART_PATH, ES_PART_CATEGORY, ES_PART_TIME, ES_PART_EXPRESSION } kind;
     struct esdb_text text; /* as it was given */
     struct es_path path;
+    bool shows_field; /* its value is that of the field of the data at `path`, even if it is an expression */
     struct es_tally_period period;
     struct es_predicate *native;   /* of an expression; NULL: it has no native form */
     char name[ES_TALLY_NAME_ROOM]; /* in the result */
@@ -32,6 +33,8 @@ struct es_tally_statistic {
     uint64_t rank;         /* of a percentile, in units of ES_TALLY_PERCENT */
     struct esdb_text text; /* the path or expression */
     bool is_expression;
+    bool is_time;     /* the word time, which has no path */
+    bool shows_field; /* as for a part, but only if the statistic compares values like keys */
     struct es_path path;
     struct es_predicate *native;   /* of an expression; NULL: it has no native form */
     char name[ES_TALLY_NAME_ROOM]; /* in the result */

@@ -7,7 +7,9 @@
 #include "format/checksum.h"
 #include "format/text/base64.h"
 #include "libcore/filter/jq_transform.h"
+#include "libcore/filter/parse.h"
 #include "libcore/fold/fold.h"
+#include "libcore/fold/fold_path.h"
 #include "libcore/os/c_locale.h"
 
 #define NATIVE_KEYS_MAX (8u << 10) /* bytes for one event; more are left to jq, which limits time and output */
@@ -198,9 +200,14 @@ static int put_key(const struct es_tally_plan *t, struct es_tally_cache *cache, 
 /* ---- inputs of statistics ---- */
 
 /* An empty field of a CSV file becomes "", which must not count as a wrong number, nor as the largest value. */
-static bool is_ignored(enum es_takes takes, const struct es_value *v) {
-    return v->kind == ES_NULL ||
-           (takes != ES_TAKES_ALL && v->kind == ES_STRING && v->text.at && v->text.len == (v->stored ? 2u : 0u));
+static bool is_ignored(enum es_takes takes, const struct es_value *v, bool is_parsed) {
+    if (takes == ES_TAKES_ALL || v->kind != ES_STRING)
+        return v->kind == ES_NULL;
+    return (v->text.at && v->text.len == (v->stored ? 2u : 0u)) || (is_parsed && es_is_lone_dash(v));
+}
+
+static int begin_input(struct es_buffer *out, size_t statistic) {
+    return es_buffer_add(out, &(unsigned char){(unsigned char)statistic}, 1);
 }
 
 static bool is_taken_as_text(enum es_takes takes, const struct es_value *v) {
@@ -210,13 +217,13 @@ static bool is_taken_as_text(enum es_takes takes, const struct es_value *v) {
 /* Puts a value for statistic i. `e` is the event in which its path has found that, or NULL for the output of an expression.
  * ESDB_EINVALID: the statistic takes no such value. -ERANGE: it has too many digits. -ENOMEM. */
 static int put_input(const struct es_tally_plan *t, size_t i, const struct es_value *v, const struct esdb_event *e,
-                     struct es_buffer *out) {
+                     bool is_parsed, struct es_buffer *out) {
     enum es_takes takes = t->statistic[i].aggregate->takes;
     char room[ES_NUMBER_ROOM], packed[ES_TALLY_PACKED_ROOM];
     struct es_decimal d = {v->kind == ES_TRUE, 0};
-    if (is_ignored(takes, v))
+    if (is_ignored(takes, v, is_parsed))
         return 0;
-    if (es_buffer_add(out, &(unsigned char){(unsigned char)i}, 1) < 0)
+    if (begin_input(out, i) < 0)
         return -ENOMEM;
     if (is_taken_as_text(takes, v))
         return e ? put_value(out, v, e) : put_json(out, v->text);
@@ -227,27 +234,57 @@ static int put_input(const struct es_tally_plan *t, size_t i, const struct es_va
     return put_part(out, 'n', packed, es_tally_pack(&d, packed));
 }
 
-static int put_output(const struct es_tally_plan *t, size_t i, struct esdb_text json, struct es_buffer *out) {
+static int put_output(const struct es_tally_plan *t, size_t i, struct esdb_text json, bool is_parsed,
+                      struct es_buffer *out) {
     struct es_value v;
     es_value_of_json(json, &v);
     v.text = json;
-    return put_input(t, i, &v, NULL, out);
+    return put_input(t, i, &v, NULL, is_parsed, out);
+}
+
+static int refuse_value(const struct es_tally_statistic *s, const struct esdb_event *e, int why,
+                        struct esdb_error *err) {
+    return es_fail_stream(err, ESDB_EINVALID, e->stream_id, "version %llu: %.*s %s", (unsigned long long)e->version,
+                          s->text.len > 100 ? 100 : (int)s->text.len, s->text.at,
+                          why == -ERANGE ? "has more than 38 digits" : "is not a number");
+}
+
+/* Completes the input that put_input() has begun and refused. */
+static int put_refusal(const struct es_tally_statistic *s, const struct esdb_event *e, int why, struct es_buffer *out) {
+    struct esdb_error refusal = {0};
+    refuse_value(s, e, why, &refusal);
+    return put_part(out, ES_INPUT_REFUSAL, refusal.text, strlen(refusal.text));
 }
 
 static int put_path_input(const struct es_tally_plan *t, size_t i, const struct esdb_event *e, struct es_buffer *out,
                           struct esdb_error *err) {
     const struct es_tally_statistic *s = &t->statistic[i];
     struct es_value v;
-    if (!es_path_find(&s->path, e, &v))
+    if (s->is_time)
+        v = (struct es_value){.kind = ES_NUMBER, .integer = (int64_t)es_log_time_or_epoch(t->log_time, e)};
+    else if (!es_path_find(&s->path, e, &v))
         return 0;
     if (s->aggregate->takes != ES_TAKES_ALL)
         es_unwrap_summand(&v);
-    int rc = put_input(t, i, &v, e, out);
+    int rc = put_input(t, i, &v, e, es_event_is_parsed(e), out);
+    if (rc < 0 && rc != -ENOMEM && t->jq_program.len > 0) /* an expression may yet leave the event out */
+        rc = put_refusal(s, e, rc, out);
     if (rc == 0 || rc == -ENOMEM)
         return rc == 0 ? 0 : es_fail(err, rc, "tally");
-    return es_fail_stream(err, ESDB_EINVALID, e->stream_id, "version %llu: %.*s %s", (unsigned long long)e->version,
-                          s->text.len > 100 ? 100 : (int)s->text.len, s->text.at,
-                          rc == -ERANGE ? "has more than 38 digits" : "is not a number");
+    return refuse_value(s, e, rc, err);
+}
+
+/* A failure shows in the buffer. */
+static void put_paddings(const struct es_tally_plan *t, const struct esdb_event *e, struct es_tally_values *values,
+                         struct es_buffer *out) {
+    for (size_t i = 0; i < t->parts; i++)
+        if (t->part[i].shows_field)
+            values->paddings[i] = es_tally_padding(&t->part[i].path, e);
+    for (size_t i = 0; i < t->statistics; i++) {
+        uint8_t padding = t->statistic[i].shows_field ? es_tally_padding(&t->statistic[i].path, e) : 0;
+        if (padding > 0 && begin_input(out, i) == 0)
+            put_part(out, ES_INPUT_PADDING, (const char *)&padding, 1);
+    }
 }
 
 /* ---- native expressions ----
@@ -315,7 +352,7 @@ static bool put_native_inputs(struct evaluation *v, char *room, bool *has_severa
         if (!lines.at)
             return false;
         while (lines.len > 0) {
-            if (put_output(t, i, take_line(&lines), v->out) < 0)
+            if (put_output(t, i, take_line(&lines), es_event_is_parsed(v->event), v->out) < 0)
                 return false;
             *has_several |= lines.len > 0;
         }
@@ -337,9 +374,12 @@ __attribute__((noinline)) static bool evaluate_natively(struct evaluation *v) {
 
 static int put_values(struct es_tally_plan *t, struct es_tally_cache *cache, const struct esdb_event *e,
                       struct es_buffer *out, struct esdb_error *err) {
-    struct es_tally_values values = {.position = e->position};
+    struct es_tally_values values = {.position = e->position, .is_parsed = es_event_is_parsed(e)};
     size_t begin = out->len;
-    int rc = es_buffer_add(out, &values, sizeof values) < 0 ? es_fail(err, -ENOMEM, "tally") : 0;
+    es_buffer_add(out, &values, sizeof values);
+    if (values.is_parsed)
+        put_paddings(t, e, &values, out);
+    int rc = out->failed ? es_fail(err, -ENOMEM, "tally") : 0;
     for (size_t i = 0; rc == 0 && i < t->statistics; i++)
         if (!t->statistic[i].is_expression)
             rc = put_path_input(t, i, e, out, err);
@@ -397,7 +437,7 @@ int es_tally_fail_at(uint64_t position, const char *why, struct esdb_error *err)
 }
 
 /* Puts the array of all outputs of the expression of statistic i. */
-static int put_outputs(const struct es_tally_plan *t, size_t i, uint64_t position, struct esdb_text array,
+static int put_outputs(const struct es_tally_plan *t, size_t i, const struct es_tally_values *v, struct esdb_text array,
                        bool has_several_keys, struct es_buffer *out, struct esdb_error *err) {
     const char *name = t->statistic[i].aggregate->name;
     struct esdb_text json;
@@ -407,17 +447,17 @@ static int put_outputs(const struct es_tally_plan *t, size_t i, uint64_t positio
         return es_fail(err, ESDB_EINVALID,
                        "position %llu: a key and --%s both give several values, which cannot be paired; print each "
                        "item with --jq, and add them up in a pipe",
-                       (unsigned long long)position, name);
+                       (unsigned long long)v->position, name);
     for (fmt_json_walk_init(&w, array); rc == 0 && fmt_json_element(&w, &json);)
-        rc = put_output(t, i, json, out);
+        rc = put_output(t, i, json, v->is_parsed, out);
     if (rc == 0 || rc == -ENOMEM)
         return rc == 0 ? 0 : es_fail(err, rc, "tally");
-    return es_fail(err, ESDB_EINVALID,
-                   "position %llu: --%s gives no number that can be used; to convert a text, add: | tonumber?",
-                   (unsigned long long)position, name);
+    return es_fail(err, ESDB_EINVALID, "position %llu: --%s gives no number that can be used%s",
+                   (unsigned long long)v->position, name,
+                   *json.at == '"' ? "; to convert a text, add: | tonumber?" : "");
 }
 
-int es_tally_read_result(const struct es_tally_plan *t, uint64_t position, struct esdb_text line,
+int es_tally_read_result(const struct es_tally_plan *t, const struct es_tally_values *v, struct esdb_text line,
                          struct es_buffer *inputs, struct esdb_text *objects, struct esdb_error *err) {
     struct esdb_text keys = {0}, values = {0}, name, json;
     struct fmt_json_walk w;
@@ -427,15 +467,15 @@ int es_tally_read_result(const struct es_tally_plan *t, uint64_t position, struc
         else if (fmt_text_is(name, "\"values\""))
             values = json;
     if (!keys.at || !values.at || *keys.at != '[' || *values.at != '[')
-        return es_tally_fail_at(position, ES_TALLY_UNMATCHED, err);
-    bool has_several_keys = fmt_json_count(keys) > 1;
+        return es_tally_fail_at(v->position, ES_TALLY_UNMATCHED, err);
+    const size_t key_count = fmt_json_count(keys);
     fmt_json_walk_init(&w, values);
-    for (size_t i = 0; i < t->statistics; i++) {
+    for (size_t i = 0; key_count > 0 && i < t->statistics; i++) {
         if (!t->statistic[i].is_expression)
             continue;
         if (!fmt_json_element(&w, &json) || *json.at != '[')
-            return es_tally_fail_at(position, ES_TALLY_UNMATCHED, err);
-        int rc = put_outputs(t, i, position, json, has_several_keys, inputs, err);
+            return es_tally_fail_at(v->position, ES_TALLY_UNMATCHED, err);
+        int rc = put_outputs(t, i, v, json, key_count > 1, inputs, err);
         if (rc < 0)
             return rc;
     }

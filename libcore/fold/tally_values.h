@@ -6,10 +6,16 @@
 #include "libcore/fold/tally_plan.h"
 
 /* The values of an event are this header, the inputs of its statistics, and then its keys: one for each combination of the
- * outputs of the expressions. An input is the number of its statistic in one byte, and then like a part of a key. */
+ * outputs of the expressions. An input is the number of its statistic in one byte, and then like a part of a key. Two kinds of
+ * input are not values: */
+#define ES_INPUT_PADDING 'p' /* one byte from es_tally_padding(), for the statistic's value that comes later */
+#define ES_INPUT_REFUSAL 'r' /* the message with which the tally fails if the event is counted */
+
 struct es_tally_values {
     uint64_t position;
-    uint32_t inputs_len, keys_len; /* bytes */
+    uint32_t inputs_len, keys_len;        /* bytes */
+    uint8_t paddings[ES_TALLY_PARTS_MAX]; /* of the parts of its keys */
+    bool is_parsed;
     bool needs_jq; /* the expressions are still to be evaluated; they have no inputs, and are empty in the only key */
 };
 
@@ -44,9 +50,9 @@ int es_tally_evaluate(struct es_tally_plan *t, struct es_tally_cache *cache, con
 
 #define ES_TALLY_UNMATCHED "the brackets of an expression do not match"
 
-/* Reads the line for the event at a position: adds to `inputs`, and finds the array that has an object for each key.
+/* Reads the line for the event with these values: adds to `inputs`, and finds the array that has an object for each key.
  * ESDB_EINVALID, -ENOMEM. */
-int es_tally_read_result(const struct es_tally_plan *t, uint64_t position, struct esdb_text line,
+int es_tally_read_result(const struct es_tally_plan *t, const struct es_tally_values *v, struct esdb_text line,
                          struct es_buffer *inputs, struct esdb_text *objects, struct esdb_error *err);
 
 /* Fails with ESDB_EINVALID for the event at a position. */

@@ -10,7 +10,7 @@ setup() {
     export TZ=UTC
 }
 
-WARNING='warning: --parse: 1 line did not match (first at position 1)'
+WARNING='warning: --parse: 1 line did not match (first at position 1) [unparsed-lines]'
 
 app_log() {
     printf '%s\n' 'level=info ms=5' 'starting up' 'level=error ms=70' | esdb-append -q --lines -t Line app
@@ -38,6 +38,15 @@ gives() {
         '{"a":-1.5,"b":123456789012345,"c":"1234567890123456","d":"007","e":"95e9400734030398","f":"1."}'
     gives '<a> <b> <c> <d> <e> <f>' '1e5 1e- 1.e-5 1e+5x 2.5e 1e+999' \
         '{"a":"1e5","b":"1e-","c":"1.e-5","d":"1e+5x","e":"2.5e","f":"1e+999"}'
+}
+
+@test "combined does not take a prefix for the client, but a user's name may have spaces" {
+    for prefix in 'web-1  |' 'Mar  5 10:00:00 web1 nginx:' '2024-03-05T10:00:00.1Z stdout F' 'web1 - nginx:' 'Mar 5 10:00:00 [web]'; do
+        gives combined "$prefix"' ::1 - - [T] "GET /" 200 1' '{}'
+        gives "$prefix <ip> <_>" "$prefix"' ::1 - - [T] "GET /" 200 1' '{"ip":"::1"}'
+    done
+    gives combined '::1 - Ann Lee [T] "GET /" 200 1' \
+        '{"ip":"::1","user":"Ann Lee","time":"T","method":"GET","path":"/","status":200,"bytes":1}'
 }
 
 @test "combined and logfmt are known by name" {
@@ -90,7 +99,7 @@ gives() {
             run -0 --separate-stderr esdb-read "$selection" --threads "$threads" --parse 'n <n> <k>' \
                 --match '{"data":{"k":3}}' --fields data.n --output csv
             assert_equal "$(tail -n +2 <<<"$output" | tr -d '\r' | cksum)" "$(seq 3 7 100000 | grep -v '000$' | cksum)"
-            assert_equal "$stderr" 'esdb-read: warning: --parse: 100 lines did not match (first at position 999)'
+            assert_equal "$stderr" 'esdb-read: warning: --parse: 100 lines did not match (first at position 999) [unparsed-lines]'
         done
     done
 }

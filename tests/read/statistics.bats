@@ -64,8 +64,8 @@ given() {
     given 7 '"-"'
     run -0 --separate-stderr esdb-read s --max .data
     assert_output '{"count":2,"max":"-"}'
-    assert_regex "$stderr" 'warning: --min or --max met both numbers and strings'
-    run -0 esdb-read s --max '.data | numbers'
+    assert_regex "$stderr" 'warning: --max met both numbers and strings'
+    run -0 esdb-read s --max '.data | tonumber?'
     assert_output '{"count":2,"max":7}'
 }
 

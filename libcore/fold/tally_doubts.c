@@ -1,0 +1,238 @@
+/* tally_doubts.c: see tally_doubts.h. */
+#include "libcore/fold/tally_doubts.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "format/text/compare.h"
+#include "format/text/json.h"
+#include "libcore/base/printed_time.h"
+
+#define EXAMPLE_MAX 40u  /* bytes of a value that a warning shows */
+#define ID_LENGTH_MIN 7u /* that of an abbreviated commit */
+
+struct example {
+    char text[6 * EXAMPLE_MAX + sizeof "..."];
+};
+
+static struct example example_of(struct esdb_text value) {
+    struct example e = {""};
+    size_t len = value.len < EXAMPLE_MAX ? value.len : EXAMPLE_MAX;
+    while (len > 0 && len < value.len && !es_starts_character(value.at[len]))
+        len--;
+    size_t end = fmt_json_escape(value.at, len, e.text);
+    snprintf(e.text + end, sizeof e.text - end, "%s", len < value.len ? "..." : "");
+    return e;
+}
+
+/* ---- the forms of texts ---- */
+
+static bool is_letter(char c) {
+    return (c | 0x20) >= 'a' && (c | 0x20) <= 'z';
+}
+
+static bool is_separator(char c) {
+    return c == '-' || c == '/' || c == '.' || c == ' ' || c == ',';
+}
+
+static bool is_in_id(char c) {
+    return fmt_is_digit(c) || ((c | 0x20) >= 'a' && (c | 0x20) <= 'f') || c == '-';
+}
+
+/* Removes the characters of a class from the beginning of a text, and returns their number. */
+static inline size_t skip(struct esdb_text *text, bool (*is_in_class)(char)) {
+    size_t count = 0;
+    while (count < text->len && is_in_class(text->at[count]))
+        count++;
+    *text = (struct esdb_text){text->at + count, text->len - count};
+    return count;
+}
+
+/* Returns what follows the number at the beginning of a text. It is absent if there is no number. */
+static struct esdb_text after_number(struct esdb_text text) {
+    fmt_text_skip(&text, "-");
+    if (skip(&text, fmt_is_digit) == 0)
+        return fmt_text(NULL);
+    if (fmt_text_skip(&text, "."))
+        skip(&text, fmt_is_digit);
+    return text;
+}
+
+/* Removes the English name of a month or weekday, which may be abbreviated, and the separators that must follow it. */
+static bool skip_calendar_name(struct esdb_text *text) {
+    static const char names[][10] = {"January",   "February",  "March",   "April",    "May",      "June",   "July",
+                                     "August",    "September", "October", "November", "December", "Monday", "Tuesday",
+                                     "Wednesday", "Thursday",  "Friday",  "Saturday", "Sunday"};
+    struct esdb_text rest = *text;
+    size_t len = rest.len > 0 && *rest.at <= 'Z' ? skip(&rest, is_letter) : 0;
+    if (len < 3 || len >= sizeof *names || skip(&rest, is_separator) == 0)
+        return false;
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (*names[i] == *text->at && (len == 3 || !names[i][len]) && memcmp(names[i], text->at, len) == 0) {
+            *text = rest;
+            return true;
+        }
+    return false;
+}
+
+/* Recognizes dates like "Mar 5", "Tue Mar 05", "05/Mar/2024", "05.03.2024" and "03/05/24". */
+static bool begins_with_day_or_month(struct esdb_text text) {
+    if (skip_calendar_name(&text))
+        return skip_calendar_name(&text) || skip(&text, fmt_is_digit) > 0;
+    size_t digits = skip(&text, fmt_is_digit);
+    const bool has_slash = fmt_text_begins(text, "/");
+    if (digits == 0 || digits > 2 || skip(&text, is_separator) != 1)
+        return false;
+    if (skip_calendar_name(&text))
+        return true;
+    if (skip(&text, fmt_is_digit) > 2 || skip(&text, is_separator) != 1)
+        return false;
+    digits = skip(&text, fmt_is_digit);
+    return digits == 4 || (digits == 2 && has_slash);
+}
+
+/* Most words and paths show by their first character that they are neither a number nor a date. */
+static bool is_plainly_text(struct esdb_text t) {
+    return t.len == 0 || *t.at == '/' || (unsigned char)*t.at > 'Z';
+}
+
+static bool begins_with_iso_date(struct esdb_text t) {
+    return t.len >= strlen("2024-03-05") && (t.at[4] == '-' || t.at[4] == '/') && t.at[7] == t.at[4] &&
+           fmt_is_digit(t.at[0]) && fmt_is_digit(t.at[9]);
+}
+
+/* Returns the "+01:00" or "+0100" at the end of an ISO time, or an empty text. */
+static struct esdb_text offset_of(struct esdb_text time) {
+    size_t len = time.at[time.len - 3] == ':' ? strlen("+01:00") : strlen("+0100");
+    const char *sign = time.at + time.len - len;
+    return (struct esdb_text){sign, *sign == '+' || *sign == '-' ? len : 0};
+}
+
+/* Numbers the day of an ISO date from an arbitrary start, as if every month had 31 days. */
+static int rough_day(const char *date) {
+    int year = ((date[0] * 10 + date[1]) * 10 + date[2]) * 10 + date[3];
+    return (year * 12 + date[5] * 10 + date[6]) * 31 + date[8] * 10 + date[9];
+}
+
+/* ISO times sort as text, unless their offsets differ by more than their clocks do. */
+static bool do_offsets_reverse(struct esdb_text a, struct esdb_text b) {
+    char wrong[200];
+    uint64_t a_us, b_us;
+    if (fmt_text_equal(offset_of(a), offset_of(b)) || abs(rough_day(a.at) - rough_day(b.at)) > 7)
+        return false;
+    if (!es_printed_time(a, FMT_TEXT(""), &a_us, wrong, sizeof wrong) ||
+        !es_printed_time(b, FMT_TEXT(""), &b_us, wrong, sizeof wrong))
+        return false;
+    return a_us != b_us && (a_us < b_us) != (fmt_text_compare(a, b) < 0);
+}
+
+/* Positive numbers sort as text if only their digits differ, as in "007" and "120", or "09:30" and "10:15". */
+static bool have_same_form(struct esdb_text a, struct esdb_text b) {
+    if (a.len != b.len || *a.at == '-')
+        return false;
+    for (size_t i = 0; i < a.len; i++)
+        if (a.at[i] != b.at[i] && !(fmt_is_digit(a.at[i]) && fmt_is_digit(b.at[i])))
+            return false;
+    return true;
+}
+
+/* A hash or UUID begins with a digit only by chance. */
+static bool are_ids(struct esdb_text a, struct esdb_text b) {
+    const size_t len = a.len;
+    return len == b.len && len >= ID_LENGTH_MIN && *a.at != '-' && skip(&a, is_in_id) == len &&
+           skip(&b, is_in_id) == len;
+}
+
+/* ---- the order of texts ---- */
+
+static void note_order(struct es_tally_doubts *d, const char *option, struct esdb_text a, struct esdb_text b,
+                       const char *advice) {
+    snprintf(d->text_order, sizeof d->text_order, "--%s compared \"%s\" and \"%s\" as text; %s", option,
+             example_of(a).text, example_of(b).text, advice);
+}
+
+/* One word that begins with a digit, such as "3M" among names, is no reason for doubt. A number beside "n/a" is. */
+static void check_numbers(struct es_tally_doubts *d, const char *option, struct esdb_text a, struct esdb_text b) {
+    struct esdb_text after_a = after_number(a), after_b = after_number(b);
+    const struct esdb_text unit = after_a.len > 0 ? after_a : after_b;
+    const bool are_numbers = unit.len == 0 ? after_a.at || after_b.at : after_a.at && after_b.at;
+    if (!are_numbers || have_same_form(a, b) || are_ids(a, b))
+        return;
+    char advice[sizeof(struct example) + 100] = "give an expression that makes one number of each";
+    struct esdb_text rest = unit;
+    fmt_text_skip(&rest, " ");
+    if (unit.len == 0)
+        snprintf(advice, sizeof advice, "to compare numbers, add: | tonumber?");
+    else if (skip(&rest, is_letter) < EXAMPLE_MAX && rest.len == 0) /* without a ?, so that another unit is reported */
+        snprintf(advice, sizeof advice, "to compare numbers of one unit, add: | values | rtrimstr(\"%s\") | tonumber",
+                 example_of(unit).text);
+    note_order(d, option, a, b, advice);
+}
+
+void es_tally_note_texts(struct es_tally_doubts *d, const char *option, struct esdb_text a, struct esdb_text b) {
+    if (*d->text_order || (is_plainly_text(a) && is_plainly_text(b)))
+        return;
+    const bool are_iso = begins_with_iso_date(a) && begins_with_iso_date(b);
+    if (are_iso ? do_offsets_reverse(a, b) : begins_with_day_or_month(a) && begins_with_day_or_month(b))
+        note_order(d, option, a, b,
+                   "to compare times, give their path to --log-time, and use --min time or --max time");
+    else if (!are_iso)
+        check_numbers(d, option, a, b);
+}
+
+void es_tally_note_mixture(struct es_tally_doubts *d, const char *option, struct esdb_text text) {
+    if (!*d->text_order)
+        snprintf(d->text_order, sizeof d->text_order,
+                 "--%s met both numbers and strings, such as \"%s\", and every string counts as larger; for the "
+                 "numbers alone, add: | tonumber?",
+                 option, example_of(text).text);
+}
+
+/* ---- two spellings of a number ---- */
+
+/* Spares most events the search for the field. The parser writes no blanks between its fields. */
+static bool may_have_padding(struct esdb_text data) {
+    const char *end = data.at + data.len, *at = memchr(data.at, '.', data.len);
+    if (!at || end[-2] == '0')
+        return at != NULL;
+    while ((at = memchr(at, ',', (size_t)(end - at))) && at[-1] != '0')
+        at++;
+    return at != NULL;
+}
+
+uint8_t es_tally_padding(const struct es_path *field, const struct esdb_event *parsed) {
+    struct es_value v;
+    if (!may_have_padding(parsed->data) || !es_path_find(field, parsed, &v) || v.kind != ES_NUMBER ||
+        !memchr(v.text.at, '.', v.text.len) || after_number(v.text).len > 0)
+        return 0;
+    size_t len = v.text.len;
+    while (v.text.at[len - 1] == '0')
+        len--;
+    len -= v.text.at[len - 1] == '.';
+    return v.text.len - len < UINT8_MAX ? (uint8_t)(v.text.len - len) : UINT8_MAX;
+}
+
+void es_tally_note_paddings(struct es_tally_doubts *d, const struct es_path *field, struct esdb_text number, uint8_t a,
+                            uint8_t b) {
+    static const char point_and_zeros[] = ".00000000000000000000";
+    assert(a != b && field->count == 1);
+    if (*d->merged_keys)
+        return;
+    const char *padding = memchr(number.at, '.', number.len) ? point_and_zeros + 1 : point_and_zeros;
+    const struct example digits = example_of(number), name = example_of(field->step[0].name);
+    snprintf(d->merged_keys, sizeof d->merged_keys,
+             "--parse read %.50s%.*s and %.50s%.*s in the field %s as one number; to keep them apart, take the text "
+             "from the line, as in '.data.line | split(\" \")[2]' for its third word, or for logfmt: "
+             "'.data.line | capture(\"(^| )%s=(?<v>[^ ]*)\").v'",
+             digits.text, a, padding, digits.text, b, padding, name.text, name.text);
+}
+
+/* ---- warning ---- */
+
+void es_tally_warn_of_doubts(const struct es_tally_doubts *d) {
+    if (*d->text_order)
+        es_warn(ES_WARN_TEXT_ORDER, "%s", d->text_order);
+    if (*d->merged_keys)
+        es_warn(ES_WARN_MERGED_KEYS, "%s", d->merged_keys);
+}

@@ -1,0 +1,32 @@
+/* tally_doubts.h: the reasons to doubt the result of a tally.
+ *
+ * Only the reader's thread notes doubts, in the order of the events, and the first example of each kind becomes the warning. */
+#ifndef ES_FOLD_TALLY_DOUBTS_H
+#define ES_FOLD_TALLY_DOUBTS_H
+
+#include "libcore/base/warning.h"
+#include "libcore/filter/native/path.h"
+
+/* The texts of the warnings. Empty: there is no such doubt. */
+struct es_tally_doubts {
+    char text_order[ES_WARNING_ROOM], merged_keys[ES_WARNING_ROOM];
+};
+
+/* An option, such as "max", has ordered two texts. That is doubtful if they stand for numbers or times, unless their form makes
+ * them sort as text. */
+void es_tally_note_texts(struct es_tally_doubts *d, const char *option, struct esdb_text a, struct esdb_text b);
+
+/* It has ordered this text against a number. */
+void es_tally_note_mixture(struct es_tally_doubts *d, const char *option, struct esdb_text text);
+
+/* Returns the padding of the number that --parse has put at the path: the length of the ".0" in 2.0, or of the last "0" in 1.10.
+ * Any other value has none, nor has a number with an exponent, which is a measurement and not a name. */
+uint8_t es_tally_padding(const struct es_path *field, const struct esdb_event *parsed);
+
+/* The field had this number with two different paddings, and they were counted as one value. */
+void es_tally_note_paddings(struct es_tally_doubts *d, const struct es_path *field, struct esdb_text number, uint8_t a,
+                            uint8_t b);
+
+void es_tally_warn_of_doubts(const struct es_tally_doubts *d);
+
+#endif
