@@ -10,6 +10,7 @@
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/filter/native/predicate.h"
+#include "libcore/fold/fold_path.h"
 #include "libcore/os/memory_budget.h"
 
 /* ---- opening ---- */
@@ -111,6 +112,7 @@ void es_fold_clear(esdb_fold *f) {
     f->warning = (struct es_fold_warning){0};
     f->count = f->names.len = 0;
     f->skipped = (struct esdb_fold_skipped){0};
+    f->has_summand = false;
 }
 
 void esdb_fold_close(esdb_fold *f) {
@@ -202,8 +204,10 @@ int es_fold_begin_with(esdb_fold *f, struct es_fold_state *s, struct esdb_text j
         es_tagged_release(&s->tagged);
         return add_tagged(f, s, json, why);
     }
-    if (f->kind == ESDB_FOLD_SUM)
+    if (f->kind == ESDB_FOLD_SUM) {
+        f->has_summand = true;
         return es_decimal_parse(json, &s->sum) ? 0 : ESDB_EINVALID;
+    }
     if (f->kind == ESDB_FOLD_COUNT)
         return es_digits_parse(json, &s->count) ? 0 : ESDB_EINVALID;
     struct esdb_text inexact = es_fold_inexact(json, false);
@@ -290,7 +294,7 @@ int es_fold_event(esdb_fold *f, uint32_t state, const struct esdb_event *e, stru
         rc = fold_tagged(f, s, e, &why);
         break;
     case ESDB_FOLD_SUM:
-        rc = es_path_sum(&f->path, f->program, e, &s->sum, &why);
+        rc = es_path_sum(&f->path, f->program, e, &s->sum, &f->has_summand, &why);
         break;
     case ESDB_FOLD_STATS:
         rc = fold_stats(f, s, e);
@@ -388,6 +392,13 @@ static int by_name(const void *a, const void *b, void *context) {
     return fmt_text_compare(x, y);
 }
 
+static bool has_events(const esdb_fold *f) {
+    for (size_t i = 0; i < f->count; i++)
+        if (f->state[i].events > 0)
+            return true;
+    return false;
+}
+
 static int sort(esdb_fold *f) {
     if (!(f->order = es_malloc((f->count + 1) * sizeof *f->order)))
         return -ENOMEM;
@@ -418,6 +429,8 @@ int esdb_fold_next(esdb_fold *f, struct esdb_fold_result *out, struct esdb_error
         if (es_fold_state_of(f, (struct esdb_text){"", 0}) == UINT32_MAX)
             return es_fail(err, -ENOMEM, "fold");
     }
+    if (!f->order && f->kind == ESDB_FOLD_SUM && !f->has_summand && has_events(f))
+        es_warn_of_no_values("sum", f->program);
     if (!f->order && sort(f) < 0)
         return es_fail(err, -ENOMEM, "fold");
     if (f->next == f->count)

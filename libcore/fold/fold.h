@@ -31,9 +31,9 @@ int es_tally_add_prepared(esdb_tally *t, const struct esdb_event *e, struct esdb
 void es_unwrap_summand(struct es_value *v);
 
 /* Adds the number at the path, plain or tagged ({"$sum": N}); ignores a missing value or null. ESDB_EINVALID: it is something
- * else, or the sum does not fit. text: the path's. */
+ * else, or the sum does not fit. text: the path's. Sets *is_found unless it ignores the event. */
 int es_path_sum(const struct es_path *p, struct esdb_text text, const struct esdb_event *e, struct es_decimal *sum,
-                struct es_tagged_why *why);
+                bool *is_found, struct es_tagged_why *why);
 
 /* ---- states ---- */
 
@@ -102,6 +102,7 @@ struct esdb_fold {
     struct es_keys keys;
     struct es_tagged patch;
     struct es_path path;
+    bool has_summand;               /* an event had a value at the path, or a saved sum was continued */
     struct es_predicate *predicate; /* owned; NULL: jq decides about all events */
     struct es_jq_queue jq;
     struct es_fold_window filling, sent; /* reducing: see fold_reduce.c */

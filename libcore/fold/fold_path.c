@@ -28,12 +28,13 @@ void es_unwrap_summand(struct es_value *v) {
 }
 
 int es_path_sum(const struct es_path *p, struct esdb_text text, const struct esdb_event *e, struct es_decimal *sum,
-                struct es_tagged_why *why) {
+                bool *is_found, struct es_tagged_why *why) {
     char room[ES_NUMBER_ROOM];
     struct es_value value;
     struct es_decimal d;
     if (!es_path_find(p, e, &value) || value.kind == ES_NULL || (es_event_is_parsed(e) && es_is_lone_dash(&value)))
         return 0;
+    *is_found = true;
     es_unwrap_summand(&value);
     if (value.kind != ES_NUMBER) {
         snprintf(why->text, sizeof why->text, "%.*s is not a number", text.len > 100 ? 100 : (int)text.len, text.at);

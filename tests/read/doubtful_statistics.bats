@@ -162,3 +162,16 @@ advice() { sed 's/.*add: //; s/ \[[a-z-]*\]$//' <<<"$stderr"; }
     assert_output '{"data":5,"count":1,"mean":5}'
     expect 400 GET '/events?count-by=.data&top-by=mean'
 }
+
+@test "the sum of a fold warns if it got no value, unless it continues a saved one" {
+    given '{"n":0}'
+    run -9 esdb-fold s --sum .data.m --strict
+    assert_output --regexp 'none has a value for .data.m;.*\[no-values\]'
+    run -0 esdb-fold s -t Other --sum .data.m
+    assert_output 0
+    run -0 esdb-fold s --name total --sum .data.n
+    assert_output 0
+    given '{}'
+    run -0 esdb-fold s --name total --sum .data.n
+    assert_output 0
+}
