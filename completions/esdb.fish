@@ -60,6 +60,8 @@ if not set -q __esdb_completed
                 echo now today yesterday tomorrow -1h -1d
             case --to
                 test $tool = backup; and echo now today yesterday -1h -1d pos:
+            case --top-by
+                echo count sum min max mean distinct last
             case --no-warn
                 echo removed-events lost-events skipped-events saved-state stale-node doubtful-argument unparsed-lines missing-time guessed-time time-zone text-order merged-keys no-values rounded-number input-format file-identity idempotency encryption missing-archives incomplete-backup incomplete-erasure affected-consumers replaced-backup incomplete-line parked-events backlog clock ignored-option older-version
             case --color

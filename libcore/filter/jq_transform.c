@@ -91,17 +91,18 @@ bool es_jq_is_native(const esdb_jq *t) {
 }
 
 struct esdb_text es_jq_print_natively(const struct es_predicate *p, _Atomic enum es_numbers *known,
-                                      const struct esdb_event *e, char *room, size_t size) {
+                                      const struct esdb_event *e, char *room, size_t size,
+                                      struct es_ordered_text *noted) {
     enum es_numbers numbers = atomic_load_explicit(known, memory_order_relaxed);
-    struct esdb_text lines = es_predicate_print(p, e, &numbers, room, size);
+    struct esdb_text lines = es_predicate_print(p, e, &numbers, room, size, noted);
     if (numbers != ES_NUMBERS_WANTED)
         return lines;
     *known = numbers = es_jq_ask_about_numbers();
-    return es_predicate_print(p, e, &numbers, room, size);
+    return es_predicate_print(p, e, &numbers, room, size, noted);
 }
 
 struct esdb_text es_jq_at_once(esdb_jq *t, const struct esdb_event *e, char *room, size_t size) {
-    return es_jq_print_natively(t->native, &t->numbers, e, room, size);
+    return es_jq_print_natively(t->native, &t->numbers, e, room, size, NULL);
 }
 
 static struct esdb_text evaluate(struct esdb_jq *t, const struct esdb_event *e) {

@@ -286,8 +286,14 @@ int esdb_tally_add(esdb_tally *t, const struct esdb_event *e, struct esdb_error 
     return es_tally_add_prepared(t, e, (struct esdb_text){0}, err);
 }
 
-static void prepare(const void *plan, void *cache, const struct esdb_event *e, struct es_buffer *out) {
-    es_tally_evaluate((struct es_tally_plan *)plan, cache, e, out, NULL); /* a failure recurs in the reader's thread */
+/* An event with a failure or a doubt is left to the reader's thread, which knows whether it counts. */
+static void prepare(const void *plan, void *state, const struct esdb_event *e, struct es_buffer *out) {
+    struct es_tally_cache *cache = state;
+    const size_t begin = out->len;
+    cache->ordered_text.is_found = false;
+    es_tally_evaluate((struct es_tally_plan *)plan, cache, e, out, NULL);
+    if (cache->ordered_text.is_found)
+        out->len = begin;
 }
 
 struct es_preparer es_tally_preparer(const esdb_tally *t) {
@@ -424,6 +430,8 @@ static bool sort_groups(esdb_tally *t) {
 /* Sorts the groups and gives the warnings, before the first result. */
 static int finish(esdb_tally *t, struct esdb_error *err) {
     uint32_t n;
+    if (t->cache.ordered_text.is_found)
+        es_ordered_text_warn(&t->cache.ordered_text);
     if (t->count == 0)
         return t->plan.parts == 0 ? find_group(t, (struct es_tally_key){FMT_TEXT(""), 0}, &n, err) : 0;
     if (t->count > 1 && !sort_groups(t))

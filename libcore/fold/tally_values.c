@@ -333,7 +333,8 @@ static bool put_native_keys(struct evaluation *v, char *room) {
     for (size_t i = 0; i < t->parts; i++) {
         if (t->part[i].kind != ES_PART_EXPRESSION)
             continue;
-        v->lines[i] = es_jq_print_natively(t->part[i].native, &t->numbers, v->event, room + used, ES_JQ_ROOM - used);
+        v->lines[i] = es_jq_print_natively(t->part[i].native, &t->numbers, v->event, room + used, ES_JQ_ROOM - used,
+                                           &v->cache->ordered_text);
         if (!v->lines[i].at)
             return false;
         used += v->lines[i].len;
@@ -348,7 +349,8 @@ static bool put_native_inputs(struct evaluation *v, char *room, bool *has_severa
     for (size_t i = 0; i < t->statistics; i++) {
         if (!t->statistic[i].is_expression)
             continue;
-        struct esdb_text lines = es_jq_print_natively(t->statistic[i].native, &t->numbers, v->event, room, ES_JQ_ROOM);
+        struct esdb_text lines = es_jq_print_natively(t->statistic[i].native, &t->numbers, v->event, room, ES_JQ_ROOM,
+                                                      &v->cache->ordered_text);
         if (!lines.at)
             return false;
         while (lines.len > 0) {

@@ -3,6 +3,7 @@
 #define ES_FOLD_TALLY_VALUES_H
 
 #include "libcore/base/decimal.h"
+#include "libcore/filter/native/ordered_text.h"
 #include "libcore/fold/tally_plan.h"
 
 /* The values of an event are this header, the inputs of its statistics, and then its keys: one for each combination of the
@@ -39,6 +40,7 @@ struct es_tally_cache {
         char text[24];
         uint32_t len; /* 0: none yet */
     } times[ES_TALLY_PARTS_MAX];
+    struct es_ordered_text ordered_text;
 };
 
 /* Adds the values of an event to `out`, or nothing after a failure. ESDB_EINVALID: a statistic cannot take the value at

@@ -25,7 +25,7 @@ static struct esdb_text copy(const uint8_t *bytes, size_t len) {
 /* Each line is valid JSON. The room is small, so that its end is reached. */
 static void print(const struct es_predicate *p, const struct esdb_event *e, enum es_numbers numbers) {
     char room[1024];
-    struct esdb_text lines = es_predicate_print(p, e, &numbers, room, sizeof room);
+    struct esdb_text lines = es_predicate_print(p, e, &numbers, room, sizeof room, NULL);
 
     for (size_t at = 0, len; at < lines.len; at += len + 1) {
         struct fmt_json_error wrong;

@@ -49,7 +49,17 @@ counts() {
     for threads in 1 4; do
         run -9 esdb-read --all --from 4 --select '.data.size < 0' --count --strict --threads $threads
         assert_output --partial 'position 30003'
+        run -9 esdb-read --all --from 4 --count-by '.data.size < 0' --strict --threads $threads
+        assert_output --partial 'position 30003'
     done
     esdb-stream delete other
     run -0 esdb-read --all --from 4 --select '.data.size < 0' --count --strict --threads 4
+}
+
+@test "a key, a statistic and the condition of a fold warn like a selector" {
+    for command in 'esdb-read --count-by' 'esdb-read --sum' 'esdb-fold --count'; do
+        run -9 $command '.data.size > 100' web --strict
+        assert_output --partial 'the text "-" was compared'
+        run -0 $command '(.data.size | tonumber?) > 100' web --strict
+    done
 }

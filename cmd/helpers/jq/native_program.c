@@ -57,7 +57,7 @@ void native_program_close(struct native_program *p) {
 }
 
 struct esdb_text native_program_print(struct native_program *p, struct esdb_text json) {
-    return es_predicate_print(p->predicate, &(struct esdb_event){.data = json}, &p->numbers, p->room, ROOM);
+    return es_predicate_print(p->predicate, &(struct esdb_event){.data = json}, &p->numbers, p->room, ROOM, NULL);
 }
 
 /* Printing finds the members while it checks the input, which es_predicate_eval() would have to do afterwards. */

@@ -20,6 +20,11 @@ struct es_run {
     struct es_value variable[ES_SLOTS_MAX];
 };
 
+static inline void es_run_pass_on_ordered_text(const struct es_run *r, struct es_ordered_text *noted) {
+    if (r->ordered_text.is_found && noted && !noted->is_found)
+        *noted = r->ordered_text;
+}
+
 /* Takes the outputs of an expression. Returns false if jq must do this event. */
 struct es_sink {
     bool (*take)(struct es_run *r, struct es_sink *sink, const struct es_value *v);

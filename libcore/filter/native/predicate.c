@@ -388,8 +388,7 @@ int es_predicate_eval_noting(const struct es_predicate *p, const struct esdb_eve
     struct es_value event = es_run_init(&r, p, e, (struct es_value_printer){room, room + sizeof room, &numbers});
     enum es_kind t = p->root->many ? es_eval_quantifier(&r, p->root, NULL, true, &event) : truth(&r, p->root, &event);
 
-    if (r.ordered_text.is_found && noted && !noted->is_found)
-        *noted = r.ordered_text;
+    es_run_pass_on_ordered_text(&r, noted);
     return t == ES_UNSURE ? ES_PREDICATE_ASK : t == ES_TRUE;
 }
 

@@ -42,9 +42,9 @@ enum es_numbers {
 };
 
 /* Returns the outputs of a jq expression for an event, as lines of JSON at the beginning of `room`. Absent: libjq must
- * make them, also if they do not fit. May change *numbers from ES_NUMBERS_UNKNOWN to ES_NUMBERS_WANTED. */
+ * make them, also if they do not fit. May change *numbers from ES_NUMBERS_UNKNOWN to ES_NUMBERS_WANTED. `noted` is as above, or NULL. */
 struct esdb_text es_predicate_print(const struct es_predicate *p, const struct esdb_event *e, enum es_numbers *numbers,
-                                    char *room, size_t size);
+                                    char *room, size_t size, struct es_ordered_text *noted);
 
 void es_predicate_close(struct es_predicate *p); /* NULL is allowed */
 

@@ -93,7 +93,7 @@ static void compare(const char *program, const struct es_predicate *p, const str
     struct esdb_text lines[2];
 
     for (int i = 0; i < 2; i++) {
-        lines[i] = es_predicate_print(p, e, &numbers[i], room[i], sizeof room[i]);
+        lines[i] = es_predicate_print(p, e, &numbers[i], room[i], sizeof room[i], NULL);
         is_right &= !lines[i].at || (!fails && fmt_text_equal(lines[i], es_buffer_text(&expected)));
     }
     is_right &= !lines[0].at || lines[1].at || numbers[1] == ES_NUMBERS_WANTED;
@@ -538,11 +538,11 @@ static void outputs_stay_in_their_room(void **state) {
 
         assert_int_equal(es_predicate_compile(test_text(usual_programs[i]), &p, NULL), 0);
 
-        struct esdb_text whole = es_predicate_print(p, usual_event(0), &numbers, large, sizeof large);
+        struct esdb_text whole = es_predicate_print(p, usual_event(0), &numbers, large, sizeof large, NULL);
 
         for (size_t size = 1; size < 1000; size++) {
             char *room = test_malloc(size); /* with guard bytes */
-            struct esdb_text lines = es_predicate_print(p, usual_event(0), &numbers, room, size);
+            struct esdb_text lines = es_predicate_print(p, usual_event(0), &numbers, room, size, NULL);
 
             assert_true(!lines.at || fmt_text_equal(lines, whole));
             test_free(room);
