@@ -291,20 +291,24 @@ static bool can_continue(int rc, const struct esdb_query *q) {
     return rc == ESDB_ECORRUPT || rc == ESDB_EHISTORY || (rc == ESDB_EINVALID && q->flags & ESDB_UPCAST);
 }
 
-/* What is left of a log is a fair answer, unless the reader continues at a position, or decides on the result. */
-static void warn_of_removals(esdb *db, const struct esdb_query *q, struct answer *a) {
+static bool is_at_terminal(void) {
+    return cmd_stdout()->terminal && (isatty(STDERR_FILENO) || cmd_client_variable("WATCHED"));
+}
+
+/* What is left of a log is a fair answer, unless the reader continues at a position, or decides on the result. A count or
+ * statistic does not show where its events begin, so a person is told too, and a script that demands a certain result. */
+static void warn_of_removals(esdb *db, const struct esdb_query *q, const struct answer *a) {
     const bool has_start = cmd_has("from") || (cmd_has("versions") && q->from_version > 0);
-    char warning[ES_FOLD_WARNING_ROOM];
+    const struct es_read_purpose purpose = {
+        .decides = cmd_seen_is_given(), .only_counts = a->any || a->count_only, .reads_archives = a->with_archive};
+    const bool needs_all = purpose.decides || (is_silent(a) && (es_audience()->is_strict || is_at_terminal()));
 
     if (q->as_of < UINT64_MAX) /* it has a stricter check */
         return;
-    if (cmd_seen_is_given() && a->with_archive && !a->archive &&
-        esdb_archive_open(db, a->where, ESDB_READ, &a->archive, NULL) != 0)
-        return; /* the read reports it */
-    if (cmd_seen_is_given() && es_decision_lacks_events(db, q, a->archive, a->any || a->count_only, warning))
-        cmd_message("%s", warning);
-    else if (has_start && !a->with_archive)
-        cmd_warn_of_removals(db, q);
+    if (needs_all && es_warn_of_missing_events(db, q, purpose))
+        return;
+    if (has_start && !a->with_archive)
+        (void)es_warn_if_overtaken(db, q, NULL); /* the read reports errors */
 }
 
 static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {

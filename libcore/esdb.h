@@ -115,7 +115,8 @@ ESDB_API void esdb_set_lock_timeout(esdb *db, int timeout_ms);
 
 /* Registers a callback for notices from recovery, such as bytes moved from the end of a log to quarantine
  * (esdb_quarantine_list). text is valid during the call and has no program name and no newline. The callback applies to
- * all threads of the process; register it before the first esdb_open(). */
+ * all threads of the process; register it before the first esdb_open(). It also gets the warnings of threads that have no
+ * audience (esdb/warnings.h). */
 ESDB_API void esdb_on_notice(void (*tell)(void *context, const char *text), void *context);
 
 ESDB_API void esdb_get_settings(const esdb *db, struct esdb_settings *out);
@@ -502,6 +503,7 @@ ESDB_API int esdb_verify(esdb *db, const struct esdb_verify_options *o, struct e
 #include "esdb/tallies.h"
 #include "esdb/telemetry.h"
 #include "esdb/tokens.h"
+#include "esdb/warnings.h"
 
 #ifdef __cplusplus
 }

@@ -88,7 +88,9 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
         cmd_out_flush(cmd_stdout());
         cmd_suggest_for_empty(db, &r->query);
     }
-    return status == 0 && r->exit_status && folded == 0 ? ES_EXIT_NOT_FOUND : status;
+    if (status == 0 && r->exit_status && folded == 0) /* "none" is an answer that --strict may doubt too */
+        return cmd_finish_warnings(0) == 0 ? ES_EXIT_NOT_FOUND : ES_EXIT_INCOMPLETE;
+    return status;
 }
 
 struct esdb_text cmd_fold_json(const struct cmd_given *g) {
@@ -153,7 +155,6 @@ static int check_past(esdb *db, const struct cmd_fold_request *r, const esdb_fol
 
 int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
     struct esdb_error err = {0};
-    char warning[ES_FOLD_WARNING_ROOM];
     esdb_fold *fold;
     int missing, skipped, status, past, rc;
 
@@ -167,6 +168,7 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
     rc = esdb_fold_open(&r->options, &fold, &err);
     if (rc != 0)
         return cmd_report(rc, &err);
+    es_fold_advise_options(fold);
     esdb_fold_on_progress(fold, show_progress, &r->progress);
     uint64_t as_of_us;
     if (r->archive)
@@ -181,8 +183,6 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
         esdb_fold_close(fold);
         return status;
     }
-    if (es_fold_take_warning(fold, warning))
-        cmd_message("%s", warning);
     missing = r->absent.at || r->name || cmd_link_selected() ? 0 : cmd_check_streams(db, &r->query, "no such stream");
     /* A single missing stream has no state. */
     status = missing && !(r->options.flags & ESDB_FOLD_PER_STREAM) ? missing : print_states(db, r, fold);

@@ -12,12 +12,11 @@ static struct es_buffer arguments; /* for as long as the process runs */
 char *cmd_bind_program(struct cmd_given *g, const char *program) {
     bool client_has_warned = cmd_is_served() && !cmd_client_variable("ROUTE");
     char *bound = es_jq_bind(fmt_text(program), &arguments);
-    char warning[ES_JQ_WARNING_ROOM];
 
     if (!bound)
         exit(cmd_report(-ENOMEM, &(struct esdb_error){0}));
-    if (!client_has_warned && es_jq_reads_environment(fmt_text(program), warning))
-        cmd_message("%s: %s", g->option, warning);
+    if (!client_has_warned)
+        es_jq_warn_of_environment(fmt_text(program), g->option);
     g->value = bound;
     return bound;
 }

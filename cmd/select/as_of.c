@@ -187,7 +187,7 @@ int cmd_check_streams(esdb *db, const struct esdb_query *q, const char *text) {
         es_pattern_release(&single);
     }
     if (status == ES_EXIT_NOT_FOUND)
-        cmd_warn_of_absent_link_stream(db, q);
+        es_warn_of_absent_link_stream(db, q);
     return status;
 }
 
@@ -235,22 +235,6 @@ int cmd_check_archived(struct esdb_archive *place, const struct esdb_query *q) {
 }
 
 void cmd_warn_of_unix_time(esdb *db, const char *option) {
-    char text[ES_UNIX_TIME_WARNING_ROOM];
-
-    if (cmd_was_given(option) && es_is_unix_time_position(db, option, cmd_text(option), text))
-        es_warn(ES_WARN_DOUBTFUL_ARGUMENT, "%s", text);
-}
-
-void cmd_warn_of_removals(esdb *db, const struct esdb_query *q) {
-    struct esdb_error err = {0};
-
-    if (es_check_bare_position(db, q, &err) == ESDB_EINCOMPLETE)
-        es_warn(ES_WARN_REMOVED_EVENTS, "%s", err.text);
-}
-
-void cmd_warn_of_absent_link_stream(esdb *db, const struct esdb_query *q) {
-    char text[ES_LINK_WARNING_ROOM];
-
-    if (es_names_absent_link_stream(db, q, text))
-        cmd_message("%s", text);
+    if (cmd_was_given(option))
+        es_warn_of_unix_time_position(db, option, cmd_text(option));
 }

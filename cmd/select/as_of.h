@@ -30,8 +30,4 @@ int cmd_check_streams(esdb *db, const struct esdb_query *q, const char *text);
 /* Warns if --from or --to, which `option` names without its dashes, seems to be a Unix time. */
 void cmd_warn_of_unix_time(esdb *db, const char *option);
 
-/* Print the warnings of libcore/ops/reader_checks.h, if there are any. Errors are left to the read that follows. */
-void cmd_warn_of_removals(esdb *db, const struct esdb_query *q);
-void cmd_warn_of_absent_link_stream(esdb *db, const struct esdb_query *q);
-
 #endif

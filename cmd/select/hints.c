@@ -8,7 +8,6 @@
 #include "libcore/filter/native/path.h"
 #include "libcore/filter/syntax/lexer.h"
 #include "libcore/filter/syntax/tree.h"
-#include "libcore/ops/reader_checks.h"
 
 #define SAMPLE_EVENTS 1000 /* selected events that are examined */
 #define SAMPLE_STEPS 10000 /* events after which the search for them ends */
@@ -129,7 +128,10 @@ static void examine(esdb *db, const struct cmd_given *g) {
         .can_sample = fmt_begins(g->row->name, "select") && query && !(query->flags & ESDB_INVERT),
     };
 
+    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody); /* a sample is no part of the result */
+
     examine_parts(&x, &program, true);
+    es_audience_swap(user);
     es_pool_release(&memory);
     if (x.is_condition && x.assigns)
         cmd_message("hint: = assigns a value, which counts as true for every event; to compare, write ==");
@@ -197,6 +199,7 @@ static bool is_before_first_event(esdb *db, uint64_t epoch_us) {
 }
 
 void cmd_hint_at_result(esdb *db, const struct esdb_query *q, uint64_t count) {
+    bool knows_of_removals = (es_audience()->heard | es_audience()->silenced) & ES_WARNING_BIT(ES_WARN_REMOVED_EVENTS);
     bool has_until = cmd_has("until");
     bool has_date = cmd_has("since") && fmt_is_digit(*cmd_text("since")); /* -7d is no slip in a young store */
     bool checks_time = (has_until || has_date) && !cmd_has("log-time") && !cmd_has("with-archive");
@@ -204,8 +207,8 @@ void cmd_hint_at_result(esdb *db, const struct esdb_query *q, uint64_t count) {
     if (count == 0 && greps_for_pattern() && are_hints_wanted())
         cmd_message("hint: --grep finds plain text; for a regular expression, write --select '.data | tostring | "
                     "test(\"a|b\")'");
-    if (count == 0 && !cmd_has("with-archive") && !cmd_has("from") && isatty(STDERR_FILENO) &&
-        es_check_bare_position(db, q, NULL) == ESDB_EINCOMPLETE)
+    if (count == 0 && !cmd_has("with-archive") && !cmd_has("from") && isatty(STDERR_FILENO) && !knows_of_removals &&
+        esdb_range_lacks(db, q, ESDB_LACK_UNREAD, NULL) == 1)
         cmd_message("hint: retention has removed events in the selected range; --with-archive includes archived ones");
     if (checks_time && are_hints_wanted() && is_before_first_event(db, has_until ? q->until_us : q->since_us))
         cmd_message("hint: %s is before the first event was appended; for the time in the log itself, add "

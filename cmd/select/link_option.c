@@ -66,8 +66,10 @@ int cmd_link_admit(const char *reader, uint64_t read_us) {
     struct esdb_error err;
     int rc = es_link_check_reader(loaded, read_us, &err);
 
-    if (err.text[0])
-        cmd_message("%s%s: %s", rc == 0 ? "warning: " : "", reader, err.text);
+    if (rc != 0)
+        cmd_message("%s: %s", reader, err.text);
+    else if (err.text[0])
+        es_warn(ES_WARN_SAVED_STATE, "%s: %s", reader, err.text);
     return esdb_exit_status(rc);
 }
 

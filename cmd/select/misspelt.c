@@ -7,6 +7,7 @@
 #include "cmd/options/arguments.h"
 #include "libcore/base/nearest_name.h"
 #include "libcore/base/shell_word.h"
+#include "libcore/base/warning.h"
 
 /* These bound the search to a fraction of a second in a store of any size. */
 #define STREAMS_MAX 150000 /* the first names */
@@ -123,8 +124,12 @@ static void suggest_category(esdb *db, struct esdb_text pattern) {
 void cmd_suggest_for_empty(esdb *db, const struct esdb_query *q) {
     if (!isatty(STDERR_FILENO) || q->flags & ESDB_INVERT)
         return;
+
+    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
+
     for (size_t i = 0; i < q->stream_count && !(q->flags & (ESDB_LITERAL | ESDB_REGEX)); i++)
         suggest_category(db, q->streams[i]);
     for (const struct cmd_given *g = cmd_first("type"); g && !(q->flags & ESDB_UPCAST); g = cmd_next(g))
         suggest_type(db, fmt_text(g->value));
+    es_audience_swap(user);
 }

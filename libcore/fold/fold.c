@@ -109,7 +109,6 @@ void es_fold_clear(esdb_fold *f) {
     es_hash_index_release(&f->by_name);
     esdb_schemas_close(f->schemas);
     f->schemas = NULL;
-    f->warning = (struct es_fold_warning){0};
     f->count = f->names.len = 0;
     f->skipped = (struct esdb_fold_skipped){0};
     f->has_summand = false;
@@ -421,9 +420,6 @@ static int lacks_events(const esdb_fold *f, const struct es_fold_state *s, struc
 }
 
 int esdb_fold_next(esdb_fold *f, struct esdb_fold_result *out, struct esdb_error *err) {
-    if (f->warning.what.code != 0)
-        es_notice("%s", f->warning.what.text);
-    f->warning.what.code = 0;
     if (f->count == 0 && !(f->flags & ESDB_FOLD_PER_STREAM)) { /* there is a state even without events */
         f->one = true;
         if (es_fold_state_of(f, (struct esdb_text){"", 0}) == UINT32_MAX)

@@ -21,7 +21,6 @@
 #include "libcore/query/preparer.h"
 
 struct es_predicate;
-struct es_stream_filter;
 
 /* tally.c: what finds the key and the values of events in other threads; and esdb_tally_add() for its result, which may be
  * empty. */
@@ -81,12 +80,6 @@ struct es_fold_copies {
     void *context;
 };
 
-/* The first reason to doubt the result. esdb_fold_next() reports it as a notice, unless a tool has taken it. */
-struct es_fold_warning {
-    struct esdb_error what; /* code 0: there is none */
-    char advice[200];       /* in terms of the options of the tools */
-};
-
 /* Events that wait for a reducer. */
 struct es_fold_window {
     struct es_buffer items, json;
@@ -103,9 +96,9 @@ struct esdb_fold {
     struct es_keys keys;
     struct es_tagged patch;
     struct es_path path;
-    bool has_summand;               /* an event had a value at the path, or a saved sum was continued */
-    struct es_predicate *predicate; /* owned; NULL: jq decides about all events */
-    struct es_ordered_text ordered_text;
+    bool has_summand;                    /* an event had a value at the path, or a saved sum was continued */
+    struct es_predicate *predicate;      /* owned; NULL: jq decides about all events */
+    struct es_ordered_text ordered_text; /* by the predicate */
     struct es_jq_queue jq;
     struct es_fold_window filling, sent; /* reducing: see fold_reduce.c */
     struct es_pruner *pruner;            /* reducing; owned */
@@ -114,8 +107,9 @@ struct esdb_fold {
     struct es_fold_copies copies;
     esdb_schemas *schemas; /* of a fold that upcasts and can have snapshots, else NULL; owned */
     bool is_projection;
-    bool accepts_losses; /* it was opened with ESDB_FOLD_NO_SNAPSHOTS, which a projection may also set by itself */
-    struct es_fold_warning warning;
+    bool accepts_losses;  /* it was opened with ESDB_FOLD_NO_SNAPSHOTS, which a projection may also set by itself */
+    bool advises_options; /* its warnings name options of esdb-fold */
+    uint64_t warned;      /* the set of warnings that it has given */
     struct es_buffer states;
     struct es_fold_state *state; /* the contents of that */
     size_t count;
@@ -187,6 +181,10 @@ int es_fold_describe(const esdb_fold *f, struct es_fold_state *s, struct es_buff
 
 /* ---- fold_warning.c ---- */
 
+/* Returns whether a strict audience has heard a doubt. Then no state may be saved, because the next fold would continue from it
+ * without meeting that doubt. */
+bool es_fold_is_refused(void);
+
 /* The initial state stands for the events of a stream before this version. */
 void es_fold_warn_of_init(esdb_fold *f, struct esdb_text stream, uint64_t removed_before);
 
@@ -197,10 +195,9 @@ void es_fold_warn_of_unused_archive(esdb_fold *f, struct esdb_text name);
 void es_fold_check_origin(esdb_fold *f, struct esdb_text stream, const struct esdb_snapshot *s);
 
 /* After a fold that uses no snapshots has read its events: warns if retention or a truncation has removed some in the range of the query. */
-int es_fold_check_removals(esdb_fold *f, esdb *db, struct es_stream_filter *streams, const struct esdb_query *q,
-                           struct esdb_error *err);
+int es_fold_warn_of_removals(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err);
 
-/* After a fold has read its events: warns if a salvage has left a gap among them. This replaces any other warning. */
+/* After a fold has read its events: warns if a salvage has left a gap among them. */
 int es_fold_check_losses(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err);
 
 /* After a projection has continued from the position `passed`: warns if events were truncated before it could fold them, or

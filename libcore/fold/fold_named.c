@@ -238,19 +238,19 @@ static bool lacks_count(const struct named *n) {
 static int find_start(const struct named *n, uint64_t *out, struct esdb_error *err) {
     struct esdb_query passed = *n->made.query;
     struct esdb_event e;
-    esdb_cursor *c;
+    esdb_cursor *c = NULL;
     *out = has_passed_nothing(n) ? n->made.passed : n->made.position;
     if (*out == n->made.passed)
         return 0;
     passed.from_position = n->made.position;
     passed.to_position = n->made.passed - 1;
+    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
     int rc = esdb_cursor_resume(n->db, &passed, NULL, 0, &c, err);
-    if (rc < 0)
-        return rc;
-    if (esdb_cursor_next(c, &e, NULL) == ESDB_END) /* the fold meets anything else again */
+    if (rc == 0 && esdb_cursor_next(c, &e, NULL) == ESDB_END) /* the fold meets anything else again */
         *out = n->made.passed;
     esdb_cursor_close(c);
-    return 0;
+    es_audience_swap(user);
+    return rc;
 }
 
 static int fold_events(struct named *n, struct esdb_error *err) {
@@ -270,7 +270,8 @@ static int fold_events(struct named *n, struct esdb_error *err) {
     return es_pass_on(err, rc, &why);
 }
 
-/* Asked after folding, since retention may run until the cursor is open. */
+/* Asked before folding, so that no warning describes a result that never comes. Asked again afterwards, since retention may run
+ * until the cursor is open. */
 static int check_rebuilt(struct named *n, struct esdb_error *err) {
     struct esdb_error why = {0};
     int rc = es_projection_check_whole(n->db, n->made.query, n->sub->record.made_since, n->fold->archive.source, &why);
@@ -299,7 +300,9 @@ static int go_on(struct named *n, struct esdb_error *err) {
     /* A new projection of a stream that has lost its first events needs a snapshot, like any fold of that stream. */
     if (!is_partial)
         f->flags |= ESDB_FOLD_NO_SNAPSHOTS;
-    int rc = fold_events(n, err);
+    int rc = is_partial && n->rebuilds ? check_rebuilt(n, err) : 0;
+    if (rc == 0)
+        rc = fold_events(n, err);
     if (rc == 0 && n->rebuilds)
         rc = check_rebuilt(n, err);
     if (rc == 0 && n->is_kept && wants_warnings && f->archive.source && n->sub->record.made_since > 0)
@@ -308,6 +311,8 @@ static int go_on(struct named *n, struct esdb_error *err) {
         rc = es_fold_check_continued(f, n->db, n->made.query, n->made.passed, err);
     if (rc < 0 || f->end == UINT64_MAX || f->state[0].missing) /* nothing was ever appended, or there is no state */
         return rc;
+    if (es_fold_is_refused())
+        return 0;
     struct esdb_subscription_counts counts = {.delivered = f->state[0].events};
     if (!n->is_kept)
         rc = save_first(n, is_partial, err);
@@ -344,7 +349,7 @@ static int run_first(const struct named *n, bool anew, struct esdb_error *err) {
     if (rc < 0)
         return rc;
     rc = run(n, anew, err);
-    const bool has_failed = rc < 0 || (n->fold->count > 0 && n->fold->state[0].missing);
+    const bool has_failed = rc < 0 || es_fold_is_refused() || (n->fold->count > 0 && n->fold->state[0].missing);
     if (has_failed && es_stream_version_before(n->db, n->stream, UINT64_MAX, &after, NULL) == 0 && after == before)
         (void)esdb_subscription_remove(n->sub, 0, NULL);
     return rc;

@@ -297,7 +297,7 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
     if (rc == 0 && takes_streams_whole && f->count > 0)
         rc = count_erased_after(f, db, filter, q->to_version, err);
     if (rc == 0 && !needs_all && !f->resumes && !(f->flags & ESDB_FOLD_NO_SNAPSHOTS))
-        rc = es_fold_check_removals(f, db, filter, &now, err);
+        rc = es_fold_warn_of_removals(f, db, &now, err);
     if (rc == 0 && !f->accepts_losses)
         rc = es_fold_check_losses(f, db, &now, err);
     return rc;
@@ -357,7 +357,7 @@ int esdb_fold_save(esdb_fold *f, esdb *db, uint64_t every, struct esdb_error *er
     if ((f->init.at || f->schemas) && !(f->flags & ESDB_FOLD_WILL_SAVE))
         return es_fail(err, ESDB_EUSAGE, "saving with an initial state or upcasting requires ESDB_FOLD_WILL_SAVE");
     struct es_fold_state *s = &f->state[f->order[f->next - 1]];
-    if (s->version < 0 || s->events < every)
+    if (s->version < 0 || s->events < every || es_fold_is_refused())
         return ESDB_END;
     int rc = f->accepts_losses ? 0 : check_no_gap(f, db, s, err);
     if (rc != 0)

@@ -7,46 +7,11 @@
 #include "format/system_streams.h"
 #include "format/text/compare.h"
 #include "libcore/base/shell_word.h"
-#include "libcore/filter/stream_filter.h"
 #include "libcore/fold/fold.h"
-#include "libcore/log/shared_head.h"
 #include "libcore/os/clock.h"
+#include "libcore/store/range_check.h"
 
 #define WATCH_MS 1000
-
-static bool may_be_pattern(struct esdb_text name) {
-    return memchr(name.at, '*', name.len) || memchr(name.at, '?', name.len) || memchr(name.at, '\\', name.len);
-}
-
-/* The usual case for a reader that continues at a version, which need not search the removals of all streams. */
-static bool begins_within_stream(esdb *db, const struct esdb_query *q) {
-    struct esdb_stream_info info;
-
-    return q->from_version > 0 && q->stream_count == 1 && !(q->flags & (ESDB_ALL | ESDB_REGEX)) &&
-           (q->flags & ESDB_LITERAL || !may_be_pattern(q->streams[0])) &&
-           esdb_stream_info(db, q->streams[0], &info, NULL) == 0 && (uint64_t)info.first_version <= q->from_version;
-}
-
-/* A cursor reports removals before its first event, whatever its filters. */
-int es_check_bare_position(esdb *db, const struct esdb_query *q, struct esdb_error *err) {
-    struct esdb_query none = *q;
-    struct esdb_event e;
-    esdb_cursor *cursor;
-
-    if (begins_within_stream(db, q))
-        return 0;
-    none.flags &= ~(unsigned)(ESDB_REVERSE | ESDB_UPCAST);
-    none.select = fmt_text(NULL);
-    none.limit = 0;
-
-    int rc = esdb_cursor_resume(db, &none, &(struct esdb_bookmark){0}, 0, &cursor, err);
-
-    if (rc != 0)
-        return rc;
-    rc = esdb_cursor_next(cursor, &e, err);
-    esdb_cursor_close(cursor);
-    return rc < 0 ? rc : 0;
-}
 
 static bool lacks_program(esdb *db, struct esdb_text name) {
     struct esdb_link_info info;
@@ -59,21 +24,17 @@ static bool lacks_program(esdb *db, struct esdb_text name) {
     return info.state == ESDB_LINK_VIEW;
 }
 
-bool es_names_absent_link_stream(esdb *db, const struct esdb_query *q, char text[ES_LINK_WARNING_ROOM]) {
+void es_warn_of_absent_link_stream(esdb *db, const struct esdb_query *q) {
     for (size_t i = 0; i < q->stream_count; i++) {
         if (!fmt_is_link_stream(q->streams[i]))
             continue;
 
         struct esdb_text name = fmt_name_after(q->streams[i], FMT_LINK_PREFIX);
 
-        if (lacks_program(db, name)) {
-            snprintf(text, ES_LINK_WARNING_ROOM,
-                     "warning: link %.*s has no program, and therefore no stream; use --link %s", (int)name.len,
-                     name.at, ES_SHELL_TEXT(name));
-            return true;
-        }
+        if (lacks_program(db, name))
+            es_warn(ES_WARN_DOUBTFUL_ARGUMENT, "link %.*s has no program, and therefore no stream; use --link %s",
+                    (int)name.len, name.at, ES_SHELL_TEXT(name));
     }
-    return false;
 }
 
 uint64_t es_link_created_us(const esdb_link *link) {
@@ -122,75 +83,71 @@ int es_followed_link_check(struct es_followed_link *w, esdb *store, struct esdb_
     return why.code;
 }
 
-bool es_fold_take_warning(esdb_fold *f, char text[ES_FOLD_WARNING_ROOM]) {
-    if (f->warning.what.code == 0)
-        return false;
-    snprintf(text, ES_FOLD_WARNING_ROOM, "%s (%s)", f->warning.what.text, f->warning.advice);
-    f->warning.what.code = 0;
-    return true;
+void es_fold_advise_options(esdb_fold *f) {
+    f->advises_options = true;
 }
 
-/* Returns ESDB_EINCOMPLETE with the warning that a count of the query's range would give. */
-static int check_range(esdb *db, const struct esdb_query *q, esdb_archive *archive, struct esdb_error *err) {
-    struct es_stream_filter streams;
-    esdb_fold *f = NULL;
-    uint64_t tombstones_end;
-    int rc = es_stream_filter_init(&streams, q, err);
+int es_warn_if_overtaken(esdb *db, const struct esdb_query *q, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    int rc = esdb_range_lacks(db, q, ESDB_LACK_UNREAD, &why);
 
-    if (rc < 0)
-        return rc;
-    rc = esdb_fold_open(&(struct esdb_fold_options){.kind = ESDB_FOLD_TAGGED}, &f, err); /* this kind starts no jq */
-    if (rc == 0 && archive)
-        esdb_fold_use_archive(f, archive, UINT64_MAX);
-    if (rc == 0)
-        rc = esdb_end_position(db, &f->end, err);
-    if (rc == 0 && es_head_tombstones(db, 0, &tombstones_end) && tombstones_end < f->end)
-        f->end = tombstones_end; /* so that the later events, which may have no index yet, are not searched */
-    if (rc == 0 && f->end > q->from_position)
-        rc = es_fold_check_removals(f, db, &streams, q, err);
-    if (rc == 0)
-        rc = es_fold_check_losses(f, db, q, err);
-    if (rc == 0 && f->warning.what.code != 0) {
-        *err = f->warning.what;
-        rc = ESDB_EINCOMPLETE;
-    }
-    esdb_fold_close(f);
-    es_stream_filter_release(&streams);
-    return rc;
+    if (rc != 1)
+        return es_pass_on(err, rc, &why);
+    es_warn(ES_WARN_REMOVED_EVENTS, "%s", why.text);
+    return 0;
 }
 
 /* Returns whether the query has enough events for its limit. Then its range ends at the last of them. */
 static bool narrow_to_limit(esdb *db, struct esdb_query *q) {
     struct esdb_event e;
-    esdb_cursor *cursor;
+    esdb_cursor *cursor = NULL;
     uint64_t found = 0;
 
-    q->step_max = 0;
-    if (q->limit == UINT64_MAX || esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &cursor, NULL) != 0)
+    if (q->limit == UINT64_MAX)
         return false;
-    while (found < q->limit && esdb_cursor_next(cursor, &e, NULL) == 0)
+    q->step_max = 0;
+
+    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
+    int rc = esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &cursor, NULL);
+
+    while (rc == 0 && found < q->limit && esdb_cursor_next(cursor, &e, NULL) == 0)
         if (++found == q->limit)
             *(q->flags & ESDB_REVERSE ? &q->from_position : &q->to_position) = e.position;
     esdb_cursor_close(cursor);
+    es_audience_swap(user);
     return found == q->limit;
 }
 
-bool es_decision_lacks_events(esdb *db, const struct esdb_query *q, esdb_archive *archive, bool only_counts,
-                              char text[ES_FOLD_WARNING_ROOM]) {
+static const char *advice_for(struct es_read_purpose purpose, const struct es_range_check *check) {
+    if (purpose.decides)
+        return "a decision may be wrong; if they do not matter, select other streams or a later range";
+    if (check->found == ES_ARCHIVED_IN_STORE)
+        return "--with-archive includes archived events; --since selects a later range";
+    if (check->found == ES_ARCHIVED_ELSEWHERE)
+        return "--with-archive=WHERE includes archived events from the location WHERE; --since selects a later range";
+    return "--since selects a later range";
+}
+
+static bool warn_of_lack(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose, enum esdb_lack reason) {
+    const enum es_warning w = reason == ESDB_LACK_LOST ? ES_WARN_LOST_EVENTS : ES_WARN_REMOVED_EVENTS;
+    struct es_range_check check = {.reason = reason, .reads_archives = purpose.reads_archives};
     struct esdb_query covered = *q;
     struct esdb_error why = {0};
-    int rc = check_range(db, q, archive, &why);
+    int rc = es_range_check(db, q, &check, &why);
 
     /* The newest event is the right one without the oldest. Only a store that lacks events pays for this second read. */
     if (rc == ESDB_EINCOMPLETE && narrow_to_limit(db, &covered)) {
         why = (struct esdb_error){0};
-        rc = only_counts ? 0 : check_range(db, &covered, archive, &why);
+        rc = purpose.only_counts ? 0 : es_range_check(db, &covered, &check, &why);
     }
     if (rc == ESDB_EINCOMPLETE)
-        snprintf(text, ES_FOLD_WARNING_ROOM,
-                 "warning: %s (a decision may be wrong; if they do not matter, select other streams or a later range)",
-                 why.text);
+        es_warn(w, "%s (%s)", why.text, advice_for(purpose, &check));
     else if (rc != 0)
-        snprintf(text, ES_FOLD_WARNING_ROOM, "warning: cannot tell whether events were removed: %s", why.text);
+        es_warn(w, "cannot tell whether events were removed: %s", why.text);
     return rc != 0;
+}
+
+bool es_warn_of_missing_events(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose) {
+    warn_of_lack(db, q, purpose, ESDB_LACK_LOST);
+    return warn_of_lack(db, q, purpose, ESDB_LACK_REMOVED);
 }

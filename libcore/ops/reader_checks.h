@@ -4,23 +4,24 @@
 
 #include "libcore/esdb.h"
 
-/* Returns ESDB_EINCOMPLETE, with a warning in err, if retention has removed events in the range of the query. A position, unlike a
- * bookmark, does not say what its reader has seen, so that is worth no more than a warning. */
-int es_check_bare_position(esdb *db, const struct esdb_query *q, struct esdb_error *err);
+/* Warns if retention has overtaken a reader that continues at the start of the query's range. A position, unlike a bookmark,
+ * does not say what its reader has seen, so that is no error. */
+int es_warn_if_overtaken(esdb *db, const struct esdb_query *q, struct esdb_error *err);
 
-/* Returns whether there is a reason to doubt the result of a fold. Then `text` is a warning with advice for the user of a tool, and
- * esdb_fold_next() does not report it as a notice. */
-#define ES_FOLD_WARNING_ROOM 1024
-bool es_fold_take_warning(esdb_fold *f, char text[ES_FOLD_WARNING_ROOM]);
+/* Lets the warnings of a fold advise options of esdb-fold, which would be of no use to a program. */
+void es_fold_advise_options(esdb_fold *f);
 
-/* For a read that a decision rests on (--seen): returns whether its result may lack events, as a fold of the same range would.
- * Then `text` is a warning. `archive` may be NULL. `only_counts`: it does not matter which events fill the query's limit. */
-bool es_decision_lacks_events(esdb *db, const struct esdb_query *q, esdb_archive *archive, bool only_counts,
-                              char text[ES_FOLD_WARNING_ROOM]);
+struct es_read_purpose {
+    bool decides;     /* an append will rest on the result (--seen) */
+    bool only_counts; /* it does not matter which events fill the query's limit */
+    bool reads_archives;
+};
 
-/* Returns whether the query names "$link:NAME" of a link without a program, which never has events. Then `text` is a warning. */
-#define ES_LINK_WARNING_ROOM 640
-bool es_names_absent_link_stream(esdb *db, const struct esdb_query *q, char text[ES_LINK_WARNING_ROOM]);
+/* Warns if the result of a read may lack events, as a fold of the same range would. Returns whether some may have been removed. */
+bool es_warn_of_missing_events(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose);
+
+/* Warns if the query names "$link:NAME" of a link without a program, which never has events. */
+void es_warn_of_absent_link_stream(esdb *db, const struct esdb_query *q);
 
 uint64_t es_link_created_us(const esdb_link *link); /* tells it from others of its name */
 

@@ -38,12 +38,11 @@ static bool take_arguments(struct http_request *r, struct es_buffer *arguments) 
 static bool bind_select(struct http_request *r, struct http_query *query) {
     struct esdb_text *select = &query->selection.q.select;
     struct es_buffer arguments = {0};
-    char warning[ES_JQ_WARNING_ROOM];
     bool is_valid = take_arguments(r, &arguments);
 
     if (is_valid && select->at) {
-        if (!sv_parameter(r, "seen") && es_jq_reads_environment(*select, warning)) /* with `seen`, the tool warns */
-            sv_warn(r, warning);
+        if (!sv_parameter(r, "seen")) /* with `seen`, the tool warns */
+            es_jq_warn_of_environment(*select, NULL);
         query->select = es_jq_bind(*select, &arguments);
         *select = fmt_text(query->select);
         if (!query->select)

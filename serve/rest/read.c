@@ -46,19 +46,15 @@ bool sv_parse_range(struct http_request *r, struct esdb_query *q) {
 
 bool sv_warn_of_removals(struct http_request *r, const struct esdb_query *q) {
     const char *from = sv_parameter(r, "from");
-    struct esdb_error err = {0};
     uint64_t position;
     const bool has_start =
         (from && es_parse_position(from, &position, NULL) == 0) || (sv_parameter(r, "versions") && q->from_version > 0);
-    int rc = has_start ? es_check_bare_position(r->db, q, &err) : 0;
-    char text[ES_UNIX_TIME_WARNING_ROOM];
 
-    if (rc == ESDB_EINCOMPLETE)
-        sv_warn(r, err.text);
-    else if (es_is_unix_time_position(r->db, "from", from, text) ||
-             es_is_unix_time_position(r->db, "to", sv_parameter(r, "to"), text))
-        sv_warn(r, text);
-    return rc == 0 || rc == ESDB_EINCOMPLETE || sv_fail(r, rc, &err);
+    es_warn_of_unix_time_position(r->db, "from", from);
+    es_warn_of_unix_time_position(r->db, "to", sv_parameter(r, "to"));
+    if (sv_parameter(r, "seen") && es_warn_of_missing_events(r->db, q, (struct es_read_purpose){.decides = true}))
+        return true;
+    return !has_start || sv_ok(r, es_warn_if_overtaken(r->db, q, sv_error()));
 }
 
 /* ---- streams that are named ---- */
@@ -161,15 +157,12 @@ static void read_part(struct http_request *r) {
 
 static void open_cursor(struct http_request *r) {
     struct reading *g = r->state;
-    char warning[ES_FOLD_WARNING_ROOM];
 
     if (!sv_catch_up(r, open_cursor))
         return;
     if (!sv_join_link(r, &g->query) || !sv_put_seen(r, &g->query.q) || (r->names[0] && !describe(r, g)))
         return;
-    if (sv_parameter(r, "seen") && es_decision_lacks_events(r->db, &g->query.q, NULL, false, warning))
-        sv_warn(r, warning);
-    else if (!sv_warn_of_removals(r, &g->query.q))
+    if (!sv_warn_of_removals(r, &g->query.q))
         return;
     if (!sv_open_cursor(r, &g->query.q, NULL, 0))
         return;

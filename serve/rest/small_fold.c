@@ -4,7 +4,7 @@
 #include <stdatomic.h>
 
 #include "format/text/json.h"
-#include "libcore/ops/reader_checks.h"
+#include "libcore/base/warning.h"
 #include "serve/auth/access.h"
 #include "serve/rest/query.h"
 
@@ -16,12 +16,10 @@
 
 static bool is_plain(const struct http_request *r) {
     const char *absent = sv_parameter(r, "absent");
-    struct esdb_text program = fmt_text(sv_parameter(r, "reduce"));
-    char warning[ES_JQ_WARNING_ROOM];
     struct fmt_json_value value;
     struct fmt_json_error wrong;
 
-    if (!fmt_begins(r->route->tool, "esdb-fold") || es_jq_reads_environment(program, warning))
+    if (!fmt_begins(r->route->tool, "esdb-fold"))
         return false;
     for (size_t i = 0; i < r->target.pair_count; i++) {
         const char *name = r->target.pairs[i].name;
@@ -59,22 +57,25 @@ static bool put_state(struct http_request *r, const struct esdb_query *q) {
     struct esdb_error err = {0};
     struct esdb_fold_result result;
     struct esdb_stream_info now;
-    char warning[ES_FOLD_WARNING_ROOM]; /* the tool passes it on */
+    /* After a warning the tool folds again, and gives it with its advice. */
+    struct es_audience trial = {.silenced = es_audience()->silenced}, *client = es_audience_swap(&trial);
     esdb_fold *f = NULL;
     int rc = esdb_fold_open(&o, &f, &err);
 
+    es_jq_warn_of_environment(o.program, NULL);
     if (rc == 0)
         rc = esdb_fold_read(f, r->db, q, &err);
     if (rc == 0) /* it may have been deleted meanwhile */
         rc = esdb_stream_info(r->db, q->streams[0], &now, &err);
-    bool is_done = rc == 0 && !es_fold_take_warning(f, warning) && esdb_fold_next(f, &result, &err) == 0 &&
-                   result.state.len <= BYTES_MAX;
+    bool is_done =
+        rc == 0 && esdb_fold_next(f, &result, &err) == 0 && trial.heard == 0 && result.state.len <= BYTES_MAX;
 
     if (is_done) {
         es_buffer_add_text(&r->out, result.state);
         es_buffer_add_string(&r->out, "\n");
     }
     esdb_fold_close(f);
+    es_audience_swap(client);
     return is_done;
 }
 

@@ -79,3 +79,38 @@ is_silent() {
     assert_equal "$(header Transfer-Encoding) $(lines_of body)" 'chunked 5002'
     assert_regex "$(header Esdb-Message)" "^[^,]*$REMOVED"
 }
+
+at_terminal() { script -qec "$1" /dev/null </dev/null; }
+
+@test "statistics mention removed events at a terminal, and fail with --strict" {
+    expire --archive
+    start_server
+    local store answer
+    for store in "$ESDB_STORE" "$URL"; do
+        for answer in --count --sum=.data.n --count-by=type; do
+            is_silent -S "$store" course-a $answer
+            run -0 at_terminal "esdb-read -S $store course-a $answer"
+            assert_output --regexp "$REMOVED.*--with-archive.*--since.*\[removed-events\]"
+            run -0 at_terminal "esdb-read -S $store course-a $answer | cat"
+            refute_output --partial retention
+            run -9 esdb-read -S "$store" course-a $answer --strict
+            is_silent -S "$store" course-a $answer --strict --no-warn removed-events
+        done
+    done
+    is_silent course-a --count --strict --with-archive
+    is_silent course-a --count --strict --since "$(esdb-read course-a --jq .epoch_us)"
+    is_silent course-a --sum .data.n --strict -r -n 1
+    is_silent course-a --any --strict
+    run -9 esdb-read course-a -t Other --any --strict
+    run -0 at_terminal 'esdb-read course-a -t Other --count'
+    assert_equal "$(grep -c retention <<<"$output")" 1
+}
+
+@test "a hint's sample and the search for a limit add nothing to a warning" {
+    printf 'gone\ntook 1\nother\ntook 2\n' | esdb-append -q --lines -t Line job
+    esdb-scavenge -q --no-require-snapshot --before-version 1 job
+    run -0 esdb-read job --parse 'took <ms>' --select '.data.ms < 5' --explain
+    assert_output --partial '--parse: 1 line did not match'
+    run -0 esdb-read job --parse 'took <ms>' --seen seen -r -n 2
+    assert_output --partial '--parse: 1 line did not match'
+}

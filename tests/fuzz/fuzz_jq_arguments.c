@@ -26,9 +26,8 @@ static void try_value(struct esdb_text program, struct esdb_text value, bool is_
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct esdb_text all = {(const char *)data, size};
     const char *newline = memchr(all.at, '\n', size);
-    char warning[ES_JQ_WARNING_ROOM];
 
-    es_jq_reads_environment(all, warning);
+    es_jq_warn_of_environment(all, NULL);
     assert(es_jq_own_text(all, NULL).len <= size);
     if (newline) {
         struct esdb_text program = {all.at, (size_t)(newline - all.at)};

@@ -94,7 +94,7 @@ refused() {
     for variable in env.WHO '$ENV.WHO' '$ENV["WHO"]' '"\(env | .WHO)"'; do
         run_split esdb-read s --select ".data.user == $variable"
         assert_success
-        assert_equal "${stderr#*.}" 'WHO is null, because jq programs get no environment; write $WHO and add --arg WHO "$WHO"'
+        assert_equal "${stderr#*.}" 'WHO is null, because jq programs get no environment; write $WHO and add --arg WHO "$WHO" [doubtful-argument]'
     done
     assert_equal "$(esdb-read s --count --select '.data.user == $WHO' --arg WHO "$WHO")" 1
     run_split esdb-read s --jq '[.data.env.A, "env.A", {env: 1}, env.TZ, $x] | empty # env.A' --arg x env.A

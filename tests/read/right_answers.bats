@@ -167,7 +167,7 @@ put_times() {
 
     warns '{"steps":2}' "-m 'fold=jq [0-9a-f]{16}'" esdb-fold a --reduce '.steps += 1'
     local option=${stderr##*save it with }
-    eval "esdb-snapshot save -q --version 0 ${option%)} a" <<<'{"steps":1}'
+    eval "esdb-snapshot save -q --version 0 ${option%)*} a" <<<'{"steps":1}'
     answers '{"steps":2}' esdb-fold a --reduce '.steps += 1'
 }
 

@@ -242,7 +242,7 @@ static struct esdb_text member_after(struct es_jq_words w) {
     return fmt_text(is_indexed ? "NAME" : ""); /* the program computes the name */
 }
 
-bool es_jq_reads_environment(struct esdb_text program, char warning[ES_JQ_WARNING_ROOM]) {
+void es_jq_warn_of_environment(struct esdb_text program, const char *option) {
     struct es_jq_words w = {.rest = program};
 
     while (es_jq_words_next(&w)) {
@@ -251,20 +251,19 @@ bool es_jq_reads_environment(struct esdb_text program, char warning[ES_JQ_WARNIN
         if (!is_variable && !es_jq_word_is(w.word, "env"))
             continue;
         if (es_jq_word_is(w.previous, "def") || es_jq_word_is(w.previous, "as"))
-            return false; /* the program gives the word a meaning of its own */
+            return; /* the program gives the word a meaning of its own */
 
         struct esdb_text name = member_after(w);
         int len = shown_length(name);
 
         if (len == 0 || fmt_text_is(name, "TZ")) /* the time zone is the one variable that programs get */
             continue;
-        snprintf(warning, ES_JQ_WARNING_ROOM,
-                 "%s.%.*s is null, because jq programs get no environment; write $%.*s and add --arg %s \"$%.*s\"",
-                 is_variable ? "$ENV" : "env", len, name.at, len, name.at,
-                 ES_SHELL_TEXT(((struct esdb_text){name.at, (size_t)len})), len, name.at);
-        return true;
+        es_warn(ES_WARN_DOUBTFUL_ARGUMENT,
+                "%s%s%s.%.*s is null, because jq programs get no environment; write $%.*s and add --arg %s \"$%.*s\"",
+                option ? option : "", option ? ": " : "", is_variable ? "$ENV" : "env", len, name.at, len, name.at,
+                ES_SHELL_TEXT(((struct esdb_text){name.at, (size_t)len})), len, name.at);
+        return;
     }
-    return false;
 }
 
 /* ---- the public function ---- */
@@ -291,7 +290,6 @@ static int add_members(struct es_buffer *arguments, struct esdb_text object, str
 
 int esdb_jq_bind(struct esdb_text program, struct esdb_text arguments, char **out, struct esdb_error *err) {
     struct es_buffer checked = {0};
-    char warning[ES_JQ_WARNING_ROOM];
 
     if (program.len > 0 && memchr(program.at, '\0', program.len))
         return es_fail(err, ESDB_EUSAGE, "the program contains a NUL character");
@@ -304,8 +302,7 @@ int esdb_jq_bind(struct esdb_text program, struct esdb_text arguments, char **ou
         return rc;
     if (!bound)
         return es_fail(err, -ENOMEM, "the program");
-    if (es_jq_reads_environment(program, warning))
-        es_notice("%s", warning);
+    es_jq_warn_of_environment(program, NULL);
     *out = bound;
     return 0;
 }

@@ -26,8 +26,7 @@ char *es_jq_bind(struct esdb_text program, const struct es_buffer *arguments);
  * added to it for each definition. These members have no meaning if the whole program is returned. */
 struct esdb_text es_jq_own_text(struct esdb_text program, struct es_buffer *variables);
 
-/* Returns true and writes a warning if the program reads a variable of the environment, which is always null. */
-#define ES_JQ_WARNING_ROOM 400
-bool es_jq_reads_environment(struct esdb_text program, char warning[ES_JQ_WARNING_ROOM]);
+/* Warns if the program reads a variable of the environment, which is always null. `option` may be NULL. */
+void es_jq_warn_of_environment(struct esdb_text program, const char *option);
 
 #endif

@@ -1,0 +1,193 @@
+/* range_check.c: see range_check.h. */
+#include "libcore/store/range_check.h"
+
+#include <inttypes.h>
+#include <sys/param.h>
+
+#include "format/system_streams.h"
+#include "libcore/base/number.h"
+#include "libcore/filter/union.h"
+#include "libcore/index/link_stream.h"
+#include "libcore/index/tombstones.h"
+#include "libcore/log/shared_head.h"
+#include "libcore/query/lost_versions.h"
+#include "libcore/query/one_event.h"
+#include "libcore/query/removals.h"
+
+struct search {
+    esdb *db;
+    struct es_range_check *check;
+    struct es_stream_filter streams;
+    struct esdb_query range; /* its as_of is a position of the store */
+};
+
+/* The store does not know what removed events contained, so it cannot tell whether they would have passed a filter. */
+static const char *effect_on_result(const struct esdb_query *range) {
+    if (esdb_query_has_filter(range) || range->flags & ESDB_INVERT)
+        return "so the result may be incomplete, if any of them matched the filters";
+    return "so the result covers only the remaining ones";
+}
+
+/* ---- what retention has removed ---- */
+
+static int check_removal(void *context, const struct es_removal *r, struct esdb_error *err) {
+    const struct search *s = context;
+    struct es_stream_tombstones now;
+    if (r->archived && s->check->reads_archives)
+        return 0;
+    int rc = es_tombstones_of(s->db, r->stream, s->range.as_of + 1, &now, err);
+    if (rc < 0 || now.closed || r->last_version < now.deleted_before) /* they would not count anyway */
+        return rc;
+    const bool is_own = r->own_from <= r->first_version && r->own_before > r->last_version;
+    if (r->archived)
+        s->check->found = is_own ? ES_ARCHIVED_IN_STORE : ES_ARCHIVED_ELSEWHERE;
+    return es_fail_stream(err, ESDB_EINCOMPLETE, r->stream, "retention has removed events in the selected range, %s",
+                          effect_on_result(&s->range));
+}
+
+/* ---- what was truncated on request ---- */
+
+int es_range_each_tombstone(esdb *db, const struct esdb_query *q, enum fmt_tombstone_kind kind,
+                            int (*fn)(void *context, const struct esdb_event *e, struct esdb_error *err), void *context,
+                            struct esdb_error *err) {
+    const struct esdb_text type = fmt_text(fmt_tombstone_type(kind));
+    struct esdb_query records = es_erasures_query(q->from_position); /* a tombstone follows its events */
+    records.types = &type;
+    records.type_count = 1;
+    records.since_us = q->since_us;
+    records.to_position = q->as_of;
+    esdb_cursor *c = NULL;
+    int rc = esdb_cursor_resume(db, &records, NULL, 0, &c, err);
+    while (rc == 0) {
+        struct esdb_error why = {0};
+        struct esdb_event e;
+        rc = esdb_cursor_next(c, &e, &why);
+        if (rc == 0)
+            rc = fn(context, &e, err);
+        else if (rc == ESDB_ECORRUPT)
+            rc = 0;
+        else if (rc < 0)
+            rc = es_pass_on(err, rc, &why);
+    }
+    esdb_cursor_close(c);
+    return rc < 0 ? rc : 0;
+}
+
+static bool find_trace(esdb *db, struct esdb_text stream, uint64_t version, struct es_event_trace *out) {
+    return es_stream_trace(db, stream, version, out, NULL) == 0 && out->checksum != 0;
+}
+
+/* Returns whether the range may include one of the versions first .. last. A truncation does not record where they were,
+ * so after compaction only the event that follows them limits their positions and times. */
+static bool may_reach(esdb *db, const struct esdb_query *q, struct esdb_text stream, uint64_t first, uint64_t last) {
+    struct es_event_trace t;
+    if (last < q->from_version || first > q->to_version)
+        return false;
+    if (find_trace(db, stream, first, &t) && (t.position > q->to_position || t.epoch_us > q->until_us))
+        return false;
+    if (find_trace(db, stream, last, &t))
+        return t.position >= q->from_position && t.epoch_us >= q->since_us;
+    return !find_trace(db, stream, last + 1, &t) || (t.position > q->from_position && t.epoch_us >= q->since_us);
+}
+
+static int check_truncation(void *context, const struct esdb_event *e, struct esdb_error *err) {
+    struct search *s = context;
+    const struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
+    struct es_stream_tombstones now;
+    struct es_removal by_retention;
+    uint64_t before;
+    int64_t passed = -1; /* the last version before the range */
+    if (es_removal_read(e, &by_retention) || !es_json_number(e->data, "truncated_before", &before) ||
+        !es_stream_filter_wants(&s->streams, stream))
+        return 0;
+    int rc = es_tombstones_of(s->db, stream, s->range.as_of + 1, &now, err);
+    if (rc == 0 && s->range.from_position > 0)
+        rc = es_stream_version_before(s->db, stream, s->range.from_position, &passed, err);
+    if (rc < 0 || now.closed || before <= es_stream_begin(stream, &now) || before <= (uint64_t)(passed + 1) ||
+        !may_reach(s->db, &s->range, stream, es_stream_begin(stream, &now), before - 1))
+        return rc;
+    return es_fail_stream(err, ESDB_EINCOMPLETE, stream, "events before version %" PRIu64 " were truncated, %s", before,
+                          effect_on_result(&s->range));
+}
+
+/* ---- the question ---- */
+
+static int check_removed(esdb *db, const struct esdb_query *q, struct es_range_check *check, struct esdb_error *err) {
+    struct search s = {.db = db, .check = check, .range = *q};
+    uint64_t end, tombstones_end, logged_since_us;
+    int rc = esdb_end_position(db, &end, err);
+    if (rc < 0)
+        return rc;
+    if (es_head_tombstones(db, 0, &tombstones_end)) /* the later events may have no index yet, and need no search */
+        end = MIN(end, tombstones_end);
+    if (end <= q->from_position || q->limit == 0)
+        return 0;
+    s.range.as_of = MIN(q->as_of, end - 1);
+    /* A line is logged before it is appended, so what was appended before this time was not asked for. */
+    if (es_json_number(es_union_log_time(q->match), "since_us", &logged_since_us))
+        s.range.since_us = MAX(q->since_us, logged_since_us);
+    rc = es_stream_filter_init(&s.streams, q, err);
+    if (rc < 0)
+        return rc;
+    if (!check->only_truncations)
+        rc = es_removals_each(db, &s.streams, &s.range, 0, s.range.as_of, check_removal, &s, err);
+    if (rc == 0)
+        rc = es_range_each_tombstone(db, &s.range, FMT_TOMBSTONE_TRUNCATED, check_truncation, &s, err);
+    es_stream_filter_release(&s.streams);
+    return rc;
+}
+
+static bool may_be_pattern(struct esdb_text name) {
+    return memchr(name.at, '*', name.len) || memchr(name.at, '?', name.len) || memchr(name.at, '\\', name.len);
+}
+
+/* The usual case for a reader that continues at a version, which need not search the removals of all streams. */
+static bool begins_within_stream(esdb *db, const struct esdb_query *q) {
+    struct esdb_stream_info info;
+
+    return q->from_version > 0 && q->stream_count == 1 && !(q->flags & (ESDB_ALL | ESDB_REGEX)) &&
+           (q->flags & ESDB_LITERAL || !may_be_pattern(q->streams[0])) &&
+           esdb_stream_info(db, q->streams[0], &info, NULL) == 0 && (uint64_t)info.first_version <= q->from_version;
+}
+
+/* A cursor reports removals before its first event, whatever its filters. */
+static int check_unread(esdb *db, const struct esdb_query *q, struct esdb_error *err) {
+    struct esdb_query none = *q;
+    struct esdb_event e;
+    esdb_cursor *cursor;
+
+    if (begins_within_stream(db, q))
+        return 0;
+    none.flags &= ~(unsigned)(ESDB_REVERSE | ESDB_UPCAST);
+    none.select = fmt_text(NULL);
+    none.limit = 0;
+
+    int rc = esdb_cursor_resume(db, &none, &(struct esdb_bookmark){0}, 0, &cursor, err);
+
+    if (rc != 0)
+        return rc;
+    rc = esdb_cursor_next(cursor, &e, err);
+    esdb_cursor_close(cursor);
+    return rc < 0 ? rc : 0;
+}
+
+int es_range_check(esdb *db, const struct esdb_query *q, struct es_range_check *check, struct esdb_error *err) {
+    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody); /* the read itself warns of its query */
+    int rc;
+    check->found = ES_NOT_ARCHIVED;
+    if (check->reason == ESDB_LACK_REMOVED)
+        rc = check_removed(db, q, check, err);
+    else if (check->reason == ESDB_LACK_UNREAD)
+        rc = check_unread(db, q, err);
+    else if (check->reason == ESDB_LACK_LOST)
+        rc = es_lost_versions_check(db, q, (struct es_needed_versions){0}, err);
+    else
+        rc = es_fail(err, ESDB_EUSAGE, "the reason is not one of enum esdb_lack");
+    es_audience_swap(user);
+    return rc;
+}
+
+int esdb_range_lacks(esdb *db, const struct esdb_query *q, enum esdb_lack reason, struct esdb_error *err) {
+    const int rc = es_range_check(db, q, &(struct es_range_check){.reason = reason}, err);
+    return rc == ESDB_EINCOMPLETE ? 1 : rc;
+}

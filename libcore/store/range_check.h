@@ -1,0 +1,28 @@
+/* range_check.h: answers for all interfaces whether the range of a query lacks events. esdb_range_lacks() is its public form.
+ *
+ * A range lacks removed events if a record of retention or of a truncation overlaps it, unless the stream was deleted since. */
+#ifndef ES_STORE_RANGE_CHECK_H
+#define ES_STORE_RANGE_CHECK_H
+
+#include "format/tombstone_record.h"
+#include "libcore/esdb.h"
+
+struct es_range_check {
+    enum esdb_lack reason;
+
+    /* The rest is for ESDB_LACK_REMOVED. */
+    bool reads_archives;   /* so archived events do not count: the read fails if it does not find them */
+    bool only_truncations; /* a cursor that continues at a bookmark has reported the rest */
+    enum { ES_NOT_ARCHIVED, ES_ARCHIVED_IN_STORE, ES_ARCHIVED_ELSEWHERE } found; /* a result: where the events are */
+};
+
+/* Returns ESDB_EINCOMPLETE, with the text for a warning, if the range lacks events as of q->as_of. Gives no warning itself. */
+int es_range_check(esdb *db, const struct esdb_query *q, struct es_range_check *check, struct esdb_error *err);
+
+/* Calls fn for the tombstones of one kind, up to q->as_of, that can concern events of the range, whatever their stream. Stops at
+ * the first error. Skips damage, which the read reports if it is concerned. */
+int es_range_each_tombstone(esdb *db, const struct esdb_query *q, enum fmt_tombstone_kind kind,
+                            int (*fn)(void *context, const struct esdb_event *e, struct esdb_error *err), void *context,
+                            struct esdb_error *err);
+
+#endif

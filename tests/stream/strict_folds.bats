@@ -1,0 +1,53 @@
+#!/usr/bin/env bats
+# A fold gives each of its warnings, and saves nothing that --strict refuses.
+# shellcheck disable=SC2154 # stderr is set by run_split
+load ../lib/load
+
+add() { for stream; do esdb-append -q -t T -d n=1 "$stream"; done; }
+
+# folds 'STATUS OUTPUT NAME…' ARGUMENT…
+folds() {
+    run_split esdb-fold "${@:2}"
+    assert_equal "$({ echo "$status $output" && sed -n 's/.* \[\(.*\)\]$/\1/p' <<<"$stderr"; } | xargs)" "$1"
+}
+
+@test "a refused projection is refused again, and an accepted warning hides no other" {
+    new_store
+    local sum=(--name total --all --sum .data.n)
+    add a b
+    folds '0 2' "${sum[@]}" --strict
+    add a a
+    esdb-stream truncate a --before 2
+    esdb-stream delete b
+    folds '9 3 removed-events saved-state' "${sum[@]}" --strict
+    folds '9 3 saved-state' "${sum[@]}" --strict --no-warn removed-events
+    folds '9 3 removed-events' "${sum[@]}" --strict --no-warn saved-state
+    folds '0 3 removed-events saved-state' "${sum[@]}"
+    folds '0 3' "${sum[@]}" --strict
+}
+
+@test "a refused first run leaves no projection, and an empty result is doubted too" {
+    new_store
+    add a a
+    esdb-stream truncate a --before 1
+    folds '9 1 removed-events' --name total a --sum .data.n --strict
+    run -0 esdb-sub list
+    refute_output --partial total
+    folds '9 0 removed-events' a -t Other --count true --exit-status --strict
+}
+
+@test "a refused fold saves no snapshot" {
+    new_store
+    add a a
+    esdb-snapshot save -q --version 0 a <<<5
+    folds '9 6 saved-state' a --reduce '. + 1' --save-snapshot --strict
+    assert_equal "$(esdb-snapshot load a)" 5
+    folds '0 6' a --reduce '. + 1' --save-snapshot --strict --no-warn saved-state
+    assert_equal "$(esdb-snapshot load a)" 6
+}
+
+@test "a count warns if its condition orders a string against a number" {
+    new_store
+    esdb-append -q -t T -d n=- a
+    folds '9 1 text-order' a --count '.data.n > 5' --strict
+}
