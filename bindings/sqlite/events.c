@@ -15,8 +15,10 @@ struct events {
     struct esdb_query query; /* of the cursor */
     uint64_t since_position;
     uint64_t rows;
-    bool has_first_version; /* of those that the query asks for */
-    int last_result;        /* of the cursor */
+    uint64_t checked_distance; /* strict: no event is missing before this distance_read() */
+    bool has_all_ids;          /* strict: found out before the first row */
+    bool has_first_version;    /* of those that the query asks for */
+    int last_result;           /* of the cursor */
 };
 
 static bool has(const struct sql_cursor *c, enum sql_argument a) {
@@ -97,36 +99,89 @@ static int begin(struct sql_cursor *c, struct esdb_error *err) {
     return esdb_cursor_resume(c->db, &s->query, after, c->options.ignore, &s->cursor, err);
 }
 
-static int next(struct sql_cursor *c, struct esdb_error *err) {
-    struct events *s = c->state;
-    s->last_result = esdb_cursor_next(s->cursor, &s->event, err);
-    s->rows += s->last_result == 0;
-    s->has_first_version |= s->last_result == 0 && s->event.version == s->query.from_version;
-    return s->last_result;
-}
-
 /* Returns whether the rows show that nothing is missing. */
 static bool has_found_all(const struct events *s) {
     const struct esdb_query *q = &s->query;
-    return q->id_count > 0 ? s->rows >= q->id_count : s->rows > q->to_position - q->from_position;
+    return q->id_count > 0 ? s->has_all_ids || s->rows >= q->id_count : s->rows > q->to_position - q->from_position;
 }
 
-/* Only now is it known how far SQLite has read: the newest ten events are complete without the oldest ones. With `since`,
- * the cursor has reported removals itself. */
+/* Returns how many positions the current row is from the end of the range at which reading began. */
+static uint64_t distance_read(const struct sql_cursor *c) {
+    const struct events *s = c->state;
+    return c->is_reversed ? s->query.to_position - s->event.position : s->event.position - s->query.from_position;
+}
+
+/* Returns the part of the query that ends at such a distance. */
+static struct sql_range range_up_to(const struct sql_cursor *c, uint64_t distance) {
+    const struct events *s = c->state;
+    struct esdb_query q = s->query;
+    distance = MIN(distance, q.to_position - q.from_position);
+    if (c->is_reversed)
+        q.from_position = q.to_position - distance;
+    else
+        q.to_position = q.from_position + distance;
+    q.from_position = MAX(q.from_position, s->since_position);
+    /* With `since`, the cursor reports removals itself. Retention removes a stream's oldest events first. */
+    return (struct sql_range){q, has(c, SQL_SINCE) || (s->has_first_version && sql_names_one_stream(&q))};
+}
+
+static bool may_lack_events(const struct sql_cursor *c) {
+    const struct events *s = c->state;
+    return s->cursor && s->last_result >= 0 && !(c->options.ignore & ESDB_IGNORE_REMOVALS) && !has_found_all(s);
+}
+
+/* Only now is it known how far SQLite has read: the newest ten events are complete without the oldest ones. */
 static void finish(struct sql_cursor *c) {
     const struct events *s = c->state;
-    if (!s->cursor || s->last_result < 0 || c->options.ignore & ESDB_IGNORE_REMOVALS || has_found_all(s))
+    if (!may_lack_events(c))
         return;
-    struct esdb_query covered = s->query;
-    if (s->last_result != ESDB_END && c->is_reversed)
-        covered.from_position = s->event.position;
-    else if (s->last_result != ESDB_END)
-        covered.to_position = s->event.position;
-    covered.from_position = MAX(covered.from_position, s->since_position);
-    sql_warn_of_losses(c, &covered);
-    /* Retention removes a stream's oldest events first. */
-    if (!has(c, SQL_SINCE) && !(s->has_first_version && sql_names_one_stream(&s->query)))
-        sql_warn_of_removals(c, &covered);
+    const struct sql_range passed = range_up_to(c, s->last_result == ESDB_END ? UINT64_MAX : distance_read(c));
+    sql_warn_of_range(c, &passed);
+}
+
+/* SQLite may stop after any row, and then it is too late to fail. So a strict table checks the range before it gives a row. It
+ * looks as far ahead as it can, so that few rows need a check. */
+static void check_before_row(struct sql_cursor *c) {
+    struct events *s = c->state;
+    const uint64_t distance = distance_read(c);
+    if (distance < s->checked_distance)
+        return;
+    for (uint64_t ahead = s->query.to_position - s->query.from_position; ahead > 0; ahead /= 2) {
+        const struct sql_range range = range_up_to(c, distance + ahead);
+        if (!sql_range_is_doubtful(c, &range)) {
+            s->checked_distance = distance + ahead + 1;
+            return;
+        }
+    }
+    finish(c);
+}
+
+/* Returns whether the query will find all ids that it names, so that nothing is missing. */
+static bool will_find_all_ids(struct sql_cursor *c) {
+    const struct events *s = c->state;
+    struct esdb_event e;
+    esdb_cursor *cursor;
+    size_t found = 0;
+    if (s->query.id_count == 0 || esdb_cursor_resume(c->db, &s->query, NULL, 0, &cursor, NULL) != 0)
+        return false;
+    while (found < s->query.id_count && esdb_cursor_next(cursor, &e, NULL) == 0)
+        found++;
+    esdb_cursor_close(cursor);
+    return found == s->query.id_count;
+}
+
+static int next(struct sql_cursor *c, struct esdb_error *err) {
+    struct events *s = c->state;
+    if (c->options.is_strict && s->rows == 0)
+        s->has_all_ids = will_find_all_ids(c);
+    s->last_result = esdb_cursor_next(s->cursor, &s->event, err);
+    s->rows += s->last_result == 0;
+    s->has_first_version |= s->last_result == 0 && s->event.version == s->query.from_version;
+    if (c->options.is_strict && s->last_result == ESDB_END)
+        finish(c);
+    else if (c->options.is_strict && may_lack_events(c))
+        check_before_row(c);
+    return s->last_result;
 }
 
 static int column(struct sql_cursor *c, int n, sqlite3_context *out) {

@@ -205,6 +205,18 @@ static bool is_ordered(const struct sql_table *t, sqlite3_index_info *info, bool
     return can_reverse || !info->aOrderBy[0].desc;
 }
 
+/* A statement that gives options has to give `since` too, usually as an empty literal. */
+static bool may_have_since(const struct sql_table *t, sqlite3_index_info *info) {
+    for (int i = 0; i < info->nConstraint; i++) {
+        const int column = info->aConstraint[i].iColumn;
+        sqlite3_value *value;
+        if (column >= t->column_count && sql_argument_of(t, column) == SQL_SINCE &&
+            (sqlite3_vtab_rhs_value(info, i, &value) != SQLITE_OK || sqlite3_value_bytes(value) > 0))
+            return true;
+    }
+    return false;
+}
+
 int sql_plan(const struct sql_table *t, sqlite3_index_info *info) {
     for (int i = 0; i < info->nConstraint; i++)
         if (info->aConstraint[i].iColumn >= t->column_count && !info->aConstraint[i].usable)
@@ -225,7 +237,7 @@ int sql_plan(const struct sql_table *t, sqlite3_index_info *info) {
     if (has[SQL_STORE]) /* otherwise the cost stays huge: SQLite also asks about each side of an OR, without arguments */
         info->estimatedCost = rows + START_COST;
 
-    const bool can_reverse = !has[SQL_SINCE];
+    const bool can_reverse = !may_have_since(t, info);
     info->orderByConsumed = is_ordered(t, info, can_reverse);
     info->idxNum = info->orderByConsumed && info->aOrderBy[0].desc; /* becomes the cursor's is_reversed */
     return SQLITE_OK;

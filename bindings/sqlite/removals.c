@@ -1,31 +1,11 @@
-/* removals.c: warns of a result that lacks events which retention has removed, or a salvage has lost. */
+/* removals.c: warns of a result that lacks events which were removed, or which a salvage has lost. */
 #include <string.h>
 
-#include "bindings/sqlite/statement.h"
+#include "bindings/sqlite/table.h"
 
-/* check_whole() goes through the removals of all streams, which is too slow for each round of a join. After so many calls,
+/* The library goes through the removals of all streams, which is too slow for each round of a join. After so many calls,
  * it pays to find out where the removals end. */
 #define CHECKS_BEFORE_BOUNDS 16
-
-#define TYPE(name) \
-    { name, sizeof name - 1 }
-
-/* Returns ESDB_EINCOMPLETE if events in the range of the query were removed. A reader that continues at the start of the log
- * is told so before its first event. */
-static int check_whole(esdb *db, const struct esdb_query *range, struct esdb_error *err) {
-    const struct esdb_bookmark start = {0};
-    struct esdb_query q = *range;
-    struct esdb_event e;
-    esdb_cursor *cursor;
-    q.flags &= ESDB_ALL | ESDB_WITH_SYSTEM | ESDB_LITERAL;
-    q.step_max = 1;
-    int rc = esdb_cursor_resume(db, &q, &start, 0, &cursor, err);
-    if (rc < 0)
-        return rc;
-    rc = esdb_cursor_next(cursor, &e, err);
-    esdb_cursor_close(cursor);
-    return rc < 0 ? rc : 0;
-}
 
 /* Returns the lowest position, or time, from which on the store is known to have lost nothing. Bisects. */
 static uint64_t find_whole_from(esdb *db, bool is_time) {
@@ -36,7 +16,7 @@ static uint64_t find_whole_from(esdb *db, bool is_time) {
     uint64_t low = 0, high = UINT64_MAX;
     while (low < high) {
         *from = low + (high - low) / 2;
-        if (check_whole(db, &q, NULL) == 0)
+        if (esdb_range_lacks(db, &q, ESDB_LACK_REMOVED, NULL) == 0)
             high = *from;
         else
             low = *from + 1;
@@ -64,102 +44,53 @@ static bool is_whole_stream(esdb *db, const struct esdb_query *q) {
     return rc == ESDB_ENOTFOUND || (rc == 0 && info.count == info.last_version + 1);
 }
 
-/* Returns whether all that was removed from a stream belongs to a life that a deletion has ended. */
-static bool was_deleted_last(esdb *db, struct esdb_text stream) {
-    static const struct esdb_text types[] = {TYPE("$stream-deleted"), TYPE("$stream-undeleted"),
-                                             TYPE("$stream-truncated")};
-    char name[sizeof "$meta:" + sizeof(struct esdb_error){0}.stream_id];
-    struct esdb_query q;
-    struct esdb_event e;
-    esdb_cursor *cursor;
-    sqlite3_snprintf(sizeof name, name, "$meta:%.*s", (int)stream.len, stream.at);
-    const struct esdb_text meta = {name, strlen(name)};
-    esdb_query_init(&q);
-    q.flags = ESDB_LITERAL | ESDB_WITH_SYSTEM | ESDB_REVERSE;
-    q.streams = &meta;
-    q.stream_count = 1;
-    q.types = types;
-    q.type_count = sizeof types / sizeof *types;
-    if (esdb_cursor_resume(db, &q, NULL, 0, &cursor, NULL) < 0)
-        return false;
-    const bool was = esdb_cursor_next(cursor, &e, NULL) == 0 && e.event_type.len == types[0].len &&
-                     memcmp(e.event_type.at, types[0].at, types[0].len) == 0;
-    esdb_cursor_close(cursor);
-    return was;
+/* This and the next return as esdb_range_lacks(), but 0 once the cursor has given its warning. */
+static int find_removals(struct sql_cursor *c, const struct sql_range *range, struct esdb_error *why) {
+    const struct esdb_query *q = &range->query;
+    if (range->only_losses || c->removals.has_warned || is_after_all_removals(c, q) || is_whole_stream(c->db, q))
+        return 0;
+    return esdb_range_lacks(c->db, q, ESDB_LACK_REMOVED, why);
 }
 
-/* As check_whole(), for those streams of a pattern that exist, and only for their present life. */
-static int check_existing(esdb *db, const struct esdb_query *range, struct esdb_text pattern, struct esdb_error *err) {
-    struct esdb_stream_info info;
-    struct esdb_query one = *range;
-    esdb_stream_list *list;
-    int rc = esdb_stream_list_open(db, pattern, range->flags & ESDB_WITH_SYSTEM, &list, err);
-    if (rc < 0)
-        return rc;
-    one.flags = (range->flags & ESDB_WITH_SYSTEM) | ESDB_LITERAL;
-    one.streams = &info.stream_id;
-    one.stream_count = 1;
-    while (rc == 0 && (rc = esdb_stream_list_next(list, &info, err)) == 0)
-        if (info.first_version > 0 && !was_deleted_last(db, info.stream_id))
-            rc = check_whole(db, &one, err);
-    esdb_stream_list_close(list);
-    return rc < 0 ? rc : 0;
-}
-
-/* As check_whole(), but events that were deleted afterwards would not be rows anyway. */
-static int check_undeleted(esdb *db, const struct esdb_query *q, struct esdb_error *err) {
-    struct esdb_stream_info info;
-    int rc = check_whole(db, q, err);
-    const struct esdb_text stream = {err->stream_id, strlen(err->stream_id)};
-    if (rc != ESDB_EINCOMPLETE ||
-        (esdb_stream_info(db, stream, &info, NULL) != ESDB_ENOTFOUND && !was_deleted_last(db, stream)))
-        return rc;
-    *err = (struct esdb_error){0};
-    rc = q->stream_count == 0 ? check_existing(db, q, (struct esdb_text){"*", 1}, err) : 0;
-    for (size_t i = 0; rc == 0 && i < q->stream_count; i++)
-        rc = check_existing(db, q, q->streams[i], err);
+/* The many rounds of a join share one check of the whole store. */
+static int find_losses(struct sql_cursor *c, const struct sql_range *range, struct esdb_error *why) {
+    struct esdb_query all;
+    if (c->removals.is_done_with_losses)
+        return 0;
+    if (++c->removals.loss_checks < CHECKS_BEFORE_BOUNDS)
+        return esdb_range_lacks(c->db, &range->query, ESDB_LACK_LOST, why);
+    esdb_query_init(&all);
+    all.flags = ESDB_ALL;
+    const int rc = esdb_range_lacks(c->db, &all, ESDB_LACK_LOST, why);
+    c->removals.is_done_with_losses = rc == 0;
     return rc;
 }
 
-/* As of a position that lies ahead, only what a salvage has lost can be missing. The many rounds of a join share one check of
- * the whole store. */
-void sql_warn_of_losses(struct sql_cursor *c, const struct esdb_query *range) {
-    struct esdb_query q = *range;
-    struct esdb_error why = {0};
-    char text[sizeof why.text + 200];
-    if (c->statement->has_warned || c->removals.loss_checks == CHECKS_BEFORE_BOUNDS)
-        return;
-    if (++c->removals.loss_checks == CHECKS_BEFORE_BOUNDS) {
-        esdb_query_init(&q);
-        q.flags = ESDB_ALL;
-    }
-    q.as_of = UINT64_MAX - 1;
-    const int rc = esdb_past_is_whole(c->db, &q, &why);
-    if (rc == 0)
-        return;
-    sqlite3_snprintf(sizeof text, text,
-                     "%s, so the result may be incomplete (if that is intended, add the option 'ignore-removals')",
-                     why.text[0] ? why.text : esdb_strerror(rc));
-    sql_statement_warn(c, text);
+bool sql_range_is_doubtful(struct sql_cursor *c, const struct sql_range *range) {
+    return find_removals(c, range, NULL) != 0 || find_losses(c, range, NULL) != 0;
 }
 
-void sql_warn_of_removals(struct sql_cursor *c, const struct esdb_query *q) {
-    struct esdb_error why = {0};
-    char text[sizeof why.text + 200];
-    if (c->statement->has_warned || is_after_all_removals(c, q) || is_whole_stream(c->db, q))
-        return;
-    const int rc = check_undeleted(c->db, q, &why);
-    if (rc == 0)
-        return;
-    if (rc != ESDB_EINCOMPLETE)
-        sqlite3_snprintf(sizeof text, text,
-                         "cannot tell whether retention has removed events in the selected range: %s",
-                         why.text[0] ? why.text : esdb_strerror(rc));
+static void warn(const char *name, int found, const struct esdb_error *why, const char *effect) {
+    char text[sizeof why->text + 200];
+    if (found < 0)
+        sqlite3_snprintf(sizeof text, text, "cannot tell whether the selected range lacks events: %s",
+                         why->text[0] ? why->text : esdb_strerror(found));
     else
-        sqlite3_snprintf(
-            sizeof text, text,
-            "%s: retention has removed events in the selected range, so the result covers only the remaining "
-            "ones (if that is intended, add the option 'ignore-removals')",
-            why.stream_id);
-    sql_statement_warn(c, text);
+        sqlite3_snprintf(sizeof text, text, "%s%s (if that is intended, add the option 'ignore-removals')", why->text,
+                         effect);
+    (void)esdb_warn(name, text, NULL);
+}
+
+void sql_warn_of_range(struct sql_cursor *c, const struct sql_range *range) {
+    struct esdb_error lost = {0}, removed = {0};
+    int found = find_losses(c, range, &lost);
+    if (found != 0) {
+        c->removals.is_done_with_losses = true;
+        warn("lost-events", found, &lost, ", so the result may be incomplete");
+    }
+    found = find_removals(c, range, &removed);
+    if (found != 0) {
+        c->removals.has_warned = true;
+        warn("removed-events", found, &removed, "");
+    }
 }

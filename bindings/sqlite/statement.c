@@ -39,7 +39,8 @@ void sql_statement_leave(struct sql_statement *s) {
         s->ends = end->next;
         free(end);
     }
-    s->has_warned = false;
+    sqlite3_free(s->warned);
+    s->warned = NULL;
 }
 
 int sql_statement_share_end(struct sql_cursor *c) {
@@ -64,9 +65,14 @@ int sql_statement_share_end(struct sql_cursor *c) {
 }
 
 /* SQLite's log alone would reach hardly anyone: it is off in the shell, and Python cannot turn it on. */
-void sql_statement_warn(struct sql_cursor *c, const char *text) {
-    assert(!c->statement->has_warned);
-    c->statement->has_warned = true;
-    sqlite3_log(SQLITE_WARNING, "%s: %s", c->table->name, text);
-    fprintf(stderr, "%s: warning: %s\n", c->table->name, text);
+void sql_statement_warn(void *cursor, const char *text) {
+    const struct sql_cursor *c = cursor;
+    struct sql_statement *s = c->statement;
+    const char *bracket = strrchr(text, '[');
+    const char *name = bracket ? bracket : text;
+    if (s->warned && strstr(s->warned, name))
+        return;
+    s->warned = sqlite3_mprintf("%z%s", s->warned, name);
+    sqlite3_log(SQLITE_WARNING, "%s:%s", c->table->name, strchr(text, ' ')); /* the code replaces the first word */
+    fprintf(stderr, "%s: %s\n", c->table->name, text);
 }

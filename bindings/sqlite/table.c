@@ -6,6 +6,7 @@
  *
  * Each round begins with a cleared state. The store stays open as long as its path is the same, so that all rounds stop
  * at the same end of the log. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +17,7 @@ SQLITE_EXTENSION_INIT1
 
 #define OLDEST_SQLITE 3040000   /* 3.40.0 */
 #define CONFIRM_TIMEOUT_MS 5000 /* as in the tools */
+#define NO_WARN "no-warn="
 
 static const struct sql_table *const tables[] = {&sql_events, &sql_streams, &sql_subscriptions, &sql_end};
 #define TABLE_COUNT (sizeof tables / sizeof *tables)
@@ -87,10 +89,12 @@ static int open_cursor(sqlite3_vtab *vtab, sqlite3_vtab_cursor **out) {
 }
 
 static void clear(struct sql_cursor *c) {
+    struct esdb_audience *previous = esdb_audience_swap(&c->audience);
     if (c->table->methods.finish)
         c->table->methods.finish(c);
     if (c->table->methods.release)
         c->table->methods.release(c->state);
+    esdb_audience_swap(previous);
     memset(c->state, 0, c->table->state_size);
     sql_plan_clear(c);
 }
@@ -100,20 +104,27 @@ static int close_cursor(sqlite3_vtab_cursor *base) {
     clear(c);
     esdb_close(c->db);
     sql_statement_leave(c->statement);
+    sqlite3_free(c->options_text);
     free(c);
     return SQLITE_OK;
 }
 
-static int parse_options(struct sql_cursor *c, struct esdb_error *err) {
+/* Adds the names of all words "no-warn=" to `no_warn`. */
+static int parse_options(struct sql_cursor *c, const char *at, sqlite3_str *no_warn, struct esdb_error *err) {
     struct sql_options *o = &c->options;
-    const char *at = c->arguments[SQL_OPTIONS];
-    char word[32];
+    char word[1024];
     *o = (struct sql_options){0};
-    for (int len = 0; at && sscanf(at, "%31s%n", word, &len) == 1; at += len) {
+    for (int len = 0; sscanf(at, "%1023s%n", word, &len) == 1; at += len) {
         if (strcmp(word, "consistent") == 0)
             o->is_consistent = true;
+        else if (strcmp(word, "strict") == 0)
+            o->is_strict = true;
+        else if (strncmp(word, NO_WARN, strlen(NO_WARN)) == 0)
+            sqlite3_str_appendf(no_warn, "%s,", word + strlen(NO_WARN));
         else if (!c->table->shows_events)
-            return SQL_FAIL(err, ESDB_EUSAGE, "unknown option '%s'; this table takes only 'consistent'", word);
+            return SQL_FAIL(err, ESDB_EUSAGE,
+                            "unknown option '%.31s'; this table takes only 'consistent', 'strict' and 'no-warn=NAME'",
+                            word);
         else if (strcmp(word, "upcast") == 0)
             o->flags |= ESDB_UPCAST;
         else if (strcmp(word, "system") == 0)
@@ -123,9 +134,36 @@ static int parse_options(struct sql_cursor *c, struct esdb_error *err) {
         else if (strcmp(word, "ignore-removals") == 0)
             o->ignore |= ESDB_IGNORE_REMOVALS;
         else
-            return SQL_FAIL(err, ESDB_EUSAGE, "unknown option '%s'; see esdb-sqlite(3)", word);
+            return SQL_FAIL(err, ESDB_EUSAGE, "unknown option '%.31s'; see esdb-sqlite(3)", word);
     }
     return 0;
+}
+
+/* The rounds of a join share an audience as long as their options are the same. */
+static int take_options(struct sql_cursor *c, struct esdb_error *err) {
+    const char *text = c->arguments[SQL_OPTIONS] ? c->arguments[SQL_OPTIONS] : "";
+    if (c->options_text && strcmp(c->options_text, text) == 0)
+        return 0;
+    sqlite3_str *no_warn = sqlite3_str_new(NULL);
+    int rc = parse_options(c, text, no_warn, err);
+    if (rc == 0 && sqlite3_str_errcode(no_warn) != SQLITE_OK)
+        rc = -ENOMEM;
+    if (rc == 0)
+        rc = esdb_audience_init(&c->audience, sqlite3_str_value(no_warn), c->options.is_strict, sql_statement_warn, c,
+                                err);
+    sqlite3_free(sqlite3_str_finish(no_warn));
+    sqlite3_free(c->options_text);
+    c->options_text = rc == 0 ? sqlite3_mprintf("%s", text) : NULL;
+    c->removals = (struct sql_removals){0};
+    return rc;
+}
+
+/* Ends a call of the library: gives the thread its previous audience back, and fails if a strict one has heard a doubt. */
+static int conclude(struct sql_cursor *c, struct esdb_audience *previous, int rc) {
+    if (rc >= 0 && c->options.is_strict)
+        rc = esdb_audience_check(&c->err);
+    esdb_audience_swap(previous);
+    return report(c, rc);
 }
 
 static int open_store(struct sql_cursor *c, struct esdb_error *err) {
@@ -160,9 +198,10 @@ static int next(sqlite3_vtab_cursor *base) {
         return SQLITE_OK;
     }
     assert(c->db);
+    struct esdb_audience *previous = esdb_audience_swap(&c->audience);
     int rc = c->table->methods.next(c, &c->err);
     c->has_ended = rc != 0;
-    return report(c, rc);
+    return conclude(c, previous, rc);
 }
 
 static int filter(sqlite3_vtab_cursor *base, int is_reversed, const char *plan, int count, sqlite3_value **values) {
@@ -172,16 +211,16 @@ static int filter(sqlite3_vtab_cursor *base, int is_reversed, const char *plan, 
     int applied = sql_plan_apply(c, plan, count, values);
     if (applied != SQLITE_OK)
         return applied;
-    int rc = parse_options(c, &c->err);
+    int rc = take_options(c, &c->err);
+    struct esdb_audience *previous = esdb_audience_swap(&c->audience);
     if (rc == 0)
         rc = open_store(c, &c->err);
     if (rc == 0 && c->options.is_consistent && !c->is_confirmed)
         rc = confirm(c, &c->err);
     if (rc == 0 && c->table->methods.begin)
         rc = c->table->methods.begin(c, &c->err);
-    if (rc != 0)
-        return report(c, rc);
-    return next(base);
+    const int begun = conclude(c, previous, rc);
+    return begun == SQLITE_OK ? next(base) : begun;
 }
 
 static int has_ended(sqlite3_vtab_cursor *base) {
@@ -199,12 +238,12 @@ static int argument_column(struct sql_cursor *c, int n, sqlite3_context *out) {
 
 static int column(sqlite3_vtab_cursor *base, sqlite3_context *out, int n) {
     struct sql_cursor *c = (struct sql_cursor *)base;
-    int rc;
-    if (n < c->table->column_count)
-        rc = c->table->methods.column(c, n, out);
-    else
-        rc = argument_column(c, n, out);
-    return report(c, rc);
+    if (n >= c->table->column_count)
+        return report(c, argument_column(c, n, out));
+    if (c->table->shows_events) /* the row has been read, and there may be millions */
+        return report(c, c->table->methods.column(c, n, out));
+    struct esdb_audience *previous = esdb_audience_swap(&c->audience);
+    return conclude(c, previous, c->table->methods.column(c, n, out));
 }
 
 static void drop_module(void *data) {

@@ -18,7 +18,7 @@ enum sql_argument { SQL_STORE, SQL_SINCE, SQL_UNTIL, SQL_OPTIONS, SQL_ARGUMENTS_
 /* What the words of SQL_OPTIONS ask for. */
 struct sql_options {
     unsigned flags, ignore; /* as for esdb_cursor_resume() */
-    bool is_consistent;
+    bool is_consistent, is_strict;
 };
 
 /* A column by which the library can select. */
@@ -40,6 +40,7 @@ struct sql_wanted {
 /* What a cursor has learnt about the removals in its store; see removals.c. */
 struct sql_removals {
     unsigned checks, loss_checks;
+    bool has_warned, is_done_with_losses;
     uint64_t whole_from_position, whole_from_us;
 };
 
@@ -53,6 +54,8 @@ struct sql_cursor {
     char *arguments[SQL_ARGUMENTS_MAX]; /* owned; NULL: not given */
     struct sql_removals removals;
     struct sql_options options;
+    char *options_text;            /* from which they and the audience were made; owned; NULL: they were not yet */
+    struct esdb_audience audience; /* of the thread while a method of this cursor runs */
     struct sql_wanted wanted[SQL_KEYS_MAX];
     bool wants_nothing; /* no further row can match */
     bool is_reversed, has_ended;
@@ -64,7 +67,7 @@ struct sql_cursor {
 struct sql_table {
     const char *name, *schema;
     int column_count;
-    bool shows_events; /* only such a table takes bookmarks, and options other than "consistent" */
+    bool shows_events; /* only such a table takes bookmarks, and the options about events */
     size_t state_size;
     struct {
         int (*begin)(struct sql_cursor *c, struct esdb_error *err); /* may be NULL */
@@ -89,11 +92,15 @@ int sql_plan(const struct sql_table *t, sqlite3_index_info *info);
 int sql_plan_apply(struct sql_cursor *c, const char *plan, int count, sqlite3_value **values);
 void sql_plan_clear(struct sql_cursor *c);
 
-/* Warns if retention has removed events in the range of the query, unless the statement has had its warning. */
-void sql_warn_of_removals(struct sql_cursor *c, const struct esdb_query *q);
+/* The events that a round has passed. */
+struct sql_range {
+    struct esdb_query query;
+    bool only_losses; /* removals are ruled out, or reported in another way */
+};
 
-/* The same if a salvage has lost events in that range. */
-void sql_warn_of_losses(struct sql_cursor *c, const struct esdb_query *range);
+/* Warns if events of the range were removed or lost, once for each cursor. The second only tells whether the first would warn. */
+void sql_warn_of_range(struct sql_cursor *c, const struct sql_range *range);
+bool sql_range_is_doubtful(struct sql_cursor *c, const struct sql_range *range);
 
 /* Sets the text of an error, and evaluates to its code. */
 #define SQL_FAIL(err, code, ...) (sqlite3_snprintf(sizeof((err)->text), (err)->text, __VA_ARGS__), (code))

@@ -22,6 +22,7 @@ pytest() {
 @test "the operations of a store" { pytest test_store.py; }
 @test "threads, signals and forks" { pytest test_sharing.py; }
 @test "doubtful answers cause an error or a warning" { pytest test_doubtful_answers.py; }
+@test "warnings have names, and can be accepted or refused" { pytest test_warnings.py; }
 @test "queries, conditions and removed events" { pytest test_queries.py; }
 @test "an aggregate is loaded whole or not at all" { pytest test_aggregates.py; }
 @test "a number is not rounded silently" { pytest test_numbers.py; }

@@ -61,7 +61,7 @@ def test_idempotent_warns_of_an_event_without_an_id(store, caplog):
     store.append('t', NewEvent('T'))
     assert caplog.messages == []
     store.append('t', NewEvent('T', event_id='y'), NewEvent('T'), idempotent=True)
-    assert caplog.messages == ['an event has no event_id, so idempotent cannot recognize a repeat of it']
+    assert caplog.messages == ['an event has no event_id, so idempotent cannot recognize a repeat of it [idempotency]']
 
 
 def test_load_tells_the_version_to_expect(store):
@@ -274,7 +274,7 @@ def test_arguments_of_jq_programs(store, caplog):
         Query(args={'a': 1})
     with raises(libesdb.UsageError, match='choose another name'):
         store.fold('s', reduce='$state', args={'state': 'CA'})
-    Query(select='.event_id == env.ID')
+    store.read(Query(select='.event_id == env.ID')).close()
     assert 'env.ID is null' in caplog.text
 
 

@@ -119,3 +119,31 @@ END
     warns 0 "SELECT count(*) FROM esdb_events('saved') WHERE stream_id = 'a'" \
         "SELECT count(*) FROM esdb_events('saved', NULL, NULL, 'ignore-removals')"
 }
+
+@test "a strict statement fails if it reaches removed events, even under a LIMIT, unless it accepts them" {
+    local all="esdb_events('s', '', '', 'strict')" rest
+    esdb-scavenge -q --keep 1 --no-require-snapshot a
+    for rest in '' 'LIMIT 1' 'ORDER BY position DESC' "WHERE event_id = 'gone'" \
+        "WHERE event_id IN ('gone', '$(esdb-read a -R --jq .event_id)') LIMIT 1"; do
+        run -1 sql "SELECT position FROM $all $rest"
+        assert_output --regexp '\[removed-events\].*does not accept the warning removed-events \(status 9\)'
+    done
+    for rest in 'ORDER BY position DESC LIMIT 3' "WHERE stream_id = 'b'" 'WHERE position >= 2' \
+        "WHERE event_id IN ($(esdb-read b --jq .event_id | tr '"' "'" | paste -sd,))"; do
+        warns 0 "SELECT position FROM $all $rest"
+    done
+    warns 0 "SELECT count(*) FROM esdb_events('s', '', '', 'no-warn=clock,removed-events strict no-warn=backlog')"
+    ESDB_NO_WARN=removed-events warns 0 "SELECT count(*) FROM $all"
+    run -1 sql "SELECT * FROM esdb_streams('s', 'no-warn=nonsense')"
+    assert_output --partial "no warning is named 'nonsense'"
+}
+
+@test "a statement warns of a truncation, and passes on the warnings of the library" {
+    # shellcheck disable=SC2016 # the name of a type
+    esdb-append -q -t '$event-erased' --no-data b
+    esdb-stream truncate a --before 1
+    run -0 sql "SELECT count(*) FROM esdb_events('s', '', '', 'erasures')"
+    assert_line --regexp '^esdb_events: warning: .*\[skipped-events\]$'
+    assert_line --regexp '^esdb_events: warning: a: events before version 1 were truncated.*\[removed-events\]$'
+    run -1 sql "SELECT count(*) FROM esdb_events('s', '', '', 'erasures strict no-warn=removed-events')"
+}

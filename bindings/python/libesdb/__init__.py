@@ -75,7 +75,7 @@ warning if they may precede its first event. A reader can go on after Incomplete
 direction.
 
 A filtered fold over events that retention or a truncation has removed logs a warning. To ask only about the remaining
-events, give the query a later `since`. seen() likewise warns of events that retention has removed.
+events, give the query a later `since`. seen() warns likewise.
 
 With Query(erasures=True), a reader gets a $stream-closed for each permanent deletion. The next scavenge removes that
 notice together with the name of the stream. A reader that continues from an earlier bookmark then raises Incomplete,

@@ -1,6 +1,7 @@
 """An exception for each status of the tools, and a logger for the library's warnings."""
 
 import logging
+import re
 import sys
 from typing import Any
 
@@ -71,7 +72,7 @@ class Invalid(Error, ValueError):
 
 
 class Incomplete(Error):
-    """Events that the answer needs were removed."""
+    """Events that the answer needs were removed, or a strict Store has met a doubt."""
 
 
 class OtherHistory(Error):
@@ -98,12 +99,20 @@ _BY_STATUS: dict[int, type[Error]] = {
 
 logger = logging.getLogger("libesdb")
 
-# The library calls warn(context, text). If that ran Python code, ctypes would discard an exception from a signal
-# handler, and the warning with it. So it only inserts the text into a list, and the context is an index beyond its end.
-_warnings: list[bytes] = []
-warn = c.Tell(_warnings.insert)  # the library keeps the pointer, so this object must stay alive
-WARN_CONTEXT = sys.maxsize
-c.on_notice(warn, WARN_CONTEXT)
+TELL_CONTEXT = sys.maxsize
+
+
+def make_tell(texts: list[bytes]) -> Any:
+    """The library calls tell(context, text), and borrows the result of this function.
+
+    If that ran Python code, ctypes would discard an exception from a signal handler, and the text with it. So it only
+    inserts the text into a list, and TELL_CONTEXT is an index beyond its end."""
+    return c.Tell(texts.insert)
+
+
+_notices: list[bytes] = []  # of the whole process; warnings go to an Audience
+_tell = make_tell(_notices)
+c.on_notice(_tell, TELL_CONTEXT)
 
 
 def call(function: Any, *arguments: Any) -> int:
@@ -121,9 +130,9 @@ def ask(function: Any, *arguments: Any) -> str | None:
 
 
 def check(code: int, cause: Any) -> int:
-    """After a call of the library: logs its warnings, and raises its error."""
-    while _warnings:
-        _log_warning()
+    """After a call of the library: logs its notices, and raises its error."""
+    if _notices:
+        log_all(_notices)
     if code < 0:
         raise _exception(code, cause)
     return code
@@ -152,13 +161,22 @@ def _exception(code: int, cause: Any) -> Error:
     return error
 
 
-def _log_warning() -> None:
-    text: list[bytes] = []
-    try:
-        c.call_into(text, _warnings.pop, 0)
-        logger.warning("%s", text[0].decode(errors="replace"))
-    except IndexError:
-        pass  # another thread has taken it
-    except BaseException:
-        _warnings[:0] = text  # the next call logs it
-        raise
+def split_warning(text: bytes) -> tuple[str, str]:
+    """Returns the name, which may be empty, and the message. A text is like "[subscription: ]warning: message [name]"."""
+    whole = text.decode(errors="replace")
+    parts = re.fullmatch(r"(\S+: )??warning: (.*?)(?: \[([a-z-]+)\])?", whole, re.DOTALL)
+    return (parts[3] or "", (parts[1] or "") + parts[2]) if parts else ("", whole)
+
+
+def log_all(texts: list[bytes]) -> None:
+    while texts:
+        text: list[bytes] = []
+        try:
+            c.call_into(text, texts.pop, 0)
+            name, message = split_warning(text[0])
+            logger.warning("%s", f"{message} [{name}]" if name else message, extra={"esdb_warning": name or None})
+        except IndexError:
+            pass  # another thread has taken it
+        except BaseException:
+            texts[:0] = text  # the next call logs it
+            raise

@@ -68,6 +68,11 @@ HANDLED = 0
 FAILED = 1
 REFUSED = 3
 
+# Why a range may lack events
+LACK_REMOVED = 0
+LACK_UNREAD = 1
+LACK_LOST = 2
+
 # Sizes in bytes
 HISTORY_SIZE = 96
 BOOKMARK_SIZE = 144
@@ -94,6 +99,11 @@ Error = struct(
     stream_id=c_char * 256,
     expected=c_int64,
     actual=c_int64,
+)
+
+Audience = struct(
+    "audience",
+    internal=c_uint64 * 256,
 )
 
 Settings = struct(
@@ -292,13 +302,15 @@ _advice = (
 )
 try:
     _library = ctypes.CDLL(os.environ.get("ESDB_LIBRARY") or "libesdb.so.0")
+    _instant_library = ctypes.PyDLL(_library._name)
 except OSError as cause:
     raise ImportError(f"{cause}. {_advice}") from None
 
 
-def function(name: str, result: Any, *arguments: Any) -> Any:
+def function(name: str, result: Any, *arguments: Any, is_instant: bool = False) -> Any:
+    """An instant function keeps the interpreter's lock, since it never waits and releasing the lock takes time."""
     try:
-        found = _library[f"esdb_{name}"]
+        found = (_instant_library if is_instant else _library)[f"esdb_{name}"]
     except AttributeError as cause:
         raise ImportError(f"{cause}. {_advice}") from None
     found.restype = result
@@ -309,6 +321,10 @@ def function(name: str, result: Any, *arguments: Any) -> Any:
 strerror = function("strerror", c_char_p, c_int)
 exit_status = function("exit_status", c_int, c_int)
 on_notice = function("on_notice", None, Tell, c_void_p)
+audience_init = function("audience_init", c_int, P(Audience), c_char_p, c_bool, Tell, c_void_p, P(Error))
+audience_swap = function("audience_swap", c_void_p, c_void_p, is_instant=True)
+audience_check = function("audience_check", c_int, P(Error), is_instant=True)
+warn = function("warn", c_int, c_char_p, c_char_p, P(Error))
 
 create = function("create", c_int, c_char_p, P(Settings), P(Error))
 open = function("open", c_int, c_char_p, c_uint, P(c_void_p), P(Error))
@@ -333,13 +349,13 @@ jq_bind = function("jq_bind", c_int, Text, Text, P(c_char_p), P(Error))
 stream_info = function("stream_info", c_int, c_void_p, Text, P(StreamInfo), P(Error))
 stream_load = function("stream_load", c_int, c_void_p, Text, c_uint64, c_uint, P(c_char_p), P(c_int64), P(Error))
 stream_delete = function("stream_delete", c_int, c_void_p, Text, c_int64, c_bool, P(Receipt), P(Error))
-event_json_room = function("event_json_room", c_size_t, P(Event))
-event_json = function("event_json", c_size_t, P(Event), c_char_p)
+event_json_room = function("event_json_room", c_size_t, P(Event), is_instant=True)
+event_json = function("event_json", c_size_t, P(Event), c_char_p, is_instant=True)
 
 query_init = function("query_init", None, P(Query))
 query_has_filter = function("query_has_filter", c_bool, P(Query))
 time_parse = function("time_parse", c_int, Text, c_uint64, P(c_uint64), P(Error))
-overtaken = function("overtaken", c_int, c_void_p, P(Query), P(Error))
+range_lacks = function("range_lacks", c_int, c_void_p, P(Query), c_uint, P(Error))
 past_is_whole = function("past_is_whole", c_int, c_void_p, P(Query), P(Error))
 link_open = function("link_open", c_int, c_void_p, Text, P(c_void_p), P(Error))
 link_narrow = function("link_narrow", c_int, c_void_p, P(Query), P(Error))

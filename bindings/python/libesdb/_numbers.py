@@ -5,7 +5,7 @@ import math
 import sys
 from typing import Any
 
-from ._errors import logger
+from ._warnings import warn
 
 _EXACT_LENGTH = sys.float_info.dig + 1  # so many digits survive, and the point
 
@@ -41,17 +41,17 @@ def _float_of_sum(text: str) -> float:
     return number if number != 0 and math.ulp(number) < 0.001 else _exact_float(text)
 
 
-parse_exactly = json.JSONDecoder(parse_float=_exact_float).decode
+exact_decoder = json.JSONDecoder(parse_float=_exact_float)
 _parse_sums = json.JSONDecoder(parse_float=_float_of_sum).decode
 
 
 def warn_of_rounding(place: object) -> None:
-    logger.warning("%s: a number was rounded, because a float cannot hold it", place)
+    warn("rounded-number", f"{place}: a number was rounded, because a float cannot hold it")
 
 
 def parse_json(text: str, place: object, *, has_sums: bool = False) -> Any:
     try:
-        return _parse_sums(text) if has_sums else parse_exactly(text)
+        return _parse_sums(text) if has_sums else exact_decoder.decode(text)
     except Rounded:
         warn_of_rounding(place)
     return json.loads(text)

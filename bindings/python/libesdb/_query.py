@@ -13,9 +13,10 @@ from typing import Any
 from uuid import UUID
 
 from . import _native as c
-from ._errors import UsageError, call
+from ._errors import UsageError, call, split_warning
 from ._handles import Finalized
 from ._values import encode_program, json_text
+from ._warnings import Audience, warn
 
 Names = str | Iterable[str] | None
 Ids = str | UUID | Iterable[str | UUID] | None
@@ -116,7 +117,7 @@ class Query:
         times = _move_times(q, log_time, log_time_format)
         special = {"$or": sets, "$grep": _grep(grep, ignore_case), "$log_time": times}
         q.match = _match(match, special)
-        q.select = encode_program(select, args)
+        q.select, self._warnings = _bind(select, args)
         if select_timeout is not None:
             q.select_timeout_ms = c.milliseconds(select_timeout, least=1, most=c.INT_MAX)
         if invert and not c.query_has_filter(q):
@@ -134,6 +135,14 @@ def _names(argument: str, names: Ids) -> tuple[Any, int]:
     if count == 0:  # the library would select everything
         raise UsageError(f"{argument}: the list is empty")
     return array, count
+
+
+def _bind(select: str | None, args: Mapping[str, Any] | None) -> tuple[Any, list[bytes]]:
+    """Also returns the warnings. They wait for a Store to use the query, since that decides what becomes of them."""
+    if select is None:
+        return encode_program(None, args), []
+    audience = Audience(logs=False)
+    return audience.run(encode_program, (select, args)), audience.texts
 
 
 def _range(first: int | None, last: int | None) -> tuple[int, int]:
@@ -215,7 +224,9 @@ def _refuse_empty_union(query: Query) -> None:
         raise UsageError("any_of: the list is empty; leave it out to select events of all types and tags")
 
 
-def _copy(query: Query) -> Any:
+def _copy_for_use(query: Query) -> Any:
+    for text in query._warnings:
+        warn(*split_warning(text))
     copy = c.Query.from_buffer_copy(query._native)
     copy.owner = query  # keeps what it points to alive
     return copy
@@ -234,7 +245,7 @@ def encode_query(selection: Selection, db: c_void_p, *, is_fail_if: bool = False
     query = as_query(selection)
     if not is_fail_if:
         _refuse_empty_union(query)
-    q = _copy(query)
+    q = _copy_for_use(query)
     if query._link is not None:
         q.link = _Link()
         call(c.link_open, db, query._link, q.link.native)
@@ -275,7 +286,7 @@ def set_subscribed_query(options: Any, query: Query) -> None:
     """A subscription records no ranges. Those that it can honour become options, and the others are refused."""
     check_can_follow(query)
     _refuse_empty_union(query)
-    q = _copy(query)
+    q = _copy_for_use(query)
     if q.from_version > 0 or min(q.to_version, q.to_position, q.until_us) < c.UINT64_MAX:
         raise UsageError("a subscription cannot have from_version, to_version, to_position or until")
     starts = [start for start in (options.from_position, q.from_position, q.since_us) if start > 0]

@@ -25,14 +25,15 @@ from abc import abstractmethod
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from ctypes import c_uint64, c_void_p, create_string_buffer, string_at
+from ctypes import c_char, c_uint64, c_void_p, create_string_buffer, string_at
 from typing import Any, Self, TypeVar
 
 from . import _native as c
-from ._errors import Closed, Corrupt, Error, Incomplete, Invalid, NotFound, Timeout, UsageError, ask, call, check, logger
+from ._errors import Closed, Corrupt, Error, Incomplete, Invalid, NotFound, Timeout, UsageError, ask, call, check
 from ._handles import Finalized, Handle, in_sources
-from ._numbers import Rounded, parse_exactly, warn_of_rounding
+from ._numbers import Rounded, exact_decoder, warn_of_rounding
 from ._values import Event, decode_event
+from ._warnings import Audience, refuse_doubts, warn
 
 T = TypeVar("T")
 
@@ -78,8 +79,9 @@ class Source(Finalized, Iterator[Event], AsyncIterator[Event]):
 
     _handle: Handle | None = None  # None: it was given back
 
-    def __init__(self, handle: Handle, timeout: float | None) -> None:
+    def __init__(self, handle: Handle, audience: Audience, timeout: float | None) -> None:
         self.timeout = timeout
+        self._audience = audience
         self._native = c_void_p()
         self._event = c.Event()
         self._thread: ThreadPoolExecutor | None = None
@@ -132,7 +134,7 @@ class Source(Finalized, Iterator[Event], AsyncIterator[Event]):
                 try:
                     self._is_in_use = True
                     self._check_open()
-                    return action(*arguments)
+                    return self._audience.run(action, arguments)
                 finally:
                     self._is_in_use = False
         finally:
@@ -154,7 +156,7 @@ class Source(Finalized, Iterator[Event], AsyncIterator[Event]):
     def _parse(self, text: str) -> Any:
         if not self._has_warned_of_rounding:
             try:
-                return parse_exactly(text)
+                return exact_decoder.raw_decode(text)[0]  # faster than decode(), which looks for white space around it
             except Rounded:
                 warn_of_rounding(f"position {self._event.position}, and perhaps later events")
                 self._has_warned_of_rounding = True
@@ -162,7 +164,7 @@ class Source(Finalized, Iterator[Event], AsyncIterator[Event]):
 
     def _copy_event(self) -> Event | Invalid:
         assert self._is_in_use  # the event points into the library's memory
-        line = create_string_buffer(c.event_json_room(self._event))
+        line = (c_char * c.event_json_room(self._event))()
         length = c.event_json(self._event, line)
         text = line.raw[:length].decode()
         try:
@@ -187,7 +189,7 @@ class Source(Finalized, Iterator[Event], AsyncIterator[Event]):
         if self._failure is not None and not self._failure.is_received:
             return self._failure
         try:
-            delivery = self._use(self._advance, wait_ms)
+            delivery = self._use(self._advance_strictly if self._audience.is_strict else self._advance, wait_ms)
         except UsageError:
             raise
         except Error as error:
@@ -202,6 +204,19 @@ class Source(Finalized, Iterator[Event], AsyncIterator[Event]):
             self._must_sleep = False
             time.sleep(min(wait_ms, POLL_MS) / 1000)
         return delivery
+
+    def _advance_strictly(self, wait_ms: int) -> Delivery:
+        try:
+            return self._advance(wait_ms)
+        finally:
+            self._stop_if_in_doubt()
+
+    def _stop_if_in_doubt(self) -> None:
+        try:
+            refuse_doubts()
+        except Incomplete:
+            self.close()  # a program that goes on after Incomplete would get it for ever
+            raise
 
     def _keep_failure(self, error: Error) -> Delivery:
         """The library may report a failure only once, and the request that met it may have been cancelled."""
@@ -251,7 +266,7 @@ class Source(Finalized, Iterator[Event], AsyncIterator[Event]):
                     return
                 try:
                     self._is_in_use = True
-                    self._release()
+                    self._audience.run(self._release)
                 finally:
                     self._is_in_use = False
                     if not self._native:  # or else _release() was interrupted, and the next close() repeats it
@@ -306,7 +321,7 @@ class Reader(Source):
 
     _step_max = STEP_MAX
 
-    def __init__(self, handle: Handle, query: Any, after: Any, follows: bool, timeout: float | None) -> None:
+    def __init__(self, handle: Handle, audience: Audience, query: Any, after: Any, follows: bool, timeout: float | None) -> None:
         self._query = query
         self._after = after
         self._follows = follows
@@ -316,7 +331,7 @@ class Reader(Source):
         self._count = 0  # with as_of: the events so far,
         self._last: tuple[int, int] | None = None  # and the position and version of the last one
         query.step_max = self._step_max
-        super().__init__(handle, timeout)
+        super().__init__(handle, audience, timeout)
 
     @property
     def bookmark(self) -> str:
@@ -359,7 +374,7 @@ class Reader(Source):
         if place != self._last:
             self._last, self._count = place, self._count + 1
         if self._count == 1 and (missing := self._find_missing_past(self._covered_so_far())):
-            logger.warning("as_of: %s, so this may not be the first event of the answer", missing)
+            warn("removed-events", f"as_of: {missing}, so this may not be the first event of the answer")
 
     def _advance(self, wait_ms: int) -> Delivery:
         if self._is_stopped:
@@ -435,11 +450,11 @@ class ArchiveReader(Reader):
 
     _step_max = 0  # the merging cursor cannot pause
 
-    def __init__(self, handle: Handle, query: Any, where: bytes | None, timeout: float | None) -> None:
+    def __init__(self, handle: Handle, audience: Audience, query: Any, where: bytes | None, timeout: float | None) -> None:
         self._where = where
         self._archive = c_void_p()
         self._merged = c_void_p()
-        super().__init__(handle, query, None, False, timeout)
+        super().__init__(handle, audience, query, None, False, timeout)
 
     @property
     def bookmark(self) -> str:
@@ -470,13 +485,13 @@ class Subscription(Source):
     Asking for the next event acknowledges the one that was returned last; leaving the loop early does not. An event
     that was not returned, because of a cancellation or an exception from a signal handler, is delivered again."""
 
-    def __init__(self, handle: Handle, options: Any, auto_ack: bool, timeout: float | None) -> None:
+    def __init__(self, handle: Handle, audience: Audience, options: Any, auto_ack: bool, timeout: float | None) -> None:
         self._options = options  # the library borrows them
         self._auto_ack = auto_ack
         self._taken: Delivery | None = None  # None: the consumer holds no event for us
         self._is_asked = False  # a request for an event is under way
         self._is_in_doubt = False  # only ack() may acknowledge the event of the latest request
-        super().__init__(handle, timeout)
+        super().__init__(handle, audience, timeout)
 
     def ack(self) -> None:
         """Acknowledges the current event now, for instance before a `break`."""

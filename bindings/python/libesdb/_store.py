@@ -17,7 +17,7 @@ from uuid import UUID
 
 from . import _native as c
 from ._errors import (
-    WARN_CONTEXT,
+    TELL_CONTEXT,
     Conflict,
     Incomplete,
     NotFound,
@@ -27,8 +27,6 @@ from ._errors import (
     UsageError,
     ask,
     call,
-    logger,
-    warn,
 )
 from ._handles import Handle, Pool
 from ._numbers import parse_json
@@ -57,6 +55,7 @@ from ._values import (
     json_or_bytes,
     json_text,
 )
+from ._warnings import Audiences, refuse_doubts, warn
 
 M = TypeVar("M", bound=Callable[..., Any])
 P = ParamSpec("P")
@@ -67,11 +66,12 @@ CATCH_UP_SECONDS = 0.005  # about as long as a node lags behind
 
 
 def _in_turn(method: M) -> M:
-    """Makes a method wait while too many others have a handle open."""
+    """Makes a method wait while too many others have a handle open, and gives it an audience."""
 
     @functools.wraps(method)
     def run(self: "Store", /, *arguments: Any, **keywords: Any) -> Any:
-        return self._pool.run_in_turn(functools.partial(method, self, *arguments, **keywords))
+        operation: Callable[[], object] = functools.partial(method, self, *arguments, **keywords)
+        return self._pool.run_in_turn(lambda: self._audiences.run(operation))
 
     return cast(M, run)
 
@@ -117,18 +117,13 @@ def _warn_of_removals(handle: Handle, q: Any) -> None:
     """Unlike a bookmark, a position or version does not say whether the program knows of what was removed after it."""
     if q.from_position == 0 and q.from_version == 0:
         return
-    info = c.StreamInfo()
-    is_one_stream = q.stream_count == 1 and not q.flags & c.REGEX
-    if is_one_stream and c.stream_info(handle.db, q.streams[0], info, None) == 0:
-        if info.first_version <= q.from_version:
-            return  # the usual case, which need not search the removals of all streams
-    if missing := ask(c.overtaken, handle.db, q):
-        logger.warning("%s", missing)
+    if missing := ask(c.range_lacks, handle.db, q, c.LACK_UNREAD):
+        warn("removed-events", missing)
 
 
-def _warn_of_decision(handle: Handle, q: Any) -> None:
-    """Warns if retention has removed events that a decision may need. A stream's snapshot stands for those that it covers."""
-    if q.as_of != c.UINT64_MAX or not (missing := ask(c.overtaken, handle.db, q)):
+def _warn_of_decision(handle: Handle, q: Any, reason: int, name: str) -> None:
+    """Warns if events are missing that a decision may need. A stream's snapshot stands for those that it covers."""
+    if q.as_of != c.UINT64_MAX or not (missing := ask(c.range_lacks, handle.db, q, reason)):
         return  # a reader of the past has a stricter check
     if q.stream_count == 1 and not q.flags & c.REGEX and not c.query_has_filter(q):
         latest = c.SnapshotQuery(min_version=0, max_version=c.UINT64_MAX, as_of=c.UINT64_MAX)
@@ -136,9 +131,9 @@ def _warn_of_decision(handle: Handle, q: Any) -> None:
         if c.snapshot_load(handle.db, q.streams[0], latest, snapshot, None) == 0:
             q.from_version = max(q.from_version, snapshot.version + 1)
             c.snapshot_release(snapshot)
-            missing = ask(c.overtaken, handle.db, q)
+            missing = ask(c.range_lacks, handle.db, q, reason)
     if missing:
-        logger.warning("%s (a decision may be wrong; if they do not matter, give seen() other streams or a later range)", missing)
+        warn(name, f"{missing} (a decision may be wrong; if they do not matter, give seen() other streams or a later range)")
 
 
 def _location(archive: bool | str | os.PathLike[str]) -> bytes | None:
@@ -159,16 +154,28 @@ class Store:
     """An open store, which threads and forked children may share.
 
     `timeout` is how many seconds a call waits for a lock or for the cluster before it raises Unavailable.
-    A read that is `consistent` includes everything that any node of a cluster had committed when it began."""
+    A read that is `consistent` includes everything that any node of a cluster had committed when it began.
 
-    def __init__(self, path: str | os.PathLike[str], *, readonly: bool = False, timeout: float = 5) -> None:
+    `no_warn` names warnings that you accept; see esdb-warnings(7). With `strict`, any other warning that doubts a result
+    raises Incomplete. An append raises it only before it writes, and a reader or subscription is closed by it."""
+
+    def __init__(
+        self,
+        path: str | os.PathLike[str],
+        *,
+        readonly: bool = False,
+        timeout: float = 5,
+        no_warn: str | Iterable[str] = (),
+        strict: bool = False,
+    ) -> None:
         if os.path.isabs(path):
             self.path = os.fspath(path)
         else:
             self.path = os.path.join(os.getcwd(), path)  # more handles are opened later, perhaps after a chdir()
         flags = c.READ if readonly else c.APPEND
         timeout_ms = c.milliseconds(timeout, most=c.INT_MAX)
-        self._pool = Pool(self.path, flags, timeout_ms)
+        self._audiences = Audiences(no_warn, strict)
+        self._pool = self._audiences.run(lambda: Pool(self.path, flags, timeout_ms))
         self._finalizer = weakref.finalize(self, self._pool.close)
         self._finalizer.atexit = False
 
@@ -233,12 +240,10 @@ class Store:
         if after is not None and fail_if is None:
             raise UsageError("after needs fail_if")
         encoded = [encode_event(stream, event) for stream, event in events]  # before the turn: a generator may block
-        if idempotent and not all(event.event_id.len for event in encoded):
-            logger.warning("an event has no event_id, so idempotent cannot recognize a repeat of it")
         versions: dict[Any, int] = {} if expect is None else dict(expect)
-        return self._append(encoded, versions, seen, fail_if, after, idempotent)
+        operation = functools.partial(self._append, encoded, versions, seen, fail_if, after, idempotent)
+        return self._pool.run_in_turn(lambda: self._audiences.run(operation, may_refuse_result=False))
 
-    @_in_turn
     def _append(
         self,
         encoded: list[Any],
@@ -248,6 +253,8 @@ class Store:
         after: int | None,
         idempotent: bool,
     ) -> Receipt:
+        if idempotent and not all(event.event_id.len for event in encoded):
+            warn("idempotency", "an event has no event_id, so idempotent cannot recognize a repeat of it")
         receipt = c.Receipt()
         with self._pool.borrow() as handle:
             c.batch_clear(handle.batch)
@@ -259,6 +266,7 @@ class Store:
                 call(c.batch_expect_seen, handle.batch, c.text(seen))
             if fail_if is not None:
                 call(c.batch_expect_seen, handle.batch, c.text(_no_match_after(handle, fail_if, after)))
+            refuse_doubts()  # only now, because Incomplete means that nothing was written
             flags = c.IDEMPOTENT if idempotent else 0
             try:
                 call(c.append, handle.db, handle.batch, flags, receipt)
@@ -274,13 +282,14 @@ class Store:
     def seen(self, query: Selection, *, consistent: bool = False) -> str:
         """The condition that the query's result has not changed. Take it before reading; join several with +.
 
-        Logs a warning if retention has removed events in the query's range. The range is no part of the condition."""
+        Logs a warning if events in the query's range were removed or lost. The range is no part of the condition."""
         condition = c_char_p()
         with self._borrow(consistent) as handle:
             q = encode_query(query, handle.db)
             call(c.seen, handle.db, q, condition)
             seen = c.take(condition)
-            _warn_of_decision(handle, q)
+            _warn_of_decision(handle, q, c.LACK_REMOVED, "removed-events")
+            _warn_of_decision(handle, q, c.LACK_LOST, "lost-events")
         return seen
 
     @_in_turn
@@ -372,7 +381,7 @@ class Store:
         if not archive:
             return self._reader(handle, q, after, follows=False, timeout=timeout)
         leave_out_later_archives(query, q)
-        return self._track(ArchiveReader(handle, q, _location(archive), timeout))
+        return self._track(ArchiveReader(handle, self._audiences.make(), q, _location(archive), timeout))
 
     @_in_turn
     def follow(
@@ -422,15 +431,16 @@ class Store:
         options.group = group
         options.change = change
         options.seek = restart
-        options.tell = warn
-        options.tell_context = WARN_CONTEXT
+        audience = self._audiences.make()
+        options.tell = audience.tell
+        options.tell_context = TELL_CONTEXT
         options.from_position = c.FROM_END if from_end else 0
         options.retries = c.number(retries, most=c.INT_MAX)
         options.backoff_ms = c.milliseconds(backoff)
         options.lease_ms = c.milliseconds(lease, least=1)
         if query is not None:
-            set_subscribed_query(options, as_query(query))
-        return self._track(Subscription(self._pool.borrow(), options, auto_ack, timeout))
+            self._audiences.run(functools.partial(set_subscribed_query, options, as_query(query)))
+        return self._track(Subscription(self._pool.borrow(), audience, options, auto_ack, timeout))
 
     @_in_turn
     def fold(
@@ -560,7 +570,7 @@ class Store:
         else:
             bookmark = c.Bookmark()
             call(c.bookmark_parse, c.text(after), bookmark)
-        reader = Reader(self._pool.share_if_crowded(handle), query, bookmark, follows, timeout)
+        reader = Reader(self._pool.share_if_crowded(handle), self._audiences.make(), query, bookmark, follows, timeout)
         return self._track(reader)
 
     def _track(self, source: S) -> S:

@@ -1,0 +1,71 @@
+"""Each call of a Store, reader and subscription has an audience of its own, which hears only the warnings that it causes."""
+
+from collections.abc import Callable, Iterable
+from ctypes import addressof, c_void_p
+from typing import Any, TypeVar
+
+from . import _native as c
+from ._errors import TELL_CONTEXT, call, log_all, make_tell
+
+T = TypeVar("T")
+
+
+def warn(name: str, text: str) -> None:
+    """Gives a warning to the audience that is running."""
+    call(c.warn, name.encode(), text.encode())
+
+
+def refuse_doubts() -> None:
+    """Raises Incomplete if the audience that is running is strict, and has heard a doubt."""
+    call(c.audience_check)
+
+
+class Audience:
+    """A struct esdb_audience. Unless it `logs`, the warnings stay in `texts`."""
+
+    def __init__(self, no_warn: bytes = b"", is_strict: bool = False, *, logs: bool = True) -> None:
+        self.is_strict = is_strict
+        self.texts: list[bytes] = []
+        self.tell = make_tell(self.texts)
+        self._logs = logs
+        self._native = c.Audience()
+        self._swap_in = (c_void_p(addressof(self._native)),)
+        call(c.audience_init, self._native, no_warn, is_strict, self.tell, TELL_CONTEXT)
+
+    def run(self, action: Callable[..., T], arguments: tuple[Any, ...] = ()) -> T:
+        """No signal handler can keep the previous audience from being put back: see call_into()."""
+        previous: list[int | None] = []
+        try:
+            previous.extend(map(c.audience_swap, self._swap_in))
+            return action(*arguments)
+        finally:
+            if previous:
+                c.audience_swap(previous[0])
+            if self.texts and self._logs:
+                log_all(self.texts)
+
+
+class Audiences:
+    """Makes the audiences of a Store."""
+
+    def __init__(self, no_warn: str | Iterable[str], is_strict: bool) -> None:
+        self._no_warn = c.string(no_warn if isinstance(no_warn, str) else ",".join(no_warn))
+        self._is_strict = is_strict
+        self._spare: list[Audience] = []
+
+    def make(self) -> Audience:
+        return Audience(self._no_warn, self._is_strict)
+
+    def run(self, operation: Callable[[], T], may_refuse_result: bool = True) -> T:
+        """Making an audience takes time, so one is used again, unless it may remember a doubt."""
+        try:
+            audience = self._spare.pop()
+        except IndexError:
+            audience = self.make()
+        result = audience.run(operation)
+        if self._is_strict:
+            if not may_refuse_result:
+                return result
+            audience.run(refuse_doubts)
+        self._spare.append(audience)
+        return result

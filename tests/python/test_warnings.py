@@ -1,0 +1,98 @@
+"""Named warnings, no_warn and strict."""
+
+import subprocess
+import threading
+
+import pytest
+from libesdb import Closed, Incomplete, NewEvent, Query, Store, UsageError
+from pytest import raises
+
+TIMED = {'log_time': '.data.time', 'since': '2024-01-01'}
+DOUBTS = [
+    ('missing-time', lambda store: list(store.read(Query('web', **TIMED)))),
+    ('unparsed-lines', lambda store: list(store.read(Query('text', parse='took <ms>')))),
+    ('doubtful-argument', lambda store: list(store.read(Query('web', select='env.A == null')))),
+    ('removed-events', lambda store: store.load('old')),
+    ('removed-events', lambda store: store.seen('old')),
+    ('removed-events', lambda store: store.read('old', from_version=1).close()),
+    ('removed-events', lambda store: store.fold(Query('old', types='T'))),
+    ('saved-state', lambda store: store.fold('web', save_every=1)),
+    ('rounded-number', lambda store: store.load('long')),
+    ('rounded-number', lambda store: next(store.follow('long'))),
+    ('idempotency', lambda store: store.append('new', NewEvent('T'), idempotent=True)),
+]
+
+
+@pytest.fixture
+def path(esdb_store):
+    esdb_store.append('web', NewEvent('T', {'time': '2024-03-05T10:00:00Z'}), NewEvent('T', {'time': 'soon'}))
+    esdb_store.save_snapshot('web', {}, 0, read_at=esdb_store.end_position())
+    esdb_store.append('text', *(NewEvent('T', line) for line in ('took 1', 'other', 'other', 'took 2')))
+    esdb_store.append('old', *[NewEvent('T')] * 3)
+    subprocess.run(['esdb-append', '-q', '-S', esdb_store.path, 'long'], check=True,
+                   input=b'{"event_type":"T","data":0.12345678901234567890123}\n')
+    subprocess.check_call(['esdb-scavenge', '-q', '-S', esdb_store.path, '--keep', '1', '--no-require-snapshot', 'old'])
+    return esdb_store.path
+
+
+def names(caplog):
+    found = [record.esdb_warning for record in caplog.records]
+    caplog.clear()
+    return found
+
+
+@pytest.mark.parametrize('name, ask', DOUBTS)
+def test_a_doubt_is_refused_logged_or_accepted(path, caplog, monkeypatch, name, ask):
+    with Store(path, strict=True, no_warn=['clock', 'lost-events']) as store:
+        end = store.end_position()
+        with raises(Incomplete, match=name):
+            ask(store)
+        assert store.end_position() == end
+    assert names(caplog) == [name]
+    with Store(path) as store:
+        ask(store)
+    assert names(caplog) == [name]
+    with Store(path, strict=True, no_warn=name) as store:
+        ask(store)
+    monkeypatch.setenv('ESDB_NO_WARN', f'of-a-later-version,{name}')
+    with Store(path, strict=True) as store:
+        ask(store)
+    assert names(caplog) == []
+
+
+def test_an_unknown_name_is_refused(esdb_store):
+    with raises(UsageError, match="no warning is named 'nonsense'"):
+        Store(esdb_store.path, no_warn='nonsense')
+
+
+def test_a_doubt_stops_only_its_own_reader(path):
+    with Store(path, strict=True) as store:
+        doubtful, other = store.follow(Query('text', parse='took <ms>')), store.read('text')
+        assert next(doubtful).version == next(other).version == 0
+        raises(Incomplete, next, doubtful)
+        raises(Closed, next, doubtful)
+        assert len(list(other)) == 3
+
+
+def test_a_strict_subscription_does_not_acknowledge_the_doubtful_event(path):
+    with Store(path, strict=True) as store:
+        raises(Incomplete, next, store.subscribe('worker', 'long'))
+    with Store(path) as store:
+        assert len(list(store.subscribe('worker', once=True))) == 1
+
+
+def test_readers_keep_their_counts_apart(path, caplog):
+    with Store(path) as store:
+        first, second = (store.read(Query('text', parse='took <ms>', from_version=n)) for n in (0, 2))
+        assert len(list(zip(first, second))) == 2
+        first.close()
+    assert [message.split()[1] for message in caplog.messages] == ['1', '2']
+
+
+def test_a_warning_is_logged_by_the_thread_that_caused_it(path, caplog):
+    with Store(path) as lenient, Store(path, strict=True) as strict:
+        thread = threading.Thread(target=lambda: [lenient.load('old') for _ in range(200)])
+        thread.start()
+        while thread.is_alive():
+            strict.load('web')
+    assert [record.thread for record in caplog.records] == [thread.ident] * 200
