@@ -8,6 +8,7 @@
 #include "cmd/sub/sub.h"
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
+#include "libcore/ops/reader_checks.h"
 
 /* With --json, reports what was done. key: of the position that it concerns; NULL: none. */
 static void say(const struct sub_request *r, const char *name, const char *done, const char *key, uint64_t position) {
@@ -36,7 +37,7 @@ int cmd_sub_create(esdb *db, const struct sub_request *r, char **operands, int c
                                       r->group ? ESDB_GROUP_PARTS : r->query.partitions, r->group, &s, &err);
     esdb_subscription_close(s);
     if (rc == 0) {
-        cmd_warn_of_absent_link_stream(db, &r->query);
+        es_warn_of_absent_link_stream(db, &r->query);
         cmd_warn_of_file_names(db, &r->query);
         say(r, name, "create", "checkpoint", start);
     }

@@ -8,6 +8,7 @@
 #include "cmd/select/link_option.h"
 #include "cmd/select/misspelt.h"
 #include "cmd/tail/tail.h"
+#include "libcore/ops/reader_checks.h"
 #include "libcore/query/hidden.h"
 
 #define SAVE_EVENTS 10000         /* events between two updates of the cursor file */
@@ -318,7 +319,7 @@ int cmd_tail_follow(esdb *db, struct tail *t) {
         return cmd_report(rc, &err);
     cmd_warn_of_unix_time(db, "from");
     if (!t->has_cursor && t->has_from && t->from.is_position)
-        cmd_warn_of_removals(db, &t->q);
+        (void)es_warn_if_overtaken(db, &t->q, NULL); /* the read reports errors */
     if ((status = cmd_tail_check_doubts()) != 0)
         return status;
     if ((rc = esdb_cursor_resume(db, &t->q, t->has_cursor ? &t->saved : NULL, 0, &cursor, &err)) != 0)

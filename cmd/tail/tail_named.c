@@ -14,6 +14,7 @@
 #include "cmd/tail/tail.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/ops/own_node.h"
+#include "libcore/ops/reader_checks.h"
 #include "libcore/subscription/park_mode.h"
 
 static int report(int rc, const struct esdb_error *err) {
@@ -155,7 +156,7 @@ static int follow(struct tail *t, struct es_follower *f) {
     esdb_selector *selector;
 
     if (esdb_selector_read(fmt_text(es_follower_state(f).selector), &selector, NULL) == 0) {
-        cmd_warn_of_absent_link_stream(t->db, esdb_selector_query(selector));
+        es_warn_of_absent_link_stream(t->db, esdb_selector_query(selector));
         esdb_selector_close(selector);
     }
     outlive_token(t);

@@ -215,7 +215,6 @@ static void define(struct http_request *r, const struct esdb_query *q, const str
     struct esdb_text name = fmt_text(r->names[0]);
     struct esdb_error err = {0};
     esdb_subscription *s = NULL;
-    char warning[ES_LINK_WARNING_ROOM];
     uint64_t start;
     int rc = es_find_from(r->db, from, &start, &err);
 
@@ -232,8 +231,8 @@ static void define(struct http_request *r, const struct esdb_query *q, const str
         sv_unavailable(r, "%s; " HTTP_HOLDER_ADVICE, err.text);
     else if (rc != 0)
         sv_fail(r, rc, &err);
-    else if (es_names_absent_link_stream(r->db, q, warning))
-        sv_warn(r, warning);
+    else
+        es_warn_of_absent_link_stream(r->db, q);
 }
 
 static void create(struct http_request *r) {
