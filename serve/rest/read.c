@@ -107,9 +107,11 @@ static bool describe(struct http_request *r, struct reading *g) {
     g->end_version = q->flags & ESDB_REVERSE ? 0 : q->to_version + 1;
     if (!sv_tag_stream(r, &info))
         return false;
-    if (r->status == 304 || r->is_head)
+    bool is_complete = r->status == 304 || (r->is_head && !r->audience.is_strict);
+
+    if (is_complete)
         sv_stream(r); /* the length is not 0, but unknown */
-    return r->status != 304 && !r->is_head;
+    return !is_complete;
 }
 
 void sv_release_reader(struct http_request *r) {

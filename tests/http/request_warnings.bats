@@ -98,6 +98,13 @@ log() {
     assert_equal "$(header Cache-Control)" no-store
 }
 
+@test "a strict HEAD reads the events" {
+    log 'took 5'
+    start_server
+    expect 200 HEAD '/streams/web?strict'
+    expect 409 HEAD '/streams/web?strict&from=1700000000'
+}
+
 @test "/openapi.json lists both parameters, and the tools of the routes take them" {
     log 'took 5'
     start_server
