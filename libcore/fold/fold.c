@@ -316,7 +316,16 @@ int es_fold_event(esdb_fold *f, uint32_t state, const struct esdb_event *e, stru
     return rc;
 }
 
+static bool has_events(const esdb_fold *f) {
+    for (size_t i = 0; i < f->count; i++)
+        if (f->state[i].events > 0)
+            return true;
+    return false;
+}
+
 int es_fold_finish(esdb_fold *f, struct esdb_error *err) {
+    if (f->kind == ESDB_FOLD_SUM && !f->has_summand && has_events(f))
+        es_warn_of_no_values("sum", f->program);
     if (f->kind == ESDB_FOLD_REDUCE)
         return es_fold_reduce_flush(f, err);
     return f->kind == ESDB_FOLD_COUNT ? es_fold_count_flush(f, err) : 0;
@@ -391,13 +400,6 @@ static int by_name(const void *a, const void *b, void *context) {
     return fmt_text_compare(x, y);
 }
 
-static bool has_events(const esdb_fold *f) {
-    for (size_t i = 0; i < f->count; i++)
-        if (f->state[i].events > 0)
-            return true;
-    return false;
-}
-
 static int sort(esdb_fold *f) {
     if (!(f->order = es_malloc((f->count + 1) * sizeof *f->order)))
         return -ENOMEM;
@@ -425,8 +427,6 @@ int esdb_fold_next(esdb_fold *f, struct esdb_fold_result *out, struct esdb_error
         if (es_fold_state_of(f, (struct esdb_text){"", 0}) == UINT32_MAX)
             return es_fail(err, -ENOMEM, "fold");
     }
-    if (!f->order && f->kind == ESDB_FOLD_SUM && !f->has_summand && has_events(f))
-        es_warn_of_no_values("sum", f->program);
     if (!f->order && sort(f) < 0)
         return es_fail(err, -ENOMEM, "fold");
     if (f->next == f->count)

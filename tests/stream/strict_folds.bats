@@ -51,3 +51,9 @@ folds() {
     esdb-append -q -t T -d n=- a
     folds '9 1 text-order' a --count '.data.n > 5' --strict
 }
+
+@test "a projection that is refused for a sum without values is refused again" {
+    new_store
+    add a
+    for _ in 1 2; do folds '9 0 no-values' --name total a --sum .data.m --strict; done
+}
