@@ -51,6 +51,8 @@ static const struct cmd_tool tool = {
                 "esdb-read web --count-by .data.path --mean .data.ms --top 5 --top-by mean\n"
                 "# The three hours in which a text log reported the most timeouts\n"
                 "esdb-read --all --grep timeout -i --log-time .data --count-by hour --top 3\n"
+                "# The last hour of a log whose lines begin with their time, without guessing\n"
+                "esdb-read --all --log-time .data --log-time-format '%F %T' --log-time-only --since -1h\n"
                 "# For a spreadsheet\n"
                 "esdb-read 'orders-*' --fields time,data.customer,data.total --output csv\n"
                 "# On one host of a cluster, what was appended on another one\n"

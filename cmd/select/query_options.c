@@ -66,7 +66,7 @@ static void check_expression(const char *text) {
     const char *found = strstr(text, "\\d");
 
     if (found && (found == text || found[-1] != '\\'))
-        cmd_message("--regex: \\d is the letter d in a POSIX expression; a digit is [0-9]");
+        es_warn(ES_WARN_DOUBTFUL_ARGUMENT, "--regex: \\d is the letter d in a POSIX expression; a digit is [0-9]");
 }
 
 /* People read "until 2025-01-31" as including that day. A valid time of this length with these dashes is a date alone. */
@@ -164,7 +164,7 @@ bool cmd_range_given(void) {
     const struct esdb_query *q = &chosen.q;
 
     return q->since_us > 0 || q->until_us < UINT64_MAX || q->as_of < UINT64_MAX || chosen.has_as_of_time ||
-           q->partitions > 0 || chosen.time_paths.len > 0 || chosen.time_format.at;
+           q->partitions > 0 || chosen.time_paths.len > 0 || chosen.time_format.at || chosen.is_time_format_only;
 }
 
 const struct esdb_query *cmd_selection(void) {

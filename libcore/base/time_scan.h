@@ -1,9 +1,10 @@
-/* time_scan.h: the steps of reading a time, which printed_time.c and filter/logged_time.c share. */
+/* time_scan.h: the steps of reading a time, which printed_time.c shares with logged_time.c and time_format.c in filter/. */
 #ifndef ES_BASE_TIME_SCAN_H
 #define ES_BASE_TIME_SCAN_H
 
 #include <string.h>
 
+#include "format/text/digits.h"
 #include "libcore/esdb.h"
 #include "libcore/os/c_locale.h"
 
@@ -30,6 +31,7 @@ struct es_time_scan {
     bool has_am, has_doubtful_pm; /* the latter: "PM:" has added twelve hours, but may be the beginning of a message */
     int64_t offset;               /* seconds ahead of UTC */
     struct esdb_text zone;        /* an abbreviation, such as CET */
+    bool is_zone_declared;        /* a format says that this word is a zone, and not the beginning of a message */
 };
 
 /* ---- characters and words ---- */
@@ -95,6 +97,24 @@ static inline bool is_delimiter(char c) {
         ['\''] = true, ['='] = true, ['|'] = true,  [','] = true,  [';'] = true,  ['\033'] = true};
 
     return delimiters[(unsigned char)c];
+}
+
+/* Takes an offset whose hour has one digit, as in GMT+2 or UTC+5:30. */
+static inline bool take_short_offset(struct es_time_scan *s) {
+    const char *at = s->at;
+    ptrdiff_t left = s->end - at;
+
+    if (left < 2 || (*at != '+' && *at != '-') || !fmt_is_digit(at[1]) || (left > 2 && fmt_is_digit(at[2])))
+        return false;
+    int minutes = (at[1] - '0') * 60;
+
+    s->at += 2;
+    if (left >= 5 && at[2] == ':' && at[3] >= '0' && at[3] <= '5' && fmt_is_digit(at[4])) {
+        minutes += (at[3] - '0') * 10 + (at[4] - '0');
+        s->at += 3;
+    }
+    s->offset = (*at == '-' ? -minutes : minutes) * 60;
+    return true;
 }
 
 /* ---- parts of a time (printed_time.c) ---- */

@@ -1,9 +1,12 @@
 /* log_time.c: see log_time.h. */
 #include "libcore/filter/log_time.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "format/checksum.h"
+#include "format/text/compare.h"
+#include "format/text/digits.h"
 #include "format/text/utf8.h"
 #include "libcore/base/error.h"
 #include "libcore/base/json_writer.h"
@@ -15,6 +18,13 @@
 #define PATHS_MAX ES_LOG_TIME_PATHS_MAX
 #define STREAM_SLOTS 1024u
 #define BEGINNING ES_LOGGED_TIME_BEGINNING
+
+/* Lines that inherit a time although they show a clock are many if there is one for every ten times that were read. The count of
+ * those stops early, so that threads do not contend for it, and so that a hundred such lines are always many. */
+#define TIMES_PER_UNREAD_CLOCK 10u
+#define TIMES_COUNTED 1000u
+
+enum doubt { FOREIGN_ZONE, DOUBTFUL_PM, FLAWED_FORMAT, UNMATCHED_FORMAT, UNREAD_CLOCKS, NUMBER_AND_DATE, DOUBTS };
 
 struct source {
     struct esdb_text text; /* of the path */
@@ -29,9 +39,15 @@ struct es_log_time {
     size_t count;
     uint64_t since_us, until_us;
     struct es_time_format format;
+    bool is_format_only;
     struct es_offset_cache offsets;
     _Atomic bool has_am[STREAM_SLOTS], has_doubtful_pm[STREAM_SLOTS]; /* by the hash of the stream */
-    bool has_warned, has_warned_of_zone;
+    _Atomic bool has_new_half_day; /* one of these was set since the last look at them */
+    _Atomic bool format_has_matched, format_has_missed;
+    _Atomic bool has_number_alone, has_number_and_date; /* of lines whose first field may be a Unix time */
+    _Atomic unsigned times_read;
+    struct es_event_count unread_clocks;
+    bool has_warned[DOUBTS];
 };
 
 /* ---- writing and compiling ---- */
@@ -73,7 +89,7 @@ int es_log_time_check_format(struct esdb_text format, struct esdb_error *err) {
 }
 
 void es_log_time_put(struct es_buffer *b, const struct esdb_text *paths, size_t count, struct esdb_text format,
-                     uint64_t since_us, uint64_t until_us) {
+                     bool is_format_only, uint64_t since_us, uint64_t until_us) {
     es_put_object(b, NULL);
     es_put_array(b, "paths");
     for (size_t i = 0; i < count; i++)
@@ -81,6 +97,8 @@ void es_log_time_put(struct es_buffer *b, const struct esdb_text *paths, size_t 
     es_put_array_end(b);
     if (format.at)
         es_put_text(b, "format", format);
+    if (is_format_only)
+        es_put_bool(b, "only", true);
     if (since_us > 0)
         es_put_number(b, "since_us", since_us);
     if (until_us < UINT64_MAX)
@@ -106,6 +124,8 @@ static int take_members(struct es_log_time *t, struct esdb_text json, struct esd
     const struct esdb_text *paths;
     size_t known = format.at && *format.at == '"' ? 2 : 1;
     t->until_us = UINT64_MAX;
+    t->is_format_only = format.at && fmt_text_is(fmt_json_get(json, "only"), "true");
+    known += t->is_format_only || fmt_text_is(fmt_json_get(json, "only"), "false");
     known += take_bound(json, "since_us", &t->since_us);
     known += take_bound(json, "until_us", &t->until_us);
     if (!list.at || fmt_json_count(list) == 0 || fmt_json_count(json) != known)
@@ -113,8 +133,12 @@ static int take_members(struct es_log_time *t, struct esdb_text json, struct esd
     if (fmt_json_count(list) > PATHS_MAX)
         return es_fail(err, ESDB_EUSAGE, "--log-time takes at most %u paths", PATHS_MAX);
     int rc = es_pool_strings(&t->memory, list, &paths, &t->count);
-    for (size_t i = 0; rc == 0 && i < t->count; i++)
+    for (size_t i = 0; rc == 0 && i < t->count; i++) {
         rc = parse_source(paths[i], &t->sources[i], err);
+        if (rc == 0 && t->is_format_only && t->sources[i].order)
+            rc = es_fail(err, ESDB_EUSAGE, "with --log-time-only, the format gives the order of the date; leave out %s",
+                         t->sources[i].order);
+    }
     return rc == 0 && format.at ? take_format(t, format, err) : rc;
 }
 
@@ -165,11 +189,58 @@ static struct esdb_text text_at(const struct es_path *path, const struct esdb_ev
 }
 
 /* Writes only what is new, so that threads do not contend. */
+static void note(_Atomic bool *fact) {
+    if (!*fact)
+        *fact = true;
+}
+
 static void note_half_day(struct es_log_time *t, struct esdb_text stream, enum es_logged found) {
     size_t slot = fmt_checksum(stream.at, stream.len) % STREAM_SLOTS;
     _Atomic bool *seen = found == ES_LOGGED_AM ? &t->has_am[slot] : &t->has_doubtful_pm[slot];
-    if (!*seen)
-        *seen = true;
+    if (*seen)
+        return;
+    *seen = true;
+    t->has_new_half_day = true;
+}
+
+/* Tries the forms that esdb knows. A date counts before a number in the first field, which in a table may be an id. */
+static enum es_logged guess(struct es_log_time *t, const struct source *s, struct esdb_text text,
+                            const struct esdb_event *e, uint64_t *epoch_us) {
+    enum es_logged found = es_logged_time(text, s->order, e->epoch_us, &t->offsets, epoch_us);
+    uint64_t number_us;
+    if (found == ES_LOGGED_AM || found == ES_LOGGED_DOUBTFUL_PM) {
+        note_half_day(t, e->stream_id, found);
+        found = ES_LOGGED_FOUND;
+    }
+    bool may_tell_more = found == ES_LOGGED_NONE || (found == ES_LOGGED_FOUND && !t->has_number_and_date);
+    if (s->order || !may_tell_more || !es_unix_time_in_first_field(text, &number_us))
+        return found;
+    if (found == ES_LOGGED_FOUND) {
+        note(&t->has_number_and_date);
+        return found;
+    }
+    note(&t->has_number_alone);
+    *epoch_us = number_us;
+    return ES_LOGGED_NUMBER;
+}
+
+static bool seems_to_have_time(struct esdb_text line) {
+    return line.len > 0 && !es_may_be_trace(line) && (fmt_is_digit(*line.at) || es_shows_clock(line));
+}
+
+static enum es_logged read_with_format(struct es_log_time *t, const struct source *s, struct esdb_text text,
+                                       const struct esdb_event *e, uint64_t *epoch_us) {
+    enum es_logged found = es_formatted_time(text, &t->format, t->is_format_only, e->epoch_us, &t->offsets, epoch_us);
+    if (found != ES_LOGGED_NONE) {
+        note(&t->format_has_matched);
+        return found;
+    }
+    if (!t->is_format_only)
+        found = guess(t, s, text, e, epoch_us);
+    if (!t->format_has_matched && !t->format_has_missed &&
+        (found != ES_LOGGED_NONE || !s->is_line || seems_to_have_time(text)))
+        t->format_has_missed = true;
+    return found;
 }
 
 static enum es_logged read_source(struct es_log_time *t, const struct source *s, const struct esdb_event *e,
@@ -180,15 +251,8 @@ static enum es_logged read_source(struct es_log_time *t, const struct source *s,
         return ES_LOGGED_NONE;
     if (text.len > BEGINNING)
         text.len = BEGINNING;
-    enum es_logged found = ES_LOGGED_NONE;
-    if (*t->format.whole)
-        found = es_formatted_time(text, &t->format, e->epoch_us, &t->offsets, epoch_us);
-    if (found == ES_LOGGED_NONE)
-        found = es_logged_time(text, s->order, e->epoch_us, &t->offsets, epoch_us);
-    if (found == ES_LOGGED_AM || found == ES_LOGGED_DOUBTFUL_PM) {
-        note_half_day(t, e->stream_id, found);
-        found = ES_LOGGED_FOUND;
-    }
+    bool has_format = *t->format.whole && s->path.field != ES_FIELD_EPOCH_US;
+    enum es_logged found = has_format ? read_with_format(t, s, text, e, epoch_us) : guess(t, s, text, e, epoch_us);
     return es_logged_is_found(found) && !s->is_line ? ES_LOGGED_IN_FIELD : found;
 }
 
@@ -198,29 +262,9 @@ enum es_logged es_log_time_read(struct es_log_time *t, const struct esdb_event *
         enum es_logged found = read_source(t, &t->sources[i], e, epoch_us);
         best = found > best ? found : best;
     }
+    if (t->times_read < TIMES_COUNTED && es_logged_is_found(best))
+        t->times_read++;
     return best;
-}
-
-static bool doubts_pm(const struct es_log_time *t) {
-    for (size_t i = 0; i < STREAM_SLOTS; i++)
-        if (t->has_doubtful_pm[i] && !t->has_am[i])
-            return true;
-    return false;
-}
-
-void es_log_time_warn(struct es_log_time *t) {
-    if (t->offsets.foreign_zone && !t->has_warned_of_zone) {
-        t->has_warned_of_zone = true;
-        es_warn_once(ES_WARN_TIME_ZONE,
-                     "--log-time: times in %s were read as local time, which differs; set TZ to the log's zone",
-                     t->offsets.foreign_zone);
-    }
-    if (t->has_warned || !doubts_pm(t))
-        return;
-    t->has_warned = true;
-    es_warn(ES_WARN_GUESSED_TIME,
-            "--log-time: \"PM:\" after a time was read as the afternoon, but it may begin a message; "
-            "describe the log's date and time with --log-time-format, where %%T has 24 hours and %%r has AM or PM");
 }
 
 void es_log_time_follow_line(struct es_log_time *t) {
@@ -246,4 +290,79 @@ uint64_t es_log_time_or_epoch(struct es_log_time *t, const struct esdb_event *e)
 
 bool es_log_time_is_in_bounds(const struct es_log_time *t, uint64_t epoch_us) {
     return epoch_us >= t->since_us && epoch_us <= t->until_us;
+}
+
+/* ---- warnings ---- */
+
+/* Searches the whole value, as it is stored. */
+static bool shows_own_clock(const struct es_path *path, const struct esdb_event *e) {
+    char room[BEGINNING];
+    struct es_value v;
+    bool is_string = es_path_find(path, e, &v) && v.kind == ES_STRING && v.stored;
+    if (is_string && fmt_text_begins(v.text, "\"\\t")) /* most lines of traces */
+        return false;
+    struct esdb_text whole = is_string ? v.text : text_at(path, e, room);
+    return whole.at && es_shows_clock(whole) && !es_may_be_trace(text_at(path, e, room));
+}
+
+void es_log_time_note_inherited(struct es_log_time *t, const struct esdb_event *e) {
+    if (t->is_format_only || t->unread_clocks.count * TIMES_PER_UNREAD_CLOCK > TIMES_COUNTED)
+        return;
+    for (size_t i = 0; i < t->count; i++)
+        if (shows_own_clock(&t->sources[i].path, e)) {
+            es_event_count_add(&t->unread_clocks, (struct es_event_count){1, e->position});
+            return;
+        }
+}
+
+static bool has_many_unread_clocks(const struct es_log_time *t) {
+    uint64_t weight = t->unread_clocks.count * TIMES_PER_UNREAD_CLOCK;
+    return weight > 0 && (weight >= t->times_read || weight >= TIMES_COUNTED);
+}
+
+/* Returns whether "PM:" has changed a time, and no "AM" has shown that its stream has a clock of 12 hours. */
+static bool doubts_pm(struct es_log_time *t) {
+    if (!t->has_new_half_day)
+        return false;
+    t->has_new_half_day = false;
+    for (size_t i = 0; i < STREAM_SLOTS; i++)
+        if (t->has_doubtful_pm[i] && !t->has_am[i])
+            return true;
+    return false;
+}
+
+/* Returns true the first time for each doubt. */
+static bool is_new(struct es_log_time *t, enum doubt d) {
+    if (t->has_warned[d])
+        return false;
+    t->has_warned[d] = true;
+    return true;
+}
+
+void es_log_time_warn(struct es_log_time *t) {
+    if (t->offsets.foreign_zone && is_new(t, FOREIGN_ZONE))
+        es_warn_once(ES_WARN_TIME_ZONE,
+                     "--log-time: times in %s were read as local time, which differs; set TZ to the log's zone",
+                     t->offsets.foreign_zone);
+    if (doubts_pm(t) && is_new(t, DOUBTFUL_PM))
+        es_warn_once(
+            ES_WARN_GUESSED_TIME,
+            "--log-time: \"PM:\" after a time was read as the afternoon, but it may begin a message; "
+            "describe the log's date and time with --log-time-format, where %%T has 24 hours and %%r has AM or PM");
+    if (t->format.flaw && t->format_has_matched && is_new(t, FLAWED_FORMAT))
+        es_warn_once(ES_WARN_DOUBTFUL_ARGUMENT, "--log-time-format: %s", t->format.flaw);
+    if (t->format_has_missed && !t->format_has_matched && is_new(t, UNMATCHED_FORMAT))
+        es_warn_once(ES_WARN_GUESSED_TIME, "--log-time-format matched none of the values that were read; %s",
+                     t->is_format_only ? "with --log-time-only, it must match from their first character on"
+                                       : "correct it, or leave it out if esdb knows their form");
+    if (has_many_unread_clocks(t) && is_new(t, UNREAD_CLOCKS))
+        es_warn_once(ES_WARN_GUESSED_TIME,
+                     "--log-time: lines such as that at position %" PRIu64 " got the time of an earlier line, "
+                     "although they show a time of day; describe it with --log-time-format or cut it out with --parse; "
+                     "if it is not their own, give the log's format and --log-time-only",
+                     t->unread_clocks.first_position);
+    if (t->has_number_alone && t->has_number_and_date && is_new(t, NUMBER_AND_DATE))
+        es_warn_once(ES_WARN_GUESSED_TIME,
+                     "--log-time: lines begin with a Unix time, but some also have a date, which was read instead; "
+                     "cut the time out with --parse, or read seconds with --log-time-format %%s --log-time-only");
 }

@@ -3,7 +3,7 @@
  *
  *     {"$log_time":{"paths":[".data.time","DMY .data"],"since_us":1700000000000000,"until_us":1800000000000000}}
  *
- * It may also have "format", the value of --log-time-format. */
+ * It may also have "format", the value of --log-time-format, and with it "only":true for --log-time-only. */
 #ifndef ES_FILTER_LOG_TIME_H
 #define ES_FILTER_LOG_TIME_H
 
@@ -23,7 +23,7 @@ int es_log_time_check_format(struct esdb_text format, struct esdb_error *err);
 
 /* Writes the value of "$log_time". The format may be absent. */
 void es_log_time_put(struct es_buffer *b, const struct esdb_text *paths, size_t count, struct esdb_text format,
-                     uint64_t since_us, uint64_t until_us);
+                     bool is_format_only, uint64_t since_us, uint64_t until_us);
 
 /* Compiles such a value, which is valid JSON without white space. Close *out. ESDB_EUSAGE, -ENOMEM. */
 int es_log_time_open(struct esdb_text json, struct es_log_time **out, struct esdb_error *err);
@@ -38,7 +38,10 @@ size_t es_log_time_paths(const struct es_log_time *t, struct esdb_text *out);
 /* Reads the time at the first path that has one. Several threads may call this at once. */
 enum es_logged es_log_time_read(struct es_log_time *t, const struct esdb_event *e, uint64_t *epoch_us);
 
-/* Warns once if "PM:" has changed a time, and no "AM" has shown that its stream has a clock of 12 hours. */
+/* Takes note of a line that has inherited its time. Only for the thread that warns. */
+void es_log_time_note_inherited(struct es_log_time *t, const struct esdb_event *e);
+
+/* Warns of each doubt about the times so far, once. It costs next to nothing if there is no new one. */
 void es_log_time_warn(struct es_log_time *t);
 
 /* Returns the time that the filter has just found or inherited for the event, or else that of the append. `t` may be NULL. */

@@ -2,7 +2,6 @@
  * supplied. */
 #include "libcore/filter/logged_time.h"
 
-#include <limits.h>
 #include <sys/param.h>
 
 #include "format/text/compare.h"
@@ -23,21 +22,6 @@ static bool is_before_next_field(struct es_time_scan s) {
 static bool are_hours_of_zone(const struct es_time_scan *s, int64_t offset) {
     return is_delimiter(next(s)) && offset >= -11 * 3600 && offset <= 14 * 3600 &&
            (s->at[-2] == '0' || is_before_next_field(*s));
-}
-
-/* Takes an offset whose hour has one digit, as in GMT+2 or UTC+5:30. */
-static bool take_short_offset(struct es_time_scan *s) {
-    const char *at = s->at;
-    ptrdiff_t left = s->end - at;
-
-    if (left < 2 || (*at != '+' && *at != '-') || !fmt_is_digit(at[1]) || (left > 2 && fmt_is_digit(at[2])))
-        return false;
-    int minutes = (at[1] - '0') * 60;
-
-    if (left >= 5 && at[2] == ':' && at[3] >= '0' && at[3] <= '5' && fmt_is_digit(at[4]))
-        minutes += (at[3] - '0') * 10 + (at[4] - '0');
-    s->offset = (*at == '-' ? -minutes : minutes) * 60;
-    return true;
 }
 
 /* Takes UTC or an offset in numbers. Any other word may be the beginning of the message, as "INFO" is, so it is only noted
@@ -147,7 +131,8 @@ static bool find_logged_offset(struct es_time_scan *s, int64_t shown, struct es_
     s->zone = (struct esdb_text){NULL, 0};
     if (!recall_local_offset(s, shown, offsets))
         return false;
-    const char *foreign = es_zone_contradicting(word, s->offset);
+    const char *foreign =
+        s->is_zone_declared ? es_zone_unconfirmed(word, s->offset) : es_zone_contradicting(word, s->offset);
 
     s->zone = word;
     if (foreign && !es_time_find_local_offset(s, shown) && !offsets->foreign_zone)
@@ -182,6 +167,11 @@ static struct es_time_scan *restart(struct es_time_scan *s, const char *at) {
     s->has_clock = s->has_offset = s->is_local = s->has_am = s->has_doubtful_pm = false;
     s->zone = (struct esdb_text){NULL, 0};
     return s;
+}
+
+/* Spares most lines the search for a Unix time: those that begin with a word, or like 2024-03-05. A slash begins .NET's form. */
+static inline bool may_begin_with_number(struct esdb_text line) {
+    return line.len > 0 && (fmt_is_digit(*line.at) || *line.at == '/') && (line.len <= 4 || line.at[4] != '-');
 }
 
 /* Returns whether the first word is a Unix time. */
@@ -260,7 +250,7 @@ enum es_logged es_logged_time(struct esdb_text line, const char *order, uint64_t
     struct es_time_scan s = {
         .text = line, .at = line.at, .end = line.at + line.len, .order = order, .is_in_line = true};
 
-    if (!order && begins_with_unix_time(&s, epoch_us))
+    if (!order && may_begin_with_number(line) && begins_with_unix_time(&s, epoch_us))
         return ES_LOGGED_NUMBER;
     for (size_t i = 0, reach = find_reach(line); i < reach; i = next_place(line, i)) {
         const char *at = line.at + i;
@@ -275,105 +265,67 @@ enum es_logged es_logged_time(struct esdb_text line, const char *order, uint64_t
     return ES_LOGGED_NONE;
 }
 
-/* ---- times in a given format ---- */
-
-#define NO_YEAR (-10000)
-static const struct tm unset = {.tm_year = NO_YEAR, .tm_mon = -1, .tm_gmtoff = LONG_MAX};
-
-/* Only libc knows its conversions, so the format has to read a time that it has printed. */
-static const char *try_format(const char *format) {
-    const struct tm sample = {
-        .tm_year = 124, .tm_mon = 10, .tm_mday = 23, .tm_hour = 11, .tm_wday = 6, .tm_yday = 327, .tm_zone = "UTC"};
-    struct tm tm = unset;
-    char text[ES_LOGGED_TIME_BEGINNING];
-
-    if (es_strftime(text, sizeof text, format, &sample) == 0 || !es_strptime(text, format, &tm))
-        return "strptime cannot read this format";
-    return tm.tm_mon < 0 || tm.tm_mday == 0 ? "the format needs a month and a day, such as %m and %d" : NULL;
-}
-
-const char *es_time_format_compile(struct esdb_text text, struct es_time_format *out) {
+bool es_unix_time_in_first_field(struct esdb_text line, uint64_t *epoch_us) {
+    const size_t digits_min = 9;
     size_t len = 0;
 
-    *out = (struct es_time_format){0};
-    if (text.len == 0 || text.len > ES_TIME_FORMAT_MAX || memchr(text.at, '\0', text.len))
-        return "the format must be a text of 1 to 80 bytes";
-    for (size_t i = 0; i < text.len; i++) {
-        bool is_conversion = text.at[i] == '%' && i + 1 < text.len;
-
-        if (is_conversion && text.at[i + 1] == 'Z')
-            return "strptime would ignore the zone of %Z; end the format before it, and the zone is read";
-        if (is_conversion && text.at[i + 1] == 'f' && !out->has_fraction) {
-            memcpy(out->before_fraction, out->whole, len);
-            out->has_fraction = true;
-            i++;
-            continue;
-        }
-        if (is_conversion)
-            out->whole[len++] = text.at[i++];
-        out->whole[len++] = text.at[i];
-    }
-    return try_format(out->whole);
-}
-
-/* Removes the digits of %f from the text, since strptime() does not know them. Returns their number. */
-static size_t cut_fraction(char *text, const struct es_time_format *format, int64_t *us) {
-    struct tm ignored = unset;
-    const char *begin = es_strptime(text, format->before_fraction, &ignored);
-    size_t count = 0;
-
-    for (int64_t weight = SECOND / 10; begin && fmt_is_digit(begin[count]); weight /= 10)
-        *us += weight * (begin[count++] - '0');
-    if (count > 0)
-        memmove(text + (begin - text), begin + count, strlen(begin + count) + 1);
-    return count;
-}
-
-/* Takes a fraction that the format does not mention, and gives back a final Z, so that the zone comes next. */
-static void prepare_for_zone(struct es_time_scan *s, const struct es_time_format *format) {
-    struct esdb_text whole = fmt_text(format->whole);
-
-    if (fmt_text_ends(whole, "SZ") || fmt_text_ends(whole, "TZ") || fmt_text_ends(whole, ".Z")) {
-        s->at--;
-    } else if ((fmt_text_ends(whole, "%S") || fmt_text_ends(whole, "%T")) && !format->has_fraction &&
-               s->end - s->at >= 2 && fmt_is_digit(s->at[1]) && (take(s, '.') || take(s, ','))) {
-        for (int64_t weight = SECOND / 10; fmt_is_digit(next(s)); weight /= 10)
-            s->clock_us += weight * (*s->at++ - '0');
-    }
-}
-
-/* Leaves the year without digits if the format has none. */
-static bool take_formatted(struct es_time_scan *s, const struct es_time_format *format) {
-    char text[ES_LOGGED_TIME_BEGINNING + 1];
-    size_t left = (size_t)(s->end - s->at), len = left < sizeof text ? left : sizeof text - 1, cut = 0;
-    struct tm tm = unset;
-
-    memcpy(text, s->at, len);
-    text[len] = '\0';
-    if (format->has_fraction && (cut = cut_fraction(text, format, &s->clock_us)) == 0)
+    if (!may_begin_with_number(line))
         return false;
-    const char *end = es_strptime(text, format->whole, &tm);
-
-    if (!end || end == text || (fmt_is_digit(*end) && fmt_is_digit(end[-1])))
+    while (len < line.len && (fmt_is_digit(line.at[len]) || (len >= digits_min && line.at[len] == '.')))
+        len++;
+    if (len < digits_min || len == line.len || (line.at[len] != '\t' && line.at[len] != ':' && line.at[len] != ','))
         return false;
-    s->at += (size_t)(end - text) + cut;
-    prepare_for_zone(s, format);
-    s->date[0] = (struct es_date_field){(unsigned)(tm.tm_mon + 1), 2};
-    s->date[1] = (struct es_date_field){(unsigned)tm.tm_mday, 2};
-    s->date[2] = (struct es_date_field){(unsigned)(tm.tm_year + 1900), tm.tm_year == NO_YEAR ? 0 : 4};
-    s->clock_us += (tm.tm_hour * 3600 + tm.tm_min * 60 + tm.tm_sec) * SECOND;
-    s->has_offset = tm.tm_gmtoff != unset.tm_gmtoff;
-    s->offset = s->has_offset ? tm.tm_gmtoff : 0;
-    return true;
+    struct es_time_scan s = {.text = line, .at = line.at, .end = line.at + len, .is_in_line = true};
+    bool is_valid = false;
+
+    return es_time_take_number(&s, epoch_us, &is_valid) && is_valid && !es_event_time_is_ahead(*epoch_us);
 }
 
-enum es_logged es_formatted_time(struct esdb_text line, const struct es_time_format *format, uint64_t appended_us,
-                                 struct es_offset_cache *offsets, uint64_t *epoch_us) {
+static bool is_indented(struct esdb_text line) {
+    return line.len > 0 && (*line.at == ' ' || *line.at == '\t');
+}
+
+enum es_logged es_formatted_time(struct esdb_text line, const struct es_time_format *format, bool must_begin_line,
+                                 uint64_t appended_us, struct es_offset_cache *offsets, uint64_t *epoch_us) {
     struct es_time_scan s = {.text = line, .end = line.at + line.len, .order = "MDY", .is_in_line = true};
 
-    for (size_t i = 0, reach = find_reach(line); i < reach; i = next_place(line, i))
-        if (take_formatted(restart(&s, line.at + i), format))
+    if (must_begin_line && is_indented(line) && !format->may_begin_with_blank) /* strptime() would skip the blanks */
+        return ES_LOGGED_NONE;
+    for (size_t i = 0, reach = must_begin_line ? 1 : find_reach(line); i < reach; i = next_place(line, i))
+        if (es_time_format_take(format, restart(&s, line.at + i)))
             return found_if((s.date[2].digits > 0 || choose_year(&s, appended_us)) &&
                             settle_logged(&s, offsets, epoch_us));
     return ES_LOGGED_NONE;
+}
+
+/* ---- times that were not read ---- */
+
+/* Returns '\0' outside the text. */
+static char byte_at(struct esdb_text text, ptrdiff_t i) {
+    return i >= 0 && (size_t)i < text.len ? text.at[i] : '\0';
+}
+
+/* Returns whether a colon is at `i`, and then a number from 00 to 59. */
+static bool is_part_of_clock(struct esdb_text text, ptrdiff_t i) {
+    return byte_at(text, i) == ':' && fmt_is_digit(byte_at(text, i + 1)) && text.at[i + 1] <= '5' &&
+           fmt_is_digit(byte_at(text, i + 2)) && !fmt_is_digit(byte_at(text, i + 3));
+}
+
+bool es_shows_clock(struct esdb_text text) {
+    for (const char *at = text.at; (at = memchr(at, ':', text.len - (size_t)(at - text.at))); at++) {
+        ptrdiff_t i = at - text.at;
+
+        if (!fmt_is_digit(byte_at(text, i - 1)) || !is_part_of_clock(text, i) || !is_part_of_clock(text, i + 3))
+            continue;
+        bool is_in_mac_address = (byte_at(text, i + 6) == ':' && byte_at(text, i + 9) == ':') ||
+                                 (byte_at(text, i - 3) == ':' && byte_at(text, i - 6) == ':');
+
+        if (!is_in_mac_address)
+            return true;
+    }
+    return false;
+}
+
+bool es_may_be_trace(struct esdb_text line) {
+    return is_indented(line) || names_exception(line);
 }

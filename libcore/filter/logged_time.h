@@ -3,6 +3,7 @@
 #define ES_FILTER_LOGGED_TIME_H
 
 #include "libcore/esdb.h"
+#include "libcore/filter/time_format.h"
 
 /* Remembers offsets of the local time zone, for which libc would take a lock. Threads may share it. All zero: empty. */
 #define ES_OFFSET_SLOTS 256u
@@ -14,17 +15,6 @@ struct es_offset_cache {
 #define ES_LOGGED_TIME_REACH 100u /* the time must begin within so many bytes; a later one is part of the message */
 
 #define ES_LOGGED_TIME_BEGINNING (ES_LOGGED_TIME_REACH + 80u) /* has room for the longest time at the last place */
-
-/* A format for strptime, in which %f stands for the digits of a fraction of a second. */
-#define ES_TIME_FORMAT_MAX 80u
-struct es_time_format {
-    char whole[ES_TIME_FORMAT_MAX + 1];           /* without the %f; empty: there is no format */
-    char before_fraction[ES_TIME_FORMAT_MAX + 1]; /* if it has one */
-    bool has_fraction;
-};
-
-/* Returns what is wrong with the format, or NULL. */
-const char *es_time_format_compile(struct esdb_text text, struct es_time_format *out);
 
 enum es_logged {
     ES_LOGGED_NONE,
@@ -46,7 +36,15 @@ enum es_logged es_logged_time(struct esdb_text line, const char *order, uint64_t
                               struct es_offset_cache *offsets, uint64_t *epoch_us);
 
 /* The same for a time in the given format. */
-enum es_logged es_formatted_time(struct esdb_text line, const struct es_time_format *format, uint64_t appended_us,
-                                 struct es_offset_cache *offsets, uint64_t *epoch_us);
+enum es_logged es_formatted_time(struct esdb_text line, const struct es_time_format *format, bool must_begin_line,
+                                 uint64_t appended_us, struct es_offset_cache *offsets, uint64_t *epoch_us);
+
+/* Reads a Unix time that begins the line, and that a tab, a colon or a comma ends. */
+bool es_unix_time_in_first_field(struct esdb_text line, uint64_t *epoch_us);
+
+/* These two only decide about warnings: whether a text has something like 9:30:15, and whether a line is indented or begins
+ * with the name of an exception. */
+bool es_shows_clock(struct esdb_text text);
+bool es_may_be_trace(struct esdb_text line);
 
 #endif

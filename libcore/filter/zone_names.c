@@ -17,6 +17,13 @@ static const struct {
              {"MDT", -360}, {"MSK", 180},  {"MST", -420}, {"NZDT", 780}, {"NZST", 720},  {"PDT", -420},
              {"PST", -480}, {"PST", 480},  {"SAST", 120}, {"SGT", 480},  {"WEST", 60},   {"WET", 0}};
 
+bool es_zone_is_abbreviation(struct esdb_text word) {
+    for (size_t i = 0; i < sizeof zones / sizeof *zones; i++)
+        if (fmt_text_is(word, zones[i].name))
+            return true;
+    return false;
+}
+
 const char *es_zone_contradicting(struct esdb_text word, int64_t offset) {
     const char *name = NULL;
     if (word.len < 3 || word.len > 4 || !strchr("TK", word.at[word.len - 1])) /* the first word of most messages */
@@ -45,6 +52,12 @@ static bool is_local_zone(struct esdb_text name) {
         pthread_once(&once, find_system_zone);
     struct esdb_text local = fmt_text(chosen ? chosen : system_zone);
     return local.len >= name.len && memcmp(local.at + local.len - name.len, name.at, name.len) == 0;
+}
+
+const char *es_zone_unconfirmed(struct esdb_text name, int64_t offset) {
+    if (es_zone_is_abbreviation(name))
+        return es_zone_contradicting(name, offset);
+    return memchr(name.at, '/', name.len) && is_local_zone(name) ? NULL : "a named zone";
 }
 
 bool es_begins_with_other_place(struct esdb_text text) {

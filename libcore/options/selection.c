@@ -71,6 +71,9 @@ const struct es_option es_time_options[] = {
     {0, "log-time-format", "FORMAT", "with --log-time: also read times in this strptime format, like '%y%m%d %H%M%S'",
      ES_OPT_LOG_TIME_FORMAT, .flags = ES_REMOTE | ES_BY_TOOL | ES_ONCE | ES_SINCE_0_5,
      .rest_help = "with log-time: also read times in this strptime format"},
+    {0, "log-time-only", NULL, "only --log-time-format, at the beginning of the value, is a time", ES_OPT_LOG_TIME_ONLY,
+     .flags = ES_REMOTE | ES_BY_TOOL | ES_SINCE_1_0,
+     .rest_help = "only log-time-format, at the beginning of the value, is a time"},
     AS_OF,
     {0},
 };
@@ -262,8 +265,8 @@ static int extend_match(struct es_selection *s, struct esdb_query *q, struct esd
         if (u.log_time.at)
             return es_fail(err, ESDB_EUSAGE, "--log-time and $log_time in --match are mutually exclusive");
         es_buffer_clear(&s->log_time_json);
-        es_log_time_put(&s->log_time_json, (const void *)s->time_paths.at, path_count, s->time_format, q->since_us,
-                        q->until_us);
+        es_log_time_put(&s->log_time_json, (const void *)s->time_paths.at, path_count, s->time_format,
+                        s->is_time_format_only, q->since_us, q->until_us);
         u.log_time = es_buffer_text(&s->log_time_json);
         q->since_us = 0;
         q->until_us = UINT64_MAX;
@@ -332,6 +335,9 @@ int es_selection_take(struct es_selection *s, int id, const char *value, struct 
     case ES_OPT_LOG_TIME_FORMAT:
         s->time_format = fmt_text(value);
         return es_log_time_check_format(s->time_format, err);
+    case ES_OPT_LOG_TIME_ONLY:
+        s->is_time_format_only = true;
+        return 0;
     case ES_OPT_AS_OF:
         return set_as_of(s, value, err);
     default:
@@ -355,6 +361,8 @@ static const char *contradiction(const struct es_selection *s) {
         return "--select-timeout needs --select or --select-file";
     if (s->time_format.at && s->time_paths.len == 0)
         return "--log-time-format needs --log-time";
+    if (s->is_time_format_only && !s->time_format.at)
+        return "--log-time-only needs --log-time-format";
     if (s->ignores_case && s->greps.len == 0)
         return "--ignore-case needs --grep";
     if (q->flags & ESDB_INVERT && !esdb_query_has_filter(q) && s->greps.len == 0)

@@ -35,6 +35,7 @@ enum {
     ES_OPT_UNTIL,
     ES_OPT_LOG_TIME,
     ES_OPT_LOG_TIME_FORMAT,
+    ES_OPT_LOG_TIME_ONLY,
     ES_OPT_AS_OF,
     ES_OPT_UNION,
     ES_OPT_ERASURES,
@@ -66,6 +67,7 @@ struct es_selection {
     struct es_buffer greps, time_paths; /* struct esdb_text: the values of --grep and --log-time */
     bool ignores_case;
     struct esdb_text time_format;
+    bool is_time_format_only;
     struct es_buffer grep_json, log_time_json; /* what es_selection_finish() has made of them for `match` */
     struct es_buffer parse_json;               /* the value of --parse as a JSON string; empty: none */
     bool has_as_of_time;

@@ -3,18 +3,19 @@
 
 #include <assert.h>
 #include <inttypes.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
+#include "libcore/filter/log_time.h"
 #include "libcore/query/one_event.h"
 
 #define DISTANCE_MAX UINT64_C(10000) /* lines between one with a time and the last one that inherits it */
 #define SLOTS 4096u
-#define DOUBTS 256u /* streams whose first number is looked into */
-#define VOTERS 8u   /* lines with a time on each side of that number, which show what the log has */
+#define DOUBTS 256u        /* streams whose first number is looked into */
+#define VOTERS 8u          /* lines with a time on each side of that number, which show what the log has */
+#define SETTLED UINT64_MAX /* instead of a doubt: enough lines have shown that the stream has Unix times */
 
 /* The versions low .. high-1 of a stream are lines without a time. */
 struct run {
@@ -36,6 +37,7 @@ struct look_back {
     size_t count;
     /* By the hash of a stream: the position of a line that begins with a number, plus 1; 0: none. */
     _Atomic uint64_t doubts[DOUBTS];
+    _Atomic bool has_new_doubt;
     uint64_t stray_number; /* the position of such a line among dated ones, plus 1; 0: none is known */
     bool has_warned;
 };
@@ -75,12 +77,18 @@ static esdb_cursor *open_versions(const struct look_back *b, const struct esdb_t
 
 /* ---- numbers that may be no times ---- */
 
+static _Atomic uint64_t *find_doubt(struct look_back *b, struct esdb_text stream) {
+    return &b->doubts[fmt_checksum(stream.at, stream.len) % DOUBTS];
+}
+
 /* The neighbours of a copy in a link are not those of its source. */
 static void doubt(struct es_heir *heir, const struct esdb_event *e) {
     struct look_back *b = (struct look_back *)heir;
-    _Atomic uint64_t *slot = &b->doubts[fmt_checksum(e->stream_id.at, e->stream_id.len) % DOUBTS];
-    if (*slot == 0 && !fmt_is_link_stream(e->stream_id))
-        *slot = e->position + 1;
+    _Atomic uint64_t *slot = find_doubt(b, e->stream_id);
+    if (*slot != 0 || fmt_is_link_stream(e->stream_id))
+        return;
+    *slot = e->position + 1;
+    b->has_new_doubt = true;
 }
 
 struct vote {
@@ -117,30 +125,39 @@ static int look_around(void *context, const struct esdb_event *line) {
     count_votes(b, open_versions(b, &line->stream_id, at + 1, at + DISTANCE_MAX, 0), &v);
     if (v.dates_ahead > 0 || (v.dates_ahead == 0 && v.is_oldest_dated))
         b->stray_number = line->position + 1;
+    else if (v.dates_ahead <= -(int)VOTERS)
+        *find_doubt(b, line->stream_id) = SETTLED;
     return ESDB_END;
 }
 
 /* A log has Unix times in all lines or in none, so one line of each stream is enough to look into. */
-static void warn_of_stray_number(struct es_heir *heir) {
-    struct look_back *b = (struct look_back *)heir;
+static void look_into_doubts(struct look_back *b) {
+    b->has_new_doubt = false;
     for (size_t i = 0; i < DOUBTS && b->db && b->stray_number == 0; i++) {
-        uint64_t noted = atomic_exchange(&b->doubts[i], 0);
-        if (noted == 0)
+        uint64_t noted = b->doubts[i];
+        if (noted == 0 || noted == SETTLED)
             continue;
+        b->doubts[i] = 0;
         struct esdb_query q;
         esdb_query_init(&q);
         q.flags = ESDB_ALL;
         q.from_position = q.to_position = noted - 1;
         es_each_event(b->db, &q, look_around, b, NULL);
     }
+}
+
+static void warn_of_stray_number(struct es_heir *heir) {
+    struct look_back *b = (struct look_back *)heir;
+    if (b->has_new_doubt)
+        look_into_doubts(b);
     if (b->stray_number == 0 || b->has_warned)
         return;
     b->has_warned = true;
-    es_warn(ES_WARN_GUESSED_TIME,
-            "--log-time: the number that begins the line at position %" PRIu64
-            " was read as a Unix time, although the lines around it have dates; "
-            "to read only dates, give their order, as in --log-time 'YMD .data'",
-            b->stray_number - 1);
+    es_warn_once(ES_WARN_GUESSED_TIME,
+                 "--log-time: the number that begins the line at position %" PRIu64
+                 " was read as a Unix time, although the lines around it have dates; "
+                 "to read only dates, give their order, as in --log-time 'YMD .data'",
+                 b->stray_number - 1);
 }
 
 /* ---- inheriting ---- */
@@ -187,7 +204,10 @@ static uint64_t inherit(struct es_heir *heir, const struct esdb_event *e) {
         move_run(b, r, e->version);
     if (r->high == e->version)
         r->high++;
-    return e->version - r->low < DISTANCE_MAX ? r->logged_us : 0;
+    if (e->version - r->low >= DISTANCE_MAX || r->logged_us == 0)
+        return 0;
+    es_log_time_note_inherited(b->filter->log_time, e);
+    return r->logged_us;
 }
 
 static void close_look_back(struct es_heir *heir) {

@@ -23,7 +23,7 @@ static void parse_formatted(struct esdb_text text, struct es_offset_cache *offse
         return;
     struct esdb_text line = {text.at + len + 1, text.len - len - 1};
 
-    if (es_formatted_time(line, &format, 1763910245123456, offsets, &logged) == ES_LOGGED_FOUND)
+    if (es_formatted_time(line, &format, line.len % 2, 1763910245123456, offsets, &logged) == ES_LOGGED_FOUND)
         assert(logged > 0);
 }
 
@@ -38,6 +38,10 @@ static void parse_imported(struct esdb_text text) {
 
     if (es_logged_is_found(es_logged_time(text, text.len % 2 ? "YMD" : NULL, 1763910245123456, &offsets, &logged)))
         assert(logged > 0);
+    if (es_unix_time_in_first_field(text, &logged))
+        assert(logged > 0);
+    if (es_shows_clock(text))
+        assert(text.len >= strlen("9:30:15"));
     parse_formatted(text, &offsets);
     assert(is_valid ? printed > 0 : wrong[0] != '\0');
     if (es_event_time(text, &strict, strictly))

@@ -58,6 +58,13 @@ def test_a_query_selects_what_the_tool_selects(store, options, query):
     assert store.fold(query, reduce='. + 1', init=0).value == len(expected)
 
 
+def test_log_time_only_reads_no_date_in_a_message(esdb_store):
+    tool(esdb_store, 'esdb-append -q --lines -t Line app', '2024-03-05 10:00:00 failed\ndue 2020-01-01 00:00:00\n')
+    times = {'log_time': '.data', 'log_time_format': '%F %T', 'since': '2024-01-01'}
+    assert positions(esdb_store.read(Query(**times))) == [0]
+    assert positions(esdb_store.read(Query(**times, log_time_only=True))) == [0, 1]
+
+
 def test_what_cannot_be_honoured_is_refused(store):
     for wrong in {'since': SECOND}, {'until': 'soon'}, {'invert': True}, {'regex': True}, {'partition': (3, 2)}, {'to_version': -1}:
         raises(ValueError, Query, **wrong)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # $ in jq; variables of one test; $stderr is of bats
-# --log-time: inherited times, .logged_us and --log-time-format.
+# --log-time: inherited times, .logged_us, --log-time-format and --log-time-only.
 load ../lib/load
 load ../lib/http
 
@@ -33,6 +33,15 @@ reads() {
     printf '%b\n' "$2" | jq -Rc '{event_type: "Line", epoch_us: 1710000000000000, data: .}' | esdb-append -q --preserve "$stream"
     run -0 esdb-read "$stream" --log-time .data --fields time --output table "${@:3}"
     assert_output --partial "$1"
+}
+
+# formats UTC-TIME LINE FORMAT [WARNING]
+formats() {
+    local stream=log$((++streams))
+    lines "$stream" "$2"
+    run_split esdb-read "$stream" --log-time .data --log-time-format "$3" --log-time-only -R --jq '.logged_us / 1e6 | floor | todate'
+    assert_regex "$3: $output" "$1Z\$"
+    assert_regex "${stderr:-silence}" "${4:-^silence$}"
 }
 
 # bats test_tags=quick
@@ -244,8 +253,6 @@ reads() {
     reads 2024-03-05T08:00:00 '2024-03-05 10:00:00 GMT+2 x'
     reads 2024-03-05T13:30:00 '2024-03-05 10:00:00 UTC-3:30 x'
     reads 2024-03-05T08:00:00 '2024-03-05 10:00:00 GMT+0200 x'
-    run -2 esdb-read log1 "${window[@]}" --log-time-format '%F %T %Z'
-    assert_output --partial 'would ignore the zone'
 }
 
 @test "--log-time-format reads other forms, and takes no abbreviation of --log-time" {
@@ -258,7 +265,7 @@ reads() {
     run -2 esdb-read log1 --log-time-format '%m%d'
     assert_output --partial 'needs --log-time'
     local format
-    for format in '' '%H:%M' '%m%d %Q'; do
+    for format in '' '%H:%M' '%m%d %Q' '%F %Z %Z'; do
         run -2 esdb-read log1 "${window[@]}" --log-time-format "$format"
         assert_output --partial -- --log-time-format
     done
@@ -272,4 +279,127 @@ reads() {
     assert_output '{"hour":"2024-03-05T10","count":2}'
     finds 1 -S "$URL" app "${window[@]}" --log-time-format %y%m%d_%H --grep Pool --select '.logged_us > 0'
     expect 400 GET '/streams/app?log-time=.data&log-time-format=%25H&count-by=hour'
+}
+
+@test "a format reads %Z, and a zone that is written in it" {
+    export TZ=CET-1CEST,M3.5.0,M10.5.0/3
+    local zone
+    for zone in UTC=12 GMT=12 Z=12 GMT+2=10 -03=15 +01:00=11 CET=11; do
+        formats "2019-03-05T${zone#*=}:10:00" "Tue Mar  5 12:10:00 ${zone%=*} 2019 up" '%a %b %e %T %Z %Y'
+        formats "2019-03-05T${zone#*=}:10:00" "05.03.2019 12:10:00 ${zone%=*} up" "%d.%m.%Y %T ${zone%=*}"
+        formats "2019-03-05T${zone#*=}:10:00" "[12:10:00.25${zone%=*} 2019-03-05]" "[%T.%f${zone%=*} %F]"
+    done
+    formats 10:10:00 '2019-03-05 12:10:00 GMT+2' '%F %T GMT'
+    formats 10:10:00 '2019-03-05 12:10:00 GMT+0200' '%F %T GMT%z'
+    formats 10:10:00 '2019-03-05 12:10:00.123 GMT+0200' '%F %T.%f %Z%z'
+    formats 12:10:00 '2019-03-05 12:10:00 UTC +12 users' '%F %T UTC'
+    formats 11:10:00 '2019-03-05 12:10:00 ZONE' '%F %T ZONE'
+    formats 01:30:00 '2024-10-27 02:30:00 CET' '%F %T %Z'
+    for zone in PST WIB Asia/Tokyo; do
+        formats 11:10:00 "2019-03-05 12:10:00 $zone" '%F %T %Z' 'set TZ.*time-zone'
+    done
+    formats 11:10:00 '2019-03-05 12:10:00 PST' '%F %T PST' 'times in PST'
+    TZ=WIB-7 formats 05:10:00 '2019-03-05 12:10:00 WIB' '%F %T %Z'
+}
+
+@test "what strptime would ignore in a format is read, or causes a warning" {
+    formats 14:10:00 '2019-03-05 02:10:00 PM' '%F %T %p'
+    formats 14:10:00 '2019-03-05 14:10:00 PM' '%F %T %p'
+    formats 00:10:00 '2019-03-05 12:10:00.25 AM UTC' '%F %T.%f %p %^Z'
+    formats 14:10:00 '2019-03-05 02:10 UTC PM' '%F %I:%M %Z %p'
+    formats 2019-03-05T12:10:00 '05-03-2019 12:10' '%d-%m-2019 %R'
+    formats 02:10:00 '2019-03-05 02:10 PM' '%F %I:%M' 'add %p.*doubtful-argument'
+    formats 12:10:00 '2019-03-05 12:10' '%G-%m-%d %R' 'do not set the year'
+    formats 2019-10-05T12:00:00 '2019-03-05 12:10' '%F %H:%m' 'occurs twice'
+}
+
+dates_in_messages() {
+    lines app '2024-03-05 10:05:00 failed' 'due 2020-01-01 00:00:00' '  2020-01-01 00:00:00' '1709000000 rows' \
+        'Mar  1 09:00:00 quoted' '2024-03-05 12:00:00 up'
+    only=(--log-time-format '%F %T' --log-time-only --strict)
+}
+
+@test "with --log-time-only, all other lines inherit" {
+    dates_in_messages
+    finds 0 app "${window[@]}" --log-time- '%F %T'
+    finds '0 1 2 3 4' app "${window[@]}" "${only[@]}"
+    finds '1 2 3 4' app --log-time .data --log-time .epoch_us --since -1h "${only[@]}"
+    finds 1 app --grep due --parse 'due <time>' --log-time .data.time --until 2021-01-01 "${only[@]}"
+    run -0 esdb-fold app "${window[@]}" "${only[@]}" --count true
+    assert_output 5
+    run -2 esdb-read app "${window[@]}" --log-time-only
+    assert_output --partial 'needs --log-time-format'
+    run -2 esdb-read app --log-time 'DMY .data' --since -1h "${only[@]}"
+    assert_output --partial 'leave out DMY'
+    run -2 esdb-read app --match '{"$log_time":{"paths":[".data"],"only":true}}'
+    esdb-scavenge -q app --before tomorrow --no-require-snapshot --archive
+    finds '0 1 2 3 4' app "${window[@]}" "${only[@]}" --with-archive
+}
+
+@test "links and subscriptions remember that only the format is a time" {
+    dates_in_messages
+    local match='{"$log_time":{"paths":[".data"],"format":"%F %T","only":true,"since_us":1709632800000000,"until_us":1709636400000000}}'
+    esdb-link create morning app --match "$match"
+    finds '0 1 2 3 4' --link morning
+    esdb-sub create morning app --match "$match"
+    run_split esdb-tail --name morning --once --jq .version
+    assert_equal "$(xargs <<<"$output")" '0 1 2 3 4'
+}
+
+@test "a server takes log-time-only" {
+    needs_built esdb-httpd
+    dates_in_messages
+    start_server
+    expect 200 GET '/streams/app?log-time=.data&log-time-format=%25F%20%25T&log-time-only&count-by=day'
+    assert_output '{"day":"2024-03-05","count":6}'
+    finds '0 1 2 3 4' -S "$URL" app "${window[@]}" "${only[@]}"
+    expect 400 GET '/streams/app?log-time=.data&log-time-only&count-by=day'
+}
+
+@test "a format that never matched causes a warning, but not for a trace or no lines" {
+    lines app '2024-03-05 10:05:00 failed' 'PoolError: closed at 09:00:00' '\tat connect'
+    finds '0 1 2' app "${window[@]}" --log-time-format '%d.%m.%Y %T'
+    assert_equal "$(grep -c 'matched none.*guessed-time' messages)" 1
+    finds '' app "${window[@]}" --log-time-format '%d.%m.%Y %T' --log-time-only
+    assert_regex "$(<messages)" 'matched none.*first character'
+    finds '0 1 2' app "${window[@]}" --strict
+    local right=(app "${window[@]}" --log-time-format '%F %T' --strict)
+    finds '1 2' "${right[@]}" --from 1
+    finds '' "${right[@]}" --from 1 --log-time .epoch_us
+    finds '' "${right[@]}" --grep absent
+}
+
+@test "lines that inherit a time although they show one cause a warning, and its advice works" {
+    lines glog 'Log file created at: 2024/03/04 10:00:00' 'E0305 10:30:00.000001 71 main.cc:20] failed'
+    finds '' glog "${window[@]}" --grep failed
+    assert_regex "$(<messages)" 'position 1 got the time of an earlier line.*guessed-time'
+    run -0 esdb-read glog --log-time .data --grep failed --log-time-format 'E%m%d %T' --fields time --strict
+    assert_output --partial -- -03-05T10:30:00
+    finds '' glog "${window[@]}" --log-time-format 'Log file created at: %Y/%m/%d %T' --log-time-only --strict
+    lines json '{"time":"2024-03-04T10:00:00Z"}' "{\"error\":\"$(printf 'x%.0s' {1..300})\",\"time\":\"2024-03-05T10:00:00Z\"}"
+    run -9 esdb-read json "${window[@]}" --strict
+    finds 1 json --parse '<_>"time":"<time>"<_>' --log-time .data.time --since 2024-03-05 --strict
+}
+
+@test "traces, addresses and a rare time of day in a message inherit in silence" {
+    lines app '2024-03-05 10:05:00 failed' 'Caused by: late at 09:00:00' '\tat 09:00:00 caf\351' '  wait("09:00:00")' \
+        'from 00:11:22:33:44:55' 'main.c:10:20: here'
+    finds '0 1 2 3 4 5' app "${window[@]}" --strict
+    lines app '2024-03-05 10:06:'{10..40} 'next run at 09:00:00'
+    run -0 esdb-read app "${window[@]}" --count --strict
+    assert_output 38
+}
+
+@test "a Unix time may end with a tab, a colon or a comma, but an id does not hide a date" {
+    reads 2024-03-05T10:00:00.25 '1709632800.250000\tconn\t192.0.2.1'
+    reads 2024-03-05T10:00:00 '1709632800: client connected'
+    reads 2024-03-05T10:00:00 '1709632800,sensor4,21.5'
+    reads 2024-03-05T10:00:00 '1709632800000,21.5,7'
+    lines table '1234567890,ann,2024-03-05 10:00:00'
+    finds 0 table "${window[@]}" --strict
+    lines broker '1709632800: up' '1709632801: expires 2025-01-01 00:00:00'
+    finds 0 broker "${window[@]}"
+    assert_regex "$(<messages)" 'some also have a date'
+    finds '0 1' broker "${window[@]}" --log-time-format %s --log-time-only --strict
+    finds '0 1' broker --parse '<time>: <_>' --log-time .data.time --until 2024-03-06 --strict
 }

@@ -69,6 +69,7 @@ class Query:
         until: Time | None = None,
         log_time: Names = None,
         log_time_format: str | None = None,
+        log_time_only: bool = False,
         as_of: Time | None = None,
         upcast: bool = False,
         erasures: bool = False,
@@ -114,7 +115,7 @@ class Query:
             q.where, q.where_count = _wheres(where)
         self._has_no_sets = any_of in ([], ())
         sets = None if self._has_no_sets else any_of
-        times = _move_times(q, log_time, log_time_format)
+        times = _move_times(q, log_time, log_time_format, log_time_only)
         special = {"$or": sets, "$grep": _grep(grep, ignore_case), "$log_time": times}
         q.match = _match(match, special)
         q.select, self._warnings = _bind(select, args)
@@ -190,8 +191,10 @@ def _grep(texts: Names, ignore_case: bool) -> dict[str, Any] | None:
     return search
 
 
-def _move_times(q: Any, paths: Names, time_format: str | None) -> dict[str, Any] | None:
+def _move_times(q: Any, paths: Names, time_format: str | None, only: bool) -> dict[str, Any] | None:
     """With paths, the bounds apply to the time that an event has there, and no longer to that of its append."""
+    if only and time_format is None:
+        raise UsageError("log_time_only needs log_time_format")
     if paths is None:
         if time_format is not None:
             raise UsageError("log_time_format needs log_time")
@@ -199,6 +202,8 @@ def _move_times(q: Any, paths: Names, time_format: str | None) -> dict[str, Any]
     log_time: dict[str, Any] = {"paths": [paths] if isinstance(paths, str) else list(paths)}
     if time_format is not None:
         log_time["format"] = time_format
+    if only:
+        log_time["only"] = True
     if q.since_us > 0:
         log_time["since_us"] = q.since_us
     if q.until_us < c.UINT64_MAX:
