@@ -251,7 +251,8 @@ static enum action check_form(const struct cmd_args *args, bool is_continuous) {
         cmd_usage_error("%s takes %s", form->name, form->usage);
     for (const struct es_option_group *g = groups; g->title; g++)
         for (const struct es_option *o = g->options; o->name; o++) {
-            if (!cmd_was_given(o->name) || es_has_word(form->options, o->name) || es_has_word("color timeout", o->name))
+            if (!cmd_was_given(o->name) || es_has_word(form->options, o->name) ||
+                es_has_word("color timeout strict no-warn", o->name))
                 continue;
             if (!es_has_word(form->if_continuous, o->name) && !es_has_word(form->if_ordinary, o->name))
                 cmd_usage_error("--%s cannot be used with %s", o->name, form->name);

@@ -113,11 +113,11 @@ static void begin_log_time(void) {
     warn_of_epoch_us();
     if (!cmd_was_given("since") && !cmd_was_given("until") && !counts_by_period && !cmd_output_names_time() &&
         !uses_logged_us())
-        cmd_usage_error(
-            "--log-time needs --since or --until%s",
-            cmd_find_option("count-by")
-                ? ", --count-by with a period such as hour, .logged_us, --jq, or a table, CSV or --fields with time"
-                : "");
+        cmd_usage_error("--log-time needs --since or --until%s",
+                        cmd_find_option("count-by")
+                            ? ", --count-by with a period such as hour, --min time, --max time, .logged_us,"
+                              " --jq, or a table, CSV or --fields with time"
+                            : "");
 
     int rc = es_log_time_open(es_buffer_text(&chosen.log_time_json), &log_time, &err);
 

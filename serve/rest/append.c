@@ -280,7 +280,7 @@ static void submit(struct http_request *r, bool is_last) {
     es_framer_end_frame(f);
     if (f->unnamed && !f->only.at)
         sv_invalid(r, "no events in the body: --expect needs a STREAM");
-    else if (sv_ok(r, es_framer_demand(f, &f->frame, sv_error())))
+    else if (!sv_must_stop(r) && sv_ok(r, es_framer_demand(f, &f->frame, sv_error())))
         append(r);
 }
 

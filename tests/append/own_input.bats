@@ -203,7 +203,7 @@ at_terminal() {
     at_terminal 'head -n 1 events.jsonl >one; esdb-append <one'
     assert_output 'Appended 1 event to s at version 10000 (position 10000).'
     run_split esdb-append events.jsonl </dev/null
-    assert_message 0 'esdb-append: warning: events.jsonl is taken as the name of a new stream; to import the file, use esdb-append <events.jsonl [doubtful-argument]
+    assert_message 0 'esdb-append: warning: events.jsonl is taken as the name of a new stream; to import the file, use esdb-append <events.jsonl instead [doubtful-argument]
 esdb-append: no events on standard input'
 }
 

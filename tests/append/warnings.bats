@@ -60,7 +60,7 @@ assert_advised() {
     assert_advised 'use -m ' $'\n' "causation_id=$name"
     touch "$name"
     run -0 esdb-append -q "$name" <<<"$A"
-    assert_advised 'esdb-append <' ' [doubtful-argument]' "$name"
+    assert_advised 'esdb-append <' ' instead [doubtful-argument]' "$name"
     run -8 esdb-append -q --resume "$name" s <<<"$A"$'\n{}'
     assert_advised ': --resume ' ' continues' "$name"
     run -8 esdb-append -q --resume "$name 2" --cursor .n -t A --map data=.n s <<<'{"n":1} {}'

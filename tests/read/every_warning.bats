@@ -174,7 +174,7 @@ LONG_STATE='reduce=.%2B[$event]'
     esdb-sub create mail s
     start_server
     cluster_stop
-    tool esdb-sub lag
+    tool_and_address esdb-sub lag
     small_answer '/lag?'
 }
 
@@ -282,8 +282,9 @@ asks_for_times() {
         rm -rf "${ESDB_STORE:?}"/archive/*
     }
     given 1 2
-    esdb-scavenge -q --keep 1 --no-require-snapshot --archive s
-    tool_and_address esdb-scavenge -q --keep 1 --no-require-snapshot --archive s
+    esdb-stream set --max-count 1 s
+    esdb-scavenge -q --archive
+    tool_and_address esdb-scavenge -q --no-warn ignored-option --archive
 }
 
 @test "incomplete-backup: a restore ends before the first event" {
