@@ -182,13 +182,12 @@ static int check_name(const struct cmd_append *a, esdb *db) {
     if (!is_file)
         return 0;
     if (isatty(STDIN_FILENO)) {
-        cmd_message("%s is a file, not a stream; to import it, use esdb-append <%s instead", name.at,
-                    ES_SHELL_TEXT(name));
+        cmd_message("%s is a file, not a stream; to import it, use esdb-append <%s", name.at, ES_SHELL_TEXT(name));
         return ES_EXIT_USAGE;
     }
     if (!is_text) /* a log file and its stream may well have the same name */
         es_warn(ES_WARN_DOUBTFUL_ARGUMENT,
-                "%s is taken as the name of a new stream; to import the file, use esdb-append <%s", name.at,
+                "%s is taken as the name of a new stream; to import the file, use esdb-append <%s instead", name.at,
                 ES_SHELL_TEXT(name));
     return 0;
 }

@@ -243,8 +243,6 @@ asks_for_times() {
     tool_and_address esdb-read s --select '.data + 1 > 0'
     both_answers 'select=.data%2B1%3E0'
     python_read 'select=".data + 1 > 0"'
-    esdb-schema register -q T --version 2 --step-jq '1=.data += 1'
-    in_sql upcast
 }
 
 @test "input-format: a column mixes numbers and text" {
@@ -284,7 +282,9 @@ asks_for_times() {
     given 1 2
     esdb-stream set --max-count 1 s
     esdb-scavenge -q --archive
-    tool_and_address esdb-scavenge -q --no-warn ignored-option --archive
+    tool esdb-scavenge -q --archive
+    start_server
+    tool esdb-scavenge -q -S "$URL"
 }
 
 @test "incomplete-backup: a restore ends before the first event" {
