@@ -82,7 +82,7 @@ static const char *find_flaw(struct esdb_text format) {
         if (count_conversions(format, fields[i]) > 1)
             return "a part of the time occurs twice, and only the last one counts; %m is the month, and %M the minute";
     if (count_conversions(format, "Gg") > 0 && count_conversions(format, YEARS) == 0)
-        return "%G and %g do not set the year; use %Y or %y";
+        return "years of weeks, such as %G, do not set the year; use %Y or %y";
     if (count_conversions(format, "Il") > 0 && count_conversions(format, "p") == 0)
         return "without %p, the hours of %I and %l are all before noon; add %p, or use %H";
     return NULL;
@@ -140,7 +140,7 @@ const char *es_time_format_compile(struct esdb_text text, struct es_time_format 
     if (text.len == 0 || text.len > ES_TIME_FORMAT_MAX || memchr(text.at, '\0', text.len))
         return "the format must be a text of 1 to 80 bytes";
     if (count_conversions(text, "f") > 1 || count_conversions(text, "Z") > 1)
-        return "the format may have %f and %Z only once";
+        return "the format may have only one fraction of a second, and one %Z";
     bool libc_ignores_half_day = count_conversions(text, "p") == 1 && count_conversions(text, "Ilr") == 0;
     struct es_time_scan s = {.at = text.at, .end = text.at + text.len};
     bool follows_clock = false;

@@ -277,14 +277,15 @@ asks_for_times() {
 @test "missing-archives: the earlier archives are gone" {
     renew() {
         given 1 2
-        rm -rf "${ESDB_STORE:?}"/archive/*
+        rm -rf old/*
     }
     given 1 2
     esdb-stream set --max-count 1 s
-    esdb-scavenge -q --archive
-    tool esdb-scavenge -q --archive
-    start_server
-    tool esdb-scavenge -q -S "$URL"
+    mkdir old
+    echo "defaults: {retention: {archive: $PWD/old}}" >config.yaml
+    export ESDB_CONFIG=$PWD/config.yaml
+    esdb-scavenge -q
+    tool_and_address esdb-scavenge -q
 }
 
 @test "incomplete-backup: a restore ends before the first event" {
