@@ -304,6 +304,12 @@ static enum es_verdict judge_by_time(const struct es_filter *f, const struct esd
     return es_log_time_is_in_bounds(f->log_time, logged_us) ? ES_VERDICT_YES : ES_VERDICT_NO;
 }
 
+static bool is_outside_times(const struct es_filter *f, const struct esdb_event *e) {
+    uint64_t logged_us;
+    return f->log_time && es_logged_is_found(read_time(f, e, &logged_us)) &&
+           !es_log_time_is_in_bounds(f->log_time, logged_us);
+}
+
 enum es_verdict es_filter_judge_ahead(const struct es_filter *f, struct esdb_event *e, struct es_parsed *room) {
     es_buffer_clear(&room->data);
     room->is_unmatched = false;
@@ -311,6 +317,8 @@ enum es_verdict es_filter_judge_ahead(const struct es_filter *f, struct esdb_eve
     if (!f->any)
         return verdict_of(f, true);
     bool may_inherit = f->heir && is_line(e), passes = content_passes(f, e, room);
+    if (room->is_unmatched && is_outside_times(f, e)) /* its fields would not have mattered */
+        room->is_unmatched = false;
     bool needs_time = passes && f->log_time && f->selects_by_time;
     enum es_verdict verdict = ES_VERDICT_ASK;
     if (!needs_time)

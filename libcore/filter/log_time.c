@@ -305,11 +305,19 @@ static bool shows_own_clock(const struct es_path *path, const struct esdb_event 
     return whole.at && es_shows_clock(whole) && !es_may_be_trace(text_at(path, e, room));
 }
 
+static bool begins_with_digit(const struct es_path *path, const struct esdb_event *e) {
+    char room[BEGINNING];
+    const struct esdb_text text = text_at(path, e, room);
+    return text.len > 0 && fmt_is_digit(*text.at);
+}
+
+/* With --log-time-only, a time in a message is no reason for doubt, but one that begins the value shows a wrong format. */
 void es_log_time_note_inherited(struct es_log_time *t, const struct esdb_event *e) {
-    if (t->is_format_only || t->unread_clocks.count * TIMES_PER_UNREAD_CLOCK > TIMES_COUNTED)
+    if (t->unread_clocks.count * TIMES_PER_UNREAD_CLOCK > TIMES_COUNTED)
         return;
     for (size_t i = 0; i < t->count; i++)
-        if (shows_own_clock(&t->sources[i].path, e)) {
+        if ((!t->is_format_only || begins_with_digit(&t->sources[i].path, e)) &&
+            shows_own_clock(&t->sources[i].path, e)) {
             es_event_count_add(&t->unread_clocks, (struct es_event_count){1, e->position});
             return;
         }
@@ -358,9 +366,11 @@ void es_log_time_warn(struct es_log_time *t) {
     if (has_many_unread_clocks(t) && is_new(t, UNREAD_CLOCKS))
         es_warn_once(ES_WARN_GUESSED_TIME,
                      "--log-time: lines such as that at position %" PRIu64 " got the time of an earlier line, "
-                     "although they show a time of day; describe it with --log-time-format or cut it out with --parse; "
-                     "if it is not their own, give the log's format and --log-time-only",
-                     t->unread_clocks.first_position);
+                     "although they show a time of day; %s",
+                     t->unread_clocks.first_position,
+                     t->is_format_only ? "check that --log-time-format describes them"
+                                       : "describe it with --log-time-format or cut it out with --parse; "
+                                         "if it is not their own, give the log's format and --log-time-only");
     if (t->has_number_alone && t->has_number_and_date && is_new(t, NUMBER_AND_DATE))
         es_warn_once(ES_WARN_GUESSED_TIME,
                      "--log-time: lines begin with a Unix time, but some also have a date, which was read instead; "

@@ -7,6 +7,7 @@
 #include "format/system_streams.h"
 #include "format/text/compare.h"
 #include "libcore/base/shell_word.h"
+#include "libcore/filter/union.h"
 #include "libcore/fold/fold.h"
 #include "libcore/os/clock.h"
 #include "libcore/store/range_check.h"
@@ -118,13 +119,16 @@ static bool narrow_to_limit(esdb *db, struct esdb_query *q) {
     return found == q->limit;
 }
 
-static const char *advice_for(struct es_read_purpose purpose, const struct es_range_check *check) {
+static const char *advice_for(const struct esdb_query *q, struct es_read_purpose purpose,
+                              const struct es_range_check *check) {
     if (purpose.decides)
         return "a decision may be wrong; if they do not matter, select other streams or a later range";
     if (check->found == ES_ARCHIVED_IN_STORE)
         return "--with-archive includes archived events; --since selects a later range";
     if (check->found == ES_ARCHIVED_ELSEWHERE)
         return "--with-archive=WHERE includes archived events from the location WHERE; --since selects a later range";
+    if (es_union_log_time(q->match).at)
+        return "their logged times are unknown; if they are too old to matter, add --no-warn removed-events";
     return "--since selects a later range";
 }
 
@@ -141,7 +145,7 @@ static bool warn_of_lack(esdb *db, const struct esdb_query *q, struct es_read_pu
         rc = purpose.only_counts ? 0 : es_range_check(db, &covered, &check, &why);
     }
     if (rc == ESDB_EINCOMPLETE)
-        es_warn(w, "%s (%s)", why.text, advice_for(purpose, &check));
+        es_warn(w, "%s (%s)", why.text, advice_for(q, purpose, &check));
     else if (rc != 0)
         es_warn(w, "cannot tell whether events were removed: %s", why.text);
     return rc != 0;

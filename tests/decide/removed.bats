@@ -114,3 +114,10 @@ at_terminal() { script -qec "$1" /dev/null </dev/null; }
     run -0 esdb-read job --parse 'took <ms>' --seen seen -r -n 2
     assert_output --partial '--parse: 1 line did not match'
 }
+
+@test "with --log-time, the advice is not a later range, which would not help after a bulk import" {
+    printf '2024-03-0%d 10:00:00\n' 1 2 | esdb-append -q --lines -t Line job
+    esdb-scavenge -q --no-require-snapshot --before-version 1 job
+    run -9 esdb-read job --log-time .data --since 2024-03-02 --count --strict
+    assert_output --partial 'add --no-warn removed-events'
+}

@@ -91,6 +91,7 @@ advice() { sed 's/.*add: //; s/ \[[a-z-]*\]$//' <<<"$stderr"; }
     done
     run -0 esdb-read s --strict --count-by .version --sum .data.n
     answers '{"count":0,"sum":0}' s -t Other --sum .data.m
+    answers '{"count":2,"sum":0}' s --sum 'select(.data.n > 5) | .data.n'
 }
 
 @test "a lone dash is a missing number only in a parsed line" {

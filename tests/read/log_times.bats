@@ -403,3 +403,15 @@ dates_in_messages() {
     finds '0 1' broker "${window[@]}" --log-time-format %s --log-time-only --strict
     finds '0 1' broker --parse '<time>: <_>' --log-time .data.time --until 2024-03-06 --strict
 }
+
+@test "with --log-time-only, lines that begin with a time of another form cause a warning" {
+    lines app '12/03/2024 10:00:00 a' '13/03/2024 10:00:00 b'
+    run -9 esdb-read app --log-time .data --log-time-format '%m/%d/%Y %T' --log-time-only --count-by day --strict
+    assert_output --partial 'check that --log-time-format describes them'
+}
+
+@test "a line that --parse does not match causes no warning outside the times that were asked for" {
+    lines app '2024-03-04 10:00:00 restart' '2024-03-05 10:30:00 took 5'
+    finds 1 app "${window[@]}" --parse '<_> took <ms>' --select '.data.ms > 1' --strict
+    run -9 esdb-read app --log-time .data --since 2024-03-01 --parse '<_> took <ms>' --strict
+}

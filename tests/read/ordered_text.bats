@@ -63,3 +63,13 @@ counts() {
         run -0 $command '(.data.size | tonumber?) > 100' web --strict
     done
 }
+
+@test "the advice suits a number with a unit, and one from --arg" {
+    printf '{"data":{"size":"%s"}}\n' 95kB 1200kB | esdb-append -q -t Upload web
+    run -0 --separate-stderr esdb-read web -t Upload --select '.data.size > 100' --count
+    advice=${stderr#*as in }
+    counts 1 -t Upload --select "${advice% \[*}"
+    run -0 esdb-read web --to 1 --select '.data.size > $n' --arg n 100 --count
+    assert_output --partial 'use --argjson'
+    counts 1 --to 1 --select '.data.size > $n' --argjson n 100
+}
