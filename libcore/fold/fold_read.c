@@ -50,7 +50,8 @@ static int begin_with_snapshot(esdb_fold *f, esdb *db, struct esdb_text stream, 
             rc = rc == ESDB_EINVALID ? bad_snapshot(stream, s.version, why.text, err) : es_fail(err, rc, "fold");
         state->version = state->snapshot_version = (int64_t)s.version;
         state->begin = s.version + 1;
-        es_fold_check_origin(f, stream, &s);
+        if (rc == 0)
+            es_fold_check_origin(f, stream, &s);
     }
     esdb_snapshot_release(&s);
     return rc;
