@@ -14,11 +14,6 @@ void es_active_close(esdb *db) {
     db->active.name = db->active.written_ahead = 0;
 }
 
-void es_active_close_before(esdb *db, uint64_t current) {
-    if (db->active.name != 0 && db->active.name < current)
-        es_active_close(db);
-}
-
 /* Decompresses a compressed segment into a memory file. An old head page can lead to one; it is closed, so it is only
  * read on the way to the next segment. */
 static int decompress_active(esdb *db, uint64_t name, struct esdb_error *err) {

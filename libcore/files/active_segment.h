@@ -11,10 +11,6 @@
 int es_active_open(esdb *db, uint64_t name, struct esdb_error *err);
 void es_active_close(esdb *db);
 
-/* Closes db->active if another writer has moved on to the segment `current`. The handle reads that segment through the same
- * descriptor, and would otherwise get the old file after a rewrite. */
-void es_active_close_before(esdb *db, uint64_t current);
-
 /* Ensures that the active segment has `need` bytes allocated: in steps that double from 64 KiB to 16 MiB. */
 int es_active_allocate(esdb *db, uint64_t need);
 

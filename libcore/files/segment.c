@@ -240,23 +240,31 @@ static size_t room_for(const esdb *db, uint64_t size) {
     return (size_t)(want < size ? size : want);
 }
 
+/* Returns whether the segment's path still names the file that the handle has open for appending, and then sets *st. Another writer
+ * may have closed that segment, after which anybody can replace its file. */
+static bool is_active_file(const esdb *db, uint64_t name, struct stat *st) {
+    struct stat named;
+    if (name == 0 || db->active.name != name)
+        return false;
+    if (es_fstat(db->active.fd, st) < 0 || es_segment_stat(db, name, ES_NAME_LOG, &named) < 0)
+        return false;
+    return st->st_dev == named.st_dev && st->st_ino == named.st_ino;
+}
+
 /* Shares the file of the active segment, which is open already, and whose header was checked then. */
-static int share_active(const esdb *db, struct es_segment *s, struct esdb_error *err) {
-    struct stat st;
-    int rc = es_fstat(db->active.fd, &st);
-    if (rc == 0)
-        rc = s->fd = es_dup(db->active.fd);
-    if (rc < 0)
-        return es_fail(err, rc, "%s: the active segment", db->path);
-    learn_file(s, &st);
+static int share_active(const esdb *db, struct es_segment *s, const struct stat *st, struct esdb_error *err) {
+    s->fd = es_dup(db->active.fd);
+    if (s->fd < 0)
+        return es_fail(err, s->fd, "%s: the active segment", db->path);
+    learn_file(s, st);
     s->header = db->active.header;
     return 0;
 }
 
 static int open_for_reading(const esdb *db, struct es_segment *s, struct esdb_error *err) {
-    if (s->name != 0 && db->active.name == s->name)
-        return share_active(db, s, err);
     struct stat st;
+    if (is_active_file(db, s->name, &st))
+        return share_active(db, s, &st, err);
     int rc = open_file(db, s->name, O_RDONLY, &s->fd, &st, err);
     if (rc < 0)
         return rc;

@@ -69,7 +69,8 @@ bool es_segment_is_outdated(const esdb *db, const struct es_segment *s) {
 void es_release_unborrowed(esdb *db) {
     uint64_t current = current_segment(db);
     struct stat st;
-    es_active_close_before(db, current);
+    if (db->active.name != 0 && db->active.name < current)
+        es_active_close(db);
     if (db->live.fd >= 0 && db->live.segment < current && es_fstat(db->live.fd, &st) == 0 && st.st_nlink == 0)
         es_live_close(db);
     if (db->directory && es_directory_is_outdated(db->directory)) {

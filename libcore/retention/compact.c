@@ -18,7 +18,6 @@
 #include "format/system_streams.h"
 #include "libcore/append/request_file.h"
 #include "libcore/append/roll.h"
-#include "libcore/files/active_segment.h"
 #include "libcore/files/compress.h"
 #include "libcore/files/file_names.h"
 #include "libcore/index/copy_source.h"
@@ -177,7 +176,6 @@ static int look(struct es_compaction *c, bool may_roll, struct esdb_error *err) 
     int rc = es_horizon(c->db, &c->visible, err);
     if (rc < 0)
         return rc;
-    es_active_close_before(c->db, c->visible.segment);
     rc = es_view_open(c->db, c->visible.segment, c->visible.end_position, &c->active, err);
     if (rc == 0)
         rc = load_tombstones(c, err);

@@ -19,7 +19,6 @@
 #include "libcore/append/idempotent.h"
 #include "libcore/append/removed_ids.h"
 #include "libcore/append/roll.h"
-#include "libcore/files/active_segment.h"
 #include "libcore/files/compress.h"
 #include "libcore/files/file_names.h"
 #include "libcore/files/seams.h"
@@ -105,7 +104,6 @@ static int begin(struct es_compaction *c, struct esdb_error *err) {
         rc = es_horizon(c->db, &c->visible, err);
     if (rc < 0)
         return rc;
-    es_active_close_before(c->db, c->visible.segment);
     rc = es_has_proofs(c->db, &c->has_proofs, &c->problem);
     if (rc == 0)
         rc = es_tombstones_open(c->db, c->visible.end_position, &c->tombstones, &c->problem);
