@@ -61,15 +61,21 @@ static bool may_continue(const struct cmd_compactions *c) {
     return c->rc == 0 || c->rc == ESDB_EINCOMPLETE || es_is_full(c->rc);
 }
 
+static enum es_size_step step_of(unsigned round, const struct cmd_compactions *c) {
+    if (es_is_full(c->rc))
+        return ES_SIZE_STEP_ON_FULL_DISK;
+    return round == 0 ? ES_SIZE_FIRST_STEP : ES_SIZE_LATER_STEP;
+}
+
 /* Returns an exit status. Sets *outcome, and *removes if the plan removes events. */
-static int run_round(esdb *db, const struct cmd_scavenge_request *q, struct cmd_compactions *c,
+static int run_round(esdb *db, const struct cmd_scavenge_request *q, unsigned round, struct cmd_compactions *c,
                      struct es_size_outcome *outcome, bool *removes) {
     struct esdb_error err = {0};
     esdb_plan *p;
     size_t count;
     bool has_failed = false;
     int status = 0;
-    const int rc = es_size_plan_step(db, &q->r, es_is_full(c->rc), &p, outcome, &err);
+    const int rc = es_size_plan_step(db, &q->r, step_of(round, c), &p, outcome, &err);
     if (rc != 0)
         return cmd_report(rc, &err);
     const struct esdb_cut *cuts = esdb_plan_cuts(p, &count);
@@ -90,7 +96,7 @@ int cmd_shrink_to_size(esdb *db, const struct cmd_scavenge_request *q, struct cm
     for (unsigned round = 0; round < ROUNDS_MAX && idle_rounds < 3 && may_continue(c); round++) {
         struct es_size_outcome outcome = {0};
         bool removes = false;
-        int status = run_round(db, q, c, &outcome, &removes);
+        int status = run_round(db, q, round, c, &outcome, &removes);
         const bool is_last = !outcome.is_reachable;
         if (is_last && (status == 0 || status == ES_EXIT_INCOMPLETE)) {
             const int missed = cmd_show_size_obstacles(db, &outcome);

@@ -5,6 +5,7 @@
 
 #include "cmd/process/sizes.h"
 #include "cmd/stat/stat_sample.h"
+#include "libcore/retention/size_limit.h"
 
 static const char *head_name(enum esdb_head_state state) {
     switch (state) {
@@ -92,6 +93,23 @@ static void put_compressed(struct cmd_out *out, const struct stat_sample *sample
     cmd_out_text(out, "\n");
 }
 
+static void put_size_lines(struct cmd_out *out, esdb *db) {
+    struct es_size_state s;
+    struct esdb_error err = {0};
+    if (es_size_state(db, 0, &s, &err) != 0) {
+        put_line(out, "size limit", CMD_WARN, "unknown: %s", err.text);
+        return;
+    }
+    if (s.max_size == 0)
+        return;
+    put_line(out, "size limit", CMD_PLAIN, "%s", size_of(s.max_size).text);
+    put_line(out, "counted", CMD_PLAIN, "%s", size_of(s.size).text);
+    if (s.archive_index > 0)
+        put_line(out, "not counted", CMD_PLAIN, "%s in the index of archives", size_of(s.archive_index).text);
+    if (s.removal_records > 0)
+        put_line(out, "not counted", CMD_PLAIN, "%s in records of removals", size_of(s.removal_records).text);
+}
+
 static void put_warnings(struct cmd_out *out, const struct stat_sample *sample) {
     const struct esdb_stat *s = &sample->figures.stat;
     if (sample->figures.replication == ES_DAEMON_SILENT)
@@ -141,6 +159,7 @@ void cmd_stat_page(struct cmd_out *out, const struct stat_sample *sample) {
         put_compressed(out, sample);
     put_line(out, "indexes", CMD_PLAIN, "%s", size_of(s->index_size).text);
     put_line(out, "tables", CMD_PLAIN, "%s in %s", size_of(s->table_size).text, count_of(s->tables, "file").text);
+    put_size_lines(out, sample->db);
     put_line(out, "head", CMD_PLAIN, "%s", head_name(s->head));
     if (sample->figures.replication == ES_DAEMON_ANSWERS && sample->figures.is_up_to_date)
         put_line(out, "replicated", CMD_PLAIN, "yes; see esdb-cluster status");
@@ -196,6 +215,19 @@ static void put_backups(struct es_buffer *b, const struct es_store_figures *f) {
     es_put_array_end(b);
 }
 
+static void put_size_members(struct es_buffer *b, esdb *db) {
+    struct es_size_state s;
+    struct esdb_error err = {0};
+    if (es_size_state(db, 0, &s, &err) != 0) {
+        es_put_string(b, "size_fault", err.text);
+    } else if (s.max_size > 0) {
+        es_put_number(b, "max_size", s.max_size);
+        es_put_number(b, "counted_size", s.size);
+        es_put_number(b, "archive_index_size", s.archive_index);
+        es_put_number(b, "removal_records_size", s.removal_records);
+    }
+}
+
 void cmd_stat_json(const struct stat_sample *sample) {
     const struct esdb_stat *s = &sample->figures.stat;
     struct es_buffer *b = cmd_record();
@@ -221,6 +253,7 @@ void cmd_stat_json(const struct stat_sample *sample) {
     es_put_number(b, "compressed_content", s->compressed_content);
     es_put_number(b, "index_size", s->index_size);
     es_put_number(b, "table_size", s->table_size);
+    put_size_members(b, sample->db);
     es_put_number(b, "quarantine_files", sample->figures.quarantine_files);
     es_put_number(b, "quarantine_events", sample->figures.quarantine_events);
     put_codecs(b, sample);

@@ -14,9 +14,9 @@
 #include "libcore/files/compress.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/log/read_horizon.h"
 #include "libcore/os/calls.h"
 #include "libcore/retention/size_limit.h"
-#include "libcore/store/store.h"
 
 /* Typical sizes on disk. */
 #define INDEX_ENTRY_SIZE 32 /* of an event in a sealed index */
@@ -61,7 +61,6 @@ struct scan {
     struct es_size_gains *g;
     struct es_horizon visible;
     struct es_tombstones *tombstones; /* owned */
-    bool has_proofs;
     uint64_t now_us;
     struct es_size_mark last; /* at the end of the previous segment */
     struct segment_tally t;
@@ -90,7 +89,7 @@ static enum es_size_tier tier_of(const struct scan *s, const struct fmt_event *e
 
 static int64_t left_behind_by(const struct scan *s, const struct fmt_event *e) {
     const bool keeps_id = es_removed_id_is_needed(e) && s->frame.clock_us + FMT_WEEK_US > s->now_us;
-    return (keeps_id ? REMOVED_ID_SIZE : 0) + (s->has_proofs ? FMT_KEPT_ENTRY_SIZE : 0);
+    return keeps_id ? REMOVED_ID_SIZE : 0;
 }
 
 static void add_to_sample(struct sample *sample, const unsigned char *at, size_t len) {
@@ -229,10 +228,7 @@ static int account_for_segment(struct scan *s, uint64_t name, const struct es_se
     const uint64_t log = es_size_of_segment(s->db, name, &index);
     const bool is_active = name == s->visible.segment;
     r.index_base = is_active ? 0 : MIN(index, INDEX_BASE_SIZE);
-    if (is_active)
-        s->g->spare =
-            (int64_t)(log + index) - (int64_t)(file->size + s->t.events * INDEX_ENTRY_SIZE + NEW_SEGMENT_SIZE);
-    else if (s->t.events > 0)
+    if (!is_active && s->t.events > 0)
         r.index = (double)(index - r.index_base) / (double)s->t.events;
     int rc = s->t.is_compressed ? rate_compressed(&s->t, file, &r) : 0;
     if (!is_active && log < file->map_len / 2) { /* the file system compresses */
@@ -273,6 +269,19 @@ static int scan_segment(struct scan *s, uint64_t name, struct esdb_error *err) {
     return rc;
 }
 
+static int find_spare(struct scan *s, struct esdb_error *err) {
+    struct es_segment *active;
+    uint64_t index;
+    const int rc = es_segment_open(s->db, s->visible.segment, &active, err);
+    if (rc < 0)
+        return rc;
+    const uint64_t log = es_size_of_segment(s->db, active->name, &index);
+    const uint64_t events = s->visible.end_position - active->header.first_position;
+    const uint64_t when_sealed = s->visible.end_offset + events * INDEX_ENTRY_SIZE + NEW_SEGMENT_SIZE;
+    s->g->spare = (int64_t)(log + index) - (int64_t)when_sealed;
+    return 0;
+}
+
 int es_size_gains_scan(esdb *db, struct es_size_gains *g, struct esdb_error *err) {
     struct scan s = {.db = db, .g = g, .now_us = es_clock_us()};
     uint64_t *names = NULL;
@@ -281,9 +290,9 @@ int es_size_gains_scan(esdb *db, struct es_size_gains *g, struct esdb_error *err
     g->sealed_marks = 1;
     int rc = es_buffer_add(&g->marks, &s.last, sizeof s.last);
     if (rc == 0)
-        rc = es_has_proofs(db, &s.has_proofs, err);
-    if (rc == 0)
         rc = es_horizon(db, &s.visible, err);
+    if (rc == 0)
+        rc = find_spare(&s, err);
     if (rc == 0)
         rc = es_tombstones_open(db, s.visible.end_position, &s.tombstones, err);
     if (rc == 0 && s.tombstones->damage.code != 0) /* hidden events would be taken for ones that stay */

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "format/limits.h"
 #include "format/system_streams.h"
@@ -17,6 +18,7 @@
 #include "libcore/index/stream_names.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
+#include "libcore/retention/size_records.h"
 #include "libcore/subscription/system_events.h"
 
 #define TYPE "$size-limit"
@@ -105,26 +107,43 @@ bool es_size_limit_matches(const struct esdb_size_limit *limit, struct esdb_text
 
 struct table_sum {
     int dir;
-    uint64_t bytes;
+    uint64_t bytes, archive_index;
 };
 
 /* The indexes of archives grow for as long as those are kept, and would take ever more of the limit from the log. */
 static int add_table(void *context, const char *name) {
     struct table_sum *sum = context;
     struct stat st;
-    if (!es_is_index_of_archives(name) && es_fstatat(sum->dir, name, &st) == 0)
+    if (es_fstatat(sum->dir, name, &st) < 0)
+        return 0;
+    if (es_is_index_of_archives(name))
+        sum->archive_index += (uint64_t)st.st_blocks * 512;
+    else
         sum->bytes += (uint64_t)st.st_blocks * 512;
     return 0;
 }
 
-int es_size_measure(esdb *db, uint64_t *size, struct esdb_error *err) {
+static int measure(esdb *db, struct es_size_state *state, struct esdb_error *err) {
     struct table_sum tables = {.dir = db->tables};
     struct esdb_stat s;
     int rc = esdb_stat(db, &s, err);
     if (rc == 0 && db->tables >= 0 && (rc = es_list_dir(db->dir, "tables", add_table, &tables)) < 0)
         es_fail(err, rc, "%s/tables", db->path);
     if (rc == 0)
-        *size = s.log_size + s.index_size + tables.bytes;
+        rc = es_size_of_removal_records(db, &state->removal_records, err);
+    if (rc != 0)
+        return rc;
+    state->size = s.log_size + s.index_size + tables.bytes;
+    state->size -= MIN(state->size, state->removal_records);
+    state->archive_index = tables.archive_index;
+    return 0;
+}
+
+int es_size_measure(esdb *db, uint64_t *size, struct esdb_error *err) {
+    struct es_size_state state;
+    const int rc = measure(db, &state, err);
+    if (rc == 0)
+        *size = state.size;
     return rc;
 }
 
@@ -210,18 +229,19 @@ static int position_reached_at(esdb *db, uint64_t time_us, uint64_t *position, s
 
 /* A limit counts only if the one that its pattern had at that time was exceeded too. */
 static int find_exceeded(esdb *db, const struct esdb_size_limit *limits, size_t count, uint64_t since_us,
-                         uint64_t *exceeded, struct esdb_error *err) {
+                         struct es_size_state *s, struct esdb_error *err) {
     uint64_t position, old_size = 0, old_limit;
     int rc = position_reached_at(db, since_us, &position, err);
     if (rc == 0)
         rc = measure_before(db, position, &old_size, err);
+    old_size -= MIN(old_size, s->removal_records);
     for (size_t i = 0; rc == 0 && i < count; i++) {
         const uint64_t max_size = limits[i].max_size;
-        if (old_size <= max_size || (*exceeded > 0 && *exceeded <= max_size))
+        if (old_size <= max_size || (s->exceeded > 0 && s->exceeded <= max_size))
             continue;
         rc = read_max_size(db, limits[i].pattern, position, &old_limit, err);
         if (rc == 0 && old_limit > 0 && old_limit < old_size)
-            *exceeded = max_size;
+            s->exceeded = max_size;
     }
     return rc;
 }
@@ -237,9 +257,9 @@ int es_size_state(esdb *db, uint64_t since_us, struct es_size_state *out, struct
         if (i == 0 || limits[i].max_size < s.max_size)
             s.max_size = limits[i].max_size;
     if (count > 0)
-        rc = es_size_measure(db, &s.size, err);
+        rc = measure(db, &s, err);
     if (rc == 0 && s.size > s.max_size && since_us > 0)
-        rc = find_exceeded(db, limits, count, since_us, &s.exceeded, err);
+        rc = find_exceeded(db, limits, count, since_us, &s, err);
     free(limits);
     if (rc == 0)
         *out = s;

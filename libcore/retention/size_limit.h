@@ -17,12 +17,13 @@ uint64_t es_size_of_segment(const esdb *db, uint64_t name, uint64_t *index);
 int es_size_of_sealed_from(esdb *db, uint64_t position, uint64_t *size, struct esdb_error *err);
 
 struct es_size_state {
-    uint64_t size;
-    uint64_t max_size; /* the smallest limit; 0: there is none */
+    uint64_t size;                           /* what counts towards a limit */
+    uint64_t archive_index, removal_records; /* what does not, since it grows with all that was ever removed */
+    uint64_t max_size;                       /* the smallest limit; 0: there is none */
     uint64_t exceeded; /* the smallest limit that the store has certainly exceeded ever since that time; 0: none */
 };
 
-/* Compares the store with its limits, without scanning the log. since_us 0: `exceeded` is not wanted. */
+/* Compares the store with its limits, and measures it only if it has one. since_us 0: `exceeded` is not wanted. */
 int es_size_state(esdb *db, uint64_t since_us, struct es_size_state *out, struct esdb_error *err);
 
 #endif

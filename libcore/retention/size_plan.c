@@ -17,6 +17,7 @@
 
 #define MARGIN (16 << 10) /* files take whole blocks */
 #define DAEMON_ROOM (256u << 10)
+#define NEGLIGIBLE_SHARE 256u /* less than 1/NEGLIGIBLE_SHARE of a limit is not worth another segment */
 #define STEP_MIN 2048u
 #define MARKS 16384u /* for the whole log */
 
@@ -31,6 +32,7 @@ struct sizing {
     esdb *db;
     const struct esdb_retention *r;
     enum mode mode;
+    bool may_seal_first; /* only once in a run, or steady appends could keep it from ever removing events */
     esdb_plan *plan;
     struct es_size_outcome *out;
     bool *must_roll;
@@ -232,8 +234,9 @@ static int add_obstacle(const struct sizing *s, struct es_size_obstacle o) {
 static int cut_to_limit(struct sizing *s, const struct reach *r, bool rolls, struct es_buffer *list,
                         struct esdb_error *err) {
     const bool is_full = s->mode == ON_FULL_DISK;
+    const int64_t aim = rolls && s->gains.spare >= s->need ? s->need : aim_of(s, r, false);
     bool is_partial = false;
-    int rc = list_cuts(s, position_for(r, aim_of(s, r, false), is_full), false, list, &is_partial, err);
+    int rc = list_cuts(s, position_for(r, aim, is_full), false, list, &is_partial, err);
     if (rc < 0 || is_partial)
         return rc < 0 ? rc : add_obstacle(s, (struct es_size_obstacle){.cause = ES_SIZE_UNNAMED});
     s->out->is_reachable = true;
@@ -247,13 +250,18 @@ static int cut_to_limit(struct sizing *s, const struct reach *r, bool rolls, str
     return list_cuts(s, position_for(r, aim_of(s, r, true), is_full), false, list, &is_partial, err);
 }
 
+static bool is_worth_sealing(const struct sizing *s) {
+    return s->may_seal_first && s->gains.spare > (int64_t)MAX(MARGIN, s->limit->max_size / NEGLIGIBLE_SHARE);
+}
+
 static int choose_cuts(struct sizing *s, struct es_buffer *list, struct esdb_error *err) {
     const struct reach sealed = reach_of(s, ES_TIER_FREE, false), whole = reach_of(s, ES_TIER_FREE, true);
     const struct reach all = reach_of(s, ES_TIER_HELD, true);
     bool is_partial = false;
-    if (best_gain(&sealed) >= s->need)
+    const bool can_reach = best_gain(&whole) >= s->need;
+    if (best_gain(&sealed) >= s->need && !(can_reach && is_worth_sealing(s)))
         return cut_to_limit(s, &sealed, false, list, err);
-    if (best_gain(&whole) >= s->need)
+    if (can_reach)
         return cut_to_limit(s, &whole, true, list, err);
     if (best_gain(&all) < s->need) {
         const uint64_t rest = s->size - MIN(s->size, (uint64_t)MAX(best_gain(&all), 0));
@@ -334,7 +342,13 @@ static int plan_store(struct sizing *s, struct esdb_error *err) {
 int es_size_plan_at_once(esdb *db, const struct esdb_retention *r, esdb_plan *plan, struct es_size_outcome *outcome,
                          struct esdb_error *err) {
     bool must_roll = false; /* left to the run that compacts */
-    struct sizing s = {.db = db, .r = r, .mode = AT_ONCE, .plan = plan, .out = outcome, .must_roll = &must_roll};
+    struct sizing s = {.db = db,
+                       .r = r,
+                       .mode = AT_ONCE,
+                       .may_seal_first = true,
+                       .plan = plan,
+                       .out = outcome,
+                       .must_roll = &must_roll};
     *outcome = (struct es_size_outcome){0};
     return plan_store(&s, err);
 }
@@ -353,13 +367,14 @@ int es_size_close_segment(esdb *db, struct esdb_error *err) {
     return es_is_full(rc) ? 0 : es_pass_on(err, rc, &why);
 }
 
-int es_size_plan_step(esdb *db, const struct esdb_retention *r, bool is_full, esdb_plan **out,
+int es_size_plan_step(esdb *db, const struct esdb_retention *r, enum es_size_step step, esdb_plan **out,
                       struct es_size_outcome *outcome, struct esdb_error *err) {
     bool must_roll = false;
     esdb_plan *plan = es_plan_new(db);
     struct sizing s = {.db = db,
                        .r = r,
-                       .mode = is_full ? ON_FULL_DISK : IN_STEPS,
+                       .mode = step == ES_SIZE_STEP_ON_FULL_DISK ? ON_FULL_DISK : IN_STEPS,
+                       .may_seal_first = step == ES_SIZE_FIRST_STEP,
                        .plan = plan,
                        .out = outcome,
                        .must_roll = &must_roll};

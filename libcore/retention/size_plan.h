@@ -1,5 +1,7 @@
 /* size_plan.h: decides which events the size limits remove.
  *
+ * No event goes for space that sealing the active segment would free, unless that is a negligible part of the limit.
+ *
  * The oldest events go first, so the decision is a position before which all matching streams are cut. A store that exceeds a
  * limit exceeds all smaller ones too, so the streams of those take part. The smallest limit that can be reached decides. What
  * happens for one that cannot be reached depends on the reason:
@@ -38,9 +40,15 @@ struct es_size_outcome {
 int es_size_plan_at_once(esdb *db, const struct esdb_retention *r, esdb_plan *plan, struct es_size_outcome *outcome,
                          struct esdb_error *err);
 
+enum es_size_step {
+    ES_SIZE_FIRST_STEP,
+    ES_SIZE_LATER_STEP,
+    ES_SIZE_STEP_ON_FULL_DISK /* the compaction before it lacked space */
+};
+
 /* Plans the next step for a log that was just compacted, and closes the active segment if that is needed. The caller applies
- * and closes *out, compacts, and asks again while outcome->is_reachable. `is_full`: that compaction lacked space. */
-int es_size_plan_step(esdb *db, const struct esdb_retention *r, bool is_full, esdb_plan **out,
+ * and closes *out, compacts, and asks again while outcome->is_reachable. */
+int es_size_plan_step(esdb *db, const struct esdb_retention *r, enum es_size_step step, esdb_plan **out,
                       struct es_size_outcome *outcome, struct esdb_error *err);
 
 /* Closes the active segment, unless the disk is too full: compacting the sealed ones may make room for the next attempt. */

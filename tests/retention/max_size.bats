@@ -333,3 +333,56 @@ fits() {
         assert [ "$(count logs-a)" -gt 1000 ]
     done
 }
+
+@test "esdb-stat and the doctor show the limit, and the index of archives beside it" {
+    esdb-stat --json | jq_true 'has("max_size") | not'
+    esdb-stream set --max-size 600K 'logs-*'
+    esdb-stream set --max-size 2M other
+    seq 15000 | esdb-append -q --lines -t T --batch 200 logs-a
+    esdb-scavenge -q --archive=outside
+    assert_equal "$(esdb-stat --json | jq -c '[.max_size, .counted_size, .removal_records_size]')" "[614400,$(size),0]"
+    esdb-stat --json | jq_true '.archive_index_size > 0 and .counted_size + .archive_index_size == .log_size + .index_size + .table_size'
+    run -0 esdb-stat
+    assert_line --regexp '^size limit +600'
+    assert_line --regexp '^not counted .* in the index of archives'
+    run esdb-doctor
+    assert_line --regexp '^ok +size .*the index of archives takes another'
+}
+
+@test "the doctor warns of a limit for which the disk has no room" {
+    esdb-stream set --max-size 900000T 'logs-*'
+    run esdb-doctor --json
+    jq 'select(.check == "size")' <<<"$output" >finding
+    jq_true '.state == "warning"' <finding
+    pattern=$(sh -c "$(jq -r .command finding)" | jq -r .pattern)
+    esdb-stream set --max-size 1M "$pattern"
+    run esdb-doctor
+    assert_line --regexp '^ok +size '
+}
+
+@test "no event goes for the reserve of the active segment" {
+    new_store large --segment-size 4M --durability none
+    log 6600 logs-a
+    limit=$(($(size) - 500000))
+    esdb-stream set --max-size "$limit" 'logs-*'
+    assert_prints_nothing esdb-scavenge --dry-run
+    assert_prints_nothing esdb-scavenge -q
+    assert_equal "$(count logs-a)" 6600
+    assert [ "$(size)" -le "$limit" ]
+}
+
+@test "what proofs keep of removed events takes nothing from the limit" {
+    needs_built esdb-proof
+    new_store proven --segment-size 256K
+    esdb-proof start
+    esdb-stream set --max-size 1M 'logs-*'
+    for _ in 1 2 3 4; do
+        seq 10000 | esdb-append -q --lines -t T --batch 200 logs-a
+        assert_prints_nothing esdb-scavenge -q
+        assert [ "$(count logs-a)" -gt 3500 ]
+    done
+    removed=$((40000 - $(count logs-a)))
+    esdb-stat --json | jq_true ".counted_size <= .max_size and (.removal_records_size / $removed | . >= 56 and . < 80)"
+    run esdb-doctor --max-age 0
+    assert_line --regexp '^ok +size .*the records of removals take another'
+}
