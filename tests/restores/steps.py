@@ -121,7 +121,7 @@ class Scavenge(Step):
 def size_of_store(world: World) -> int:
     stat = json.loads(world.ask('esdb-stat', '--json').out)
     archives = sum(os.stat(index).st_blocks * 512 for index in glob.glob(world.at('s/tables/archives*')))
-    return int(stat['log_size'] + stat['index_size'] + stat['table_size']) - archives
+    return int(stat['log_size'] + stat['index_size'] + stat['table_size'] - stat.get('removal_records_size', 0)) - archives
 
 
 def check_size_limits(world: World) -> None:
