@@ -12,6 +12,7 @@
 #include "libcore/base/each.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/private_tmp.h"
 
 #define RECORDS_MAX 1024 /* backups with the date in their names are a new place every day; the oldest record goes */
 
@@ -75,18 +76,35 @@ static uint64_t checksum_of(const struct record *r) {
     return fmt_checksum(r, offsetof(struct record, checksum));
 }
 
+/* Opens as much of a resolved path as exists, and copies that part to `path`. Returns a descriptor, or -errno. */
+static int open_existing_part(const char *place, char path[PATH_MAX]) {
+    int dir;
+    if (strlen(place) >= PATH_MAX)
+        return -ENAMETOOLONG;
+    memcpy(path, place, strlen(place) + 1);
+    do
+        dir = es_open_directory(path);
+    while (dir == -ENOENT && go_up(path));
+    return dir;
+}
+
+/* A store that is in a private /tmp itself, as in a test, does not outlive its copies there. */
+static bool vanishes_before_store(const esdb *db, const char *place) {
+    char path[PATH_MAX];
+    int dir = open_existing_part(place, path);
+    if (dir < 0)
+        return false;
+    const bool vanishes = es_is_in_private_tmp(dir) && !es_is_in_private_tmp(db->dir);
+    es_close(&dir);
+    return vanishes;
+}
+
 /* Describes the file system on which a resolved path is, or would be created. Returns false if that cannot be told. */
 static bool describe(const esdb *db, const char *place, struct record *out) {
     char path[PATH_MAX];
     struct statfs fs;
     struct stat st;
-    int dir;
-    if (strlen(place) >= sizeof path)
-        return false;
-    memcpy(path, place, strlen(place) + 1);
-    do
-        dir = es_open_directory(path);
-    while (dir == -ENOENT && go_up(path));
+    int dir = open_existing_part(place, path);
     if (dir < 0)
         return false;
     const bool is_known = es_fstat(dir, &st) == 0 && es_os.fstatfs(dir, &fs) == 0;
@@ -168,13 +186,32 @@ void es_known_place_remember(const esdb *db, const char *path) {
     free(place);
 }
 
-/* Finds the record of a mount point above a resolved path, if that is no mount point now. */
-static bool find_unmounted(const struct es_buffer *records, const char *place, const struct record *now,
+static bool is_store_below(const esdb *db, const char *place, size_t mount_len) {
+    char *store = es_resolve_path(db->path);
+    const bool is_below =
+        store && strncmp(store, place, mount_len) == 0 && (store[mount_len] == '/' || store[mount_len] == '\0');
+    free(store);
+    return is_below;
+}
+
+/* A container's volume is a mount point even if the host has not mounted the disk, but then it leads to the store's file
+ * system. That is harmless only if it is the store that has moved to this disk. */
+static bool has_lost_its_disk(const esdb *db, const char *place, const struct record *was, const struct record *now) {
+    if (was->with_store && now->with_store)
+        return false;
+    if (was->mount_len != now->mount_len)
+        return was->mount_len > now->mount_len;
+    const bool is_same_disk = was->id != 0 && was->id == now->id;
+    return now->with_store && !is_same_disk && !is_store_below(db, place, now->mount_len);
+}
+
+/* Finds the record of a mount point above a resolved path, if its disk is not mounted now. */
+static bool find_unmounted(const esdb *db, const struct es_buffer *records, const char *place, const struct record *now,
                            struct record *out) {
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s", place);
-    for (bool is_below = true; is_below && strlen(path) > now->mount_len; is_below = go_up(path))
-        if (find_record(records, path, out) && out->mount_len > now->mount_len && !(out->with_store && now->with_store))
+    for (bool is_below = true; is_below && strlen(path) >= now->mount_len; is_below = go_up(path))
+        if (find_record(records, path, out) && has_lost_its_disk(db, place, out, now))
             return true;
     return false;
 }
@@ -189,9 +226,14 @@ static int judge(const esdb *db, const char *path, const char *contents, bool ac
     load_records(db, &records);
     const bool is_known = find_record(&records, place, &was);
     int rc = is_known ? ES_PLACE_EMPTIED : ES_PLACE_NOT_REMEMBERED;
-    if (records.len > 0 && describe(db, place, &now) &&
-        ((is_known && !accepts_other_disk && !is_same_file_system(&was, &now)) ||
-         find_unmounted(&records, place, &now, &was)))
+    if (vanishes_before_store(db, place))
+        rc = es_fail(err, ESDB_EUNAVAILABLE,
+                     "%s: is in the private temporary directory of a systemd unit, so %s would be deleted when the "
+                     "unit stops; use a directory outside /tmp and /var/tmp",
+                     path, contents);
+    else if (records.len > 0 && describe(db, place, &now) &&
+             ((is_known && !accepts_other_disk && !is_same_file_system(&was, &now)) ||
+              find_unmounted(db, &records, place, &now, &was)))
         rc = es_fail(err, ESDB_EUNAVAILABLE,
                      "%s: %s %s on another file system, mounted at %.*s; mount it, or accept the present one: "
                      "rm %s/tables/" ES_KNOWN_PLACES_FILE,

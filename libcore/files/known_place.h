@@ -2,7 +2,7 @@
  *
  * If such a directory is missing or shows none of its contents, its disk may not be mounted, and what is written there would
  * vanish under the next mount. But people also move archives to tape, and remove a backup to get a new one. The file system
- * that would be written tells these cases apart.
+ * that would be written tells these cases apart. The private /tmp of a systemd unit is refused too, known or not.
  *
  * The records are in the derived file tables/places. They describe this machine, so neither backups nor other nodes get them.
  * Paths may be relative, and need not exist. */

@@ -1,0 +1,12 @@
+/* private_tmp.h: recognizes the /tmp and /var/tmp that systemd gives to a unit with PrivateTmp=yes, and deletes when it stops.
+ *
+ * A directory is in one if it is reached through a mount whose source lies in a directory named systemd-private-*. */
+#ifndef ES_OS_PRIVATE_TMP_H
+#define ES_OS_PRIVATE_TMP_H
+
+#include <stdbool.h>
+
+/* Also returns false if /proc cannot be read. */
+bool es_is_in_private_tmp(int dir);
+
+#endif
