@@ -19,8 +19,12 @@ int cmd_backup_check_age(uint64_t age_us);
 /* file: a path, or "-". name: of the directory in the archive; NULL: the store's name. codec NULL: not compressed. */
 int cmd_backup_tar(const char *file, const char *name, const struct esdb_codec *codec, bool json, bool quiet);
 
-/* Refuses a file that is a tar archive of this store and may have events that the store has lost. Returns an exit status. */
-int cmd_backup_check_earlier_tar(esdb *db, const char *file);
+/* Refuses a file that is a tar archive of this store and may have events that the store has lost. Returns an exit status.
+ * *reason_to_keep becomes NULL if the file may be overwritten, and otherwise a static text that says what it is. */
+int cmd_backup_check_earlier_tar(esdb *db, const char *file, const char **reason_to_keep);
+
+/* Gives the file the first free name FILE.kept-N, and warns of that. Returns 0 or -errno. */
+int cmd_backup_keep_earlier_tar(const char *file, const char *reason);
 
 /* On a node of a replicated store, waits until it has everything that was committed; warns if that cannot be confirmed. Unless quiet, also points out archives that the backup will not include.
  * Returns the time for es_note_backup(). */

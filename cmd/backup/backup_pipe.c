@@ -162,13 +162,16 @@ static int write_file(esdb *db, struct archive *a, const char *file, const char 
     if (status != 0)
         return status;
     remove_on_signal(temporary);
-    status = cmd_backup_check_earlier_tar(db, file);
+    const char *reason_to_keep;
+    status = cmd_backup_check_earlier_tar(db, file, &reason_to_keep);
     if (status == 0)
         status = write_archive(db, a, name, r);
     int rc = -ECANCELED;
     if (status == 0)
         rc = fsync(a->fd) == 0 ? 0 : -errno;
     unfinished = NULL; /* after the sync, which is long enough to be interrupted */
+    if (rc == 0 && reason_to_keep)
+        rc = cmd_backup_keep_earlier_tar(file, reason_to_keep);
     rc = es_replace(AT_FDCWD, a->fd, temporary, file, ES_SYNC_NAME, rc);
     if (rc < 0 && status == 0) {
         cmd_message("%s: %s", file, strerror(-rc));

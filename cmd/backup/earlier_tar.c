@@ -2,7 +2,9 @@
  *
  * The manifest is at the end of the archive, which is expensive to reach if that is compressed. But the first file, store.yaml,
  * notes the last frame too, and normally the store confirms it. Only otherwise is the archive compared as a directory would be. */
+#include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -11,6 +13,7 @@
 #include "libcore/backup/backup_history.h"
 #include "libcore/backup/backup_kind.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/replace.h"
 
 /* Returns whether the archive notes its last frame. Those of esdb 0.4 do not. */
 static bool read_noted_end(struct cmd_tar_reader *r, struct es_listed_end *out) {
@@ -55,7 +58,7 @@ static bool open_backup(struct cmd_tar_reader *r, const char *file, struct es_ba
     return is_open;
 }
 
-static int compare(esdb *db, const char *file, struct es_backup_reader *b) {
+static int compare(esdb *db, const char *file, struct es_backup_reader *b, const char **reason_to_keep) {
     enum es_backup_relation relation;
     struct esdb_error err = {0};
     const int rc = es_compare_with_backup(db, b, &relation, &err);
@@ -65,13 +68,13 @@ static int compare(esdb *db, const char *file, struct es_backup_reader *b) {
         es_warn(ES_WARN_REPLACED_BACKUP, "%s: replacing a backup that could not be compared with the store: %s", file,
                 err.text);
     else if (relation == ES_BACKUP_OF_OTHER_STORE)
-        es_warn(ES_WARN_REPLACED_BACKUP, "%s: replacing a backup of another store", file);
+        *reason_to_keep = "a backup of another store";
     else if (relation != ES_BACKUP_OF_STORE)
         return cmd_report(es_refuse_backup(file, relation, "file", &err), &err);
     return 0;
 }
 
-static int check_archive(esdb *db, const char *file, struct cmd_tar_reader *r) {
+static int check_archive(esdb *db, const char *file, struct cmd_tar_reader *r, const char **reason_to_keep) {
     struct es_backup_reader b;
     struct es_listed_end end;
     const bool has_end = read_noted_end(r, &end);
@@ -79,26 +82,42 @@ static int check_archive(esdb *db, const char *file, struct cmd_tar_reader *r) {
     if (has_end && es_store_confirms_end(db, end))
         return 0;
     if (open_backup(r, file, &b))
-        status = compare(db, file, &b);
+        status = compare(db, file, &b, reason_to_keep);
     else if (has_end)
-        es_warn(ES_WARN_REPLACED_BACKUP, "%s: replacing a damaged backup, which may have events that the store lacks",
-                file);
+        *reason_to_keep = "a damaged backup, which may have events that the store lacks";
     es_backup_reader_release(&b);
     return status;
 }
 
-int cmd_backup_check_earlier_tar(esdb *db, const char *file) {
+int cmd_backup_check_earlier_tar(esdb *db, const char *file, const char **reason_to_keep) {
     struct cmd_tar_reader r;
     struct stat st;
     int status = 0;
+    *reason_to_keep = NULL;
     if (lstat(file, &st) < 0 || !S_ISREG(st.st_mode)) /* of a symbolic link, only the link is replaced */
         return 0;
     int fd = es_open_input(file);
     if (fd < 0)
         return 0;
     if (cmd_tar_reader_init(&r, fd) == 0)
-        status = check_archive(db, file, &r);
+        status = check_archive(db, file, &r, reason_to_keep);
     cmd_tar_reader_release(&r);
     es_close(&fd);
     return status;
+}
+
+int cmd_backup_keep_earlier_tar(const char *file, const char *reason) {
+    char kept[PATH_MAX + sizeof ".kept-4294967295"];
+    struct stat st;
+    unsigned number = 0;
+    do
+        snprintf(kept, sizeof kept, "%s.kept-%u", file, ++number);
+    while (lstat(kept, &st) == 0);
+    if (errno != ENOENT)
+        return -errno;
+    const int rc = es_renameat(AT_FDCWD, file, kept);
+    if (rc < 0)
+        return rc;
+    es_warn(ES_WARN_REPLACED_BACKUP, "%s: was %s; it is kept as %s", file, reason, kept);
+    return es_sync_parent(kept);
 }

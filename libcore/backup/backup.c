@@ -149,9 +149,27 @@ static void choose_reread(struct backup *b) {
     }
 }
 
-static int judge_empty_place(const struct backup *b) {
+static int stop_at_backup_of_store(void *context, const char *name) {
+    const struct backup *b = context;
+    struct es_backup_manifest m = {0};
+    int dir = es_opendirat(b->place.parent, name);
+    if (dir < 0)
+        return 0;
+    const bool is_of_store = es_manifest_load(dir, name, &m, NULL) == 0 &&
+                             memcmp(m.store_id, b->db->settings.user.store_id, sizeof m.store_id) == 0;
+    es_manifest_release(&m);
+    es_close(&dir);
+    return is_of_store ? ESDB_END : 0;
+}
+
+/* A job that keeps several generations renames the earlier backup before it makes the next one. */
+static bool has_backup_beside(struct backup *b) {
+    return es_list_all(b->place.parent, ".", stop_at_backup_of_store, b) == ESDB_END;
+}
+
+static int judge_empty_place(struct backup *b) {
     const int memory = es_known_place_judge(b->db, b->place.path, "its backup", b->err);
-    if (memory == ES_PLACE_EMPTIED)
+    if (memory == ES_PLACE_EMPTIED && !has_backup_beside(b))
         es_warn(ES_WARN_REPLACED_BACKUP, "%s: the earlier backup is no longer there; making a new one", b->place.path);
     return memory < 0 ? memory : 0;
 }

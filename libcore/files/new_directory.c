@@ -7,7 +7,8 @@
 
 #include "libcore/os/calls.h"
 
-#define ABOVE_MAX 256u /* directories above that are looked at */
+#define ABOVE_MAX 256u      /* directories above that are looked at */
+#define SUBVOLUME_INODE 256 /* of the root of every btrfs subvolume */
 
 /* ---- removing ---- */
 
@@ -224,6 +225,11 @@ static int found_one(void *context, const char *name) {
     return 1;
 }
 
+static bool is_subvolume(int dir) {
+    struct stat st;
+    return es_fstat(dir, &st) == 0 && st.st_ino == SUBVOLUME_INODE && es_fs_of(dir) == ES_FS_BTRFS;
+}
+
 int es_new_directory_existing(const struct es_new_directory *n, struct esdb_error *err) {
     struct stat st;
     int dir = es_opendirat(n->parent, n->name);
@@ -243,6 +249,9 @@ int es_new_directory_existing(const struct es_new_directory *n, struct esdb_erro
         rc = es_list_all(dir, ".", found_one, NULL);
     if (rc == 1)
         return dir;
+    if (rc == 0 && is_subvolume(dir))
+        rc = es_fail(err, ESDB_EUSAGE, "%s: is a btrfs subvolume, which cannot be replaced; use a directory inside it",
+                     n->path);
     es_close(&dir);
     return rc < 0 ? es_fail(err, rc, "%s", n->path) : -ENOENT;
 }

@@ -91,17 +91,26 @@ assert_refused() {
     truncate -s 2048 b.tar
     put_back
     run -0 esdb-backup -q --tar b.tar
-    assert_output --partial 'warning: b.tar: replacing a damaged backup'
+    assert_output --partial 'warning: b.tar: was a damaged backup'
+    assert_equal "$(stat -c %s b.tar.kept-1)" 2048
 }
 
-@test "other files are replaced, and a backup of another store with a warning" {
+@test "other files are replaced, but a backup of another store is kept under a new name" {
     seq 1000 >b.tar
     touch b.zst
     printf '\x04\x22\x4d\x18 not lz4' >b.lz4
     back_up
     new_store mill
+    events 1 a | esdb-append -q -S mill
+    cp b.tar first
     run -0 esdb-backup -q -S mill --tar b.tar
-    assert_output --partial 'warning: b.tar: replacing a backup of another store'
+    assert_output --partial 'warning: b.tar: was a backup of another store; it is kept as b.tar.kept-1'
+    run -0 esdb-backup -q -S mill --tar b.tar
+    refute_output
+    cp b.tar second
+    esdb-backup -q -S shop --tar b.tar
+    cmp first b.tar.kept-1
+    cmp second b.tar.kept-2
 }
 
 @test "a backup warns if the store's disk is too full to list it" {
