@@ -59,6 +59,7 @@ struct doctor {
     struct esdb_error open_error;
     bool is_node;
     bool has_readable_log;
+    bool has_unmounted_archives;
     bool may_need_backup; /* events in the log or in archives are damaged, or could not be read */
     struct es_log_files files;
     struct es_store_figures figures; /* if the log is readable */
@@ -133,6 +134,14 @@ const char *cmd_doctor_repair_command(const struct doctor *d, const struct docto
 
 /* Sets the advice and the command that bring lost segments or archives back from there. */
 void cmd_doctor_advise_repair(const struct doctor *d, struct doctor_finding *f);
+
+/* ---- doctor_mounts.c ---- */
+
+void cmd_doctor_report_mounts(struct doctor *d);
+
+/* `why` may be NULL. For archives, a NULL `where` is the store's own folder. */
+bool cmd_doctor_are_archives_unmounted(const struct doctor *d, const char *where, struct esdb_error *why);
+bool cmd_doctor_is_backup_unmounted(const struct doctor *d, const char *where, struct esdb_error *why);
 
 /* ---- doctor_users.c ---- */
 

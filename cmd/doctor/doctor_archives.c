@@ -58,17 +58,21 @@ static void report_losses(struct doctor *d, const struct es_archive_audit *audit
     cmd_doctor_report(d, f);
 }
 
-/* A node that has not answered may have them, and one that lags may not know yet that they were deleted. */
+/* An unmounted disk or a silent node may have them, and a node that lags may not know yet that they were deleted. */
 static bool can_call_missing(const struct doctor *d, const struct es_archive_audit *audit) {
-    return !audit->has_silent_node && d->figures.is_up_to_date;
+    return !d->has_unmounted_archives && !audit->has_silent_node && d->figures.is_up_to_date;
 }
 
 static void report_doubt(struct doctor *d) {
+    struct doctor_finding f = {.state = DOCTOR_UNKNOWN};
+    if (d->has_unmounted_archives) {
+        f.text = "some were not found, and may be on the disk that is not mounted";
+    } else {
+        f.text = "this node lacks archives, and not all other nodes have said what they have";
+        f.advice = "Run esdb-doctor again when all nodes are running and can be reached.";
+    }
     d->may_need_backup = true;
-    cmd_doctor_report(
-        d, (struct doctor_finding){DOCTOR_UNKNOWN,
-                                   "this node lacks archives, and not all other nodes have said what they have",
-                                   .advice = "Run esdb-doctor again when all nodes are running and can be reached."});
+    cmd_doctor_report(d, f);
 }
 
 static void report_unreadable(struct doctor *d, const struct es_archive_audit *audit) {

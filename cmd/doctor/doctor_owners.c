@@ -293,15 +293,16 @@ void cmd_doctor_owners(struct doctor *d) {
     /* A place that belongs to somebody else may also hold the archives of their stores. */
     for (size_t i = 0; i < d->audit.place_count; i++) {
         const char *place = d->audit.places[i];
-        if (place && stat(place, &st) == 0 && st.st_uid == store.uid)
+        if (!place || cmd_doctor_are_archives_unmounted(d, place, NULL))
+            continue;
+        if (stat(place, &st) == 0 && st.st_uid == store.uid)
             check_tree(d, (struct tree){cmd_doctor_absolute(place), ARCHIVES, .uid = st.st_uid, .gid = st.st_gid});
-        if (place)
-            check_can_create_in(d, store.uid, cmd_doctor_existing_part(cmd_doctor_absolute(place)),
-                                "so its scavenges cannot archive there");
+        check_can_create_in(d, store.uid, cmd_doctor_existing_part(cmd_doctor_absolute(place)),
+                            "so its scavenges cannot archive there");
     }
     for (const struct doctor_backup *b = d->backups; b < d->backups + d->backup_count; b++) {
         struct tree backup = {b->where, .kind = BACKUP};
-        if (b->kind == DOCTOR_NO_BACKUP || b->where[0] != '/')
+        if (b->kind == DOCTOR_NO_BACKUP || b->where[0] != '/' || cmd_doctor_is_backup_unmounted(d, b->where, NULL))
             continue;
         check_directory(d, &backup);
         if (b->kind == DOCTOR_ORDINARY)

@@ -52,15 +52,16 @@ static uint64_t size_of_next_backup(const struct doctor *d, const struct doctor_
 
 static void check_places(struct doctor *d) {
     for (size_t i = 0; i < d->audit.place_count; i++)
-        if (d->audit.places[i])
+        if (d->audit.places[i] && !cmd_doctor_are_archives_unmounted(d, d->audit.places[i], NULL))
             check_place(d, cmd_doctor_absolute(d->audit.places[i]), "archive", d->files.largest);
     for (const struct doctor_backup *b = d->backups; b < d->backups + d->backup_count; b++)
-        if (b->kind != DOCTOR_NO_BACKUP)
+        if (b->kind != DOCTOR_NO_BACKUP && !cmd_doctor_is_backup_unmounted(d, b->where, NULL))
             check_place(d, b->where, "backup", size_of_next_backup(d, b));
 }
 
 void cmd_doctor_space(struct doctor *d) {
     struct statvfs fs;
+    cmd_doctor_report_mounts(d);
     if (statvfs(d->path, &fs) != 0) {
         cmd_doctor_failed(d, -errno, &(struct esdb_error){0});
         return;

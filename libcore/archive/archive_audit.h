@@ -110,4 +110,10 @@ int es_archive_give_up_place(esdb *db, const struct es_audit_request *request, c
  * left over from a history that the store has lost. In archive_rivals.c. */
 int es_archive_check_rivals(esdb_archive *a, struct esdb_error *err);
 
+/* ---- archive_vanished.c ---- */
+
+/* Checks a place before archives are added to it. If a known place shows none of its archives, a notice warns of that.
+ * ESDB_EUNAVAILABLE: they were on another file system than the one that would be written now. */
+int es_archive_check_vanished(esdb_archive *a, struct esdb_error *err);
+
 #endif

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_cluster.h"
 #include "libcore/base/hash_index.h"
 #include "libcore/files/known_place.h"

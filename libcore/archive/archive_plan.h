@@ -17,10 +17,4 @@ int es_archive_plan(esdb_archive *a, struct esdb_cut *cuts, size_t count, struct
 int es_archive_refuse_left_over(esdb *db, esdb_archive *target, struct esdb_cut *cuts, size_t count,
                                 struct esdb_error *refusal, struct esdb_error *err);
 
-/* ---- archive_vanished.c ---- */
-
-/* Checks a place before archives are added to it. If a known place shows none of its archives, a notice warns of that.
- * ESDB_EUNAVAILABLE: they were on another file system than the one that would be written now. */
-int es_archive_check_vanished(esdb_archive *a, struct esdb_error *err);
-
 #endif

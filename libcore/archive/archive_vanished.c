@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_cluster.h"
 #include "libcore/archive/archive_index.h"
-#include "libcore/archive/archive_plan.h"
 #include "libcore/files/known_place.h"
 
 static int stop_at_archive(void *is_empty, const char *key) {
