@@ -3,6 +3,7 @@
  *
  *   archive_place.c      stores archives in a directory or through a command
  *   archive_file.c       writes events to a file and reads them back; checks everything that can be checked
+ *   archive_scratch.c    holds drafts and other temporary files, and chooses their file system
  *   archive_child.c      runs the helper that packs and unpacks such a file
  *   archive_line.c       parses a line into an event
  *   archive_manifest.c   prints and parses manifests
@@ -73,11 +74,14 @@ struct es_scratch {
     uint64_t len;
     struct es_buffer tail;       /* last bytes, not written yet */
     struct es_buffer line, room; /* of the event that was read last */
+    const esdb_archive *place;   /* that will keep the contents; borrowed. NULL, also once the file is there: $TMPDIR */
 };
 #define ES_SCRATCH_NONE \
     { .fd = -1 }
 int es_scratch_add(struct es_scratch *s, const void *bytes, size_t len, struct esdb_error *err);
 int es_scratch_flush(struct es_scratch *s, struct esdb_error *err); /* call before es_pread of s->fd */
+/* Reports a failed system call on s->fd, and returns rc. */
+int es_scratch_fail(const struct es_scratch *s, int rc, struct esdb_error *err);
 /* Reads the event of a line that was added and flushed. It is valid until the next call. */
 int es_scratch_event(struct es_scratch *s, uint64_t at, uint32_t len, struct esdb_event *out, struct esdb_error *err);
 void es_scratch_release(struct es_scratch *s);
@@ -144,7 +148,7 @@ struct es_archive_draft {
     struct es_buffer line;
     struct es_buffer hashes; /* for archive_index.h */
 };
-int es_draft_begin(struct es_archive_draft *d, const esdb *db, struct esdb_text stream, struct esdb_error *err);
+int es_draft_begin(struct es_archive_draft *d, const esdb_archive *a, struct esdb_text stream, struct esdb_error *err);
 /* salt: NULL for all events, or for none. */
 int es_draft_add(struct es_archive_draft *d, const struct esdb_event *e, const unsigned char *salt,
                  struct esdb_error *err);

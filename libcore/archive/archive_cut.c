@@ -79,7 +79,7 @@ static int cut(esdb_archive *a, struct esdb_text stream, struct source *s, struc
         rc = next_event(s, &e, err);
     while (rc == 0) {
         struct es_archive_draft d;
-        rc = es_draft_begin(&d, a->db, stream, err);
+        rc = es_draft_begin(&d, a, stream, err);
         while (rc == 0 && d.manifest.size < ES_ARCHIVE_SIZE) {
             rc = es_draft_add(&d, &e, has_proofs ? es_cursor_salt(s->cursor) : NULL, err);
             if (rc == 0)

@@ -154,7 +154,7 @@ static int list_erased(const struct erasing *x, const struct es_buffer *before, 
 static int rewrite(struct erasing *x, const struct es_archive_entry *entry, struct esdb_error *err) {
     struct es_archive_manifest was;
     struct es_archive_manifest *m = &x->draft.manifest;
-    int rc = es_draft_begin(&x->draft, x->a->db, ES_ARCHIVE_STREAM(entry), err);
+    int rc = es_draft_begin(&x->draft, x->a, ES_ARCHIVE_STREAM(entry), err);
     if (rc == 0) {
         x->old = &was;
         rc = es_archive_load(x->a, entry->key, keep, x, &was, err);

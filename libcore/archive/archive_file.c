@@ -11,58 +11,12 @@
 #include "libcore/archive/archive_child.h"
 #include "libcore/archive/archive_index.h"
 #include "libcore/base/event_json.h"
-#include "libcore/os/archive_calls.h"
 #include "libcore/os/c_locale.h"
 #include "libcore/os/calls.h"
 
-#define TAIL_SIZE (1u << 20)
 #define CHUNK_SIZE ES_TAR_DATA_MAX
 #define LZ4_MAGIC "\x04\x22\x4d\x18"
 #define HISTORY_PREFIX "history-"
-
-/* ---- unnamed temporary files ---- */
-
-static int scratch_failed(int rc, struct esdb_error *err) {
-    return es_fail(err, rc, "a temporary file ($TMPDIR)");
-}
-
-int es_scratch_flush(struct es_scratch *s, struct esdb_error *err) {
-    if (s->fd < 0 && (s->fd = es_scratch_file()) < 0) {
-        int rc = s->fd;
-        s->fd = -1;
-        return scratch_failed(rc, err);
-    }
-    int rc = es_pwrite(s->fd, s->tail.at, s->tail.len, s->len - s->tail.len);
-    if (rc < 0)
-        return scratch_failed(rc, err);
-    s->tail.len = 0;
-    return 0;
-}
-
-int es_scratch_add(struct es_scratch *s, const void *bytes, size_t len, struct esdb_error *err) {
-    if (es_buffer_add(&s->tail, bytes, len) < 0)
-        return scratch_failed(-ENOMEM, err);
-    s->len += len;
-    return s->tail.len >= TAIL_SIZE ? es_scratch_flush(s, err) : 0;
-}
-
-int es_scratch_event(struct es_scratch *s, uint64_t at, uint32_t len, struct esdb_event *out, struct esdb_error *err) {
-    assert(s->tail.len == 0 && at + len <= s->len);
-    if (es_buffer_reserve(&s->line, len) < 0)
-        return es_fail(err, -ENOMEM, "an archive");
-    ssize_t n = es_pread(s->fd, s->line.at, len, at);
-    const char *wrong =
-        n == (ssize_t)len ? es_archive_line((struct esdb_text){s->line.chars, len}, &s->room, out) : "truncated";
-    return wrong ? es_fail(err, n < 0 ? (int)n : -EIO, "a temporary file: %s", wrong) : 0;
-}
-
-void es_scratch_release(struct es_scratch *s) {
-    es_close(&s->fd);
-    es_buffer_release(&s->tail);
-    es_buffer_release(&s->line);
-    es_buffer_release(&s->room);
-    s->len = 0;
-}
 
 /* ---- drafts ---- */
 
@@ -84,15 +38,15 @@ static void count_event(struct es_archive_manifest *m, const struct esdb_event *
     m->last_epoch_us = e->epoch_us;
 }
 
-int es_draft_begin(struct es_archive_draft *d, const esdb *db, struct esdb_text stream, struct esdb_error *err) {
-    *d = (struct es_archive_draft){.lines = ES_SCRATCH_NONE};
+int es_draft_begin(struct es_archive_draft *d, const esdb_archive *a, struct esdb_text stream, struct esdb_error *err) {
+    *d = (struct es_archive_draft){.lines = {.fd = -1, .place = a}};
     d->hash = XXH3_createState();
     if (!d->hash)
         return es_fail(err, -ENOMEM, "an archive");
     XXH3_128bits_reset(d->hash);
     memcpy(d->manifest.stream, stream.at, stream.len);
     d->manifest.stream_len = stream.len;
-    memcpy(d->manifest.store_id, db->settings.user.store_id, sizeof d->manifest.store_id);
+    memcpy(d->manifest.store_id, a->db->settings.user.store_id, sizeof d->manifest.store_id);
     return 0;
 }
 
@@ -199,7 +153,7 @@ static int next_part(void *context, struct es_tar_message *m, const void **bytes
         *bytes = p->chunk;
         ssize_t n = es_pread(p->draft->lines.fd, p->chunk, m->len, p->at);
         if (n != (ssize_t)m->len)
-            return scratch_failed(n < 0 ? (int)n : -EIO, err);
+            return es_scratch_fail(&p->draft->lines, n < 0 ? (int)n : -EIO, err);
         p->at += m->len;
         if (left > m->len)
             return 0;
@@ -228,6 +182,7 @@ static int pack(struct packing *p, const struct esdb_codec *codec, const char *k
         rc = es_fail(err, ESDB_EUSAGE, "%s: too many erased events for its manifest", key);
     if (rc == 0)
         rc = es_tar_run(codec, key, &ends, err);
+    es_scratch_release(&p->draft->lines); /* the archive may need their room */
     return rc == 0 ? es_scratch_flush(&p->tar, err) : rc;
 }
 
@@ -310,7 +265,7 @@ static int pack_and_put(struct packing *p, esdb_archive *a, const char *key, boo
 
 int es_draft_save(struct es_archive_draft *d, esdb_archive *a, const char *instead, struct esdb_error *err) {
     char key[FMT_ARCHIVE_KEY_ROOM];
-    struct packing p = {.draft = d, .tar = ES_SCRATCH_NONE};
+    struct packing p = {.draft = d, .tar = {.fd = -1, .place = a}};
     struct es_archive_manifest *m = &d->manifest;
     struct esdb_error why = {0};
     bool same = false;

@@ -69,7 +69,7 @@ static int add_event(void *context, const struct esdb_event *e, struct esdb_text
 static int copy_beginning(struct source *s, struct esdb_error *err) {
     esdb *db = s->x->to;
     struct es_archive_manifest *m = &s->draft.manifest;
-    int rc = es_draft_begin(&s->draft, db, ES_ARCHIVE_STREAM(&s->m), err);
+    int rc = es_draft_begin(&s->draft, s->folder, ES_ARCHIVE_STREAM(&s->m), err);
     if (rc == 0 && es_buffer_add_text(&m->erased, es_buffer_text(&s->m.erased)) < 0)
         rc = es_fail(err, -ENOMEM, "%s", s->key);
     es_archive_manifest_release(&s->m);

@@ -37,6 +37,12 @@ int es_scratch_file(void) {
     return fd < 0 ? scratch_in("/tmp") : fd;
 }
 
+int es_scratch_file_in(int dir) {
+    char path[32];
+    snprintf(path, sizeof path, "/proc/self/fd/%d", dir); /* mkostemp() takes no descriptor */
+    return scratch_in(path);
+}
+
 int es_open_trusted(int dir, const char *name) {
     char target[4096];
     struct stat st;

@@ -17,6 +17,7 @@ int es_fstatat_with_times(int dir, const char *path, struct stat *out); /* does 
 
 /* A file without a name, for reading and writing, in $TMPDIR, /var/tmp or /tmp: gone when it is closed. Its descriptor. */
 int es_scratch_file(void);
+int es_scratch_file_in(int dir); /* the same in an open directory */
 
 /* Opens the directory `name` in `dir`. A symbolic link there is followed when root or the caller has made it: -ELOOP else. */
 int es_open_trusted(int dir, const char *name);

@@ -95,7 +95,7 @@ static int copy_archive(const struct es_archive_rules *rules, esdb_archive *own,
                         int fd, struct esdb_error *err) {
     struct copying c = {.rules = rules, .entry = e};
     struct esdb_error why = {0};
-    int rc = es_draft_begin(&c.draft, own->db, ES_ARCHIVE_STREAM(e), &why);
+    int rc = es_draft_begin(&c.draft, own, ES_ARCHIVE_STREAM(e), &why);
     if (rc == 0)
         rc = es_archive_load_file(fd, e->key, take_event, &c, &c.old, &why);
     if (rc == ESDB_ECORRUPT)

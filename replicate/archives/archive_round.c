@@ -225,7 +225,12 @@ static int copy(struct work *w, size_t peer, const struct es_archive_entry *e, s
     assert(w->round->peers[peer].is_source && peer != w->round->self);
     struct copy c = {w->db, ES_SCRATCH_NONE};
     struct file *replaced = find_file(w->round, e->key);
-    int rc = rd_download(w->round->download, peer, e->key, add_to_copy, &c, err);
+    esdb_archive *own;
+    int rc = esdb_archive_open(w->db, NULL, ESDB_READ, &own, err);
+    if (rc < 0)
+        return rc;
+    c.file.place = own;
+    rc = rd_download(w->round->download, peer, e->key, add_to_copy, &c, err);
     if (rc == 0)
         rc = es_scratch_flush(&c.file, err);
     if (rc == 0)
@@ -233,6 +238,7 @@ static int copy(struct work *w, size_t peer, const struct es_archive_entry *e, s
     if (rc == 0 && replaced)
         *replaced = (struct file){.key = replaced->key};
     es_scratch_release(&c.file);
+    esdb_archive_close(own);
     return rc;
 }
 

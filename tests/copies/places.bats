@@ -1,0 +1,183 @@
+#!/usr/bin/env bats
+# Where archives and backups go: volumes of containers, private temporary directories, subvolumes, and full disks.
+load ../lib/load
+load ../lib/advice
+load ../lib/cluster
+
+setup() {
+    esdb_setup
+    new_store store
+    events 9 a | esdb-append -q
+    mounts=()
+}
+
+teardown() {
+    cluster_stop
+    for place in "${mounts[@]}"; do umount -l "$place" 2>/dev/null || true; done
+}
+
+# mount_at DIRECTORY ARGUMENT...
+mount_at() {
+    needs_root
+    mkdir -p "$1"
+    mount "${@:2}" "$1" || skip 'cannot mount'
+    mounts=("$PWD/$1" "${mounts[@]}")
+}
+
+archive_to() {
+    esdb-scavenge -q --keep "${2:-2}" --no-require-snapshot --archive="$1" a
+}
+
+# refuses_all DIRECTORY TEXT: no kind of backup and no archive is written there.
+refuses_all() {
+    local command
+    for command in 'esdb-backup' 'esdb-backup --tar' 'esdb-backup --follow --once' archive_to; do
+        run -6 $command "$1/new"
+        assert_output --partial "$2"
+    done
+    assert_prints_nothing ls -A "$1"
+    assert_equal "$(esdb-read a --count)" 9
+}
+
+@test "a container's volume is refused while it leads to the store's file system, but another disk is accepted" {
+    mount_at root -t tmpfs none
+    for day in monday tuesday; do
+        mount_at disk -t tmpfs none
+        mount_at root/volume --bind disk
+        assert_prints_nothing esdb-backup -q "root/volume/$day"
+        umount root/volume disk
+    done
+    mount_at root/volume --bind disk
+    refuses_all root/volume 'on another file system'
+    eval "$(advised 'rm .*')"
+    esdb-backup -q root/volume/wednesday
+    esdb-backup -q root/volume/thursday
+}
+
+@test "a store may move to the disk of its backups" {
+    mount_at disk -t tmpfs none
+    esdb-backup -q disk/monday
+    mv store disk/store
+    assert_prints_nothing esdb-backup -q -S disk/store disk/tuesday
+}
+
+@test "a unit's private temporary directory takes only copies of a store that is in it too" {
+    mkdir -p systemd-private-0-job.service-0/tmp lasting
+    mount_at tmp --bind systemd-private-0-job.service-0/tmp
+    ln -s tmp link
+    refuses_all tmp 'private temporary directory'
+    refuses_all link/ 'use a directory outside'
+    archive_to outside
+    mount_at tmp/bound --bind lasting
+    esdb-backup -q tmp/bound/backup
+    esdb-init tmp/store
+    esdb-backup -q -S tmp/store tmp/backup
+}
+
+@test "an empty btrfs subvolume is named as the obstacle" {
+    needs_root
+    command -v mkfs.btrfs >/dev/null || skip 'mkfs.btrfs is missing'
+    truncate -s 200M image
+    mkfs.btrfs -q image
+    mount_at disk -o loop image
+    btrfs subvolume create disk/shop
+    esdb-backup -q backup
+    for how in '' 'restore backup'; do
+        run -2 esdb-backup $how disk/shop
+        assert_output --partial 'is a btrfs subvolume, which cannot be replaced; use a directory inside it'
+    done
+    esdb-backup -q disk/shop/inside
+}
+
+@test "a renamed backup causes no warning, but another store's backup does not stand in for it" {
+    esdb-backup -q latest
+    mv latest before
+    run -0 esdb-backup -q latest
+    refute_output
+    esdb-init mill
+    esdb-backup -q -S mill mill.backup
+    rm -rf latest before
+    run -0 esdb-backup -q latest
+    assert_output --partial 'the earlier backup is no longer there'
+}
+
+@test "the doctor names a missing mount first, and does not judge what lies under it" {
+    mount_at root -t tmpfs none
+    mount_at root/disk -t tmpfs none
+    archive_to root/disk/archives
+    esdb-backup -q root/disk/backup
+    cp -a root/disk/archives copy
+    umount root/disk
+    mount -o remount,ro root
+    for option in --archive=root/disk/archives --backup=root/disk/backup; do
+        run -9 esdb-doctor -q "$option"
+        assert_line --index 0 --partial "mounted at $(pwd -P)/root/disk; mount it"
+        refute_output --regexp 'read-only|damaged'
+    done
+    mount -o remount,rw root
+    cp -a copy root/disk/archives
+    assert_prints_nothing esdb-doctor -q --archive=root/disk/archives
+}
+
+# ---- full disks ----
+
+log_lines() {
+    awk -v n="$1" 'BEGIN { for (i = 0; i < n; i++)
+        printf "{\"stream_id\":\"log-%d\",\"event_type\":\"Line\",\"data\":\"%0500d\"}\n", i % 200, i }' |
+        esdb-append -q --batch 200
+}
+
+# The store and $TMPDIR are on the disk, which 200 streams and then another program fill to the last byte.
+frees_full_disk() {
+    local count
+    mkdir disk/tmp
+    esdb-stream set --max-size 7M 'log-*'
+    run ! log_lines 20000
+    run ! dd if=/dev/zero of=disk/ballast bs=4K
+    count=$(esdb-read 'log-*' --count)
+    TMPDIR=$PWD/disk/tmp run -0 esdb-scavenge -q --allow-kept --archive=old
+    refute_output
+    assert_equal "$(esdb-read 'log-*' --with-archive=old --count)" "$count"
+    log_lines 1000
+    esdb-verify -q
+}
+
+@test "a scavenge that archives frees a full disk" {
+    mount_at disk -t tmpfs -o size=10m none
+    export ESDB_STORE=disk/store
+    esdb-init --segment-size 1M
+    frees_full_disk
+}
+
+@test "a scavenge that archives frees the full disk of a node" {
+    mount_at disk -t tmpfs -o size=10m none
+    mkdir disk/store
+    ln -s disk/store a
+    export ESDB_STORE=a
+    esdb-init --segment-size 1M --store-id "$cluster_id"
+    cluster_start a
+    frees_full_disk
+}
+
+@test "nodes copy archives without a temporary directory" {
+    export ESDB_STORE=a
+    TMPDIR=$PWD/missing cluster_start a b
+    mkdir -p b/archive
+    events 9 a | esdb-append -q
+    TMPDIR=$PWD/missing archive_to a/archive
+    cmp {a,b}/archive/a/0-6.archive
+}
+
+@test "a disk that has room for an archive need not have room for its draft" {
+    mount_at disk -t tmpfs -o size=256k none
+    printf '%0100000d\n' {1..20} | esdb-append -q --lines -t Line a
+    archive_to disk/archives
+    assert_equal "$(esdb-read a --with-archive=disk/archives --count)" 29
+}
+
+@test "only archives for a command need a temporary directory" {
+    TMPDIR=$PWD/missing archive_to old
+    assert_equal "$(find old -type f)" old/a/0-6.archive
+    TMPDIR=$PWD/missing run -1 archive_to exec:true 1
+    assert_output --partial 'a temporary file'
+}
