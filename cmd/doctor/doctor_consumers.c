@@ -4,6 +4,8 @@
 
 #include "cmd/doctor/doctor.h"
 #include "libcore/link/link_lag.h"
+#include "libcore/retention/needs.h"
+#include "libcore/retention/saved_projections.h"
 
 typedef int list_fn(esdb *db, struct esdb_text **names, size_t *count, struct esdb_error *err);
 typedef int check_fn(struct doctor *d, const char *name, struct esdb_error *err);
@@ -57,7 +59,7 @@ static void report_stuck(struct doctor *d, const char *name, const char *text) {
     cmd_doctor_report(d, f);
 }
 
-static int check_subscription(struct doctor *d, const char *name, struct esdb_error *err) {
+static int check_lag(struct doctor *d, const char *name, struct esdb_error *err) {
     struct esdb_subscription_info before, info;
     struct esdb_subscription_lag lag;
     esdb_subscription *s;
@@ -84,6 +86,17 @@ static int check_subscription(struct doctor *d, const char *name, struct esdb_er
         report_stuck(d, name, cmd_doctor_text("%s cannot go on: %s", name, lag.damage.text));
     else if (waited > d->max_wait_us)
         report_stuck(d, name, cmd_doctor_text("%s has an event that has waited for %s", name, cmd_doctor_age(waited)));
+    return 0;
+}
+
+static int check_subscription(struct doctor *d, const char *name, struct esdb_error *err) {
+    bool is_stranded;
+    const int rc = es_projection_is_stranded(d->db, fmt_text(name), &is_stranded, err);
+    if (rc != 0 || !is_stranded)
+        return rc != 0 ? rc : check_lag(d, name, err);
+    struct doctor_finding f = {DOCTOR_WARNING, .advice = ES_REBUILD_ADVICE};
+    f.text = cmd_doctor_text("the projection %s must be rebuilt, but older events were removed", name);
+    cmd_doctor_report(d, f);
     return 0;
 }
 

@@ -18,6 +18,8 @@ static int report_search(esdb *db, const struct cmd_scavenge_request *q, const s
     int status = named > 0 ? ES_EXIT_INCOMPLETE : 0;
     if (gap->code != 0 && !(named > 0 && es_is_unnamed_place(gap)))
         status = cmd_report(gap->code, gap);
+    if (q->dry_run) /* no erasure has begun */
+        return status;
     if (named > 0 && q->id_count > 0)
         cmd_message("the erasure is unfinished until esdb-scavenge has been run with each such --archive");
     else if (named > 0)
@@ -54,6 +56,40 @@ static int erase(esdb *db, const struct cmd_scavenge_request *q, bool *compacts,
     return missing ? missing : status;
 }
 
+/* It shows no more than the erasure does, since a client may erase events that it may not read. */
+static void show_found(const struct cmd_scavenge_request *q, struct esdb_text id, size_t count) {
+    if (q->json) {
+        struct es_buffer *b = cmd_record();
+        es_put_text(b, "event_id", id);
+        es_put_number(b, "count", count);
+        cmd_print_record(b);
+        return;
+    }
+    cmd_out_plain(cmd_stdout(), id);
+    cmd_out_printf(cmd_stdout(), ": %zu event%s would be erased\n", count, count == 1 ? "" : "s");
+}
+
+/* The dry run of erase(). Returns an exit status. */
+static int preview(esdb *db, const struct cmd_scavenge_request *q, esdb_archive *named) {
+    struct esdb_error err = {0};
+    struct es_erasing x = {0};
+    int rc = 0, missing = 0;
+    for (size_t i = 0; rc == 0 && i < q->id_count; i++) {
+        const size_t earlier = x.count;
+        rc = es_erasing_find_id(&x, db, fmt_text(q->ids[i]), fmt_text(q->source), named, &err);
+        if (rc == 0 && x.count == earlier) {
+            cmd_message("%s: no such event", q->ids[i]);
+            missing = ES_EXIT_NOT_FOUND;
+        } else if (rc == 0 && !q->quiet) {
+            show_found(q, fmt_text(q->ids[i]), x.count - earlier);
+        }
+    }
+    es_erasing_warn_of_needs(&x, db);
+    const int status = rc < 0 ? cmd_report(rc, &err) : report_search(db, q, &x.gap);
+    es_erasing_release(&x);
+    return rc == 0 && missing ? missing : status;
+}
+
 static struct esdb_query selection_of(const struct cmd_scavenge_request *q) {
     struct esdb_query selection = *cmd_selection();
     selection.flags = q->r.flags | (q->all ? ESDB_ALL : 0);
@@ -75,6 +111,8 @@ static int erase_selected(esdb *db, const struct cmd_scavenge_request *q, esdb_a
     }
     for (size_t i = 0; i < (q->dry_run ? x.count : x.erased); i++)
         cmd_show_selected(q, &x.events[i]);
+    if (q->dry_run)
+        es_erasing_warn_of_needs(&x, db);
     int status = rc < 0 && rc != ESDB_EINCOMPLETE ? cmd_report(rc, &err) : report_search(db, q, rc < 0 ? &err : &x.gap);
     if (status == 0 && x.count == 0) {
         cmd_message("no event matches");
@@ -89,9 +127,10 @@ int cmd_scavenge_erase(esdb *db, const struct cmd_scavenge_request *q) {
     esdb_archive *named = NULL;
     bool compacts = false, are_archives_current = false;
     int status = q->where ? cmd_archive_open(db, q->where, q->dry_run ? ESDB_READ : ESDB_APPEND, &named) : 0;
-    if (status == 0)
-        status =
-            q->id_count > 0 ? erase(db, q, &compacts, &are_archives_current) : erase_selected(db, q, named, &compacts);
+    if (status == 0 && q->id_count == 0)
+        status = erase_selected(db, q, named, &compacts);
+    else if (status == 0)
+        status = q->dry_run ? preview(db, q, named) : erase(db, q, &compacts, &are_archives_current);
     bool has_erased = false;
     if (named && compacts) /* compaction reports what this leaves unfinished */
         (void)es_erasures_resume(db, &has_erased, NULL);

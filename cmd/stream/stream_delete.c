@@ -5,7 +5,7 @@
 #include "cmd/stream/stream_actions.h"
 #include "libcore/archive/archive_audit.h"
 #include "libcore/link/undelete.h"
-#include "libcore/link/unreached.h"
+#include "libcore/retention/remove_by_hand.h"
 
 /* From the preconditions of a route. */
 static int64_t expected_by_route(void) {

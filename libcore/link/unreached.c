@@ -7,11 +7,10 @@
 
 #include "libcore/base/warning.h"
 #include "libcore/filter/stream_filter.h"
+#include "libcore/index/tombstones.h"
 #include "libcore/link/link.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
-#include "libcore/stream/delete.h"
-#include "libcore/stream/delete_reason.h"
 
 int es_first_selected(esdb *db, const struct esdb_query *selection, struct esdb_text stream, uint64_t *position,
                       struct esdb_error *err) {
@@ -121,27 +120,4 @@ void es_warn_of_unreached(esdb *db, struct esdb_text stream, uint64_t first) {
             warn(&h, rc, &found);
     }
     free(names);
-}
-
-int es_stream_delete_and_warn(esdb *db, struct esdb_text stream_id, int64_t expected, bool hard,
-                              struct esdb_text reason, struct esdb_receipt *out, struct esdb_error *err) {
-    const uint64_t first = hard ? 0 : es_first_visible(db, stream_id);
-    int rc = es_stream_delete_because(db, stream_id, expected, hard, reason, out, err);
-    if (rc == 0 && !hard) /* a permanent deletion would remove the copies too */
-        es_warn_of_unreached(db, stream_id, first);
-    return rc;
-}
-
-int esdb_stream_delete(esdb *db, struct esdb_text stream_id, int64_t expected, bool hard, struct esdb_receipt *out,
-                       struct esdb_error *err) {
-    return es_stream_delete_and_warn(db, stream_id, expected, hard, FMT_TEXT(""), out, err);
-}
-
-int esdb_stream_truncate(esdb *db, struct esdb_text stream_id, uint64_t before, struct esdb_receipt *out,
-                         struct esdb_error *err) {
-    const uint64_t first = es_first_visible(db, stream_id);
-    int rc = es_stream_truncate_if(db, stream_id, before, ESDB_ANY, out, err);
-    if (rc == 0)
-        es_warn_of_unreached(db, stream_id, first);
-    return rc;
 }

@@ -11,10 +11,6 @@ uint64_t es_first_visible(esdb *db, struct esdb_text stream);
  * each link that had yet to process one of the events. */
 void es_warn_of_unreached(esdb *db, struct esdb_text stream, uint64_t first);
 
-/* es_stream_delete_because(), with those warnings. */
-int es_stream_delete_and_warn(esdb *db, struct esdb_text stream_id, int64_t expected, bool hard,
-                              struct esdb_text reason, struct esdb_receipt *out, struct esdb_error *err);
-
 /* Finds the first event of one stream that `selection` selects. ESDB_END: there is none. */
 int es_first_selected(esdb *db, const struct esdb_query *selection, struct esdb_text stream, uint64_t *position,
                       struct esdb_error *err);

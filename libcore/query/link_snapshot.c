@@ -94,6 +94,32 @@ int es_link_snapshot_sources(esdb *db, struct esdb_text stream, struct es_buffer
     return 0;
 }
 
+static int selects_stream(struct esdb_text json, struct esdb_text stream, bool *out, struct esdb_error *err) {
+    struct es_stream_filter streams;
+    esdb_selector *selector;
+    int rc = esdb_selector_read(json, &selector, err);
+    if (rc < 0)
+        return rc;
+    rc = es_stream_filter_init(&streams, esdb_selector_query(selector), err);
+    if (rc == 0) {
+        *out = es_stream_filter_wants(&streams, stream);
+        es_stream_filter_release(&streams);
+    }
+    esdb_selector_close(selector);
+    return rc;
+}
+
+int es_link_sources_include(struct esdb_text sources, struct esdb_text stream, bool *out, struct esdb_error *err) {
+    struct fmt_json_walk w;
+    struct esdb_text json;
+    int rc = 0;
+    *out = !sources.at;
+    fmt_json_walk_init(&w, sources);
+    while (rc == 0 && !*out && fmt_json_element(&w, &json))
+        rc = selects_stream(json, stream, out, err);
+    return rc;
+}
+
 /* ---- erasures ---- */
 
 struct check {

@@ -29,4 +29,7 @@ int es_link_copies_may_be_erased(esdb *db, struct esdb_text sources, uint64_t po
 /* Sets *out if an event of "$snapshot:$link:NAME" is such a state, or one of a link that was deleted with its stream. */
 int es_link_snapshot_is_stale(esdb *db, const struct fmt_event *e, bool *out, struct esdb_error *err);
 
+/* Sets *out if a user's stream is among the sources of a snapshot, or these are unknown. */
+int es_link_sources_include(struct esdb_text sources, struct esdb_text stream, bool *out, struct esdb_error *err);
+
 #endif

@@ -108,9 +108,12 @@ static void note(struct check *c, enum es_stale cause) {
 }
 
 /* Without a trace, an event counts as earlier. */
-static bool came_before(const struct check *c, struct esdb_text stream, uint64_t version, uint64_t position) {
+bool es_projection_may_contain(esdb *db, const struct es_projection *p, struct es_stream_filter *selected,
+                               struct esdb_text stream, uint64_t version) {
     struct es_event_trace trace;
-    return es_stream_trace(c->db, stream, version, &trace, NULL) != 0 || trace.position < position;
+    if (!has_source(&p->sources, stream) && !es_stream_filter_wants(selected, stream))
+        return false;
+    return es_stream_trace(db, stream, version, &trace, NULL) != 0 || trace.position < p->position;
 }
 
 static void check_erasure(struct check *c, struct esdb_text stream, const struct esdb_event *e) {
@@ -120,10 +123,8 @@ static void check_erasure(struct check *c, struct esdb_text stream, const struct
             note(c, ES_STALE_BY_ERASURE);
         return;
     }
-    if (!has_source(&c->p->sources, stream) && !es_stream_filter_wants(&c->streams, stream))
-        return;
     (void)es_erased_event_read(e, &erased);
-    if (came_before(c, stream, erased.version, c->p->position))
+    if (es_projection_may_contain(c->db, c->p, &c->streams, stream, erased.version))
         note(c, ES_STALE_BY_ERASURE);
 }
 

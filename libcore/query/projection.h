@@ -31,6 +31,11 @@ struct es_projection {
     bool is_unsaved;   /* so no compaction has had the chance to blank it */
 };
 
+/* Returns whether erasing an event makes the state stale. `selected`: the streams of its query. */
+struct es_stream_filter;
+bool es_projection_may_contain(esdb *db, const struct es_projection *p, struct es_stream_filter *selected,
+                               struct esdb_text stream, uint64_t version);
+
 /* In order of gravity. */
 enum es_stale {
     ES_NOT_STALE,

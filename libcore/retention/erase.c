@@ -6,7 +6,6 @@
 #include "libcore/retention/erase.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdlib.h>
 
 #include "format/system_streams.h"
@@ -16,8 +15,6 @@
 #include "libcore/archive/archive_presence.h"
 #include "libcore/base/each.h"
 #include "libcore/base/number.h"
-#include "libcore/index/link_stream.h"
-#include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/index/unexpired.h"
 #include "libcore/query/erased_event.h"
@@ -28,60 +25,9 @@
 #include "libcore/retention/erase_progress.h"
 #include "libcore/retention/erase_related.h"
 #include "libcore/retention/erase_returned.h"
-#include "libcore/retention/retention.h"
+#include "libcore/retention/needs.h"
 #include "libcore/stream/delete.h"
 #include "libcore/stream/erase_by_id.h"
-
-/* ---- snapshots that an erasure removes ---- */
-
-/* Warns if the stream had snapshots, and its state can no longer be computed without archives. */
-static void warn_if_uncovered(esdb *db, struct esdb_text stream) {
-    struct esdb_stream_info info;
-    int64_t snapshot;
-    uint64_t begin;
-    bool ever;
-    if (es_newest_snapshot(db, stream, &snapshot, &ever, NULL) != 0 || !ever ||
-        esdb_stream_info(db, stream, &info, NULL) != 0 ||
-        es_stream_find_begin(db, stream, UINT64_MAX, &begin, NULL) != 0)
-        return;
-    if (info.first_version > begin && info.first_version > (uint64_t)(snapshot + 1))
-        es_warn(ES_WARN_AFFECTED_CONSUMERS,
-                "%.*s: no snapshot is left of the events before version %" PRIu64 "; if they were archived, "
-                "save a new one from the archives with the program that saved the old one (for esdb-fold, "
-                "use --with-archive --save-snapshot)",
-                (int)stream.len, stream.at, info.first_version);
-}
-
-static void check_snapshots_of_links(esdb *db) {
-    struct esdb_text *names;
-    size_t count;
-    if (es_stream_names(db, FMT_TEXT(FMT_LINK_PREFIX), &names, &count, NULL) < 0)
-        return;
-    for (size_t i = 0; i < count; i++)
-        warn_if_uncovered(db, names[i]);
-    free(names);
-}
-
-/* Checks the streams in which events were erased from a position on, and those that may have had copies of them. */
-static void check_snapshots(esdb *db, uint64_t position) {
-    char name[FMT_STREAM_NAME_MAX];
-    struct esdb_text last = {name, 0};
-    struct esdb_event e;
-    esdb_cursor *c;
-    if (es_open_erasures(db, position, &c, NULL) < 0)
-        return;
-    while (esdb_cursor_next(c, &e, NULL) == 0) {
-        const struct esdb_text stream = fmt_name_after(e.stream_id, FMT_META_PREFIX);
-        if (fmt_text_equal(stream, last))
-            continue;
-        memcpy(name, stream.at, stream.len);
-        last.len = stream.len;
-        warn_if_uncovered(db, last);
-    }
-    esdb_cursor_close(c);
-    if (last.len > 0)
-        check_snapshots_of_links(db);
-}
 
 /* ---- erasing ---- */
 
@@ -100,7 +46,7 @@ struct erasure {
     /* For each id. All but `hashed_ids` and `logged` are owned. */
     const struct es_hashed_id *hashed_ids; /* of unfinished erasures, which have neither `ids` nor `logged` */
     struct esdb_text *ids;
-    char (*made)[37];   /* event_id has no room for long ids of CloudEvents */
+    char (*made)[ES_MADE_ID_ROOM];
     uint64_t *logged;   /* events erased in the log */
     uint64_t *archived; /* in all archives */
     uint64_t *here;     /* in those of one location */
@@ -112,19 +58,23 @@ static int make_counts(struct erasure *x, struct esdb_error *err) {
     return x->archived && x->here ? 0 : es_fail(err, -ENOMEM, "%s", x->db->path);
 }
 
+int es_id_as_stored(struct esdb_text id, struct esdb_text source, char room[ES_MADE_ID_ROOM], struct esdb_text *out,
+                    struct esdb_error *err) {
+    *out = id;
+    if (!source.at || id.len <= FMT_EVENT_ID_MAX)
+        return 0;
+    *out = (struct esdb_text){room, ES_MADE_ID_ROOM - 1};
+    return esdb_cloudevent_id(source, id, room, err);
+}
+
 static int prepare(struct erasure *x, const struct esdb_text *ids, struct esdb_error *err) {
     x->ids = calloc(x->count + 1, sizeof *x->ids);
     x->made = calloc(x->count + 1, sizeof *x->made);
     if (!x->ids || !x->made)
         return es_fail(err, -ENOMEM, "%s", x->db->path);
     int rc = make_counts(x, err);
-    for (size_t i = 0; rc == 0 && i < x->count; i++) {
-        x->ids[i] = ids[i];
-        if (x->source.at && ids[i].len > FMT_EVENT_ID_MAX) {
-            rc = esdb_cloudevent_id(x->source, ids[i], x->made[i], err);
-            x->ids[i] = (struct esdb_text){x->made[i], sizeof x->made[i] - 1};
-        }
-    }
+    for (size_t i = 0; rc == 0 && i < x->count; i++)
+        rc = es_id_as_stored(ids[i], x->source, x->made[i], &x->ids[i], err);
     return rc;
 }
 
@@ -308,7 +258,7 @@ static int erase(struct erasure *x, struct esdb_error *err) {
         rc = outdate_others(x, err);
     if (rc < 0)
         return rc;
-    check_snapshots(x->db, x->pass.end);
+    es_needs_warn_of_erasures(x->db, x->pass.end);
     for (size_t i = 0; i < x->count; i++)
         if (x->logged[i] < x->archived[i]) /* until compaction, the log has archived events too */
             x->logged[i] = x->archived[i];
@@ -401,7 +351,7 @@ static int search_again(struct erasure *x, struct es_erasure_records *records, c
         rc = es_related_erase(x->db, x->db, FMT_TEXT(""), &related, &changed, err);
         if (rc == 0)
             rc = outdate_others(x, err);
-        check_snapshots(x->db, x->pass.end);
+        es_needs_warn_of_erasures(x->db, x->pass.end);
     }
     if (rc == 0)
         rc = es_erasures_note_resumed(x->db, records, &x->pass, err);
@@ -497,6 +447,6 @@ int es_events_erase(esdb *db, const struct esdb_event *events, size_t count, str
         rc = es_archives_outdate(db, err);
     if (rc < 0)
         return rc;
-    check_snapshots(db, begin);
+    es_needs_warn_of_erasures(db, begin);
     return forget_in_reach(db, err);
 }

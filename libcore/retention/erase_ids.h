@@ -5,6 +5,12 @@
 
 #include "libcore/esdb.h"
 
+#define ES_MADE_ID_ROOM 37 /* for esdb_cloudevent_id() */
+
+/* Finds the event_id that an id was stored as, which differs for long ids of CloudEvents. *out may point into `room`. */
+int es_id_as_stored(struct esdb_text id, struct esdb_text source, char room[ES_MADE_ID_ROOM], struct esdb_text *out,
+                    struct esdb_error *err);
+
 /* Like esdb_event_erase_all(). *are_archives_current: it has seen that all erasures have reached the store's own folder. */
 int es_ids_erase(esdb *db, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
                  struct esdb_text reason, uint64_t *counts, bool *are_archives_current, struct esdb_error *err);

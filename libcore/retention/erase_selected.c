@@ -14,7 +14,10 @@
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/erase.h"
+#include "libcore/retention/erase_ids.h"
 #include "libcore/retention/erase_progress.h"
+#include "libcore/retention/needs.h"
+#include "libcore/stream/erase_by_id.h"
 
 struct search {
     struct es_erasing *x;
@@ -23,6 +26,7 @@ struct search {
     struct es_stream_filter streams; /* that are selected */
     esdb_upcaster *upcaster;         /* NULL: events are taken as they are stored */
     uint64_t left_out;               /* with it: the position of a match that is not in x->events; UINT64_MAX: none */
+    struct es_id_search by_id;       /* only for es_erasing_find_id() */
     int (*take)(struct search *s, const struct esdb_event *e, struct esdb_error *err);
 };
 
@@ -257,6 +261,60 @@ static int check_copies(struct search *s, const struct esdb_query *q, struct esd
         rc = find_in_archives(s, &copies, err);
     es_stream_filter_release(&s->streams);
     return rc;
+}
+
+/* ---- dry runs ---- */
+
+static int add_once(void *context, const struct es_copy_source *event, uint64_t epoch_us, struct esdb_error *err) {
+    struct search *s = context;
+    struct es_erasing *x = s->x;
+    const struct esdb_event e = {.stream_id = es_copy_source_stream(event),
+                                 .version = event->version,
+                                 .epoch_us = epoch_us,
+                                 .event_type = FMT_TEXT(""),
+                                 .event_id = s->by_id.id};
+    const int rc = was_found(x, event) ? 0 : add(s, &e, err);
+    x->events = (struct esdb_event *)(void *)x->list.at;
+    x->count = x->list.len / sizeof *x->events;
+    return rc;
+}
+
+static int take_with_id(struct search *s, const struct esdb_event *e, struct esdb_error *err) {
+    return es_id_search_take(&s->by_id, e, err);
+}
+
+int es_erasing_find_id(struct es_erasing *x, esdb *db, struct esdb_text id, struct esdb_text source,
+                       esdb_archive *other, struct esdb_error *err) {
+    const struct esdb_text streams[] = {FMT_TEXT("*"), FMT_TEXT(FMT_LINK_PREFIX "*")};
+    struct search s = {.x = x, .db = db, .other = other, .take = take_with_id};
+    char room[ES_MADE_ID_ROOM];
+    struct esdb_query q;
+    s.by_id = (struct es_id_search){.source = source, .take = add_once, .context = &s};
+    esdb_query_init(&q);
+    q.flags = ESDB_WITH_SYSTEM | ES_WITH_HIDDEN;
+    q.streams = streams;
+    q.stream_count = sizeof streams / sizeof *streams;
+    q.ids = &s.by_id.id;
+    q.id_count = 1;
+    int rc = es_id_as_stored(id, source, room, &s.by_id.id, err);
+    if (rc == 0)
+        rc = es_id_search_log(db, &s.by_id, err);
+    if (rc == 0)
+        rc = list_archives(&s, err);
+    if (rc == 0)
+        rc = find_in_archives(&s, &q, err);
+    return rc == 0 ? check_archives(&s, err) : rc;
+}
+
+void es_erasing_warn_of_needs(const struct es_erasing *x, esdb *db) {
+    struct es_needs needs = {.db = db};
+    for (size_t i = 0; i < x->count; i++) {
+        const struct esdb_event *e = &x->events[i];
+        es_needs_note(&needs,
+                      &(struct es_loss){ES_LOSS_ERASURE, e->stream_id, e->version, e->version + 1, e->epoch_us});
+    }
+    es_needs_warn(&needs, true);
+    es_needs_release(&needs);
 }
 
 /* ---- finding and erasing ---- */

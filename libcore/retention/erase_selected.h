@@ -23,6 +23,14 @@ struct es_erasing {
 int es_erasing_find(struct es_erasing *x, esdb *db, const struct esdb_query *q, esdb_archive *other,
                     struct esdb_error *err);
 
+/* For a dry run: adds the events that esdb_event_erase_from() would erase, apart from those in the quarantine. They have no
+ * position, type or order, since only a copy may be left of them. */
+int es_erasing_find_id(struct es_erasing *x, esdb *db, struct esdb_text id, struct esdb_text source,
+                       esdb_archive *other, struct esdb_error *err);
+
+/* For a dry run: names the saved states that could not go on after the erasure. */
+void es_erasing_warn_of_needs(const struct es_erasing *x, esdb *db);
+
 /* Erases them, from the locations that are open for writing too. The caller reports the others: esdb_archive_places(). */
 int es_erasing_apply(struct es_erasing *x, esdb *db, const struct esdb_query *q, struct esdb_text reason,
                      struct esdb_error *err);

@@ -12,6 +12,7 @@
 #include "format/text/json_path.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/observe/spans.h"
+#include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 
 int es_snapshot_check_name(struct esdb_text stream, struct esdb_error *err) {
@@ -24,8 +25,8 @@ int es_snapshot_check_name(struct esdb_text stream, struct esdb_error *err) {
 
 /* ---- walking ---- */
 
-int es_snapshot_walk_init(struct es_snapshot_walk *w, esdb *db, struct esdb_text stream, uint64_t as_of,
-                          struct esdb_error *err) {
+static int begin_walk(struct es_snapshot_walk *w, esdb *db, struct esdb_text stream, uint64_t as_of, unsigned flags,
+                      struct esdb_error *err) {
     char room[FMT_NAME_ROOM];
     uint64_t end = as_of < UINT64_MAX ? as_of + 1 : UINT64_MAX;
     *w = (struct es_snapshot_walk){.db = db, .stream = stream, .stream_version = -1};
@@ -35,12 +36,22 @@ int es_snapshot_walk_init(struct es_snapshot_walk *w, esdb *db, struct esdb_text
     if (rc < 0)
         return rc;
     struct esdb_text name = fmt_name_join(room, FMT_SNAPSHOT_PREFIX, stream);
-    struct esdb_query q = es_stream_query(&name, ESDB_REVERSE | ESDB_WITH_SYSTEM);
+    struct esdb_query q = es_stream_query(&name, ESDB_REVERSE | ESDB_WITH_SYSTEM | flags);
     q.as_of = as_of;
     rc = es_stream_version_before(db, name, end, &w->stream_version, err);
     if (rc == 0)
         rc = esdb_cursor_open(db, &q, &w->cursor, err);
     return rc;
+}
+
+int es_snapshot_walk_init(struct es_snapshot_walk *w, esdb *db, struct esdb_text stream, uint64_t as_of,
+                          struct esdb_error *err) {
+    return begin_walk(w, db, stream, as_of, 0, err);
+}
+
+int es_snapshot_walk_init_with_stale(struct es_snapshot_walk *w, esdb *db, struct esdb_text stream,
+                                     struct esdb_error *err) {
+    return begin_walk(w, db, stream, UINT64_MAX, ES_WITH_HIDDEN, err);
 }
 
 void es_snapshot_walk_release(struct es_snapshot_walk *w) {

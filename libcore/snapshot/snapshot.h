@@ -25,6 +25,9 @@ struct es_snapshot_range {
 
 int es_snapshot_walk_init(struct es_snapshot_walk *w, esdb *db, struct esdb_text stream, uint64_t as_of,
                           struct esdb_error *err);
+/* Includes the snapshots that an erasure has made stale, until compaction blanks them. */
+int es_snapshot_walk_init_with_stale(struct es_snapshot_walk *w, esdb *db, struct esdb_text stream,
+                                     struct esdb_error *err);
 void es_snapshot_walk_release(struct es_snapshot_walk *w);
 
 /* Returns the next snapshot and its event, valid until the next call. 0, ESDB_END, or an error. */

@@ -13,11 +13,6 @@
 #include "libcore/store/store.h"
 #include "libcore/stream/delete.h"
 
-/* Selects the events to be erased. */
-struct named {
-    struct esdb_text id, source; /* source.at == NULL: any */
-};
-
 static bool is_from(struct esdb_text metadata, struct esdb_text source) {
     struct esdb_event e = {.metadata = metadata};
     return !source.at || esdb_event_names(&e, FMT_TEXT("source"), source);
@@ -36,21 +31,19 @@ static bool find_target(const struct esdb_event *e, struct es_copy_source *out) 
     return true;
 }
 
-static int erase_if_parked(esdb *db, const struct esdb_event *record, struct esdb_text event_id,
-                           struct esdb_text reason, uint64_t *count, struct esdb_error *err) {
+static int take_if_parked(const struct esdb_event *record, const struct es_id_search *s, struct esdb_error *err) {
     struct es_copy_source o;
     struct esdb_text id;
     uint64_t epoch_us = 0;
-    if (record->binary || !fmt_json_find(record->data, "event_id", &id) || !fmt_json_string_equal(id, event_id) ||
+    if (record->binary || !fmt_json_find(record->data, "event_id", &id) || !fmt_json_string_equal(id, s->id) ||
         !es_copy_source_read(record->data, &o) || fmt_is_system(es_copy_source_stream(&o)))
         return 0;
     (void)es_json_number(record->data, "epoch_us", &epoch_us);
-    return es_source_erase(db, &o, epoch_us, reason, count, err);
+    return s->take(s->context, &o, epoch_us, err);
 }
 
 /* A parked record, even a settled one, may be all that is left of an event. It has the id in its data only. */
-static int erase_parked(esdb *db, struct esdb_text event_id, struct esdb_text reason, uint64_t *count,
-                        struct esdb_error *err) {
+static int search_parked(esdb *db, const struct es_id_search *s, struct esdb_error *err) {
     const struct esdb_text all = FMT_TEXT(FMT_PARKED_PREFIX "*"), type = FMT_TEXT(ES_PARKED_TYPE);
     struct esdb_query q;
     struct esdb_event e;
@@ -64,51 +57,75 @@ static int erase_parked(esdb *db, struct esdb_text event_id, struct esdb_text re
     if (rc < 0)
         return rc;
     while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0)
-        rc = erase_if_parked(db, &e, event_id, reason, count, err);
+        rc = take_if_parked(&e, s, err);
     esdb_cursor_close(c);
     return rc == ESDB_END ? 0 : rc;
 }
 
 /* Includes deleted and truncated events, since they are still in the log. */
-static int erase_found(struct es_found *f, struct esdb_text source, struct esdb_text reason, uint64_t *count,
-                       struct esdb_error *err) {
+static int take_found(struct es_found *f, const struct es_id_search *s, struct esdb_error *err) {
     const struct es_tombstones *tombstones = f->lookup->tombstones;
-    esdb *db = f->lookup->db;
     struct esdb_event e;
     int rc;
     while ((rc = es_found_next(f, &e, err)) == 0) {
         struct es_copy_source o;
-        if (!is_from(e.metadata, source) || !find_target(&e, &o) || es_copy_source_is_gone(tombstones, &o))
+        if (!is_from(e.metadata, s->source) || !find_target(&e, &o) || es_copy_source_is_gone(tombstones, &o))
             continue;
         uint64_t epoch_us = fmt_is_system(e.stream_id) ? 0 : e.epoch_us;
-        rc = es_source_erase(db, &o, epoch_us, reason, count, err);
+        rc = s->take(s->context, &o, epoch_us, err);
         if (rc < 0)
             return rc;
     }
     return rc == ESDB_END ? 0 : rc;
 }
 
-static bool is_named(void *context, const struct fmt_event *e) {
-    const struct named *n = context;
-    return fmt_text_equal(e->event_id, n->id) && is_from(e->metadata, n->source);
+int es_id_search_take(const struct es_id_search *s, const struct esdb_event *e, struct esdb_error *err) {
+    struct es_copy_source o;
+    if (!is_from(e->metadata, s->source) || !find_target(e, &o))
+        return 0;
+    return s->take(s->context, &o, fmt_is_system(e->stream_id) ? 0 : e->epoch_us, err);
 }
 
-int es_id_erase(esdb *db, struct esdb_text event_id, struct esdb_text source, struct esdb_text reason, uint64_t *count,
-                struct esdb_error *err) {
-    struct named named = {event_id, source};
+int es_id_search_log(esdb *db, const struct es_id_search *s, struct esdb_error *err) {
     struct esdb_lookup *l;
     struct es_found f;
     int rc = esdb_lookup_open(db, 0, &l, err);
     if (rc < 0)
         return rc;
     l->flags |= ES_WITH_HIDDEN | ESDB_WITH_SYSTEM;
-    es_found_open(&f, l, FMT_EVENT_KEY_ID, event_id, false, 0, UINT64_MAX);
-    rc = erase_found(&f, source, reason, count, err);
+    es_found_open(&f, l, FMT_EVENT_KEY_ID, s->id, false, 0, UINT64_MAX);
+    rc = take_found(&f, s, err);
     es_found_close(&f);
     if (rc == 0 && !esdb_lookup_is_whole(l, err)) /* there may be another one */
         rc = ESDB_ECORRUPT;
     esdb_lookup_close(l);
-    if (rc == 0 && !source.at) /* the record does not have the source */
-        rc = erase_parked(db, event_id, reason, count, err);
-    return rc == 0 ? es_quarantine_erase(db, is_named, &named, event_id, count, err) : rc;
+    if (rc == 0 && !s->source.at) /* the record does not have the source */
+        rc = search_parked(db, s, err);
+    return rc;
+}
+
+/* ---- erasing ---- */
+
+struct erasing {
+    esdb *db;
+    struct esdb_text reason;
+    uint64_t *count;
+};
+
+static int erase(void *context, const struct es_copy_source *event, uint64_t epoch_us, struct esdb_error *err) {
+    const struct erasing *x = context;
+    return es_source_erase(x->db, event, epoch_us, x->reason, x->count, err);
+}
+
+static bool is_named(void *context, const struct fmt_event *e) {
+    const struct es_id_search *s = context;
+    return fmt_text_equal(e->event_id, s->id) && is_from(e->metadata, s->source);
+}
+
+int es_id_erase(esdb *db, struct esdb_text event_id, struct esdb_text source, struct esdb_text reason, uint64_t *count,
+                struct esdb_error *err) {
+    struct erasing x = {db, reason, count};
+    struct es_id_search search = {event_id, source, erase, &x};
+    const int rc = es_id_search_log(db, &search, err);
+    return rc == 0 ? es_quarantine_erase(db, is_named, &search, event_id, count, err) : rc;
 }

@@ -1,8 +1,7 @@
 /* tool_routes.c: the routes of esdb-stream, esdb-fold, esdb-snapshot and esdb-trace. */
 #include "libcore/base/shell_word.h"
-#include "libcore/link/unreached.h"
+#include "libcore/retention/remove_by_hand.h"
 #include "libcore/stream/delete.h"
-#include "libcore/stream/delete_reason.h"
 #include "serve/auth/access.h"
 #include "serve/auth/sources.h"
 #include "serve/rest/expect.h"
@@ -38,10 +37,7 @@ static void delete_stream(struct http_request *r) {
 
     if (!check_confirmation(r) || !sv_expected_version(r, &expected))
         return;
-    const struct esdb_text stream = fmt_text(r->names[0]);
-    const uint64_t first = es_first_visible(r->db, stream);
-    if (sv_ok(r, es_stream_delete_because(r->db, stream, expected, hard, reason, NULL, sv_error())) && !hard)
-        es_warn_of_unreached(r->db, stream, first);
+    (void)sv_ok(r, es_stream_delete_and_warn(r->db, fmt_text(r->names[0]), expected, hard, reason, NULL, sv_error()));
 }
 
 static void truncate_stream(struct http_request *r) {
@@ -50,10 +46,7 @@ static void truncate_stream(struct http_request *r) {
 
     if (!sv_number(r, "before", 0, UINT64_MAX, &before) || !sv_expected_version(r, &expected))
         return;
-    const struct esdb_text stream = fmt_text(r->names[0]);
-    const uint64_t first = es_first_visible(r->db, stream);
-    if (sv_ok(r, es_stream_truncate_if(r->db, stream, before, expected, NULL, sv_error())))
-        es_warn_of_unreached(r->db, stream, first);
+    (void)sv_ok(r, es_stream_truncate_and_warn(r->db, fmt_text(r->names[0]), before, expected, NULL, sv_error()));
 }
 
 /* By the tool, because it runs the selectors of all subscriptions to find those that are past the events. */

@@ -3,6 +3,7 @@
 
 #include "libcore/files/handle.h"
 #include "libcore/retention/heal_segment.h"
+#include "libcore/retention/needs.h"
 
 static const struct esdb_text stream = {"a", 1}, none = {NULL, 0};
 
@@ -212,6 +213,49 @@ static void healing_renews_the_index_of_a_segment_that_another_writer_closed(voi
     test_store_close(&s);
 }
 
+static void run_projection(struct scene *x, const char *name) {
+    struct esdb_query q;
+    esdb_fold *f;
+    esdb_query_init(&q);
+    q.streams = &stream;
+    q.stream_count = 1;
+    const struct esdb_fold_options options = {.kind = ESDB_FOLD_TAGGED, .flags = ESDB_FOLD_SKIP_INVALID};
+    assert_done(esdb_fold_open(&options, &f, &x->err), &x->err);
+    assert_done(esdb_fold_continue(f, x->s.db, test_text(name), &q, false, 0, &x->err), &x->err);
+    esdb_fold_close(f);
+}
+
+static void add_kind(void *kinds, const struct es_need *need) {
+    *(unsigned *)kinds |= need->kind;
+}
+
+static unsigned needs_of_archive(struct scene *x, uint64_t from, uint64_t before) {
+    const struct es_loss loss = {ES_LOSS_EXPIRY, stream, from, before, 0};
+    struct es_needs needs = {.db = x->s.db};
+    unsigned kinds = 0;
+    assert_done(es_needs_find(&needs, &loss, ES_NEEDS_OF_STATES, add_kind, &kinds, &x->err), &x->err);
+    es_needs_release(&needs);
+    return kinds;
+}
+
+static void only_states_that_cannot_go_on_from_the_log_need_archives(void **state) {
+    const struct esdb_new_snapshot snapshot = {.version = 1, .state = {"1", 1}, .json = true};
+    struct scene x;
+    (void)state;
+    begin(&x);
+    run_projection(&x, "p");
+    assert_done(esdb_snapshot_save(x.s.db, stream, &snapshot, NULL, &x.err), &x.err);
+    archive_before(&x, NULL, 2);
+    assert_done(compact(&x), &x.err);
+    assert_int_equal(needs_of_archive(&x, 0, 2), 0);
+    archive_before(&x, NULL, 3);
+    assert_int_equal(needs_of_archive(&x, 2, 3), ES_NEED_SNAPSHOT);
+    assert_done(esdb_event_erase(x.s.db, test_text("e3"), none, NULL, &x.err), &x.err);
+    assert_done(compact(&x), &x.err);
+    assert_int_equal(needs_of_archive(&x, 0, 2), ES_NEED_SNAPSHOT | ES_NEED_REBUILD);
+    test_store_close(&x.s);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(erasing_reaches_the_own_archives),
@@ -220,6 +264,7 @@ int main(void) {
         cmocka_unit_test(an_open_cursor_omits_what_is_erased_meanwhile),
         cmocka_unit_test(compaction_renews_the_index_of_a_segment_that_another_writer_closed),
         cmocka_unit_test(healing_renews_the_index_of_a_segment_that_another_writer_closed),
+        cmocka_unit_test(only_states_that_cannot_go_on_from_the_log_need_archives),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,83 @@
+/* needs.h: the question that goes with every removal: who still needs these events?
+ *
+ * A reader needs an event if it could otherwise neither go on from what it has saved, nor compute that again. A state that has
+ * passed the events and stays valid needs none of them. The answer is the same before the loss, for a dry run, and between the
+ * loss and the next compaction. */
+#ifndef ES_RETENTION_NEEDS_H
+#define ES_RETENTION_NEEDS_H
+
+#include "libcore/base/buffer.h"
+#include "libcore/base/pool.h"
+#include "libcore/esdb.h"
+
+/* The versions from .. before - 1 of a stream. */
+struct es_loss {
+    enum {
+        ES_LOSS_REMOVAL, /* they leave the log; `from` was the first visible one */
+        ES_LOSS_ERASURE, /* they go together with every state that contains them */
+        ES_LOSS_EXPIRY   /* they have left the log, and now their archives are deleted */
+    } kind;
+    struct esdb_text stream;
+    uint64_t from, before;
+    uint64_t epoch_us; /* of the first erased event; 0: unknown */
+};
+
+enum es_need_kind {
+    /* These can hold a removal back, and are given for no other loss. */
+    ES_NEED_FIRST_SNAPSHOT = 1 << 0, /* the stream never had a snapshot */
+    ES_NEED_NEWER_SNAPSHOT = 1 << 1, /* no snapshot covers the events, or the aggregate's own does not */
+    ES_NEED_CONSUMER = 1 << 2,       /* the subscription, parked event, link or projection that is furthest behind */
+    /* These are saved states that the loss leaves unable to go on. */
+    ES_NEED_SNAPSHOT = 1 << 3,   /* the snapshots of one kind of fold, or those of programs */
+    ES_NEED_PROJECTION = 1 << 4, /* it has not folded the events yet */
+    ES_NEED_REBUILD = 1 << 5,    /* a projection must start over, and lacks events for that */
+    ES_NEEDS_OF_STATES = ES_NEED_SNAPSHOT | ES_NEED_PROJECTION | ES_NEED_REBUILD
+};
+
+struct es_need {
+    enum es_need_kind kind;
+    struct esdb_text name;   /* of the consumer or projection, or the signature of the fold; else empty */
+    struct esdb_text stream; /* that of the loss, or that of a link which has copied from it */
+    uint64_t version; /* the first one that is needed; for snapshots that are erased, the first one left in the log */
+};
+
+/* Set `db`, and zero the rest. Projections and links are read once, at the first question about them. */
+struct es_needs {
+    esdb *db;
+    const struct es_holds *holds; /* borrowed; only for ES_NEED_CONSUMER */
+    bool has_projections, has_links;
+    struct esdb_text *links; /* their streams */
+    size_t link_count;
+    struct es_buffer projections; /* struct es_saved_projection */
+    struct es_buffer noted;       /* for es_needs_warn() */
+    struct es_pool texts;
+    struct esdb_error doubt; /* why es_needs_note() could not tell */
+};
+void es_needs_release(struct es_needs *n);
+
+/* The name of a consumer is valid as long as the holds, and other texts during the call. */
+typedef void es_need_fn(void *context, const struct es_need *need);
+
+/* Calls fn for each need of the given kinds. Snapshots come before consumers. */
+int es_needs_find(struct es_needs *n, const struct es_loss *loss, unsigned kinds, es_need_fn *fn, void *context,
+                  struct esdb_error *err);
+
+/* ---- needs_warning.c ---- */
+
+#define ES_REBUILD_ADVICE \
+    "If the events are archived, run it once with --with-archive. Otherwise, --change starts over without them."
+
+/* Remembers the saved states that need the events. */
+void es_needs_note(struct es_needs *n, const struct es_loss *loss);
+
+/* Names each of those in one warning, or warns that it cannot tell. */
+void es_needs_warn(const struct es_needs *n, bool is_dry_run);
+
+/* Both steps for the cuts of a plan, and for the erasures that were recorded from a position on. */
+void es_needs_warn_of_plan(esdb *db, const esdb_plan *p, bool is_dry_run);
+void es_needs_warn_of_erasures(esdb *db, uint64_t position);
+
+/* For a size limit that removes the events before `position`: names who holds back most of these among the cuts of `candidates`. */
+int es_needs_warn_of_holder(esdb *db, const esdb_plan *candidates, uint64_t position, struct esdb_error *err);
+
+#endif

@@ -1,0 +1,135 @@
+/* saved_projections.c: see saved_projections.h. */
+#include "libcore/retention/saved_projections.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "format/system_streams.h"
+#include "format/text/json_path.h"
+#include "libcore/base/each.h"
+#include "libcore/base/number.h"
+#include "libcore/index/stream_names.h"
+#include "libcore/query/one_event.h"
+#include "libcore/subscription/subscription.h"
+
+static void release(struct es_saved_projection *p) {
+    es_stream_filter_release(&p->streams);
+    es_buffer_release(&p->made.sources.names);
+    esdb_selector_close(p->selector);
+}
+
+/* ESDB_END: the next run begins anew anyway. */
+static int take_state(const esdb_subscription *sub, struct esdb_text data, struct es_saved_projection *p,
+                      struct esdb_error *err) {
+    enum es_stale stale = ES_NOT_STALE;
+    uint64_t created_us;
+    if (!data.at || !es_json_number(data, "created_us", &created_us) || created_us != sub->record.created_us) {
+        p->must_rebuild = true;
+        return sub->record.owner == ES_SUB_OWNER_PROJECTION && sub->state.position > sub->record.start ? 0 : ESDB_END;
+    }
+    if (!fmt_text_is(fmt_json_get(data, "selector"), sub->record.selector) ||
+        !es_json_number(data, "position", &p->made.position))
+        return ESDB_END;
+    p->made.passed = MAX(sub->state.position, p->made.position);
+    if (es_sources_read(&p->made.sources, data, p->made.query) < 0)
+        return es_fail(err, -ENOMEM, "%s", p->name);
+    const int rc = es_projection_check(sub->db, &p->made, &stale, err);
+    p->must_rebuild = stale != ES_NOT_STALE;
+    return rc;
+}
+
+static int read_state(const esdb_subscription *sub, struct es_saved_projection *p, struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    const struct esdb_text stream = fmt_name_join(room, FMT_FOLD_PREFIX, fmt_text(p->name));
+    struct esdb_event e;
+    esdb_cursor *cursor;
+    int64_t version;
+    int rc = es_stream_version_before(sub->db, stream, UINT64_MAX, &version, err);
+    if (rc != 0 || version < 0)
+        return rc < 0 ? rc : ESDB_END;
+    rc = es_stored_event(sub->db, stream, (uint64_t)version, &cursor, &e, err);
+    if (rc != 0)
+        return rc == ESDB_END ? take_state(sub, fmt_text(NULL), p, err) : rc;
+    rc = take_state(sub, e.data, p, err);
+    esdb_cursor_close(cursor);
+    return rc;
+}
+
+/* ESDB_END: no projection of this name has had a state. */
+static int load(esdb *db, struct esdb_text name, struct es_saved_projection *p, struct esdb_error *err) {
+    struct esdb_subscription_info info;
+    struct esdb_error why = {0};
+    esdb_subscription *sub;
+    int rc = esdb_subscription_open(db, name, 0, &sub, &why);
+    if (rc != 0)
+        return rc == ESDB_ENOTFOUND ? ESDB_END : es_pass_on(err, rc, &why);
+    *p = (struct es_saved_projection){0};
+    snprintf(p->name, sizeof p->name, "%s", sub->name);
+    rc = esdb_subscription_info(sub, &info, err);
+    if (rc == 0)
+        rc = esdb_selector_read(info.selector, &p->selector, err);
+    if (rc == 0) {
+        p->made.query = esdb_selector_query(p->selector);
+        p->made_since = sub->record.made_since;
+        rc = read_state(sub, p, err);
+    }
+    if (rc == 0)
+        rc = es_stream_filter_init(&p->streams, p->made.query, err);
+    if (rc != 0) {
+        es_buffer_release(&p->made.sources.names);
+        esdb_selector_close(p->selector);
+    }
+    esdb_subscription_close(sub);
+    return rc;
+}
+
+int es_saved_projections_load(esdb *db, struct es_buffer *out, struct esdb_error *err) {
+    struct esdb_text *streams;
+    size_t count;
+    int rc = es_stream_names(db, FMT_TEXT(FMT_FOLD_PREFIX), &streams, &count, err);
+    if (rc < 0)
+        return rc;
+    for (size_t i = 0; rc >= 0 && i < count; i++) {
+        struct es_saved_projection p;
+        rc = load(db, fmt_name_after(streams[i], FMT_FOLD_PREFIX), &p, err);
+        if (rc == 0 && es_buffer_add(out, &p, sizeof p) < 0) {
+            release(&p);
+            rc = es_fail(err, -ENOMEM, "projections");
+        }
+    }
+    free(streams);
+    return rc < 0 ? rc : 0;
+}
+
+void es_saved_projections_release(struct es_buffer *all) {
+    for (ES_EACH(es_saved_projection, p, *all))
+        release(p);
+    es_buffer_release(all);
+}
+
+int es_saved_projection_check(esdb *db, struct es_saved_projection *p, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    if (p->is_checked)
+        return 0;
+    const int rc = es_projection_check_whole(db, p->made.query, p->made_since, false, &why);
+    if (rc != 0 && rc != ESDB_EINCOMPLETE)
+        return es_pass_on(err, rc, &why);
+    p->is_checked = true;
+    p->lacks_events = rc == ESDB_EINCOMPLETE;
+    return 0;
+}
+
+int es_projection_is_stranded(esdb *db, struct esdb_text name, bool *out, struct esdb_error *err) {
+    struct es_saved_projection p;
+    int rc = load(db, name, &p, err);
+    *out = false;
+    if (rc != 0)
+        return rc < 0 ? rc : 0;
+    if (p.must_rebuild)
+        rc = es_saved_projection_check(db, &p, err);
+    *out = p.lacks_events;
+    release(&p);
+    return rc;
+}

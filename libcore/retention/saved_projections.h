@@ -1,0 +1,30 @@
+/* saved_projections.h: what the next run of a projection will find (fold/fold_named.c), read without taking its lock. */
+#ifndef ES_RETENTION_SAVED_PROJECTIONS_H
+#define ES_RETENTION_SAVED_PROJECTIONS_H
+
+#include "format/limits.h"
+#include "libcore/filter/stream_filter.h"
+#include "libcore/query/projection.h"
+
+/* It owns all its members. */
+struct es_saved_projection {
+    char name[FMT_STREAM_ID_MAX + 1];
+    esdb_selector *selector;
+    struct es_stream_filter streams;
+    struct es_projection made; /* position 0: its state is gone */
+    uint64_t made_since;       /* as in struct es_sub_record */
+    bool must_rebuild;
+    bool is_checked, lacks_events; /* see es_saved_projection_check() */
+};
+
+/* Appends all projections that have had a state to *out, which must be released after a failure too. */
+int es_saved_projections_load(esdb *db, struct es_buffer *out, struct esdb_error *err);
+void es_saved_projections_release(struct es_buffer *all);
+
+/* Sets p->lacks_events if the log no longer has all the events that its state was made from. */
+int es_saved_projection_check(esdb *db, struct es_saved_projection *p, struct esdb_error *err);
+
+/* Sets *out if the subscription is a projection that must be rebuilt, and lacks events for that. */
+int es_projection_is_stranded(esdb *db, struct esdb_text name, bool *out, struct esdb_error *err);
+
+#endif
