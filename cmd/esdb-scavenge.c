@@ -46,7 +46,7 @@ static const struct cmd_tool tool = {
                 "esdb-scavenge --dry-run --keep 1000 --no-require-snapshot '$link:*'\n"
                 "# obsolete checkpoints of subscriptions\n"
                 "esdb-scavenge --dry-run '$sub:*'\n"
-                "# what should never have been stored\n"
+                "# what should never have been stored; --dry-run shows it first\n"
                 "esdb-scavenge --erase 0198c0de-0000-7000-8000-000000000001 \\\n"
                 "  --reason 'asked by the customer'\n"
                 "# all about one customer: look first, then leave out --dry-run\n"
@@ -143,10 +143,12 @@ static void check_own(const struct cmd_scavenge_request *q, const char *pattern)
 }
 
 static void check_erasing(int patterns) {
-    static const char *const others[] = {"all", "before", "before-version", "keep", "plan", "dry-run", "apply"};
+    static const char *const others[] = {"all", "before", "before-version", "keep", "plan", "apply"};
 
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
         cmd_refuse_both("erase", others[i]);
+    if (cmd_has("dry-run") && cmd_has("compress"))
+        cmd_usage_error("--compress has no effect with --erase --dry-run");
     if (patterns > 0)
         cmd_usage_error("--erase and a PATTERN are mutually exclusive");
 }

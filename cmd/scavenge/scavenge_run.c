@@ -13,6 +13,7 @@
 #include "libcore/base/shell_word.h"
 #include "libcore/ops/own_node.h"
 #include "libcore/retention/erase_ids.h"
+#include "libcore/retention/needs.h"
 #include "libcore/retention/parked_copies.h"
 #include "libcore/retention/unfinished_erasures.h"
 #include "serve/wire/run_protocol.h"
@@ -222,6 +223,8 @@ int cmd_carry_out(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p, 
     struct cmd_written written = {0};
     int rc = 0;
     es_warn_of_parked_copies(db, p);
+    if (q->plan || q->dry_run)
+        es_needs_warn_of_plan(db, p, true);
     if (q->plan)
         rc = print_plan(p, &err);
     else if (!q->dry_run)

@@ -23,8 +23,8 @@
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/compact_system_streams.h"
+#include "libcore/retention/needs.h"
 #include "libcore/retention/size_limit.h"
-#include "libcore/snapshot/snapshot.h"
 #include "libcore/stream/delete.h"
 
 void esdb_retention_init(struct esdb_retention *r) {
@@ -128,49 +128,34 @@ static void lower(struct esdb_cut *cut, uint64_t before) {
     cut->before = before > cut->from ? before : cut->from;
 }
 
-/* A load of an aggregate cannot start from a fold's snapshot. Its own is of no use once the next event is gone. */
-static int hold_for_aggregate(struct maker *m, struct esdb_cut *cut, struct esdb_error *err) {
-    struct esdb_snapshot s;
-    int rc = es_snapshot_find_aggregate(m->db, cut->stream_id, cut->from > 0 ? cut->from - 1 : 0, UINT64_MAX, &s, err);
-    if (rc < 0)
-        return rc == ESDB_ENOTFOUND ? 0 : rc;
-    if (s.version + 1 < cut->before) {
-        lower(cut, s.version + 1);
-        cut->held = ESDB_HELD_BY_SNAPSHOT;
-    }
-    esdb_snapshot_release(&s);
-    return 0;
+static void keep_needed(void *context, const struct es_need *need) {
+    struct esdb_cut *cut = context;
+    if (cut->before <= cut->from || need->version >= cut->before)
+        return;
+    lower(cut, need->version);
+    cut->held = need->kind == ES_NEED_CONSUMER ? ESDB_HELD_BY_SUBSCRIPTION : ESDB_HELD_BY_SNAPSHOT;
+    if (need->kind == ES_NEED_CONSUMER)
+        cut->holder = need->name;
+}
+
+static int hold_for(struct maker *m, unsigned kinds, struct esdb_cut *cut, struct esdb_error *err) {
+    const struct es_loss loss = {ES_LOSS_REMOVAL, cut->stream_id, cut->from, cut->before, 0};
+    struct es_needs needs = {.db = m->db, .holds = &m->holds};
+    const int rc = es_needs_find(&needs, &loss, kinds, keep_needed, cut, err);
+    es_needs_release(&needs);
+    return rc;
 }
 
 /* Keeps events that no snapshot covers, so that no state is lost. */
 static int hold_for_snapshot(struct maker *m, struct esdb_cut *cut, struct esdb_error *err) {
-    int64_t snapshot;
-    bool ever;
-    if (m->r->without_snapshot || cut->before <= cut->from)
-        return 0;
-    int rc = es_newest_snapshot(m->db, cut->stream_id, &snapshot, &ever, err);
-    if (rc == 0 && (uint64_t)(snapshot + 1) < cut->before && (ever || !may_be_log(m, cut->stream_id))) {
-        lower(cut, (uint64_t)(snapshot + 1));
-        cut->held = ESDB_HELD_BY_SNAPSHOT;
-    }
-    return rc == 0 && snapshot >= 0 ? hold_for_aggregate(m, cut, err) : rc;
+    const unsigned kinds = ES_NEED_NEWER_SNAPSHOT | (may_be_log(m, cut->stream_id) ? 0 : ES_NEED_FIRST_SNAPSHOT);
+    return m->r->without_snapshot ? 0 : hold_for(m, kinds, cut, err);
 }
 
 /* Lowers cut->before to what snapshots and subscriptions allow. */
 static int hold_back(struct maker *m, struct esdb_cut *cut, struct esdb_error *err) {
-    struct esdb_text holder;
-    int rc = hold_for_snapshot(m, cut, err);
-    uint64_t position = m->r->ignore_subscriptions ? UINT64_MAX : es_holds_find(&m->holds, cut->stream_id, &holder);
-    if (rc == 0 && position != UINT64_MAX && cut->before > cut->from) {
-        uint64_t first = 0;
-        rc = first_from(m, cut->stream_id, position, &first, err);
-        if (rc == 0 && first < cut->before) {
-            lower(cut, first);
-            cut->held = ESDB_HELD_BY_SUBSCRIPTION;
-            cut->holder = holder;
-        }
-    }
-    return rc;
+    const int rc = hold_for_snapshot(m, cut, err);
+    return rc == 0 && !m->r->ignore_subscriptions ? hold_for(m, ES_NEED_CONSUMER, cut, err) : rc;
 }
 
 /* ---- plans ---- */
@@ -519,24 +504,6 @@ static int truncate_all(esdb *db, esdb_plan *p, struct es_truncation *t, uint64_
     return es_pass_on(err, rc, &why);
 }
 
-/* Other programs' snapshots hold nothing back behind a fold's, because they may only have given the fold its first state. */
-static void warn_of_outrun_program(esdb *db, const struct esdb_cut *cut) {
-    const struct esdb_snapshot_query q = {.min_version = cut->from > 0 ? cut->from - 1 : 0,
-                                          .max_version = UINT64_MAX,
-                                          .as_of = UINT64_MAX,
-                                          .no_state = true};
-    struct esdb_snapshot s;
-    if (cut->before <= cut->from ||
-        es_snapshot_find(db, cut->stream_id, &q, es_snapshot_is_programs, NULL, &s, NULL) < 0)
-        return;
-    if (s.version + 1 < cut->before)
-        es_warn(ES_WARN_AFFECTED_CONSUMERS,
-                "%.*s: only a fold's snapshot covers the removed events after version %llu; a program can "
-                "no longer continue from its own snapshot of that version",
-                (int)cut->stream_id.len, cut->stream_id.at, (unsigned long long)s.version);
-    esdb_snapshot_release(&s);
-}
-
 int esdb_plan_apply(esdb *db, esdb_plan *p, struct esdb_error *err) {
     struct maker m = {.db = db, .r = &p->r, .plan = p, .by_policy = p->by_policy};
     struct es_truncation *t = calloc(count_of(p) + 1, sizeof *t);
@@ -555,8 +522,8 @@ int esdb_plan_apply(esdb *db, esdb_plan *p, struct esdb_error *err) {
         rc = hold_for_snapshot(&m, &cuts_of(p)[i], err);
     if (rc == 0)
         rc = truncate_all(db, p, t, &events, err);
-    for (size_t i = 0; rc == 0 && !p->r.without_snapshot && i < count_of(p); i++)
-        warn_of_outrun_program(db, &cuts_of(p)[i]);
+    if (rc == 0)
+        es_needs_warn_of_plan(db, p, false);
     if (rc == 0 && p->archive) /* without this record, the cluster errs on the side of caution */
         (void)es_archive_note_reach(p->archive, NULL);
     if (rc == 0)

@@ -11,6 +11,7 @@
 #include "libcore/log/lock.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
+#include "libcore/retention/needs.h"
 #include "libcore/retention/retention.h"
 #include "libcore/retention/size_gains.h"
 #include "libcore/retention/size_limit.h"
@@ -230,6 +231,16 @@ static int add_obstacle(const struct sizing *s, struct es_size_obstacle o) {
     return es_buffer_add(&s->out->obstacles, &o, sizeof o);
 }
 
+/* A few held events, such as those of a quiet stream, cost the other streams too little for a warning every night. */
+static int warn_of_holder(const struct sizing *s, const struct reach *r, struct esdb_error *err) {
+    const uint64_t position = position_for(r, s->need, false);
+    const struct es_size_mark *mark = r->marks;
+    while (mark->position < position)
+        mark++;
+    const int64_t held = mark->gain[ES_TIER_HELD] - mark->gain[ES_TIER_FREE];
+    return held > (int64_t)(s->limit->max_size / 16) ? es_needs_warn_of_holder(s->db, s->candidates, position, err) : 0;
+}
+
 /* Named streams lose only their share, so that they do not pay for the others. */
 static int cut_to_limit(struct sizing *s, const struct reach *r, bool rolls, struct es_buffer *list,
                         struct esdb_error *err) {
@@ -239,6 +250,9 @@ static int cut_to_limit(struct sizing *s, const struct reach *r, bool rolls, str
     int rc = list_cuts(s, position_for(r, aim, is_full), false, list, &is_partial, err);
     if (rc < 0 || is_partial)
         return rc < 0 ? rc : add_obstacle(s, (struct es_size_obstacle){.cause = ES_SIZE_UNNAMED});
+    rc = warn_of_holder(s, r, err);
+    if (rc < 0)
+        return rc;
     s->out->is_reachable = true;
     *s->must_roll = rolls;
     if (s->mode == AT_ONCE)

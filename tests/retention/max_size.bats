@@ -128,7 +128,7 @@ fits() {
     log 1700 logs-free
     esdb-stream set --max-size 1M 'logs-*'
     run -0 esdb-scavenge -q
-    assert_output ''
+    assert_output --partial 'logs-held keeps 300 older events until the subscription reader'
     fits 1024
     assert_equal "$(count logs-held)" 300
 }

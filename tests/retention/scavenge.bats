@@ -648,7 +648,7 @@ PYTHON
     events 5 hidden | esdb-append -q
     esdb-stream truncate hidden --before 4
     esdb-append -q -t A --no-data --event-id wrong other
-    for option in --dry-run --plan --all --keep=1; do
+    for option in --plan --all --keep=1; do
         run -2 esdb-scavenge --erase wrong "$option"
         assert_output --partial "--erase and ${option%=*} are mutually exclusive"
     done

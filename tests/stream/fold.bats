@@ -250,7 +250,7 @@ put() {
     esdb-fold --no-snapshot --save-snapshot a
     run_split esdb-scavenge -q --keep 2 a
     assert_success
-    assert_regex "$stderr" "only a fold's snapshot covers the removed events after version 0"
+    assert_regex "$stderr" "a program can no longer continue from its snapshot of version 0"
     run esdb-scavenge -q --keep 1 a
     assert_success
     assert_output ''
