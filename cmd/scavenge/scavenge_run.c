@@ -198,13 +198,14 @@ static int check_names(esdb *db, const struct cmd_scavenge_request *q) {
 }
 
 /* A node can remove only what it knows the cluster to have decided. Returns an exit status. */
-static int catch_up(esdb *db, const struct cmd_scavenge_request *q) {
+static int catch_up(esdb *db, const struct cmd_scavenge_request *q, bool *is_cut_off) {
     struct esdb_error why = {0}, err = {0};
     int rc = es_own_node_catch_up(db, &why);
     if (rc == 0)
         return 0;
     const bool is_behind = rc == ESDB_EUNAVAILABLE && es_own_node_check(db, false, NULL) == 0;
     if (!is_behind) {
+        *is_cut_off = true;
         es_warn(ES_WARN_STALE_NODE, "what the cluster has removed lately may stay on this node: %s", why.text);
         return 0;
     }
@@ -280,8 +281,8 @@ static int reclaim(esdb *db, const struct cmd_scavenge_request *q, int status,
 int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q) {
     struct esdb_error err = {0};
     esdb_plan *p;
-    bool has_failed;
-    int status = will_compact(q) ? catch_up(db, q) : 0;
+    bool has_failed, is_cut_off = false;
+    int status = will_compact(q) ? catch_up(db, q, &is_cut_off) : 0;
     if (status != 0)
         return status;
     const int missing = cmd_link_selected() ? 0 : check_names(db, q);
@@ -298,6 +299,8 @@ int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q) {
     status = graver(status, missing);
     const int failed = !has_failed && q->dry_run && q->compress ? cmd_show_estimates(db, q) : 0;
     status = failed ? failed : status;
+    if (has_failed && is_cut_off)
+        return reclaim(db, q, status, NULL);
     if (has_failed || !will_compact(q))
         return status;
     if (applies_limits)

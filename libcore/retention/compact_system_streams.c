@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "format/system_streams.h"
+#include "libcore/append/remote.h"
 #include "libcore/append/store_clock.h"
 #include "libcore/link/link.h"
 #include "libcore/query/one_event.h"
@@ -227,8 +228,12 @@ static int find(struct es_superseded *s, esdb *db, struct esdb_text stream, uint
         return without_owner(s, db, row, stream, end_position, before, err);
     if (fmt_is_kept_by_newest(row))
         return by_newest(s, db, stream, row->keeps, end_position, before, err);
-    if (!s->policies)
+    if (!s->policies) {
+        s->are_policies_doubtful = db->holds_compaction && es_check_up_to_date(db, ES_NODE_REPORT_MS, NULL) != 0;
         rc = esdb_policies(db, &s->policies, &s->policy_count, err);
+    }
+    if (s->are_policies_doubtful)
+        return rc;
     if (rc == 0 && row->flags & FMT_SETTLES && !policy_of(s, stream))
         return by_settlement(s, db, stream, end_position, before, err);
     if (rc == 0)

@@ -14,7 +14,8 @@ struct es_superseded {
     bool restated;                /* treat subscriptions as es_subs_restate would leave them: set by the caller */
     struct esdb_policy *policies; /* owned; NULL: not loaded yet */
     size_t policy_count;
-    uint64_t now_us; /* by the leader's clock; 0: not needed yet */
+    bool are_policies_doubtful; /* this node may have missed a change of them */
+    uint64_t now_us;            /* by the leader's clock; 0: not needed yet */
     char name[FMT_STREAM_NAME_MAX];
     size_t len; /* 0: nothing is cached */
     uint64_t before;

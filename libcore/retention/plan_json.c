@@ -41,7 +41,7 @@ int esdb_plan_write(const esdb_plan *p, char **json, struct esdb_error *err) {
     es_put_bool(&b, "by_policy", p->by_policy && !p->r.require_snapshot);
     if (p->by_size)
         es_put_bool(&b, "by_size", true);
-    if (p->by_size && p->r.require_snapshot)
+    if ((p->by_size || p->by_policy) && p->r.require_snapshot)
         es_put_bool(&b, "logs_need_snapshot", true);
     es_put_array(&b, "cuts");
     for (size_t i = 0; i < count; i++) {
@@ -85,7 +85,7 @@ static int take_cut(struct esdb_plan *p, struct esdb_text value, struct esdb_err
 
 /* Rejects plans of another history, in which the versions belong to other events. Plans of older releases have no
  * bookmark. */
-static int check_history(esdb *db, struct esdb_text all, struct esdb_error *err) {
+static int take_history(esdb *db, esdb_plan *p, struct esdb_text all, struct esdb_error *err) {
     struct esdb_bookmark b = {0};
     struct esdb_text text;
     uint64_t time_us = ES_TIME_UNKNOWN;
@@ -94,6 +94,8 @@ static int check_history(esdb *db, struct esdb_text all, struct esdb_error *err)
     if (!es_history_from_json(text, &b))
         return es_fail(err, ESDB_EINVALID, "not a plan: history must be a history mark");
     (void)es_json_number(all, "last_epoch_us", &time_us);
+    p->made = b;
+    p->made_time_us = time_us;
     return es_bookmark_check_with_time(db, &b, time_us, err);
 }
 
@@ -114,6 +116,7 @@ static int take_plan(struct esdb_plan *p, struct esdb_text all, struct esdb_erro
     (void)take_bool(all, "by_policy", &p->by_policy);
     (void)take_bool(all, "by_size", &p->by_size);
     (void)take_bool(all, "logs_need_snapshot", &p->r.require_snapshot);
+    p->by_policy |= p->r.require_snapshot && !p->by_size;
     int rc = 0;
     fmt_json_walk_init(&w, cuts);
     while (rc == 0 && fmt_json_element(&w, &cut))
@@ -134,7 +137,7 @@ int esdb_plan_read(esdb *db, struct esdb_text json, esdb_plan **out, struct esdb
         struct esdb_text all = {copy, fmt_json_strip(&value, copy)};
         rc = take_plan(p, all, err);
         if (rc == 0)
-            rc = check_history(db, all, err);
+            rc = take_history(db, p, all, err);
     }
     free(copy);
     if (rc < 0) {

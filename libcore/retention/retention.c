@@ -24,6 +24,7 @@
 #include "libcore/query/one_event.h"
 #include "libcore/retention/compact_system_streams.h"
 #include "libcore/retention/needs.h"
+#include "libcore/retention/plan_on_node.h"
 #include "libcore/retention/size_limit.h"
 #include "libcore/stream/delete.h"
 
@@ -334,10 +335,12 @@ static int plan_all_own(struct maker *m, struct esdb_error *err) {
     return rc;
 }
 
-esdb_plan *es_plan_new(esdb *db) {
+static esdb_plan *new_plan(esdb *db, bool may_be_applied) {
     esdb_plan *p = calloc(1, sizeof *p);
     if (!p)
         return NULL;
+    if (may_be_applied)
+        es_plan_confirm_log(db, p);
     memcpy(p->store_id, db->settings.user.store_id, sizeof p->store_id);
     uint64_t end;
     if (esdb_end_position(db, &end, NULL) == 0)
@@ -346,8 +349,12 @@ esdb_plan *es_plan_new(esdb *db) {
     return p;
 }
 
+esdb_plan *es_plan_new(esdb *db) {
+    return new_plan(db, true);
+}
+
 static int make_plan(esdb *db, const struct esdb_retention *r, bool by_size, esdb_plan **out, struct esdb_error *err) {
-    esdb_plan *p = es_plan_new(db);
+    esdb_plan *p = new_plan(db, !by_size);
     struct maker m = {.db = db, .r = r, .plan = p};
     if (!p)
         return es_fail(err, -ENOMEM, "%s", db->path);
@@ -511,7 +518,9 @@ int esdb_plan_apply(esdb *db, esdb_plan *p, struct esdb_error *err) {
     uint64_t events = 0;
     struct esdb_span span = {.op = "scavenge", .store = db->path};
     esdb_span_start(&span);
-    int rc = t ? load(&m, err) : es_fail(err, -ENOMEM, "%s", db->path);
+    int rc = t ? es_plan_check_current(db, p, err) : es_fail(err, -ENOMEM, "%s", db->path);
+    if (rc == 0)
+        rc = load(&m, err);
     for (size_t i = 0; rc == 0 && i < count_of(p); i++)
         rc = look_again(&m, &cuts_of(p)[i], err);
     if (rc == 0)

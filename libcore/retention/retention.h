@@ -57,6 +57,8 @@ struct esdb_plan {
     bool by_policy;        /* no rule was given, so policies apply */
     bool by_size;          /* size limits have decided on cuts, or taken part in that */
     esdb_archive *archive; /* borrowed; NULL: none */
+
+    struct esdb_error unconfirmed; /* see es_plan_confirm_log(); code 0: nothing speaks against the plan */
 };
 
 /* Creates a plan without cuts. NULL: out of memory. */
