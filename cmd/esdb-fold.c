@@ -167,8 +167,11 @@ int main(int argc, char **argv) {
     if ((status = cmd_open_store(r.save_every || r.name ? ESDB_APPEND : ESDB_READ, &db)) != 0 ||
         (status = cmd_select_as_of(db, &r.query)) != 0 || (status = cmd_seen_begin(db, &r.query)) != 0)
         return cmd_finish(status);
-    if (r.with_archive)
-        status = cmd_archive_open(db, r.where, ESDB_READ, &r.archive);
+    if (r.with_archive) {
+        struct esdb_error err = {0};
+        const int rc = cmd_archive_open_for_reader(db, r.where, r.selects ? &r.query : NULL, &r.archive, &err);
+        status = cmd_report(rc, &err);
+    }
     if (status == 0)
         status = cmd_fold_events(db, &r);
     esdb_archive_close(r.archive);

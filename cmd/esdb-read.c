@@ -95,7 +95,7 @@ static const struct cmd_tool tool = {
 struct answer {
     bool count_only, any, exit_status;
     bool with_archive, no_pager;
-    const char *where;     /* of archives; NULL: the folder of the store */
+    const char *where;     /* of archives; NULL: the store knows where */
     esdb_archive *archive; /* NULL: none */
     esdb_tally *tally;     /* --count-by and statistics; owned */
     struct cmd_progress progress;
@@ -274,7 +274,7 @@ static int open_merged(esdb *db, const struct esdb_query *q, struct answer *a, e
 
     if (cmd_as_of_time(&as_of_us) && as_of_us < then.until_us)
         then.until_us = as_of_us;
-    int rc = a->archive ? 0 : esdb_archive_open(db, a->where, ESDB_READ, &a->archive, err);
+    int rc = a->archive ? 0 : cmd_archive_open_for_reader(db, a->where, &then, &a->archive, err);
     return rc == 0 ? esdb_archive_cursor_merge(a->archive, &then, stored, out, err) : rc;
 }
 

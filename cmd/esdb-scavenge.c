@@ -13,6 +13,7 @@
 #include "cmd/select/query_options.h"
 #include "format/system_streams.h"
 #include "libcore/append/leader_time.h"
+#include "libcore/archive/archive_policy.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/options/tools.h"
 #include "libcore/retention/upgrade.h"
@@ -55,6 +56,7 @@ static const struct cmd_tool tool = {
                 "esdb-scavenge --erase 17 --source https://shop.example/web",
     .notes =
         "Without a rule, the retention policies and size limits apply, and events hidden earlier are removed.\n"
+        "Streams with an archive policy (esdb-stream set --archive) are always archived first.\n"
         "In a cluster, ages and relative times count from the leader's clock.\n"
         "An event in $meta:STREAM first hides the events from readers. Then sealed segments are rewritten without\n"
         "them, while readers and writers continue. Positions and versions never change.\n"
@@ -217,8 +219,8 @@ static void check(const struct cmd_scavenge_request *q, char *const *operands, i
     cmd_refuse_both("plan", "dry-run");
     cmd_refuse_both("upgrade", "plan");
     cmd_refuse_both("upgrade", "dry-run");
-    if ((q->plan || q->dry_run) && q->archive && !q->erases)
-        cmd_usage_error("--archive has no effect with --plan or --dry-run; use it with --apply");
+    if (q->plan && q->archive)
+        cmd_usage_error("--archive has no effect with --plan; use it with --apply");
     if ((q->plan || q->dry_run) && q->no_compact)
         cmd_usage_error("--no-compact has no effect with --plan or --dry-run");
     if (q->plan && q->compress)
@@ -245,27 +247,36 @@ static int check_arguments(esdb *db, const struct cmd_scavenge_request *q) {
     return ES_EXIT_USAGE;
 }
 
+struct archive_search {
+    struct es_archive_policies policies;
+    bool has_found;
+};
+
 static int stop_at_place(void *context, const char *where) {
-    (void)where;
-    *(bool *)context = true;
-    return -1;
+    struct archive_search *s = context;
+    s->has_found = !es_archive_policy_at(&s->policies, where);
+    return s->has_found ? -1 : 0;
 }
 
 static int stop_at_key(void *context, const char *key, struct esdb_text stream_id, uint64_t from, uint64_t to) {
-    (void)stream_id, (void)from, (void)to;
-    return stop_at_place(context, key);
+    struct archive_search *s = context;
+    (void)key, (void)from, (void)to;
+    s->has_found = !es_archive_policy_of(&s->policies, stream_id);
+    return s->has_found ? -1 : 0;
 }
 
-static bool has_archives(esdb *db) {
-    bool has_any = false;
+static bool has_archives_without_policy(esdb *db) {
+    struct archive_search s = {0};
     esdb_archive *own;
 
-    esdb_archive_places(db, NULL, stop_at_place, &has_any, NULL);
-    if (!has_any && esdb_archive_open(db, NULL, ESDB_READ, &own, NULL) == 0) {
-        esdb_archive_list(own, NULL, stop_at_key, &has_any, NULL);
+    (void)es_archive_policies_load(db, &s.policies, NULL); /* applying the plan reports a failure */
+    esdb_archive_places(db, NULL, stop_at_place, &s, NULL);
+    if (!s.has_found && esdb_archive_open(db, NULL, ESDB_READ, &own, NULL) == 0) {
+        esdb_archive_list(own, NULL, stop_at_key, &s, NULL);
         esdb_archive_close(own);
     }
-    return has_any;
+    es_archive_policies_release(&s.policies);
+    return s.has_found;
 }
 
 /* The events go to the store's own archive if somebody may have asked for one: a configuration file that cannot be read
@@ -281,7 +292,8 @@ static void archive_if_in_doubt(esdb *db, struct cmd_scavenge_request *q) {
         return;
     if (cmd_config_is_unknown(key))
         es_warn(ES_WARN_IGNORED_OPTION, "archiving removed events in the store, in case that file asks for an archive");
-    else if (cmd_client_variable("SERVED") && !cmd_config_source_of(cmd_key_find(key)) && has_archives(db))
+    else if (cmd_client_variable("SERVED") && !cmd_config_source_of(cmd_key_find(key)) &&
+             has_archives_without_policy(db))
         es_warn(ES_WARN_IGNORED_OPTION,
                 "archiving removed events in the store: it has archives, and the server does not set %s", key);
     else

@@ -3,6 +3,7 @@
 
 #include "cmd/common/cmd.h"
 #include "cmd/options/action.h"
+#include "cmd/select/archive_option.h"
 #include "cmd/select/link_option.h"
 #include "cmd/stream/stream_actions.h"
 #include "libcore/base/shell_word.h"
@@ -38,7 +39,7 @@ static const struct cmd_tool tool = {
                 "# set what esdb-scavenge may remove, then print all such policies\n"
                 "esdb-stream set --max-age 90d --max-count 1000 'orders-*'\n"
                 "esdb-stream set --update --max-age 30d 'orders-*'\n"
-                "esdb-stream set --max-size 20G 'logs-*'\n"
+                "esdb-stream set --max-size 20G --archive 'logs-*'\n"
                 "esdb-stream set\n"
                 "# which of 4 partitions the stream belongs to\n"
                 "esdb-stream partition orders-1 4\n"
@@ -70,8 +71,8 @@ static const struct {
     [HASH] = {"hash", 1, 0},
 };
 
-static bool has_limit(const struct cmd_stream_request *r) {
-    return r->has_max_age || r->has_max_count || r->has_max_size;
+static bool has_setting(const struct cmd_stream_request *r) {
+    return r->has_max_age || r->has_max_count || r->has_max_size || r->archive || r->no_archive;
 }
 
 /* Checks for options and operands that the action requires. */
@@ -80,12 +81,17 @@ static void check(const struct cmd_stream_request *r, const struct cmd_args *arg
     const char *name = actions[r->action].name, *stream = count > 0 ? args->operands[1] : "";
     if (count < actions[r->action].min)
         cmd_usage_error(count == 1 ? "%s: missing N, the number of partitions" : "%s: missing STREAM", name);
+    const char *after = r->archive ? cmd_last("archive")->operand_after : NULL;
+    if (after && (after[0] == '/' || (count > 1 && strchr(after, '/'))))
+        cmd_usage_error("set: write --archive=%s for a directory, or put a PATTERN like this before --archive",
+                        ES_SHELL_WORD(after));
     if (actions[r->action].max && count > actions[r->action].max)
         cmd_usage_error("%s: only one %s is allowed", name, r->action == SET ? "PATTERN" : "STREAM");
     if (r->action == TRUNCATE && !r->has_before)
         cmd_usage_error("truncate: missing --before VERSION");
-    if (r->action == SET && has_limit(r) != (count > 0))
-        cmd_usage_error(count > 0 ? "set: missing --max-age, --max-count or --max-size" : "set: missing PATTERN");
+    if (r->action == SET && has_setting(r) != (count > 0))
+        cmd_usage_error(count > 0 ? "set: missing --max-age, --max-count, --max-size or --archive"
+                                  : "set: missing PATTERN");
     if (cmd_has("output") && (r->count || (r->action == SET && count > 0)))
         cmd_usage_error("--output is for a list: it cannot be used with %s", r->count ? "--count" : "set PATTERN");
     if (r->hard && !confirm)
@@ -114,12 +120,16 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
     r->max_count = cmd_number("max-count", 0);
     r->has_max_size = cmd_has("max-size");
     r->max_size = cmd_value("max-size", es_parse_size, 0);
+    r->archive = cmd_has("archive");
+    r->directory = cmd_archive_where("archive");
+    r->no_archive = cmd_has("no-archive");
     r->seed = cmd_number("seed", 0);
     r->expected = ESDB_ANY;
     for (const struct cmd_given *g = cmd_first("expect"); g; g = cmd_next(g))
         cmd_check_argument(g, es_parse_expected(g->value, &r->expected, &err), &err);
     r->action = (enum cmd_stream_action)CMD_FIND_ACTION(args, actions);
     cmd_check_action_options(actions[r->action].name);
+    cmd_refuse_both("archive", "no-archive");
     cmd_refuse_both("regex", "literal");
     if (r->flags & ESDB_REGEX && args->count == 1)
         cmd_usage_error("--regex needs a PATTERN: the expression");
@@ -138,7 +148,7 @@ int main(int argc, char **argv) {
         return cmd_finish(cmd_stream_partition(&r, args.operands + 1, args.count - 2, args.operands[args.count - 1]));
     if (r.action == HASH)
         return cmd_finish(cmd_stream_hash(&r, args.operands + 1, args.count - 1));
-    bool changes = has_limit(&r) || r.action == DELETE || r.action == UNDELETE || r.action == TRUNCATE;
+    bool changes = has_setting(&r) || r.action == DELETE || r.action == UNDELETE || r.action == TRUNCATE;
     int status = cmd_open_store(changes ? ESDB_APPEND : ESDB_READ, &db);
     if (status != 0)
         return cmd_finish(status);

@@ -100,9 +100,15 @@ static int ask(esdb *db, const char *question, struct cluster_view *out, struct 
     return rc;
 }
 
+struct older_search {
+    esdb *db;
+    struct cluster_view *view;
+};
+
 /* An older node cannot report this finding itself. It is a notice, because a rolling upgrade waits for a healthy cluster. */
 static void note_older(void *context, struct esdb_text name) {
-    struct cluster_view *v = context;
+    const struct older_search *s = context;
+    struct cluster_view *v = s->view;
 
     for (struct cluster_node *n = v->nodes; n < v->nodes + v->count; n++) {
         if (!fmt_text_is(name, n->name))
@@ -112,7 +118,8 @@ static void note_older(void *context, struct esdb_text name) {
             return;
         struct cluster_own_finding *f = &n->findings[n->finding_count++];
 
-        *f = (struct cluster_own_finding){"notice", "older_version", .problem = "runs an older version of esdb-raftd"};
+        *f = (struct cluster_own_finding){.severity = "notice", .kind = "older_version"};
+        snprintf(f->problem, sizeof f->problem, "runs an older version of esdb-raftd%s", es_older_nodes_danger(s->db));
         snprintf(f->advice, sizeof f->advice,
                  "install this version on %.*s, and restart its esdb-raftd; installing alone restarts nothing",
                  (int)name.len, name.at);
@@ -123,7 +130,7 @@ static int ask_about_all(esdb *db, const char *question, struct cluster_view *ou
     int rc = ask(db, question, out, err);
 
     if (rc == 0) /* the probes are worth showing even if the daemon has stopped since */
-        (void)es_older_nodes(db, note_older, out, NULL);
+        (void)es_older_nodes(db, note_older, &(struct older_search){db, out}, NULL);
     return rc;
 }
 

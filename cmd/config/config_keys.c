@@ -24,7 +24,7 @@ const struct cmd_key cmd_keys[] = {
     {"defaults.retention.max_count", CMD_KEY_NUMBER, .most = UINT64_MAX, .tools = "esdb-init",
      .unless = "from-log store-id"},
     {"defaults.retention.archive", CMD_KEY_ARCHIVE, .builtin = "false", .tools = "esdb-scavenge",
-     .unless = "plan dry-run"},
+     .unless = "plan"},
     {"defaults.retention.compress", CMD_KEY_CODEC, .builtin = "false", .tools = "esdb-scavenge",
      .unless = "plan dry-run erase erase-selected decompress no-compact"},
     {"defaults.schemas.check", CMD_KEY_BOOLEAN, .builtin = "false", .tools = "esdb-append"},

@@ -20,9 +20,9 @@ struct cmd_scavenge_request {
     const char *after_archive, *after_compress; /* the operand that follows the option; NULL: none */
 };
 
-/* The archives that a run has written, in the order of the cuts. */
+/* The archives that a run has written. Those of a stream are together. */
 struct cmd_written {
-    char *where; /* owned */
+    char *where; /* of --archive; owned; NULL: none */
     char **keys; /* owned */
     size_t count;
 };
@@ -69,7 +69,8 @@ int cmd_show_size_obstacles(esdb *db, const struct es_size_outcome *outcome);
 /* ---- scavenge_output.c ---- */
 
 /* Prints the cuts. Returns 9 if some of the events that should be removed remain. */
-int cmd_show_cuts(const struct cmd_scavenge_request *q, const esdb_plan *p, const struct cmd_written *written);
+int cmd_show_cuts(const esdb *db, const struct cmd_scavenge_request *q, const esdb_plan *p,
+                  const struct cmd_written *written);
 
 /* Prints what each codec would save. Returns 0, or an exit status after a message. */
 int cmd_show_estimates(esdb *db, const struct cmd_scavenge_request *q);

@@ -4,22 +4,43 @@
 #include <stdlib.h>
 
 #include "cmd/scavenge/scavenge.h"
+#include "libcore/retention/plan_archives.h"
+#include "serve/wire/run_protocol.h"
 
 /* Archives of one stream: the keys first .. end - 1 of those that were written. */
 struct keys {
     const struct cmd_written *written;
     size_t first, end;
+    char *where; /* owned; NULL: the stream is not archived */
 };
 
-/* Advances to those of the next stream. */
-static void find_keys(struct keys *k, struct esdb_text stream) {
+static bool is_key_of(const char *key, struct esdb_text stream) {
     char name[256];
     uint64_t from, to;
-    k->first = k->end;
-    while (k->end < k->written->count &&
-           esdb_archive_key_parse(fmt_text(k->written->keys[k->end]), name, &from, &to, NULL) == 0 &&
-           fmt_text_is(stream, name))
+    return esdb_archive_key_parse(fmt_text(key), name, &from, &to, NULL) == 0 && fmt_text_is(stream, name);
+}
+
+/* Those of the next stream come next, unless it has another location. */
+static void find_keys(struct keys *k, struct esdb_text stream) {
+    const size_t count = k->written->count;
+    for (size_t tried = 0; tried < count; tried++) {
+        k->end %= count;
+        if (is_key_of(k->written->keys[k->end], stream))
+            break;
         k->end++;
+    }
+    k->first = k->end;
+    while (k->end < count && is_key_of(k->written->keys[k->end], stream))
+        k->end++;
+}
+
+/* A client knows the store by its address. */
+static char *name_of_location(const esdb *db, const char *where) {
+    const char *label = cmd_store_label(db);
+    size_t room = strlen(where) + strlen(label) + 1;
+    char *name = memcpy(cmd_alloc(room), where, strlen(where));
+    sv_replace_path(name, room, esdb_path(db), label);
+    return name;
 }
 
 static void print_cut_record(const struct esdb_cut *c, const struct keys *k) {
@@ -37,8 +58,9 @@ static void print_cut_record(const struct esdb_cut *c, const struct keys *k) {
     }
     if (c->held == ESDB_HELD_BY_SUBSCRIPTION)
         es_put_text(b, "subscription", c->holder);
+    if (k->where)
+        es_put_string(b, "archive", k->where);
     if (k->end > k->first) {
-        es_put_string(b, "archive", k->written->where);
         es_put_array(b, "keys");
         for (size_t i = k->first; i < k->end; i++)
             es_put_string(b, NULL, k->written->keys[i]);
@@ -56,9 +78,9 @@ static void print_cut_row(const struct esdb_cut *c, const struct keys *k) {
     if (c->held != ESDB_HELD_NOT)
         cmd_out_printf(out, "  (%" PRIu64 " kept: %s)", c->wanted - c->before,
                        c->held == ESDB_HELD_BY_SNAPSHOT ? "no snapshot covers them" : "a subscription needs them");
-    if (k->end > k->first) {
-        cmd_out_text(out, "  archived in ");
-        cmd_out_plain(out, fmt_text(k->written->where));
+    if (k->where) {
+        cmd_out_text(out, k->end > k->first ? "  archived in " : "  to be archived in ");
+        cmd_out_plain(out, fmt_text(k->where));
     }
     for (size_t i = k->first; i < k->end; i++) {
         cmd_out_text(out, i == k->first ? " as " : ",");
@@ -67,7 +89,19 @@ static void print_cut_row(const struct esdb_cut *c, const struct keys *k) {
     cmd_out_text(out, "\n");
 }
 
-int cmd_show_cuts(const struct cmd_scavenge_request *q, const esdb_plan *p, const struct cmd_written *written) {
+static void print_cut(const esdb *db, const struct cmd_scavenge_request *q, const esdb_plan *p,
+                      const struct esdb_cut *c, struct keys *k) {
+    const char *where = c->before > c->from ? es_plan_location_of(p, c->stream_id) : NULL;
+    k->first = k->end;
+    if (where)
+        find_keys(k, c->stream_id);
+    k->where = where && (q->dry_run || k->end > k->first) ? name_of_location(db, where) : NULL;
+    (q->json ? print_cut_record : print_cut_row)(c, k);
+    free(k->where);
+}
+
+int cmd_show_cuts(const esdb *db, const struct cmd_scavenge_request *q, const esdb_plan *p,
+                  const struct cmd_written *written) {
     size_t count, held = 0, first = 0;
     struct keys keys = {.written = written};
     const struct esdb_cut *c = esdb_plan_cuts(p, &count);
@@ -75,10 +109,8 @@ int cmd_show_cuts(const struct cmd_scavenge_request *q, const esdb_plan *p, cons
     for (size_t i = 0; i < count; i++) {
         events += c[i].before - c[i].from;
         bytes += c[i].bytes;
-        if (!q->quiet && !q->plan && (c[i].before > c[i].from || c[i].held != ESDB_HELD_NOT)) {
-            find_keys(&keys, c[i].stream_id);
-            (q->json ? print_cut_record : print_cut_row)(&c[i], &keys);
-        }
+        if (!q->quiet && !q->plan && (c[i].before > c[i].from || c[i].held != ESDB_HELD_NOT))
+            print_cut(db, q, p, &c[i], &keys);
         snapshot += c[i].held == ESDB_HELD_BY_SNAPSHOT;
         if (c[i].held == ESDB_HELD_NOT && c[i].before < c[i].wanted && passed++ == 0)
             cmd_message("%.*s: was deleted or undeleted since the plan was made; nothing of it was removed",

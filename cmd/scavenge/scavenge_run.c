@@ -9,14 +9,15 @@
 #include "cmd/scavenge/scavenge.h"
 #include "cmd/select/link_option.h"
 #include "format/text/encoding.h"
+#include "libcore/base/error.h"
 #include "libcore/base/node_advice.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/ops/own_node.h"
 #include "libcore/retention/erase_ids.h"
 #include "libcore/retention/needs.h"
 #include "libcore/retention/parked_copies.h"
+#include "libcore/retention/plan_archives.h"
 #include "libcore/retention/unfinished_erasures.h"
-#include "serve/wire/run_protocol.h"
 
 #define UNMEASURED "the sizes of the events are shown as 0, because they could not be measured: %s"
 
@@ -137,20 +138,19 @@ static char *copy_of(const char *text) {
     return memcpy(cmd_alloc(strlen(text) + 1), text, strlen(text));
 }
 
-/* A client knows the store by its address. */
-static char *name_of_location(const esdb *db, const esdb_archive *a) {
-    const char *where = esdb_archive_where(a), *label = cmd_store_label(db);
-    size_t room = strlen(where) + strlen(label) + 1;
-    char *name = memcpy(cmd_alloc(room), where, strlen(where));
-    sv_replace_path(name, room, esdb_path(db), label);
-    return name;
-}
-
 static void note_archive(void *context, struct esdb_text stream, const char *key) {
     struct cmd_written *w = context;
     (void)stream;
     w->keys = cmd_grow(w->keys, (w->count + 1) * sizeof *w->keys);
     w->keys[w->count++] = copy_of(key);
+}
+
+static struct es_archiving archiving_of(const struct cmd_scavenge_request *q, struct cmd_written *written) {
+    return (struct es_archiving){.where = written->where,
+                                 .is_default = !q->where || !cmd_was_given("archive"),
+                                 .codec = q->codec,
+                                 .saved = note_archive,
+                                 .context = written};
 }
 
 /* Writes the archives, then records the decisions. */
@@ -159,16 +159,34 @@ static int apply(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p, s
     esdb_archive *a = NULL;
     int rc = q->archive ? esdb_archive_open(db, q->where, ESDB_APPEND, &a, err) : 0;
     if (a) {
-        written->where = name_of_location(db, a);
+        written->where = copy_of(esdb_archive_where(a));
         esdb_archive_on_save(a, note_archive, written);
         rc = esdb_archive_set_codec(a, &q->codec, err);
     }
     if (rc == 0) {
+        const struct es_archiving how = archiving_of(q, written);
         esdb_plan_set_archive(p, a);
+        es_plan_set_archiving(p, &how);
         rc = esdb_plan_apply(db, p, err);
     }
     esdb_archive_close(a);
     return rc;
+}
+
+/* Finds out where the events would be archived. A directory that does not exist would be created. */
+static int preview(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p, struct cmd_written *written,
+                   struct esdb_error *err) {
+    struct esdb_error why = {0};
+    esdb_archive *a = NULL;
+    const int rc = q->archive ? esdb_archive_open(db, q->where, ESDB_READ, &a, &why) : 0;
+    if (rc == ESDB_EUSAGE || (rc < 0 && !q->where))
+        return es_pass_on(err, rc, &why);
+    if (q->archive)
+        written->where = copy_of(q->where ? q->where : esdb_archive_where(a));
+    esdb_archive_close(a);
+    const struct es_archiving how = archiving_of(q, written);
+    es_plan_set_archiving(p, &how);
+    return es_plan_preview_archives(db, p, err);
 }
 
 /* Examines the named location before compaction, so that it is not locked meanwhile. Returns an exit status. */
@@ -228,9 +246,11 @@ int cmd_carry_out(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p, 
         es_needs_warn_of_plan(db, p, true);
     if (q->plan)
         rc = print_plan(p, &err);
-    else if (!q->dry_run)
+    else if (q->dry_run)
+        rc = preview(db, q, p, &written, &err);
+    else
         rc = apply(db, q, p, &written, &err);
-    const int status = rc == 0 ? cmd_show_cuts(q, p, &written) : cmd_report(rc, &err);
+    const int status = rc == 0 ? cmd_show_cuts(db, q, p, &written) : cmd_report(rc, &err);
     for (size_t i = 0; i < written.count; i++)
         free(written.keys[i]);
     free(written.keys);

@@ -1,11 +1,14 @@
 /* archive_option.c: see archive_option.h. */
 #include "cmd/select/archive_option.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "cmd/config/config.h"
 #include "format/text/hex.h"
+#include "libcore/archive/archive_policy.h"
 
 #define PLACES_MAX 64
 
@@ -57,12 +60,54 @@ struct es_audit_request cmd_audit_request(const char *option, enum es_audit_dept
         places[count++] = where_of(g);
     }
     places[count++] = cmd_configured_archive();
-    return (struct es_audit_request){
-        .depth = depth, .places = places, .place_count = count, .asks_nodes = true, .only_lists_commands = true};
+    return (struct es_audit_request){.depth = depth,
+                                     .places = places,
+                                     .place_count = count,
+                                     .follows_policies = option != NULL,
+                                     .asks_nodes = true,
+                                     .only_lists_commands = true};
 }
 
 int cmd_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive **out) {
     struct esdb_error err = {0};
     int rc = esdb_archive_open(db, where, flags, out, &err);
     return rc < 0 ? cmd_report(rc, &err) : 0;
+}
+
+int cmd_archive_open_for_reader(esdb *db, const char *where, const struct esdb_query *q, esdb_archive **out,
+                                struct esdb_error *err) {
+    return where ? esdb_archive_open(db, where, ESDB_READ, out, err)
+                 : es_archive_open_for(db, q, ESDB_READ, out, NULL, err);
+}
+
+int cmd_archive_open_for_streams(esdb *db, const struct esdb_query *q, unsigned flags, esdb_archive **out) {
+    struct esdb_error others = {0}, err = {0};
+    const int rc = es_archive_open_for(db, q, flags, out, &others, &err);
+    if (others.code != 0)
+        es_warn(ES_WARN_MISSING_ARCHIVES, "%s; name a location with --archive", others.text);
+    return cmd_report(rc, &err);
+}
+
+int cmd_archive_open_for_keys(esdb *db, char *const *keys, int count, unsigned flags, esdb_archive **out) {
+    char(*names)[256] = cmd_alloc((size_t)count * sizeof *names);
+    struct esdb_text *streams = cmd_alloc((size_t)count * sizeof *streams);
+    struct esdb_query q;
+    esdb_query_init(&q);
+    q.flags = ESDB_LITERAL | ESDB_WITH_SYSTEM;
+    q.streams = streams;
+    q.from_version = UINT64_MAX;
+    q.to_version = 0;
+    for (int i = 0; i < count; i++) {
+        uint64_t from, to;
+        if (esdb_archive_key_parse(fmt_text(keys[i]), names[i], &from, &to, NULL) < 0) /* the action reports it */
+            continue;
+        streams[q.stream_count++] = fmt_text(names[i]);
+        q.from_version = MIN(q.from_version, from);
+        q.to_version = MAX(q.to_version, to);
+    }
+    const int status =
+        q.stream_count > 0 ? cmd_archive_open_for_streams(db, &q, flags, out) : cmd_archive_open(db, NULL, flags, out);
+    free(streams);
+    free(names);
+    return status;
 }

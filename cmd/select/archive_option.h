@@ -13,7 +13,17 @@ const char *cmd_archive_where(const char *option);
 /* Opens the place of archives; where NULL: the default one. Returns 0, or an exit status after a message. */
 int cmd_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive **out);
 
-/* Returns a request to audit the store's own folder, the configured location, and those of the option (NULL: none). */
+/* For --with-archive: without `where`, opens the location that has the archives for the query (NULL: all streams). The cursor
+ * reports those that are elsewhere. Returns the library's result. */
+int cmd_archive_open_for_reader(esdb *db, const char *where, const struct esdb_query *q, esdb_archive **out,
+                                struct esdb_error *err);
+
+/* For esdb-archive without a location: likewise, but they warn if there is a second one, and return an exit status. */
+int cmd_archive_open_for_streams(esdb *db, const struct esdb_query *q, unsigned flags, esdb_archive **out);
+int cmd_archive_open_for_keys(esdb *db, char *const *keys, int count, unsigned flags, esdb_archive **out);
+
+/* Returns a request to audit the store's own folder and the configured location. With an option (NULL: none), it also has the
+ * locations of that option and of the archive policies. */
 struct es_audit_request cmd_audit_request(const char *option, enum es_audit_depth depth);
 
 /* Returns the location of defaults.retention.archive, or NULL. */

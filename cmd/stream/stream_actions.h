@@ -32,7 +32,9 @@ struct cmd_stream_request {
     uint64_t before;
     bool has_max_age, has_max_count, has_max_size, update; /* set */
     uint64_t max_age_us, max_count, max_size;
-    uint64_t seed; /* hash */
+    bool archive, no_archive;
+    const char *directory; /* of the archives; NULL: the store's own */
+    uint64_t seed;         /* hash */
 };
 
 int cmd_stream_list(esdb *db, const struct cmd_stream_request *r, char **patterns, int count);
@@ -43,7 +45,7 @@ int cmd_stream_about(esdb *db, const struct cmd_stream_request *r, char **stream
 /* delete, undelete, truncate */
 int cmd_stream_change(esdb *db, const struct cmd_stream_request *r, const char *stream);
 
-/* set: sets the policy or the size limit of `pattern`, or both; NULL: prints all of them. */
+/* set: sets the policy, the size limit or the archive policy of `pattern`; NULL: prints all of them. */
 int cmd_stream_policy(esdb *db, const struct cmd_stream_request *r, const char *pattern);
 
 /* partition and hash need no store. */

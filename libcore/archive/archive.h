@@ -53,6 +53,7 @@ struct esdb_archive {
     bool own;      /* the store's own folder, in which other users may create links */
     bool writable;
     esdb_archive *next;        /* in db->archives */
+    esdb_archive *companion;   /* owned: the rest of a chain (archive_policy.h) */
     struct es_buffer verdicts; /* archive_owner.c */
     struct es_buffer written;  /* keys that the latest plan has saved, each followed by a newline */
     struct esdb_codec codec;   /* of new archives */

@@ -20,6 +20,7 @@ struct es_audit_request {
     enum es_audit_depth depth;
     const char *const *places; /* further ones, as for esdb_archive_open(); NULLs and repetitions are skipped */
     size_t place_count;
+    bool follows_policies;        /* the directories of archive policies are further places */
     bool asks_nodes;              /* in a cluster, asks the daemon whether other nodes have what is absent here */
     bool only_lists_commands;     /* even a deep audit fetches nothing through a command */
     bool notes_unread;            /* es_archives_verify() then names the commands that were only listed */

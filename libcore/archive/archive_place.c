@@ -202,6 +202,7 @@ void esdb_archive_close(esdb_archive *a) {
     if (a->writable)
         leave_list(a);
     es_close(&a->dir);
+    esdb_archive_close(a->companion);
     es_buffer_release(&a->verdicts);
     es_buffer_release(&a->written);
     free(a->where);

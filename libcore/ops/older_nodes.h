@@ -8,4 +8,10 @@
  * members that are not connected, nor about the others if the local daemon is older itself. Fails as esdb_cluster_ask does. */
 int es_older_nodes(esdb *db, void (*fn)(void *context, struct esdb_text name), void *context, struct esdb_error *err);
 
+#define ES_IGNORES_ARCHIVE_POLICIES \
+    "; a scavenge of that version ignores esdb-stream set --archive, and removes the events for good"
+
+/* Returns what to add to a message about such a member: that text if the store has an archive policy, or else "". */
+const char *es_older_nodes_danger(esdb *db);
+
 #endif

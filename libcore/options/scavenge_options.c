@@ -47,7 +47,8 @@ static const struct es_option steps[] = {
     {0, "plan", NULL, .help = "only print a plan for --apply"},
     {0, "apply", "FILE", .help = "apply a plan; - is standard input"},
     {0, "archive", "[WHERE]",
-     .help = "archive events first: to a directory, exec:CMD or file:URL; default: STORE/archive"},
+     .help = "archive events first: to a directory, exec:CMD or file:URL; default: that of esdb-stream set, or "
+             "STORE/archive"},
     {0, "compress", "[CODEC]",
      .help = "also compress sealed segments and new archives: zstd (default) or lz4, optionally with :LEVEL"},
     {0, "decompress", NULL, .help = "also decompress compressed segments"},

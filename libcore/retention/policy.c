@@ -13,6 +13,7 @@
 #include "libcore/index/stream_names.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
+#include "libcore/stream/pattern_rank.h"
 #include "libcore/subscription/system_events.h"
 
 #define TYPE "$stream-policy"
@@ -138,26 +139,13 @@ int es_policy_cut(esdb *db, const struct esdb_policy *p, const struct esdb_strea
     return rc;
 }
 
-/* Returns how specific a matching pattern is: the exact name ranks first, then the most characters that are not
- * wildcards. */
-static size_t weight(struct esdb_text pattern, struct esdb_text stream) {
-    size_t n = 1;
-    if (fmt_text_equal(pattern, stream))
-        return SIZE_MAX;
-    for (size_t i = 0; i < pattern.len; i++)
-        n += pattern.at[i] != '*' && pattern.at[i] != '?';
-    return n;
-}
-
-/* Patterns such as "*" do not apply to system streams. */
 const struct esdb_policy *es_policy_of(const struct esdb_policy *list, size_t count, struct esdb_text stream) {
     const struct esdb_policy *best = NULL;
     size_t most = 0;
     for (size_t i = 0; i < count; i++)
-        if (fmt_is_system(list[i].pattern) == fmt_is_system(stream) && esdb_pattern_match(list[i].pattern, stream) &&
-            weight(list[i].pattern, stream) > most) {
+        if (es_pattern_rank(list[i].pattern, stream) > most) {
             best = &list[i];
-            most = weight(list[i].pattern, stream);
+            most = es_pattern_rank(list[i].pattern, stream);
         }
     return best;
 }

@@ -7,8 +7,6 @@
 #include "format/system_streams.h"
 #include "libcore/append/roll.h"
 #include "libcore/append/store_clock.h"
-#include "libcore/archive/archive_cluster.h"
-#include "libcore/archive/archive_plan.h"
 #include "libcore/files/segment.h"
 #include "libcore/index/bookmark_time.h"
 #include "libcore/index/link_stream.h"
@@ -408,6 +406,8 @@ void esdb_plan_close(esdb_plan *p) {
     es_buffer_release(&p->cuts);
     es_buffer_release(&p->names);
     es_holds_release(&p->holds);
+    es_archive_policies_release(&p->archive_policies);
+    free(p->own_folder);
     free(p);
 }
 
@@ -461,10 +461,6 @@ static int look_again(struct maker *m, struct esdb_cut *cut, struct esdb_error *
     return hold_back(m, cut, err);
 }
 
-void esdb_plan_set_archive(esdb_plan *p, esdb_archive *a) {
-    p->archive = a;
-}
-
 /* On a full disk: deletes the indexes of closed segments, which compaction rebuilds. Returns true if any was
  * deleted. */
 static bool make_room(esdb *db) {
@@ -484,7 +480,6 @@ static bool make_room(esdb *db) {
 
 /* Records the cuts. Empties those that were skipped because the stream was deleted or undeleted concurrently. */
 static int truncate_all(esdb *db, esdb_plan *p, struct es_truncation *t, uint64_t *events, struct esdb_error *err) {
-    const bool in_store = p->archive && es_archive_is_in_store(p->archive);
     struct esdb_error why = {0};
     size_t count = 0;
     for (size_t i = 0; i < count_of(p); i++) {
@@ -494,8 +489,8 @@ static int truncate_all(esdb *db, esdb_plan *p, struct es_truncation *t, uint64_
             t[count++] = (struct es_truncation){.stream = cut->stream_id,
                                                 .from = cut->from,
                                                 .before = cut->before,
-                                                .archived = p->archive != NULL,
-                                                .in_store = in_store};
+                                                .archived = es_plan_location_of(p, cut->stream_id) != NULL,
+                                                .in_store = es_plan_archives_in_store(p, cut->stream_id)};
     }
     int rc = es_streams_truncate(db, t, count, &why);
     if (es_is_full(rc) && make_room(db)) {
@@ -524,17 +519,15 @@ int esdb_plan_apply(esdb *db, esdb_plan *p, struct esdb_error *err) {
     for (size_t i = 0; rc == 0 && i < count_of(p); i++)
         rc = look_again(&m, &cuts_of(p)[i], err);
     if (rc == 0)
-        rc = es_archive_refuse_left_over(db, p->archive, cuts_of(p), count_of(p), &refusal, err);
-    if (rc == 0 && p->archive)
-        rc = es_archive_plan(p->archive, cuts_of(p), count_of(p), &refusal, err);
-    for (size_t i = 0; rc == 0 && p->archive && i < count_of(p); i++) /* that can take hours: a snapshot may be gone */
-        rc = hold_for_snapshot(&m, &cuts_of(p)[i], err);
+        rc = es_plan_write_archives(db, p, &refusal, err);
+    for (size_t i = 0; rc == 0 && i < count_of(p); i++) /* that can take hours: a snapshot may be gone */
+        if (es_plan_location_of(p, cuts_of(p)[i].stream_id))
+            rc = hold_for_snapshot(&m, &cuts_of(p)[i], err);
     if (rc == 0)
         rc = truncate_all(db, p, t, &events, err);
     if (rc == 0)
         es_needs_warn_of_plan(db, p, false);
-    if (rc == 0 && p->archive) /* without this record, the cluster errs on the side of caution */
-        (void)es_archive_note_reach(p->archive, NULL);
+    es_plan_leave_archives(p, rc == 0);
     if (rc == 0)
         rc = es_pass_on(err, refusal.code, &refusal);
     free(t);

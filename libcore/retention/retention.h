@@ -2,8 +2,10 @@
 #ifndef ES_RETENTION_H
 #define ES_RETENTION_H
 
+#include "libcore/archive/archive_policy.h"
 #include "libcore/base/buffer.h"
 #include "libcore/files/handle.h"
+#include "libcore/retention/plan_archives.h"
 
 /* ---- what holds events back (retention_holds.c) ---- */
 
@@ -56,7 +58,14 @@ struct esdb_plan {
     struct es_holds holds; /* loaded by the last esdb_plan_apply; cuts point to its names */
     bool by_policy;        /* no rule was given, so policies apply */
     bool by_size;          /* size limits have decided on cuts, or taken part in that */
+
+    /* plan_archives.c */
     esdb_archive *archive; /* borrowed; NULL: none */
+    struct es_archiving archiving;
+    struct es_archive_policies archive_policies; /* empty if the caller's location comes first */
+    char *own_folder;                            /* its path; owned */
+    esdb_archive *opened; /* the chain of the policies' locations, while the plan is being applied */
+    bool lacks_location;
 
     struct esdb_error unconfirmed; /* see es_plan_confirm_log(); code 0: nothing speaks against the plan */
 };

@@ -41,6 +41,8 @@ static void put_member(const struct rd_members *m, const struct rep_server *s, s
     es_put_bool(out, "connected", it.connected);
     if (it.connected)
         es_put_bool(out, "older_version", !it.self && rd_net_version(m->net, it.peer) < RD_VERSION_MAX);
+    if (it.self)
+        es_put_number(out, "protocol", RD_VERSION_MAX);
     if (it.has_progress) {
         es_put_number(out, "match", it.match);
         es_put_number(out, "lag", it.lag);

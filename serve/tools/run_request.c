@@ -92,7 +92,9 @@ static bool refuse_option(struct http_request *r, const char *name) {
         {"check-with", "it names a command of the server's host; use --check, or the directory"},
         {"before before-version keep require-snapshot no-require-snapshot ignore-subscriptions plan apply",
          "only the store's policies decide what is removed; see esdb-stream set, or use the directory"},
-        {"archive compress decompress", "defaults.retention in the server's configuration decides that"},
+        {"archive no-archive",
+         "defaults.retention in the server's configuration decides that, or esdb-stream set on the server's host"},
+        {"compress decompress", "defaults.retention in the server's configuration decides that"},
     };
     const char *why = "the server does not offer it";
 

@@ -260,3 +260,18 @@ only_on_stopped_c() {
     esdb-backup -S c backup
     has backup $key
 }
+
+@test "every node obeys an archive policy, and erases from its directory" {
+    cluster_start a b c
+    mkdir -p shared/archive
+    esdb-stream set -S a --archive=shared/archive s
+    archived b --json
+    has shared "$key"
+    for node in a b c; do
+        run -0 esdb-scavenge -q -S $node
+        assert_output ''
+    done
+    wait_for 30 finds a ''
+    esdb-scavenge -q -S c --erase e3
+    holds shared '0 1 2 4 5 6 7 8'
+}

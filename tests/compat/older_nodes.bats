@@ -54,3 +54,18 @@ older_ones() {
         assert_equal "$(jq -c '[.findings, .nodes[].older_version]' <<<"$output")" '[[],false,false]'
     done
 }
+
+@test "a node of 0.5 is named as one that ignores an archive policy" {
+    with_b_of 0.5.0
+    danger='b runs an older version of esdb-raftd; a scavenge of that version ignores esdb-stream set --archive'
+    run -0 esdb-stream set -S a --archive 'log-*'
+    assert_output --partial "$danger"
+    esdb-read -S b --consistent --all --count
+    for node in a b; do
+        assert_equal "$(older_ones $node)" b
+        run -0 esdb-cluster check -S $node
+        assert_output --partial "$danger"
+        run esdb-doctor --json -S $node
+        assert_output --partial "$danger"
+    done
+}

@@ -59,7 +59,10 @@ def check_archives(world: World, after: str) -> None:
     """A reader gets the events of the log and of the place that it names, and status 9 if other places have more."""
     store = world.store
     for place in [OWN] + ([] if world.is_away else store.places):
-        result = world.ask('esdb-read', '*', '$link:*', '--with-archive' if place == OWN else f'--with-archive={place}', *FIELDS)
+        is_default = place == OWN and set(store.places_by_policy().values()) <= {OWN}
+        if place == OWN and not is_default and not store.in_archives(OWN):
+            continue
+        result = world.ask('esdb-read', '*', '$link:*', '--with-archive' if is_default else f'--with-archive={place}', *FIELDS)
         what = f'after {after}, reading with {"own" if place == OWN else "outside"} archives'
         world.require(result, what, 0, 4, 9)
         shown = parse(world, result).events

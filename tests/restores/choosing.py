@@ -7,10 +7,11 @@ from collections.abc import Iterator
 
 from backups import Backup, Copy, PutBack, Restore, Salvage, Send
 from model import COPIES, STREAMS
-from steps import Append, Erase, Inspect, MislayArchive, Mount, RepeatErasures, RunLink, Scavenge, Shrink, Step, Tail, Unmount
+from steps import Append, Erase, Inspect, MislayArchive, Mount, RepeatErasures, RunLink, Scavenge, SetArchive, Shrink, Step, Tail, Unmount
 
 WEIGHTS = {'append': 16, 'scavenge': 8, 'nights': 3, 'erase': 4, 'link': 3, 'backup': 5, 'send': 3, 'copy': 2, 'put back': 1.5, 'tail': 4,
-           'restore': 3, 'salvage': 0.4, 'away': 0.7, 'mislay': 2, 'inspect': 1.5, 'roll back': 0.7, 'erase again': 0.7, 'shrink': 2}
+           'restore': 3, 'salvage': 0.4, 'away': 0.7, 'mislay': 2, 'inspect': 1.5, 'roll back': 0.7, 'erase again': 0.7, 'shrink': 2,
+           'set archive': 1.5}
 
 
 class Chooser:
@@ -98,6 +99,7 @@ class Chooser:
             case 'append': yield self.append()
             case 'scavenge': yield self.scavenge()
             case 'shrink': yield from self.shrink()
+            case 'set archive': yield SetArchive(self.next(), self.random.choice(STREAMS), self.random.choice(self.archives + ['']))
             case 'nights': yield from self.nights(10)
             case 'erase': yield self.erase()
             case 'link': yield RunLink(self.next())

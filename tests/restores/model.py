@@ -58,6 +58,7 @@ class History:
     shared_places: set[str] = dataclasses.field(default_factory=set)  # may hold archives of an abandoned history
     link_runs: list[Span] = dataclasses.field(default_factory=list)
     size_limits: dict[int, tuple[str, int]] = dataclasses.field(default_factory=dict)  # stream and size, by the position of the record
+    archive_policies: dict[int, tuple[str, str]] = dataclasses.field(default_factory=dict)  # likewise stream and place; '': withdrawn
     link_may_be_stuck: bool = False
     incarnation: int = 0  # the step that restored the store
 
@@ -73,6 +74,9 @@ class History:
     def outside(self) -> str:
         """Where to archive outside the store. Two histories would compete for the same keys, so each has its own place."""
         return f'far/{self.incarnation}'
+
+    def places_by_policy(self) -> dict[str, str]:
+        return {stream: place for stream, place in dict(self.archive_policies.values()).items() if place}
 
     def is_erased(self, event: Event) -> bool:
         return event.name in self.erased or event.name in self.unfinished
@@ -101,6 +105,7 @@ class History:
         past.unfinished = {name: span for name, span in self.unfinished.items() if name in names}
         past.link_runs = [span for span in self.link_runs if span.start < end]
         past.size_limits = {position: limit for position, limit in self.size_limits.items() if position < end}
+        past.archive_policies = {position: policy for position, policy in self.archive_policies.items() if position < end}
         past.shared_places |= {place for e, place in self.archived.items() if place != OWN and self.removed[e].end > end}
         past.link_may_be_stuck |= past.link_runs != self.link_runs
         return past

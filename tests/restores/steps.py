@@ -77,6 +77,35 @@ def check_status_tells_of_erasures(world: World, result: Result) -> None:
         world.complain('a scavenge exits with status 0 although an erasure is unfinished', sorted(left))
 
 
+def set_archive_policy(world: World, stream: str, place: str) -> None:
+    if place not in ('', OWN):
+        world.shell(f'mkdir -p {place}')
+    world.require(world.run('esdb-stream', 'set', *(place_option(place) or ['--no-archive']), stream), 'setting an archive policy', 0)
+    end = read_log(world).end
+    world.store.archive_policies[end - 1] = (stream, place)
+    world.note_end(end)
+
+
+def place_by_policy(world: World, stream: str) -> str:
+    """A restored store first gets a directory of its own."""
+    place = world.store.places_by_policy().get(stream, '')
+    if place in ('', OWN):
+        return place
+    if not world.is_away and (place != world.store.outside or not os.path.isdir(world.at(place))):
+        set_archive_policy(world, stream, world.store.outside)
+    return world.store.places_by_policy()[stream]
+
+
+@dataclasses.dataclass(frozen=True)
+class SetArchive(Step):
+    stream: str
+    archive: str  # '', 'own' or 'outside'
+
+    def apply(self, world: World) -> None:
+        if not world.is_away:
+            set_archive_policy(world, self.stream, {'': '', 'own': OWN, 'outside': world.store.outside}[self.archive])
+
+
 @dataclasses.dataclass(frozen=True)
 class Scavenge(Step):
     stream: str
@@ -88,15 +117,17 @@ class Scavenge(Step):
         store = world.store
         events = store.visible(self.stream)
         old = events[:max(0, len(events) - self.keep)]
-        place = {'': '', 'own': OWN, 'outside': store.outside}[self.archive]
-        is_unmounted = world.is_away and self.archive == 'outside'
+        named = {'': '', 'own': OWN, 'outside': store.outside}[self.archive]
+        place = named if self.archive == 'outside' else place_by_policy(world, self.stream) or named
+        is_outside = place not in ('', OWN)
+        is_unmounted = world.is_away and is_outside
         if not old or (is_unmounted and not store.in_archives(place)):
             return
         is_uncertain = any(e.name in store.unfinished for e in store.events if e.stream == self.stream)
         rule = ['--keep', str(self.keep)] if self.keep and not is_uncertain else ['--before-version', str(old[-1].version + 1)]
         # Once a scavenge has warned and gone on, the place shows an archive, just as if the older ones had been moved to tape.
         shows_nothing = is_unmounted and not glob.glob(f'{place}/*/*.archive', root_dir=world.path)
-        result = run_scavenge(world, *place_option(place), *rule, '--no-require-snapshot', *['--ignore-subscriptions'] * bool(store.link_runs),
+        result = run_scavenge(world, *place_option(named), *rule, '--no-require-snapshot', *['--ignore-subscriptions'] * bool(store.link_runs),
                               *['--no-compact'] * (not self.compacts), *(['--link', LINK] if self.stream == COPIES else [self.stream]))
         log = read_log(world)
         span = world.note_end(log.end)
@@ -106,12 +137,15 @@ class Scavenge(Step):
             old = []
         else:
             world.require(result, 'a scavenge', 0, *[9] * bool(store.unfinished or store.shared_places or is_unmounted))
-        if result.status == 0 and result.err and not (world.is_away or store.shared_places or store.unfinished):
+        may_end_archiving = not place and any(e.stream == self.stream for e in store.archived)
+        warnings = [line for line in result.err.splitlines() if not (may_end_archiving and 'without an archive' in line)]
+        if result.status == 0 and warnings and not (world.is_away or store.shared_places or store.unfinished):
             world.complain('an ordinary scavenge prints a warning', result)
         store.removed.update(dict.fromkeys(old, span))
         if place:
             store.archived.update(dict.fromkeys(old, place))
-        if old and self.archive == 'outside' and place not in store.places:
+        world.counts['events archived by a policy'] += len(old) * (place != named)
+        if old and is_outside and place not in store.places:
             store.places.append(place)
         compare(world, 'after a scavenge, the log', log.events, set(store.visible()))
         if self.compacts:
@@ -124,8 +158,13 @@ def size_of_store(world: World) -> int:
     return int(stat['log_size'] + stat['index_size'] + stat['table_size'] - stat.get('removal_records_size', 0)) - archives
 
 
-def check_size_limits(world: World) -> None:
-    shown = {line['pattern']: line['max_size'] for line in map(json.loads, world.ask('esdb-stream', 'set').out.splitlines())}
+def check_policies(world: World) -> None:
+    lines = [json.loads(line) for line in world.ask('esdb-stream', 'set').out.splitlines()]
+    root = os.path.realpath(world.path) + '/'
+    places = {line['pattern']: line.get('archive_directory', OWN).removeprefix(root) for line in lines if 'archive' in line}
+    if places != world.store.places_by_policy():
+        raise world.diverged('the archive policies are not those of this history', places)
+    shown = {line['pattern']: line['max_size'] for line in lines if 'max_size' in line}
     if shown != dict(world.store.size_limits.values()):
         raise world.diverged('the size limits are not those of this history', shown)
 
@@ -142,7 +181,8 @@ class Shrink(Step):
         store = world.store
         if store.unfinished or store.shared_places or world.is_away:
             return
-        check_size_limits(world)
+        check_policies(world)
+        places = {stream: place_by_policy(world, stream) or OWN * self.archives for stream in STREAMS}
         limit = size_of_store(world) * self.percent // 100
         world.require(world.run('esdb-stream', 'set', '--max-size', str(limit), self.stream), 'setting a size limit', 0)
         store.size_limits[store.end] = (self.stream, limit)
@@ -157,7 +197,9 @@ class Shrink(Step):
             events = store.visible(stream)
             old = events[:max(0, len(events) - sum(e.stream == stream for e in log.events))]
             store.removed.update(dict.fromkeys(old, span))
-            store.archived.update(dict.fromkeys(old if self.archives else (), OWN))
+            store.archived.update(dict.fromkeys(old if places[stream] else (), places[stream]))
+            if old and places[stream] not in ('', OWN, *store.places):
+                store.places.append(places[stream])
             world.counts['events removed for size limits'] += len(old)
         compare(world, 'after a scavenge for a size limit, the log', log.events, set(store.visible()))
 
@@ -169,7 +211,7 @@ class Inspect(Step):
     def apply(self, world: World) -> None:
         check_archives(world, 'daily use')
         check_verifies(world, 'daily use')
-        check_size_limits(world)
+        check_policies(world)
         count_merges_and_summaries(world)
 
 
@@ -187,7 +229,7 @@ def erase(world: World, ids: list[str]) -> None:
     """Erases in every place, as the manual says, and finds out with a plain scavenge whether that was all."""
     store = world.store
     options = [word for name in ids for word in ('--erase', name)]
-    for place in store.places or ['']:
+    for place in [place for place in store.places if place not in store.places_by_policy().values()] or ['']:
         result = run_scavenge(world, *place_option(place), *options)
         world.require(result, 'an erasure', 0, *[4, 9] * bool(store.places or store.unfinished))
     if store.places:

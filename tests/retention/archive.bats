@@ -55,7 +55,7 @@ nothing_half() {
     events 10 a | esdb-append -q
     run -9 esdb-scavenge --archive --keep 2 a # no snapshot covers it
     assert_not_exists store/archive
-    run -2 esdb-scavenge --archive --dry-run --no-require-snapshot --keep 2 a
+    run -0 esdb-scavenge --archive --dry-run --no-require-snapshot --keep 2 a
     run -2 esdb-scavenge --archive --plan --no-require-snapshot --keep 2 a
     assert_not_exists store/archive
     esdb-scavenge --plan --no-require-snapshot --keep 2 a >plan

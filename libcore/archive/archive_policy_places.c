@@ -1,0 +1,197 @@
+/* archive_policy_places.c: opens the locations of archive policies. See archive_policy.h. */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "libcore/archive/archive.h"
+#include "libcore/archive/archive_policy.h"
+#include "libcore/base/each.h"
+#include "libcore/os/calls.h"
+#include "libcore/query/removals.h"
+
+/* A second handle for writing would wait for the lock of the first. */
+static esdb_archive *find_open(const esdb *db, const char *directory) {
+    char *wanted = directory ? es_archive_canonical(directory) : es_archive_own_place(db);
+    esdb_archive *found = NULL;
+    for (esdb_archive *a = db->archives; wanted && a && !found; a = a->next) {
+        char *place = es_archive_canonical(a->where);
+        if ((!directory && es_archive_is_in_store(a)) || (place && strcmp(place, wanted) == 0))
+            found = a;
+        free(place);
+    }
+    free(wanted);
+    return found;
+}
+
+/* The path may lead elsewhere than when it was checked. */
+static bool is_owners(const esdb_archive *a) {
+    struct stat st;
+    return a->dir >= 0 && es_fstat(a->dir, &st) == 0 && st.st_uid == a->db->uid;
+}
+
+static int open_checked(esdb *db, const char *directory, unsigned flags, esdb_archive **out, struct esdb_error *err) {
+    esdb_archive *a = NULL;
+    int rc = directory ? es_archive_check_directory(db, directory, err) : 0;
+    if (rc == 0)
+        rc = esdb_archive_open(db, directory, flags, &a, err);
+    if (rc != 0)
+        return rc;
+    if (directory && !is_owners(a)) {
+        esdb_archive_close(a);
+        return es_fail(err, ESDB_EUNAVAILABLE, "%s: was replaced while it was being opened", directory);
+    }
+    *out = a;
+    return 0;
+}
+
+int es_archive_open_directory(esdb *db, const char *directory, unsigned flags, esdb_archive **chain, esdb_archive **out,
+                              struct esdb_error *err) {
+    esdb_archive *a = find_open(db, directory);
+    if (a) {
+        *out = a;
+        return directory ? es_archive_check_directory(db, directory, err) : 0;
+    }
+    const int rc = open_checked(db, directory, flags, out, err);
+    if (rc == 0) {
+        (*out)->companion = *chain;
+        *chain = *out;
+    }
+    return rc;
+}
+
+static bool has_new_directory(const struct es_archive_policies *all, const struct es_archive_policy *p) {
+    return p->directory && es_archive_policy_at(all, p->directory) == p;
+}
+
+int es_archive_open_directories(esdb *db, unsigned flags, esdb_archive **chain, struct esdb_error *err) {
+    struct es_archive_policies all;
+    int first = es_archive_policies_load(db, &all, err);
+    for (ES_EACH(es_archive_policy, p, all.in_force)) {
+        esdb_archive *a;
+        if (!has_new_directory(&all, p) || es_archive_check_directory(db, p->directory, NULL) < 0)
+            continue;
+        const int rc = es_archive_open_directory(db, p->directory, flags, chain, &a, err);
+        if (first == 0)
+            first = rc;
+    }
+    es_archive_policies_release(&all);
+    return first;
+}
+
+/* A directory that cannot be opened must not stop the erasure, which stays unfinished if archives were ever written there. */
+int es_archives_reach(esdb *db, esdb_archive **chain, struct esdb_error *err) {
+    esdb_archive *own;
+    *chain = NULL;
+    (void)es_archive_open_directories(db, ESDB_APPEND, chain, NULL);
+    return es_archive_open_directory(db, NULL, ESDB_APPEND, chain, &own, err);
+}
+
+/* ---- the location for a query ---- */
+
+/* Signs that a location has the archives for a query. The one with the highest sum is opened. */
+enum sign { IS_EXPECTED = 1, HAS_ARCHIVES = 2 };
+
+struct choice {
+    esdb *db;
+    const struct esdb_query *q;
+    struct es_stream_filter streams;
+    struct es_archive_policies policies;
+    const char *directory; /* that is being judged; NULL: the store's own folder */
+    unsigned signs;
+};
+
+static int stop_at_selected(void *context, const char *key) {
+    struct choice *c = context;
+    struct es_archive_entry e;
+    if (es_archive_entry_parse(key, &e, NULL) < 0 || !es_stream_filter_wants(&c->streams, ES_ARCHIVE_STREAM(&e)) ||
+        e.to < c->q->from_version || e.from > c->q->to_version)
+        return 0;
+    c->signs |= HAS_ARCHIVES;
+    return ESDB_END;
+}
+
+static int stop_if_expected(void *context, const struct es_removal *r, struct esdb_error *err) {
+    struct choice *c = context;
+    const bool went_to_store = r->own_from <= r->first_version && r->last_version < r->own_before;
+    const struct es_archive_policy *p = went_to_store ? NULL : es_archive_policy_of(&c->policies, r->stream);
+    const bool is_here = c->directory ? p && p->directory && strcmp(p->directory, c->directory) == 0 : went_to_store;
+    (void)err;
+    if (!r->archived || !is_here)
+        return 0;
+    c->signs |= IS_EXPECTED;
+    return ESDB_END;
+}
+
+/* If the store's own folder has no archives, they were deleted or moved. Another directory may just not be mounted. */
+static unsigned signs_of(struct choice *c, const char *directory) {
+    esdb_archive *a = NULL;
+    c->directory = directory;
+    c->signs = 0;
+    if (open_checked(c->db, directory, ESDB_READ, &a, NULL) == 0)
+        (void)es_archive_keys(a, stop_at_selected, c, NULL);
+    const bool is_unused = a && c->signs == 0 && !es_archive_is_noted(a);
+    esdb_archive_close(a);
+    if (!is_unused)
+        (void)es_removals_each(c->db, &c->streams, c->q, 0, UINT64_MAX, stop_if_expected, c, NULL);
+    return c->signs;
+}
+
+static void name_other(const esdb *db, const char *directory, struct esdb_error *others) {
+    es_fail(others, ESDB_EINCOMPLETE, "the archives in %s%s are left out, because only one location is used at a time",
+            directory ? directory : db->path, directory ? "" : "/" ES_ARCHIVE_FOLDER);
+}
+
+static const char *choose_directory(struct choice *c, struct esdb_error *others) {
+    const char *best = NULL;
+    unsigned highest = signs_of(c, NULL);
+    for (ES_EACH(es_archive_policy, p, c->policies.in_force)) {
+        const unsigned signs = has_new_directory(&c->policies, p) ? signs_of(c, p->directory) : 0;
+        if (signs > 0 && highest > 0)
+            name_other(c->db, signs >= highest ? best : p->directory, others);
+        if (signs > 0 && signs >= highest) {
+            best = p->directory;
+            highest = signs;
+        }
+    }
+    return best;
+}
+
+static int stop_unless_by_policy(void *policies, const char *where) {
+    return es_archive_policy_at(policies, where) ? 0 : -EEXIST;
+}
+
+/* Locations that no policy names, such as a former directory, are never opened. Only a gap shows that they have some archives. */
+static void name_gap(struct choice *c, esdb_archive *chosen, struct esdb_error *others) {
+    if (esdb_archive_places(c->db, NULL, stop_unless_by_policy, &c->policies, NULL) != 0)
+        (void)esdb_archive_is_whole(chosen, c->q, others);
+}
+
+static int open_chosen(struct choice *c, unsigned flags, esdb_archive **out, struct esdb_error *others,
+                       struct esdb_error *err) {
+    struct esdb_error why = {0};
+    int rc = es_stream_filter_init(&c->streams, c->q, err);
+    if (rc < 0)
+        return rc;
+    const char *directory = choose_directory(c, others);
+    es_stream_filter_release(&c->streams);
+    if (directory && es_archive_check_directory(c->db, directory, &why) < 0)
+        return es_fail(err, ESDB_EINCOMPLETE, "%s", why.text);
+    rc = open_checked(c->db, directory, flags, out, err);
+    if (rc == 0 && others)
+        name_gap(c, *out, others);
+    return rc;
+}
+
+int es_archive_open_for(esdb *db, const struct esdb_query *q, unsigned flags, esdb_archive **out,
+                        struct esdb_error *others, struct esdb_error *err) {
+    struct esdb_query all;
+    struct esdb_error why = {0};
+    struct choice c = {.db = db, .q = q ? q : &all};
+    esdb_query_init(&all);
+    all.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
+    if (es_archive_policies_load(db, &c.policies, &why) < 0) /* the archives of a damaged store must stay readable */
+        es_fail(others, ESDB_EINCOMPLETE, "cannot tell whether there are archives in other locations: %s", why.text);
+    const int rc = c.policies.in_force.len > 0 ? open_chosen(&c, flags, out, others, err)
+                                               : esdb_archive_open(db, NULL, flags, out, err);
+    es_archive_policies_release(&c.policies);
+    return rc;
+}
