@@ -7,7 +7,8 @@
 #include "libcore/options/argument_options.h"
 
 static const struct es_option options[] = {
-    {0, "archive", "WHERE", .help = "a directory, exec:CMD or file:URL; default: STORE/archive"},
+    {0, "archive", "WHERE",
+     .help = "a directory, exec:CMD or file:URL; default: that of esdb-stream set, or STORE/archive"},
     {'q', "quiet", NULL, "verify, restore, delete: print nothing", .actions = "verify, restore and delete"},
     {0, "lost", NULL, "delete: record the KEYs, or the whole --archive location, as lost", .actions = "delete",
      .flags = ES_SINCE_0_4},
@@ -123,6 +124,22 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
         cmd_select(&r->q, args->operands + 1, count);
 }
 
+/* Returns an exit status. */
+static int open_location(esdb *db, const struct cmd_archive_request *r, char **operands, int count,
+                         esdb_archive **out) {
+    const unsigned flags = r->action == DELETE ? ESDB_APPEND : ESDB_READ;
+    struct esdb_error err = {0};
+    if (r->archive)
+        return cmd_archive_open(db, r->archive, flags, out);
+    if (r->q.stream_count > 0 || r->q.flags & ESDB_ALL)
+        return cmd_archive_open_for_streams(db, &r->q, flags, out);
+    if (count > 0)
+        return cmd_archive_open_for_keys(db, operands, count, flags, out);
+    if (r->action == VERIFY) /* it goes on to audit all locations */
+        return cmd_report(cmd_archive_open_for_reader(db, NULL, NULL, out, &err), &err);
+    return cmd_archive_open_for_streams(db, NULL, flags, out);
+}
+
 int main(int argc, char **argv) {
     struct cmd_args args;
     esdb_archive *a;
@@ -155,7 +172,7 @@ int main(int argc, char **argv) {
     int status = cmd_open_store(r.action == RESTORE ? ESDB_APPEND : ESDB_READ, &db);
     if (status != 0)
         return cmd_finish(status);
-    status = cmd_archive_open(db, r.archive, r.action == DELETE ? ESDB_APPEND : ESDB_READ, &a);
+    status = open_location(db, &r, args.operands + 1, args.count - 1, &a);
     if (status == 0) {
         status = cmd_archive_act(db, a, &r, args.operands + 1, args.count - 1);
         esdb_archive_close(a);

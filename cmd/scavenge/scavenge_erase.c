@@ -4,15 +4,26 @@
 #include "cmd/scavenge/scavenge.h"
 #include "cmd/select/archive_option.h"
 #include "cmd/select/query_options.h"
+#include "libcore/archive/archive_policy.h"
 #include "libcore/retention/erase_ids.h"
 #include "libcore/retention/erase_selected.h"
 #include "libcore/retention/unfinished_erasures.h"
+
+struct unsearched {
+    esdb *db;
+    unsigned *named;
+};
+
+static int show_unless_by_policy(void *context, const char *where) {
+    const struct unsearched *u = context;
+    return es_archive_is_by_policy(u->db, where) ? 0 : cmd_show_unexamined(u->named, where);
+}
 
 /* Reports where a search for events to erase has not looked: in other locations, and what `gap` says. Returns an exit status. */
 static int report_search(esdb *db, const struct cmd_scavenge_request *q, const struct esdb_error *gap) {
     struct esdb_error err = {0};
     unsigned named = 0;
-    int rc = esdb_archive_places(db, q->where, cmd_show_unexamined, &named, &err);
+    int rc = esdb_archive_places(db, q->where, show_unless_by_policy, &(struct unsearched){db, &named}, &err);
     if (rc < 0)
         return cmd_report(rc, &err);
     int status = named > 0 ? ES_EXIT_INCOMPLETE : 0;

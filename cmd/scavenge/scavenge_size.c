@@ -6,6 +6,7 @@
 #include "cmd/scavenge/scavenge.h"
 #include "libcore/base/each.h"
 #include "libcore/os/calls.h"
+#include "libcore/retention/plan_archives.h"
 #include "libcore/retention/size_limit.h"
 
 #define ROUNDS_MAX 32 /* each gains most of what is missing, so only appends can outlast them */
@@ -85,6 +86,8 @@ static int run_round(esdb *db, const struct cmd_scavenge_request *q, unsigned ro
         cmd_measure_cuts(db, q, p);
         status = cmd_carry_out(db, q, p, &has_failed);
     }
+    if (es_plan_lacks_location(p)) /* further rounds would fail in the same way */
+        outcome->is_reachable = false;
     esdb_plan_close(p);
     if (!has_failed && (*removes || outcome->is_reachable))
         cmd_compact(db, q, false, c);

@@ -101,8 +101,6 @@ bool es_archive_is_in_store(const esdb_archive *a);
 int es_archive_remove(esdb_archive *a, const char *key, struct esdb_error *err);
 /* Fails if permissions or a read-only file system forbid that. Changes nothing. Not for a command. */
 int es_archive_check_removable(esdb_archive *a, const char *key, struct esdb_error *err);
-/* Makes sure that the store's own folder is in db->archives. The caller closes *opened, which is NULL if it was. */
-int es_archive_reach_own(esdb *db, esdb_archive **opened, struct esdb_error *err);
 /* Creates the folder if it does not exist. */
 int es_archive_make(esdb_archive *a, struct esdb_error *err);
 /* Creates the folders of a path in a->dir durably, up to its last slash. Returns a descriptor of the innermost, or -errno. */

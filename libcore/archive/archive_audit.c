@@ -11,6 +11,8 @@
 
 #include "libcore/archive/archive_cluster.h"
 #include "libcore/archive/archive_index.h"
+#include "libcore/archive/archive_policy.h"
+#include "libcore/base/each.h"
 #include "libcore/files/known_place.h"
 #include "libcore/os/calls.h"
 
@@ -81,12 +83,28 @@ static bool is_lost(const struct auditor *x, const char *where) {
     return x->request->lost_place && strcmp(x->request->lost_place, where) == 0;
 }
 
+/* One that is missing is added too, so that it is reported like a named one. Damage of the log is left to other checks. */
+static int add_places_of_policies(struct auditor *x, struct esdb_error *err) {
+    struct es_archive_policies policies;
+    int rc = 0;
+    (void)es_archive_policies_load(x->db, &policies, NULL);
+    for (ES_EACH(es_archive_policy, p, policies.in_force)) {
+        if (rc < 0 || !p->directory)
+            continue;
+        const int checked = es_archive_check_directory(x->db, p->directory, NULL);
+        if (checked == 0 || checked == ESDB_ENOTFOUND)
+            rc = add_place(x->out, es_archive_canonical(p->directory), ES_PLACE_CHECKED, err);
+    }
+    es_archive_policies_release(&policies);
+    return rc;
+}
+
 static int add_named_places(struct auditor *x, struct esdb_error *err) {
     int rc = add_place(x->out, es_archive_own_place(x->db), ES_PLACE_CHECKED, err);
     for (size_t i = 0; rc == 0 && i < x->request->place_count; i++)
         if (x->request->places[i])
             rc = add_place(x->out, es_archive_canonical(x->request->places[i]), ES_PLACE_CHECKED, err);
-    return rc;
+    return rc == 0 && x->request->follows_policies ? add_places_of_policies(x, err) : rc;
 }
 
 static int add_recorded_places(struct auditor *x, struct esdb_error *err) {

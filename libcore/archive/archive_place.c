@@ -162,14 +162,6 @@ int esdb_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive 
     return 0;
 }
 
-int es_archive_reach_own(esdb *db, esdb_archive **opened, struct esdb_error *err) {
-    *opened = NULL;
-    for (const esdb_archive *a = db->archives; a; a = a->next)
-        if (es_archive_is_in_store(a))
-            return 0;
-    return esdb_archive_open(db, NULL, ESDB_APPEND, opened, err);
-}
-
 bool es_archive_is_in_store(const esdb_archive *a) {
     if (a->own || a->dir < 0)
         return a->own;

@@ -12,6 +12,7 @@
 #include "format/text/utf8.h"
 #include "libcore/archive/archive_erase.h"
 #include "libcore/archive/archive_index.h"
+#include "libcore/archive/archive_policy.h"
 #include "libcore/archive/archive_presence.h"
 #include "libcore/base/each.h"
 #include "libcore/base/number.h"
@@ -279,7 +280,7 @@ int es_ids_erase(esdb *db, const struct esdb_text *event_ids, size_t id_count, s
                  struct esdb_text reason, uint64_t *counts, bool *are_archives_current, struct esdb_error *err) {
     struct erasure x = {.db = db, .source = source, .reason = reason, .count = id_count, .logged = counts};
     struct esdb_error elsewhere = {0};
-    esdb_archive *own;
+    esdb_archive *opened;
     *are_archives_current = false;
     if (id_count == 0)
         return 0;
@@ -289,14 +290,14 @@ int es_ids_erase(esdb *db, const struct esdb_text *event_ids, size_t id_count, s
         return rc;
     const int gathered = es_archives_gather(db, &elsewhere);
     x.is_gathered = gathered == 0;
-    rc = es_archive_reach_own(db, &own, err);
+    rc = es_archives_reach(db, &opened, err);
     if (rc == 0)
         rc = prepare(&x, event_ids, err);
     if (rc == 0)
         rc = erase(&x, err);
     *are_archives_current = rc == 0 && x.is_own_current;
     release(&x);
-    esdb_archive_close(own);
+    esdb_archive_close(opened);
     if (rc == ESDB_EINCOMPLETE && gathered < 0)
         es_notice("%s", elsewhere.text);
     return rc == 0 ? es_pass_on(err, gathered, &elsewhere) : rc;
@@ -364,7 +365,7 @@ int es_erasures_resume(esdb *db, bool *has_erased, struct esdb_error *err) {
     struct es_erasure_records records;
     struct es_buffer ids = {0};
     struct erasure x = {.db = db};
-    esdb_archive *own = NULL;
+    esdb_archive *opened = NULL;
     int rc = es_erasure_records_load(db, &records, err);
     if (rc == 0)
         rc = es_erasure_records_ids(&records, &ids, err);
@@ -373,12 +374,12 @@ int es_erasures_resume(esdb *db, bool *has_erased, struct esdb_error *err) {
     if (rc == 0 && x.count > 0)
         rc = make_counts(&x, err);
     if (rc == 0 && x.count > 0)
-        rc = es_archive_reach_own(db, &own, err);
+        rc = es_archives_reach(db, &opened, err);
     if (rc == 0 && x.count > 0) {
         rc = search_again(&x, &records, &ids, err);
         *has_erased |= found_any(&x);
     }
-    esdb_archive_close(own);
+    esdb_archive_close(opened);
     if (rc == 0)
         rc = es_returned_archives_check(db, &records, err);
     release(&x);
@@ -391,15 +392,15 @@ int es_erasures_resume(esdb *db, bool *has_erased, struct esdb_error *err) {
 
 /* Returns the first failure; the other locations are still done. */
 static int forget_in_reach(esdb *db, struct esdb_error *err) {
-    esdb_archive *own;
+    esdb_archive *opened;
     uint64_t count;
-    int first = es_archive_reach_own(db, &own, err);
+    int first = es_archives_reach(db, &opened, err);
     for (esdb_archive *a = db->archives; a; a = a->next) {
         int rc = esdb_archive_forget(a, &count, err);
         if (first == 0)
             first = rc;
     }
-    esdb_archive_close(own);
+    esdb_archive_close(opened);
     return first;
 }
 

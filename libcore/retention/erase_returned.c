@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "format/system_streams.h"
+#include "libcore/archive/archive_policy.h"
 #include "libcore/base/each.h"
 #include "libcore/query/one_event.h"
 #include "libcore/stream/origin.h"
@@ -81,15 +82,15 @@ static int check_location(esdb_archive *a, const struct es_erasure_records *reco
 
 int es_returned_archives_check(esdb *db, const struct es_erasure_records *records, struct esdb_error *err) {
     struct returned r = {0};
-    esdb_archive *own = NULL;
+    esdb_archive *opened = NULL;
     if (records->notes.deletions.len == 0)
         return 0;
     int rc = load_returned(db, &r, err);
     if (rc == 0)
-        rc = es_archive_reach_own(db, &own, err);
+        rc = es_archives_reach(db, &opened, err);
     for (esdb_archive *a = db->archives; rc == 0 && a; a = a->next)
         rc = check_location(a, records, &r, err);
-    esdb_archive_close(own);
+    esdb_archive_close(opened);
     if (rc == 0 && r.has_changed)
         rc = r.versions.ranges.failed ? es_fail(err, -ENOMEM, "%s", db->path) : save_returned(db, &r, err);
     es_buffer_release(&r.versions.ranges);

@@ -7,6 +7,7 @@
 
 #include "format/text/utf8.h"
 #include "libcore/archive/archive_index.h"
+#include "libcore/archive/archive_policy.h"
 #include "libcore/archive/archive_presence.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/filter/stream_filter.h"
@@ -23,6 +24,7 @@ struct search {
     struct es_erasing *x;
     esdb *db;
     esdb_archive *other;             /* may be NULL */
+    esdb_archive *by_policy;         /* a chain */
     struct es_stream_filter streams; /* that are selected */
     esdb_upcaster *upcaster;         /* NULL: events are taken as they are stored */
     uint64_t left_out;               /* with it: the position of a match that is not in x->events; UINT64_MAX: none */
@@ -81,14 +83,21 @@ static int find_archived(struct search *s, esdb_archive *a, const struct esdb_qu
     return rc == ESDB_END || rc == ESDB_EHISTORY ? 0 : es_pass_on(err, rc, &why);
 }
 
+/* Returns the location outside the store that follows `a`, or the first one for NULL. */
+static esdb_archive *next_location(const struct search *s, const esdb_archive *a) {
+    if (!a && s->other)
+        return s->other;
+    return a == s->other ? s->by_policy : a->companion;
+}
+
 /* Comes before the search, which thus cannot lack an archive that comes back meanwhile and is listed here. */
 static int list_archives(struct search *s, struct esdb_error *err) {
     struct es_buffer keys = {0};
     int rc = esdb_end_position(s->db, &s->x->pass.end, err);
     if (rc == 0)
         rc = es_key_list_of_store(s->db, &keys, err);
-    if (rc == 0 && s->other)
-        rc = es_key_list_of(s->other, &keys, err);
+    for (esdb_archive *a = NULL; rc == 0 && (a = next_location(s, a));)
+        rc = es_key_list_of(a, &keys, err);
     if (rc == 0)
         rc = es_coverage_add(&s->x->pass.listed, s->db, es_buffer_text(&keys), err);
     es_buffer_release(&keys);
@@ -101,7 +110,9 @@ static int find_in_archives(struct search *s, const struct esdb_query *q, struct
     if (rc == 0)
         rc = find_archived(s, own, q, err);
     esdb_archive_close(own);
-    return rc == 0 && s->other ? find_archived(s, s->other, q, err) : rc;
+    for (esdb_archive *a = NULL; rc == 0 && (a = next_location(s, a));)
+        rc = find_archived(s, a, q, err);
+    return rc;
 }
 
 static int by_position(const void *a, const void *b) {
@@ -199,12 +210,12 @@ static void warn_of_former_paths(struct search s, struct esdb_query q) {
 
 static int check_archives(struct search *s, struct esdb_error *err) {
     struct esdb_error why = {0};
-    if (s->other && es_archive_seems_absent(s->other)) {
-        es_archive_fail_absent(s->other, &s->x->gap);
-        return 0;
+    for (esdb_archive *a = NULL; (a = next_location(s, a));) {
+        if (es_archive_seems_absent(a))
+            es_archive_fail_absent(a, &s->x->gap);
+        else
+            es_archive_pass_add_place(&s->x->pass, a);
     }
-    if (s->other)
-        es_archive_pass_add_place(&s->x->pass, s->other);
     if (s->x->gap.code != 0)
         return 0;
     int rc = es_archives_check_listed(s->db, &s->x->pass.listed, s->x->pass.end, &why);
@@ -331,6 +342,8 @@ int es_erasing_find(struct es_erasing *x, esdb *db, const struct esdb_query *q, 
     if (rc == 0 && db->flags & ESDB_APPEND)
         (void)es_archives_gather(db, &x->gap);
     if (rc == 0)
+        (void)es_archive_open_directories(db, db->flags & ESDB_APPEND, &s.by_policy, &x->gap);
+    if (rc == 0)
         rc = list_archives(&s, err);
     if (rc == 0)
         rc = find_in_archives(&s, &hidden_too, err);
@@ -342,6 +355,7 @@ int es_erasing_find(struct es_erasing *x, esdb *db, const struct esdb_query *q, 
         rc = check_archives(&s, err);
     if (rc == 0 && x->gap.code == 0)
         rc = check_copies(&s, q, err);
+    esdb_archive_close(s.by_policy);
     return rc;
 }
 

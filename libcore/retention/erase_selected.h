@@ -18,8 +18,8 @@ struct es_erasing {
     struct es_pool texts;
 };
 
-/* Finds the selected events, deleted and truncated ones too, in the log, in the store's own archives and in `other`, which may
- * be NULL. Erases nothing. */
+/* Finds the selected events, deleted and truncated ones too, in the log, in the store's own archives, in the directories of its
+ * archive policies, and in `other`, which may be NULL. Erases nothing. */
 int es_erasing_find(struct es_erasing *x, esdb *db, const struct esdb_query *q, esdb_archive *other,
                     struct esdb_error *err);
 
