@@ -12,6 +12,9 @@ static const struct es_option options[] = {
     {'q', "quiet", NULL, "verify, restore, delete: print nothing", .actions = "verify, restore and delete"},
     {0, "lost", NULL, "delete: record the KEYs, or the whole --archive location, as lost", .actions = "delete",
      .flags = ES_SINCE_0_4},
+    {0, "before", "TIME", "delete: the archives of STREAMs that end before TIME, such as -365d", .actions = "delete",
+     .flags = ES_SINCE_1_0},
+    {0, "dry-run", NULL, "delete --before: only list the archives", .actions = "delete", .flags = ES_SINCE_1_0},
     {0, "json", NULL, .help = "print JSON objects, one per line, even on a terminal"},
     {0},
 };
@@ -51,6 +54,7 @@ static const struct cmd_tool tool = {
                 "restore [options] KEY...\n"
                 "exists KEY...\n"
                 "delete KEY...\n"
+                "delete --before TIME [options] STREAM...\n"
                 "delete --lost --archive WHERE\n"
                 "parse-key KEY...",
     .summary = "read, verify and restore archived events",
@@ -63,6 +67,8 @@ static const struct cmd_tool tool = {
                 "esdb-archive verify\n"
                 "esdb-archive restore --into orders-1-before --new-times orders-1/0-1.archive\n"
                 "esdb-archive parse-key a%2Fb/0-99.archive\n"
+                "# delete the archives that are older than a year\n"
+                "esdb-archive delete --before -365d 'orders-*'\n"
                 "# without esdb\n"
                 "tar -xOf \"$ESDB_STORE\"/archive/orders-1/0-1.archive events.jsonl | jq .data\n"
                 "# stop expecting an archive of which no copy is left\n"
@@ -91,6 +97,30 @@ static void warn_of_filters(const struct es_option *group) {
                     "list ignores --%s, because it selects only by stream; use read to filter events", o->name);
 }
 
+static void refuse_filters(const struct es_option *group) {
+    for (const struct es_option *o = group; o->name; o++)
+        if (cmd_was_given(o->name))
+            cmd_usage_error("delete --before deletes whole archives, and cannot be used with --%s", o->name);
+}
+
+static void check_delete_old(struct cmd_archive_request *r, char **streams, int count) {
+    char stream[256];
+    uint64_t from, to;
+    (void)cmd_value("before", es_parse_time, 0); /* it is parsed again by the store's clock */
+    cmd_refuse_both("before", "lost");
+    cmd_refuse_both("before", "link");
+    refuse_filters(es_filter_options);
+    refuse_filters(es_time_options);
+    if (cmd_range_given())
+        cmd_usage_error("delete --before selects only by stream");
+    if (cmd_first("archive") && cmd_next(cmd_first("archive")))
+        cmd_usage_error("delete --before takes one --archive; run it once for each location");
+    for (int i = 0; i < count && !cmd_has("literal"); i++)
+        if (esdb_archive_key_parse(fmt_text(streams[i]), stream, &from, &to, NULL) == 0)
+            cmd_usage_error("delete --before takes streams, but '%s' is a KEY", streams[i]);
+    cmd_select(&r->q, streams, count);
+}
+
 static void check(struct cmd_archive_request *r, struct cmd_args *args) {
     r->action = (enum cmd_archive_action)CMD_FIND_ACTION(args, actions);
     int count = args->count - 1;
@@ -99,6 +129,12 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
     bool is_table = r->action == LIST && cmd_csv_is_chosen() && !cmd_output_is_shaped();
     if (r->action != READ && cmd_output_given() && !is_table)
         cmd_usage_error("an output option can only be used with read, not with %s", name);
+    if (r->before) {
+        check_delete_old(r, args->operands + 1, count);
+        return;
+    }
+    if (r->dry_run)
+        cmd_usage_error("--dry-run needs --before");
     if (r->json && (r->action == EXISTS || r->action == DELETE))
         cmd_usage_error("--json cannot be used with %s", name);
     cmd_refuse_both("json", "output");
@@ -127,7 +163,7 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
 /* Returns an exit status. */
 static int open_location(esdb *db, const struct cmd_archive_request *r, char **operands, int count,
                          esdb_archive **out) {
-    const unsigned flags = r->action == DELETE ? ESDB_APPEND : ESDB_READ;
+    const unsigned flags = r->action == DELETE && !r->dry_run ? ESDB_APPEND : ESDB_READ;
     struct esdb_error err = {0};
     if (r->archive)
         return cmd_archive_open(db, r->archive, flags, out);
@@ -150,6 +186,8 @@ int main(int argc, char **argv) {
         .archive = cmd_archive_where("archive"),
         .into = cmd_text("into"),
         .erasures = cmd_text("erasures"),
+        .before = cmd_text("before"),
+        .dry_run = cmd_has("dry-run"),
         .new_times = cmd_has("new-times"),
         .quiet = cmd_has("quiet"),
         .json = cmd_has("json"),
@@ -169,12 +207,14 @@ int main(int argc, char **argv) {
             cmd_print_for_people();
         cmd_print_begin();
     }
-    int status = cmd_open_store(r.action == RESTORE ? ESDB_APPEND : ESDB_READ, &db);
+    const bool deletes = r.action == DELETE && !r.dry_run;
+    int status = cmd_open_store(r.action == RESTORE || (deletes && r.before) ? ESDB_APPEND : ESDB_READ, &db);
     if (status != 0)
         return cmd_finish(status);
     status = open_location(db, &r, args.operands + 1, args.count - 1, &a);
     if (status == 0) {
-        status = cmd_archive_act(db, a, &r, args.operands + 1, args.count - 1);
+        status = r.before ? cmd_archive_delete_old(db, a, &r)
+                          : cmd_archive_act(db, a, &r, args.operands + 1, args.count - 1);
         esdb_archive_close(a);
     }
     cmd_leave_store(db);

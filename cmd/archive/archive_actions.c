@@ -5,7 +5,7 @@
 #include "cmd/common/verify_output.h"
 #include "cmd/select/archive_option.h"
 
-static void print_key_record(const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {
+void cmd_archive_print_key(const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {
     struct es_buffer *b = cmd_record();
     es_put_string(b, "key", key);
     es_put_text(b, "stream_id", stream);
@@ -17,7 +17,7 @@ static void print_key_record(const char *key, struct esdb_text stream, uint64_t 
 static int list_one(void *context, const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {
     const struct cmd_archive_request *r = context;
     if (r->json) {
-        print_key_record(key, stream, from, to);
+        cmd_archive_print_key(key, stream, from, to);
     } else {
         cmd_out_plain(cmd_stdout(), fmt_text(key));
         cmd_out_text(cmd_stdout(), "\n");
@@ -250,7 +250,7 @@ int cmd_archive_parse_keys(const struct cmd_archive_request *r, char **keys, int
         if (rc < 0) {
             status = cmd_report(rc, &err);
         } else if (r->json) {
-            print_key_record(keys[i], fmt_text(stream), from, to);
+            cmd_archive_print_key(keys[i], fmt_text(stream), from, to);
         } else {
             cmd_out_plain(cmd_stdout(), fmt_text(stream));
             cmd_out_printf(cmd_stdout(), "  versions %" PRIu64 " to %" PRIu64 "\n", from, to);

@@ -9,15 +9,21 @@ enum cmd_archive_action { LIST, READ, VERIFY, RESTORE, EXISTS, DELETE, PARSE_KEY
 /* The parsed command line. */
 struct cmd_archive_request {
     enum cmd_archive_action action;
-    const char *archive, *into, *erasures;
-    bool new_times, quiet, json, count_only, exit_status;
+    const char *archive, *into, *erasures, *before;
+    bool new_times, quiet, json, count_only, exit_status, dry_run;
     struct esdb_query q;
 };
+
+/* Prints the JSON object that list has for an archive. */
+void cmd_archive_print_key(const char *key, struct esdb_text stream, uint64_t from, uint64_t to);
 
 int cmd_archive_parse_keys(const struct cmd_archive_request *r, char **keys, int count);
 
 /* delete --lost: gives up the keys, or without any, the location. */
 int cmd_archive_give_up(const struct cmd_archive_request *r, char **keys, int count);
+
+/* delete --before */
+int cmd_archive_delete_old(esdb *db, esdb_archive *a, const struct cmd_archive_request *r);
 
 /* Every other action. */
 int cmd_archive_act(esdb *db, esdb_archive *a, struct cmd_archive_request *r, char **operands, int count);

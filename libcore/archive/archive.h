@@ -23,6 +23,7 @@
  *   archive_fold.c       feeds archived events to a fold
  *   archive_restore.c    appends archived events to a log again
  *   archive_delete.c     deletes an archive on purpose
+ *   archive_expiry.c     deletes the archives that are older than a time
  *   archive_give_up.c    records that a lost archive or place is not expected any more
  *   archive_verify.c     reports an audit as the findings of a verification
  *
@@ -239,6 +240,9 @@ struct es_archive_deletion {
     bool has_copies;    /* on other nodes, which delete them, too */
     uint64_t copies_to; /* the last version in its key; `to` is the last one that had left the log */
     uint64_t position;  /* of the record, if it was read */
+
+    bool has_expired;                      /* it stands for any number of archives: archive_expired_ranges.h */
+    uint64_t last_position, last_epoch_us; /* then none of their events is later */
 };
 
 #define ES_ARCHIVE_SAMPLES_MAX 16 /* one for each node */
@@ -338,6 +342,15 @@ int es_archives_check_examined(esdb *db, const struct es_tombstones *tombstones,
 
 /* ESDB_EINCOMPLETE: a known place is not in db->archives. */
 int es_archives_check_reached(esdb *db, struct esdb_error *err);
+
+/* ---- deleted archives (archive_check.c) ---- */
+
+struct es_needed_versions;
+
+/* For a query that esdb_archive_is_whole() has accepted. ESDB_EINCOMPLETE, with the text for a warning: it needs events whose
+ * archives were deleted on purpose. */
+int es_archive_check_deleted(esdb_archive *a, const struct esdb_query *q, const struct es_needed_versions *needed,
+                             struct esdb_error *err);
 
 /* ---- lists ---- */
 

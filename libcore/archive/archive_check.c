@@ -4,7 +4,9 @@
 
 #include "libcore/archive/archive.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/query/lost_versions.h"
 #include "libcore/query/removals.h"
+#include "libcore/store/range_check.h"
 #include "libcore/stream/origin.h"
 
 struct check {
@@ -14,6 +16,7 @@ struct check {
     struct es_archive_entry *entries; /* owned; by stream and version */
     size_t count;
     struct es_archive_notes notes;
+    const struct es_needed_versions *needed; /* if set, these count as missing even if they were deleted on purpose */
 };
 
 /* Returns the index of the first entry of the stream, or of the one that would follow it. */
@@ -55,7 +58,13 @@ static bool find_gap(const struct check *c, struct esdb_text stream, struct esdb
     return *first <= *last;
 }
 
-/* Like find_gap(), but skips archives that were deleted on purpose. */
+static bool excuses_gap(const struct check *c, const struct es_archive_deletion *d) {
+    if (!c->needed)
+        return true;
+    return d->has_expired && (d->last_position < c->q->from_position || d->last_epoch_us < c->q->since_us);
+}
+
+/* Like find_gap(), but skips what a deletion excuses. */
 static bool find_missing(const struct check *c, struct esdb_text stream, struct esdb_text erased, uint64_t *first,
                          uint64_t *last) {
     const struct es_archive_deletion *d = (const struct es_archive_deletion *)(const void *)c->notes.deletions.at;
@@ -63,7 +72,7 @@ static bool find_missing(const struct check *c, struct esdb_text stream, struct 
     const uint64_t name = es_origin_name(c->a->db->settings.user.store_id, stream), end = *last;
     while (find_gap(c, stream, erased, first, last)) {
         size_t i = 0;
-        while (i < count && (d[i].stream != name || d[i].from > *first || d[i].to < *first))
+        while (i < count && (d[i].stream != name || d[i].from > *first || d[i].to < *first || !excuses_gap(c, &d[i])))
             i++;
         if (i == count)
             return true;
@@ -117,7 +126,7 @@ static int check_removal(void *context, const struct es_removal *r, struct esdb_
     if (!r->archived)
         return 0;
     int rc = c->listed ? 0 : es_archive_entries(c->a, NULL, &c->entries, &c->count, err);
-    if (rc == 0 && !c->listed)
+    if (rc == 0 && !c->listed && !c->needed)
         rc = es_archive_notes_load(c->a->db, &c->notes, err);
     c->listed = true;
     if (rc == 0)
@@ -128,6 +137,8 @@ static int check_removal(void *context, const struct es_removal *r, struct esdb_
         return rc;
     uint64_t hidden = larger(then.deleted_before, then.archived_from);
     uint64_t first = larger(larger(r->first_version, c->q->from_version), hidden);
+    if (c->needed)
+        first = larger(first, c->needed->first(c->needed->context, r->stream));
     uint64_t last = r->last_version < c->q->to_version ? r->last_version : c->q->to_version;
     c->a->db->borrowers++; /* now.erased points into the log */
     bool is_missing = find_wanted(c, r, now.erased, &first, &last);
@@ -151,4 +162,26 @@ int esdb_archive_is_whole(esdb_archive *a, const struct esdb_query *q, struct es
     free(c.entries);
     es_archive_notes_release(&c.notes);
     return rc == ESDB_EINCOMPLETE ? 1 : rc;
+}
+
+static int is_archive_deleted(void *context, const struct es_removal *r, const struct esdb_query *range,
+                              struct esdb_error *err) {
+    struct check *c = context;
+    struct esdb_error why = {0};
+    c->q = range;
+    const int rc = check_removal(c, r, &why);
+    return rc == ESDB_EINCOMPLETE ? 1 : es_pass_on(err, rc, &why);
+}
+
+int es_archive_check_deleted(esdb_archive *a, const struct esdb_query *q, const struct es_needed_versions *needed,
+                             struct esdb_error *err) {
+    struct check c = {.a = a, .needed = needed};
+    struct es_range_check range = {
+        .reason = ESDB_LACK_REMOVED, .is_archive_deleted = is_archive_deleted, .context = &c};
+    int rc = es_archive_notes_load(a->db, &c.notes, err);
+    if (rc == 0 && c.notes.deletions.len > 0)
+        rc = es_range_check(a->db, q, &range, err);
+    free(c.entries);
+    es_archive_notes_release(&c.notes);
+    return rc;
 }

@@ -38,6 +38,7 @@ struct es_archive_rules {
     struct es_tombstones *tombstones;
     struct es_archive_notes notes;
     struct es_coverage deleted; /* on purpose */
+    struct es_coverage expired; /* the part of them whose archives every node deletes, whatever their keys */
 };
 /* The caller releases *out in any case. */
 int es_archive_rules_load(esdb *db, struct es_archive_rules *out, struct esdb_error *err);

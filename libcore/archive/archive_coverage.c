@@ -189,10 +189,15 @@ int es_archive_rules_before(esdb *db, uint64_t end, struct es_archive_rules *out
         rc = es_archive_notes_load(db, &out->notes, err);
     if (rc < 0)
         return rc;
-    for (const struct es_archive_deletion *d = deletions_of(out, &count); count-- > 0; d++)
-        if (d->position < end)
-            es_coverage_put(&out->deleted, d->stream, d->from, d->to);
-    return es_coverage_join(&out->deleted, err);
+    for (const struct es_archive_deletion *d = deletions_of(out, &count); count-- > 0; d++) {
+        if (d->position >= end)
+            continue;
+        es_coverage_put(&out->deleted, d->stream, d->from, d->to);
+        if (d->has_expired && d->has_copies)
+            es_coverage_put(&out->expired, d->stream, d->from, d->to);
+    }
+    rc = es_coverage_join(&out->deleted, err);
+    return rc == 0 ? es_coverage_join(&out->expired, err) : rc;
 }
 
 int es_archive_rules_load(esdb *db, struct es_archive_rules *out, struct esdb_error *err) {
@@ -203,6 +208,7 @@ void es_archive_rules_release(struct es_archive_rules *r) {
     es_tombstones_close(r->tombstones);
     es_archive_notes_release(&r->notes);
     es_coverage_release(&r->deleted);
+    es_coverage_release(&r->expired);
     r->tombstones = NULL;
 }
 
@@ -230,6 +236,8 @@ bool es_archive_is_in_use(const struct es_archive_rules *r, const struct es_arch
 bool es_archive_is_deleted(const struct es_archive_rules *r, const struct es_archive_entry *e) {
     const uint64_t name = name_of(r->db, e);
     size_t count;
+    if (skip_covered(&r->expired, name, e->from) > e->to)
+        return true;
     for (const struct es_archive_deletion *d = deletions_of(r, &count); count-- > 0; d++) {
         if (!d->has_copies || d->stream != name || e->from < d->from || e->from > d->to || e->to > d->copies_to)
             continue;

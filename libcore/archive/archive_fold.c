@@ -1,4 +1,5 @@
 /* archive_fold.c: lets a fold read archived events too. Folds are below archives, so they get a table of functions. */
+#include "libcore/archive/archive.h"
 #include "libcore/fold/fold.h"
 
 static int open_cursor(const struct es_fold_archive *a, const struct esdb_query *q, esdb_cursor *stored, void **out,
@@ -23,5 +24,5 @@ static void close_cursor(void *cursor) {
 }
 
 void esdb_fold_use_archive(esdb_fold *f, esdb_archive *a, uint64_t until_us) {
-    f->archive = (struct es_fold_archive){a, until_us, open_cursor, next, close_cursor};
+    f->archive = (struct es_fold_archive){a, until_us, open_cursor, next, close_cursor, es_archive_check_deleted};
 }

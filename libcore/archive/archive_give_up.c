@@ -4,9 +4,45 @@
 
 #include "libcore/archive/archive.h"
 #include "libcore/archive/archive_audit.h"
+#include "libcore/archive/archive_erasure_records.h"
+#include "libcore/base/each.h"
+#include "libcore/index/tombstones.h"
 #include "libcore/stream/origin.h"
 
-int es_archive_give_up(esdb *db, const struct es_archive_audit *audit, const char *key, bool also_unseen,
+/* ---- erasures that wait for what is given up ---- */
+
+static void warn_of_erasure(const char *name) {
+    es_warn(ES_WARN_INCOMPLETE_ERASURE,
+            "%s: an erasure has yet to search it, and no longer waits for it; if you find it, delete it, or put it "
+            "back and "
+            "repeat the erasure",
+            name);
+}
+
+/* Asks about an archive, or else about a place. Returns 1 if an erasure has yet to search it, 0, or an error. */
+static int is_awaited(esdb *db, const struct es_archive_entry *archive, const char *where, struct esdb_error *err) {
+    struct es_erasure_records records;
+    struct es_tombstones *tombstones = NULL;
+    uint64_t erased_before = 0;
+    int rc = es_erasure_records_load(db, &records, err);
+    const struct es_archive_place *place = archive ? NULL : es_archive_place_find(&records.notes, where);
+    if (rc == 0 && place)
+        rc = es_tombstones_open(db, UINT64_MAX, &tombstones, err);
+    if (rc == 0 && place)
+        rc = es_archives_erased_before(db, &records.notes, tombstones, &erased_before, err);
+    bool is_found = place && es_archive_place_is_outdated(place, erased_before);
+    for (ES_EACH(es_erasure_record, r, records.all)) {
+        is_found |= archive && es_unsearched_may_have(&r->backlog, db, archive);
+        is_found |= place && es_unsearched_has_place(&r->backlog, place);
+    }
+    es_tombstones_close(tombstones);
+    es_erasure_records_release(&records);
+    return rc < 0 ? rc : is_found;
+}
+
+/* ---- archives ---- */
+
+static int give_up_key(esdb *db, const struct es_archive_audit *audit, const char *key, bool also_unseen,
                        struct esdb_error *err) {
     struct es_archive_entry wanted, absent;
     const char *objection = NULL;
@@ -34,6 +70,19 @@ int es_archive_give_up(esdb *db, const struct es_archive_audit *audit, const cha
     if (objection)
         return es_fail(err, ESDB_ENOTFOUND, "%s", objection);
     return es_fail(err, ESDB_ENOTFOUND, "%s: none of these versions is missing", key);
+}
+
+int es_archive_give_up(esdb *db, const struct es_archive_audit *audit, const char *key, bool also_unseen,
+                       struct esdb_error *err) {
+    struct es_archive_entry e;
+    int rc = es_archive_entry_parse(key, &e, err);
+    const int awaited = rc < 0 ? rc : is_awaited(db, &e, NULL, err);
+    if (awaited < 0)
+        return awaited;
+    rc = give_up_key(db, audit, key, also_unseen, err);
+    if (rc == 0 && awaited)
+        warn_of_erasure(key);
+    return rc;
 }
 
 /* ---- places ---- */
@@ -77,7 +126,7 @@ static int give_up_versions(esdb *db, const struct es_audit_request *request, co
         struct esdb_error why = {0};
         if (own_only.findings[i].kind != ES_AUDIT_UNSEEN)
             continue;
-        rc = es_archive_give_up(db, &without, own_only.findings[i].key, false, &why);
+        rc = give_up_key(db, &without, own_only.findings[i].key, false, &why);
         rc = rc == ESDB_ENOTFOUND ? 0 : es_pass_on(err, rc, &why);
     }
     es_archive_audit_release(&own_only);
@@ -91,7 +140,8 @@ int es_archive_give_up_place(esdb *db, const struct es_audit_request *request, c
     char *place = es_archive_canonical(where);
     if (!place)
         return es_fail(err, -ENOMEM, "%s", where);
-    int rc = check_recorded(db, place, err);
+    const int awaited = is_awaited(db, NULL, place, err);
+    int rc = awaited < 0 ? awaited : check_recorded(db, place, err);
     if (rc == 0)
         rc = check_lost(db, place, err);
     for (size_t i = 0; rc == 0 && i < request->place_count; i++)
@@ -100,6 +150,8 @@ int es_archive_give_up_place(esdb *db, const struct es_audit_request *request, c
         rc = give_up_versions(db, request, place, err);
     if (rc == 0)
         rc = es_archive_append_lost_place(db, place, err);
+    if (rc == 0 && awaited)
+        warn_of_erasure(place);
     free(place);
     return rc;
 }

@@ -9,6 +9,7 @@
 
 #include "format/archive_hashes.h"
 #include "format/checksum.h"
+#include "libcore/archive/archive_expiry.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"
@@ -292,7 +293,8 @@ static int load(struct es_archive_search *s, struct esdb_error *err) {
     if (rc < 0 || !name_file(s->a, name))
         return rc;
     read_file(s, name);
-    s->seems_absent = !s->a->own && !lists_archives(s) && !was_emptied(s, name) && es_archive_is_noted(s->a);
+    s->seems_absent = !s->a->own && !lists_archives(s) && !was_emptied(s, name) && es_archive_is_noted(s->a) &&
+                      !es_expiry_has_emptied(s->a);
     if (!s->seems_absent && size_of_listed(s) < s->size)
         keep_listed(s, name);
     return 0;
@@ -352,13 +354,16 @@ bool es_archive_seems_absent(esdb_archive *a) {
     return s.seems_absent;
 }
 
+void es_archive_index_prune(esdb_archive *a) {
+    struct es_archive_search s = {.a = a};
+    (void)load(&s, NULL);
+    release_memory(&s);
+}
+
 void es_archive_search_release(struct es_archive_search *s) {
-    struct es_archive_search again = {.a = s->a};
     release_memory(s);
-    if (!s->has_changes)
-        return;
-    (void)load(&again, NULL); /* drops the records of what the caller has changed */
-    release_memory(&again);
+    if (s->has_changes)
+        es_archive_index_prune(s->a);
 }
 
 static bool record_matches(const struct es_buffer *set, const struct fmt_archive_hashes *r) {

@@ -27,6 +27,9 @@ void es_archive_index_add(esdb_archive *a, const char *key, const struct es_arch
 /* Records that an archive was deleted on purpose. */
 void es_archive_index_remove(esdb_archive *a, const char *key);
 
+/* Frees the records of archives that the place no longer has. */
+void es_archive_index_prune(esdb_archive *a);
+
 /* Deletes the indexes of places that were given up, since no erasure takes its hashes out of them. */
 void es_archive_index_drop_unknown(esdb *db);
 

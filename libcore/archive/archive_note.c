@@ -12,6 +12,7 @@
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
 #include "libcore/append/roll.h"
+#include "libcore/archive/archive_expired_ranges.h"
 #include "libcore/archive/archive_missed.h"
 #include "libcore/base/number.h"
 #include "libcore/files/known_place.h"
@@ -299,7 +300,7 @@ int es_archive_notes_load(esdb *db, struct es_archive_notes *out, struct esdb_er
     while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0)
         rc = take_record(out, &e);
     esdb_cursor_close(c);
-    return rc == ESDB_END ? 0 : es_fail(err, rc, "%s", db->path);
+    return rc == ESDB_END ? es_expired_ranges_load(db, &out->deletions, err) : es_fail(err, rc, "%s", db->path);
 }
 
 void es_archive_notes_release(struct es_archive_notes *n) {

@@ -20,6 +20,7 @@
 #include "libcore/fold/tagged.h"
 #include "libcore/query/preparer.h"
 
+struct es_needed_versions;
 struct es_predicate;
 
 /* tally.c: what finds the key and the values of events in other threads; and esdb_tally_add() for its result, which may be
@@ -72,6 +73,8 @@ struct es_fold_archive {
                 struct esdb_error *err);
     int (*next)(void *cursor, struct esdb_event *out, struct esdb_error *err);
     void (*close)(void *cursor);
+    int (*check_deleted)(esdb_archive *source, const struct esdb_query *q, const struct es_needed_versions *needed,
+                         struct esdb_error *err);
 };
 
 /* Is told of each event that contains data of others (copies.h), unless `note` is NULL. */
@@ -196,6 +199,9 @@ void es_fold_check_origin(esdb_fold *f, struct esdb_text stream, const struct es
 
 /* After a fold that uses no snapshots has read its events: warns if retention or a truncation has removed some in the range of the query. */
 int es_fold_warn_of_removals(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err);
+
+/* After a fold has read archives: warns if some that it needed were deleted. */
+int es_fold_check_archives(esdb_fold *f, const struct esdb_query *q, struct esdb_error *err);
 
 /* After a fold has read its events: warns if a salvage has left a gap among them. */
 int es_fold_check_losses(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err);

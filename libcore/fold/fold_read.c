@@ -299,6 +299,8 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
         rc = count_erased_after(f, db, filter, q->to_version, err);
     if (rc == 0 && !needs_all && !f->resumes && !(f->flags & ESDB_FOLD_NO_SNAPSHOTS))
         rc = es_fold_warn_of_removals(f, db, &now, err);
+    if (rc == 0 && !f->accepts_losses && f->archive.source)
+        rc = es_fold_check_archives(f, &now, err);
     if (rc == 0 && !f->accepts_losses)
         rc = es_fold_check_losses(f, db, &now, err);
     return rc;

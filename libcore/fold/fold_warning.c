@@ -97,6 +97,24 @@ static uint64_t first_needed(const void *fold, struct esdb_text stream) {
     return es_fold_first_needed(fold, stream);
 }
 
+int es_fold_check_archives(esdb_fold *f, const struct esdb_query *q, struct esdb_error *err) {
+    struct esdb_error what = {0};
+    struct esdb_query then = *q;
+    char advice[ADVICE_ROOM];
+    for (size_t i = 0; i < f->count; i++)
+        if (f->state[i].missing > 0) /* the fold fails for the same reason */
+            return 0;
+    if (f->archive.until_us < then.until_us)
+        then.until_us = f->archive.until_us;
+    const int rc =
+        f->archive.check_deleted(f->archive.source, &then, &(struct es_needed_versions){first_needed, f}, &what);
+    if (rc != ESDB_EINCOMPLETE)
+        return es_pass_on(err, rc, &what);
+    advise_on_removal(f, &(struct es_range_check){.found = ES_NOT_ARCHIVED}, advice);
+    warn(f, ES_WARN_REMOVED_EVENTS, &what, advice);
+    return 0;
+}
+
 int es_fold_check_losses(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
     struct esdb_error what = {0};
     int rc = es_lost_versions_check(db, q, (struct es_needed_versions){first_needed, f}, &what);

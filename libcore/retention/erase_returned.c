@@ -45,7 +45,7 @@ static uint64_t find_giving_up(const esdb *db, const struct es_archive_notes *no
     const uint64_t stream = es_origin_name(db->settings.user.store_id, ES_ARCHIVE_STREAM(e));
     uint64_t position = 0;
     for (ES_EACH(es_archive_deletion, d, notes->deletions))
-        if (!d->has_copies && d->stream == stream && d->from <= e->to && d->to >= e->from)
+        if (!d->has_copies && d->stream == stream && d->from <= e->to && d->to >= e->from && d->position > position)
             position = d->position;
     return position;
 }

@@ -30,9 +30,20 @@ static const char *effect_on_result(const struct esdb_query *range) {
 
 /* ---- what retention has removed ---- */
 
+static int check_archive(const struct search *s, const struct es_removal *r, struct esdb_error *err) {
+    const int rc = r->archived ? s->check->is_archive_deleted(s->check->context, r, &s->range, err) : 0;
+    if (rc != 1)
+        return rc;
+    return es_fail_stream(err, ESDB_EINCOMPLETE, r->stream,
+                          "events in the selected range were deleted with their archives, %s",
+                          effect_on_result(&s->range));
+}
+
 static int check_removal(void *context, const struct es_removal *r, struct esdb_error *err) {
     const struct search *s = context;
     struct es_stream_tombstones now;
+    if (s->check->is_archive_deleted)
+        return check_archive(s, r, err);
     if (r->archived && s->check->reads_archives)
         return 0;
     int rc = es_tombstones_of(s->db, r->stream, s->range.as_of + 1, &now, err);
@@ -131,7 +142,7 @@ static int check_removed(esdb *db, const struct esdb_query *q, struct es_range_c
         return rc;
     if (!check->only_truncations)
         rc = es_removals_each(db, &s.streams, &s.range, 0, s.range.as_of, check_removal, &s, err);
-    if (rc == 0)
+    if (rc == 0 && !check->is_archive_deleted)
         rc = es_range_each_tombstone(db, &s.range, FMT_TOMBSTONE_TRUNCATED, check_truncation, &s, err);
     es_stream_filter_release(&s.streams);
     return rc;

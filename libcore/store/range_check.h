@@ -7,6 +7,8 @@
 #include "format/tombstone_record.h"
 #include "libcore/esdb.h"
 
+struct es_removal;
+
 struct es_range_check {
     enum esdb_lack reason;
 
@@ -14,6 +16,12 @@ struct es_range_check {
     bool reads_archives;   /* so archived events do not count: the read fails if it does not find them */
     bool only_truncations; /* a cursor that continues at a bookmark has reported the rest */
     enum { ES_NOT_ARCHIVED, ES_ARCHIVED_IN_STORE, ES_ARCHIVED_ELSEWHERE } found; /* a result: where the events are */
+
+    /* If this is set, only those archived events count whose archives were deleted. Archives are above this layer, so it is asked
+     * about each removal. It returns 1 if the range needs such events, 0, or an error. */
+    int (*is_archive_deleted)(void *context, const struct es_removal *r, const struct esdb_query *range,
+                              struct esdb_error *err);
+    void *context;
 };
 
 /* Returns ESDB_EINCOMPLETE, with the text for a warning, if the range lacks events as of q->as_of. Gives no warning itself. */

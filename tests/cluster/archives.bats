@@ -275,3 +275,40 @@ only_on_stopped_c() {
     esdb-scavenge -q -S c --erase e3
     holds shared '0 1 2 4 5 6 7 8'
 }
+
+@test "archives expire on every node, also on one that was down" {
+    cluster_start a b c
+    archived a
+    for n in a b c; do wait_for 30 has $n $key; done
+    events 2 s | esdb-append -S a -q
+    scavenge a
+    for n in a b c; do wait_for 30 has $n "$key s/9-10.archive"; done
+    kill_node c
+    esdb-archive -S b delete -q --before 2200-01-01 s
+    start_node c
+    for n in a b c; do
+        wait_for 30 has $n ''
+        esdb-archive -S $n verify
+    done
+}
+
+@test "archives expire in a shared location, and in one for each node" {
+    cluster_start a b c
+    archived a --archive=shared
+    esdb-read -S b --consistent s --count
+    esdb-archive -S b delete -q --archive shared --before 2200-01-01 s
+    events 2 s | esdb-append -S a -q
+    run -0 scavenge a --archive=shared
+    assert_output ''
+    for n in b c; do
+        events 2 s | esdb-append -S $n -q
+        scavenge $n --archive=cold-$n
+    done
+    esdb-archive -S c delete -q --archive cold-c --before 2200-01-01 s
+    esdb-archive -S a delete -q --archive shared --before 2200-01-01 s
+    run -9 esdb-read -S a s --with-archive=shared --count
+    esdb-archive -S b delete -q --archive cold-b --before 2200-01-01 s
+    run -0 esdb-read -S b s --with-archive=cold-b --count
+    assert_output 1
+    assert_prints_nothing find shared cold-b cold-c -type f
+}

@@ -146,6 +146,15 @@ class EraseByAddress(Erase):
         self.world.run('env', 'ESDB_TOKEN_FILE=eraser', 'esdb-scavenge', '-q', '-S', self.address, '--erase', event_id)
 
 
+class ExpireArchives(Scavenge):
+    name = 'expire archives'
+    options = ['--archive']
+
+    def scavenge(self):
+        super().scavenge()
+        self.world.run('esdb-archive', 'delete', '-q', '--before', '2200-01-01', '--', self.world.victim)
+
+
 class EraseArchived(Scavenge):
     name = 'erase archived'
     options = ['--archive']
@@ -626,4 +635,4 @@ ALL = [Disturbance, Scavenge, ScavengeBySize, Erase, EraseByAddress, EraseArchiv
        ScavengeCopies, ScavengeInBacklog, LateRepeat, HardDelete, Undelete, Restore, RestoreInsideFrame, ClockBehind,
        EraseAndTell, HardDeleteAndTell, EraseWithProofs, Merge, ScavengeAndMerge, RepairFromBackup,
        OlderCopy, OlderCopyScavenged, OtherStore, Rejoin, Heal, HealFromCompacted, SchemaChange, FailingFilter, LinkRedefined,
-       RevokedToken, NameTaken]
+       RevokedToken, NameTaken, ExpireArchives]

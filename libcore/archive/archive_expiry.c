@@ -1,0 +1,208 @@
+/* archive_expiry.c: see archive_expiry.h. */
+#include "libcore/archive/archive_expiry.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "libcore/archive/archive_expired_ranges.h"
+#include "libcore/archive/archive_index.h"
+#include "libcore/base/each.h"
+#include "libcore/filter/stream_filter.h"
+#include "libcore/index/tombstones.h"
+#include "libcore/stream/origin.h"
+
+static uint64_t name_of(const struct es_expiry *x, const struct es_archive_entry *e) {
+    return es_origin_name(x->location->db->settings.user.store_id, ES_ARCHIVE_STREAM(e));
+}
+
+static bool has_left_log(const struct es_expiry *x, struct esdb_text stream, uint64_t version) {
+    struct es_stream_tombstones tombstones;
+    es_tombstones_find(x->rules.tombstones, stream, &tombstones);
+    return version < tombstones.truncated_before;
+}
+
+static bool has_any_expired(const struct es_archive_notes *notes) {
+    for (ES_EACH(es_archive_deletion, d, notes->deletions))
+        if (d->has_expired)
+            return true;
+    return false;
+}
+
+/* ---- planning ---- */
+
+enum verdict { KEPT, YOUNG, OLD };
+
+struct reading {
+    struct es_archive_manifest manifest;
+    uint64_t before_us;
+};
+
+/* The manifest is not verified yet, but its word is enough to keep an archive. */
+static int stop_if_young(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
+    const struct reading *r = context;
+    (void)line, (void)err;
+    return r->manifest.last_epoch_us >= r->before_us || e->epoch_us >= r->before_us ? -ECANCELED : 0;
+}
+
+/* Adds the archive to x->old if it is old. Returns a verdict, or an error that does not concern this archive alone. */
+static int judge(struct es_expiry *x, const struct es_archive_entry *e, struct esdb_error *err) {
+    struct reading r = {.before_us = x->before_us};
+    struct esdb_error why = {0};
+    const struct es_archive_manifest *m = &r.manifest;
+    const int rc = es_archive_load(x->location, e->key, stop_if_young, &r, &r.manifest, &why);
+    const bool is_read = rc == 0 || rc == -ECANCELED;
+    const bool is_own = is_read && es_archive_owner_by(x->location->db, m) == ES_ARCHIVE_OWN;
+    const struct es_old_archive old = {e, m->last_position, m->last_epoch_us, false};
+    es_archive_manifest_release(&r.manifest);
+
+    if (rc == ESDB_ECORRUPT || rc == ESDB_EDENIED || rc == ESDB_ECONFLICT || rc == -EACCES || rc == -EIO)
+        x->on_unread(x->context, e->key, &why);
+    else if (!is_read && rc != ESDB_ENOTFOUND)
+        return es_pass_on(err, rc, &why);
+    if (!is_own)
+        return KEPT;
+    if (rc == -ECANCELED)
+        return YOUNG;
+    return es_buffer_add(&x->old, &old, sizeof old) < 0 ? es_fail(err, -ENOMEM, "archives") : OLD;
+}
+
+/* Times do not decrease within a stream, so the archives that end after a young one are not opened. */
+static int judge_all(struct es_expiry *x, size_t count, struct esdb_error *err) {
+    const struct es_archive_entry *young = NULL;
+    for (size_t i = 0; i < count; i++) {
+        const struct es_archive_entry *e = &x->entries[i];
+        const struct esdb_text stream = ES_ARCHIVE_STREAM(e);
+        const bool is_younger = young && fmt_text_equal(ES_ARCHIVE_STREAM(young), stream) && e->to >= young->to;
+        const int verdict = !is_younger && has_left_log(x, stream, e->to) ? judge(x, e, err) : KEPT;
+        if (verdict < 0)
+            return verdict;
+        if (verdict == YOUNG)
+            young = e;
+        if (verdict == YOUNG || is_younger)
+            es_coverage_put(&x->kept, name_of(x, e), e->from, e->to);
+    }
+    return es_coverage_join(&x->kept, err);
+}
+
+static int cover_own_folder(esdb *db, struct es_coverage *c, struct esdb_error *err) {
+    struct es_buffer keys = {0};
+    int rc = es_key_list_of_store(db, &keys, err);
+    if (rc == 0)
+        rc = es_coverage_add(c, db, es_buffer_text(&keys), err);
+    es_buffer_release(&keys);
+    return rc;
+}
+
+int es_expiry_plan(struct es_expiry *x, const struct esdb_query *q, struct esdb_error *err) {
+    esdb_archive *a = x->location;
+    struct es_stream_filter streams;
+    size_t count = 0;
+    if (!a->own && !a->command && a->dir < 0)
+        return es_fail(err, ESDB_ENOTFOUND, "%s: no such archive directory", a->where);
+    int rc = es_stream_filter_init(&streams, q, err);
+    if (rc < 0)
+        return rc;
+    rc = es_archive_entries(a, &streams, &x->entries, &count, err);
+    es_stream_filter_release(&streams);
+    if (rc == 0)
+        rc = es_archive_rules_load(a->db, &x->rules, err);
+    if (rc == 0 && !es_archive_is_in_store(a))
+        rc = cover_own_folder(a->db, &x->kept, err);
+    return rc == 0 ? judge_all(x, count, err) : rc;
+}
+
+void es_expiry_release(struct es_expiry *x) {
+    es_buffer_release(&x->old);
+    es_archive_rules_release(&x->rules);
+    es_coverage_release(&x->kept);
+    free(x->entries);
+}
+
+/* ---- deleting ---- */
+
+/* Erased versions beside the key are included. The range then joins its neighbours, and covers another node's copy that the erasure
+ * has not reached. */
+static struct es_archive_deletion deletion_of(const struct es_expiry *x, const struct es_old_archive *old,
+                                              bool is_copied) {
+    const struct esdb_text stream = ES_ARCHIVE_STREAM(old->entry);
+    struct es_archive_deletion d = {.stream = name_of(x, old->entry),
+                                    .from = old->entry->from,
+                                    .to = old->entry->to,
+                                    .has_copies = is_copied,
+                                    .last_position = old->last_position,
+                                    .last_epoch_us = old->last_epoch_us};
+    while (d.from > 0 && es_tombstones_erased(x->rules.tombstones, stream, d.from - 1))
+        d.from--;
+    while (has_left_log(x, stream, d.to + 1) && es_tombstones_erased(x->rules.tombstones, stream, d.to + 1))
+        d.to++;
+    return d;
+}
+
+/* The versions of a duplicate are still expected in the archive that remains. */
+static int record(const struct es_expiry *x, bool is_copied, struct esdb_error *err) {
+    struct es_buffer deletions = {0};
+    for (ES_EACH(es_old_archive, old, x->old)) {
+        const struct es_archive_deletion d = deletion_of(x, old, is_copied);
+        if (es_coverage_lacks(&x->kept, &x->rules, old->entry))
+            es_buffer_add(&deletions, &d, sizeof d);
+    }
+    const int rc =
+        deletions.failed ? es_fail(err, -ENOMEM, "archives") : es_expired_ranges_add(x->location->db, &deletions, err);
+    es_buffer_release(&deletions);
+    return rc;
+}
+
+static int remove_files(struct es_expiry *x, struct esdb_error *err) {
+    for (ES_EACH(es_old_archive, old, x->old)) {
+        struct esdb_error why = {0};
+        const int rc = es_archive_remove(x->location, old->entry->key, &why);
+        if (rc < 0 && rc != ESDB_ENOTFOUND) /* a command has no lock, so another node may have been faster */
+            return es_pass_on(err, rc, &why);
+        old->is_deleted = true;
+    }
+    return 0;
+}
+
+int es_expiry_apply(struct es_expiry *x, struct esdb_error *err) {
+    esdb_archive *a = x->location;
+    const bool is_copied = a->db->settings.replicated && es_archive_is_in_store(a);
+    int rc = 0;
+    assert(a->writable);
+    for (ES_EACH(es_old_archive, old, x->old))
+        if (rc == 0 && !a->command)
+            rc = es_archive_check_removable(a, old->entry->key, err);
+    if (rc == 0)
+        rc = record(x, is_copied, err);
+    if (rc == 0)
+        rc = remove_files(x, err);
+    if (rc == 0 && is_copied && x->old.len > 0)
+        es_census_request(a->db);
+    /* The index may also have archives that another node or an interrupted call has deleted. */
+    if (rc == 0 && (x->old.len > 0 || has_any_expired(&x->rules.notes)))
+        es_archive_index_prune(a);
+    return rc;
+}
+
+/* ---- an empty place ---- */
+
+static bool may_hold_erased(const esdb_archive *a, const struct es_archive_rules *rules) {
+    uint64_t erased_before;
+    char *where = es_archive_canonical(a->where);
+    const struct es_archive_place *place = where ? es_archive_place_find(&rules->notes, where) : NULL;
+    free(where);
+    return !place || es_archives_erased_before(a->db, &rules->notes, rules->tombstones, &erased_before, NULL) < 0 ||
+           es_archive_place_is_outdated(place, erased_before);
+}
+
+bool es_expiry_has_emptied(const esdb_archive *a) {
+    struct es_archive_rules rules;
+    struct es_coverage in_store = {0};
+    struct es_archive_entry missing;
+    bool has_emptied = false;
+    if (es_archive_rules_load(a->db, &rules, NULL) == 0 && has_any_expired(&rules.notes) && !may_hold_erased(a, &rules))
+        has_emptied = cover_own_folder(a->db, &in_store, NULL) == 0 &&
+                      es_coverage_find_missing(&in_store, &rules, &missing, NULL) == 0;
+    es_coverage_release(&in_store);
+    es_archive_rules_release(&rules);
+    return has_emptied;
+}

@@ -1,0 +1,41 @@
+/* archive_expiry.h: deletes the archives that are older than a time. ARCHIVE.md section 12.
+ *
+ * An archive expires if and only if it was verified to its end, is of this store and history, and all its events have left the log
+ * and were appended before that time. */
+#ifndef ES_ARCHIVE_EXPIRY_H
+#define ES_ARCHIVE_EXPIRY_H
+
+#include "libcore/archive/archive_cluster.h"
+
+struct es_old_archive {
+    const struct es_archive_entry *entry; /* valid as long as the expiry */
+    uint64_t last_position, last_epoch_us;
+    bool is_deleted;
+};
+
+struct es_expiry {
+    /* Set by the caller; the rest begins as zeros. */
+    esdb_archive *location;
+    uint64_t before_us;
+    void (*on_unread)(void *context, const char *key, const struct esdb_error *why); /* such an archive is kept */
+    void *context;
+
+    struct es_buffer old; /* struct es_old_archive, by stream and version */
+    struct es_archive_rules rules;
+    struct es_archive_entry *entries;
+    struct es_coverage kept;
+};
+
+/* Finds the old archives of the query's streams, and changes nothing. The caller releases *x in any case. */
+int es_expiry_plan(struct es_expiry *x, const struct esdb_query *q, struct esdb_error *err);
+
+/* Records that they have expired, and then deletes them. Planning and applying again finishes an interrupted call. */
+int es_expiry_apply(struct es_expiry *x, struct esdb_error *err);
+
+void es_expiry_release(struct es_expiry *x);
+
+/* Returns whether expiry explains that a place is empty: archives have expired, the store expects none outside its own folder, and
+ * no erasure has yet to reach the place. False if in doubt. */
+bool es_expiry_has_emptied(const esdb_archive *a);
+
+#endif

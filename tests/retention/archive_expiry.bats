@@ -1,0 +1,184 @@
+#!/usr/bin/env bats
+# esdb-archive delete --before: which archives go, and what the other tools say afterwards.
+load ../lib/load
+
+setup() {
+    esdb_setup
+    new_store store --segment-size 64K
+}
+
+teardown() {
+    if mountpoint -q cold; then umount cold; fi
+}
+
+# days N STREAM…: gives each stream two events for each DAY from 1 to N, at the seconds DAY000 and DAY001.
+days() {
+    jq -nc --argjson days "$1" 'range(1; $days + 1) as $day | (0, 1) as $n | $ARGS.positional[] |
+        {stream_id: ., event_id: "\(.)-\($day)-\($n)", event_type: "T", data: 1, epoch_us: (($day * 1000 + $n) * 1000000)}' \
+        --args "${@:2}" | esdb-append -q --preserve --batch 100
+}
+
+# nights DAY…: archives the events of each DAY, to $place or the store.
+nights() {
+    local day
+    for day; do silent esdb-scavenge -q "--archive${place:+=$place}" --before-version $((2 * day)) --no-require-snapshot --all; done
+}
+
+silent() {
+    run -0 "$@"
+    assert_output ''
+}
+
+files() {
+    find "${place:-store/archive}" -type f -printf '%P\n' | sort | xargs
+}
+
+# bats test_tags=quick
+@test "only archives of the given streams that lie wholly before the time are deleted, and a dry run lists the same" {
+    days 4 a b
+    nights 1 2 3
+    all=$(files)
+    index=$(stat -c %s store/tables/archives)
+    esdb-archive delete --before @2001 --dry-run 'a*' >planned
+    assert_equal "$(jq -r .key planned)" a/0-1.archive
+    assert_equal "$(files)" "$all"
+    esdb-archive delete --before @2001 'a*' | cmp - planned
+    assert_equal "a/0-1.archive $(files)" "$all"
+    assert_equal "$(stat -c %s store/tables/archives)" $((index * 5 / 6))
+    count=$(esdb-read --all --system --count)
+    silent esdb-archive delete --before @2001 'a*'
+    assert_equal "$(esdb-read --all --system --count)" "$count"
+}
+
+@test "no tool misses expired archives, but another loss is still reported" {
+    days 4 a
+    nights 1 2 3
+    esdb-backup -q copy
+    silent esdb-archive delete -q --before @3000 a
+    run -0 esdb-read a --with-archive --count
+    assert_output 4
+    silent esdb-archive verify -q
+    silent esdb-verify -q
+    silent esdb-backup -q copy
+    assert_equal "$(find copy -name '*.archive' -printf '%f')" 4-5.archive
+    run -0 esdb-doctor --deep
+    nights 4
+    silent esdb-scavenge -q --erase a-4-0
+    rm store/archive/a/4-5.archive
+    run -5 esdb-archive verify -q
+    assert_output --partial 4-5
+}
+
+@test "damaged archives and those of another store do not expire" {
+    days 4 a
+    nights 1 2 3
+    esdb-init other
+    ESDB_STORE=other days 1 a
+    ESDB_STORE=other nights 1
+    cp other/archive/a/0-1.archive store/archive/a/
+    truncate -s -2 store/archive/a/2-3.archive
+    run -5 esdb-archive delete -q --before @9000 a
+    assert_equal "$(files)" 'a/0-1.archive a/2-3.archive'
+    esdb-archive delete "${output##* }"
+    silent esdb-archive delete --before @9000 a
+    assert_equal "$(files)" a/0-1.archive
+}
+
+@test "delete --before refuses what it would have to ignore" {
+    days 2 a
+    nights 1
+    for words in '' a/0-1.archive 'a --type T' 'a --grep x' 'a --since @1' 'a --lost' 'a --versions 1' 'a --archive x --archive y'; do
+        # shellcheck disable=SC2086
+        run -2 esdb-archive delete --before @9000 $words
+    done
+    run -2 esdb-archive delete --before soon a
+    run -2 esdb-archive delete --dry-run a/0-1.archive
+    run -4 esdb-archive delete --before @9000 --archive nowhere a
+    assert_equal "$(files)" a/0-1.archive
+}
+
+@test "a fold warns if its range reaches deleted archives" {
+    days 10 a
+    nights {1..10}
+    esdb-archive delete -q --before @2500 a
+    run -9 esdb-fold a --with-archive --sum .data --strict
+    assert_output --regexp 'deleted with their archives.*\[removed-events\]'
+    run -0 esdb-fold --all --with-archive --sum .data --name total
+    assert_output --partial '[removed-events]'
+    run -0 esdb-fold a --with-archive --sum .data --strict --since @2500
+    run -0 esdb-fold a --with-archive --sum .data --strict --no-snapshot
+    esdb-archive delete a/8-9.archive
+    run -9 esdb-fold a --with-archive --sum .data --strict --since @2500
+    run -0 esdb-fold a --with-archive --sum .data --strict --since @7000
+}
+
+@test "the record keeps one range for each stream, and an idle night opens one archive of each" {
+    days 4 s{1..101}
+    nights 1 2 3 4
+    esdb-scavenge -q --erase s1-1-1
+    for time in 2000 3000; do silent esdb-archive delete -q --before @$time 's*'; done
+    seq 3000 | esdb-append -q --lines -t T --batch 100 filler
+    silent esdb-scavenge -q
+    assert_equal "$(esdb-read --all --system --type '$archives-expired' --jq '.data.ranges | length' | xargs)" '100 1'
+    strace -o trace -e trace=/^open esdb-archive delete --before @3000 's*'
+    assert_equal "$(grep -c '\.archive"' trace)" 101
+    silent esdb-verify -q
+}
+
+@test "an expiry that is killed raises no alarm, and the next one finishes it" {
+    place=cold
+    days 4 a
+    nights 1 2
+    for call in fdatasync fsync fsync; do
+        run -137 strace -o /dev/null -e trace=$call -e inject=$call:signal=KILL esdb-archive delete --archive cold --before @3000 a
+        silent esdb-archive verify -q --archive cold
+        silent esdb-scavenge -q --archive=cold
+    done
+    silent esdb-archive delete -q --archive cold --before @3000 a
+    assert_equal "$(files)" ''
+    assert_equal "$(stat -c %s store/tables/archives-*)" 0
+    nights 3
+}
+
+@test "archives expire on a full disk" {
+    needs_root
+    mkdir cold
+    mount -t tmpfs -o size=64k none cold 2>/dev/null || skip 'cannot mount'
+    place=cold
+    days 4 a
+    nights 1 2
+    run -1 cp /dev/zero cold/full
+    silent env TMPDIR="$PWD/cold" esdb-archive delete -q --archive cold --before @2000 a
+    assert_equal "$(files)" 'a/2-3.archive full'
+}
+
+@test "giving up an archive or a location warns only if an erasure awaits it" {
+    days 2 a b
+    nights 1
+    rm -r store/archive/b
+    silent esdb-archive delete -q --lost b/0-1.archive
+    mv store/archive/a mislaid
+    run ! esdb-scavenge -q --erase a-1-0
+    run -0 esdb-archive delete -q --lost a/0-1.archive
+    assert_output --regexp 'repeat the erasure \[incomplete-erasure\]'
+    mv mislaid store/archive/a
+    esdb-scavenge -q --erase a-1-0
+    assert_equal "$(esdb-archive read a --count)" 1
+
+    place=cold nights 2
+    rm -r cold
+    run ! esdb-scavenge -q --erase a-2-0
+    run -0 esdb-archive delete -q --lost --archive cold
+    assert_output --partial '[incomplete-erasure]'
+}
+
+@test "an expiry and its dry run name the snapshot that still needs the events" {
+    events 2 a | esdb-append -q
+    esdb-fold a --reduce '. + 1' --init 0 --save
+    events 4 a | esdb-append -q
+    esdb-scavenge -q --archive --keep 1 --no-require-snapshot a
+    run -0 esdb-archive delete -q --before 2200-01-01 --dry-run a
+    assert_output --partial '[affected-consumers]'
+    run -0 esdb-archive delete -q --before 2200-01-01 a
+    assert_output --partial '[affected-consumers]'
+}
