@@ -248,15 +248,10 @@ static int check_arguments(esdb *db, const struct cmd_scavenge_request *q) {
 }
 
 struct archive_search {
+    esdb *db;
     struct es_archive_policies policies;
     bool has_found;
 };
-
-static int stop_at_place(void *context, const char *where) {
-    struct archive_search *s = context;
-    s->has_found = !es_archive_policy_at(&s->policies, where);
-    return s->has_found ? -1 : 0;
-}
 
 static int stop_at_key(void *context, const char *key, struct esdb_text stream_id, uint64_t from, uint64_t to) {
     struct archive_search *s = context;
@@ -265,8 +260,19 @@ static int stop_at_key(void *context, const char *key, struct esdb_text stream_i
     return s->has_found ? -1 : 0;
 }
 
+/* The host's own runs may archive other streams in the directory of a policy too. */
+static int stop_at_place(void *context, const char *where) {
+    struct archive_search *s = context;
+    esdb_archive *a = NULL;
+    if (!es_archive_is_by_policy(s->db, where) || esdb_archive_open(s->db, where, ESDB_READ, &a, NULL) != 0 ||
+        esdb_archive_list(a, NULL, stop_at_key, s, NULL) < 0)
+        s->has_found = true;
+    esdb_archive_close(a);
+    return s->has_found ? -1 : 0;
+}
+
 static bool has_archives_without_policy(esdb *db) {
-    struct archive_search s = {0};
+    struct archive_search s = {.db = db};
     esdb_archive *own;
 
     (void)es_archive_policies_load(db, &s.policies, NULL); /* applying the plan reports a failure */

@@ -265,3 +265,14 @@ secrets_in() {
     silently esdb-scavenge -q
     assert_archives old/a/0-7.archive
 }
+
+@test "a scavenge by address still archives if the host archives other streams in the directory of a policy" {
+    ten a b
+    esdb-stream set --archive=old a
+    esdb-stream set --max-count 5 '*'
+    esdb-scavenge -q --archive=old
+    esdb-stream set --max-count 1 '*'
+    start_server
+    esdb-scavenge -q -S "$URL"
+    assert_archives old/{a/0-4,a/5-8,b/0-4}.archive store/archive/b/5-8.archive
+}
