@@ -2,6 +2,7 @@
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cmd/common/cmd.h"
 #include "cmd/config/config.h"
@@ -307,6 +308,12 @@ static void archive_if_in_doubt(esdb *db, struct cmd_scavenge_request *q) {
     q->archive = true;
 }
 
+/* The first archive creates the configured directory. If it has had archives, the search names it as not examined. */
+static void ignore_missing_default(struct cmd_scavenge_request *q) {
+    if (q->where && !cmd_was_given("archive") && !fmt_begins(q->where, "exec:") && access(q->where, F_OK) != 0)
+        q->where = NULL;
+}
+
 /* Returns an exit status. */
 static int upgrade(esdb *db) {
     struct esdb_error err = {0};
@@ -339,6 +346,8 @@ int main(int argc, char **argv) {
     if (status == 0) {
         take_time_from_leader(db, &q);
         archive_if_in_doubt(db, &q);
+        if (q.erases && q.dry_run)
+            ignore_missing_default(&q);
         status = check_arguments(db, &q);
         if (status == 0 && cmd_has("upgrade"))
             status = upgrade(db);

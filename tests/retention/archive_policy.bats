@@ -276,3 +276,10 @@ secrets_in() {
     esdb-scavenge -q -S "$URL"
     assert_archives old/{a/0-4,a/5-8,b/0-4}.archive store/archive/b/5-8.archive
 }
+
+@test "a dry run of an erasure does not need the configured directory before it was used" {
+    ten a
+    echo "defaults: {retention: {archive: $here/new}}" >config.yaml
+    ESDB_CONFIG=config.yaml run -0 esdb-scavenge --erase-selected a -t T2 --dry-run
+    assert_output --partial '"a.2"'
+}
