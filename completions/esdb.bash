@@ -38,7 +38,7 @@ _esdb_value() {
     --from) [ "$tool" = esdb-tail ] && echo 'start end' ;;
     *) case $argument in
         STORE) compgen -W "$(_esdb_store_names)" -- "$cur"; compgen -d -- "$cur" ;;
-        DIR | CGROUP) compgen -d -- "$cur" ;;
+        DIR | DIRECTORY | CGROUP) compgen -d -- "$cur" ;;
         FILE) compgen -f -- "$cur" ;;
         esac ;;
     esac
@@ -187,7 +187,7 @@ _esdb() {
     done
     if [ -n "$option" ] && [ "$i" -gt "$COMP_CWORD" ]; then
         case $option in
-        -S | --store | --dir | -o | --tar | --memory | --prometheus) compopt -o filenames 2>/dev/null
+        -S | --store | --dir | --archive | -o | --tar | --memory | --prometheus) compopt -o filenames 2>/dev/null
             mapfile -t COMPREPLY < <(_esdb_value "$tool" "$option" "${takes[$option]}" "$cur") ;;
         *) mapfile -t COMPREPLY < <(compgen -W "$(_esdb_value "$tool" "$option" "${takes[$option]}" "$cur")" -- "$cur") ;;
         esac

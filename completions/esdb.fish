@@ -112,7 +112,7 @@ if not set -q __esdb_completed
                 switch (string trim -c '[]' -- $argument)
                     case STORE
                         echo '(__esdb_keys | string replace -rf "^stores\.([^.]*)\$" \'$1\') (__fish_complete_directories)'
-                    case DIR CGROUP
+                    case DIR DIRECTORY CGROUP
                         echo '(__fish_complete_directories)'
                     case FILE
                         echo '(__fish_complete_path (commandline -ct | string replace -r -- "^--[a-z-]*=" ""))'

@@ -58,7 +58,7 @@ const struct es_option es_stream_set_options[] = {
      .flags = ES_REMOTE | ES_SINCE_0_5, .actions = "set"},
     {0, "archive", "[DIRECTORY]", "every scavenge archives the events before it removes them; default: STORE/archive",
      .flags = ES_SINCE_1_0, .actions = "set"},
-    {0, "no-archive", NULL, "take that back", .flags = ES_SINCE_1_0, .actions = "set"},
+    {0, "no-archive", NULL, "take back --archive for this PATTERN", .flags = ES_SINCE_1_0, .actions = "set"},
     {0, "update", NULL, "keep the limit that is not given, instead of dropping it", .flags = ES_REMOTE,
      .rest_help = "keep the limit that is not given", .actions = "set"},
     {0},
