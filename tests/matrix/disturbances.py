@@ -65,7 +65,6 @@ class Disturbance:
 class Scavenge(Disturbance):
     name = 'scavenge'
     tells = {9}
-    options = []
 
     def strike(self, read, unread, consumers):
         before = self.world.selected()
@@ -77,7 +76,7 @@ class Scavenge(Disturbance):
 
     def scavenge(self):
         self.world.run('esdb-scavenge', '-q', '--keep', str(self.world.rng.randint(0, 1)), '--no-require-snapshot',
-                       '--ignore-subscriptions', *self.options, '--', self.world.victim)
+                       '--ignore-subscriptions', '--', self.world.victim)
 
 
 class ScavengeBySize(Scavenge):
@@ -157,7 +156,13 @@ class ExpireArchives(Scavenge):
 
 class EraseArchived(Scavenge):
     name = 'erase archived'
-    options = ['--archive']
+
+    def scavenge(self):
+        self.world.run('esdb-stream', 'set', '--archive', '--', self.world.victim)
+        super().scavenge()
+        self.world.run('esdb-stream', 'set', '--no-archive', '--', self.world.victim)
+        if not self.world.archived('b'):
+            raise Broken('the scavenge has not obeyed the archive policy')
 
     def strike(self, read, unread, consumers):
         super().strike(read, unread, consumers)
