@@ -58,7 +58,14 @@ ESDB_API void esdb_plan_set_archive(esdb_plan *p, esdb_archive *a);
 /* Applies a plan. Snapshots and subscriptions that hold events are checked again. Streams deleted since the plan was
  * made are skipped, as are those where older events became visible again and would be removed too. Afterwards the plan
  * contains what was actually removed: skipped cuts have wanted > before and ESDB_HELD_NOT. Errors as for esdb_append():
- * the plan may have been applied in part, and can safely be applied again. */
+ * the plan may have been applied in part, and can safely be applied again.
+ *
+ * Unless esdb_plan_set_archive() has named a location, a stream with an archive policy (esdb-stream set --archive) is
+ * first archived where that says; erasures and compactions reach those directories too. ESDB_EINCOMPLETE: such a location
+ * cannot be used, so its streams keep their events; the others are cut.
+ *
+ * A node of a cluster removes nothing if a majority has not confirmed its log (ESDB_EUNAVAILABLE), or if the plan follows
+ * a policy or a size limit that has changed since (ESDB_ECONFLICT). */
 ESDB_API int esdb_plan_apply(esdb *db, esdb_plan *p, struct esdb_error *err);
 
 /* The result of a compaction. */
