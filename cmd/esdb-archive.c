@@ -6,6 +6,9 @@
 #include "format/system_streams.h"
 #include "libcore/options/argument_options.h"
 
+#define USUAL_WAIT_MS 5000
+#define EXPIRY_WAIT_MS (60 * 60 * 1000)
+
 static const struct es_option options[] = {
     {0, "archive", "WHERE",
      .help = "a directory, exec:CMD or file:URL; default: that of esdb-stream set, or STORE/archive"},
@@ -211,7 +214,11 @@ int main(int argc, char **argv) {
     int status = cmd_open_store(r.action == RESTORE || (deletes && r.before) ? ESDB_APPEND : ESDB_READ, &db);
     if (status != 0)
         return cmd_finish(status);
+    if (r.before) /* the nightly jobs of several nodes may share the directory */
+        esdb_set_lock_timeout(db, EXPIRY_WAIT_MS);
     status = open_location(db, &r, args.operands + 1, args.count - 1, &a);
+    if (r.before)
+        esdb_set_lock_timeout(db, USUAL_WAIT_MS);
     if (status == 0) {
         status = r.before ? cmd_archive_delete_old(db, a, &r)
                           : cmd_archive_act(db, a, &r, args.operands + 1, args.count - 1);

@@ -4,6 +4,7 @@
 #include "libcore/archive/archive_expiry.h"
 #include "libcore/base/each.h"
 #include "libcore/base/shell_word.h"
+#include "libcore/ops/older_nodes.h"
 #include "libcore/retention/needs.h"
 
 static void report_unread(void *status, const char *key, const struct esdb_error *why) {
@@ -26,6 +27,14 @@ static void warn_of_needs(esdb *db, const struct es_expiry *x, bool is_dry_run) 
     es_needs_release(&needs);
 }
 
+static void warn_of_older_node(void *unused, struct esdb_text name) {
+    (void)unused;
+    es_warn(ES_WARN_OLDER_VERSION,
+            "%.*s runs an older version of esdb-raftd, and may keep expired archives or report them as missing until "
+            "you upgrade it",
+            (int)name.len, name.at);
+}
+
 static void print_old(const struct cmd_archive_request *r, const struct es_archive_entry *e) {
     if (r->json)
         cmd_archive_print_key(e->key, ES_ARCHIVE_STREAM(e), e->from, e->to);
@@ -42,6 +51,10 @@ int cmd_archive_delete_old(esdb *db, esdb_archive *a, const struct cmd_archive_r
         rc = es_expiry_plan(&x, &r->q, &err);
     if (rc == 0)
         warn_of_needs(db, &x, r->dry_run);
+    if (rc == 0 && x.old.len > 0)
+        (void)es_older_nodes(db, warn_of_older_node, NULL, NULL); /* it fails outside a cluster */
+    if (rc == 0 && !r->dry_run) /* --strict must refuse a doubtful time or pattern before anything is deleted */
+        rc = es_audience_check(es_audience(), &err);
     if (rc == 0 && !r->dry_run)
         rc = es_expiry_apply(&x, &err);
     for (ES_EACH(es_old_archive, old, x.old))

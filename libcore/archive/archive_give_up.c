@@ -14,8 +14,7 @@
 static void warn_of_erasure(const char *name) {
     es_warn(ES_WARN_INCOMPLETE_ERASURE,
             "%s: an erasure has yet to search it, and no longer waits for it; if you find it, delete it, or put it "
-            "back and "
-            "repeat the erasure",
+            "back and repeat the erasure",
             name);
 }
 

@@ -69,3 +69,13 @@ older_ones() {
         assert_output --partial "$danger"
     done
 }
+
+@test "an older node is named when archives expire, and only then" {
+    with_b_of 0.4.0
+    events 2 expiring | esdb-append -S a -q
+    esdb-scavenge -S a -q --archive=cold --keep 1 --no-require-snapshot expiring
+    run -0 esdb-archive -S a delete -q --archive cold --before 2200-01-01 expiring
+    assert_output --regexp 'b runs an older version.*\[older-version\]'
+    run -0 esdb-archive -S a delete -q --archive cold --before 2200-01-01 expiring
+    assert_output ''
+}

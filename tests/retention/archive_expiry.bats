@@ -97,6 +97,23 @@ files() {
     assert_equal "$(files)" a/0-1.archive
 }
 
+@test "--strict deletes nothing if the time is in doubt" {
+    days 2 a
+    nights 1
+    TZ=CET-1CEST,M3.5.0,M10.5.0/3 run -9 esdb-archive delete --strict --before 2024-10-27T02:30 a
+    assert_output --partial '[time-zone]'
+    assert_equal "$(files)" a/0-1.archive
+}
+
+@test "an expiry waits for a locked directory longer than other commands" {
+    days 2 a
+    nights 1
+    silent strace -o trace -P "$(realpath store/archive)" -e trace=flock -e inject=flock:error=EAGAIN:when=1..260 \
+        esdb-archive delete -q --before @9000 a
+    assert_equal "$(grep -c INJECTED trace)" 260
+    assert_equal "$(files)" ''
+}
+
 @test "a fold warns if its range reaches deleted archives" {
     days 10 a
     nights {1..10}
@@ -181,4 +198,21 @@ files() {
     assert_output --partial '[affected-consumers]'
     run -0 esdb-archive delete -q --before 2200-01-01 a
     assert_output --partial '[affected-consumers]'
+}
+
+@test "archives expire in a store that was restored to a time between two expiries" {
+    days 4 a
+    nights 1 2 3
+    esdb-archive delete -q --before @2000 a
+    position=$(esdb-read --all --system --reverse --limit 1 --jq .position)
+    esdb-archive delete -q --before @3000 a
+    seq 3000 | esdb-append -q --lines -t T --batch 100 filler
+    esdb-scavenge -q
+    esdb-backup -q copy
+    run -9 esdb-backup restore -q --to "pos:$position" copy restored
+    assert_output --partial 'whose archive was deleted'
+    silent esdb-archive -S restored verify -q
+    silent esdb-archive -S restored delete -q --before @4000 a
+    silent esdb-archive -S restored verify -q
+    assert_prints_nothing find restored -name '*.archive'
 }
