@@ -8,7 +8,6 @@
 #include <sys/param.h>
 
 #include "format/system_streams.h"
-#include "libcore/archive/archive_policy.h"
 #include "libcore/ops/aggregate_schemas.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
@@ -109,9 +108,7 @@ static int add_events_with_archive(struct loading *l, const struct esdb_query *q
                                    struct esdb_error *err) {
     esdb_archive *archive;
     esdb_archive_cursor *merged = NULL;
-    const struct request *r = l->request;
-    int rc = r->archive ? esdb_archive_open(r->db, r->archive, ESDB_READ, &archive, err)
-                        : es_archive_open_for(r->db, q, ESDB_READ, &archive, NULL, err);
+    int rc = esdb_archive_open(l->request->db, l->request->archive, ESDB_READ, &archive, err);
     if (rc < 0)
         return rc;
     rc = esdb_archive_cursor_merge(archive, q, stored, &merged, err);

@@ -314,11 +314,12 @@ def test_retention_behind_new_snapshots_causes_no_false_alarm(store):
     assert results and results <= {(version, *range(version + 1)) for version in range(30)}
 
 
-def test_the_directory_of_an_archive_policy_is_found_by_a_load_and_missed_loudly_by_a_read(small_store, tmp_path):
+def test_the_directory_of_an_archive_policy_must_be_named(small_store, tmp_path):
     store, elsewhere = small_store, tmp_path / 'elsewhere'
     elsewhere.mkdir()
     add(store, 0, 1, 2)
     tool(store, f'esdb-stream set --max-count 1 --archive={elsewhere} a')
     tool(store, 'esdb-scavenge -q')
-    assert state(store.load_aggregate('a', archive=True)) == [0, 1, 2]
+    assert state(store.load_aggregate('a', archive=elsewhere)) == [0, 1, 2]
+    raises(Incomplete, store.load_aggregate, 'a', archive=True)
     assert raises(Incomplete, lambda: list(store.read('a', archive=True))).match('were archived, but are not in')

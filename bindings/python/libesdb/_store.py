@@ -305,8 +305,7 @@ class Store:
         """The stream's latest snapshot from save_snapshot(), all later events, and the version to expect.
 
         Raises Incomplete if one of these events is missing. With `skip_erased`, erased events are left out instead.
-        `archive` says where to find events that retention has removed, as for read(). Here, True also finds the
-        directory of `esdb-stream set --archive`."""
+        `archive` says where to find events that retention has removed, as for read()."""
         chosen = {c.AGGREGATE_UPCAST: upcast, c.AGGREGATE_SKIP_ERASED: skip_erased, c.AGGREGATE_WITH_ARCHIVE: archive}
         flags = sum(flag for flag, is_set in chosen.items() if is_set)
         query = Query([stream], literal=True, upcast=upcast)
