@@ -3,6 +3,8 @@
 
 #include "cmd/doctor/doctor.h"
 #include "cmd/select/archive_option.h"
+#include "libcore/archive/archive_policy.h"
+#include "libcore/base/each.h"
 #include "libcore/ops/own_node.h"
 
 #define HOUR_US UINT64_C(3600000000)
@@ -127,11 +129,39 @@ static void run(struct doctor *d, const struct check *c) {
         c->run(d);
 }
 
+static bool has_place(const struct es_audit_request *audit, const char *directory) {
+    for (size_t i = 0; i < audit->place_count; i++)
+        if (audit->places[i] && strcmp(cmd_doctor_absolute(audit->places[i]), directory) == 0)
+            return true;
+    return false;
+}
+
+/* Lets every check treat the directories of archive policies like those of --archive. Returns the new list, which the caller frees. */
+static const char **add_places_of_policies(struct doctor *d) {
+    struct es_archive_policies policies = {0};
+    if (d->db)
+        (void)es_archive_policies_load(d->db, &policies, NULL); /* the check of the log reports damage */
+    const size_t most = d->audit.place_count + policies.in_force.len / sizeof(struct es_archive_policy);
+    const char **places = cmd_alloc((most + 1) * sizeof *places);
+    for (size_t i = 0; i < d->audit.place_count; i++)
+        places[i] = d->audit.places[i];
+    d->audit.places = places;
+    for (ES_EACH(es_archive_policy, p, policies.in_force)) {
+        const int checked = p->directory ? es_archive_check_directory(d->db, p->directory, NULL) : ESDB_EUSAGE;
+        if ((checked == 0 || checked == ESDB_ENOTFOUND) && !has_place(&d->audit, p->directory))
+            places[d->audit.place_count++] = cmd_doctor_text("%s", p->directory);
+    }
+    es_archive_policies_release(&policies);
+    return places;
+}
+
 static int examine(struct doctor *d, const bool is_left_out[CHECKS]) {
+    const char **places = add_places_of_policies(d);
     cmd_doctor_examine_backups(d);
     for (size_t i = 0; i < CHECKS; i++)
         if (!is_left_out[i])
             run(d, &checks[i]);
+    free(places);
     if (d->worst == DOCTOR_DAMAGED)
         return ES_EXIT_DAMAGED;
     return d->worst > DOCTOR_NOTE ? ES_EXIT_INCOMPLETE : 0;

@@ -311,10 +311,15 @@ int es_erasing_find_id(struct es_erasing *x, esdb *db, struct esdb_text id, stru
     if (rc == 0)
         rc = es_id_search_log(db, &s.by_id, err);
     if (rc == 0)
+        (void)es_archive_open_directories(db, ESDB_READ, &s.by_policy, &x->gap);
+    if (rc == 0)
         rc = list_archives(&s, err);
     if (rc == 0)
         rc = find_in_archives(&s, &q, err);
-    return rc == 0 ? check_archives(&s, err) : rc;
+    if (rc == 0)
+        rc = check_archives(&s, err);
+    esdb_archive_close(s.by_policy);
+    return rc;
 }
 
 void es_erasing_warn_of_needs(const struct es_erasing *x, esdb *db) {

@@ -9,6 +9,7 @@
 #include "libcore/archive/archive_plan.h"
 #include "libcore/base/each.h"
 #include "libcore/base/warning.h"
+#include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
 #include "libcore/retention/retention.h"
@@ -122,6 +123,16 @@ static void refuse(esdb_plan *p, struct esdb_text stream, const struct esdb_erro
         es_notice("%s", why.text);
 }
 
+/* The first archive in a location is preceded by a record of that location, for which the store's disk may have no room. */
+static int archive_even_if_full(esdb_archive *a, struct esdb_cut *cuts, size_t count, struct esdb_error *refusal,
+                                struct esdb_error *err) {
+    struct esdb_error why = {0};
+    const int rc = es_archive_plan(a, cuts, count, refusal, &why);
+    if (es_is_full(rc) && !es_archive_is_in_store(a) && !es_archive_is_noted(a) && es_make_room_for_records(a->db))
+        return es_archive_plan(a, cuts, count, refusal, err);
+    return es_pass_on(err, rc, &why);
+}
+
 /* Archives the cuts for which policy_for() returns `policy`. With no location `a`, they are only checked. */
 static int archive_cuts(esdb *db, esdb_plan *p, const struct es_archive_policy *policy, esdb_archive *a,
                         struct esdb_error *refusal, struct esdb_error *err) {
@@ -134,7 +145,7 @@ static int archive_cuts(esdb *db, esdb_plan *p, const struct es_archive_policy *
             chosen[count++] = *cut;
     int rc = es_archive_refuse_left_over(db, a, chosen, count, refusal, err);
     if (rc == 0 && a)
-        rc = es_archive_plan(a, chosen, count, refusal, err);
+        rc = archive_even_if_full(a, chosen, count, refusal, err);
     for (ES_EACH(esdb_cut, cut, p->cuts))
         if (goes_to(p, cut, policy))
             *cut = chosen[next++];

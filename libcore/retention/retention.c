@@ -461,9 +461,7 @@ static int look_again(struct maker *m, struct esdb_cut *cut, struct esdb_error *
     return hold_back(m, cut, err);
 }
 
-/* On a full disk: deletes the indexes of closed segments, which compaction rebuilds. Returns true if any was
- * deleted. */
-static bool make_room(esdb *db) {
+bool es_make_room_for_records(esdb *db) {
     uint64_t *names;
     size_t count, removed = 0;
     if (es_lock_compaction(db, NULL) < 0)
@@ -493,7 +491,7 @@ static int truncate_all(esdb *db, esdb_plan *p, struct es_truncation *t, uint64_
                                                 .in_store = es_plan_archives_in_store(p, cut->stream_id)};
     }
     int rc = es_streams_truncate(db, t, count, &why);
-    if (es_is_full(rc) && make_room(db)) {
+    if (es_is_full(rc) && es_make_room_for_records(db)) {
         why = (struct esdb_error){0};
         rc = es_streams_truncate(db, t, count, &why);
     }

@@ -115,4 +115,7 @@ int es_policy_cut(esdb *db, const struct esdb_policy *p, const struct esdb_strea
 /* Sets the bytes of each cut. No two are of the same stream. */
 int es_cuts_measure(esdb *db, struct esdb_cut *cuts, size_t count, struct esdb_error *err);
 
+/* On a full disk: deletes indexes that can be rebuilt, so that a removal can be recorded. Returns whether there were any. */
+bool es_make_room_for_records(esdb *db);
+
 #endif

@@ -18,7 +18,6 @@ teardown() {
 
 # mount_at DIRECTORY ARGUMENT...
 mount_at() {
-    needs_root
     mkdir -p "$1"
     mount "${@:2}" "$1" || skip 'cannot mount'
     mounts=("$PWD/$1" "${mounts[@]}")
@@ -40,21 +39,23 @@ refuses_all() {
 }
 
 @test "a container's volume is refused while it leads to the store's file system, but another disk is accepted" {
-    mount_at root -t tmpfs none
+    needs_root
+    mount_at top -t tmpfs none
     for day in monday tuesday; do
         mount_at disk -t tmpfs none
-        mount_at root/volume --bind disk
-        assert_prints_nothing esdb-backup -q "root/volume/$day"
-        umount root/volume disk
+        mount_at top/volume --bind disk
+        assert_prints_nothing esdb-backup -q "top/volume/$day"
+        umount top/volume disk
     done
-    mount_at root/volume --bind disk
-    refuses_all root/volume 'on another file system'
+    mount_at top/volume --bind disk
+    refuses_all top/volume 'on another file system'
     eval "$(advised 'rm .*')"
-    esdb-backup -q root/volume/wednesday
-    esdb-backup -q root/volume/thursday
+    esdb-backup -q top/volume/wednesday
+    esdb-backup -q top/volume/thursday
 }
 
 @test "a store may move to the disk of its backups" {
+    needs_root
     mount_at disk -t tmpfs none
     esdb-backup -q disk/monday
     mv store disk/store
@@ -62,6 +63,7 @@ refuses_all() {
 }
 
 @test "a unit's private temporary directory takes only copies of a store that is in it too" {
+    needs_root
     mkdir -p systemd-private-0-job.service-0/tmp lasting
     mount_at tmp --bind systemd-private-0-job.service-0/tmp
     ln -s tmp link
@@ -102,21 +104,22 @@ refuses_all() {
 }
 
 @test "the doctor names a missing mount first, and does not judge what lies under it" {
-    mount_at root -t tmpfs none
-    mount_at root/disk -t tmpfs none
-    archive_to root/disk/archives
-    esdb-backup -q root/disk/backup
-    cp -a root/disk/archives copy
-    umount root/disk
-    mount -o remount,ro root
-    for option in --archive=root/disk/archives --backup=root/disk/backup; do
+    needs_root
+    mount_at top -t tmpfs none
+    mount_at top/disk -t tmpfs none
+    archive_to top/disk/archives
+    esdb-backup -q top/disk/backup
+    cp -a top/disk/archives copy
+    umount top/disk
+    mount -o remount,ro top
+    for option in --archive=top/disk/archives --backup=top/disk/backup; do
         run -9 esdb-doctor -q "$option"
-        assert_line --index 0 --partial "mounted at $(pwd -P)/root/disk; mount it"
+        assert_line --index 0 --partial "mounted at $(pwd -P)/top/disk; mount it"
         refute_output --regexp 'read-only|damaged'
     done
-    mount -o remount,rw root
-    cp -a copy root/disk/archives
-    assert_prints_nothing esdb-doctor -q --archive=root/disk/archives
+    mount -o remount,rw top
+    cp -a copy top/disk/archives
+    assert_prints_nothing esdb-doctor -q --archive=top/disk/archives
 }
 
 # ---- full disks ----
@@ -143,6 +146,7 @@ frees_full_disk() {
 }
 
 @test "a scavenge that archives frees a full disk" {
+    needs_root
     mount_at disk -t tmpfs -o size=10m none
     export ESDB_STORE=disk/store
     esdb-init --segment-size 1M
@@ -150,6 +154,7 @@ frees_full_disk() {
 }
 
 @test "a scavenge that archives frees the full disk of a node" {
+    needs_root
     mount_at disk -t tmpfs -o size=10m none
     mkdir disk/store
     ln -s disk/store a
@@ -169,6 +174,7 @@ frees_full_disk() {
 }
 
 @test "a disk that has room for an archive need not have room for its draft" {
+    needs_root
     mount_at disk -t tmpfs -o size=256k none
     printf '%0100000d\n' {1..20} | esdb-append -q --lines -t Line a
     archive_to disk/archives
@@ -180,4 +186,34 @@ frees_full_disk() {
     assert_equal "$(find old -type f)" old/a/0-6.archive
     TMPDIR=$PWD/missing run -1 archive_to exec:true 1
     assert_output --partial 'a temporary file'
+}
+
+@test "the first scavenge that archives frees a disk that the log has filled" {
+    needs_root
+    mount_at disk -t tmpfs -o size=4m none
+    export ESDB_STORE=disk/store
+    esdb-init --segment-size 512K
+    mkdir old
+    esdb-stream set --max-size 2M --archive=old log
+    seq -f %0200g 20000 >lines
+    run ! esdb-append -q --lines -t Line --batch 20 log <lines
+    count=$(esdb-read log --count)
+    assert_prints_nothing esdb-scavenge -q
+    assert_equal "$(esdb-read log --with-archive --count)" "$count"
+    head -n 1000 lines | esdb-append -q --lines -t Line log
+}
+
+@test "the doctor checks the disk of an archive policy: its room, and first of all its mount" {
+    needs_root
+    mount_at disk -t tmpfs -o size=1m none
+    mkdir disk/old
+    esdb-stream set --max-count 2 --archive=disk/old a
+    esdb-scavenge -q
+    assert_prints_nothing esdb-doctor -q
+    run ! dd if=/dev/zero of=disk/ballast bs=4K
+    run -9 esdb-doctor -q
+    assert_line --index 0 --regexp 'space .*disk/old'
+    umount disk
+    run -9 esdb-doctor -q
+    assert_line --index 0 --regexp 'space .*mount it'
 }

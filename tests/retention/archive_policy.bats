@@ -283,3 +283,12 @@ secrets_in() {
     ESDB_CONFIG=config.yaml run -0 esdb-scavenge --erase-selected a -t T2 --dry-run
     assert_output --partial '"a.2"'
 }
+
+@test "a dry run of an erasure by id searches the directory of a policy" {
+    ten a
+    esdb-stream set --max-count 1 --archive=old a
+    esdb-scavenge -q
+    esdb-scavenge -q --erase a.3 # this rewrites the log
+    run -0 esdb-scavenge --erase a.2 --dry-run
+    assert_output '{"event_id":"a.2","count":1}'
+}
