@@ -4,6 +4,7 @@
 #include "cmd/options/action.h"
 #include "cmd/select/archive_option.h"
 #include "format/system_streams.h"
+#include "libcore/archive/archive_expiry.h"
 #include "libcore/options/argument_options.h"
 
 #define USUAL_WAIT_MS 5000
@@ -220,8 +221,12 @@ int main(int argc, char **argv) {
     if (r.before)
         esdb_set_lock_timeout(db, USUAL_WAIT_MS);
     if (status == 0) {
-        status = r.before ? cmd_archive_delete_old(db, a, &r)
-                          : cmd_archive_act(db, a, &r, args.operands + 1, args.count - 1);
+        struct esdb_error err = {0};
+        if (r.action == DELETE && !r.archive)
+            status = cmd_report(es_expiry_check_inherited(a, &err), &err);
+        if (status == 0)
+            status = r.before ? cmd_archive_delete_old(db, a, &r)
+                              : cmd_archive_act(db, a, &r, args.operands + 1, args.count - 1);
         esdb_archive_close(a);
     }
     cmd_leave_store(db);

@@ -35,6 +35,17 @@ static void warn_of_older_node(void *unused, struct esdb_text name) {
             (int)name.len, name.at);
 }
 
+static void warn_of_other_history(const struct es_expiry *x, bool is_dry_run) {
+    es_warn(
+        ES_WARN_MISSING_ARCHIVES,
+        "%s: has old archives of another history of the store, which never expire; --dry-run names the files: remove "
+        "them yourself, unless another copy of the store needs them",
+        x->location->where);
+    if (is_dry_run)
+        for (ES_EACH(es_old_archive, old, x->of_other_history))
+            cmd_message("belongs to another history: %s/%s", x->location->where, old->entry->key);
+}
+
 static void print_old(const struct cmd_archive_request *r, const struct es_archive_entry *e) {
     if (r->json)
         cmd_archive_print_key(e->key, ES_ARCHIVE_STREAM(e), e->from, e->to);
@@ -60,6 +71,8 @@ int cmd_archive_delete_old(esdb *db, esdb_archive *a, const struct cmd_archive_r
     for (ES_EACH(es_old_archive, old, x.old))
         if (!r->quiet && (old->is_deleted || (r->dry_run && rc == 0)))
             print_old(r, old->entry);
+    if (rc == 0 && x.of_other_history.len > 0) /* last, so that --strict still lets the store's own archives expire */
+        warn_of_other_history(&x, r->dry_run);
     es_expiry_release(&x);
     cmd_out_flush(cmd_stdout());
     return rc < 0 ? cmd_report(rc, &err) : status;

@@ -4,9 +4,12 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_expired_ranges.h"
 #include "libcore/archive/archive_index.h"
+#include "libcore/archive/archive_policy.h"
 #include "libcore/base/each.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/stream/origin.h"
@@ -28,6 +31,33 @@ static bool has_any_expired(const struct es_archive_notes *notes) {
     return false;
 }
 
+/* ---- an inherited directory ---- */
+
+static bool is_set_since_restore(esdb *db, const struct es_archive_policies *all, const char *directory) {
+    for (ES_EACH(es_archive_policy, p, all->in_force)) {
+        uint64_t incarnation;
+        if (p->directory && strcmp(p->directory, directory) == 0 &&
+            esdb_fork_of(db, p->position, &incarnation, NULL) == 0 && incarnation == db->settings.incarnation)
+            return true;
+    }
+    return false;
+}
+
+int es_expiry_check_inherited(const esdb_archive *a, struct esdb_error *err) {
+    struct es_archive_policies all;
+    if (!a->db->settings.restored || a->db->settings.replicated || es_archive_is_in_store(a))
+        return 0;
+    int rc = es_archive_policies_load(a->db, &all, err);
+    if (rc == 0 && es_archive_policy_at(&all, a->where) && !is_set_since_restore(a->db, &all, a->where))
+        rc = es_fail(
+            err, ESDB_ECONFLICT,
+            "nothing was deleted, because this store is a restored copy and shares its archives with the original; "
+            "if it has replaced the original, repeat esdb-stream set, or this command, with --archive=%s",
+            ES_SHELL_WORD(a->where));
+    es_archive_policies_release(&all);
+    return rc;
+}
+
 /* ---- planning ---- */
 
 enum verdict { KEPT, YOUNG, OLD };
@@ -44,17 +74,23 @@ static int stop_if_young(void *context, const struct esdb_event *e, struct esdb_
     return r->manifest.last_epoch_us >= r->before_us || e->epoch_us >= r->before_us ? -ECANCELED : 0;
 }
 
-/* Adds the archive to x->old if it is old. Returns a verdict, or an error that does not concern this archive alone. */
-static int judge(struct es_expiry *x, const struct es_archive_entry *e, struct esdb_error *err) {
+/* Adds an old archive to x->of_other_history, or to x->old if it may expire. Returns a verdict, or an error that does not concern
+ * this archive alone. */
+static int judge(struct es_expiry *x, const struct es_archive_entry *e, bool may_expire, struct esdb_error *err) {
     struct reading r = {.before_us = x->before_us};
     struct esdb_error why = {0};
     const struct es_archive_manifest *m = &r.manifest;
     const int rc = es_archive_load(x->location, e->key, stop_if_young, &r, &r.manifest, &why);
     const bool is_read = rc == 0 || rc == -ECANCELED;
     const bool is_own = is_read && es_archive_owner_by(x->location->db, m) == ES_ARCHIVE_OWN;
+    const bool is_of_other_history = rc == 0 && !is_own && es_archive_is_of(x->location->db, m);
     const struct es_old_archive old = {e, m->last_position, m->last_epoch_us, false};
     es_archive_manifest_release(&r.manifest);
 
+    if (is_of_other_history && es_buffer_add(&x->of_other_history, &old, sizeof old) < 0)
+        return es_fail(err, -ENOMEM, "archives");
+    if (!may_expire)
+        return KEPT;
     if (rc == ESDB_ECORRUPT || rc == ESDB_EDENIED || rc == ESDB_ECONFLICT || rc == -EACCES || rc == -EIO)
         x->on_unread(x->context, e->key, &why);
     else if (!is_read && rc != ESDB_ENOTFOUND)
@@ -66,14 +102,17 @@ static int judge(struct es_expiry *x, const struct es_archive_entry *e, struct e
     return es_buffer_add(&x->old, &old, sizeof old) < 0 ? es_fail(err, -ENOMEM, "archives") : OLD;
 }
 
-/* Times do not decrease within a stream, so the archives that end after a young one are not opened. */
+/* Times do not decrease within a stream, so the archives that end after a young one are not opened. The directory of a
+ * restored store is an exception, because another history has other times. */
 static int judge_all(struct es_expiry *x, size_t count, struct esdb_error *err) {
     const struct es_archive_entry *young = NULL;
+    const bool opens_all = x->location->db->settings.restored && !x->location->command;
     for (size_t i = 0; i < count; i++) {
         const struct es_archive_entry *e = &x->entries[i];
         const struct esdb_text stream = ES_ARCHIVE_STREAM(e);
         const bool is_younger = young && fmt_text_equal(ES_ARCHIVE_STREAM(young), stream) && e->to >= young->to;
-        const int verdict = !is_younger && has_left_log(x, stream, e->to) ? judge(x, e, err) : KEPT;
+        const bool may_expire = !is_younger && has_left_log(x, stream, e->to);
+        const int verdict = may_expire || opens_all ? judge(x, e, may_expire, err) : KEPT;
         if (verdict < 0)
             return verdict;
         if (verdict == YOUNG)
@@ -99,8 +138,10 @@ int es_expiry_plan(struct es_expiry *x, const struct esdb_query *q, struct esdb_
     size_t count = 0;
     if (!a->own && !a->command && a->dir < 0)
         return es_fail(err, ESDB_ENOTFOUND, "%s: no such archive directory", a->where);
-    int rc = es_stream_filter_init(&streams, q, err);
-    if (rc < 0)
+    int rc = es_archive_check_vanished(a, err);
+    if (rc == 0)
+        rc = es_stream_filter_init(&streams, q, err);
+    if (rc != 0)
         return rc;
     rc = es_archive_entries(a, &streams, &x->entries, &count, err);
     es_stream_filter_release(&streams);
@@ -113,6 +154,7 @@ int es_expiry_plan(struct es_expiry *x, const struct esdb_query *q, struct esdb_
 
 void es_expiry_release(struct es_expiry *x) {
     es_buffer_release(&x->old);
+    es_buffer_release(&x->of_other_history);
     es_archive_rules_release(&x->rules);
     es_coverage_release(&x->kept);
     free(x->entries);

@@ -20,11 +20,16 @@ struct es_expiry {
     void (*on_unread)(void *context, const char *key, const struct esdb_error *why); /* such an archive is kept */
     void *context;
 
-    struct es_buffer old; /* struct es_old_archive, by stream and version */
+    struct es_buffer old;              /* struct es_old_archive, by stream and version */
+    struct es_buffer of_other_history; /* the same; they are as old, but are kept */
     struct es_archive_rules rules;
     struct es_archive_entry *entries;
     struct es_coverage kept;
 };
+
+/* Checks a location that the user has not named, before archives are deleted there. ESDB_ECONFLICT: the store is no node, and all
+ * policies with this directory date from before it was restored, so its original may still need the archives. */
+int es_expiry_check_inherited(const esdb_archive *a, struct esdb_error *err);
 
 /* Finds the old archives of the query's streams, and changes nothing. The caller releases *x in any case. */
 int es_expiry_plan(struct es_expiry *x, const struct esdb_query *q, struct esdb_error *err);

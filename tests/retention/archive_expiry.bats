@@ -216,3 +216,84 @@ files() {
     silent esdb-archive -S restored verify -q
     assert_prints_nothing find restored -name '*.archive'
 }
+
+# Archives two of four days of the stream a to the directory of a policy.
+archive_by_policy() {
+    place=cold
+    mkdir -p cold
+    days 4 a
+    esdb-stream set --archive=cold a
+    nights 1 2
+}
+
+@test "a restored copy deletes in an inherited directory only after that is confirmed" {
+    archive_by_policy
+    esdb-backup -q copy
+    esdb-backup restore -q copy restored
+    run -3 esdb-archive -S restored delete a/0-1.archive
+    run -3 esdb-archive -S restored delete --before @9000 a
+    option=${output##* }
+    assert_equal "$(files)" 'a/0-1.archive a/2-3.archive'
+    silent esdb-archive -S restored delete -q --before @2000 "$option" a
+    assert_equal "$(files)" a/2-3.archive
+    esdb-stream set -S restored "$option" a
+    esdb-backup -q -S restored second
+    esdb-backup restore -q second again
+    run -3 esdb-archive -S again delete --before @9000 a
+    silent esdb-archive -S restored delete -q --before @9000 a
+    assert_equal "$(files)" ''
+}
+
+@test "an expiry refuses a disk that is not mounted, but not one that it has emptied" {
+    needs_root
+    mkdir cold
+    mount -t tmpfs -o size=1m,mode=755 none cold 2>/dev/null || skip 'cannot mount'
+    archive_by_policy
+    silent esdb-archive delete -q --before @9000 a
+    silent esdb-archive delete --before @9000 a
+    nights 3
+    umount cold
+    run ! esdb-archive delete --before @9000 a
+    assert_output --partial mount
+}
+
+@test "an expiry warns of old archives of another history, and a dry run names them" {
+    archive_by_policy
+    esdb-backup -q copy
+    events 2 a | esdb-append -q
+    nights 5
+    rm -r store
+    esdb-backup restore -q copy store
+    esdb-stream set --archive=cold a
+    silent esdb-archive delete -q --before @2000 a
+    run -0 esdb-archive delete -q --before 2200-01-01 a
+    assert_output --regexp 'another history.*\[missing-archives\]'
+    assert_equal "$(files)" a/4-9.archive
+    run -0 esdb-archive delete --dry-run --before 2200-01-01 a
+    rm "${output##*: }"
+    silent esdb-archive delete --before 2200-01-01 a
+    silent esdb-archive verify -q
+}
+
+@test "archives that expired after the backup can be given up in the restored store" {
+    archive_by_policy
+    esdb-backup -q copy
+    esdb-archive delete -q --before @9000 a
+    esdb-backup restore -q copy restored
+    run -5 esdb-archive -S restored verify -q
+    assert_output --partial 'delete --lost'
+    silent esdb-archive -S restored delete -q --lost a/0-1.archive a/2-3.archive
+    silent esdb-archive -S restored verify -q
+    silent esdb-archive -S restored delete --archive=cold --before @9000 a
+}
+
+@test "archives that were moved to another directory are read, erased and expired there" {
+    archive_by_policy
+    mv cold new
+    esdb-stream set --archive=new a
+    silent esdb-archive delete -q --lost --archive=cold
+    silent esdb-scavenge -q --erase a-1-0
+    assert_equal "$(esdb-read a --with-archive --count)" 7
+    silent esdb-archive delete -q --before @2000 a
+    assert_equal "$(place=new files)" a/2-3.archive
+}
