@@ -102,17 +102,14 @@ static int judge(struct es_expiry *x, const struct es_archive_entry *e, bool may
     return es_buffer_add(&x->old, &old, sizeof old) < 0 ? es_fail(err, -ENOMEM, "archives") : OLD;
 }
 
-/* Times do not decrease within a stream, so the archives that end after a young one are not opened. The directory of a
- * restored store is an exception, because another history has other times. */
+/* Times do not decrease within a stream, so the archives that end after a young one are not opened. */
 static int judge_all(struct es_expiry *x, size_t count, struct esdb_error *err) {
     const struct es_archive_entry *young = NULL;
-    const bool opens_all = x->location->db->settings.restored && !x->location->command;
     for (size_t i = 0; i < count; i++) {
         const struct es_archive_entry *e = &x->entries[i];
         const struct esdb_text stream = ES_ARCHIVE_STREAM(e);
         const bool is_younger = young && fmt_text_equal(ES_ARCHIVE_STREAM(young), stream) && e->to >= young->to;
-        const bool may_expire = !is_younger && has_left_log(x, stream, e->to);
-        const int verdict = may_expire || opens_all ? judge(x, e, may_expire, err) : KEPT;
+        const int verdict = is_younger ? KEPT : judge(x, e, has_left_log(x, stream, e->to), err);
         if (verdict < 0)
             return verdict;
         if (verdict == YOUNG)
