@@ -15,6 +15,7 @@ static const struct cmd_tool tool = {
     .name = "esdb-stat",
     .synopsis = "[options] [STORE]\n--memory[=CGROUP] [options]",
     .summary = "show a summary of a store",
+    .main_options = "json watch limit prometheus memory store color",
     .examples = "esdb-stat shop\n"
                 "esdb-stat shop --watch\n"
                 "# for a monitoring script\n"

@@ -25,6 +25,7 @@ static const struct cmd_tool tool = {
     .name = "esdb-verify",
     .synopsis = "[options] [STORE]",
     .summary = "verify, repair and rebuild a store",
+    .main_options = "repair from-backup rebuild restore-quarantined quiet json store color",
     .examples = "esdb-verify shop\n"
                 "# rebuild damaged indexes and tables; the log is not modified\n"
                 "esdb-verify --rebuild shop\n"

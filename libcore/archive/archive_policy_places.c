@@ -185,9 +185,9 @@ int es_archive_open_for(esdb *db, const struct esdb_query *q, unsigned flags, es
                         struct esdb_error *others, struct esdb_error *err) {
     struct esdb_query all;
     struct esdb_error why = {0};
-    struct choice c = {.db = db, .q = q ? q : &all};
     esdb_query_init(&all);
     all.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
+    struct choice c = {.db = db, .q = q ? q : &all};
     if (es_archive_policies_load(db, &c.policies, &why) < 0) /* the archives of a damaged store must stay readable */
         es_fail(others, ESDB_EINCOMPLETE, "cannot tell whether there are archives in other locations: %s", why.text);
     const int rc = c.policies.in_force.len > 0 ? open_chosen(&c, flags, out, others, err)
