@@ -51,3 +51,4 @@ s/what to set aside after the last retry: event (default), stream, or stop to ex
 s/the age at which backups and signed checkpoints are too old;/how late backups, scavenges and signed checkpoints may be;/
 s/the smallest number or string at PATH/&; time: the first time/
 s/the largest number or string at PATH/&; time: the last time/
+/^option\tesdb-\(archive\|scavenge\)\t/s|default: STORE/archive$|default: that of esdb-stream set, or STORE/archive|
