@@ -84,6 +84,7 @@ log() {
     assert_problem 9 $'warning: the body is read as UTF-8, not as latin1 [input-format]\n'"$REFUSAL input-format"
     expect 404 GET /streams/s
     expect 200 POST "$path&no-warn=input-format" "${latin[@]}" -d é
+    if is_proxied; then return; fi # nginx takes 1 MiB, and the server checks so much before it writes
     { seq -f %01000g 3000 && echo é; } >late
     expect 200 POST "$path&batch=500" "${latin[@]}" --data-binary @late
     assert_regex "$(header Esdb-Message)" input-format
@@ -141,6 +142,7 @@ log() {
     done
 }
 
+# bats test_tags=connection
 @test "by address, a follower that reconnects does not repeat a warning" {
     log 'took 5'
     start_server

@@ -140,7 +140,7 @@ TRUNCATED='account: events before version 2 were truncated'
 }
 
 @test "jq warns once of a large number that it may read, even if no output shows it" {
-    local first='such as 1234567890123456789 in the event at position 0$'
+    local first='such as 1234567890123456789 in the event at position 0 \[rounded-number\]$'
     put a '{"n":1,"id":1234567890123456789,"far":1e20}' '{"n":2,"id":1234567890123456787}'
     run_split esdb-read a --first --jq .data.id
     [ "$output" = 1234567890123456800 ] || skip 'this libjq keeps large numbers'

@@ -92,7 +92,7 @@ outlive_events() {
         esdb-fold --save-snapshot $stream
     done
     is_silent esdb-scavenge --archive --keep 4 'a*'
-    warns 'a1 and other streams: the fold "jq .*" could no longer' esdb-scavenge --keep 3 'a*' --dry-run
+    warns 'a1 and other streams: the fold "jq .*" could no longer' esdb-scavenge --archive --keep 3 'a*' --dry-run
     count --save-snapshot a2
     warns 'a1: the fold "jq .*" can no longer .* version 1 ' esdb-scavenge --archive --keep 3 'a*'
     is_silent esdb-scavenge --archive --keep 2 'a*'

@@ -77,6 +77,6 @@ archived() {
     esdb-append -q -S "$AWKWARD" -t A --no-data a
     run -123 esdb-tail -S "$AWKWARD" --name k a --once --exec --retries 0 --park stop -- false
     run -0 esdb-tail -S "$AWKWARD" --name k a --once --exec -- true
-    assert_equal "$(bash -c "$(pasted 'see: ')" | jq .position)" 0
+    assert_equal "$(bash -c "$(pasted 'see: ' ' [parked-events]')" | jq .position)" 0
     [ ! -e ran ]
 }
