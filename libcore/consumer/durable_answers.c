@@ -208,7 +208,7 @@ void es_answers_warn(struct es_answers *a) {
     es_filter_warn(f);
     f->warned = 0;
     f->unmatched.count = 0;
-    f->ordered_text.is_found = false;
+    f->mixed_types.is_found = false;
 }
 
 /* For an event that the client does not hold. 0: it is settled, or no longer there. ESDB_END: it is not. */

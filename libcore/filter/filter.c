@@ -260,7 +260,7 @@ static enum es_verdict verdict_of(const struct es_filter *f, bool passes) {
 }
 
 static enum es_verdict judge_by_select(const struct es_filter *f, const struct esdb_event *e,
-                                       struct es_ordered_text *noted) {
+                                       struct es_mixed_types *noted) {
     if (!f->select)
         return f->asks_always ? ES_VERDICT_ASK : verdict_of(f, true);
     int answer = es_predicate_eval_noting(f->select, e, noted);
@@ -269,7 +269,7 @@ static enum es_verdict judge_by_select(const struct es_filter *f, const struct e
 
 /* A thread that reads ahead also meets events that are deleted or beyond the limit, which must cause no warning. */
 static enum es_verdict judge_ahead_by_select(const struct es_filter *f, const struct esdb_event *e) {
-    struct es_ordered_text noted;
+    struct es_mixed_types noted;
     noted.is_found = false;
     enum es_verdict verdict = judge_by_select(f, e, &noted);
     return noted.is_found ? ES_VERDICT_IF_SELECT : verdict;
@@ -339,7 +339,7 @@ enum es_verdict es_filter_judge_ahead(const struct es_filter *f, struct esdb_eve
 
 /* Decides a verdict that has a condition. */
 static enum es_verdict settle(const struct es_filter *f, enum es_verdict ahead, const struct esdb_event *e,
-                              struct es_ordered_text *noted) {
+                              struct es_mixed_types *noted) {
     enum es_verdict verdict = ahead;
     if (ahead == ES_VERDICT_IF_TIME || ahead == ES_VERDICT_IF_TIME_AND_SELECT)
         verdict = judge_by_time(f, e, f->heir->inherit(f->heir, e));
@@ -349,14 +349,14 @@ static enum es_verdict settle(const struct es_filter *f, enum es_verdict ahead, 
 }
 
 static bool must_warn_at_once(const struct es_filter *f) {
-    if (!f->log_time && f->unmatched.count == 0 && !f->ordered_text.is_found)
+    if (!f->log_time && f->unmatched.count == 0 && !f->mixed_types.is_found)
         return false;
     const struct es_audience *a = es_audience();
     return a->is_strict && a->follows;
 }
 
 enum es_verdict es_filter_confirm(struct es_filter *f, enum es_verdict ahead, const struct esdb_event *e) {
-    enum es_verdict verdict = settle(f, ahead, e, &f->ordered_text);
+    enum es_verdict verdict = settle(f, ahead, e, &f->mixed_types);
     if (verdict == ES_VERDICT_UNTIMED)
         es_event_count_add(&f->untimed, (struct es_event_count){1, e->position});
     if (must_warn_at_once(f)) {
@@ -410,8 +410,8 @@ void es_filter_warn(struct es_filter *f) {
         return;
     warn_of_events(f, ES_WARN_UNPARSED_LINES, &f->unmatched);
     warn_of_events(f, ES_WARN_MISSING_TIME, &f->untimed);
-    if (f->ordered_text.is_found && is_new(f, ES_WARN_TEXT_ORDER))
-        es_ordered_text_warn(&f->ordered_text);
+    if (f->mixed_types.is_found && is_new(f, ES_WARN_TEXT_ORDER))
+        es_mixed_types_warn(&f->mixed_types);
     if (f->log_time)
         es_log_time_warn(f->log_time);
     if (f->heir)

@@ -7,7 +7,7 @@
 #include "libcore/base/pool.h"
 #include "libcore/esdb.h"
 #include "libcore/filter/logged_time.h"
-#include "libcore/filter/native/ordered_text.h"
+#include "libcore/filter/native/mixed_types.h"
 #include "libcore/filter/parse.h"
 
 struct es_grep;
@@ -48,7 +48,7 @@ struct es_filter {
     struct es_parser *parser;                 /* likewise; `match`, `select` and `log_time` see its result */
     struct es_parsed parsed;                  /* for the thread that owns the filter */
     struct es_event_count unmatched, untimed; /* by --parse and --log-time, since the last warning */
-    struct es_ordered_text ordered_text;      /* the first one of --select */
+    struct es_mixed_types mixed_types;        /* the first one of --select */
     uint64_t warned;                          /* the set of its warnings so far */
     bool is_silent;                           /* it gives no warnings */
     struct es_heir *heir;                     /* owned; NULL: no time is inherited */

@@ -92,7 +92,7 @@ bool es_jq_is_native(const esdb_jq *t) {
 
 struct esdb_text es_jq_print_natively(const struct es_predicate *p, _Atomic enum es_numbers *known,
                                       const struct esdb_event *e, char *room, size_t size,
-                                      struct es_ordered_text *noted) {
+                                      struct es_mixed_types *noted) {
     enum es_numbers numbers = atomic_load_explicit(known, memory_order_relaxed);
     struct esdb_text lines = es_predicate_print(p, e, &numbers, room, size, noted);
     if (numbers != ES_NUMBERS_WANTED)

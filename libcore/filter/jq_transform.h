@@ -20,7 +20,7 @@ struct esdb_text es_jq_at_once(esdb_jq *jq, const struct esdb_event *e, char *ro
 /* The same without a handle. When an output first depends on how libjq prints numbers, it asks, and notes that in *known. */
 struct esdb_text es_jq_print_natively(const struct es_predicate *p, _Atomic enum es_numbers *known,
                                       const struct esdb_event *e, char *room, size_t size,
-                                      struct es_ordered_text *noted);
+                                      struct es_mixed_types *noted);
 
 /* An event on which the program has failed. The texts are valid until the next call with the handle. */
 struct es_jq_failed_event {

@@ -24,7 +24,16 @@
 #define TIMES_PER_UNREAD_CLOCK 10u
 #define TIMES_COUNTED 1000u
 
-enum doubt { FOREIGN_ZONE, DOUBTFUL_PM, FLAWED_FORMAT, UNMATCHED_FORMAT, UNREAD_CLOCKS, NUMBER_AND_DATE, DOUBTS };
+enum doubt {
+    FOREIGN_ZONE,
+    DOUBTFUL_PM,
+    UNREAD_PM,
+    FLAWED_FORMAT,
+    UNMATCHED_FORMAT,
+    UNREAD_CLOCKS,
+    NUMBER_AND_DATE,
+    DOUBTS
+};
 
 struct source {
     struct esdb_text text; /* of the path */
@@ -43,7 +52,7 @@ struct es_log_time {
     struct es_offset_cache offsets;
     _Atomic bool has_am[STREAM_SLOTS], has_doubtful_pm[STREAM_SLOTS]; /* by the hash of the stream */
     _Atomic bool has_new_half_day; /* one of these was set since the last look at them */
-    _Atomic bool format_has_matched, format_has_missed;
+    _Atomic bool format_has_matched, format_has_missed, format_has_left_pm;
     _Atomic bool has_number_alone, has_number_and_date; /* of lines whose first field may be a Unix time */
     _Atomic unsigned times_read;
     struct es_event_count unread_clocks;
@@ -233,7 +242,10 @@ static enum es_logged read_with_format(struct es_log_time *t, const struct sourc
     enum es_logged found = es_formatted_time(text, &t->format, t->is_format_only, e->epoch_us, &t->offsets, epoch_us);
     if (found != ES_LOGGED_NONE) {
         note(&t->format_has_matched);
-        return found;
+        if (found != ES_LOGGED_DOUBTFUL_PM)
+            return found;
+        note(&t->format_has_left_pm);
+        return ES_LOGGED_FOUND;
     }
     if (!t->is_format_only)
         found = guess(t, s, text, e, epoch_us);
@@ -286,6 +298,11 @@ uint64_t es_log_time_or_epoch(struct es_log_time *t, const struct esdb_event *e)
         return e->epoch_us;
     uint64_t logged_us = es_logged_us(e);
     return logged_us > 0 || es_logged_is_found(es_log_time_read(t, e, &logged_us)) ? logged_us : e->epoch_us;
+}
+
+bool es_log_time_is_date_alone(struct es_log_time *t, const struct esdb_event *e) {
+    uint64_t ignored;
+    return es_logged_is_found(es_log_time_read(t, e, &ignored)) && t->offsets.has_date_alone;
 }
 
 bool es_log_time_is_in_bounds(const struct es_log_time *t, uint64_t epoch_us) {
@@ -357,6 +374,9 @@ void es_log_time_warn(struct es_log_time *t) {
             ES_WARN_GUESSED_TIME,
             "--log-time: \"PM:\" after a time was read as the afternoon, but it may begin a message; "
             "describe the log's date and time with --log-time-format, where %%T has 24 hours and %%r has AM or PM");
+    if (t->format_has_left_pm && is_new(t, UNREAD_PM))
+        es_warn_once(ES_WARN_GUESSED_TIME, "--log-time-format: times that PM follows were read as before noon; "
+                                           "add %%p to the format");
     if (t->format.flaw && t->format_has_matched && is_new(t, FLAWED_FORMAT))
         es_warn_once(ES_WARN_DOUBTFUL_ARGUMENT, "--log-time-format: %s", t->format.flaw);
     if (t->format_has_missed && !t->format_has_matched && is_new(t, UNMATCHED_FORMAT))

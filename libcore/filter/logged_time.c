@@ -144,6 +144,8 @@ static bool settle_logged(struct es_time_scan *s, struct es_offset_cache *offset
     const char *order = es_time_order(s);
     int64_t days;
 
+    if (!s->has_clock && !offsets->has_date_alone)
+        offsets->has_date_alone = true;
     if (!s->has_offset)
         take_certain_zone(s);
     if (!s->has_offset && !offsets->foreign_zone &&
@@ -293,8 +295,8 @@ enum es_logged es_formatted_time(struct esdb_text line, const struct es_time_for
         return ES_LOGGED_NONE;
     for (size_t i = 0, reach = must_begin_line ? 1 : find_reach(line); i < reach; i = next_place(line, i))
         if (es_time_format_take(format, restart(&s, line.at + i)))
-            return found_if((s.date[2].digits > 0 || choose_year(&s, appended_us)) &&
-                            settle_logged(&s, offsets, epoch_us));
+            return found_with_half_day(&s, (s.date[2].digits > 0 || choose_year(&s, appended_us)) &&
+                                               settle_logged(&s, offsets, epoch_us));
     return ES_LOGGED_NONE;
 }
 

@@ -10,6 +10,7 @@
 struct es_offset_cache {
     _Atomic uint64_t slots[ES_OFFSET_SLOTS]; /* the number of a minute in the upper half, its offset in the lower one */
     const char *_Atomic foreign_zone;        /* the first zone that contradicted the local one; static */
+    _Atomic bool has_date_alone;             /* one without a time of day was read */
 };
 
 #define ES_LOGGED_TIME_REACH 100u /* the time must begin within so many bytes; a later one is part of the message */
@@ -21,7 +22,7 @@ enum es_logged {
     ES_LOGGED_UNREADABLE,
     ES_LOGGED_FOUND,
     ES_LOGGED_NUMBER,      /* found too, but only as a first word that may be a Unix time */
-    ES_LOGGED_AM,          /* only from es_logged_time(): found, with AM */
+    ES_LOGGED_AM,          /* not from es_log_time_read(): found, with AM */
     ES_LOGGED_DOUBTFUL_PM, /* likewise: found, with a "PM:" that may be the beginning of the message */
     ES_LOGGED_IN_FIELD     /* only from es_log_time_read(): found, at another path than .data */
 };
@@ -35,7 +36,7 @@ static inline bool es_logged_is_found(enum es_logged found) {
 enum es_logged es_logged_time(struct esdb_text line, const char *order, uint64_t appended_us,
                               struct es_offset_cache *offsets, uint64_t *epoch_us);
 
-/* The same for a time in the given format. */
+/* The same for a time in the given format. ES_LOGGED_DOUBTFUL_PM: "PM" follows, which the format has not read. */
 enum es_logged es_formatted_time(struct esdb_text line, const struct es_time_format *format, bool must_begin_line,
                                  uint64_t appended_us, struct es_offset_cache *offsets, uint64_t *epoch_us);
 

@@ -10,8 +10,6 @@
 #include "libcore/filter/line_fields.h"
 #include "libcore/filter/prune/reads.h"
 
-const char es_parsed_content_type[] = "";
-
 struct es_parser {
     struct es_pool memory;
     enum { PATTERN, COMBINED, LOGFMT } form;

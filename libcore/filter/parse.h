@@ -8,6 +8,7 @@
 
 #include "libcore/base/buffer.h"
 #include "libcore/esdb.h"
+#include "libcore/filter/native/json_value.h"
 
 struct es_parser;
 
@@ -34,12 +35,6 @@ int es_parse_event(const struct es_parser *p, struct esdb_event *e, struct es_pa
 
 /* Gives a stored event the data that es_parse_event() has made of it. Empty data changes nothing. */
 void es_parsed_show(struct esdb_text data, struct esdb_event *e);
-
-/* The public event has no room for a flag, so a parsed one is known by the address of its empty content type. */
-extern const char es_parsed_content_type[];
-static inline bool es_event_is_parsed(const struct esdb_event *e) {
-    return e->data_content_type.at == es_parsed_content_type;
-}
 
 void es_parsed_release(struct es_parsed *room);
 

@@ -12,6 +12,7 @@
 
 #define GAP_MARK '\1'   /* replaces a gap in both format and text, so that the numbers around it stay apart */
 #define YEARS "YyFDxcs" /* the conversions that give a year */
+#define HOURS "HkIlTRrXcs"
 #define NO_YEAR (-10000)
 
 static const struct tm unset = {.tm_year = NO_YEAR, .tm_mon = -1, .tm_gmtoff = LONG_MAX};
@@ -76,7 +77,7 @@ static unsigned count_conversions(struct esdb_text format, const char *letters) 
 
 /* Such formats are not refused, because saved subscriptions and links may have them. */
 static const char *find_flaw(struct esdb_text format) {
-    static const char *const fields[] = {YEARS, "mbBhFDxcs", "deFDxcs", "HkIlTRrXcs", "MTRrXcs", "STrXcs"};
+    static const char *const fields[] = {YEARS, "mbBhFDxcs", "deFDxcs", HOURS, "MTRrXcs", "STrXcs"};
 
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
         if (count_conversions(format, fields[i]) > 1)
@@ -163,6 +164,7 @@ const char *es_time_format_compile(struct esdb_text text, struct es_time_format 
             follows_clock = false;
         out->ends_with_seconds = is_one_of(conversion, "ST") && count_conversions(text, "f") == 0;
     }
+    out->has_clock = count_conversions(text, HOURS) > 0;
     out->flaw = find_flaw(text);
     return try_format(out->whole);
 }
@@ -238,6 +240,12 @@ static void choose_zone(const struct es_time_format *format, const struct tm *tm
     s->is_zone_declared = s->zone.at != NULL;
 }
 
+/* With a colon, "PM" begins a message of the kernel. */
+static bool is_before_pm(struct es_time_scan s) {
+    skip_blanks(&s);
+    return take_word(&s, "PM") && next(&s) != ':';
+}
+
 bool es_time_format_take(const struct es_time_format *format, struct es_time_scan *s) {
     size_t len = MIN((size_t)(s->end - s->at), ES_FORMATTED_TIME_MAX);
     struct tm tm = unset;
@@ -259,6 +267,8 @@ bool es_time_format_take(const struct es_time_format *format, struct es_time_sca
         take_fraction(s);
     if ((c.has_am || c.has_pm) && tm.tm_hour <= 12)
         tm.tm_hour = tm.tm_hour % 12 + (c.has_pm ? 12 : 0);
+    s->has_clock = format->has_clock;
+    s->has_doubtful_pm = tm.tm_hour >= 1 && tm.tm_hour < 12 && is_before_pm(*s);
     s->date[0] = (struct es_date_field){(unsigned)(tm.tm_mon + 1), 2};
     s->date[1] = (struct es_date_field){(unsigned)tm.tm_mday, 2};
     s->date[2] = (struct es_date_field){(unsigned)(tm.tm_year + 1900), 4};

@@ -21,7 +21,7 @@ struct es_time_format {
     char whole[ES_TIME_FORMAT_MAX + 1]; /* with a mark for each gap; empty: there is no format */
     struct es_format_gap gaps[ES_TIME_FORMAT_GAPS];
     size_t gap_count;
-    bool may_begin_with_blank, ends_with_seconds, ends_with_utc;
+    bool has_clock, may_begin_with_blank, ends_with_seconds, ends_with_utc;
     const char *flaw; /* why its times may be wrong, and the remedy; static; NULL: none */
 
     /* What is written out in it: */

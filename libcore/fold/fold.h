@@ -15,7 +15,7 @@
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
 #include "libcore/filter/libjq/jq_queue.h"
-#include "libcore/filter/native/ordered_text.h"
+#include "libcore/filter/native/mixed_types.h"
 #include "libcore/filter/native/path.h"
 #include "libcore/fold/tagged.h"
 #include "libcore/query/preparer.h"
@@ -99,9 +99,9 @@ struct esdb_fold {
     struct es_keys keys;
     struct es_tagged patch;
     struct es_path path;
-    bool has_summand;                    /* an event had a value at the path, or a saved sum was continued */
-    struct es_predicate *predicate;      /* owned; NULL: jq decides about all events */
-    struct es_ordered_text ordered_text; /* by the predicate */
+    bool has_summand;                  /* an event had a value at the path, or a saved sum was continued */
+    struct es_predicate *predicate;    /* owned; NULL: jq decides about all events */
+    struct es_mixed_types mixed_types; /* by the predicate */
     struct es_jq_queue jq;
     struct es_fold_window filling, sent; /* reducing: see fold_reduce.c */
     struct es_pruner *pruner;            /* reducing; owned */

@@ -31,7 +31,7 @@ static int take(void *context, const struct es_jq_reply *r, struct esdb_error *e
 }
 
 int es_fold_count_put(esdb_fold *f, uint32_t state, const struct esdb_event *e, struct esdb_error *err) {
-    int answer = f->predicate ? es_predicate_eval_noting(f->predicate, e, &f->ordered_text) : ES_PREDICATE_ASK;
+    int answer = f->predicate ? es_predicate_eval_noting(f->predicate, e, &f->mixed_types) : ES_PREDICATE_ASK;
     if (answer != ES_PREDICATE_ASK) {
         f->state[state].count += answer == ES_PREDICATE_YES;
         return 0;
@@ -44,7 +44,7 @@ int es_fold_count_put(esdb_fold *f, uint32_t state, const struct esdb_event *e, 
 }
 
 int es_fold_count_flush(esdb_fold *f, struct esdb_error *err) {
-    if (f->ordered_text.is_found)
-        es_ordered_text_warn(&f->ordered_text);
+    if (f->mixed_types.is_found)
+        es_mixed_types_warn(&f->mixed_types);
     return es_jq_queue_run(&f->jq, true, take, f, err);
 }

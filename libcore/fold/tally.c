@@ -213,6 +213,7 @@ static int find_group(esdb_tally *t, struct es_tally_key key, uint32_t *n, struc
 static int take_inputs(esdb_tally *t, const struct group *g, uint64_t position, struct esdb_text inputs,
                        struct esdb_error *err) {
     uint8_t paddings[ES_TALLY_STATISTICS_MAX] = {0};
+    bool is_missing = false;
     for (const unsigned char *at = (const unsigned char *)inputs.at;
          inputs.len > 0 && (const char *)at < inputs.at + inputs.len;) {
         size_t i = *at++;
@@ -224,9 +225,14 @@ static int take_inputs(esdb_tally *t, const struct group *g, uint64_t position, 
             paddings[i] = (uint8_t)*in.bytes.at;
             continue;
         }
+        if (in.kind == ES_INPUT_MISSING) {
+            is_missing = true;
+            continue;
+        }
         in.padding = paddings[i];
         in.field = &t->plan.statistic[i].path;
-        t->has_value[i] = true;
+        t->has_value[i] |= !is_missing;
+        is_missing = false;
         int rc = t->plan.statistic[i].aggregate->take(state_of(t, g, i), &in, &t->pool);
         if (rc == -ERANGE)
             return es_tally_fail_at(position, "the sum has too many digits", err);
@@ -291,9 +297,9 @@ int esdb_tally_add(esdb_tally *t, const struct esdb_event *e, struct esdb_error 
 static void prepare(const void *plan, void *state, const struct esdb_event *e, struct es_buffer *out) {
     struct es_tally_cache *cache = state;
     const size_t begin = out->len;
-    cache->ordered_text.is_found = false;
+    cache->mixed_types.is_found = false;
     es_tally_evaluate((struct es_tally_plan *)plan, cache, e, out, NULL);
-    if (cache->ordered_text.is_found)
+    if (cache->mixed_types.is_found)
         out->len = begin;
 }
 
@@ -428,10 +434,10 @@ static bool sort_groups(esdb_tally *t) {
     return es_sort(t->group, t->count, sizeof *t->group, t->is_ranked ? largest_first : order, t);
 }
 
-/* A statistic with a condition of its own, such as the bytes of failed requests, has no value on a quiet day. */
+/* A statistic with a condition or a regular expression of its own, such as the bytes of failed requests, has no value on a quiet day. */
 static bool selects_events(struct esdb_text expression) {
     for (struct es_jq_words w = {.rest = expression}; es_jq_words_next(&w);)
-        if (es_jq_word_is_among(w.word, "select if"))
+        if (es_jq_word_is_among(w.word, "select if capture match scan"))
             return true;
     return false;
 }
@@ -439,8 +445,8 @@ static bool selects_events(struct esdb_text expression) {
 /* Sorts the groups and gives the warnings, before the first result. */
 static int finish(esdb_tally *t, struct esdb_error *err) {
     uint32_t n;
-    if (t->cache.ordered_text.is_found)
-        es_ordered_text_warn(&t->cache.ordered_text);
+    if (t->cache.mixed_types.is_found)
+        es_mixed_types_warn(&t->cache.mixed_types);
     if (t->count == 0)
         return t->plan.parts == 0 ? find_group(t, (struct es_tally_key){FMT_TEXT(""), 0}, &n, err) : 0;
     if (t->count > 1 && !sort_groups(t))
@@ -534,6 +540,8 @@ int esdb_tally_next(esdb_tally *t, struct esdb_tally_group *out, struct esdb_err
 /* An event waits behind those that need jq, because the order decides where a sum overflows. */
 int es_tally_add_or_defer(esdb_tally *t, const struct esdb_event *e, struct esdb_text prepared, bool *needs_jq,
                           struct esdb_error *err) {
+    if (t->count == 0 && t->deferred.len == 0)
+        es_tally_note_first_time(&t->pool.doubts, &t->plan, e);
     if (prepared.len == 0) {
         es_buffer_clear(&t->current);
         int rc = es_tally_evaluate(&t->plan, &t->cache, e, &t->current, err);

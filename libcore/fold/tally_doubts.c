@@ -8,6 +8,8 @@
 #include "format/text/compare.h"
 #include "format/text/json.h"
 #include "libcore/base/printed_time.h"
+#include "libcore/filter/log_time.h"
+#include "libcore/fold/tally_plan.h"
 
 #define EXAMPLE_MAX 40u  /* bytes of a value that a warning shows */
 #define ID_LENGTH_MIN 7u /* that of an abbreviated commit */
@@ -162,9 +164,11 @@ static void check_numbers(struct es_tally_doubts *d, const char *option, struct 
     char advice[sizeof(struct example) + 100] = "give an expression that makes one number of each";
     struct esdb_text rest = unit;
     fmt_text_skip(&rest, " ");
+    const bool is_word = skip(&rest, is_letter) < EXAMPLE_MAX && rest.len == 0;
+    const bool is_only_unit = after_a.len == 0 || after_b.len == 0 || fmt_text_equal(after_a, after_b);
     if (unit.len == 0)
         snprintf(advice, sizeof advice, "to compare numbers, add: | tonumber?");
-    else if (skip(&rest, is_letter) < EXAMPLE_MAX && rest.len == 0) /* without a ?, so that another unit is reported */
+    else if (is_word && is_only_unit) /* without a ?, so that another unit is reported */
         snprintf(advice, sizeof advice, "to compare numbers of one unit, add: | values | rtrimstr(\"%s\") | tonumber",
                  example_of(unit).text);
     note_order(d, option, a, b, advice);
@@ -228,6 +232,14 @@ void es_tally_note_paddings(struct es_tally_doubts *d, const struct es_path *fie
              digits.text, a, padding, digits.text, b, padding, name.text, name.text);
 }
 
+/* ---- periods ---- */
+
+void es_tally_note_first_time(struct es_tally_doubts *d, const struct es_tally_plan *t, const struct esdb_event *e) {
+    for (const struct es_tally_part *p = t->part; t->log_time && p < t->part + t->parts; p++)
+        if (p->kind == ES_PART_TIME && strstr(p->period.format, "%H"))
+            d->lacks_clock = es_log_time_is_date_alone(t->log_time, e);
+}
+
 /* ---- warning ---- */
 
 void es_tally_warn_of_doubts(const struct es_tally_doubts *d) {
@@ -235,4 +247,7 @@ void es_tally_warn_of_doubts(const struct es_tally_doubts *d) {
         es_warn(ES_WARN_TEXT_ORDER, "%s", d->text_order);
     if (*d->merged_keys)
         es_warn(ES_WARN_MERGED_KEYS, "%s", d->merged_keys);
+    if (d->lacks_clock)
+        es_warn(ES_WARN_GUESSED_TIME, "--log-time found a date without a time of day, which was counted as midnight; "
+                                      "give it a field that has both, or the whole line");
 }

@@ -7,9 +7,12 @@
 #include "libcore/base/warning.h"
 #include "libcore/filter/native/path.h"
 
-/* The texts of the warnings. Empty: there is no such doubt. */
+struct es_tally_plan;
+
+/* An empty text of a warning means that there is no such doubt. */
 struct es_tally_doubts {
     char text_order[ES_WARNING_ROOM], merged_keys[ES_WARNING_ROOM];
+    bool lacks_clock;
 };
 
 /* An option, such as "max", has ordered two texts. That is doubtful if they stand for numbers or times, unless their form makes
@@ -26,6 +29,9 @@ uint8_t es_tally_padding(const struct es_path *field, const struct esdb_event *p
 /* The field had this number with two different paddings, and they were counted as one value. */
 void es_tally_note_paddings(struct es_tally_doubts *d, const struct es_path *field, struct esdb_text number, uint8_t a,
                             uint8_t b);
+
+/* Periods that are shorter than a day are doubtful if the logged time of the first event is only a date. */
+void es_tally_note_first_time(struct es_tally_doubts *d, const struct es_tally_plan *t, const struct esdb_event *e);
 
 void es_tally_warn_of_doubts(const struct es_tally_doubts *d);
 

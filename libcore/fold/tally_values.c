@@ -334,7 +334,7 @@ static bool put_native_keys(struct evaluation *v, char *room) {
         if (t->part[i].kind != ES_PART_EXPRESSION)
             continue;
         v->lines[i] = es_jq_print_natively(t->part[i].native, &t->numbers, v->event, room + used, ES_JQ_ROOM - used,
-                                           &v->cache->ordered_text);
+                                           &v->cache->mixed_types);
         if (!v->lines[i].at)
             return false;
         used += v->lines[i].len;
@@ -350,11 +350,15 @@ static bool put_native_inputs(struct evaluation *v, char *room, bool *has_severa
         if (!t->statistic[i].is_expression)
             continue;
         struct esdb_text lines = es_jq_print_natively(t->statistic[i].native, &t->numbers, v->event, room, ES_JQ_ROOM,
-                                                      &v->cache->ordered_text);
+                                                      &v->cache->mixed_types);
         if (!lines.at)
             return false;
         while (lines.len > 0) {
-            if (put_output(t, i, take_line(&lines), es_event_is_parsed(v->event), v->out) < 0)
+            const struct esdb_text json = take_line(&lines);
+            const bool is_condition = *json.at == 't' || *json.at == 'f';
+            if (is_condition && v->cache->mixed_types.has_ordered_null && begin_input(v->out, i) == 0)
+                put_part(v->out, ES_INPUT_MISSING, NULL, 0);
+            if (put_output(t, i, json, es_event_is_parsed(v->event), v->out) < 0)
                 return false;
             *has_several |= lines.len > 0;
         }

@@ -3,13 +3,14 @@
 #define ES_FOLD_TALLY_VALUES_H
 
 #include "libcore/base/decimal.h"
-#include "libcore/filter/native/ordered_text.h"
+#include "libcore/filter/native/mixed_types.h"
 #include "libcore/fold/tally_plan.h"
 
 /* The values of an event are this header, the inputs of its statistics, and then its keys: one for each combination of the
- * outputs of the expressions. An input is the number of its statistic in one byte, and then like a part of a key. Two kinds of
+ * outputs of the expressions. An input is the number of its statistic in one byte, and then like a part of a key. Three kinds of
  * input are not values: */
 #define ES_INPUT_PADDING 'p' /* one byte from es_tally_padding(), for the statistic's value that comes later */
+#define ES_INPUT_MISSING 'm' /* empty: the statistic's next value is that of a condition on a missing field */
 #define ES_INPUT_REFUSAL 'r' /* the message with which the tally fails if the event is counted */
 
 struct es_tally_values {
@@ -40,7 +41,7 @@ struct es_tally_cache {
         char text[24];
         uint32_t len; /* 0: none yet */
     } times[ES_TALLY_PARTS_MAX];
-    struct es_ordered_text ordered_text;
+    struct es_mixed_types mixed_types;
 };
 
 /* Adds the values of an event to `out`, or nothing after a failure. ESDB_EINVALID: a statistic cannot take the value at

@@ -176,3 +176,38 @@ advice() { sed 's/.*add: //; s/ \[[a-z-]*\]$//' <<<"$stderr"; }
     run -0 esdb-fold s --name total --sum .data.n
     assert_output 0
 }
+
+@test "a condition that orders only a missing field gives no value" {
+    given '{"status":200}' '{"status":404}' '{}'
+    warns no-values '\.data\.code >= 400' s --sum '.data.code >= 400'
+    answers '{"count":3,"sum":1}' s --sum '.data.status >= 400'
+    answers '{"count":3,"sum":0}' s --sum '.data.status >= 500'
+    answers '{"count":3,"sum":0}' s --sum '.data.error != null'
+}
+
+@test "a regular expression that finds nothing on a quiet day causes no warning" {
+    log auth 'Accepted password for a'
+    answers '{"count":1,"distinct":0}' auth --distinct '.data | scan("Invalid user [a-z]+")'
+    answers '{"count":1,"sum":0}' auth --sum '.data | capture("took (?<ms>[0-9]+)").ms | tonumber'
+}
+
+@test "no advice strips one unit from numbers with two" {
+    log go dur=95ms dur=1.2s
+    warns text-order 'makes one number of each' go --parse logfmt --max .data.dur
+}
+
+@test "hours of a date without a time of day cause a warning, but its days do not" {
+    log app '2024-03-05 10:00:00 a' '2024-03-05 15:00:00 b'
+    warns guessed-time midnight app --parse '<date> <_>' --log-time .data.date --count-by hour
+    warns guessed-time midnight app --log-time .data --log-time-format %F --count-by 5min
+    answers '{"day":"2024-03-05","count":2}' app --parse '<date> <_>' --log-time .data.date --count-by day
+    answers '{"hour":"2024-03-05T10","count":1}' app --log-time .data --log-time-format '%F %T' --count-by hour --top 1
+}
+
+@test "a format that leaves out PM causes a warning, whose advice works" {
+    log app '03/05/2024 01:00:00 AM a' '03/05/2024 01:00:00 PM b'
+    warns guessed-time 'add %p' app --log-time .data --log-time-format '%m/%d/%Y %T' --max time
+    answers '{"count":2,"max":"2024-03-05T13:00:00.000000+00:00"}' app --log-time .data --log-time-format '%m/%d/%Y %T %p' --max time
+    log kernel '03/05/2024 01:00:00 PM: suspend'
+    answers '{"count":1,"max":"2024-03-05T01:00:00.000000+00:00"}' kernel --log-time .data --log-time-format '%m/%d/%Y %T' --max time
+}

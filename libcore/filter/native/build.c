@@ -331,13 +331,13 @@ static bool take_line(struct es_run *r, struct es_sink *sink, const struct es_va
 }
 
 struct esdb_text es_predicate_print(const struct es_predicate *p, const struct esdb_event *e, enum es_numbers *numbers,
-                                    char *room, size_t size, struct es_ordered_text *noted) {
+                                    char *room, size_t size, struct es_mixed_types *noted) {
     char *middle = room + size / 4;
     struct builder lines = {{take_line}, .text = {room, middle, numbers}};
     struct es_run r;
     struct es_value event = es_run_init(&r, p, e, (struct es_value_printer){middle, room + size, numbers});
     if (!es_jq_can_read(e, &r.data) || !es_eval_each(&r, p->root, &event, &lines.sink))
         return (struct esdb_text){NULL, 0};
-    es_run_pass_on_ordered_text(&r, noted);
+    es_run_pass_on_mixed_types(&r, noted);
     return (struct esdb_text){room, (size_t)(lines.text.at - room)};
 }

@@ -4,8 +4,8 @@
 #define ES_FILTER_NATIVE_EVAL_H
 
 #include "libcore/filter/native/input.h"
+#include "libcore/filter/native/mixed_types.h"
 #include "libcore/filter/native/node.h"
-#include "libcore/filter/native/ordered_text.h"
 #include "libcore/filter/native/print.h"
 
 /* The evaluation of one event. It is all that changes, so threads can share a predicate. */
@@ -15,14 +15,18 @@ struct es_run {
     int64_t budget;    /* bytes that may still be read again because of commas and .[]: only jq has a timeout */
     size_t node_count; /* each may read each of their outputs */
     unsigned depth;    /* of the values that `..` is inside */
-    struct es_ordered_text ordered_text;
+    struct es_mixed_types mixed_types;
+    bool has_ordered_null; /* against a number */
     struct es_data_members data;
     struct es_value variable[ES_SLOTS_MAX];
 };
 
-static inline void es_run_pass_on_ordered_text(const struct es_run *r, struct es_ordered_text *noted) {
-    if (r->ordered_text.is_found && noted && !noted->is_found)
-        *noted = r->ordered_text;
+static inline void es_run_pass_on_mixed_types(const struct es_run *r, struct es_mixed_types *noted) {
+    if (!noted)
+        return;
+    if (r->mixed_types.is_found && !noted->is_found)
+        *noted = r->mixed_types;
+    noted->has_ordered_null = r->has_ordered_null;
 }
 
 /* Takes the outputs of an expression. Returns false if jq must do this event. */

@@ -9,6 +9,8 @@
 #define CONTAINER_LEVELS 8 /* nesting of arrays compared in place of jq */
 #define EXACT (-1)         /* in place of the levels that are left: the rules of --match apply, not those of jq */
 
+const char es_parsed_content_type[] = "";
+
 static const char *const field_names[] = {
     [ES_FIELD_POSITION] = "position",
     [ES_FIELD_STREAM_ID] = "stream_id",

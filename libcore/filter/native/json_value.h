@@ -95,6 +95,12 @@ enum es_field {
     ES_FIELD_LOGGED_US, /* only for those who name it (logged_us.h) */
 };
 
+/* The public event has no room for a flag, so one that --parse has made is known by the address of its empty content type. */
+extern const char es_parsed_content_type[];
+static inline bool es_event_is_parsed(const struct esdb_event *e) {
+    return e->data_content_type.at == es_parsed_content_type;
+}
+
 /* Returns the field with this name, or ES_FIELDS. */
 enum es_field es_field_by_name(struct esdb_text name);
 struct esdb_text es_field_name(enum es_field f);

@@ -55,7 +55,7 @@ static void add_path(struct es_literals *all, const struct es_node *path, struct
     if (steps == 0 || steps > (is_equal ? 2u : 1u) || (has_key && !is_searchable(name)) ||
         fails & ~(unsigned)(in_metadata ? ES_FAILS_BY_METADATA : ES_FAILS_BY_DATA))
         return;
-    struct es_literal *l = es_literals_add(all, in_metadata, text, is_equal ? 2 : 0);
+    struct es_literal *l = es_literals_add(all, in_metadata, text, is_equal && !es_may_spell_number(text) ? 2 : 0);
     if (!l || !has_key)
         return;
     l->key[0] = '"';

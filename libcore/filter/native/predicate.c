@@ -69,20 +69,30 @@ static enum es_kind compare(const struct es_value *a, unsigned orders, const str
     return o == ES_ORDER_UNSURE ? ES_UNSURE : es_kind_of_bool(orders >> o & 1);
 }
 
-static void note_ordered_text(struct es_run *r, const struct es_value *a, unsigned orders, const struct es_value *b) {
-    if (orders == ES_COMPARE_EQ || orders == ES_COMPARE_NE)
-        return;
-    if (a->kind == ES_STRING && b->kind == ES_NUMBER)
-        es_ordered_text_note(&r->ordered_text, a, r->event);
-    if (a->kind == ES_NUMBER && b->kind == ES_STRING)
-        es_ordered_text_note(&r->ordered_text, b, r->event);
+/* Returns the orders for which a comparison holds if its operands change places. */
+static unsigned mirror(unsigned orders) {
+    return (orders & ES_COMPARE_EQ) | (orders & ES_COMPARE_LT ? ES_COMPARE_GT : 0) |
+           (orders & ES_COMPARE_GT ? ES_COMPARE_LT : 0);
 }
 
-static enum es_kind is_in(const struct es_node *n, const struct es_value *v) {
+static void note_mixed_types(struct es_run *r, const struct es_value *a, unsigned orders, const struct es_value *b) {
+    if (a->kind == b->kind)
+        return;
+    if (a->kind == ES_NUMBER)
+        note_mixed_types(r, b, mirror(orders), a);
+    if (b->kind != ES_NUMBER)
+        return;
+    es_mixed_types_note(&r->mixed_types, a, orders, b, r->event);
+    r->has_ordered_null |= a->kind == ES_NULL && orders != ES_COMPARE_EQ && orders != ES_COMPARE_NE;
+}
+
+static enum es_kind is_in(struct es_run *r, const struct es_node *n, const struct es_value *v) {
     enum es_kind found = ES_FALSE;
 
     for (const struct es_node *part = n->child; part && found == ES_FALSE; part = part->next)
         found = compare(v, ES_COMPARE_EQ, &part->value);
+    for (const struct es_node *part = n->child; part && found == ES_FALSE; part = part->next)
+        note_mixed_types(r, v, ES_COMPARE_EQ, &part->value);
     return found;
 }
 
@@ -132,7 +142,7 @@ static void call(struct es_run *r, const struct es_node *n, struct es_value *v) 
 
         *v = (struct es_value){.kind = length < 0 ? ES_UNSURE : ES_NUMBER, .small = true, .integer = length};
     } else if (n->kind == ES_NODE_IN) {
-        v->kind = is_in(n, v);
+        v->kind = is_in(r, n, v);
     } else {
         call_builtin(r, n, v);
     }
@@ -172,21 +182,21 @@ static enum es_kind chain(struct es_run *r, const struct es_node *n, const struc
     return t;
 }
 
-/* Evaluates a chain, and forgets a text that it has ordered if an operand decides without one, as in `.a > 1 and .a != "-"`. */
+/* Evaluates a chain, and forgets its mixed types if an operand decides without any, as in `.a > 1 and .a != "-"`. */
 static enum es_kind eval_chain(struct es_run *r, const struct es_node *n, const struct es_value *input) {
-    const bool had_text = r->ordered_text.is_found;
+    const bool was_found = r->mixed_types.is_found;
     const enum es_kind result = chain(r, n, input);
 
-    if (had_text || !r->ordered_text.is_found || result != es_kind_of_bool(n->kind != ES_NODE_AND))
+    if (was_found || !r->mixed_types.is_found || result != es_kind_of_bool(n->kind != ES_NODE_AND))
         return result;
-    const struct es_ordered_text found = r->ordered_text;
+    const struct es_mixed_types found = r->mixed_types;
 
     for (const struct es_node *part = n->child; part && r->budget >= 0; part = part->next) {
-        r->ordered_text.is_found = false;
-        if (es_run_spend(r, input, 1) && truth(r, part, input) == result && !r->ordered_text.is_found)
+        r->mixed_types.is_found = false;
+        if (es_run_spend(r, input, 1) && truth(r, part, input) == result && !r->mixed_types.is_found)
             return result;
     }
-    r->ordered_text = found;
+    r->mixed_types = found;
     return result;
 }
 
@@ -194,7 +204,7 @@ void es_eval_step(struct es_run *r, const struct es_node *n, struct es_value *v,
     bool is_done = true;
 
     if (n->kind == ES_NODE_COMPARE && v->kind != right->kind)
-        note_ordered_text(r, v, n->compare, right);
+        note_mixed_types(r, v, n->compare, right);
     if (n->kind == ES_NODE_COMPARE)
         v->kind = compare(v, n->compare, right);
     else if (n->kind == ES_NODE_ARITHMETIC)
@@ -378,7 +388,7 @@ int es_predicate_eval(const struct es_predicate *p, const struct esdb_event *e) 
     return es_predicate_eval_noting(p, e, NULL);
 }
 
-int es_predicate_eval_noting(const struct es_predicate *p, const struct esdb_event *e, struct es_ordered_text *noted) {
+int es_predicate_eval_noting(const struct es_predicate *p, const struct esdb_event *e, struct es_mixed_types *noted) {
     if (p->match)
         return es_match_eval(p->match, e) ? ES_PREDICATE_YES : ES_PREDICATE_NO;
 
@@ -388,7 +398,7 @@ int es_predicate_eval_noting(const struct es_predicate *p, const struct esdb_eve
     struct es_value event = es_run_init(&r, p, e, (struct es_value_printer){room, room + sizeof room, &numbers});
     enum es_kind t = p->root->many ? es_eval_quantifier(&r, p->root, NULL, true, &event) : truth(&r, p->root, &event);
 
-    es_run_pass_on_ordered_text(&r, noted);
+    es_run_pass_on_mixed_types(&r, noted);
     return t == ES_UNSURE ? ES_PREDICATE_ASK : t == ES_TRUE;
 }
 

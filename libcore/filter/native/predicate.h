@@ -4,7 +4,7 @@
 
 #include "libcore/esdb.h"
 
-struct es_ordered_text;
+struct es_mixed_types;
 struct es_predicate;
 
 /* Compiles a jq expression of a common form (esdb-read(1), --select). Close *out with es_predicate_close(). Returns 0
@@ -29,8 +29,8 @@ enum {
 /* Evaluates an event, without allocating memory. Never returns ES_PREDICATE_ASK after es_match_compile. */
 int es_predicate_eval(const struct es_predicate *p, const struct esdb_event *e);
 
-/* The same, and notes a text that was ordered against a number, unless `noted` has one already. */
-int es_predicate_eval_noting(const struct es_predicate *p, const struct esdb_event *e, struct es_ordered_text *noted);
+/* The same, and notes a doubtful comparison of mixed types, unless `noted` has one already. */
+int es_predicate_eval_noting(const struct es_predicate *p, const struct esdb_event *e, struct es_mixed_types *noted);
 
 /* How the installed libjq prints a number that a program has not changed. */
 enum es_numbers {
@@ -44,7 +44,7 @@ enum es_numbers {
 /* Returns the outputs of a jq expression for an event, as lines of JSON at the beginning of `room`. Absent: libjq must
  * make them, also if they do not fit. May change *numbers from ES_NUMBERS_UNKNOWN to ES_NUMBERS_WANTED. `noted` is as above, or NULL. */
 struct esdb_text es_predicate_print(const struct es_predicate *p, const struct esdb_event *e, enum es_numbers *numbers,
-                                    char *room, size_t size, struct es_ordered_text *noted);
+                                    char *room, size_t size, struct es_mixed_types *noted);
 
 void es_predicate_close(struct es_predicate *p); /* NULL is allowed */
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# A selector that orders a string against a number keeps jq's result, and warns if the result depends on that.
+# A selector that compares a number with a value of another type keeps jq's result, and warns if the result depends on that.
 load ../lib/load
 
 setup() {
@@ -72,4 +72,29 @@ counts() {
     run -0 esdb-read web --to 1 --select '.data.size > $n' --arg n 100 --count
     assert_output --partial 'use --argjson'
     counts 1 --to 1 --select '.data.size > $n' --argjson n 100
+}
+
+@test "a number is not equal to its spelling, and that causes a warning" {
+    for selector in '.data.size == "2000"' '.data.size != "5"' '7 == .data.size' '.data.size | IN("5", "6")'; do
+        run -9 esdb-read web --select "$selector" --count --strict
+        assert_output --partial 'they are not equal'
+    done
+    counts 1 --select '.data.size == "7"'
+    counts 1 --select '.data.size == 7 or .data.size == "7"'
+    counts 1 --select '.data.size | IN("5", 5)'
+}
+
+@test "the dash of an access log is less than a number, with a warning whose advice works" {
+    printf '192.0.2.1 - - [05/Mar/2024:10:00:00 +0000] "GET / HTTP/1.1" 200 %s\n' 50 7000 - | esdb-append -q --lines -t Line web
+    for selector in '100 > .data.bytes' '.data.bytes <= 100'; do
+        run -0 --separate-stderr esdb-read web -t Line --parse combined --select "$selector" --count
+        assert_output 2
+        assert_regex "$stderr" 'null is less .*\[text-order\]$'
+    done
+    advice=${stderr#*as in }
+    advice=${advice/size/bytes}
+    counts 1 -t Line --parse combined --select "${advice% \[*}"
+    counts 1 -t Line --parse combined --select '.data.bytes > 100'
+    counts 1 -t Line --parse combined --select '.data.bytes < 100 and .data.bytes != null'
+    counts 4 -t Request --select '.data.retries < 3'
 }

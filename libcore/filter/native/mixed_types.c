@@ -1,0 +1,69 @@
+/* mixed_types.c: see mixed_types.h. */
+#include "libcore/filter/native/mixed_types.h"
+
+#include <inttypes.h>
+
+#include "libcore/base/warning.h"
+#include "libcore/filter/native/node.h"
+
+static void note(struct es_mixed_types *t, int kind, struct esdb_text text, const struct esdb_event *e) {
+    size_t len = text.len < sizeof t->beginning ? text.len : sizeof t->beginning - 1;
+    while (len > 0 && len < text.len && !es_starts_character(text.at[len]))
+        len--;
+    *t = (struct es_mixed_types){.is_found = true, .kind = kind, .position = e ? e->position : 0};
+    memcpy(t->beginning, text.at, len);
+}
+
+void es_mixed_types_note(struct es_mixed_types *t, const struct es_value *other, unsigned orders,
+                         const struct es_value *number, const struct esdb_event *e) {
+    const bool is_ordering = orders != ES_COMPARE_EQ && orders != ES_COMPARE_NE;
+    char room[ES_NUMBER_ROOM];
+    if (t->is_found)
+        return;
+    if (other->kind == ES_NULL && is_ordering && (orders & ES_COMPARE_LT) && e && es_event_is_parsed(e))
+        note(t, ES_MIXED_SMALL_NULL, FMT_TEXT(""), e);
+    if (other->kind != ES_STRING || !other->text.at)
+        return;
+    const struct esdb_text text = other->stored ? fmt_json_body(other->text) : other->text;
+    if (is_ordering)
+        note(t, ES_MIXED_ORDERED_TEXT, text, e);
+    else if (fmt_text_equal(text, es_value_number_text(number, room)))
+        note(t, ES_MIXED_QUOTED_NUMBER, text, e);
+}
+
+bool es_may_spell_number(struct esdb_text text) {
+    for (size_t i = 0; i < text.len; i++)
+        if (!fmt_is_digit(text.at[i]) && !memchr("+-.eE", text.at[i], FMT_LEN("+-.eE")))
+            return false;
+    return true;
+}
+
+/* With a unit, "tonumber?" would leave out every event. Without the question mark, another unit is reported. */
+static void warn_of_ordered_text(const struct es_mixed_types *t) {
+    const char *unit = t->beginning + strspn(t->beginning, "0123456789.");
+    const bool begins_with_number = unit > t->beginning;
+    char conversion[sizeof t->beginning + 40] = "tonumber?";
+    if (begins_with_number && *unit)
+        snprintf(conversion, sizeof conversion, "values | rtrimstr(\"%s\") | tonumber", unit);
+    es_warn_once(ES_WARN_TEXT_ORDER,
+                 "the text \"%s\" was compared with a number (first at position %" PRIu64
+                 "), and in jq all text is greater; %sconvert it, as in (.data.size | %s) > 100",
+                 t->beginning, t->position,
+                 begins_with_number && !*unit ? "if it comes from --arg, use --argjson; otherwise " : "", conversion);
+}
+
+void es_mixed_types_warn(const struct es_mixed_types *t) {
+    if (t->kind == ES_MIXED_ORDERED_TEXT)
+        warn_of_ordered_text(t);
+    else if (t->kind == ES_MIXED_QUOTED_NUMBER)
+        es_warn_once(ES_WARN_TEXT_ORDER,
+                     "the text \"%s\" was compared with the number %s (first at position %" PRIu64
+                     "), and in jq they are not equal; add or remove the quotes, or use --argjson instead of --arg",
+                     t->beginning, t->beginning, t->position);
+    else
+        es_warn_once(ES_WARN_TEXT_ORDER,
+                     "a dash or a missing field was compared with a number (first at position %" PRIu64
+                     "), and in jq its value null is less than every number; leave it out, as in "
+                     "(.data.size | numbers) < 100",
+                     t->position);
+}
