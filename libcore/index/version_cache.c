@@ -178,12 +178,12 @@ void es_version_cache_keep(esdb *db, const esdb_batch *b, const struct fmt_mark 
     }
     assert(k->index < tail->index);
     enter_segment(k, tail->segment);
-    const struct es_cached_stream *slots = k->slot; /* slots found earlier are valid until the table grows */
+    const size_t slots = k->slots; /* slots found earlier are valid until the table grows */
     for (uint32_t i = 0; i < es_batch_streams(b); i++) {
         const struct es_batch_stream *s = es_batch_stream_at(b, i);
         if (!s->events && !s->exists) /* deleted, and only expected: it would be mistaken for an existing stream */
             continue;
-        if (!keep(k, s, k->slot == slots ? s->cached : NULL, es_batch_name(b, s))) {
+        if (!keep(k, s, k->slots == slots ? s->cached : NULL, es_batch_name(b, s))) {
             forget(k);
             return;
         }
