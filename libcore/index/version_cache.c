@@ -6,6 +6,7 @@
 #include "libcore/log/shared_head.h"
 #include "libcore/os/memory_budget.h"
 
+#define SLOTS_MIN 16u       /* few, because all slots are cleared whenever another process has appended */
 #define STREAMS_MAX 262144u /* streams; at most 32 MiB of slots */
 
 struct es_version_cache {
@@ -127,7 +128,7 @@ void es_version_cache_expect(const esdb *db, uint64_t hash) {
 }
 
 static bool grow(struct es_version_cache *k) {
-    size_t slots = k->slots ? k->slots * 2 : 4096;
+    size_t slots = k->slots ? k->slots * 2 : SLOTS_MIN;
     struct es_cached_stream *slot = es_calloc(slots, sizeof *slot);
     if (!slot)
         return false;
