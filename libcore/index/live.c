@@ -139,6 +139,8 @@ static int add_keys(struct es_live *l, struct key_run *run) {
                 next = first + j + 1;
                 newest[j] = false;
             }
+        if (next == 0)
+            es_live_will_set_link(l, place[i]);
         if (next == 0 && (!es_live_link(l, place[i], &next) || next > first)) /* left by a writer that died */
             return ESDB_ECORRUPT;
         fresh[i] =

@@ -99,6 +99,17 @@ bool es_live_link(struct es_live *l, uint64_t place, uint32_t *target) {
     return false;
 }
 
+/* If a process reads a mapped page before it writes to it, the kernel maps it read-only, and the write faults again, for
+ * each single page. If it writes first, one fault is enough, and recent kernels map the page's whole folio with it. Every
+ * writing process pays for its own faults, with the append lock held. Replacing zero by zero counts as a write, but can
+ * change no word, not even a damaged one. */
+void es_live_will_set_link(struct es_live *l, uint64_t place) {
+    assert(l->writable);
+    uint64_t zero = 0;
+    if (l->map && is_due(l))
+        atomic_compare_exchange_strong((_Atomic uint64_t *)(void *)(l->map + es_live_word_at(l, place)), &zero, 0);
+}
+
 int es_live_set_link(struct es_live *l, uint64_t place, uint32_t target) {
     uint64_t word = fmt_link_encode(target, place), at = es_live_word_at(l, place);
     if (!l->map || !is_due(l))
@@ -223,12 +234,14 @@ bool es_live_open(esdb *db, uint64_t segment, uint64_t events) {
            db->live.now.events >= events;
 }
 
-/* Writes every bucket as empty, because zeros count as damage. */
+/* Writes every bucket as empty, because zeros count as damage. The writes end at multiples of their size, because the page
+ * cache keeps only an aligned write in one folio. */
 static int write_buckets(struct es_live *l, uint64_t first_place, uint64_t count) {
     uint64_t words[4096];
     for (uint64_t from = 0; from < count;) {
         uint64_t n = 0, at = es_live_word_at(l, first_place + from);
-        for (; n < sizeof words / sizeof *words && from < count; n++, from++)
+        uint64_t room = (sizeof words - at % sizeof words) / sizeof *words;
+        for (; n < room && from < count; n++, from++)
             words[n] = fmt_link_encode(0, first_place + from);
         int rc = es_pwrite(l->fd, words, n * sizeof *words, at);
         if (rc < 0)

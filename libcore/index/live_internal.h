@@ -58,6 +58,9 @@ static inline uint64_t es_live_word_at(const struct es_live *l, uint64_t place) 
 bool es_live_link(struct es_live *l, uint64_t place, uint32_t *target);
 int es_live_set_link(struct es_live *l, uint64_t place, uint32_t target);
 
+/* Announces that a link word will be read and then set, which saves page faults. Changes nothing. Optional. */
+void es_live_will_set_link(struct es_live *l, uint64_t place);
+
 /* ---- live_find.c ---- */
 
 static inline struct es_live_found *es_live_found(struct es_live *l, uint64_t hash) {

@@ -316,6 +316,28 @@ static void a_file_of_another_size_is_made_anew(void **state) {
     test_model_release(&m);
 }
 
+static void announcing_a_link_changes_no_byte(void **state) {
+    (void)state;
+    static const uint64_t damage = 0;
+    struct test_store s;
+    struct test_model m = {0};
+    char path[TEST_PATH];
+    size_t len;
+    test_store_open(&s, 1u << 20);
+    append_frame(&s, &m, 50, 4);
+    use_mapping(s.db);
+    struct es_live *l = &s.db->live;
+    test_segment_file(path, &s, 1, "live");
+    test_file_patch(path, es_live_word_at(l, ES_LIVE_KEY_PLACE + 7), &damage, sizeof damage);
+    unsigned char *before = test_file_read(path, &len);
+    for (uint64_t i = 0; i < l->key_capacity; i++)
+        es_live_will_set_link(l, ES_LIVE_KEY_PLACE + i);
+    assert_memory_equal(l->map, before, len);
+    free(before);
+    test_store_close(&s);
+    test_model_release(&m);
+}
+
 /* ---- several handles ---- */
 
 static void a_larger_index_is_seen_by_other_handles(void **state) {
@@ -562,6 +584,7 @@ int main(void) {
         cmocka_unit_test(every_flipped_byte_is_harmless),
         cmocka_unit_test(every_zeroed_sector_is_harmless),
         cmocka_unit_test(a_file_of_another_size_is_made_anew),
+        cmocka_unit_test(announcing_a_link_changes_no_byte),
         cmocka_unit_test(a_larger_index_is_seen_by_other_handles),
         cmocka_unit_test(discarding_retires_the_index_and_removes_no_other_file),
         cmocka_unit_test(imports_of_several_handles_go_on_where_others_caught_up),
