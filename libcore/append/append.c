@@ -24,12 +24,10 @@
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 
-/* A writer that keeps contending with batches of so many events maps the index: the others would wait for its calls. */
-#define MAPPED_EVENTS 16
-
 #define RESERVE_MAX (1u << 20) /* reserved for the store's own events, so that a full disk can be scavenged */
 #define TERM_FIRST 1           /* of a store that was never replicated */
 #define OVERLAP_PARTS 8u       /* so many appends take long enough to index that the disk should work meanwhile */
+#define MAPPED_EVENTS 16u      /* a contending writer maps the index for a batch of so many events */
 #define IMPORT_EVENTS 64u      /* a smaller frame is not an import: its few look-ups cost less than caching */
 
 /* ---- writing ---- */
@@ -122,14 +120,31 @@ static int prepare_index(esdb *db, const esdb_batch *b, unsigned flags, const st
                            !(flags & ESDB_USE_RESERVE), err);
 }
 
+/* A writer that keeps contending with large batches maps the index: the others would wait for its system calls. */
+static void map_if_contending(esdb *db, const esdb_batch *b) {
+    if (db->requests && esdb_batch_count(b) >= MAPPED_EVENTS)
+        es_live_map_early(db);
+}
+
+/* Returns whether a batch may be written as a part of an import. */
+static bool is_bulk(const esdb_batch *b, unsigned flags) {
+    return esdb_batch_count(b) >= IMPORT_EVENTS && !(flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE)) &&
+           b->seen.len == 0 && es_batch_parts(b) == 0;
+}
+
+/* Returns whether an import that begins now would save nothing: this frame must be indexed at once, and a writer that waits
+ * for the lock is about to outdate the cache. It is a hint: both ways write the same frame and the same index. */
+static bool is_import_futile(const esdb *db, unsigned flags) {
+    return !(flags & ESDB_NO_WAIT) && db->requests && db->head->appenders != 0;
+}
+
 /* Makes sure that current versions can be looked up. *import: this handle's cache has what the index lacks, which is
  * updated later. */
 static int prepare(esdb *db, const esdb_batch *b, unsigned flags, const struct es_tail *tail, bool rolls, bool *import,
                    struct esdb_error *err) {
     bool must = !(flags & ESDB_USE_RESERVE), holds = es_version_cache_holds(db, &tail->mark);
-    *import = esdb_batch_count(b) >= IMPORT_EVENTS && !(flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE)) &&
-              b->seen.len == 0 && es_batch_parts(b) == 0;
-    if (*import && !holds) {
+    *import = is_bulk(b, flags);
+    if (*import && !holds && !is_import_futile(db, flags)) {
         int rc = es_live_prepare(db, tail, 0, 0, must, err);
         if (rc < 0)
             return rc;
@@ -158,6 +173,8 @@ int es_append_locked(esdb *db, esdb_batch *b, unsigned flags, struct es_tail *ta
     bool rolls = rc == 0 && es_must_roll(db, tail, b);
     if (rc == 0)
         rc = prepare(db, b, flags, tail, rolls, &import, err);
+    if (rc == 0) /* again, because another writer may have replaced the index by a larger one */
+        map_if_contending(db, b);
     if (rc == 0)
         rc = es_append_check(db, b, flags, &tail->mark, import ? es_version_cache_base(db) : &tail->mark, clock_us, out,
                              err);
@@ -177,7 +194,7 @@ int es_append_locked(esdb *db, esdb_batch *b, unsigned flags, struct es_tail *ta
     if (rc != 0)
         return rc;
     es_version_cache_keep(db, b, &tail->mark);
-    if (!import && db->settings.user.durability == ESDB_DURABLE)
+    if (!is_bulk(b, flags) && db->settings.user.durability == ESDB_DURABLE)
         es_active_prefill(db, tail->mark.frame_offset, tail->mark.end_offset);
     if (import && !(flags & ESDB_NO_WAIT)) /* or else each reader indexes the whole segment for itself */
         (void)es_live_prepare(db, tail, 0, 0, false, NULL);
@@ -229,8 +246,7 @@ static int append_alone(esdb *db, esdb_batch *b, unsigned flags, struct es_tail 
     int rc = es_lock_append(db, err);
     if (rc < 0)
         return rc;
-    if (db->requests && esdb_batch_count(b) >= MAPPED_EVENTS)
-        es_live_map_early(db);
+    map_if_contending(db, b);
     rc = es_append_locked(db, b, flags, tail, out, err);
     *generation = es_head_valid(db) ? es_head_generation(db) : 0;
     if (rc == 0)

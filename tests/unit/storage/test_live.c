@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -12,6 +13,7 @@
 #include "format/event_keys.h"
 #include "format/frame.h"
 #include "format/live_index.h"
+#include "libcore/append/request_file.h"
 #include "libcore/index/live.h"
 #include "libcore/index/live_internal.h"
 #include "libcore/index/segment_view.h"
@@ -459,6 +461,62 @@ static void imports_of_several_handles_go_on_where_others_caught_up(void **state
     test_model_release(&m);
 }
 
+/* Opens a handle that has often contended for the lock. */
+static esdb *open_contending(const struct test_store *s) {
+    struct esdb_error err = {0};
+    esdb *db = test_open(s->path, ESDB_APPEND);
+    assert_done(es_lock_append(db, &err), &err);
+    db->contentions = UINT_MAX / 2;
+    es_combine_join(db);
+    assert_non_null(db->requests);
+    es_unlock_append(db);
+    return db;
+}
+
+static unsigned writes;
+
+static ssize_t count_pwrite(int fd, const void *bytes, size_t len, off_t at) {
+    writes++;
+    return pwrite(fd, bytes, len, at);
+}
+
+/* Whether others wait for the lock decides how a large batch is indexed, but changes no result. */
+static void contending_batches_keep_the_index_mapped_and_complete(void **state) {
+    (void)state;
+    struct test_store s;
+    struct test_model m = {0};
+    struct esdb_error err = {0};
+    struct es_view v;
+    test_store_open(&s, 16u << 20);
+    append_frame(&s, &m, 1, 50);
+    esdb *reader = s.db, *writer[] = {open_contending(&s), open_contending(&s), open_contending(&s)};
+    struct fmt_head *head = test_head_map(&s);
+    for (int i = 0; i < 60; i++) {
+        bool always_waited = i < 30;
+        head->appenders = always_waited || test_below(2);
+        s.db = writer[test_below(3)];
+        const struct es_os real = es_os;
+        es_os.pwrite = count_pwrite;
+        writes = 0;
+        append_frame(&s, &m, 64 + test_below(30), 50);
+        es_os = real;
+        assert_in_range(writes, 1, 63); /* none for each event, even if another writer has just enlarged the index */
+        if (always_waited)
+            assert_null(s.db->version_cache);
+        assert_done(es_view_open(reader, 1, m.count, &v, &err), &err);
+        assert_true(v.live);
+        check_view(&v, &m, 10, 50);
+    }
+    head->appenders = 0;
+    test_head_unmap(head);
+    for (int i = 0; i < 3; i++)
+        esdb_close(writer[i]);
+    s.db = reader;
+    test_model_check(&m, s.path, m.count);
+    test_store_close(&s);
+    test_model_release(&m);
+}
+
 /* A name that falls into the same bucket of any index that a small segment has. */
 static const char *neighbour_of(const char *stream) {
     static char name[16];
@@ -588,6 +646,7 @@ int main(void) {
         cmocka_unit_test(a_larger_index_is_seen_by_other_handles),
         cmocka_unit_test(discarding_retires_the_index_and_removes_no_other_file),
         cmocka_unit_test(imports_of_several_handles_go_on_where_others_caught_up),
+        cmocka_unit_test(contending_batches_keep_the_index_mapped_and_complete),
         cmocka_unit_test(an_import_takes_no_places_along_into_the_next_segment),
         cmocka_unit_test(a_table_made_during_an_import_says_nothing_of_later_frames),
         cmocka_unit_test(ids_with_one_bucket_are_told_apart),
