@@ -41,4 +41,8 @@ ESDB_API int esdb_archive_is_whole(struct esdb_archive *a, const struct esdb_que
 ESDB_API int esdb_past_is_whole_archived(esdb *db, struct esdb_archive *a, const struct esdb_query *q,
                                          struct esdb_error *err);
 
+/* Checks whether retention or a truncation has removed events of the query's streams and ranges that these archives do not have,
+ * because they were never archived, are elsewhere, or were deleted. 0: no. 1: yes; err->text says so for the first such stream. */
+ESDB_API int esdb_archive_range_lacks(struct esdb_archive *a, const struct esdb_query *q, struct esdb_error *err);
+
 #endif
