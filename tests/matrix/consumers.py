@@ -330,6 +330,16 @@ class PythonSubscription(InPython, LibraryConsumer):
     name = 'Python subscription'
 
 
+class PythonReadModel(InPython, LibraryCursor):
+    name = 'Python read model'
+    how = 'bookmarked'
+
+    def create(self):
+        """Without a bookmark it would rebuild, and refuse to begin after a scavenge."""
+        with open(os.path.join(self.world.work, self.id), 'w') as file:
+            file.write('0')
+
+
 class WithAsyncio(InPython):
     def variables(self):
         return super().variables() | {'ASYNCHRONOUS': '1'}
@@ -576,4 +586,4 @@ class OverlappingImport(Import):
 
 ALL = [FromPosition, CursorFile, Sql, NamedTail, Exec, ExecLoop, Group, Pull, ServerSentEvents, DurableStream, Link, Projection,
        CursorFileByAddress, ExecByAddress, LibraryCursor, LibraryConsumer, PythonReader, PythonSubscription,
-       AsyncioReader, AsyncioSubscription, Backup, FileImport, CursorImport, OverlappingImport]
+       PythonReadModel, AsyncioReader, AsyncioSubscription, Backup, FileImport, CursorImport, OverlappingImport]

@@ -57,7 +57,11 @@ def save(reader):
 
 def read(store):
     query = libesdb.Query(streams, upcast=form == 'upcast', erasures=form == 'erasures', select=select or None)
-    reader = (store.read if until == 'once' else store.follow)(query, after=open(name).read() if os.path.exists(name) else None)
+    after = open(name).read() if os.path.exists(name) else None
+    if how == 'bookmarked':
+        reader = store.subscribe(name, query, after=after, once=until == 'once', lease=2)
+    else:
+        reader = (store.read if until == 'once' else store.follow)(query, after=after)
     try:
         deliver(reader, save)
     except (libesdb.Incomplete, libesdb.Invalid):
@@ -67,7 +71,7 @@ def read(store):
 
 try:
     with libesdb.Store(os.environ['ESDB_STORE'], readonly=how == 'cursor') as store:
-        if how == 'cursor':
+        if how != 'consume':
             read(store)
         else:
             with store.subscribe(name, once=until == 'once', lease=2) as subscription:

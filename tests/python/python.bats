@@ -25,6 +25,7 @@ pytest() {
 @test "warnings have names, and can be accepted or refused" { pytest test_warnings.py; }
 @test "queries, conditions and removed events" { pytest test_queries.py; }
 @test "an aggregate is loaded whole or not at all" { pytest test_aggregates.py; }
+@test "a read model continues at its bookmark, and is rebuilt whole or not at all" { pytest test_read_models.py; }
 @test "a number is not rounded silently" { pytest test_numbers.py; }
 @test "no event is skipped under signals, time-outs and cancellations" { pytest test_interruptions.py; }
 @test "collecting a closed reader cannot swallow Ctrl-C" { pytest test_collecting.py; }
@@ -117,6 +118,20 @@ knows_of_deletions() {
 
 @test "the table of projections.md knows when it must be rebuilt" { knows_of_deletions docs/building/projections.md shop.db project.py; }
 @test "the report of example.md knows when it must be rebuilt" { knows_of_deletions docs/learning/example.md report.db shop.py report; }
+
+@test "the table of projections.md goes on with a filter after retention, and is rebuilt from the archives" {
+    sed -n '/^cat >project.py/,/^END/p' "$REPO/docs/building/projections.md" | sed 's/Query("order-\*"/&, types="OrderPlaced"/' | sh
+    new_store shop
+    for n in 1 2; do esdb-append -q -t OrderPlaced -d total=$n order-$n; done
+    for _ in 1 2 3; do esdb-append -q -t Scanned --no-data order-2; done
+    python3 project.py >before
+    esdb-scavenge -q --archive --keep 1 --no-require-snapshot order-2
+    for _ in continued rebuilt; do
+        run -0 python3 project.py
+        assert_output "$(cat before)"
+        rm shop.db
+    done
+}
 
 @test "the wheel runs the example in a new virtual environment, and says what to install if the library is missing or old" {
     skip_if_variant

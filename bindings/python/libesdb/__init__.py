@@ -115,6 +115,7 @@ from ._errors import (
 )
 from ._native import ANY, EXISTS, NO_STREAM
 from ._query import Query
+from ._read_models import BookmarkedSubscription
 from ._readers import Reader, Subscription
 from ._store import Store
 from ._values import Aggregate, Event, NewEvent, Receipt, State
@@ -125,6 +126,7 @@ __all__ = [
     "EXISTS",
     "NO_STREAM",
     "Aggregate",
+    "BookmarkedSubscription",
     "Event",
     "NewEvent",
     "Query",

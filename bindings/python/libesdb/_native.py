@@ -24,6 +24,7 @@ PAUSED = 2
 ECONFLICT = -10002
 EPOISONED = -10009
 EHISTORY = -10010
+EINCOMPLETE = -10011
 
 # Expected versions
 ANY = -2
@@ -67,6 +68,9 @@ FROM_END = UINT64_MAX
 HANDLED = 0
 FAILED = 1
 REFUSED = 3
+
+# For saving a checkpoint
+SAVE_LAZY = 1
 
 # Why a range may lack events
 LACK_REMOVED = 0
@@ -215,6 +219,40 @@ Bookmark = struct(
     position=c_uint64,
     checked=c_uint64,
     history=c_char * HISTORY_SIZE,
+)
+
+SubscriptionCounts = struct(
+    "subscription_counts",
+    delivered=c_uint64,
+    retried=c_uint64,
+    parked=c_uint64,
+    dropped=c_uint64,
+    warned=c_uint64,
+)
+
+SubscriptionInfo = struct(
+    "subscription_info",
+    name=Text,
+    selector=Text,
+    start=c_uint64,
+    position=c_uint64,
+    epoch=c_uint64,
+    created_us=c_uint64,
+    saved_us=c_uint64,
+    parts=c_uint32,
+    part=c_uint32,
+    parts_held=c_uint32,
+    members=c_uint32,
+    group=c_bool,
+    host=Text,
+    pid=c_uint64,
+    since_us=c_uint64,
+    held=c_bool,
+    node=c_uint64,
+    lease_ms=c_uint64,
+    lease_left_ms=c_uint64,
+    lapsing=c_bool,
+    counts=SubscriptionCounts,
 )
 
 ConsumeOptions = struct(
@@ -378,6 +416,21 @@ archive_cursor_merge = function("archive_cursor_merge", c_int, c_void_p, P(Query
 archive_cursor_next = function("archive_cursor_next", c_int, c_void_p, P(Event), P(Error))
 archive_cursor_close = function("archive_cursor_close", None, c_void_p)
 past_is_whole_archived = function("past_is_whole_archived", c_int, c_void_p, c_void_p, P(Query), P(Error))
+archive_range_lacks = function("archive_range_lacks", c_int, c_void_p, P(Query), P(Error))
+
+selector_write = function("selector_write", c_int, P(Query), P(c_char_p), P(Error))
+subscription_open = function("subscription_open", c_int, c_void_p, Text, c_uint32, P(c_void_p), P(Error))
+subscription_create = function(
+    "subscription_create", c_int, c_void_p, Text, P(Query), c_uint64, c_uint32, c_bool, P(c_void_p), P(Error)
+)
+subscription_close = function("subscription_close", None, c_void_p)
+subscription_info = function("subscription_info", c_int, c_void_p, P(SubscriptionInfo), P(Error))
+subscription_set_lease = function("subscription_set_lease", None, c_void_p, c_uint64)
+subscription_hold = function("subscription_hold", c_int, c_void_p, c_int, P(Error))
+subscription_claim = function("subscription_claim", c_int, c_void_p, P(Error))
+subscription_change = function("subscription_change", c_int, c_void_p, P(Query), c_uint, P(Error))
+subscription_seek = function("subscription_seek", c_int, c_void_p, c_uint64, c_uint, P(Error))
+subscription_save = function("subscription_save", c_int, c_void_p, c_uint64, P(SubscriptionCounts), c_uint, P(Error))
 
 consume_options_init = function("consume_options_init", None, P(ConsumeOptions))
 consumer_open = function("consumer_open", c_int, c_void_p, P(ConsumeOptions), P(c_void_p), P(Error))

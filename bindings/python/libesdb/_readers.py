@@ -50,6 +50,12 @@ def _has_overlong_integer(text: str) -> bool:
     return any(len(integer.lstrip("-")) > sys.get_int_max_str_digits() > 0 for integer in integers)
 
 
+def print_bookmark(bookmark: Any) -> str:
+    word = create_string_buffer(c.BOOKMARK_SIZE)
+    c.bookmark_print(bookmark, word)
+    return bytes(word.value).decode()
+
+
 class Delivery:
     """An event on its way to the program, or an error in its place."""
 
@@ -338,11 +344,12 @@ class Reader(Source):
         """The place after the events that were returned, for the argument `after`."""
         if self._is_reversed:
             raise UsageError("reading backwards has no bookmark")
+        return print_bookmark(self._place())
+
+    def _place(self) -> Any:
         self._check_open()
         fetch = self._fetch
-        word = create_string_buffer(c.BOOKMARK_SIZE)
-        c.bookmark_print(fetch.after if fetch.is_received else fetch.before, word)
-        return bytes(word.value).decode()
+        return fetch.after if fetch.is_received else fetch.before
 
     def _open(self) -> None:
         call(c.cursor_resume, self._db, self._query, self._after, 0, self._native)

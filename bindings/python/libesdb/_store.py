@@ -12,7 +12,8 @@ import weakref
 from collections.abc import Callable, Coroutine, Iterable, Mapping
 from contextlib import ExitStack
 from ctypes import c_char_p, c_int64, c_uint64, c_void_p
-from typing import Any, Concatenate, ParamSpec, Self, TypeVar, cast
+from types import EllipsisType
+from typing import Any, Concatenate, ParamSpec, Self, TypeVar, cast, overload
 from uuid import UUID
 
 from . import _native as c
@@ -39,6 +40,7 @@ from ._query import (
     leave_out_later_archives,
     set_subscribed_query,
 )
+from ._read_models import BookmarkedSubscription
 from ._readers import ArchiveReader, Reader, Source, Subscription
 from ._values import (
     Aggregate,
@@ -63,6 +65,8 @@ S = TypeVar("S", bound=Source)
 T = TypeVar("T")
 
 CATCH_UP_SECONDS = 0.005  # about as long as a node lags behind
+RETRIES = 5
+BACKOFF_SECONDS = 1
 
 
 def _in_turn(method: M) -> M:
@@ -139,6 +143,15 @@ def _warn_of_decision(handle: Handle, q: Any, reason: int, name: str) -> None:
 def _location(archive: bool | str | os.PathLike[str]) -> bytes | None:
     """None stands for the store's own archive."""
     return None if isinstance(archive, bool) else c.string(os.fspath(archive))
+
+
+def _check_can_use_bookmark(query: Selection | None, has_own_place: bool, retries: int, backoff: float, auto_ack: bool) -> None:
+    if query is None:
+        raise UsageError("after needs a query")
+    if has_own_place or as_query(query)._native.partitions > 0:
+        raise UsageError("after cannot be used with from_end, restart, group or partition")
+    if (retries, backoff, auto_ack) != (RETRIES, BACKOFF_SECONDS, True):
+        raise UsageError("after cannot be used with retries, backoff or auto_ack: saving the bookmark acknowledges events")
 
 
 def _copy_receipt(receipt: Any) -> Receipt:
@@ -398,6 +411,7 @@ class Store:
         handle = self._borrow(consistent)
         return self._reader(handle, encode_query(query, handle.db), after, follows=True, timeout=timeout)
 
+    @overload
     def subscribe(
         self,
         name: str,
@@ -406,20 +420,61 @@ class Store:
         once: bool = False,
         from_end: bool = False,
         group: bool = False,
-        retries: int = 5,
-        backoff: float = 1,
+        retries: int = RETRIES,
+        backoff: float = BACKOFF_SECONDS,
         lease: float = 15,
         change: bool = False,
         restart: bool = False,
         auto_ack: bool = True,
         timeout: float | None = None,
-    ) -> Subscription:
+    ) -> Subscription: ...
+
+    @overload
+    def subscribe(
+        self,
+        name: str,
+        query: Selection,
+        *,
+        after: str | None,
+        archive: bool | str | os.PathLike[str] = True,
+        once: bool = False,
+        lease: float = 15,
+        change: bool = False,
+        timeout: float | None = None,
+    ) -> BookmarkedSubscription: ...
+
+    def subscribe(
+        self,
+        name: str,
+        query: Selection | None = None,
+        *,
+        after: str | None | EllipsisType = ...,
+        archive: bool | str | os.PathLike[str] = True,
+        once: bool = False,
+        from_end: bool = False,
+        group: bool = False,
+        retries: int = RETRIES,
+        backoff: float = BACKOFF_SECONDS,
+        lease: float = 15,
+        change: bool = False,
+        restart: bool = False,
+        auto_ack: bool = True,
+        timeout: float | None = None,
+    ) -> Subscription | BookmarkedSubscription:
         """Holds a durable subscription, as esdb-tail --name does. Times are in seconds.
 
         Without a query it must exist. If it exists with another query, `change` replaces that one and keeps the
         position; with `restart` too, it begins again where a new subscription would.
         Without `auto_ack`, an event is delivered again and again until ack() or fail() is called.
-        If no event arrives within `timeout`, the subscription raises Timeout."""
+        If no event arrives within `timeout`, the subscription raises Timeout.
+
+        With `after`, it feeds a read model, and continues at a bookmark that the program has saved with its data.
+        after=None rebuilds: it begins at the start, adds the events in `archive` as read() does, and raises Incomplete
+        if some are missing. See BookmarkedSubscription."""
+        if after is ... and archive is not True:
+            raise UsageError("archive needs after")
+        if after is not ...:
+            _check_can_use_bookmark(query, from_end or group or restart, retries, backoff, auto_ack)
         if change and query is None:
             raise UsageError("change needs a query")
         if restart and not change:
@@ -440,7 +495,10 @@ class Store:
         options.lease_ms = c.milliseconds(lease, least=1)
         if query is not None:
             self._audiences.run(functools.partial(set_subscribed_query, options, as_query(query)))
-        return self._track(Subscription(self._pool.borrow(), audience, options, auto_ack, timeout))
+        if after is ...:
+            return self._track(Subscription(self._pool.borrow(), audience, options, auto_ack, timeout))
+        where = _location(archive) or bool(archive)
+        return self._track(BookmarkedSubscription(self._pool.borrow(), audience, options, after, where, timeout))
 
     @_in_turn
     def fold(

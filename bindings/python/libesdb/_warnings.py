@@ -28,9 +28,16 @@ class Audience:
         self.texts: list[bytes] = []
         self.tell = make_tell(self.texts)
         self._logs = logs
+        self._no_warn = no_warn
         self._native = c.Audience()
         self._swap_in = (c_void_p(addressof(self._native)),)
         call(c.audience_init, self._native, no_warn, is_strict, self.tell, TELL_CONTEXT)
+
+    def accepts(self, name: str) -> bool:
+        """Returns whether the program or its environment has silenced the warning."""
+        listener = Audience(self._no_warn, logs=False)
+        listener.run(warn, (name, ""))
+        return not listener.texts
 
     def run(self, action: Callable[..., T], arguments: tuple[Any, ...] = ()) -> T:
         """No signal handler can keep the previous audience from being put back: see call_into()."""

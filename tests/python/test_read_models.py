@@ -1,0 +1,171 @@
+"""Subscriptions that continue at a bookmark of the program's own."""
+
+import asyncio
+import json
+import shlex
+import shutil
+import subprocess
+
+import libesdb
+import pytest
+from libesdb import NewEvent, Query, Store
+from pytest import raises
+
+ORDERS = Query('order-*', types='Placed', erasures=True)
+
+
+def tool(store, command):
+    return subprocess.check_output([*shlex.split(command), '-S', store.path], text=True)
+
+
+def checkpoint(store):
+    return json.loads(tool(store, 'esdb-sub info --json model'))['checkpoint']
+
+
+def run(store, after, query=ORDERS, most=None, **options):
+    """Returns the streams of the events, with the types of notices, and the last bookmark."""
+    got = []
+    with store.subscribe('model', query, after=after, once=True, **options) as events:
+        for event in events:
+            got.append(event.stream_id + event.event_type.removeprefix('Placed'))
+            if len(got) == most:
+                break
+        return got, events.bookmark
+
+
+def remove(store, streams, how='--archive'):
+    tool(store, f'esdb-scavenge -q {how} --before-version 1 --no-require-snapshot --ignore-subscriptions {streams}')
+
+
+@pytest.fixture
+def store(esdb_store):
+    for n in range(4):
+        esdb_store.append(f'order-{n}', NewEvent('Placed', event_id=f'e{n}'))
+    return esdb_store
+
+
+ALL = ['order-0', 'order-1', 'order-2', 'order-3']
+
+
+def test_the_bookmark_says_where_to_continue(store):
+    first, early = run(store, None, most=1)
+    rest, late = run(store, early)
+    assert first + rest == ALL
+    assert run(store, late)[0] == []
+    assert run(store, early)[0] == ALL[1:]
+    assert run(store, None)[0] == ALL
+
+
+def test_retention_waits_for_the_last_bookmark_that_was_saved(store):
+    with store.subscribe('model', ORDERS, after=None, once=True) as events:
+        next(events)
+        saved = events.bookmark
+        assert len(list(events)) == 3
+    assert checkpoint(store) == 1
+    with raises(KeyError), store.subscribe('model', ORDERS, after=saved) as events:
+        next(events)
+        raise KeyError(events.bookmark)
+    assert checkpoint(store) == 1
+    run(store, saved)
+    assert checkpoint(store) >= 4
+    run(store, saved, most=1)
+    assert checkpoint(store) == 2
+
+
+@pytest.mark.parametrize('saves_at_end', [True, False])
+def test_rejected_events_cause_no_false_alarm(store, saves_at_end):
+    store.append('order-3', *[NewEvent('Scanned')] * 4)
+    _, bookmark = run(store, None, most=None if saves_at_end else 4)
+    tool(store, 'esdb-scavenge -q --keep 1 --no-require-snapshot --allow-kept order-3')
+    assert len(list(store.read('order-3'))) == (1 if saves_at_end else 4)
+    assert run(store, bookmark)[0] == []
+
+
+def test_a_follower_has_a_bookmark_when_it_has_caught_up(store):
+    _, bookmark = run(store, None)
+
+    async def follow():
+        async with store.subscribe('model', ORDERS, after=bookmark, timeout=0) as events:
+            position = store.append('order-3', NewEvent('Scanned')).position
+            for _ in range(3):
+                with raises(libesdb.Timeout):
+                    await anext(events)
+            assert events.bookmark != bookmark
+            return position
+
+    assert asyncio.run(follow()) < checkpoint(store)
+
+
+def test_a_bookmark_does_not_pass_the_later_events_of_other_streams(store):
+    last = store.append('order-3', NewEvent('Scanned')).position
+    store.append('user-1', NewEvent('Placed'))
+    run(store, None)
+    assert checkpoint(store) == last + 1
+
+
+def test_runs_without_news_write_nothing(store):
+    _, bookmark = run(store, None)
+    end = store.end_position()
+    run(store, run(store, bookmark)[1])
+    assert store.end_position() == end
+
+
+@pytest.mark.parametrize('most', [1, 2, 3, 4])
+def test_a_rebuild_includes_the_archives_and_can_be_interrupted(store, most):
+    remove(store, 'order-0 order-2 order-3')
+    first, bookmark = run(store, None, most=most)
+    store.erase('e0')
+    store.append('order-4', NewEvent('Placed'))
+    rest, bookmark = run(store, bookmark)
+    assert first + rest == [*ALL, 'order-0$event-erased', 'order-4']
+    assert run(store, bookmark)[0] == []
+    assert run(store, None)[0] == [*ALL[1:], 'order-4']
+
+
+@pytest.mark.parametrize('loss', ['never archived', 'truncated', 'elsewhere', 'deleted', 'missing'])
+def test_a_rebuild_that_would_lack_events_does_not_begin(store, tmp_path, loss):
+    run(store, None)
+    if loss == 'truncated':
+        store.append('order-1', NewEvent('Scanned'))
+        tool(store, 'esdb-stream truncate --before 1 order-1')
+    else:
+        remove(store, 'order-1', {'never archived': '', 'elsewhere': f'--archive={tmp_path}'}.get(loss, '--archive'))
+    if loss == 'deleted':
+        tool(store, 'esdb-archive delete -q --before 2200-01-01 order-1')
+    if loss == 'missing':
+        shutil.rmtree(f'{store.path}/archive/order-1')
+    with raises(libesdb.Incomplete, match='order-1'):
+        store.subscribe('model', ORDERS, after=None)
+    assert checkpoint(store) >= 4
+    with Store(store.path, no_warn='removed-events') as lenient:
+        assert run(lenient, None)[0] == ['order-0', 'order-2', 'order-3']
+    if loss == 'elsewhere':
+        assert run(store, None, archive=tmp_path)[0] == ALL
+
+
+def test_an_old_bookmark_reports_removed_events(store):
+    _, bookmark = run(store, None, most=1)
+    remove(store, 'order-2')
+    with raises(libesdb.Incomplete):
+        run(store, bookmark)
+
+
+def test_another_query_needs_a_rebuild_or_change(store):
+    _, bookmark = run(store, None, most=2)
+    with raises(libesdb.UsageError, match='change=True'):
+        run(store, bookmark, 'order-3')
+    assert run(store, bookmark, 'order-3', change=True)[0] == ['order-3']
+    assert run(store, None, 'order-0')[0] == ['order-0']
+
+
+def test_one_process_holds_it_and_options_without_effect_are_refused(store):
+    with store.subscribe('model', ORDERS, after=None), raises(libesdb.Unavailable):
+        run(store, None)
+    for options in {'group': True}, {'from_end': True}, {'retries': 1}, {'auto_ack': False}, {'query': None}:
+        with raises(libesdb.UsageError):
+            run(store, None, **options)
+    for bookmark in '', 'x+1', '2+1':
+        with raises(libesdb.UsageError):
+            run(store, bookmark)
+    with raises(libesdb.UsageError):
+        store.subscribe('model', ORDERS, archive=False)
