@@ -14,6 +14,7 @@
 #include "libcore/base/shell_word.h"
 #include "libcore/ops/reader_checks.h"
 #include "libcore/ops/unix_time_position.h"
+#include "libcore/subscription/foreign_names.h"
 
 static uint64_t as_of_end = UINT64_MAX; /* --as-of: the position after the newest event at that time */
 
@@ -133,18 +134,12 @@ static int find_stream(esdb *db, struct esdb_text name, struct esdb_error *err) 
 
 /* Names the equivalent of a system stream of EventStoreDB, or else a stream with a similar name. */
 static void suggest(esdb *db, struct esdb_text name) {
-    char pattern[ES_SHELL_WORD_ROOM];
+    char advice[ES_FOREIGN_ADVICE_ROOM];
 
-    if (fmt_text_is(name, "$all")) {
-        cmd_message("for all streams, use --all");
-    } else if (name.len > 4 && fmt_text_begins(name, "$ce-")) {
-        snprintf(pattern, sizeof pattern, "%.*s-*", (int)name.len - 4, name.at + 4);
-        cmd_message("for a category, use the pattern %s%s", *pattern == '-' ? "-- " : "", ES_SHELL_WORD(pattern));
-    } else if (name.len > 4 && fmt_text_begins(name, "$et-")) {
-        cmd_message("for an event type, use --all --type %s", ES_SHELL_TEXT(fmt_name_after(name, "$et-")));
-    } else {
+    if (es_explain_foreign_name(name, advice))
+        cmd_message("%s", advice);
+    else
         cmd_suggest_stream(db, name);
-    }
 }
 
 /* A backslash before an ordinary character was probably meant as a part of the name. */

@@ -13,6 +13,7 @@
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
+#include "libcore/subscription/foreign_names.h"
 #include "libcore/subscription/parked.h"
 
 #define POLL_MS 100 /* interval for checking whether a holder has ended */
@@ -486,6 +487,7 @@ static int try_query(esdb *db, const struct esdb_query *q, struct es_sub_record 
     if (rc < 0)
         return rc;
     esdb_cursor_close(cursor);
+    es_warn_of_foreign_names(q);
     return esdb_selector_write(q, &record->selector, err);
 }
 
