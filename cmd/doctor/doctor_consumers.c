@@ -54,7 +54,7 @@ static void report_stuck(struct doctor *d, const char *name, const char *text) {
     struct doctor_finding f = {DOCTOR_WARNING, .text = text};
     f.advice = "Start its consumer, or look into that program's log. This shows where it ran last:";
     f.command = cmd_doctor_text("esdb-sub info -S %s %s", d->store, cmd_doctor_operand(name));
-    f.loss = "if nobody needs it any more, remove it. Its waiting events are then never delivered:";
+    f.loss = "if nobody needs it any more, remove it. Its waiting and parked events are then never delivered:";
     f.last_resort = cmd_doctor_text("esdb-sub remove -S %s %s", d->store, cmd_doctor_operand(name));
     cmd_doctor_report(d, f);
 }
