@@ -15,7 +15,7 @@
 #include "libcore/base/shell_word.h"
 #include "libcore/ops/own_node.h"
 #include "libcore/ops/reader_checks.h"
-#include "libcore/subscription/park_mode.h"
+#include "libcore/subscription/foreign_names.h"
 
 static int report(int rc, const struct esdb_error *err) {
     return rc == ES_NOT_WRITTEN ? ES_EXIT_SYSTEM : cmd_report(rc, err);
@@ -157,6 +157,7 @@ static int follow(struct tail *t, struct es_follower *f) {
 
     if (esdb_selector_read(fmt_text(es_follower_state(f).selector), &selector, NULL) == 0) {
         es_warn_of_absent_link_stream(t->db, esdb_selector_query(selector));
+        es_warn_of_foreign_names(esdb_selector_query(selector));
         esdb_selector_close(selector);
     }
     outlive_token(t);
@@ -178,8 +179,29 @@ static int follow(struct tail *t, struct es_follower *f) {
     return status == 0 && t->exit_status && end.settled == 0 ? ES_EXIT_NOT_FOUND : status;
 }
 
+/* Removing the subscription would drop its parked events, which lie before the checkpoint. */
+static void advise_repartitioning(esdb *db, const char *name, uint64_t checkpoint) {
+    struct esdb_parked_entry *list = NULL;
+    struct esdb_error err = {0};
+    size_t parked = 0;
+    int rc = esdb_parked_list(db, fmt_text(name), &list, &parked, &err);
+
+    free(list);
+    if (rc != 0)
+        cmd_report(rc, &err);
+    else if (parked > 0)
+        cmd_message(
+            "repartitioning it would drop %zu parked event%s; first run: esdb-sub parked retry --every -S %s %s; "
+            "then follow it as before until none is left, and repeat this command",
+            parked, parked == 1 ? "" : "s", ES_SHELL_WORD(esdb_path(db)), ES_SHELL_OPERAND(name));
+    else
+        cmd_message("to repartition it, stop all its followers, and run: esdb-sub remove -S %s %s; "
+                    "then begin with --from pos:%llu",
+                    ES_SHELL_WORD(esdb_path(db)), ES_SHELL_OPERAND(name), (unsigned long long)checkpoint);
+}
+
 /* Explains why the subscription cannot be followed, and what to do. Returns an exit status. */
-static int explain(const esdb *db, const struct tail *t, const struct es_follower_state *s) {
+static int explain(esdb *db, const struct tail *t, const struct es_follower_state *s) {
     struct esdb_subscription_info info;
     const char *name = t->name;
     char *json;
@@ -208,9 +230,7 @@ static int explain(const esdb *db, const struct tail *t, const struct es_followe
                     info.parts, info.parts);
     else
         cmd_message("%s: is not partitioned", name);
-    cmd_message(
-        "to repartition it, stop all its followers, and run: esdb-sub remove -S %s %s; then begin with --from pos:%llu",
-        ES_SHELL_WORD(esdb_path(db)), ES_SHELL_OPERAND(name), (unsigned long long)info.position);
+    advise_repartitioning(db, name, info.position);
     return ES_EXIT_USAGE;
 }
 
@@ -244,39 +264,11 @@ static void warn_of_slips(esdb *db, const struct tail *t) {
     esdb_subscription_close(s);
 }
 
-/* Counts the parked events that nobody has dropped or marked for a retry, if the subscription stops at such events. */
-static int count_obstacles(esdb *db, const struct tail *t, size_t *out, struct esdb_error *err) {
-    struct esdb_parked_entry *list = NULL;
-    esdb_subscription *s = NULL;
-    size_t count = 0;
-    int rc = esdb_subscription_open(db, fmt_text(t->name), 0, &s, err);
-
-    if (rc == 0 && es_sub_park_mode(s) == ES_PARK_STOP && (!cmd_has("park") || t->o.parking.mode == ES_PARK_STOP))
-        rc = esdb_parked_list(db, fmt_text(t->name), &list, &count, err);
-    esdb_subscription_close(s);
-    *out = 0;
-    for (size_t i = 0; rc == 0 && i < count; i++)
-        *out += !list[i].retry;
-    free(list);
-    return rc == ESDB_ENOTFOUND ? 0 : rc;
-}
-
-/* A timer starts the next run although nobody has decided to go on after --park stop. Returns an exit status. */
-static int stay_stopped(esdb *db, const struct tail *t) {
+/* A timer starts the next run although nobody has decided to go on after --park stop. */
+static bool stays_stopped(void) {
     const char *wanted = cmd_is_served() ? cmd_client_variable("STAY_STOPPED") : getenv("ESDB_STAY_STOPPED");
-    struct esdb_error err = {0};
-    size_t count;
 
-    if (!wanted || strcmp(wanted, "1") != 0)
-        return 0;
-
-    int rc = count_obstacles(db, t, &count, &err);
-
-    if (rc != 0 || count == 0)
-        return cmd_report(rc, &err);
-    cmd_message("%s: stays stopped until its parked events are retried or dropped; see: esdb-sub parked list -S %s %s",
-                t->name, ES_SHELL_WORD(esdb_path(db)), ES_SHELL_OPERAND(t->name));
-    return ES_EXIT_EVENTS_FAILED;
+    return wanted && strcmp(wanted, "1") == 0;
 }
 
 int cmd_tail_named(esdb *db, struct tail *t) {
@@ -287,8 +279,6 @@ int cmd_tail_named(esdb *db, struct tail *t) {
 
     int status = set_start(db, t);
 
-    if (status == 0)
-        status = stay_stopped(db, t);
     if (status == 0 && cmd_is_served())
         status = cmd_tail_cursor_load(db, NULL, &was_sent, &sent);
     else if (status == 0 && t->executes) /* a typo must not create a subscription */
@@ -302,6 +292,7 @@ int cmd_tail_named(esdb *db, struct tail *t) {
     if (cmd_is_served() && !t->executes && !t->acks_by_stdin)
         cmd_served_confirm_output();
     t->o.hooks = (struct es_consumer_hooks){t, t->executes ? NULL : write_out, stand_by, alive, cmd_lease_keep};
+    t->o.parking.stays_stopped = stays_stopped();
     t->o.command.stop_before = cmd_lease_until;
     if (!t->o.consume.group)
         t->o.given_up = cmd_lease_given_up();
@@ -315,6 +306,8 @@ int cmd_tail_named(esdb *db, struct tail *t) {
 
     if (opened.failure != 0)
         status = explain(db, t, &opened);
+    else if (opened.has_stopped)
+        status = ES_EXIT_EVENTS_FAILED;
     else if (opened.cursor)
         status = follow(t, f);
     status = cmd_lease_end(t, status);

@@ -54,6 +54,8 @@ struct es_consumer {
     uint64_t *retries;                    /* positions of parked events that are being delivered again; owned */
     size_t retry_count;
     bool has_warned_of_overtaking;
+    bool is_standby;       /* it may have waited for another holder, and has delivered nothing yet */
+    uint64_t known_parked; /* then: the records of "$parked:NAME" before this version are older than that wait */
     struct es_recorded_answers recorded; /* by an earlier holder */
 
     uint64_t examined;   /* es_consumer_save_passed() has looked at the events before this position */
@@ -215,8 +217,11 @@ int es_consumer_park_undelivered(struct es_consumer *c, const struct esdb_event 
 int es_consumer_park_unprinted(struct es_consumer *c, const struct esdb_event *e, struct esdb_text reason);
 /* Counts the parked events that nobody has dropped or marked for a retry. */
 int es_consumer_count_still_parked(struct es_consumer *c, size_t *out);
-/* With ES_PARK_STOP: warns once that it goes on although events are parked. Call when it begins or takes partitions over. */
-int es_consumer_warn_of_overtaking(struct es_consumer *c);
+/* Call before it waits for another holder. */
+int es_consumer_note_parked(struct es_consumer *c);
+/* Call when it begins or takes partitions over. With ES_PARK_STOP, it may overtake parked events only if somebody has started it
+ * since they were parked, and never if it `stays_stopped`. It then warns once. Otherwise it says why, and sets *must_stop. */
+int es_consumer_check_overtaking(struct es_consumer *c, bool *must_stop);
 /* Records that a parked event was delivered again and is settled. */
 int es_consumer_retried(struct es_consumer *c, uint64_t position);
 /* Calls give() for each parked event that must be delivered again and is not in flight. An event that no longer exists

@@ -156,6 +156,8 @@ static int begin(struct es_consumer *c) {
         rc = compare(c, &info, &differ);
     if (rc == 0)
         rc = check_parts(c, &info);
+    if (rc == 0 && c->o->wait)
+        rc = es_consumer_note_parked(c);
     divided = c->shared || c->o->partitions;
     if (rc == 0 && divided)
         rc = change(c, differ);

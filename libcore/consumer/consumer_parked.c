@@ -92,7 +92,8 @@ int es_consumer_park_unprinted(struct es_consumer *c, const struct esdb_event *e
     return 0;
 }
 
-int es_consumer_count_still_parked(struct es_consumer *c, size_t *out) {
+/* The same, of those whose records have this version or a later one. */
+static int count_parked_since(struct es_consumer *c, uint64_t version, size_t *out) {
     struct esdb_parked_entry *list;
     size_t count;
     int rc = esdb_parked_list(c->db, es_consumer_name(c), &list, &count, &c->err);
@@ -101,25 +102,58 @@ int es_consumer_count_still_parked(struct es_consumer *c, size_t *out) {
         return rc;
     *out = 0;
     for (size_t i = 0; i < count; i++)
-        *out += !list[i].retry;
+        *out += !list[i].retry && list[i].version >= version;
     free(list);
     return 0;
 }
 
-int es_consumer_warn_of_overtaking(struct es_consumer *c) {
-    size_t left = 0;
-    int rc;
+int es_consumer_count_still_parked(struct es_consumer *c, size_t *out) {
+    return count_parked_since(c, 0, out);
+}
 
-    if (c->parking.mode != ES_PARK_STOP || c->has_warned_of_overtaking || c->parked > 0)
-        return 0;
-    if ((rc = es_consumer_count_still_parked(c, &left)) != 0)
+int es_consumer_note_parked(struct es_consumer *c) {
+    struct esdb_parked_entry *list;
+    size_t count;
+    int rc = esdb_parked_list(c->db, es_consumer_name(c), &list, &count, &c->err);
+
+    if (rc != 0)
         return rc;
-    c->has_warned_of_overtaking = left > 0;
-    if (left > 0)
-        es_consumer_warn(c, ES_WARN_PARKED_EVENTS,
-                         "%zu event%s still parked, and later events go first; see: esdb-sub parked list -S %s %s",
-                         left, left == 1 ? " is" : "s are", ES_SHELL_WORD(esdb_path(c->db)),
-                         ES_SHELL_OPERAND(c->o->name));
+    c->is_standby = true;
+    for (size_t i = 0; i < count; i++)
+        if (list[i].version >= c->known_parked)
+            c->known_parked = list[i].version + 1;
+    free(list);
+    return 0;
+}
+
+static int warn_of_overtaking(struct es_consumer *c) {
+    size_t left = 0;
+    int rc = c->has_warned_of_overtaking ? 0 : es_consumer_count_still_parked(c, &left);
+
+    if (left == 0)
+        return rc;
+    c->has_warned_of_overtaking = true;
+    es_consumer_warn(c, ES_WARN_PARKED_EVENTS,
+                     "%zu event%s still parked, and later events go first; see: esdb-sub parked list -S %s %s", left,
+                     left == 1 ? " is" : "s are", ES_SHELL_WORD(esdb_path(c->db)), ES_SHELL_OPERAND(c->o->name));
+    return 0;
+}
+
+int es_consumer_check_overtaking(struct es_consumer *c, bool *must_stop) {
+    size_t obstacles = 0;
+    int rc = 0;
+
+    if (c->parking.mode != ES_PARK_STOP || c->parked > 0 || *must_stop)
+        return 0;
+    if (c->parking.stays_stopped || c->is_standby)
+        rc = count_parked_since(c, c->parking.stays_stopped ? 0 : c->known_parked, &obstacles);
+    c->is_standby = false;
+    if (obstacles == 0)
+        return rc != 0 ? rc : warn_of_overtaking(c);
+    es_consumer_tell(c,
+                     "stays stopped until its parked events are retried or dropped; see: esdb-sub parked list -S %s %s",
+                     ES_SHELL_WORD(esdb_path(c->db)), ES_SHELL_OPERAND(c->o->name));
+    *must_stop = true;
     return 0;
 }
 

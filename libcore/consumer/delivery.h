@@ -51,6 +51,7 @@ struct es_parking {
         ES_PARKING_GIVEN     /* the subscription saves `mode` */
     } origin;
     enum es_park_mode mode;
+    bool stays_stopped; /* with ES_PARK_STOP: it takes no events over while others are parked */
 };
 
 /* Why the subscription cannot be followed as requested. */

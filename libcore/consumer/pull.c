@@ -23,7 +23,7 @@ static bool holds_streams(const struct esdb_consumer *t) {
 static int take_over_parked(struct esdb_consumer *t) {
     if (!t->c.sub)
         return 0;
-    return holds_streams(t) ? es_held_load(&t->held, &t->c) : es_consumer_warn_of_overtaking(&t->c);
+    return holds_streams(t) ? es_held_load(&t->held, &t->c) : es_consumer_check_overtaking(&t->c, &t->has_stopped);
 }
 
 int es_pull_open(struct esdb_consumer *t, uint32_t lanes) {

@@ -137,7 +137,8 @@ ESDB_API int esdb_subscription_seek(esdb_subscription *s, uint64_t position, uns
 ESDB_API int esdb_subscription_change(esdb_subscription *s, const struct esdb_query *q, unsigned flags,
                                       struct esdb_error *err);
 
-/* Removes the subscription; its name can be reused. Flags and errors as for esdb_subscription_seek(). */
+/* Removes the subscription; its name can be reused. Its parked events are dropped, and a warning names them. Flags and
+ * errors as for esdb_subscription_seek(). */
 ESDB_API int esdb_subscription_remove(esdb_subscription *s, unsigned flags, struct esdb_error *err);
 
 /* How far a subscription is behind. */

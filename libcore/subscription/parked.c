@@ -8,6 +8,7 @@
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
 #include "libcore/base/number.h"
+#include "libcore/base/warning.h"
 #include "libcore/observe/spans.h"
 #include "libcore/query/copies.h"
 #include "libcore/query/erasure_notice.h"
@@ -424,6 +425,20 @@ int esdb_parked_mark(esdb *db, struct esdb_text name, uint64_t position, enum es
     return rc == ES_SUB_OVERTAKEN ? es_system_contended(name, err) : rc;
 }
 
+static void warn_of_dropped(struct esdb_text name, const struct esdb_parked_entry *list, size_t count) {
+    enum { NAMED_MAX = 20 };
+    const char *plural = count == 1 ? "" : "s";
+    struct es_buffer positions = {0};
+
+    for (size_t i = 0; i < count && i < NAMED_MAX; i++)
+        es_buffer_printf(&positions, "%s%llu", i > 0 ? ", " : "", (unsigned long long)list[i].position);
+    if (count > NAMED_MAX)
+        es_buffer_printf(&positions, " and %zu more", count - NAMED_MAX);
+    es_warn(ES_WARN_PARKED_EVENTS, "%.*s: dropped %zu parked event%s with the subscription, at position%s %.*s",
+            (int)name.len, name.at, count, plural, plural, (int)positions.len, positions.len ? positions.chars : "");
+    es_buffer_release(&positions);
+}
+
 int es_parked_drop_all(esdb *db, struct esdb_text name, struct esdb_error *err) {
     struct esdb_parked_entry *list = NULL;
     struct esdb_receipt receipt;
@@ -439,6 +454,8 @@ int es_parked_drop_all(esdb *db, struct esdb_text name, struct esdb_error *err) 
             esdb_batch_clear(b);
         }
     }
+    if (rc == 0 && count > 0)
+        warn_of_dropped(name, list, count);
     esdb_batch_close(b);
     free(list);
     return rc;

@@ -19,7 +19,8 @@ int es_parked_first_needed(esdb *db, struct esdb_text stream, uint64_t end, uint
 /* Sets *out if a parked event was delivered or dropped at or after the position. */
 int es_parked_any_settled(esdb *db, struct esdb_text name, uint64_t from_position, bool *out, struct esdb_error *err);
 
-/* Drops the parked events of a removed subscription, so that a new one of that name does not inherit them. */
+/* Drops the parked events of a removed subscription, so that a new one of that name does not inherit them. A warning
+ * names them. */
 int es_parked_drop_all(esdb *db, struct esdb_text name, struct esdb_error *err);
 
 #endif
