@@ -1,6 +1,8 @@
 /* exec_options.c: options of esdb-tail that pass events to a command. See tail.h. */
+#include <stdlib.h>
 #include <unistd.h>
 
+#include "cmd/config/config.h"
 #include "cmd/process/served.h"
 #include "cmd/tail/tail.h"
 #include "libcore/options/tools.h"
@@ -27,6 +29,28 @@ static void take_settings(struct es_follower_options *o) {
         if (o->command.timeout_ms == 0)
             cmd_usage_error("%s: '%s' is not a valid duration", g->option, g->value);
     }
+}
+
+/* The tools in a command then need no -S of their own, in whichever directory they run. */
+static void pass_store_on(void) {
+    const char *inherited = getenv("ESDB_STORE"), *directory = cmd_store_directory_if_any();
+
+    if (!cmd_store_given() || (inherited && *inherited) || cmd_config_value("defaults.store"))
+        return;
+
+    char *absolute = directory ? realpath(directory, NULL) : NULL;
+
+    if (setenv("ESDB_STORE", absolute ? absolute : cmd_store_given(), 1) != 0)
+        exit(cmd_report(-errno, NULL));
+    free(absolute);
+}
+
+static void recommend_variable(char *const *argv) {
+    const char *placeholder, *variable;
+
+    if (isatty(STDERR_FILENO) && es_find_placeholder_in_script(argv, &placeholder, &variable))
+        cmd_message("whoever appends chooses the value of {%s}; in a script, the environment variable %s is safer",
+                    placeholder, variable);
 }
 
 void cmd_exec_options(struct tail *t, struct cmd_args *args) {
@@ -61,4 +85,7 @@ void cmd_exec_options(struct tail *t, struct cmd_args *args) {
     args->count -= args->behind;
     t->o.command.argv = args->operands + args->count;
     args->behind = 0;
+    pass_store_on();
+    if (t->o.command.mode == ES_COMMAND_EVENT)
+        recommend_variable(t->o.command.argv);
 }

@@ -9,6 +9,7 @@
 
 #include "format/text/json_path.h"
 #include "libcore/consumer/command_worker.h"
+#include "libcore/consumer/follower.h"
 #include "libcore/consumer/script_arguments.h"
 #include "libcore/observe/spans.h"
 #include "libcore/os/c_locale.h"
@@ -36,14 +37,15 @@ enum field {
 
 static const struct {
     const char *placeholder, *variable;
+    bool is_chosen; /* by whoever appends */
 } fields[FIELDS] = {
     [POSITION] = {"position", "ESDB_POSITION"},
-    [STREAM_ID] = {"stream_id", "ESDB_STREAM_ID"},
+    [STREAM_ID] = {"stream_id", "ESDB_STREAM_ID", .is_chosen = true},
     [VERSION] = {"version", "ESDB_VERSION"},
-    [EVENT_ID] = {"event_id", "ESDB_EVENT_ID"},
-    [EVENT_TYPE] = {"event_type", "ESDB_EVENT_TYPE"},
+    [EVENT_ID] = {"event_id", "ESDB_EVENT_ID", .is_chosen = true},
+    [EVENT_TYPE] = {"event_type", "ESDB_EVENT_TYPE", .is_chosen = true},
     [EPOCH_US] = {"epoch_us", "ESDB_EPOCH_US"},
-    [CORRELATION_ID] = {"correlation_id", "ESDB_CORRELATION_ID"},
+    [CORRELATION_ID] = {"correlation_id", "ESDB_CORRELATION_ID", .is_chosen = true},
     [SUBSCRIPTION] = {"subscription", "ESDB_SUBSCRIPTION"},
     [ATTEMPT] = {"attempt", "ESDB_ATTEMPT"},
     [SOURCE] = {"source", "ESDB_SOURCE"},
@@ -128,7 +130,7 @@ static enum field placeholder(const char *at, size_t *len, bool *unknown) {
     return FIELDS;
 }
 
-/* Returns whether the value would be a part of a script, in place of the placeholder at `at` in argv[index], and says so in `why`. */
+/* Returns whether the value may become code, in place of the placeholder at `at` in argv[index], and says so in `why`. */
 static bool becomes_code(const struct es_commands *s, size_t index, const char *at, enum field field,
                          struct esdb_text value, char why[ES_REASON_MAX]) {
     const char *interpreter = es_find_interpreter_of(s->o->argv, index, (size_t)(at - s->o->argv[index]), value);
@@ -137,6 +139,13 @@ static bool becomes_code(const struct es_commands *s, size_t index, const char *
         snprintf(
             why, ES_REASON_MAX,
             "%.200s would interpret the value of {%s} as code; use the environment variable %s in the script instead",
+            interpreter, fields[field].placeholder, fields[field].variable);
+    else if (es_audience()->is_strict && !es_is_plain_value(value) &&
+             (interpreter = es_find_runner_of(s->o->argv, index)))
+        snprintf(
+            why, ES_REASON_MAX,
+            "with --strict, a script of %.200s gets only plain characters, and the value of {%s} has others; use the "
+            "environment variable %s in the script instead",
             interpreter, fields[field].placeholder, fields[field].variable);
     return interpreter != NULL;
 }
@@ -214,6 +223,22 @@ bool es_command_would_run_values(const struct es_commands *s, const struct es_wo
 
             if (value.at && becomes_code(s, i, at, field, value, why))
                 return true;
+        }
+    return false;
+}
+
+bool es_find_placeholder_in_script(char *const *argv, const char **name, const char **variable) {
+    for (size_t i = 0; argv[i]; i++)
+        for (const char *at = argv[i]; (at = strchr(at, '{')); at += at[1] == '{' ? 2 : 1) {
+            size_t len;
+            bool unknown;
+            enum field field = placeholder(at, &len, &unknown);
+
+            if (field != FIELDS && fields[field].is_chosen && es_find_runner_of(argv, i)) {
+                *name = fields[field].placeholder;
+                *variable = fields[field].variable;
+                return true;
+            }
         }
     return false;
 }

@@ -70,6 +70,10 @@ int es_follower_check_command(const struct es_follower_options *o);
 int es_follower_run_commands(struct es_follower *f);
 int es_follower_run_commands_for(const struct es_follower_options *o, const struct es_event_source *source, int *rc);
 
+/* Returns whether a script among the arguments has a placeholder whose value is chosen by whoever appends. It then sets the names
+ * of the first such one, and of the variable with the same value. */
+bool es_find_placeholder_in_script(char *const *argv, const char **name, const char **variable);
+
 /* ---- for a program's own loop. A client is any number but 0 ---- */
 
 /* Gives the client its next event, which is valid until the next call. joins: it must fit into one batch with the event that

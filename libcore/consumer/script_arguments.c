@@ -6,11 +6,9 @@
 #include <string.h>
 
 #include "libcore/consumer/script_quotes.h"
-#include "libcore/os/c_locale.h"
+#include "libcore/consumer/script_words.h"
 
-#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-#define DIGITS "0123456789"
-#define ECHO_ESCAPES "\\abcefnrtuvx" DIGITS
+#define ECHO_ESCAPES "\\abcefnrtuvx" ES_DIGITS
 
 enum language {
     SHELL, /* with the quotes of POSIX */
@@ -65,32 +63,25 @@ static const char printers[] = "echo printf logger";
 
 /* ---- programs ---- */
 
-static bool is_listed(const char *list, struct esdb_text word) {
-    for (size_t len; *list; list += len + (list[len] == ' '))
-        if (fmt_text_equal(word, (struct esdb_text){list, len = strcspn(list, " ")}))
-            return true;
-    return false;
-}
-
 /* "/usr/bin/python3.11" is "python". */
 static struct esdb_text program_name(struct esdb_text path) {
     const char *slash = memrchr(path.at, '/', path.len);
     struct esdb_text name = slash ? (struct esdb_text){slash + 1, (size_t)(path.at + path.len - slash - 1)} : path;
 
-    while (name.len > 0 && strchr(DIGITS ".", name.at[name.len - 1]))
+    while (name.len > 0 && strchr(ES_DIGITS ".", name.at[name.len - 1]))
         name.len--;
     return name;
 }
 
 static const struct interpreter *find_interpreter(struct esdb_text path) {
     for (size_t i = 0; i < sizeof interpreters / sizeof *interpreters; i++)
-        if (is_listed(interpreters[i].names, program_name(path)))
+        if (es_is_listed(interpreters[i].names, program_name(path)))
             return &interpreters[i];
     return NULL;
 }
 
 static bool is_known_command(const char *path) {
-    return find_interpreter(fmt_text(path)) || is_listed(wrappers, program_name(fmt_text(path)));
+    return find_interpreter(fmt_text(path)) || es_is_listed(wrappers, program_name(fmt_text(path)));
 }
 
 /* Any word may name the program, because the options of all that can come before it cannot be known. */
@@ -111,11 +102,11 @@ static bool is_option_value(char *const *argv, size_t at, size_t index) {
 /* ---- their arguments ---- */
 
 static bool has_letter(const char *word, const char *letters) {
-    return word[0] == '-' && strcspn(word + 1, letters) < strspn(word + 1, LETTERS DIGITS);
+    return word[0] == '-' && strcspn(word + 1, letters) < strspn(word + 1, ES_LETTERS ES_DIGITS);
 }
 
 static bool is_script_option(const struct interpreter *p, const char *word) {
-    return has_letter(word, p->letters) || is_listed(p->long_names, (struct esdb_text){word, strcspn(word, "=")});
+    return has_letter(word, p->letters) || es_is_listed(p->long_names, (struct esdb_text){word, strcspn(word, "=")});
 }
 
 static bool is_option(const struct interpreter *p, const char *word) {
@@ -140,11 +131,11 @@ static bool takes_next(const struct interpreter *p, char *const *word, bool is_s
 
 static bool is_jq_program(char *const *word, char *const *wanted) {
     for (; word < wanted; word++) {
-        int values = is_listed("--indent -L", fmt_text(*word));
+        int values = es_is_listed("--indent -L", fmt_text(*word));
 
         if (**word != '-' || has_letter(*word, "f") || strcmp(*word, "--from-file") == 0)
             return false;
-        if (is_listed("--arg --argjson --argfile --slurpfile --rawfile", fmt_text(*word)))
+        if (es_is_listed("--arg --argjson --argfile --slurpfile --rawfile", fmt_text(*word)))
             values = 2;
         if (wanted - word <= values)
             return false;
@@ -185,36 +176,71 @@ static bool is_script(const struct interpreter *p, char *const *word, char *cons
 
 /* ---- interpreters that a script starts ---- */
 
-/* Returns whether the arguments at `at` are flags and the name of a file. The script must not name that again, as it would to
- * write it. */
-static bool runs_file(const struct interpreter *p, const char *script, const char *at) {
-    if (p->place == REST || p->place == FIRST_OPERAND || !p->with_value)
-        return false;
-    while (fmt_begins(at, " -") && at[2] && strchr("uBEOwx", at[2]) && !strchr(p->letters, at[2]))
-        at += 3;
-    if (*at++ != ' ' || *at == '-' || fmt_begins(at, "/dev/") || fmt_begins(at, "/proc/"))
-        return false;
+/* Passes the flags at `at` that neither take a value nor change where the script comes from, and the space after them. */
+static const char *pass_flags(const struct interpreter *p, const char *at) {
+    for (at += strspn(at, " "); *at == '-';) {
+        size_t len = strspn(at + 1, "BEIOSeuwx");
 
-    size_t len = strspn(at, LETTERS DIGITS "/._-");
-    const char *slash = memrchr(at, '/', len), *name = slash ? slash + 1 : at;
-
-    return (slash || memchr(at, '.', len)) && strchr(" \n;|&", at[len]) &&
-           !memmem(script, (size_t)(name - script), name, (size_t)(at + len - name));
+        if (len == 0 || at[1 + len] != ' ' || strcspn(at + 1, p->letters) < len || strcspn(at + 1, p->with_value) < len)
+            break;
+        at += 1 + len + strspn(at + 1 + len, " ");
+    }
+    return at;
 }
 
-/* Returns whether the word at `offset` in a shell's script is a part of a comment or of a message. */
-static bool is_prose(const char *script, size_t offset) {
+/* Returns whether the interpreter that is named by `word` runs a program that the value cannot have got into: a file that the script
+ * has not written, a module of Python, or a simple script of its own. */
+static bool runs_other_program(const struct interpreter *p, const char *script, struct esdb_text word, size_t offset) {
+    if (p->place == REST || p->place == FIRST_OPERAND || !p->with_value || word.at[word.len] != ' ')
+        return false;
+
+    const char *at = pass_flags(p, word.at + word.len), *value = script + offset;
+
+    if (p->language == OTHER && at[0] == '-' && at[1] && at[2] == ' ') {
+        struct esdb_text next = es_shell_word_at(at + 3);
+
+        if (at[1] == 'm')
+            return !es_is_listed("asyncio code pdb sqlite3 timeit", next); /* these run what they are given */
+        return strchr(p->letters, at[1]) && !es_is_intricate(next) && !memchr(next.at, '$', next.len) &&
+               !memchr(next.at, '`', next.len) && (value < next.at || value >= next.at + next.len);
+    }
+
+    struct esdb_text name = es_find_file_name(es_shell_word_at(at));
+
+    return name.len > 0 && !es_was_named(script, word.at, name);
+}
+
+static bool may_run_arguments(const struct es_shell_place *place) {
+    for (size_t i = 0; i + 1 < place->count; i++)
+        if (is_known_command(place->words[i]) || strpbrk(place->words[i], "$=") ||
+            es_is_listed("-c -e", fmt_text(place->words[i])))
+            return true;
+    return place->count < 2 || strchr(place->words[place->count - 1], '=');
+}
+
+/* Returns whether `word` in a shell's script is a part of a comment or of a message. */
+static bool is_prose(const char *script, struct esdb_text word) {
+    const char *next = word.at + word.len;
     struct es_shell_place place;
 
-    es_find_shell_place(script, offset, &place);
-    return place.is_comment || (place.count > 1 && place.unread_end == 0 &&
-                                is_listed(printers, fmt_text(place.words[0])) && !strpbrk(script + offset, "|("));
+    es_find_shell_place(script, (size_t)(word.at - script), &place);
+    if (place.is_comment || (place.document && !es_creates_file(script)))
+        return true;
+    if (place.count < 2 || place.unread_end > 0)
+        return false;
+    if (es_is_listed(printers, fmt_text(place.words[0])) && !strpbrk(word.at, "|("))
+        return true;
+    if (may_run_arguments(&place) || fmt_begins(next, " -") || strstr(script, "chmod "))
+        return false;
+    if (place.quote) /* among other words */
+        return *next == ' ' || strchr(place.words[place.count - 1], ' ');
+    return fmt_begins(place.words[place.count - 2], "--") && (fmt_begins(next, " \"{") || fmt_begins(next, " '{"));
 }
 
 /* Common words count only before `end`, where they may have the placeholder as their argument. */
 static bool names_interpreter(const char *script, size_t end) {
     for (size_t at = 0, len; script[at]; at += len + (script[at + len] != '\0')) {
-        len = strspn(script + at, LETTERS DIGITS "/._-");
+        len = strspn(script + at, ES_LETTERS ES_DIGITS "/._-");
 
         const struct interpreter *p = find_interpreter((struct esdb_text){script + at, len});
 
@@ -230,7 +256,7 @@ static const struct interpreter *find_inner_interpreter(struct es_shell_place *p
 
     for (size_t i = 0; i < place->count; i++)
         words[i] = place->words[i];
-    for (size_t i = 0; i + 1 < place->count && !is_listed(printers, fmt_text(words[0])); i++) {
+    for (size_t i = 0; i + 1 < place->count && !es_is_listed(printers, fmt_text(words[0])); i++) {
         const struct interpreter *p = find_interpreter(fmt_text(words[i]));
 
         if (p && is_script(p, words + i + 1, words + place->count - 1))
@@ -261,7 +287,7 @@ static bool is_plain(struct esdb_text value, const char *others, bool is_quoted)
     for (size_t i = 0; i < value.len; i++) {
         char c = value.at[i];
 
-        if ((unsigned char)c < 0x80 && !strchr(LETTERS DIGITS "_-.,:/@+%", c) &&
+        if ((unsigned char)c < 0x80 && !strchr(ES_LETTERS ES_DIGITS "_-.,:/@+%", c) &&
             !(strchr(others, c) && (is_quoted || i > 0)))
             return false;
     }
@@ -284,14 +310,15 @@ static bool is_escaped(const char *script, size_t offset) {
  * before the sigil prevents that only if the script is interpreted once. */
 static bool joins_variable(const char *script, size_t offset, struct esdb_text value, const char *sigils,
                            bool is_nested) {
-    size_t name_len = count_before(script, offset, LETTERS DIGITS "_"), name = offset - name_len;
+    size_t name_len = count_before(script, offset, ES_LETTERS ES_DIGITS "_"), name = offset - name_len;
     size_t count = count_before(script, name, sigils);
 
     if (count > 0 && !is_nested && is_escaped(script, name - count))
         count--;
     if (count % 2 == 0) /* "$$" is complete */
         return false;
-    return name_len == 0 || (!fmt_is_digit(script[name]) && value.len > 0 && strchr(LETTERS DIGITS "_[", value.at[0]));
+    return name_len == 0 ||
+           (!fmt_is_digit(script[name]) && value.len > 0 && strchr(ES_LETTERS ES_DIGITS "_[", value.at[0]));
 }
 
 static bool stays_text_anywhere(const char *script, size_t offset, struct esdb_text value) {
@@ -305,6 +332,11 @@ static bool stays_text_in_jq(const char *script, size_t offset, struct esdb_text
     return stays_text_anywhere(script, offset, value);
 }
 
+static bool may_run_in_perl(const char *script) {
+    return es_is_intricate(fmt_text(script)) || strpbrk(script, "`<") || strstr(script, "qx") || strstr(script, "%x") ||
+           strstr(script, "open") || strstr(script, "Open") || strstr(script, "passthru");
+}
+
 /* Perl expands "@name" in a string, and Ruby "#@name". */
 static bool stays_text_in_perl(const char *script, size_t offset, struct esdb_text value, bool has_arrays) {
     char quote = es_find_string_quote(script, offset, "'\"", "#`");
@@ -313,28 +345,16 @@ static bool stays_text_in_perl(const char *script, size_t offset, struct esdb_te
     if (quote != '\'' && (has_variable || (value.len > 0 && is_escaped(script, offset)) ||
                           joins_variable(script, offset, value, has_arrays ? "$@" : "$", false)))
         return false;
+    if (quote && !may_run_in_perl(script) && !fmt_text_begins(value, "|") && !fmt_text_ends(value, "|"))
+        return is_plain(value, " =#~|&", true);
     return is_plain(value, quote ? " =#~" : "=", quote);
-}
-
-/* Returns whether the script may hand a string to a shell or an interpreter, or has strings that are hard to delimit. */
-static bool is_intricate(const char *script) {
-    static const char *const signs[] = {"system", "popen",    "exec",   "spawn",   "subprocess", "child_process",
-                                        "eval",   "function", "shell",  "program", "prepare",    "query",
-                                        "load",   "pipe",     "edit",   "|",       "\\",         "--",
-                                        "\n.",    "'''",      "\"\"\"", "f'",      "f\""};
-
-    for (size_t i = 0; i < sizeof signs / sizeof *signs; i++)
-        for (const char *at = script; *at; at++)
-            if (es_strncasecmp(at, signs[i], strlen(signs[i])) == 0)
-                return true;
-    return script[0] == '.'; /* a command of sqlite3 */
 }
 
 static bool stays_text_in_other(const char *script, size_t offset, struct esdb_text value) {
     char quote = es_find_string_quote(script, offset, "'\"", "#`");
 
-    if (!is_intricate(script) && es_find_string_quote(script, offset, "'\"", "#`/$["))
-        return !has_any(value, quote == '"' ? "\"\\|" : "'\\|"); /* a file's name with "|" may be a command */
+    if (!es_is_intricate(fmt_text(script)) && es_find_string_quote(script, offset, "'\"", "#`/$["))
+        return !has_any(value, quote == '"' ? "\"\\" : "'\\");
     if (!quote)
         return stays_text_anywhere(script, offset, value);
     return is_plain(value, " =#~", true) && !(value.len > 0 && is_escaped(script, offset));
@@ -344,7 +364,7 @@ static bool stays_text_in_other(const char *script, size_t offset, struct esdb_t
 
 static bool has_word(const struct es_shell_place *place, const char *list) {
     for (size_t i = 0; i + 1 < place->count; i++)
-        if (is_listed(list, fmt_text(place->words[i])))
+        if (es_is_listed(list, fmt_text(place->words[i])))
             return true;
     return false;
 }
@@ -357,7 +377,7 @@ static bool may_leave_command(const char *script, const struct es_shell_place *p
 
     const char *word = place->words[place->count - 1];
 
-    return word[strspn(word, LETTERS DIGITS "_+[]")] == '=' || strchr(word, '$') ||
+    return word[strspn(word, ES_LETTERS ES_DIGITS "_+[]")] == '=' || strchr(word, '$') ||
            has_word(place, "set for select -v");
 }
 
@@ -369,7 +389,8 @@ static bool is_mere_argument(const struct es_shell_place *place, struct esdb_tex
         if (find_interpreter(fmt_text(word)) &&
             !is_plain(value, " =#~", true)) /* Perl runs a "file" that ends with "|" */
             return false;
-        if (strpbrk(word, "$`") || (strpbrk(word, " (") && (is_intricate(word) || names_interpreter(word, SIZE_MAX))))
+        if (strpbrk(word, "$`") ||
+            (strpbrk(word, " (") && (es_is_intricate(fmt_text(word)) || names_interpreter(word, SIZE_MAX))))
             return false;
     }
     return !fmt_text_begins(value, "-");
@@ -400,10 +421,10 @@ static bool takes_code(const char *script, struct esdb_text word, const struct i
     struct es_shell_place place;
 
     if (p && p->language == SQL)
-        return !is_prose(script, at) && !has_own_statements(script, at);
+        return !is_prose(script, word) && !has_own_statements(script, at);
     if (fmt_text_is(word, "eval"))
-        return !is_prose(script, at);
-    if (!is_listed(". source su at batch crontab parallel", word) ||
+        return !is_prose(script, word);
+    if (!es_is_listed(". source su at batch crontab parallel", word) ||
         (start > 0 && !strchr(";|&(\n", script[start - 1])))
         return false;
     es_find_shell_place(script, at, &place);
@@ -420,19 +441,32 @@ static bool may_run_later(const char *script, size_t at) {
     return false;
 }
 
+/* For a value in a statement of SQL. Returns whether the word at `at` is in it too, and so names a table or the like. */
+static bool is_in_same_statement(const char *script, size_t at, size_t offset, const struct es_shell_place *place) {
+    size_t first = at < offset ? at : offset, last = at < offset ? offset : at;
+
+    return place->quote == '"' && first + strcspn(script + first, "\"$`") > last && !es_is_intricate(fmt_text(script));
+}
+
 /* Returns the language in which the value may be interpreted after the shell has passed it on. SHELL: it is not. */
 static enum language find_second_language(const char *script, size_t offset, const struct es_shell_place *place,
-                                          struct esdb_text value) {
+                                          const struct interpreter *inner, struct esdb_text value) {
     bool may_leave = may_leave_command(script, place), is_apart = !may_leave && is_mere_argument(place, value);
     enum language found = SHELL;
 
     for (size_t at = 0, len; script[at] && !is_apart; at += len + (script[at + len] != '\0')) {
-        struct esdb_text word = {script + at, len = strspn(script + at, LETTERS DIGITS "/._-")};
+        struct esdb_text word = {script + at, len = strspn(script + at, ES_LETTERS ES_DIGITS "/._-")};
         const struct interpreter *p = find_interpreter(word);
         bool is_in_command = at >= place->unread_begin && at < place->unread_end, gets_value;
 
+        if (len == 0 || es_is_operand(script, word))
+            continue;
+        if (p && (found == SQL || (inner && inner->language == SQL)) && is_in_same_statement(script, at, offset, place))
+            continue;
+        if (p && p == inner && p->language == OTHER && !es_is_intricate(fmt_text(script)))
+            continue; /* the caller looks at the string that has the value */
         if (p && (is_in_command || !p->is_common_word))
-            gets_value = !runs_file(p, script, word.at + len) && !is_prose(script, at);
+            gets_value = !runs_other_program(p, script, word, offset) && !is_prose(script, word);
         else
             gets_value =
                 may_leave && (is_in_command || at > offset || may_run_later(script, at)) && takes_code(script, word, p);
@@ -467,13 +501,19 @@ static bool is_quoted_by_format(const struct es_shell_place *place) {
 static bool is_in_sql_string(const char *script, size_t offset, const struct es_shell_place *place,
                              struct esdb_text value) {
     if (is_quoted_by_format(place))
-        return is_plain(value, " =#~", true);
-    if (place->count == 0 && place->document == 0)
+        return es_is_intricate(fmt_text(place->words[1])) ? is_plain(value, " =#~", true) : !has_any(value, "'\\");
+
+    const char *text = place->document ? script + place->document : NULL;
+
+    if (!text && place->count == 0 && place->quote == '"') /* behind a variable without quotes */
+        text = (const char *)memrchr(script, '"', offset) + 1;
+    if (text ? !place->document && text + strcspn(text, "$`") < script + offset : place->count == 0)
         return false;
 
-    const char *text = place->document ? script + place->document : place->words[place->count - 1];
-    size_t len = place->document ? offset - place->document : strlen(text);
+    size_t len = text ? (size_t)(script + offset - text) : strlen(place->words[place->count - 1]);
 
+    if (!text)
+        text = place->words[place->count - 1];
     return text[0] != '.' && !strstr(text, "\n.") && !memchr(text, '\\', len) &&
            es_find_string_quote(text, len, "'\"", "#`") && stays_text_in_other(text, len, value);
 }
@@ -507,7 +547,8 @@ static bool passes_shell(const char *script, size_t offset, const struct es_shel
     if (joins_variable(script, offset, value, "$", false))
         return false;
     if (place->document)
-        return is_plain(value, " =#~", true) && !ends_document(script, offset, place, value);
+        return (es_creates_file(script) ? is_plain(value, " =#~", true) : !has_any(value, "'\"$`\\")) &&
+               !ends_document(script, offset, place, value);
     if (place->quote)
         return !has_any(value, "\"$`") && !has_escape(value, may_be_echoed ? ECHO_ESCAPES : "\\");
     return is_plain(value, "=#~", false);
@@ -523,10 +564,11 @@ static bool stays_text_in_shell(const char *script, size_t offset, struct esdb_t
         return false;
 
     const struct interpreter *inner = find_inner_interpreter(&place);
-    enum language second = find_second_language(script, offset, &place, value);
+    enum language second = find_second_language(script, offset, &place, inner, value);
 
     if (inner && inner->language != JQ && second != UNSURE)
-        second = inner->language == SQL ? SQL : UNSURE;
+        second =
+            inner->language == SQL || (inner->language == OTHER && !es_is_intricate(fmt_text(script))) ? SQL : UNSURE;
     if (second != SHELL && !(second == SQL && is_in_sql_string(script, offset, &place, value)))
         return stays_text_anywhere(script, offset, value) && !(inner && inner->language == PERL && has_any(value, "@"));
     return !inner || inner->language != JQ ||
@@ -552,7 +594,10 @@ static bool stays_text(const struct interpreter *p, const char *name, const char
     if (p->language == PERL &&
         !stays_text_in_perl(script, offset, value, fmt_text_is(program_name(fmt_text(name)), "perl")))
         return false;
-    if (p->language == UNSURE || names_interpreter(script, offset))
+
+    bool may_start_program = p->language == PERL || es_is_intricate(fmt_text(script)) || strstr(script, "-c");
+
+    if (p->language == UNSURE || (may_start_program && names_interpreter(script, offset)))
         return stays_text_anywhere(script, offset, value);
     return p->language == PERL || stays_text_in_other(script, offset, value);
 }
@@ -576,4 +621,18 @@ const char *es_find_interpreter_of(char *const *argv, size_t index, size_t offse
             return argv[i];
     }
     return NULL;
+}
+
+const char *es_find_runner_of(char *const *argv, size_t index) {
+    for (size_t i = 0; i < index; i++) {
+        const struct interpreter *p = interpreter_at(argv, i);
+
+        if (p && is_script(p, argv + i + 1, argv + index) && !(p->place == REST && is_option_value(argv, i, index)))
+            return argv[i];
+    }
+    return NULL;
+}
+
+bool es_is_plain_value(struct esdb_text value) {
+    return is_plain(value, "", false);
 }

@@ -12,4 +12,10 @@
  * the value stays text there, or the program is not known to run scripts. */
 const char *es_find_interpreter_of(char *const *argv, size_t index, size_t offset, struct esdb_text value);
 
+/* Returns the word of argv for the program that has argv[index] as its script. NULL: none is known to. */
+const char *es_find_runner_of(char *const *argv, size_t index);
+
+/* Returns whether the value has only letters, digits and signs that no shell interprets. */
+bool es_is_plain_value(struct esdb_text value);
+
 #endif

@@ -182,6 +182,42 @@ stand_ins() {
     arrives 'a"b' jq -r --arg s '{stream_id}' '$s'
 }
 
+@test "a word that runs nothing is no reason to refuse a value" {
+    local script name='auth0|New York'
+    stand_ins sqlite3 python3 notify
+    echo 'echo "$1"' >h.sh
+    export HANDLER=h.sh
+    for script in 'bash "$PWD/h.sh" "{stream_id}"' 'sh -eu $PWD/h.sh "{stream_id}" 2>&1' 'bash "$HANDLER" "{stream_id}"' \
+        'sh h.sh "{stream_id}" || sh h.sh failed' 'notify "{stream_id}" 2>&1; rc=$?; exit $rc' 'notify --tag node "{stream_id}" | cat' \
+        'notify "the node is down" --via=ssh http://host/node "{stream_id}" | cat' 'notify "{stream_id}" >node; cat ./no*' \
+        'python3 -m notify "{stream_id}" | cat' 'python3 -c "print(1)" "{stream_id}" | cat' $'cat <<END\n{stream_id}\nEND'; do
+        arrives "$name" sh -c "$script"
+    done
+    for script in "select '{stream_id}' as payload, executed_at" "insert into system_log(query) values('a' || '{stream_id}')" \
+        "update node set credit = 'self' where id = '{stream_id}' -- why"; do
+        deliver "$name" sqlite3 db "$script"
+        assert_output "${script/'{stream_id}'/$name}"
+        deliver "$name" sh -c "sqlite3 \$HANDLER \"$script\""
+        assert_success
+    done
+    for script in 'echo "{stream_id}" >x.sh; sh "$PWD/x.sh"' 'f=x.sh; echo "{stream_id}" >$f; sh "$f" "{stream_id}"' \
+        'echo "{stream_id}" | sh "$HANDLER"' 'sh "$option" "echo {stream_id}"' 'echo "{stream_id}" | "$PWD/sh"' \
+        'python3 -m timeit "{stream_id}"' 'echo "{stream_id}" | python3 -c "import os; os.system(input())"' \
+        $'cat >x <<END\necho {stream_id}\nEND\n./x'; do
+        is_refused "$name" sh -c "$script"
+    done
+    is_refused "$name" python3 -c 'import os; os.execlp("x", "{stream_id}")'
+}
+
+@test "with --strict, a script gets only plain characters" {
+    for name in 'New York' größe-1; do esdb-append -q -t A --no-data "$name"; done
+    run_split esdb-tail --all --strict --until-end --exec -- sh -c 'echo "{stream_id}"'
+    assert_equal "$status $output" '123 größe-1'
+    assert_regex "$stderr" 'with --strict, a script of sh gets only plain characters'
+    run -0 esdb-tail --all --strict --until-end --exec -- sh -c 'echo "$1"' - '{stream_id}'
+    assert_output $'New York\ngröße-1'
+}
+
 @test "a subscription parks such an event, whichever field has the value, also at an address" {
     esdb-append -q -t 'a;b' --no-data s
     esdb-append -q -t A --event-id 'a;b' --no-data s

@@ -68,6 +68,84 @@ at_terminal() { run script -qec "$*" /dev/null; }
     assert_equal "$status $output" '0 a2'
 }
 
+@test "a standby stops at an event that was parked while it waited, and passes one that it knew of" {
+    stand_by() {
+        esdb-tail --name n --wait --once --exec -- echo '{version}' >standby 2>said 3>&- &
+        standby=$!
+        wait_for 30 is_quiet "$standby"
+    }
+    hold() {
+        esdb-tail --name n a --park stop --retries 0 --exec -- sh -c 'touch began; test {version} != 1' 2>/dev/null 3>&- &
+        holder=$!
+        wait_for 30 test -e began
+        rm began
+    }
+    events 1 a | esdb-append -q
+    hold
+    stand_by
+    printf '1\n2\n' | esdb-append -q --lines -t Line a
+    wait "$holder" || assert_equal $? 123
+    status=0
+    wait "$standby" || status=$?
+    assert_equal "$status $(cat standby)" '123 '
+    assert_file_contains said 'n: stays stopped until'
+    rm began
+    hold
+    stand_by
+    kill "$holder"
+    wait "$standby"
+    assert_file_contains said '1 event is still parked'
+}
+
+@test "removing a subscription names its parked events, and no advice leads there" {
+    events 3 a | esdb-append -q
+    handle n a
+    run -2 esdb-tail --name n a --group --once
+    refute_output --partial 'esdb-sub remove'
+    advice=$(grep -o 'esdb-sub parked retry[^;]*' <<<"$output")
+    $advice
+    run -0 esdb-tail --name n --once --exec -- echo '{version}'
+    assert_output 1
+    run -2 esdb-tail --name n a --group --once
+    assert_output --partial 'esdb-sub remove'
+    assert_prints_nothing esdb-sub remove n
+    handle n a
+    run -0 esdb-sub remove n
+    assert_output 'esdb-sub: warning: n: dropped 1 parked event with the subscription, at position 1 [parked-events]'
+}
+
+@test "a subscription to \$all gets the hint that a read gets, once in each run" {
+    events 1 a | esdb-append -q
+    hint='warning: $all: no such stream can exist; for all streams, use --all [doubtful-argument]'
+    for _ in 1 2; do
+        run -0 esdb-tail --name n '$all' --once
+        assert_output "esdb-tail: $hint"
+    done
+    run -0 esdb-sub create other '$ce-order'
+    assert_output --partial "use the pattern 'order-*'"
+}
+
+@test "a command inherits the store of -S, unless the environment or the configuration names one" {
+    new_store other
+    events 1 a | esdb-append -q
+    inherited() { esdb-tail -S ./other a --until-end --exec -- printenv ESDB_STORE; }
+    assert_equal "$(ESDB_STORE=mine inherited)" mine
+    unset ESDB_STORE
+    assert_equal "$(inherited)" "$(realpath other)"
+    printf 'defaults:\n  store: /srv/mine\n' >config.yaml
+    assert_equal "$(ESDB_CONFIG=$PWD/config.yaml inherited)" /srv/mine
+}
+
+@test "at a terminal, a placeholder in a script gets the advice to use its variable" {
+    events 1 a | esdb-append -q
+    at_terminal "esdb-tail a -n 1 --until-end --exec -- sh -c ': {stream_id}'"
+    assert_output --partial 'the environment variable ESDB_STREAM_ID is safer'
+    for command in "sh -c ': {position}'" 'true {stream_id}'; do
+        at_terminal "esdb-tail a -n 1 --until-end --exec -- $command"
+        assert_equal "$status $output" '0 '
+    done
+}
+
 @test "ESDB_STAY_STOPPED works at an address too" {
     events 3 a | esdb-append -q
     start_server
