@@ -232,8 +232,8 @@ static bool is_prose(const char *script, struct esdb_text word) {
         return true;
     if (may_run_arguments(&place) || fmt_begins(next, " -") || strstr(script, "chmod "))
         return false;
-    if (place.quote) /* among other words */
-        return *next == ' ' || strchr(place.words[place.count - 1], ' ');
+    if (place.quote)
+        return es_is_among_words(place.words[place.count - 1], next);
     return fmt_begins(place.words[place.count - 2], "--") && (fmt_begins(next, " \"{") || fmt_begins(next, " '{"));
 }
 
@@ -333,8 +333,12 @@ static bool stays_text_in_jq(const char *script, size_t offset, struct esdb_text
 }
 
 static bool may_run_in_perl(const char *script) {
-    return es_is_intricate(fmt_text(script)) || strpbrk(script, "`<") || strstr(script, "qx") || strstr(script, "%x") ||
-           strstr(script, "open") || strstr(script, "Open") || strstr(script, "passthru");
+    static const char *const signs[] = {"`", "<", "=~", "qx", "%x", "open", "pipe", "passthru"};
+
+    for (size_t i = 0; i < sizeof signs / sizeof *signs; i++)
+        if (strstr(script, signs[i]))
+            return true;
+    return es_is_intricate(fmt_text(script));
 }
 
 /* Perl expands "@name" in a string, and Ruby "#@name". */

@@ -74,6 +74,14 @@ static bool ends_with(const char *script, const char *end, const char *text) {
     return (size_t)(end - script) >= strlen(text) && fmt_begins(end - strlen(text), text);
 }
 
+static bool is_text(const char *at) {
+    return *at && strchr(ES_LETTERS "{", *at);
+}
+
+bool es_is_among_words(const char *before, const char *after) {
+    return !strpbrk(before, "|;&(") && (strchr(before, ' ') || (*after == ' ' && is_text(after + 1)));
+}
+
 bool es_is_operand(const char *script, struct esdb_text word) {
     const char *before = word.at, *after = word.at + word.len;
 
@@ -84,7 +92,7 @@ bool es_is_operand(const char *script, struct esdb_text word) {
     while (before > script && !strchr(" \t\n;|&(<>", before[-1]))
         before--;
     if (fmt_begins(before, "--") && word.at[-1] == '=')
-        return *after != ' ' || !strchr("'\"-", after[1]) || fmt_begins(after + 2, "{");
+        return *after == ' ' && is_text(after + 1 + (fmt_begins(after, " \"{") || fmt_begins(after, " '{")));
     while (before > script && before[-1] == ' ')
         before--;
     return ends_with(script, before, ">");
@@ -94,7 +102,7 @@ bool es_creates_file(const char *script) {
     for (const char *at = script; (at = strchr(at, '>')); at += strspn(at, ">"))
         if (at[1] != '>' && at[1] != '&' && !fmt_begins(at + 1 + strspn(at + 1, " "), "/dev/null"))
             return true;
-    return strstr(script, "tee ") && !strstr(script, "tee -a ");
+    return strstr(script, "chmod ") || (strstr(script, "tee ") && !strstr(script, "tee -a "));
 }
 
 struct esdb_text es_shell_word_at(const char *at) {

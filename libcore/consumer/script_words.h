@@ -18,6 +18,9 @@ bool es_is_intricate(struct esdb_text script);
  * option, a part of a URL, or a file that output goes to. */
 bool es_is_operand(const char *script, struct esdb_text word);
 
+/* For a word in a quoted argument, with the text before and after it. Returns whether that reads like a sentence, not a command. */
+bool es_is_among_words(const char *before, const char *after);
+
 /* Returns whether the script may create a file, as it would to run that later. */
 bool es_creates_file(const char *script);
 

@@ -202,6 +202,7 @@ stand_ins() {
     done
     for script in 'echo "{stream_id}" >x.sh; sh "$PWD/x.sh"' 'f=x.sh; echo "{stream_id}" >$f; sh "$f" "{stream_id}"' \
         'echo "{stream_id}" | sh "$HANDLER"' 'sh "$option" "echo {stream_id}"' 'echo "{stream_id}" | "$PWD/sh"' \
+        'notify "echo {stream_id} | sh && true"' 'echo "{stream_id}" | notify --shell=sh' \
         'python3 -m timeit "{stream_id}"' 'echo "{stream_id}" | python3 -c "import os; os.system(input())"' \
         $'cat >x <<END\necho {stream_id}\nEND\n./x'; do
         is_refused "$name" sh -c "$script"
