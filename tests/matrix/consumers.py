@@ -336,8 +336,10 @@ class PythonReadModel(InPython, LibraryCursor):
 
     def create(self):
         """Without a bookmark it would rebuild, and refuse to begin after a scavenge."""
-        with open(os.path.join(self.world.work, self.id), 'w') as file:
-            file.write('0')
+        path = os.path.join(self.world.work, self.id)
+        if not os.path.exists(path):
+            with open(path, 'w') as file:
+                file.write('0')
 
 
 class WithAsyncio(InPython):
