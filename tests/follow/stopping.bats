@@ -97,6 +97,25 @@ at_terminal() { run script -qec "$*" /dev/null; }
     assert_file_contains said '1 event is still parked'
 }
 
+@test "with ESDB_STAY_STOPPED, no member of a group takes over behind a parked event" {
+    export ESDB_STAY_STOPPED=1
+    esdb-sub create n a --group
+    members=()
+    for _ in 1 2; do
+        unless_it_hangs esdb-tail --name n --group --park stop --retries 0 --exec -- sh -c 'test {version} != 1 && echo {version}' >>handled 2>>said 3>&- &
+        members+=($!)
+    done
+    has_members() { [ "$(esdb-sub info n | jq .members)" = 2 ]; }
+    wait_for 30 has_members
+    events 3 a | esdb-append -q
+    for member in "${members[@]}"; do
+        status=0
+        wait "$member" || status=$?
+        assert_equal "$status" 123
+    done
+    assert_equal "$(cat handled)" 0
+}
+
 @test "removing a subscription names its parked events, and no advice leads there" {
     events 3 a | esdb-append -q
     handle n a

@@ -11,7 +11,7 @@ teardown() {
     cluster_stop
 }
 
-@test "Python reads consistently on another node, or fails without a majority" {
+@test "Python reads consistently and hands a read model over on another node, or fails without a majority" {
     needs_built esdb-raftd
     cluster_start a b c
     python3 - <<'END'
@@ -29,6 +29,23 @@ b.append("s", NewEvent("T"), fail_if="s", after=position)
 raises(libesdb.Conflict, c.append, "s", NewEvent("T"), fail_if="s", after=position)
 a.delete("s", hard=True)
 raises(libesdb.PermanentlyDeleted, b.append, "s", NewEvent("T"))
+END
+    python3 - <<'END'
+import libesdb
+from libesdb import NewEvent, Store
+from pytest import raises
+
+a, b = (Store(node, timeout=30) for node in "ab")
+for _ in range(2):
+    a.append("t", NewEvent("T"))
+with a.subscribe("model", "t", after=None, lease=3600) as events:
+    next(events)
+    bookmark = events.bookmark
+    b.end_position(consistent=True)
+    raises(libesdb.Unavailable, b.subscribe, "model", "t", after=bookmark)
+b.end_position(consistent=True)
+with b.subscribe("model", "t", after=bookmark, once=True) as events:
+    assert [event.version for event in events] == [1]
 END
     kill_node a
     kill_node c

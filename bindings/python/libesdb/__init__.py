@@ -65,6 +65,9 @@ from_end=True. Other ranges are refused. restart=True takes effect at every call
 leave it in a service, the service handles all events again each time it starts. Pass it only once, for example in a
 migration script.
 
+A program that keeps a read model passes its saved bookmark to subscribe() as `after`, or None to rebuild. The query's
+`from_position` or `since` then only says where a rebuild begins. See BookmarkedSubscription.
+
 Removed events
 --------------
 A reader that continues after a bookmark raises Incomplete if retention has removed events that it had not read. A
