@@ -121,6 +121,7 @@ knows_of_deletions() {
 
 @test "the table of projections.md goes on with a filter after retention, and is rebuilt from the archives" {
     sed -n '/^cat >project.py/,/^END/p' "$REPO/docs/building/projections.md" | sed 's/Query("order-\*"/&, types="OrderPlaced"/' | sh
+    sed -i '/^print/i\        with db: db.execute("UPDATE progress SET bookmark = ?", (events.bookmark,))' project.py
     new_store shop
     for n in 1 2; do esdb-append -q -t OrderPlaced -d total=$n order-$n; done
     for _ in 1 2 3; do esdb-append -q -t Scanned --no-data order-2; done
