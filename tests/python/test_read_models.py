@@ -122,6 +122,23 @@ def test_a_rebuild_includes_the_archives_and_can_be_interrupted(store, most):
     assert run(store, None)[0] == [*ALL[1:], 'order-4']
 
 
+def test_an_interrupted_rebuild_does_not_need_what_it_has_read(store):
+    remove(store, 'order-0 order-3')
+    first, bookmark = run(store, None, most=2)
+    tool(store, 'esdb-archive delete -q --before 2200-01-01 order-0')
+    remove(store, 'order-1', how='--no-warn removed-events')
+    second, bookmark = run(store, bookmark, most=2)
+    assert first + second == ALL
+    assert run(store, bookmark)[0] == []
+
+
+def test_an_interrupted_rebuild_ignores_a_since_that_has_moved(store):
+    remove(store, 'order-0')
+    times = [event.epoch_us for event in store.read('order-*', archive=True)]
+    first, bookmark = run(store, None, Query('order-*', since=times[0]), most=1)
+    assert first + run(store, bookmark, Query('order-*', since=times[3]))[0] == ALL
+
+
 @pytest.mark.parametrize('loss', ['never archived', 'truncated', 'elsewhere', 'deleted', 'missing'])
 def test_a_rebuild_that_would_lack_events_does_not_begin(store, tmp_path, loss):
     run(store, None)

@@ -179,10 +179,11 @@ class BookmarkedSubscription(Reader):
     def _begin_rebuild(self) -> None:
         end = c_uint64()
         call(c.end_position, self._db, end)
-        if self._open_archive_if_needed(end.value):
+        self._check_past(end.value)
+        if self._archive:
             second_stage = c.Bookmark()
             call(c.bookmark_make, self._db, end.value, second_stage)
-            self._open_both_stages(self._query.from_position, second_stage)
+            self._open_both_stages(second_stage)
         else:
             self._open_log(c.Bookmark(checked=end.value))
 
@@ -197,8 +198,14 @@ class BookmarkedSubscription(Reader):
         if not (position.isascii() and position.isdigit() and int(position) <= bookmark.position):
             raise UsageError(f"'{given}' is not a bookmark")
         call(c.bookmark_check, self._db, bookmark)
-        self._open_archive_if_needed(bookmark.position)
-        self._open_both_stages(int(position), bookmark)
+        if not self._where:
+            raise Incomplete("cannot continue a rebuild without the archives that it has begun to read")
+        self._query.from_position = int(position)
+        if self._query.from_position > 0:  # a time such as "-30d" has moved since the rebuild began
+            self._query.since_us = 0
+        self._open_archive()
+        self._check_past(bookmark.position)
+        self._open_both_stages(bookmark)
 
     def _query_before(self, end: int) -> Any:
         query = c.Query.from_buffer_copy(self._query)
@@ -211,33 +218,33 @@ class BookmarkedSubscription(Reader):
         if missing and not self._audience.accepts(name):
             raise Incomplete(f"cannot rebuild: {missing}; to accept that, open the Store with no_warn='{name}'")
 
-    def _open_archive_if_needed(self, end: int) -> bool:
-        """Raises Incomplete unless a rebuild can get all events before `end`. Returns whether it needs the archives."""
-        if end == 0:
-            return False
+    def _open_archive(self) -> None:
+        if not self._archive:
+            call(c.archive_open, self._db, None if self._where is True else self._where, c.READ, self._archive)
+
+    def _check_past(self, end: int) -> None:
+        """Raises Incomplete unless a rebuild can get all events before `end`. Opens the archives if it needs them."""
+        if end <= self._query.from_position:
+            return
         past = self._query_before(end)
         self._refuse_unless_accepted("lost-events", ask(c.range_lacks, self._db, past, c.LACK_LOST))
         missing = ask(c.range_lacks, self._db, past, c.LACK_REMOVED)
         if missing and self._where:
-            call(c.archive_open, self._db, None if self._where is True else self._where, c.READ, self._archive)
+            self._open_archive()
             missing = ask(c.archive_range_lacks, self._archive, past)
         self._refuse_unless_accepted("removed-events", missing)
-        return bool(self._archive)
 
     def _open_log(self, bookmark: Any) -> None:
         self._after = bookmark
         super()._open()
 
-    def _open_both_stages(self, position: int, second_stage: Any) -> None:
+    def _open_both_stages(self, second_stage: Any) -> None:
         self._open_log(second_stage)
-        if not self._archive:
-            raise Incomplete("cannot continue a rebuild without the archives that it has begun to read")
         self._second_stage = print_bookmark(second_stage)
         self._past = self._query_before(second_stage.position)  # the cursors borrow it
-        self._past.from_position = position
         call(c.cursor_resume, self._db, self._past, None, 0, self._stored)
         call(c.archive_cursor_merge, self._archive, self._past, self._stored, self._merged)
-        self._fetch.before = c.Bookmark(position=position, checked=IN_ARCHIVES)
+        self._fetch.before = c.Bookmark(position=self._query.from_position, checked=IN_ARCHIVES)
 
     def _advance(self, wait_ms: int) -> Delivery:
         try:
