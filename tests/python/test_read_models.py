@@ -139,6 +139,14 @@ def test_an_interrupted_rebuild_ignores_a_since_that_has_moved(store):
     assert first + run(store, bookmark, Query('order-*', since=times[3]))[0] == ALL
 
 
+def test_no_appended_event_passes_for_a_notice_in_a_rebuild(store, caplog):
+    store.append('order-1', NewEvent('$stream-closed'), NewEvent('$event-erased'), NewEvent('Placed'))
+    remove(store, 'order-0')
+    assert run(store, None, Query('order-*', erasures=True))[0] == [*ALL, 'order-1']
+    assert [record.esdb_warning for record in caplog.records] == ['skipped-events']
+    assert 'order-1$stream-closed' in run(store, None, 'order-*')[0]
+
+
 @pytest.mark.parametrize('loss', ['never archived', 'truncated', 'elsewhere', 'deleted', 'missing'])
 def test_a_rebuild_that_would_lack_events_does_not_begin(store, tmp_path, loss):
     run(store, None)

@@ -19,9 +19,10 @@ from ._errors import Incomplete, NotFound, Unavailable, UsageError, ask, call
 from ._handles import Handle
 from ._readers import WAIT_MS, Delivery, Fetch, Reader, Source, print_bookmark
 from ._values import Event
-from ._warnings import Audience
+from ._warnings import Audience, warn
 
 IN_ARCHIVES = c.UINT64_MAX  # as `checked`, it marks a bookmark of the first stage
+NOTICE_TYPES = (b"$event-erased", b"$stream-closed")
 
 
 class Checkpoint:
@@ -132,6 +133,7 @@ class BookmarkedSubscription(Reader):
         self._taken_position = 0  # of the bookmark that the program took last
         self._examined = 0  # its streams have no event between the bookmark and this position
         self._second_stage = ""  # its bookmark
+        self._has_warned_of_omission = False
         self._archive = c_void_p()
         self._stored = c_void_p()
         self._merged = c_void_p()
@@ -300,7 +302,20 @@ class BookmarkedSubscription(Reader):
             return None
         return int(event.position) if code == 0 else end - 1  # the subscription's own cursor reports any failure
 
+    def _would_pass_for_notice(self) -> bool:
+        """The first stage has no notices, so its cursors do not leave out the events that were appended with their types."""
+        return bool(self._query.flags & c.WITH_ERASURES) and c.bytes_of(self._event.event_type) in NOTICE_TYPES
+
     def _fill(self, fetch: Fetch) -> None:
+        if self._merged and fetch.code == [0] and self._would_pass_for_notice():
+            if not self._has_warned_of_omission:
+                warn(
+                    "skipped-events",
+                    f"the event at position {self._event.position} was appended with the type of a notice of an erasure; "
+                    "such events are left out",
+                )
+                self._has_warned_of_omission = True
+            fetch.code[0] = c.PAUSED
         if self._merged and fetch.code == [c.EINCOMPLETE] and self._audience.accepts("removed-events"):
             fetch.code[0] = c.PAUSED
         if fetch.before.checked == IN_ARCHIVES and fetch.code == [c.END]:
