@@ -159,7 +159,7 @@ def test_a_rebuild_that_would_lack_events_does_not_begin(store, tmp_path, loss):
         tool(store, 'esdb-archive delete -q --before 2200-01-01 order-1')
     if loss == 'missing':
         shutil.rmtree(f'{store.path}/archive/order-1')
-    with raises(libesdb.Incomplete, match='order-1'):
+    with raises(libesdb.Incomplete, match='order-1.*archive=WHERE'):
         store.subscribe('model', ORDERS, after=None)
     assert checkpoint(store) >= 4
     with Store(store.path, no_warn='removed-events') as lenient:

@@ -216,9 +216,9 @@ class BookmarkedSubscription(Reader):
         query.step_max = 0  # the merging cursor cannot pause
         return query
 
-    def _refuse_unless_accepted(self, name: str, missing: str | None) -> None:
+    def _refuse_unless_accepted(self, name: str, missing: str | None, advice: str = "") -> None:
         if missing and not self._audience.accepts(name):
-            raise Incomplete(f"cannot rebuild: {missing}; to accept that, open the Store with no_warn='{name}'")
+            raise Incomplete(f"cannot rebuild: {missing}; {advice}to do without the events, open the Store with no_warn='{name}'")
 
     def _open_archive(self) -> None:
         if not self._archive:
@@ -234,7 +234,7 @@ class BookmarkedSubscription(Reader):
         if missing and self._where:
             self._open_archive()
             missing = ask(c.archive_range_lacks, self._archive, past)
-        self._refuse_unless_accepted("removed-events", missing)
+        self._refuse_unless_accepted("removed-events", missing, "if there are archives elsewhere, pass archive=WHERE; ")
 
     def _open_log(self, bookmark: Any) -> None:
         self._after = bookmark
