@@ -219,8 +219,8 @@ int es_consumer_park_unprinted(struct es_consumer *c, const struct esdb_event *e
 int es_consumer_count_still_parked(struct es_consumer *c, size_t *out);
 /* Call before it waits for another holder. */
 int es_consumer_note_parked(struct es_consumer *c);
-/* Call when it begins or takes partitions over. With ES_PARK_STOP, it may overtake parked events only if somebody has started it
- * since they were parked, and never if it `stays_stopped`. It then warns once. Otherwise it says why, and sets *must_stop. */
+/* Call when it begins or takes partitions over. With ES_PARK_STOP, a standby must not overtake an event that was parked while it
+ * waited, and one that `stays_stopped` must not overtake any: it says so, and sets *must_stop. Others warn once, and go on. */
 int es_consumer_check_overtaking(struct es_consumer *c, bool *must_stop);
 /* Records that a parked event was delivered again and is settled. */
 int es_consumer_retried(struct es_consumer *c, uint64_t position);

@@ -92,8 +92,7 @@ int es_consumer_park_unprinted(struct es_consumer *c, const struct esdb_event *e
     return 0;
 }
 
-/* The same, of those whose records have this version or a later one. */
-static int count_parked_since(struct es_consumer *c, uint64_t version, size_t *out) {
+int es_consumer_count_still_parked(struct es_consumer *c, size_t *out) {
     struct esdb_parked_entry *list;
     size_t count;
     int rc = esdb_parked_list(c->db, es_consumer_name(c), &list, &count, &c->err);
@@ -102,13 +101,9 @@ static int count_parked_since(struct es_consumer *c, uint64_t version, size_t *o
         return rc;
     *out = 0;
     for (size_t i = 0; i < count; i++)
-        *out += !list[i].retry && list[i].version >= version;
+        *out += !list[i].retry;
     free(list);
     return 0;
-}
-
-int es_consumer_count_still_parked(struct es_consumer *c, size_t *out) {
-    return count_parked_since(c, 0, out);
 }
 
 int es_consumer_note_parked(struct es_consumer *c) {
@@ -124,6 +119,29 @@ int es_consumer_note_parked(struct es_consumer *c) {
             c->known_parked = list[i].version + 1;
     free(list);
     return 0;
+}
+
+/* Counts the events that are still parked, and were parked in a standby's own partition while it waited. */
+static int count_parked_meanwhile(struct es_consumer *c, size_t *out) {
+    struct esdb_parked_entry *list;
+    size_t count;
+    int rc = esdb_parked_list(c->db, es_consumer_name(c), &list, &count, &c->err);
+
+    if (rc != 0)
+        return rc;
+    *out = 0;
+    for (size_t i = 0; i < count && rc >= 0; i++) {
+        struct esdb_parked p;
+        char *texts = NULL;
+
+        if (list[i].retry || list[i].version < c->known_parked)
+            continue;
+        if ((rc = esdb_parked_get(c->db, es_consumer_name(c), &list[i], &p, &texts, &c->err)) == 0)
+            *out += c->o->partitions == 0 || esdb_partition(p.stream_id, c->o->partitions) == c->o->partition;
+        free(texts);
+    }
+    free(list);
+    return rc < 0 ? rc : 0;
 }
 
 static int warn_of_overtaking(struct es_consumer *c) {
@@ -145,8 +163,10 @@ int es_consumer_check_overtaking(struct es_consumer *c, bool *must_stop) {
 
     if (c->parking.mode != ES_PARK_STOP || c->parked > 0 || *must_stop)
         return 0;
-    if (c->parking.stays_stopped || c->is_standby)
-        rc = count_parked_since(c, c->parking.stays_stopped ? 0 : c->known_parked, &obstacles);
+    if (c->parking.stays_stopped)
+        rc = es_consumer_count_still_parked(c, &obstacles);
+    else if (c->is_standby)
+        rc = count_parked_meanwhile(c, &obstacles);
     c->is_standby = false;
     if (obstacles == 0)
         return rc != 0 ? rc : warn_of_overtaking(c);

@@ -97,6 +97,21 @@ at_terminal() { run script -qec "$*" /dev/null; }
     assert_file_contains said '1 event is still parked'
 }
 
+@test "the standby of a partition takes over although another partition has stopped" {
+    events 1 a | esdb-append -q
+    stopping=$(esdb-stream partition a 2)
+    esdb-tail --name n --all --park stop --partition $((3 - stopping))/2 --exec -- true 3>&- &
+    holder=$!
+    wait_for 30 is_quiet "$holder"
+    esdb-tail --name n --partition $((3 - stopping))/2 --wait --once 2>said 3>&- &
+    standby=$!
+    wait_for 30 is_quiet "$standby"
+    run -123 esdb-tail --name n --partition "$stopping/2" --once --retries 0 --exec -- false
+    kill "$holder"
+    wait "$standby"
+    assert_file_contains said '1 event is still parked'
+}
+
 @test "with ESDB_STAY_STOPPED, no member of a group takes over behind a parked event" {
     export ESDB_STAY_STOPPED=1
     esdb-sub create n a --group
