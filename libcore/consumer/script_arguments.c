@@ -507,17 +507,23 @@ static bool is_in_sql_string(const char *script, size_t offset, const struct es_
     if (is_quoted_by_format(place))
         return es_is_intricate(fmt_text(place->words[1])) ? is_plain(value, " =#~", true) : !has_any(value, "'\\");
 
-    const char *text = place->document ? script + place->document : NULL;
+    const char *text, *end = script + offset;
 
-    if (!text && place->count == 0 && place->quote == '"') /* behind a variable without quotes */
-        text = (const char *)memrchr(script, '"', offset) + 1;
-    if (text ? !place->document && text + strcspn(text, "$`") < script + offset : place->count == 0)
-        return false;
-
-    size_t len = text ? (size_t)(script + offset - text) : strlen(place->words[place->count - 1]);
-
-    if (!text)
+    if (place->document) {
+        text = script + place->document;
+    } else if (place->count > 0) {
         text = place->words[place->count - 1];
+        end = text + strlen(text);
+    } else if (place->quote == '"') { /* behind a variable without quotes */
+        text = (const char *)memrchr(script, '"', offset) + 1;
+        if (text + strcspn(text, "$`") < end)
+            return false;
+    } else {
+        return false;
+    }
+
+    size_t len = (size_t)(end - text);
+
     return text[0] != '.' && !strstr(text, "\n.") && !memchr(text, '\\', len) &&
            es_find_string_quote(text, len, "'\"", "#`") && stays_text_in_other(text, len, value);
 }
