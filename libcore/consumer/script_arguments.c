@@ -556,9 +556,12 @@ static bool passes_shell(const char *script, size_t offset, const struct es_shel
         return !has_any(value, "'");
     if (joins_variable(script, offset, value, "$", false))
         return false;
-    if (place->document)
-        return (es_creates_file(script) ? is_plain(value, " =#~", true) : !has_any(value, "'\"$`\\")) &&
+    if (place->document) {
+        bool may_run = es_creates_file(script) || es_has_unknown_command(script, place->document);
+
+        return (may_run ? is_plain(value, " =#~", true) : !has_any(value, "'\"$`\\")) &&
                !ends_document(script, offset, place, value);
+    }
     if (place->quote)
         return !has_any(value, "\"$`") && !has_escape(value, may_be_echoed ? ECHO_ESCAPES : "\\");
     return is_plain(value, "=#~", false);

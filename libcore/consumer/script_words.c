@@ -105,6 +105,13 @@ bool es_creates_file(const char *script) {
     return strstr(script, "chmod ") || (strstr(script, "tee ") && !strstr(script, "tee -a "));
 }
 
+bool es_has_unknown_command(const char *script, size_t end) {
+    for (size_t at = 0; at < end; at += strcspn(script + at, ";|&(\n") + 1)
+        if (script[at + strspn(script + at, " \t\"")] == '$')
+            return true;
+    return false;
+}
+
 struct esdb_text es_shell_word_at(const char *at) {
     size_t len = 0;
 

@@ -24,6 +24,9 @@ bool es_is_among_words(const char *before, const char *after);
 /* Returns whether the script may create a file, as it would to run that later. */
 bool es_creates_file(const char *script);
 
+/* Returns whether a command before `end` is named by a variable or a substitution, so that it may be a shell. */
+bool es_has_unknown_command(const char *script, size_t end);
+
 /* Returns the word that begins at `at`, with its quotes. */
 struct esdb_text es_shell_word_at(const char *at);
 

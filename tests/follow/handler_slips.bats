@@ -123,7 +123,8 @@ stand_ins() {
     local script
     for script in 'c="echo {stream_id}"; eval "$c"' 'f() { eval "$1"; }; f "echo {stream_id}"' 'set -- "{stream_id}"; eval "$1"' \
         'echo "echo {stream_id}" >f; . ./f' 'c=sh; "$c" -c "echo {stream_id}"' 'sh -c "eval \$1" - "{stream_id}"' \
-        'bash <<<"echo {stream_id}"' 'export c="{stream_id}"; sh -c "$c"'; do
+        'bash <<<"echo {stream_id}"' 'export c="{stream_id}"; sh -c "$c"' $'$BASH <<E\necho {stream_id}\nE' \
+        $'cat <<E | "$BASH"\necho {stream_id}\nE'; do
         is_refused 'a;touch ran' bash -c "$script"
     done
     assert_file_not_exists ran
