@@ -6,6 +6,7 @@
 #include <archive.h>
 #include <archive_entry.h>
 #include <errno.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdbool.h>
@@ -20,6 +21,7 @@
 #include "libcore/archive/archive_wire.h"
 
 #define LZ4_LEVEL_MAX 9u /* that libarchive accepts */
+#define KEPT_MEMORY (16 << 20) /* for the next archive; asking the kernel again costs more than a small archive does */
 
 static struct es_tar_start start;
 static char bytes[ES_TAR_DATA_MAX]; /* of the latest message */
@@ -127,6 +129,8 @@ static void pack(void) {
     if (archive_write_close(a) != ARCHIVE_OK)
         fail("it cannot be packed: %s", why(a));
     put_message(ES_TAR_END, NULL, 0);
+    archive_entry_free(entry);
+    archive_write_free(a);
 }
 
 /* ---- unpacking ---- */
@@ -188,18 +192,20 @@ static void check(struct archive_entry *entry, struct es_tar_member *m) {
 }
 
 static void put_member(struct archive *a, struct archive_entry *entry) {
-    static char data[64 << 10];
     struct es_tar_member m = {0};
     check(entry, &m);
     put_message(ES_TAR_MEMBER, &m, sizeof m);
     for (uint64_t left = m.size; left > 0;) {
-        la_ssize_t n = archive_read_data(a, data, sizeof data);
-        if (n < 0)
+        const void *data = NULL;
+        size_t len = 0;
+        la_int64_t offset = 0;
+        const int rc = archive_read_data_block(a, &data, &len, &offset);
+        if (rc != ARCHIVE_OK && rc != ARCHIVE_EOF)
             fail("it cannot be unpacked: %s", why(a));
-        if (n == 0 || (uint64_t)n > left)
+        if (rc == ARCHIVE_EOF || len > left || (uint64_t)offset != m.size - left)
             fail("its member '%s' is cut short", m.name);
-        put_data(data, (size_t)n);
-        left -= (uint64_t)n;
+        put_data(data, len);
+        left -= len;
     }
 }
 
@@ -209,6 +215,7 @@ static void unpack(void) {
     int rc;
     if (!a)
         fail("no memory");
+    input_ended = false;
     /* Read to the very end, to detect trailing data. */
     if (archive_read_support_filter_zstd(a) != ARCHIVE_OK || archive_read_support_filter_lz4(a) != ARCHIVE_OK ||
         archive_read_support_format_tar(a) != ARCHIVE_OK ||
@@ -220,15 +227,28 @@ static void unpack(void) {
         if ((filter != ARCHIVE_FILTER_ZSTD && filter != ARCHIVE_FILTER_LZ4) || archive_filter_count(a) != 2)
             fail("it is not a tar compressed by zstd or lz4");
         put_member(a, entry);
+        if (start.task == ES_TAR_UNPACK_FIRST)
+            break;
     }
-    if (rc != ARCHIVE_EOF)
+    if (rc != ARCHIVE_OK && rc != ARCHIVE_EOF)
         fail("it cannot be unpacked: %s", why(a));
-    if (!input_ended && get_message().kind != ES_TAR_END)
+    if (rc == ARCHIVE_EOF && !input_ended && get_message().kind != ES_TAR_END)
         fail("there is something behind its end");
+    input_ended |= rc == ARCHIVE_EOF;
     put_message(ES_TAR_END, NULL, 0);
+    while (!input_ended)
+        input_ended = get_message().kind == ES_TAR_END;
+    archive_read_free(a);
 }
 
 /* ---- starting ---- */
+
+/* Exits if the parent has closed the socket. */
+static void get_start(void) {
+    socket_get(&start, sizeof start);
+    if (start.magic != ES_TAR_MAGIC || start.version != ES_TAR_VERSION || start.task > ES_TAR_UNPACK_FIRST)
+        _exit(ES_TAR_EXIT_PROTOCOL);
+}
 
 int main(void) {
     struct itimerval limit = {.it_value = {.tv_sec = ES_TAR_SECONDS}};
@@ -237,20 +257,24 @@ int main(void) {
     socket_check("esdb-tar");
     if (!sandbox_begin())
         return ES_TAR_EXIT_PROTOCOL;
-    socket_get(&start, sizeof start);
-    if (start.magic != ES_TAR_MAGIC || start.version != ES_TAR_VERSION || start.unpack > 1)
-        return ES_TAR_EXIT_PROTOCOL;
+    get_start();
     if (!sandbox_parent_lives(start.parent))
         return 0;
+#ifdef M_MMAP_THRESHOLD
+    mallopt(M_MMAP_THRESHOLD, KEPT_MEMORY);
+    mallopt(M_TRIM_THRESHOLD, KEPT_MEMORY);
+#endif
     sigaction(SIGPROF, &timer, NULL);
     const char *what = sandbox_enter(ES_TAR_MEMORY);
     if (what)
         fail("cannot sandbox the archive reader on this kernel: %s: %s", what, strerror(errno));
-    setitimer(ITIMER_PROF, &limit, NULL);
-    put_message(ES_TAR_READY, NULL, 0);
-    if (start.unpack)
-        unpack();
-    else
-        pack();
-    return 0;
+    for (;;) {
+        setitimer(ITIMER_PROF, &limit, NULL);
+        put_message(ES_TAR_READY, NULL, 0);
+        if (start.task == ES_TAR_PACK)
+            pack();
+        else
+            unpack();
+        get_start();
+    }
 }

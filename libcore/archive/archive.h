@@ -34,6 +34,8 @@
 #include "format/archive_key.h"
 #include "format/checksum.h"
 #include "format/text/compare.h"
+#include "libcore/archive/archive_child.h"
+#include "libcore/base/hash_index.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/files/handle.h"
 
@@ -56,6 +58,8 @@ struct esdb_archive {
     esdb_archive *next;        /* in db->archives */
     esdb_archive *companion;   /* owned: the rest of a chain (archive_policy.h) */
     struct es_buffer verdicts; /* archive_owner.c */
+    struct es_hash_index verdicts_by_key;
+    struct es_tar_helper packer, unpacker; /* two, so that no file from elsewhere can affect what is written */
     struct es_buffer written;  /* keys that the latest plan has saved, each followed by a newline */
     struct esdb_codec codec;   /* of new archives */
     void (*saved)(void *context, struct esdb_text stream_id, const char *key); /* may be NULL */
@@ -172,6 +176,27 @@ int es_archive_load(esdb_archive *a, const char *key, es_archive_take fn, void *
 int es_archive_load_file(int fd, const char *key, es_archive_take fn, void *context, struct es_archive_manifest *m,
                          struct esdb_error *err);
 
+/* Reads only the manifest. Nothing has verified it, since only the events can. */
+int es_archive_load_manifest(esdb_archive *a, const char *key, struct es_archive_manifest *m, struct esdb_error *err);
+
+/* What es_archive_load() does with an open file, for any thread. */
+struct es_archive_reading {
+    const char *key;
+    const char *name; /* for messages */
+    int fd;
+    struct es_tar_helper *helper;
+    bool wants_only_manifest;
+    es_archive_take take;
+    /* Returns false for a line that need not be parsed; NULL: all are. The first and the last line always are, because they
+     * verify the manifest. */
+    bool (*wants)(void *context, struct esdb_text line);
+    void *context;
+};
+int es_archive_unpack(const struct es_archive_reading *r, struct es_archive_manifest *m, struct esdb_error *err);
+
+/* After ESDB_ECORRUPT from es_archive_unpack(): tells the daemon of a cluster, and adds the remedy to the error. */
+void es_archive_report_damage(const esdb_archive *a, const char *key, struct esdb_error *err);
+
 /* Parses a line, which must be exactly as esdb_event_json writes it. Returns NULL, or what is wrong: static text. The
  * event's texts point into the line and `room`, which is cleared first. */
 const char *es_archive_line(struct esdb_text line, struct es_buffer *room, struct esdb_event *out);
@@ -205,6 +230,9 @@ int es_archive_check_history(esdb *db, const char *key, const struct es_archive_
 /* Like es_archive_load(), but fn receives no event of another store. fn NULL: reads only as much as *owner needs. */
 int es_archive_load_own(esdb_archive *a, const char *key, es_archive_take fn, void *context,
                         struct es_archive_manifest *m, enum es_archive_owner *owner, struct esdb_error *err);
+/* The second half of that, for an archive whose loading has returned rc. Returns rc unless the owner is known. */
+int es_archive_find_owner(esdb_archive *a, const char *key, int rc, const struct es_archive_manifest *m,
+                          enum es_archive_owner *owner);
 int es_archive_owner_of(esdb_archive *a, const char *key, enum es_archive_owner *owner, struct esdb_error *err);
 
 /* Returns whether an archive is known to be another store's; one that cannot be read is not. For lists only: the handle

@@ -2,12 +2,12 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <sys/param.h>
 #include <sys/wait.h>
 
 #include "libcore/base/buffer.h"
 #include "libcore/base/helper.h"
 #include "libcore/os/calls.h"
-#include "libcore/os/child.h"
 
 #define HELPER "esdb-tar"
 #define INVALID "the helper " HELPER " sent an invalid message"
@@ -25,6 +25,7 @@ struct run {
     bool has_ended_input;   /* all was sent, or the helper reads no more; it may still send a message */
     /* what is being received */
     struct es_buffer in;
+    size_t data_left; /* of an ES_TAR_DATA, whose bytes are passed on as they arrive */
     bool ready, ended;
 };
 
@@ -43,7 +44,8 @@ static int push(struct run *r, struct esdb_error *err) {
     while (!r->has_ended_input) {
         if (parts[0].iov_len + parts[1].iov_len == 0) {
             const void *bytes = NULL;
-            int rc = r->ends->next(r->ends->context, &r->out, &bytes, err);
+            r->out = (struct es_tar_message){ES_TAR_END, 0};
+            int rc = r->ended ? 0 : r->ends->next(r->ends->context, &r->out, &bytes, err);
             if (rc < 0)
                 return rc;
             assert(r->out.len <= ES_TAR_DATA_MAX);
@@ -63,7 +65,7 @@ static int push(struct run *r, struct esdb_error *err) {
     return 0;
 }
 
-/* Handles one complete message. */
+/* Handles one complete message, or a part of the bytes of an ES_TAR_DATA. */
 static int take(struct run *r, const struct es_tar_message *m, const unsigned char *bytes, struct esdb_error *err) {
     if (m->kind == ES_TAR_FAILED)
         return es_fail(err, r->ready ? failure_code(r) : ESDB_EUSAGE, "%s: %.*s", r->name,
@@ -96,10 +98,22 @@ static int pull(struct run *r, bool *more, struct esdb_error *err) {
         r->in.len += (size_t)n;
     size_t at = 0;
     int rc = 0;
-    while (rc == 0 && r->in.len - at >= sizeof m) {
+    while (rc == 0 && r->in.len - at >= (r->data_left > 0 ? 1 : sizeof m)) {
+        if (r->data_left > 0) {
+            m = (struct es_tar_message){ES_TAR_DATA, (uint32_t)MIN(r->data_left, r->in.len - at)};
+            rc = take(r, &m, r->in.at + at, err);
+            r->data_left -= m.len;
+            at += m.len;
+            continue;
+        }
         memcpy(&m, r->in.at + at, sizeof m);
         if (m.len > ES_TAR_DATA_MAX)
             return refused(r, ESDB_EDENIED, INVALID, err);
+        if (m.kind == ES_TAR_DATA) {
+            r->data_left = m.len;
+            at += sizeof m;
+            continue;
+        }
         if (r->in.len - at < sizeof m + m.len)
             break;
         rc = take(r, &m, r->in.at + at + sizeof m, err);
@@ -130,9 +144,9 @@ static int converse(struct run *r, struct esdb_error *err) {
     uint64_t heard = es_monotonic_ms();
     bool more = true;
     int rc = 0;
-    while (rc == 0 && more && !r->ended) {
+    while (rc == 0 && more) {
         rc = push(r, err);
-        if (rc < 0)
+        if (rc < 0 || (r->ended && r->has_ended_input))
             break;
         struct pollfd p = {.fd = r->process.fd, .events = POLLIN};
         if (!r->has_ended_input)
@@ -150,24 +164,50 @@ static int converse(struct run *r, struct esdb_error *err) {
     return rc < 0 || r->ended ? rc : hung_up(r, err);
 }
 
-int es_tar_run(const struct esdb_codec *codec, const char *name, const struct es_tar_ends *ends,
-               struct esdb_error *err) {
-    struct es_tar_start start = {ES_TAR_MAGIC,
-                                 ES_TAR_VERSION,
-                                 .unpack = !codec,
-                                 .parent = (uint32_t)es_pid(),
-                                 .lz4 = codec && codec->kind == ESDB_LZ4,
-                                 .level = codec ? codec->level : 0};
-    struct run r = {.name = name, .unpack = !codec, .ends = ends, .unsent = {{&start, sizeof start}}};
+void es_tar_helper_release(struct es_tar_helper *h) {
+    if (h->process.pid > 0)
+        es_process_release(&h->process);
+}
+
+/* A waiting helper says nothing, unless it was killed. One that was inherited through fork() serves its own parent. */
+static bool is_waiting(const struct es_process *p) {
+    struct pollfd news = {.fd = p->fd, .events = POLLIN};
+    return es_process_is_ours(p) && es_poll(&news, 1, 0) == 0;
+}
+
+/* Takes the process out of `h`, or starts one. */
+static int take_helper(struct es_tar_helper *h, struct es_process *out, struct esdb_error *err) {
     char path[4096];
+    if (is_waiting(&h->process)) {
+        *out = h->process;
+        h->process.pid = 0;
+        return 0;
+    }
+    es_tar_helper_release(h);
     int rc = es_find_helper(HELPER, "archives need", path, sizeof path, err);
     if (rc < 0)
         return rc;
-    rc = es_process_start(path, &r.process);
+    rc = es_process_start(path, out);
+    return rc < 0 ? es_fail(err, rc, "%s", path) : 0;
+}
+
+int es_tar_run(struct es_tar_helper *h, enum es_tar_task task, const struct esdb_codec *codec, const char *name,
+               const struct es_tar_ends *ends, struct esdb_error *err) {
+    struct es_tar_start start = {ES_TAR_MAGIC,
+                                 ES_TAR_VERSION,
+                                 .task = task,
+                                 .parent = (uint32_t)es_pid(),
+                                 .lz4 = codec && codec->kind == ESDB_LZ4,
+                                 .level = codec ? codec->level : 0};
+    struct run r = {.name = name, .unpack = task != ES_TAR_PACK, .ends = ends, .unsent = {{&start, sizeof start}}};
+    int rc = take_helper(h, &r.process, err);
     if (rc < 0)
-        return es_fail(err, rc, "%s", path);
+        return rc;
     rc = converse(&r, err);
-    es_process_release(&r.process);
+    if (rc == 0 && h->process.pid == 0)
+        h->process = r.process;
+    else
+        es_process_release(&r.process);
     es_buffer_release(&r.in);
     return rc;
 }

@@ -8,7 +8,6 @@
 #include "format/text/hex.h"
 #include "libcore/append/remote_healing.h"
 #include "libcore/archive/archive.h"
-#include "libcore/archive/archive_child.h"
 #include "libcore/archive/archive_index.h"
 #include "libcore/base/event_json.h"
 #include "libcore/os/c_locale.h"
@@ -172,7 +171,8 @@ static int take_packed(void *context, uint32_t kind, const void *bytes, size_t l
     return es_scratch_add(&p->tar, bytes, len, err);
 }
 
-static int pack(struct packing *p, const struct esdb_codec *codec, const char *key, struct esdb_error *err) {
+static int pack(struct packing *p, esdb_archive *a, const char *key, struct esdb_error *err) {
+    const struct esdb_codec lz4 = {.kind = ESDB_LZ4};
     struct es_tar_ends ends = {next_part, take_packed, p};
     int rc = es_scratch_flush(&p->draft->lines, err);
     p->chunk = rc == 0 ? malloc(CHUNK_SIZE) : NULL;
@@ -181,7 +181,7 @@ static int pack(struct packing *p, const struct esdb_codec *codec, const char *k
     if (rc == 0 && p->manifest.len > CHUNK_SIZE)
         rc = es_fail(err, ESDB_EUSAGE, "%s: too many erased events for its manifest", key);
     if (rc == 0)
-        rc = es_tar_run(codec, key, &ends, err);
+        rc = es_tar_run(&a->packer, ES_TAR_PACK, p->draft->manifest.is_lz4 ? &lz4 : &a->codec, key, &ends, err);
     es_scratch_release(&p->draft->lines); /* the archive may need their room */
     return rc == 0 ? es_scratch_flush(&p->tar, err) : rc;
 }
@@ -231,9 +231,10 @@ static bool is_begun(esdb_archive *a, const char *key, const struct es_scratch *
     return rc == 0;
 }
 
-static int check_packed(const struct packing *p, const char *key, struct esdb_error *err) {
+static int check_packed(const struct packing *p, esdb_archive *a, const char *key, struct esdb_error *err) {
+    const struct es_archive_reading r = {.key = key, .name = key, .fd = p->tar.fd, .helper = &a->unpacker};
     struct es_archive_manifest m;
-    int rc = es_archive_load_file(p->tar.fd, key, NULL, NULL, &m, err);
+    int rc = es_archive_unpack(&r, &m, err);
     es_archive_manifest_release(&m);
     return rc;
 }
@@ -243,10 +244,9 @@ static int check_packed(const struct packing *p, const char *key, struct esdb_er
 static int pack_and_put(struct packing *p, esdb_archive *a, const char *key, bool damaged, struct esdb_error *err) {
     struct esdb_error why = {0};
     bool same;
-    const struct esdb_codec lz4 = {.kind = ESDB_LZ4};
-    int rc = pack(p, p->draft->manifest.is_lz4 ? &lz4 : &a->codec, key, err);
+    int rc = pack(p, a, key, err);
     if (rc == 0 && p->replaces)
-        rc = check_packed(p, key, err);
+        rc = check_packed(p, a, key, err);
     if (rc == 0 && damaged && !is_begun(a, key, &p->tar))
         return es_fail(
             err, ESDB_ECORRUPT,
@@ -292,12 +292,9 @@ int es_draft_save(struct es_archive_draft *d, esdb_archive *a, const char *inste
 /* ---- unpacking ---- */
 
 struct unpacking {
-    const char *name;
-    int fd;
+    const struct es_archive_reading *r;
     uint64_t at;
     unsigned char *chunk; /* owned */
-    es_archive_take take;
-    void *context;
     struct es_archive_manifest *m;
     enum { NOTHING, IN_MANIFEST, IN_SALTS, IN_EVENTS } step;
     uint64_t left;         /* remaining bytes of the member */
@@ -309,15 +306,15 @@ struct unpacking {
 
 static int bad(const struct unpacking *u, const char *what, struct esdb_error *err) {
     if (what == es_no_memory)
-        return es_fail(err, -ENOMEM, "%s", u->name);
-    return es_fail(err, ESDB_ECORRUPT, "%s: %s", u->name, what);
+        return es_fail(err, -ENOMEM, "%s", u->r->name);
+    return es_fail(err, ESDB_ECORRUPT, "%s: %s", u->r->name, what);
 }
 
 static int next_packed(void *context, struct es_tar_message *m, const void **bytes, struct esdb_error *err) {
     struct unpacking *u = context;
-    ssize_t n = es_pread(u->fd, u->chunk, CHUNK_SIZE, u->at);
+    ssize_t n = es_pread(u->r->fd, u->chunk, CHUNK_SIZE, u->at);
     if (n < 0)
-        return es_fail(err, (int)n, "%s", u->name);
+        return es_fail(err, (int)n, "%s", u->r->name);
     if (u->at == 0)
         u->m->is_lz4 = fmt_text_begins((struct esdb_text){(const char *)u->chunk, (size_t)n}, LZ4_MAGIC);
     u->at += (uint64_t)n;
@@ -342,7 +339,7 @@ static int on_member(struct unpacking *u, const struct es_tar_member *member, st
     if (u->left > 0 || u->step == IN_EVENTS || !memchr(member->name, '\0', sizeof member->name) ||
         strcmp(member->name, names[u->step != NOTHING]) != 0)
         return es_fail(err, ESDB_ECORRUPT,
-                       "%s: holds '%.60s' where it must hold " ES_ARCHIVE_MANIFEST ", then " ES_ARCHIVE_EVENTS, u->name,
+                       "%s: holds '%.60s' where it must hold " ES_ARCHIVE_MANIFEST ", then " ES_ARCHIVE_EVENTS, u->r->name,
                        member->name);
     if (u->step == NOTHING && (member->size == 0 || member->size > ES_ARCHIVE_MANIFEST_MAX))
         return bad(u, "its manifest is empty or too large", err);
@@ -361,7 +358,7 @@ static int on_member(struct unpacking *u, const struct es_tar_member *member, st
 static int fail_similar(const struct unpacking *u, struct esdb_text other, struct esdb_error *err) {
     return es_fail_stream(err, ESDB_ECONFLICT, ES_ARCHIVE_STREAM(u->m),
                           "%s is an archive of the stream %.*s; a location that ignores case in names cannot keep both",
-                          u->name, (int)other.len, other.at);
+                          u->r->name, (int)other.len, other.at);
 }
 
 /* Checks the complete manifest against the key, whose stream and range are in u->m. */
@@ -403,7 +400,11 @@ static int on_line(struct unpacking *u, struct esdb_text line, struct esdb_error
         return bad(u, wrong, err);
     u->m->salt = s->count < u->m->salts.len / FMT_SALT_SIZE ? u->m->salts.at + s->count * FMT_SALT_SIZE : NULL;
     count_event(s, &e);
-    return u->take ? u->take(u->context, &e, line, err) : 0;
+    return u->r->take ? u->r->take(u->r->context, &e, line, err) : 0;
+}
+
+static bool may_skip(const struct unpacking *u, struct esdb_text line, bool is_last) {
+    return u->r->wants && u->seen.count > 0 && !is_last && !u->r->wants(u->r->context, line);
 }
 
 static int on_events(struct unpacking *u, const char *at, size_t len, struct esdb_error *err) {
@@ -414,17 +415,20 @@ static int on_events(struct unpacking *u, const char *at, size_t len, struct esd
         struct esdb_text line = {at, (size_t)(newline - at)};
         if (u->text.len > 0) {
             if (es_buffer_add(&u->text, at, line.len) < 0)
-                return es_fail(err, -ENOMEM, "%s", u->name);
+                return es_fail(err, -ENOMEM, "%s", u->r->name);
             line = es_buffer_text(&u->text);
         }
-        rc = on_line(u, line, err);
+        if (may_skip(u, line, u->left == 0 && newline + 1 == end))
+            u->seen.count++;
+        else
+            rc = on_line(u, line, err);
         u->text.len = 0;
         at = newline + 1;
     }
     if (rc == 0 && u->text.len + (size_t)(end - at) > ES_ARCHIVE_LINE_MAX)
         return bad(u, "a line is too long", err);
     if (rc == 0 && es_buffer_add(&u->text, at, (size_t)(end - at)) < 0)
-        rc = es_fail(err, -ENOMEM, "%s", u->name);
+        rc = es_fail(err, -ENOMEM, "%s", u->r->name);
     return rc;
 }
 
@@ -441,13 +445,15 @@ static int take_unpacked(void *context, uint32_t kind, const void *bytes, size_t
     if (u->step == IN_EVENTS)
         return on_events(u, bytes, len, err);
     if (es_buffer_add(u->step == IN_SALTS ? &u->m->salts : &u->text, bytes, len) < 0)
-        return es_fail(err, -ENOMEM, "%s", u->name);
+        return es_fail(err, -ENOMEM, "%s", u->r->name);
     return u->left == 0 && u->step != IN_SALTS ? on_manifest(u, err) : 0;
 }
 
 /* Checks the totals after everything was read. */
 static int check_end(struct unpacking *u, struct esdb_error *err) {
     const struct es_archive_manifest *s = &u->seen, *m = u->m;
+    if (u->r->wants_only_manifest && u->step == IN_MANIFEST && u->left == 0)
+        return 0;
     if (u->step != IN_EVENTS)
         return bad(u, "it lacks " ES_ARCHIVE_MANIFEST " or " ES_ARCHIVE_EVENTS, err);
     if (u->left > 0 || u->text.len > 0)
@@ -470,10 +476,10 @@ static int unpack(struct unpacking *u, struct esdb_error *err) {
     struct es_tar_ends ends = {next_packed, take_unpacked, u};
     u->chunk = malloc(CHUNK_SIZE);
     u->hash = XXH3_createState();
-    int rc = u->chunk && u->hash ? 0 : es_fail(err, -ENOMEM, "%s", u->name);
+    int rc = u->chunk && u->hash ? 0 : es_fail(err, -ENOMEM, "%s", u->r->name);
     if (rc == 0) {
         XXH3_128bits_reset(u->hash);
-        rc = es_tar_run(NULL, u->name, &ends, err);
+        rc = es_tar_run(u->r->helper, u->r->wants_only_manifest ? ES_TAR_UNPACK_FIRST : ES_TAR_UNPACK, NULL, u->r->name, &ends, err);
     }
     if (rc == 0)
         rc = check_end(u, err);
@@ -492,16 +498,26 @@ static int take_key(const char *key, struct es_archive_manifest *m, struct esdb_
     return 0;
 }
 
-int es_archive_load_file(int fd, const char *key, es_archive_take fn, void *context, struct es_archive_manifest *m,
-                         struct esdb_error *err) {
-    struct unpacking u = {.name = key, .take = fn, .context = context, .m = m, .fd = fd};
-    int rc = take_key(key, m, err);
+int es_archive_unpack(const struct es_archive_reading *r, struct es_archive_manifest *m, struct esdb_error *err) {
+    struct unpacking u = {.r = r, .m = m};
+    int rc = take_key(r->key, m, err);
     return rc == 0 ? unpack(&u, err) : rc;
 }
 
-/* Tells the daemon, and adds the remedy to the error. */
-static void report_damage(const esdb *db, const char *key, struct esdb_error *err) {
-    const bool told = es_tell_daemon_of_damaged_archive(db, key);
+int es_archive_load_file(int fd, const char *key, es_archive_take fn, void *context, struct es_archive_manifest *m,
+                         struct esdb_error *err) {
+    struct es_tar_helper helper = {0};
+    const struct es_archive_reading r = {
+        .key = key, .name = key, .fd = fd, .helper = &helper, .take = fn, .context = context};
+    const int rc = es_archive_unpack(&r, m, err);
+    es_tar_helper_release(&helper);
+    return rc;
+}
+
+void es_archive_report_damage(const esdb_archive *a, const char *key, struct esdb_error *err) {
+    if (!a->db->settings.replicated || !es_archive_is_in_store(a))
+        return;
+    const bool told = es_tell_daemon_of_damaged_archive(a->db, key);
     if (!err)
         return;
     const size_t len = strlen(err->text);
@@ -509,23 +525,33 @@ static void report_damage(const esdb *db, const char *key, struct esdb_error *er
              told ? "try again, or see esdb-cluster check" : "start or restart it");
 }
 
-int es_archive_load(esdb_archive *a, const char *key, es_archive_take fn, void *context, struct es_archive_manifest *m,
-                    struct esdb_error *err) {
-    struct unpacking u = {.take = fn, .context = context, .m = m, .fd = -1};
+/* Completes `r` with the file that has its key, and reads it. */
+static int load(esdb_archive *a, struct es_archive_reading r, struct es_archive_manifest *m, struct esdb_error *err) {
     char *name;
-    int rc = take_key(key, m, err);
+    int rc = take_key(r.key, m, err);
     if (rc < 0)
         return rc;
-    if (asprintf(&name, "%s/%s", a->where, key) < 0)
-        return es_fail(err, -ENOMEM, "%s", key);
-    u.name = name;
-    rc = es_archive_get(a, key, &u.fd, err);
+    if (asprintf(&name, "%s/%s", a->where, r.key) < 0)
+        return es_fail(err, -ENOMEM, "%s", r.key);
+    r.name = name;
+    r.helper = &a->unpacker;
+    rc = es_archive_get(a, r.key, &r.fd, err);
     if (rc == 0) {
-        rc = unpack(&u, err);
-        es_close(&u.fd);
+        rc = es_archive_unpack(&r, m, err);
+        es_close(&r.fd);
     }
-    if (rc == ESDB_ECORRUPT && a->db->settings.replicated && es_archive_is_in_store(a))
-        report_damage(a->db, key, err);
     free(name);
     return rc;
+}
+
+int es_archive_load(esdb_archive *a, const char *key, es_archive_take fn, void *context, struct es_archive_manifest *m,
+                    struct esdb_error *err) {
+    const int rc = load(a, (struct es_archive_reading){.key = key, .take = fn, .context = context}, m, err);
+    if (rc == ESDB_ECORRUPT)
+        es_archive_report_damage(a, key, err);
+    return rc;
+}
+
+int es_archive_load_manifest(esdb_archive *a, const char *key, struct es_archive_manifest *m, struct esdb_error *err) {
+    return load(a, (struct es_archive_reading){.key = key, .wants_only_manifest = true}, m, err);
 }

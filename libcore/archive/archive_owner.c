@@ -200,7 +200,7 @@ struct verdict {
 static struct verdict *find_verdict(const esdb_archive *a, const char *key) {
     struct verdict *v = (struct verdict *)(void *)a->verdicts.at;
     const uint64_t hash = fmt_checksum(key, strlen(key));
-    for (size_t i = 0; i < a->verdicts.len / sizeof *v; i++)
+    for (uint32_t at = (uint32_t)hash, i; es_hash_index_next(&a->verdicts_by_key, (uint32_t)hash, &at, &i);)
         if (v[i].key == hash)
             return &v[i];
     return NULL;
@@ -211,8 +211,8 @@ static void remember(esdb_archive *a, const char *key, bool foreign) {
     struct verdict *cached = find_verdict(a, key);
     if (cached)
         *cached = v;
-    else
-        (void)es_buffer_add(&a->verdicts, &v, sizeof v);
+    else if (es_hash_index_reserve(&a->verdicts_by_key) == 0 && es_buffer_add(&a->verdicts, &v, sizeof v) == 0)
+        es_hash_index_add(&a->verdicts_by_key, (uint32_t)v.key, a->verdicts_by_key.count);
 }
 
 /* ---- reading ---- */
@@ -226,25 +226,38 @@ struct own_events {
 
 static int take_own(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
     const struct own_events *o = context;
-    if (!es_archive_is_of(o->db, o->m))
-        return 0;
-    return o->fn ? o->fn(o->context, e, line, err) : -ECANCELED;
+    return es_archive_is_of(o->db, o->m) ? o->fn(o->context, e, line, err) : 0;
 }
 
-/* An archive that names another store is read to its end, since damage could have changed the name. */
-int es_archive_load_own(esdb_archive *a, const char *key, es_archive_take fn, void *context,
-                        struct es_archive_manifest *m, enum es_archive_owner *owner, struct esdb_error *err) {
-    struct own_events o = {a->db, m, fn, context};
-    struct esdb_error why = {0};
-    int rc = es_archive_load(a, key, take_own, &o, m, &why);
+int es_archive_find_owner(esdb_archive *a, const char *key, int rc, const struct es_archive_manifest *m,
+                          enum es_archive_owner *owner) {
     if (rc == ESDB_ECORRUPT && es_archive_is_noted(a) && es_archive_never_had(a->db, ES_ARCHIVE_STREAM(m)))
         *owner = ES_ARCHIVE_OF_OTHER_STORE;
-    else if (rc < 0 && (fn || rc != -ECANCELED))
-        return es_pass_on(err, rc, &why);
+    else if (rc < 0)
+        return rc;
     else
         *owner = es_archive_owner_by(a->db, m);
     remember(a, key, *owner == ES_ARCHIVE_OF_OTHER_STORE);
     return 0;
+}
+
+/* An archive that names another store is read to its end, since damage could have changed the name. */
+static int load_for_owner(esdb_archive *a, const char *key, struct es_archive_manifest *m, struct esdb_error *err) {
+    const int rc = es_archive_load_manifest(a, key, m, err);
+    if (rc == ESDB_ECORRUPT)
+        es_archive_report_damage(a, key, err);
+    if (rc < 0 || es_archive_is_of(a->db, m))
+        return rc;
+    es_archive_manifest_release(m);
+    return es_archive_load(a, key, NULL, NULL, m, err);
+}
+
+int es_archive_load_own(esdb_archive *a, const char *key, es_archive_take fn, void *context,
+                        struct es_archive_manifest *m, enum es_archive_owner *owner, struct esdb_error *err) {
+    struct own_events o = {a->db, m, fn, context};
+    struct esdb_error why = {0};
+    const int rc = fn ? es_archive_load(a, key, take_own, &o, m, &why) : load_for_owner(a, key, m, &why);
+    return es_pass_on(err, es_archive_find_owner(a, key, rc, m, owner), &why);
 }
 
 int es_archive_owner_of(esdb_archive *a, const char *key, enum es_archive_owner *owner, struct esdb_error *err) {

@@ -195,7 +195,10 @@ void esdb_archive_close(esdb_archive *a) {
         leave_list(a);
     es_close(&a->dir);
     esdb_archive_close(a->companion);
+    es_tar_helper_release(&a->packer);
+    es_tar_helper_release(&a->unpacker);
     es_buffer_release(&a->verdicts);
+    es_hash_index_release(&a->verdicts_by_key);
     es_buffer_release(&a->written);
     free(a->where);
     free(a);

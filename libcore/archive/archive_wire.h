@@ -11,6 +11,7 @@
  *   unpacking: DATA ... of the archive, END ->
  *                                           <-   MEMBER, DATA ..., END, or FAILED
  *
+ * After both ENDs, the helper waits for the next es_tar_start. After FAILED, it exits.
  * Each message is an es_tar_message followed by `len` bytes; those of a MEMBER are an es_tar_member. */
 #ifndef ES_ARCHIVE_WIRE_H
 #define ES_ARCHIVE_WIRE_H
@@ -18,18 +19,20 @@
 #include <stdint.h>
 
 #define ES_TAR_MAGIC 0x74617365u /* "esat" */
-#define ES_TAR_VERSION 2u
+#define ES_TAR_VERSION 3u
 
 #define ES_TAR_DATA_MAX (256u << 10) /* maximum length of a message */
 #define ES_TAR_TEXT_MAX 400u         /* maximum length of a FAILED message's text */
-#define ES_TAR_NAME_MAX 72u          /* of a member, including NUL */
+#define ES_TAR_MEMBER_NAME_MAX 72u     /* of a member, including NUL */
 #define ES_TAR_GROUP_MAX 32u         /* likewise, as in tar */
 #define ES_TAR_MEMORY (1u << 30) /* bytes of address space: enough for a zstd window of 128 MiB, but not for 2 GiB */
 #define ES_TAR_SECONDS 300u      /* of processor time for an archive; the largest needs a tenth */
 
+enum es_tar_task { ES_TAR_PACK, ES_TAR_UNPACK, ES_TAR_UNPACK_FIRST /* only the first member */ };
+
 struct es_tar_start {
     uint32_t magic, version;
-    uint32_t unpack;     /* 0: pack */
+    uint32_t task;       /* enum es_tar_task */
     uint32_t parent;     /* process id, to detect that it exited before the helper requested its death signal */
     uint32_t lz4, level; /* for packing; lz4 0: zstd; level 0: the default */
 };
@@ -41,7 +44,7 @@ struct es_tar_message {
 };
 
 struct es_tar_member {
-    char name[ES_TAR_NAME_MAX];
+    char name[ES_TAR_MEMBER_NAME_MAX];
     char group[ES_TAR_GROUP_MAX]; /* its name; "": none. Earlier releases send zeros here, and ignore it */
     uint64_t size;
     uint64_t seconds; /* modification time */
