@@ -167,17 +167,20 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
 /* Returns an exit status. */
 static int open_location(esdb *db, const struct cmd_archive_request *r, char **operands, int count,
                          esdb_archive **out) {
-    const unsigned flags = r->action == DELETE && !r->dry_run ? ESDB_APPEND : ESDB_READ;
+    /* The configuration says where archives are written; it is no order to delete there. */
+    struct es_location_search search = {.configured = r->action == DELETE ? NULL : cmd_configured_archive(),
+                                        .flags = r->action == DELETE && !r->dry_run ? ESDB_APPEND : ESDB_READ,
+                                        .takes_all = r->action == READ};
     struct esdb_error err = {0};
     if (r->archive)
-        return cmd_archive_open(db, r->archive, flags, out);
+        return cmd_archive_open(db, r->archive, search.flags, out);
     if (r->q.stream_count > 0 || r->q.flags & ESDB_ALL)
-        return cmd_archive_open_for_streams(db, &r->q, flags, out);
-    if (count > 0)
-        return cmd_archive_open_for_keys(db, operands, count, flags, out);
-    if (r->action == VERIFY) /* it goes on to audit all locations */
-        return cmd_report(cmd_archive_open_for_reader(db, NULL, NULL, out, &err), &err);
-    return cmd_archive_open_for_streams(db, NULL, flags, out);
+        search.q = &r->q;
+    else if (count > 0)
+        return cmd_archive_open_for_keys(db, operands, count, search, out);
+    else if (r->action == VERIFY) /* it goes on to audit all locations */
+        return cmd_report(es_archive_open_for(db, &search, out, NULL, &err), &err);
+    return cmd_archive_open_searched(db, &search, out);
 }
 
 int main(int argc, char **argv) {

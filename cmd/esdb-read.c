@@ -17,6 +17,7 @@
 #include "cmd/select/link_option.h"
 #include "cmd/select/misspelt.h"
 #include "cmd/select/seen_option.h"
+#include "libcore/archive/archive_read.h"
 #include "libcore/filter/jq_transform.h"
 #include "libcore/filter/log_time.h"
 #include "libcore/fold/tally.h"
@@ -217,24 +218,31 @@ static bool is_silent(const struct answer *a) {
 /* Shows progress while nothing is printed, or the output goes to a file. For this, the cursor pauses regularly. */
 static void begin_progress(esdb *db, struct esdb_query *q, struct answer *a) {
     cmd_progress_begin(&a->progress, "read");
-    if (a->progress.off || a->with_archive || q->flags & ESDB_REVERSE || esdb_end_position(db, &a->end, NULL) != 0)
+    if (a->progress.off || (q->flags & ESDB_REVERSE && !a->with_archive) || esdb_end_position(db, &a->end, NULL) != 0)
         return;
     q->step_max = PROGRESS_EVENTS;
     if (q->to_position < a->end)
         a->end = q->to_position + 1;
 }
 
-static void show_progress(struct answer *a, const struct esdb_query *q, const esdb_cursor *cursor) {
-    uint64_t position = esdb_cursor_position(cursor);
+static void show_progress(struct answer *a, const struct esdb_query *q, const esdb_cursor *stored,
+                          const esdb_archive_cursor *merged) {
+    uint64_t position;
     struct stat st;
 
     if (a->count > 0 && !is_silent(a) && (fstat(STDOUT_FILENO, &st) != 0 || !S_ISREG(st.st_mode)))
         return;
-    if (position > q->from_position && position <= a->end)
-        cmd_progress_update(&a->progress, position - q->from_position, a->end - q->from_position, false);
+    if (!merged || !es_archive_cursor_position(merged, &position))
+        position = q->flags & ESDB_REVERSE ? q->from_position : esdb_cursor_position(stored);
+    cmd_progress_of_read(&a->progress, q, position, a->end);
 }
 
-static int take_event(struct answer *a, const esdb_cursor *cursor, const struct esdb_event *e, struct esdb_error *err) {
+static int take_event(struct answer *a, const esdb_cursor *stored, const esdb_archive_cursor *merged,
+                      const struct esdb_event *e, struct esdb_error *err) {
+    struct esdb_text prepared = merged ? es_archive_cursor_prepared(merged, e) : (struct esdb_text){0};
+
+    if (prepared.len == 0)
+        prepared = es_cursor_prepared(stored, e);
     if (a->count++ == 0 && !is_silent(a)) {
         cmd_progress_end(&a->progress);
         if (cmd_output_is_for_people() && !a->no_pager && !cmd_is_served())
@@ -243,28 +251,33 @@ static int take_event(struct answer *a, const esdb_cursor *cursor, const struct 
     if (a->tally && a->count == 1)
         cmd_hint_at_text_data(e);
     if (a->tally)
-        return cmd_count_by_add(a->tally, cursor, e, err);
-    struct esdb_text line = es_cursor_prepared(cursor, e);
-    if (line.len > 0 && a->prints_lines)
-        cmd_out_add(cmd_stdout(), line.at, line.len);
-    else if (line.len > 0 && es_jq_is_idle(a->transform.jq))
-        cmd_print_transformed(cmd_stdout(), e, line);
+        return cmd_count_by_add(a->tally, e, prepared, err);
+    if (prepared.len > 0 && a->prints_lines)
+        cmd_out_add(cmd_stdout(), prepared.at, prepared.len);
+    else if (prepared.len > 0 && es_jq_is_idle(a->transform.jq))
+        cmd_print_transformed(cmd_stdout(), e, prepared);
     else if (!is_silent(a))
         cmd_print_event(cmd_stdout(), e);
     return 0;
 }
 
-static void use_threads(struct answer *a, esdb_cursor *cursor) {
+static void use_threads(struct answer *a, esdb_cursor *stored, esdb_archive_cursor *merged) {
     const struct cmd_out *out = cmd_stdout();
+    const void *subject = NULL;
 
     a->prints_lines = !is_silent(a) && cmd_output_is_json() && !cmd_output_is_shaped() && !out->terminal && !out->color;
     a->transform = (struct es_scan_transform){cmd_native_transform(), cmd_log_time()};
-    if (a->tally)
-        es_cursor_use_threads(cursor, a->threads, ES_SCAN_TALLY, a->tally);
-    else if (a->transform.jq)
-        es_cursor_use_threads(cursor, a->threads, ES_SCAN_JQ, &a->transform);
-    else
-        es_cursor_use_threads(cursor, a->threads, a->prints_lines ? ES_SCAN_JSON : ES_SCAN_EVENTS, NULL);
+    enum es_scan_purpose purpose = a->prints_lines ? ES_SCAN_JSON : ES_SCAN_EVENTS;
+    if (a->tally) {
+        purpose = ES_SCAN_TALLY;
+        subject = a->tally;
+    } else if (a->transform.jq) {
+        purpose = ES_SCAN_JQ;
+        subject = &a->transform;
+    }
+    es_cursor_use_threads(stored, a->threads, purpose, subject);
+    if (merged) /* a prepared line would double the room that an open archive takes */
+        es_archive_cursor_use_threads(merged, a->threads, subject ? purpose : ES_SCAN_EVENTS, subject);
 }
 
 /* Opens the cursor that adds archived events. The position at the time of --as-of may be among removed events. */
@@ -273,6 +286,7 @@ static int open_merged(esdb *db, const struct esdb_query *q, struct answer *a, e
     struct esdb_query then = *q;
     uint64_t as_of_us;
 
+    then.flags |= ESDB_ON_DEMAND;
     if (cmd_as_of_time(&as_of_us) && as_of_us < then.until_us)
         then.until_us = as_of_us;
     int rc = a->archive ? 0 : cmd_archive_open_for_reader(db, a->where, &then, &a->archive, err);
@@ -326,21 +340,20 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
     begin_progress(db, q, a);
     warn_of_removals(db, q, a);
     rc = esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &stored, &err); /* report_select() sums them up */
-    if (rc == 0)
-        use_threads(a, stored);
     if (rc == 0 && a->with_archive)
         rc = open_merged(db, q, a, stored, &merged, &err);
     if (rc != 0) {
         esdb_cursor_close(stored);
         return cmd_report(rc, &err);
     }
+    use_threads(a, stored, merged);
     for (;;) {
         rc = merged ? esdb_archive_cursor_next(merged, &e, &err) : esdb_cursor_next(stored, &e, &err);
         if (rc == ESDB_END || out->failed)
             break;
         if (rc >= 0 && (rc == ESDB_PAUSED || a->count % PROGRESS_EVENTS == 0))
-            show_progress(a, q, stored);
-        if (rc == ESDB_PAUSED || (rc == 0 && (rc = take_event(a, stored, &e, &err)) == 0))
+            show_progress(a, q, stored, merged);
+        if (rc == ESDB_PAUSED || (rc == 0 && (rc = take_event(a, stored, merged, &e, &err)) == 0))
             continue;
         cmd_progress_end(&a->progress);
         cmd_print_flush(out);
@@ -378,6 +391,8 @@ static void survey_events(esdb *db, const struct esdb_query *q, struct answer *a
         es_cursor_use_threads(stored, a->threads, ES_SCAN_EVENTS, NULL);
     if (rc == 0 && a->with_archive)
         rc = open_merged(db, q, a, stored, &merged, &err);
+    if (merged)
+        es_archive_cursor_use_threads(merged, a->threads, ES_SCAN_EVENTS, NULL);
     for (bool has_more = rc == 0; has_more; has_more = rc == 0 || rc == ESDB_PAUSED || can_continue(rc, q)) {
         rc = merged ? esdb_archive_cursor_next(merged, &e, &err) : esdb_cursor_next(stored, &e, &err);
         if (rc == 0)

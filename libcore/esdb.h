@@ -260,6 +260,8 @@ enum esdb_query_flags {
      * missed, because compaction has removed the stream's name; it waits only for subscriptions. ESDB_EUSAGE with system
      * streams, archives, folds and links. */
     ESDB_WITH_ERASURES = 2048,
+
+    ESDB_ON_DEMAND = 4096, /* archives only: open each when the cursor reaches it; see esdb_archive_cursor_open() */
 };
 
 /* Matches a top-level metadata member whose value is the string `value`, or a number, true, false or null spelled so. */

@@ -1,9 +1,14 @@
 #include "cmd/archive/archive_actions.h"
 
 #include <inttypes.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "cmd/common/verify_output.h"
+#include "cmd/process/served.h"
 #include "cmd/select/archive_option.h"
+#include "libcore/archive/archive_read.h"
+#include "libcore/ops/scanning.h"
 
 void cmd_archive_print_key(const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {
     struct es_buffer *b = cmd_record();
@@ -34,30 +39,75 @@ static int list(esdb_archive *a, struct cmd_archive_request *r, int count) {
     return rc == 0 && count > 0 ? cmd_check_archived(a, &r->q) : cmd_report(rc, &err);
 }
 
-static int read_archives(esdb *db, esdb_archive *a, struct cmd_archive_request *r) {
+/* Progress would get between the events, unless these go to a file. */
+static bool may_show_progress(const struct cmd_archive_request *r, uint64_t count) {
+    struct stat st;
+    return count == 0 || r->count_only || (fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode));
+}
+
+/* Prints or counts the events, and goes on after a damaged archive. Returns an exit status. */
+static int take_events(esdb *db, esdb_archive_cursor *c, const struct cmd_archive_request *r, uint64_t *count) {
+    struct cmd_progress progress;
     struct esdb_error err = {0};
     struct esdb_event e;
+    uint64_t end = 0, position;
+    int status = 0;
+    cmd_progress_begin(&progress, "read");
+    (void)esdb_end_position(db, &end, NULL);
+    for (int rc = 0; (rc == 0 || rc == ESDB_PAUSED || rc == ESDB_ECORRUPT) && !cmd_stdout()->failed;) {
+        rc = esdb_archive_cursor_next(c, &e, &err);
+        if (rc == ESDB_PAUSED && may_show_progress(r, *count) && es_archive_cursor_position(c, &position))
+            cmd_progress_of_read(&progress, &r->q, position, end);
+        if (rc == 0 && !r->count_only) {
+            if (*count == 0)
+                cmd_progress_end(&progress);
+            cmd_print_event(cmd_stdout(), &e);
+        }
+        *count += rc == 0;
+        if (rc < 0) {
+            cmd_progress_end(&progress);
+            cmd_print_flush(cmd_stdout());
+            cmd_out_flush(cmd_stdout());
+            status = cmd_report(rc, &err);
+            err = (struct esdb_error){0};
+        }
+    }
+    cmd_progress_end(&progress);
+    return status;
+}
+
+/* A user who names one of several locations expects only a part of the archives there. */
+static void warn_of_missing(const esdb_archive *a, const esdb_archive_cursor *c, const struct cmd_archive_request *r) {
+    struct esdb_error why = {0};
+    if ((!r->archive || es_archive_is_only_location(a)) && es_archive_cursor_is_whole(c, &why) == 1)
+        es_warn(ES_WARN_MISSING_ARCHIVES, "%s%s", why.text, r->archive ? "" : "; name a location with --archive");
+}
+
+static int read_archives(esdb *db, esdb_archive *a, struct cmd_archive_request *r) {
+    struct esdb_error err = {0};
     esdb_archive_cursor *c;
     struct esdb_explain x;
     uint64_t count = 0;
     int status = cmd_select_as_of(db, &r->q);
     if (status != 0)
         return status;
-    int rc = esdb_archive_cursor_open(a, &r->q, &c, &err);
+    struct esdb_query q = r->q;
+    q.flags |= ESDB_ON_DEMAND;
+    q.step_max = 1; /* to pause after each archive */
+    const int rc = esdb_archive_cursor_open(a, &q, &c, &err);
     if (rc < 0)
         return cmd_report(rc, &err);
-    while ((rc = esdb_archive_cursor_next(c, &e, &err)) == 0 && !cmd_stdout()->failed) {
-        count++;
-        if (!r->count_only)
-            cmd_print_event(cmd_stdout(), &e);
-    }
+    es_archive_cursor_use_threads(c, cmd_is_served(), ES_SCAN_EVENTS, NULL); /* servers have their own */
+    status = take_events(db, c, r, &count);
+    if (status == 0 && !cmd_stdout()->failed)
+        warn_of_missing(a, c, r);
     esdb_archive_cursor_explain(c, &x);
     esdb_archive_cursor_close(c);
     cmd_print_flush(cmd_stdout());
     if (r->count_only)
         cmd_out_printf(cmd_stdout(), "%" PRIu64 "\n", count);
-    if (rc < 0)
-        return cmd_report(rc, &err);
+    if (status != 0)
+        return status;
     status = cmd_report_failed_select(&x);
     cmd_out_flush(cmd_stdout());
     if (status == 0 &&

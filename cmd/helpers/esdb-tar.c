@@ -20,7 +20,7 @@
 #include "cmd/helpers/socket.h"
 #include "libcore/archive/archive_wire.h"
 
-#define LZ4_LEVEL_MAX 9u /* that libarchive accepts */
+#define LZ4_LEVEL_MAX 9u       /* that libarchive accepts */
 #define KEPT_MEMORY (16 << 20) /* for the next archive; asking the kernel again costs more than a small archive does */
 
 static struct es_tar_start start;

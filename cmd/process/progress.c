@@ -59,3 +59,9 @@ void cmd_progress_end(struct cmd_progress *p) {
         p->off = true;
     p->visible = false;
 }
+
+void cmd_progress_of_read(struct cmd_progress *p, const struct esdb_query *q, uint64_t position, uint64_t end) {
+    if (position > q->from_position && position <= end)
+        cmd_progress_update(p, q->flags & ESDB_REVERSE ? end - position : position - q->from_position,
+                            end - q->from_position, false);
+}

@@ -14,4 +14,7 @@ void cmd_progress_begin(struct cmd_progress *p, const char *what);
 void cmd_progress_update(struct cmd_progress *p, uint64_t done, uint64_t total, bool bytes);
 void cmd_progress_end(struct cmd_progress *p); /* clears the line; call before any message */
 
+/* Updates it for a query that has got to a position. `end`: the position after its range. */
+void cmd_progress_of_read(struct cmd_progress *p, const struct esdb_query *q, uint64_t position, uint64_t end);
+
 #endif

@@ -148,17 +148,14 @@ static int take_results(esdb_tally *t, struct esdb_error *err) {
     return rc == 0 ? es_tally_add_deferred(t, lines, err) : rc;
 }
 
-int cmd_count_by_add(esdb_tally *t, const esdb_cursor *cursor, const struct esdb_event *e, struct esdb_error *err) {
+int cmd_count_by_add(esdb_tally *t, const struct esdb_event *e, struct esdb_text prepared, struct esdb_error *err) {
     bool needs_jq = false;
 
-    if (!jq)
-        return es_tally_add_read(t, cursor, e, err);
-
-    int rc = es_tally_add_or_defer(t, e, es_cursor_prepared(cursor, e), &needs_jq, err);
+    int rc = es_tally_add_or_defer(t, e, prepared, &needs_jq, err);
 
     if (rc == 0 && needs_jq)
         rc = esdb_jq_put(jq, e, err);
-    return rc == 0 && es_tally_has_deferred_enough(t) ? take_results(t, err) : rc;
+    return rc == 0 && jq && es_tally_has_deferred_enough(t) ? take_results(t, err) : rc;
 }
 
 static int report_failures(void) {

@@ -11,7 +11,7 @@ esdb_tally *cmd_count_by_begin(void);
 void cmd_count_by_rank(esdb_tally *t);
 
 /* Counts the event that the cursor has just returned. 0 or an error code. */
-int cmd_count_by_add(esdb_tally *t, const esdb_cursor *cursor, const struct esdb_event *e, struct esdb_error *err);
+int cmd_count_by_add(esdb_tally *t, const struct esdb_event *e, struct esdb_text prepared, struct esdb_error *err);
 
 /* Frees the tally, which may be NULL, and ends its jq program. */
 void cmd_count_by_end(esdb_tally *t);

@@ -8,7 +8,6 @@
 
 #include "cmd/config/config.h"
 #include "format/text/hex.h"
-#include "libcore/archive/archive_policy.h"
 
 #define PLACES_MAX 64
 
@@ -76,19 +75,20 @@ int cmd_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive *
 
 int cmd_archive_open_for_reader(esdb *db, const char *where, const struct esdb_query *q, esdb_archive **out,
                                 struct esdb_error *err) {
-    return where ? esdb_archive_open(db, where, ESDB_READ, out, err)
-                 : es_archive_open_for(db, q, ESDB_READ, out, NULL, err);
+    const struct es_location_search search = {q, cmd_configured_archive(), ESDB_READ, .takes_all = true};
+    return where ? esdb_archive_open(db, where, ESDB_READ, out, err) : es_archive_open_for(db, &search, out, NULL, err);
 }
 
-int cmd_archive_open_for_streams(esdb *db, const struct esdb_query *q, unsigned flags, esdb_archive **out) {
+int cmd_archive_open_searched(esdb *db, const struct es_location_search *search, esdb_archive **out) {
     struct esdb_error others = {0}, err = {0};
-    const int rc = es_archive_open_for(db, q, flags, out, &others, &err);
+    const int rc = es_archive_open_for(db, search, out, &others, &err);
     if (others.code != 0)
         es_warn(ES_WARN_MISSING_ARCHIVES, "%s; name a location with --archive", others.text);
     return cmd_report(rc, &err);
 }
 
-int cmd_archive_open_for_keys(esdb *db, char *const *keys, int count, unsigned flags, esdb_archive **out) {
+int cmd_archive_open_for_keys(esdb *db, char *const *keys, int count, struct es_location_search search,
+                              esdb_archive **out) {
     char(*names)[256] = cmd_alloc((size_t)count * sizeof *names);
     struct esdb_text *streams = cmd_alloc((size_t)count * sizeof *streams);
     struct esdb_query q;
@@ -105,8 +105,9 @@ int cmd_archive_open_for_keys(esdb *db, char *const *keys, int count, unsigned f
         q.from_version = MIN(q.from_version, from);
         q.to_version = MAX(q.to_version, to);
     }
-    const int status =
-        q.stream_count > 0 ? cmd_archive_open_for_streams(db, &q, flags, out) : cmd_archive_open(db, NULL, flags, out);
+    search.q = &q;
+    const int status = q.stream_count > 0 ? cmd_archive_open_searched(db, &search, out)
+                                          : cmd_archive_open(db, NULL, search.flags, out);
     free(streams);
     free(names);
     return status;

@@ -4,6 +4,7 @@
 
 #include "cmd/options/arguments.h"
 #include "libcore/archive/archive_audit.h"
+#include "libcore/archive/archive_policy.h"
 
 /* Returns the place of archives that an option names: a folder, exec:CMD, or file:/FOLDER, which is converted to the
  * folder in the same memory. Exits 2 after a message if such a URL is invalid or names another host. Returns NULL if it
@@ -13,14 +14,15 @@ const char *cmd_archive_where(const char *option);
 /* Opens the place of archives; where NULL: the default one. Returns 0, or an exit status after a message. */
 int cmd_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive **out);
 
-/* For --with-archive: without `where`, opens the location that has the archives for the query (NULL: all streams). The cursor
+/* For --with-archive: without `where`, opens the directories that have archives for the query (NULL: all streams). The cursor
  * reports those that are elsewhere. Returns the library's result. */
 int cmd_archive_open_for_reader(esdb *db, const char *where, const struct esdb_query *q, esdb_archive **out,
                                 struct esdb_error *err);
 
-/* For esdb-archive without a location: likewise, but they warn if there is a second one, and return an exit status. */
-int cmd_archive_open_for_streams(esdb *db, const struct esdb_query *q, unsigned flags, esdb_archive **out);
-int cmd_archive_open_for_keys(esdb *db, char *const *keys, int count, unsigned flags, esdb_archive **out);
+/* For esdb-archive without a location. They warn if one is left out, and return an exit status. The keys replace search.q. */
+int cmd_archive_open_searched(esdb *db, const struct es_location_search *search, esdb_archive **out);
+int cmd_archive_open_for_keys(esdb *db, char *const *keys, int count, struct es_location_search search,
+                              esdb_archive **out);
 
 /* Returns a request to audit the store's own folder and the configured location. With an option (NULL: none), it also has the
  * locations of that option and of the archive policies. */

@@ -216,7 +216,7 @@ int cmd_check_archived(struct esdb_archive *place, const struct esdb_query *q) {
         if (is_single(q, i, &m.names[m.count]))
             m.count++;
 
-    int rc = esdb_archive_list(place, q, note_archived, &m, &err);
+    int rc = m.count > 0 ? esdb_archive_list(place, q, note_archived, &m, &err) : 0;
 
     for (size_t i = 0; i < m.count; i++) {
         if (rc == 0)

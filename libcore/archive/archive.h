@@ -18,6 +18,10 @@
  *   archive_presence.c   tells an erasure whether archives are missing
  *   archive_list.c       lists archives
  *   archive_read.c       reads their events with a cursor, alone or together with those of the store
+ *   archive_merge.c      opens archives as that cursor reaches them, and merges their events
+ *   archive_stream.c     decides which archive of a stream comes next, and which are outside the range
+ *   archive_sieve.c      keeps the wanted events of one archive, in any thread of archive_workers.c
+ *   archive_spool.c      holds these events in memory, or in a temporary file
  *   archive_check.c      finds archives that a query needs and that are missing
  *   archive_audit.c      compares all archives with what the log says was archived
  *   archive_fold.c       feeds archived events to a fold
@@ -43,9 +47,9 @@
 #define ES_ARCHIVE_EVENTS "events.jsonl"
 #define ES_ARCHIVE_SALTS "salts"
 #define ES_ARCHIVE_MANIFEST "manifest.json"
-#define ES_ARCHIVE_SIZE (256u << 20)    /* size of lines at which an archive is finished and another one begins */
-#define ES_ARCHIVE_LINE_MAX (32u << 20) /* an event of 16 MiB in base64 */
-#define ES_ARCHIVE_SIZE_MAX (ES_ARCHIVE_SIZE + ES_ARCHIVE_LINE_MAX) /* maximum size of lines when reading */
+#define ES_ARCHIVE_SIZE (16u << 20)      /* size of lines at which another archive begins; a reader holds whole ones */
+#define ES_ARCHIVE_LINE_MAX (32u << 20)  /* an event of 16 MiB in base64 */
+#define ES_ARCHIVE_SIZE_MAX (288u << 20) /* maximum size of lines when reading; releases before 1.0 write so much */
 #define ES_ARCHIVE_MANIFEST_MAX (1u << 20)
 
 struct esdb_archive {
@@ -55,13 +59,15 @@ struct esdb_archive {
     int dir;       /* -1: does not exist yet, or a command is used */
     bool own;      /* the store's own folder, in which other users may create links */
     bool writable;
-    esdb_archive *next;        /* in db->archives */
-    esdb_archive *companion;   /* owned: the rest of a chain (archive_policy.h) */
-    struct es_buffer verdicts; /* archive_owner.c */
+    esdb_archive *next;          /* in db->archives */
+    esdb_archive *companion;     /* owned: the rest of a chain (archive_policy.h) */
+    esdb_archive *also_searched; /* owned: a further location that cursors, lists and checks for gaps include */
+    enum { ES_NOT_ASKED, ES_KNOWN, ES_UNKNOWN } standing; /* es_archive_is_known() */
+    struct es_buffer verdicts;                            /* archive_owner.c */
     struct es_hash_index verdicts_by_key;
     struct es_tar_helper packer, unpacker; /* two, so that no file from elsewhere can affect what is written */
-    struct es_buffer written;  /* keys that the latest plan has saved, each followed by a newline */
-    struct esdb_codec codec;   /* of new archives */
+    struct es_buffer written;              /* keys that the latest plan has saved, each followed by a newline */
+    struct esdb_codec codec;               /* of new archives */
     void (*saved)(void *context, struct esdb_text stream_id, const char *key); /* may be NULL */
     void *context;
     const char *half; /* name of a file while it is written */
@@ -261,6 +267,9 @@ char *es_archive_own_place(const esdb *db); /* the same for the store's own fold
 /* Returns whether the store has recorded this place. */
 bool es_archive_is_noted(const esdb_archive *a);
 
+/* Returns whether the store archives to this place: it is recorded, or the store's own folder. The handle remembers the answer. */
+bool es_archive_is_known(esdb_archive *a);
+
 /* An archive that was deleted on purpose, so that it does not count as missing. */
 struct es_archive_deletion {
     uint64_t stream; /* from es_origin_name() */
@@ -371,9 +380,17 @@ int es_archives_check_examined(esdb *db, const struct es_tombstones *tombstones,
 /* ESDB_EINCOMPLETE: a known place is not in db->archives. */
 int es_archives_check_reached(esdb *db, struct esdb_error *err);
 
-/* ---- deleted archives (archive_check.c) ---- */
+/* ---- missing and deleted archives (archive_check.c) ---- */
 
 struct es_needed_versions;
+
+/* Returns the versions of a stream that can be within the positions and times of a query. */
+typedef struct es_version_range (*es_versions_within)(const void *context, struct esdb_text stream,
+                                                      const struct esdb_query *q);
+
+/* esdb_archive_is_whole() for only those versions. `within` NULL: all. */
+int es_archive_is_whole_within(esdb_archive *a, const struct esdb_query *q, es_versions_within within,
+                               const void *context, struct esdb_error *err);
 
 /* For a query that esdb_archive_is_whole() has accepted. ESDB_EINCOMPLETE, with the text for a warning: it needs events whose
  * archives were deleted on purpose. */

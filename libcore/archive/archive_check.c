@@ -1,8 +1,9 @@
 /* archive_check.c: finds archives that are missing, by comparing keys with what the store has recorded as archived. */
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
-#include "libcore/archive/archive.h"
+#include "libcore/archive/archive_catalog.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/query/removals.h"
@@ -13,24 +14,12 @@ struct check {
     esdb_archive *a;
     const struct esdb_query *q;
     bool listed;
-    struct es_archive_entry *entries; /* owned; by stream and version */
-    size_t count;
+    struct es_archive_catalog catalog;
+    es_versions_within within; /* may be NULL */
+    const void *context;
     struct es_archive_notes notes;
     const struct es_needed_versions *needed; /* if set, these count as missing even if they were deleted on purpose */
 };
-
-/* Returns the index of the first entry of the stream, or of the one that would follow it. */
-static size_t first_entry(const struct check *c, struct esdb_text stream) {
-    size_t low = 0, high = c->count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (fmt_text_compare(ES_ARCHIVE_STREAM(&c->entries[middle]), stream) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
-}
 
 /* Returns the first version at or after `version` that was not erased. */
 static uint64_t skip_erased(struct esdb_text erased, uint64_t version) {
@@ -43,12 +32,13 @@ static uint64_t skip_erased(struct esdb_text erased, uint64_t version) {
 /* Narrows *first .. *last to the first range in it that no archive has. Returns false if there is none. */
 static bool find_gap(const struct check *c, struct esdb_text stream, struct esdb_text erased, uint64_t *first,
                      uint64_t *last) {
+    char key[FMT_ARCHIVE_KEY_ROOM];
     *first = skip_erased(erased, *first);
-    for (size_t i = first_entry(c, stream); i < c->count && *first <= *last; i++) {
-        const struct es_archive_entry *e = &c->entries[i];
-        if (!fmt_text_equal(ES_ARCHIVE_STREAM(e), stream) || e->from > *last)
+    for (size_t i = es_archive_catalog_find(&c->catalog, stream); i < c->catalog.count && *first <= *last; i++) {
+        const struct es_listed_archive *e = &c->catalog.archives[i];
+        if (!fmt_text_equal(e->stream, stream) || e->from > *last)
             break;
-        if (e->to < *first || es_archive_is_foreign(c->a, e->key))
+        if (e->to < *first || es_archive_is_foreign(e->location, es_listed_archive_key(e, key)))
             continue;
         if (e->from > *first)
             *last = e->from - 1;
@@ -89,22 +79,23 @@ static uint64_t larger(uint64_t a, uint64_t b) {
 /* A summary knows positions and times only for its ends. The archives around a gap in it tell more. Returns whether they show
  * that the query wants none of the versions first .. last. */
 static bool is_outside_query(const struct check *c, struct esdb_text stream, uint64_t first, uint64_t last) {
-    const struct es_archive_entry *earlier = NULL, *later = NULL;
+    const struct es_listed_archive *earlier = NULL, *later = NULL;
+    char key[FMT_ARCHIVE_KEY_ROOM];
     struct esdb_archive_info info;
-    for (size_t i = first_entry(c, stream); !later && i < c->count; i++) {
-        const struct es_archive_entry *e = &c->entries[i];
-        if (!fmt_text_equal(ES_ARCHIVE_STREAM(e), stream))
+    for (size_t i = es_archive_catalog_find(&c->catalog, stream); !later && i < c->catalog.count; i++) {
+        const struct es_listed_archive *e = &c->catalog.archives[i];
+        if (!fmt_text_equal(e->stream, stream))
             break;
         if (e->to < first)
             earlier = e;
         else if (e->from > last)
             later = e;
     }
-    if (later && esdb_archive_verify(c->a, later->key, &info, NULL) == 0 && info.own &&
-        (info.first_position <= c->q->from_position || info.first_epoch_us < c->q->since_us))
+    if (later && esdb_archive_verify(later->location, es_listed_archive_key(later, key), &info, NULL) == 0 &&
+        info.own && (info.first_position <= c->q->from_position || info.first_epoch_us < c->q->since_us))
         return true;
-    return earlier && esdb_archive_verify(c->a, earlier->key, &info, NULL) == 0 && info.own &&
-           (info.last_position >= c->q->to_position || info.last_epoch_us > c->q->until_us);
+    return earlier && esdb_archive_verify(earlier->location, es_listed_archive_key(earlier, key), &info, NULL) == 0 &&
+           info.own && (info.last_position >= c->q->to_position || info.last_epoch_us > c->q->until_us);
 }
 
 /* Like find_missing(), but skips the gaps of a summary that do not concern the query. */
@@ -125,7 +116,7 @@ static int check_removal(void *context, const struct es_removal *r, struct esdb_
     struct es_stream_tombstones then, now;
     if (!r->archived)
         return 0;
-    int rc = c->listed ? 0 : es_archive_entries(c->a, NULL, &c->entries, &c->count, err);
+    int rc = c->listed ? 0 : es_archive_catalog_load(c->a, NULL, &c->catalog, err);
     if (rc == 0 && !c->listed && !c->needed)
         rc = es_archive_notes_load(c->a->db, &c->notes, err);
     c->listed = true;
@@ -140,18 +131,24 @@ static int check_removal(void *context, const struct es_removal *r, struct esdb_
     if (c->needed)
         first = larger(first, c->needed->first(c->needed->context, r->stream));
     uint64_t last = r->last_version < c->q->to_version ? r->last_version : c->q->to_version;
+    if (c->within) {
+        const struct es_version_range range = c->within(c->context, r->stream, c->q);
+        first = larger(first, range.from);
+        last = MIN(last, range.to);
+    }
     c->a->db->borrowers++; /* now.erased points into the log */
     bool is_missing = find_wanted(c, r, now.erased, &first, &last);
     c->a->db->borrowers--;
     if (!is_missing)
         return 0;
     return es_fail_stream(err, ESDB_EINCOMPLETE, r->stream,
-                          "versions %" PRIu64 "..%" PRIu64 " were archived, but are not in %s", first, last,
-                          c->a->where);
+                          "versions %" PRIu64 "..%" PRIu64 " were archived, but are not in %s%s", first, last,
+                          c->a->where, c->a->also_searched ? " or the other directories that were searched" : "");
 }
 
-int esdb_archive_is_whole(esdb_archive *a, const struct esdb_query *q, struct esdb_error *err) {
-    struct check c = {.a = a, .q = q};
+int es_archive_is_whole_within(esdb_archive *a, const struct esdb_query *q, es_versions_within within,
+                               const void *context, struct esdb_error *err) {
+    struct check c = {.a = a, .q = q, .within = within, .context = context};
     struct es_stream_filter streams;
     uint64_t end = 0; /* later removals may have archives that are not listed yet */
     int rc = esdb_end_position(a->db, &end, err);
@@ -159,9 +156,13 @@ int esdb_archive_is_whole(esdb_archive *a, const struct esdb_query *q, struct es
         return rc;
     rc = es_removals_each(a->db, &streams, q, 0, q->as_of < end ? q->as_of : end - 1, check_removal, &c, err);
     es_stream_filter_release(&streams);
-    free(c.entries);
+    es_archive_catalog_release(&c.catalog);
     es_archive_notes_release(&c.notes);
     return rc == ESDB_EINCOMPLETE ? 1 : rc;
+}
+
+int esdb_archive_is_whole(esdb_archive *a, const struct esdb_query *q, struct esdb_error *err) {
+    return es_archive_is_whole_within(a, q, NULL, NULL, err);
 }
 
 static int is_archive_deleted(void *context, const struct es_removal *r, const struct esdb_query *range,
@@ -181,7 +182,7 @@ int es_archive_check_deleted(esdb_archive *a, const struct esdb_query *q, const 
     int rc = es_archive_notes_load(a->db, &c.notes, err);
     if (rc == 0 && c.notes.deletions.len > 0)
         rc = es_range_check(a->db, q, &range, err);
-    free(c.entries);
+    es_archive_catalog_release(&c.catalog);
     es_archive_notes_release(&c.notes);
     return rc;
 }

@@ -339,8 +339,8 @@ static int on_member(struct unpacking *u, const struct es_tar_member *member, st
     if (u->left > 0 || u->step == IN_EVENTS || !memchr(member->name, '\0', sizeof member->name) ||
         strcmp(member->name, names[u->step != NOTHING]) != 0)
         return es_fail(err, ESDB_ECORRUPT,
-                       "%s: holds '%.60s' where it must hold " ES_ARCHIVE_MANIFEST ", then " ES_ARCHIVE_EVENTS, u->r->name,
-                       member->name);
+                       "%s: holds '%.60s' where it must hold " ES_ARCHIVE_MANIFEST ", then " ES_ARCHIVE_EVENTS,
+                       u->r->name, member->name);
     if (u->step == NOTHING && (member->size == 0 || member->size > ES_ARCHIVE_MANIFEST_MAX))
         return bad(u, "its manifest is empty or too large", err);
     if (u->step != NOTHING && member->size != u->m->size)
@@ -479,7 +479,8 @@ static int unpack(struct unpacking *u, struct esdb_error *err) {
     int rc = u->chunk && u->hash ? 0 : es_fail(err, -ENOMEM, "%s", u->r->name);
     if (rc == 0) {
         XXH3_128bits_reset(u->hash);
-        rc = es_tar_run(u->r->helper, u->r->wants_only_manifest ? ES_TAR_UNPACK_FIRST : ES_TAR_UNPACK, NULL, u->r->name, &ends, err);
+        rc = es_tar_run(u->r->helper, u->r->wants_only_manifest ? ES_TAR_UNPACK_FIRST : ES_TAR_UNPACK, NULL, u->r->name,
+                        &ends, err);
     }
     if (rc == 0)
         rc = check_end(u, err);

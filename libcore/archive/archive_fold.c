@@ -6,6 +6,7 @@ static int open_cursor(const struct es_fold_archive *a, const struct esdb_query 
                        struct esdb_error *err) {
     struct esdb_query then = *q;
     esdb_archive_cursor *c = NULL;
+    then.flags |= ESDB_ON_DEMAND;
     if (a->until_us < then.until_us)
         then.until_us = a->until_us;
     int rc = esdb_archive_cursor_merge(a->source, &then, stored, &c, err);

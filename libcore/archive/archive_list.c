@@ -66,6 +66,12 @@ int es_archive_entries(esdb_archive *a, struct es_stream_filter *streams, struct
     return 0;
 }
 
+bool es_archive_is_known(esdb_archive *a) {
+    if (a->standing == ES_NOT_ASKED)
+        a->standing = es_archive_is_in_store(a) || es_archive_is_noted(a) ? ES_KNOWN : ES_UNKNOWN;
+    return a->standing == ES_KNOWN;
+}
+
 /* A location that the store does not archive to is visited for the archives of others, in order to restore them. */
 static bool hides_others(const esdb_archive *a) {
     return es_archive_is_in_store(a) || es_archive_is_noted(a);
@@ -104,7 +110,7 @@ int esdb_archive_list(esdb_archive *a, const struct esdb_query *q,
             rc = fn(context, list[i].key, ES_ARCHIVE_STREAM(&list[i]), list[i].from, list[i].to);
     free(list);
     es_stream_filter_release(&filter);
-    return rc;
+    return rc == 0 && a->also_searched ? esdb_archive_list(a->also_searched, q, fn, context, err) : rc;
 }
 
 int esdb_archive_verify(esdb_archive *a, const char *key, struct esdb_archive_info *out, struct esdb_error *err) {

@@ -195,6 +195,7 @@ void esdb_archive_close(esdb_archive *a) {
         leave_list(a);
     es_close(&a->dir);
     esdb_archive_close(a->companion);
+    esdb_archive_close(a->also_searched);
     es_tar_helper_release(&a->packer);
     es_tar_helper_release(&a->unpacker);
     es_buffer_release(&a->verdicts);

@@ -54,9 +54,17 @@ int es_archive_open_directories(esdb *db, unsigned flags, esdb_archive **chain, 
 /* For erasures: brings the store's own folder and those directories into db->archives. The caller closes *chain in any case. */
 int es_archives_reach(esdb *db, esdb_archive **chain, struct esdb_error *err);
 
-/* Opens the one location, among the same, that has the archives for a query (NULL: all streams). If another one has some too,
- * *others (may be NULL) gets a message that names it. ESDB_EINCOMPLETE: the directory cannot be used. */
-int es_archive_open_for(esdb *db, const struct esdb_query *q, unsigned flags, esdb_archive **out,
+/* Where a tool looks for archives if the user names no location. */
+struct es_location_search {
+    const struct esdb_query *q; /* NULL: all streams */
+    const char *configured;     /* a directory besides the store's own folder and those of policies; may be NULL */
+    unsigned flags;             /* of esdb_archive_open() */
+    bool takes_all;             /* for cursors: the other directories with archives for the query are searched too */
+};
+
+/* Opens the location that has the archives for the query. If others are left out that have some too, *others (may be NULL) gets a
+ * message about that. ESDB_EINCOMPLETE: the directory cannot be used. */
+int es_archive_open_for(esdb *db, const struct es_location_search *search, esdb_archive **out,
                         struct esdb_error *others, struct esdb_error *err);
 
 #endif

@@ -93,6 +93,7 @@ enum sign { IS_EXPECTED = 1, HAS_ARCHIVES = 2 };
 struct choice {
     esdb *db;
     const struct esdb_query *q;
+    const struct es_location_search *search;
     struct es_stream_filter streams;
     struct es_archive_policies policies;
     const char *directory; /* that is being judged; NULL: the store's own folder */
@@ -121,12 +122,20 @@ static int stop_if_expected(void *context, const struct es_removal *r, struct es
     return ESDB_END;
 }
 
+/* The user's configuration may name any directory, even one that belongs to somebody else. */
+static int open_candidate(const struct choice *c, const char *directory, unsigned flags, esdb_archive **out,
+                          struct esdb_error *err) {
+    if (directory && directory == c->search->configured)
+        return esdb_archive_open(c->db, directory, flags, out, err);
+    return open_checked(c->db, directory, flags, out, err);
+}
+
 /* If the store's own folder has no archives, they were deleted or moved. Another directory may just not be mounted. */
 static unsigned signs_of(struct choice *c, const char *directory) {
     esdb_archive *a = NULL;
     c->directory = directory;
     c->signs = 0;
-    if (open_checked(c->db, directory, ESDB_READ, &a, NULL) == 0)
+    if (open_candidate(c, directory, ESDB_READ, &a, NULL) == 0)
         (void)es_archive_keys(a, stop_at_selected, c, NULL);
     const bool is_unused = a && c->signs == 0 && !es_archive_is_noted(a);
     esdb_archive_close(a);
@@ -140,58 +149,108 @@ static void name_other(const esdb *db, const char *directory, struct esdb_error 
             directory ? directory : db->path, directory ? "" : "/" ES_ARCHIVE_FOLDER);
 }
 
-static const char *choose_directory(struct choice *c, struct esdb_error *others) {
-    const char *best = NULL;
-    unsigned highest = signs_of(c, NULL);
-    for (ES_EACH(es_archive_policy, p, c->policies.in_force)) {
-        const unsigned signs = has_new_directory(&c->policies, p) ? signs_of(c, p->directory) : 0;
-        if (signs > 0 && highest > 0)
-            name_other(c->db, signs >= highest ? best : p->directory, others);
-        if (signs > 0 && signs >= highest) {
-            best = p->directory;
-            highest = signs;
-        }
+/* Returns whether the configured directory is none of the others. The configuration serves all stores of a machine, so there
+ * it takes a reader to tell whose the archives are, unless this store has recorded the directory. */
+static bool counts_configured(const struct choice *c) {
+    const char *directory = c->search->configured;
+    esdb_archive *a;
+    if (!directory || fmt_begins(directory, "exec:") || esdb_archive_open(c->db, directory, ESDB_READ, &a, NULL) != 0)
+        return false;
+    char *place = es_archive_canonical(directory);
+    const bool counts = place && !es_archive_policy_at(&c->policies, place) && !es_archive_is_in_store(a) &&
+                        (c->search->takes_all || es_archive_is_noted(a));
+    free(place);
+    esdb_archive_close(a);
+    return counts;
+}
+
+struct candidate {
+    const char *directory;
+    unsigned signs;
+};
+
+static void add_candidate(struct choice *c, const char *directory, struct es_buffer *candidates) {
+    const struct candidate x = {directory, signs_of(c, directory)};
+    if (x.signs > 0)
+        es_buffer_add(candidates, &x, sizeof x);
+}
+
+/* Finds the directories with signs. Of equal ones, a later one is preferred. */
+static int find_candidates(struct choice *c, struct es_buffer *out, struct esdb_error *err) {
+    const bool has_configured = counts_configured(c);
+    if (!has_configured && c->policies.in_force.len == 0)
+        return 0;
+    const int rc = es_stream_filter_init(&c->streams, c->q, err);
+    if (rc < 0)
+        return rc;
+    add_candidate(c, NULL, out);
+    if (has_configured)
+        add_candidate(c, c->search->configured, out);
+    for (ES_EACH(es_archive_policy, p, c->policies.in_force))
+        if (has_new_directory(&c->policies, p))
+            add_candidate(c, p->directory, out);
+    es_stream_filter_release(&c->streams);
+    return es_buffer_check(out) < 0 ? es_fail(err, -ENOMEM, "archives") : 0;
+}
+
+static void add_other(const struct choice *c, const char *directory, esdb_archive *chosen, struct esdb_error *others) {
+    struct esdb_error why = {0};
+    esdb_archive *a;
+    if (!c->search->takes_all) {
+        name_other(c->db, directory, others);
+    } else if (open_candidate(c, directory, ESDB_READ, &a, &why) == 0) {
+        a->also_searched = chosen->also_searched;
+        chosen->also_searched = a;
+    } else {
+        es_fail(others, ESDB_EINCOMPLETE, "%s", why.text);
     }
-    return best;
 }
 
 static int stop_unless_by_policy(void *policies, const char *where) {
     return es_archive_policy_at(policies, where) ? 0 : -EEXIST;
 }
 
-/* Locations that no policy names, such as a former directory, are never opened. Only a gap shows that they have some archives. */
+/* Other recorded locations, such as a former directory, are never opened. Only a gap shows that they have some archives. */
 static void name_gap(struct choice *c, esdb_archive *chosen, struct esdb_error *others) {
     if (esdb_archive_places(c->db, NULL, stop_unless_by_policy, &c->policies, NULL) != 0)
         (void)esdb_archive_is_whole(chosen, c->q, others);
 }
 
-static int open_chosen(struct choice *c, unsigned flags, esdb_archive **out, struct esdb_error *others,
-                       struct esdb_error *err) {
+static int open_chosen(struct choice *c, const struct es_buffer *candidates, esdb_archive **out,
+                       struct esdb_error *others, struct esdb_error *err) {
     struct esdb_error why = {0};
-    int rc = es_stream_filter_init(&c->streams, c->q, err);
-    if (rc < 0)
-        return rc;
-    const char *directory = choose_directory(c, others);
-    es_stream_filter_release(&c->streams);
-    if (directory && es_archive_check_directory(c->db, directory, &why) < 0)
+    struct candidate best = {0};
+    for (ES_EACH(candidate, x, *candidates))
+        if (x->signs >= best.signs)
+            best = *x;
+    if (best.directory && best.directory != c->search->configured &&
+        es_archive_check_directory(c->db, best.directory, &why) < 0)
         return es_fail(err, ESDB_EINCOMPLETE, "%s", why.text);
-    rc = open_checked(c->db, directory, flags, out, err);
-    if (rc == 0 && others)
+    const int rc = open_candidate(c, best.directory, c->search->flags, out, err);
+    if (rc != 0)
+        return rc;
+    for (ES_EACH(candidate, x, *candidates))
+        if (x->directory != best.directory)
+            add_other(c, x->directory, *out, others);
+    if (others && c->policies.in_force.len > 0 && !c->search->takes_all) /* a cursor finds its gaps itself */
         name_gap(c, *out, others);
-    return rc;
+    return 0;
 }
 
-int es_archive_open_for(esdb *db, const struct esdb_query *q, unsigned flags, esdb_archive **out,
+int es_archive_open_for(esdb *db, const struct es_location_search *search, esdb_archive **out,
                         struct esdb_error *others, struct esdb_error *err) {
     struct esdb_query all;
     struct esdb_error why = {0};
+    struct es_buffer candidates = {0};
     esdb_query_init(&all);
     all.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
-    struct choice c = {.db = db, .q = q ? q : &all};
+    struct choice c = {.db = db, .q = search->q ? search->q : &all, .search = search};
     if (es_archive_policies_load(db, &c.policies, &why) < 0) /* the archives of a damaged store must stay readable */
         es_fail(others, ESDB_EINCOMPLETE, "cannot tell whether there are archives in other locations: %s", why.text);
-    const int rc = c.policies.in_force.len > 0 ? open_chosen(&c, flags, out, others, err)
-                                               : esdb_archive_open(db, NULL, flags, out, err);
+    int rc = find_candidates(&c, &candidates, err);
+    if (rc == 0)
+        rc = open_chosen(&c, &candidates, out, others, err);
+    es_buffer_release(&candidates);
     es_archive_policies_release(&c.policies);
     return rc;
 }

@@ -68,9 +68,13 @@ ESDB_API int esdb_archive_verify(esdb_archive *a, const char *key, struct esdb_a
                                  struct esdb_error *err);
 
 /* A cursor over archived events: each event once, in order of position, with its original position and version.
- * Archives of other stores are ignored. Opening it reads and verifies all matching archives and copies the events to a
- * temporary file, which takes 24 bytes of memory per event. ESDB_ECORRUPT: an archive is damaged. With ESDB_AS_SHOWN,
- * events from another history of the store are omitted too, and the cursor returns ESDB_EHISTORY once at the end. */
+ * Archives of other stores are ignored. Opening it reads and verifies all archives of the selected streams and versions,
+ * and keeps their matching events, beyond 192 MiB in a temporary file. ESDB_ECORRUPT: an archive is damaged. With
+ * ESDB_AS_SHOWN, events from another history of the store are omitted too, and the cursor returns ESDB_EHISTORY once at the end.
+ *
+ * With ESDB_ON_DEMAND in the query, it opens an archive only when it reaches it, and passes over those outside the range. `a` is
+ * then borrowed until the cursor is closed. esdb_archive_cursor_next() reports an archive that is damaged (ESDB_ECORRUPT) or was
+ * deleted meanwhile (ESDB_EINCOMPLETE), and can continue without it. If step_max is set, it pauses after opening each archive. */
 typedef struct esdb_archive_cursor esdb_archive_cursor;
 ESDB_API int esdb_archive_cursor_open(esdb_archive *a, const struct esdb_query *q, esdb_archive_cursor **out,
                                       struct esdb_error *err);

@@ -508,6 +508,12 @@ int es_filter_keys(const struct es_filter *f, uint64_t **hashes, size_t *count, 
     return f->type_count > 0 ? hash_types(f, hashes, count) : 0;
 }
 
+/* The line has the data as it is, unless that is binary. */
+bool es_filter_may_pass_line(const struct es_filter *f, struct esdb_text line) {
+    return !f->grep || f->invert || es_grep_finds(f->grep, &(struct esdb_event){.data = line}) ||
+           fmt_text_find(line, FMT_TEXT("_base64\":"));
+}
+
 bool es_filter_literal(const struct es_filter *f, struct esdb_text sample, struct es_literal *out) {
     struct es_literals all = {.count = 0};
     if (f->invert)

@@ -107,6 +107,9 @@ static inline bool es_filter_decide(const struct es_filter *f, bool yes) {
  * *count > 0, *name is the name of the index. *count 0: any event may pass. -ENOMEM. */
 int es_filter_keys(const struct es_filter *f, uint64_t **hashes, size_t *count, const char **name);
 
+/* Returns false only if the event that was printed as this line of JSON does not pass, because it lacks the text of --grep. */
+bool es_filter_may_pass_line(const struct es_filter *f, struct esdb_text line);
+
 /* Chooses a text that every matching event contains, the rarest in a sample of the log. False: there is none. */
 bool es_filter_literal(const struct es_filter *f, struct esdb_text sample, struct es_literal *out);
 

@@ -111,7 +111,9 @@ static int add_events_with_archive(struct loading *l, const struct esdb_query *q
     int rc = esdb_archive_open(l->request->db, l->request->archive, ESDB_READ, &archive, err);
     if (rc < 0)
         return rc;
-    rc = esdb_archive_cursor_merge(archive, q, stored, &merged, err);
+    struct esdb_query on_demand = *q;
+    on_demand.flags |= ESDB_ON_DEMAND;
+    rc = esdb_archive_cursor_merge(archive, &on_demand, stored, &merged, err);
     if (rc == 0)
         rc = add_events(l, stored, merged, err);
     esdb_archive_cursor_close(merged);

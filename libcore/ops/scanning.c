@@ -1,11 +1,13 @@
 #include "libcore/ops/scanning.h"
 
+#include "libcore/archive/archive_read.h"
 #include "libcore/base/event_json.h"
 #include "libcore/filter/jq_transform.h"
 #include "libcore/filter/log_time.h"
 #include "libcore/fold/fold.h"
 #include "libcore/fold/tally.h"
 #include "libcore/query/cursor.h"
+#include "libcore/query/read_ahead.h"
 
 #define FEW_EVENTS 65536u
 
@@ -36,6 +38,14 @@ static void parse_only_for(const esdb_tally *t, const struct es_filter *f) {
         es_parser_serve_only(f->parser, programs, count);
 }
 
+static struct es_preparer preparer_for(enum es_scan_purpose purpose, const void *subject) {
+    if (purpose == ES_SCAN_TALLY)
+        return es_tally_preparer(subject);
+    if (purpose == ES_SCAN_JQ)
+        return (struct es_preparer){prepare_jq, subject, ES_JQ_ROOM};
+    return (struct es_preparer){.prepare = purpose == ES_SCAN_JSON ? prepare_json : NULL};
+}
+
 void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpose purpose, const void *subject) {
     if (purpose == ES_SCAN_TALLY && c->filter.parser)
         parse_only_for(subject, &c->filter);
@@ -49,23 +59,23 @@ void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpos
     bool wants_each = !reader->filter.any && (is_merge || reader->flags & ESDB_ALL);
     if ((reader->state != SCAN && !is_merge) || (c->left < FEW_EVENTS && wants_each))
         return;
-    if (purpose == ES_SCAN_JSON && !c->stored)
-        sieve.preparer.prepare = prepare_json;
-    if (purpose == ES_SCAN_TALLY && !c->stored)
-        sieve.preparer = es_tally_preparer(subject);
-    if (purpose == ES_SCAN_JQ && !c->stored)
-        sieve.preparer = (struct es_preparer){prepare_jq, subject, ES_JQ_ROOM};
+    if (!c->stored)
+        sieve.preparer = preparer_for(purpose, subject);
     if (is_merge)
         reader->merge.paths.ahead = es_stream_ahead_new(&sieve, threads, reader->merge.room, ES_READ_AHEAD_AFTER);
     else
         reader->scan.ahead = es_read_ahead_new(&sieve, threads);
 }
 
+void es_archive_cursor_use_threads(esdb_archive_cursor *c, unsigned threads, enum es_scan_purpose purpose,
+                                   const void *subject) {
+    const struct es_filter *filter = es_archive_cursor_filter(c);
+    if (purpose == ES_SCAN_TALLY && filter->parser)
+        parse_only_for(subject, filter);
+    es_archive_cursor_read_ahead(c, es_read_ahead_threads(threads), preparer_for(purpose, subject));
+}
+
 struct esdb_text es_cursor_prepared(const esdb_cursor *c, const struct esdb_event *e) {
     const struct es_kept *kept = es_cursor_kept(c);
     return kept && kept->position == e->position ? kept->prepared : (struct esdb_text){0};
-}
-
-int es_tally_add_read(esdb_tally *t, const esdb_cursor *c, const struct esdb_event *e, struct esdb_error *err) {
-    return es_tally_add_prepared(t, e, es_cursor_prepared(c, e), err);
 }

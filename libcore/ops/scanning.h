@@ -7,7 +7,7 @@
 enum es_scan_purpose {
     ES_SCAN_EVENTS,
     ES_SCAN_JSON,  /* events are prepared as lines of JSON */
-    ES_SCAN_TALLY, /* for es_tally_add_read() */
+    ES_SCAN_TALLY, /* for es_tally_add_or_defer() */
     ES_SCAN_JQ,    /* as the output of a native jq program; a single newline if there is none */
 };
 
@@ -21,10 +21,11 @@ struct es_scan_transform {
  * or es_scan_transform of the purpose, is borrowed until the cursor is closed. */
 void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpose purpose, const void *subject);
 
+/* The same for the archives of a cursor with ESDB_ON_DEMAND. */
+void es_archive_cursor_use_threads(esdb_archive_cursor *c, unsigned threads, enum es_scan_purpose purpose,
+                                   const void *subject);
+
 /* Returns what was prepared for the event that the cursor has just returned, valid as long as that. len 0: nothing. */
 struct esdb_text es_cursor_prepared(const esdb_cursor *c, const struct esdb_event *e);
-
-/* esdb_tally_add() for that event. */
-int es_tally_add_read(esdb_tally *t, const esdb_cursor *c, const struct esdb_event *e, struct esdb_error *err);
 
 #endif

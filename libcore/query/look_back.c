@@ -11,7 +11,6 @@
 #include "libcore/filter/log_time.h"
 #include "libcore/query/one_event.h"
 
-#define DISTANCE_MAX UINT64_C(10000) /* lines between one with a time and the last one that inherits it */
 #define SLOTS 4096u
 #define DOUBTS 256u        /* streams whose first number is looked into */
 #define VOTERS 8u          /* lines with a time on each side of that number, which show what the log has */
@@ -21,9 +20,8 @@
 struct run {
     struct esdb_text stream; /* at == NULL: the slot is free */
     uint64_t low, high;
-    bool is_whole;       /* the event before `low` is no such line, or is missing */
-    uint64_t logged_us;  /* of that event; 0: none */
-    int64_t dates_ahead; /* only for archives: the lines with dates so far, less those with numbers */
+    bool is_whole;      /* the event before `low` is no such line, or is missing */
+    uint64_t logged_us; /* of that event; 0: none */
 };
 
 struct look_back {
@@ -119,10 +117,10 @@ static void count_votes(struct look_back *b, esdb_cursor *c, struct vote *v) {
  * a trace follows the line that it belongs to. */
 static int look_around(void *context, const struct esdb_event *line) {
     struct look_back *b = context;
-    uint64_t at = line->version, floor = at > DISTANCE_MAX ? at - DISTANCE_MAX : 0;
+    uint64_t at = line->version, floor = at > ES_INHERITANCE_MAX ? at - ES_INHERITANCE_MAX : 0;
     struct vote v = {.oldest_version = at > 0 ? UINT64_MAX : 0};
     count_votes(b, open_versions(b, &line->stream_id, floor, at, ESDB_REVERSE), &v);
-    count_votes(b, open_versions(b, &line->stream_id, at + 1, at + DISTANCE_MAX, 0), &v);
+    count_votes(b, open_versions(b, &line->stream_id, at + 1, at + ES_INHERITANCE_MAX, 0), &v);
     if (v.dates_ahead > 0 || (v.dates_ahead == 0 && v.is_oldest_dated))
         b->stray_number = line->position + 1;
     else if (v.dates_ahead <= -(int)VOTERS)
@@ -182,7 +180,7 @@ static void extend(struct look_back *b, struct run *r, uint64_t floor) {
  * another one. */
 static void move_run(struct look_back *b, struct run *known, uint64_t version) {
     struct run r = {.stream = known->stream, .low = version, .high = version + 1};
-    uint64_t floor = version > 2 * DISTANCE_MAX ? version - 2 * DISTANCE_MAX : 0;
+    uint64_t floor = version > 2 * ES_INHERITANCE_MAX ? version - 2 * ES_INHERITANCE_MAX : 0;
     bool may_join = known->high < version && known->high >= floor;
     if (version > 0)
         extend(b, &r, may_join ? known->high : floor);
@@ -200,11 +198,11 @@ static uint64_t inherit(struct es_heir *heir, const struct esdb_event *e) {
     struct run *r = fmt_is_link_stream(e->stream_id) ? NULL : find_run(b, e->stream_id);
     if (!r)
         return 0;
-    if (e->version < r->low || e->version > r->high || (!r->is_whole && e->version - r->low < DISTANCE_MAX))
+    if (e->version < r->low || e->version > r->high || (!r->is_whole && e->version - r->low < ES_INHERITANCE_MAX))
         move_run(b, r, e->version);
     if (r->high == e->version)
         r->high++;
-    if (e->version - r->low >= DISTANCE_MAX || r->logged_us == 0)
+    if (e->version - r->low >= ES_INHERITANCE_MAX || r->logged_us == 0)
         return 0;
     es_log_time_note_inherited(b->filter->log_time, e);
     return r->logged_us;
@@ -230,20 +228,34 @@ int es_look_back_attach(struct es_filter *f, esdb *db, uint64_t as_of, struct es
     return 0;
 }
 
-void es_look_back_pass(const struct es_filter *f, const struct esdb_event *e) {
-    struct look_back *b = (struct look_back *)f->heir;
-    struct run *r = b ? find_run(b, e->stream_id) : NULL;
+/* ---- trails ---- */
+
+void es_time_trail_pass(struct es_time_trail *t, const struct es_filter *f, const struct esdb_event *e,
+                        struct es_parsed *room) {
     uint64_t logged_us;
-    if (!r)
-        return;
-    enum es_logged found = es_filter_read_time(f, *e, &b->parsed, &logged_us);
-    if (found == ES_LOGGED_NUMBER && r->dates_ahead > 0 && b->stray_number == 0)
-        b->stray_number = e->position + 1;
-    r->dates_ahead += (found == ES_LOGGED_FOUND) - (found == ES_LOGGED_NUMBER);
-    if (found != ES_LOGGED_NONE)
-        *r = (struct run){r->stream, e->version + 1, e->version + 1, true, logged_us, r->dates_ahead};
-    else if (e->version == r->high)
-        r->high++;
-    else if (e->version < r->low || e->version > r->high)
-        *r = (struct run){r->stream, e->version, e->version + 1, true, 0, r->dates_ahead};
+    const enum es_logged found = es_filter_read_time(f, *e, room, &logged_us);
+    const bool is_more_doubtful = t->dates_ahead_of_number <= 0 && t->dates_ahead > t->dates_ahead_of_number;
+    if (found == ES_LOGGED_NUMBER && (t->number == 0 || is_more_doubtful)) {
+        t->number = e->position + 1;
+        t->dates_ahead_of_number = t->dates_ahead;
+    }
+    t->dates_ahead += (found == ES_LOGGED_FOUND) - (found == ES_LOGGED_NUMBER);
+    if (found != ES_LOGGED_NONE || e->version != t->high) {
+        t->low = found != ES_LOGGED_NONE ? e->version + 1 : e->version;
+        t->logged_us = logged_us;
+        t->is_open = false;
+    }
+    t->high = e->version + 1;
+}
+
+void es_look_back_judge_trail(const struct es_filter *f, const struct es_time_trail *t, int64_t dates_ahead) {
+    struct look_back *b = (struct look_back *)f->heir;
+    if (b->stray_number == 0 && dates_ahead + t->dates_ahead_of_number > 0)
+        b->stray_number = t->number;
+}
+
+void es_look_back_tell(const struct es_filter *f, const struct esdb_event *e, uint64_t low, uint64_t logged_us) {
+    struct run *r = find_run((struct look_back *)f->heir, e->stream_id);
+    if (r)
+        *r = (struct run){r->stream, low, e->version + 1, true, logged_us};
 }

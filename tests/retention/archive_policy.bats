@@ -207,15 +207,17 @@ secrets_in() {
     assert_archives old/a/0-5.archive
 }
 
-@test "a reader of streams in two locations is told" {
+@test "a reader of streams in two locations gets both, and a list says what it leaves out" {
     ten a b
     esdb-stream set --max-count 1 --archive=old a
     esdb-stream set --max-count 1 --archive b
     esdb-scavenge -q
     assert_count 10 --with-archive a
     assert_count 10 --with-archive b
-    run -9 esdb-read --with-archive a b
+    assert_count 20 --with-archive a b
     run -0 esdb-archive read --all --count
+    assert_output 18
+    run -0 esdb-archive list
     assert_output --regexp 'store/archive are left out.*\[missing-archives\]'
     silently esdb-archive verify -q
     echo damage >old/a/0-8.archive

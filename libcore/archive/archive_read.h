@@ -1,0 +1,26 @@
+/* archive_read.h: what tools need of a cursor over archives, besides the public functions. */
+#ifndef ES_ARCHIVE_READ_H
+#define ES_ARCHIVE_READ_H
+
+#include "libcore/filter/filter.h"
+#include "libcore/query/preparer.h"
+
+/* Returns the filter for archived events, which the cursor owns. */
+struct es_filter *es_archive_cursor_filter(esdb_archive_cursor *c);
+
+/* For a cursor with ESDB_ON_DEMAND, before its first event: so many threads will unpack, filter and prepare archives. */
+void es_archive_cursor_read_ahead(esdb_archive_cursor *c, unsigned threads, struct es_preparer preparer);
+
+/* Returns what was prepared for the event that the cursor has just returned, valid as long as that. len 0: nothing. */
+struct esdb_text es_archive_cursor_prepared(const esdb_archive_cursor *c, const struct esdb_event *e);
+
+/* At the end: esdb_archive_is_whole() for the range that was read. */
+int es_archive_cursor_is_whole(const esdb_archive_cursor *c, struct esdb_error *err);
+
+/* Returns whether the store has archived to this location, and to no other. */
+bool es_archive_is_only_location(const esdb_archive *a);
+
+/* Finds how far the archives have been read. False: to their end. */
+bool es_archive_cursor_position(const esdb_archive_cursor *c, uint64_t *out);
+
+#endif
