@@ -97,6 +97,15 @@ def compare(ours: str, theirs: str, rounds: int) -> float:
     return statistics.median(ratios)
 
 
+def print_rows(rows: list[tuple[str, float, str, str]], rounds: int) -> None:
+    for name, target, ours, theirs in rows:
+        missing = [tool for tool in ("rg", "zstd", "duckdb") if tool in theirs.split() and not shutil.which(tool)]
+        if missing:
+            print(f"{name} is skipped: {missing[0]} is not installed", file=sys.stderr)
+        else:
+            print(f"{name} {target} {compare(ours, theirs, rounds):.2f}", flush=True)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--lines", type=int, default=2000000)
@@ -107,12 +116,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as directory:
         os.chdir(directory)
         make_stores(arguments.lines, arguments.seed)
-        for name, target, ours, theirs in ROWS:
-            missing = [tool for tool in ("rg", "zstd", "duckdb") if tool in theirs.split() and not shutil.which(tool)]
-            if missing:
-                print(f"{name} is skipped: {missing[0]} is not installed", file=sys.stderr)
-            else:
-                print(f"{name} {target} {compare(ours, theirs, arguments.rounds):.2f}", flush=True)
+        print_rows(ROWS, arguments.rounds)
 
 
 if __name__ == "__main__":
