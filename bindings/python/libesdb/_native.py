@@ -52,6 +52,7 @@ INVERT = 32
 ALL_TAGS = 64
 UPCAST = 256
 WITH_ERASURES = 2048
+ON_DEMAND = 4096
 
 # Two kinds of fold, and a flag
 FOLD_TAGGED = 0

@@ -325,8 +325,6 @@ class Reader(Source):
     After Incomplete, Invalid or Corrupt it can go on with the next event. After Timeout, a cancellation or an
     exception from a signal handler, it goes on with the first event that it has not returned."""
 
-    _step_max = STEP_MAX
-
     def __init__(self, handle: Handle, audience: Audience, query: Any, after: Any, follows: bool, timeout: float | None) -> None:
         self._query = query
         self._after = after
@@ -336,7 +334,7 @@ class Reader(Source):
         self._fetch = Fetch(c.Bookmark())
         self._count = 0  # with as_of: the events so far,
         self._last: tuple[int, int] | None = None  # and the position and version of the last one
-        query.step_max = self._step_max
+        query.step_max = STEP_MAX
         super().__init__(handle, audience, timeout)
 
     @property
@@ -455,12 +453,11 @@ class Reader(Source):
 class ArchiveReader(Reader):
     """A Reader that adds the archived events. `where` is None for the store's own archive."""
 
-    _step_max = 0  # the merging cursor cannot pause
-
     def __init__(self, handle: Handle, audience: Audience, query: Any, where: bytes | None, timeout: float | None) -> None:
         self._where = where
         self._archive = c_void_p()
         self._merged = c_void_p()
+        query.flags |= c.ON_DEMAND
         super().__init__(handle, audience, query, None, False, timeout)
 
     @property
