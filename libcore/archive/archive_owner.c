@@ -254,6 +254,7 @@ static int load_for_owner(esdb_archive *a, const char *key, struct es_archive_ma
 
 int es_archive_load_own(esdb_archive *a, const char *key, es_archive_take fn, void *context,
                         struct es_archive_manifest *m, enum es_archive_owner *owner, struct esdb_error *err) {
+    *m = (struct es_archive_manifest){0};
     struct own_events o = {a->db, m, fn, context};
     struct esdb_error why = {0};
     const int rc = fn ? es_archive_load(a, key, take_own, &o, m, &why) : load_for_owner(a, key, m, &why);

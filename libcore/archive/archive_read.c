@@ -245,7 +245,9 @@ struct es_filter *es_archive_cursor_filter(esdb_archive_cursor *c) {
 }
 
 void es_archive_cursor_read_ahead(esdb_archive_cursor *c, unsigned threads, struct es_preparer preparer) {
-    es_archive_merge_use_threads(c->merge, threads, c->upcaster ? (struct es_preparer){0} : preparer);
+    if (c->upcaster) /* the events change after they were read */
+        preparer.prepare = NULL;
+    es_archive_merge_use_threads(c->merge, threads, preparer);
 }
 
 struct esdb_text es_archive_cursor_prepared(const esdb_archive_cursor *c, const struct esdb_event *e) {

@@ -67,6 +67,10 @@ begin_read() {
     calls_of openat,openat2 esdb-read --with-archive a --threads 1 -r --until @1025 -n 1 --jq .version
     assert_equal "$(cat out)" 25
     [ "$(opened | wc -w)" -le 5 ]
+    cp store/archive/a/90-99.archive intact
+    zstd -dc intact | sed 's/_epoch_us":109/_epoch_us":108/g' | zstd -qf -o store/archive/a/90-99.archive # only in the manifest
+    run -5 esdb-read --with-archive a --since @1092 --count
+    mv -f intact store/archive/a/90-99.archive
     rm store/archive/a/80-89.archive
     run -0 esdb-read --with-archive a --since @1092 --count
     run -9 esdb-read --with-archive a --since @1082 --count
@@ -145,6 +149,7 @@ begin_read() {
 
 @test "a long read shows its progress at a terminal, and Ctrl-C ends it" {
     archive_tens a 12
+    # sleep: progress appears only after a second
     printf '#!/bin/sh\ncd store/archive\ncase $1 in list) ls a/* ;; get) sleep 0.6; cat "$2" ;; esac\n' >slow
     chmod +x slow
     run -0 unless_it_hangs python3 - <<'PYTHON'
