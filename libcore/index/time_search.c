@@ -6,10 +6,10 @@
 #include "libcore/index/segment_view.h"
 #include "libcore/log/recover.h"
 
-/* Finds the first readable event at or after `ordinal`, and its time. ESDB_END: there is none. Skips damaged events,
+/* Finds the first readable event from `ordinal` up to `end`, and its time. ESDB_END: there is none. Skips damaged events,
  * which reading reports, and events removed by retention. */
-static int readable(struct es_view *v, uint64_t *ordinal, uint64_t *epoch_us, struct esdb_error *err) {
-    for (; *ordinal < v->events; *ordinal = es_view_gap_end(v, *ordinal, false) + 1) {
+static int readable(struct es_view *v, uint64_t *ordinal, uint64_t end, uint64_t *epoch_us, struct esdb_error *err) {
+    for (; *ordinal < end; *ordinal = es_view_gap_end(v, *ordinal, false) + 1) {
         struct fmt_event e;
         struct esdb_error damage = {0};
         int rc = es_view_event(v, (uint32_t)*ordinal, &e, &damage);
@@ -39,7 +39,7 @@ static int search_view(struct es_view *v, uint64_t time_us, uint64_t *out, struc
     uint64_t low = 0, high = v->events, first = high; /* events before low are older; `first` is the result so far */
     while (low < high) {
         uint64_t middle = low + (high - low) / 2, at = middle, epoch_us = 0;
-        int rc = readable(v, &at, &epoch_us, err);
+        int rc = readable(v, &at, high, &epoch_us, err); /* from there up to `first`, none is */
         if (rc < 0)
             return rc;
         if (rc == 0 && epoch_us < time_us) {
