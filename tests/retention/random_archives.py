@@ -87,7 +87,7 @@ def make_query():
     if rng.random() < 0.25:
         query = ["text", "--log-time", ".data"]
         query += maybe(0.5, ["--since", f"2026-03-01T{low // 60:02}:{low % 60:02}:00Z"])
-        query += maybe(0.8, ["--jq", "[.version, .logged_us]"], ["--count-by", "hour"])
+        query += rng.choice([["--jq", "[.version, .logged_us]"], ["--count-by", "hour"]])
     else:
         query = rng.choice([["a-*", "b-*", "text"], ["a-*", "b-*"], ["a-1"], ["a-rare", "b-1"]])
         query += maybe(0.4, ["--since", f"@{times[low]}"]) + maybe(0.4, ["--until", f"@{times[high]}"])
