@@ -13,7 +13,7 @@
 #include "cmd/process/notify.h"
 #include "libcore/base/each.h"
 #include "libcore/base/shell_word.h"
-#include "libcore/import/file_notes.h"
+#include "libcore/import/log_files/file_notes.h"
 #include "libcore/ops/stopped_imports.h"
 
 #define LOOK_MS 250       /* between two looks */

@@ -8,7 +8,7 @@
 #include "cmd/append/receipts.h"
 #include "format/system_streams.h"
 #include "format/text/utf8.h"
-#include "libcore/import/log_names.h"
+#include "libcore/import/log_files/log_names.h"
 
 static void print_receipts(void *context, struct esdb_text lines) {
     (void)context;

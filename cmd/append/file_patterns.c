@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "cmd/common/cmd.h"
-#include "libcore/import/log_names.h"
+#include "libcore/import/log_files/log_names.h"
 
 #define ANY_DEPTH "**"
 

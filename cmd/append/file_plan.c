@@ -6,7 +6,7 @@
 #include "cmd/append/file_reports.h"
 #include "cmd/append/file_survey.h"
 #include "cmd/common/cmd.h"
-#include "libcore/import/log_names.h"
+#include "libcore/import/log_files/log_names.h"
 
 struct step {
     const char *path, *log, *action;

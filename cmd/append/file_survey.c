@@ -8,7 +8,7 @@
 #include "cmd/common/cmd.h"
 #include "format/text/container.h"
 #include "libcore/base/number.h"
-#include "libcore/import/file_old_records.h"
+#include "libcore/import/log_files/file_old_records.h"
 
 #define COMPARED_BYTES (256u << 10) /* at a time */
 

@@ -1,4 +1,4 @@
-/* file_survey.h: one look at the files. It gathers the evidence from which libcore/import/file_match.h decides, and reads as
+/* file_survey.h: one look at the files. It gathers the evidence from which libcore/import/log_files/file_match.h decides, and reads as
  * little as it can. */
 #ifndef CMD_APPEND_FILE_SURVEY_H
 #define CMD_APPEND_FILE_SURVEY_H

@@ -10,7 +10,7 @@
 
 #include "cmd/append/file_patterns.h"
 #include "cmd/common/cmd.h"
-#include "libcore/import/log_names.h"
+#include "libcore/import/log_files/log_names.h"
 
 #define RESERVE_LEAST 4 /* fewer NUL bytes may end a character of UTF-16 or UTF-32 */
 #define MAGIC_BYTES 4

@@ -3,7 +3,7 @@
 #define CMD_APPEND_LOG_FILES_H
 
 #include "cmd/append/decompress.h"
-#include "libcore/import/file_match.h"
+#include "libcore/import/log_files/file_match.h"
 
 /* The first bytes of a file, and the last ones before an offset. While they are in place, the file has been neither truncated nor
  * overwritten. */

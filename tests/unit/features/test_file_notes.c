@@ -1,5 +1,5 @@
 /* When an import forgets the files that are gone. */
-#include "libcore/import/file_notes.h"
+#include "libcore/import/log_files/file_notes.h"
 #include "tests/unit/store_fixture.h"
 
 #define DAY_US (24 * ES_HOUR_US)

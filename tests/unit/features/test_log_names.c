@@ -1,5 +1,5 @@
 /* What the names of log files say about their rotation. tests/rotators tests the rules that use them. */
-#include "libcore/import/log_names.h"
+#include "libcore/import/log_files/log_names.h"
 #include "tests/unit/store_fixture.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))

@@ -2,8 +2,8 @@
 #ifndef ES_IMPORT_FILE_RULES_H
 #define ES_IMPORT_FILE_RULES_H
 
-#include "libcore/import/file_match.h"
-#include "libcore/import/log_names.h"
+#include "libcore/import/log_files/file_match.h"
+#include "libcore/import/log_files/log_names.h"
 
 #define ES_ALIKE_BYTES 4096            /* different files may well share this much, such as a header or a greeting */
 #define ES_START_BYTES (16u << 10)     /* are read to find out what is worth comparing */

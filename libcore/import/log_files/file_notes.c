@@ -1,7 +1,7 @@
 /* file_notes.c: see file_notes.h. */
-#include "libcore/import/file_notes.h"
+#include "libcore/import/log_files/file_notes.h"
 
-#include "libcore/import/file_rules.h"
+#include "libcore/import/log_files/file_rules.h"
 
 #define MONTH_US (ES_HOUR_US * 24 * 30)
 #define GONE_KEPT 100

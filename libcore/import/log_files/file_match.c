@@ -4,7 +4,7 @@
 
 #include "format/text/encoding.h"
 #include "libcore/base/number.h"
-#include "libcore/import/file_rules.h"
+#include "libcore/import/log_files/file_rules.h"
 
 #define NOISE_LEAST 512 /* bytes; shred(1) writes whole blocks */
 #define NOISE_SAMPLE 4096

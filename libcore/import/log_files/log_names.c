@@ -1,5 +1,5 @@
 /* log_names.c: see log_names.h. */
-#include "libcore/import/log_names.h"
+#include "libcore/import/log_files/log_names.h"
 
 #include "format/checksum.h"
 #include "libcore/base/number.h"

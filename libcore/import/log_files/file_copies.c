@@ -1,6 +1,6 @@
 /* file_copies.c: judges two files that stand side by side, of which one begins with all the text of the other. Rotators and
  * mirrors leave such pairs for seconds or for ever, but so do logs that begin with the same greeting. */
-#include "libcore/import/file_rules.h"
+#include "libcore/import/log_files/file_rules.h"
 
 #define STRANGERS_MAX 8 /* files of other logs with which a new file is compared, if many begin alike */
 

@@ -2,7 +2,7 @@
  * where rotation, compression or copying may have changed it. */
 #include <stdlib.h>
 
-#include "libcore/import/file_rules.h"
+#include "libcore/import/log_files/file_rules.h"
 
 #define LATE_US (60 * ES_SECOND_US) /* for so long, a program may go on writing to a rotated file */
 

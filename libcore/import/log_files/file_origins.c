@@ -3,7 +3,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
-#include "libcore/import/file_rules.h"
+#include "libcore/import/log_files/file_rules.h"
 
 /* A folder in which a log of this name, or its rotations, are found. */
 struct known_log {

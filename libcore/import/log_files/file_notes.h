@@ -2,7 +2,7 @@
 #ifndef ES_IMPORT_FILE_NOTES_H
 #define ES_IMPORT_FILE_NOTES_H
 
-#include "libcore/import/file_match.h"
+#include "libcore/import/log_files/file_match.h"
 
 /* Gives new files and copies their records, and notes which files have moved or are gone. Logs that are held stay as they are.
  * Afterwards, the views and `other_path` of the look are void. *must_save: the records hold a decision that must be in the store

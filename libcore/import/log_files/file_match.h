@@ -6,15 +6,7 @@
  * imported text. That alone proves nothing, for logs may begin alike. Something must also link the two: the inode, the path, the
  * time of the last write, or that one appeared while the other went away.
  *
- *   es_files_match      file_match.c    which files continue their records by inode
- *                       file_origins.c  to which log each of the others belongs
- *                       file_old_records.c  which copies version 0.4 has taken for files of their own
- *                       file_copies.c   which are being compressed from another file
- *                       file_heirs.c    which continue a record whose file is gone
- *                       file_copies.c   which stand beside a file with the same text
- *   es_files_disturb    file_losses.c   what has moved during the look
- *   es_files_conclude   file_losses.c   what is lost, which logs wait, and which last lines are complete
- *                       file_order.c    the order */
+ * README.md lists the rules in the order in which they decide. */
 #ifndef ES_IMPORT_FILE_MATCH_H
 #define ES_IMPORT_FILE_MATCH_H
 

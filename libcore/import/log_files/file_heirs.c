@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "libcore/base/number.h"
-#include "libcore/import/file_rules.h"
+#include "libcore/import/log_files/file_rules.h"
 
 #define GREETING_LINES 64
 #define GREETING_BYTES (64u << 10)

@@ -1,6 +1,6 @@
 /* file_losses.c: draws the conclusions of a look: which logs must wait, what has become of the records that no file continues,
  * and which last lines will not grow any more. */
-#include "libcore/import/file_rules.h"
+#include "libcore/import/log_files/file_rules.h"
 
 /* ---- logs that must wait ---- */
 

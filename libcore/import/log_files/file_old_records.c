@@ -1,11 +1,11 @@
 /* file_old_records.c: makes up for what the records of version 0.4 lack: whole paths, the knowledge that a file is a copy,
  * and the place at which a logger's reserve of NUL bytes began. */
-#include "libcore/import/file_old_records.h"
+#include "libcore/import/log_files/file_old_records.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "libcore/import/file_rules.h"
+#include "libcore/import/log_files/file_rules.h"
 
 #define OLD_NAME_MAX 99 /* version 0.4 kept so much of a name, in whole characters */
 #define OLD_NAME_LEAST (OLD_NAME_MAX - 3)
