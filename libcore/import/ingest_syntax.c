@@ -26,6 +26,17 @@ static bool is_invalid_utf8(const struct es_input *in, const char *at) {
     return at < end && (unsigned char)*at >= 0x80 && fmt_utf8_sequence(at, end) == 0;
 }
 
+/* A log in UTF-8 may have one odd byte from a visitor. Another encoding would then garble its other lines. */
+static const char *remedy_for_bytes(const struct es_ingest *g) {
+    bool may_skip = !g->o->skip_bad && !g->o->atomic;
+
+    if (es_input_has_utf8_character(&g->in))
+        return may_skip ? "; other text here is UTF-8, so leave this event out with --on-error=skip" : "";
+    return may_skip ? "; leave this event out with --on-error=skip, or, only if no line is in UTF-8, use --encoding "
+                      "windows-1252"
+                    : "; only if no line is in UTF-8, use --encoding windows-1252";
+}
+
 /* Reports invalid JSON, and recognizes input in another format. */
 enum es_ingest_result es_ingest_bad_json(struct es_ingest *g, const char *at, const char *what) {
     const struct es_input *in = &g->in;
@@ -43,7 +54,7 @@ enum es_ingest_result es_ingest_bad_json(struct es_ingest *g, const char *at, co
     const char *remedy = is_other ? "; for other input, use --lines or --csv" : "";
 
     if (!is_other && is_invalid_utf8(in, at) && g->o->form == ESDB_IMPORT_JSON)
-        remedy = "; if the file is in Windows-1252, use --encoding windows-1252";
+        remedy = remedy_for_bytes(g);
     es_ingest_bad(g, at, "invalid JSON: %s%s", what, remedy);
     g->bad.syntax = true;
     return ES_INGEST_BAD;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "format/text/encoding.h"
+#include "format/text/utf8.h"
 #include "libcore/os/memory_budget.h"
 
 #define INPUT_SIZE (512u << 10)
@@ -86,6 +87,15 @@ void es_input_start_sum(struct es_input *in) {
 uint64_t es_input_sum(struct es_input *in) {
     count_lines(in, in->begin);
     return XXH64_digest(&in->sum);
+}
+
+bool es_input_has_utf8_character(const struct es_input *in) {
+    const char *end = in->at + in->end;
+
+    for (const char *at = in->at; at < end; at++)
+        if ((unsigned char)*at >= 0x80 && fmt_utf8_sequence(at, end) > 1)
+            return true;
+    return false;
 }
 
 bool es_input_drop_partial_line(struct es_input *in) {

@@ -74,6 +74,9 @@ void es_input_start_sum(struct es_input *in);
 /* Returns the checksum of the input before `begin`. */
 uint64_t es_input_sum(struct es_input *in);
 
+/* Returns whether the bytes at hand have a valid character of several bytes, which text in Windows-1252 hardly ever has. */
+bool es_input_has_utf8_character(const struct es_input *in);
+
 /* Discards an unconsumed last line that lacks its line feed. Returns whether there was one. */
 bool es_input_drop_partial_line(struct es_input *in);
 

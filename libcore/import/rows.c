@@ -301,7 +301,9 @@ static enum es_ingest_result take_row(struct es_ingest *g, struct place p, const
     if (o->fields != r->count && (!g->dialect.is_ragged || o->fields > COLUMNS_MAX || has_open_quote(g, p)))
         return refuse_count(g, p, o);
     if (!fmt_utf8_valid(p.at, len, NULL))
-        return es_ingest_bad(g, p.at, "the row " NOT_UTF8);
+        return es_ingest_bad(g, p.at, "the row %s",
+                             es_input_has_utf8_character(&g->in) ? "is not UTF-8, although other text here is"
+                                                                 : NOT_UTF8);
     doubt_header(r, (struct esdb_text){p.at, len}, o);
     for (size_t i = 0; i < o->fields; i++)
         size += (i < r->count ? r->columns[i].len : NUMBERED_ROOM) + 3;

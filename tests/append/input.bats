@@ -238,8 +238,8 @@ esdb-append: 2 events written, 1 bad event skipped'
 }
 
 @test "invalid UTF-8 in JSON: line and byte" {
-    refused 'line 1, byte 28: invalid JSON: invalid UTF-8; if the file is in Windows-1252, use --encoding windows-1252' s < <(printf '{"event_type":"A","data":"x\xff"}\n')
-    refused 'line 1, byte 27: invalid JSON: invalid UTF-8; if the file is in Windows-1252, use --encoding windows-1252' s < <(printf '{"event_type":"A","data":"\xed\xa0\x80"}\n')
+    refused 'line 1, byte 28: invalid JSON: invalid UTF-8; leave this event out with --on-error=skip, or, only if no line is in UTF-8, use --encoding windows-1252' s < <(printf '{"event_type":"A","data":"x\xff"}\n')
+    refused 'line 1, byte 27: invalid JSON: invalid UTF-8; leave this event out with --on-error=skip, or, only if no line is in UTF-8, use --encoding windows-1252' s < <(printf '{"event_type":"A","data":"\xed\xa0\x80"}\n')
 }
 
 @test "control characters in JSON strings are refused" {
