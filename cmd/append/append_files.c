@@ -8,10 +8,12 @@
 
 #include "cmd/append/file_import.h"
 #include "cmd/append/file_plan.h"
+#include "cmd/append/file_spellings.h"
 #include "cmd/append/file_survey.h"
 #include "cmd/config/addresses.h"
 #include "cmd/process/notify.h"
 #include "libcore/base/each.h"
+#include "libcore/base/error.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/import/log_files/file_notes.h"
 #include "libcore/ops/stopped_imports.h"
@@ -20,6 +22,7 @@
 #define IDLE_LOOK_MS 5000 /* files that have not changed are judged again, because some rules depend on their age */
 #define PATIENCE_MS (ES_REST_US / 1000 + 2000) /* then a log no longer waits for what is only likely to be a rotation */
 #define DOUBT_MS (ES_COPYING_US / 1000 + 10000) /* then a rotation that does not end is reported */
+#define MINUTE_US (60 * ES_SECOND_US)
 #define DAY_US (24 * ES_HOUR_US)
 
 /* A log that has had to wait at every look for some time. */
@@ -43,7 +46,7 @@ static bool is_second_file(const char *operand) {
 }
 
 void cmd_append_files_check(const struct cmd_args *args) {
-    static const char *const dependent[] = {"follow", "exclude", "dry-run"};
+    static const char *const dependent[] = {"follow", "exclude", "dry-run", "finished"};
     static const char *const refused[] = {"raw", "cursor", "expect"};
 
     for (size_t i = 0; i < sizeof dependent / sizeof *dependent; i++)
@@ -60,6 +63,16 @@ void cmd_append_files_check(const struct cmd_args *args) {
             cmd_usage_error("--%s cannot be used with --files", refused[i]);
     if (cmd_store_is_remote())
         cmd_usage_error("--files cannot be used with an address; import on the store's host");
+}
+
+static bool is_of_tables(const struct cmd_append *a) {
+    return a->import.form == ESDB_IMPORT_CSV || a->import.form == ESDB_IMPORT_TSV;
+}
+
+static uint64_t count_header_lines(const struct cmd_append *a) {
+    if (!is_of_tables(a) || a->dialect.has_no_header)
+        return 0;
+    return a->dialect.header_line > 0 ? a->dialect.header_line : 1;
 }
 
 /* ---- logs that wait ---- */
@@ -96,9 +109,13 @@ static void note_waits(struct run *r, const struct es_look *look) {
 
 /* ---- one file ---- */
 
+/* A log may rest within a line for hours, but a table that does so has probably ended without a line feed. */
 static void mention_last_line(struct run *r, const struct es_look *look, const struct es_file *f,
                               struct es_file_record *record) {
-    if (record->flags & ES_FILE_WAS_REPORTED || f->status.modified_us + DAY_US > look->now_us) {
+    bool is_table = is_of_tables(r->importer.a);
+
+    if (record->flags & ES_FILE_WAS_REPORTED ||
+        f->status.modified_us + (is_table ? MINUTE_US : DAY_US) > look->now_us) {
         if (!r->importer.a->quiet && !cmd_has("follow"))
             es_warn_to(cmd_file_report_warning, &r->importer.reports, ES_WARN_INCOMPLETE_LINE,
                        "%s: the last line is not complete yet, and is left until it is, or until the file "
@@ -107,9 +124,9 @@ static void mention_last_line(struct run *r, const struct es_look *look, const s
         return;
     }
     es_warn(ES_WARN_INCOMPLETE_LINE,
-            "%s: the last line has had no line feed for over a day, and is not imported; if the file is "
-            "finished, add one (echo >>%s)",
-            f->path, ES_SHELL_WORD(f->path));
+            "%s: the last line has had no line feed for over a %s, and is not imported; if the file is "
+            "finished, add one (echo >>%s), or if all of the files are, use --finished",
+            f->path, is_table ? "minute" : "day", ES_SHELL_WORD(f->path));
     record->flags |= ES_FILE_WAS_REPORTED;
     record->is_changed = true;
 }
@@ -155,6 +172,8 @@ static void report_findings(struct run *r, const struct es_look *look) {
         cmd_report_doubt(reports, f);
         if (f->verdict == ES_FILE_IS_SKIPPED)
             cmd_report_condition(reports, (const struct cmd_log *)f, look->now_us);
+        if (f->verdict == ES_FILE_IS_CHANGED)
+            cmd_report_change(reports, f, &look->records->at[f->record]);
     }
     for (size_t k = 0; k < look->records->count; k++)
         if (look->views[k].fate != ES_RECORD_STAYS)
@@ -211,8 +230,11 @@ static bool look_at_files(struct run *r, uint64_t now_us) {
     struct cmd_survey survey = {{.records = &r->importer.records, .now_us = now_us}, &r->logs, &r->earlier};
     bool goes_on = true;
 
-    if (r->logs.count > ES_FILES_MAX) {
-        cmd_message("--files: more than %d files match; import them in groups, each with its own NAME", ES_FILES_MAX);
+    if (r->logs.count > cmd_logs_max()) {
+        cmd_message(
+            "--files: more than %zu files match; move the imported ones away or leave them out with --exclude%s; "
+            "keep the NAME, or they are imported again",
+            cmd_logs_max(), cmd_has("finished") ? "" : ", or use --finished if none is ever rotated");
         r->importer.reports.status = ES_EXIT_USAGE;
         return false;
     }
@@ -220,7 +242,9 @@ static bool look_at_files(struct run *r, uint64_t now_us) {
         if (r->paused_ms - w->since_ms >= PATIENCE_MS)
             cmd_need_memory(es_buffer_add(&survey.look.overdue_series, &w->series, sizeof w->series) == 0);
     survey.look.is_final = cmd_has("dry-run");
+    survey.look.header_lines = count_header_lines(r->importer.a);
     cmd_survey_files(&survey);
+    cmd_report_patterns(&r->importer.reports, &r->logs, &r->importer.records);
     if (cmd_has("dry-run"))
         cmd_print_file_plan(&survey.look);
     else
@@ -254,9 +278,17 @@ static int load_records(struct cmd_file_importer *i) {
     i->is_ahead = i->must_reload = false;
     if (!i->db)
         return 0;
-    return cmd_report(cmd_has("dry-run") ? es_file_records_peek(i->db, &i->options, &i->records, &err)
-                                         : es_file_records_load(i->db, &i->options, &i->records, &err),
-                      &err);
+    int rc = cmd_has("dry-run") ? es_file_records_peek(i->db, &i->options, &i->records, &err)
+                                : es_file_records_load(i->db, &i->options, &i->records, &err);
+    const struct es_file_record *first = i->records.count > 0 ? i->records.at : NULL;
+
+    if (rc == 0 && cmd_has("finished") && first && first->state == ES_FILE_FROM_INPUT && first->gone_us == 0)
+        rc = es_fail(&err, ESDB_EHISTORY,
+                     "--resume %s: that import read standard input, and knows no path; run it once without --finished",
+                     i->options.resume);
+    if (rc == 0)
+        cmd_respell_records(&i->records);
+    return cmd_report(rc, &err);
 }
 
 static void note_status(const struct cmd_file_importer *i, int status) {

@@ -120,7 +120,8 @@ static void feed(esdb_import *import, struct cmd_log_reader *reader) {
 static int import_text(struct cmd_file_importer *i, struct cmd_log_reader *reader, const struct es_file_names *names,
                        struct esdb_error *err) {
     struct cmd_log *log = reader->log;
-    struct es_file_import file = {&i->records, &i->records.at[log->file.record], &log->mark, names, &i->reported_maps};
+    struct es_file_import file = {
+        &i->records, &i->records.at[log->file.record], &log->mark, names, &i->reported_maps, cmd_has("finished")};
     struct esdb_import_result result;
     esdb_import *import;
     int rc = es_import_open_file(i->db, &i->options, &file, &import, err);

@@ -28,6 +28,25 @@ static struct part first_part(const char *path) {
     return part;
 }
 
+bool cmd_pattern_matches(const char *pattern, const char *path) {
+    struct part wanted = first_part(pattern), name = first_part(path);
+
+    if (strcmp(wanted.text, ANY_DEPTH) == 0)
+        return *path != '/' && (!*wanted.rest || cmd_pattern_matches(wanted.rest + 1, path) ||
+                                (*name.rest && *path != '.' && cmd_pattern_matches(pattern, name.rest + 1)));
+    if (!*wanted.text != !*name.text || fnmatch(wanted.text, name.text, FNM_PERIOD) != 0)
+        return false;
+    return *wanted.rest && *name.rest ? cmd_pattern_matches(wanted.rest + 1, name.rest + 1)
+                                      : *wanted.rest == *name.rest;
+}
+
+bool cmd_is_matched(const char *path) {
+    for (const struct cmd_given *g = cmd_first("files"); g; g = cmd_next(g))
+        if (cmd_pattern_matches(g->value, path))
+            return true;
+    return false;
+}
+
 /* ---- exclusions ---- */
 
 /* Skips the slashes and the "." before the next name. */
@@ -195,7 +214,7 @@ static void search_directory(struct search *s, size_t len, const struct part *pa
 static void expand(struct search *s, size_t len, const char *pattern) {
     struct part part = first_part(pattern);
 
-    if (!strpbrk(part.text, "*?[\\")) {
+    if (!strpbrk(part.text, CMD_WILDCARDS)) {
         descend(s, len, part.text, part.rest);
         return;
     }

@@ -48,6 +48,8 @@ static void plan_new(struct step *step, const struct es_file *f) {
         es_buffer_printf(&step->reason, ", and is named as a rotation of %s", f->log);
     if (f->doubt == ES_DOUBT_SEPARATE)
         es_buffer_printf(&step->reason, "; it begins like %s, but nothing shows it to be a copy", f->other_path);
+    if (f->doubt == ES_DOUBT_REPEATS)
+        es_buffer_printf(&step->reason, "; it may repeat lines that were imported from %s", f->other_path);
 }
 
 static void plan_continuation(struct step *step, const struct es_file *f, const struct es_file_record *r) {
@@ -98,6 +100,10 @@ static void plan_file(const struct es_look *look, const struct es_file *f) {
     } else if (f->condition != ES_FILE_IS_READABLE && f->condition != ES_FILE_HAS_MOVED) {
         step.action = "unreadable";
         es_buffer_add_string(reason, cmd_log_trouble((const struct cmd_log *)f));
+    } else if (f->verdict == ES_FILE_IS_CHANGED) {
+        step.action = "changed";
+        es_buffer_printf(reason, "no longer begins with the %" PRIu64 " bytes that were imported, and is refused",
+                         look->records->at[f->record].text.bytes);
     } else if (f->verdict == ES_FILE_MAY_BE_COPY) {
         es_buffer_printf(reason, "begins like %s, of which it may be a copy that is being made", f->other->path);
     } else if (f->verdict == ES_FILE_MAY_BE_START) {

@@ -5,6 +5,8 @@
 #include <limits.h>
 #include <stdio.h>
 
+#include "cmd/append/file_patterns.h"
+#include "cmd/append/file_survey.h"
 #include "cmd/common/cmd.h"
 
 static bool contains(const struct es_buffer *hashes, uint64_t hash) {
@@ -77,7 +79,7 @@ void cmd_report_condition(struct cmd_file_reports *r, const struct cmd_log *log,
         return;
     if (f->condition != ES_FILE_IS_NOISE)
         cmd_file_report(r, status_of_error(log->error), "%s: %s", f->path, cmd_log_trouble(log));
-    else if (!es_is_recent(f->changed_us, now_us, ES_COPYING_US))
+    else if (cmd_has("finished") || !es_is_recent(f->changed_us, now_us, ES_COPYING_US))
         cmd_file_report(r, ES_EXIT_INVALID, "%s: %s", f->path, cmd_log_trouble(log));
 }
 
@@ -100,6 +102,24 @@ void cmd_report_doubt(struct cmd_file_reports *r, const struct es_file *f) {
                 "%s is taken for the file that was at %s, since it begins with the text imported from there; "
                 "that text is not imported again",
                 f->path, f->other_path);
+    else if (f->doubt == ES_DOUBT_REPEATS && strcmp(f->path, f->other_path) == 0)
+        es_warn(
+            ES_WARN_FILE_IDENTITY,
+            "%s has changed, and is imported again from its beginning; the lines that it had before are stored twice",
+            f->path);
+    else if (f->doubt == ES_DOUBT_REPEATS)
+        es_warn(ES_WARN_FILE_IDENTITY,
+                "%s is imported from its beginning, although it begins like the file that was at %s; the lines that "
+                "both have are stored twice",
+                f->path, f->other_path);
+}
+
+void cmd_report_change(struct cmd_file_reports *r, const struct es_file *f, const struct es_file_record *record) {
+    cmd_file_report(r, ES_EXIT_INCOMPLETE,
+                    "%s has changed within the %" PRIu64
+                    " bytes that were imported, and is refused; restore it, leave it "
+                    "out with --exclude, or rename it to import all of it again",
+                    f->path, record->text.bytes);
 }
 
 void cmd_report_fate(struct cmd_file_reports *r, const struct es_file_record *record, enum es_record_fate fate) {
@@ -119,10 +139,37 @@ void cmd_report_fate(struct cmd_file_reports *r, const struct es_file_record *re
             record->path, record->text.bytes);
 }
 
+static bool matches_record(const char *pattern, const struct es_file_records *records) {
+    for (size_t k = 0; k < records->count; k++)
+        if (cmd_pattern_matches(pattern, records->at[k].path) || cmd_pattern_matches(pattern, records->at[k].log))
+            return true;
+    return false;
+}
+
+void cmd_report_patterns(struct cmd_file_reports *r, const struct cmd_logs *logs, struct es_file_records *records) {
+    struct es_buffer matched = {0};
+    size_t number = 0;
+
+    if (!cmd_next(cmd_first("files")) || logs->count == 0 || logs->error != 0)
+        return;
+    for (const struct cmd_given *g = cmd_first("files"); g; g = cmd_next(g), number++) {
+        uint64_t sum = (uint32_t)XXH64(g->value, strlen(g->value), 0);
+
+        if (cmd_logs_have_pattern(logs, number) || contains(&records->patterns, sum) ||
+            matches_record(g->value, records))
+            cmd_need_memory(es_buffer_add(&matched, &sum, sizeof sum) == 0);
+        else
+            es_warn_to(cmd_file_report_warning, r, ES_WARN_DOUBTFUL_ARGUMENT, "no file%s has ever matched %s",
+                       cmd_has("exclude") ? " that is not excluded" : "", g->value);
+    }
+    es_buffer_release(&records->patterns);
+    records->patterns = matched;
+}
+
 void cmd_report_listing(struct cmd_file_reports *r, const struct cmd_logs *logs) {
     if (logs->error != 0)
         cmd_file_report(r, status_of_error(logs->error), "%s", logs->wrong);
-    else if (logs->count == 0)
-        cmd_file_report(r, ES_EXIT_NOT_FOUND, "no file matches %s%s", cmd_first("files")->value,
+    for (const struct cmd_given *g = cmd_first("files"); g && logs->error == 0 && logs->count == 0; g = cmd_next(g))
+        cmd_file_report(r, ES_EXIT_NOT_FOUND, "no file matches %s%s", g->value,
                         cmd_has("exclude") ? " that is not excluded" : "");
 }

@@ -26,6 +26,12 @@ void cmd_report_condition(struct cmd_file_reports *r, const struct cmd_log *log,
 void cmd_report_doubt(struct cmd_file_reports *r, const struct es_file *f);
 void cmd_report_fate(struct cmd_file_reports *r, const struct es_file_record *record, enum es_record_fate fate);
 
+/* Reports a finished file that no longer begins with the text of its record. */
+void cmd_report_change(struct cmd_file_reports *r, const struct es_file *f, const struct es_file_record *record);
+
+/* Warns of each pattern that has never matched a file while others do, and notes in the records which ones have. */
+void cmd_report_patterns(struct cmd_file_reports *r, const struct cmd_logs *logs, struct es_file_records *records);
+
 /* Reports a directory that cannot be read, or that there are no files. */
 void cmd_report_listing(struct cmd_file_reports *r, const struct cmd_logs *logs);
 

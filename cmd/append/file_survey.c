@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cmd/append/file_patterns.h"
+#include "cmd/append/file_spellings.h"
 #include "cmd/common/cmd.h"
 #include "format/text/container.h"
 #include "libcore/base/number.h"
@@ -253,6 +254,16 @@ static enum es_likeness compare(void *context, struct es_file *first, struct es_
 
 /* ---- the whole look ---- */
 
+static const char *absolute(void *context, const char *path) {
+    struct cmd_survey *s = context;
+    char *found = cmd_absolute_path(NULL, path), *kept = es_pool_alloc(&s->look.memory, strlen(found) + 1);
+
+    cmd_need_memory(kept != NULL);
+    memcpy(kept, found, strlen(found));
+    free(found);
+    return kept;
+}
+
 static bool is_in_place(const struct cmd_log *log, const struct cmd_log *same) {
     return same && es_file_is_same(&log->file.status, &same->file.status) &&
            strcmp(log->file.path, same->file.path) == 0;
@@ -298,13 +309,20 @@ static void note_exclusions(const struct es_look *look) {
 void cmd_survey_files(struct cmd_survey *s) {
     struct es_look *look = &s->look;
 
-    look->reader = (struct es_file_reader){s, still_fits, scan, compare};
+    look->reader = (struct es_file_reader){s, still_fits, scan, compare, absolute};
+    look->has_finished_files = cmd_has("finished");
     look->is_incomplete = s->logs->error != 0;
     look->count = s->logs->count;
     look->files = (struct es_file **)es_pool_alloc(&look->memory, (look->count + 1) * sizeof(struct es_file *));
     cmd_need_memory(look->files != NULL);
     for (size_t i = 0; i < look->count; i++)
         look->files[i] = &s->logs->at[i].file;
+    if (look->has_finished_files) {
+        cmd_need_memory(es_finished_files_match(look) == 0);
+        note_exclusions(look);
+        cmd_need_memory(es_finished_files_conclude(look) == 0);
+        return;
+    }
     cmd_need_memory(es_files_match(look) == 0);
     confirm_listing(s);
     note_exclusions(look);

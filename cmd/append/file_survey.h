@@ -6,7 +6,7 @@
 #include "cmd/append/log_files.h"
 
 struct cmd_survey {
-    struct es_look look; /* the caller sets its records, now_us and overdue_series */
+    struct es_look look; /* the caller sets its records, now_us, overdue_series, is_final and header_lines */
     struct cmd_logs *logs;
     const struct cmd_logs *earlier; /* of the look before */
 };

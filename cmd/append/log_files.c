@@ -3,12 +3,14 @@
 
 #include <assert.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "cmd/append/file_patterns.h"
+#include "cmd/append/file_survey.h"
 #include "cmd/common/cmd.h"
 #include "libcore/import/log_files/log_names.h"
 
@@ -16,7 +18,7 @@
 #define MAGIC_BYTES 4
 #define RESERVE_BLOCK (64u << 10)
 #define GUARD_BYTES 4096
-#define PATHS_MAX (4 * ES_FILES_MAX) /* several may lead to one file */
+#define SPARE_PATHS (3 * ES_FILES_MAX) /* several may lead to one file */
 #define WANTED (STATX_BASIC_STATS | STATX_BTIME)
 
 /* ---- finding ---- */
@@ -41,6 +43,23 @@ static void note_failure(void *context, const char *path, int error) {
     snprintf(logs->wrong, sizeof logs->wrong, "%.300s: %s", path, strerror(error));
 }
 
+size_t cmd_logs_max(void) {
+    return cmd_has("finished") ? ES_FINISHED_FILES_MAX : ES_FILES_MAX;
+}
+
+static bool has_too_many_paths(const struct cmd_logs *logs) {
+    return logs->count > cmd_logs_max() + SPARE_PATHS;
+}
+
+bool cmd_logs_have_pattern(const struct cmd_logs *logs, size_t pattern) {
+    const size_t *matched = (const void *)logs->patterns.at;
+
+    for (size_t i = logs->patterns.len / sizeof pattern; i-- > 0;)
+        if (matched[i] == pattern)
+            return true;
+    return false;
+}
+
 static void add_file(void *context, const char *path, size_t pattern) {
     struct cmd_logs *logs = context;
     struct statx s;
@@ -49,8 +68,10 @@ static void add_file(void *context, const char *path, size_t pattern) {
         note_failure(logs, path, errno);
         return;
     }
-    if (!S_ISREG(s.stx_mode) || logs->count > PATHS_MAX)
+    if (!S_ISREG(s.stx_mode) || has_too_many_paths(logs))
         return;
+    if (!cmd_logs_have_pattern(logs, pattern))
+        cmd_need_memory(es_buffer_add(&logs->patterns, &pattern, sizeof pattern) == 0);
     size_t size = strlen(path) + 1;
 
     logs->at = cmd_grow(logs->at, (logs->count + 1) * sizeof *logs->at);
@@ -70,11 +91,41 @@ static int by_inode(const void *left, const void *right) {
     return (a->device > b->device) - (a->device < b->device);
 }
 
+static int count_symbolic_links(const char *path) {
+    char part[PATH_MAX];
+    struct stat st;
+    int count = 0;
+
+    for (const char *end = path; *end;) {
+        end = strchrnul(end + 1, '/');
+        snprintf(part, sizeof part, "%.*s", (int)(end - path), path);
+        count += lstat(part, &st) == 0 && S_ISLNK(st.st_mode);
+    }
+    return count;
+}
+
+/* Of the paths to one file, the first is kept. One such as latest/job.log will lead to another file tomorrow. */
 static int by_inode_and_path(const void *left, const void *right) {
     const struct cmd_log *a = left, *b = right;
     int order = by_inode(a, b);
 
+    if (order == 0)
+        order = count_symbolic_links(a->file.path) - count_symbolic_links(b->file.path);
     return order != 0 ? order : strcmp(a->file.path, b->file.path);
+}
+
+static bool have_same_real_path(const char *a, const char *b) {
+    char a_real[PATH_MAX], b_real[PATH_MAX];
+
+    return !realpath(a, a_real) || !realpath(b, b_real) || strcmp(a_real, b_real) == 0;
+}
+
+/* Returns whether the sorted list ends with this file. Each hard link to a finished file is a file of its own. */
+static bool is_listed(const struct cmd_log *list, size_t count, const struct cmd_log *log) {
+    while (count-- > 0 && by_inode(&list[count], log) == 0)
+        if (!cmd_has("finished") || have_same_real_path(list[count].file.path, log->file.path))
+            return true;
+    return false;
 }
 
 void cmd_logs_find(struct cmd_logs *logs, enum fmt_encoding encoding) {
@@ -82,11 +133,11 @@ void cmd_logs_find(struct cmd_logs *logs, enum fmt_encoding encoding) {
 
     *logs = (struct cmd_logs){.encoding = encoding};
     cmd_walk_patterns(&(struct cmd_pattern_walk){logs, add_file, note_failure});
-    if (logs->count == 0 || logs->count > PATHS_MAX)
+    if (logs->count == 0 || has_too_many_paths(logs))
         return;
     qsort(logs->at, logs->count, sizeof *logs->at, by_inode_and_path);
     for (size_t i = 1; i < logs->count; i++) {
-        if (by_inode(&logs->at[i], &logs->at[kept - 1]) == 0)
+        if (is_listed(logs->at, kept, &logs->at[i]))
             free((char *)logs->at[i].file.path);
         else
             logs->at[kept++] = logs->at[i];
@@ -102,6 +153,7 @@ void cmd_logs_release(struct cmd_logs *logs) {
     for (size_t i = 0; i < logs->count; i++)
         free((char *)logs->at[i].file.path);
     free(logs->at);
+    es_buffer_release(&logs->patterns);
     *logs = (struct cmd_logs){0};
 }
 

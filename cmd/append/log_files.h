@@ -28,16 +28,23 @@ struct cmd_log {
 };
 
 struct cmd_logs {
-    struct cmd_log *at; /* by inode, each once; owned */
+    struct cmd_log *at; /* by inode, each once, except for the hard links of finished files; owned */
     size_t count;
+    struct es_buffer patterns; /* size_t: the numbers of those that have matched a file */
     enum fmt_encoding encoding;
     int error; /* an errno: some files may be missing, and `wrong` says why */
     char wrong[400];
 };
 
+/* Returns how many files may match. */
+size_t cmd_logs_max(void);
+
 /* Finds the regular files that match the patterns. */
 void cmd_logs_find(struct cmd_logs *logs, enum fmt_encoding encoding);
 void cmd_logs_release(struct cmd_logs *logs);
+
+/* Returns whether the pattern with this number, from 0, has matched a file. */
+bool cmd_logs_have_pattern(const struct cmd_logs *logs, size_t pattern);
 
 /* Returns the file with the inode of this one, or NULL. */
 struct cmd_log *cmd_logs_find_same(const struct cmd_logs *logs, const struct cmd_log *log);

@@ -51,6 +51,7 @@ static uint64_t last_id(const struct es_file_records *r) {
 static void release_record(struct es_file_record *record) {
     free(record->path);
     free(record->log);
+    free(record->directory);
 }
 
 struct es_file_record *es_file_records_add(struct es_file_records *r) {
@@ -81,6 +82,8 @@ void es_file_records_release(struct es_file_records *r) {
     es_buffer_release(&r->resume.files);
     es_buffer_release(&r->free_slots);
     es_buffer_release(&r->dropped_slots);
+    es_buffer_release(&r->patterns);
+    free(r->directory);
     free(r->at);
     *r = (struct es_file_records){0};
 }
@@ -170,6 +173,8 @@ static int parse_record(struct esdb_text object, struct es_file_record *out) {
 
     if (rc == 0)
         rc = es_file_record_set_path(&out->log, out->path);
+    if (rc == 0)
+        rc = parse_path(object, "directory", "directory_base64", &out->directory);
     return rc != 0 ? rc : parse_path(object, "log", "log_base64", &out->log);
 }
 
@@ -297,6 +302,20 @@ static int continue_input(struct es_file_records *r, struct esdb_error *err) {
     return 0;
 }
 
+static int load_patterns(struct es_file_records *r, struct esdb_text array, struct esdb_error *err) {
+    struct fmt_json_walk walk;
+    struct esdb_text element;
+    uint64_t sum;
+
+    if (!fmt_text_begins(array, "["))
+        return 0;
+    fmt_json_walk_init(&walk, array);
+    while (fmt_json_element(&walk, &element))
+        if (es_digits_parse(element, &sum))
+            es_buffer_add(&r->patterns, &sum, sizeof sum);
+    return fail_to_parse(r, es_buffer_check(&r->patterns), err);
+}
+
 static int load_files(esdb *db, struct es_file_records *r, bool will_write, struct esdb_error *err) {
     struct esdb_text data = es_buffer_text(&r->resume.files);
     uint64_t number;
@@ -304,6 +323,8 @@ static int load_files(esdb *db, struct es_file_records *r, bool will_write, stru
 
     if (data.len == 0)
         return r->resume.bytes > 0 ? continue_input(r, err) : 0;
+    if ((rc = load_patterns(r, fmt_json_get(data, "patterns"), err)) != 0)
+        return rc;
     if (es_json_number(data, "files", &number))
         return load_slots(db, r, number, will_write, err);
     r->is_of_old_form = true;
@@ -379,6 +400,8 @@ static int add_slot(const struct es_file_records *r, size_t slot, const struct e
     es_put_number(&data, "progress", (uint64_t)next_version(r));
     if (record)
         put_members(&data, record);
+    if (record && r->directory && (*record->path != '/' || *record->log != '/'))
+        put_path(&data, "directory", "directory_base64", r->directory);
     return add_event(b, slot_stream(r, slot, name), SLOT_TYPE, &data, epoch_us, err);
 }
 
@@ -397,11 +420,18 @@ static int add_record(struct es_file_records *r, struct es_file_record *record, 
 }
 
 static int add_progress(const struct es_file_records *r, esdb_batch *b, uint64_t epoch_us, struct esdb_error *err) {
+    const uint64_t *patterns = (const void *)r->patterns.at;
     struct es_buffer data = {0};
 
     es_put_object(&data, NULL);
     es_put_number(&data, "files", r->slot_count);
     es_put_number(&data, "target", r->resume.target);
+    if (r->patterns.len > 0) {
+        es_put_array(&data, "patterns");
+        for (size_t i = 0; i < r->patterns.len / sizeof *patterns; i++)
+            es_put_number(&data, NULL, patterns[i]);
+        es_put_array_end(&data);
+    }
     return add_event(b, fmt_text(r->resume.stream), "$imported", &data, epoch_us, err);
 }
 

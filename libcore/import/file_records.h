@@ -10,7 +10,8 @@
 #include "libcore/import/resume.h"
 
 #define ES_FILES_MAX 10000
-#define ES_FILE_RECORDS_MAX 99999 /* the name of a slot has room for five digits */
+#define ES_FINISHED_FILES_MAX 80000 /* leaves slots for the ES_FILES_MAX new ones of a look */
+#define ES_FILE_RECORDS_MAX 99999   /* the name of a slot has room for five digits */
 #define ES_FILE_PROGRESS_EVENTS 2 /* follow the events of a file in their frame: its record, and the progress record */
 
 /* What the file system says about a file. The device is left out, because its number may change at a reboot. */
@@ -32,10 +33,12 @@ enum es_file_state {
 
 /* The numbers are stored. */
 enum es_file_flag {
-    ES_FILE_WAS_ROTATED = 1,  /* its text was seen to move to another name */
-    ES_FILE_HAS_OPEN_END = 2, /* its last line was imported without a line feed */
-    ES_FILE_WAS_REPORTED = 4, /* a message has said that its last line is waiting, or that it is gone */
-    ES_FILE_IS_IN_DOUBT = 8,  /* it is taken for a copy, which a warning has yet to say */
+    ES_FILE_WAS_ROTATED = 1,    /* its text was seen to move to another name */
+    ES_FILE_HAS_OPEN_END = 2,   /* its last line was imported without a line feed */
+    ES_FILE_WAS_REPORTED = 4,   /* a message has said that its last line is waiting, or that it is gone */
+    ES_FILE_IS_IN_DOUBT = 8,    /* it is taken for a copy, which a warning has yet to say */
+    ES_FILE_IS_IN_ARRAY = 16,   /* the imported text ends within a JSON array */
+    ES_FILE_IS_PAST_ARRAY = 32, /* it includes the end of that array */
 };
 
 /* The beginning of a text. */
@@ -55,9 +58,11 @@ struct es_file_record {
     uint64_t gone_us;             /* since when no file continues it; 0: one does */
     char *path;                   /* where it was last seen; owned */
     char *log;                    /* where its lines were written, before any rotation; owned */
-    uint64_t folder;              /* not 0: version 0.4 kept only this hash, and `path` is up to 99 bytes of the name */
-    size_t slot;                  /* from 1; 0: it has never been written */
-    bool is_changed;              /* since it was written */
+    char *directory;          /* from which these two started, if relative, when it was loaded; owned; NULL: unknown */
+    uint64_t folder;          /* not 0: version 0.4 kept only this hash, and `path` is up to 99 bytes of the name */
+    size_t slot;              /* from 1; 0: it has never been written */
+    bool is_changed;          /* since it was written */
+    bool is_outside_patterns; /* the caller may set it: no pattern of this run matches `path` */
 };
 
 struct es_file_records {
@@ -67,6 +72,9 @@ struct es_file_records {
     size_t slot_count;
     struct es_buffer free_slots, dropped_slots; /* size_t; the second still have their records in the store */
     bool is_of_old_form;                        /* the first write must then include all records */
+    char *directory;                            /* the caller may set it: from which relative paths start now; owned */
+    struct es_buffer
+        patterns; /* uint64_t: checksums of the patterns that have ever matched; saved with the next frame */
 };
 
 /* Errors as for es_resume_load(). Release the records either way. */

@@ -51,6 +51,24 @@ static bool has_events(const struct esdb_import *i) {
     return i->framer.frame.event_lines.len > 0;
 }
 
+/* Returns the flags that say where in a JSON array the counted input ends. That may be before an invalid last element. */
+static uint64_t flags_of_array(const struct es_ingest *g) {
+    if (g->array == ES_ARRAY_NONE || g->array == ES_ARRAY_POSSIBLE)
+        return 0;
+    bool is_past = g->array == ES_ARRAY_CLOSED && g->in.counted == g->in.base + g->in.begin;
+
+    return is_past ? ES_FILE_IS_PAST_ARRAY : ES_FILE_IS_IN_ARRAY;
+}
+
+/* After a skipped line, as after a frame, a comma, an element or the end of the array may come next. */
+static enum es_array_state array_state_of(const struct es_file_import *file) {
+    if (file->record->flags & ES_FILE_IS_IN_ARRAY)
+        return ES_ARRAY_SKIPPED;
+    if (file->record->flags & ES_FILE_IS_PAST_ARRAY)
+        return ES_ARRAY_CLOSED;
+    return file->may_be_array && file->record->text.bytes == 0 ? ES_ARRAY_POSSIBLE : ES_ARRAY_NONE;
+}
+
 /* Call it after es_framer_end_frame(), which counts the input up to the end of the frame. */
 static void advance_file(struct esdb_import *i) {
     struct es_file_record *record = i->file.record;
@@ -58,6 +76,8 @@ static void advance_file(struct esdb_import *i) {
     *i->file.mark = es_input_mark(&i->framer.ingest.in);
     if (i->file.mark->bytes > record->text.bytes)
         record->flags &= ~(uint64_t)ES_FILE_WAS_REPORTED;
+    record->flags &= ~(uint64_t)(ES_FILE_IS_IN_ARRAY | ES_FILE_IS_PAST_ARRAY);
+    record->flags |= flags_of_array(&i->framer.ingest);
     record->text = es_text_sum_of(i->file.mark);
     record->state = i->file_state;
     record->is_changed = true;
@@ -456,7 +476,7 @@ int es_import_open_file(esdb *db, const struct esdb_import_options *o, const str
     i->framer.reported_maps = file->reported_maps;
     i->resume.bytes = file->record->text.bytes;
     i->passed = i->resume.bytes == 0;
-    i->framer.ingest.array = ES_ARRAY_NONE;
+    i->framer.ingest.array = array_state_of(file);
     i->framer.ingest.in.has_hash = true;
     i->framer.ingest.file = file->names;
     if (file->record->state == ES_FILE_FROM_INPUT)

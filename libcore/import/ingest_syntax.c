@@ -47,6 +47,9 @@ enum es_ingest_result es_ingest_bad_json(struct es_ingest *g, const char *at, co
         return es_ingest_bad_encoding(g, in->at + begin, encoding);
     if (len > 0 && len < FMT_BOM_LEN && !in->eof && memcmp(in->at + begin, FMT_BOM, len) == 0)
         return ES_INGEST_MORE;
+    if (len > 0 && in->at[begin] == '[' && g->file && es_input_place(in, begin).line == 1)
+        return es_ingest_bad_syntax(
+            g, at, "expected a sequence of events, found an array; a file that is one array needs --finished");
     if (len > 0 && in->at[begin] == '[')
         return es_ingest_bad_syntax(g, at, "expected a sequence of events, found an array; jq -c '.[]' converts it");
     bool is_other =

@@ -100,6 +100,8 @@ static const struct es_option file_options[] = {
      .flags = ES_SINCE_0_4},
     {0, "exclude", "PATTERN", "leave out files with this name; with a slash, with this path; repeatable",
      .flags = ES_SINCE_0_5},
+    {0, "finished", NULL, "the files are complete and never rotated: import each path once and whole",
+     .flags = ES_SINCE_1_0},
     {0, "follow", NULL, "keep running, and import what is added to them", .flags = ES_SINCE_0_4},
     {0, "dry-run", NULL, "only list the files, with what the next run would do and why", .flags = ES_SINCE_0_5},
     {0},

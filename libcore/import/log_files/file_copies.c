@@ -241,14 +241,26 @@ static bool judge_beside_rotation(struct es_look *look, struct es_file *f, struc
     return f->doubt != ES_DOUBT_NONE;
 }
 
-/* Nothing links the two, unless the other one is being moved here from another file system, and soon goes away. */
+/* Returns whether names and times suggest that the file is being moved or compressed here from another folder. */
+static bool may_be_moving_from(const struct es_file *f, const struct es_file *other) {
+    bool has_its_time = es_file_has_copied_time(f) && f->status.modified_us == other->status.modified_us &&
+                        f->status.born_us > other->status.born_us + ES_PAUSE_US;
+    bool is_packed = es_name_is_compressed(f->path) && !es_name_is_compressed(other->path);
+
+    return (has_its_time || is_packed) && es_paths_share_name(f->path, other->path);
+}
+
+/* Nothing links the two, unless the other one is being moved here, and soon goes away. */
 static bool judge_beside_stranger(struct es_look *look, struct es_file *f, struct es_file *other) {
     struct pair p = compare(look, f, other);
+    bool is_moving = may_be_moving_from(f, other) && p.likeness != ES_FIRST_IS_LONGER;
 
-    if (p.likeness == ES_TEXTS_DIFFER || !is_long(&p))
+    if (p.likeness == ES_TEXTS_DIFFER || !(is_long(&p) || is_moving))
         return false;
-    if (p.likeness == ES_FIRST_IS_LONGER || other->record == ES_NO_RECORD ||
-        other->status.modified_us > f->status.born_us || !wait_for_rest(look, &p))
+    bool may_wait = is_moving || (p.likeness != ES_FIRST_IS_LONGER && other->record != ES_NO_RECORD &&
+                                  other->status.modified_us <= f->status.born_us);
+
+    if (!may_wait || !wait_for_rest(look, &p))
         note_doubt(f, ES_DOUBT_SEPARATE, other);
     return true;
 }
@@ -312,12 +324,19 @@ static bool judge_within_log(struct es_look *look, struct es_file *f, struct es_
 /* Two new files are compared once, when the later one has its turn. */
 static void judge_among_strangers(struct es_look *look, size_t index) {
     struct es_file *f = look->files[index];
+    bool is_short = f->start.text.bytes <= ES_ALIKE_BYTES;
     size_t compared = 0;
 
-    for (size_t i = 0; i < look->count && compared < STRANGERS_MAX && f->start.text.bytes > ES_ALIKE_BYTES; i++) {
+    if (is_short && !es_name_is_compressed(f->path) && !es_file_has_copied_time(f))
+        return;
+    for (size_t i = 0; i < look->count && compared < STRANGERS_MAX; i++) {
         struct es_file *other = look->files[i];
 
-        if (!is_comparable(f, other) || other->series == f->series || (other->verdict == ES_FILE_IS_NEW && i > index))
+        if (!is_comparable(f, other) || other->series == f->series)
+            continue;
+        bool is_new = other->verdict == ES_FILE_IS_NEW;
+
+        if (!may_be_moving_from(f, other) && (is_short || (is_new && (i > index || may_be_moving_from(other, f)))))
             continue;
         const struct es_checkpoints *known = es_file_checkpoints(look, other);
 

@@ -47,8 +47,7 @@ static bool may_have_moved(const struct es_file *f, const struct es_file_record 
 static bool has_appeared_as_it_went(const struct es_file *f, const struct es_file_record *r) {
     bool is_rotation = !es_is_same_path(r->path, r->log) || es_name_date(es_path_name(r->path)).at;
 
-    return r->gone_us == 0 || es_is_recent(f->changed_us, r->gone_us, ES_COPYING_US) ||
-           es_is_recent(f->status.born_us, r->gone_us, ES_COPYING_US) ||
+    return es_file_came_as_record_went(f, r) ||
            (is_rotation && f->empty_record != ES_NO_RECORD && es_is_same_path(f->path, r->path));
 }
 
@@ -86,6 +85,27 @@ static bool is_beside_emptied(const struct es_look *look, const struct es_file *
            es_is_same_path(r->path, r->log) && look->views[record].series != f->series;
 }
 
+/* Judges a file in another folder than that of the record. Each run of a job may write a file of the same name into a new folder, so
+ * that name alone is no link for a short text. */
+static enum link find_link_across_folders(const struct es_file *f, const struct es_file_record *r) {
+    const char *name = es_path_name(f->path);
+    bool has_its_name = es_paths_share_name(f->path, r->path);
+    bool is_its_rotation = es_name_may_be_rotation(f->path, r->log, NULL);
+
+    if (r->is_outside_patterns &&
+        (has_its_name || is_its_rotation)) /* the patterns have followed a tree that has moved */
+        return SURE_LINK;
+    if (!es_file_came_as_record_went(f, r))
+        return NO_LINK;
+    if (is_its_rotation && !has_its_name && !f->has_known_log)
+        return SURE_LINK;
+    if (has_its_name && (es_path_is_in_archive(f->path) || es_name_date(name).at))
+        return SURE_LINK;
+    bool was_copied = es_name_is_compressed(name) || es_file_has_copied_time(f);
+
+    return has_its_name && (is_long(r) || was_copied) ? LIKELY_LINK : NO_LINK;
+}
+
 static enum link find_link(const struct es_look *look, const struct es_file *f, size_t record) {
     const struct es_file_record *r = es_look_record(look, record);
 
@@ -98,18 +118,18 @@ static enum link find_link(const struct es_look *look, const struct es_file *f, 
             return SURE_LINK;
         return is_long(r) ? LIKELY_LINK : NO_LINK;
     }
-    if (r->text.bytes > 0 && is_beside_emptied(look, f, record))
+    if (r->text.bytes == 0 || es_paths_differ_in_date(es_path_name(f->path), es_path_name(r->path)))
+        return NO_LINK;
+    if (is_beside_emptied(look, f, record))
         return SURE_LINK;
-    bool has_moved_folder = es_is_same_path(es_path_name(f->path), es_path_name(r->path));
+    bool is_elsewhere = !fmt_text_equal(es_path_folder(f->path), es_path_folder(r->path));
+    enum link link = is_elsewhere || r->folder != 0 ? find_link_across_folders(f, r) : NO_LINK;
 
-    return is_long(r) && r->gone_us == 0 && (has_moved_folder || es_name_is_compressed(f->path)) ? LIKELY_LINK
-                                                                                                 : NO_LINK;
+    return link == NO_LINK && is_long(r) && r->gone_us == 0 && es_name_is_compressed(f->path) ? LIKELY_LINK : link;
 }
 
-/* A short text at the same path has been written anew, not continued, if the file is shorter than it was. */
 static bool has_shrunk(const struct es_file *f, const struct es_file_record *r) {
-    return !is_long(r) && es_is_same_path(f->path, r->path) && !es_name_is_compressed(f->path) &&
-           f->status.size - f->status.reserved < r->status.size - r->status.reserved;
+    return es_is_same_path(f->path, r->path) && !es_name_is_compressed(f->path) && es_file_was_begun_anew(f, r);
 }
 
 /* Every text begins with that of an empty file, but one that was compressed has stayed empty. */

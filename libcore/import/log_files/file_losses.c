@@ -211,6 +211,7 @@ int es_files_conclude(struct es_look *look) {
         look->views[k].is_awaited = true;
     }
     es_files_sort_by_series(look);
+    es_files_find_repeats(look);
     judge_last_lines(look);
     es_files_sort_by_time(look);
     return 0;

@@ -60,7 +60,9 @@ void es_file_set_log(struct es_file *f, const char *log) {
 
 /* Such a file is of the log that its new path says. */
 static bool has_moved_with_folder(const struct es_file *f, const struct es_file_record *r) {
-    return !es_is_same_path(f->path, r->path) && es_is_same_path(es_path_name(f->path), es_path_name(r->path)) &&
+    bool has_its_name = es_is_same_path(es_path_name(f->path), es_path_name(r->path));
+
+    return !es_is_same_path(f->path, r->path) && (has_its_name || r->is_outside_patterns) &&
            !es_path_is_in_archive(f->path);
 }
 
@@ -214,8 +216,7 @@ static bool continues_by_inode(const struct es_look *look, struct es_file *f, si
         return false;
     if (!look->reader.still_fits(look->reader.context, f, index))
         return f->condition == ES_FILE_HAS_MOVED || f->condition == ES_FILE_IS_UNREADABLE;
-    /* A short text may have been written again after a truncation, which only the size shows. */
-    return r->text.bytes > ES_ALIKE_BYTES || f->status.size - f->status.reserved >= r->status.size - r->status.reserved;
+    return !es_file_was_begun_anew(f, r);
 }
 
 /* A copy that has only just been begun looks like any new file, so a file is judged again until some of it is imported. */

@@ -36,6 +36,7 @@ enum es_file_verdict {
     ES_FILE_IS_SKIPPED,   /* see its condition */
     ES_FILE_MAY_BE_COPY,  /* of `other`; it waits */
     ES_FILE_MAY_BE_START, /* of the text of its record, which is being fetched again; it waits */
+    ES_FILE_IS_CHANGED,   /* a finished file no longer begins with the text of its record; it is refused */
 };
 
 /* A verdict that the evidence does not prove, and of which the user must hear. */
@@ -46,6 +47,7 @@ enum es_file_doubt {
     ES_DOUBT_COPY,      /* it is taken for a copy of `other_path` */
     ES_DOUBT_SEPARATE,  /* it is imported, although it has the text of `other_path` */
     ES_DOUBT_CONTINUES, /* it is taken for the file that was at `other_path` */
+    ES_DOUBT_REPEATS,   /* it is imported from its first byte, although it begins like what was at `other_path` */
 };
 
 enum es_last_line {
@@ -84,6 +86,7 @@ struct es_file {
     /* For the rules. */
     bool is_own;          /* it continues its record by inode */
     bool was_overwritten; /* its inode has held the text of a record, and no longer does */
+    bool has_known_log;   /* its log is more than a guess from its own name */
     size_t empty_record;  /* of its inode, with no text yet, and so no evidence of what the file is; or ES_NO_RECORD */
     const char *kin;      /* a log of which it may or may not be a rotation, as app-1.log is of app.log; or NULL */
     const char *root;     /* the kin of its kin, and so on, which names its series; or NULL */
@@ -136,6 +139,9 @@ struct es_file_reader {
 
     enum es_likeness (*compare)(void *context, struct es_file *first, struct es_file *second,
                                 struct es_common_text *common);
+
+    /* Returns the absolute path, which is valid as long as the look. */
+    const char *(*absolute)(void *context, const char *path);
 };
 
 /* The caller sets the first block, and zeroes the rest. */
@@ -148,6 +154,8 @@ struct es_look {
     struct es_buffer overdue_series; /* uint64_t: the logs that have waited long enough */
     bool is_final;                   /* no other look follows */
     bool is_incomplete;              /* a directory could not be read */
+    bool has_finished_files;         /* the user has said that they are complete, and never rotated */
+    uint64_t header_lines;           /* with which all tables may begin; 0: the files are no tables */
 
     struct es_record_view *views; /* for each record */
     struct es_buffer held_series; /* uint64_t: the logs that wait for something that is likely to end within a minute */
@@ -162,6 +170,11 @@ int es_files_disturb(struct es_look *look, const char *path, const struct es_fil
 
 /* Afterwards, the files are in the order of their import. */
 int es_files_conclude(struct es_look *look);
+
+/* These take the place of es_files_match() and es_files_conclude() if the look `has_finished_files`. */
+int es_finished_files_match(struct es_look *look);
+int es_finished_files_conclude(struct es_look *look);
+
 void es_look_release(struct es_look *look);
 
 /* Returns the index of the record with this id, or ES_NO_RECORD. */

@@ -41,6 +41,7 @@ static int note_file(const struct es_file *f, struct es_file_record *r, bool *mu
     *must_save |= has_moved && *r->path;
     r->status = f->status;
     r->gone_us = r->folder = 0;
+    r->is_outside_patterns = false;
     r->is_changed = true;
     int rc = f->log == r->log ? 0 : es_file_record_set_path(&r->log, f->log);
 
@@ -113,11 +114,23 @@ static bool has_expired(const struct es_look *look, const struct es_file_record 
     return false;
 }
 
+/* A path is imported once, so its record stays until its slot is needed. */
+static void forget_finished_files(struct es_file_records *records) {
+    for (size_t k = 0; k < records->count && records->count > ES_FINISHED_FILES_MAX;) {
+        if (records->at[k].gone_us != 0)
+            es_file_records_drop(records, k);
+        else
+            k++;
+    }
+}
+
 /* A file that cannot be read now may turn out to continue any record, so none is dropped then. */
 void es_files_forget(const struct es_look *look) {
     size_t newer_gone = 0;
 
-    if (look->is_incomplete || look->count == 0)
+    if (look->has_finished_files)
+        forget_finished_files(look->records);
+    if (look->has_finished_files || look->is_incomplete || look->count == 0)
         return;
     for (size_t i = 0; i < look->count; i++)
         if (look->files[i]->is_held || look->files[i]->condition == ES_FILE_IS_UNREADABLE)

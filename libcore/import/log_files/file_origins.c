@@ -265,8 +265,8 @@ static struct es_earlier_name guess_name(const struct es_file *f) {
         return (struct es_earlier_name){FMT_TEXT("current"), FMT_TEXT(""), ES_ADDS_DATE, 0};
     while (es_name_next_earlier(name, &e)) {
         bool is_at_end = e.extension.len == 0 && e.addition != ES_ADDS_LARGE_NUMBER;
-        bool is_generation = (e.addition == ES_ADDS_NUMBER || e.addition == ES_ADDS_INNER_NUMBER) &&
-                             name[e.stem.len] == '.' && !fmt_is_digit(name[e.stem.len - 1]);
+        bool is_generation =
+            e.addition == ES_ADDS_NUMBER && name[e.stem.len] == '.' && !fmt_is_digit(name[e.stem.len - 1]);
 
         if ((is_at_end && es_name_has_extension(e.stem)) || (is_finished && is_generation))
             return e;
@@ -278,6 +278,7 @@ static struct es_earlier_name guess_name(const struct es_file *f) {
 static const char *find_origin(struct es_look *look, const struct known_logs *known, struct es_file *f) {
     const char *log = find_known_origin(known, f);
 
+    f->has_known_log = log != NULL;
     if (log)
         return log;
     struct esdb_text folder = es_path_folder(f->path);

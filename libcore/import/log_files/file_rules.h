@@ -45,6 +45,19 @@ static inline bool es_file_has_time_of(const struct es_file *f, const struct es_
     return f->status.modified_us == then_us || f->status.modified_us == then_us - then_us % ES_SECOND_US;
 }
 
+/* Returns whether the record's file has gone since the last look, or within a minute of this file's coming. */
+static inline bool es_file_came_as_record_went(const struct es_file *f, const struct es_file_record *r) {
+    return r->gone_us == 0 || es_is_recent(f->changed_us, r->gone_us, ES_COPYING_US) ||
+           es_is_recent(f->status.born_us, r->gone_us, ES_COPYING_US);
+}
+
+/* A short text may have been written again after a truncation, which only the size shows. But if the import had stopped early, as
+ * at an invalid row, it is more likely that someone has removed that row. */
+static inline bool es_file_was_begun_anew(const struct es_file *f, const struct es_file_record *r) {
+    return r->text.bytes <= ES_ALIKE_BYTES && (r->state != ES_FILE_UNFINISHED || r->text.bytes == 0) &&
+           f->status.size - f->status.reserved < r->status.size - r->status.reserved;
+}
+
 static inline struct es_file_record *es_look_record(const struct es_look *look, size_t index) {
     return &look->records->at[index];
 }
@@ -80,6 +93,7 @@ int es_files_find_origins(struct es_look *look);
 void es_files_find_compressed_copies(struct es_look *look);
 int es_files_find_heirs(struct es_look *look);
 void es_files_find_copies(struct es_look *look);
+void es_files_find_repeats(struct es_look *look);
 
 /* Returns whether, of two files of one log, names and times show the first to have been written first. */
 bool es_file_is_older(const struct es_file *a, const struct es_file *b);

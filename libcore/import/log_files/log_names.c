@@ -1,6 +1,9 @@
 /* log_names.c: see log_names.h. */
 #include "libcore/import/log_files/log_names.h"
 
+#include <limits.h>
+#include <stdio.h>
+
 #include "format/checksum.h"
 #include "libcore/base/number.h"
 #include "libcore/os/c_locale.h"
@@ -35,20 +38,34 @@ bool es_name_is_compressed(const char *name) {
     return es_name_without_compression(name).len < strlen(name);
 }
 
+bool es_paths_share_name(const char *a, const char *b) {
+    return fmt_text_equal(es_name_without_compression(es_path_name(a)), es_name_without_compression(es_path_name(b)));
+}
+
+static bool is_listed(struct esdb_text word, const char *const *words, size_t count) {
+    for (size_t i = 0; i < count; i++)
+        if (word.len == strlen(words[i]) && es_strncasecmp(word.at, words[i], word.len) == 0)
+            return true;
+    return false;
+}
+
 bool es_folder_is_archive(struct esdb_text name) {
-    static const char *const words[] = {"old",      "oldlogs", "arch",   "archive", "archives",
+    static const char *const marks[] = {"old",      "oldlogs", "arch",   "archive", "archives",
                                         "archived", "rotated", "backup", "backups", "history"};
+    static const char *const neutral[] = {"", "log", "logs"};
+    bool has_mark = false;
 
     for (size_t begin = 0, end; begin < name.len; begin = end + 1) {
         for (end = begin; end < name.len && !strchr(SEPARATORS, name.at[end]);)
             end++;
-        if (end + 1 < name.len && fmt_is_digit(name.at[end + 1])) /* such as the host backup-1 */
-            continue;
-        for (size_t i = 0; i < COUNT(words); i++)
-            if (end - begin == strlen(words[i]) && es_strncasecmp(name.at + begin, words[i], end - begin) == 0)
-                return true;
+        struct esdb_text word = {name.at + begin, end - begin};
+
+        if (is_listed(word, marks, COUNT(marks)))
+            has_mark = true;
+        else if (!is_listed(word, neutral, COUNT(neutral)))
+            return false;
     }
-    return false;
+    return has_mark;
 }
 
 bool es_path_is_in_archive(const char *path) {
@@ -174,6 +191,31 @@ bool es_names_differ_in_date(const char *a, const char *b) {
     return x.at && y.at && !fmt_text_equal(x, y);
 }
 
+/* Returns the last date in the path without its punctuation, in `room`. The folders 2024/03/05 are a date too. */
+static struct esdb_text find_last_date(const char *path, char room[PATH_MAX]) {
+    struct esdb_text date = es_name_date(es_path_name(path));
+    size_t len = 0;
+
+    if (!date.at) {
+        snprintf(room, PATH_MAX, "%s", path);
+        for (char *slash = room; (slash = strchr(slash, '/'));)
+            *slash = '-';
+        for (struct esdb_text next = es_name_date(room); next.at; next = es_name_date(next.at + next.len))
+            date = next;
+    }
+    for (size_t i = 0; i < date.len; i++)
+        if (!is_one_of(date.at[i], SEPARATORS ": "))
+            room[len++] = date.at[i];
+    return (struct esdb_text){room, len};
+}
+
+bool es_paths_differ_in_date(const char *a, const char *b) {
+    char a_room[PATH_MAX], b_room[PATH_MAX];
+    struct esdb_text x = find_last_date(a, a_room), y = find_last_date(b, b_room);
+
+    return memcmp(x.at, y.at, x.len < y.len ? x.len : y.len) != 0;
+}
+
 uint64_t es_path_series(const char *path) {
     struct esdb_text date = es_name_date(es_path_name(path));
     const char *end = path + strlen(path), *begin = date.at ? date.at : end, *rest = date.at ? date.at + date.len : end;
@@ -222,7 +264,7 @@ static bool has_no_name(struct esdb_text text) {
     return true;
 }
 
-/* `added` is the part of the name from a separator on. Without an extension, host-1 is a name of its own. */
+/* `added` is the part of the name from a separator on, or from a date that follows a letter. Without an extension, host-1 is a name of its own. */
 static bool classify_addition(const char *name, struct esdb_text added, bool is_inner, enum es_name_addition *out) {
     const char *at = added.at + 1;
     size_t digits = count_digits(at);
@@ -230,6 +272,9 @@ static bool classify_addition(const char *name, struct esdb_text added, bool is_
     if (added.len < 2)
         return false;
     *out = ES_ADDS_DATE;
+    if (!is_one_of(*added.at, SEPARATORS))
+        return is_letter(added.at[-1]) && fmt_is_digit(*added.at) && es_name_date(name).at == added.at &&
+               has_no_name(added);
     if (es_name_date(at).at == at)
         return weekday_length(at) == added.len - 1 || has_no_name(added);
     if (is_inner) {
@@ -250,7 +295,7 @@ bool es_name_next_earlier(const char *name, struct es_earlier_name *e) {
         bool is_inner = e->step >= bare.len;
         const char *begin = name + e->step % bare.len, *stop = is_inner ? dot : end;
 
-        if (begin == name || !stop || begin >= stop || !is_one_of(*begin, SEPARATORS) ||
+        if (begin == name || !stop || begin >= stop ||
             !classify_addition(name, (struct esdb_text){begin, (size_t)(stop - begin)}, is_inner, &e->addition))
             continue;
         e->stem = (struct esdb_text){name, (size_t)(begin - name)};

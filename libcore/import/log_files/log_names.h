@@ -10,7 +10,8 @@
 const char *es_path_name(const char *path);
 struct esdb_text es_path_folder(const char *path);
 
-/* Return whether the name of a folder, or of the one that holds the file, has a word such as "old" or "archive". */
+/* Return whether the name of a folder, or of the one that holds the file, is one such as "old" or "log-archive". A name with any
+ * other word, such as "order-history", may be that of a service. */
 bool es_folder_is_archive(struct esdb_text name);
 bool es_path_is_in_archive(const char *path);
 
@@ -18,12 +19,15 @@ struct esdb_text es_name_without_compression(const char *name);
 bool es_name_has_extension(struct esdb_text name);
 bool es_name_is_compressed(const char *name);
 
+/* Returns whether the two paths end with the same name, apart from a suffix of compression. */
+bool es_paths_share_name(const char *a, const char *b);
+
 /* What rotation has added to the name of a log. */
 enum es_name_addition {
     ES_ADDS_NUMBER,       /* app.log.1; also a word, as in app.log.old */
     ES_ADDS_LARGE_NUMBER, /* app.log.4711, which may also be the id of a process */
     ES_ADDS_INNER_NUMBER, /* app-1.log and app.1.log, which may also be a log of its own */
-    ES_ADDS_DATE,         /* app.log-20240305, app-2024-03-05.log */
+    ES_ADDS_DATE,         /* app.log-20240305, app.log20240305, app-2024-03-05.log */
 };
 
 /* The name that a file may have had before its rotation is `stem` followed by `extension`. */
@@ -53,6 +57,10 @@ int es_names_compare_dates(const char *a, const char *b);
 
 /* Returns whether both names have dates, and these differ. */
 bool es_names_differ_in_date(const char *a, const char *b);
+
+/* Returns whether the two paths stand for different days or times, by the last date in each, which may be that of a folder.
+ * Dates that differ only in their punctuation or precision do not. */
+bool es_paths_differ_in_date(const char *a, const char *b);
 
 /* Returns a hash that is the same for paths that differ only in the date of their names, or in having one. */
 uint64_t es_path_series(const char *path);

@@ -1,0 +1,96 @@
+/* file_repeats.c: the net under all other rules. A file that is imported from its first byte, although it begins like a known
+ * file that has just gone, shrunk or been replaced, gets a warning. This changes no verdict. */
+#include "libcore/import/log_files/file_rules.h"
+
+/* Returns how many lines the two texts are known to share at their beginnings. */
+static uint64_t count_shared_lines(const struct es_text_sum *a, const struct es_text_sum *b) {
+    uint64_t lines = 0;
+
+    for (size_t i = 0; i < a->checkpoints.count && i < b->checkpoints.count; i++) {
+        if (a->checkpoints.at[i] != b->checkpoints.at[i])
+            break;
+        lines = UINT64_C(1) << i;
+    }
+    return lines;
+}
+
+/* A beginning is a program's greeting if a file at another path had it too, and then went on differently. */
+static bool is_greeting(const struct es_look *look, const struct es_file_record *r, uint64_t lines) {
+    for (size_t k = 0; k < look->records->count; k++) {
+        const struct es_file_record *other = es_look_record(look, k);
+
+        if (count_shared_lines(&other->text, &r->text) >= lines &&
+            !es_checkpoints_agree(&other->text.checkpoints, &r->text.checkpoints) &&
+            !es_is_same_path(other->path, r->path))
+            return true;
+    }
+    return false;
+}
+
+/* Of finished files, the user has said that equal text means nothing, so only one that was moved or compressed counts. */
+static bool may_repeat(const struct es_look *look, const struct es_file *f, const struct es_file_record *r) {
+    bool is_new_log = es_file_is_current(f) && es_is_same_path(f->log, r->log) && !es_is_same_path(r->path, r->log);
+
+    if (es_is_same_path(f->path, r->path))
+        return true;
+    if (!es_file_came_as_record_went(f, r) && !r->is_outside_patterns)
+        return false;
+    if (look->has_finished_files && !es_file_is_same(&f->status, &r->status) && !es_paths_share_name(f->path, r->path))
+        return false;
+    return !is_new_log && !es_paths_differ_in_date(f->path, r->path);
+}
+
+static bool has_unrotated_log(const struct es_look *look, const struct es_file *f) {
+    for (size_t i = 0; i < look->count; i++)
+        if (look->files[i]->is_own && es_is_same_path(look->files[i]->path, f->log))
+            return true;
+    return false;
+}
+
+/* Returns whether the file has been edited, if only in its first line. No rotation uses a date again, or renames another file to
+ * this path while the log itself stays. */
+static bool has_replaced_without_rotation(const struct es_look *look, const struct es_file *f,
+                                          const struct es_file_record *r) {
+    if (r->gone_us != 0 || !es_is_same_path(f->path, r->path))
+        return false;
+    struct esdb_text date = es_name_date(es_path_name(f->path));
+
+    if (date.at)
+        return fmt_is_digit(*date.at);
+    return (r->flags & ES_FILE_WAS_ROTATED || !f->was_overwritten) && has_unrotated_log(look, f);
+}
+
+/* NULL: the file repeats no record. */
+static const struct es_file_record *find_repeated(const struct es_look *look, const struct es_file *f) {
+    const struct es_file_record *best = NULL;
+    uint64_t most = look->header_lines;
+
+    for (size_t k = look->records->count; k-- > 0;) {
+        const struct es_file_record *r = es_look_record(look, k);
+
+        if (look->views[k].holder || look->views[k].is_void || r->original != 0 || r->text.bytes == 0)
+            continue;
+        if (has_replaced_without_rotation(look, f, r))
+            return r;
+        uint64_t lines = count_shared_lines(&f->start.text, &r->text);
+
+        if (lines > most && may_repeat(look, f, r)) {
+            best = r;
+            most = lines;
+        }
+    }
+    return best && !is_greeting(look, best, most) ? best : NULL;
+}
+
+void es_files_find_repeats(struct es_look *look) {
+    for (size_t i = 0; i < look->count; i++) {
+        struct es_file *f = look->files[i];
+        bool is_silent = f->verdict == ES_FILE_IS_NEW && f->doubt == ES_DOUBT_NONE && !f->is_held;
+        const struct es_file_record *r = is_silent ? find_repeated(look, f) : NULL;
+
+        if (r) {
+            f->doubt = ES_DOUBT_REPEATS;
+            f->other_path = r->path;
+        }
+    }
+}
