@@ -13,6 +13,8 @@ from world import REST, SECOND, World
 
 RUN_LIMIT = 80 * SECOND
 HANG_SECONDS = 30  # of real time without a turn
+# The importer starts before the programs, when their patterns have never matched.
+ENVIRONMENT = {'ESDB_CONFIG': '/dev/null', 'ESDB_MEMORY_WATCH': 'no', 'ESDB_NO_WARN': 'doubtful-argument'}
 
 
 class Run:
@@ -24,17 +26,18 @@ class Run:
         self.began, self.sleeps = self.world.now, 0
         self.messages: list[str] = []
         patterns = sorted({pattern for log in self.world.logs for pattern in log.patterns})
-        arguments = ['esdb-append', '-S', 'store', '-q', '--lines', '-t', 'Line', '--resume', 'app', 'app']
-        arguments += [f'--files={pattern}' for pattern in patterns] + ['--follow'] * follows
-        self.world.say(f'IMPORTER {program}{" --follow" * follows}')
+        arguments = ['esdb-append', '-S', f'{self.world.directory}/store', '-q', '--lines', '-t', 'Line', '--resume', 'app', 'app']
+        arguments += [f'--files={self.world.spelling}{self.world.root}{pattern}' for pattern in patterns] + ['--follow'] * follows
+        self.world.say(f'IMPORTER {program}{" --follow" * follows} in {self.world.spelling}{self.world.root}')
         self.world.counts['runs'] += 1
         self.prepare_turn()
         self.watch = self.world.begin_watch()
         self.output, their_output = os.pipe()
         their_input, self.resume = os.pipe()
         moves = ((their_output, 2), (self.world.shared_fd, 3), (their_input, 4))
-        self.pid = os.posix_spawn(program, arguments, {'ESDB_CONFIG': '/dev/null', 'ESDB_MEMORY_WATCH': 'no'},
-                                  file_actions=[(os.POSIX_SPAWN_DUP2, *move) for move in moves])
+        os.chdir('/' if os.path.isabs(self.world.spelling) else '.')  # as in a crontab
+        self.pid = os.posix_spawn(program, arguments, ENVIRONMENT, file_actions=[(os.POSIX_SPAWN_DUP2, *move) for move in moves])
+        os.chdir(self.world.directory)
         os.close(their_output)
         os.close(their_input)
 

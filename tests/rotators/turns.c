@@ -19,7 +19,7 @@
 
 #define SHARED_FD 3
 #define RESUME_FD 4
-#define LOGS "logs" /* the relative paths of all logs begin with this */
+#define LOGS "logs" /* the paths of all logs contain this */
 #define FILES_MAX 2000
 #define FDS_MAX 1024
 
@@ -71,7 +71,7 @@ static void count_call(const char *call, const char *path) {
 }
 
 static int is_log_path(const char *path) {
-    return strncmp(path, LOGS, strlen(LOGS)) == 0;
+    return strstr(path, LOGS) != NULL;
 }
 
 static int is_log_fd(int fd) {

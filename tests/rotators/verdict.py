@@ -8,7 +8,7 @@ import os
 import re
 import subprocess
 
-from world import SECOND, Log, Text, World
+from world import CORRECTION, SECOND, Log, Text, World
 
 INCOMPLETE = 9  # the exit status that reports a loss
 
@@ -32,13 +32,19 @@ def first_time(sightings: list[tuple[int, int]], end: int) -> int:
     return next((time for time, length in sightings if length >= end), 0)
 
 
+def is_corrected_early(text: Text) -> bool:
+    """A record has checksums of the first 1, 2, 4 and so on lines. Returns whether only those of the banner still fit."""
+    return 0 < text.corrected_line <= 1 << text.banner.count(b'\n').bit_length()
+
+
 def describe(text: Text, line: bytes) -> str:
     return f'{line[:30]!r} of {text.last_path}'
 
 
 class Verdict:
-    def __init__(self, world: World, tools: str) -> None:
-        self.world, self.tools = world, tools
+    def __init__(self, world: World, tools: str, judges_messages: bool) -> None:
+        self.world, self.tools, self.judges_messages = world, tools, judges_messages
+        self.flaws: list[Fault] = []  # what is wrong in the store, although it is excused
         self.named: set[Text] = set()
         self.excuses: set[tuple[str, Text | None]] = set()
         self.is_lenient = False  # an earlier importer runs, which is not judged
@@ -49,7 +55,7 @@ class Verdict:
 
     def stored(self) -> list[bytes]:
         command = [f'{self.tools}/esdb-read', '-S', 'store', 'app', '--output', 'data']
-        return subprocess.run(command, capture_output=True).stdout.split(b'\n')[:-1]
+        return subprocess.run(command, capture_output=True).stdout.replace(CORRECTION[1], CORRECTION[0]).split(b'\n')[:-1]
 
     def excuse(self, reason: str, text: Text | None = None) -> None:
         if (reason, text) not in self.excuses:
@@ -60,10 +66,14 @@ class Verdict:
     def blame(self, kind: str, text: Text, detail: str) -> None:
         if text in self.spoiled:
             self.excuse('the earlier importer went wrong', text)
-        elif text in self.named:
+            return
+        self.flaws.append(Fault(kind, detail, text.log))
+        if text in self.named:
             self.excuse(f'a message named the file ({kind})', text)
+        elif is_corrected_early(text):
+            self.excuse('a correction left no beginning to recognize', text)
         else:
-            raise Fault(kind, detail, text.log)
+            raise self.flaws[-1]
 
     def end_lenience(self) -> None:
         """Notes what the earlier importer has doubled or cut."""
@@ -84,7 +94,7 @@ class Verdict:
     # ---- while the importer runs ----
 
     def texts_named(self, message: str) -> list[Text]:
-        words = {word.rstrip('.') for word in re.findall(r'[\w.@/-]+', message)}
+        words = {re.sub(r'.*/(?=logs[/-])', '', word).rstrip('.') for word in re.findall(r'[\w.@/-]+', message)}
         return [text for log in self.world.logs for text in log.texts
                 if any(path in words or os.path.basename(path) in words for path in text.paths)]
 
@@ -94,14 +104,15 @@ class Verdict:
         texts = self.texts_named(message)
         self.named.update(texts)
         logs = [text.log for text in texts] or self.world.logs
-        if not self.is_lenient and not any(log.may_be_lost or log.may_be_cut or log.oddities for log in logs):
+        is_judged = self.judges_messages and not self.is_lenient
+        if is_judged and not any(log.may_be_lost or log.may_be_cut or log.oddities for log in logs):
             raise Fault('needless message', message, logs[0] if texts else None)
 
     def judge_status(self, status: int, messages: list[str]) -> None:
         if status != 0 and not messages:
             raise Fault('silent failure', f'status {status} without a message')
         logs = [text.log for message in messages for text in self.texts_named(message)] or self.world.logs
-        if status != INCOMPLETE or self.is_lenient:
+        if status != INCOMPLETE or self.is_lenient or not self.judges_messages:
             return
         self.world.counts['reports of loss'] += 1
         if not any(log.may_be_lost or log.may_be_cut or log.garbage for log in logs):
@@ -185,7 +196,7 @@ class Verdict:
         if most < times[line] <= most + self.inherited[line] - self.seen_with_banner:
             self.excuse('the earlier importer went wrong')
         elif not least <= times[line] <= most:
-            text = next((text for text in texts if text in self.named | self.spoiled), texts[0])
+            text = next((text for text in texts if text in self.named | self.spoiled or text.corrected_line), texts[0])
             self.blame('banner lost' if times[line] < least else 'banner doubled', text,
                        f'{line[:30]!r} is stored {times[line]} times; {seen} files were seen with it, and {least} for certain')
         elif times[line] != seen:

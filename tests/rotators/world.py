@@ -16,6 +16,7 @@ DAY = 86400 * SECOND
 START = 1_709_164_800 * SECOND - DAY  # 28 February 2024, so that dates with the day first soon sort wrongly
 REST = 5 * SECOND  # a file that has not changed for this long may be taken to be finished
 HEADER, ENTRY, FILES_MAX = 24, 40, 2000  # struct shared in turns.c
+CORRECTION = b'served', b'SERVED'  # the verdict takes both for the same word
 
 Steps = Iterator[int]  # a program: it yields the microseconds until its next operation
 
@@ -38,13 +39,14 @@ class Text:
         self.is_closed = False  # the importer had time to see it whole, and followed by a newer text
         self.was_seen_left = False  # the importer could see it after its program had left it
         self.was_truncated = False
+        self.corrected_line = 0  # from 1: the line that a person has changed
         self.banner_copies = 0  # finished copies that held no more than the banner
 
 
 class File:
-    def __init__(self, log: Log, path: str, slot: int, inode: int, now: int) -> None:
+    def __init__(self, log: Log, path: str, fd: int, slot: int, inode: int, now: int) -> None:
         self.log, self.path, self.slot, self.inode = log, path, slot, inode
-        self.fd = os.open(path, os.O_RDWR | os.O_CREAT | os.O_EXCL, 0o644)
+        self.fd = fd
         self.real_inode = os.fstat(self.fd).st_ino
         self.born = self.modified = self.changed = now
         self.content = b''  # without the NUL bytes before and after it
@@ -82,7 +84,10 @@ class World:
         self.steps = 0
         self.logs: list[Log] = []
         self.files: dict[str, File] = {}
-        self.created: list[File] = []
+        self.created: list[int] = []  # the descriptor for each slot; it stays open, so that no real inode is used again
+        self.directory = os.getcwd()
+        self.root = ''  # of the disk; the paths of files and patterns leave it out
+        self.spelling = ''  # comes before that in the importer's patterns
         self.programs: list[tuple[int, int, Steps]] = []
         self.counts: collections.Counter[str] = collections.Counter()
         self.reuses_inodes = rng.random() < 0.5  # as ext4 does
@@ -94,7 +99,7 @@ class World:
 
     def close(self) -> None:
         self.shared.close()
-        for fd in [self.shared_fd] + [file.fd for file in self.created]:
+        for fd in [self.shared_fd] + self.created:
             os.close(fd)
 
     def say(self, text: str) -> None:
@@ -145,6 +150,24 @@ class World:
             pattern.count('/') == path.count('/') and fnmatch.fnmatchcase(path, pattern) for pattern in file.log.patterns)
         self.files[path] = file
 
+    def open_slot(self, path: str) -> tuple[int, int]:
+        """Creates the real file. Returns its descriptor and its slot."""
+        os.makedirs(os.path.dirname(self.root + path), exist_ok=True)
+        self.created.append(os.open(self.root + path, os.O_RDWR | os.O_CREAT | os.O_EXCL, 0o644))
+        struct.pack_into('Q', self.shared, 16, len(self.created))
+        return self.created[-1], len(self.created) - 1
+
+    def renew(self, file: File) -> None:
+        """Gives the file a new inode, with the same bytes and time. Its program goes on with that."""
+        data = os.pread(file.fd, os.fstat(file.fd).st_size, 0)
+        os.unlink(self.root + file.path)
+        file.inode, file.born = 100 + len(self.created), self.now
+        file.fd, file.slot = self.open_slot(file.path)
+        file.real_inode = os.fstat(file.fd).st_ino
+        os.pwrite(file.fd, data, 0)
+        file.log.rewrites = True
+        self.note(file, f'give the inode {file.inode} to')
+
     def create(self, log: Log, path: str, text: Text | None = None) -> File:
         """Opens the path with O_CREAT and O_TRUNC."""
         file = self.files.get(path)
@@ -156,12 +179,9 @@ class World:
             log.rewrites = True
             self.note(file, 'truncate')
             return file
-        os.makedirs(os.path.dirname(path), exist_ok=True)
         inode = self.free_inodes.pop() if self.reuses_inodes and self.free_inodes else 100 + len(self.created)
-        file = File(log, path, len(self.created), inode, self.now)
+        file = File(log, path, *self.open_slot(path), inode, self.now)
         file.text = text
-        self.created.append(file)
-        struct.pack_into('Q', self.shared, 16, len(self.created))
         self.place(file, path)
         self.note(file, f'create (inode {inode})')
         return file
@@ -196,8 +216,8 @@ class World:
         self.note(file, f'set the time {(modified - START) / SECOND:.3f} of')
 
     def rename(self, old: str, new: str) -> None:
-        os.makedirs(os.path.dirname(new), exist_ok=True)
-        os.rename(old, new)
+        os.makedirs(os.path.dirname(self.root + new), exist_ok=True)
+        os.rename(self.root + old, self.root + new)
         if new in self.files:
             self.free_inodes.append(self.files[new].inode)
         file = self.files.pop(old)
@@ -205,7 +225,7 @@ class World:
         self.note(file, f'rename {old} to')
 
     def remove(self, path: str) -> None:
-        os.unlink(path)
+        os.unlink(self.root + path)
         file = self.files.pop(path)
         self.free_inodes.append(file.inode)
         self.note(file, 'remove')

@@ -29,6 +29,7 @@ class Writer:
         self.keeps = self.rng.choice(self.keeps_choices)
         self.buffers = self.rng.random() < 0.4
         self.is_large = self.rng.random() < 0.05
+        self.is_quiet = False  # it writes a line now and then
         self.lines = 0
         self.rest = b''  # of a line that is half written
         self.hole = 0
@@ -101,7 +102,8 @@ class Writer:
 
     def fill(self) -> Steps:
         for _ in range(self.rng.choice((0, 1, 1, 2, 2, 3))):
-            self.put_lines(self.rng.choice((0, 1, 1, 3, 3, 30, 100 if self.is_large else 3)), may_cut=True)
+            count = self.rng.choice((0, 1, 1, 3, 3, 30, 100 if self.is_large else 3))
+            self.put_lines(min(count, 2) if self.is_quiet else count, may_cut=True)
             yield self.pause()
             yield from self.after_step()
 
@@ -198,7 +200,7 @@ class Logrotate(Writer):
         self.delays = bool(self.suffix) and self.option('delaycompress')
         self.shreds = self.option('shred', 0.2)
         self.has_dates = self.option('dateext', 0.4)
-        self.dateformat = self.rng.choice(('-%Y%m%d', '-%Y%m%d', '.%Y-%m-%d', '-%d-%m-%Y', '-%Y%m%d%H'))
+        self.dateformat = self.rng.choice(('-%Y%m%d', '-%Y%m%d', '.%Y-%m-%d', '-%d-%m-%Y', '-%Y%m%d%H', '%Y%m%d'))
         self.extension = self.option('extension', 0.2)
         self.olddir = self.folder + '/old' * self.option('olddir', 0.2)
         self.leaves_holes = self.mode == 'copytruncate' and self.option('no O_APPEND', 0.2)
@@ -442,6 +444,17 @@ class Postgresql(Rotatelogs):
         return (3 + len(self.log.texts) % 2) * DAY  # the server runs twice a week, so that a name soon recurs
 
 
+class Daily(Rotatelogs):
+    """A script that appends to a file with the date in its name."""
+
+    def configure(self) -> None:
+        self.has_dates = self.is_quiet = True
+        self.path = self.next_path()
+
+    def next_path(self) -> str:
+        return f'{self.folder}/{self.stem}-{self.date("%Y-%m-%d")}.log'
+
+
 class Svlogd(Writer):
     """With a processor, current becomes @TIME.u, which is compressed to @TIME.t, which becomes @TIME.s."""
 
@@ -518,5 +531,5 @@ WRITERS: dict[str, type[Writer]] = {
     'logrotate-create': Logrotate, 'logrotate-nocreate': Logrotate, 'logrotate-copytruncate': Logrotate,
     'logrotate-copy': Logrotate, 'logrotate-renamecopy': Logrotate, 'logback': Logback, 'log4j': Log4j, 'python': Python,
     'lumberjack': Lumberjack, 'docker': Docker, 'kubelet': Kubelet, 'rotatelogs': Rotatelogs, 'postgresql': Postgresql,
-    'svlogd': Svlogd, 'mapped': Mapped, 'jobs': Jobs, 'steady': Steady, 'busy': Steady,
+    'daily': Daily, 'svlogd': Svlogd, 'mapped': Mapped, 'jobs': Jobs, 'steady': Steady, 'busy': Steady,
 }
