@@ -115,7 +115,7 @@ void cmd_respell_records(struct es_file_records *records) {
             continue;
         respell(&roots, is_from_here ? NULL : r->directory, &r->path);
         respell(&roots, is_from_here ? NULL : r->directory, &r->log);
-        r->is_outside_patterns = *r->path && !cmd_is_matched(r->path);
+        r->has_moved_away = *r->path && !cmd_is_matched(r->path) && access(r->path, F_OK) != 0;
     }
     for (ES_EACH(root, root, roots)) {
         free(root->spelled);

@@ -5,7 +5,7 @@
 
 #include "libcore/import/file_records.h"
 
-/* Respells the records that were just loaded, and notes which of them the patterns match. */
+/* Respells the records that were just loaded, and notes which of them the patterns have left behind. */
 void cmd_respell_records(struct es_file_records *records);
 
 /* Returns the absolute path, without symbolic links in its folder if that exists. A relative path starts from `directory`, or

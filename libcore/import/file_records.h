@@ -58,11 +58,11 @@ struct es_file_record {
     uint64_t gone_us;             /* since when no file continues it; 0: one does */
     char *path;                   /* where it was last seen; owned */
     char *log;                    /* where its lines were written, before any rotation; owned */
-    char *directory;          /* from which these two started, if relative, when it was loaded; owned; NULL: unknown */
-    uint64_t folder;          /* not 0: version 0.4 kept only this hash, and `path` is up to 99 bytes of the name */
-    size_t slot;              /* from 1; 0: it has never been written */
-    bool is_changed;          /* since it was written */
-    bool is_outside_patterns; /* the caller may set it: no pattern of this run matches `path` */
+    char *directory;     /* from which these two started, if relative, when it was loaded; owned; NULL: unknown */
+    uint64_t folder;     /* not 0: version 0.4 kept only this hash, and `path` is up to 99 bytes of the name */
+    size_t slot;         /* from 1; 0: it has never been written */
+    bool is_changed;     /* since it was written */
+    bool has_moved_away; /* the caller may set it: no pattern of this run matches `path`, and no file is there */
 };
 
 struct es_file_records {

@@ -138,3 +138,11 @@ has_then() { diff <(esdb-read app --versions 3.. --output data) <(printf '%s\n' 
     run -0 import 'app*' --dry-run
     assert_line --partial '"path":"app.log.1","action":"new"'
 }
+
+@test "0.4.0: --finished continues its files, also with a pattern that is spelled in another way" {
+    aged '1 hour' in/a one
+    old_import 'in/*'
+    echo two >>in/a
+    assert_prints_nothing import "$PWD/in/*" --finished
+    has one two
+}

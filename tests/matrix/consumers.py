@@ -568,6 +568,22 @@ class FileImport(Import):
                 *(['--follow'] if follows else [])]
 
 
+class FinishedImport(Import):
+    """Each line arrives as a file of its own."""
+    name = 'import of finished files'
+
+    def write_line(self):
+        self.written.append(f'line {len(self.written)}')
+        with open(self.log, 'w') as file:
+            file.write(self.written[-1])
+        os.rename(self.log, f'{self.log}-{len(self.written)}')
+
+    def command(self, follows):
+        self.write_line()
+        return ['esdb-append', '-q', '--lines', '-t', 'Line', '--resume', self.id, '--finished', '--files', self.log + '-*',
+                self.id, *(['--follow'] if follows else [])]
+
+
 class CursorImport(Import):
     name = 'import by cursor'
 
@@ -588,4 +604,4 @@ class OverlappingImport(Import):
 
 ALL = [FromPosition, CursorFile, Sql, NamedTail, Exec, ExecLoop, Group, Pull, ServerSentEvents, DurableStream, Link, Projection,
        CursorFileByAddress, ExecByAddress, LibraryCursor, LibraryConsumer, PythonReader, PythonSubscription,
-       PythonReadModel, AsyncioReader, AsyncioSubscription, Backup, FileImport, CursorImport, OverlappingImport]
+       PythonReadModel, AsyncioReader, AsyncioSubscription, Backup, FileImport, FinishedImport, CursorImport, OverlappingImport]

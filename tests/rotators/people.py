@@ -90,3 +90,5 @@ class Operator:
             for file in world.files.values():
                 os.renames(old_root + file.path, world.root + file.path)
                 world.renew(file)
+                if world.root:
+                    file.log.oddities.add('a tree that has moved')

@@ -196,7 +196,7 @@ class Verdict:
         if most < times[line] <= most + self.inherited[line] - self.seen_with_banner:
             self.excuse('the earlier importer went wrong')
         elif not least <= times[line] <= most:
-            text = next((text for text in texts if text in self.named | self.spoiled or text.corrected_line), texts[0])
+            text = max(texts, key=lambda text: (text in self.named | self.spoiled, is_corrected_early(text)))
             self.blame('banner lost' if times[line] < least else 'banner doubled', text,
                        f'{line[:30]!r} is stored {times[line]} times; {seen} files were seen with it, and {least} for certain')
         elif times[line] != seen:

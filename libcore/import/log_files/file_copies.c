@@ -321,6 +321,10 @@ static bool judge_within_log(struct es_look *look, struct es_file *f, struct es_
     return false;
 }
 
+static bool is_stranger(const struct es_file *f, const struct es_file *other) {
+    return other->series != f->series || !fmt_text_equal(es_path_folder(f->log), es_path_folder(other->log));
+}
+
 /* Two new files are compared once, when the later one has its turn. */
 static void judge_among_strangers(struct es_look *look, size_t index) {
     struct es_file *f = look->files[index];
@@ -332,7 +336,7 @@ static void judge_among_strangers(struct es_look *look, size_t index) {
     for (size_t i = 0; i < look->count && compared < STRANGERS_MAX; i++) {
         struct es_file *other = look->files[i];
 
-        if (!is_comparable(f, other) || other->series == f->series)
+        if (!is_comparable(f, other) || !is_stranger(f, other))
             continue;
         bool is_new = other->verdict == ES_FILE_IS_NEW;
 
@@ -362,6 +366,10 @@ static void raise_doubt(const struct es_look *look, struct es_file *f) {
         f->doubt = ES_DOUBT_COPY;
 }
 
+static bool is_where_it_was(const struct es_file *f, const struct es_file_record *r) {
+    return es_is_same_path(f->path, r->path) || (r->has_moved_away && es_paths_share_name(f->path, r->path));
+}
+
 void es_files_find_copies(struct es_look *look) {
     for (size_t begin = 0, end; begin < look->count; begin = end) {
         end = es_look_series_end(look, begin);
@@ -370,7 +378,7 @@ void es_files_find_copies(struct es_look *look) {
 
             if (f->verdict == ES_FILE_CONTINUES && !f->is_own && i + 1 < end &&
                 es_file_is_unplaced(look->files[end - 1]) &&
-                es_is_same_path(look->files[end - 1]->path, es_look_record(look, f->record)->path))
+                is_where_it_was(look->files[end - 1], es_look_record(look, f->record)))
                 reconsider_heir(look, f, look->files[end - 1]);
             if (!es_file_is_unplaced(f) || (es_file_is_current(f) && judge_former_copy(look, f)))
                 continue;

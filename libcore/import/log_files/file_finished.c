@@ -41,6 +41,21 @@ static size_t find_record(const struct es_look *look, const struct known_path *k
     return found ? found->record : ES_NO_RECORD;
 }
 
+static bool has_lost_path(const struct es_file_record *r) {
+    return r->folder != 0 || (r->has_moved_away && !r->directory && *r->path != '/');
+}
+
+/* Earlier versions did not record the working directory. If their path cannot be found, the inode must stand for it. */
+static size_t find_old_record(const struct es_look *look, const struct es_file *f) {
+    for (size_t k = 0; k < look->records->count; k++) {
+        const struct es_file_record *r = es_look_record(look, k);
+
+        if (has_lost_path(r) && !look->views[k].holder && es_file_is_same(&f->status, &r->status))
+            return k;
+    }
+    return ES_NO_RECORD;
+}
+
 static void judge_known(struct es_look *look, struct es_file *f) {
     const struct es_file_record *r = es_look_record(look, f->record);
 
@@ -84,6 +99,7 @@ static void find_fates(struct es_look *look) {
 int es_finished_files_match(struct es_look *look) {
     assert(!look->views && look->has_finished_files);
     size_t count = look->records->count, begun = 0;
+    bool has_lost_paths = false;
     struct known_path *known = es_pool_alloc(&look->memory, (count + 1) * sizeof *known);
 
     look->views = es_pool_alloc(&look->memory, (count + 1) * sizeof *look->views);
@@ -94,6 +110,7 @@ int es_finished_files_match(struct es_look *look) {
         const char *absolute = r->folder == 0 ? look->reader.absolute(look->reader.context, r->path) : "";
 
         known[k] = (struct known_path){absolute, k, r->gone_us != 0};
+        has_lost_paths |= has_lost_path(r);
     }
     qsort(known, count, sizeof *known, by_path_and_age);
     qsort((void *)look->files, look->count, sizeof(struct es_file *), by_spelling);
@@ -105,6 +122,8 @@ int es_finished_files_match(struct es_look *look) {
         f->last_line = ES_LAST_LINE_IS_COMPLETE;
         f->empty_record = ES_NO_RECORD;
         f->record = find_record(look, known, f);
+        if (f->record == ES_NO_RECORD && has_lost_paths)
+            f->record = find_old_record(look, f);
         if (f->record != ES_NO_RECORD)
             judge_known(look, f);
         else

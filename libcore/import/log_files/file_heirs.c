@@ -85,6 +85,13 @@ static bool is_beside_emptied(const struct es_look *look, const struct es_file *
            es_is_same_path(r->path, r->log) && look->views[record].series != f->series;
 }
 
+/* The patterns no longer match the old path, so they may have followed the files to another disk. */
+static bool may_have_moved_with_tree(const struct es_file *f, const struct es_file_record *r) {
+    return r->has_moved_away && !es_paths_differ_in_date(f->path, r->path) &&
+           (es_paths_share_name(f->path, r->path) ||
+            (r->text.bytes > 0 && es_name_may_be_rotation(f->path, r->log, NULL)));
+}
+
 /* Judges a file in another folder than that of the record. Each run of a job may write a file of the same name into a new folder, so
  * that name alone is no link for a short text. */
 static enum link find_link_across_folders(const struct es_file *f, const struct es_file_record *r) {
@@ -92,9 +99,8 @@ static enum link find_link_across_folders(const struct es_file *f, const struct 
     bool has_its_name = es_paths_share_name(f->path, r->path);
     bool is_its_rotation = es_name_may_be_rotation(f->path, r->log, NULL);
 
-    if (r->is_outside_patterns &&
-        (has_its_name || is_its_rotation)) /* the patterns have followed a tree that has moved */
-        return SURE_LINK;
+    if (may_have_moved_with_tree(f, r))
+        return es_file_has_copied_time(f) ? SURE_LINK : LIKELY_LINK;
     if (!es_file_came_as_record_went(f, r))
         return NO_LINK;
     if (is_its_rotation && !has_its_name && !f->has_known_log)
@@ -118,7 +124,8 @@ static enum link find_link(const struct es_look *look, const struct es_file *f, 
             return SURE_LINK;
         return is_long(r) ? LIKELY_LINK : NO_LINK;
     }
-    if (r->text.bytes == 0 || es_paths_differ_in_date(es_path_name(f->path), es_path_name(r->path)))
+    if ((r->text.bytes == 0 && !may_have_moved_with_tree(f, r)) ||
+        es_paths_differ_in_date(es_path_name(f->path), es_path_name(r->path)))
         return NO_LINK;
     if (is_beside_emptied(look, f, record))
         return SURE_LINK;
@@ -176,8 +183,8 @@ static size_t probe_records(const struct search *s, struct es_file *f) {
 static bool may_be_next_container(const struct es_look *look, const struct es_file *f, const struct es_probe *p) {
     const struct es_file_record *r = es_look_record(look, p->record);
 
-    return p->has_more && p->bytes < GREETING_BYTES && !may_have_moved(f, r) && !es_name_is_compressed(f->path) &&
-           find_link(look, f, p->record) == LIKELY_LINK;
+    return p->has_more && p->bytes < GREETING_BYTES && !may_have_moved(f, r) && !may_have_moved_with_tree(f, r) &&
+           !es_name_is_compressed(f->path) && find_link(look, f, p->record) == LIKELY_LINK;
 }
 
 static void find_record(const struct search *s, struct es_file *f) {
@@ -202,7 +209,9 @@ static void find_record(const struct search *s, struct es_file *f) {
         f->other_path = unlinked ? unlinked->path : NULL;
         return;
     }
-    f->doubt = find_link(look, f, best) == LIKELY_LINK ? ES_DOUBT_CONTINUES : ES_DOUBT_NONE;
+    bool skips_text = es_look_record(look, best)->text.bytes > 0;
+
+    f->doubt = skips_text && find_link(look, f, best) == LIKELY_LINK ? ES_DOUBT_CONTINUES : ES_DOUBT_NONE;
     f->other_path = es_look_record(look, best)->path;
     es_file_take_record(look, f, best);
 }
@@ -216,12 +225,12 @@ static bool may_be_start(const struct es_file *f, const struct es_file_record *r
 }
 
 /* A greeting is rarely so long, and does not end within a line. A record of version 0.4 has no checkpoints that would show
- * another text, so it takes a rotation that is written anew in its place. */
+ * another text, so it takes a rotation that is written anew in its place. A compressed file that can be read to its end is complete. */
 static bool looks_like_fetch(const struct es_file *f, const struct es_file_record *r) {
     bool is_rewritten = !es_file_is_current(f) && es_is_same_path(f->path, r->path);
 
     return (r->text.checkpoints.count > 0 || is_rewritten) && f->start.text.lines > 0 &&
-           (f->start.text.lines >= GREETING_LINES || f->start.ends_within_line);
+           !es_name_is_compressed(f->path) && (f->start.text.lines >= GREETING_LINES || f->start.ends_within_line);
 }
 
 /* Returns whether it may still be the record's text once it has waited in vain. A new current file is reported as a replacement. */

@@ -89,7 +89,7 @@ struct es_file {
     bool has_known_log;   /* its log is more than a guess from its own name */
     size_t empty_record;  /* of its inode, with no text yet, and so no evidence of what the file is; or ES_NO_RECORD */
     const char *kin;      /* a log of which it may or may not be a rotation, as app-1.log is of app.log; or NULL */
-    const char *root;     /* the kin of its kin, and so on, which names its series; or NULL */
+    const char *root; /* what names its series: the kin of its kin, and so on, or a log in a folder above; or NULL */
     uint64_t order_us;
     size_t rank;
 };

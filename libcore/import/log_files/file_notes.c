@@ -41,7 +41,7 @@ static int note_file(const struct es_file *f, struct es_file_record *r, bool *mu
     *must_save |= has_moved && *r->path;
     r->status = f->status;
     r->gone_us = r->folder = 0;
-    r->is_outside_patterns = false;
+    r->has_moved_away = false;
     r->is_changed = true;
     int rc = f->log == r->log ? 0 : es_file_record_set_path(&r->log, f->log);
 

@@ -1,8 +1,10 @@
 /* file_origins.c: finds the path at which the lines of a file were written. A record knows it. For a file that was rotated before
  * it was first seen, the name must do, together with the logs that are known. */
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 
+#include "libcore/base/number.h"
 #include "libcore/import/log_files/file_rules.h"
 
 /* A folder in which a log of this name, or its rotations, are found. */
@@ -348,6 +350,48 @@ static int name_files_again(struct es_look *look, struct known_logs *known) {
     return name_files(look, known);
 }
 
+/* Gives the file the series of a log of its name in a folder above it, if there is one. `series`: of all paths, sorted. */
+static int join_series_above(struct es_look *look, struct es_file *f, const uint64_t *series) {
+    struct esdb_text folder = es_path_folder(f->log);
+    char above[PATH_MAX];
+
+    while (folder.len > 1) {
+        const char *slash = memrchr(folder.at, '/', folder.len - 1);
+
+        folder.len = slash ? (size_t)(slash + 1 - folder.at) : 0;
+        snprintf(above, sizeof above, "%.*s%s", (int)folder.len, folder.at, es_path_name(f->log));
+        uint64_t wanted = es_path_series(above);
+
+        if (!bsearch(&wanted, series, look->count, sizeof *series, es_by_number))
+            continue;
+        struct esdb_text root = {above, strlen(above) + 1};
+
+        if (es_pool_keep(&look->memory, &root) != 0)
+            return -ENOMEM;
+        f->root = root.at;
+        es_file_set_log(f, f->log);
+        break;
+    }
+    return 0;
+}
+
+/* People sort the files of past days into folders. Without evidence such a file keeps its own name, but it takes its place in the
+ * order of the log. */
+static int order_sorted_files(struct es_look *look) {
+    uint64_t *series = es_pool_alloc(&look->memory, (look->count + 1) * sizeof *series);
+    int rc = 0;
+
+    if (!series)
+        return -ENOMEM;
+    for (size_t i = 0; i < look->count; i++)
+        series[i] = es_path_series(look->files[i]->path);
+    qsort(series, look->count, sizeof *series, es_by_number);
+    for (size_t i = 0; rc == 0 && i < look->count; i++)
+        if (!look->files[i]->root && es_name_date(es_path_name(look->files[i]->path)).at)
+            rc = join_series_above(look, look->files[i], series);
+    return rc;
+}
+
 int es_files_find_origins(struct es_look *look) {
     struct known_logs known = {
         .look = look,
@@ -363,6 +407,8 @@ int es_files_find_origins(struct es_look *look) {
         rc = name_records(look, &known, &has_named_records);
     if (rc == 0 && has_named_records)
         rc = name_files_again(look, &known);
+    if (rc == 0)
+        rc = order_sorted_files(look);
     for (size_t k = 0; rc == 0 && k < look->records->count; k++) {
         const char *log = es_look_record(look, k)->log, *root = find_root(&known, find_kin(&known, log));
 

@@ -27,13 +27,24 @@ static bool is_greeting(const struct es_look *look, const struct es_file_record 
     return false;
 }
 
+/* A file that was taken away may come back corrected, but a path that has held several files is one that a program uses again. */
+static bool was_only_one_at_path(const struct es_look *look, const struct es_file_record *r) {
+    for (size_t k = 0; k < look->records->count; k++) {
+        const struct es_file_record *other = es_look_record(look, k);
+
+        if (other != r && (es_is_same_path(other->path, r->path) || es_is_same_path(other->log, r->path)))
+            return false;
+    }
+    return true;
+}
+
 /* Of finished files, the user has said that equal text means nothing, so only one that was moved or compressed counts. */
 static bool may_repeat(const struct es_look *look, const struct es_file *f, const struct es_file_record *r) {
     bool is_new_log = es_file_is_current(f) && es_is_same_path(f->log, r->log) && !es_is_same_path(r->path, r->log);
 
     if (es_is_same_path(f->path, r->path))
-        return true;
-    if (!es_file_came_as_record_went(f, r) && !r->is_outside_patterns)
+        return es_file_came_as_record_went(f, r) || was_only_one_at_path(look, r);
+    if (!es_file_came_as_record_went(f, r) && !(r->has_moved_away && es_paths_share_name(f->path, r->path)))
         return false;
     if (look->has_finished_files && !es_file_is_same(&f->status, &r->status) && !es_paths_share_name(f->path, r->path))
         return false;

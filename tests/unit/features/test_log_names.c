@@ -12,6 +12,7 @@ static void test_rotations_are_named_after_their_log(void **state) {
                                             "app-1.log.gz",
                                             "app.log-20240305",
                                             "app.log.old",
+                                            "app.log20240305",
                                             "app-2024-03-05T10-00-00.000.log",
                                             "app.log.2024-03-05.0.gz8172635409.tmp",
                                             "old/app.log-05-03-2024",
@@ -49,10 +50,19 @@ static void test_dates_are_ordered_only_if_every_reading_agrees(void **state) {
     assert_int_equal(es_names_compare_dates("pg-Mon.log", "pg-Tue.log"), 0);
 }
 
+static void test_paths_differ_by_their_last_dates(void **state) {
+    (void)state;
+    assert_true(es_paths_differ_in_date("in/a-2024-03-05.csv", "in/a-2024-03-06.csv"));
+    assert_true(es_paths_differ_in_date("2020-01-01/in/2024/03/05/a.csv", "2020-01-01/in/2024/03/06/a.csv"));
+    assert_false(es_paths_differ_in_date("a-2024-03-05.log", "2024-04/a-20240305-1200.log.gz"));
+    assert_false(es_paths_differ_in_date("a-2024-03-05.log", "a.log"));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_rotations_are_named_after_their_log),
         cmocka_unit_test(test_only_dates_make_a_series),
+        cmocka_unit_test(test_paths_differ_by_their_last_dates),
         cmocka_unit_test(test_dates_are_ordered_only_if_every_reading_agrees),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,167 @@
+#!/usr/bin/env bats
+# esdb-append --files after people have moved, corrected or renamed something. tests/rotators simulates more of that.
+# shellcheck disable=SC2154 # variables of the library
+load ../lib/load
+load ../lib/log_files
+
+setup() {
+    esdb_setup
+    new_store
+}
+
+import_tables() {
+    esdb-append -q --csv -t Row --resume rows --files 'in/*' "$@" rows
+}
+
+# streams_of PATTERN TEMPLATE: imports into the streams that the template names, and prints that of each line.
+streams_of() {
+    esdb-append -q --lines -t Line --resume app --files "$1" --map "stream_id=$2"
+    esdb-read --all --fields stream_id | jq -r .stream_id | paste -sd ' '
+}
+
+@test "a pattern may be spelled in another way, from another directory" {
+    aged '1 hour' logs/app.log a
+    import 'logs/*'
+    rm logs/app.log
+    aged '1 minute' logs/app.log A
+    (cd logs && run -9 import "$PWD/*" && assert_output --partial "$PWD/app.log was replaced")
+    cp logs/app.log new && echo b >>new && mv new logs/app.log
+    assert_prints_nothing import './logs/*'
+    has a A b
+}
+
+@test "a short log is followed into an archive, and to another disk" {
+    aged '1 day' logs/app-2024-03-05.log a
+    aged '1 hour' logs/web.log b
+    import 'logs/**'
+    echo c >>logs/app-2024-03-05.log
+    mkdir logs/sorted
+    gzip logs/app-2024-03-05.log
+    mv logs/*.gz logs/sorted
+    assert_prints_nothing import 'logs/**'
+    echo d >>logs/web.log
+    touch -d '1 minute ago' logs/web.log
+    cp -a logs disk && rm -r logs
+    assert_prints_nothing import 'disk/**'
+    has a b c d
+}
+
+@test "a day that was sorted into a folder before its import keeps its place, and its last line" {
+    mkdir -p logs/2024/03
+    printf 'a\nb' >logs/2024/03/app-2024-03-05.log
+    touch -d '1 hour ago' logs/2024/03/*
+    aged '1 minute' logs/app-2024-03-06.log c
+    assert_prints_nothing import 'logs/**'
+    has a b c
+}
+
+@test "a pattern that names the folder of each day imports equal logs in silence" {
+    for day in 1 2 3; do
+        rm -rf "2024-03-0$((day - 2))"
+        aged "$((4 - day)) days" "2024-03-0$day/job.log" finished
+        assert_prints_nothing import "2024-03-0$day/*"
+    done
+    has finished finished finished
+}
+
+@test "a copy whose date follows the name without a separator is continued" {
+    aged '1 hour' app.log a
+    import 'app.log*'
+    echo b >>app.log
+    cp app.log app.log20240305
+    echo c >app.log
+    assert_prints_nothing import 'app.log*'
+    has a b c
+}
+
+@test "removing the invalid row continues the import" {
+    aged '1 hour' in/sales.csv id,total 1,10 'page 1' 2,20
+    run -8 import_tables
+    sed -i /^page/d in/sales.csv
+    assert_prints_nothing import_tables
+    assert_equal "$(esdb-read rows --count)" 2
+}
+
+@test "a corrected table of an earlier day gets a warning, once, and --strict refuses it" {
+    aged '2 days' in/sales-2024-03-01.csv id,total 1,10 2,20
+    aged '1 day' in/sales-2024-03-02.csv id,total 3,10
+    import_tables
+    sed -i s/1,10/1,11/ in/sales-2024-03-01.csv
+    run -9 import_tables --strict
+    assert_equal "$(esdb-read rows --count)" 3
+    run -0 import_tables
+    assert_output --regexp 'in/sales-2024-03-01\.csv has changed.*\[file-identity\]$'
+    assert_prints_nothing import_tables
+}
+
+@test "a file that begins like one that has just gone gets a warning, unless only a header is alike" {
+    aged '1 day' in/north.csv id,total 1,10 2,20
+    import_tables
+    rm in/north.csv
+    aged '1 hour' in/south.csv id,total 3,10 4,20
+    assert_prints_nothing import_tables
+    rm in/south.csv
+    aged '1 minute' in/west.csv id,total 3,10 4,21
+    run -0 import_tables
+    assert_output --regexp 'in/west\.csv .* in/south\.csv.*\[file-identity\]$'
+}
+
+@test "an unchanged table with another date is imported in silence" {
+    mkdir in
+    for day in 1 2; do
+        rm -f in/*
+        { echo article,count && seq -f '%g,5' 1000; } | gzip >"in/stock-2024-03-0$day.csv.gz"
+        touch -d "2024-03-0$day" in/*
+        assert_prints_nothing import_tables
+    done
+    assert_equal "$(esdb-read rows --count)" 2000
+}
+
+@test "the last row of a table that has rested without a line feed is reported, also with -q" {
+    mkdir in
+    printf 'id\n1\n2' >in/north.csv
+    touch -d '2 minutes ago' in/north.csv
+    run -0 import_tables
+    assert_output --regexp 'in/north\.csv: .*--finished'
+    assert_prints_nothing import_tables --finished
+    assert_equal "$(esdb-read rows --count)" 2
+}
+
+@test "a pattern is reported until it has matched once" {
+    aged '1 hour' old/a.log a
+    run -0 import 'old/*' --files 'new/*'
+    assert_output 'esdb-append: warning: no file has ever matched new/* [doubtful-argument]'
+    aged '1 hour' new/b.log b
+    assert_prints_nothing import 'old/*' --files 'new/*'
+    mv new/b.log old/
+    import 'old/*' --files 'new/*'
+    assert_prints_nothing import 'old/*' --files 'new/*'
+}
+
+@test "a service with history in its name, and numbered workers, keep their own names" {
+    aged '4 hours' logs/order-history/app-2024-03-05.log listed
+    aged '3 hours' logs/billing/app.log billed
+    aged '2 hours' logs/log-archive/app.log.1 archived
+    echo started >logs/billing/worker.1.log
+    sleep 0.02 # so that the time of the change differs from that of the write
+    chmod a+r logs/billing/worker.1.log
+    assert_equal "$(streams_of 'logs/*/*' '{file.folder}/{file.name}')" \
+        'order-history/app-2024-03-05.log billing/app.log billing/app.log billing/worker.1.log'
+}
+
+@test "a link to the latest folder does not name its files" {
+    aged '1 hour' logs/run-1/job.log finished
+    ln -s run-1 logs/latest
+    assert_equal "$(streams_of 'logs/*/*' '{file.folder}')" run-1
+}
+
+@test "one odd byte among text in UTF-8 gets no advice that would garble that text" {
+    printf '{"path":"/caf\xc3\xa9"}\n{"path":"/caf\xe9"}\n{"path":"/last"}\n' >access.json
+    run -8 esdb-append -q --map data=.path -t Request --resume app --files access.json app
+    assert_output --partial 'leave this event out with --on-error=skip'
+    refute_output --partial --encoding
+    run -8 esdb-append -q --map data=.path -t Request --resume app --files access.json --on-error=skip app
+    has '"/café"' '"/last"'
+    run -8 esdb-append -q --csv -t Row rows < <(printf 'name\ncaf\xc3\xa9\ncaf\xe9\n')
+    assert_output --partial 'the row is not UTF-8, although other text here is'
+}
