@@ -149,6 +149,12 @@ streams_of() {
         'order-history/app-2024-03-05.log billing/app.log billing/app.log billing/worker.1.log'
 }
 
+@test "the archive of one host does not join the log of another" {
+    aged '2 hours' logs/db/old/app.log.1 stored
+    aged '1 hour' logs/web/app.log served
+    assert_equal "$(streams_of 'logs/**' '{file.path}')" 'logs/db/old/app.log logs/web/app.log'
+}
+
 @test "a link to the latest folder does not name its files" {
     aged '1 hour' logs/run-1/job.log finished
     ln -s run-1 logs/latest

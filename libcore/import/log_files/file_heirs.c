@@ -103,7 +103,7 @@ static enum link find_link_across_folders(const struct es_file *f, const struct 
         return es_file_has_copied_time(f) ? SURE_LINK : LIKELY_LINK;
     if (!es_file_came_as_record_went(f, r))
         return NO_LINK;
-    if (is_its_rotation && !has_its_name && !f->has_known_log)
+    if (is_its_rotation && !has_its_name && (!f->has_known_log || (f->root && es_is_same_path(f->root, r->log))))
         return SURE_LINK;
     if (has_its_name && (es_path_is_in_archive(f->path) || es_name_date(name).at))
         return SURE_LINK;
@@ -225,12 +225,14 @@ static bool may_be_start(const struct es_file *f, const struct es_file_record *r
 }
 
 /* A greeting is rarely so long, and does not end within a line. A record of version 0.4 has no checkpoints that would show
- * another text, so it takes a rotation that is written anew in its place. A compressed file that can be read to its end is complete. */
+ * another text, so it takes a rotation that is written anew in its place. A compressed file that can be read to its end is complete, and so
+ * is one that was renamed to a new path. */
 static bool looks_like_fetch(const struct es_file *f, const struct es_file_record *r) {
     bool is_rewritten = !es_file_is_current(f) && es_is_same_path(f->path, r->path);
+    bool is_complete = es_name_is_compressed(f->path) || (es_file_was_renamed(f) && !es_is_same_path(f->path, r->path));
 
-    return (r->text.checkpoints.count > 0 || is_rewritten) && f->start.text.lines > 0 &&
-           !es_name_is_compressed(f->path) && (f->start.text.lines >= GREETING_LINES || f->start.ends_within_line);
+    return (r->text.checkpoints.count > 0 || is_rewritten) && f->start.text.lines > 0 && !is_complete &&
+           (f->start.text.lines >= GREETING_LINES || f->start.ends_within_line);
 }
 
 /* Returns whether it may still be the record's text once it has waited in vain. A new current file is reported as a replacement. */

@@ -62,7 +62,7 @@ void es_file_set_log(struct es_file *f, const char *log) {
 static bool has_moved_with_folder(const struct es_file *f, const struct es_file_record *r) {
     bool has_its_name = es_is_same_path(es_path_name(f->path), es_path_name(r->path));
 
-    return !es_is_same_path(f->path, r->path) && (has_its_name || r->has_moved_away) && !es_path_is_in_archive(f->path);
+    return r->has_moved_away || (has_its_name && !es_is_same_path(f->path, r->path) && !es_path_is_in_archive(f->path));
 }
 
 /* app-1.log may have been taken for a rotation by its name and times, but a rotation does not grow. */

@@ -81,13 +81,16 @@ static const struct known_log *find_in(const struct known_logs *known, struct es
                                                                                                               : NULL;
 }
 
+static struct esdb_text parent_of(struct esdb_text folder) {
+    const char *slash = folder.len > 1 ? memrchr(folder.at, '/', folder.len - 1) : NULL;
+
+    return (struct esdb_text){folder.at, slash ? (size_t)(slash + 1 - folder.at) : 0};
+}
+
 /* Rotations may go to a folder below that of their log, or to any folder that has a pattern of its own or is named as an archive. */
 static const struct known_log *find_elsewhere(const struct known_logs *known, struct esdb_text name,
                                               const struct es_file *f) {
-    struct esdb_text folder = es_path_folder(f->path);
-    const char *slash = folder.len > 1 ? memrchr(folder.at, '/', folder.len - 1) : NULL;
-    struct esdb_text parent = {folder.at, slash ? (size_t)(slash + 1 - folder.at) : 0};
-    const struct known_log *found = find_in(known, name, parent);
+    const struct known_log *found = find_in(known, name, parent_of(es_path_folder(f->path)));
 
     if (found)
         return found;
@@ -132,11 +135,19 @@ static bool differ_only_in_digits(struct esdb_text a, struct esdb_text b) {
     }
 }
 
+/* As web2/old/ is for web1/. */
+static bool is_archive_of_neighbour(struct esdb_text archive, struct esdb_text folder) {
+    struct esdb_text owner = parent_of(archive);
+
+    return owner.len > 0 && folder.len > 0 && !fmt_text_equal(owner, folder) &&
+           fmt_text_equal(parent_of(owner), parent_of(folder));
+}
+
 /* A file in another folder may also be of a log of its own, which has the same name. */
 static bool has_come_from(const struct es_look *look, struct es_file *f, const struct es_earlier_name *e,
                           const struct known_log *log) {
     if (es_path_is_in_archive(f->path))
-        return true;
+        return !is_archive_of_neighbour(es_path_folder(f->path), log->folder);
     if (e->extension.len > 0 || differ_only_in_digits(es_path_folder(f->path), log->folder))
         return false;
     if (f->status.size == 0 || es_file_checkpoints(look, f)->count == 0)
@@ -356,9 +367,7 @@ static int join_series_above(struct es_look *look, struct es_file *f, const uint
     char above[PATH_MAX];
 
     while (folder.len > 1) {
-        const char *slash = memrchr(folder.at, '/', folder.len - 1);
-
-        folder.len = slash ? (size_t)(slash + 1 - folder.at) : 0;
+        folder = parent_of(folder);
         snprintf(above, sizeof above, "%.*s%s", (int)folder.len, folder.at, es_path_name(f->log));
         uint64_t wanted = es_path_series(above);
 
@@ -375,9 +384,16 @@ static int join_series_above(struct es_look *look, struct es_file *f, const uint
     return 0;
 }
 
+/* Returns whether the file is a rotation of a log that is written in its own folder, or in one that it is known to come from. */
+static bool has_live_log(const struct known_logs *known, const struct es_file *f) {
+    const struct known_log *log = find_in(known, fmt_text(es_path_name(f->log)), es_path_folder(f->log));
+
+    return !es_file_is_current(f) && log && (log->file || has_been_current(known, f->log));
+}
+
 /* People sort the files of past days into folders. Without evidence such a file keeps its own name, but it takes its place in the
  * order of the log. */
-static int order_sorted_files(struct es_look *look) {
+static int order_sorted_files(struct es_look *look, const struct known_logs *known) {
     uint64_t *series = es_pool_alloc(&look->memory, (look->count + 1) * sizeof *series);
     int rc = 0;
 
@@ -386,9 +402,12 @@ static int order_sorted_files(struct es_look *look) {
     for (size_t i = 0; i < look->count; i++)
         series[i] = es_path_series(look->files[i]->path);
     qsort(series, look->count, sizeof *series, es_by_number);
-    for (size_t i = 0; rc == 0 && i < look->count; i++)
-        if (!look->files[i]->root && es_name_date(es_path_name(look->files[i]->path)).at)
-            rc = join_series_above(look, look->files[i], series);
+    for (size_t i = 0; rc == 0 && i < look->count; i++) {
+        struct es_file *f = look->files[i];
+
+        if (!f->root && es_name_date(es_path_name(f->path)).at && !has_live_log(known, f))
+            rc = join_series_above(look, f, series);
+    }
     return rc;
 }
 
@@ -408,7 +427,7 @@ int es_files_find_origins(struct es_look *look) {
     if (rc == 0 && has_named_records)
         rc = name_files_again(look, &known);
     if (rc == 0)
-        rc = order_sorted_files(look);
+        rc = order_sorted_files(look, &known);
     for (size_t k = 0; rc == 0 && k < look->records->count; k++) {
         const char *log = es_look_record(look, k)->log, *root = find_root(&known, find_kin(&known, log));
 
