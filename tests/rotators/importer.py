@@ -113,7 +113,7 @@ class Run:
         self.world.say(f'IMPORTER ends with status {status}' if has_ended else 'IMPORTER is killed')
         if not has_ended:
             self.world.counts['kills'] += 1
-        elif self.follows or status < 0:
+        elif (self.follows and not self.verdict.is_lenient) or status < 0:
             raise Fault('stopped', f'the importer ended with status {status}: {self.messages[-2:]}')
         else:
             self.verdict.judge_status(status, self.messages)

@@ -103,7 +103,9 @@ static enum link find_link_across_folders(const struct es_file *f, const struct 
         return es_file_has_copied_time(f) ? SURE_LINK : LIKELY_LINK;
     if (!es_file_came_as_record_went(f, r))
         return NO_LINK;
-    if (is_its_rotation && !has_its_name && (!f->has_known_log || (f->root && es_is_same_path(f->root, r->log))))
+    bool may_be_of_its_log = !f->has_known_log || r->folder != 0 || (f->root && es_is_same_path(f->root, r->log));
+
+    if (is_its_rotation && !has_its_name && may_be_of_its_log)
         return SURE_LINK;
     if (has_its_name && (es_path_is_in_archive(f->path) || es_name_date(name).at))
         return SURE_LINK;

@@ -252,7 +252,7 @@ static const char *find_known_origin(const struct known_logs *known, struct es_f
                 return log->log;
             continue;
         }
-        bool is_certain = log && (log->file || has_been_current(known, log->log));
+        bool is_certain = log && (log->file || (has_been_current(known, log->log) && !es_path_is_in_archive(log->log)));
         const struct known_log *distant = is_certain ? NULL : find_elsewhere(known, earlier, f);
 
         if (distant && has_come_from(known->look, f, &e, distant))
@@ -384,11 +384,11 @@ static int join_series_above(struct es_look *look, struct es_file *f, const uint
     return 0;
 }
 
-/* Returns whether the file is a rotation of a log that is written in its own folder, or in one that it is known to come from. */
+/* Returns whether the file is a rotation of a log that exists. */
 static bool has_live_log(const struct known_logs *known, const struct es_file *f) {
     const struct known_log *log = find_in(known, fmt_text(es_path_name(f->log)), es_path_folder(f->log));
 
-    return !es_file_is_current(f) && log && (log->file || has_been_current(known, f->log));
+    return !es_file_is_current(f) && log && log->file;
 }
 
 /* People sort the files of past days into folders. Without evidence such a file keeps its own name, but it takes its place in the
