@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # esdb-append --files after people have moved, corrected or renamed something. tests/rotators simulates more of that.
-# shellcheck disable=SC2154 # variables of the library
+# shellcheck disable=SC2119,SC2120,SC2154 # optional arguments; variables of the library
 load ../lib/load
 load ../lib/log_files
 
@@ -17,6 +17,12 @@ import_tables() {
 streams_of() {
     esdb-append -q --lines -t Line --resume app --files "$1" --map "stream_id=$2"
     esdb-read --all --fields stream_id | jq -r .stream_id | paste -sd ' '
+}
+
+# is_changed_since_write FILE: changes its mode, which within one tick of the clock leaves no trace.
+is_changed_since_write() {
+    chmod a+r "$1"
+    [ "$(stat -c %z "$1")" != "$(stat -c %y "$1")" ]
 }
 
 @test "a pattern may be spelled in another way, from another directory" {
@@ -143,8 +149,7 @@ streams_of() {
     aged '3 hours' logs/billing/app.log billed
     aged '2 hours' logs/log-archive/app.log.1 archived
     echo started >logs/billing/worker.1.log
-    sleep 0.02 # so that the time of the change differs from that of the write
-    chmod a+r logs/billing/worker.1.log
+    wait_for 10 is_changed_since_write logs/billing/worker.1.log
     assert_equal "$(streams_of 'logs/*/*' '{file.folder}/{file.name}')" \
         'order-history/app-2024-03-05.log billing/app.log billing/app.log billing/worker.1.log'
 }

@@ -70,7 +70,9 @@ class Verdict:
         self.flaws.append(Fault(kind, detail, text.log))
         if text in self.named:
             self.excuse(f'a message named the file ({kind})', text)
-        elif is_corrected_early(text):
+        elif kind == 'out of order' and text.corrected_line:
+            self.excuse('a correction gave an older file a later time', text)
+        elif kind.endswith('doubled') and is_corrected_early(text):
             self.excuse('a correction left no beginning to recognize', text)
         else:
             raise self.flaws[-1]

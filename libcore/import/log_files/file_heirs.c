@@ -111,7 +111,8 @@ static enum link find_link_across_folders(const struct es_file *f, const struct 
         return SURE_LINK;
     bool was_copied = es_name_is_compressed(name) || es_file_has_copied_time(f);
 
-    return has_its_name && (is_long(r) || was_copied) ? LIKELY_LINK : NO_LINK;
+    return has_its_name && (is_long(r) || (was_copied && !es_paths_differ_in_date(f->path, r->path))) ? LIKELY_LINK
+                                                                                                      : NO_LINK;
 }
 
 static enum link find_link(const struct es_look *look, const struct es_file *f, size_t record) {

@@ -361,6 +361,11 @@ static int name_files_again(struct es_look *look, struct known_logs *known) {
     return name_files(look, known);
 }
 
+/* Unlike es_path_series(), this tells api/app-2024-03-05.log, which may be a log of its own, from app.log. */
+static uint64_t hash_kind_of_name(const char *path) {
+    return es_path_series(path) + (es_name_date(es_path_name(path)).at != NULL);
+}
+
 /* Gives the file the series of a log of its name in a folder above it, if there is one. `series`: of all paths, sorted. */
 static int join_series_above(struct es_look *look, struct es_file *f, const uint64_t *series) {
     struct esdb_text folder = es_path_folder(f->log);
@@ -369,7 +374,7 @@ static int join_series_above(struct es_look *look, struct es_file *f, const uint
     while (folder.len > 1) {
         folder = parent_of(folder);
         snprintf(above, sizeof above, "%.*s%s", (int)folder.len, folder.at, es_path_name(f->log));
-        uint64_t wanted = es_path_series(above);
+        uint64_t wanted = hash_kind_of_name(above);
 
         if (!bsearch(&wanted, series, look->count, sizeof *series, es_by_number))
             continue;
@@ -400,7 +405,7 @@ static int order_sorted_files(struct es_look *look, const struct known_logs *kno
     if (!series)
         return -ENOMEM;
     for (size_t i = 0; i < look->count; i++)
-        series[i] = es_path_series(look->files[i]->path);
+        series[i] = hash_kind_of_name(look->files[i]->path);
     qsort(series, look->count, sizeof *series, es_by_number);
     for (size_t i = 0; rc == 0 && i < look->count; i++) {
         struct es_file *f = look->files[i];
