@@ -197,16 +197,19 @@ static void judge_after_rotation(struct es_look *look, struct es_file *current, 
         note_doubt(current, ES_DOUBT_SEPARATE, rotation);
 }
 
-/* A mirror fetches the current file anew, so its record may have gone to a copy of it. */
+/* A mirror fetches the current file anew, so its record may have gone to a copy of it. So it may after a move to another disk,
+ * of which only a copy that is younger than the current file is a sign. */
 static void reconsider_heir(struct es_look *look, struct es_file *heir, struct es_file *current) {
-    if (!may_be_fetched(current))
+    bool is_younger_copy = !es_name_is_compressed(heir->path) && heir->status.born_us > current->status.born_us;
+
+    if (!may_be_fetched(current) && !is_younger_copy)
         return;
 
     struct pair p = compare(look, heir, current);
 
     if (p.likeness == ES_TEXTS_DIFFER || p.likeness == ES_FIRST_IS_LONGER)
         return;
-    if (!is_long(&p) && !is_partial_copy(&p)) {
+    if (!may_be_fetched(current) || (!is_long(&p) && !is_partial_copy(&p))) {
         note_doubt(heir, ES_DOUBT_SEPARATE, current);
         return;
     }
@@ -366,8 +369,19 @@ static void raise_doubt(const struct es_look *look, struct es_file *f) {
         f->doubt = ES_DOUBT_COPY;
 }
 
-static bool is_where_it_was(const struct es_file *f, const struct es_file_record *r) {
-    return es_is_same_path(f->path, r->path) || (r->has_moved_away && es_paths_share_name(f->path, r->path));
+/* Returns the new file, among those with these indexes, that stands where the heir's record was; or NULL. */
+static struct es_file *find_new_in_place(const struct es_look *look, const struct es_file *heir, size_t begin,
+                                         size_t end) {
+    const struct es_file_record *r = es_look_record(look, heir->record);
+
+    for (size_t i = begin; i < end; i++) {
+        struct es_file *f = look->files[i];
+
+        if (es_file_is_unplaced(f) && (i + 1 == end || es_file_is_current(f)) &&
+            (es_is_same_path(f->path, r->path) || (r->has_moved_away && es_paths_share_name(f->path, r->path))))
+            return f;
+    }
+    return NULL;
 }
 
 void es_files_find_copies(struct es_look *look) {
@@ -376,10 +390,11 @@ void es_files_find_copies(struct es_look *look) {
         for (size_t i = begin; i < end; i++) {
             struct es_file *f = look->files[i];
 
-            if (f->verdict == ES_FILE_CONTINUES && !f->is_own && i + 1 < end &&
-                es_file_is_unplaced(look->files[end - 1]) &&
-                is_where_it_was(look->files[end - 1], es_look_record(look, f->record)))
-                reconsider_heir(look, f, look->files[end - 1]);
+            bool is_heir = f->verdict == ES_FILE_CONTINUES && !f->is_own;
+            struct es_file *in_place = is_heir ? find_new_in_place(look, f, i + 1, end) : NULL;
+
+            if (in_place)
+                reconsider_heir(look, f, in_place);
             if (!es_file_is_unplaced(f) || (es_file_is_current(f) && judge_former_copy(look, f)))
                 continue;
             struct es_file *before = find_last_comparable(f, look->files + begin, i - begin);
