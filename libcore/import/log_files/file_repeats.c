@@ -93,10 +93,17 @@ static const struct es_file_record *find_repeated(const struct es_look *look, co
     return best && !is_greeting(look, best, most) ? best : NULL;
 }
 
+/* Any text fits the record of an empty file. */
+static bool begins_at_first_byte(const struct es_look *look, const struct es_file *f) {
+    if (f->verdict == ES_FILE_CONTINUES && !f->is_own)
+        return es_look_record(look, f->record)->text.bytes == 0;
+    return f->verdict == ES_FILE_IS_NEW;
+}
+
 void es_files_find_repeats(struct es_look *look) {
     for (size_t i = 0; i < look->count; i++) {
         struct es_file *f = look->files[i];
-        bool is_silent = f->verdict == ES_FILE_IS_NEW && f->doubt == ES_DOUBT_NONE && !f->is_held;
+        bool is_silent = begins_at_first_byte(look, f) && f->doubt == ES_DOUBT_NONE && !f->is_held;
         const struct es_file_record *r = is_silent ? find_repeated(look, f) : NULL;
 
         if (r) {
