@@ -211,9 +211,8 @@ class BookmarkedSubscription(Reader):
 
     def _query_before(self, end: int) -> Any:
         query = c.Query.from_buffer_copy(self._query)
-        query.flags &= ~c.WITH_ERASURES
+        query.flags = query.flags & ~c.WITH_ERASURES | c.ON_DEMAND
         query.to_position = end - 1
-        query.step_max = 0  # the merging cursor cannot pause
         return query
 
     def _refuse_unless_accepted(self, name: str, missing: str | None, advice: str = "") -> None:
