@@ -117,4 +117,7 @@ int es_archive_check_rivals(esdb_archive *a, struct esdb_error *err);
  * ESDB_EUNAVAILABLE: they were on another file system than the one that would be written now. */
 int es_archive_check_vanished(esdb_archive *a, struct esdb_error *err);
 
+/* For a reader that has found nothing in a place. Returns 0, or ESDB_EUNAVAILABLE if its disk is not mounted. */
+int es_archive_check_mounted(esdb_archive *a, struct esdb_error *err);
+
 #endif

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "libcore/archive/archive.h"
+#include "libcore/archive/archive_audit.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/tombstones.h"
 
@@ -89,10 +90,13 @@ static bool is_listed(esdb_archive *a, const struct es_archive_entry *e) {
 
 int esdb_archive_exists(esdb_archive *a, const char *key, struct esdb_error *err) {
     struct es_archive_entry e = {0};
-    int rc = es_archive_find(a, key, err);
+    struct esdb_error why = {0};
+    const int rc = es_archive_find(a, key, &why);
+    if (rc == ESDB_ENOTFOUND && es_archive_check_mounted(a, err) < 0)
+        return ESDB_EUNAVAILABLE;
     if (rc == 0 && es_archive_entry_parse(key, &e, NULL) == 0 && hides_others(a) && !is_listed(a, &e))
         return es_fail(err, ESDB_ENOTFOUND, "%s/%s: belongs to another store", a->where, key);
-    return rc;
+    return es_pass_on(err, rc, &why);
 }
 
 int esdb_archive_list(esdb_archive *a, const struct esdb_query *q,
@@ -104,6 +108,8 @@ int esdb_archive_list(esdb_archive *a, const struct esdb_query *q,
     int rc = q ? es_stream_filter_init(&filter, q, err) : 0;
     if (rc == 0)
         rc = es_archive_entries(a, q ? &filter : NULL, &list, &count, err);
+    if (rc == 0 && count == 0)
+        rc = es_archive_check_mounted(a, err);
     const bool only_own = count > 0 && hides_others(a);
     for (size_t i = 0; rc == 0 && i < count; i++)
         if (!only_own || is_listed(a, &list[i]))

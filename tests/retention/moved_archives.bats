@@ -1,0 +1,46 @@
+#!/usr/bin/env bats
+# The directory of an archive policy is moved, unmounted, replaced with a link, or shared with a restored copy.
+load ../lib/load
+load ../lib/advice
+
+setup() {
+    esdb_setup
+    new_store store --segment-size 64K
+    mkdir old new
+    here=$(pwd -P)
+}
+
+teardown() {
+    umount "$BATS_TEST_TMPDIR/disk" 2>/dev/null || true
+}
+
+mount_disk() {
+    needs_root
+    mkdir disk
+    mount -t tmpfs none disk || skip 'cannot mount'
+}
+
+# night STREAM...: appends five events to each stream, and scavenges.
+night() {
+    local stream
+    for stream; do events 5 "$stream" | esdb-append -q; done
+    esdb-scavenge -q
+}
+
+silently() {
+    run -0 "$@"
+    assert_output ''
+}
+
+@test "readers of archives name a disk that is not mounted" {
+    mount_disk
+    esdb-stream set --max-count 1 --archive=disk '*'
+    night a
+    silently esdb-archive list 'b*'
+    umount disk
+    for words in list 'read a*' 'read --all --archive=disk' 'exists a/0-3.archive'; do
+        read -ra arguments <<<"$words"
+        run -6 esdb-archive "${arguments[@]}"
+        assert_output --partial "on another file system, mounted at $here/disk;"
+    done
+}
