@@ -1,5 +1,6 @@
 /* archive_give_up.c: records that a lost archive or place is not expected any more. It deletes no file, and gives up only
  * versions that an audit has not found, so that a mistaken key cannot hide a later loss. */
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "libcore/archive/archive.h"
@@ -41,11 +42,16 @@ static int is_awaited(esdb *db, const struct es_archive_entry *archive, const ch
 
 /* ---- archives ---- */
 
+/* What was given up. A range of versions may have been in several archives. */
+struct loss {
+    uint64_t ranges, events;
+};
+
 static int give_up_key(esdb *db, const struct es_archive_audit *audit, const char *key, bool also_unseen,
-                       struct esdb_error *err) {
+                       struct loss *loss, struct esdb_error *err) {
     struct es_archive_entry wanted, absent;
     const char *objection = NULL;
-    size_t count = 0;
+    const uint64_t earlier = loss->ranges;
     int rc = es_archive_entry_parse(key, &wanted, err);
     for (size_t i = 0; rc == 0 && i < audit->finding_count; i++) {
         const struct es_audit_finding *f = &audit->findings[i];
@@ -62,9 +68,12 @@ static int give_up_key(esdb *db, const struct es_archive_audit *audit, const cha
             .to = absent.to < wanted.to ? absent.to : wanted.to,
         };
         rc = es_archive_append_deletion(db, &d, err);
-        count++;
+        if (rc == 0) {
+            loss->ranges++;
+            loss->events += d.to - d.from + 1;
+        }
     }
-    if (rc < 0 || count > 0)
+    if (rc < 0 || loss->ranges > earlier)
         return rc;
     if (objection)
         return es_fail(err, ESDB_ENOTFOUND, "%s", objection);
@@ -78,7 +87,7 @@ int es_archive_give_up(esdb *db, const struct es_archive_audit *audit, const cha
     const int awaited = rc < 0 ? rc : is_awaited(db, &e, NULL, err);
     if (awaited < 0)
         return awaited;
-    rc = give_up_key(db, audit, key, also_unseen, err);
+    rc = give_up_key(db, audit, key, also_unseen, &(struct loss){0}, err);
     if (rc == 0 && awaited)
         warn_of_erasure(key);
     return rc;
@@ -117,6 +126,7 @@ static int give_up_versions(esdb *db, const struct es_audit_request *request, co
                             struct esdb_error *err) {
     struct es_audit_request if_empty = *request;
     struct es_archive_audit own_only, without = {0};
+    struct loss loss = {0};
     if_empty.lost_place = place;
     int rc = es_archive_audit(db, &(struct es_audit_request){.depth = ES_AUDIT_KEYS}, &own_only, err);
     if (rc == 0)
@@ -125,9 +135,14 @@ static int give_up_versions(esdb *db, const struct es_audit_request *request, co
         struct esdb_error why = {0};
         if (own_only.findings[i].kind != ES_AUDIT_UNSEEN)
             continue;
-        rc = give_up_key(db, &without, own_only.findings[i].key, false, &why);
+        rc = give_up_key(db, &without, own_only.findings[i].key, false, &loss, &why);
         rc = rc == ESDB_ENOTFOUND ? 0 : es_pass_on(err, rc, &why);
     }
+    if (loss.ranges > 0)
+        es_warn(ES_WARN_MISSING_ARCHIVES,
+                "%s: gave up %" PRIu64 " events in at least %" PRIu64 " archive%s, found in no other location; if you "
+                "have moved them, erasures miss them until their streams' folders are directly in the new location",
+                place, loss.events, loss.ranges, loss.ranges == 1 ? "" : "s");
     es_archive_audit_release(&own_only);
     es_archive_audit_release(&without);
     return rc;

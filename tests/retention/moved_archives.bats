@@ -44,3 +44,15 @@ silently() {
         assert_output --partial "on another file system, mounted at $here/disk;"
     done
 }
+
+@test "giving up a directory counts the archives that are in no other location" {
+    esdb-stream set --max-count 1 --archive=old '*'
+    night a b c
+    mv old/c new
+    mv old new
+    esdb-stream set --archive=new '*'
+    run -0 esdb-archive delete -q --lost --archive=old
+    assert_output --regexp 'old: gave up 8 events in at least 2 archives, .*\[missing-archives\]'
+    mv new/old/* new
+    assert_equal "$(esdb-read --with-archive --all --count)" 15
+}
