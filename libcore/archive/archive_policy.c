@@ -9,6 +9,7 @@
 #include "format/text/utf8.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/each.h"
+#include "libcore/files/known_place.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/os/archive_calls.h"
@@ -65,6 +66,8 @@ static int append_directory(esdb *db, struct esdb_text pattern, const char *path
         return es_fail(err, ESDB_EUSAGE, "the path of the archive directory is not valid UTF-8");
     const int rc = es_archive_open_directory(db, path, ESDB_READ, &chain, &a, err);
     esdb_archive_close(chain);
+    if (rc == 0)
+        es_known_place_remember_disk(db, path);
     return rc < 0 ? rc : append(db, pattern, true, path, err);
 }
 

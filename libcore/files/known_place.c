@@ -186,6 +186,21 @@ void es_known_place_remember(const esdb *db, const char *path) {
     free(place);
 }
 
+/* An existing record stays: nothing shows that this is the disk that has the contents. */
+void es_known_place_remember_disk(const esdb *db, const char *path) {
+    struct es_buffer records = {0};
+    struct record was, now;
+    char *place = db->tables < 0 || db->settings.backup ? NULL : es_resolve_path(path);
+    if (place && describe(db, place, &now) && now.mount_len > 0 && !now.with_store) {
+        place[now.mount_len] = '\0';
+        load_records(db, &records);
+        if (!find_record(&records, place, &was))
+            remember(db, place, &now);
+    }
+    es_buffer_release(&records);
+    free(place);
+}
+
 static bool is_store_below(const esdb *db, const char *place, size_t mount_len) {
     char *store = es_resolve_path(db->path);
     const bool is_below =

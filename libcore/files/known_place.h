@@ -31,6 +31,9 @@ int es_known_place_check_mounted(const esdb *db, const char *path, const char *c
  * only read the store may still back it up. */
 void es_known_place_remember(const esdb *db, const char *path);
 
+/* For a directory that is to get contents: records its mount point if that is new, so that it is missed before the first write. */
+void es_known_place_remember_disk(const esdb *db, const char *path);
+
 /* Resolves as much of a path as exists, so that a place that has vanished is still recognized. The caller frees the result.
  * NULL: out of memory, or the working directory is gone. */
 char *es_resolve_path(const char *path);

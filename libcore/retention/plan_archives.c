@@ -9,6 +9,7 @@
 #include "libcore/archive/archive_plan.h"
 #include "libcore/base/each.h"
 #include "libcore/base/warning.h"
+#include "libcore/files/known_place.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
@@ -184,6 +185,15 @@ static void archive_by_policy(esdb *db, esdb_plan *p, const struct es_archive_po
             cut->before = cut->from;
 }
 
+/* On a cluster, another node may do all the archiving for months. */
+static void remember_disks(const esdb *db, const esdb_plan *p) {
+    if (p->archive && !p->archive->command && p->archive->dir >= 0)
+        es_known_place_remember_disk(db, p->archive->where);
+    for (ES_EACH(es_archive_policy, policy, p->archive_policies.in_force))
+        if (policy->directory && es_archive_check_directory(db, policy->directory, NULL) == 0)
+            es_known_place_remember_disk(db, policy->directory);
+}
+
 int es_plan_write_archives(esdb *db, esdb_plan *p, struct esdb_error *refusal, struct esdb_error *err) {
     assert(!p->archive == !p->archiving.where);
     int rc = load_policies(db, p, err);
@@ -193,6 +203,7 @@ int es_plan_write_archives(esdb *db, esdb_plan *p, struct esdb_error *refusal, s
         return rc;
     for (ES_EACH(es_archive_policy, policy, p->archive_policies.in_force))
         archive_by_policy(db, p, policy, refusal);
+    remember_disks(db, p);
     warn_of_unarchived(db, p);
     if (db->settings.replicated && p->unconfirmed.code == 0) /* a node with nothing to archive reports on them too */
         (void)es_archive_open_directories(db, ESDB_READ, &p->opened, NULL);

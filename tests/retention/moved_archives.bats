@@ -56,3 +56,30 @@ silently() {
     mv new/old/* new
     assert_equal "$(esdb-read --with-archive --all --count)" 15
 }
+
+@test "the disk to which archives were moved is missed before anything was written there" {
+    mount_disk
+    esdb-stream set --max-count 1 --archive=old a
+    night a
+    mv old/* disk
+    esdb-stream set --archive=disk a
+    silently esdb-archive delete -q --lost --archive=old
+    umount disk
+    run -9 esdb-doctor -q
+    assert_line --index 0 --partial "mounted at $here/disk;"
+    run -9 night a
+    assert_output --partial "mounted at $here/disk;"
+    assert_not_exists disk/a
+}
+
+@test "a scavenge with nothing to archive learns of the disk, as on a node that has never written there" {
+    mount_disk
+    esdb-stream set --max-count 1 --archive=disk a
+    night a
+    rm store/tables/places
+    silently night
+    umount disk
+    silently night
+    run -9 night a
+    assert_not_exists disk/a
+}
