@@ -62,7 +62,7 @@ struct es_audit_request cmd_audit_request(const char *option, enum es_audit_dept
     return (struct es_audit_request){.depth = depth,
                                      .places = places,
                                      .place_count = count,
-                                     .follows_policies = option != NULL,
+                                     .follows_policies = true,
                                      .asks_nodes = true,
                                      .only_lists_commands = true};
 }

@@ -24,8 +24,8 @@ int cmd_archive_open_searched(esdb *db, const struct es_location_search *search,
 int cmd_archive_open_for_keys(esdb *db, char *const *keys, int count, struct es_location_search search,
                               esdb_archive **out);
 
-/* Returns a request to audit the store's own folder and the configured location. With an option (NULL: none), it also has the
- * locations of that option and of the archive policies. */
+/* Returns a request to audit the store's own folder, the configured location, the directories of archive policies, and the
+ * locations of an option (NULL: none). */
 struct es_audit_request cmd_audit_request(const char *option, enum es_audit_depth depth);
 
 /* Returns the location of defaults.retention.archive, or NULL. */

@@ -83,3 +83,15 @@ silently() {
     run -9 night a
     assert_not_exists disk/a
 }
+
+@test "esdb-verify checks the directory of a policy" {
+    esdb-stream set --max-count 1 --archive=old a
+    night a
+    night a
+    silently esdb-verify -q
+    mv old/a/0-3.archive saved
+    run -5 esdb-verify -q
+    assert_output --partial 'a/0-3.archive: is missing'
+    echo damage >old/a/0-3.archive
+    run -5 esdb-verify -q
+}
