@@ -6,6 +6,7 @@
 #include "libcore/archive/archive.h"
 #include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_erasure_records.h"
+#include "libcore/archive/archive_policy.h"
 #include "libcore/base/each.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/stream/origin.h"
@@ -148,6 +149,19 @@ static int give_up_versions(esdb *db, const struct es_audit_request *request, co
     return rc;
 }
 
+/* Looks for the archives of a place in all others that an audit would open. */
+static int note_moves(esdb *db, const struct es_audit_request *request, const char *place, struct esdb_error *err) {
+    struct es_archive_policies policies = {0};
+    int rc = request->follows_policies ? es_archive_policies_load(db, &policies, err) : 0;
+    for (size_t i = 0; rc == 0 && i < request->place_count; i++)
+        rc = es_archive_note_move(db, place, request->places[i], err);
+    for (ES_EACH(es_archive_policy, p, policies.in_force))
+        if (rc == 0 && p->directory && es_archive_check_directory(db, p->directory, NULL) == 0)
+            rc = es_archive_note_move(db, place, p->directory, err);
+    es_archive_policies_release(&policies);
+    return rc;
+}
+
 /* The place comes last, so that an interrupted call can be repeated. */
 int es_archive_give_up_place(esdb *db, const struct es_audit_request *request, const char *where,
                              struct esdb_error *err) {
@@ -158,8 +172,8 @@ int es_archive_give_up_place(esdb *db, const struct es_audit_request *request, c
     int rc = awaited < 0 ? awaited : check_recorded(db, place, err);
     if (rc == 0)
         rc = check_lost(db, place, err);
-    for (size_t i = 0; rc == 0 && i < request->place_count; i++)
-        rc = es_archive_note_move(db, place, request->places[i], err);
+    if (rc == 0)
+        rc = note_moves(db, request, place, err);
     if (rc == 0)
         rc = give_up_versions(db, request, place, err);
     if (rc == 0)

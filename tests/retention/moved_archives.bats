@@ -95,3 +95,14 @@ silently() {
     echo damage >old/a/0-3.archive
     run -5 esdb-verify -q
 }
+
+@test "backups pass after archives were moved to another directory" {
+    esdb-stream set --max-count 1 --archive=old a
+    night a
+    mv -T old new
+    esdb-stream set --archive=new a
+    silently esdb-archive delete -q --lost --archive=old
+    silently esdb-backup -q ./backup
+    night a
+    silently esdb-backup -q ./backup
+}
