@@ -83,18 +83,28 @@ static bool is_lost(const struct auditor *x, const char *where) {
     return x->request->lost_place && strcmp(x->request->lost_place, where) == 0;
 }
 
-/* One that is missing is added too, so that it is reported like a named one. Damage of the log is left to other checks. */
+/* A directory that is missing is reported like a named one. One that a policy may not use is not opened, unless it was named. */
+static int add_place_of_policy(struct auditor *x, const char *directory, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    const size_t added = x->out->place_count;
+    const int checked = es_archive_check_directory(x->db, directory, &why);
+    const bool may_open = checked == 0 || checked == ESDB_ENOTFOUND;
+    const int rc = add_place(x->out, es_archive_canonical(directory), ES_PLACE_CHECKED, err);
+    if (x->out->place_count > added && !may_open) {
+        x->out->places[added].state = ES_PLACE_UNREACHABLE;
+        x->out->places[added].why = why;
+    }
+    return rc;
+}
+
+/* Damage of the log is left to other checks. */
 static int add_places_of_policies(struct auditor *x, struct esdb_error *err) {
     struct es_archive_policies policies;
     int rc = 0;
     (void)es_archive_policies_load(x->db, &policies, NULL);
-    for (ES_EACH(es_archive_policy, p, policies.in_force)) {
-        if (rc < 0 || !p->directory)
-            continue;
-        const int checked = es_archive_check_directory(x->db, p->directory, NULL);
-        if (checked == 0 || checked == ESDB_ENOTFOUND)
-            rc = add_place(x->out, es_archive_canonical(p->directory), ES_PLACE_CHECKED, err);
-    }
+    for (ES_EACH(es_archive_policy, p, policies.in_force))
+        if (rc == 0 && p->directory)
+            rc = add_place_of_policy(x, p->directory, err);
     es_archive_policies_release(&policies);
     return rc;
 }

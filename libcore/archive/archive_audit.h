@@ -35,7 +35,7 @@ struct es_audit_request {
 enum es_audit_place_state {
     ES_PLACE_CHECKED,
     ES_PLACE_NOT_CHECKED, /* the log names it, but the caller does not */
-    ES_PLACE_UNREACHABLE, /* it cannot be listed, or the log names it and it does not exist */
+    ES_PLACE_UNREACHABLE, /* it cannot be listed or used, or the log names it and it does not exist */
     ES_PLACE_UNUSED,      /* it does not exist, and the store has never archived to it */
 };
 

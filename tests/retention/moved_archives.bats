@@ -106,3 +106,16 @@ silently() {
     night a
     silently esdb-backup -q ./backup
 }
+
+@test "the doctor and esdb-verify name a directory that a scavenge would refuse" {
+    needs_root
+    esdb-stream set --max-count 1 --archive=old a
+    night a
+    chown nobody old
+    run -9 esdb-doctor -q
+    assert_output --partial "old: does not belong to the store's owner"
+    run -6 esdb-verify -q
+    assert_output --partial "old: does not belong to the store's owner"
+    chown 0 old
+    silently esdb-doctor -q
+}
