@@ -119,3 +119,22 @@ silently() {
     chown 0 old
     silently esdb-doctor -q
 }
+
+@test "a restored copy with a directory of its own leaves the old one to the original, and finishes erasures" {
+    esdb-stream set --max-count 2 --archive=old a
+    night a
+    esdb-backup -q ./backup
+    esdb-backup -q restore backup copy
+    export ESDB_STORE=copy
+    run -3 esdb-archive delete --lost --archive=old
+    esdb-stream set --archive=new a
+    run -9 esdb-scavenge -q --erase "$(esdb-read a -n 1 -R --jq .event_id)"
+    run -0 esdb-archive delete --lost --archive=old
+    assert_output --partial 'left to the store from which this one was restored'
+    silently night a
+    silently esdb-verify -q
+    assert_equal "$(esdb-read -S store a --with-archive --count)" 5
+
+    esdb-stream set --no-archive a
+    run -3 esdb-archive delete --lost --archive=new
+}
