@@ -9,6 +9,7 @@
 #include "cmd/scavenge/scavenge.h"
 #include "cmd/select/link_option.h"
 #include "format/text/encoding.h"
+#include "libcore/archive/archive.h"
 #include "libcore/base/error.h"
 #include "libcore/base/node_advice.h"
 #include "libcore/base/shell_word.h"
@@ -78,7 +79,14 @@ static int print_plan(const esdb_plan *p, struct esdb_error *err) {
 
 int cmd_show_unexamined(void *context, const char *where) {
     ++*(unsigned *)context;
-    cmd_message("not examined: archives in %s (--archive=%s)", where, ES_SHELL_WORD(where));
+    char *now = es_archive_canonical(where);
+    if (now && strcmp(now, where) != 0)
+        cmd_message("not examined: archives in %s, which now leads to %s; record that move first: "
+                    "esdb-archive delete --lost --archive=%s",
+                    where, now, ES_SHELL_WORD(where));
+    else
+        cmd_message("not examined: archives in %s (--archive=%s)", where, ES_SHELL_WORD(where));
+    free(now);
     return 0;
 }
 

@@ -96,11 +96,22 @@ int es_archive_give_up(esdb *db, const struct es_archive_audit *audit, const cha
 
 /* ---- places ---- */
 
-static int check_recorded(esdb *db, const char *place, struct esdb_error *err) {
+/* Finds the record of a place. One whose path now leads there through a symbolic link comes first. The caller frees *out. */
+static int find_recorded(esdb *db, const char *place, char **out, struct esdb_error *err) {
     struct es_archive_notes notes;
     int rc = es_archive_notes_load(db, &notes, err);
-    if (rc == 0 && !es_archive_place_find(&notes, place))
+    const struct es_archive_place *found = es_archive_place_find(&notes, place);
+    for (ES_EACH(es_archive_place, p, notes.places)) {
+        char *now = es_archive_canonical(p->where);
+        if (now && strcmp(now, place) == 0 && strcmp(p->where, place) != 0)
+            found = p;
+        free(now);
+    }
+    *out = rc == 0 && found ? strdup(found->where) : NULL;
+    if (rc == 0 && !found)
         rc = es_fail(err, ESDB_ENOTFOUND, "%s: the store has no record of archives in this location", place);
+    else if (rc == 0 && !*out)
+        rc = es_fail(err, -ENOMEM, "%s", place);
     es_archive_notes_release(&notes);
     return rc;
 }
@@ -177,16 +188,13 @@ static int note_moves(esdb *db, const struct es_audit_request *request, const ch
     return rc;
 }
 
-/* The place comes last, so that an interrupted call can be repeated. */
-int es_archive_give_up_place(esdb *db, const struct es_audit_request *request, const char *where,
-                             struct esdb_error *err) {
-    char *place = es_archive_canonical(where);
-    if (!place)
-        return es_fail(err, -ENOMEM, "%s", where);
+/* The place comes last, so that an interrupted call can be repeated. `now` is where its recorded path leads. */
+static int give_up_recorded(esdb *db, const struct es_audit_request *request, const char *place, const char *now,
+                            struct esdb_error *err) {
     const int awaited = is_awaited(db, NULL, place, err);
-    int rc = awaited < 0 ? awaited : check_recorded(db, place, err);
-    if (rc == 0)
-        rc = check_lost(db, place, err);
+    if (awaited < 0)
+        return awaited;
+    int rc = strcmp(place, now) == 0 ? check_lost(db, place, err) : es_archive_note_move(db, place, now, err);
     if (rc == 0)
         rc = note_moves(db, request, place, err);
     if (rc == 0)
@@ -195,6 +203,18 @@ int es_archive_give_up_place(esdb *db, const struct es_audit_request *request, c
         rc = es_archive_append_lost_place(db, place, err);
     if (rc == 0 && awaited)
         warn_of_erasure(place);
+    return rc;
+}
+
+int es_archive_give_up_place(esdb *db, const struct es_audit_request *request, const char *where,
+                             struct esdb_error *err) {
+    char *now = es_archive_canonical(where), *place = NULL;
+    if (!now)
+        return es_fail(err, -ENOMEM, "%s", where);
+    int rc = find_recorded(db, now, &place, err);
+    if (place)
+        rc = give_up_recorded(db, request, place, now, err);
     free(place);
+    free(now);
     return rc;
 }

@@ -138,3 +138,18 @@ silently() {
     esdb-stream set --no-archive a
     run -3 esdb-archive delete --lost --archive=new
 }
+
+@test "an erasure finishes after a symbolic link has replaced the directory, once the advice is followed" {
+    esdb-stream set --max-count 1 --archive=old a
+    night a
+    mv -T old new
+    ln -s new old
+    id=$(esdb-archive read a -n 1 -R --jq .event_id)
+    run -9 esdb-scavenge -q --erase "$id"
+    run -0 eval "$(advised 'esdb-archive delete --lost --archive=[^[:space:]]*')"
+    refute_output --partial 'gave up'
+    silently night a
+    silently esdb-verify -q
+    assert_equal "$(esdb-read a --with-archive --count)" 9
+    run -3 esdb-archive delete --lost --archive=old
+}
