@@ -314,6 +314,7 @@ struct es_missed {
 struct es_archive_notes {
     struct es_buffer places;    /* struct es_archive_place */
     struct es_buffer deletions; /* struct es_archive_deletion */
+    struct es_buffer moved_out; /* struct es_archive_deletion: versions that have left the store's own folder */
     struct es_buffer reaches;   /* struct es_archive_reach: the latest of each node and place */
     uint64_t count;             /* of records */
     uint64_t lost_places;       /* how often a place was given up, which takes it out of `places` */
@@ -340,8 +341,9 @@ int es_archive_append_lost_place(esdb *db, const char *where, struct esdb_error 
 int es_archive_append_move(esdb *db, const char *where, uint64_t since, struct esdb_error *err);
 
 /* Before the recorded place `from` is given up: records the place `to` (NULL: the store's own folder), if that has some of its
- * archives. Otherwise they would count as missing, and erasures would not ask for them. */
+ * archives. Otherwise they would count as missing, and erasures would not ask for them. `from` may be the store's own folder. */
 int es_archive_note_move(esdb *db, const char *from, const char *to, struct esdb_error *err);
+int es_archive_append_moved_out(esdb *db, uint64_t stream, uint64_t from, uint64_t to, struct esdb_error *err);
 int es_archive_append_deletion(esdb *db, const struct es_archive_deletion *d, struct esdb_error *err);
 
 int es_archive_append_awaited(esdb *db, const struct es_missed *missed, struct esdb_error *err);

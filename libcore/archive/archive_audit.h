@@ -103,7 +103,8 @@ int es_archive_give_up(esdb *db, const struct es_archive_audit *audit, const cha
                        struct esdb_error *err);
 
 /* Records that a place is lost, with the versions that can only have been there. Audits and erasures ignore it until the
- * store archives to it again. ESDB_ENOTFOUND: the log does not name it. ESDB_ECONFLICT: it still has archives. */
+ * store archives to it again. ESDB_ENOTFOUND: the log does not name it. ESDB_ECONFLICT: it still has archives.
+ * For the store's own folder, it only records which archives were moved to other places; ESDB_ENOTFOUND: none. */
 int es_archive_give_up_place(esdb *db, const struct es_audit_request *request, const char *where,
                              struct esdb_error *err);
 

@@ -37,8 +37,9 @@ struct es_archive_rules {
     esdb *db;
     struct es_tombstones *tombstones;
     struct es_archive_notes notes;
-    struct es_coverage deleted; /* on purpose */
-    struct es_coverage expired; /* the part of them whose archives every node deletes, whatever their keys */
+    struct es_coverage deleted;   /* on purpose */
+    struct es_coverage expired;   /* the part of them whose archives every node deletes, whatever their keys */
+    struct es_coverage moved_out; /* of the store's own folder */
 };
 /* The caller releases *out in any case. */
 int es_archive_rules_load(esdb *db, struct es_archive_rules *out, struct esdb_error *err);
@@ -63,7 +64,7 @@ size_t es_coverage_count_lacking(const struct es_coverage *have, const struct es
 struct es_archive_gap {
     struct es_archive_entry versions;
     uint64_t position; /* of the record */
-    bool was_in_store; /* it says that they went to the store's own folder */
+    bool was_in_store; /* they went to the store's own folder, and were not moved out */
 };
 /* Returns whether they may have been written to that place. */
 bool es_archive_gap_may_be_in(const struct es_archive_gap *gap, const struct es_archive_place *place);

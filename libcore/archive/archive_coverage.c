@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "libcore/archive/archive_cluster.h"
+#include "libcore/base/each.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/removals.h"
 #include "libcore/stream/origin.h"
@@ -196,7 +197,11 @@ int es_archive_rules_before(esdb *db, uint64_t end, struct es_archive_rules *out
         if (d->has_expired && d->has_copies)
             es_coverage_put(&out->expired, d->stream, d->from, d->to);
     }
-    rc = es_coverage_join(&out->deleted, err);
+    for (ES_EACH(es_archive_deletion, moved, out->notes.moved_out))
+        es_coverage_put(&out->moved_out, moved->stream, moved->from, moved->to);
+    rc = es_coverage_join(&out->moved_out, err);
+    if (rc == 0)
+        rc = es_coverage_join(&out->deleted, err);
     return rc == 0 ? es_coverage_join(&out->expired, err) : rc;
 }
 
@@ -209,6 +214,7 @@ void es_archive_rules_release(struct es_archive_rules *r) {
     es_archive_notes_release(&r->notes);
     es_coverage_release(&r->deleted);
     es_coverage_release(&r->expired);
+    es_coverage_release(&r->moved_out);
     r->tombstones = NULL;
 }
 
@@ -348,7 +354,10 @@ static int report_gaps(struct search *s, const struct es_removal *removal, struc
         e->to = at_most(last, last_uncovered(s->have, name, e->from));
         e->to = at_most(e->to, last_uncovered(&s->rules->deleted, name, e->from));
         e->to = at_most(e->to, last_uncovered(&s->reported, name, e->from));
-        gap->was_in_store = e->from >= removal->own_from && e->from < removal->own_before;
+        const uint64_t unmoved = skip_covered(&s->rules->moved_out, name, e->from);
+        const bool was_moved = unmoved > e->from;
+        e->to = at_most(e->to, was_moved ? unmoved - 1 : last_uncovered(&s->rules->moved_out, name, e->from));
+        gap->was_in_store = !was_moved && e->from >= removal->own_from && e->from < removal->own_before;
         if (gap->was_in_store)
             e->to = at_most(e->to, removal->own_before - 1);
         else if (e->from < removal->own_from)

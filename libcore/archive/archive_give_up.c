@@ -206,15 +206,43 @@ static int give_up_recorded(esdb *db, const struct es_audit_request *request, co
     return rc;
 }
 
+static int count_moved_out(esdb *db, size_t *out, struct esdb_error *err) {
+    struct es_archive_notes notes;
+    const int rc = es_archive_notes_load(db, &notes, err);
+    *out = notes.moved_out.len / sizeof(struct es_archive_deletion);
+    es_archive_notes_release(&notes);
+    return rc;
+}
+
+/* The store's own folder is never given up, but archives may be moved out of it. A node would copy them from the others again. */
+static int note_moves_out(esdb *db, const struct es_audit_request *request, const char *own, struct esdb_error *err) {
+    size_t before, after = 0;
+    if (db->settings.replicated)
+        return es_fail(err, ESDB_ENOTFOUND, "%s: the nodes of a cluster keep these archives in their stores", own);
+    int rc = count_moved_out(db, &before, err);
+    if (rc == 0)
+        rc = note_moves(db, request, own, err);
+    if (rc == 0)
+        rc = count_moved_out(db, &after, err);
+    if (rc == 0 && after == before)
+        rc = es_fail(err, ESDB_ENOTFOUND, "%s: no archive that it lacks was found in another location", own);
+    return rc;
+}
+
 int es_archive_give_up_place(esdb *db, const struct es_audit_request *request, const char *where,
                              struct esdb_error *err) {
-    char *now = es_archive_canonical(where), *place = NULL;
-    if (!now)
-        return es_fail(err, -ENOMEM, "%s", where);
-    int rc = find_recorded(db, now, &place, err);
+    char *now = es_archive_canonical(where), *own = es_archive_own_place(db), *place = NULL;
+    int rc;
+    if (!now || !own)
+        rc = es_fail(err, -ENOMEM, "%s", where);
+    else if (strcmp(now, own) == 0)
+        rc = note_moves_out(db, request, own, err);
+    else
+        rc = find_recorded(db, now, &place, err);
     if (place)
         rc = give_up_recorded(db, request, place, now, err);
     free(place);
+    free(own);
     free(now);
     return rc;
 }

@@ -21,6 +21,7 @@
 #define PLACE "$archive-place"
 #define PLACE_LOST "$archive-place-lost"
 #define PLACE_MOVED "$archives-moved"
+#define MOVED_OUT "$archives-moved-out"
 #define DELETED "$archive-deleted"
 #define OUTDATED "$archives-outdated"
 #define EXAMINED "$archive-examined"
@@ -141,6 +142,16 @@ int es_archive_append_move(esdb *db, const char *where, uint64_t since, struct e
     es_put_string(&data, "place", hash_of(where, hash));
     es_put_number(&data, "since", since);
     return append_visibly(db, PLACE_MOVED, &data, err);
+}
+
+/* Earlier versions take any record with these members for a deletion, and so do not miss the archives either. */
+int es_archive_append_moved_out(esdb *db, uint64_t stream, uint64_t from, uint64_t to, struct esdb_error *err) {
+    struct es_buffer data = {0};
+    es_put_object(&data, NULL);
+    es_put_formatted(&data, "stream", "%016" PRIx64, stream);
+    es_put_number(&data, "from", from);
+    es_put_number(&data, "to", to);
+    return append_visibly(db, MOVED_OUT, &data, err);
 }
 
 int es_archive_append_deletion(esdb *db, const struct es_archive_deletion *d, struct esdb_error *err) {
@@ -267,7 +278,7 @@ static int take_record(struct es_archive_notes *n, const struct esdb_event *e) {
     if (es_json_number(data, "from", &d.from) && es_json_number(data, "to", &d.to) &&
         es_json_hash(fmt_json_get(data, "stream"), &d.stream)) {
         d.has_copies = es_json_number(data, "copies_to", &d.copies_to);
-        return es_buffer_add(&n->deletions, &d, sizeof d);
+        return es_buffer_add(fmt_text_is(e->event_type, MOVED_OUT) ? &n->moved_out : &n->deletions, &d, sizeof d);
     }
     if (fmt_text_is(e->event_type, PLACE_LOST)) {
         take_lost_place(n, fmt_json_get(data, "place"));
@@ -308,6 +319,7 @@ void es_archive_notes_release(struct es_archive_notes *n) {
         free(es_archive_place_at(n, i)->where);
     es_buffer_release(&n->places);
     es_buffer_release(&n->deletions);
+    es_buffer_release(&n->moved_out);
     es_buffer_release(&n->reaches);
     es_buffer_release(&n->missed.ranges);
 }

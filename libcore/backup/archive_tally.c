@@ -1,6 +1,7 @@
 #include "libcore/backup/archive_tally.h"
 
 #include "libcore/archive/archive_audit.h"
+#include "libcore/base/each.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/os/calls.h"
 
@@ -57,11 +58,21 @@ static int cover_taken(struct es_archive_tally *t) {
     return es_coverage_add(&t->have, t->db, added, NULL);
 }
 
+/* Backups leave out the archives in other locations, also those that were moved there. */
+static int load_rules(struct es_archive_tally *t) {
+    int rc = es_archive_rules_load(t->db, &t->rules, NULL);
+    for (ES_EACH(es_archive_deletion, moved, t->rules.notes.moved_out))
+        es_coverage_put(&t->have, moved->stream, moved->from, moved->to);
+    if (rc == 0)
+        rc = es_coverage_join(&t->have, NULL);
+    return rc == 0 ? cover_taken(t) : rc;
+}
+
 /* Whatever cannot be found out counts as needed. */
 static bool is_lacking(struct es_archive_tally *t, const char *key) {
     struct es_archive_entry e;
     if (!t->rules.db)
-        t->has_rules = es_archive_rules_load(t->db, &t->rules, NULL) == 0 && cover_taken(t) == 0;
+        t->has_rules = load_rules(t) == 0;
     return !t->has_rules || es_archive_entry_parse(key, &e, NULL) < 0 || es_archive_is_needed(&t->have, &t->rules, &e);
 }
 

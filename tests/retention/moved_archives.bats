@@ -153,3 +153,27 @@ silently() {
     assert_equal "$(esdb-read a --with-archive --count)" 9
     run -3 esdb-archive delete --lost --archive=old
 }
+
+@test "archives that were moved out of the store are expected in their new directory, and others in the store" {
+    esdb-stream set --max-count 1 --archive '*'
+    night a b
+    night a
+    esdb-backup -q ./backup
+    run -4 esdb-archive delete -q --lost --archive=store/archive
+    mv store/archive/a new
+    esdb-stream set --archive=new a
+    silently esdb-archive delete -q --lost --archive=store/archive
+    for target in backup fresh; do
+        silently esdb-backup -q "./$target"
+        run -0 esdb-backup --verify "$target"
+    done
+    silently esdb-verify -q
+    silently esdb-scavenge -q --erase "$(esdb-archive read a -n 1 -R --jq .event_id)"
+    assert_equal "$(esdb-read a --with-archive --count)" 9
+    rm new/a/4-8.archive store/archive/b/0-3.archive
+    run -5 esdb-verify -q
+    assert_output --partial 'a/4-8.archive: is missing'
+    run -9 esdb-backup -q ./third
+    assert_output --partial b/0-3.archive
+    refute_output --partial a/4-8.archive
+}
