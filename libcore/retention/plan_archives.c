@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "format/tombstone_record.h"
+#include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_cluster.h"
 #include "libcore/archive/archive_plan.h"
 #include "libcore/base/each.h"
@@ -220,15 +221,32 @@ void es_plan_leave_archives(esdb_plan *p, bool was_applied) {
     p->opened = NULL;
 }
 
+/* Makes the check with which es_archive_plan() begins. A dry run starts no command. */
+static int preview_location(esdb *db, const char *where, struct esdb_error *err) {
+    esdb_archive *a;
+    if (fmt_begins(where, "exec:"))
+        return 0;
+    if (esdb_archive_open(db, where, ESDB_READ, &a, NULL) != 0)
+        return es_known_place_check_mounted(db, where, "its archives", err);
+    const int rc = es_archive_check_vanished(a, err);
+    esdb_archive_close(a);
+    return rc;
+}
+
 int es_plan_preview_archives(esdb *db, esdb_plan *p, struct esdb_error *err) {
     struct esdb_error refusal = {0};
-    const int rc = load_policies(db, p, err);
+    int rc = load_policies(db, p, err);
+    if (rc == 0 && p->archiving.where && first_cut_for(p, NULL))
+        rc = preview_location(db, p->archiving.where, err);
     if (rc != 0)
         return rc;
     for (ES_EACH(es_archive_policy, policy, p->archive_policies.in_force)) {
         const struct esdb_cut *first = first_cut_for(p, policy);
         struct esdb_error why = {0};
-        if (first && policy->directory && es_archive_check_directory(db, policy->directory, &why) < 0)
+        if (!first)
+            continue;
+        if ((policy->directory && es_archive_check_directory(db, policy->directory, &why) < 0) ||
+            preview_location(db, es_plan_location_of(p, first->stream_id), &why) < 0)
             refuse(p, first->stream_id, &why, &refusal);
     }
     warn_of_unarchived(db, p);

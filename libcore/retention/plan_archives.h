@@ -21,7 +21,8 @@ struct es_archiving {
 /* Comes after esdb_plan_set_archive(), which a plan with a location needs unless it is only previewed. */
 void es_plan_set_archiving(esdb_plan *p, const struct es_archiving *how);
 
-/* For a dry run: gives the warnings of esdb_plan_apply() about archives. ESDB_EINCOMPLETE: a directory could not be used. */
+/* For a dry run: gives the warnings of esdb_plan_apply() about archives. ESDB_EINCOMPLETE: the directory of a policy could not be
+ * used. ESDB_EUNAVAILABLE: the disk of the caller's location is not mounted. */
 int es_plan_preview_archives(esdb *db, esdb_plan *p, struct esdb_error *err);
 
 /* After a plan was applied or previewed: returns the location for a stream, or NULL if it is not archived. */

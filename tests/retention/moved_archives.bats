@@ -177,3 +177,17 @@ silently() {
     assert_output --partial b/0-3.archive
     refute_output --partial a/4-8.archive
 }
+
+@test "a dry run refuses a disk that is not mounted, like the scavenge itself" {
+    mount_disk
+    esdb-stream set --max-count 1 --archive=disk a
+    night a
+    events 5 a | esdb-append -q
+    run -0 esdb-scavenge --dry-run
+    umount disk
+    for option in --dry-run -q; do
+        run -9 esdb-scavenge "$option"
+        assert_output --partial "mounted at $here/disk;"
+        run -6 esdb-scavenge "$option" --archive=disk/more
+    done
+}
