@@ -97,10 +97,10 @@ int es_archive_policy_withdraw(esdb *db, struct esdb_text pattern, struct esdb_e
 static int take_record(struct es_archive_policies *all, const struct esdb_event *e) {
     const struct esdb_text value = fmt_json_get(e->binary ? FMT_TEXT("{}") : e->data, ARCHIVE);
     struct es_archive_policy p = {.pattern = fmt_name_after(e->stream_id, FMT_POLICY_PREFIX), .position = e->position};
+    if (fmt_text_is(value, "false"))
+        return 0;
     if (es_pool_keep(&all->texts, &p.pattern) < 0)
         return -ENOMEM;
-    if (fmt_text_is(value, "false"))
-        return es_buffer_add(&all->withdrawn, &p, sizeof p);
     if (!fmt_text_is(value, "true")) {
         char *directory = es_pool_alloc(&all->texts, value.len + 1);
         if (!directory)
@@ -139,7 +139,6 @@ int es_archive_policies_load(esdb *db, struct es_archive_policies *out, struct e
 
 void es_archive_policies_release(struct es_archive_policies *all) {
     es_buffer_release(&all->in_force);
-    es_buffer_release(&all->withdrawn);
     es_pool_release(&all->texts);
 }
 

@@ -14,9 +14,9 @@ struct es_archive_policy {
     uint64_t position;     /* of the record */
 };
 
-/* All zero: none. Both buffers hold struct es_archive_policy, in byte order of the patterns. */
+/* All zero: none. */
 struct es_archive_policies {
-    struct es_buffer in_force, withdrawn;
+    struct es_buffer in_force; /* struct es_archive_policy, in byte order of the patterns */
     struct es_pool texts;
 };
 

@@ -15,7 +15,6 @@
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
 #include "libcore/retention/retention.h"
-#include "libcore/stream/pattern_rank.h"
 
 /* ---- which location applies ---- */
 
@@ -77,18 +76,12 @@ static int stop_at_removal(void *removal, const struct esdb_event *e) {
     return es_removal_read(e, removal) ? ESDB_END : 0;
 }
 
-/* Returns whether the stream's last removal was archived, and nobody has said since that this is to end. */
-static bool is_being_archived(esdb *db, const esdb_plan *p, struct esdb_text stream) {
+static bool was_last_removal_archived(esdb *db, struct esdb_text stream) {
     char room[FMT_NAME_ROOM];
     const struct esdb_text meta = fmt_name_join(room, FMT_META_PREFIX, stream);
     const struct esdb_query q = es_stream_query(&meta, ESDB_WITH_SYSTEM | ESDB_REVERSE);
     struct es_removal last = {0};
-    if (!meta.at || es_each_event(db, &q, stop_at_removal, &last, NULL) < 0 || !last.archived)
-        return false;
-    for (ES_EACH(es_archive_policy, withdrawn, p->archive_policies.withdrawn))
-        if (withdrawn->position > last.position && es_pattern_rank(withdrawn->pattern, stream) > 0)
-            return false;
-    return true;
+    return meta.at && es_each_event(db, &q, stop_at_removal, &last, NULL) >= 0 && last.archived;
 }
 
 static void warn_of_unarchived(esdb *db, const esdb_plan *p) {
@@ -97,7 +90,7 @@ static void warn_of_unarchived(esdb *db, const esdb_plan *p) {
     if (p->archiving.where)
         return;
     for (ES_EACH(esdb_cut, cut, p->cuts)) {
-        if (has_others || !goes_to(p, cut, NULL) || !is_being_archived(db, p, cut->stream_id))
+        if (has_others || !goes_to(p, cut, NULL) || !was_last_removal_archived(db, cut->stream_id))
             continue;
         has_others = first != NULL;
         if (!first)

@@ -177,7 +177,9 @@ secrets_in() {
     esdb-stream set --archive=old a
     silently cut 6
     esdb-stream set --no-archive a
-    silently cut 5
+    run -0 cut 5
+    assert_output --partial 'removes events without an archive'
+    silently cut 4
     assert_archives old/a/{1-1,3-3}.archive
 }
 
