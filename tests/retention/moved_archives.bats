@@ -132,7 +132,7 @@ silently() {
     run -0 esdb-archive delete --lost --archive=old
     assert_output --partial 'left to the store from which this one was restored'
     silently night a
-    silently esdb-verify -q
+    silently esdb-archive verify -q
     assert_equal "$(esdb-read -S store a --with-archive --count)" 5
 
     esdb-stream set --no-archive a
