@@ -9,10 +9,10 @@
 #include "cmd/scavenge/scavenge.h"
 #include "cmd/select/link_option.h"
 #include "format/text/encoding.h"
-#include "libcore/archive/archive.h"
 #include "libcore/base/error.h"
 #include "libcore/base/node_advice.h"
 #include "libcore/base/shell_word.h"
+#include "libcore/files/known_place.h"
 #include "libcore/ops/own_node.h"
 #include "libcore/retention/erase_ids.h"
 #include "libcore/retention/needs.h"
@@ -79,7 +79,7 @@ static int print_plan(const esdb_plan *p, struct esdb_error *err) {
 
 int cmd_show_unexamined(void *context, const char *where) {
     ++*(unsigned *)context;
-    char *now = es_archive_canonical(where);
+    char *now = where[0] == '/' ? es_resolve_path(where) : NULL;
     if (now && strcmp(now, where) != 0)
         cmd_message("not examined: archives in %s, which now leads to %s; record that move first: "
                     "esdb-archive delete --lost --archive=%s",
