@@ -99,6 +99,8 @@ static int read_archives(esdb *db, esdb_archive *a, struct cmd_archive_request *
         return cmd_report(rc, &err);
     es_archive_cursor_use_threads(c, cmd_is_served(), ES_SCAN_EVENTS, NULL); /* servers have their own */
     status = take_events(db, c, r, &count);
+    if (status == 0 && count == 0)
+        status = cmd_report(es_archive_check_mounted(a, &err), &err);
     if (status == 0 && !cmd_stdout()->failed)
         warn_of_missing(a, c, r);
     esdb_archive_cursor_explain(c, &x);
