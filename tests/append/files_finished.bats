@@ -103,3 +103,20 @@ import_json() {
     assert_prints_nothing import 'in/*' --finished
     has a b
 }
+
+@test "a file without any line feed after its header gets the warning too, if it has the same text" {
+    printf '[{"n":1},{"n":2}]' >in/a.json
+    printf '[{"n":3}]' >in/b.json
+    import_json
+    gzip in/a.json
+    rm in/b.json
+    printf '[{"n":4}]' | gzip >in/b.json.gz
+    run -0 import_json
+    assert_output --regexp '^[^;]* in/a\.json\.gz .* in/a\.json;[^;]*\[file-identity\]$'
+    has 1 2 3 1 2 4
+    printf 'id\n1' >a.csv
+    esdb-append -q --csv -t Row --resume rows --files 'a.*' --finished rows
+    gzip a.csv
+    run -0 esdb-append -q --csv -t Row --resume rows --files 'a.*' --finished rows
+    assert_output --partial '[file-identity]'
+}

@@ -71,8 +71,23 @@ static bool has_replaced_without_rotation(const struct es_look *look, const stru
     return (r->flags & ES_FILE_WAS_ROTATED || !f->was_overwritten) && has_unrotated_log(look, f);
 }
 
+/* Checkpoints cover only lines that have ended, but all the events of a finished file may come after the last of them. */
+static bool has_only_unchecked_events(const struct es_look *look, const struct es_file_record *r) {
+    bool has_events =
+        look->header_lines == 0 || r->text.lines + !!(r->flags & ES_FILE_HAS_OPEN_END) > look->header_lines;
+
+    return look->has_finished_files && has_events && count_shared_lines(&r->text, &r->text) <= look->header_lines;
+}
+
+static bool begins_with_record(const struct es_look *look, struct es_file *f, size_t record) {
+    struct es_probe probe = {.bytes = es_look_record(look, record)->text.bytes, .record = record};
+
+    look->reader.scan(look->reader.context, f, &probe, 1, ES_START_BYTES);
+    return probe.fits;
+}
+
 /* NULL: the file repeats no record. */
-static const struct es_file_record *find_repeated(const struct es_look *look, const struct es_file *f) {
+static const struct es_file_record *find_repeated(const struct es_look *look, struct es_file *f) {
     const struct es_file_record *best = NULL;
     uint64_t most = look->header_lines;
 
@@ -82,6 +97,8 @@ static const struct es_file_record *find_repeated(const struct es_look *look, co
         if (look->views[k].holder || look->views[k].is_void || r->original != 0 || r->text.bytes == 0)
             continue;
         if (has_replaced_without_rotation(look, f, r))
+            return r;
+        if (has_only_unchecked_events(look, r) && may_repeat(look, f, r) && begins_with_record(look, f, k))
             return r;
         uint64_t lines = count_shared_lines(&f->start.text, &r->text);
 
