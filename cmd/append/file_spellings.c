@@ -103,6 +103,10 @@ static void respell(const struct es_buffer *roots, const char *directory, char *
     free(absolute);
 }
 
+static bool has_moved_here(const char *directory, const char *path) {
+    return *path != '/' && access(directory, F_OK) != 0 && access(path, F_OK) == 0;
+}
+
 void cmd_respell_records(struct es_file_records *records) {
     struct es_buffer roots = find_roots();
 
@@ -115,6 +119,8 @@ void cmd_respell_records(struct es_file_records *records) {
             continue;
         respell(&roots, is_from_here ? NULL : r->directory, &r->path);
         respell(&roots, is_from_here ? NULL : r->directory, &r->log);
+        /* The old working directory must not be consulted again: another tree may take its place. */
+        r->is_changed |= r->directory && !is_from_here && has_moved_here(r->directory, r->path);
         r->has_moved_away = *r->path && !cmd_is_matched(r->path) && access(r->path, F_OK) != 0;
     }
     for (ES_EACH(root, root, roots)) {

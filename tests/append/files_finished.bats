@@ -120,3 +120,14 @@ import_json() {
     run -0 esdb-append -q --csv -t Row --resume rows --files 'a.*' --finished rows
     assert_output --partial '[file-identity]'
 }
+
+@test "a working directory that has moved is remembered, although no file has changed" {
+    mkdir -p north/in
+    echo a >north/in/1
+    (cd north && import 'in/*' --finished)
+    mv north west
+    (cd west && import 'in/*' --finished)
+    mkdir -p north/in
+    assert_prints_nothing import "$PWD/west/in/*" --finished
+    has a
+}
