@@ -109,13 +109,14 @@ static void note_waits(struct run *r, const struct es_look *look) {
 
 /* ---- one file ---- */
 
-/* A log may rest within a line for hours, but a table that does so has probably ended without a line feed. */
+/* A log may rest within a line for hours, also in CSV. But a table that does so when it is first seen has probably
+ * ended without a line feed. */
 static void mention_last_line(struct run *r, const struct es_look *look, const struct es_file *f,
                               struct es_file_record *record) {
-    bool is_table = is_of_tables(r->importer.a);
+    bool is_new_table = is_of_tables(r->importer.a) && f->verdict == ES_FILE_IS_NEW;
 
     if (record->flags & ES_FILE_WAS_REPORTED ||
-        f->status.modified_us + (is_table ? MINUTE_US : DAY_US) > look->now_us) {
+        f->status.modified_us + (is_new_table ? MINUTE_US : DAY_US) > look->now_us) {
         if (!r->importer.a->quiet && !cmd_has("follow"))
             es_warn_to(cmd_file_report_warning, &r->importer.reports, ES_WARN_INCOMPLETE_LINE,
                        "%s: the last line is not complete yet, and is left until it is, or until the file "
@@ -126,7 +127,7 @@ static void mention_last_line(struct run *r, const struct es_look *look, const s
     es_warn(ES_WARN_INCOMPLETE_LINE,
             "%s: the last line has had no line feed for over a %s, and is not imported; if the file is "
             "finished, add one (echo >>%s), or if all of the files are, use --finished",
-            f->path, is_table ? "minute" : "day", ES_SHELL_WORD(f->path));
+            f->path, is_new_table ? "minute" : "day", ES_SHELL_WORD(f->path));
     record->flags |= ES_FILE_WAS_REPORTED;
     record->is_changed = true;
 }

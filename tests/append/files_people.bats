@@ -176,3 +176,12 @@ is_changed_since_write() {
     run -8 esdb-append -q --csv -t Row rows < <(printf 'name\ncaf\xc3\xa9\ncaf\xe9\n')
     assert_output --partial 'the row is not UTF-8, although other text here is'
 }
+
+@test "a log in CSV that grows and rests within a row is imported in silence" {
+    aged '1 hour' in/log.csv id,total 1,10
+    import_tables
+    printf '2,20\n3,' >>in/log.csv
+    touch -d '2 minutes ago' in/log.csv
+    assert_prints_nothing import_tables
+    assert_equal "$(esdb-read rows --count)" 2
+}
