@@ -32,7 +32,7 @@ bool cmd_pattern_matches(const char *pattern, const char *path) {
     struct part wanted = first_part(pattern), name = first_part(path);
 
     if (strcmp(wanted.text, ANY_DEPTH) == 0)
-        return *path != '/' && (!*wanted.rest || cmd_pattern_matches(wanted.rest + 1, path) ||
+        return *path != '/' && (cmd_pattern_matches(*wanted.rest ? wanted.rest + 1 : "*", path) ||
                                 (*name.rest && *path != '.' && cmd_pattern_matches(pattern, name.rest + 1)));
     if (!*wanted.text != !*name.text || fnmatch(wanted.text, name.text, FNM_PERIOD) != 0)
         return false;

@@ -185,3 +185,12 @@ is_changed_since_write() {
     assert_prints_nothing import_tables
     assert_equal "$(esdb-read rows --count)" 2
 }
+
+@test "a pattern that ends with two stars continues a path that was spelled with two dots" {
+    aged '1 hour' logs/app.log a
+    import 'logs/../logs/*'
+    gzip <logs/app.log >logs/app.log.1.gz
+    echo b >logs/new && mv logs/new logs/app.log
+    assert_prints_nothing import 'logs/**'
+    has a b
+}
