@@ -103,10 +103,9 @@ void cmd_report_doubt(struct cmd_file_reports *r, const struct es_file *f) {
                 "that text is not imported again",
                 f->path, f->other_path);
     else if (f->doubt == ES_DOUBT_REPEATS && strcmp(f->path, f->other_path) == 0)
-        es_warn(
-            ES_WARN_FILE_IDENTITY,
-            "%s has changed, and is imported again from its beginning; the lines that it had before are stored twice",
-            f->path);
+        es_warn(ES_WARN_FILE_IDENTITY,
+                "%s has changed, and is imported again from its beginning; any lines that it has kept are stored twice",
+                f->path);
     else if (f->doubt == ES_DOUBT_REPEATS)
         es_warn(ES_WARN_FILE_IDENTITY,
                 "%s is imported from its beginning, although it begins like the file that was at %s; the lines that "

@@ -73,8 +73,8 @@ struct es_file_records {
     struct es_buffer free_slots, dropped_slots; /* size_t; the second still have their records in the store */
     bool is_of_old_form;                        /* the first write must then include all records */
     char *directory;                            /* the caller may set it: from which relative paths start now; owned */
-    struct es_buffer
-        patterns; /* uint64_t: checksums of the patterns that have ever matched; saved with the next frame */
+
+    struct es_buffer patterns; /* uint64_t: checksums of those that have ever matched; saved with the next frame */
 };
 
 /* Errors as for es_resume_load(). Release the records either way. */
