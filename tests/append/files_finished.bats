@@ -20,10 +20,10 @@ import_json() {
     ln in/9.txt in/90.txt
     ln -s 9.txt in/latest.txt
     echo c | gzip >in/10.txt.gz
-    assert_prints_nothing import 'in/*' --finished
+    assert_silent import 'in/*' --finished
     has a b a b c a b
     touch in/9.txt.1
-    assert_prints_nothing import "$PWD/in/*" --finished --files './in/*.txt'
+    assert_silent import "$PWD/in/*" --finished --files './in/*.txt'
     has a b a b c a b
 }
 
@@ -38,9 +38,9 @@ import_json() {
         assert_output --regexp '^esdb-append: in/1 has changed'
     done
     assert_equal "$(import 'in/*' --finished --dry-run | jq -r .action | paste -sd ' ')" 'changed done'
-    assert_prints_nothing import 'in/*' --finished --exclude in/1
+    assert_silent import 'in/*' --finished --exclude in/1
     sed -i s/A/a/ in/1
-    assert_prints_nothing import 'in/*' --finished
+    assert_silent import 'in/*' --finished
     has a b c d
 }
 
@@ -53,9 +53,9 @@ import_json() {
     sed -i s/m/n/ in/a.json
     run -8 import_json
     sed -i s/m/n/ in/b.json
-    assert_prints_nothing import_json
+    assert_silent import_json
     touch in/*
-    assert_prints_nothing import_json
+    assert_silent import_json
     has 1 2 3 4 5 6 7
 }
 
@@ -63,7 +63,7 @@ import_json() {
     echo '[{"n":1}]' >in/a.json
     run -8 esdb-append -q --map data=.n -t N --resume app --files 'in/*' app
     assert_output --partial 'needs --finished'
-    assert_prints_nothing import_json
+    assert_silent import_json
     has 1
     run -2 esdb-append --finished --resume app app </dev/null
 }
@@ -87,7 +87,7 @@ import_json() {
     echo a | tee north/in/1 >south/in/1
     (cd north && import 'in/*' --finished)
     mv north west
-    (cd west && echo b >>in/1 && assert_prints_nothing import 'in/*' --finished)
+    (cd west && echo b >>in/1 && assert_silent import 'in/*' --finished)
     has a b
     (cd south && import 'in/*' --finished --no-warn file-identity)
     has a b a
@@ -100,7 +100,7 @@ import_json() {
     echo b >in/second
     run -2 import 'in/*'
     assert_output --regexp '--finished.*keep the NAME'
-    assert_prints_nothing import 'in/*' --finished
+    assert_silent import 'in/*' --finished
     has a b
 }
 
@@ -128,6 +128,6 @@ import_json() {
     mv north west
     (cd west && import 'in/*' --finished)
     mkdir -p north/in
-    assert_prints_nothing import "$PWD/west/in/*" --finished
+    assert_silent import "$PWD/west/in/*" --finished
     has a
 }

@@ -24,24 +24,24 @@ import_mapped() {
 @test "lines take their stream, type and metadata from their file" {
     aged '2 hours' hosts/a/x.log one
     aged '1 hour' hosts/b/y.log two
-    assert_prints_nothing import_mapped --lines --map 'event_type={file.name}'
+    assert_silent import_mapped --lines --map 'event_type={file.name}'
     assert_equal "$(stored '.stream_id, .event_type, .metadata.file, .data')" \
         'host-a x.log hosts/a/x.log one host-b y.log hosts/b/y.log two'
 }
 
 @test "JSON and CSV combine the names of the file with fields" {
     aged '1 hour' hosts/a/x '{"level":"warn"}'
-    assert_prints_nothing import_mapped --map 'event_type={file.name}-{.level}'
+    assert_silent import_mapped --map 'event_type={file.name}-{.level}'
     assert_equal "$(stored '.stream_id, .event_type, .metadata.file, .data.level')" 'host-a x-warn hosts/a/x warn'
     new_store tables
     aged '1 hour' hosts/a/x level,n info,1
-    assert_prints_nothing import_mapped --csv --map 'event_type={.level}-{file.name}'
+    assert_silent import_mapped --csv --map 'event_type={.level}-{file.name}'
     assert_equal "$(stored '.stream_id, .event_type, .metadata.file, .data.level')" 'host-a info-x hosts/a/x info'
 }
 
 @test "JSON can take nothing but the names of its file" {
     aged '1 hour' hosts/a/x '{"n":1}'
-    assert_prints_nothing import_mapped -t T
+    assert_silent import_mapped -t T
     assert_equal "$(stored '.stream_id, .metadata.file, .data.n')" 'host-a hosts/a/x 1'
 }
 
@@ -50,11 +50,11 @@ import_mapped() {
     gzip hosts/a/x.log.2
     aged '2 hours' hosts/a/x.log.1 two
     aged '1 hour' hosts/a/x.log three
-    assert_prints_nothing import_mapped --lines -t Line
+    assert_silent import_mapped --lines -t Line
     echo four >>hosts/a/x.log
     mkdir hosts/old
     mv hosts/a/x.log hosts/old/kept
-    assert_prints_nothing import_mapped --lines -t Line
+    assert_silent import_mapped --lines -t Line
     assert_equal "$(stored .data)" 'one two three four'
     assert_equal "$(stored '.stream_id, .metadata.file' | xargs -n 2 | uniq)" 'host-a hosts/a/x.log'
 }
@@ -63,11 +63,11 @@ import_mapped() {
     local file=hosts/$'b\xff\n'/$'é "\\\t.log'
     mkdir -p "${file%/*}"
     echo one >"$file"
-    assert_prints_nothing import_mapped --lines -t Line
+    assert_silent import_mapped --lines -t Line
     echo two >>"$file"
     run -0 import_mapped --lines -t Line --dry-run
     iconv -f UTF-8 -t UTF-8 <<<"$output" | jq_true '.action == "continue"'
-    assert_prints_nothing import_mapped --lines -t Line
+    assert_silent import_mapped --lines -t Line
     assert_equal "$(stored .data)" 'one two'
     assert_equal "$(esdb-read 'host-b%FF%0A' -n 1 | jq -r .metadata.file)" 'hosts/b%FF%0A/é "\%09.log'
 }
@@ -109,9 +109,9 @@ tree() {
     tree
     aged '1 hour' logs/.hidden/e.log hidden
     ln -s .. logs/shop/up
-    assert_prints_nothing import 'logs/**/*.log'
+    assert_silent import 'logs/**/*.log'
     has top middle deep
-    assert_prints_nothing import 'logs/**'
+    assert_silent import 'logs/**'
     has top middle deep text
 }
 
@@ -122,11 +122,11 @@ tree() {
         'logs/**/c.log:top middle text' 'art/c.log:top middle deep text' '/shop/b.log:top middle deep text' \
         "$PWD/logs/shop:top"; do
         new_store "store$((++n))"
-        assert_prints_nothing import "$PWD/logs/**" --exclude "${row%:*}"
+        assert_silent import "$PWD/logs/**" --exclude "${row%:*}"
         assert_equal "${row%:*}:$(stored .data)" "$row"
     done
     new_store both
-    assert_prints_nothing import 'logs/**' --exclude a.log --exclude '*.txt'
+    assert_silent import 'logs/**' --exclude a.log --exclude '*.txt'
     has middle deep
 }
 
@@ -134,7 +134,7 @@ tree() {
     tree
     run -0 import 'logs/**' --exclude cart
     assert_output 'esdb-append: warning: --exclude cart leaves out only files; add a slash to leave out the directory logs/shop/cart/ [doubtful-argument]'
-    assert_prints_nothing import 'logs/**' --exclude cart --exclude cart/ --exclude a.log
+    assert_silent import 'logs/**' --exclude cart --exclude cart/ --exclude a.log
     ln -s shop logs/link
     run -0 import 'logs/*/b.log' --exclude link
     assert_output --partial 'the directory logs/link/'
@@ -144,12 +144,12 @@ tree() {
     aged '1 hour' a.log a
     printf 'b\nhal' >b.log
     import '*.log'
-    assert_prints_nothing import '*.log' --exclude b.log
+    assert_silent import '*.log' --exclude b.log
     echo f >>b.log
     echo c >>a.log
-    assert_prints_nothing import '*.log' --exclude b.log
+    assert_silent import '*.log' --exclude b.log
     has a b c
-    assert_prints_nothing import '*.log'
+    assert_silent import '*.log'
     has a b c half
 }
 
@@ -174,7 +174,7 @@ import_by_name() {
     aged '4 hours' logs/api/app-2024-03-05.log api
     aged '3 hours' logs/app.1.log worker
     aged '2 hours' logs/app.log main
-    assert_prints_nothing import_by_name
+    assert_silent import_by_name
     assert_equal "$(stored .stream_id)" 'logs/app.log api/app-2024-03-05.log logs/app.1.log logs/app.log'
 }
 
@@ -183,7 +183,7 @@ import_by_name() {
     import_by_name
     mv logs/a logs/b
     echo two >>logs/b/app.log
-    assert_prints_nothing import_by_name
+    assert_silent import_by_name
     assert_equal "$(stored '.stream_id, .data')" 'a/app.log one b/app.log two'
 }
 
@@ -196,13 +196,13 @@ import_by_name() {
     run -3 import_by_name
     assert_output --regexp 'logs/a.log: .*--exclude$'
     assert_equal "$(stored .data)" three
-    assert_prints_nothing import_by_name --exclude a.log
+    assert_silent import_by_name --exclude a.log
 }
 
 @test "a slash at the end excludes only a directory, and an absolute exclusion sees through .." {
     aged '2 hours' logs/debug file
     aged '1 hour' logs/secret/x hidden
-    assert_prints_nothing import 'logs/../logs/**' --exclude debug/ --exclude "$(pwd -P)/logs/secret"
+    assert_silent import 'logs/../logs/**' --exclude debug/ --exclude "$(pwd -P)/logs/secret"
     has file
 }
 
@@ -219,6 +219,6 @@ import_by_name() {
     touch logs/web1/app-1.log
     chmod 640 logs/web1/app-1.log
     echo main >logs/web1/app.log
-    assert_prints_nothing import_by_name --map 'metadata.file={file.path}'
+    assert_silent import_by_name --map 'metadata.file={file.path}'
     assert_equal "$(stored .metadata.file)" 'logs/backup1/app.log logs/web1/app.log logs/web1/app-1.log logs/web1/app.log'
 }

@@ -32,7 +32,7 @@ is_changed_since_write() {
     aged '1 minute' logs/app.log A
     (cd logs && run -9 import "$PWD/*" && assert_output --partial "$PWD/app.log was replaced")
     cp logs/app.log new && echo b >>new && mv new logs/app.log
-    assert_prints_nothing import './logs/*'
+    assert_silent import './logs/*'
     has a A b
 }
 
@@ -44,11 +44,11 @@ is_changed_since_write() {
     mkdir logs/sorted
     gzip logs/app-2024-03-05.log
     mv logs/*.gz logs/sorted
-    assert_prints_nothing import 'logs/**'
+    assert_silent import 'logs/**'
     echo d >>logs/web.log
     touch -d '1 minute ago' logs/web.log
     cp -a logs disk && rm -r logs
-    assert_prints_nothing import 'disk/**'
+    assert_silent import 'disk/**'
     has a b c d
 }
 
@@ -57,7 +57,7 @@ is_changed_since_write() {
     printf 'a\nb' >logs/2024/03/app-2024-03-05.log
     touch -d '1 hour ago' logs/2024/03/*
     aged '1 minute' logs/app-2024-03-06.log c
-    assert_prints_nothing import 'logs/**'
+    assert_silent import 'logs/**'
     has a b c
 }
 
@@ -65,7 +65,7 @@ is_changed_since_write() {
     for day in 1 2 3; do
         rm -rf "2024-03-0$((day - 2))"
         aged "$((4 - day)) days" "2024-03-0$day/job.log" finished
-        assert_prints_nothing import "2024-03-0$day/*"
+        assert_silent import "2024-03-0$day/*"
     done
     has finished finished finished
 }
@@ -76,7 +76,7 @@ is_changed_since_write() {
     echo b >>app.log
     cp app.log app.log20240305
     echo c >app.log
-    assert_prints_nothing import 'app.log*'
+    assert_silent import 'app.log*'
     has a b c
 }
 
@@ -84,7 +84,7 @@ is_changed_since_write() {
     aged '1 hour' in/sales.csv id,total 1,10 'page 1' 2,20
     run -8 import_tables
     sed -i /^page/d in/sales.csv
-    assert_prints_nothing import_tables
+    assert_silent import_tables
     assert_equal "$(esdb-read rows --count)" 2
 }
 
@@ -97,7 +97,7 @@ is_changed_since_write() {
     assert_equal "$(esdb-read rows --count)" 3
     run -0 import_tables
     assert_output --regexp 'in/sales-2024-03-01\.csv has changed.*\[file-identity\]$'
-    assert_prints_nothing import_tables
+    assert_silent import_tables
 }
 
 @test "a file that begins like one that has just gone gets a warning, unless only a header is alike" {
@@ -105,7 +105,7 @@ is_changed_since_write() {
     import_tables
     rm in/north.csv
     aged '1 hour' in/south.csv id,total 3,10 4,20
-    assert_prints_nothing import_tables
+    assert_silent import_tables
     rm in/south.csv
     aged '1 minute' in/west.csv id,total 3,10 4,21
     run -0 import_tables
@@ -118,7 +118,7 @@ is_changed_since_write() {
         rm -f in/*
         { echo article,count && seq -f '%g,5' 1000; } | gzip >"in/stock-2024-03-0$day.csv.gz"
         touch -d "2024-03-0$day" in/*
-        assert_prints_nothing import_tables
+        assert_silent import_tables
     done
     assert_equal "$(esdb-read rows --count)" 2000
 }
@@ -129,7 +129,7 @@ is_changed_since_write() {
     touch -d '2 minutes ago' in/north.csv
     run -0 import_tables
     assert_output --regexp 'in/north\.csv: .*--finished'
-    assert_prints_nothing import_tables --finished
+    assert_silent import_tables --finished
     assert_equal "$(esdb-read rows --count)" 2
 }
 
@@ -138,10 +138,10 @@ is_changed_since_write() {
     run -0 import 'old/*' --files 'new/*'
     assert_output 'esdb-append: warning: no file has ever matched new/* [doubtful-argument]'
     aged '1 hour' new/b.log b
-    assert_prints_nothing import 'old/*' --files 'new/*'
+    assert_silent import 'old/*' --files 'new/*'
     mv new/b.log old/
     import 'old/*' --files 'new/*'
-    assert_prints_nothing import 'old/*' --files 'new/*'
+    assert_silent import 'old/*' --files 'new/*'
 }
 
 @test "a service with history in its name, and numbered workers, keep their own names" {
@@ -182,7 +182,7 @@ is_changed_since_write() {
     import_tables
     printf '2,20\n3,' >>in/log.csv
     touch -d '2 minutes ago' in/log.csv
-    assert_prints_nothing import_tables
+    assert_silent import_tables
     assert_equal "$(esdb-read rows --count)" 2
 }
 
@@ -191,6 +191,6 @@ is_changed_since_write() {
     import 'logs/../logs/*'
     gzip <logs/app.log >logs/app.log.1.gz
     echo b >logs/new && mv logs/new logs/app.log
-    assert_prints_nothing import 'logs/**'
+    assert_silent import 'logs/**'
     has a b
 }

@@ -75,7 +75,7 @@ slots_written() {
     import '*.log'
     before=$(slots_written)
     for n in {101..110}; do echo "more from $n" >>"host$n.log"; done
-    assert_prints_nothing import '*.log'
+    assert_silent import '*.log'
     assert_equal "$(esdb-read app --count)" 310
     assert [ $(($(slots_written) - before)) -ge 10 ]
     assert [ $(($(slots_written) - before)) -le 20 ]
@@ -91,7 +91,7 @@ slots_written() {
     compact
     assert_equal "$(slots_written)" 2
     echo 4 >>busy.log
-    assert_prints_nothing import '*.log'
+    assert_silent import '*.log'
     has idle 1 2 3 4
 }
 

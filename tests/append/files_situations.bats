@@ -22,9 +22,9 @@ import_tables() {
     printf 'first\nsecond li' >web1.log
     touch -d '30 seconds ago' web1.log
     echo other >web2.log
-    assert_prints_nothing import '*.log'
+    assert_silent import '*.log'
     echo ne >>web1.log
-    assert_prints_nothing import '*.log'
+    assert_silent import '*.log'
     has first other 'second line'
 }
 
@@ -32,9 +32,9 @@ import_tables() {
     aged '3 hours' access.log old
     printf 'whole\nGET /ca' >access.log.1
     touch -d '30 seconds ago' access.log.1
-    assert_prints_nothing import 'access.log*'
+    assert_silent import 'access.log*'
     echo 'rt 200' >>access.log.1
-    assert_prints_nothing import 'access.log*'
+    assert_silent import 'access.log*'
     has old whole 'GET /cart 200'
 }
 
@@ -42,12 +42,12 @@ import_tables() {
     printf 'a\nhal' >app.log.1
     touch -d '1 hour ago' app.log.1
     echo b >app.log
-    assert_prints_nothing import 'app.log*'
+    assert_silent import 'app.log*'
     has a hal b
     echo f >>app.log.1
     run -9 import 'app.log*'
     assert_output --regexp '^esdb-append: app\.log\.1.*line'
-    assert_prints_nothing import 'app.log*'
+    assert_silent import 'app.log*'
     has a hal b f
 }
 
@@ -57,10 +57,10 @@ fills_reserved_space() {
     truncate -s 32M mapped.log
     touch -d '1 minute ago' mapped.log
     echo other >plain.log
-    assert_prints_nothing import '*.log'
+    assert_silent import '*.log'
     has one two other
     printf '%b' "$2" 'one\ntwo\nthree\n' | iconv -f UTF-8 -t "$1" | dd of=mapped.log conv=notrunc status=none
-    assert_prints_nothing import '*.log'
+    assert_silent import '*.log'
     has one two other three
 }
 
@@ -82,7 +82,7 @@ fills_reserved_space() {
     run import 'app.log*'
     has {1..5001}
     rm app.log.1
-    assert_prints_nothing import 'app.log*'
+    assert_silent import 'app.log*'
     has {1..5001}
 }
 
@@ -95,10 +95,10 @@ fills_reserved_space() {
     run -0 import 'app.log*'
     assert_equal "$(esdb-read app --count)" 1500
     tail -n +701 remote >>app.log
-    assert_prints_nothing import 'app.log*'
+    assert_silent import 'app.log*'
     cp remote fetched
     mv fetched app.log
-    assert_prints_nothing import 'app.log*'
+    assert_silent import 'app.log*'
     esdb-read app --output data | cmp - remote
 }
 
@@ -125,7 +125,7 @@ with open("worker-1.log", "a", buffering=1) as log:
         log.write(f"job {n}\n")
         time.sleep(0.0003)  # sleep: it paces the writer, which must outlast the import'
     wait_for 20 test -s worker-1.log
-    assert_prints_nothing import '*.log'
+    assert_silent import '*.log'
     esdb-read app --grep started --any
     esdb-read app --grep 'job 0' --any
 }
@@ -134,10 +134,10 @@ with open("worker-1.log", "a", buffering=1) as log:
     local days=7 day
     for day in Mon Tue Wed Thu Fri Sat Sun; do
         aged "$((days--)) days" "postgresql-$day.log" "$day"
-        assert_prints_nothing import 'postgresql-*.log'
+        assert_silent import 'postgresql-*.log'
     done
     echo 'next week' >postgresql-Mon.log
-    assert_prints_nothing import 'postgresql-*.log'
+    assert_silent import 'postgresql-*.log'
     has Mon Tue Wed Thu Fri Sat Sun 'next week'
 }
 
@@ -148,7 +148,7 @@ with open("worker-1.log", "a", buffering=1) as log:
     run -0 import_tables
     assert_line --regexp 'north\.csv.*line feed'
     assert_line --regexp 'south\.csv.*line feed'
-    assert_prints_nothing import_tables
+    assert_silent import_tables
     assert_equal "$(esdb-read rows --jq .data.town | xargs)" 'Ash Cedar'
 }
 
@@ -177,7 +177,7 @@ with open("worker-1.log", "a", buffering=1) as log:
     gzip <app.log >app.log-2.gz
     rm app.log
     echo c >app.log
-    assert_prints_nothing import 'app.log*'
+    assert_silent import 'app.log*'
     has a b c
 }
 
@@ -194,7 +194,7 @@ with open("worker-1.log", "a", buffering=1) as log:
 
 @test "the NUL bytes that a crash has left between two lines are skipped" {
     { echo '{"n":1}'; head -c 200000 /dev/zero; echo '{"n":2}'; } >app.log
-    assert_prints_nothing import app.log
+    assert_silent import app.log
     has '{"n":1}' '{"n":2}'
     assert_prints_nothing esdb-append -q -t T --map 'data=.n' --resume json --files app.log json
     assert_equal "$(esdb-read json --output data | xargs)" '1 2'

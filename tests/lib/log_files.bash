@@ -16,3 +16,9 @@ aged() {
     printf '%s\n' "${@:3}" >"$2"
     touch -d "$1 ago" "$2"
 }
+
+# assert_silent COMMAND...: it succeeds without any output. Unlike assert_prints_nothing, this notices a warning.
+assert_silent() {
+    run -0 "$@"
+    assert_output ''
+}
