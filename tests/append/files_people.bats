@@ -25,6 +25,10 @@ is_changed_since_write() {
     [ "$(stat -c %z "$1")" != "$(stat -c %y "$1")" ]
 }
 
+need_birth_times() {
+    [ "$(stat -c %W .)" -gt 0 ] || skip 'the file system does not say when a file was created'
+}
+
 @test "a pattern may be spelled in another way, from another directory" {
     aged '1 hour' logs/app.log a
     import 'logs/*'
@@ -193,4 +197,15 @@ is_changed_since_write() {
     echo b >logs/new && mv logs/new logs/app.log
     assert_silent import 'logs/**'
     has a b
+}
+
+@test "a short copy of a log that rsync has fetched without times gets a warning" {
+    need_birth_times
+    mkdir logs
+    echo a >logs/app.1.log
+    wait_for 10 is_changed_since_write logs/app.1.log
+    printf 'a\nb\n' >logs/app.log
+    wait_for 10 is_changed_since_write logs/app.log
+    run -0 import 'logs/*'
+    assert_output --regexp 'logs/app\.log is imported as a file of its own; if it is a copy of logs/app\.1\.log'
 }

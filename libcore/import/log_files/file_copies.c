@@ -177,10 +177,10 @@ static bool may_be_fetched(const struct es_file *current) {
 }
 
 /* A mirror may get the copy of a file before the file itself. A short text counts only if nothing hints at a rotation, and a long
- * one unless the program has certainly begun a new file. */
+ * one unless the program has certainly begun a new file. rsync renames all that it fetches, so that is no hint. */
 static void judge_after_rotation(struct es_look *look, struct es_file *current, struct es_file *rotation) {
     bool is_left =
-        es_file_was_renamed(rotation) ||
+        (es_file_was_renamed(rotation) && !es_file_was_renamed(current)) ||
         (rotation->record != ES_NO_RECORD && es_file_is_rotated(rotation, es_look_record(look, rotation->record)));
     bool is_younger = current->status.born_us >= rotation->status.born_us;
 
