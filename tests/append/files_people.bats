@@ -199,6 +199,18 @@ need_birth_times() {
     has a b
 }
 
+@test "a log without a whole line yet is followed into a compressed file in another folder" {
+    mkdir -p logs/archive
+    printf a >logs/app-2024-03-05.log
+    touch -d '1 hour ago' logs/app-2024-03-05.log
+    import 'logs/**'
+    echo b >>logs/app-2024-03-05.log
+    gzip -c logs/app-2024-03-05.log >logs/archive/app-2024-03-05.log.gz
+    rm logs/app-2024-03-05.log
+    assert_silent import 'logs/**'
+    has ab
+}
+
 @test "a short copy of a log that rsync has fetched without times gets a warning" {
     need_birth_times
     mkdir logs

@@ -127,7 +127,9 @@ static enum link find_link(const struct es_look *look, const struct es_file *f, 
             return SURE_LINK;
         return is_long(r) ? LIKELY_LINK : NO_LINK;
     }
-    if ((r->text.bytes == 0 && !may_have_moved_with_tree(f, r)) ||
+    bool is_its_archive = es_name_is_compressed(f->path) && es_paths_share_name(f->path, r->path);
+
+    if ((r->text.bytes == 0 && !is_its_archive && !may_have_moved_with_tree(f, r)) ||
         es_paths_differ_in_date(es_path_name(f->path), es_path_name(r->path)))
         return NO_LINK;
     if (is_beside_emptied(look, f, record))
