@@ -199,6 +199,28 @@ need_birth_times() {
     has a b
 }
 
+@test "a log that was replaced before its tree moved is reported" {
+    aged '2 hours' logs/app.log a
+    aged '1 hour' logs/web.log b
+    import 'logs/*'
+    rm logs/app.log
+    aged '1 minute' logs/app.log c
+    cp -a logs disk && rm -r logs
+    run -9 import 'disk/*'
+    assert_output --partial 'logs/app.log was replaced'
+    assert_silent import 'disk/*'
+    has a b c
+}
+
+@test "the log of another run, under another pattern, replaces nothing" {
+    aged '2 hours' first/job.log a
+    import 'first/*'
+    rm -r first
+    aged '1 hour' second/job.log b
+    assert_silent import 'second/*'
+    has a b
+}
+
 @test "a log without a whole line yet is followed into a compressed file in another folder" {
     mkdir -p logs/archive
     printf a >logs/app-2024-03-05.log
@@ -220,4 +242,17 @@ need_birth_times() {
     wait_for 10 is_changed_since_write logs/app.log
     run -0 import 'logs/*'
     assert_output --regexp 'logs/app\.log is imported as a file of its own; if it is a copy of logs/app\.1\.log'
+}
+
+@test "a log that was missing for one run is reported as replaced while the new one is still empty" {
+    need_birth_times
+    aged '2 hours' logs/app.log a
+    aged '1 hour' logs/web.log b
+    import 'logs/*'
+    rm logs/app.log
+    assert_silent import 'logs/*'
+    sleep 0.1 # sleep: the clock of the file system may be a tick behind
+    touch logs/app.log
+    run -9 import 'logs/*'
+    assert_output --partial 'logs/app.log was replaced'
 }

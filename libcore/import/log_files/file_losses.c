@@ -61,11 +61,35 @@ static bool was_left(const struct es_look *look, const struct es_file_record *r)
     return false;
 }
 
-static const struct es_file *find_path(const struct es_look *look, const char *path) {
-    for (size_t i = 0; i < look->count; i++)
-        if (es_is_same_path(look->files[i]->path, path))
-            return look->files[i];
-    return NULL;
+static bool is_new_or_empty(const struct es_file *f) {
+    return f->verdict == ES_FILE_IS_NEW || f->verdict == ES_FILE_IS_EMPTY;
+}
+
+/* Returns whether a file has followed the patterns to another place. */
+static bool has_tree_moved(const struct es_look *look) {
+    for (size_t k = 0; k < look->records->count; k++)
+        if (look->views[k].holder && es_look_record(look, k)->has_moved_away)
+            return true;
+    return false;
+}
+
+/* Returns the file at the record's path, or else a new one with its name in a tree that has moved, unless its log is being
+ * rotated just now; or NULL. */
+static const struct es_file *find_in_place(const struct es_look *look, const struct es_file_record *r) {
+    const struct es_file *namesake = NULL;
+
+    for (size_t i = 0; i < look->count; i++) {
+        const struct es_file *f = look->files[i];
+
+        if (es_is_same_path(f->path, r->path))
+            return f;
+        if (r->has_moved_away && is_new_or_empty(f) && es_paths_share_name(f->path, r->path) &&
+            !es_paths_differ_in_date(f->path, r->path))
+            namesake = f;
+    }
+    if (!namesake || es_series_are_listed(&look->held_series, namesake->series))
+        return NULL;
+    return has_tree_moved(look) ? namesake : NULL;
 }
 
 /* A file that is replaced by one that was known under another name has been rotated out of existence, as it should be. */
@@ -78,9 +102,7 @@ static enum es_record_fate find_fate(const struct es_look *look, size_t index, c
         return ES_RECORD_IS_UNFINISHED;
     if (!in_place || was_left(look, r))
         return ES_RECORD_IS_GONE;
-    bool is_new = in_place->verdict == ES_FILE_IS_NEW || in_place->verdict == ES_FILE_IS_EMPTY;
-
-    return es_file_is_current(in_place) || is_new ? ES_RECORD_IS_REPLACED : ES_RECORD_IS_GONE;
+    return es_file_is_current(in_place) || is_new_or_empty(in_place) ? ES_RECORD_IS_REPLACED : ES_RECORD_IS_GONE;
 }
 
 static bool has_just_changed(const struct es_look *look, uint64_t series) {
@@ -101,7 +123,7 @@ static bool was_missed_in_rotation(const struct es_look *look, const struct es_f
     for (size_t i = 0; i < look->count; i++) {
         const struct es_file *f = look->files[i];
 
-        if (f->verdict == ES_FILE_IS_NEW && f->record == ES_NO_RECORD && es_is_same_path(f->path, r->path))
+        if (is_new_or_empty(f) && f->record == ES_NO_RECORD && es_is_same_path(f->path, r->path))
             return f->status.born_us >= r->gone_us && f->status.born_us < r->gone_us + ES_COPYING_US;
     }
     return false;
@@ -115,7 +137,7 @@ static void find_fates(struct es_look *look) {
 
         if (view->holder || view->is_awaited || (r->gone_us != 0 && !was_missed_in_rotation(look, r)))
             continue;
-        const struct es_file *in_place = find_path(look, r->path);
+        const struct es_file *in_place = find_in_place(look, r);
 
         view->fate = find_fate(look, k, in_place);
         uint64_t series = view->series;
