@@ -233,6 +233,20 @@ need_birth_times() {
     has ab
 }
 
+@test "a log whose first line was corrected in place before its rotation gets a warning" {
+    need_birth_times
+    aged '3 hours' logs/app.log.1 a b
+    aged '2 hours' logs/app.log c
+    import 'logs/*'
+    aged '3 hours' logs/app.log.1 A b
+    mv logs/app.log.1 logs/app.log.2
+    mv logs/app.log logs/app.log.1
+    aged '1 hour' logs/app.log d
+    run -0 import 'logs/*'
+    assert_output --regexp 'logs/app\.log\.2 has changed.*\[file-identity\]$'
+    assert_silent import 'logs/*'
+}
+
 @test "a short copy of a log that rsync has fetched without times gets a warning" {
     need_birth_times
     mkdir logs

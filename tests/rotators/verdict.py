@@ -37,6 +37,11 @@ def is_corrected_early(text: Text) -> bool:
     return 0 < text.corrected_line <= 1 << text.banner.count(b'\n').bit_length()
 
 
+def may_pass_for_rotation(text: Text) -> bool:
+    """Returns whether its program writes over old files, or it has been at several paths."""
+    return text.log.has_weekdays or not text.log.shows_succession or len(text.paths) > 1
+
+
 def describe(text: Text, line: bytes) -> str:
     return f'{line[:30]!r} of {text.last_path}'
 
@@ -72,8 +77,8 @@ class Verdict:
             self.excuse(f'a message named the file ({kind})', text)
         elif kind == 'out of order' and text.corrected_line:
             self.excuse('a correction gave an older file a later time', text)
-        elif kind.endswith('doubled') and is_corrected_early(text):
-            self.excuse('a correction left no beginning to recognize', text)
+        elif kind.endswith('doubled') and is_corrected_early(text) and may_pass_for_rotation(text):
+            self.excuse('a correction of the first lines looks like a rotation', text)
         else:
             raise self.flaws[-1]
 

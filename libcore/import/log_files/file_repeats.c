@@ -71,6 +71,12 @@ static bool has_replaced_without_rotation(const struct es_look *look, const stru
     return (r->flags & ES_FILE_WAS_ROTATED || !f->was_overwritten) && has_unrotated_log(look, f);
 }
 
+/* No rotation both renames a file and gives it another text. Without the time of birth, its inode may have been used again. */
+static bool was_edited_and_renamed(const struct es_file *f, const struct es_file_record *r) {
+    return f->was_overwritten && f->status.born_us != 0 && es_file_is_same(&f->status, &r->status) && r->folder == 0 &&
+           !es_paths_share_name(f->path, r->path);
+}
+
 /* Checkpoints cover only lines that have ended, but all the events of a finished file may come after the last of them. */
 static bool has_only_unchecked_events(const struct es_look *look, const struct es_file_record *r) {
     bool has_events =
@@ -96,7 +102,7 @@ static const struct es_file_record *find_repeated(const struct es_look *look, st
 
         if (look->views[k].holder || look->views[k].is_void || r->original != 0 || r->text.bytes == 0)
             continue;
-        if (has_replaced_without_rotation(look, f, r))
+        if (has_replaced_without_rotation(look, f, r) || was_edited_and_renamed(f, r))
             return r;
         if (has_only_unchecked_events(look, r) && may_repeat(look, f, r) && begins_with_record(look, f, k))
             return r;
@@ -125,7 +131,7 @@ void es_files_find_repeats(struct es_look *look) {
 
         if (r) {
             f->doubt = ES_DOUBT_REPEATS;
-            f->other_path = r->path;
+            f->other_path = was_edited_and_renamed(f, r) ? f->path : r->path;
         }
     }
 }
