@@ -166,6 +166,10 @@ bool cmd_import_file(struct cmd_file_importer *i, struct cmd_log *log) {
     es_buffer_release(&room);
     if (rc == 0)
         return true;
+    if (rc == ESDB_EHISTORY && log->is_sampled) { /* it was edited; after reloading, a look reads all of it */
+        i->must_reload = true;
+        return false;
+    }
     if (i->options.skip_bad && !i->is_ahead) { /* nothing more of this file can be read, as without a header */
         cmd_file_report(&i->reports, ES_EXIT_INVALID, "%s: %s", log->file.path, err.text);
         return true;

@@ -158,6 +158,7 @@ static bool is_still_verified(struct cmd_log *log, const struct cmd_log *before,
     cmd_log_close(&reader);
     if (has_guard)
         log->mark = before->mark;
+    log->is_sampled = has_guard;
     return has_guard;
 }
 

@@ -20,6 +20,7 @@ struct cmd_log {
     bool is_measured; /* status.reserved and `guard` are set, which opening does */
     struct cmd_log_guard guard;
     bool is_trusted;    /* it is taken for the text of its record only because its size and time are the same */
+    bool is_sampled;    /* or only because its guard is the same as at the last look */
     bool is_compressed; /* known after reading */
     int error;          /* an errno, if the file is unreadable or unsupported; `wrong` says why */
     char wrong[240];

@@ -3,10 +3,15 @@
 # shellcheck disable=SC2119,SC2120,SC2154 # optional arguments; variables of the library
 load ../lib/load
 load ../lib/log_files
+load ../lib/observe
 
 setup() {
     esdb_setup
     new_store
+}
+
+teardown() {
+    stop_background
 }
 
 import_tables() {
@@ -269,4 +274,13 @@ need_birth_times() {
     touch logs/app.log
     run -9 import 'logs/*'
     assert_output --partial 'logs/app.log was replaced'
+}
+
+@test "--follow goes on after a line in the middle of its log was corrected in place" {
+    seq 3000 >app.log
+    background esdb-append -q --lines -t Line --resume app --files app.log --follow app 2>err
+    wait_for 30 has {1..3000}
+    printf 9 | dd of=app.log bs=1 seek="$(seq 1499 | wc -c)" conv=notrunc status=none
+    wait_for 30 has {1..3000} {1..1499} 9500 {1501..3000}
+    assert grep -q 'app.log has changed' err
 }
