@@ -239,9 +239,10 @@ static int compact_segment(struct es_compaction *c, uint64_t name, uint64_t next
     return rc;
 }
 
-/* Segments for which there was no space are tried again as long as others free some. */
+/* Segments for which there was no space are tried again as long as others free some. On a node, that takes effect only when the
+ * daemon has closed the old files. */
 static int each(struct es_compaction *c, const uint64_t *names, size_t count, struct esdb_error *err) {
-    bool *done = calloc(count + 1, sizeof *done), again = true;
+    bool *done = calloc(count + 1, sizeof *done), again = true, has_waited = false;
     uint64_t damaged = 0;
     int rc = done ? 0 : es_fail(err, -ENOMEM, "%s", c->db->path);
     while (rc == 0 && again) {
@@ -261,7 +262,11 @@ static int each(struct es_compaction *c, const uint64_t *names, size_t count, st
             else
                 rc = es_pass_on(err, c->forgets ? rc : note_problem(c, rc, &why), &why);
         }
-        again = rewrites > 0 && no_space > 0;
+        const bool waits = rc == 0 && no_space > 0 && rewrites == 0 && !has_waited && c->db->settings.replicated;
+        if (waits)
+            es_sleep_ms(ES_RELEASE_MS);
+        has_waited = waits;
+        again = no_space > 0 && (rewrites > 0 || waits);
         c->out->left = damaged + no_space;
     }
     free(done);

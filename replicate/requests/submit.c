@@ -4,6 +4,7 @@
 #include "format/frame.h"
 #include "libcore/batch/batch.h"
 #include "libcore/batch/parts.h"
+#include "libcore/files/active_segment.h"
 #include "replicate/requests/request.h"
 
 #define SHARED_MAX (64u << 10) /* bytes of a frame that requests share */
@@ -61,9 +62,14 @@ static bool end_segment(struct request *q) {
     struct esdb_receipt receipt = {0};
     if (rd_is_syncing(host)) /* as in begin_segment */
         return false;
-    if (!rd_has_space_for_client(host, 2 * FMT_FRAME_HEADER_SIZE, q->flags))
+    /* On a full disk, the next segment is made from what is reserved in this one. Without that, nothing could be written any more. */
+    if (!rd_has_space_for_client(host, ES_ALLOCATE_MIN, q->flags))
         return refuse_for_space(q);
-    if (!put_barrier(host, FMT_FRAME_ROLLS) || !put_barrier(host, 0))
+    if (!put_barrier(host, FMT_FRAME_ROLLS))
+        return false;
+    if (!rd_has_space(host, FMT_FRAME_HEADER_SIZE))
+        return refuse_for_space(q);
+    if (!put_barrier(host, 0))
         return false;
     receipt.frame_index = rep_next_index(host->driver) - 1;
     wait_for(q, 0, &receipt, NULL, receipt.frame_index);
