@@ -77,7 +77,8 @@ static bool is_cacheable(const struct http_route *route) {
 }
 
 static bool has_condition(const struct http_route *route) {
-    return es_has_word(route->headers, "If-Match") || (is_change(route) && sv_find_parameter(route, "expect"));
+    return es_has_word(route->headers, "If-Match") ||
+           (is_change(route) && (es_has_word(route->headers, HTTP_SEEN) || sv_find_parameter(route, "expect")));
 }
 
 /* It reads or folds one stream. */
