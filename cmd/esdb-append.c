@@ -51,7 +51,7 @@ static const struct cmd_tool tool = {
                 "# Import each line of a rotated log once: from cron, or with --follow\n"
                 "esdb-append -q --lines -t Line --resume app --files 'app.log*' app\n"
                 "# Import each table in a folder of exports once\n"
-                "esdb-append -q --csv -t Sale --resume exports --finished --files 'in/*.csv' sales\n"
+                "esdb-append -q --csv -t Sale --resume in --finished --files 'in/*.csv' sales\n"
                 "# A stream for each host's folder; first see what that would do\n"
                 "esdb-append --dry-run --lines -t Line --resume hosts \\\n"
                 "    --files 'hosts/**/*.log*' --exclude '*.xz' --map 'stream_id={file.folder}'\n"

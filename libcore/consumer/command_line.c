@@ -39,16 +39,16 @@ static const struct {
     const char *placeholder, *variable;
     bool is_chosen; /* by whoever appends */
 } fields[FIELDS] = {
-    [POSITION] = {"position", "ESDB_POSITION"},
+    [POSITION] = {"position", "ESDB_POSITION", false},
     [STREAM_ID] = {"stream_id", "ESDB_STREAM_ID", .is_chosen = true},
-    [VERSION] = {"version", "ESDB_VERSION"},
+    [VERSION] = {"version", "ESDB_VERSION", false},
     [EVENT_ID] = {"event_id", "ESDB_EVENT_ID", .is_chosen = true},
     [EVENT_TYPE] = {"event_type", "ESDB_EVENT_TYPE", .is_chosen = true},
-    [EPOCH_US] = {"epoch_us", "ESDB_EPOCH_US"},
+    [EPOCH_US] = {"epoch_us", "ESDB_EPOCH_US", false},
     [CORRELATION_ID] = {"correlation_id", "ESDB_CORRELATION_ID", .is_chosen = true},
-    [SUBSCRIPTION] = {"subscription", "ESDB_SUBSCRIPTION"},
-    [ATTEMPT] = {"attempt", "ESDB_ATTEMPT"},
-    [SOURCE] = {"source", "ESDB_SOURCE"},
+    [SUBSCRIPTION] = {"subscription", "ESDB_SUBSCRIPTION", false},
+    [ATTEMPT] = {"attempt", "ESDB_ATTEMPT", false},
+    [SOURCE] = {"source", "ESDB_SOURCE", false},
 };
 /* Variables of a batch, in addition to ESDB_SUBSCRIPTION and ESDB_ATTEMPT. */
 static const char *const batch_variables[] = {"ESDB_COUNT", "ESDB_FIRST_POSITION", "ESDB_LAST_POSITION"};
