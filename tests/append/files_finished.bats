@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # esdb-append --files --finished: each path is imported once and whole.
-# shellcheck disable=SC2154 # variables of the library
+# shellcheck disable=SC2119,SC2120,SC2154 # optional arguments; variables of the library
 load ../lib/load
 load ../lib/log_files
 
