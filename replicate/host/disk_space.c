@@ -1,8 +1,12 @@
 /* disk_space.c: handling a full disk. Nothing is accepted without space for it: a leader hands over or rejects
- * clients, and a follower ignores frames (full_disk.c). Space is reserved for what raft itself writes when a node becomes leader; a
- * node without even that does not stand for election. Any other error stops the node. */
+ * clients, and a follower ignores frames (full_disk.c), unless it can make room for those of a scavenge. Space is reserved for what
+ * raft itself writes when a node becomes leader; a node without even that does not stand for election. Any other error stops the
+ * node. */
 #include <errno.h>
 
+#include "format/event.h"
+#include "format/frame.h"
+#include "format/system_streams.h"
 #include "replicate/host/host.h"
 
 #define RESERVED (8u << 10)          /* a barrier and a membership */
@@ -71,6 +75,33 @@ static bool has_space(void *host, size_t len) {
     return rd_has_space(host, len);
 }
 
+/* Returns whether one of the frames removes events, or none has events: a scavenge also needs barriers, to end a segment. */
+static bool may_free_space(const struct rep_frames *frames) {
+    struct fmt_frame f;
+    struct fmt_event first;
+    bool has_events = false;
+    for (size_t at = 0; at < frames->len; at += f.frame_len) {
+        const unsigned char *frame = frames->at + at;
+        if (fmt_frame_decode(frame, frames->len - at, &f) != NULL || f.frame_len > frames->len - at)
+            return false;
+        if (f.count > 0 && fmt_event_decode(frame + f.header_len, f.frame_len - f.header_len, &first) == NULL &&
+            fmt_is_meta(first.stream_id))
+            return true;
+        has_events |= f.count > 0;
+    }
+    return !has_events;
+}
+
+/* A majority must store a removal before any node can free space by it. So a follower gives up indexes for that, as a scavenge
+ * does on its own node. Other frames would only use up this last resort. */
+static bool make_room(void *context, const struct rep_frames *frames, size_t len) {
+    struct rd_host *host = context;
+    if (!host->full || host->stopping || host->disk.stalled || !may_free_space(frames))
+        return false;
+    rd_log_make_room(host->log, len + RESERVED);
+    return rd_has_space(host, len);
+}
+
 static bool act(void *context) {
     struct rd_host *host = context;
     rd_act(host, 0);
@@ -78,5 +109,5 @@ static bool act(void *context) {
 }
 
 struct rep_disk rd_disk(struct rd_host *host) {
-    return (struct rep_disk){host, has_space, act};
+    return (struct rep_disk){host, has_space, make_room, act};
 }

@@ -24,6 +24,10 @@ static bool needs_sync_first(const struct rep_driver *d, const struct rep_messag
     return d->unsaved || m->term > rep_term(d) || m->append.prev_index < d->last;
 }
 
+static bool fits(const struct rep_frames *all, size_t len, const struct rep_disk *disk) {
+    return disk->room(disk->context, len) || (disk->make_room && disk->make_room(disk->context, all, len));
+}
+
 /* One part at a time: frames after the end of a segment need space in another file. */
 static int receive_append(struct rep_driver *d, uint64_t now, uint64_t peer, const struct rep_message *m,
                           const struct rep_disk *disk) {
@@ -35,7 +39,7 @@ static int receive_append(struct rep_driver *d, uint64_t now, uint64_t peer, con
         struct fmt_frame last = {0};
         struct rep_frames *p = &part.append.frames;
         *p = first_part(&all, &last);
-        if (p->count > 0 && !disk->room(disk->context, p->len))
+        if (p->count > 0 && !fits(&all, p->len, disk))
             *p = all = (struct rep_frames){0};
         bool whole = p->count == all.count;
         all = (struct rep_frames){all.at + p->len, all.len - p->len, all.count - p->count};

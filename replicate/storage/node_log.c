@@ -469,9 +469,7 @@ int rd_log_cut(struct rd_log *l, uint64_t index, struct esdb_error *err) {
     return es_replica_cut(l->replica, index, err);
 }
 
-/* A sole voter writes a barrier as it starts, and without that nothing can be scavenged. On a full disk it therefore
- * does what esdb-scavenge would do: it deletes indexes of closed segments, which are rebuilt. */
-static void make_room(struct rd_log *l, size_t len) {
+static void delete_indexes(struct rd_log *l, size_t len) {
     esdb *db = es_replica_db(l->replica);
     uint64_t *names;
     size_t count;
@@ -486,12 +484,22 @@ static void make_room(struct rd_log *l, size_t len) {
     es_unlock_compaction(db);
 }
 
+void rd_log_make_room(struct rd_log *l, size_t len) {
+    esdb *db = es_replica_db(l->replica);
+    const int timeout_before = db->lock_timeout_ms;
+    esdb_set_lock_timeout(db, 0); /* the holder of the lock may be waiting for this daemon */
+    delete_indexes(l, len);
+    esdb_set_lock_timeout(db, timeout_before);
+}
+
+/* A sole voter writes a barrier as it starts, and without that nothing can be scavenged. On a full disk it therefore
+ * does what esdb-scavenge would do, and deletes indexes. */
 static int append_made(struct rd_log *l, const struct rep_entry *e, struct esdb_error *err) {
     struct esdb_error why = {0};
     size_t len = FMT_FRAME_HEADER_SIZE + e->payload_len;
     int rc = rd_log_reserve(l, len, &why);
     if (rc == -ENOSPC || rc == -EDQUOT)
-        make_room(l, len);
+        delete_indexes(l, len);
     else if (rc < 0)
         return es_pass_on(err, rc, &why);
     return es_replica_append_made(l->replica, e->kind, e->flags, e->term, e->payload, e->payload_len, err);

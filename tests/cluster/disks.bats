@@ -121,7 +121,6 @@ three_nodes() {
 
 # The log of the only voter ends with a closed segment, and the disk is full. $1: what to do before it is filled.
 restart_on_full_disk() {
-    needs_root
     mkdir disk
     mount -t tmpfs -o size=4m none disk 2>/dev/null || skip 'cannot mount'
     mkdir disk/store
@@ -152,6 +151,7 @@ remove_reserve() {
 }
 
 @test "a sole voter starts and scavenges on a full disk, in the space that it had reserved" {
+    needs_root
     restart_on_full_disk true
     # shellcheck disable=SC2086 # a list
     ls $indexes
@@ -159,6 +159,50 @@ remove_reserve() {
 }
 
 @test "a sole voter starts and scavenges on a full disk, in the space of its indexes" {
+    needs_root
     restart_on_full_disk remove_reserve
     can_scavenge
+}
+
+# The leader a has space. Its followers share a full disk, and 600 streams are to be truncated, which takes more than they have reserved.
+fill_followers() {
+    mkdir disk
+    mount -t tmpfs -o size=24m none disk 2>/dev/null || skip 'cannot mount'
+    mkdir disk/b disk/c
+    ln -s disk/b disk/c .
+    esdb-init a --segment-size 128K --store-id "$cluster_id"
+    three_nodes
+    seq 18000 | jq -c '{stream_id: "log-\(. % 600)", event_type: "Line", data: "\(.) \("x" * 100)"}' | esdb-append -S a -q --batch 100
+    wait_for 30 caught_up
+    for node in b c; do esdb-scavenge -q -S "$node" --compact-only; done
+    head -c 24M /dev/zero >disk/filler 2>/dev/null || true
+}
+
+frees_followers() {
+    esdb-scavenge -q -S a --keep 1 --no-require-snapshot 'log-*'
+    wait_for 30 caught_up
+    for node in b c; do
+        esdb-scavenge -q -S "$node" --compact-only
+        assert_equal "$(esdb-read -S "$node" --count 'log-*')" 600
+    done
+    events 3000 later | esdb-append -S a -q --batch 100
+    wait_for 30 caught_up
+    esdb-verify -q -S b
+}
+
+@test "full followers give up indexes for the records of a scavenge" {
+    needs_root
+    fill_followers
+    frees_followers
+}
+
+@test "full followers keep their indexes for a client's events, until a scavenge waits behind those" {
+    needs_root
+    fill_followers
+    indexes=$(ls {b,c}/log/*.idx)
+    printf '%0400000d\n' 0 >line
+    run -10 esdb-append -S a -q --timeout 2s --lines -t Line big <line
+    wait_for 30 found a disk_full b
+    assert_equal "$(ls {b,c}/log/*.idx)" "$indexes"
+    frees_followers
 }

@@ -180,7 +180,7 @@ static bool act_between(void *context) {
 }
 
 struct rep_disk sim_disk(struct sim_node *n) {
-    return (struct rep_disk){n, has_room, act_between};
+    return (struct rep_disk){.context = n, .room = has_room, .act = act_between};
 }
 
 void sim_fill(struct sim_node *n, bool full) {
