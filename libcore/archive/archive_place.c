@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 
 #include "libcore/archive/archive_index.h"
+#include "libcore/archive/archive_policy.h"
 #include "libcore/base/helper.h"
 #include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"
@@ -129,6 +130,11 @@ static int open_place(esdb_archive *a, bool make, struct esdb_error *err) {
 }
 
 int esdb_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive **out, struct esdb_error *err) {
+    static const struct es_location_search everywhere = {.takes_all = true, .is_for_any_query = true};
+    if (flags & ESDB_SEARCH_ARCHIVES && (where || flags & ESDB_APPEND))
+        return es_fail(err, ESDB_EUSAGE, "ESDB_SEARCH_ARCHIVES is only for reading without a location");
+    if (flags & ESDB_SEARCH_ARCHIVES)
+        return es_archive_open_for(db, &everywhere, out, NULL, err);
     if (where && (!*where || strcmp(where, EXEC) == 0))
         return es_fail(err, ESDB_EUSAGE, "the archive location is empty");
     if (where && !fmt_begins(where, EXEC) && strstr(where, "://"))

@@ -54,12 +54,13 @@ int es_archive_open_directories(esdb *db, unsigned flags, esdb_archive **chain, 
 /* For erasures: brings the store's own folder and those directories into db->archives. The caller closes *chain in any case. */
 int es_archives_reach(esdb *db, esdb_archive **chain, struct esdb_error *err);
 
-/* Where a tool looks for archives if the user names no location. */
+/* Where to look for archives if the user names no location. */
 struct es_location_search {
     const struct esdb_query *q; /* NULL: all streams */
     const char *configured;     /* a directory besides the store's own folder and those of policies; may be NULL */
     unsigned flags;             /* of esdb_archive_open() */
     bool takes_all;             /* for cursors: the other directories with archives for the query are searched too */
+    bool is_for_any_query; /* the query is not known yet: all directories that can be opened count, and no others */
 };
 
 /* Opens the location that has the archives for the query. If others are left out that have some too, *others (may be NULL) gets a

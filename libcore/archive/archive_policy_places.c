@@ -169,8 +169,18 @@ struct candidate {
     unsigned signs;
 };
 
+/* A directory that is not mounted must not stop the queries that do not need it. */
+static unsigned signs_for_any_query(const struct choice *c, const char *directory) {
+    esdb_archive *a;
+    if (open_candidate(c, directory, ESDB_READ, &a, NULL) != 0)
+        return 0;
+    esdb_archive_close(a);
+    return IS_EXPECTED;
+}
+
 static void add_candidate(struct choice *c, const char *directory, struct es_buffer *candidates) {
-    const struct candidate x = {directory, signs_of(c, directory)};
+    const unsigned signs = c->search->is_for_any_query ? signs_for_any_query(c, directory) : signs_of(c, directory);
+    const struct candidate x = {directory, signs};
     if (x.signs > 0)
         es_buffer_add(candidates, &x, sizeof x);
 }

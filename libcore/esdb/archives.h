@@ -18,11 +18,15 @@ ESDB_API size_t esdb_archive_key(struct esdb_text stream_id, uint64_t from, uint
 ESDB_API int esdb_archive_key_parse(struct esdb_text key, char stream_id[256], uint64_t *from, uint64_t *to,
                                     struct esdb_error *err);
 
+/* For reading without a location: cursors and the checks for missing events search the store's own directory and those of its
+ * archive policies (esdb-stream set --archive) together. A directory that cannot be opened is left out, so its events count as missing. */
+#define ESDB_SEARCH_ARCHIVES 8
+
 /* Opens an archive location. where: NULL for the directory "archive" in the store; "exec:COMMAND" for a command that is
  * run with the arguments "put KEY", "get KEY", "list", "delete KEY" or "exists KEY" (esdb-archive(1)); otherwise a
- * directory, which is created on the first write. flags: ESDB_READ, or ESDB_APPEND for exclusive write access
- * (ESDB_EUNAVAILABLE if another process has it). Close *out before db. ESDB_EUSAGE: unknown kind of location;
- * ESDB_ENOTFOUND: no such directory. */
+ * directory, which is created on the first write. flags: ESDB_READ; ESDB_APPEND for exclusive write access
+ * (ESDB_EUNAVAILABLE if another process has it); or, if `where` is NULL, ESDB_SEARCH_ARCHIVES. Close *out before db.
+ * ESDB_EUSAGE: unknown kind of location, or flags that do not fit it; ESDB_ENOTFOUND: no such directory. */
 ESDB_API int esdb_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive **out, struct esdb_error *err);
 ESDB_API void esdb_archive_close(esdb_archive *a); /* NULL is allowed */
 ESDB_API const char *esdb_archive_where(const esdb_archive *a);

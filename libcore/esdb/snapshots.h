@@ -62,8 +62,9 @@ enum esdb_aggregate_flags {
 };
 
 /* Loads a stream as it was at one moment, for bindings to other languages. A stream that was deleted and appended to begins
- * after the deletion. archive: as for esdb_archive_open(); it is opened only if it is needed. Release *out with
- * esdb_aggregate_release(). ESDB_EINCOMPLETE: an event that the snapshot does not cover is missing. ESDB_EUNAVAILABLE:
+ * after the deletion. archive: as for esdb_archive_open(), whose flag ESDB_SEARCH_ARCHIVES may be added to `flags`; it is
+ * opened only if it is needed. Release *out with esdb_aggregate_release().
+ * ESDB_EINCOMPLETE: an event that the snapshot does not cover is missing. ESDB_EUNAVAILABLE:
  * events of the stream kept being removed until the lock timeout. ESDB_EUSAGE: a system stream. Whatever the cursor of
  * esdb_cursor_resume() would report is an error too. */
 ESDB_API int esdb_aggregate_load(esdb *db, struct esdb_text stream_id, unsigned flags, const char *archive,

@@ -13,7 +13,8 @@
 #include "libcore/query/one_event.h"
 #include "libcore/snapshot/snapshot.h"
 
-#define ALL_FLAGS (ESDB_AGGREGATE_UPCAST | ESDB_AGGREGATE_SKIP_ERASED | ESDB_AGGREGATE_WITH_ARCHIVE)
+#define ALL_FLAGS \
+    (ESDB_AGGREGATE_UPCAST | ESDB_AGGREGATE_SKIP_ERASED | ESDB_AGGREGATE_WITH_ARCHIVE | ESDB_SEARCH_ARCHIVES)
 
 struct request {
     esdb *db;
@@ -108,7 +109,8 @@ static int add_events_with_archive(struct loading *l, const struct esdb_query *q
                                    struct esdb_error *err) {
     esdb_archive *archive;
     esdb_archive_cursor *merged = NULL;
-    int rc = esdb_archive_open(l->request->db, l->request->archive, ESDB_READ, &archive, err);
+    const struct request *r = l->request;
+    int rc = esdb_archive_open(r->db, r->archive, r->flags & ESDB_SEARCH_ARCHIVES, &archive, err);
     if (rc < 0)
         return rc;
     struct esdb_query on_demand = *q;
@@ -244,7 +246,8 @@ int esdb_aggregate_load(esdb *db, struct esdb_text stream_id, unsigned flags, co
     const struct request r = {.db = db, .stream = stream_id, .flags = flags, .archive = archive};
     const uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms;
     if (flags & ~(unsigned)ALL_FLAGS)
-        return es_fail(err, ESDB_EUSAGE, "loading an aggregate takes only enum esdb_aggregate_flags");
+        return es_fail(err, ESDB_EUSAGE,
+                       "loading an aggregate takes only enum esdb_aggregate_flags and ESDB_SEARCH_ARCHIVES");
     if (fmt_is_system(stream_id))
         return es_fail_stream(err, ESDB_EUSAGE, stream_id, "is a system stream");
     int rc = es_snapshot_check_name(stream_id, err);

@@ -86,8 +86,8 @@ static bool refuse_option(struct http_request *r, const char *name) {
     } reasons[] = {
         {"system", "system streams contain data of all streams and commands of the server's host, so no grant covers "
                    "them; use esdb-sub, esdb-snapshot and esdb-stream, or the directory"},
-        {"with-archive", "WHERE would name a file or a command of the server's host; omit it to read the store's own "
-                         "archives, or use the directory"},
+        {"with-archive", "WHERE would name a file or a command of the server's host; omit it to read the archives "
+                         "that the server knows, or use the directory"},
         {"prometheus", "it cannot name a file; redirect the output"},
         {"check-with", "it names a command of the server's host; use --check, or the directory"},
         {"before before-version keep require-snapshot no-require-snapshot ignore-subscriptions plan apply",

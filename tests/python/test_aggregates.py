@@ -13,7 +13,7 @@ import threading
 
 import libesdb
 import pytest
-from libesdb import NO_STREAM, Conflict, Incomplete, NewEvent, Store
+from libesdb import NO_STREAM, Conflict, Incomplete, NewEvent, Query, Store
 from pytest import raises
 
 SEED = int(os.environ.get('SEED', 1))
@@ -314,12 +314,20 @@ def test_retention_behind_new_snapshots_causes_no_false_alarm(store):
     assert results and results <= {(version, *range(version + 1)) for version in range(30)}
 
 
-def test_the_directory_of_an_archive_policy_must_be_named(small_store, tmp_path):
-    store, elsewhere = small_store, tmp_path / 'elsewhere'
-    elsewhere.mkdir()
+def test_the_directories_of_archive_policies_are_searched_with_the_stores_own(small_store, tmp_path):
+    store, cold = small_store, tmp_path / 'cold'
+    cold.mkdir()
     add(store, 0, 1, 2)
-    tool(store, f'esdb-stream set --max-count 1 --archive={elsewhere} a')
+    tool(store, 'esdb-scavenge -q --keep 1 --no-require-snapshot --archive a')
+    add(store, 3, 4)
+    tool(store, f'esdb-stream set --max-count 1 --archive={cold} a')
     tool(store, 'esdb-scavenge -q')
-    assert state(store.load_aggregate('a', archive=elsewhere)) == [0, 1, 2]
+    assert state(store.load_aggregate('a', archive=True)) == [0, 1, 2, 3, 4]
+    assert [event.data for event in store.read('a', archive=True)] == [0, 1, 2, 3, 4]
+    raises(Incomplete, store.load_aggregate, 'a', archive=cold)
+    assert raises(Incomplete, lambda: list(store.read('a', archive=cold))).match('0..1 were archived, but are not in')
+
+    cold.rename(tmp_path / 'away')
     raises(Incomplete, store.load_aggregate, 'a', archive=True)
-    assert raises(Incomplete, lambda: list(store.read('a', archive=True))).match('were archived, but are not in')
+    assert raises(Incomplete, lambda: list(store.read('a', archive=True))).match('2..3 were archived, but are not in')
+    assert [event.data for event in store.read(Query('a', to_version=1), archive=True)] == [0, 1]

@@ -122,6 +122,20 @@ def test_a_rebuild_includes_the_archives_and_can_be_interrupted(store, most):
     assert run(store, None)[0] == [*ALL[1:], 'order-4']
 
 
+def test_a_rebuild_searches_the_directories_of_archive_policies_too(store, tmp_path):
+    remove(store, 'order-0')
+    for stream in 'order-1', 'order-2':
+        (tmp_path / stream).mkdir()
+        tool(store, f'esdb-stream set --max-count 1 --archive={tmp_path / stream} {stream}')
+        store.append(stream, NewEvent('Scanned'))
+    tool(store, 'esdb-scavenge -q')
+    assert [event.stream_id for event in store.read(ORDERS)] == ['order-3']
+    first, bookmark = run(store, None, most=2)
+    assert first + run(store, bookmark)[0] == ALL
+    (tmp_path / 'order-2').rename(tmp_path / 'away')
+    raises(libesdb.Incomplete, run, store, None).match('order-2')
+
+
 def test_an_interrupted_rebuild_does_not_need_what_it_has_read(store):
     remove(store, 'order-0 order-3')
     first, bookmark = run(store, None, most=2)

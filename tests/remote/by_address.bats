@@ -107,7 +107,7 @@ on_terminal() {
         assert_equal "$status $output${stderr#*: }" "2 $why"
     done <<END
 esdb-read --all --system|--system cannot be used with an address: system streams contain data of all streams and commands of the server's host, so no grant covers them; use esdb-sub, esdb-snapshot and esdb-stream, or the directory
-esdb-fold s --with-archive=exec:true|--with-archive cannot be used with an address: WHERE would name a file or a command of the server's host; omit it to read the store's own archives, or use the directory
+esdb-fold s --with-archive=exec:true|--with-archive cannot be used with an address: WHERE would name a file or a command of the server's host; omit it to read the archives that the server knows, or use the directory
 esdb-stat --prometheus=file|--prometheus cannot be used with an address: it cannot name a file; redirect the output
 esdb-append --preserve|--preserve cannot be used with an address: a time from a client would bound those of all later events; keep it in the data, or import on the store's host
 esdb-append -t A s --map epoch_us=.at|--map epoch_us cannot be used with an address: a time from a client would bound those of all later events; keep it in the data, or import on the store's host

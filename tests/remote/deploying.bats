@@ -118,6 +118,19 @@ END
     done
 }
 
+@test "a client reads the store's own archives together with those of its policies" {
+    fill
+    esdb-scavenge -q --archive
+    mkdir cold
+    esdb-stream set --max-count 1 "--archive=$PWD/cold" log
+    esdb-append -q -t T --no-data log
+    esdb-scavenge -q
+    assert [ -d cold/log ]
+    start_server
+    run -0 esdb-read -S "$URL" log --with-archive --jq .version
+    assert_output "$(seq 0 3)"
+}
+
 @test "rules, locations and commands from a client are refused, and nothing changes" {
     fill
     start_server

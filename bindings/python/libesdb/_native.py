@@ -35,6 +35,9 @@ EXISTS = -4
 READ = 0
 APPEND = 1
 
+# A flag for opening archives, and for loading an aggregate
+SEARCH_ARCHIVES = 8
+
 # Durability
 DURABLE = 0
 NOT_DURABLE = 1

@@ -17,7 +17,7 @@ from typing import Any
 from . import _native as c
 from ._errors import Incomplete, NotFound, Unavailable, UsageError, ask, call
 from ._handles import Handle
-from ._readers import WAIT_MS, Delivery, Fetch, Reader, Source, print_bookmark
+from ._readers import WAIT_MS, Delivery, Fetch, Reader, Source, open_archives, print_bookmark
 from ._values import Event
 from ._warnings import Audience, warn
 
@@ -221,7 +221,7 @@ class BookmarkedSubscription(Reader):
 
     def _open_archive(self) -> None:
         if not self._archive:
-            call(c.archive_open, self._db, None if self._where is True else self._where, c.READ, self._archive)
+            open_archives(self._db, None if isinstance(self._where, bool) else self._where, self._archive)
 
     def _check_past(self, end: int) -> None:
         """Raises Incomplete unless a rebuild can get all events before `end`. Opens the archives if it needs them."""

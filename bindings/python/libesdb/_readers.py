@@ -450,8 +450,13 @@ class Reader(Source):
         c.cursor_close(native)
 
 
+def open_archives(db: c_void_p, where: bytes | None, out: c_void_p) -> None:
+    """Without a location, opens the store's own directory and those of its archive policies."""
+    call(c.archive_open, db, where, c.SEARCH_ARCHIVES if where is None else c.READ, out)
+
+
 class ArchiveReader(Reader):
-    """A Reader that adds the archived events. `where` is None for the store's own archive."""
+    """A Reader that adds the archived events. `where` is as for open_archives()."""
 
     def __init__(self, handle: Handle, audience: Audience, query: Any, where: bytes | None, timeout: float | None) -> None:
         self._where = where
@@ -466,7 +471,7 @@ class ArchiveReader(Reader):
 
     def _open(self) -> None:
         super()._open()
-        call(c.archive_open, self._db, self._where, c.READ, self._archive)
+        open_archives(self._db, self._where, self._archive)
         call(c.archive_cursor_merge, self._archive, self._query, self._native, self._merged)
 
     def _call_cursor(self, fetch: Fetch) -> None:

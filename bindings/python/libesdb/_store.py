@@ -141,7 +141,7 @@ def _warn_of_decision(handle: Handle, q: Any, reason: int, name: str) -> None:
 
 
 def _location(archive: bool | str | os.PathLike[str]) -> bytes | None:
-    """None stands for the store's own archive."""
+    """None stands for the store's own directory and those of its archive policies."""
     return None if isinstance(archive, bool) else c.string(os.fspath(archive))
 
 
@@ -319,7 +319,12 @@ class Store:
 
         Raises Incomplete if one of these events is missing. With `skip_erased`, erased events are left out instead.
         `archive` says where to find events that retention has removed, as for read()."""
-        chosen = {c.AGGREGATE_UPCAST: upcast, c.AGGREGATE_SKIP_ERASED: skip_erased, c.AGGREGATE_WITH_ARCHIVE: archive}
+        chosen = {
+            c.AGGREGATE_UPCAST: upcast,
+            c.AGGREGATE_SKIP_ERASED: skip_erased,
+            c.AGGREGATE_WITH_ARCHIVE: archive,
+            c.SEARCH_ARCHIVES: archive is True,
+        }
         flags = sum(flag for flag, is_set in chosen.items() if is_set)
         query = Query([stream], literal=True, upcast=upcast)
         condition = c_char_p()
@@ -379,7 +384,8 @@ class Store:
     ) -> Reader:
         """Iterates over the selected events in the order of the log, from its start or `after` a bookmark.
 
-        `archive` adds archived events: True for the store's own archive, or else the location of one.
+        `archive` adds archived events. True searches the store's own archive directory and those that
+        `esdb-stream set --archive` names. A location searches only that location.
         If finding an event takes more than `timeout` seconds, the reader raises Timeout."""
         if archive and after is not None:
             raise UsageError("reading with an archive cannot begin at a bookmark")

@@ -256,6 +256,18 @@ static void only_states_that_cannot_go_on_from_the_log_need_archives(void **stat
     test_store_close(&x.s);
 }
 
+static void searching_is_only_for_reading_without_a_location(void **state) {
+    struct scene x;
+    esdb_archive *a;
+    (void)state;
+    begin(&x);
+    archive_before(&x, x.away, 2);
+    assert_int_equal(esdb_archive_open(x.s.db, x.away, ESDB_SEARCH_ARCHIVES, &a, NULL), ESDB_EUSAGE);
+    assert_int_equal(esdb_archive_open(x.s.db, NULL, ESDB_SEARCH_ARCHIVES | ESDB_APPEND, &a, NULL), ESDB_EUSAGE);
+    esdb_archive_close(open_location(&x, NULL, ESDB_SEARCH_ARCHIVES));
+    test_store_close(&x.s);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(erasing_reaches_the_own_archives),
@@ -265,6 +277,7 @@ int main(void) {
         cmocka_unit_test(compaction_renews_the_index_of_a_segment_that_another_writer_closed),
         cmocka_unit_test(healing_renews_the_index_of_a_segment_that_another_writer_closed),
         cmocka_unit_test(only_states_that_cannot_go_on_from_the_log_need_archives),
+        cmocka_unit_test(searching_is_only_for_reading_without_a_location),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
