@@ -119,6 +119,29 @@ knows_of_deletions() {
 @test "the table of projections.md knows when it must be rebuilt" { knows_of_deletions docs/building/projections.md shop.db project.py; }
 @test "the report of example.md knows when it must be rebuilt" { knows_of_deletions docs/learning/example.md report.db shop.py report; }
 
+@test "forget of example.md erases an address that is archived or deleted, and says when there is none" {
+    addresses() { python3 shop.py report | cut -d '|' -f 3 | xargs; }
+    sed -n '/^cat >shop.py/,/^END/p' "$REPO/docs/learning/example.md" | sh
+    new_store shop
+    mkdir cold
+    for n in 1 2 3 4; do
+        python3 shop.py place order-$n Elm$n 100
+        python3 shop.py pay order-$n
+    done
+    assert_equal "$(addresses)" 'Elm1 Elm2 Elm3 Elm4'
+    esdb-stream set --max-count 1 --archive order-1
+    esdb-stream set --max-count 1 "--archive=$PWD/cold" order-2
+    esdb-scavenge -q
+    python3 shop.py ship
+    esdb-stream delete order-3
+    for n in 1 2 3; do python3 shop.py forget order-$n; done
+    esdb-stream undelete order-3
+    assert_equal "$(esdb-read --all --with-archive -t AddressGiven -R --jq .data.address)" Elm4
+    assert_equal "$(addresses)" 'None None None Elm4'
+    run -1 python3 shop.py forget order-5
+    assert_output 'the store has no address for order-5'
+}
+
 @test "the table of projections.md goes on with a filter after retention, and is rebuilt from the archives" {
     sed -n '/^cat >project.py/,/^END/p' "$REPO/docs/building/projections.md" | sed 's/Query("order-\*"/&, types="OrderPlaced"/' | sh
     sed -i '/^print/i\        with db: db.execute("UPDATE progress SET bookmark = ?", (events.bookmark,))' project.py

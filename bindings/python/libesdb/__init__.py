@@ -85,8 +85,9 @@ notice together with the name of the stream. A reader that continues from an ear
 and you must rebuild its read model. To avoid this, read between the deletion and the scavenge, or use a subscription,
 for which the scavenge waits.
 
-If the store has archives in a location outside it, or an archive is missing, erase() erases what it can reach and
-raises Incomplete. The store remembers the erasure, and `esdb-scavenge --archive=WHERE` finishes it.
+erase() reaches the store's own archives and the directories of `esdb-stream set --archive`. If there are archives
+elsewhere, or an archive is missing, it erases what it can reach and raises Incomplete.
+The store remembers the erasure, and `esdb-scavenge --archive=WHERE` finishes it.
 
 The store's directory and disk
 ------------------------------

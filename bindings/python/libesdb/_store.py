@@ -605,10 +605,10 @@ class Store:
 
     @_in_turn
     def erase(self, *event_ids: str | UUID, reason: str = "") -> int:
-        """Erases the events with these ids, in all streams, and returns their number.
+        """Erases the events with these ids, in all streams, and returns their number, which may be 0.
 
-        The next compaction removes their bytes. Raises Incomplete if some archives are out of reach; the next
-        scavenge that reaches them erases the events there."""
+        That includes archived, deleted and truncated events. The next compaction removes their bytes. Raises Incomplete
+        if some archives are out of reach; the next scavenge that reaches them erases the events there."""
         counts = (c_uint64 * len(event_ids))()
         with self._pool.borrow() as handle:
             ids, id_count = c.texts(event_ids)
