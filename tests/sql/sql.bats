@@ -59,6 +59,50 @@ two_streams() {
     projects 'A B C D'
 }
 
+@test "the projection of sql.md fails if it needs archived events, and continues after a refill" {
+    place() { esdb-append -q -t OrderPlaced -d "city=$2" "$1"; }
+    archive() { esdb-scavenge -q --archive --before now --no-require-snapshot "$1"; }
+    refill() { eval "$(sed -n '/^end=/,/^END/p' "$REPO/docs/building/sql.md")"; }
+    projects() {
+        run -0 sqlite3 shop.db <project.sql
+        assert_equal "$(tr , '\n' <<<"$output" | sort | xargs)" "$1"
+    }
+    fails_twice() {
+        for _ in 1 2; do
+            run -1 sqlite3 shop.db <project.sql
+            assert_output --partial '(status 9)'
+        done
+    }
+    sed -n '/^cat >project.sql/,/^END/p' "$REPO/docs/building/sql.md" | sh
+    new_store shop
+    for name in order-1 order-2 order-3 order-4 user-1; do place $name "${name#*-}"; done
+    esdb-stream delete --hard --confirm=order-3 order-3
+    esdb-stream delete order-4
+    archive user-1
+    projects '1 2'
+    archive order-1
+    projects '1 2'
+
+    sqlite3 shop.db 'DROP TABLE orders; DROP TABLE progress'
+    fails_twice
+    mv shop/archive away
+    run -9 refill
+    fails_twice
+    mv away shop/archive
+    refill
+    projects '1 2'
+
+    place order-5 5
+    esdb-stream delete order-5
+    projects '1 2'
+    esdb-stream undelete order-5
+    archive order-5
+    fails_twice
+    refill
+    place order-6 6
+    projects '1 2 5 6'
+}
+
 # bats test_tags=quick
 @test "the tables show events, streams, subscriptions and the end, and free what they take" {
     two_streams
