@@ -317,10 +317,10 @@ static bool is_at_terminal(void) {
 static void warn_of_removals(esdb *db, const struct esdb_query *q, const struct answer *a) {
     const bool has_start = cmd_has("from") || (cmd_has("versions") && q->from_version > 0);
     const struct es_read_purpose purpose = {
-        .decides = cmd_seen_is_given(), .only_counts = a->any || a->count_only, .reads_archives = a->with_archive};
+        .decides = cmd_seen_is_given(), .only_counts = a->any || a->count_only, .archive = a->archive};
     const bool needs_all = purpose.decides || (is_silent(a) && (es_audience()->is_strict || is_at_terminal()));
 
-    if (q->as_of < UINT64_MAX) /* it has a stricter check */
+    if (q->as_of < UINT64_MAX && !a->with_archive) /* it has a stricter check, which knows of no deleted archives */
         return;
     if (needs_all && es_warn_of_missing_events(db, q, purpose))
         return;
@@ -338,7 +338,6 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
 
     out->writes_behind = true;
     begin_progress(db, q, a);
-    warn_of_removals(db, q, a);
     rc = esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &stored, &err); /* report_select() sums them up */
     if (rc == 0 && a->with_archive)
         rc = open_merged(db, q, a, stored, &merged, &err);
@@ -346,6 +345,7 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
         esdb_cursor_close(stored);
         return cmd_report(rc, &err);
     }
+    warn_of_removals(db, q, a);
     use_threads(a, stored, merged);
     for (;;) {
         rc = merged ? esdb_archive_cursor_next(merged, &e, &err) : esdb_cursor_next(stored, &e, &err);

@@ -128,7 +128,7 @@ static int check_removal(void *context, const struct es_removal *r, struct esdb_
         return rc;
     uint64_t hidden = larger(then.deleted_before, then.archived_from);
     uint64_t first = larger(larger(r->first_version, c->q->from_version), hidden);
-    if (c->needed)
+    if (c->needed && c->needed->first)
         first = larger(first, c->needed->first(c->needed->context, r->stream));
     uint64_t last = r->last_version < c->q->to_version ? r->last_version : c->q->to_version;
     if (c->within) {

@@ -6,10 +6,12 @@
 
 #include "format/system_streams.h"
 #include "format/text/compare.h"
+#include "libcore/archive/archive.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/filter/union.h"
 #include "libcore/fold/fold.h"
 #include "libcore/os/clock.h"
+#include "libcore/query/lost_versions.h"
 #include "libcore/store/range_check.h"
 
 #define WATCH_MS 1000
@@ -99,9 +101,10 @@ int es_warn_if_overtaken(esdb *db, const struct esdb_query *q, struct esdb_error
 }
 
 /* Returns whether the query has enough events for its limit. Then its range ends at the last of them. */
-static bool narrow_to_limit(esdb *db, struct esdb_query *q) {
+static bool narrow_to_limit(esdb *db, esdb_archive *archive, struct esdb_query *q) {
     struct esdb_event e;
     esdb_cursor *cursor = NULL;
+    esdb_archive_cursor *merged = NULL;
     uint64_t found = 0;
 
     if (q->limit == UINT64_MAX)
@@ -109,11 +112,17 @@ static bool narrow_to_limit(esdb *db, struct esdb_query *q) {
     q->step_max = 0;
 
     struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
+    struct esdb_query archived = *q;
     int rc = esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &cursor, NULL);
 
-    while (rc == 0 && found < q->limit && esdb_cursor_next(cursor, &e, NULL) == 0)
+    archived.flags |= ESDB_ON_DEMAND;
+    if (rc == 0 && archive)
+        rc = esdb_archive_cursor_merge(archive, &archived, cursor, &merged, NULL);
+    while (rc == 0 && found < q->limit &&
+           (merged ? esdb_archive_cursor_next(merged, &e, NULL) : esdb_cursor_next(cursor, &e, NULL)) == 0)
         if (++found == q->limit)
             *(q->flags & ESDB_REVERSE ? &q->from_position : &q->to_position) = e.position;
+    esdb_archive_cursor_close(merged);
     esdb_cursor_close(cursor);
     es_audience_swap(user);
     return found == q->limit;
@@ -132,17 +141,28 @@ static const char *advice_for(const struct esdb_query *q, struct es_read_purpose
     return "--since selects a later range";
 }
 
+/* An archive that is missing although nobody deleted it is left to the read, which fails. */
+static int check_range(esdb *db, const struct esdb_query *q, esdb_archive *archive, struct es_range_check *check,
+                       struct esdb_error *why) {
+    int rc = es_range_check(db, q, check, why);
+
+    if (rc != 0 || !archive || check->reason != ESDB_LACK_REMOVED)
+        return rc;
+    rc = es_archive_check_deleted(archive, q, &(struct es_needed_versions){0}, why);
+    return rc == ESDB_EINCOMPLETE && esdb_archive_is_whole(archive, q, NULL) == 1 ? 0 : rc;
+}
+
 static bool warn_of_lack(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose, enum esdb_lack reason) {
     const enum es_warning w = reason == ESDB_LACK_LOST ? ES_WARN_LOST_EVENTS : ES_WARN_REMOVED_EVENTS;
-    struct es_range_check check = {.reason = reason, .reads_archives = purpose.reads_archives};
+    struct es_range_check check = {.reason = reason, .reads_archives = purpose.archive != NULL};
     struct esdb_query covered = *q;
     struct esdb_error why = {0};
-    int rc = es_range_check(db, q, &check, &why);
+    int rc = check_range(db, q, purpose.archive, &check, &why);
 
     /* The newest event is the right one without the oldest. Only a store that lacks events pays for this second read. */
-    if (rc == ESDB_EINCOMPLETE && narrow_to_limit(db, &covered)) {
+    if (rc == ESDB_EINCOMPLETE && narrow_to_limit(db, purpose.archive, &covered)) {
         why = (struct esdb_error){0};
-        rc = purpose.only_counts ? 0 : es_range_check(db, &covered, &check, &why);
+        rc = purpose.only_counts ? 0 : check_range(db, &covered, purpose.archive, &check, &why);
     }
     if (rc == ESDB_EINCOMPLETE)
         es_warn(w, "%s (%s)", why.text, advice_for(q, purpose, &check));

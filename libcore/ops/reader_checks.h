@@ -12,9 +12,9 @@ int es_warn_if_overtaken(esdb *db, const struct esdb_query *q, struct esdb_error
 void es_fold_advise_options(esdb_fold *f);
 
 struct es_read_purpose {
-    bool decides;     /* an append will rest on the result (--seen) */
-    bool only_counts; /* it does not matter which events fill the query's limit */
-    bool reads_archives;
+    bool decides;          /* an append will rest on the result (--seen) */
+    bool only_counts;      /* it does not matter which events fill the query's limit */
+    esdb_archive *archive; /* whose events the read adds; NULL: none */
 };
 
 /* Warns if the result of a read may lack events, as a fold of the same range would. Returns whether some may have been removed. */
