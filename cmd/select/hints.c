@@ -205,8 +205,8 @@ void cmd_hint_at_result(esdb *db, const struct esdb_query *q, uint64_t count) {
     bool checks_time = (has_until || has_date) && !cmd_has("log-time") && !cmd_has("with-archive");
 
     if (count == 0 && greps_for_pattern() && are_hints_wanted())
-        cmd_message("hint: --grep finds plain text; for a regular expression, write --select '.data | tostring | "
-                    "test(\"a|b\")'");
+        cmd_message("hint: --grep finds plain text; for a regular expression, write --select '.data | test(\"a|b\")', "
+                    "or name a field such as .data.message");
     if (count == 0 && !cmd_has("with-archive") && !cmd_has("from") && isatty(STDERR_FILENO) && !knows_of_removals &&
         esdb_range_lacks(db, q, ESDB_LACK_UNREAD, NULL) == 1)
         cmd_message("hint: retention has removed events in the selected range; --with-archive includes archived ones");

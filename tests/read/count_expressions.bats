@@ -64,8 +64,14 @@ setup() {
 @test "slips with text logs get hints, whose advice works" {
     run -0 esdb-read app --explain --grep 'a|b'
     assert_output --partial 'hint: --grep finds plain text'
-    run -0 esdb-read app --select '.data | tostring | test("a|b")' --count
+    local advised=${output#*--select \'}
+    advised=${advised%%\'*}
+    run -0 esdb-read app --select "$advised" --count
     assert_output 3
+    printf 'caf\351\n' | esdb-append -q --lines -t Line latin
+    run -8 esdb-read latin --select "$advised" --count
+    run -0 esdb-read app latin --select '.data // (.data_base64 | @base64d) | test("a|b")' --count
+    assert_output 4
     run -0 esdb-read app --explain --count-by .data.status
     assert_output --partial 'hint: the data of the first event is text'
     for bound in --since --until; do
