@@ -333,6 +333,15 @@ struct esdb_text es_ingest_object(struct es_ingest *g, const struct esdb_new_eve
     return g->is_mapped ? g->mapped : strip_whole(g);
 }
 
+/* Returns the beginning of the advice to use --lines, which needs one object on each line. */
+static const char *way_to_lines(const struct es_ingest *g) {
+    if (g->array != ES_ARRAY_NONE)
+        return "pipe an array of arbitrary objects through jq -c '.[]' and add";
+    if (memchr(g->envelope.whole.at, '\n', g->envelope.whole.len))
+        return "pipe arbitrary JSON through jq -c . and add";
+    return "import arbitrary JSON with --map or with";
+}
+
 static enum es_ingest_result take_envelope(struct es_ingest *g, struct esdb_new_event *e) {
     const struct fmt_envelope *v = &g->envelope;
     enum es_ingest_result answer = ES_INGEST_EVENT;
@@ -352,9 +361,8 @@ static enum es_ingest_result take_envelope(struct es_ingest *g, struct esdb_new_
     if (v->unknown && !g->is_cloudevent && !g->o->ignore_unknown)
         return es_ingest_bad(
             g, v->unknown - 1,
-            "unknown key \"%.*s\": put it inside \"data\", or import arbitrary JSON with --map or with "
-            "--lines --content-type application/json",
-            (int)(v->unknown_len < 100 ? v->unknown_len : 100), v->unknown);
+            "unknown key \"%.*s\": put it inside \"data\", or %s --lines --content-type application/json",
+            (int)(v->unknown_len < 100 ? v->unknown_len : 100), v->unknown, way_to_lines(g));
     if (!g->is_cloudevent && /* twice: base 64 may be unescaped, then decoded */
         !es_ingest_make_room(g, 2 * v->whole.len + g->members.size))
         return ES_INGEST_FAILED;

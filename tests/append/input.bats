@@ -272,6 +272,20 @@ esdb-append: 2 events written, 1 bad event skipped'
     assert_equal "$(esdb-read web --output data)" '{"type":"Paid","amount":5}'
 }
 
+@test "the advice for arbitrary objects in an array, or on several lines, leads to one event for each" {
+    echo '[{"id":1},{"id":2}]' >compact
+    jq . compact >indented
+    jq '.[]' compact >objects
+    local file converter
+    for file in compact indented objects; do
+        run -8 esdb-append -t Row $file <$file
+        [[ $output =~ through\ (jq\ .*)\ and\ add\ ([^$'\n']*) ]] || fail "$output"
+        converter="${BASH_REMATCH[1]} | esdb-append -q -t Row ${BASH_REMATCH[2]}"
+        sh -c "$converter $file" <$file
+        assert_equal "$(esdb-read $file --jq .data.id | xargs)" '1 2'
+    done
+}
+
 @test "keys that are missing or of the wrong kind are refused" {
     refused 'line 1, byte 1: event_type is missing, and no -t TYPE was given' s <<<'{"data":1}'
     refused 'line 1, byte 1: stream_id is missing, and no STREAM was given' <<<'{"event_type":"A"}'
