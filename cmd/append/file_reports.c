@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
+#include <sys/stat.h>
 
 #include "cmd/append/file_patterns.h"
 #include "cmd/append/file_survey.h"
@@ -165,10 +166,20 @@ void cmd_report_patterns(struct cmd_file_reports *r, const struct cmd_logs *logs
     records->patterns = matched;
 }
 
+static void report_no_match(struct cmd_file_reports *r, const char *pattern) {
+    struct stat st;
+
+    if (stat(pattern, &st) == 0 && S_ISDIR(st.st_mode))
+        cmd_file_report(r, ES_EXIT_NOT_FOUND, "%s is a directory; for the files in it, write --files '%s%s*'", pattern,
+                        pattern, pattern[strlen(pattern) - 1] == '/' ? "" : "/");
+    else
+        cmd_file_report(r, ES_EXIT_NOT_FOUND, "no file matches %s%s", pattern,
+                        cmd_has("exclude") ? " that is not excluded" : "");
+}
+
 void cmd_report_listing(struct cmd_file_reports *r, const struct cmd_logs *logs) {
     if (logs->error != 0)
         cmd_file_report(r, status_of_error(logs->error), "%s", logs->wrong);
     for (const struct cmd_given *g = cmd_first("files"); g && logs->error == 0 && logs->count == 0; g = cmd_next(g))
-        cmd_file_report(r, ES_EXIT_NOT_FOUND, "no file matches %s%s", g->value,
-                        cmd_has("exclude") ? " that is not excluded" : "");
+        report_no_match(r, g->value);
 }

@@ -227,6 +227,15 @@ imports() {
     assert_equal "$(esdb-read --system '$import:app' -r -n 1 --jq .data.files)" 2
 }
 
+@test "--files with a directory suggests the pattern for its files" {
+    mkdir logs
+    echo a >logs/app.log
+    for directory in logs logs/; do
+        run -4 esdb-append -q --lines -t Line --resume app --files $directory app
+        assert_output --partial "is a directory; for the files in it, write --files 'logs/*'"
+    done
+}
+
 @test "--follow waits for files, follows rotations, and yields to another import of its name" {
     background esdb-append -q --lines -t Line --resume app --files 'app.log*' --follow app 2>err
     wait_for 30 grep -q 'no file matches' err
